@@ -24,7 +24,9 @@ static int use_of(const lii_route *route)
                       !strstr(route->operation, "Durable");
     if (!is_settings)
         return strstr(route->path, "/functions/{}") ? LII_USES_FUNCTION : LII_USES_NOTHING;
-    return strcmp(route->method, "GET") == 0 && has_prefix(route->path, "/_") ? LII_READS_SETTINGS : LII_LOCKS_SETTINGS;
+    if (strcmp(route->method, "GET") == 0 && has_prefix(route->path, "/_"))
+        return LII_READS_SETTINGS;
+    return LII_LOCKS_SETTINGS;
 }
 
 int lii_request_refresh(lii_request *request)
@@ -38,7 +40,8 @@ int lii_request_refresh(lii_request *request)
 static int lacks_function(const lii_request *request)
 {
     li_function_info info = { .size = sizeof info };
-    li_slice name = request->parts[0], qualifier = request->qualifier;
+    li_slice name = request->parts[0];
+    li_slice qualifier = request->qualifier;
 
     return li_function_describe(request->engine, name.ptr, name.len, qualifier.ptr, qualifier.len, &info, NULL) ==
            LI_E_NOT_FOUND;

@@ -15,8 +15,11 @@ static int is_number(li_slice text)
 
 const char *lii_head_refusal(const lii_request *request, int32_t *status)
 {
-    const li_api_header *h = request->given.headers, *end = h + request->given.n_headers;
-    unsigned hosts = 0, lengths = 0, codings = 0;
+    const li_api_header *h = request->given.headers;
+    const li_api_header *end = h + request->given.n_headers;
+    unsigned hosts = 0;
+    unsigned lengths = 0;
+    unsigned codings = 0;
     int is_good = 1;
 
     *status = 431;

@@ -72,7 +72,8 @@ static int has_children(const char *p, const char *end)
  * tag. */
 static const char *write_elements(lii_buf *out, const char *p, const char *end, int depth)
 {
-    const char *open_list = NULL, *list, *close, *name_end;
+    const char *open_list = NULL;
+    const char *list, *close, *name_end;
     int n = 0;
 
     lii_buf_add_byte(out, '{');
@@ -106,7 +107,8 @@ static const char *write_elements(lii_buf *out, const char *p, const char *end, 
 /* The JSON of an error has no ErrorResponse around it. */
 void lii_integration_xml_to_json(lii_buf *out, li_slice xml)
 {
-    const char *p = xml.ptr, *end = p + xml.len;
+    const char *p = xml.ptr;
+    const char *end = p + xml.len;
 
     if (xml.len > 2 && p[1] == '?')
         p = skip_to(p, end, '>');
@@ -134,9 +136,10 @@ static void responded(void *user, const li_api_response *response)
     lii_free(&lii_malloc_allocator, user);
     for (i = 0; i < response->n_headers && i < HEADERS_MAX; i++) {
         headers[i].name = lii_measured(response->headers[i].name);
-        headers[i].value = converts && strcasecmp(headers[i].name.ptr, "content-type") == 0
-                               ? LII_S("application/json")
-                               : lii_measured(response->headers[i].value);
+        if (converts && strcasecmp(headers[i].name.ptr, "content-type") == 0)
+            headers[i].value = LII_S("application/json");
+        else
+            headers[i].value = lii_measured(response->headers[i].value);
     }
     answer.headers = headers;
     answer.n_headers = i;
@@ -167,8 +170,10 @@ static li_slice find_header(const li_http_occurrence *request, const char *name)
  * the path, too. */
 static void write_form(const lii_request *client, const li_http_occurrence *request, lii_buf *form)
 {
-    li_slice type = find_header(request, "Content-Type"), body = request->body;
-    const char *end = request->target.ptr + request->target.len, *mark = skip_to(request->target.ptr, end, '?');
+    li_slice type = find_header(request, "Content-Type");
+    li_slice body = request->body;
+    const char *end = request->target.ptr + request->target.len;
+    const char *mark = skip_to(request->target.ptr, end, '?');
 
     if (mark < end)
         lii_buf_add(form, mark + 1, (size_t)(end - mark - 1));
@@ -189,7 +194,8 @@ static void write_form(const lii_request *client, const li_http_occurrence *requ
 static size_t list_headers(const li_http_occurrence *request, int is_form, const char *authorization,
                            li_api_header *headers)
 {
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     headers[n++] = (li_api_header){ LII_S("Authorization"), lii_slice(authorization, LI_Z) };
     headers[n++] = (li_api_header){ LII_S("Host"), LII_S("localhost") };
@@ -249,5 +255,7 @@ li_status lii_integration_send(void *user, const char *service, const li_http_oc
     else
         lii_free(&lii_malloc_allocator, w);
     lii_buf_fini(&form);
-    return sent ? LI_OK : LI_E_NOMEM;
+    if (!sent)
+        return LI_E_NOMEM;
+    return LI_OK;
 }

@@ -132,7 +132,9 @@ static int has_form(const checker *c, const lii_member *m, const char *text)
 {
     if (!m->of || (m->high > 0 && strlen(text) > (size_t)m->high * 4 + SHOWN_MAX))
         return 1;
-    return m->type == LII_WORD_MEMBER ? is_word_of(m->of, text) : lii_pattern_fits(c->request->api, m->of, text);
+    if (m->type == LII_WORD_MEMBER)
+        return is_word_of(m->of, text);
+    return lii_pattern_fits(c->request->api, m->of, text);
 }
 
 static void write_form(const lii_member *m, char *out, size_t size)
@@ -157,7 +159,9 @@ static void check_text(checker *c, const place *at, const cJSON *item, const lii
 /* AWS reports a list of strings as a whole, with all constraints of its items. Returns 0 if an item is not a string. */
 static int check_texts(checker *c, const place *at, const cJSON *list, const lii_member *m)
 {
-    char lengths[140] = "", form[1000] = "", what[1300];
+    char lengths[140] = "";
+    char form[1000] = "";
+    char what[1300];
     const cJSON *one;
     int is_valid = 1;
 
@@ -287,5 +291,7 @@ int lii_members_check(lii_request *request, const cJSON *object, const lii_membe
                         c.n > 1 ? "s" : "",
                         c.found.status == LI_OK ? c.found.data : "out of memory while listing them");
     lii_buf_fini(&c.found);
-    return c.wrong_type || c.n > 0 ? -1 : 0;
+    if (c.wrong_type || c.n > 0)
+        return -1;
+    return 0;
 }

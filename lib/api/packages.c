@@ -21,7 +21,8 @@ typedef struct package_info {
 static void read_package_info(void *user, const char *data, size_t len)
 {
     package_info *info = user;
-    char text[80], *at = text;
+    char text[80];
+    char *at = text;
 
     snprintf(text, sizeof text, "%.*s", (int)(len < sizeof text ? len : 0), data);
     info->size = strtoull(at, &at, 10);
@@ -72,7 +73,9 @@ li_status lii_packages_put(const li_store *store, const char *name, const char *
         status = write_package_row(store, chunk_table, chunk_key(name, at, key),
                                    lii_slice(data + at, len - at < PACKAGE_CHUNK ? len - at : PACKAGE_CHUNK), err);
     info.is_complete = 1;
-    return status == LI_OK ? write_package_info(store, &info, err) : status;
+    if (status != LI_OK)
+        return status;
+    return write_package_info(store, &info, err);
 }
 
 static void add_chunk(void *user, const char *data, size_t len)

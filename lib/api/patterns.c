@@ -40,7 +40,8 @@ static lii_pattern *compile_pattern(const char *pattern)
 
 int lii_pattern_fits(li_api *api, const char *pattern, const char *text)
 {
-    lii_pattern *first = atomic_load_explicit(&api->patterns, memory_order_acquire), *found = first;
+    lii_pattern *first = atomic_load_explicit(&api->patterns, memory_order_acquire);
+    lii_pattern *found = first;
     uint32_t *scratch;
     int fits;
 

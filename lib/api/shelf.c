@@ -84,7 +84,9 @@ static li_status take_over(lii_shelf *shelf)
     takeover t = { shelf, LI_OK };
     int got = lii_os_list(shelf->directory, take_over_file, &t);
 
-    return got < 0 ? lii_io_status(got) : t.status;
+    if (got < 0)
+        return lii_io_status(got);
+    return t.status;
 }
 
 li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, const li_store *shared, li_error *err)
@@ -110,7 +112,10 @@ li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, const li_store *s
         got = lii_io_make_directory(&shelf->io, shelf->directory, 0700);
         if (got == 0)
             got = lii_io_sync_parent(&shelf->io, shelf->directory);
-        status = got < 0 && got != -EEXIST ? lii_io_status(got) : take_over(shelf);
+        if (got < 0 && got != -EEXIST)
+            status = lii_io_status(got);
+        else
+            status = take_over(shelf);
     }
     if (status != LI_OK) {
         lii_fail(err, status, LI_DETAIL_NONE, "directory", LI_Z, "%.*s: %s", LII_TEXT(directory), li_strerror(status));
@@ -152,7 +157,9 @@ static int write_file(lii_shelf *shelf, const char *name, const char *data, size
         got = lii_io_rename(&shelf->io, beside, path);
     if (got < 0)
         lii_io_unlink(&shelf->io, beside);
-    return got < 0 ? got : lii_io_sync_parent(&shelf->io, path);
+    if (got < 0)
+        return got;
+    return lii_io_sync_parent(&shelf->io, path);
 }
 
 static li_status refuse_full(const lii_shelf *shelf, const char *name, li_error *err)
@@ -170,7 +177,9 @@ static li_status put_shared(lii_shelf *shelf, const char *name, const char *data
     fits = shelf->locked.bytes + len <= shelf->limit;
     shelf->locked.bytes += fits ? len : 0;
     pthread_mutex_unlock(&shelf->locked.lock);
-    return fits ? lii_packages_put(&shelf->shared, name, data, len, err) : refuse_full(shelf, name, err);
+    if (!fits)
+        return refuse_full(shelf, name, err);
+    return lii_packages_put(&shelf->shared, name, data, len, err);
 }
 
 static li_status put_locked(lii_shelf *shelf, const char *name, const char *data, size_t len, li_error *err)
@@ -187,7 +196,9 @@ static li_status put_locked(lii_shelf *shelf, const char *name, const char *data
         lii_table_remove(&shelf->locked.files, name, strlen(name));
         lii_free(&lii_malloc_allocator, old);
     }
-    return status == LI_OK ? add_entry(shelf, name, shelf->directory ? NULL : data, len) : status;
+    if (status != LI_OK)
+        return status;
+    return add_entry(shelf, name, shelf->directory ? NULL : data, len);
 }
 
 li_status lii_shelf_put(lii_shelf *shelf, const char *name, const char *data, size_t len, li_error *err)
@@ -265,8 +276,9 @@ int lii_shelf_has(lii_shelf *shelf, const char *name, size_t *len)
 {
     size_t ignored;
 
-    return shelf->shared.ops ? lii_packages_claim(&shelf->shared, name, len ? len : &ignored) == LI_OK
-                             : has_entry(shelf, name, len);
+    if (shelf->shared.ops)
+        return lii_packages_claim(&shelf->shared, name, len ? len : &ignored) == LI_OK;
+    return has_entry(shelf, name, len);
 }
 
 int lii_shelf_has_kept(lii_shelf *shelf, const char *name)

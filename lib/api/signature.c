@@ -23,7 +23,8 @@ static const char *refuse(const char **code, const char *as, const char *why)
 /* The value of NAME=… in the header Authorization, up to a comma. 0: it is not there, or too long. */
 static int read_part(li_slice text, const char *name, char *out, size_t size)
 {
-    size_t n = strlen(name), i;
+    size_t n = strlen(name);
+    size_t i;
 
     for (i = 0; i + n < text.len; i++) {
         const char *from = text.ptr + i + n;
@@ -52,7 +53,8 @@ static int read_header(const lii_request *request, li_slice given, lii_signature
 
 static int read_query(const lii_request *request, lii_signature *s)
 {
-    char algorithm[32] = "", expires[16] = "";
+    char algorithm[32] = "";
+    char expires[16] = "";
 
     s->is_query = 1;
     lii_request_query(request, "X-Amz-Algorithm", algorithm, sizeof algorithm);
@@ -69,7 +71,8 @@ static int read_query(const lii_request *request, lii_signature *s)
 
 static int is_now(const lii_signature *s, int64_t skew)
 {
-    int64_t now = (int64_t)(lii_os_wall_ms() / 1000), then;
+    int64_t now = (int64_t)(lii_os_wall_ms() / 1000);
+    int64_t then;
     lii_date at = { 0 };
 
     if (sscanf(s->time, "%4d%2d%2dT%2d%2d%2dZ", &at.year, &at.month, &at.day, &at.hour, &at.minute, &at.second) != 6 ||
@@ -107,7 +110,8 @@ static int covers(const lii_request *request, const lii_signature *s)
 const char *lii_signature_refusal(lii_request *request, const char *service, const char **code)
 {
     const li_api_options *o = &request->api->options;
-    char in_query[8], scope[200], secret[LII_SECRET] = "";
+    char in_query[8], scope[200];
+    char secret[LII_SECRET] = "";
     int is_known, is_good, has_query;
     const char *slash;
     lii_signature s;
@@ -143,12 +147,12 @@ const char *lii_signature_refusal(lii_request *request, const char *service, con
     lii_explicit_bzero(secret, sizeof secret);
     if (!is_known)
         return refuse(code, "UnrecognizedClientException", "The security token included in the request is invalid.");
-    return is_good
-               ? NULL
-               : refuse(
-                     code, "InvalidSignatureException",
-                     "The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key "
-                     "and signing method.");
+    if (!is_good)
+        return refuse(
+            code, "InvalidSignatureException",
+            "The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key "
+            "and signing method.");
+    return NULL;
 }
 
 int lii_signature_is_built(void)
@@ -160,7 +164,9 @@ int lii_signature_is_built(void)
 
 const char *lii_signature_refusal(lii_request *request, const char *service, const char **code)
 {
-    (void)request, (void)service, (void)code;
+    (void)request;
+    (void)service;
+    (void)code;
     return NULL;
 }
 

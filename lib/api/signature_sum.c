@@ -39,7 +39,8 @@ static void add_hash(lii_buf *out, const char *data, size_t len)
 
 static int by_text(const void *a, const void *b)
 {
-    const char *const *x = a, *const *y = b;
+    const char *const *x = a;
+    const char *const *y = b;
 
     return strcmp(*x, *y);
 }
@@ -72,7 +73,8 @@ static char *canonical_pair(li_slice pair)
 
 static void add_query(lii_buf *out, li_slice query)
 {
-    size_t n = 1, i;
+    size_t n = 1;
+    size_t i;
     char **pairs;
 
     if (!query.ptr)
@@ -111,7 +113,8 @@ static void add_query(lii_buf *out, li_slice query)
 /* Blanks in a row are one, and none at the ends. */
 static void add_trimmed(lii_buf *out, li_slice value)
 {
-    size_t i, from = out->len;
+    size_t i;
+    size_t from = out->len;
 
     for (i = 0; i < value.len; i++)
         if (value.ptr[i] != ' ' || (out->len > from && out->data[out->len - 1] != ' '))
@@ -125,7 +128,9 @@ static void add_headers(lii_buf *out, const lii_request *request, const lii_sign
     const char *p = s->headers;
 
     for (; *p; p += strcspn(p, ";"), p += *p == ';') {
-        size_t len = strcspn(p, ";"), i, n = 0;
+        size_t len = strcspn(p, ";");
+        size_t i;
+        size_t n = 0;
 
         lii_buf_add(out, p, len);
         lii_buf_add_byte(out, ':');
@@ -144,10 +149,12 @@ static void add_headers(lii_buf *out, const lii_request *request, const lii_sign
 /* The path without . and .. and empty parts, as clients sign it (those of S3 do not). */
 static void add_path(lii_buf *out, li_slice path)
 {
-    size_t from = out->len, at, len;
+    size_t from = out->len;
+    size_t at, len;
 
     for (at = 0; at < path.len; at += len + 1) {
-        const char *part = path.ptr + at, *slash = memchr(part, '/', path.len - at);
+        const char *part = path.ptr + at;
+        const char *slash = memchr(part, '/', path.len - at);
 
         len = slash ? (size_t)(slash - part) : path.len - at;
         if (len == 2 && memcmp(part, "..", 2) == 0) {
@@ -164,7 +171,8 @@ static void add_path(lii_buf *out, li_slice path)
 
 static void add_request(lii_buf *out, const lii_request *request, const lii_signature *s)
 {
-    li_slice target = request->given.target, body = request->given.body;
+    li_slice target = request->given.target;
+    li_slice body = request->given.body;
 
     if (request->query.ptr)
         target.len = (size_t)(request->query.ptr - target.ptr) - 1;
@@ -246,7 +254,9 @@ int lii_signature_matches(const lii_request *request, const lii_signature *s, co
 
 int lii_signature_matches(const lii_request *request, const lii_signature *s, const char *secret)
 {
-    (void)request, (void)s, (void)secret;
+    (void)request;
+    (void)s;
+    (void)secret;
     return 0;
 }
 

@@ -58,7 +58,9 @@ static int open_file(writer *w, mode_t mode)
     w->file = lii_os_open(w->path, flags, 0600);
     if (w->file == -ENOENT && make_parents(w) == 0)
         w->file = lii_os_open(w->path, flags, 0600);
-    return w->file < 0 ? -w->file : -lii_os_chmod(w->path, mode & 0777);
+    if (w->file < 0)
+        return -w->file;
+    return -lii_os_chmod(w->path, mode & 0777);
 }
 
 static int close_file(writer *w)
@@ -78,7 +80,9 @@ static int put_piece(writer *w, const char *path, mode_t mode, const char *data,
         return failed;
     if (S_ISDIR(mode)) {
         failed = make_parents(w);
-        return failed ? failed : make_folder(w->path);
+        if (failed)
+            return failed;
+        return make_folder(w->path);
     }
     if (S_ISLNK(mode)) {
         lii_buf_add(&w->links, path, strlen(path) + 1);
@@ -88,7 +92,9 @@ static int put_piece(writer *w, const char *path, mode_t mode, const char *data,
     if (at == 0)
         failed = open_file(w, mode);
     lii_io_read(&io, NULL, NULL);
-    return failed ? failed : -lii_io_pwrite(&io, w->file, data, len, at);
+    if (failed)
+        return failed;
+    return -lii_io_pwrite(&io, w->file, data, len, at);
 }
 
 static int put(void *user, const char *path, mode_t mode, const char *data, size_t len, uint64_t at)
@@ -132,7 +138,9 @@ static li_status fill(const char *root, const char *zip, size_t len, li_error *e
     else if (!failed)
         failed = make_links(&w);
     lii_buf_fini(&w.links);
-    return failed ? lii_unpack_failed(failed, err) : status;
+    if (failed)
+        return lii_unpack_failed(failed, err);
+    return status;
 }
 
 li_status lii_unpack_failed(int error, li_error *err)

@@ -83,7 +83,9 @@ static li_status make_place_locked(lii_unpacked *all, li_error *err)
             return lii_unpack_failed(-got, err);
         all->locked.fd = lii_os_lock_folder(all->locked.place);
     }
-    return all->locked.fd < 0 ? lii_unpack_failed(-all->locked.fd, err) : LI_OK;
+    if (all->locked.fd < 0)
+        return lii_unpack_failed(-all->locked.fd, err);
+    return LI_OK;
 }
 
 /* ---- who uses what */
@@ -205,9 +207,11 @@ static li_status unpack_once(li_api *api, li_api_code *code, li_error *err)
     if (is_new) {
         lii_buf_init(&zip, &lii_malloc_allocator);
         status = lii_shelf_get(&api->shelf, code->name, &zip);
-        status = status == LI_OK ? lii_unpack(code->path, zip.data, zip.len, err)
-                                 : lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "Code cannot be read: %s",
-                                            li_strerror(status));
+        if (status == LI_OK)
+            status = lii_unpack(code->path, zip.data, zip.len, err);
+        else
+            status =
+                lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "Code cannot be read: %s", li_strerror(status));
         lii_buf_fini(&zip);
         code->files.is_there = status == LI_OK;
     }
@@ -246,7 +250,9 @@ li_status li_api_code_open(li_api *api, const char *sha256, size_t len, li_api_c
         *out = code;
     else
         li_api_code_close(code);
-    return status == LI_E_NOT_FOUND ? refuse_unknown(hash, err) : status;
+    if (status == LI_E_NOT_FOUND)
+        return refuse_unknown(hash, err);
+    return status;
 }
 
 const char *li_api_code_get_path(const li_api_code *code)

@@ -7,7 +7,9 @@
 /* The delay after `earlier` earlier failures in a row: first, doubled that many times, and at most cap. */
 static inline uint64_t lii_backoff(uint64_t first, uint64_t cap, uint64_t earlier)
 {
-    return first > 0 && (earlier >= 64 || first > cap >> earlier) ? cap : first << (earlier & 63);
+    if (first > 0 && (earlier >= 64 || first > cap >> earlier))
+        return cap;
+    return first << (earlier & 63);
 }
 
 #endif

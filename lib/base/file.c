@@ -15,7 +15,11 @@ static const char *size_of_regular(const char *path, uint64_t *size)
     int got = lii_os_stat(path, &info);
 
     *size = info.size;
-    return got < 0 ? strerror(-got) : info.type != LII_OS_FILE ? "not a regular file" : NULL;
+    if (got < 0)
+        return strerror(-got);
+    if (info.type != LII_OS_FILE)
+        return "not a regular file";
+    return NULL;
 }
 
 int64_t lii_file_read_start(const char *path, void *data, size_t len)
@@ -43,10 +47,14 @@ char *lii_file_read(const char *path, size_t *len, const char **why)
         return NULL;
     text = size > FILE_MAX ? NULL : malloc((size_t)size + 1);
     n = text ? lii_file_read_start(path, text, (size_t)size) : 0;
-    *why = size > FILE_MAX ? "the file is larger than the limit of 16 MB"
-           : !text         ? "out of memory"
-           : n < 0         ? strerror((int)-n)
-                           : NULL;
+    if (size > FILE_MAX)
+        *why = "the file is larger than the limit of 16 MB";
+    else if (!text)
+        *why = "out of memory";
+    else if (n < 0)
+        *why = strerror((int)-n);
+    else
+        *why = NULL;
     if (!text || n < 0) {
         free(text);
         return NULL;
@@ -86,7 +94,8 @@ typedef struct suffix_filter {
 static void filter_name(void *user, const char *name)
 {
     const suffix_filter *filter = user;
-    size_t len = strlen(name), suffix_len = strlen(filter->suffix);
+    size_t len = strlen(name);
+    size_t suffix_len = strlen(filter->suffix);
 
     if (len >= suffix_len && strcmp(name + len - suffix_len, filter->suffix) == 0)
         filter->each(filter->user, name);
@@ -105,7 +114,9 @@ const char *lii_path_resolve(const char *path, char out[LII_PATH_SIZE])
 
     if (got < 0)
         out[0] = '\0';
-    return got < 0 ? strerror(-got) : NULL;
+    if (got < 0)
+        return strerror(-got);
+    return NULL;
 }
 
 int lii_path_is_absolute(const char *path)

@@ -21,12 +21,25 @@ static void block(uint32_t state[4], const uint8_t *p)
         0xf4292244, 0x432aff97, 0xab9423a7, 0xfc93a039, 0x655b59c3, 0x8f0ccc92, 0xffeff47d, 0x85845dd1,
         0x6fa87e4f, 0xfe2ce6e0, 0xa3014314, 0x4e0811a1, 0xf7537e82, 0xbd3af235, 0x2ad7d2bb, 0xeb86d391,
     };
-    uint32_t a = state[0], b = state[1], c = state[2], d = state[3], i;
+    uint32_t a = state[0];
+    uint32_t b = state[1];
+    uint32_t c = state[2];
+    uint32_t d = state[3];
+    uint32_t i;
 
     for (i = 0; i < 64; i++) {
-        uint32_t round = i / 16, f, k, word, was = d;
+        uint32_t round = i / 16;
+        uint32_t f, k, word;
+        uint32_t was = d;
 
-        f = round == 0 ? (b & c) | (~b & d) : round == 1 ? (b & d) | (c & ~d) : round == 2 ? b ^ c ^ d : c ^ (b | ~d);
+        if (round == 0)
+            f = (b & c) | (~b & d);
+        else if (round == 1)
+            f = (b & d) | (c & ~d);
+        else if (round == 2)
+            f = b ^ c ^ d;
+        else
+            f = c ^ (b | ~d);
         k = (round == 0 ? i : round == 1 ? 5 * i + 1 : round == 2 ? 3 * i + 5 : 7 * i) % 16;
         word = (uint32_t)p[4 * k] | (uint32_t)p[4 * k + 1] << 8 | (uint32_t)p[4 * k + 2] << 16 |
                (uint32_t)p[4 * k + 3] << 24;
@@ -46,7 +59,8 @@ void lii_md5(const void *data, size_t len, uint8_t digest[16])
     uint32_t state[4] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 };
     uint8_t last[128] = { 0 };
     const uint8_t *p = data;
-    size_t left = len, n, i;
+    size_t left = len;
+    size_t n, i;
 
     for (; left >= 64; p += 64, left -= 64)
         block(state, p);

@@ -59,10 +59,14 @@ int lii_os_truncate(int file, uint64_t len)
 
 static int describe_file(const struct stat *st, lii_os_info *info)
 {
-    info->type = S_ISREG(st->st_mode)    ? LII_OS_FILE
-                 : S_ISDIR(st->st_mode)  ? LII_OS_FOLDER
-                 : S_ISFIFO(st->st_mode) ? LII_OS_PIPE
-                                         : LII_OS_SPECIAL;
+    if (S_ISREG(st->st_mode))
+        info->type = LII_OS_FILE;
+    else if (S_ISDIR(st->st_mode))
+        info->type = LII_OS_FOLDER;
+    else if (S_ISFIFO(st->st_mode))
+        info->type = LII_OS_PIPE;
+    else
+        info->type = LII_OS_SPECIAL;
     info->mode = st->st_mode & 0777;
     info->is_unlinked = st->st_nlink == 0;
     info->size = (uint64_t)st->st_size;
@@ -74,7 +78,9 @@ int lii_os_fstat(int file, lii_os_info *info)
 {
     struct stat st;
 
-    return fstat(file, &st) == 0 ? describe_file(&st, info) : -errno;
+    if (fstat(file, &st) != 0)
+        return -errno;
+    return describe_file(&st, info);
 }
 
 /* ---- names */
@@ -83,7 +89,9 @@ int lii_os_stat(const char *path, lii_os_info *info)
 {
     struct stat st;
 
-    return stat(path, &st) == 0 ? describe_file(&st, info) : -errno;
+    if (stat(path, &st) != 0)
+        return -errno;
+    return describe_file(&st, info);
 }
 
 int lii_os_name_exists(const char *path)
@@ -160,7 +168,9 @@ static int sync_everything(int file)
 {
     if (fcntl(file, F_FULLFSYNC) == 0)
         return 0;
-    return errno == ENOTSUP || errno == EINVAL || errno == ENOTTY ? fsync(file) : -1;
+    if (errno == ENOTSUP || errno == EINVAL || errno == ENOTTY)
+        return fsync(file);
+    return -1;
 }
 #define sync_data sync_everything
 #else
@@ -175,7 +185,8 @@ int lii_os_sync(int file)
 
 int lii_os_sync_folder(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), got;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int got;
 
     if (fd < 0)
         return -errno;
@@ -206,7 +217,9 @@ void lii_os_start_sync(int file)
 /* posix_fallocate would change the size. */
 int lii_os_reserve(int file, uint64_t at, uint64_t len)
 {
-    (void)file, (void)at, (void)len;
+    (void)file;
+    (void)at;
+    (void)len;
     return -ENOTSUP;
 }
 
@@ -218,7 +231,8 @@ int lii_os_reserve(int file, uint64_t at, uint64_t len)
 
 int lii_os_chmod(const char *path, unsigned mode)
 {
-    (void)path, (void)mode;
+    (void)path;
+    (void)mode;
     return 0;
 }
 
@@ -243,19 +257,22 @@ int lii_os_is_locked(const char *path)
 
 int lii_os_is_byte_locked(const char *path, uint64_t at)
 {
-    (void)path, (void)at;
+    (void)path;
+    (void)at;
     return 0;
 }
 
 void *lii_os_map(int file, size_t len)
 {
-    (void)file, (void)len;
+    (void)file;
+    (void)len;
     return NULL;
 }
 
 void lii_os_unmap(void *at, size_t len)
 {
-    (void)at, (void)len;
+    (void)at;
+    (void)len;
 }
 
 #else
@@ -306,7 +323,8 @@ int lii_os_lock(int file)
 /* flock has no query, so this holds a shared lock for a moment. */
 int lii_os_is_locked(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), is_locked;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int is_locked;
 
     if (fd < 0)
         return 0;
@@ -320,7 +338,8 @@ int lii_os_is_locked(const char *path)
 int lii_os_is_byte_locked(const char *path, uint64_t at)
 {
     struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = (off_t)at, .l_len = 1 };
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), is_locked;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int is_locked;
 
     if (fd < 0)
         return 0;

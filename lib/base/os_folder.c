@@ -25,7 +25,8 @@ int lii_os_temporary_folder(char *pattern)
 
 int lii_os_lock_folder(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), failed;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int failed;
     struct stat opened, named;
 
     if (fd < 0)
@@ -42,7 +43,9 @@ int lii_os_lock_folder(const char *path)
 
 static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *at)
 {
-    (void)info, (void)type, (void)at;
+    (void)info;
+    (void)type;
+    (void)at;
     remove(path);
     return 0;
 }
@@ -56,7 +59,8 @@ void lii_os_remove_tree(const char *path)
 
 int lii_os_symlink(const char *target, const char *path)
 {
-    (void)target, (void)path;
+    (void)target;
+    (void)path;
     return -ENOTSUP;
 }
 

@@ -61,7 +61,8 @@ static void watch_forks(void)
 const volatile unsigned char *lii_fork_mark(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    unsigned char *mark = atomic_load(&current_mark), *page;
+    unsigned char *mark = atomic_load(&current_mark);
+    unsigned char *page;
 
     if (mark && *mark)
         return mark;
@@ -103,7 +104,9 @@ char *lii_os_variable(const char *name)
 {
     const char *value = getenv(name);
 
-    return value ? strdup(value) : NULL;
+    if (!value)
+        return NULL;
+    return strdup(value);
 }
 
 #endif

@@ -10,8 +10,11 @@
 void *lii_memmem(const void *text, size_t text_len, const void *wanted, size_t len)
 {
     const uint64_t factor = UINT64_C(1099511628211);
-    const unsigned char *t = text, *w = wanted;
-    uint64_t hash = 0, wanted_hash = 0, power = 1;
+    const unsigned char *t = text;
+    const unsigned char *w = wanted;
+    uint64_t hash = 0;
+    uint64_t wanted_hash = 0;
+    uint64_t power = 1;
     size_t i;
 
     if (len > text_len)
@@ -52,7 +55,9 @@ char *lii_strndup(const char *text, size_t len)
     size_t n = strnlen(text, len);
     char *copy = calloc(1, n + 1);
 
-    return copy ? memcpy(copy, text, n) : NULL;
+    if (!copy)
+        return NULL;
+    return memcpy(copy, text, n);
 }
 
 char *lii_strcasestr(const char *text, const char *wanted)

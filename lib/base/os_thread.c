@@ -77,7 +77,9 @@ int lii_os_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t
 
 int lii_spawn(pthread_t *thread, void *(*main)(void *), void *argument)
 {
-    (void)thread, (void)main, (void)argument;
+    (void)thread;
+    (void)main;
+    (void)argument;
     return ENOTSUP;
 }
 
@@ -160,8 +162,9 @@ int lii_os_counter_init(lii_os_counter *counter)
 {
     atomic_init(&counter->value, 0);
     atomic_init(&counter->n_waiting, 0);
-    return pthread_mutex_init(&counter->lock, NULL) != 0 || pthread_cond_init(&counter->changed, NULL) != 0 ? -ENOMEM
-                                                                                                            : 0;
+    if (pthread_mutex_init(&counter->lock, NULL) != 0 || pthread_cond_init(&counter->changed, NULL) != 0)
+        return -ENOMEM;
+    return 0;
 }
 
 void lii_os_counter_fini(lii_os_counter *counter)

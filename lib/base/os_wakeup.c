@@ -206,7 +206,8 @@ void lii_os_wakeup_signal(lii_os_wakeup *wakeup)
 
 void lii_os_wakeup_set(lii_os_wakeup *wakeup, uint64_t in_ns)
 {
-    (void)wakeup, (void)in_ns;
+    (void)wakeup;
+    (void)in_ns;
 }
 
 void lii_os_wakeup_drain(lii_os_wakeup *wakeup)

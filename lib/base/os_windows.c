@@ -67,7 +67,9 @@ static int last_failure(void)
 
 static int outcome_of(BOOL is_done)
 {
-    return is_done ? 0 : last_failure();
+    if (!is_done)
+        return last_failure();
+    return 0;
 }
 
 /* ---- paths and handles */
@@ -104,7 +106,9 @@ static HANDLE open_handle(const char *path, DWORD access, DWORD creation, DWORD 
 
 static HANDLE handle_of(int file)
 {
-    return file < 0 ? INVALID_HANDLE_VALUE : (HANDLE)_get_osfhandle(file);
+    if (file < 0)
+        return INVALID_HANDLE_VALUE;
+    return (HANDLE)_get_osfhandle(file);
 }
 
 static OVERLAPPED position_of(uint64_t at)
@@ -138,7 +142,11 @@ int lii_os_open(const char *path, int flags, unsigned mode)
 
 int lii_os_close(int file)
 {
-    return file < 0 ? -EBADF : _close(file) == 0 ? 0 : -errno;
+    if (file < 0)
+        return -EBADF;
+    if (_close(file) == 0)
+        return 0;
+    return -errno;
 }
 
 int64_t lii_os_pread(int file, void *data, size_t len, uint64_t at)
@@ -148,7 +156,9 @@ int64_t lii_os_pread(int file, void *data, size_t len, uint64_t at)
 
     if (ReadFile(handle_of(file), data, len < TRANSFER_MAX ? (DWORD)len : TRANSFER_MAX, &n, &position))
         return n;
-    return GetLastError() == ERROR_HANDLE_EOF ? 0 : last_failure();
+    if (GetLastError() != ERROR_HANDLE_EOF)
+        return last_failure();
+    return 0;
 }
 
 int64_t lii_os_pwrite(int file, const void *data, size_t len, uint64_t at)
@@ -156,9 +166,9 @@ int64_t lii_os_pwrite(int file, const void *data, size_t len, uint64_t at)
     OVERLAPPED position = position_of(at);
     DWORD n = 0;
 
-    return WriteFile(handle_of(file), data, len < TRANSFER_MAX ? (DWORD)len : TRANSFER_MAX, &n, &position)
-               ? (int64_t)n
-               : last_failure();
+    if (!WriteFile(handle_of(file), data, len < TRANSFER_MAX ? (DWORD)len : TRANSFER_MAX, &n, &position))
+        return last_failure();
+    return (int64_t)n;
 }
 
 int lii_os_truncate(int file, uint64_t len)
@@ -215,7 +225,8 @@ int lii_os_name_exists(const char *path)
 
 int lii_os_chmod(const char *path, unsigned mode)
 {
-    (void)path, (void)mode;
+    (void)path;
+    (void)mode;
     return 0;
 }
 
@@ -253,7 +264,9 @@ int lii_os_mkdir(const char *path, unsigned mode)
 /* SQLite does not follow symbolic links on Windows, and this function exists to do what SQLite does. */
 int lii_os_readlink(const char *path, char *out, size_t size)
 {
-    (void)path, (void)out, (void)size;
+    (void)path;
+    (void)out;
+    (void)size;
     return -ENOTSUP;
 }
 
@@ -281,7 +294,8 @@ int lii_os_list(const char *folder, void (*each)(void *user, const char *name), 
 int lii_os_resolve(const char *path, char *out, size_t size)
 {
     HANDLE handle = open_handle(path, FILE_READ_ATTRIBUTES, OPEN_EXISTING, 0);
-    wchar_t wide[WIDE_SIZE], *from = wide;
+    wchar_t wide[WIDE_SIZE];
+    wchar_t *from = wide;
     DWORD len;
 
     if (handle == INVALID_HANDLE_VALUE)
@@ -309,7 +323,8 @@ int lii_os_is_absolute(const char *path)
 
 const char *lii_os_last_separator(const char *path)
 {
-    const char *slash = strrchr(path, '/'), *backslash = strrchr(slash ? slash : path, '\\');
+    const char *slash = strrchr(path, '/');
+    const char *backslash = strrchr(slash ? slash : path, '\\');
 
     return backslash ? backslash : slash;
 }
@@ -335,7 +350,9 @@ void lii_os_start_sync(int file)
 
 int lii_os_reserve(int file, uint64_t at, uint64_t len)
 {
-    (void)file, (void)at, (void)len;
+    (void)file;
+    (void)at;
+    (void)len;
     return -ENOTSUP;
 }
 
@@ -431,7 +448,8 @@ uint64_t lii_os_peak_bytes(void)
 char *lii_os_variable(const char *name)
 {
     enum { VALUE_SIZE = 32768 };
-    wchar_t wide_name[WIDE_SIZE], *value = calloc(VALUE_SIZE, sizeof *value);
+    wchar_t wide_name[WIDE_SIZE];
+    wchar_t *value = calloc(VALUE_SIZE, sizeof *value);
     char *copy = NULL;
     int size;
 

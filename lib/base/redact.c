@@ -82,14 +82,18 @@ static size_t shown_at(const char *text, size_t at, li_slice secret, int has_del
         return n;
     for (n = 0; is_word_byte(text[at + n]);)
         n++;
-    return has_delimiter && n > 0 && has_word(secret, text + at, n, text[at + n] == '\0' && n > MASK) ? n : 0;
+    if (has_delimiter && n > 0 && has_word(secret, text + at, n, text[at + n] == '\0' && n > MASK))
+        return n;
+    return 0;
 }
 
 static void hide(char *text, size_t size, li_slice uri, size_t from, size_t to)
 {
     li_slice secret = lii_piece(uri.ptr + from, to - from);
     int has_delimiter = find(secret, 0, "@/?#:,;&=[]' \t\r\n") < secret.len;
-    size_t at = 0, len = strlen(text), n, rest;
+    size_t at = 0;
+    size_t len = strlen(text);
+    size_t n, rest;
 
     while (secret.len > 0 && at < len) {
         n = shown_at(text, at, secret, has_delimiter);
@@ -115,18 +119,23 @@ static void hide(char *text, size_t size, li_slice uri, size_t from, size_t to)
 static size_t after_scheme(li_slice uri)
 {
     const char *mark = lii_memmem(uri.ptr, uri.len, "://", 3);
-    size_t end = mark ? (size_t)(mark - uri.ptr) : 0, at = end;
+    size_t end = mark ? (size_t)(mark - uri.ptr) : 0;
+    size_t at = end;
 
     while (at > 0 && is_name_byte(uri.ptr[at - 1]))
         at--;
-    return mark && find(uri, 0, "@") > end && (at == 0 || is_one_of(uri.ptr[at - 1], "= \"'")) ? end + 3 : 0;
+    if (mark && find(uri, 0, "@") > end && (at == 0 || is_one_of(uri.ptr[at - 1], "= \"'")))
+        return end + 3;
+    return 0;
 }
 
 /* The password ends at the last @. Without an @, "SCHEME://USER:PASSWORD" is recognized by a port that is not a
  * number. */
 static void hide_password(char *text, size_t size, li_slice uri)
 {
-    size_t start = after_scheme(uri), colon = find(uri, start, ":"), end = uri.len;
+    size_t start = after_scheme(uri);
+    size_t colon = find(uri, start, ":");
+    size_t end = uri.len;
 
     while (end > colon && uri.ptr[end - 1] != '@')
         end--;
@@ -141,7 +150,8 @@ static void hide_password(char *text, size_t size, li_slice uri)
 
 static int contains(li_slice name, const char *part)
 {
-    size_t i, len = strlen(part);
+    size_t i;
+    size_t len = strlen(part);
 
     for (i = 0; i + len <= name.len; i++)
         if (strncasecmp(name.ptr + i, part, len) == 0)
@@ -183,7 +193,8 @@ static size_t end_of_value(li_slice uri, size_t at, const char *separators)
 
 static void hide_parameters(char *text, size_t size, li_slice uri)
 {
-    size_t at = 0, end, value;
+    size_t at = 0;
+    size_t end, value;
 
     while (at < uri.len) {
         end = end_of_name(uri, at);

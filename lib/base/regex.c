@@ -19,7 +19,8 @@ void lii_byte_set_invert(lii_byte_set *set)
 
 int lii_byte_set_add_class(lii_byte_set *set, char letter)
 {
-    int lower = letter | 0x20, i;
+    int lower = letter | 0x20;
+    int i;
     const char *ranges = lower == 'd' ? "09" : lower == 's' ? "\t\r  " : lower == 'w' ? "09azAZ__" : NULL;
     lii_byte_set class = { { 0, 0, 0, 0 } };
 
@@ -35,7 +36,9 @@ int lii_byte_set_add_class(lii_byte_set *set, char letter)
 /* Consumes a byte, or with is_utf8 a character. */
 static uint32_t next_character(const lii_regex *regex, li_slice text, size_t *at)
 {
-    return regex->is_utf8 ? lii_utf8_next(text.ptr, text.len, at) : (unsigned char)text.ptr[(*at)++];
+    if (!regex->is_utf8)
+        return (unsigned char)text.ptr[(*at)++];
+    return lii_utf8_next(text.ptr, text.len, at);
 }
 
 static int takes(const lii_regex *regex, const lii_regex_step *step, unsigned char first_byte, uint32_t character)
@@ -86,7 +89,8 @@ static int follow(matcher *m, uint32_t first)
 
 int lii_regex_matches(const lii_regex *regex, li_slice text, uint32_t *scratch)
 {
-    size_t n_steps = regex->n_steps, at = 0;
+    size_t n_steps = regex->n_steps;
+    size_t at = 0;
     matcher m = { regex->steps, scratch, scratch + 3 * n_steps, scratch + n_steps, 0, 1, text.len == 0 };
     uint32_t *spare = scratch + 2 * n_steps;
 
@@ -95,7 +99,10 @@ int lii_regex_matches(const lii_regex *regex, li_slice text, uint32_t *scratch)
         return 1;
     while (at < text.len && (m.n_waiting > 0 || regex->is_search)) {
         unsigned char c = (unsigned char)text.ptr[at];
-        uint32_t *now = m.waiting, n_now = m.n_waiting, character = next_character(regex, text, &at), i;
+        uint32_t *now = m.waiting;
+        uint32_t n_now = m.n_waiting;
+        uint32_t character = next_character(regex, text, &at);
+        uint32_t i;
 
         m.waiting = spare;
         spare = now;
@@ -167,16 +174,21 @@ static void add_paths(finder *f, uint32_t first, uint32_t *slots)
 int lii_regex_find(const lii_regex *regex, li_slice text, size_t from, uint32_t slots[2 * LII_REGEX_GROUPS],
                    uint32_t *scratch, int64_t *budget)
 {
-    size_t n = regex->n_steps, n_slots = 2 * (size_t)regex->n_groups;
-    uint32_t *first = scratch + 5 * n + 2, *spare = first + n * (1 + n_slots), start[2 * LII_REGEX_GROUPS];
+    size_t n = regex->n_steps;
+    size_t n_slots = 2 * (size_t)regex->n_groups;
+    uint32_t *first = scratch + 5 * n + 2;
+    uint32_t *spare = first + n * (1 + n_slots);
+    uint32_t start[2 * LII_REGEX_GROUPS];
     finder f = { regex, from, text.len, n_slots, scratch, scratch + n, first, first, budget };
-    int is_found = 0, is_at_end;
+    int is_found = 0;
+    int is_at_end;
 
     memset(f.seen, 0, n * sizeof *f.seen);
     memset(start, 0xFF, sizeof start);
     *budget -= (int64_t)n / 8;
     do {
-        uint32_t *path = f.waiting, *end, character;
+        uint32_t *path = f.waiting;
+        uint32_t *end, character;
         unsigned char c;
 
         start[0] = (uint32_t)f.at;

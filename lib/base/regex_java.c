@@ -256,8 +256,11 @@ static unsigned open_fork(reader *r, unsigned previous)
 
 static void read_counted(reader *r)
 {
-    const char *begin = r->c, *end;
-    unsigned first = r->n, n_groups = r->n_groups, fork = 0;
+    const char *begin = r->c;
+    const char *end;
+    unsigned first = r->n;
+    unsigned n_groups = r->n_groups;
+    unsigned fork = 0;
     int least, most, is_lazy, i;
 
     read_atom(r, begin, n_groups);
@@ -347,7 +350,9 @@ li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int
     if (*scratch)
         return LI_OK;
     lii_regex_free(allocator, regex, NULL);
-    return r.status == LI_OK ? LI_E_NOMEM : r.status;
+    if (r.status == LI_OK)
+        return LI_E_NOMEM;
+    return r.status;
 }
 
 void lii_regex_free(const li_allocator *allocator, lii_regex *regex, uint32_t *scratch)

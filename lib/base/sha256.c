@@ -24,8 +24,15 @@ static uint32_t rotate(uint32_t x, int n)
 
 static void add_block(uint32_t state[8], const uint8_t *p)
 {
-    uint32_t w[64], a = state[0], b = state[1], c = state[2], d = state[3], e = state[4], f = state[5], g = state[6],
-                    h = state[7];
+    uint32_t w[64];
+    uint32_t a = state[0];
+    uint32_t b = state[1];
+    uint32_t c = state[2];
+    uint32_t d = state[3];
+    uint32_t e = state[4];
+    uint32_t f = state[5];
+    uint32_t g = state[6];
+    uint32_t h = state[7];
     int i;
 
     for (i = 0; i < 16; i++, p += 4)
@@ -38,10 +45,23 @@ static void add_block(uint32_t state[8], const uint8_t *p)
                       w[i];
         uint32_t t2 = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + ((a & b) ^ (a & c) ^ (b & c));
 
-        h = g, g = f, f = e, e = d + t1, d = c, c = b, b = a, a = t1 + t2;
+        h = g;
+        g = f;
+        f = e;
+        e = d + t1;
+        d = c;
+        c = b;
+        b = a;
+        a = t1 + t2;
     }
-    state[0] += a, state[1] += b, state[2] += c, state[3] += d, state[4] += e, state[5] += f, state[6] += g,
-        state[7] += h;
+    state[0] += a;
+    state[1] += b;
+    state[2] += c;
+    state[3] += d;
+    state[4] += e;
+    state[5] += f;
+    state[6] += g;
+    state[7] += h;
 }
 
 void lii_sha256(const void *data, size_t len, uint8_t digest[LII_SHA256_SIZE])
@@ -49,7 +69,9 @@ void lii_sha256(const void *data, size_t len, uint8_t digest[LII_SHA256_SIZE])
     uint32_t state[8] = {
         0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19
     };
-    size_t rest = len % BLOCK, padded = rest < BLOCK - 8 ? BLOCK : 2 * BLOCK, i;
+    size_t rest = len % BLOCK;
+    size_t padded = rest < BLOCK - 8 ? BLOCK : 2 * BLOCK;
+    size_t i;
     uint8_t tail[2 * BLOCK] = { 0 };
 
     for (i = 0; i < len - rest; i += BLOCK)

@@ -166,7 +166,8 @@ static int print_head(const request *r)
 
 static int show(const request *r)
 {
-    int is_export = strcmp(r->words[0], "export") == 0, status;
+    int is_export = strcmp(r->words[0], "export") == 0;
+    int status;
     lii_buf history;
 
     status = read_history(r, &history);
@@ -175,7 +176,9 @@ static int show(const request *r)
     else if (status == CLI_OK && (status = print_head(r)) == CLI_OK)
         status = cli_time_line(history.data, history.len);
     lii_buf_fini(&history);
-    return status == CLI_OK ? cli_flush("durable") : status;
+    if (status != CLI_OK)
+        return status;
+    return cli_flush("durable");
 }
 
 /* ---- stop, pause, resume, answer, replay */
@@ -196,7 +199,8 @@ static char *write_error(const char *message, size_t *len)
 
 static int send(const request *r)
 {
-    int is_answer = strcmp(r->words[0], "answer") == 0, status;
+    int is_answer = strcmp(r->words[0], "answer") == 0;
+    int status;
     const char *what = !is_answer ? r->words[0] : r->error ? "fail" : r->is_heartbeat ? "heartbeat" : "succeed";
     size_t len = r->payload ? strlen(r->payload) : 0;
     char *body = r->error ? write_error(r->error, &len) : NULL;
@@ -247,7 +251,8 @@ static int replay(const request *r)
 static int read_arn(request *r)
 {
     static const char behind[] = ":/durable-execution/";
-    const char *word = r->words[1], *lost = strstr(word, behind);
+    const char *word = r->words[1];
+    const char *lost = strstr(word, behind);
 
     if (strncmp(word, "arn:", 4) != 0)
         return cli_fail("durable", "%s is not an execution ARN; run `lambdainvoke durable list` to see the ARNs", word);

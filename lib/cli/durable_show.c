@@ -34,7 +34,9 @@ typedef struct line {
 
 static double number(lii_json_value v)
 {
-    return v.type == LII_JSON_NUMBER ? strtod(v.ptr, NULL) : 0;
+    if (v.type != LII_JSON_NUMBER)
+        return 0;
+    return strtod(v.ptr, NULL);
 }
 
 /* Types of events are made of a kind of operations and what happened to one. */
@@ -48,8 +50,10 @@ static const struct {
 
 static operation *find(line *l, lii_json_value event, const char *kind)
 {
-    lii_json_value id = cli_member(event, "Id"), parent = cli_member(event, "ParentId");
-    operation *o = lii_table_get(&l->by_id, id.ptr, id.len), *above;
+    lii_json_value id = cli_member(event, "Id");
+    lii_json_value parent = cli_member(event, "ParentId");
+    operation *o = lii_table_get(&l->by_id, id.ptr, id.len);
+    operation *above;
 
     if (o || id.type != LII_JSON_STRING)
         return o;
@@ -62,10 +66,12 @@ static operation *find(line *l, lii_json_value event, const char *kind)
     o->kind = kind;
     o->start = number(cli_member(event, "EventTimestamp"));
     o->depth = above ? above->depth + 1 : 0;
-    l->deepest = o->depth > l->deepest ? o->depth : l->deepest;
+    if (o->depth > l->deepest)
+        l->deepest = o->depth;
     if (lii_table_put(&l->by_id, id.ptr, id.len, o, NULL) != LI_OK)
         return NULL;
-    above = above ? above : &l->top;
+    if (!above)
+        above = &l->top;
     *(above->last_inside ? &above->last_inside->next : &above->inside) = o;
     above->last_inside = o;
     l->n++;
@@ -77,13 +83,16 @@ static void take(line *l, lii_json_value event)
     char type[64], name[80];
     lii_json_value details, retry;
     operation *o = NULL;
-    size_t len = lii_json_text(cli_member(event, "EventType"), type, sizeof type - 1), i;
-    double at = number(cli_member(event, "EventTimestamp")), seconds;
+    size_t len = lii_json_text(cli_member(event, "EventType"), type, sizeof type - 1);
+    size_t i;
+    double at = number(cli_member(event, "EventTimestamp"));
+    double seconds;
 
     type[len < sizeof type ? len : 0] = '\0';
     snprintf(name, sizeof name, "%sDetails", type);
     details = cli_member(event, name);
-    l->last = at > l->last ? at : l->last;
+    if (at > l->last)
+        l->last = at;
     if (l->start == 0)
         l->start = at;
     if (strncmp(type, "Execution", 9) == 0) {
@@ -99,12 +108,18 @@ static void take(line *l, lii_json_value event)
             o = find(l, event, kinds[i].shown);
     if (!o)
         return;
-    o->state = strstr(type, "Succeeded")   ? "done"
-               : strstr(type, "Failed")    ? "failed"
-               : strstr(type, "TimedOut")  ? "timed out"
-               : strstr(type, "Stopped")   ? "stopped"
-               : strstr(type, "Cancelled") ? "cancelled"
-                                           : "";
+    if (strstr(type, "Succeeded"))
+        o->state = "done";
+    else if (strstr(type, "Failed"))
+        o->state = "failed";
+    else if (strstr(type, "TimedOut"))
+        o->state = "timed out";
+    else if (strstr(type, "Stopped"))
+        o->state = "stopped";
+    else if (strstr(type, "Cancelled"))
+        o->state = "cancelled";
+    else
+        o->state = "";
     retry = cli_member(details, "RetryDetails");
     seconds = number(cli_member(retry, "NextAttemptDelaySeconds")) +
               number(cli_member(details, o->kind[0] == 'w' ? "Duration" : "Timeout"));
@@ -141,14 +156,22 @@ static int column(const line *l, double at)
     double whole = l->end - l->start;
     int c = whole > 0 ? (int)((at - l->start) / whole * BAR) : 0;
 
-    return c < 0 ? 0 : c >= BAR ? BAR - 1 : c;
+    if (c < 0)
+        return 0;
+    if (c >= BAR)
+        return BAR - 1;
+    return c;
 }
 
 /* # ran, - slept, . will sleep, x ended badly */
 static void print_bar(const line *l, const operation *o)
 {
-    double known = o->end > 0 ? o->end : l->last, end = o->due > known && !l->is_over ? o->due : known;
-    int first = column(l, o->start), last = column(l, known), until = column(l, end), i;
+    double known = o->end > 0 ? o->end : l->last;
+    double end = o->due > known && !l->is_over ? o->due : known;
+    int first = column(l, o->start);
+    int last = column(l, known);
+    int until = column(l, end);
+    int i;
     char sign = o->kind[0] == 'w' || strcmp(o->kind, "callback") == 0 ? '-' : '#';
     char bar[BAR + 1];
 
@@ -197,7 +220,8 @@ static void print_error(lii_json_value error, int most)
 {
     enum { UUID = 36, LONG = 60 };
     static const char id[] = "\"RequestId: ";
-    lii_json_value message = cli_member(error, "ErrorMessage"), type = cli_member(error, "ErrorType");
+    lii_json_value message = cli_member(error, "ErrorMessage");
+    lii_json_value type = cli_member(error, "ErrorType");
     const uint32_t n = sizeof id - 1 + UUID;
 
     if (message.len > n + 1 && memcmp(message.ptr, id, sizeof id - 1) == 0 && message.ptr[n] == ' ') {
@@ -216,7 +240,9 @@ static int print_errors(const line *l)
     enum { MOST = 5 };
     lii_json_value last = cli_member(l->error, "ErrorMessage");
     const operation *said[MOST] = { NULL };
-    size_t i, n = 0, all;
+    size_t i;
+    size_t n = 0;
+    size_t all;
 
     for (i = l->n; i-- > 0 && n < MOST;) {
         lii_json_value message = cli_member(l->operations[i].error, "ErrorMessage");
@@ -299,7 +325,9 @@ static void print(const line *l)
 int cli_time_line(const char *history, size_t len)
 {
     lii_json_value events, key, event;
-    size_t at = 0, n = 0, i;
+    size_t at = 0;
+    size_t n = 0;
+    size_t i;
     line l;
 
     memset(&l, 0, sizeof l);

@@ -50,14 +50,17 @@ int cli_history_end(lii_buf *out, lii_json_value next)
         lii_buf_add(out, next.ptr, next.len);
     }
     lii_buf_add_z(out, "}\n");
-    return out->status == LI_OK ? CLI_OK : cli_fail(command, "out of memory");
+    if (out->status != LI_OK)
+        return cli_fail(command, "out of memory");
+    return CLI_OK;
 }
 
 /* A page; or an array of pages, as `jq -s` makes it, or of events, as --query Events does. 0: it is something else. */
 static int add_document(lii_buf *out, lii_json_value document, lii_json_value *next)
 {
     lii_json_value key, one;
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
 
     if (document.type != LII_JSON_ARRAY)
         return cli_history_add(out, document, next);
@@ -87,7 +90,8 @@ static int join(const char *name, const char *text, size_t len, lii_buf *out)
 {
     lii_json_value next = { NULL, 0, LII_JSON_NONE };
     lii_json_error wrong;
-    size_t at = strspn(text, " \t\r\n"), n;
+    size_t at = strspn(text, " \t\r\n");
+    size_t n;
 
     if (at >= len)
         return cli_fail(command, "%s is empty", name);

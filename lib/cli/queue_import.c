@@ -44,13 +44,19 @@ static uint64_t now_ms(void *engine)
 
 static void wake(void *engine, uint32_t lane)
 {
-    (void)engine, (void)lane;
+    (void)engine;
+    (void)lane;
 }
 
 static li_status key_told(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id,
                           uint64_t accepted_ms)
 {
-    (void)engine, (void)lane, (void)key, (void)key_len, (void)id, (void)accepted_ms;
+    (void)engine;
+    (void)lane;
+    (void)key;
+    (void)key_len;
+    (void)id;
+    (void)accepted_ms;
     return LI_OK;
 }
 
@@ -108,7 +114,8 @@ static void know_lane(void *user, uint32_t lane, const char *name, size_t name_l
 {
     importer *m = user;
 
-    (void)name, (void)name_len;
+    (void)name;
+    (void)name_len;
     m->queue.ops->each(m->queue.self, lane, know_event, m);
 }
 
@@ -216,7 +223,8 @@ static li_status put_events(importer *m)
  * none. */
 static int read_bytes(importer *m, lii_json_value object, const char *name, size_t *at, size_t *len)
 {
-    lii_json_value text = lii_json_get(object, name, strlen(name)), digits;
+    lii_json_value text = lii_json_get(object, name, strlen(name));
+    lii_json_value digits;
     char name_64[32];
 
     snprintf(name_64, sizeof name_64, "%sBase64", name);
@@ -282,7 +290,8 @@ static int take_event(importer *m, lii_json_value event)
 
 static void seen(void *user, const char *data, size_t len)
 {
-    (void)data, (void)len;
+    (void)data;
+    (void)len;
     *(int *)user = 1;
 }
 
@@ -333,7 +342,9 @@ static int take_line(void *user, const char *line, size_t len, size_t line_numbe
                         bad.reason ? bad.reason : "a required field is missing or invalid");
     if (m->status == LI_OK && (m->n == AT_ONCE || m->bytes.len > 8 << 20))
         m->status = put_events(m);
-    return m->status == LI_OK ? CLI_OK : cli_fail("queue", "%s", m->err.text[0] ? m->err.text : li_strerror(m->status));
+    if (m->status != LI_OK)
+        return cli_fail("queue", "%s", m->err.text[0] ? m->err.text : li_strerror(m->status));
+    return CLI_OK;
 }
 
 static li_status attach(importer *m, const char *uri)

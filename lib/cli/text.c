@@ -45,12 +45,14 @@ static int measure(const char *p, size_t n, size_t *len)
 /* How much of a text fits; *columns: how many it then takes. */
 static size_t fit(const char *text, size_t len, int most, int *columns)
 {
-    size_t at = 0, n;
+    size_t at = 0;
+    size_t n;
     int wide;
 
     for (*columns = 0; at < len; at += n, *columns += wide) {
         wide = measure(text + at, len - at, &n);
-        wide = wide < 0 ? 1 : wide;
+        if (wide < 0)
+            wide = 1;
         if (*columns + wide > most)
             break;
     }
@@ -79,7 +81,8 @@ static char *plain(lii_json_value text, size_t *len)
 
 void cli_tame(char *text)
 {
-    size_t len = strlen(text), at, n;
+    size_t len = strlen(text);
+    size_t at, n;
 
     for (at = 0; at < len; at += n)
         if (measure(text + at, len - at, &n) < 0 && text[at] != '\n')
@@ -88,7 +91,9 @@ void cli_tame(char *text)
 
 void cli_print_text(lii_json_value text, int width)
 {
-    int most = width < 0 ? -width : width, columns, digits = 0;
+    int most = width < 0 ? -width : width;
+    int columns;
+    int digits = 0;
     size_t len, n;
     char *out = plain(text, &len);
 
@@ -111,7 +116,8 @@ void cli_print_text(lii_json_value text, int width)
  * begins. */
 static size_t line_of(const char *text, size_t len, int room, size_t *next)
 {
-    size_t end = 0, n;
+    size_t end = 0;
+    size_t n;
     int columns;
 
     while (end < len && text[end] != '\n')

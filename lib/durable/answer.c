@@ -47,9 +47,10 @@ static lii_live *open_operation(lii_durables *r, li_slice callback, int8_t type,
         return l;
     if (l)
         lii_live_close(l);
-    *status = l || *status == LI_E_NOT_FOUND
-                  ? no_callback(callback, err)
-                  : lii_fail(err, *status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(*status));
+    if (l || *status == LI_E_NOT_FOUND)
+        *status = no_callback(callback, err);
+    else
+        *status = lii_fail(err, *status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(*status));
     return NULL;
 }
 
@@ -95,7 +96,9 @@ li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t c
 {
     static const int32_t kinds[] = { 0, LI_DURABLE_CALLBACK_SUCCEEDED, LI_DURABLE_CALLBACK_FAILED,
                                      LII_EVENT_HEARTBEAT };
-    li_slice id = lii_slice(callback_id, callback_id_len), given = lii_slice(data, len), none = { NULL, 0 };
+    li_slice id = lii_slice(callback_id, callback_id_len);
+    li_slice given = lii_slice(data, len);
+    li_slice none = { NULL, 0 };
     lii_durables *r = lii_durables_get(engine);
 
     if (!r || what < LI_DURABLE_SUCCEED || what > LI_DURABLE_HEARTBEAT)

@@ -177,19 +177,26 @@ static call *call_new(const lii_live *live, const lii_operation *o, const lii_bu
 /* What Invoke would have said (DUR-82). */
 static const char *code_of(li_status status)
 {
-    return status == LI_E_NOT_FOUND                              ? "ResourceNotFoundException"
-           : status == LI_E_INVALID || status == LI_E_VALIDATION ? "InvalidParameterValueException"
-           : status == LI_E_JSON                                 ? "InvalidRequestContentException"
-           : status == LI_E_TOO_LARGE                            ? "RequestEntityTooLargeException"
-           : status == LI_E_THROTTLED || status == LI_E_FULL     ? "TooManyRequestsException"
-           : status == LI_E_RECURSION                            ? "RecursiveInvocationException"
-                                                                 : "ServiceException";
+    if (status == LI_E_NOT_FOUND)
+        return "ResourceNotFoundException";
+    if (status == LI_E_INVALID || status == LI_E_VALIDATION)
+        return "InvalidParameterValueException";
+    if (status == LI_E_JSON)
+        return "InvalidRequestContentException";
+    if (status == LI_E_TOO_LARGE)
+        return "RequestEntityTooLargeException";
+    if (status == LI_E_THROTTLED || status == LI_E_FULL)
+        return "TooManyRequestsException";
+    if (status == LI_E_RECURSION)
+        return "RecursiveInvocationException";
+    return "ServiceException";
 }
 
 static void answered(void *user, li_status status, const li_invoke_result *result, const li_error *err)
 {
     call *c = user;
-    li_slice payload = { NULL, 0 }, error = { NULL, 0 };
+    li_slice payload = { NULL, 0 };
+    li_slice error = { NULL, 0 };
     char missing[sizeof((li_error *)0)->subject + 40] = "";
     lii_json_writer w;
     lii_buf text;
@@ -289,8 +296,8 @@ static li_status invoke_durable(lii_live *live, const lii_operation *o, li_slice
         return LI_E_INVALID;
     there = lii_live_open(r, &id, &status);
     if (there) {
-        int has_ended = there->x.status != LI_DURABLE_RUNNING,
-            is_refused = there->is_beginning || lii_was_refused(&there->x);
+        int has_ended = there->x.status != LI_DURABLE_RUNNING;
+        int is_refused = there->is_beginning || lii_was_refused(&there->x);
         /* whoever began it takes it back, unless that was in another life, or at a host that has died */
         int is_left = is_refused && !there->is_beginning &&
                       (!r->host[0] || li_engine_now_ms(r->engine) >= there->x.end_ms + LII_YOUNG_MS);
@@ -318,12 +325,17 @@ static li_status invoke_durable(lii_live *live, const lii_operation *o, li_slice
     options.client_context = o->called->context;
     status = lii_durable_begin(r, &id, parent, o->called->target, o->called->input, &options, NULL, err);
     /* another host has begun it; or somebody looks still at the one that was taken back */
-    return status != LI_E_CONFLICT ? status : r->host[0] ? LI_OK : LI_E_BUSY;
+    if (status != LI_E_CONFLICT)
+        return status;
+    if (!r->host[0])
+        return LI_E_BUSY;
+    return LI_OK;
 }
 
 lii_operation *lii_call_next(const lii_execution *x, uint32_t from)
 {
-    lii_operation *o, *found = NULL;
+    lii_operation *o;
+    lii_operation *found = NULL;
 
     for (o = x->open; o; o = o->next_open)
         if (o->type == LII_TYPE_CHAINED_INVOKE && !o->is_called && o->number >= from &&
@@ -334,7 +346,9 @@ lii_operation *lii_call_next(const lii_execution *x, uint32_t from)
 
 static void ignore(void *user, const char *data, size_t len)
 {
-    (void)user, (void)data, (void)len;
+    (void)user;
+    (void)data;
+    (void)len;
 }
 
 /* Whether this host may invoke the function. Of several that share the execution one writes down that it does, and the
@@ -378,8 +392,8 @@ static call *next_call(lii_live *live, lii_operation *out, lii_buf *trace, int *
         }
     }
     if (c) {
-        li_slice own = found->called->trace,
-                 last = live->trace.len > 0 ? lii_slice(live->trace.data, live->trace.len) : live->x.trace;
+        li_slice own = found->called->trace;
+        li_slice last = live->trace.len > 0 ? lii_slice(live->trace.data, live->trace.len) : live->x.trace;
 
         *out = *found;
         lii_buf_clear(trace);
@@ -409,8 +423,10 @@ static void invoke_all(lii_timer *timer)
         li_slice chain = lii_slice(trace.len > 0 ? trace.data : NULL, trace.len);
         li_error err = LI_ERROR_INIT;
 
-        status = o.called->arn.ptr ? invoke_durable(live, &o, lii_slice(c->id, LI_Z), chain, &err)
-                                   : invoke_plain(c, &o, chain, &err);
+        if (o.called->arn.ptr)
+            status = invoke_durable(live, &o, lii_slice(c->id, LI_Z), chain, &err);
+        else
+            status = invoke_plain(c, &o, chain, &err);
         if (status != LI_OK)
             answered(c, status, NULL, &err);
         else if (o.called->arn.ptr)

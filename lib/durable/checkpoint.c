@@ -25,13 +25,19 @@ static lii_json_value get(lii_json_value object, const char *name)
  * refused. */
 static lii_json_value take(reader *r, lii_json_value object, const char *name, int32_t type)
 {
-    lii_json_value v = get(object, name), none = { NULL, 0, LII_JSON_NONE };
+    lii_json_value v = get(object, name);
+    lii_json_value none = { NULL, 0, LII_JSON_NONE };
 
     if (v.type == type)
         return v;
     if (v.type != LII_JSON_NONE && v.type != LII_JSON_NULL) {
         r->wrong = name;
-        r->wanted = type == LII_JSON_STRING ? "a string" : type == LII_JSON_NUMBER ? "a whole number" : "an object";
+        if (type == LII_JSON_STRING)
+            r->wanted = "a string";
+        else if (type == LII_JSON_NUMBER)
+            r->wanted = "a whole number";
+        else
+            r->wanted = "an object";
     }
     return none;
 }
@@ -92,7 +98,8 @@ static void take_update(reader *r, lii_json_value given, lii_update *u)
     static const char *const seconds_of[] = {
         "", "NextAttemptDelaySeconds", "WaitSeconds", "TimeoutSeconds", "TimeoutSeconds", "", ""
     };
-    lii_json_value options, error = take(r, given, "Error", LII_JSON_OBJECT);
+    lii_json_value options;
+    lii_json_value error = take(r, given, "Error", LII_JSON_OBJECT);
 
     u->type = take_name(get(given, "Type"), lii_operation_names);
     u->action = take_name(get(given, "Action"), lii_action_names);
@@ -124,7 +131,8 @@ static void take_update(reader *r, lii_json_value given, lii_update *u)
 static li_status read_updates(reader *r, li_slice json, li_error *err)
 {
     lii_json_value all, key, value;
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
     li_status status;
 
     if (!json.ptr)
@@ -140,9 +148,9 @@ static li_status read_updates(reader *r, li_slice json, li_error *err)
         return lii_no_memory(err, "a checkpoint");
     for (at = 0; r->n < n && lii_json_next(all, &at, &key, &value); r->n++)
         take_update(r, value, &r->updates[r->n]);
-    return r->wrong ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s of an update must be %s.", r->wrong,
-                               r->wanted)
-                    : LI_OK;
+    if (r->wrong)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s of an update must be %s.", r->wrong, r->wanted);
+    return LI_OK;
 }
 
 /* ---- names that only this side can give: of callbacks, and of executions that will be */
@@ -170,7 +178,8 @@ static li_status name_targets(lii_live *l, reader *r, char **block, li_error *er
 {
     enum { ID_MOST = 200, ROOM = LI_DURABLE_ARN_SIZE + 24 };
     li_status status;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     for (i = 0; i < r->n; i++)
         n += r->updates[i].type == LII_TYPE_CALLBACK || r->updates[i].type == LII_TYPE_CHAINED_INVOKE;

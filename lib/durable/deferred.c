@@ -105,7 +105,8 @@ static void look(lii_timer *timer)
 {
     lii_deferred *l = timer->user;
     uint64_t age_ms = 0;
-    int is_waited_for = 0, has_ended;
+    int is_waited_for = 0;
+    int has_ended;
     li_status status;
     lii_live *live = lii_live_open(l->registry, &l->id, &status);
 

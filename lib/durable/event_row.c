@@ -54,7 +54,8 @@ static size_t most_of(const li_durable_event *e)
 
 static char *write_row(char *at, const li_durable_event *e)
 {
-    const li_slice *text = texts_of(e), *end = text + TEXTS;
+    const li_slice *text = texts_of(e);
+    const li_slice *end = text + TEXTS;
 
     while (end > text && !end[-1].ptr)
         end--;
@@ -81,7 +82,8 @@ static char *write_row(char *at, const li_durable_event *e)
 
 int lii_event_row_read(li_slice row, li_durable_event *e)
 {
-    const char *at = row.ptr, *end = row.ptr + row.len;
+    const char *at = row.ptr;
+    const char *end = row.ptr + row.len;
     li_slice *text = texts_of(e);
     uint64_t numbers[NUMBERS], len, n;
     int i;
@@ -109,12 +111,15 @@ int lii_event_row_read(li_slice row, li_durable_event *e)
         *text = lii_slice(at, (size_t)len - 1);
         at += len - 1;
     }
-    return n == 0 && at == end ? 0 : -1;
+    if (n == 0 && at == end)
+        return 0;
+    return -1;
 }
 
 int lii_event_row_look(li_slice row, uint32_t *flags, li_slice *id)
 {
-    const char *at = row.ptr + 1, *end = row.ptr + row.len;
+    const char *at = row.ptr + 1;
+    const char *end = row.ptr + row.len;
     uint64_t n = 0;
     int i;
 
@@ -133,7 +138,8 @@ int lii_event_row_look(li_slice row, uint32_t *flags, li_slice *id)
 /* An event that was written as this row has its texts there. */
 void lii_event_point_texts(li_durable_event *e, li_slice row)
 {
-    li_slice *first = texts_of(e), *text = first + TEXTS;
+    li_slice *first = texts_of(e);
+    li_slice *text = first + TEXTS;
     const char *end = row.ptr + row.len;
     size_t n;
 

@@ -75,5 +75,7 @@ lii_live *lii_expected_locked(lii_durables *r, const li_id *id)
 {
     lii_live *l = live_of(r->expected);
 
-    return r->expected != &r->turns && memcmp(&l->id, id, sizeof *id) == 0 ? l : NULL;
+    if (r->expected != &r->turns && memcmp(&l->id, id, sizeof *id) == 0)
+        return l;
+    return NULL;
 }

@@ -156,9 +156,12 @@ static void look(call *c, lii_operation *o)
     c->verdict = LI_PENDING;
     if (o && !o->is_open) {
         c->verdict = o->state == LII_IS_SUCCEEDED ? LI_DONE : LI_FAILED;
-        c->said = o->state == LII_IS_SUCCEEDED ? o->result
-                  : o->error.ptr               ? o->error
-                                               : LII_S("{\"ErrorType\":\"Error\"}");
+        if (o->state == LII_IS_SUCCEEDED)
+            c->said = o->result;
+        else if (o->error.ptr)
+            c->said = o->error;
+        else
+            c->said = LII_S("{\"ErrorType\":\"Error\"}");
     }
 }
 
@@ -183,13 +186,16 @@ static lii_operation *find_call(const lii_execution *x, li_slice id, uint32_t n)
 {
     lii_operation *o = n <= x->n ? x->operations[n - 1] : NULL;
 
-    return o && lii_slice_equal(o->id, id) ? o : lii_operation_find(x, id);
+    if (o && lii_slice_equal(o->id, id))
+        return o;
+    return lii_operation_find(x, id);
 }
 
 /* Its place behind the one that it is a part of: "2", or "2-1". 0: there is no room for it. */
 static size_t write_id(char id[65], const char *parent, uint32_t n)
 {
-    size_t len = parent[0] ? strlen(parent) : 0, digits = 1;
+    size_t len = parent[0] ? strlen(parent) : 0;
+    size_t digits = 1;
     uint32_t most;
 
     for (most = n; most >= 10; most /= 10)
@@ -302,7 +308,9 @@ static int32_t known(const call *c, li_slice *result)
 {
     if (c->verdict == LI_DONE && result)
         *result = c->said;
-    return c->verdict == LI_FAILED ? fail(c->d, c->said) : c->verdict;
+    if (c->verdict == LI_FAILED)
+        return fail(c->d, c->said);
+    return c->verdict;
 }
 
 static int32_t checkpoint(call *c, lii_update *updates, size_t n)
@@ -359,9 +367,11 @@ static uint64_t ask_policy(const li_durable *d, uint32_t attempt, uint64_t age_m
 
     if (!d->policy)
         return 0;
-    status = d->policy->ops ? d->policy->ops->next(d->policy->self, d->limits, LI_FAULT_FUNCTION, attempt, age_ms, 0,
-                                                   &verdict, &wait_ms)
-                            : li_retry_next(d->limits, LI_FAULT_FUNCTION, attempt, age_ms, &verdict, &wait_ms);
+    if (d->policy->ops)
+        status =
+            d->policy->ops->next(d->policy->self, d->limits, LI_FAULT_FUNCTION, attempt, age_ms, 0, &verdict, &wait_ms);
+    else
+        status = li_retry_next(d->limits, LI_FAULT_FUNCTION, attempt, age_ms, &verdict, &wait_ms);
     if (status != LI_OK || verdict != LI_VERDICT_RETRY)
         return 0;
     return wait_ms < 1000 ? 1 : (wait_ms + 999) / 1000;
@@ -395,7 +405,9 @@ static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *res
     step_close(&step);
     if (verdict == LI_DONE)
         verdict = known(c, result);
-    return verdict == LI_PENDING ? lii_durable_sleep(c->d->invocation) : verdict;
+    if (verdict != LI_PENDING)
+        return verdict;
+    return lii_durable_sleep(c->d->invocation);
 }
 
 int32_t li_durable_step(li_durable *d, const char *name, li_durable_work work, void *user, li_slice *result)
@@ -410,7 +422,9 @@ int32_t li_durable_step(li_durable *d, const char *name, li_durable_work work, v
     verdict = known(&c, result);
     if (verdict != LI_PENDING)
         return verdict;
-    return c.o && c.o->state == LII_IS_PENDING ? lii_durable_sleep(d->invocation) : run_step(&c, work, user, result);
+    if (c.o && c.o->state == LII_IS_PENDING)
+        return lii_durable_sleep(d->invocation);
+    return run_step(&c, work, user, result);
 }
 
 /* ---- what takes its time: begun once, and asked for in each turn */
@@ -426,7 +440,9 @@ static int32_t await(call *c, li_slice *result)
     }
     if (verdict == LI_DONE)
         verdict = known(c, result);
-    return verdict == LI_PENDING ? lii_durable_sleep(c->d->invocation) : verdict;
+    if (verdict != LI_PENDING)
+        return verdict;
+    return lii_durable_sleep(c->d->invocation);
 }
 
 int32_t li_durable_wait(li_durable *d, const char *name, uint64_t duration_ns)
@@ -511,7 +527,9 @@ int32_t li_durable_child(li_durable *d, const char *name, li_durable_work work, 
         work(&child, user);
         step_close(&child);
         verdict = known(&c, result);
-        return verdict == LI_PENDING ? lii_durable_sleep(d->invocation) : verdict;
+        if (verdict != LI_PENDING)
+            return verdict;
+        return lii_durable_sleep(d->invocation);
     }
     verdict = known(&c, result);
     if (verdict != LI_PENDING)

@@ -49,9 +49,9 @@ static uint32_t sign_of(li_slice id)
 {
     const unsigned char *at = (const unsigned char *)id.ptr;
 
-    return id.len == 0
-               ? 0
-               : at[0] | (uint32_t)at[id.len / 2] << 8 | (uint32_t)at[id.len - 1] << 16 | (uint32_t)id.len << 24;
+    if (id.len == 0)
+        return 0;
+    return at[0] | (uint32_t)at[id.len / 2] << 8 | (uint32_t)at[id.len - 1] << 16 | (uint32_t)id.len << 24;
 }
 
 lii_operation *lii_operation_find(const lii_execution *x, li_slice id)
@@ -81,7 +81,9 @@ static li_status index_operation(lii_execution *x, lii_operation *o)
         status = lii_table_reserve(&x->by_id, LII_FEW + 1);
     for (i = 0; x->n == LII_FEW && status == LI_OK && i < LII_FEW; i++)
         status = lii_table_put(&x->by_id, x->operations[i]->id.ptr, x->operations[i]->id.len, x->operations[i], NULL);
-    return status == LI_OK ? lii_table_put(&x->by_id, o->id.ptr, o->id.len, o, NULL) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_table_put(&x->by_id, o->id.ptr, o->id.len, o, NULL);
 }
 
 /* Which type an event's operation is of, and the state that it brings. */
@@ -267,7 +269,9 @@ static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
 
 static uint64_t paused_for(const lii_execution *x, uint64_t now_ms)
 {
-    return x->pause.state == LII_PAUSED && now_ms > x->pause.began_ms ? now_ms - x->pause.began_ms : 0;
+    if (x->pause.state == LII_PAUSED && now_ms > x->pause.began_ms)
+        return now_ms - x->pause.began_ms;
+    return 0;
 }
 
 static void apply_pause(lii_execution *x, const li_durable_event *e)
@@ -333,7 +337,8 @@ static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
 {
     lii_past *past = lii_chunks_get(&x->memory, sizeof *past + row.len);
     lii_operation *o = NULL;
-    li_durable_event read, *e = given ? given : &read;
+    li_durable_event read;
+    li_durable_event *e = given ? given : &read;
     int is_known, is_whole;
 
     if (!past)

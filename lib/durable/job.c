@@ -121,15 +121,19 @@ li_status lii_job_begin(lii_durables *r, const li_id *id, li_durable_job *job, l
     size_t n;
 
     lii_buf_init(&s.ids, r->allocator);
-    status = lii_store_is_given(r->engine) ? lii_heads_each(r, look_at_row, &s) : lii_lives_each(r, look, &s);
+    if (lii_store_is_given(r->engine))
+        status = lii_heads_each(r, look_at_row, &s);
+    else
+        status = lii_lives_each(r, look, &s);
     if (status == LI_OK)
         status = s.ids.status;
     n = s.ids.len / sizeof *id;
     j = status == LI_OK ? lii_calloc(r->allocator, 1, sizeof *j + s.ids.len) : NULL;
     if (!j) {
         lii_buf_fini(&s.ids);
-        return status == LI_OK ? lii_no_memory(err, "a job")
-                               : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
+        if (status == LI_OK)
+            return lii_no_memory(err, "a job");
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
     }
     if (n > 0)
         memcpy(j->executions, s.ids.data, s.ids.len);

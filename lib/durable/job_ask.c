@@ -181,10 +181,12 @@ li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t jo
 
 static int newest_first(const void *a, const void *b)
 {
-    const lii_job_entry *x = a, *y = b;
+    const lii_job_entry *x = a;
+    const lii_job_entry *y = b;
 
-    return x->start_ms != y->start_ms ? (x->start_ms < y->start_ms) - (x->start_ms > y->start_ms)
-                                      : memcmp(&y->id, &x->id, sizeof x->id);
+    if (x->start_ms != y->start_ms)
+        return (x->start_ms < y->start_ms) - (x->start_ms > y->start_ms);
+    return memcmp(&y->id, &x->id, sizeof x->id);
 }
 
 li_status li_durable_job_each(li_engine *engine, const char *function, size_t function_len, li_durable_job_told told,
@@ -215,5 +217,7 @@ li_status li_durable_job_each(li_engine *engine, const char *function, size_t fu
     }
     lii_buf_fini(&row);
     lii_buf_fini(&all);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
+    if (status != LI_OK)
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
+    return LI_OK;
 }

@@ -43,7 +43,10 @@ li_status lii_job_write(lii_durables *r, const li_id *id, const li_durable_job *
     change.table = LII_JOB_TABLE;
     change.key = key_of(id);
     change.value = lii_slice(row.data, row.len);
-    status = row.status == LI_OK ? lii_store_write(r->engine, &change, 1, err) : lii_no_memory(err, "a job");
+    if (row.status == LI_OK)
+        status = lii_store_write(r->engine, &change, 1, err);
+    else
+        status = lii_no_memory(err, "a job");
     lii_buf_fini(&row);
     return status;
 }

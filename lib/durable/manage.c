@@ -73,7 +73,9 @@ li_status li_durable_stop(li_engine *engine, const char *arn, size_t arn_len, li
     lii_live *l = status == LI_OK ? lii_live_open_arn(lii_durables_get(engine), lii_slice(arn, arn_len), &status, err)
                                   : NULL;
 
-    return l ? lii_live_stop(l, given, err) : status;
+    if (!l)
+        return status;
+    return lii_live_stop(l, given, err);
 }
 
 /* ---- lists */
@@ -115,11 +117,12 @@ static int32_t take(void *user, li_slice key, li_slice row)
 
 static int newest_first(const void *a, const void *b)
 {
-    const entry *x = a, *y = b;
+    const entry *x = a;
+    const entry *y = b;
 
-    return x->head.start_ms != y->head.start_ms
-               ? (x->head.start_ms < y->head.start_ms) - (x->head.start_ms > y->head.start_ms)
-               : memcmp(&y->id, &x->id, sizeof x->id);
+    if (x->head.start_ms != y->head.start_ms)
+        return (x->head.start_ms < y->head.start_ms) - (x->head.start_ms > y->head.start_ms);
+    return memcmp(&y->id, &x->id, sizeof x->id);
 }
 
 li_status li_durable_each(li_engine *engine, const char *function, size_t function_len, int32_t is_oldest_first,
@@ -138,7 +141,10 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
     lii_buf_init(&l.entries, r->allocator);
     l.function = lii_slice(function, function_len);
     l.now_ms = li_engine_now_ms(engine);
-    status = lii_store_is_given(engine) ? lii_heads_each(r, take, &l) : lii_lives_each(r, take_live, &l);
+    if (lii_store_is_given(engine))
+        status = lii_heads_each(r, take, &l);
+    else
+        status = lii_lives_each(r, take_live, &l);
     if (status == LI_OK)
         status = l.entries.status;
     n = status == LI_OK ? l.entries.len / sizeof(entry) : 0;
@@ -157,5 +163,7 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
         told(user, &info);
     }
     lii_buf_fini(&l.entries);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
+    if (status != LI_OK)
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
+    return LI_OK;
 }

@@ -26,9 +26,11 @@ li_status li_durable_metrics_get(li_engine *engine, li_durable_metrics *metrics)
 /* The gauge that a head belongs to; NULL: it has ended, or not begun. */
 static uint64_t *gauge_of(lii_durables *r, const lii_head *head)
 {
-    return head->status != LI_DURABLE_RUNNING ? NULL
-           : head->pause == LII_PAUSED        ? &r->measures.sums.paused
-                                              : &r->measures.sums.running;
+    if (head->status != LI_DURABLE_RUNNING)
+        return NULL;
+    if (head->pause == LII_PAUSED)
+        return &r->measures.sums.paused;
+    return &r->measures.sums.running;
 }
 
 void lii_measure_all(lii_durables *r, uint64_t n_running, uint64_t n_paused, uint64_t n_awaiting)
@@ -52,7 +54,8 @@ static uint64_t duration_of(const lii_live *l)
 /* Under the lock of the sums: an execution that was in one gauge is in another. */
 static void move_locked(lii_durables *r, const lii_head *before, const lii_head *now)
 {
-    uint64_t *from = gauge_of(r, before), *to = gauge_of(r, now);
+    uint64_t *from = gauge_of(r, before);
+    uint64_t *to = gauge_of(r, now);
 
     if (!r->measures.is_counted)
         return;
@@ -71,7 +74,9 @@ static int32_t moved_to(const lii_head *before, const lii_head *now)
 {
     int has_moved = before && now->status != before->status;
 
-    return has_moved && now->status >= LI_DURABLE_RUNNING && now->status <= LI_DURABLE_STOPPED ? now->status : 0;
+    if (has_moved && now->status >= LI_DURABLE_RUNNING && now->status <= LI_DURABLE_STOPPED)
+        return now->status;
+    return 0;
 }
 
 void lii_measure_loaded(lii_live *l)
@@ -90,7 +95,9 @@ void lii_measure_commit(lii_live *l, const lii_head *before)
                                          "DurableExecutionStopped" };
     lii_durables *r = l->registry;
     li_durable_metrics *m = &r->measures.sums;
-    uint64_t operations = l->x.n - l->measured_operations, written = l->x.written - l->measured_bytes, duration = 0;
+    uint64_t operations = l->x.n - l->measured_operations;
+    uint64_t written = l->x.written - l->measured_bytes;
+    uint64_t duration = 0;
     int32_t moved = moved_to(before, &l->head);
     char resource[sizeof l->head.function + 1 + sizeof l->head.version];
 

@@ -14,14 +14,18 @@ int32_t lii_durable_sleep(li_invocation *invocation)
 
 static li_slice raw(lii_json_value v)
 {
-    return v.type == LII_JSON_NONE ? lii_slice(NULL, 0) : lii_slice(v.ptr, v.len);
+    if (v.type == LII_JSON_NONE)
+        return lii_slice(NULL, 0);
+    return lii_slice(v.ptr, v.len);
 }
 
 int lii_error_is_one(lii_json_value error)
 {
     static const char *const texts[] = { "ErrorType", "ErrorMessage", "ErrorData" };
-    lii_json_value v, key, trace = lii_json_get(error, "StackTrace", 10);
-    size_t i, at = 0;
+    lii_json_value v, key;
+    lii_json_value trace = lii_json_get(error, "StackTrace", 10);
+    size_t i;
+    size_t at = 0;
 
     for (i = 0; i < 3; i++) {
         v = lii_json_get(error, texts[i], strlen(texts[i]));
@@ -102,7 +106,8 @@ static void wrong(lii_turn_outcome *o, const char *message, lii_buf *text)
 /* What AWS's SDKs answer (DUR-25, 26). */
 static void read_answer(const lii_live *l, li_slice answer, lii_turn_outcome *o, lii_buf *text)
 {
-    lii_json_value root = { NULL, 0, LII_JSON_NONE }, status, result, error;
+    lii_json_value root = { NULL, 0, LII_JSON_NONE };
+    lii_json_value status, result, error;
 
     if (lii_json_check(answer.ptr, answer.len, LII_JSON_DEPTH, NULL) == 0)
         root = lii_json_root(answer.ptr, answer.len);
@@ -136,7 +141,10 @@ static void read_answer(const lii_live *l, li_slice answer, lii_turn_outcome *o,
             return;
         }
         o->status = LI_DURABLE_FAILED;
-        o->error = error.type == LII_JSON_NULL ? lii_slice(NULL, 0) : raw(error);
+        if (error.type == LII_JSON_NULL)
+            o->error = lii_slice(NULL, 0);
+        else
+            o->error = raw(error);
     } else {
         wrong(o, "Invalid Status in invocation output.", text);
     }

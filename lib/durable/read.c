@@ -26,7 +26,9 @@ static uint64_t read_number(lii_json_value object, const char *name)
     lii_json_value v = get(object, name);
     int64_t n = 0;
 
-    return v.type == LII_JSON_NUMBER && lii_json_i64(v, &n) == 0 && n > 0 ? (uint64_t)n : 0;
+    if (v.type == LII_JSON_NUMBER && lii_json_i64(v, &n) == 0 && n > 0)
+        return (uint64_t)n;
+    return 0;
 }
 
 static int32_t read_kind(lii_json_value type)
@@ -47,7 +49,8 @@ static int read_data(lii_buf *texts, lii_json_value details, li_durable_event *e
     size_t i;
 
     for (i = 0; i < 3; i++) {
-        lii_json_value data = get(details, names[i]), payload = get(data, "Payload");
+        lii_json_value data = get(details, names[i]);
+        lii_json_value payload = get(data, "Payload");
 
         if (get(data, "Truncated").type == LII_JSON_TRUE && payload.type == LII_JSON_NONE)
             return -1;

@@ -12,14 +12,18 @@ static lii_json_value bare(lii_json_value value)
 {
     lii_json_value inner = lii_json_get(value, "v", LI_Z);
 
-    return inner.type != LII_JSON_NONE && lii_json_get(value, "t", LI_Z).type == LII_JSON_STRING ? inner : value;
+    if (inner.type != LII_JSON_NONE && lii_json_get(value, "t", LI_Z).type == LII_JSON_STRING)
+        return inner;
+    return value;
 }
 
 /* Which of them had ended, as the SDKs for JavaScript and for Python write it. */
 static size_t add_marks(lii_json_value all, int had_all, lii_buf *text)
 {
     lii_json_value key, item;
-    size_t at = 0, n = 0, n_open = 0;
+    size_t at = 0;
+    size_t n = 0;
+    size_t n_open = 0;
 
     lii_buf_add_z(text, ",\"itemStatuses\":\"");
     while (lii_json_next(all, &at, &key, &item)) {
@@ -63,7 +67,7 @@ li_slice lii_record_add(li_slice result, lii_buf *text)
         lii_buf_addf(text, ",\"itemStatuses\":%.*sS\"", (int)marks.len - 1, marks.ptr);
     if (reason.type == LII_JSON_STRING)
         lii_buf_addf(text, ",\"completionReason\":%.*s", (int)reason.len, reason.ptr);
-    return lii_buf_addf(text, ",\"totalCount\":%lld}", (long long)n + had_all) == LI_OK
-               ? lii_slice(text->data, text->len)
-               : result;
+    if (lii_buf_addf(text, ",\"totalCount\":%lld}", (long long)n + had_all) != LI_OK)
+        return result;
+    return lii_slice(text->data, text->len);
 }

@@ -106,13 +106,16 @@ li_status lii_recover_one(lii_durables *r, const li_id *id, int may_be_there)
     if (status == LI_OK && is_alone)
         status = lii_event_again(l);
     lii_live_release(l);
-    return status == LI_E_NOT_FOUND ? LI_OK : status;
+    if (status == LI_E_NOT_FOUND)
+        return LI_OK;
+    return status;
 }
 
 /* The two differ: look for those that have none. */
 static li_status put_missing(lii_durables *r, const running *found)
 {
-    li_status status, one, busy = LI_OK;
+    li_status status, one;
+    li_status busy = LI_OK;
     lii_buf executions, ids;
     lii_table events;
     size_t at;

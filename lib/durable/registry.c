@@ -77,7 +77,9 @@ static void *make(li_engine *engine)
 
 lii_durables *lii_durables_get(li_engine *engine)
 {
-    return engine ? lii_engine_registry(engine, LII_REGISTRY_DURABLE, NULL, NULL) : NULL;
+    if (!engine)
+        return NULL;
+    return lii_engine_registry(engine, LII_REGISTRY_DURABLE, NULL, NULL);
 }
 
 static void take_host(void *user, const char *data, size_t len)
@@ -368,9 +370,12 @@ void lii_live_describe(const lii_live *l, char arn[LI_DURABLE_ARN_SIZE], li_dura
     info->end_ms = l->head.end_ms;
     info->timeout_s = l->head.timeout_s;
     info->retention_days = l->head.retention_days;
-    info->status = l->head.status != LI_DURABLE_RUNNING || !l->head.pause ? l->head.status
-                   : l->head.pause == LII_PAUSED                          ? LI_DURABLE_PAUSED
-                                                                          : LI_DURABLE_PAUSING;
+    if (l->head.status != LI_DURABLE_RUNNING || !l->head.pause)
+        info->status = l->head.status;
+    else if (l->head.pause == LII_PAUSED)
+        info->status = LI_DURABLE_PAUSED;
+    else
+        info->status = LI_DURABLE_PAUSING;
     if (l->x.status != LI_DURABLE_RUNNING)
         return;
     info->expires_ms = lii_execution_end(&l->x);

@@ -33,7 +33,8 @@ struct lii_replay {
 static li_status take_place(lii_live *l, const li_durable_event *e)
 {
     lii_replay *r = l->replay;
-    lii_operation *o = l->x.operations[l->x.n - 1], *parent = lii_operation_find(&l->x, e->parent_id);
+    lii_operation *o = l->x.operations[l->x.n - 1];
+    lii_operation *parent = lii_operation_find(&l->x, e->parent_id);
     place *p = &r->places[o->number];
 
     if (parent == o)
@@ -51,7 +52,8 @@ static lii_json_value get(lii_json_value object, const char *name)
 
 static li_status take(void *user, const li_durable_event *given, li_error *err)
 {
-    li_durable_event changed = *given, *e = &changed;
+    li_durable_event changed = *given;
+    li_durable_event *e = &changed;
     lii_live *l = user;
     lii_replay *r = l->replay;
     size_t n = l->x.n;
@@ -89,7 +91,9 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                         "event %u: %s does not belong to any operation of the history", (unsigned)e->number,
                         li_durable_event_name(e->kind));
-    return status == LI_OK ? LI_OK : lii_no_memory(err, "a history");
+    if (status != LI_OK)
+        return lii_no_memory(err, "a history");
+    return LI_OK;
 }
 
 /* ---- the function */
@@ -179,7 +183,9 @@ int32_t lii_replay_meet(lii_live *l, li_invocation *inv, const lii_update *call,
         verdict = meet(l, *found, lii_table_get(&l->replay->by_place, call->parent_id.ptr, call->parent_id.len), call);
     }
     pthread_mutex_unlock(&l->lock);
-    return verdict == LI_PENDING ? lii_durable_sleep(inv) : verdict;
+    if (verdict != LI_PENDING)
+        return verdict;
+    return lii_durable_sleep(inv);
 }
 
 int lii_replay_begin(li_invocation *inv)
@@ -247,7 +253,9 @@ static li_status compare_end(lii_live *l, int32_t end)
     }
     if (r->end && end != r->end)
         differ(l, r->n_events, li_durable_event_name(r->end), got);
-    return r->is_different ? LI_E_MISMATCH : LI_OK;
+    if (r->is_different)
+        return LI_E_MISMATCH;
+    return LI_OK;
 }
 
 /* The function is back, or has timed out: then it keeps what it has of the replay until it returns. */
@@ -328,7 +336,8 @@ static li_status compare_call(lii_live *l, lii_json_value call, lii_buf *text)
     li_slice words[5] = { { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 } };
     lii_json_value key, word;
     lii_update update;
-    size_t i, at = 0;
+    size_t i;
+    size_t at = 0;
     lii_operation *o;
 
     lii_buf_clear(text);
@@ -355,7 +364,9 @@ static li_status compare_call(lii_live *l, lii_json_value call, lii_buf *text)
 
 static li_status run_program(lii_live *l, const program *p, li_error *err)
 {
-    lii_json_value calls = { NULL, 0, LII_JSON_NONE }, ended = calls, key, call;
+    lii_json_value calls = { NULL, 0, LII_JSON_NONE };
+    lii_json_value ended = calls;
+    lii_json_value key, call;
     li_slice answer = { NULL, 0 };
     li_status status;
     size_t at = 0;
@@ -364,8 +375,10 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
     l->is_foreign = 1;
     stand_still(l);
     lii_envelope_write(l);
-    status = l->envelope.status == LI_OK ? p->run(p->user, lii_slice(l->envelope.data, l->envelope.len), &answer, err)
-                                         : lii_no_memory(err, "a replay");
+    if (l->envelope.status == LI_OK)
+        status = p->run(p->user, lii_slice(l->envelope.data, l->envelope.len), &answer, err);
+    else
+        status = lii_no_memory(err, "a replay");
     if (status != LI_OK)
         return status;
     answer = lii_measured(answer);
@@ -436,8 +449,10 @@ static li_status replay_by(li_engine *engine, li_slice function, li_slice histor
         replay->cap = LII_OPERATIONS_MOST + 1;
         replay->places = lii_calloc(r->allocator, replay->cap, sizeof *replay->places);
     }
-    status = replay && replay->places ? lii_history_read(history, r->allocator, take, l, err)
-                                      : lii_no_memory(err, "a replay");
+    if (replay && replay->places)
+        status = lii_history_read(history, r->allocator, take, l, err);
+    else
+        status = lii_no_memory(err, "a replay");
     pthread_mutex_unlock(&l->lock);
     if (status == LI_OK)
         status = p ? run_program(l, p, err) : run(l, function, err);

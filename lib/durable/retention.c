@@ -41,7 +41,8 @@ static li_status remove_rows(const lii_live *l, li_error *err)
     li_slice events = lii_event_table(&l->id, table);
     li_store_change *changes = NULL;
     li_status status = LI_OK;
-    size_t n = 0, at;
+    size_t n = 0;
+    size_t at;
     rows found;
 
     lii_buf_init(&found.keys, r->allocator);
@@ -83,7 +84,8 @@ static int has_event(const lii_live *l, int was_refused)
     li_engine *engine = l->registry->engine;
     li_outcome event = LI_OUTCOME_INIT;
     li_status status = li_event_outcome(engine, &l->id, &event);
-    int is_known = status == LI_OK, waits = is_known && event.state < LI_EVENT_SUCCEEDED;
+    int is_known = status == LI_OK;
+    int waits = is_known && event.state < LI_EVENT_SUCCEEDED;
 
     li_outcome_fini(&event);
     if ((was_refused && !l->registry->host[0]) || (is_known && !waits))
@@ -91,7 +93,9 @@ static int has_event(const lii_live *l, int was_refused)
     /* It is forgotten when many have come since, and its end may be known to another host, or its event be put by one:
      * the queue is asked. */
     status = lii_event_move(engine, &l->id, li_engine_now_ms(engine));
-    return status == LI_E_NOTSUP ? waits : status != LI_E_NOT_FOUND;
+    if (status == LI_E_NOTSUP)
+        return waits;
+    return status != LI_E_NOT_FOUND;
 }
 
 li_status lii_live_remove(lii_live *l, int was_refused, li_error *err)
@@ -121,9 +125,10 @@ li_status li_durable_remove(li_engine *engine, const char *arn, size_t arn_len, 
         return status;
     is_running = l->x.status == LI_DURABLE_RUNNING;
     pthread_mutex_unlock(&l->lock);
-    status = is_running ? lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len,
-                                   "The execution has not ended: stop it first.")
-                        : lii_live_remove(l, 0, err);
+    if (is_running)
+        status = lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "The execution has not ended: stop it first.");
+    else
+        status = lii_live_remove(l, 0, err);
     lii_live_release(l);
     return status;
 }

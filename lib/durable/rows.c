@@ -48,7 +48,9 @@ static void add(lii_buf *out, li_slice event)
 
 lii_row lii_row_write(const lii_execution *x, const lii_events *events, int may_join, lii_buf *out)
 {
-    size_t at = 0, len = 1, more = events->rows.len;
+    size_t at = 0;
+    size_t len = 1;
+    size_t more = events->rows.len;
     const lii_past *past;
     lii_row row = x->row;
     li_slice event;
@@ -101,8 +103,10 @@ li_status lii_row_read(lii_execution *x, li_slice row)
         for (at = 1; status == LI_OK && at < row.len; at += len) {
             len = row.len - at >= 4 ? read_length(row.ptr + at) : row.len;
             at += 4;
-            status = at <= row.len && len <= row.len - at ? lii_execution_add(x, lii_slice(row.ptr + at, len))
-                                                          : LI_E_CORRUPT;
+            if (at <= row.len && len <= row.len - at)
+                status = lii_execution_add(x, lii_slice(row.ptr + at, len));
+            else
+                status = LI_E_CORRUPT;
         }
     last.first = *first;
     x->row = last;

@@ -99,11 +99,15 @@ static const char *wrong_names(const lii_operation *o, const lii_update *u)
 {
     if (!o)
         return NULL;
-    return u->type != o->type                    ? "Inconsistent operation type."
-           : differs(u->sub_type, o->sub_type)   ? "Inconsistent operation subtype."
-           : differs(u->name, o->name)           ? "Inconsistent operation name."
-           : differs(u->parent_id, o->parent_id) ? "Inconsistent parent operation id."
-                                                 : NULL;
+    if (u->type != o->type)
+        return "Inconsistent operation type.";
+    if (differs(u->sub_type, o->sub_type))
+        return "Inconsistent operation subtype.";
+    if (differs(u->name, o->name))
+        return "Inconsistent operation name.";
+    if (differs(u->parent_id, o->parent_id))
+        return "Inconsistent parent operation id.";
+    return NULL;
 }
 
 enum { CALLBACK_MOST_S = 99999999 };
@@ -142,7 +146,8 @@ static int is_word(li_slice text, size_t most, const char *others)
     size_t i;
 
     for (i = 0; i < text.len; i++) {
-        char c = text.ptr[i], small = (char)(c | 32);
+        char c = text.ptr[i];
+        char small = (char)(c | 32);
 
         if (!((small >= 'a' && small <= 'z') || (c >= '0' && c <= '9') || (c && strchr(others, c))))
             return 0;
@@ -154,13 +159,15 @@ static int is_word(li_slice text, size_t most, const char *others)
  * checkpoint.c looks at them. */
 static const char *wrong_text(const lii_update *u)
 {
-    return !is_word(u->id, 64, "-_")                               ? "Id must have 1 to 64 characters of [a-zA-Z0-9-_]."
-           : u->name.ptr && (u->name.len < 1 || u->name.len > 256) ? "Name must have 1 to 256 characters."
-           : u->sub_type.ptr && !is_word(u->sub_type, 32, "-_")
-               ? "SubType must have 1 to 32 characters of [a-zA-Z0-9-_]."
-           : u->tenant.ptr && !is_word(u->tenant, 256, "._:/=+-@ ")
-               ? "TenantId must be 1 to 256 characters matching [a-zA-Z0-9._:/=+-@ ]."
-               : NULL;
+    if (!is_word(u->id, 64, "-_"))
+        return "Id must have 1 to 64 characters of [a-zA-Z0-9-_].";
+    if (u->name.ptr && (u->name.len < 1 || u->name.len > 256))
+        return "Name must have 1 to 256 characters.";
+    if (u->sub_type.ptr && !is_word(u->sub_type, 32, "-_"))
+        return "SubType must have 1 to 32 characters of [a-zA-Z0-9-_].";
+    if (u->tenant.ptr && !is_word(u->tenant, 256, "._:/=+-@ "))
+        return "TenantId must be 1 to 256 characters matching [a-zA-Z0-9._:/=+-@ ].";
+    return NULL;
 }
 
 static li_status add_event(const lii_update *u, const struct rule *rule, const lii_operation *o, uint64_t now_ms,
@@ -195,7 +202,8 @@ static li_status add_event(const lii_update *u, const struct rule *rule, const l
 /* What is wrong with an update, as the service says it; NULL: nothing. */
 static const char *check(batch *b, size_t i, const struct rule *rule, const lii_operation *o)
 {
-    const lii_update *u = &b->updates[i], *before = b->n > 1 ? lii_table_get(&b->started, u->id.ptr, u->id.len) : NULL;
+    const lii_update *u = &b->updates[i];
+    const lii_update *before = b->n > 1 ? lii_table_get(&b->started, u->id.ptr, u->id.len) : NULL;
     const char *wrong;
     unsigned state = o ? (unsigned)o->state : LII_IS_NEW;
 
@@ -261,16 +269,20 @@ li_status lii_updates_check(const lii_execution *x, const lii_update *updates, s
 
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
-    return a == 0 || (b != 0 && b < a) ? b : a;
+    if (a == 0 || (b != 0 && b < a))
+        return b;
+    return a;
 }
 
 uint64_t lii_execution_end(const lii_execution *x)
 {
-    uint64_t most = x->start_ms + LII_WAIT_MOST_S * 1000ull,
-             end = x->start_ms + x->timeout_s * 1000 + x->pause.longer_ms;
+    uint64_t most = x->start_ms + LII_WAIT_MOST_S * 1000ull;
+    uint64_t end = x->start_ms + x->timeout_s * 1000 + x->pause.longer_ms;
     int stands_still = x->pause.state == LII_PAUSED && !(x->pause.flags & LI_DURABLE_TIMEOUT_RUNS);
 
-    return stands_still || end > most ? most : end;
+    if (stands_still || end > most)
+        return most;
+    return end;
 }
 
 uint64_t lii_timers_next(const lii_execution *x)
@@ -311,10 +323,11 @@ static li_status run_timer(const lii_operation *o, uint64_t now_ms, lii_events *
         int is_beat = o->due_ms == 0 || (o->heartbeat_ms != 0 && o->heartbeat_ms < o->due_ms);
 
         e->kind = LI_DURABLE_CALLBACK_TIMED_OUT;
-        e->error =
-            is_beat
-                ? LII_S("{\"ErrorType\":\"Callback.Heartbeat\",\"ErrorMessage\":\"Callback timed out on heartbeat\"}")
-                : LII_S("{\"ErrorType\":\"Callback.Timeout\",\"ErrorMessage\":\"Callback timed out\"}");
+        if (is_beat)
+            e->error =
+                LII_S("{\"ErrorType\":\"Callback.Heartbeat\",\"ErrorMessage\":\"Callback timed out on heartbeat\"}");
+        else
+            e->error = LII_S("{\"ErrorType\":\"Callback.Timeout\",\"ErrorMessage\":\"Callback timed out\"}");
     } else if (o->type == LII_TYPE_CHAINED_INVOKE) {
         e->kind = LI_DURABLE_INVOKE_TIMED_OUT;
         lii_buf_addf(
@@ -336,7 +349,8 @@ static uint64_t due_of(const lii_operation *o)
 /* The next one that is due, behind another: by time, and then in the order of their start. */
 static const lii_operation *next_due(const lii_execution *x, uint64_t now_ms, const lii_operation *last)
 {
-    const lii_operation *o, *found = NULL;
+    const lii_operation *o;
+    const lii_operation *found = NULL;
 
     for (o = x->open; o; o = o->next_open) {
         uint64_t due = due_of(o);
@@ -370,5 +384,7 @@ li_status lii_timers_run(const lii_execution *x, uint64_t now_ms, lii_events *ev
         return LI_OK;
     while (status == LI_OK && (o = next_due(x, now_ms, o)) != NULL)
         status = run_timer(o, now_ms, events);
-    return status != LI_OK || now_ms < lii_execution_end(x) ? status : run_end(x, now_ms, events);
+    if (status != LI_OK || now_ms < lii_execution_end(x))
+        return status;
+    return run_end(x, now_ms, events);
 }

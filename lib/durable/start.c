@@ -104,7 +104,10 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
     is_refused = l->is_beginning || lii_was_refused(&l->x);
     if (is_refused || lii_retention_is_over(&l->head, li_engine_now_ms(r->engine))) {
         pthread_mutex_unlock(&l->lock);
-        *status = is_refused ? lii_take_back(l) : lii_live_remove(l, 0, err);
+        if (is_refused)
+            *status = lii_take_back(l);
+        else
+            *status = lii_live_remove(l, 0, err);
         lii_live_release(l);
         if (is_refused && *status == LI_OK) /* it has gone; or it goes on after all, and has the name */
             return find_named(r, head, payload, o, arn, status, err);
@@ -185,7 +188,9 @@ li_status lii_take_back(lii_live *l)
     status = lii_recover_one(l->registry, &l->id, 1); /* it may only have been paused, and have no event */
     if (status == LI_E_BUSY)
         lii_recover_later(l->registry, &l->id);
-    return status == LI_E_BUSY ? LI_OK : status;
+    if (status == LI_E_BUSY)
+        return LI_OK;
+    return status;
 }
 
 /* Those that begin together lie together in a store: a commit for all that run at once changes few of its pages. */
@@ -240,10 +245,12 @@ static li_status begin(lii_durables *r, const li_id *id, const char *parent, con
 li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent, li_slice function, li_slice payload,
                             const li_durable_options *o, char *arn, li_error *err)
 {
-    li_slice name = lii_measured(o->name), qualifier = lii_measured(o->qualifier);
+    li_slice name = lii_measured(o->name);
+    li_slice qualifier = lii_measured(o->qualifier);
     li_function_info info;
     li_status status;
-    int is_known, n_tries = 0;
+    int is_known;
+    int n_tries = 0;
     lii_head head;
 
     info.size = sizeof info;
@@ -304,5 +311,7 @@ li_status li_durable_start(li_engine *engine, const char *name, size_t name_len,
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context", LI_Z,
                         "client context must have at most %lld bytes as base64", (long long)most);
     status = lii_json_validate(given.ptr, given.len, err);
-    return status == LI_OK ? lii_durable_begin(r, NULL, "", lii_slice(name, name_len), given, &o, arn, err) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_durable_begin(r, NULL, "", lii_slice(name, name_len), given, &o, arn, err);
 }

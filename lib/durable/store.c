@@ -122,7 +122,9 @@ static int32_t take_event(void *user, li_slice key, li_slice row)
 
 static void ignore(void *user, const char *data, size_t len)
 {
-    (void)user, (void)data, (void)len;
+    (void)user;
+    (void)data;
+    (void)len;
 }
 
 /* Damaged rows are left out of what a store gives. One in the middle is missed by its number; for the last one this has
@@ -135,7 +137,11 @@ static li_status check_last(lii_live *l)
     lii_row_suffix(l->x.n_events, next);
     status =
         lii_store_get(l->registry->engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next), ignore, NULL);
-    return status == LI_E_NOT_FOUND ? LI_OK : status == LI_OK ? LI_E_CORRUPT : status;
+    if (status == LI_E_NOT_FOUND)
+        return LI_OK;
+    if (status == LI_OK)
+        return LI_E_CORRUPT;
+    return status;
 }
 
 static void take_more(void *user, const char *data, size_t len)
@@ -188,7 +194,9 @@ static li_status load(lii_live *l)
         status = lii_store_each(engine, lii_event_table(&l->id, table), take_event, l);
     if (status == LI_OK && l->trouble == LI_OK)
         status = l->x.status == 0 ? LI_E_CORRUPT : l->registry->host[0] ? lii_live_catch_up(l) : check_last(l);
-    return status == LI_OK || status == LI_E_CONFLICT ? l->trouble : status;
+    if (status == LI_OK || status == LI_E_CONFLICT)
+        return l->trouble;
+    return status;
 }
 
 li_status lii_live_load(lii_live *l)
@@ -222,7 +230,9 @@ li_status lii_head_version(li_engine *engine, const li_id *id, char version[24])
         memcpy(version, l->head.version, sizeof l->head.version);
         lii_live_close(l);
     }
-    return status == LI_OK && !version[0] ? LI_E_NOT_FOUND : status;
+    if (status == LI_OK && !version[0])
+        return LI_E_NOT_FOUND;
+    return status;
 }
 
 li_status lii_heads_each(lii_durables *r, int32_t (*each)(void *user, li_slice id, li_slice row), void *user)
@@ -286,9 +296,12 @@ static void head_after(const lii_live *l, const lii_events *events, lii_head *he
             head->awaits_others = 1;
             continue;
         }
-        head->pause = e.kind == LII_EVENT_PAUSE_ASKED         ? LII_PAUSING
-                      : e.kind == LI_DURABLE_EXECUTION_PAUSED ? LII_PAUSED
-                                                              : 0;
+        if (e.kind == LII_EVENT_PAUSE_ASKED)
+            head->pause = LII_PAUSING;
+        else if (e.kind == LI_DURABLE_EXECUTION_PAUSED)
+            head->pause = LII_PAUSED;
+        else
+            head->pause = 0;
         if (e.kind >= LI_DURABLE_INVOCATION_COMPLETED)
             continue;
         head->status = e.kind;
@@ -326,7 +339,8 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
         *row = lii_row_write(&l->x, events, !r->host[0], &event_row);
     if (row->len > 0 && row->is_in_head) {
         of_head = lii_slice(event_row.data, event_row.len);
-        head = head ? head : &l->head;
+        if (!head)
+            head = &l->head;
     } else if (head && l->x.n_in_head > 0) {
         lii_row_of_head(&l->x, &old_row);
         of_head = lii_slice(old_row.data, old_row.len);
@@ -346,7 +360,12 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
     if (r->host[0] && n > (head != NULL)) /* behind the head: the name of one that begins, or the next event */
         changes[head != NULL].reserved = LII_ROW_IS_NEW;
     n += is_given && lii_left_removal(r, &changes[n]);
-    status = head_row.status != LI_OK ? head_row.status : event_row.status != LI_OK ? event_row.status : old_row.status;
+    if (head_row.status != LI_OK)
+        status = head_row.status;
+    else if (event_row.status != LI_OK)
+        status = event_row.status;
+    else
+        status = old_row.status;
     if (status == LI_OK && n > 0)
         status = lii_store_write(r->engine, changes, n, err);
     if (status == LI_OK && is_given)
@@ -359,7 +378,8 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
 
 li_status lii_live_commit(lii_live *l, lii_events *events, li_error *err)
 {
-    int is_given = lii_store_is_given(l->registry->engine), has_head = changes_head(l, events);
+    int is_given = lii_store_is_given(l->registry->engine);
+    int has_head = changes_head(l, events);
     li_status status = events->rows.status;
     lii_row written = { .len = 0 };
     lii_past **first = l->x.unwritten;

@@ -10,7 +10,9 @@ lii_live *lii_live_of(const li_invocation *inv, const char **binding, li_status 
     lii_durables *r = lii_durables_get(li_invocation_get_engine(inv));
 
     *status = LI_E_NOT_FOUND;
-    return r ? lii_live_open(r, lii_invocation_id(inv, binding), status) : NULL;
+    if (!r)
+        return NULL;
+    return lii_live_open(r, lii_invocation_id(inv, binding), status);
 }
 
 /* ---- the beginning */
@@ -78,7 +80,8 @@ static int is_watched(const lii_live *l)
  * event's in all: it derives from it what it writes. */
 static void write_request_id(const lii_live *l, char request_id[LI_ID_TEXT_SIZE])
 {
-    uint32_t i, n = l->x.n_events - 1;
+    uint32_t i;
+    uint32_t n = l->x.n_events - 1;
     li_id id = l->id;
 
     for (i = 0; i < sizeof n; i++)
@@ -201,7 +204,9 @@ static uint64_t next_look(const lii_live *l, uint64_t now_ms)
     enum { WATCH_MS = 5000 };
     uint64_t next = lii_timers_next(&l->x);
 
-    return next > now_ms + WATCH_MS && is_watched(l) ? now_ms + WATCH_MS : next;
+    if (next > now_ms + WATCH_MS && is_watched(l))
+        return now_ms + WATCH_MS;
+    return next;
 }
 
 /* When a turn that failed is tried again (DUR-29): 1, 2, 4, 8 s. */
@@ -213,7 +218,9 @@ static uint64_t next_turn(const lii_live *l, const lii_turn_outcome *o, uint64_t
         return next < now_ms ? now_ms : next;
     if (o->has_failed)
         return now_ms + (500u << l->x.failures);
-    return l->x.n_news_of_others > 0 || l->is_cut || l->x.stalls > 0 || next < now_ms ? now_ms : next;
+    if (l->x.n_news_of_others > 0 || l->is_cut || l->x.stalls > 0 || next < now_ms)
+        return now_ms;
+    return next;
 }
 
 /* The execution of a turn that ends, with a reference and locked. */
@@ -236,8 +243,10 @@ static lii_live *open_turn(li_invocation *inv, li_status *status)
 static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function_error)
 {
     li_engine *engine = li_invocation_get_engine(inv);
-    uint64_t now_ms = li_engine_now_ms(engine), due_ms = 0;
-    int is_over = 0, has_turn, sleeps;
+    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t due_ms = 0;
+    int is_over = 0;
+    int has_turn, sleeps;
     li_status status;
     lii_live *l = open_turn(inv, &status);
     lii_buf text;
@@ -257,9 +266,10 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
                     "%s %s: durable execution failed: %.*s", li_invocation_get_function_name(inv),
                     li_invocation_get_request_id(inv), (int)o.error.len, o.error.ptr ? o.error.ptr : "");
         do { /* a host that lacks the code, or has lost the turn, leaves it to others */
-            status = l->is_lost || (o.has_failed && lii_is_without_code(l->registry, o.error))
-                         ? LI_E_STATE
-                         : write_end(l, &o, now_ms);
+            if (l->is_lost || (o.has_failed && lii_is_without_code(l->registry, o.error)))
+                status = LI_E_STATE;
+            else
+                status = write_end(l, &o, now_ms);
         } while (status == LI_E_CONFLICT);
         l->x.owes_turn |= status != LI_OK; /* it was told its news, and what it made of them is lost */
         l->has_turn = 0;
@@ -317,9 +327,10 @@ static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
     if (is_running) {
         snprintf(error, sizeof error, "{\"ErrorType\":\"Durable.EventDropped\",\"ErrorMessage\":\"%s\"}",
                  li_drop_name(drop_reason));
-        e.kind = drop_reason == LI_DROP_RETRIES_EXHAUSTED || drop_reason == LI_DROP_POISON
-                     ? LI_DURABLE_EXECUTION_FAILED
-                     : LI_DURABLE_EXECUTION_STOPPED;
+        if (drop_reason == LI_DROP_RETRIES_EXHAUSTED || drop_reason == LI_DROP_POISON)
+            e.kind = LI_DURABLE_EXECUTION_FAILED;
+        else
+            e.kind = LI_DURABLE_EXECUTION_STOPPED;
         e.time_ms = li_engine_now_ms(engine);
         e.error = lii_slice(error, LI_Z);
         while (lii_live_add(l, &e, NULL) == LI_E_CONFLICT && l->x.status == LI_DURABLE_RUNNING)
@@ -356,8 +367,9 @@ li_status lii_live_checkpoint(lii_live *l, lii_update *updates, size_t n, li_err
             status = begins_to_wait ? lii_live_note(l, &events, err) : lii_live_commit(l, &events, err);
         lii_events_fini(&events);
     }
-    return status == LI_E_CONFLICT ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "Invalid checkpoint token")
-                                   : status;
+    if (status == LI_E_CONFLICT)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "Invalid checkpoint token");
+    return status;
 }
 
 void lii_live_ended(lii_live *l)
@@ -411,8 +423,11 @@ static int has_reason(const lii_live *l)
 void lii_live_wake(lii_live *l)
 {
     li_engine *engine = l->registry->engine;
-    uint64_t now_ms = li_engine_now_ms(engine), due_ms = now_ms;
-    int has_turn, is_shared = l->registry->host[0] != '\0', is_there, sleeps;
+    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t due_ms = now_ms;
+    int has_turn;
+    int is_shared = l->registry->host[0] != '\0';
+    int is_there, sleeps;
     li_status status;
 
     pthread_mutex_lock(&l->lock);

@@ -36,7 +36,8 @@ static void forget_gone(lii_durables *r)
 
 static void run_out(lii_timer *timer)
 {
-    lii_waiter *w = timer->user, **link;
+    lii_waiter *w = timer->user;
+    lii_waiter **link;
     char arn[LI_DURABLE_ARN_SIZE];
     lii_live *l = w->live;
     lii_durables *r = l->registry;

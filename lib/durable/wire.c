@@ -10,13 +10,16 @@
  * is the machine's. A test that gives its handlers the virtual clock turns this off. */
 static int64_t clock_difference_ms(li_engine *engine)
 {
-    int64_t difference, is_shifted = 1;
+    int64_t difference;
+    int64_t is_shifted = 1;
 
     li_config_get(engine, "durable.shift_times", &is_shifted);
     if (!is_shifted)
         return 0;
     difference = (int64_t)lii_os_wall_ms() - (int64_t)li_engine_now_ms(engine);
-    return difference > -1000 && difference < 1000 ? 0 : difference;
+    if (difference > -1000 && difference < 1000)
+        return 0;
+    return difference;
 }
 
 /* Milliseconds in the event, seconds in answers (DUR-21). */
@@ -99,7 +102,8 @@ int lii_operation_is_hidden(const lii_live *l, const lii_operation *o)
 void lii_operations_write(lii_json_writer *w, const lii_live *l, size_t *at, size_t max, size_t max_bytes, int unit)
 {
     int64_t difference = clock_difference_ms(l->registry->engine);
-    size_t began = w->out->len, n = 0;
+    size_t began = w->out->len;
+    size_t n = 0;
 
     for (; *at < l->x.n && n < max && w->out->len - began < max_bytes; ++*at) {
         if (lii_operation_is_hidden(l, l->x.operations[*at]))

@@ -43,7 +43,8 @@ int lii_has_work_locked(li_engine *engine)
 static int wait_until_idle_locked(li_engine *engine, uint64_t deadline)
 {
     while (lii_phase(engine) == LII_PHASE_STOPPING && lii_has_work_locked(engine)) {
-        uint64_t now = lii_os_now_ns(), next = now + POLL_MS * LI_MS_NS;
+        uint64_t now = lii_os_now_ns();
+        uint64_t next = now + POLL_MS * LI_MS_NS;
 
         if (now >= deadline)
             return 0;
@@ -136,7 +137,9 @@ li_status li_engine_drain(li_engine *engine)
     }
     has_work = lii_has_work_locked(engine);
     pthread_mutex_unlock(&engine->lock);
-    return has_work ? LI_E_BUSY : LI_OK;
+    if (has_work)
+        return LI_E_BUSY;
+    return LI_OK;
 }
 
 li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
@@ -159,8 +162,10 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
         pthread_mutex_unlock(&engine->lock);
         return LI_OK;
     }
-    is_stopped = is_threaded ? wait_until_idle_locked(engine, deadline) && lii_workers_end_locked(engine, deadline)
-                             : !lii_has_work_locked(engine);
+    if (is_threaded)
+        is_stopped = wait_until_idle_locked(engine, deadline) && lii_workers_end_locked(engine, deadline);
+    else
+        is_stopped = !lii_has_work_locked(engine);
     if (is_stopped) {
         atomic_store(&engine->phase, LII_PHASE_RUNNING);
         lii_lanes_wake_locked(engine);

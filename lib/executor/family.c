@@ -65,7 +65,9 @@ uint64_t lii_family_resident(pid_t pid)
     n = read(file, text, sizeof text - 1);
     close(file);
     text[n > 0 ? n : 0] = '\0';
-    return sscanf(text, "%*u %llu", &pages) == 1 ? pages * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
+    if (sscanf(text, "%*u %llu", &pages) != 1)
+        return 0;
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 /* Session 0 is nobody's that we have started, though whose program does not run yet has the id 0: the kernel's threads
@@ -98,7 +100,8 @@ void lii_family_measure(li_process *first)
 static uint64_t number_of(pid_t pid, const char *mark)
 {
     int file = open_file(pid, "environ");
-    size_t len = 0, mark_len = strlen(mark);
+    size_t len = 0;
+    size_t mark_len = strlen(mark);
     uint64_t number = 0;
     char text[8192];
     ssize_t n = 1;
@@ -130,7 +133,8 @@ static int is_running(const li_process *process, uint64_t number)
 static int kill_marked(pid_t pid, const char *mark, const li_process *first, uint64_t newest)
 {
     uint64_t number = number_of(pid, mark);
-    int fd, is_hit = 0;
+    int fd;
+    int is_hit = 0;
 
     if (number == 0 || number > newest || is_running(first, number))
         return 0;
@@ -152,7 +156,11 @@ static int first_byte(pid_t pid, const char *name)
 
     if (file >= 0)
         close(file);
-    return n > 0 ? byte : n == 0 ? EOF : -2;
+    if (n > 0)
+        return byte;
+    if (n == 0)
+        return EOF;
+    return -2;
 }
 
 /* In the middle of execve, a process has memory, but neither arguments nor an environment, so its mark cannot be read

@@ -50,7 +50,8 @@ static void hand_over(li_process *process, const char *text, size_t len)
  * callback may read again. */
 static void hand_over_rest(li_process *process, size_t len)
 {
-    lii_buf *rest = &process->calls.rest, line = *rest;
+    lii_buf *rest = &process->calls.rest;
+    lii_buf line = *rest;
 
     lii_buf_init(rest, &lii_malloc_allocator);
     if (len < line.len && lii_buf_add(rest, line.data + len, line.len - len) != LI_OK)
@@ -207,7 +208,9 @@ static li_status spawn(li_process *process, const li_process_options *options, i
                        options->input > 0 ? options->input : -1, output);
     lii_free(&lii_malloc_allocator, environment);
     process->pid = failed ? 0 : pid;
-    return failed ? say_why(failed, options, err) : LI_OK;
+    if (!failed)
+        return LI_OK;
+    return say_why(failed, options, err);
 }
 
 /* It is in the list before it runs, so that nobody takes it for something that an ended program has left. */
@@ -225,16 +228,18 @@ static li_status enlist(li_process *process, li_error *err)
         all->locked.first = process;
     }
     pthread_mutex_unlock(&all->locked.lock);
-    return is_full ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "process", LI_Z,
-                              "cannot start another process: the maximum of %d are already running", LII_PROCESSES_MAX)
-                   : LI_OK;
+    if (is_full)
+        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "process", LI_Z,
+                        "cannot start another process: the maximum of %d are already running", LII_PROCESSES_MAX);
+    return LI_OK;
 }
 
 /* From here on its output, and then its end, wake the thread. Who ignores SIGCHLD has reaped a quick one already: that
  * is an end, too. */
 static li_status watch(li_process *process, li_error *err)
 {
-    struct epoll_event output = { EPOLLIN, { .ptr = process } }, end = { EPOLLIN, { .u64 = (uintptr_t)process | 1 } };
+    struct epoll_event output = { EPOLLIN, { .ptr = process } };
+    struct epoll_event end = { EPOLLIN, { .u64 = (uintptr_t)process | 1 } };
     int epoll = process->all->epoll;
 
     process->pid_fd = (int)syscall(SYS_pidfd_open, process->pid, 0);

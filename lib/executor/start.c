@@ -25,14 +25,18 @@ static int close_one(posix_spawn_file_actions_t *actions, int fd)
 {
     int flags = fd > 2 ? fcntl(fd, F_GETFD) : -1;
 
-    return flags >= 0 && !(flags & FD_CLOEXEC) ? posix_spawn_file_actions_addclose(actions, fd) : 0;
+    if (flags >= 0 && !(flags & FD_CLOEXEC))
+        return posix_spawn_file_actions_addclose(actions, fd);
+    return 0;
 }
 
 /* Trying every number is the last resort, because a container may allow a billion descriptors. */
 static int close_others(posix_spawn_file_actions_t *actions)
 {
     DIR *open_ones = opendir("/proc/self/fd");
-    int fd, failed = 0, limit = open_ones ? 0 : (int)sysconf(_SC_OPEN_MAX);
+    int fd;
+    int failed = 0;
+    int limit = open_ones ? 0 : (int)sysconf(_SC_OPEN_MAX);
     const struct dirent *entry;
 
     while (open_ones && !failed && (entry = readdir(open_ones)) != NULL)
@@ -58,7 +62,9 @@ static int set_files(posix_spawn_file_actions_t *actions, const char *directory,
                             : posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
     if (!failed && directory)
         failed = posix_spawn_file_actions_addchdir_np(actions, directory);
-    return failed ? failed : close_others(actions);
+    if (failed)
+        return failed;
+    return close_others(actions);
 }
 
 static int set_signals(posix_spawnattr_t *attributes)

@@ -33,20 +33,24 @@ void li_processes_free(li_processes *processes)
 
 li_status li_processes_clean(li_processes *processes, const char *folder, li_error *err)
 {
-    (void)processes, (void)folder;
+    (void)processes;
+    (void)folder;
     return no_executor(err);
 }
 
 li_status li_process_start(li_processes *processes, const li_process_options *options, li_process **process,
                            li_error *err)
 {
-    (void)processes, (void)options, (void)process;
+    (void)processes;
+    (void)options;
+    (void)process;
     return no_executor(err);
 }
 
 void li_process_end(li_process *process, uint32_t grace_ms)
 {
-    (void)process, (void)grace_ms;
+    (void)process;
+    (void)grace_ms;
 }
 
 void li_process_free(li_process *process)
@@ -73,7 +77,9 @@ int32_t li_process_get_id(const li_process *process)
 
 li_status li_workers_new(li_processes *processes, const char *const *arguments, li_executor *executor, li_error *err)
 {
-    (void)processes, (void)arguments, (void)executor;
+    (void)processes;
+    (void)arguments;
+    (void)executor;
     return no_executor(err);
 }
 
@@ -84,7 +90,9 @@ void li_workers_free(li_executor *executor)
 
 int32_t li_worker_main(li_engine *engine, const char *function, size_t function_len)
 {
-    (void)engine, (void)function, (void)function_len;
+    (void)engine;
+    (void)function;
+    (void)function_len;
     return 1;
 }
 

@@ -169,7 +169,8 @@ static void look_at_memory(li_process *process)
 /* Take out of the list who has ended and is nobody's any more, or has never begun. */
 static li_process *take_out(li_processes *all)
 {
-    li_process **link, *process, *out = NULL;
+    li_process **link, *process;
+    li_process *out = NULL;
 
     pthread_mutex_lock(&all->locked.lock);
     for (link = &all->locked.first; (process = *link) != NULL;) {
@@ -211,7 +212,9 @@ static int is_ending(li_processes *all)
 /* Returns when there is something to do next. */
 static uint64_t work(li_processes *all)
 {
-    uint64_t now = lii_watch_now(), next = kill_due(all, now), newest;
+    uint64_t now = lii_watch_now();
+    uint64_t next = kill_due(all, now);
+    uint64_t newest;
     li_process *first = first_of(all, &newest);
 
     if (!is_any_running(first))
@@ -243,9 +246,11 @@ void *lii_watch(void *user)
     uint64_t newest;
 
     while (!is_over(all)) {
-        uint64_t next = work(all), now = lii_watch_now();
+        uint64_t next = work(all);
+        uint64_t now = lii_watch_now();
         int wait_ms = next == LI_NEVER ? -1 : next <= now ? 0 : (int)((next - now) / MS) + 1;
-        int i, n = is_over(all) ? 0 : epoll_wait(all->epoll, events, 64, wait_ms);
+        int i;
+        int n = is_over(all) ? 0 : epoll_wait(all->epoll, events, 64, wait_ms);
 
         for (i = 0; i < n; i++)
             take(all, events[i].data.u64);

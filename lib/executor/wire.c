@@ -13,7 +13,9 @@
 
 static uint64_t end_of(int64_t wait_ms)
 {
-    return wait_ms < 0 ? LI_NEVER : lii_watch_now() + (uint64_t)wait_ms * 1000000;
+    if (wait_ms < 0)
+        return LI_NEVER;
+    return lii_watch_now() + (uint64_t)wait_ms * 1000000;
 }
 
 /* Until the other side has sent something, or has made room. 0: the time is over. end_ns: LI_NEVER: without end */
@@ -22,7 +24,9 @@ static int wait_for(int fd, short what, uint64_t end_ns)
     struct pollfd ready = { fd, what, 0 };
     uint64_t now = lii_watch_now();
 
-    return now >= end_ns ? 0 : poll(&ready, 1, end_ns == LI_NEVER ? -1 : (int)((end_ns - now) / 1000000) + 1);
+    if (now >= end_ns)
+        return 0;
+    return poll(&ready, 1, end_ns == LI_NEVER ? -1 : (int)((end_ns - now) / 1000000) + 1);
 }
 
 static int write_all(int fd, const void *data, size_t len, uint64_t end_ns)
@@ -47,7 +51,8 @@ static int write_all(int fd, const void *data, size_t len, uint64_t end_ns)
 int lii_wire_write(int fd, const lii_wire *head, const li_slice parts[LII_WIRE_PARTS], int64_t wait_ms)
 {
     uint64_t end_ns = end_of(wait_ms);
-    int i, failed = write_all(fd, head, sizeof *head, end_ns);
+    int i;
+    int failed = write_all(fd, head, sizeof *head, end_ns);
 
     for (i = 0; i < LII_WIRE_PARTS && !failed; i++)
         failed = write_all(fd, parts[i].ptr, parts[i].len, end_ns);
@@ -76,7 +81,8 @@ static int read_all(int fd, void *data, size_t len, uint64_t end_ns)
 int lii_wire_read(int fd, lii_wire *head, lii_buf *parts, int64_t wait_ms)
 {
     uint64_t end_ns = end_of(wait_ms);
-    int i, got = read_all(fd, head, sizeof *head, end_ns);
+    int i;
+    int got = read_all(fd, head, sizeof *head, end_ns);
 
     lii_buf_clear(parts);
     for (i = 0; i < LII_WIRE_PARTS && got == 1; i++) {

@@ -19,7 +19,8 @@ static void print(void *self, int32_t level, const char *text, size_t len)
     const char *said = memmem(text, len, ": ", 2);
     struct iovec line[2] = { { NULL, 0 }, { (void *)(uintptr_t)"\n", 1 } };
 
-    (void)self, (void)level;
+    (void)self;
+    (void)level;
     said = said ? said + 2 : text;
     line[0].iov_base = (void *)(uintptr_t)said;
     line[0].iov_len = (size_t)(text + len - said);

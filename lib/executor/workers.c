@@ -136,7 +136,8 @@ static int32_t init_worker(void *self, li_init *init, void **environment)
 
 static void retire_worker(void *self, void *environment, int32_t reason)
 {
-    (void)self, (void)reason;
+    (void)self;
+    (void)reason;
     delete_worker(environment);
 }
 
@@ -221,7 +222,8 @@ li_status li_workers_new(li_processes *processes, const char *const *arguments, 
 {
     static const li_executor_ops ops = { sizeof ops,    1,    0,   "worker", init_worker, run_worker, NULL,
                                          retire_worker, NULL, NULL };
-    size_t n = 0, i;
+    size_t n = 0;
+    size_t i;
     workers *all;
 
     while (arguments && arguments[n])

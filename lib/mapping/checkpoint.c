@@ -79,7 +79,9 @@ static li_status index_all(lii_mappings *r)
     r->has_checkpoints = 1;
     status = lii_store_each(r->engine, LII_S(table), index_key, r);
     r->has_checkpoints &= status == LI_OK;
-    return status != LI_OK || r->has_checkpoints ? status : LI_E_NOMEM;
+    if (status != LI_OK || r->has_checkpoints)
+        return status;
+    return LI_E_NOMEM;
 }
 
 li_status lii_checkpoint_write(li_engine *engine, const char *uuid, const li_store_change *changes, size_t n,
@@ -111,10 +113,12 @@ li_status lii_mapping_unstore(const li_mapping *m, li_error *err)
     li_store_change *changes =
         status == LI_OK ? lii_calloc(r->allocator, 1 + (k ? k->set.table.count : 0), sizeof *changes) : NULL;
     const lii_table_slot *each;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     if (!changes) {
-        status = status == LI_OK ? LI_E_NOMEM : status;
+        if (status == LI_OK)
+            status = LI_E_NOMEM;
         return lii_error(err, status, LI_DETAIL_NONE, m->info.uuid, "cannot read the checkpoints of mapping %s: %s",
                          m->info.uuid, li_strerror(status));
     }
@@ -168,7 +172,11 @@ li_status lii_checkpoint_read(const li_mapping *m, li_slice id, lii_checkpoint *
     if (m->ops.traits && (m->ops.caps & LI_SOURCE_OWN_POSITION))
         return LI_OK;
     status = lii_store_get(m->engine, LII_S(table), key_of(m, id, key), read_row, &r);
-    return status == LI_E_NOT_FOUND ? LI_OK : status == LI_OK && !c->is_found ? LI_E_CORRUPT : status;
+    if (status == LI_E_NOT_FOUND)
+        return LI_OK;
+    if (status == LI_OK && !c->is_found)
+        return LI_E_CORRUPT;
+    return status;
 }
 
 li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len)
@@ -182,7 +190,11 @@ li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *
     *len = c.len;
     if (c.len > 0 && c.len <= out_size)
         memcpy(out, c.position, c.len);
-    return !c.is_found ? LI_E_NOT_FOUND : c.len > out_size ? LI_E_TOO_LARGE : LI_OK;
+    if (!c.is_found)
+        return LI_E_NOT_FOUND;
+    if (c.len > out_size)
+        return LI_E_TOO_LARGE;
+    return LI_OK;
 }
 
 /* ---- saving */
@@ -244,7 +256,8 @@ typedef struct row {
  * successor. */
 static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, size_t n)
 {
-    size_t i, at = 0;
+    size_t i;
+    size_t at = 0;
     li_status status;
     lii_buf text;
 
@@ -270,7 +283,9 @@ static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, 
 
 static li_status save(lii_poller *p)
 {
-    size_t i, n = 0, most = p->plan.n_passing + 1;
+    size_t i;
+    size_t n = 0;
+    size_t most = p->plan.n_passing + 1;
     row *rows = lii_alloc(p->allocator, most * (sizeof *rows + sizeof(li_store_change)));
     lii_plan_partition *each;
     li_status status;
@@ -297,7 +312,9 @@ static li_status save(lii_poller *p)
 /* If a commit fails later, the next one makes up for it. */
 static void committed(void *user, li_status status, size_t n_done)
 {
-    (void)user, (void)status, (void)n_done;
+    (void)user;
+    (void)status;
+    (void)n_done;
 }
 
 static li_status commit(const li_mapping *m, const lii_partition *partition, li_slice position)
@@ -310,8 +327,9 @@ static li_status commit(const li_mapping *m, const lii_partition *partition, li_
 
     if (position.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
-    return m->ops.change ? m->ops.change(m->source.self, &change)
-                         : m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
+    if (m->ops.change)
+        return m->ops.change(m->source.self, &change);
+    return m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
 }
 
 /* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages
@@ -331,7 +349,8 @@ li_status lii_checkpoints_save(lii_poller *p)
 
         if (passed && status == LI_OK)
             lii_records_release(p, lii_plan_saved(&p->plan, each, passed));
-        first = first == LI_OK ? status : first;
+        if (first == LI_OK)
+            first = status;
     }
     return first;
 }

@@ -59,7 +59,8 @@ void lii_done_keep(const lii_partition *partition)
 
 int lii_done_has(lii_poller *p, li_slice id, li_slice sequence)
 {
-    lii_done **link = &p->done, *d;
+    lii_done **link = &p->done;
+    lii_done *d;
     size_t len;
 
     while (*link && !lii_slice_is(id, (*link)->partition))

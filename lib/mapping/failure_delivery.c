@@ -71,7 +71,8 @@ static void answered(void *user, li_status status)
     is_last = --delivery->n_left == 0;
     if (batch) {
         batch->failure_records[a->i].is_sent = status == LI_OK;
-        batch->status = status == LI_OK ? batch->status : status;
+        if (status != LI_OK)
+            batch->status = status;
         if (status != LI_OK && a == delivery->answers && delivery->error[0])
             show_error(batch->poller->mapping, delivery->error);
         if (is_last)
@@ -142,7 +143,9 @@ static void send_record(const lii_polled_batch *batch, awaited *a)
 /* After the last result the batch belongs to the mapping's turn again, and must not be touched here. */
 void lii_failure_records_send(lii_polled_batch *batch)
 {
-    size_t i, n = 0, k = 0;
+    size_t i;
+    size_t n = 0;
+    size_t k = 0;
     lii_delivery_state *delivery;
 
     lii_failure_records_detach(batch); /* from the previous attempt */

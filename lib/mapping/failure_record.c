@@ -22,7 +22,8 @@ static int is_topic(const char *target)
 /* Copies the batch info, with the offset of one record instead of the ranges of a batch (ESM-208). */
 static void write_offset(const lii_buf *described, const li_item *item, lii_buf *out)
 {
-    lii_json_value all = lii_json_root(described->data, described->len), name, value;
+    lii_json_value all = lii_json_root(described->data, described->len);
+    lii_json_value name, value;
     char time[LII_TIME_SIZE];
     lii_json_writer w;
     size_t at = 0;
@@ -57,7 +58,8 @@ static li_status describe(const lii_polled_batch *batch, const li_item *const *i
     lii_buf_add_byte(&all, '}');
     if (status == LI_OK && is_one && all.status == LI_OK)
         write_offset(&all, items[0], out);
-    status = status == LI_OK ? all.status : status;
+    if (status == LI_OK)
+        status = all.status;
     lii_buf_fini(&all);
     return status;
 }

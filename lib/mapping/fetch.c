@@ -72,7 +72,9 @@ static lii_fetched *shrink(lii_poller *p, lii_fetched *f)
 /* Similar keys have similar low bits in their CRC, so the bits are mixed before they choose a slot. */
 static uint32_t key_of(li_slice group)
 {
-    return group.len > 0 ? (lii_crc32(group.ptr, group.len) * 2654435761u) >> 16 : 0;
+    if (group.len > 0)
+        return (lii_crc32(group.ptr, group.len) * 2654435761u) >> 16;
+    return 0;
 }
 
 static li_status filter(lii_poller *p, const li_item *item, int32_t *is_wanted)
@@ -84,7 +86,9 @@ static li_status filter(lii_poller *p, const li_item *item, int32_t *is_wanted)
 
     lii_buf_clear(&p->view);
     status = m->ops.view(m->source.self, item, &metadata, data);
-    return status == LI_OK ? m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted) : status;
+    if (status != LI_OK)
+        return status;
+    return m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted);
 }
 
 static li_status read_record(const lii_partition *partition, lii_polled_record *r, li_item *item, int32_t *is_wanted)
@@ -111,7 +115,12 @@ static li_status read_record(const lii_partition *partition, lii_polled_record *
     if (p->options.n_slots > 1)
         r->plan.key = key_of(item->group);
     *is_wanted = 1;
-    status = p->registry.len > 0 ? lii_schema_read(p, r, is_wanted) : m->filter ? filter(p, item, is_wanted) : LI_OK;
+    if (p->registry.len > 0)
+        status = lii_schema_read(p, r, is_wanted);
+    else if (m->filter)
+        status = filter(p, item, is_wanted);
+    else
+        status = LI_OK;
     r->plan.is_finished = (p->done && lii_done_has(p, partition->lane.id, item->sequence)) || !*is_wanted;
     return status;
 }
@@ -120,7 +129,8 @@ static li_status read_record(const lii_partition *partition, lii_polled_record *
 static void delete_filtered(const lii_partition *queue, const lii_fetched *f, size_t n)
 {
     const li_item *items[DELETED_AT_ONCE];
-    size_t i, k = 0;
+    size_t i;
+    size_t k = 0;
 
     for (i = 0; i < n; i++) {
         if (f->records[i].plan.is_finished)
@@ -152,7 +162,8 @@ static void count(const lii_poller *p, size_t n, size_t n_filtered)
 static li_status read_records(const lii_partition *partition, lii_fetched *f)
 {
     const lii_poller *p = partition->poller;
-    size_t i, n, n_filtered = 0;
+    size_t i, n;
+    size_t n_filtered = 0;
     li_status status = LI_OK;
     int32_t is_wanted;
 
@@ -193,7 +204,9 @@ static uint64_t next_ready_ms(const lii_partition *partition, uint64_t now_ms)
     if (!m->ops.next_ready_ms)
         return m->ops.traits ? UINT64_MAX : now_ms + POLL_MS;
     ready_ms = m->ops.next_ready_ms(m->source.self, &partition->lane);
-    return ready_ms > now_ms || m->ops.traits ? ready_ms : now_ms + 1;
+    if (ready_ms > now_ms || m->ops.traits)
+        return ready_ms;
+    return now_ms + 1;
 }
 
 /* A source without traits gets cleared items, as in release 0.1. */

@@ -28,18 +28,25 @@ static const char *service_of(const li_mapping *m, const char *arn)
 {
     if (own(m, "sqs", "") || own(m, "kinesis", "stream/"))
         return NULL;
-    return strstr(arn, ":mq:")                                          ? "mq"
-           : strstr(arn, ":rds:")                                       ? "docdb"
-           : strstr(arn, ":dynamodb:")                                  ? "dynamodb"
-           : strstr(arn, ":sqs:")                                       ? "sqs"
-           : strstr(arn, ":kinesis:")                                   ? "kinesis"
-           : strstr(arn, ":kafka:") || strncmp(arn, "kafka://", 8) == 0 ? "kafka"
-                                                                        : NULL;
+    if (strstr(arn, ":mq:"))
+        return "mq";
+    if (strstr(arn, ":rds:"))
+        return "docdb";
+    if (strstr(arn, ":dynamodb:"))
+        return "dynamodb";
+    if (strstr(arn, ":sqs:"))
+        return "sqs";
+    if (strstr(arn, ":kinesis:"))
+        return "kinesis";
+    if (strstr(arn, ":kafka:") || strncmp(arn, "kafka://", 8) == 0)
+        return "kafka";
+    return NULL;
 }
 
 static li_status not_found(const li_mapping *m, li_error *err)
 {
-    const char *arn = m->info.source_arn, *service = service_of(m, arn);
+    const char *arn = m->info.source_arn;
+    const char *service = service_of(m, arn);
 
     if (service)
         return lii_fail(
@@ -65,9 +72,11 @@ static uint64_t visibility_ms(const li_mapping *m)
 
     lii_function_timeout(m->engine, m->name, &timeout_ms);
     timeout_ms *= VISIBILITY_BY_TIMEOUT;
-    return timeout_ms < VISIBLE_LEAST_MS  ? VISIBLE_LEAST_MS
-           : timeout_ms > VISIBLE_MOST_MS ? VISIBLE_MOST_MS
-                                          : timeout_ms;
+    if (timeout_ms < VISIBLE_LEAST_MS)
+        return VISIBLE_LEAST_MS;
+    if (timeout_ms > VISIBLE_MOST_MS)
+        return VISIBLE_MOST_MS;
+    return timeout_ms;
 }
 
 /* The length of an ARN or name without the /consumer/NAME:TIME of an enhanced fan-out consumer (ESM-100). */
@@ -75,7 +84,9 @@ static size_t without_consumer(const char *text)
 {
     const char *end = strstr(text, "/consumer/");
 
-    return end ? (size_t)(end - text) : strlen(text);
+    if (end)
+        return (size_t)(end - text);
+    return strlen(text);
 }
 
 /* A user who meant a real queue or stream would otherwise wait for records that never come. */
@@ -98,7 +109,9 @@ static li_status make_stream(const li_mapping *m, const char *name, const lii_st
     status = lii_stream_create(m->engine, &options, kind, stream, err);
     if (status == LI_OK)
         log_created(m, kind->is_topic ? "topic" : "stream", kind->service);
-    return status == LI_E_CONFLICT && (*stream)->kind == kind ? LI_OK : status;
+    if (status == LI_E_CONFLICT && (*stream)->kind == kind)
+        return LI_OK;
+    return status;
 }
 
 static li_status make_queue(const li_mapping *m, const char *name, li_local_queue **queue, li_error *err)
@@ -112,16 +125,22 @@ static li_status make_queue(const li_mapping *m, const char *name, li_local_queu
     status = li_local_queue_new(m->engine, &options, queue, err);
     if (status == LI_OK)
         log_created(m, "queue", "sqs");
-    return status == LI_E_CONFLICT ? LI_OK : status;
+    if (status == LI_E_CONFLICT)
+        return LI_OK;
+    return status;
 }
 
 /* The name of the local topic if the ARN is of a Kafka cluster in this engine's account, or else NULL. */
 static const char *topic_of(const li_mapping *m)
 {
-    const char *topic = own(m, lii_kind_topic.service, lii_kind_topic.arn),
-               *cluster = own(m, lii_kind_topic.service, "cluster/");
+    const char *topic = own(m, lii_kind_topic.service, lii_kind_topic.arn);
+    const char *cluster = own(m, lii_kind_topic.service, "cluster/");
 
-    return topic ? topic : cluster && strchr(cluster, '#') ? strchr(cluster, '#') + 1 : NULL;
+    if (topic)
+        return topic;
+    if (cluster && strchr(cluster, '#'))
+        return strchr(cluster, '#') + 1;
+    return NULL;
 }
 
 /* A stored mapping does not create a standard queue. It waits for the application to do so, with the right options. */
@@ -139,8 +158,9 @@ static li_status create_missing(li_mapping *m, int is_new, li_local_stream **str
     if ((name = topic_of(m)) != NULL)
         return make_stream(m, name, &lii_kind_topic, stream, err);
     name = own(m, "sqs", "");
-    return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err)
-                                                                             : not_found(m, err);
+    if (name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))))
+        return make_queue(m, name, queue, err);
+    return not_found(m, err);
 }
 
 /* ---- finding */
@@ -176,9 +196,13 @@ li_status lii_source_find(li_mapping *m, int is_new, li_error *err)
         stream = lii_stream_by_arn(m->engine, arn);
     if (!stream && !queue && (status = create_missing(m, is_new, &stream, &queue, err)) != LI_OK)
         return status;
-    status = stream ? lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source)
-                    : lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source);
+    if (stream)
+        status = lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source);
+    else
+        status = lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source);
     m->is_local = !stream;
     m->is_volatile = stream ? !stream->table[0] : !lii_store_is_given(m->engine);
-    return status == LI_OK ? LI_OK : lii_no_memory(err, "a source");
+    if (status != LI_OK)
+        return lii_no_memory(err, "a source");
+    return LI_OK;
 }

@@ -56,8 +56,10 @@ static void record_causes(const lii_polled_batch *b)
                                .id = b->id,
                                .what = m->info.kind,
                                .resource = m->info.source_arn };
-    char root[48], last[200] = "";
-    size_t i, n = 0;
+    char root[48];
+    char last[200] = "";
+    size_t i;
+    size_t n = 0;
 
     cause.parent_trace = last;
     for (i = 0; i < b->n && n < CAUSES_MAX; i++) {
@@ -187,7 +189,9 @@ void lii_batch_free(lii_polled_batch *b)
 /* items, decoded and failed share one allocation. *bytes grows by the size of the records. */
 static li_status take_items(lii_polled_batch *b, size_t *bytes)
 {
-    size_t i = 0, end = 0, n_decoded = b->poller->registry.len > 0 ? b->n : 0;
+    size_t i = 0;
+    size_t end = 0;
+    size_t n_decoded = b->poller->registry.len > 0 ? b->n : 0;
     const lii_plan_slot *slot;
     const lii_plan_record *r;
 
@@ -203,7 +207,8 @@ static li_status take_items(lii_polled_batch *b, size_t *bytes)
             b->items[i] = lii_record_of(r)->item;
             if (n_decoded)
                 b->decoded[i] = lii_record_of(r)->decoded;
-            b->until_ms = r->until_ms < b->until_ms ? r->until_ms : b->until_ms;
+            if (r->until_ms < b->until_ms)
+                b->until_ms = r->until_ms;
             *bytes += r->size;
         }
     return LI_OK;
@@ -217,7 +222,9 @@ li_status lii_batch_encode(const lii_polled_batch *b, size_t at, size_t n, lii_b
 
     if (status == LI_OK && b->decoded)
         status = lii_schema_write(p, b->decoded + at, n, event);
-    return status == LI_OK && p->options.tumbling_ms ? lii_window_write(b, event) : status;
+    if (status == LI_OK && p->options.tumbling_ms)
+        return lii_window_write(b, event);
+    return status;
 }
 
 static void set_in_flight(lii_polled_batch *b, int is_in_flight)
@@ -262,7 +269,8 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
 {
     const lii_poller *p = b->poller;
     const li_mapping *m = p->mapping;
-    size_t i, n = is_delivered ? b->n : 0;
+    size_t i;
+    size_t n = is_delivered ? b->n : 0;
 
     for (i = 0; !is_delivered && b->failure_records && i < b->n_failure_records; i++)
         n += (size_t)b->failure_records[i].is_sent;

@@ -17,7 +17,8 @@ static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
 int lii_mix_is_full(lii_plan *p)
 {
     const lii_plan_partition *partition;
-    size_t n = 0, bytes = 0;
+    size_t n = 0;
+    size_t bytes = 0;
 
     if (!p->options.is_mixing || p->is_full >= 0)
         return p->is_full > 0;
@@ -35,8 +36,9 @@ int lii_mix_is_full(lii_plan *p)
 static size_t count_fitting(const lii_plan *p, const lii_plan_slot *slot, size_t n, size_t *bytes, uint64_t now_ms)
 {
     const lii_plan_record *r = slot->first;
-    size_t most = slot->n_parts ? slot->parts[slot->n_parts - 1].n : slot->n, size = *bytes + p->options.envelope,
-           k = 0;
+    size_t most = slot->n_parts ? slot->parts[slot->n_parts - 1].n : slot->n;
+    size_t size = *bytes + p->options.envelope;
+    size_t k = 0;
 
     for (; k < most && n + k < p->options.batch_size && r->until_ms > now_ms && size + r->size <= p->options.max_bytes;
          k++) {
@@ -77,9 +79,11 @@ static size_t join(const lii_plan *p, lii_plan_slot *slot, const lii_action *wit
 void lii_mix(lii_plan *p, lii_action *a, uint64_t now_ms)
 {
     int is_discard = a->kind == LII_ACTION_DISCARD;
-    lii_plan_slot *own = a->slot, **link = &a->first;
+    lii_plan_slot *own = a->slot;
+    lii_plan_slot **link = &a->first;
     const lii_plan_record *r = own->first;
-    size_t bytes = p->options.envelope, n;
+    size_t bytes = p->options.envelope;
+    size_t n;
     lii_plan_partition *partition;
 
     a->first = own;

@@ -17,7 +17,9 @@ enum {
 static uint32_t pollers(lii_json_value config, const char *name, int64_t number)
 {
     lii_json_i64(lii_json_get(config, name, LI_Z), &number);
-    return number > 0 && number <= UINT32_MAX / CALLS_OF_SQS_POLLER ? (uint32_t)number : 0;
+    if (number > 0 && number <= UINT32_MAX / CALLS_OF_SQS_POLLER)
+        return (uint32_t)number;
+    return 0;
 }
 
 /* ESM-75, 76, 241. A queue without traits that is not SQS does not scale, as in release 0.1. */
@@ -32,7 +34,8 @@ static void read_concurrency(const li_mapping *m, lii_plan_options *o)
     } else if (config.type == LII_JSON_OBJECT) {
         o->least_running = pollers(config, "MinimumPollers", POLLERS_LEAST) * CALLS_OF_SQS_POLLER;
         o->most_running = pollers(config, "MaximumPollers", POLLERS_MOST) * CALLS_OF_SQS_POLLER;
-        o->least_running = o->least_running ? o->least_running : 1;
+        if (!o->least_running)
+            o->least_running = 1;
         if (o->most_running && o->least_running > o->most_running)
             o->least_running = o->most_running;
     } else {
@@ -44,7 +47,8 @@ static void read_concurrency(const li_mapping *m, lii_plan_options *o)
 /* Without a MetricsConfig all metrics are on (ESM-243). */
 static void read_metrics(lii_poller *p)
 {
-    lii_json_value metrics = lii_json_get(lii_mapping_property(p->mapping, "MetricsConfig"), "Metrics", LI_Z), each;
+    lii_json_value metrics = lii_json_get(lii_mapping_property(p->mapping, "MetricsConfig"), "Metrics", LI_Z);
+    lii_json_value each;
     size_t at = 0;
 
     p->is_counting = p->is_counting_errors = metrics.type != LII_JSON_ARRAY;
@@ -60,7 +64,8 @@ static void read_options(lii_poller *p)
     const li_mapping *m = p->mapping;
     const li_source_traits *t = m->ops.traits ? m->ops.traits : &plain_queue;
     lii_plan_options *o = &p->options;
-    int64_t limit = LII_BATCH_BYTES, ahead = 0;
+    int64_t limit = LII_BATCH_BYTES;
+    int64_t ahead = 0;
 
     li_config_get(p->engine, "limits.sync_request_bytes", &limit);
     li_config_get(p->engine, "limits.mapping_ahead", &ahead);
@@ -72,12 +77,20 @@ static void read_options(lii_poller *p)
     o->is_queue = !(t->features & LI_TRAIT_KEEPS);
     o->is_scaled = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED));
     o->is_fifo = o->is_scaled && (m->ops.caps & LI_SOURCE_GROUPS);
-    o->n_slots = o->is_queue || m->options.parallel < 1 ? 1
-                 : m->options.parallel > LII_SLOTS_MOST ? LII_SLOTS_MOST
-                                                        : m->options.parallel;
+    if (o->is_queue || m->options.parallel < 1)
+        o->n_slots = 1;
+    else if (m->options.parallel > LII_SLOTS_MOST)
+        o->n_slots = LII_SLOTS_MOST;
+    else
+        o->n_slots = m->options.parallel;
     o->batch_size = m->info.batch_size;
     o->max_bytes = limit < LII_BATCH_BYTES ? (size_t)limit : LII_BATCH_BYTES;
-    o->fetch_max = t->fetch_max ? t->fetch_max : m->is_local && !o->is_fifo ? LOCAL_FETCH_MAX : LII_FETCH_MAX;
+    if (t->fetch_max)
+        o->fetch_max = t->fetch_max;
+    else if (m->is_local && !o->is_fifo)
+        o->fetch_max = LOCAL_FETCH_MAX;
+    else
+        o->fetch_max = LII_FETCH_MAX;
     o->ahead = ahead > 0 ? (size_t)ahead : (o->batch_size * BATCHES_AHEAD + 1000) * o->n_slots;
     o->ahead_bytes = BYTES_AHEAD;
     o->window_ms = m->info.window_ms;
@@ -121,7 +134,8 @@ static size_t measure_envelope(const li_mapping *m)
 /* The mapping that replaced this one inherits the list of finished records (done.c). */
 static void poller_free(lii_poller *p)
 {
-    li_mapping *m = p->mapping, *next;
+    li_mapping *m = p->mapping;
+    li_mapping *next;
 
     pthread_mutex_lock(&m->registry->lock);
     m->poller = NULL;
@@ -143,7 +157,8 @@ static void poller_free(lii_poller *p)
 static li_status start_now(lii_poller *p)
 {
     uint64_t now_ms = li_engine_now_ms(p->engine);
-    li_status status = lii_partitions_list(p), last = status;
+    li_status status = lii_partitions_list(p);
+    li_status last = status;
     lii_action action;
 
     p->plan.is_held = 1;
@@ -151,7 +166,8 @@ static li_status start_now(lii_poller *p)
            (lii_plan_next(&p->plan, now_ms, &action) == LII_ACTION_START || action.kind == LII_ACTION_FETCH)) {
         li_status one = lii_poller_act(p, &action, now_ms);
 
-        last = one == LI_OK ? last : one;
+        if (one != LI_OK)
+            last = one;
     }
     p->plan.is_held = 0;
     return last;
@@ -174,9 +190,10 @@ static li_status begin(lii_poller *p, li_error *err)
         return LI_OK;
     }
     status = start_now(p);
-    return status == LI_OK ? LI_OK
-                           : lii_error(err, status, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn,
-                                       "the source cannot be started: %s", li_strerror(status));
+    if (status != LI_OK)
+        return lii_error(err, status, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn, "the source cannot be started: %s",
+                         li_strerror(status));
+    return LI_OK;
 }
 
 li_status lii_poller_open(li_mapping *m, li_error *err)

@@ -4,7 +4,9 @@
 
 static lii_partition *find(const lii_poller *p, li_slice id)
 {
-    return id.len <= LII_PARTITION_ID_MOST ? lii_table_get(&p->partitions, id.ptr, id.len) : NULL;
+    if (id.len <= LII_PARTITION_ID_MOST)
+        return lii_table_get(&p->partitions, id.ptr, id.len);
+    return NULL;
 }
 
 static void partition_free(lii_partition *partition)
@@ -75,8 +77,10 @@ static void mark_listed(lii_partition *partition, const li_source_lane *lane)
     lii_plan_partition *own = &partition->plan;
     size_t i;
 
-    partition->is_listed =
-        !own->is_finished && (own->state == LII_PARTITION_STOPPED || own->lost_ms != UINT64_MAX) ? LII_LISTED_AGAIN : 1;
+    if (!own->is_finished && (own->state == LII_PARTITION_STOPPED || own->lost_ms != UINT64_MAX))
+        partition->is_listed = LII_LISTED_AGAIN;
+    else
+        partition->is_listed = 1;
     for (i = 0; i < 2 && own->state == LII_PARTITION_NEW; i++) {
         li_slice id = lii_measured(lane->parents[i]);
         lii_partition *parent = id.len > 0 ? find(partition->poller, id) : NULL;
@@ -119,14 +123,19 @@ static li_status list_queue(lii_poller *p)
     size_t n = 0;
     li_status status = p->mapping->ops.lanes(p->mapping->source.self, &lane, 1, &n);
 
-    return status != LI_OK ? status : n == 1 ? take_list(p, &lane, 1) : LI_E_NOTSUP;
+    if (status != LI_OK)
+        return status;
+    if (n != 1)
+        return LI_E_NOTSUP;
+    return take_list(p, &lane, 1);
 }
 
 static li_status list_all(lii_poller *p)
 {
     const li_mapping *m = p->mapping;
     li_source_lane *list = NULL;
-    size_t n = 0, room = 0;
+    size_t n = 0;
+    size_t room = 0;
     lii_checkpoint begun;
     li_status status;
 
@@ -172,8 +181,10 @@ li_status lii_partition_start(lii_partition *partition)
         return status;
     if (partition->plan.last || checkpoint.is_found) {
         from.kind = LI_POSITION_STORED;
-        from.stored = partition->plan.last ? lii_checkpoint_of(partition->plan.last)
-                                           : lii_piece(checkpoint.position, checkpoint.len);
+        if (partition->plan.last)
+            from.stored = lii_checkpoint_of(partition->plan.last);
+        else
+            from.stored = lii_piece(checkpoint.position, checkpoint.len);
     } else if (partition->is_late && !(m->ops.caps & LI_SOURCE_OWN_POSITION)) {
         from.kind = LI_POSITION_TRIM_HORIZON;
     }

@@ -18,7 +18,12 @@ void lii_plan_begin(lii_plan *p, const lii_plan_options *options)
 {
     memset(p, 0, sizeof *p);
     p->options = *options;
-    p->limit = options->is_scaled ? options->least_running : options->most_running ? options->most_running : UINT32_MAX;
+    if (options->is_scaled)
+        p->limit = options->least_running;
+    else if (options->most_running)
+        p->limit = options->most_running;
+    else
+        p->limit = UINT32_MAX;
     p->is_wanted = 1;
 }
 
@@ -117,7 +122,9 @@ int lii_plan_is_over(const lii_plan_partition *partition)
 
 lii_plan_partition *lii_plan_remove(lii_plan *p)
 {
-    lii_plan_partition *partition = p->first, *next, *removed = NULL;
+    lii_plan_partition *partition = p->first;
+    lii_plan_partition *next;
+    lii_plan_partition *removed = NULL;
     size_t i;
 
     for (p->first = p->last = NULL; partition; partition = next) {
@@ -154,7 +161,8 @@ lii_plan_record *lii_plan_passed(const lii_plan_partition *partition)
 
 lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_plan_record *passed)
 {
-    lii_plan_record *first = partition->first, *r;
+    lii_plan_record *first = partition->first;
+    lii_plan_record *r;
 
     partition->first = passed->next;
     if (!partition->first)
@@ -229,7 +237,8 @@ static int waits_for_parent(const lii_plan_partition *partition)
 /* Fetches as many records as fill the next batch of each slot. */
 static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
-    size_t n = 0, room = p->options.ahead > partition->n ? p->options.ahead - partition->n : 0;
+    size_t n = 0;
+    size_t room = p->options.ahead > partition->n ? p->options.ahead - partition->n : 0;
     uint32_t i;
 
     if (partition->is_ended || waits_for_parent(partition) || room == 0 || partition->bytes >= p->options.ahead_bytes)

@@ -53,7 +53,8 @@ int lii_plan_queue_give_back(lii_plan_partition *queue, lii_action *a)
  * the batch, because they may belong to its groups. */
 static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, lii_action *a)
 {
-    lii_plan_slot *from = queue->slots[0], *slot = queue->spare;
+    lii_plan_slot *from = queue->slots[0];
+    lii_plan_slot *slot = queue->spare;
     size_t i;
 
     queue->spare = slot->next;
@@ -80,7 +81,8 @@ static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, 
  * together must not be split. */
 static int fetch(const lii_plan *p, lii_plan_partition *queue, uint32_t room, lii_action *a)
 {
-    size_t n = queue->slots[0]->n, lack = p->options.batch_size - n;
+    size_t n = queue->slots[0]->n;
+    size_t lack = p->options.batch_size - n;
 
     queue->n_fetches += n > 0;
     a->wanted = n > 0 && p->options.window_ms == 0 ? 0 : lack;
@@ -91,7 +93,8 @@ static int fetch(const lii_plan *p, lii_plan_partition *queue, uint32_t room, li
 
 int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, lii_action *a)
 {
-    lii_plan_slot *gathering = queue->slots[0], **link;
+    lii_plan_slot *gathering = queue->slots[0];
+    lii_plan_slot **link;
     uint32_t room = lii_scale_room(p, now_ms);
     int is_due;
 

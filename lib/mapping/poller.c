@@ -165,7 +165,8 @@ static uint64_t carry_out(lii_poller *p, uint64_t now_ms)
 static void sweep(lii_poller *p)
 {
     const li_mapping *m = p->mapping;
-    size_t n_open = 0, n_over = 0;
+    size_t n_open = 0;
+    size_t n_over = 0;
     lii_plan_partition *each;
 
     for (each = p->plan.first; each; each = each->next) {
@@ -204,8 +205,11 @@ typedef struct turn {
 static uint64_t take_turn(lii_poller *p, const turn *t)
 {
     li_mapping *m = p->mapping;
-    uint64_t now_ms = li_engine_now_ms(m->engine), due_ms, again_ms = UINT64_MAX;
-    int is_early = t->has_before && !p->options.is_scaled, is_wanted, can_run, lease;
+    uint64_t now_ms = li_engine_now_ms(m->engine);
+    uint64_t due_ms;
+    uint64_t again_ms = UINT64_MAX;
+    int is_early = t->has_before && !p->options.is_scaled;
+    int is_wanted, can_run, lease;
     li_status status;
     size_t n;
 
@@ -252,7 +256,8 @@ static uint64_t turn_locked(li_mapping *m)
         t.has_before = 1;
         t.n_before += before->locked.in_flight;
     }
-    m->locked.is_ended = end ? 2 : m->locked.is_ended;
+    if (end)
+        m->locked.is_ended = 2;
     m->locked.is_again = 0;
     pthread_mutex_unlock(&m->registry->lock);
     if (end)
@@ -263,13 +268,15 @@ static uint64_t turn_locked(li_mapping *m)
     else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
         due_ms = li_engine_now_ms(m->engine) + AGAIN_MS; /* li_local_queue_new wakes nobody */
     pthread_mutex_lock(&m->registry->lock);
-    return m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before ? m->locked.list_ms
-                                                                                              : due_ms;
+    if (m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before)
+        return m->locked.list_ms;
+    return due_ms;
 }
 
 void lii_mapping_poll(lii_timer *timer)
 {
-    li_mapping *m = timer->user, *next;
+    li_mapping *m = timer->user;
+    li_mapping *next;
     pthread_mutex_t *lock = &m->registry->lock;
     uint64_t due_ms;
     int is_over;

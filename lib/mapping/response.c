@@ -34,7 +34,8 @@ static int is_of_batch(const lii_polled_batch *b, lii_json_value name)
 static void write_offsets(const lii_polled_batch *b, const lii_plan_slot *slot, lii_json_value list, lii_buf *out)
 {
     lii_json_value entry, offset, partition;
-    size_t at = 0, len;
+    size_t at = 0;
+    size_t len;
     lii_json_writer w;
 
     lii_json_begin(&w, out);
@@ -61,7 +62,8 @@ static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, 
 {
     const li_source_traits *traits = b->poller->mapping->ops.traits;
     lii_json_value list = { NULL, 0, LII_JSON_NONE };
-    size_t n = slot->n_joined, n_failed = n;
+    size_t n = slot->n_joined;
+    size_t n_failed = n;
     lii_buf offsets;
 
     lii_buf_init(&offsets, b->poller->allocator);

@@ -15,7 +15,8 @@ static void note_full(lii_plan *p, uint64_t now_ms)
 /* A remote queue needs a moment to deliver, so it counts as drained only after there has been room for a while. */
 uint32_t lii_scale_room(lii_plan *p, uint64_t now_ms)
 {
-    uint32_t n = p->n_batches + p->n_before, least = p->options.least_running;
+    uint32_t n = p->n_batches + p->n_before;
+    uint32_t least = p->options.least_running;
 
     if (n >= p->limit) {
         note_full(p, now_ms);

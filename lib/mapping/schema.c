@@ -23,7 +23,8 @@ void lii_schema_options(lii_poller *p)
     static const char *const configs[] = { "AmazonManagedKafkaEventSourceConfig", "SelfManagedKafkaEventSourceConfig" };
     const li_source_data *data = p->mapping->ops.data;
     lii_json_value registry, each;
-    size_t i, at = 0;
+    size_t i;
+    size_t at = 0;
 
     for (i = 0; i < 2; i++) {
         registry = lii_json_get(lii_mapping_property(p->mapping, configs[i]), "SchemaRegistryConfig", LI_Z);
@@ -95,7 +96,8 @@ static size_t digits_of(size_t len)
 static size_t point_at_parts(lii_decoded *d, li_slice data[2])
 {
     static const char ids[] = ",\"valueSchemaMetadata\":{\"dataFormat\":\"\",\"schemaId\":\"\"}";
-    size_t more = 0, i;
+    size_t more = 0;
+    size_t i;
 
     for (i = 0; i < 2; i++) {
         li_slice now = { d->text.data ? d->text.data + (i ? d->key_len : 0) : "",
@@ -127,7 +129,8 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
     for (i = 0; status == LI_OK && !d->why && i < 2; i++) {
         if (p->is_decoding[i] && data[i].ptr)
             status = decode(p, d, i, data[i]);
-        d->key_len = i ? d->key_len : d->text.len;
+        if (!i)
+            d->key_len = d->text.len;
     }
     if (status != LI_OK && r->plan.until_ms > li_engine_now_ms(p->engine))
         return status;
@@ -141,7 +144,9 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
         return LI_OK;
     }
     r->plan.size += point_at_parts(d, data);
-    return m->filter ? m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted) : LI_OK;
+    if (!m->filter)
+        return LI_OK;
+    return m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted);
 }
 
 void lii_schema_end(const lii_poller *p, lii_polled_record *r)
@@ -154,7 +159,9 @@ void lii_schema_end(const lii_poller *p, lii_polled_record *r)
 
 const char *lii_schema_why(const lii_decoded *d)
 {
-    return d && d->why ? d->why : "DESERIALIZATION_ERROR";
+    if (d && d->why)
+        return d->why;
+    return "DESERIALIZATION_ERROR";
 }
 
 /* ---- an event */
@@ -187,7 +194,12 @@ static void write_record(lii_buf *out, const char **from, lii_json_value record,
     int i;
 
     while (lii_json_next(record, &at, &name, &value)) {
-        i = lii_json_text_is(name, names[0], LI_Z) ? 0 : lii_json_text_is(name, names[1], LI_Z) ? 1 : -1;
+        if (lii_json_text_is(name, names[0], LI_Z))
+            i = 0;
+        else if (lii_json_text_is(name, names[1], LI_Z))
+            i = 1;
+        else
+            i = -1;
         if (i < 0 || d->parts[i].size == 0)
             continue;
         lii_buf_add(out, *from, (size_t)(value.ptr - *from));
@@ -203,9 +215,12 @@ static void write_record(lii_buf *out, const char **from, lii_json_value record,
 
 li_status lii_schema_write(const lii_poller *p, const lii_decoded *const *decoded, size_t n, lii_buf *event)
 {
-    lii_json_value partitions = lii_json_get(lii_json_root(event->data, event->len), "records", LI_Z), list, record;
+    lii_json_value partitions = lii_json_get(lii_json_root(event->data, event->len), "records", LI_Z);
+    lii_json_value list, record;
     const char *from = event->data;
-    size_t at = 0, in, i = 0;
+    size_t at = 0;
+    size_t in;
+    size_t i = 0;
     lii_buf out;
 
     lii_buf_init(&out, p->allocator);

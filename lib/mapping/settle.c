@@ -21,7 +21,9 @@ static void count_deleted(void *mapping, li_status status, size_t n)
 
 static void ignore(void *user, li_status status, size_t n_done)
 {
-    (void)user, (void)status, (void)n_done;
+    (void)user;
+    (void)status;
+    (void)n_done;
 }
 
 /* A message that could not be deleted comes again as a duplicate, which is not an error (ESM-77). A source without
@@ -29,7 +31,9 @@ static void ignore(void *user, li_status status, size_t n_done)
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
     li_mapping *m = queue->poller->mapping;
-    size_t most = m->ops.traits ? n : kind == LI_SETTLE_DONE ? DELETED_AT_ONCE : 1, len, n_done = 0;
+    size_t most = m->ops.traits ? n : kind == LI_SETTLE_DONE ? DELETED_AT_ONCE : 1;
+    size_t len;
+    size_t n_done = 0;
 
     if (m->ops.change) {
         li_source_change change = { .size = sizeof change,
@@ -116,7 +120,12 @@ void lii_settle_batch(const lii_polled_batch *b)
     const lii_plan_record *r = b->slot.first;
     size_t i, to;
 
-    queue->failures = b->n_done == b->n ? 0 : b->poller->mapping->ops.traits ? queue->failures + 1 : 1;
+    if (b->n_done == b->n)
+        queue->failures = 0;
+    else if (b->poller->mapping->ops.traits)
+        queue->failures = queue->failures + 1;
+    else
+        queue->failures = 1;
     for (i = 0; i < b->n; i = to) {
         int32_t kind = fate(b, i);
 

@@ -83,7 +83,8 @@ static void finish_window(lii_plan *p, lii_plan_slot *slot)
 
 static void bisect(lii_plan_slot *slot)
 {
-    lii_plan_part *rest = &slot->parts[slot->n_parts - 1], *first = &slot->parts[slot->n_parts++];
+    lii_plan_part *rest = &slot->parts[slot->n_parts - 1];
+    lii_plan_part *first = &slot->parts[slot->n_parts++];
 
     first->n = rest->n - rest->n / 2;
     rest->n /= 2;
@@ -178,7 +179,8 @@ int lii_slot_discard(lii_plan_slot *slot, size_t n, int32_t reason, lii_action *
 int lii_slot_expire(lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
 {
     const lii_plan_record *r = slot->first;
-    size_t n = 0, most = slot->n_parts ? part_of(slot)->n : slot->n;
+    size_t n = 0;
+    size_t most = slot->n_parts ? part_of(slot)->n : slot->n;
 
     if (most == 0 || !lii_is_due(r->until_ms, now_ms, a))
         return 0;

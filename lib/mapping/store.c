@@ -74,8 +74,10 @@ li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t change
         return LI_OK;
     write_settings(m, is_enabled, changed_ms, &row);
     change.value = lii_piece(row.data, row.len);
-    status = row.status == LI_OK ? lii_store_write(m->engine, &change, 1, err)
-                                 : lii_no_memory(err, "the row of a mapping");
+    if (row.status == LI_OK)
+        status = lii_store_write(m->engine, &change, 1, err);
+    else
+        status = lii_no_memory(err, "the row of a mapping");
     lii_buf_fini(&row);
     return status;
 }
@@ -179,10 +181,11 @@ static li_status read_options(li_mapping *m, lii_json_value row)
         return LI_E_NOMEM;
     if (!m->info.kind)
         m->info.kind = o->has_kind ? "" : "sqs";
-    row = o->has_traits ? more : row;
-    return lii_json_get(row, "properties", LI_Z).type == LII_JSON_OBJECT
-               ? read_interned(m, row, "properties", &o->properties)
-               : LI_OK;
+    if (o->has_traits)
+        row = more;
+    if (lii_json_get(row, "properties", LI_Z).type != LII_JSON_OBJECT)
+        return LI_OK;
+    return read_interned(m, row, "properties", &o->properties);
 }
 
 static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
@@ -208,7 +211,9 @@ static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
     m->locked.is_restored = 1;
     if (filters.type == LII_JSON_ARRAY)
         lii_buf_add(&m->filters, filters.ptr, filters.len);
-    return read_options(m, row) == LI_OK && m->filters.status == LI_OK ? lii_mapping_name(m) : LI_E_NOMEM;
+    if (read_options(m, row) == LI_OK && m->filters.status == LI_OK)
+        return lii_mapping_name(m);
+    return LI_E_NOMEM;
 }
 
 static li_status take_row(lii_mappings *r, li_slice uuid, lii_json_value row)
@@ -304,7 +309,8 @@ static li_status put_changed(lii_mappings *r, li_mapping *old, li_mapping *m, in
 
 li_status lii_mapping_follow(void *engine, const li_store_change *change)
 {
-    li_mapping *m = NULL, *old;
+    li_mapping *m = NULL;
+    li_mapping *old;
     int is_linked = 0;
     lii_mappings *r;
     li_status status = lii_mappings_get(engine, &r, NULL);

@@ -42,5 +42,7 @@ li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t
     char key[KEY_SIZE];
     li_status status = key_of(engine, uuid, uuid_len, key, NULL);
 
-    return status == LI_OK ? lii_store_get(engine, LII_S("checkpoint"), lii_slice(key, LI_Z), write, user) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_store_get(engine, LII_S("checkpoint"), lii_slice(key, LI_Z), write, user);
 }

@@ -55,7 +55,8 @@ static int is_destination(li_slice target)
 
 li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li_error *err)
 {
-    li_slice properties = lii_measured(s->properties), on_failure = lii_measured(s->on_failure);
+    li_slice properties = lii_measured(s->properties);
+    li_slice on_failure = lii_measured(s->on_failure);
     li_function_info info = { .size = sizeof info };
 
     if (s->source_arn.len == 0 || s->source_arn.len >= sizeof((li_mapping_info *)0)->source_arn)
@@ -137,8 +138,8 @@ static li_status check_position(const li_mapping *m, uint32_t allowed, li_error 
 
 static li_status check_traits(const li_mapping *m, const li_source_traits *t, li_error *err)
 {
-    int is_fifo = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED)),
-        is_sharded = (t->features & LI_TRAIT_PARALLEL) != 0;
+    int is_fifo = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED));
+    int is_sharded = (t->features & LI_TRAIT_PARALLEL) != 0;
     const lii_mapping_options *o = &m->options;
 
     if (is_fifo && (m->info.batch_size > FREE_BATCH || m->info.window_ms > 0) &&

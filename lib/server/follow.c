@@ -9,7 +9,8 @@ enum { FOLLOW_MS = 50 };
 static void *follow(void *user)
 {
     follower *f = user;
-    li_status status, before = LI_OK;
+    li_status status;
+    li_status before = LI_OK;
 
     do {
         li_error err = LI_ERROR_INIT;

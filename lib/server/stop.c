@@ -112,7 +112,8 @@ static void log_losses(const server *s, li_engine *engine)
 int stop_engines(server *s, uint64_t left_ms)
 {
     enum { LEAST_MS = 100 }; /* for idle threads to exit. With 0, an engine would not prepare its queue for our exit */
-    int n_cut = 0, is_stopped = 1;
+    int n_cut = 0;
+    int is_stopped = 1;
     const generation *g;
     sigset_t set;
 

@@ -22,7 +22,9 @@ static void write_method_arn(const li_trigger *t, const lii_http *h, lii_buf *ou
                             ":",
                             li_engine_get_account(t->engine),
                             ":" };
-    li_slice api = lii_option_text(t, "apiId"), stage = lii_option_text(t, "stage"), path = lii_resource_path(h->path);
+    li_slice api = lii_option_text(t, "apiId");
+    li_slice stage = lii_option_text(t, "stage");
+    li_slice path = lii_resource_path(h->path);
     size_t i;
 
     lii_buf_reserve(out, 128 + path.len);
@@ -48,7 +50,8 @@ typedef struct result {
 
 static void read_result(li_slice text, result *r)
 {
-    lii_json_value document = { text.ptr, (uint32_t)text.len, LII_JSON_OBJECT }, key, value;
+    lii_json_value document = { text.ptr, (uint32_t)text.len, LII_JSON_OBJECT };
+    lii_json_value key, value;
     size_t at = 0;
 
     if (text.len == 0 || text.ptr[0] != '{') /* otherwise one pass over the text is saved */
@@ -143,7 +146,8 @@ static void answered(void *user, const li_trigger_answer *answer)
 {
     lii_occasion *occasion = user;
     li_trigger *t = ((lii_http *)occasion->occurrence.state)->route;
-    uint64_t now_ms = li_engine_now_ms(t->engine), start_ms = occasion->occurrence.time_ms;
+    uint64_t now_ms = li_engine_now_ms(t->engine);
+    uint64_t start_ms = occasion->occurrence.time_ms;
 
     if (answer->status == 200 || answer->status == 403) {
         apply(t, occasion, lii_slice(answer->body, answer->body_len), now_ms > start_ms ? now_ms - start_ms : 0);
@@ -166,7 +170,8 @@ static void answered(void *user, const li_trigger_answer *answer)
 /* The values as a JSON array, or as one string with commas between them. */
 static void write_identity(lii_json_writer *w, const char *name, li_slice identity, int is_list)
 {
-    const char *p = identity.ptr, *end = p + identity.len;
+    const char *p = identity.ptr;
+    const char *end = p + identity.len;
 
     lii_json_key(w, name);
     if (is_list && identity.len == 0) {
@@ -188,7 +193,8 @@ static void write_request(lii_json_writer *w, const li_trigger *t, const lii_occ
 {
     lii_http *h = o->state;
     li_slice body = h->body;
-    lii_json_value key, value, request = { NULL, 0, LII_JSON_NONE };
+    lii_json_value key, value;
+    lii_json_value request = { NULL, 0, LII_JSON_NONE };
     size_t at = 0;
     lii_buf event;
 
@@ -216,8 +222,9 @@ static void write_request(lii_json_writer *w, const li_trigger *t, const lii_occ
 static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasion *occasion, li_slice identity)
 {
     li_slice format = lii_option_text(authorizer, "format");
-    int is_token = lii_slice_is(format, "TOKEN"), is_v1 = lii_slice_is(format, "1.0"),
-        is_v2 = lii_slice_is(format, "2.0");
+    int is_token = lii_slice_is(format, "TOKEN");
+    int is_v1 = lii_slice_is(format, "1.0");
+    int is_v2 = lii_slice_is(format, "2.0");
     lii_json_writer w;
     lii_buf text, arn;
     li_status status;
@@ -257,10 +264,12 @@ static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasio
 static int read_identity(const li_trigger *authorizer, const li_trigger *t, const lii_occurrence *o, lii_buf *identity)
 {
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
-    lii_json_value sources = lii_option_json(authorizer, "identitySources"), source;
-    li_slice format = lii_option_text(authorizer, "format"),
-             validation = lii_option_text(authorizer, "identityValidation");
-    size_t at = 0, start;
+    lii_json_value sources = lii_option_json(authorizer, "identitySources");
+    lii_json_value source;
+    li_slice format = lii_option_text(authorizer, "format");
+    li_slice validation = lii_option_text(authorizer, "identityValidation");
+    size_t at = 0;
+    size_t start;
 
     if (lii_slice_is(format, "REQUEST") && lii_gateway_is_rest(t) && lii_option_number(authorizer, "ttl") == 0)
         return 1;

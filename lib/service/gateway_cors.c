@@ -34,9 +34,11 @@ int lii_gateway_answers(const li_trigger *t, const lii_http *h)
 /* Of a list the origin itself, if a pattern behind the first entry takes it; else that entry. */
 static void add_mocked(lii_reaction *a, lii_json_value key, lii_json_value value, li_slice origin)
 {
-    lii_json_value one, first = value;
+    lii_json_value one;
+    lii_json_value first = value;
     char room[PATTERN_MAX];
-    size_t at = 0, n;
+    size_t at = 0;
+    size_t n;
 
     if (value.type == LII_JSON_ARRAY && !lii_json_next(value, &at, NULL, &first))
         return;

@@ -88,8 +88,9 @@ static void write_error(lii_buf *out, const struct error *e, li_slice quoted, co
 
 static void customize(const lii_gateway_scope *scope, lii_json_value response, lii_reaction *a)
 {
-    lii_json_value type, template = lii_gateway_response_template(lii_gateway_get(response, "responseTemplates"),
-                                                                  scope->request->state, &type);
+    lii_json_value type;
+    lii_json_value template =
+        lii_gateway_response_template(lii_gateway_get(response, "responseTemplates"), scope->request->state, &type);
     int64_t status;
     lii_buf text;
 
@@ -124,7 +125,8 @@ void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction
 {
     const struct error *e = &errors[error];
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
-    lii_json_value all, response = { NULL, 0, LII_JSON_NONE };
+    lii_json_value all;
+    lii_json_value response = { NULL, 0, LII_JSON_NONE };
     size_t start;
     lii_buf json;
 

@@ -24,7 +24,8 @@ li_status lii_gateway_jwt_prepare(const li_trigger *t, li_error *err)
 /* Decodes a segment in place. Its type is NONE unless it is a JSON object in base64url. */
 static lii_json_value decode(char *text, size_t len)
 {
-    lii_json_value none = { NULL, 0, LII_JSON_NONE }, value;
+    lii_json_value none = { NULL, 0, LII_JSON_NONE };
+    lii_json_value value;
     size_t i;
 
     for (i = 0; i < len; i++)
@@ -39,7 +40,9 @@ static lii_json_value decode(char *text, size_t len)
 
 static const char *read_claims(lii_buf *token, lii_json_value *claims)
 {
-    char *start = token->data, *end = start + token->len, *first, *second;
+    char *start = token->data;
+    char *end = start + token->len;
+    char *first, *second;
 
     if (token->len > 7 && strncasecmp(start, "Bearer ", 7) == 0)
         start += 7;
@@ -48,9 +51,9 @@ static const char *read_claims(lii_buf *token, lii_json_value *claims)
     if (!second || memchr(second + 1, '.', (size_t)(end - second - 1)))
         return "token contains an invalid number of segments";
     *claims = decode(first + 1, (size_t)(second - first - 1));
-    return decode(start, (size_t)(first - start)).type == LII_JSON_NONE || claims->type == LII_JSON_NONE
-               ? "the token is malformed"
-               : NULL;
+    if (decode(start, (size_t)(first - start)).type == LII_JSON_NONE || claims->type == LII_JSON_NONE)
+        return "the token is malformed";
+    return NULL;
 }
 
 /* The whole seconds of a NumericDate. Returns 0 if the claim is not one. */
@@ -87,7 +90,8 @@ static int lists(lii_json_value list, li_slice text)
 static void join(lii_json_value claim, char separator, lii_buf *out)
 {
     lii_json_value entry;
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
 
     if (claim.type != LII_JSON_ARRAY)
         lii_gateway_text(claim, out);
@@ -140,13 +144,16 @@ static lii_json_value either(lii_json_value claims, const char *name, const char
 {
     lii_json_value value = lii_gateway_get(claims, name);
 
-    return value.type != LII_JSON_NONE ? value : lii_gateway_get(claims, other);
+    if (value.type != LII_JSON_NONE)
+        return value;
+    return lii_gateway_get(claims, other);
 }
 
 /* Returns NULL, or why the token is refused. */
 static const char *check_claims(const li_trigger *t, lii_json_value jwt, lii_json_value claims, lii_buf *scratch)
 {
-    int64_t now = (int64_t)(li_engine_now_ms(t->engine) / 1000), expiry;
+    int64_t now = (int64_t)(li_engine_now_ms(t->engine) / 1000);
+    int64_t expiry;
     lii_json_value scopes = lii_gateway_get(jwt, "scopes");
 
     if (!read_time(lii_gateway_get(claims, "exp"), &expiry))
@@ -262,7 +269,8 @@ static void refuse(const li_trigger *t, const lii_occurrence *o, lii_json_value 
 int lii_gateway_jwt_accepts(const li_trigger *t, const lii_occurrence *o, lii_reaction *a)
 {
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
-    lii_json_value jwt = lii_option_json(t, "jwt"), claims = { NULL, 0, LII_JSON_NONE };
+    lii_json_value jwt = lii_option_json(t, "jwt");
+    lii_json_value claims = { NULL, 0, LII_JSON_NONE };
     const char *why = missing;
     lii_http *h = o->state;
     lii_buf token, scratch;

@@ -14,8 +14,10 @@ typedef struct mapping {
 /* Returns 0 if the key is not ACTION:LOCATION or ACTION:LOCATION.NAME. */
 static int read_mapping(lii_json_value key, mapping *m)
 {
-    const char *start = key.ptr + 1, *end = key.ptr + key.len - 1, *colon = memchr(start, ':', (size_t)(end - start)),
-               *dot;
+    const char *start = key.ptr + 1;
+    const char *end = key.ptr + key.len - 1;
+    const char *colon = memchr(start, ':', (size_t)(end - start));
+    const char *dot;
     int action = colon ? lii_word_place("append overwrite remove", ' ', lii_piece(start, (size_t)(colon - start))) : -1;
 
     if (action < 0)
@@ -108,7 +110,8 @@ static void map_request(const lii_gateway_scope *scope, lii_json_value map, lii_
 {
     lii_http *h = scope->request->state;
     lii_json_value key, expression;
-    size_t i, at = 0;
+    size_t i;
+    size_t at = 0;
     char separator = '?';
     mapping m;
 
@@ -156,7 +159,8 @@ li_status lii_gateway_parameters_event(const li_trigger *t, const lii_occurrence
     li_trigger_header list[LII_ANSWER_HEADERS];
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
     lii_reaction headers = { 0 };
-    lii_http *h = o->state, *copy;
+    lii_http *h = o->state;
+    lii_http *copy;
     lii_buf target, value;
     li_status status = LI_E_NOMEM;
 
@@ -194,12 +198,14 @@ li_status lii_gateway_parameters_event(const li_trigger *t, const lii_occurrence
 
 void lii_gateway_parameters_response(const li_trigger *t, const lii_occurrence *o, lii_reaction *a)
 {
-    lii_json_value map = lii_option_json(t, "responseParameters"), key, expression;
+    lii_json_value map = lii_option_json(t, "responseParameters");
+    lii_json_value key, expression;
     li_trigger_answer backend = { .size = sizeof backend, .body = a->body.data, .body_len = a->body.len };
     lii_gateway_scope scope = { t, o, &backend, { NULL, 0 } };
     li_trigger_header list[LII_ANSWER_HEADERS];
     lii_buf original, value;
-    size_t i, at = 0;
+    size_t i;
+    size_t at = 0;
     char code[12];
     int64_t status;
     mapping m;

@@ -17,7 +17,8 @@ void lii_gateway_finish(li_trigger *t, lii_occasion *occasion)
 
 static int has_valid_key(const li_trigger *t, const lii_occurrence *o, lii_reaction *a)
 {
-    lii_json_value keys = lii_option_json(t, "apiKeys"), key = keys;
+    lii_json_value keys = lii_option_json(t, "apiKeys");
+    lii_json_value key = keys;
     lii_http *h = o->state;
     size_t at = 0;
 
@@ -42,9 +43,11 @@ static int has_valid_key(const li_trigger *t, const lii_occurrence *o, lii_react
 static int has_parameters(const li_trigger *t, const lii_occurrence *o, lii_reaction *a)
 {
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
-    lii_json_value required = lii_option_json(t, "requiredParameters"), location, names, name;
+    lii_json_value required = lii_option_json(t, "requiredParameters");
+    lii_json_value location, names, name;
     lii_buf expression, value, missing;
-    size_t at = 0, inner, start;
+    size_t at = 0;
+    size_t inner, start;
     int is_complete;
 
     if (required.type == LII_JSON_NONE)
@@ -79,7 +82,8 @@ static int has_parameters(const li_trigger *t, const lii_occurrence *o, lii_reac
 /* As on AWS, a body whose content type has no model is not validated. */
 static int has_valid_body(const li_trigger *t, const lii_occurrence *o, lii_reaction *a)
 {
-    lii_json_value by_type = lii_option_json(t, "requestModels"), schema, models;
+    lii_json_value by_type = lii_option_json(t, "requestModels");
+    lii_json_value schema, models;
     const lii_http *h = o->state;
     li_error err = LI_ERROR_INIT;
     li_status status;

@@ -71,7 +71,9 @@ static void add_form_field(lii_buf *form, li_slice name, li_slice value)
 /* Returns 0 if the URI has another form. */
 static int read_uri(li_slice uri, li_slice *service, int *is_action, li_slice *rest)
 {
-    const char *p = uri.ptr, *end = p + uri.len, *colon = NULL;
+    const char *p = uri.ptr;
+    const char *end = p + uri.len;
+    const char *colon = NULL;
     int n;
 
     for (n = 0; n < 5; n++, p = colon + 1) {
@@ -90,7 +92,8 @@ static int read_uri(li_slice uri, li_slice *service, int *is_action, li_slice *r
 
 li_status lii_gateway_service_prepare(const li_trigger *t, li_error *err)
 {
-    li_slice uri = lii_option_text(t, "uri"), service, rest;
+    li_slice uri = lii_option_text(t, "uri");
+    li_slice service, rest;
     int is_action;
 
     if (uri.len == 0 || read_uri(uri, &service, &is_action, &rest))
@@ -104,7 +107,9 @@ li_status lii_gateway_service_prepare(const li_trigger *t, li_error *err)
  * its place. */
 static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf *value)
 {
-    const char *p = path.ptr, *end = p + path.len, *open, *close;
+    const char *p = path.ptr;
+    const char *end = p + path.len;
+    const char *open, *close;
 
     while ((open = memchr(p, '{', (size_t)(end - p))) != NULL &&
            (close = memchr(open, '}', (size_t)(end - open))) != NULL) {
@@ -122,9 +127,10 @@ static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf 
 static void each_parameter(const lii_http *h, const char *location, outgoing *out, lii_buf *text,
                            void (*add)(outgoing *, li_slice, li_slice))
 {
-    lii_json_value map = lii_gateway_get(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location),
-                   key, value;
-    size_t at = 0, n;
+    lii_json_value map = lii_gateway_get(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location);
+    lii_json_value key, value;
+    size_t at = 0;
+    size_t n;
 
     while (lii_json_next(map, &at, &key, &value)) {
         text->len = 0;
@@ -149,8 +155,10 @@ static void add_header(outgoing *out, li_slice name, li_slice value)
 
 static void build_of_rest(const li_trigger *t, const lii_http *h, outgoing *out, lii_buf *scratch)
 {
-    li_slice service = { "", 0 }, rest = { "", 0 }, type = lii_http_header(h, "content-type"),
-             method = lii_option_text(t, "integrationMethod");
+    li_slice service = { "", 0 };
+    li_slice rest = { "", 0 };
+    li_slice type = lii_http_header(h, "content-type");
+    li_slice method = lii_option_text(t, "integrationMethod");
     int is_action = 0;
 
     read_uri(lii_option_text(t, "uri"), &service, &is_action, &rest);
@@ -186,7 +194,8 @@ static int is_json_parameter(li_slice name)
 static void add_form_entries(lii_buf *form, li_slice plural, lii_json_value entries, lii_buf *text)
 {
     lii_json_value key, entry, member, value;
-    size_t at = 0, inner;
+    size_t at = 0;
+    size_t inner;
     char name[200];
     int n, len;
 
@@ -261,7 +270,8 @@ static int build_of_subtype(const li_trigger *t, const lii_occurrence *o, outgoi
     li_slice subtype = lii_option_text(t, "integrationSubtype");
     const char *dash = memchr(subtype.ptr, '-', subtype.len);
     li_slice operation = lii_piece(dash + 1, subtype.len - (size_t)(dash + 1 - subtype.ptr));
-    int is_events = subtype.ptr[0] == 'E', is_valid;
+    int is_events = subtype.ptr[0] == 'E';
+    int is_valid;
     lii_json_writer w;
 
     snprintf(out->service, sizeof out->service, "%s", is_events ? "events" : subtype.ptr[0] == 'K' ? "kinesis" : "sqs");

@@ -33,7 +33,8 @@ lii_json_value lii_gateway_by_media_type(lii_json_value map, li_slice type)
 
 lii_json_value lii_gateway_response_template(lii_json_value templates, const lii_http *h, lii_json_value *type)
 {
-    lii_json_value key, value, best = { NULL, 0, LII_JSON_NONE };
+    lii_json_value key, value;
+    lii_json_value best = { NULL, 0, LII_JSON_NONE };
     li_slice accept = lii_http_header(h, "accept");
     size_t at = 0;
 
@@ -96,7 +97,8 @@ static int skip(li_slice *text, const char *prefix)
 static int add_at_path(li_slice json, li_slice path, lii_buf *out)
 {
     char dotted[NAME_MAX_LEN];
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     if (path.len >= sizeof dotted || json.len == 0 || lii_json_check(json.ptr, json.len, LII_JSON_DEPTH, NULL) != 0)
         return 0;
@@ -117,7 +119,8 @@ static int add_body(li_slice body, li_slice rest, lii_buf *out)
 /* A name that occurs several times gives its last value, or all of them with commas between. */
 static int add_named(const lii_pair *list, size_t n, li_slice name, int is_header, int is_joined, lii_buf *out)
 {
-    size_t i, start = out->len;
+    size_t i;
+    size_t start = out->len;
     int is_found = 0;
 
     for (i = 0; i < n; i++) {
@@ -261,11 +264,14 @@ static int is_variable(li_slice name)
 
 void lii_gateway_substitute(const lii_gateway_scope *s, li_slice text, lii_buf *out)
 {
-    const char *p = text.ptr, *end = p + text.len, *dollar;
+    const char *p = text.ptr;
+    const char *end = p + text.len;
+    const char *dollar;
 
     while (p < end && (dollar = memchr(p, '$', (size_t)(end - p))) != NULL) {
         int has_braces = dollar + 1 < end && dollar[1] == '{';
-        const char *name = dollar + 1 + has_braces, *stop = name;
+        const char *name = dollar + 1 + has_braces;
+        const char *stop = name;
 
         while (stop < end && (isalnum((unsigned char)*stop) || (*stop && strchr(has_braces ? "._-[]:" : "._-", *stop))))
             stop++;

@@ -39,7 +39,9 @@ static li_status keep_handshake(lii_occurrence *o, lii_buf *texts, lii_buf *targ
     request.target = lii_buf_slice(target);
     request.headers = headers;
     request.source_ip = lii_arena_text(&arena, lii_occurrence_get(o, "sourceIp"));
-    return target->status == LI_OK ? lii_http_keep(o, &request, NULL) : target->status;
+    if (target->status != LI_OK)
+        return target->status;
+    return lii_http_keep(o, &request, NULL);
 }
 
 void lii_gateway_websocket_admit(li_trigger *t, lii_occasion *occasion)
@@ -106,7 +108,8 @@ static void write_map(lii_json_writer *w, const char *name, lii_json_value map)
 static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const char *option, li_slice body,
                             lii_buf *out)
 {
-    lii_json_value variables = lii_option_json(t, "stageVariables"), context;
+    lii_json_value variables = lii_option_json(t, "stageVariables");
+    lii_json_value context;
     li_error err = LI_ERROR_INIT;
     lii_json_writer w;
     li_status status;
@@ -151,8 +154,10 @@ void lii_gateway_websocket_build(const li_trigger *t, const lii_occurrence *o, l
     }
     lii_buf_init(&message, event->allocator);
     lii_gateway_text(lii_occurrence_get(o, "body"), &message);
-    status = message.status == LI_OK ? add_mapped(t, o, "requestTemplate", lii_buf_slice(&message), event)
-                                     : message.status;
+    if (message.status == LI_OK)
+        status = add_mapped(t, o, "requestTemplate", lii_buf_slice(&message), event);
+    else
+        status = message.status;
     if (status != LI_OK)
         event->status = status;
     else if (event->len == 0)

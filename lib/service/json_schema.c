@@ -92,7 +92,8 @@ static li_slice text_of(validator *v, json string)
 
 static size_t count(validator *v, json container)
 {
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
     json key, each;
 
     while (next(v, container, &at, &key, &each))
@@ -120,8 +121,10 @@ static int compare_numbers(validator *v, json a, json b)
 
 static int are_equal(validator *v, json a, json b)
 {
-    size_t at = 0, b_at = 0;
-    json key, each, other = { "", 0, LII_JSON_NONE };
+    size_t at = 0;
+    size_t b_at = 0;
+    json key, each;
+    json other = { "", 0, LII_JSON_NONE };
     li_slice text;
 
     if (a.type != b.type)
@@ -187,9 +190,12 @@ static int matches(validator *v, li_slice pattern, json string)
 static json follow_pointer(validator *v, json x, char *c, const char *end)
 {
     while (c < end && x.type != LII_JSON_NONE) {
-        char *token = ++c, *out = token;
-        size_t len, at = 0;
-        json key, each = { "", 0, LII_JSON_NONE };
+        char *token = ++c;
+        char *out = token;
+        size_t len;
+        size_t at = 0;
+        json key;
+        json each = { "", 0, LII_JSON_NONE };
         double index;
 
         for (; c < end && *c != '/'; c++)
@@ -209,7 +215,9 @@ static int resolve(validator *v, json ref, json *target)
 {
     static const char *const prefixes[] = { "/models/", "#/components/schemas/", "#/definitions/" };
     li_slice text = text_of(v, ref);
-    const char *end = text.ptr + text.len, *name = NULL, *pointer;
+    const char *end = text.ptr + text.len;
+    const char *name = NULL;
+    const char *pointer;
     size_t i;
 
     *target = (json){ "", 0, LII_JSON_NONE };
@@ -260,7 +268,8 @@ static int has_type(validator *v, json type, json x)
 
 static int apply_type(validator *v, const use *u)
 {
-    int is_list = u->value.type == LII_JSON_ARRAY, is_valid = !is_list && has_type(v, u->value, u->x);
+    int is_list = u->value.type == LII_JSON_ARRAY;
+    int is_valid = !is_list && has_type(v, u->value, u->x);
     size_t at = 0;
     json key, each;
 
@@ -283,7 +292,8 @@ static int apply_enum(validator *v, const use *u)
 
 static int apply_bound(validator *v, const use *u)
 {
-    int is_least = u->variant == LEAST, order = compare_numbers(v, u->x, u->value) * (is_least ? 1 : -1);
+    int is_least = u->variant == LEAST;
+    int order = compare_numbers(v, u->x, u->value) * (is_least ? 1 : -1);
     const char *name = is_least ? "minimum" : "maximum";
 
     if (order < 0)
@@ -298,7 +308,8 @@ static int apply_bound(validator *v, const use *u)
 /* API Gateway divides exactly, so the rounding error of a quotient such as 0.3 / 0.1 is tolerated. */
 static int apply_multiple(validator *v, const use *u)
 {
-    double quotient = number_of(v, u->x) / number_of(v, u->value), size = quotient < 0 ? -quotient : quotient;
+    double quotient = number_of(v, u->x) / number_of(v, u->value);
+    double size = quotient < 0 ? -quotient : quotient;
     double error = size < 1e18 ? size - (double)(int64_t)(size + 0.5) : 0;
     int64_t i, j;
 
@@ -313,7 +324,8 @@ static int apply_size(validator *v, const use *u)
 {
     int is_least = u->variant == LEAST;
     li_slice text = text_of(v, u->x);
-    size_t n = count(v, u->x), i;
+    size_t n = count(v, u->x);
+    size_t i;
 
     for (i = 0; i < text.len; i++)
         n += (text.ptr[i] & 0xC0) != 0x80;
@@ -358,8 +370,11 @@ static int apply_format(validator *v, const use *u)
 
 static int apply_items(validator *v, const use *u)
 {
-    json key, each, schema = u->value, additional = get(v, u->schema, LII_S("additionalItems"));
-    size_t at = 0, schema_at = 0;
+    json key, each;
+    json schema = u->value;
+    json additional = get(v, u->schema, LII_S("additionalItems"));
+    size_t at = 0;
+    size_t schema_at = 0;
     int is_tuple = u->value.type == LII_JSON_ARRAY;
 
     while (next(v, u->x, &at, &key, &each)) {
@@ -378,7 +393,9 @@ static int apply_items(validator *v, const use *u)
 
 static int apply_unique(validator *v, const use *u)
 {
-    size_t n_slots = 2 * count(v, u->x) + 1, at = 0, i;
+    size_t n_slots = 2 * count(v, u->x) + 1;
+    size_t at = 0;
+    size_t i;
     struct slot {
         json x;
         uint64_t hash;
@@ -404,7 +421,8 @@ static int apply_unique(validator *v, const use *u)
 static int apply_required(validator *v, const use *u)
 {
     char missing[200];
-    size_t at = 0, len = 0;
+    size_t at = 0;
+    size_t len = 0;
     json key, name;
 
     while (len < 100 && next(v, u->value, &at, &key, &name))
@@ -426,7 +444,8 @@ static int apply_properties(validator *v, const use *u)
 
 static int apply_pattern_properties(validator *v, const use *u)
 {
-    size_t at, schema_at = 0;
+    size_t at;
+    size_t schema_at = 0;
     json pattern, schema, name, each;
 
     while (next(v, u->value, &schema_at, &pattern, &schema))
@@ -438,9 +457,11 @@ static int apply_pattern_properties(validator *v, const use *u)
 
 static int apply_additional_properties(validator *v, const use *u)
 {
-    json properties = get(v, u->schema, LII_S("properties")), patterns = get(v, u->schema, LII_S("patternProperties"));
+    json properties = get(v, u->schema, LII_S("properties"));
+    json patterns = get(v, u->schema, LII_S("patternProperties"));
     json name, each, pattern, schema;
-    size_t at = 0, pattern_at;
+    size_t at = 0;
+    size_t pattern_at;
 
     while (next(v, u->x, &at, &name, &each)) {
         int is_listed = get(v, properties, text_of(v, name)).type != LII_JSON_NONE;
@@ -482,7 +503,9 @@ static int passes_trial(validator *v, json schema, json x)
 
 static int apply_combination(validator *v, const use *u)
 {
-    size_t at = 0, n = 0, n_valid = 0;
+    size_t at = 0;
+    size_t n = 0;
+    size_t n_valid = 0;
     json key, schema;
 
     for (; !(u->variant == ANY && n_valid > 0) && next(v, u->value, &at, &key, &schema); n++)
@@ -568,7 +591,9 @@ static int descend(validator *v)
 /* A schema that is missing or true accepts everything. Keywords beside a $ref are ignored, as draft 4 says. */
 static int validate(validator *v, json schema, json x)
 {
-    json ref = get(v, schema, LII_S("$ref")), root = v->root, name;
+    json ref = get(v, schema, LII_S("$ref"));
+    json root = v->root;
+    json name;
     use u = { .schema = schema, .x = x };
     int is_valid = descend(v);
     size_t at = 0;
@@ -639,7 +664,8 @@ static void check_keyword(validator *v, json name, json value)
 
 static void check_ref(validator *v, json ref)
 {
-    json root = v->root, target;
+    json root = v->root;
+    json target;
 
     if (resolve(v, ref, &target) && spend(v, target.len) && !lii_table_get(&v->checked, target.ptr, target.len)) {
         if (lii_table_put(&v->checked, target.ptr, target.len, v, NULL) != LI_OK)
@@ -670,7 +696,10 @@ static validator begin(const li_allocator *allocator, li_slice schema, li_slice 
         .allocator = allocator, .root = lii_json_root(schema.ptr, schema.len), .steps_left = STEPS_MAX, .err = err
     };
 
-    v.models = models.len ? lii_json_root(models.ptr, models.len) : lii_json_root("{}", 2);
+    if (models.len)
+        v.models = lii_json_root(models.ptr, models.len);
+    else
+        v.models = lii_json_root("{}", 2);
     lii_buf_init(&v.text, allocator);
     return v;
 }
@@ -685,13 +714,16 @@ li_status lii_json_schema_validate(const li_allocator *allocator, li_slice schem
         return lii_error(err, LI_E_JSON, LI_DETAIL_NONE, NULL, "[Unknown error parsing request body]");
     is_valid = validate(&v, v.root, lii_json_root(body.ptr, body.len));
     lii_buf_fini(&v.text);
-    return is_valid || v.status != LI_OK ? v.status : LI_E_INVALID;
+    if (is_valid || v.status != LI_OK)
+        return v.status;
+    return LI_E_INVALID;
 }
 
 li_status li_json_schema_check(const char *schema, size_t schema_len, const char *models, size_t models_len,
                                li_error *err)
 {
-    li_slice text = lii_slice(schema, schema_len), others = lii_slice(models, models_len);
+    li_slice text = lii_slice(schema, schema_len);
+    li_slice others = lii_slice(models, models_len);
     li_status status = schema ? lii_json_validate(text.ptr, text.len, err) : lii_is_null(err, "schema");
     validator v;
 

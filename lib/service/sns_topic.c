@@ -108,7 +108,8 @@ static void expire_locked(topics *all, uint64_t now_ms)
 
     while ((d = all->first_dedup) != NULL && (d->expires_ms <= now_ms || all->dedups.count >= DEDUPS_MAX)) {
         all->first_dedup = d->next;
-        all->last_dedup = d->next ? all->last_dedup : NULL;
+        if (!d->next)
+            all->last_dedup = NULL;
         lii_table_remove(&all->dedups, (const char *)d->key, sizeof d->key);
         lii_free(all->allocator, d);
     }
@@ -155,7 +156,9 @@ static li_status topics_get(li_engine *engine, topics **all, li_error *err)
     li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
 
     *all = status == LI_OK ? lii_engine_registry(engine, LII_REGISTRY_TOPICS, topics_new, topics_free) : NULL;
-    return status != LI_OK || *all ? status : lii_no_memory(err, "the topics");
+    if (status != LI_OK || *all)
+        return status;
+    return lii_no_memory(err, "the topics");
 }
 
 li_status lii_topic_follow(void *engine, const li_store_change *change)
@@ -203,7 +206,10 @@ static li_status write_row(const topics *all, li_slice name, const topic *t, li_
         lii_buf_add(&row, t->annotations, t->annotations_len);
     }
     change.value = lii_piece(row.data, row.len);
-    status = row.status == LI_OK ? lii_store_write(all->engine, &change, 1, err) : lii_no_memory(err, "a topic");
+    if (row.status == LI_OK)
+        status = lii_store_write(all->engine, &change, 1, err);
+    else
+        status = lii_no_memory(err, "a topic");
     lii_buf_fini(&row);
     return status;
 }

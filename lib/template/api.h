@@ -46,7 +46,9 @@ typedef struct lii_api_route {
 
 static inline const lii_node *lii_api_first(const lii_node *map_or_list)
 {
-    return map_or_list && !lii_tree_is_scalar(map_or_list) ? map_or_list->first : NULL;
+    if (map_or_list && !lii_tree_is_scalar(map_or_list))
+        return map_or_list->first;
+    return NULL;
 }
 
 static inline const lii_node *lii_api_members(const lii_node *map)

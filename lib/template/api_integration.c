@@ -16,7 +16,9 @@ static const lii_node *get(li_template *t, const lii_api_route *route, const cha
 {
     const lii_node *node = lii_api_get(route->integration, name);
 
-    return node ? node : lii_api_get(route->integration, lii_tree_format(&t->tree, "Integration%s", name));
+    if (node)
+        return node;
+    return lii_api_get(route->integration, lii_tree_format(&t->tree, "Integration%s", name));
 }
 
 /* API Gateway itself replaces stage variables in a URI. NULL: another name. */
@@ -32,7 +34,8 @@ static const char *variable(const lii_api_route *route, const char *name)
 
 static const char *with_variables(li_template *t, const lii_api_route *route, const char *text)
 {
-    const char *done = "", *begin, *end, *value;
+    const char *done = "";
+    const char *begin, *end, *value;
 
     while ((begin = strstr(text, "${")) != NULL && (end = strchr(begin, '}')) != NULL) {
         value = variable(route, lii_tree_copy(&t->tree, begin + 2, (size_t)(end - begin) - 2));
@@ -40,7 +43,9 @@ static const char *with_variables(li_template *t, const lii_api_route *route, co
                                value ? value : "");
         text = end + 1;
     }
-    return done[0] ? lii_tree_format(&t->tree, "%s%s", done, text) : text;
+    if (!done[0])
+        return text;
+    return lii_tree_format(&t->tree, "%s%s", done, text);
 }
 
 lii_target lii_api_target(li_template *t, const lii_api_route *route, const lii_node *uri)
@@ -98,15 +103,20 @@ static void put_upper(li_template *t, lii_node *to, const char *key, const lii_n
  * one response. */
 static void put_responses(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *all = get(t, route, "Responses"), *each;
-    lii_node *list = lii_api_child(t, options, "responses", LII_LIST),
-             *seen = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *response;
+    const lii_node *all = get(t, route, "Responses");
+    const lii_node *each;
+    lii_node *list = lii_api_child(t, options, "responses", LII_LIST);
+    lii_node *seen = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    lii_node *response;
     const char *pattern, *status;
 
     for (each = lii_api_first(all); each; each = each->next) {
-        pattern = lii_tree_is_list(all)               ? lii_api_text(each, "SelectionPattern")
-                  : strcmp(each->key, "default") == 0 ? NULL
-                                                      : each->key;
+        if (lii_tree_is_list(all))
+            pattern = lii_api_text(each, "SelectionPattern");
+        else if (strcmp(each->key, "default") == 0)
+            pattern = NULL;
+        else
+            pattern = each->key;
         status = lii_api_text(each, "StatusCode");
         if (!status || strlen(status) != 3 || strtol(status, NULL, 10) < 100 || strtol(status, NULL, 10) > 599)
             lii_api_problem(route, each, "an integration response must have a status code from 100 to 599");
@@ -160,12 +170,14 @@ static void put_non_proxy(li_template *t, lii_api_route *route, lii_node *option
 static void put_selected_template(li_template *t, lii_api_route *route, lii_node *options, const char *option,
                                   const lii_node *owner, const char *key)
 {
-    const lii_node *expression = lii_api_get(owner, "TemplateSelectionExpression"),
-                   *templates = lii_api_get(owner, key), *template;
+    const lii_node *expression = lii_api_get(owner, "TemplateSelectionExpression");
+    const lii_node *templates = lii_api_get(owner, key);
+    const lii_node *template;
     const char *name = lii_tree_is_scalar(expression) ? expression->text : "application/json";
 
     template = lii_tree_get(templates, name + (name[0] == '\\'));
-    template = template ? template : lii_tree_get(templates, "$default");
+    if (!template)
+        template = lii_tree_get(templates, "$default");
     if (templates &&
         (strstr(name, "request.") || strstr(name, "context.") || strstr(name, "stageVariables.") ||
          strstr(name, "integration.")) &&
@@ -206,7 +218,8 @@ static void put_subtype(li_template *t, lii_api_route *route, lii_node *options,
 
 static void put_proxy(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *version = get(t, route, "PayloadFormatVersion"), *mode = get(t, route, "ResponseTransferMode");
+    const lii_node *version = get(t, route, "PayloadFormatVersion");
+    const lii_node *mode = get(t, route, "ResponseTransferMode");
 
     if (lii_api_is_rest(route) && (lii_api_is(mode, "STREAM") || lii_api_is(mode, "RESPONSE_STREAM")))
         lii_tree_put_text(&t->tree, options, "responseTransferMode", "STREAM");
@@ -254,11 +267,14 @@ static void put_timeout(li_template *t, const lii_api_route *route, lii_node *op
 
 void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *type = get(t, route, "Type"), *uri = get(t, route, "Uri"),
-                   *subtype = lii_api_get(route->integration, "IntegrationSubtype");
-    int is_rest = lii_api_is_rest(route), is_websocket = lii_api_is_websocket(route),
-        is_mock = lii_api_is(type, "MOCK");
-    int is_proxy = !type || lii_api_is(type, "AWS_PROXY"), is_aws = is_rest && lii_api_is(type, "AWS");
+    const lii_node *type = get(t, route, "Type");
+    const lii_node *uri = get(t, route, "Uri");
+    const lii_node *subtype = lii_api_get(route->integration, "IntegrationSubtype");
+    int is_rest = lii_api_is_rest(route);
+    int is_websocket = lii_api_is_websocket(route);
+    int is_mock = lii_api_is(type, "MOCK");
+    int is_proxy = !type || lii_api_is(type, "AWS_PROXY");
+    int is_aws = is_rest && lii_api_is(type, "AWS");
 
     if (!route->target.function && !is_mock)
         route->target = lii_api_target(t, route, uri);

@@ -52,9 +52,12 @@ static const lii_node *resolve(li_template *t, lii_api_route *route, const lii_n
 /* The scheme's name is the header of a token. */
 static const lii_node *read_authorizer(li_template *t, const lii_node *scheme, const lii_node *authorizer)
 {
-    const lii_node *type = lii_tree_get(authorizer, "type"), *each;
-    const char *header = lii_tree_text(scheme, "name"), *discovery = lii_tree_text(scheme, "openIdConnectUrl");
-    lii_node *copy = lii_tree_new(&t->tree, LII_MAP, NULL, scheme), *jwt;
+    const lii_node *type = lii_tree_get(authorizer, "type");
+    const lii_node *each;
+    const char *header = lii_tree_text(scheme, "name");
+    const char *discovery = lii_tree_text(scheme, "openIdConnectUrl");
+    lii_node *copy = lii_tree_new(&t->tree, LII_MAP, NULL, scheme);
+    lii_node *jwt;
 
     copy->key_line = scheme->key_line;
     copy->key_column = scheme->key_column;
@@ -75,12 +78,13 @@ static const lii_node *read_authorizer(li_template *t, const lii_node *scheme, c
 
 static void read_requirement(li_template *t, lii_api_route *route, const lii_node *body, const lii_node *requirement)
 {
-    const lii_node *scheme = lii_tree_get(lii_tree_get(body, "securityDefinitions"), requirement->key), *authorizer;
+    const lii_node *scheme = lii_tree_get(lii_tree_get(body, "securityDefinitions"), requirement->key);
+    const lii_node *authorizer;
     const lii_node *of_sam = lii_tree_get(
         lii_api_get(lii_api_get(lii_tree_get(route->settings, "properties"), "Auth"), "Authorizers"), requirement->key);
 
-    scheme = scheme ? scheme
-                    : lii_tree_get(lii_tree_get(lii_tree_get(body, "components"), "securitySchemes"), requirement->key);
+    if (!scheme)
+        scheme = lii_tree_get(lii_tree_get(lii_tree_get(body, "components"), "securitySchemes"), requirement->key);
     scheme = lii_openapi_resolve(t, body, scheme);
     authorizer = lii_openapi_resolve(t, body, lii_tree_get(scheme, EXTENSION "authorizer"));
     if (strcmp(requirement->key, "NONE") == 0 && !scheme) {
@@ -91,9 +95,13 @@ static void read_requirement(li_template *t, lii_api_route *route, const lii_nod
     } else if ((authorizer || of_sam) && route->authorizer && strcmp(route->authorizer_name, requirement->key) != 0) {
         lii_api_unsupported_protection(route, requirement, "a second authorizer on a route");
     } else if (authorizer || of_sam) {
-        route->authorizer = of_sam ? lii_sam_authorizer(t, route, of_sam) : read_authorizer(t, scheme, authorizer);
+        if (of_sam)
+            route->authorizer = lii_sam_authorizer(t, route, of_sam);
+        else
+            route->authorizer = read_authorizer(t, scheme, authorizer);
         route->authorizer_name = requirement->key;
-        route->scopes = lii_api_is_given(requirement) ? requirement : route->scopes;
+        if (lii_api_is_given(requirement))
+            route->scopes = requirement;
     } else if (scheme ? lii_tree_is(lii_tree_get(scheme, "type"), "apiKey") &&
                             lii_api_is(lii_tree_get(scheme, "name"), "x-api-key") &&
                             !lii_tree_get(scheme, EXTENSION "authorizer")
@@ -121,8 +129,9 @@ static const lii_node *inherited(const lii_node *const owners[3], const char *ke
 /* API Gateway requires all schemes that are listed, although OpenAPI calls them alternatives. */
 static void read_security(li_template *t, lii_api_route *route, const lii_node *const owners[3])
 {
-    const lii_node *security = inherited(owners, "security"),
-                   *auth = lii_tree_get(inherited(owners, EXTENSION "auth"), "type"), *entry, *requirement;
+    const lii_node *security = inherited(owners, "security");
+    const lii_node *auth = lii_tree_get(inherited(owners, EXTENSION "auth"), "type");
+    const lii_node *entry, *requirement;
 
     if (lii_api_is_given(security) && !lii_tree_is_list(security))
         lii_api_unsupported_protection(route, security, "a security requirement that is not a list");
@@ -140,7 +149,8 @@ static void read_security(li_template *t, lii_api_route *route, const lii_node *
 
 static void read_parameters(li_template *t, lii_api_route *route, const lii_node *const owners[3], const lii_node *list)
 {
-    const lii_node *each, *parameter, *type, *types = inherited(owners, "consumes");
+    const lii_node *each, *parameter, *type;
+    const lii_node *types = inherited(owners, "consumes");
     const char *location, *name;
 
     for (each = lii_api_first(list); each; each = each->next) {
@@ -163,7 +173,8 @@ static void read_parameters(li_template *t, lii_api_route *route, const lii_node
 
 static void read_validation(li_template *t, lii_api_route *route, const lii_node *const owners[3])
 {
-    const lii_node *name = inherited(owners, EXTENSION "request-validator"), *each;
+    const lii_node *name = inherited(owners, EXTENSION "request-validator");
+    const lii_node *each;
     const lii_node *validator = lii_tree_is_scalar(name)
                                     ? lii_tree_get(lii_tree_get(owners[2], EXTENSION "request-validators"), name->text)
                                     : NULL;
@@ -186,15 +197,17 @@ static const char *method_of(li_template *t, const char *key)
 {
     if (strcmp(key, EXTENSION "any-method") == 0)
         return "ANY";
-    return strstr(" GET PUT POST DELETE OPTIONS HEAD PATCH ", lii_tree_format(&t->tree, " %s ", lii_upper(t, key)))
-               ? lii_upper(t, key)
-               : NULL;
+    if (!strstr(" GET PUT POST DELETE OPTIONS HEAD PATCH ", lii_tree_format(&t->tree, " %s ", lii_upper(t, key))))
+        return NULL;
+    return lii_upper(t, key);
 }
 
 void lii_openapi_operation(li_template *t, lii_api_route *route)
 {
-    const lii_node *body = lii_tree_get(route->settings, "body"), *paths = lii_tree_get(body, "paths");
-    const lii_node *owners[3] = { NULL, lii_tree_get(paths, route->path), body }, *each;
+    const lii_node *body = lii_tree_get(route->settings, "body");
+    const lii_node *paths = lii_tree_get(body, "paths");
+    const lii_node *owners[3] = { NULL, lii_tree_get(paths, route->path), body };
+    const lii_node *each;
     const char *method;
 
     if (!body)
@@ -233,7 +246,8 @@ static void add_operation(li_template *t, lii_resource *api, const char *kind, c
 /* Without MergeDefinitions, an event adds no route to the body of a REST API. */
 static void check_events(li_template *t, const char *api)
 {
-    const lii_node *settings = lii_api_settings(t, api), *event;
+    const lii_node *settings = lii_api_settings(t, api);
+    const lii_node *event;
 
     if (lii_tree_is_true(lii_tree_get(lii_tree_get(settings, "properties"), "MergeDefinitions")))
         return;
@@ -248,7 +262,8 @@ static void check_events(li_template *t, const char *api)
 
 void lii_openapi_routes(li_template *t, lii_resource *api, const char *kind)
 {
-    const lii_node *body = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "body"), *path, *item, *operation;
+    const lii_node *body = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "body");
+    const lii_node *path, *item, *operation;
 
     for (path = lii_api_members(lii_tree_get(body, "paths")); path; path = path->next) {
         item = lii_openapi_resolve(t, body, path);

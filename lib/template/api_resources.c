@@ -9,17 +9,19 @@ static lii_resource *referred(li_template *t, const char *id, const char *suffix
 {
     lii_resource *r = id ? lii_resource_find(t, id) : NULL;
 
-    return r && !r->is_left_out && strncmp(r->type, "AWS::ApiGateway", 15) == 0 &&
-                   strcmp(strrchr(r->type, ':'), suffix) == 0
-               ? r
-               : NULL;
+    if (r && !r->is_left_out && strncmp(r->type, "AWS::ApiGateway", 15) == 0 &&
+        strcmp(strrchr(r->type, ':'), suffix) == 0)
+        return r;
+    return NULL;
 }
 
 static const lii_node *referred_properties(li_template *t, const char *id, const char *suffix)
 {
     const lii_resource *r = referred(t, id, suffix);
 
-    return r ? lii_value(t, r->properties) : NULL;
+    if (!r)
+        return NULL;
+    return lii_value(t, r->properties);
 }
 
 /* What another stack has exported together with this ID (see lii_gateway_export), or NULL. No export can have a slash
@@ -30,13 +32,16 @@ static const lii_node *imported(li_template *t, const char *id)
                           : NULL;
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
 
-    return json ? lii_tree_read_text(t, json, strlen(json), &wrong) : NULL;
+    if (!json)
+        return NULL;
+    return lii_tree_read_text(t, json, strlen(json), &wrong);
 }
 
 /* The path of an AWS::ApiGateway::Resource, from its parents; "/" for the root. */
 static const char *path_of(li_template *t, const char *id)
 {
-    const char *path = "", *part;
+    const char *path = "";
+    const char *part;
     const lii_node *p;
     int depth;
 
@@ -46,7 +51,11 @@ static const char *path_of(li_template *t, const char *id)
         id = lii_tree_text(p, "ParentId");
     }
     part = lii_tree_text(imported(t, id), "path");
-    return part ? lii_tree_format(&t->tree, "%s%s", part, path) : *path ? path : "/";
+    if (part)
+        return lii_tree_format(&t->tree, "%s%s", part, path);
+    if (*path)
+        return path;
+    return "/";
 }
 
 const char *lii_gateway_export(li_template *t, const char *id)
@@ -63,7 +72,9 @@ const char *lii_gateway_export(li_template *t, const char *id)
     for (i = 0; i < sizeof shared / sizeof *shared && lii_api_find(t, id); i++)
         if (lii_tree_get(lii_api_settings(t, id), shared[i]))
             lii_tree_put(&t->tree, all, shared[i], lii_tree_get(lii_api_settings(t, id), shared[i]));
-    return all->n > 0 ? lii_tree_json(&t->tree, all) : NULL;
+    if (all->n > 0)
+        return lii_tree_json(&t->tree, all);
+    return NULL;
 }
 
 void lii_api_import(li_template *t, const lii_api_route *route)
@@ -80,7 +91,8 @@ void lii_api_import(li_template *t, const lii_api_route *route)
 
 static void read_protection(li_template *t, lii_api_route *route, const lii_node *p)
 {
-    const lii_node *type = lii_api_get(p, "AuthorizationType"), *id = lii_api_get(p, "AuthorizerId");
+    const lii_node *type = lii_api_get(p, "AuthorizationType");
+    const lii_node *id = lii_api_get(p, "AuthorizerId");
     const lii_resource *authorizer = referred(t, lii_api_text(p, "AuthorizerId"), ":Authorizer");
     lii_node *copy;
 
@@ -103,7 +115,8 @@ static void read_protection(li_template *t, lii_api_route *route, const lii_node
 
 static void read_validation(li_template *t, lii_api_route *route, const lii_node *p)
 {
-    const lii_node *id = lii_api_get(p, "RequestValidatorId"), *each;
+    const lii_node *id = lii_api_get(p, "RequestValidatorId");
+    const lii_node *each;
     const lii_node *validator = referred_properties(t, lii_api_text(p, "RequestValidatorId"), ":RequestValidator");
 
     if (id && !validator)
@@ -119,7 +132,8 @@ static void read_validation(li_template *t, lii_api_route *route, const lii_node
 
 static void add_method(li_template *t, lii_resource *r, const lii_node *p)
 {
-    const char *method = lii_api_text(p, "HttpMethod"), *api = lii_api_text(p, "RestApiId");
+    const char *method = lii_api_text(p, "HttpMethod");
+    const char *api = lii_api_text(p, "RestApiId");
     lii_api_route route;
 
     if (!api)
@@ -143,12 +157,16 @@ static const char *kind_of(li_template *t, const char *api, const char *key)
         return lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET") ? "apigw-ws" : "apigw-http";
     if (r)
         return strcmp(r->type, "AWS::Serverless::WebSocketApi") == 0 ? "apigw-ws" : "apigw-http";
-    return strcmp(key, "$default") == 0 || strchr(key, ' ') ? "apigw-http" : "apigw-ws";
+    if (strcmp(key, "$default") == 0 || strchr(key, ' '))
+        return "apigw-http";
+    return "apigw-ws";
 }
 
 static void add_route(li_template *t, lii_resource *r, const lii_node *p)
 {
-    const char *target = lii_api_text(p, "Target"), *key = lii_api_text(p, "RouteKey"), *api = lii_api_text(p, "ApiId");
+    const char *target = lii_api_text(p, "Target");
+    const char *key = lii_api_text(p, "RouteKey");
+    const char *api = lii_api_text(p, "ApiId");
     lii_api_route route;
 
     if (!key || !api)
@@ -172,7 +190,8 @@ static void add_quick_route(li_template *t, lii_resource *r, const lii_node *p)
 {
     const char *key = lii_api_text(p, "RouteKey");
     lii_api_route route = lii_api_route_new(t, r, r->at, "apigw-http", lii_api_id(t, r), NULL, key ? key : "$default");
-    const lii_node *overrides = lii_tree_get(route.settings, "overrides"), *each;
+    const lii_node *overrides = lii_tree_get(route.settings, "overrides");
+    const lii_node *each;
     lii_node *integration = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
 
     for (each = lii_api_members(lii_api_get(overrides, "Integration")); each; each = each->next)

@@ -53,7 +53,9 @@ void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *no
 
 static const char *route_name(li_template *t, const lii_api_route *route)
 {
-    return route->method ? lii_tree_format(&t->tree, "%s %s", route->method, route->path) : route->path;
+    if (!route->method)
+        return route->path;
+    return lii_tree_format(&t->tree, "%s %s", route->method, route->path);
 }
 
 /* ---- authorizers */
@@ -127,7 +129,8 @@ static lii_node *read_identity(li_template *t, lii_api_route *route, int has_tok
 /* arn:aws:cognito-idp:REGION:ACCOUNT:userpool/POOL issues tokens as https://cognito-idp.REGION.amazonaws.com/POOL. */
 static const char *issuer_of_pool(li_template *t, const char *arn)
 {
-    const char *region = strstr(arn, ":cognito-idp:"), *pool = strstr(arn, ":userpool/");
+    const char *region = strstr(arn, ":cognito-idp:");
+    const char *pool = strstr(arn, ":userpool/");
 
     if (!region || !pool)
         return arn;
@@ -138,8 +141,10 @@ static const char *issuer_of_pool(li_template *t, const char *arn)
 
 static void put_jwt(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *configuration = lii_api_get(route->authorizer, "JwtConfiguration"), *each;
-    lii_node *identity = read_identity(t, route, 1), *jwt = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
+    const lii_node *configuration = lii_api_get(route->authorizer, "JwtConfiguration");
+    const lii_node *each;
+    lii_node *identity = read_identity(t, route, 1);
+    lii_node *jwt = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
 
     lii_tree_put_text(&t->tree, jwt, "identitySource", lii_tree_get(identity, "identitySources")->first->text);
     if (lii_api_text(configuration, "Issuer"))
@@ -162,7 +167,8 @@ static const char *add_authorizer(li_template *t, const lii_api_route *route, co
 {
     const char *key = lii_tree_format(&t->tree, "%s %s:%s %s", route->authorizer_name, target->name,
                                       target->qualifier ? target->qualifier : "", lii_tree_json(&t->tree, given));
-    lii_node *known = lii_api_child(t, route->settings, "authorizers", LII_MAP), *options;
+    lii_node *known = lii_api_child(t, route->settings, "authorizers", LII_MAP);
+    lii_node *options;
     const char *id = lii_tree_text(known, key);
     const lii_node *each;
 
@@ -226,7 +232,8 @@ static void put_protection(li_template *t, lii_api_route *route, lii_node *optio
 {
     const lii_node *type =
         lii_api_get(route->authorizer, lii_api_get(route->authorizer, "Type") ? "Type" : "AuthorizerType");
-    int is_rest = lii_api_is_rest(route), is_http = !is_rest && !lii_api_is_websocket(route);
+    int is_rest = lii_api_is_rest(route);
+    int is_http = !is_rest && !lii_api_is_websocket(route);
 
     if (route->needs_key && is_http)
         lii_api_unsupported_protection(route, route->at, "an API key on an HTTP API");
@@ -247,7 +254,8 @@ static void put_protection(li_template *t, lii_api_route *route, lii_node *optio
 void lii_api_require(li_template *t, lii_api_route *route, const char *name)
 {
     static const char prefix[] = "method.request.";
-    const char *location = name + sizeof prefix - 1, *dot;
+    const char *location = name + sizeof prefix - 1;
+    const char *dot;
 
     if (strncmp(name, prefix, sizeof prefix - 1) != 0 || (dot = strchr(location, '.')) == NULL ||
         (strncmp(location, "header.", 7) != 0 && strncmp(location, "querystring.", 12) != 0))
@@ -284,7 +292,8 @@ void lii_api_use_model(li_template *t, lii_api_route *route, const char *content
 static void find_references(li_template *t, const lii_node *schema, const lii_node *all, lii_node *used)
 {
     static const char *const marks[] = { "/models/", "#/components/schemas/", "#/definitions/" };
-    const char *ref = lii_tree_text(schema, "$ref"), *name;
+    const char *ref = lii_tree_text(schema, "$ref");
+    const char *name;
     const lii_node *each;
     size_t i;
 
@@ -300,7 +309,8 @@ static void find_references(li_template *t, const lii_node *schema, const lii_no
 
 static void put_validator(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *all = lii_tree_get(route->settings, "models"), *each;
+    const lii_node *all = lii_tree_get(route->settings, "models");
+    const lii_node *each;
     li_error err = LI_ERROR_INIT;
     const char *others;
     lii_node *used;
@@ -379,8 +389,9 @@ static lii_node *add_call(li_template *t, const lii_api_route *route)
 
 void lii_api_route_add(li_template *t, lii_api_route *route)
 {
-    lii_node *protection = lii_tree_new(&t->tree, LII_MAP, NULL, route->at),
-             *backend = lii_tree_new(&t->tree, LII_MAP, NULL, route->at), *o;
+    lii_node *protection = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
+    lii_node *backend = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
+    lii_node *o;
     const char *reason;
 
     lii_api_integration(t, route, backend);

@@ -26,7 +26,8 @@ static void put_sources(li_template *t, lii_node *authorizer, const lii_node *id
 
 const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const lii_node *given)
 {
-    const lii_node *identity = lii_api_get(given, "Identity"), *pools = lii_api_get(given, "UserPoolArn");
+    const lii_node *identity = lii_api_get(given, "Identity");
+    const lii_node *pools = lii_api_get(given, "UserPoolArn");
     lii_node *authorizer = lii_tree_new(&t->tree, LII_MAP, NULL, given);
     int is_rest = lii_api_is_rest(route);
     int is_request = is_rest ? !pools && lii_api_is(lii_api_get(given, "FunctionPayloadType"), "REQUEST")
@@ -80,7 +81,8 @@ static void use_authorizer(li_template *t, lii_api_route *route, const lii_node 
 
 static void read_validation(li_template *t, lii_api_route *route, const lii_node *event)
 {
-    const lii_node *model = lii_api_get(event, "RequestModel"), *each;
+    const lii_node *model = lii_api_get(event, "RequestModel");
+    const lii_node *each;
 
     if (lii_tree_get(model, "ValidateBody") || lii_tree_get(model, "ValidateParameters")) {
         route->validates_body = lii_api_is_on(lii_tree_get(model, "ValidateBody"));
@@ -96,17 +98,18 @@ static void read_validation(li_template *t, lii_api_route *route, const lii_node
 static const lii_node *default_of(const lii_api_route *route, const lii_node *auth, const char *key,
                                   const char *preflight_flag)
 {
-    return lii_api_is_rest(route) && strcmp(route->method, "OPTIONS") == 0 &&
-                   lii_api_is(lii_tree_get(auth, preflight_flag), "false")
-               ? NULL
-               : lii_api_get(auth, key);
+    if (lii_api_is_rest(route) && strcmp(route->method, "OPTIONS") == 0 &&
+        lii_api_is(lii_tree_get(auth, preflight_flag), "false"))
+        return NULL;
+    return lii_api_get(auth, key);
 }
 
 void lii_sam_route_settings(li_template *t, lii_api_route *route, const lii_node *event)
 {
-    const lii_node *auth = lii_api_get(lii_tree_get(route->settings, "properties"), "Auth"),
-                   *own = lii_api_get(event, "Auth");
-    const lii_node *name = lii_api_get(own, "Authorizer"), *key = lii_api_get(own, "ApiKeyRequired");
+    const lii_node *auth = lii_api_get(lii_tree_get(route->settings, "properties"), "Auth");
+    const lii_node *own = lii_api_get(event, "Auth");
+    const lii_node *name = lii_api_get(own, "Authorizer");
+    const lii_node *key = lii_api_get(own, "ApiKeyRequired");
 
     if (!name && !route->authorizer_name)
         name = default_of(route, auth, "DefaultAuthorizer", "AddDefaultAuthorizerToCorsPreflight");
@@ -178,8 +181,9 @@ static void add_websocket_route(li_template *t, lii_resource *api, const lii_nod
 
 static void add_websocket_routes(li_template *t, lii_resource *api)
 {
-    const lii_node *p = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "properties"),
-                   *auth = lii_api_get(p, "Auth"), *each;
+    const lii_node *p = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "properties");
+    const lii_node *auth = lii_api_get(p, "Auth");
+    const lii_node *each;
 
     for (each = lii_api_members(lii_api_get(p, "Routes")); each; each = each->next)
         add_websocket_route(t, api, auth, each->key, each);

@@ -38,7 +38,8 @@ static void check_state_machine(li_template *t, const lii_node *events)
 static void check_actions(li_template *t, const lii_node *actions, lii_node *closed)
 {
     const lii_node *each, *group;
-    const char *type, *reason = NULL;
+    const char *type;
+    const char *reason = NULL;
 
     for (each = lii_api_first(actions); each; each = each->next) {
         type = lii_tree_text(each, "Type");

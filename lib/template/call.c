@@ -104,7 +104,8 @@ static int is_plain_text(const char *key)
 
 static lii_node typed(li_template *t, const char *key, const lii_node *value)
 {
-    lii_node out = lii_tree_node(value->kind, value->text, value), inner;
+    lii_node out = lii_tree_node(value->kind, value->text, value);
+    lii_node inner;
     const lii_node *each;
 
     out.is_unknown = value->is_unknown;
@@ -196,8 +197,9 @@ lii_node *lii_trigger(li_template *t, lii_resource *r, const lii_node *at, const
 
 static void put_variables(li_template *t, lii_node *input, const lii_node *properties)
 {
-    const lii_node *environment = lii_value_get(t, properties, "Environment"),
-                   *variables = lii_tree_get(environment, "Variables"), *each;
+    const lii_node *environment = lii_value_get(t, properties, "Environment");
+    const lii_node *variables = lii_tree_get(environment, "Variables");
+    const lii_node *each;
     lii_node *to;
 
     if (!variables)
@@ -243,8 +245,8 @@ static void put_setting(li_template *t, lii_resource *r, const lii_node *propert
 static void put_capacity(li_template *t, lii_node *input, const lii_node *properties)
 {
     static const char inner[] = "LambdaManagedInstancesCapacityProviderConfig";
-    const lii_node *config = lii_value_get(t, properties, "CapacityProviderConfig"),
-                   *publishes = lii_value_get(t, properties, "PublishToLatestPublished");
+    const lii_node *config = lii_value_get(t, properties, "CapacityProviderConfig");
+    const lii_node *publishes = lii_value_get(t, properties, "PublishToLatestPublished");
     int is_managed = lii_tree_is_map(config);
     lii_node *to;
 
@@ -266,7 +268,8 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
                                         "MemorySize",       "Layers",        "Architectures",    "PackageType",
                                         "EphemeralStorage", "DurableConfig", "DeadLetterConfig", "LoggingConfig",
                                         "TenancyConfig" };
-    lii_node *input = lii_call_add(t, r, r->at, "CreateFunction"), *code;
+    lii_node *input = lii_call_add(t, r, r->at, "CreateFunction");
+    lii_node *code;
     const char *const keys[] = { "CodeUri", "InlineCode", "ImageUri", "Code" };
     /* as SAM calls it */
     const char *dead = lii_tree_text(lii_value_get(t, properties, "DeadLetterQueue"), "TargetArn");
@@ -369,7 +372,8 @@ static void put_tags(li_template *t, lii_node *input, const lii_node *list)
 static void check_first(li_template *t, const lii_node *at, const lii_node *input)
 {
     static const char *const inside[] = { "Topics", "Queues", "DocumentDBEventSourceConfig" };
-    const char *source = lii_tree_text(input, "EventSourceArn"), *within = "";
+    const char *source = lii_tree_text(input, "EventSourceArn");
+    const char *within = "";
     const lii_node *node;
     size_t i;
 
@@ -402,8 +406,8 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
     /* CloudFormation's spelling of what the API has in capitals */
     servers = lii_tree_get(lii_tree_get(input, "SelfManagedEventSource"), "Endpoints");
     if (servers && lii_tree_get(servers, "KafkaBootstrapServers")) {
-        lii_node *list = lii_tree_get(servers, "KafkaBootstrapServers"),
-                 *source = lii_tree_put_map(&t->tree, input, "SelfManagedEventSource");
+        lii_node *list = lii_tree_get(servers, "KafkaBootstrapServers");
+        lii_node *source = lii_tree_put_map(&t->tree, input, "SelfManagedEventSource");
 
         lii_tree_put(&t->tree, lii_tree_put_map(&t->tree, source, "Endpoints"), "KAFKA_BOOTSTRAP_SERVERS", list);
     }

@@ -23,14 +23,19 @@ void lii_note_reference(li_template *t, lii_resource *to)
 /* A bucket tells its functions what happens, so that it is made after them; and an API has their names in its body. */
 static void note_event(li_template *t, lii_resource *function, const lii_node *event)
 {
-    const lii_node *p = lii_tree_get(event, "Properties"), *ref;
+    const lii_node *p = lii_tree_get(event, "Properties");
+    const lii_node *ref;
     const char *type = lii_tree_text(event, "Type");
     lii_resource *source;
 
-    ref = !type                      ? NULL
-          : strcmp(type, "S3") == 0  ? lii_tree_get(p, "Bucket")
-          : strcmp(type, "Api") == 0 ? lii_tree_get(p, "RestApiId")
-                                     : NULL;
+    if (!type)
+        ref = NULL;
+    else if (strcmp(type, "S3") == 0)
+        ref = lii_tree_get(p, "Bucket");
+    else if (strcmp(type, "Api") == 0)
+        ref = lii_tree_get(p, "RestApiId");
+    else
+        ref = NULL;
     ref = lii_tree_get(ref, "Ref");
     source = lii_tree_is_scalar(ref) ? lii_resource_find(t, ref->text) : NULL;
     if (source)
@@ -51,7 +56,8 @@ static int is_apart(const char *key)
 
 void lii_references_note(li_template *t, lii_resource *r)
 {
-    const lii_node *on = lii_tree_get(r->at, "DependsOn"), *each;
+    const lii_node *on = lii_tree_get(r->at, "DependsOn");
+    const lii_node *each;
     int is_sam = strncmp(r->type, "AWS::Serverless::", 17) == 0;
 
     t->asking = r;

@@ -35,7 +35,8 @@ static void read_members(li_template *t, lii_node *cors, const lii_node *from, i
         len = strcspn(word, " ");
         name = lii_tree_copy(&t->tree, word, len);
         key = lii_tree_copy(&t->tree, word, len);
-        key[0] = is_body ? (char)tolower((unsigned char)key[0]) : key[0];
+        if (is_body)
+            key[0] = (char)tolower((unsigned char)key[0]);
         copy(t, cors, name, from, key);
     }
 }
@@ -54,7 +55,8 @@ static void check_credentials(li_template *t, const lii_node *at, const lii_node
 
 static void read_http(li_template *t, lii_node *cors, const lii_node *p, const lii_node *body)
 {
-    const lii_node *raw = lii_tree_get(p, "CorsConfiguration"), *value = lii_value_get(t, p, "CorsConfiguration");
+    const lii_node *raw = lii_tree_get(p, "CorsConfiguration");
+    const lii_node *value = lii_value_get(t, p, "CorsConfiguration");
     lii_node *all;
 
     read_members(t, cors, lii_tree_get(body, "x-amazon-apigateway-cors"), 1);
@@ -88,8 +90,9 @@ static void put_header(li_template *t, lii_node *headers, const char *name, cons
 /* SAM's Cors: a text is the origin. */
 static void read_rest(li_template *t, lii_node *headers, const lii_node *p)
 {
-    const lii_node *raw = lii_tree_get(p, "Cors"), *cors = lii_value_get(t, p, "Cors"),
-                   *origin = lii_tree_is_map(cors) ? lii_tree_get(cors, "AllowOrigin") : cors;
+    const lii_node *raw = lii_tree_get(p, "Cors");
+    const lii_node *cors = lii_value_get(t, p, "Cors");
+    const lii_node *origin = lii_tree_is_map(cors) ? lii_tree_get(cors, "AllowOrigin") : cors;
 
     if (!cors || cors->kind == LII_NULL)
         return;
@@ -112,8 +115,10 @@ static void read_rest(li_template *t, lii_node *headers, const lii_node *p)
 /* CDK and Serverless write more origins than one into a template that names each in quotes. */
 static void read_origins(li_template *t, lii_node *headers, const lii_node *templates)
 {
-    const char *text = lii_tree_text(templates, "application/json"), *quote, *end;
-    lii_node *first = lii_tree_get(headers, ALLOW "Origin"), *list;
+    const char *text = lii_tree_text(templates, "application/json");
+    const char *quote, *end;
+    lii_node *first = lii_tree_get(headers, ALLOW "Origin");
+    lii_node *list;
 
     if (!text || !first || !strstr(text, "responseOverride.header." ALLOW "Origin"))
         return;
@@ -130,8 +135,9 @@ static void read_origins(li_template *t, lii_node *headers, const lii_node *temp
 int lii_cors_mock(li_template *t, const lii_api_route *route)
 {
     static const char prefix[] = "method.response.header.";
-    const lii_node *integration = route->integration, *list = lii_tree_get(integration, "IntegrationResponses"),
-                   *response, *each;
+    const lii_node *integration = route->integration;
+    const lii_node *list = lii_tree_get(integration, "IntegrationResponses");
+    const lii_node *response, *each;
     lii_api_route *copy;
     lii_node *headers;
 
@@ -142,7 +148,8 @@ int lii_cors_mock(li_template *t, const lii_api_route *route)
     *copy = *route;
     copy->next = t->preflights;
     t->preflights = copy;
-    list = list ? list : lii_tree_get(integration, "responses");
+    if (!list)
+        list = lii_tree_get(integration, "responses");
     response = list && !lii_tree_is_scalar(list) ? list->first : NULL;
     each = lii_tree_get(response,
                         lii_tree_get(response, "ResponseParameters") ? "ResponseParameters" : "responseParameters");
@@ -251,13 +258,16 @@ static void give_preflight(li_template *t, const lii_call *call, lii_node *optio
 /* The options of a route of this kind; NULL: the call is another one. */
 static lii_node *route_of(const lii_call *c, const char *kind)
 {
-    return lii_tree_is(lii_tree_get(c->input, "Kind"), kind) ? lii_tree_get(c->input, "Options") : NULL;
+    if (!lii_tree_is(lii_tree_get(c->input, "Kind"), kind))
+        return NULL;
+    return lii_tree_get(c->input, "Options");
 }
 
 void lii_cors_give(li_template *t)
 {
-    lii_node *apis = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *paths = lii_tree_new(&t->tree, LII_MAP, NULL, NULL),
-             *o, *said;
+    lii_node *apis = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    lii_node *paths = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    lii_node *o, *said;
     const char *path, *has;
     lii_api_route *mock;
     const lii_call *c;

@@ -10,7 +10,8 @@
 
 const char *lii_upper(li_template *t, const char *text)
 {
-    char *copy = lii_tree_copy(&t->tree, text, strlen(text)), *c;
+    char *copy = lii_tree_copy(&t->tree, text, strlen(text));
+    char *c;
 
     for (c = copy; *c; c++)
         *c = (char)toupper((unsigned char)*c);
@@ -41,7 +42,9 @@ lii_node *lii_api_child(li_template *t, lii_node *map, const char *key, lii_kind
 {
     lii_node *child = lii_tree_get(map, key);
 
-    return child ? child : lii_tree_put(&t->tree, map, key, lii_tree_new(&t->tree, kind, NULL, map));
+    if (child)
+        return child;
+    return lii_tree_put(&t->tree, map, key, lii_tree_new(&t->tree, kind, NULL, map));
 }
 
 void lii_api_add_text(li_template *t, lii_node *list, const char *text)
@@ -118,7 +121,9 @@ lii_resource *lii_api_find(li_template *t, const char *id)
         }
     }
     found = lii_tree_text(t->api_resources, id);
-    return found ? lii_resource_find(t, found) : NULL;
+    if (!found)
+        return NULL;
+    return lii_resource_find(t, found);
 }
 
 /* ---- the settings in the API's own resource and its body */
@@ -140,15 +145,16 @@ static void note_unsupported(li_template *t, lii_node *settings, const lii_node 
 
 static int is_one_of(const lii_node *node, const char *one, const char *other)
 {
-    node = lii_tree_is_list(node) && node->n == 1 ? node->first : node;
+    if (lii_tree_is_list(node) && node->n == 1)
+        node = node->first;
     return lii_tree_is(node, one) || lii_tree_is(node, other);
 }
 
 /* The one resource policy that is understood allows everybody to call everything. */
 static int allows_all(const lii_node *statements)
 {
-    const lii_node *s = lii_tree_is_list(statements) && statements->n == 1 ? statements->first : statements,
-                   *principal = lii_tree_get(s, "Principal");
+    const lii_node *s = lii_tree_is_list(statements) && statements->n == 1 ? statements->first : statements;
+    const lii_node *principal = lii_tree_get(s, "Principal");
 
     return lii_tree_is(lii_tree_get(s, "Effect"), "Allow") && !lii_tree_get(s, "Condition") &&
            is_one_of(lii_tree_is_map(principal) ? lii_tree_get(principal, "AWS") : principal, "*", "*") &&
@@ -242,7 +248,8 @@ static void substitute_variables(li_template *t, lii_node *node)
     const char *c;
     lii_node *each;
     char *to;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     for (each = node->first; each; each = each->next)
         substitute_variables(t, each);
@@ -267,8 +274,8 @@ static void substitute_variables(li_template *t, lii_node *node)
 static const lii_node *read_body(li_template *t, lii_node *settings, const lii_node *raw, const lii_node *p)
 {
     const char *key = lii_api_get(p, "DefinitionBody") ? "DefinitionBody" : "Body";
-    const lii_node *body = lii_api_get(p, key),
-                   *uri = lii_api_get(p, lii_api_get(p, "DefinitionUri") ? "DefinitionUri" : "BodyS3Location");
+    const lii_node *body = lii_api_get(p, key);
+    const lii_node *uri = lii_api_get(p, lii_api_get(p, "DefinitionUri") ? "DefinitionUri" : "BodyS3Location");
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
     const lii_node *file = NULL;
 
@@ -302,7 +309,10 @@ static void read_models(li_template *t, lii_node *settings, const lii_node *mode
 
 static void read_api(li_template *t, lii_node *settings, const lii_node *raw)
 {
-    const lii_node *p = lii_value(t, raw), *body, *auth = lii_api_get(p, "Auth"), *each;
+    const lii_node *p = lii_value(t, raw);
+    const lii_node *body;
+    const lii_node *auth = lii_api_get(p, "Auth");
+    const lii_node *each;
 
     if (!lii_tree_is_map(p))
         return;
@@ -337,14 +347,18 @@ static const lii_node *referred_properties(li_template *t, const char *id)
 {
     const lii_resource *r = id ? lii_resource_find(t, id) : NULL;
 
-    return r && !r->is_left_out ? lii_value(t, r->properties) : NULL;
+    if (r && !r->is_left_out)
+        return lii_value(t, r->properties);
+    return NULL;
 }
 
 /* A key works for the APIs of its usage plans. CloudFormation creates a key disabled unless it says Enabled. */
 static void read_plan_key(li_template *t, const lii_node *p)
 {
-    const char *id = lii_api_text(p, "KeyId"), *value, *api;
-    const lii_node *key = referred_properties(t, id), *stage;
+    const char *id = lii_api_text(p, "KeyId");
+    const char *value, *api;
+    const lii_node *key = referred_properties(t, id);
+    const lii_node *stage;
 
     if (!lii_api_is_on(lii_api_get(key, "Enabled")) || !lii_api_get(key, "Value") ||
         lii_api_get(key, "Value")->is_unknown)
@@ -360,7 +374,8 @@ static void read_plan_key(li_template *t, const lii_node *p)
 /* Only the first stage of an API is served. */
 static void read_stage(li_template *t, lii_node *settings, const lii_node *p)
 {
-    const char *name = lii_api_text(p, "StageName"), *served = lii_tree_text(settings, "stage");
+    const char *name = lii_api_text(p, "StageName");
+    const char *served = lii_tree_text(settings, "stage");
 
     if (name && served && strcmp(name, served) != 0)
         lii_api_warn(t, NULL, lii_api_get(p, "StageName"),
@@ -376,7 +391,8 @@ static void read_stage(li_template *t, lii_node *settings, const lii_node *p)
 /* A mapping names its domain by a Ref or by the domain's name, so both are keys of `domains`. */
 static void read_domain(li_template *t, const lii_resource *r, lii_node *domains)
 {
-    const lii_node *mutual_tls = lii_value_get(t, r->properties, "MutualTlsAuthentication"), *name;
+    const lii_node *mutual_tls = lii_value_get(t, r->properties, "MutualTlsAuthentication");
+    const lii_node *name;
 
     if (!lii_api_is_given(mutual_tls))
         return;
@@ -388,7 +404,8 @@ static void read_domain(li_template *t, const lii_resource *r, lii_node *domains
 
 static void read_part(li_template *t, const lii_resource *r, const lii_node *domains)
 {
-    const char *kind = strrchr(r->type, ':') + 1, *api;
+    const char *kind = strrchr(r->type, ':') + 1;
+    const char *api;
     const lii_node *p, *mutual_tls;
     lii_node *settings;
 
@@ -455,9 +472,15 @@ static void read_events(li_template *t, const lii_resource *function)
             continue;
         t->where = lii_tree_format(&t->tree, "%s: event %s", function->id, event->key);
         ref = lii_tree_get(lii_tree_get(event, "Properties"), is_rest ? "RestApiId" : "ApiId");
-        ref = lii_tree_get(ref, "Ref") ? lii_tree_get(ref, "Ref") : ref;
+        if (lii_tree_get(ref, "Ref"))
+            ref = lii_tree_get(ref, "Ref");
         named = lii_tree_is_scalar(ref) ? lii_resource_find(t, ref->text) : NULL;
-        api = named ? lii_api_id(t, named) : is_rest ? "serverlessrestapi" : "serverlesshttpapi";
+        if (named)
+            api = lii_api_id(t, named);
+        else if (is_rest)
+            api = "serverlessrestapi";
+        else
+            api = "serverlesshttpapi";
         settings = lii_api_child(t, t->api_settings, api, LII_MAP);
         p = lii_value_get(t, event, "Properties");
         method = lii_api_text(p, "Method");
@@ -511,7 +534,13 @@ const char *lii_api_stage(li_template *t, const char *kind, const char *api)
     const char *name = lii_tree_text(lii_api_settings(t, api), "stage");
 
     /* as SAM calls it */
-    return name ? name : strcmp(kind, "apigw-rest") == 0 ? "Prod" : strcmp(kind, "apigw-ws") == 0 ? "default" : NULL;
+    if (name)
+        return name;
+    if (strcmp(kind, "apigw-rest") == 0)
+        return "Prod";
+    if (strcmp(kind, "apigw-ws") == 0)
+        return "default";
+    return NULL;
 }
 
 /* A server gives an address to each API that has routes. The others are skipped. */
@@ -525,9 +554,12 @@ void lii_apis_make(li_template *t)
         api = lii_api_find(t, each->key);
         if (!api) {
             api = lii_tree_alloc(&t->tree, sizeof *api);
-            api->id = strcmp(each->key, "serverlessrestapi") == 0   ? "ServerlessRestApi"
-                      : strcmp(each->key, "serverlesshttpapi") == 0 ? "ServerlessHttpApi"
-                                                                    : each->key;
+            if (strcmp(each->key, "serverlessrestapi") == 0)
+                api->id = "ServerlessRestApi";
+            else if (strcmp(each->key, "serverlesshttpapi") == 0)
+                api->id = "ServerlessHttpApi";
+            else
+                api->id = each->key;
         }
         input = lii_call_add(t, api, api->at ? api->at : each, "CreateApi");
         lii_tree_put_text(&t->tree, input, "ApiId", each->key);

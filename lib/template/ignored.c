@@ -50,7 +50,8 @@ static const struct skipped {
  * FunctionName. */
 static const char *find_function(li_template *t, const lii_node *value)
 {
-    const char *name = NULL, *c;
+    const char *name = NULL;
+    const char *c;
     const lii_node *each;
 
     if (!lii_tree_is_scalar(value)) {

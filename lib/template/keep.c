@@ -6,7 +6,9 @@
 
 static size_t size_of(const char *text)
 {
-    return text ? strlen(text) + 1 : 0;
+    if (!text)
+        return 0;
+    return strlen(text) + 1;
 }
 
 static const char *take(char **to, const char *text)
@@ -24,8 +26,8 @@ static const char *take(char **to, const char *text)
 static size_t measure(const li_template *t)
 {
     size_t size = t->n_calls * (sizeof(li_template_call) + sizeof(void *)) +
-                  t->n_problems * (sizeof(li_template_problem) + sizeof(void *)),
-           i;
+                  t->n_problems * (sizeof(li_template_problem) + sizeof(void *));
+    size_t i;
 
     for (i = 0; i < t->n_calls; i++) {
         const li_template_call *c = t->call_list[i];

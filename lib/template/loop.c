@@ -47,8 +47,10 @@ static const char *put_values(li_template *t, const char *text, const bound *b)
 /* Fn::ForEach::ANY: [NAME, [VALUE, …], { KEY: … }] */
 static void write_out(li_template *t, lii_node *to, const lii_node *loop, const bound *outer)
 {
-    const lii_node *name = lii_tree_is_list(loop) ? loop->first : NULL, *values = name ? name->next : NULL,
-                   *body = values ? values->next : NULL, *each;
+    const lii_node *name = lii_tree_is_list(loop) ? loop->first : NULL;
+    const lii_node *values = name ? name->next : NULL;
+    const lii_node *body = values ? values->next : NULL;
+    const lii_node *each;
     const lii_node *part, *made;
     bound b = { NULL, NULL, outer };
 

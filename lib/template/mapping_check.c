@@ -34,8 +34,8 @@ static int has_unknown(const lii_node *node)
 static void take_message(void *user, const li_api_response *response)
 {
     cJSON *body = cJSON_ParseWithLength(response->body.ptr, response->body.len);
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message")),
-               *mark = text ? strstr(text, "detected: ") : NULL;
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message"));
+    const char *mark = text ? strstr(text, "detected: ") : NULL;
 
     snprintf(user, MESSAGE, "%s", mark ? mark + 10 : text ? text : "it is not a valid event source mapping");
     cJSON_Delete(body);
@@ -44,7 +44,8 @@ static void take_message(void *user, const li_api_response *response)
 /* The member that a message names; the longest, as BatchSize is a part of others. NULL: none. */
 static const lii_node *find_named(const lii_node *node, const char *message)
 {
-    const lii_node *found = NULL, *each, *inside;
+    const lii_node *found = NULL;
+    const lii_node *each, *inside;
 
     for (each = lii_tree_is_scalar(node) ? NULL : node->first; each; each = each->next) {
         inside = find_named(each, message);
@@ -98,7 +99,8 @@ static void look_at_members(li_template *t, const lii_node *pattern, const char 
 static int look_at_patterns(li_template *t, const lii_node *input)
 {
     static const li_source_data any = { sizeof any, { NULL, NULL }, LI_FILTER_STRICT, 0u };
-    const lii_node *filters = lii_tree_get(lii_tree_get(input, "FilterCriteria"), "Filters"), *each, *pattern;
+    const lii_node *filters = lii_tree_get(lii_tree_get(input, "FilterCriteria"), "Filters");
+    const lii_node *each, *pattern;
     const li_filter_ops *ops = li_pattern_filter_ops();
     li_error err = LI_ERROR_INIT;
     const char *list;
@@ -133,13 +135,16 @@ static long long number_at(const lii_node *input, const char *key)
 {
     const char *text = lii_tree_text(input, key);
 
-    return text ? atoll(text) : 0;
+    if (!text)
+        return 0;
+    return atoll(text);
 }
 
 static void look_at_source(li_template *t, const lii_node *at, const lii_node *input)
 {
-    const lii_node *source = lii_tree_get(input, "EventSourceArn"),
-                   *time = lii_tree_get(input, "StartingPositionTimestamp"), *size = lii_tree_get(input, "BatchSize");
+    const lii_node *source = lii_tree_get(input, "EventSourceArn");
+    const lii_node *time = lii_tree_get(input, "StartingPositionTimestamp");
+    const lii_node *size = lii_tree_get(input, "BatchSize");
     const char *arn = lii_tree_is_scalar(source) && !source->is_unknown ? source->text : NULL;
 
     if (!source && !lii_tree_get(input, "SelfManagedEventSource"))

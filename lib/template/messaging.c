@@ -34,7 +34,9 @@ static const char *dead_letter_name(li_template *t, const lii_resource *queue)
                                                  : lii_tree_text(policy, "deadLetterTargetArn");
 
     arn = arn ? lii_tree_copy(&t->tree, arn, strcspn(arn, "\"")) : NULL;
-    return arn && strrchr(arn, ':') ? strrchr(arn, ':') + 1 : NULL;
+    if (arn && strrchr(arn, ':'))
+        return strrchr(arn, ':') + 1;
+    return NULL;
 }
 
 /* A queue that waits for its dead-letter queue to be created. */
@@ -56,7 +58,8 @@ static void make_queue(li_template *t, lii_resource *r, const lii_node *queues)
                                         "MessageRetentionPeriod",
                                         "ReceiveMessageWaitTimeSeconds",
                                         NULL };
-    waiting *chain = NULL, *w;
+    waiting *chain = NULL;
+    waiting *w;
     const lii_node *id;
     const char *dead;
 
@@ -149,7 +152,8 @@ static void put_group(li_template *t, const lii_node *given, const lii_target *t
 
 void lii_make_rule(li_template *t, lii_resource *r)
 {
-    const lii_node *targets = lii_value_get(t, r->properties, "Targets"), *each;
+    const lii_node *targets = lii_value_get(t, r->properties, "Targets");
+    const lii_node *each;
     lii_target target;
 
     for (each = lii_tree_is_list(targets) ? targets->first : NULL; each; each = each->next) {
@@ -207,7 +211,8 @@ void lii_make_subscription(li_template *t, lii_resource *r)
 
 void lii_make_topic_subscriptions(li_template *t, lii_resource *r)
 {
-    const lii_node *list = lii_value_get(t, r->properties, "Subscription"), *each;
+    const lii_node *list = lii_value_get(t, r->properties, "Subscription");
+    const lii_node *each;
     lii_node *with;
 
     for (each = lii_tree_is_list(list) ? list->first : NULL; each; each = each->next) {
@@ -227,8 +232,8 @@ void lii_bucket_to_bus(li_template *t, lii_resource *r, const char *bucket, cons
                                          "s3:LifecycleExpiration:*", "s3:LifecycleTransition", "s3:IntelligentTiering",
                                          "s3:ObjectAcl:Put",         "s3:ObjectTagging:*",     "s3:ObjectAnnotation:*",
                                          "s3:ObjectRetention:Put" };
-    const lii_node *given = lii_tree_get(configuration, "EventBridgeConfiguration"),
-                   *enabled = lii_tree_get(given, "EventBridgeEnabled");
+    const lii_node *given = lii_tree_get(configuration, "EventBridgeConfiguration");
+    const lii_node *enabled = lii_tree_get(given, "EventBridgeEnabled");
     lii_target bus = { .place = lii_resource_arn(t, "arn:aws:events:%r:%a:event-bus/%n", "default") };
     lii_node *events;
     size_t i;

@@ -8,7 +8,9 @@
 /* A text of types.c with its letters filled in. */
 static const char *fill(li_template *t, const char *format, size_t len, const char *name)
 {
-    const char *c, *end = format + len, *value;
+    const char *c;
+    const char *end = format + len;
+    const char *value;
     size_t need = 1;
     char *out, *to, *from;
 
@@ -23,7 +25,14 @@ static const char *fill(li_template *t, const char *format, size_t len, const ch
             continue;
         }
         c++;
-        value = *c == 'r' ? t->options.region : *c == 'a' ? t->options.account : *c == 'h' ? t->options.endpoint : name;
+        if (*c == 'r')
+            value = t->options.region;
+        else if (*c == 'a')
+            value = t->options.account;
+        else if (*c == 'h')
+            value = t->options.endpoint;
+        else
+            value = name;
         for (from = to; *value; value++)
             *to++ = *value;
         for (; *c == 'l' && from < to; from++)
@@ -97,9 +106,11 @@ static const char *find_name(li_template *t, lii_resource *r)
     is_fifo = r->of->flags & LII_FIFO && (lii_tree_is_true(lii_value_get(t, r->properties, "FifoQueue")) ||
                                           lii_tree_is_true(lii_value_get(t, r->properties, "FifoTopic")));
     name = lii_shorten(t, name, longest_name(r, is_fifo));
-    return is_fifo                    ? lii_tree_format(&t->tree, "%s.fifo", name)
-           : r->of->flags & LII_LOWER ? fill(t, "%l", 2, name)
-                                      : name;
+    if (is_fifo)
+        return lii_tree_format(&t->tree, "%s.fifo", name);
+    if (r->of->flags & LII_LOWER)
+        return fill(t, "%l", 2, name);
+    return name;
 }
 
 const char *lii_resource_name(li_template *t, lii_resource *r)
@@ -141,7 +152,9 @@ static lii_node *pseudo(li_template *t, const char *id, const lii_node *at)
     for (i = 0; i < sizeof known / sizeof known[0]; i++)
         if (strcmp(id, known[i].name) == 0)
             return text_at(t, lii_resource_arn(t, known[i].value, ""), at);
-    return strcmp(id, "AWS::NotificationARNs") == 0 ? lii_tree_new(&t->tree, LII_LIST, NULL, at) : NULL;
+    if (strcmp(id, "AWS::NotificationARNs") != 0)
+        return NULL;
+    return lii_tree_new(&t->tree, LII_LIST, NULL, at);
 }
 
 /* Is there a member whose name this begins with? */
@@ -177,7 +190,8 @@ static lii_resource *find_maker(li_template *t, const char *id, const char **res
 
 static int ends_in(const char *text, const char *end)
 {
-    size_t len = strlen(text), n = strlen(end);
+    size_t len = strlen(text);
+    size_t n = strlen(end);
 
     return len > n && strcmp(text + len - n, end) == 0;
 }
@@ -222,9 +236,12 @@ static void name_stage(li_template *t, lii_resource *api, const char *rest, lii_
 
     made->type = "AWS::ApiGateway::Stage";
     made->of = lii_type_find(made->type);
-    made->name = given && lii_tree_is_scalar(given) && given->text[0]      ? given->text
-                 : len == 5 || strncmp(rest, "ApiGatewayDefault", 17) == 0 ? "$default"
-                                                                           : lii_tree_copy(&t->tree, rest, len - 5);
+    if (given && lii_tree_is_scalar(given) && given->text[0])
+        made->name = given->text;
+    else if (len == 5 || strncmp(rest, "ApiGatewayDefault", 17) == 0)
+        made->name = "$default";
+    else
+        made->name = lii_tree_copy(&t->tree, rest, len - 5);
 }
 
 static void set_type(lii_resource *made, const char *type)
@@ -256,7 +273,8 @@ static int made_for_template(li_template *t, const char *id, lii_resource *made)
 /* The rule, schedule or mapping of an event has the ID of the function followed by the name of the event. */
 static void name_event(li_template *t, const lii_node *event, lii_resource *made)
 {
-    const lii_node *type = lii_tree_get(event, "Type"), *properties = lii_tree_get(event, "Properties");
+    const lii_node *type = lii_tree_get(event, "Type");
+    const lii_node *properties = lii_tree_get(event, "Properties");
     const lii_node *given = lii_value_get(t, properties, lii_tree_get(properties, "Name") ? "Name" : "RuleName");
 
     if (lii_tree_is(type, "Schedule") || lii_tree_is(type, "EventBridgeRule") || lii_tree_is(type, "CloudWatchEvent"))
@@ -403,9 +421,9 @@ static const char *function_of_url(li_template *t, const lii_resource *url)
 
 static const char *ref_of(li_template *t, lii_resource *r)
 {
-    return strcmp(r->type, "AWS::Kinesis::StreamConsumer") == 0
-               ? consumer_arn(t, r)
-               : lii_resource_arn(t, r->of->ref, lii_resource_name(t, r));
+    if (strcmp(r->type, "AWS::Kinesis::StreamConsumer") == 0)
+        return consumer_arn(t, r);
+    return lii_resource_arn(t, r->of->ref, lii_resource_name(t, r));
 }
 
 lii_node *lii_ref(li_template *t, const char *id, const lii_node *at)
@@ -432,7 +450,8 @@ lii_node *lii_ref(li_template *t, const char *id, const lii_node *at)
 /* Of NAME=TEXT|NAME=TEXT …; NULL: not there. */
 static const char *find_attribute(li_template *t, const lii_type *type, const char *attribute, const char *name)
 {
-    const char *c = type->attributes, *end;
+    const char *c = type->attributes;
+    const char *end;
     size_t len = strlen(attribute);
 
     for (; *c; c = *end ? end + 1 : end) {
@@ -463,7 +482,8 @@ static int is_closed(const char *type)
 
 lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, const lii_node *at)
 {
-    lii_resource made, *r = lii_resource_find(t, id);
+    lii_resource made;
+    lii_resource *r = lii_resource_find(t, id);
     int is_sam = r ? strncmp(r->type, "AWS::Serverless::", 17) == 0
                    : strcmp(id, "ServerlessRestApi") == 0 || strcmp(id, "ServerlessHttpApi") == 0;
     const char *text;

@@ -59,16 +59,21 @@ static lii_node *first_member(const lii_node *map)
  * URL. */
 static const char *find_location(li_template *t, const lii_node *stack)
 {
-    const lii_node *properties = lii_tree_get(stack, "Properties"), *value = lii_value_get(t, properties, "Location");
-    const char *asset = lii_tree_text(lii_tree_get(stack, "Metadata"), "aws:asset:path"), *name;
+    const lii_node *properties = lii_tree_get(stack, "Properties");
+    const lii_node *value = lii_value_get(t, properties, "Location");
+    const char *asset = lii_tree_text(lii_tree_get(stack, "Metadata"), "aws:asset:path");
+    const char *name;
 
-    value = value ? value : lii_value_get(t, properties, "TemplateURL");
+    if (!value)
+        value = lii_value_get(t, properties, "TemplateURL");
     if (asset || !lii_tree_is_scalar(value) || value->is_unknown || !value->text[0])
         return asset;
     if (!strstr(value->text, "://"))
         return value->text + (strncmp(value->text, "./", 2) == 0 ? 2 : 0);
     name = strrchr(value->text, '/') + 1;
-    return strspn(name, "0123456789abcdef") == 64 && strcmp(name + 64, ".json") == 0 ? name : NULL;
+    if (strspn(name, "0123456789abcdef") == 64 && strcmp(name + 64, ".json") == 0)
+        return name;
+    return NULL;
 }
 
 static int is_within_limits(li_template *t, merger *m, const lii_nested *file)
@@ -164,9 +169,12 @@ static void define_parameters(li_template *t, lii_nested *file, const lii_node *
  * names. */
 static void write_out_loops(li_template *t, const lii_nested *file, lii_node *root)
 {
-    lii_node *outer_root = t->root, *outer_values = t->values, *outer_mappings = t->mappings;
+    lii_node *outer_root = t->root;
+    lii_node *outer_values = t->values;
+    lii_node *outer_mappings = t->mappings;
     lii_node *values = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    const lii_node *transform = lii_tree_get(root, "Transform"), *each;
+    const lii_node *transform = lii_tree_get(root, "Transform");
+    const lii_node *each;
     lii_included self = { file->path, &file->at, NULL };
 
     if (!transform || !strstr(lii_tree_json(&t->tree, transform), "\"AWS::LanguageExtensions\""))
@@ -190,7 +198,8 @@ static void write_out_loops(li_template *t, const lii_nested *file, lii_node *ro
 
 static void rename_condition(li_template *t, const lii_nested *file, lii_node *owner, int is_recursive)
 {
-    lii_node *name = lii_tree_get(owner, "Condition"), *each;
+    lii_node *name = lii_tree_get(owner, "Condition");
+    lii_node *each;
 
     if (lii_tree_is_scalar(name))
         lii_nested_rename_condition(t, file, name);
@@ -203,9 +212,11 @@ static void rename_condition(li_template *t, const lii_nested *file, lii_node *o
 static void attach_event(li_template *t, merger *m, lii_nested *file, lii_node *event)
 {
     int is_rest = lii_tree_is(lii_tree_get(event, "Type"), "Api");
-    const char *key = is_rest ? "RestApiId" : "ApiId",
-               *id = lii_tree_text(file->names, is_rest ? "ServerlessRestApi" : "ServerlessHttpApi");
-    lii_node *properties = lii_tree_get(event, "Properties"), *given = lii_tree_get(properties, key), *api;
+    const char *key = is_rest ? "RestApiId" : "ApiId";
+    const char *id = lii_tree_text(file->names, is_rest ? "ServerlessRestApi" : "ServerlessHttpApi");
+    lii_node *properties = lii_tree_get(event, "Properties");
+    lii_node *given = lii_tree_get(properties, key);
+    lii_node *api;
 
     if ((!is_rest && !lii_tree_is(lii_tree_get(event, "Type"), "HttpApi")) ||
         (properties && !lii_tree_is_map(properties)))
@@ -224,7 +235,9 @@ static void attach_event(li_template *t, merger *m, lii_nested *file, lii_node *
 
 static void add_resource(li_template *t, merger *m, lii_nested *file, lii_node *resource)
 {
-    lii_node *on = lii_tree_get(resource, "DependsOn"), *properties = lii_tree_get(resource, "Properties"), *each;
+    lii_node *on = lii_tree_get(resource, "DependsOn");
+    lii_node *properties = lii_tree_get(resource, "Properties");
+    lii_node *each;
 
     rename_condition(t, file, resource, 0);
     for (each = lii_tree_is_list(on) ? on->first : on; each; each = each == on ? NULL : each->next)
@@ -238,7 +251,8 @@ static void add_resource(li_template *t, merger *m, lii_nested *file, lii_node *
 
 static void merge_sections(li_template *t, merger *m, lii_nested *file, lii_node *root)
 {
-    lii_node *each, *outputs = lii_tree_get(root, "Outputs");
+    lii_node *each;
+    lii_node *outputs = lii_tree_get(root, "Outputs");
 
     file->globals = lii_tree_is_map(lii_tree_get(root, "Globals")) ? lii_tree_get(root, "Globals") : NULL;
     for (each = first_member(lii_tree_get(root, "Mappings")); each; each = each->next)
@@ -299,8 +313,10 @@ void lii_nested_merge(li_template *t, lii_node *resources)
         return;
     m.taken = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     t->nested_outputs = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    t->mappings = t->mappings ? t->mappings : lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    t->conditions = t->conditions ? t->conditions : lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    if (!t->mappings)
+        t->mappings = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    if (!t->conditions)
+        t->conditions = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     take_id(t, &m, "ServerlessRestApi");
     take_id(t, &m, "ServerlessHttpApi");
     for (each = resources->first; each; each = each->next)
@@ -359,5 +375,7 @@ lii_node *lii_nested_output(li_template *t, const lii_resource *stack, const cha
     output->state = -1;
     value = lii_value_get(t, output, "Value");
     output->state = 0;
-    return value ? value : lii_tree_new(&t->tree, LII_TEXT, "", at);
+    if (value)
+        return value;
+    return lii_tree_new(&t->tree, LII_TEXT, "", at);
 }

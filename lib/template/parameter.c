@@ -29,8 +29,10 @@ static void read_given(li_template *t)
 
 static void check_length(li_template *t, const lii_node *rules, const lii_node *value)
 {
-    const char *least = lii_tree_text(rules, "MinLength"), *most = lii_tree_text(rules, "MaxLength");
-    const char *lowest = lii_tree_text(rules, "MinValue"), *highest = lii_tree_text(rules, "MaxValue");
+    const char *least = lii_tree_text(rules, "MinLength");
+    const char *most = lii_tree_text(rules, "MaxLength");
+    const char *lowest = lii_tree_text(rules, "MinValue");
+    const char *highest = lii_tree_text(rules, "MaxValue");
     size_t len = 0;
     const char *c;
 
@@ -62,7 +64,8 @@ static int matches(const char *pattern, const char *text)
 
 static void check_pattern(li_template *t, const lii_node *rules, const lii_node *value)
 {
-    const char *pattern = lii_tree_text(rules, "AllowedPattern"), *more = lii_tree_text(rules, "ConstraintDescription");
+    const char *pattern = lii_tree_text(rules, "AllowedPattern");
+    const char *more = lii_tree_text(rules, "ConstraintDescription");
     int fits = pattern ? matches(pattern, value->text) : 1;
 
     if (fits < 0)
@@ -74,7 +77,9 @@ static void check_pattern(li_template *t, const lii_node *rules, const lii_node 
 
 static void check(li_template *t, const lii_node *rules, const lii_node *value)
 {
-    const lii_node *allowed = lii_tree_get(rules, "AllowedValues"), *type = lii_tree_get(rules, "Type"), *each;
+    const lii_node *allowed = lii_tree_get(rules, "AllowedValues");
+    const lii_node *type = lii_tree_get(rules, "Type");
+    const lii_node *each;
     char *end;
 
     if ((lii_tree_is(type, "Number") || lii_tree_is(type, "List<Number>")) &&
@@ -94,7 +99,8 @@ static void check(li_template *t, const lii_node *rules, const lii_node *value)
 static lii_node *split(li_template *t, const lii_node *value)
 {
     lii_node *list = lii_tree_new(&t->tree, LII_LIST, NULL, value);
-    const char *c = value->text, *end, *last;
+    const char *c = value->text;
+    const char *end, *last;
 
     for (;; c = end + 1) {
         c += strspn(c, " \t");
@@ -131,7 +137,8 @@ static lii_node *read_value(li_template *t, const lii_node *rules, const lii_nod
 {
     const char *type = lii_tree_text(rules, "Type");
     int is_list = type && (strstr(type, "List<") || strcmp(type, "CommaDelimitedList") == 0);
-    lii_node *text = text_of(t, rules, type ? type : "", given), *value = is_list ? split(t, text) : text;
+    lii_node *text = text_of(t, rules, type ? type : "", given);
+    lii_node *value = is_list ? split(t, text) : text;
     const lii_node *each;
 
     value->is_unknown = text->is_unknown;
@@ -145,7 +152,8 @@ static lii_node *read_value(li_template *t, const lii_node *rules, const lii_nod
 
 void lii_parameter_define(li_template *t, const lii_node *rules, const lii_node *passed)
 {
-    lii_node *given = lii_tree_get(t->given, rules->key), *both;
+    lii_node *given = lii_tree_get(t->given, rules->key);
+    lii_node *both;
     const char *where = t->where;
 
     t->where = lii_tree_format(&t->tree, "parameter %.100s", rules->key);

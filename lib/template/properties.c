@@ -32,7 +32,8 @@ static void index_names(li_template *t, lii_node *index, const char *names, int 
 static const lii_node *find_section(li_template *t, const char *section)
 {
     const char *sections, *name;
-    lii_node *rows, *index, *each, row = { .kind = LII_NULL };
+    lii_node *rows, *index, *each;
+    lii_node row = { .kind = LII_NULL };
 
     if (!t->sections)
         for (t->sections = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
@@ -59,7 +60,8 @@ int lii_section_is_known(li_template *t, const char *section)
 
 int lii_property_is_needed(li_template *t, const char *section, const char *name)
 {
-    const lii_node *index = find_section(t, section), *property = lii_tree_get(index, name);
+    const lii_node *index = find_section(t, section);
+    const lii_node *property = lii_tree_get(index, name);
     lii_property_class class = property ? lii_property_rows[property->state].class
                                : index  ? LII_APPLIED
                                         : LII_IRRELEVANT;
@@ -104,7 +106,8 @@ static void check_kind(li_template *t, const lii_node *node, char kind)
 
 int lii_properties_check_names(li_template *t, const char *section, const lii_node *properties, const char *what)
 {
-    const lii_node *index = find_section(t, section), *each, *property;
+    const lii_node *index = find_section(t, section);
+    const lii_node *each, *property;
     size_t n_errors = t->n_errors;
 
     for (each = lii_tree_is_map(properties) && !lii_is_intrinsic(properties) ? properties->first : NULL; each;
@@ -158,7 +161,8 @@ static void warn_inside(li_template *t, const char *section, const lii_node *val
 
 void lii_properties_warn(li_template *t, const char *section, const lii_node *properties)
 {
-    const lii_node *index = find_section(t, section), *each, *property;
+    const lii_node *index = find_section(t, section);
+    const lii_node *each, *property;
 
     for (each = lii_tree_is_map(properties) ? properties->first : NULL; each; each = each->next) {
         const lii_property_row *row =

@@ -35,7 +35,8 @@ static const char *text_of(lii_tree *tree, lii_json_value value)
 
 static lii_node *read(lii_tree *tree, place *p, lii_json_value value, lii_wrong *wrong)
 {
-    lii_node here = go_to(p, value.ptr), *node, *put;
+    lii_node here = go_to(p, value.ptr);
+    lii_node *node, *put;
     lii_json_value key, child;
     size_t at = 0;
 

@@ -126,7 +126,9 @@ static const char *find(const char *line, size_t len, const char *text, const ch
 {
     const char *at = lii_memmem(line, len, text, strlen(text));
 
-    return at && (at == line || strchr(behind, at[-1])) ? at : NULL;
+    if (at && (at == line || strchr(behind, at[-1])))
+        return at;
+    return NULL;
 }
 
 /* What is wrong with a line that is no YAML, and where; NULL: nothing that is known. is_before: the line after it is
@@ -155,7 +157,8 @@ static const char *look_at_line(const char *line, size_t len, int is_before, con
 
 static const char *line_of(const reader *r, size_t number, size_t *len)
 {
-    const char *line = r->text, *end;
+    const char *line = r->text;
+    const char *end;
 
     while (number-- > 0 && (end = memchr(line, '\n', (size_t)(r->end - line))) != NULL)
         line = end + 1;
@@ -166,9 +169,12 @@ static const char *line_of(const reader *r, size_t number, size_t *len)
 
 static int fail_to_parse(reader *r, const yaml_parser_t *parser)
 {
-    const char *problem = parser->problem ? parser->problem : "?", *context = parser->context ? parser->context : "",
-               *line, *at, *why;
-    size_t number = parser->problem_mark.line, column = parser->problem_mark.column, len, i;
+    const char *problem = parser->problem ? parser->problem : "?";
+    const char *context = parser->context ? parser->context : "";
+    const char *line, *at, *why;
+    size_t number = parser->problem_mark.line;
+    size_t column = parser->problem_mark.column;
+    size_t len, i;
 
     if (parser->error == YAML_MEMORY_ERROR)
         lii_tree_alloc(r->tree, (size_t)-1);
@@ -290,7 +296,9 @@ static int close_level(reader *r)
         return -1;
     r->depth--;
     value = apply_tag(r, in->tag, in->node);
-    return value ? place(r, value, in->anchor, 0) : -1;
+    if (!value)
+        return -1;
+    return place(r, value, in->anchor, 0);
 }
 
 /* Text that JSON would have as a number is one; 0123, 1_000 and 12:30 are text. */
@@ -318,7 +326,9 @@ static const char *boolean_of(const char *text)
 
     if (strcasecmp(text, "true") == 0 || lii_word_place("yes Yes YES on On ON", ' ', word) >= 0)
         return "true";
-    return strcasecmp(text, "false") == 0 || lii_word_place("no No NO off Off OFF", ' ', word) >= 0 ? "false" : NULL;
+    if (strcasecmp(text, "false") == 0 || lii_word_place("no No NO off Off OFF", ' ', word) >= 0)
+        return "false";
+    return NULL;
 }
 
 static lii_kind kind_of(const char *text)
@@ -338,7 +348,8 @@ static lii_kind kind_of(const char *text)
 
 static int take_scalar(reader *r, const yaml_event_t *event, lii_node *at)
 {
-    const char *text = (const char *)event->data.scalar.value, *tag = (const char *)event->data.scalar.tag;
+    const char *text = (const char *)event->data.scalar.value;
+    const char *tag = (const char *)event->data.scalar.tag;
     int is_plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && !(tag && strcmp(tag, YAML_STR_TAG) == 0);
     lii_kind kind = is_plain ? kind_of(text) : LII_TEXT;
     int is_key = r->depth > 0 && r->levels[r->depth - 1].node->kind == LII_MAP && !r->levels[r->depth - 1].key;
@@ -354,12 +365,13 @@ static int take_scalar(reader *r, const yaml_event_t *event, lii_node *at)
         at);
     node.word = kind == LII_BOOL ? lii_tree_copy(r->tree, text, strlen(text)) : NULL;
     value = apply_tag(r, tag, &node);
-    return value ? place(r, value,
-                         event->data.scalar.anchor ? lii_tree_copy(r->tree, (const char *)event->data.scalar.anchor,
-                                                                   strlen((const char *)event->data.scalar.anchor))
-                                                   : NULL,
-                         is_plain)
-                 : -1;
+    if (!value)
+        return -1;
+    return place(r, value,
+                 event->data.scalar.anchor ? lii_tree_copy(r->tree, (const char *)event->data.scalar.anchor,
+                                                           strlen((const char *)event->data.scalar.anchor))
+                                           : NULL,
+                 is_plain);
 }
 
 static int take_alias(reader *r, const char *name, const lii_node *at)
@@ -383,8 +395,9 @@ static int take(reader *r, const yaml_event_t *event)
 
     switch (event->type) {
     case YAML_DOCUMENT_START_EVENT:
-        return r->root ? fail(r, at.line, at.column, "found a second YAML document, but a template must have only one")
-                       : 0;
+        if (r->root)
+            return fail(r, at.line, at.column, "found a second YAML document, but a template must have only one");
+        return 0;
     case YAML_SCALAR_EVENT:
         return take_scalar(r, event, &at);
     case YAML_ALIAS_EVENT:
@@ -448,7 +461,9 @@ lii_node *lii_tree_read_yaml(lii_tree *tree, const char *text, size_t len, lii_w
 #else
 lii_node *lii_tree_read_yaml(lii_tree *tree, const char *text, size_t len, lii_wrong *wrong)
 {
-    (void)tree, (void)text, (void)len;
+    (void)tree;
+    (void)text;
+    (void)len;
     wrong->line = wrong->column = 1;
     wrong->why = "this library was built without libyaml, so it can only read JSON templates";
     return NULL;

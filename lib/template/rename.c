@@ -9,7 +9,8 @@ enum { ID_MAX = 255 };
 /* What SAM generates for a resource has an ID that begins with that resource's. An undefined name stays undefined. */
 const char *lii_nested_name(li_template *t, const lii_nested *file, const char *name)
 {
-    size_t whole = strlen(name), len = whole < ID_MAX ? whole : ID_MAX;
+    size_t whole = strlen(name);
+    size_t len = whole < ID_MAX ? whole : ID_MAX;
     char *begin = lii_tree_copy(&t->tree, name, len);
     const char *found;
 
@@ -61,8 +62,9 @@ static const char *rename_pattern(li_template *t, const lii_nested *file, const 
 /* The name of a mapping may be computed, so the prefix is joined to it. */
 static void prefix_mapping(li_template *t, const lii_nested *file, lii_node *name)
 {
-    lii_node *join = lii_tree_new(&t->tree, LII_MAP, NULL, name), arguments = lii_tree_node(LII_LIST, NULL, name),
-             parts = arguments;
+    lii_node *join = lii_tree_new(&t->tree, LII_MAP, NULL, name);
+    lii_node arguments = lii_tree_node(LII_LIST, NULL, name);
+    lii_node parts = arguments;
 
     lii_tree_add(&t->tree, &parts, lii_tree_new(&t->tree, LII_TEXT, file->id, name));
     lii_tree_add(&t->tree, &parts, name);

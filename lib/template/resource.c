@@ -97,7 +97,8 @@ static void make_bucket(li_template *t, lii_resource *r)
 
 static void make_cdk_bucket(li_template *t, lii_resource *r)
 {
-    const lii_node *p = lii_value(t, r->properties), *configuration = lii_tree_get(p, "NotificationConfiguration");
+    const lii_node *p = lii_value(t, r->properties);
+    const lii_node *configuration = lii_tree_get(p, "NotificationConfiguration");
 
     notify(t, r, lii_tree_text(p, "BucketName"), lii_tree_get(configuration, "LambdaFunctionConfigurations"));
     notify(t, r, lii_tree_text(p, "BucketName"), lii_tree_get(configuration, "QueueConfigurations"));
@@ -107,8 +108,8 @@ static void make_cdk_bucket(li_template *t, lii_resource *r)
 
 static void make_layer(li_template *t, lii_resource *r)
 {
-    lii_node *input = lii_call_add(t, r, r->at, "PublishLayerVersion"),
-             *code = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
+    lii_node *input = lii_call_add(t, r, r->at, "PublishLayerVersion");
+    lii_node *code = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
 
     lii_tree_put_text(&t->tree, input, "LayerName", lii_resource_name(t, r));
     lii_copy(t, input, NULL, r->properties, "CompatibleRuntimes");
@@ -126,7 +127,8 @@ static lii_node *put_new(li_template *t, lii_node *list)
 /* A SimpleTable has one key. */
 static void put_key(li_template *t, lii_node *input, const lii_node *key)
 {
-    const char *name = lii_tree_text(key, "Name"), *type = lii_tree_text(key, "Type");
+    const char *name = lii_tree_text(key, "Name");
+    const char *type = lii_tree_text(key, "Type");
     lii_node *one = put_new(
         t, lii_tree_put(&t->tree, input, "AttributeDefinitions", lii_tree_new(&t->tree, LII_LIST, NULL, input)));
 
@@ -142,7 +144,8 @@ static void make_table(li_template *t, lii_resource *r)
 {
     static const char *const same[] = { "AttributeDefinitions", "KeySchema", "GlobalSecondaryIndexes",
                                         "LocalSecondaryIndexes", "ProvisionedThroughput" };
-    lii_node *input = lii_call_add(t, r, r->at, "CreateTable"), *stream;
+    lii_node *input = lii_call_add(t, r, r->at, "CreateTable");
+    lii_node *stream;
     size_t i;
 
     lii_tree_put_text(&t->tree, input, "TableName", lii_resource_name(t, r));
@@ -168,8 +171,9 @@ static void make_log_filter(li_template *t, lii_resource *r)
 
 static void make_topic_rule(li_template *t, lii_resource *r)
 {
-    const lii_node *payload = lii_value_get(t, r->properties, "TopicRulePayload"),
-                   *actions = lii_tree_get(payload, "Actions"), *each;
+    const lii_node *payload = lii_value_get(t, r->properties, "TopicRulePayload");
+    const lii_node *actions = lii_tree_get(payload, "Actions");
+    const lii_node *each;
     lii_target target;
 
     for (each = lii_tree_is_list(actions) ? actions->first : NULL; each; each = each->next) {
@@ -180,7 +184,8 @@ static void make_topic_rule(li_template *t, lii_resource *r)
 
 static void make_user_pool(li_template *t, lii_resource *r)
 {
-    const lii_node *triggers = lii_value_get(t, r->properties, "LambdaConfig"), *each;
+    const lii_node *triggers = lii_value_get(t, r->properties, "LambdaConfig");
+    const lii_node *each;
     lii_target target;
 
     for (each = lii_tree_is_map(triggers) ? triggers->first : NULL; each; each = each->next) {
@@ -195,7 +200,8 @@ static void make_user_pool(li_template *t, lii_resource *r)
 
 static void put_target_group(li_template *t, lii_resource *r, lii_node *options)
 {
-    const lii_node *attributes = lii_value_get(t, r->properties, "TargetGroupAttributes"), *each;
+    const lii_node *attributes = lii_value_get(t, r->properties, "TargetGroupAttributes");
+    const lii_node *each;
     lii_node on = lii_tree_node(LII_BOOL, "true", options);
 
     lii_tree_put_text(&t->tree, options, "targetGroup", lii_resource_arn(t, r->of->ref, lii_resource_name(t, r)));
@@ -214,7 +220,8 @@ static void put_target_group(li_template *t, lii_resource *r, lii_node *options)
 
 static void make_target_group(li_template *t, lii_resource *r)
 {
-    const lii_node *targets = lii_value_get(t, r->properties, "Targets"), *each;
+    const lii_node *targets = lii_value_get(t, r->properties, "Targets");
+    const lii_node *each;
     lii_target target;
     lii_node *o;
 

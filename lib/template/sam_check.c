@@ -8,8 +8,9 @@
 
 static void check_url(li_template *t, const lii_node *url)
 {
-    const lii_node *cors = lii_tree_get(url, "Cors"), *age = lii_tree_get(cors, "MaxAge"),
-                   *type = lii_tree_get(url, "AuthType");
+    const lii_node *cors = lii_tree_get(url, "Cors");
+    const lii_node *age = lii_tree_get(cors, "MaxAge");
+    const lii_node *type = lii_tree_get(url, "AuthType");
 
     if (!lii_tree_is(type, "NONE") && !lii_tree_is(type, "AWS_IAM") && !lii_is_intrinsic(type))
         lii_wrong_at(t, type ? type : url, "FunctionUrlConfig needs AuthType: NONE or AWS_IAM");
@@ -83,7 +84,8 @@ static void check_alias(li_template *t, const lii_resource *r, const lii_node *p
 
 static void check_destinations(li_template *t, const lii_node *config)
 {
-    const lii_node *all = lii_tree_get(config, "DestinationConfig"), *each;
+    const lii_node *all = lii_tree_get(config, "DestinationConfig");
+    const lii_node *each;
     const char *type;
 
     if (all && all->kind != LII_MAP && all->kind != LII_NULL)
@@ -105,7 +107,8 @@ static void check_destinations(li_template *t, const lii_node *config)
 static void check_tenancy(li_template *t, const lii_node *p)
 {
     static const char *const without[] = { "ProvisionedConcurrencyConfig", "SnapStart", "FunctionUrlConfig" };
-    const lii_node *events = lii_tree_get(p, "Events"), *each;
+    const lii_node *events = lii_tree_get(p, "Events");
+    const lii_node *each;
     size_t i;
 
     if (!lii_tree_get(p, "TenancyConfig"))

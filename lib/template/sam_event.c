@@ -17,7 +17,8 @@ static lii_node *renamed(li_template *t, const lii_sam_event *e, const char *wor
         mark = memchr(word, '=', (size_t)(end - word));
         if (mark)
             as = lii_tree_copy(&t->tree, word, (size_t)(mark - word));
-        word = mark ? mark + 1 : word;
+        if (mark)
+            word = mark + 1;
         lii_copy(t, out, as, e->p, lii_tree_copy(&t->tree, word, (size_t)(end - word)));
     }
     return out;
@@ -57,7 +58,8 @@ static void make_rule(li_template *t, const lii_sam_event *e)
 {
     lii_node *rule =
         renamed(t, e, "EventPattern=Pattern EventBusName ScheduleExpression=Schedule Description State Enabled");
-    const char *name = lii_tree_text(e->p, "Name"), *rule_name = lii_tree_text(e->p, "RuleName");
+    const char *name = lii_tree_text(e->p, "Name");
+    const char *rule_name = lii_tree_text(e->p, "RuleName");
     lii_node *with = renamed(t, e, "Input InputPath InputTransformer RetryPolicy DeadLetterConfig");
     const char *id = lii_tree_text(lii_tree_get(e->p, "Target"), "Id");
 
@@ -87,7 +89,8 @@ static void make_schedule(li_template *t, const lii_sam_event *e)
 /* The resource of the template that a property refers to. */
 static lii_resource *referred(li_template *t, const lii_sam_event *e, const char *key, const char *type)
 {
-    const lii_node *raw = lii_tree_get(e->raw, key), *ref = lii_tree_get(raw, "Ref");
+    const lii_node *raw = lii_tree_get(e->raw, key);
+    const lii_node *ref = lii_tree_get(raw, "Ref");
     lii_resource *r = lii_tree_is_scalar(ref) ? lii_resource_find(t, ref->text) : NULL;
 
     if (r && strcmp(r->type, type) == 0)
@@ -108,7 +111,8 @@ static void make_bucket(li_template *t, const lii_sam_event *e)
 static void make_user_pool(li_template *t, const lii_sam_event *e)
 {
     lii_resource *pool = referred(t, e, "UserPool", "AWS::Cognito::UserPool");
-    const lii_node *triggers = lii_tree_get(e->p, "Trigger"), *each;
+    const lii_node *triggers = lii_tree_get(e->p, "Trigger");
+    const lii_node *each;
 
     for (each = lii_tree_is_list(triggers) ? triggers->first : triggers; pool && each;
          each = lii_tree_is_list(triggers) ? each->next : NULL) {
@@ -126,7 +130,8 @@ static void make_topic(li_template *t, const lii_sam_event *e)
 {
     const lii_node *by = lii_tree_get(e->p, "SqsSubscription");
     lii_node *mapping;
-    const char *queue = lii_tree_text(by, "QueueArn"), *topic = lii_tree_text(e->p, "Topic");
+    const char *queue = lii_tree_text(by, "QueueArn");
+    const char *topic = lii_tree_text(e->p, "Topic");
     lii_target feed = { NULL, NULL, NULL, NULL };
     int is_fifo = topic && strlen(topic) > 5 && strcmp(topic + strlen(topic) - 5, ".fifo") == 0;
 
@@ -206,7 +211,8 @@ static const struct kind {
 
 static void make_event(li_template *t, lii_resource *r, const lii_node *at)
 {
-    const char *type = lii_tree_text(at, "Type"), *section;
+    const char *type = lii_tree_text(at, "Type");
+    const char *section;
     lii_sam_event e = { r,
                         at,
                         lii_tree_get(at, "Properties"),
@@ -246,8 +252,9 @@ static void make_event(li_template *t, lii_resource *r, const lii_node *at)
 
 void lii_sam_events(li_template *t, lii_resource *r)
 {
-    const lii_node *events = lii_tree_get(r->properties, "Events"),
-                   *config = lii_value_get(t, r->properties, "EventInvokeConfig"), *each;
+    const lii_node *events = lii_tree_get(r->properties, "Events");
+    const lii_node *config = lii_value_get(t, r->properties, "EventInvokeConfig");
+    const lii_node *each;
 
     if (lii_tree_is_map(config))
         lii_sam_event_config(t, r, config);

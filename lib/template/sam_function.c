@@ -149,7 +149,9 @@ void lii_sam_globals(li_template *t)
 
 const char *lii_sam_queue_name(li_template *t, const char *id, int is_fifo)
 {
-    return is_fifo ? lii_tree_format(&t->tree, "%s.fifo", lii_shorten(t, id, 75)) : lii_shorten(t, id, 80);
+    if (is_fifo)
+        return lii_tree_format(&t->tree, "%s.fifo", lii_shorten(t, id, 75));
+    return lii_shorten(t, id, 80);
 }
 
 const char *lii_sam_queue(li_template *t, lii_resource *function, const lii_node *at, const char *id, int is_fifo)
@@ -176,8 +178,10 @@ static const char *find_destination(li_template *t, lii_resource *r, const lii_n
 
 void lii_sam_event_config(li_template *t, lii_resource *r, const lii_node *config)
 {
-    const lii_node *destinations = lii_value_get(t, config, "DestinationConfig"), *each;
-    lii_node *to = lii_tree_new(&t->tree, LII_MAP, NULL, config), *input;
+    const lii_node *destinations = lii_value_get(t, config, "DestinationConfig");
+    const lii_node *each;
+    lii_node *to = lii_tree_new(&t->tree, LII_MAP, NULL, config);
+    lii_node *input;
 
     for (each = lii_tree_is_map(destinations) ? destinations->first : NULL; each; each = each->next)
         lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, to, each->key), "Destination",

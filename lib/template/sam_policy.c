@@ -43,7 +43,8 @@ static const char *find(const char *name)
 
 static void check(li_template *t, const lii_node *policy)
 {
-    const char *c = find(policy->key), *end;
+    const char *c = find(policy->key);
+    const char *end;
 
     if (!c) {
         lii_wrong_at(t, policy, "unknown policy template \"%.100s\"%s", policy->key,

@@ -7,7 +7,8 @@
 
 static int is_in(const lii_node *paths, const char *path, const char *method)
 {
-    const lii_node *at = lii_tree_get(paths, path), *each;
+    const lii_node *at = lii_tree_get(paths, path);
+    const lii_node *each;
 
     for (each = lii_tree_is_map(at) ? at->first : NULL; each; each = each->next)
         if (strcasecmp(each->key, method) == 0 && lii_tree_get(each, "x-amazon-apigateway-integration"))
@@ -17,7 +18,8 @@ static int is_in(const lii_node *paths, const char *path, const char *method)
 
 static int has_route(li_template *t, const lii_resource *api, const char *id, const char *method, const char *path)
 {
-    const lii_node *body = api ? lii_tree_get(api->properties, "DefinitionBody") : NULL, *paths;
+    const lii_node *body = api ? lii_tree_get(api->properties, "DefinitionBody") : NULL;
+    const lii_node *paths;
     int is_http = api && strcmp(api->type, "AWS::Serverless::HttpApi") == 0;
 
     if (!body || body->kind == LII_NULL)
@@ -37,7 +39,8 @@ static int has_route(li_template *t, const lii_resource *api, const char *id, co
 /* Who may call: what the event says has to be there at its API, or in Globals. */
 static void check_auth(li_template *t, const lii_sam_event *e, const lii_resource *api, const char *global)
 {
-    const lii_node *auth = lii_tree_get(e->p, "Auth"), *of_api;
+    const lii_node *auth = lii_tree_get(e->p, "Auth");
+    const lii_node *of_api;
     const char *name = lii_tree_text(auth, "Authorizer");
 
     of_api = lii_tree_get(api ? api->properties : lii_tree_get(t->globals, global), "Auth");
@@ -65,7 +68,12 @@ static void check_parameters(li_template *t, const lii_node *list)
     size_t i;
 
     for (each = lii_tree_is_list(list) ? list->first : NULL; each; each = each->next) {
-        name = lii_tree_is_map(each) && each->n == 1 ? each->first->key : lii_tree_is_scalar(each) ? each->text : "";
+        if (lii_tree_is_map(each) && each->n == 1)
+            name = each->first->key;
+        else if (lii_tree_is_scalar(each))
+            name = each->text;
+        else
+            name = "";
         for (i = 0; name && i < 3 && strncmp(name, places[i], strlen(places[i])) != 0; i++)
             ;
         if (!name || i == 3)
@@ -93,7 +101,8 @@ static void check_model(li_template *t, const lii_node *model)
 static int find_api(li_template *t, const lii_sam_event *e, const char *key, const char *type, lii_resource **api,
                     const char **id)
 {
-    const lii_node *raw = lii_tree_get(e->raw, key), *ref = lii_tree_get(raw, "Ref");
+    const lii_node *raw = lii_tree_get(e->raw, key);
+    const lii_node *ref = lii_tree_get(raw, "Ref");
     const char *name = lii_tree_is_scalar(ref)                            ? ref->text
                        : lii_tree_is_scalar(raw) && raw->kind != LII_NULL ? raw->text
                                                                           : NULL;
@@ -124,7 +133,9 @@ static void make_route(li_template *t, const lii_sam_event *e, const char *kind,
 
 void lii_sam_api_event(li_template *t, const lii_sam_event *e)
 {
-    const char *id, *method = lii_tree_text(e->p, "Method"), *path = lii_tree_text(e->p, "Path");
+    const char *id;
+    const char *method = lii_tree_text(e->p, "Method");
+    const char *path = lii_tree_text(e->p, "Path");
     lii_resource *api;
 
     if (!find_api(t, e, "RestApiId", "AWS::Serverless::Api", &api, &id) || !method || !path)
@@ -138,7 +149,9 @@ void lii_sam_api_event(li_template *t, const lii_sam_event *e)
 
 void lii_sam_http_event(li_template *t, const lii_sam_event *e)
 {
-    const char *id, *method = lii_tree_text(e->p, "Method"), *path = lii_tree_text(e->p, "Path");
+    const char *id;
+    const char *method = lii_tree_text(e->p, "Method");
+    const char *path = lii_tree_text(e->p, "Path");
     const lii_node *settings = lii_tree_get(e->raw, "RouteSettings");
     lii_resource *api;
 
@@ -177,7 +190,8 @@ static int count(li_template *t, const lii_node *accesses, const char *types)
 /* A broker's or a database's: one BASIC_AUTH, and nothing that is unknown. */
 static void check_accesses(li_template *t, const lii_sam_event *e, const char *types)
 {
-    const lii_node *accesses = lii_tree_get(e->p, "SourceAccessConfigurations"), *each;
+    const lii_node *accesses = lii_tree_get(e->p, "SourceAccessConfigurations");
+    const lii_node *each;
     int n = count(t, accesses, " BASIC_AUTH ");
 
     if (!lii_tree_is_list(accesses) || accesses->n == 0) {
@@ -196,7 +210,8 @@ static void check_accesses(li_template *t, const lii_sam_event *e, const char *t
 
 static void check_kafka(li_template *t, const lii_sam_event *e)
 {
-    const lii_node *accesses = lii_tree_get(e->p, "SourceAccessConfigurations"), *topics = lii_tree_get(e->p, "Topics");
+    const lii_node *accesses = lii_tree_get(e->p, "SourceAccessConfigurations");
+    const lii_node *topics = lii_tree_get(e->p, "Topics");
 
     lii_needs(t, e->raw, e->at, "KafkaBootstrapServers Topics SourceAccessConfigurations");
     if (lii_tree_is_list(topics) && topics->n != 1)
@@ -221,7 +236,8 @@ static void check_schemas(li_template *t, const lii_node *registry)
 
 static void check_destination(li_template *t, const lii_sam_event *e)
 {
-    const lii_node *config = lii_tree_get(e->p, "DestinationConfig"), *failure = lii_tree_get(config, "OnFailure");
+    const lii_node *config = lii_tree_get(e->p, "DestinationConfig");
+    const lii_node *failure = lii_tree_get(config, "OnFailure");
     const char *type = lii_tree_text(failure, "Type");
 
     if (!lii_tree_is_map(config))
@@ -236,7 +252,8 @@ static void check_destination(li_template *t, const lii_sam_event *e)
 
 static void check(li_template *t, const lii_sam_event *e, const char *type)
 {
-    const lii_node *filters = lii_tree_get(e->p, "FilterCriteria"), *group = lii_tree_get(e->p, "ConsumerGroupId");
+    const lii_node *filters = lii_tree_get(e->p, "FilterCriteria");
+    const lii_node *group = lii_tree_get(e->p, "ConsumerGroupId");
 
     if (filters && filters->kind != LII_NULL && !filters->is_unknown)
         lii_properties_check_names(t, "AWS::Lambda::EventSourceMapping.FilterCriteria", filters, "FilterCriteria");
@@ -301,7 +318,8 @@ void lii_sam_polled_event(li_template *t, const lii_sam_event *e)
     static const char *const kafka[] = { "ConsumerGroupId", "SchemaRegistryConfig", NULL };
     static const char *const documents[] = { "DatabaseName", "CollectionName", "FullDocument", NULL };
     const char *type = lii_tree_text(e->at, "Type");
-    lii_node *mapping = lii_tree_new(&t->tree, LII_MAP, NULL, e->at), *servers;
+    lii_node *mapping = lii_tree_new(&t->tree, LII_MAP, NULL, e->at);
+    lii_node *servers;
     size_t i;
 
     check(t, e, type);

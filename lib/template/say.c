@@ -70,7 +70,8 @@ void lii_say(li_template *t, int is_error, const lii_node *at, const char *forma
 
 void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...)
 {
-    int is_quiet = t->is_quiet, is_error = t->need == LII_REQUIRED;
+    int is_quiet = t->is_quiet;
+    int is_error = t->need == LII_REQUIRED;
     va_list args;
 
     t->n_missing++;
@@ -86,9 +87,13 @@ void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...)
 const char *lii_mean(li_template *t, const char *word, const char *words, const lii_node *map)
 {
     const lii_node *each = lii_tree_is_map(map) ? map->first : NULL;
-    size_t len = strlen(word), best_len = 0, n;
-    size_t best = len < 2 ? len : len < 4 ? 2 : len < 8 ? 3 : 4, far;
-    const char *found = NULL, *next;
+    size_t len = strlen(word);
+    size_t best_len = 0;
+    size_t n;
+    size_t best = len < 2 ? len : len < 4 ? 2 : len < 8 ? 3 : 4;
+    size_t far;
+    const char *found = NULL;
+    const char *next;
 
     /* suggestions are slow, and no help among so many problems */
     if (t->n_errors > 20 || t->n_problems > 200 || t->n_missing > 200)
@@ -99,7 +104,10 @@ const char *lii_mean(li_template *t, const char *word, const char *words, const 
          *next; next = words  ? next + strcspn(next, " ") + strspn(next + strcspn(next, " "), " ")
                        : each ? each->key
                               : "") {
-        n = words ? strcspn(next, " /") : strlen(next);
+        if (words)
+            n = strcspn(next, " /");
+        else
+            n = strlen(next);
         far = n > len + 4 || len > n + 4 ? SIZE_MAX : lii_edit_distance(lii_piece(word, len), lii_piece(next, n));
         if (far < best) {
             best = far;
@@ -108,5 +116,7 @@ const char *lii_mean(li_template *t, const char *word, const char *words, const 
         }
         each = words ? NULL : each->next;
     }
-    return found ? lii_tree_format(&t->tree, "; did you mean \"%.*s\"?", (int)best_len, found) : "";
+    if (!found)
+        return "";
+    return lii_tree_format(&t->tree, "; did you mean \"%.*s\"?", (int)best_len, found);
 }

@@ -39,8 +39,10 @@ static char next_visible(const char *text, size_t len, size_t *at)
 /* Text that begins like JSON is read as JSON, so that its mistakes, such as comments, are reported in JSON's terms. */
 lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_wrong *wrong)
 {
-    size_t mark = len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, at = mark;
-    char first = next_visible(text, len, &at), second = first == '{' ? next_visible(text, len, &at) : first;
+    size_t mark = len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    size_t at = mark;
+    char first = next_visible(text, len, &at);
+    char second = first == '{' ? next_visible(text, len, &at) : first;
     int is_comment = second == '/' && at < len && (text[at] == '/' || text[at] == '*');
     int is_json = is_comment || (first == '{' && (second == '"' || second == '}' || second == '\0'));
     lii_node *root;
@@ -101,7 +103,8 @@ static void check_sections(li_template *t)
 
 static void read_transform(li_template *t)
 {
-    const lii_node *node = lii_tree_get(t->root, "Transform"), *each = lii_tree_is_list(node) ? node->first : node;
+    const lii_node *node = lii_tree_get(t->root, "Transform");
+    const lii_node *each = lii_tree_is_list(node) ? node->first : node;
 
     for (; each; each = lii_tree_is_list(node) ? each->next : NULL)
         if (lii_tree_is(each, "AWS::Serverless-2016-10-31"))
@@ -174,7 +177,8 @@ static void check_function_name(li_template *t, lii_resource *r)
 
 static void read_resources(li_template *t)
 {
-    lii_node *resources = section(t, "Resources"), *each;
+    lii_node *resources = section(t, "Resources");
+    lii_node *each;
     lii_resource *r;
     const lii_node *condition;
 
@@ -268,7 +272,8 @@ static void check_values(li_template *t)
 /* Outputs stand at the end, as calls that make nothing. */
 static void make_outputs(li_template *t)
 {
-    const lii_node *outputs = section(t, "Outputs"), *each, *condition, *value;
+    const lii_node *outputs = section(t, "Outputs");
+    const lii_node *each, *condition, *value;
     lii_resource *r;
     lii_node *input;
 
@@ -278,9 +283,10 @@ static void make_outputs(li_template *t)
         /* a placeholder does no harm in an output that is only displayed */
         t->is_quiet = !lii_tree_get(each, "Export");
         condition = lii_tree_get(each, "Condition");
-        value = lii_tree_is_scalar(condition) && !lii_condition_named(t, condition->text, condition)
-                    ? NULL
-                    : lii_value_get(t, each, "Value");
+        if (lii_tree_is_scalar(condition) && !lii_condition_named(t, condition->text, condition))
+            value = NULL;
+        else
+            value = lii_value_get(t, each, "Value");
         if (!value)
             continue;
         r = lii_tree_alloc(&t->tree, sizeof *r);
@@ -305,10 +311,9 @@ static int turn_of(const lii_resource *r, int is_function)
         return 0;
     if (strcmp(r->type, "AWS::Lambda::LayerVersion") == 0 || strcmp(r->type, "AWS::Serverless::LayerVersion") == 0)
         return -1;
-    return strcmp(r->type, "AWS::Kinesis::Stream") == 0 ||
-                   (r->of && r->of->name && strcmp(r->of->name, "TableName") == 0)
-               ? 0
-               : 1;
+    if (strcmp(r->type, "AWS::Kinesis::Stream") == 0 || (r->of && r->of->name && strcmp(r->of->name, "TableName") == 0))
+        return 0;
+    return 1;
 }
 
 static void make_calls(li_template *t)
@@ -385,12 +390,17 @@ static void read_all(li_template *t, const char *text, size_t len)
 
 static int by_line(const void *a, const void *b)
 {
-    const li_template_problem *one = *(const li_template_problem *const *)a,
-                              *two = *(const li_template_problem *const *)b;
+    const li_template_problem *one = *(const li_template_problem *const *)a;
+    const li_template_problem *two = *(const li_template_problem *const *)b;
 
     if (one->line != two->line)
         return one->line < two->line ? -1 : 1;
-    return one->column != two->column ? one->column < two->column ? -1 : 1 : strcmp(one->text, two->text);
+    if (one->column != two->column) {
+        if (one->column < two->column)
+            return -1;
+        return 1;
+    }
+    return strcmp(one->text, two->text);
 }
 
 /* Linked lists become what li_template_get_… goes by. */
@@ -460,15 +470,15 @@ li_status li_template_read(const char *text, size_t len, const li_template_optio
     if (t->tree.status != LI_OK) {
         status = t->tree.status;
         li_template_free(t);
-        return status == LI_E_NOMEM
-                   ? lii_no_memory(err, "a template")
-                   : lii_fail(err, status, 0, NULL, 0, "the expanded template is larger than the limit of 256 MB");
+        if (status == LI_E_NOMEM)
+            return lii_no_memory(err, "a template");
+        return lii_fail(err, status, 0, NULL, 0, "the expanded template is larger than the limit of 256 MB");
     }
     lii_template_keep(t);
     *out = t;
-    return t->n_errors == 0
-               ? LI_OK
-               : lii_fail(err, LI_E_INVALID, 0, NULL, 0, "line %u: %s", first_error(t)->line, first_error(t)->text);
+    if (t->n_errors != 0)
+        return lii_fail(err, LI_E_INVALID, 0, NULL, 0, "line %u: %s", first_error(t)->line, first_error(t)->text);
+    return LI_OK;
 }
 
 void li_template_free(li_template *read)
@@ -482,10 +492,14 @@ void li_template_free(li_template *read)
 
 const li_template_call *li_template_get_call(const li_template *read, size_t i)
 {
-    return read && i < read->n_calls ? read->call_list[i] : NULL;
+    if (read && i < read->n_calls)
+        return read->call_list[i];
+    return NULL;
 }
 
 const li_template_problem *li_template_get_problem(const li_template *read, size_t i)
 {
-    return read && i < read->n_problems ? read->problem_list[i] : NULL;
+    if (read && i < read->n_problems)
+        return read->problem_list[i];
+    return NULL;
 }

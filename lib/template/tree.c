@@ -188,7 +188,8 @@ static lii_node *find(const lii_node *map, const char *key)
 
 lii_node *lii_tree_put(lii_tree *tree, lii_node *map, const char *key, const lii_node *value)
 {
-    lii_node *node = find(map, key), *next;
+    lii_node *node = find(map, key);
+    lii_node *next;
 
     map->is_open |= strcmp(key, "Ref") == 0 || strncmp(key, "Fn::", 4) == 0;
     if (node) {
@@ -209,7 +210,9 @@ lii_node *lii_tree_put_text(lii_tree *tree, lii_node *map, const char *key, cons
 {
     lii_node node = lii_tree_node(LII_TEXT, text, map);
 
-    return text ? lii_tree_put(tree, map, key, &node) : NULL;
+    if (!text)
+        return NULL;
+    return lii_tree_put(tree, map, key, &node);
 }
 
 lii_node *lii_tree_put_map(lii_tree *tree, lii_node *map, const char *key)
@@ -221,14 +224,18 @@ lii_node *lii_tree_put_map(lii_tree *tree, lii_node *map, const char *key)
 
 lii_node *lii_tree_get(const lii_node *map, const char *key)
 {
-    return map && map->kind == LII_MAP ? find(map, key) : NULL;
+    if (map && map->kind == LII_MAP)
+        return find(map, key);
+    return NULL;
 }
 
 const char *lii_tree_text(const lii_node *map, const char *key)
 {
     const lii_node *node = lii_tree_get(map, key);
 
-    return lii_tree_is_scalar(node) && node->kind != LII_NULL ? node->text : NULL;
+    if (lii_tree_is_scalar(node) && node->kind != LII_NULL)
+        return node->text;
+    return NULL;
 }
 
 int lii_tree_is(const lii_node *node, const char *text)
@@ -246,7 +253,8 @@ int lii_tree_is_true(const lii_node *node)
 static size_t put_text(char *out, size_t at, const char *text)
 {
     static const char hex[] = "0123456789abcdef";
-    const unsigned char *c = (const unsigned char *)text, *plain;
+    const unsigned char *c = (const unsigned char *)text;
+    const unsigned char *plain;
     char piece[6] = "\\u00";
     size_t n;
 

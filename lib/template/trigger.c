@@ -16,7 +16,8 @@ static void put_text(li_template *t, lii_node *options, const char *as, const li
 /* Of the trigger whose options were made last: State: DISABLED, or Enabled: false. */
 static void put_state(li_template *t, const lii_node *properties)
 {
-    const lii_node *state = lii_value_get(t, properties, "State"), *enabled = lii_value_get(t, properties, "Enabled");
+    const lii_node *state = lii_value_get(t, properties, "State");
+    const lii_node *enabled = lii_value_get(t, properties, "Enabled");
 
     if (lii_tree_is(state, "DISABLED") || (lii_tree_is_scalar(enabled) && strcasecmp(enabled->text, "false") == 0))
         lii_tree_put_text(&t->tree, lii_call_last(t), "State", "DISABLED");
@@ -35,7 +36,8 @@ static void put_retries(li_template *t, lii_node *options, const lii_node *targe
 void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
               const lii_target *target, const lii_node *with)
 {
-    lii_node *o = lii_trigger(t, r, at, "events", target), *change = lii_value_get(t, with, "InputTransformer");
+    lii_node *o = lii_trigger(t, r, at, "events", target);
+    lii_node *change = lii_value_get(t, with, "InputTransformer");
 
     if (!o)
         return;
@@ -56,8 +58,8 @@ void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *n
 void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
                   const lii_target *target, const lii_node *with)
 {
-    lii_node *o = lii_trigger(t, r, at, "scheduler", target),
-             *window = lii_value_get(t, properties, "FlexibleTimeWindow");
+    lii_node *o = lii_trigger(t, r, at, "scheduler", target);
+    lii_node *window = lii_value_get(t, properties, "FlexibleTimeWindow");
 
     if (!o)
         return;
@@ -82,7 +84,8 @@ void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const cha
 void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char *bucket, const lii_node *events,
                 const lii_node *rules, const lii_target *target)
 {
-    lii_node *o = lii_trigger(t, r, at, "s3", target), *list;
+    lii_node *o = lii_trigger(t, r, at, "s3", target);
+    lii_node *list;
     const lii_node *each;
 
     if (!o)

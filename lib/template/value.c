@@ -84,7 +84,9 @@ static void add(li_template *t, growing *to, const char *bytes, size_t len)
 
 static const char *as_text(li_template *t, const lii_node *node)
 {
-    return lii_tree_is_scalar(node) ? node->text : lii_tree_json(&t->tree, node);
+    if (lii_tree_is_scalar(node))
+        return node->text;
+    return lii_tree_json(&t->tree, node);
 }
 
 /* What ${NAME} is: of the map that came with it, or as Ref and GetAtt have it. */
@@ -95,13 +97,16 @@ static const lii_node *variable(li_template *t, const char *name, const lii_node
 
     if (given)
         return lii_value(t, given);
-    return dot ? lii_attribute(t, lii_tree_copy(&t->tree, name, (size_t)(dot - name)), dot + 1, at)
-               : lii_ref(t, name, at);
+    if (dot)
+        return lii_attribute(t, lii_tree_copy(&t->tree, name, (size_t)(dot - name)), dot + 1, at);
+    return lii_ref(t, name, at);
 }
 
 static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *pattern = args->kind == LII_LIST ? child(args, 0) : args, *map = child(args, 1), *value;
+    const lii_node *pattern = args->kind == LII_LIST ? child(args, 0) : args;
+    const lii_node *map = child(args, 1);
+    const lii_node *value;
     growing out = { NULL, 0, 0 };
     const char *c, *begin, *end, *name;
     lii_node *result;
@@ -140,7 +145,8 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
 
 static lii_node *take_join(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 2, 2, "Fn::Join requires a delimiter and a list"), *item;
+    const lii_node *list = lii_arguments(t, args, at, 2, 2, "Fn::Join requires a delimiter and a list");
+    const lii_node *item;
     const char *between;
     growing out = { NULL, 0, 0 };
     lii_node *result;
@@ -188,7 +194,8 @@ static lii_node *take_split(li_template *t, const lii_node *args, const lii_node
 static lii_node *take_select(li_template *t, const lii_node *args, const lii_node *at)
 {
     static const char form[] = "Fn::Select requires an index (0 or greater) and a list";
-    const lii_node *list = lii_arguments(t, args, at, 2, 2, form), *from, *found;
+    const lii_node *list = lii_arguments(t, args, at, 2, 2, form);
+    const lii_node *from, *found;
     unsigned long i;
     char *end;
 
@@ -215,8 +222,8 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
 
 static lii_node *take_find_in_map(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap requires a mapping name and two keys"), *map,
-                   *key[3], *standard;
+    const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap requires a mapping name and two keys");
+    const lii_node *map, *key[3], *standard;
     int i;
 
     if (!list)

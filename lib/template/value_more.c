@@ -71,7 +71,10 @@ lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at
 {
     const lii_node *list =
         lii_arguments(t, args, at, 2, 3, "Fn::Cidr requires an address block, a count and the number of subnet bits");
-    unsigned a, b, c, d, n = 0, bits = 8, i;
+    unsigned a, b, c, d;
+    unsigned n = 0;
+    unsigned bits = 8;
+    unsigned i;
     lii_node *out = lii_tree_new(&t->tree, LII_LIST, NULL, at);
 
     if (!list)
@@ -99,8 +102,8 @@ lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at
 /* AWS::Include: the value of another file. A file within itself is an error. */
 lii_node *lii_take_transform(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *name = lii_value_get(t, args, "Name"),
-                   *place = lii_value_get(t, lii_tree_get(args, "Parameters"), "Location");
+    const lii_node *name = lii_value_get(t, args, "Name");
+    const lii_node *place = lii_value_get(t, lii_tree_get(args, "Parameters"), "Location");
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
     li_error err = LI_ERROR_INIT;
     li_slice text = { NULL, 0 };

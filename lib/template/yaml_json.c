@@ -11,7 +11,9 @@ enum { MEMORY_MAX = 64 << 20 };
 
 static void ignore_warning(void *user, const lii_node *at, const char *text)
 {
-    (void)user, (void)at, (void)text;
+    (void)user;
+    (void)at;
+    (void)text;
 }
 
 static char *convert(lii_tree *tree, const char *text, char *why, size_t size)

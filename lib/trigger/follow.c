@@ -35,13 +35,16 @@ static li_status put_changed_locked(lii_triggers *r, li_slice id, li_trigger *t,
         return status;
     }
     *gone = lii_trigger_unlink_locked(r, id.ptr, id.len);
-    return t ? lii_trigger_link_stored_locked(r, t) : LI_OK;
+    if (!t)
+        return LI_OK;
+    return lii_trigger_link_stored_locked(r, t);
 }
 
 li_status lii_trigger_follow(void *engine, const li_store_change *change)
 {
     lii_triggers *r = lii_triggers_get(engine);
-    li_trigger *t = NULL, *gone = NULL;
+    li_trigger *t = NULL;
+    li_trigger *gone = NULL;
     li_status status = LI_OK;
 
     if (!r)

@@ -70,7 +70,8 @@ static li_slice copy_text(char **at, li_slice text)
 
 static forwarding *forwarding_new(li_engine *engine, const li_record *m)
 {
-    size_t size = m->target.len + m->body.len + m->trace.len + m->group.len + m->deduplication_id.len + 5, i;
+    size_t size = m->target.len + m->body.len + m->trace.len + m->group.len + m->deduplication_id.len + 5;
+    size_t i;
     forwarding *f;
     char *at;
 
@@ -171,7 +172,8 @@ li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice eve
                           .body = event,
                           .trace = lii_engine_trace(t->engine) };
 
-    (void)o, (void)out;
+    (void)o;
+    (void)out;
     message.group = lii_option_text(t, lii_target_is_of(t, "kinesis") ? "partitionKey" : "messageGroupId");
     return lii_forward(t->engine, &message, done, user);
 }

@@ -76,7 +76,8 @@ static int meets_conditions(lii_json_value conditions, const char *account, li_s
 {
     char operator[DOCUMENT_TEXT], key[DOCUMENT_TEXT];
     lii_json_value name, keys, values;
-    size_t at = 0, inner;
+    size_t at = 0;
+    size_t inner;
 
     while (conditions.type == LII_JSON_OBJECT && lii_json_next(conditions, &at, &name, &keys)) {
         document_text(name, operator);
@@ -103,7 +104,8 @@ static int meets_conditions(lii_json_value conditions, const char *account, li_s
 
 int lii_document_effect(const lii_statement *s, li_engine *engine, const char *principal, li_slice arn, li_slice token)
 {
-    lii_json_value statement = lii_json_root(s->json.ptr, s->json.len), who = element(statement, "Principal");
+    lii_json_value statement = lii_json_root(s->json.ptr, s->json.len);
+    lii_json_value who = element(statement, "Principal");
     int is_everyone = has_match(who.type == LII_JSON_OBJECT ? element(who, "AWS") : who, LII_S("*"), is_same_text);
 
     if (!(is_everyone || (who.type == LII_JSON_OBJECT &&
@@ -119,7 +121,8 @@ int lii_document_effect(const lii_statement *s, li_engine *engine, const char *p
 static int are_strings(lii_json_value values, int may_be_bool)
 {
     lii_json_value one;
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
 
     for (; next_value(values, &at, &one); n++)
         if (one.type != LII_JSON_STRING && !(may_be_bool && (one.type == LII_JSON_TRUE || one.type == LII_JSON_FALSE)))

@@ -77,7 +77,8 @@ static void tell_difference(void *user, li_status status, const li_error *err)
 
 static void replay(lii_request *request)
 {
-    li_slice name = request->parts[0], history = request->given.body;
+    li_slice name = request->parts[0];
+    li_slice history = request->given.body;
     const li_api_options *o = &request->api->options;
     li_error err = LI_ERROR_INIT;
     li_status status =

@@ -16,7 +16,9 @@ static inline li_slice lii_trace_field(const char *trace, const char *key)
         trace += strcspn(trace, ";");
         trace += *trace == ';';
     }
-    return *trace ? lii_piece(trace + n, strcspn(trace + n, ";")) : LII_S("");
+    if (*trace)
+        return lii_piece(trace + n, strcspn(trace + n, ";"));
+    return LII_S("");
 }
 
 /* Write a payload as the string `name`, and its size before truncation as NAMEBytes. */

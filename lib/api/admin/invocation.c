@@ -208,7 +208,8 @@ static li_status make_rows(li_engine *engine, history_search *s, size_t max)
     li_history_each(engine, 0, choose_invocation, s);
     chosen = (uint64_t *)(void *)s->chosen.data;
     n = s->chosen.len / sizeof *chosen;
-    max = n < max ? n : max;
+    if (n < max)
+        max = n;
     if (s->chosen.status != LI_OK || s->batches.status != LI_OK || lii_table_reserve(&s->by_id, max) != LI_OK ||
         (s->rows = lii_calloc(&lii_malloc_allocator, max + 1, sizeof *s->rows)) == NULL)
         return LI_E_NOMEM;
@@ -244,7 +245,8 @@ static li_status write_rows(lii_request *request, history_search *s)
 
         if (row->members.len > 0 && !row->has_result)
             lii_json_member_string(&row->w, "Status", "running", LI_Z);
-        status = row->members.status != LI_OK ? row->members.status : status;
+        if (row->members.status != LI_OK)
+            status = row->members.status;
         if (row->members.len == 0)
             continue;
         lii_json_open(&w, '{');
@@ -283,7 +285,8 @@ static const char *read_filters(const lii_request *request, history_search *s, s
 static void list_invocations(lii_request *request)
 {
     history_search s = { .rows = NULL };
-    size_t max = 0, i;
+    size_t max = 0;
+    size_t i;
     const char *why = read_filters(request, &s, &max);
     li_status status;
 

@@ -83,7 +83,8 @@ static void get_invocation(lii_request *request)
 /* The handler of a durable function gets the state of its execution. The first operation of that has the input. */
 static lii_json_value execution_input(li_slice event)
 {
-    lii_json_value state, key, first = { NULL, 0, LII_JSON_NONE };
+    lii_json_value state, key;
+    lii_json_value first = { NULL, 0, LII_JSON_NONE };
     size_t at = 0;
 
     if (lii_json_check(event.ptr, event.len, LII_JSON_DEPTH, NULL) != 0)

@@ -86,7 +86,8 @@ static void copy_dead_letter_queue(void *user, const li_local_queue_options *opt
 
 static void link_queue(void *user, li_local_queue *queue, const char *name)
 {
-    char dead_letter[QUEUE_NAME] = "", from[LII_SQS_ARN_SIZE], to[LII_SQS_ARN_SIZE];
+    char dead_letter[QUEUE_NAME] = "";
+    char from[LII_SQS_ARN_SIZE], to[LII_SQS_ARN_SIZE];
     link_search *s = user;
 
     li_local_queue_describe(queue, copy_dead_letter_queue, dead_letter);
@@ -109,7 +110,8 @@ static int32_t note_caused(void *user, const li_history_entry *e)
 static int32_t link_entry(void *user, const li_history_entry *e)
 {
     link_search *s = user;
-    li_slice parent = lii_trace_field(e->parent_trace, "Parent="), own = lii_trace_field(e->trace, "Parent=");
+    li_slice parent = lii_trace_field(e->parent_trace, "Parent=");
+    li_slice own = lii_trace_field(e->trace, "Parent=");
     const link_item *sender = parent.len > 0 ? lii_table_get(&s->senders, parent.ptr, parent.len) : NULL;
     link_item *item;
 
@@ -135,7 +137,8 @@ static void write_links(lii_request *request, const link_search *s)
     lii_reply_list(request, &w, "Links");
     for (i = 0; (slot = lii_table_next(&s->links, &i)) != NULL; i++) {
         const link_item *item = slot->value;
-        const char *from = strchr(item->key, '\n') + 1, *to = strchr(from, '\n') + 1;
+        const char *from = strchr(item->key, '\n') + 1;
+        const char *to = strchr(from, '\n') + 1;
 
         lii_json_open(&w, '{');
         lii_json_member_string(&w, "Kind", item->key, (size_t)(from - item->key) - 1);

@@ -39,7 +39,8 @@ enum { VALUES = 64 };
  * -1. */
 static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
 {
-    const char *at = query.ptr, *end = query.ptr + query.len;
+    const char *at = query.ptr;
+    const char *end = query.ptr + query.len;
     int n = 0;
 
     if (query.len == 0)
@@ -47,11 +48,13 @@ static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
     if (lii_buf_reserve(texts, query.len + 2 * VALUES) != LI_OK)
         return -1;
     while (at < end) {
-        const char *stop = memchr(at, '&', (size_t)(end - at)), *equals;
+        const char *stop = memchr(at, '&', (size_t)(end - at));
+        const char *equals;
         li_slice *part = &values[n].name;
         int i;
 
-        stop = stop ? stop : end;
+        if (!stop)
+            stop = end;
         equals = memchr(at, '=', (size_t)(stop - at));
         if (n == VALUES || !equals)
             return -1;
@@ -79,7 +82,8 @@ static void write_event(void *user, const char *data, size_t len)
 
 static void make_sample(lii_request *request)
 {
-    li_slice service = request->parts[0], event = request->parts[1];
+    li_slice service = request->parts[0];
+    li_slice event = request->parts[1];
     li_sample_value values[VALUES];
     li_error err = LI_ERROR_INIT;
     li_status status;

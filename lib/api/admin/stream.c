@@ -195,12 +195,13 @@ static int put_record(lii_request *request, li_local_stream *stream, lii_json_wr
 
 static int put_one(lii_request *request, li_local_stream *stream, lii_json_writer *w, const cJSON *record)
 {
-    li_slice data, key = lii_measured(lii_body_text(record, "PartitionKey"));
+    li_slice data;
+    li_slice key = lii_measured(lii_body_text(record, "PartitionKey"));
 
-    return decode(request, cJSON_GetObjectItemCaseSensitive(record, "Data"), &data) != 0 ||
-                   put_record(request, stream, w, key, data) != 0
-               ? -1
-               : 0;
+    if (decode(request, cJSON_GetObjectItemCaseSensitive(record, "Data"), &data) != 0 ||
+        put_record(request, stream, w, key, data) != 0)
+        return -1;
+    return 0;
 }
 
 /* All of them are right, or none is put. Data is bytes from here on, as many as the number beside it says. */
@@ -267,7 +268,9 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
     lii_buf_add_z(&request->out, "]}");
     status = results.status;
     lii_buf_fini(&results);
-    return status == LI_OK ? 0 : refuse_record(request, status);
+    if (status != LI_OK)
+        return refuse_record(request, status);
+    return 0;
 }
 
 static cJSON *object_of(li_slice body)
@@ -308,9 +311,9 @@ static void put_stream_records(lii_request *request)
 
 static int is_log_record(lii_request *request, const cJSON *body)
 {
-    const cJSON *key = cJSON_GetObjectItemCaseSensitive(body, "Key"),
-                *value = cJSON_GetObjectItemCaseSensitive(body, "Value"),
-                *partition = cJSON_GetObjectItemCaseSensitive(body, "Partition");
+    const cJSON *key = cJSON_GetObjectItemCaseSensitive(body, "Key");
+    const cJSON *value = cJSON_GetObjectItemCaseSensitive(body, "Value");
+    const cJSON *partition = cJSON_GetObjectItemCaseSensitive(body, "Partition");
 
     if ((!key || cJSON_IsNull(key) || cJSON_IsString(key)) && (cJSON_IsNull(value) || cJSON_IsString(value)) &&
         (!partition || cJSON_IsNumber(partition)))
@@ -325,7 +328,8 @@ static void put_log_record(lii_request *request)
 {
     li_local_stream *log = find(request, 1);
     cJSON *body = log ? object_of(request->given.body) : NULL;
-    li_slice key = { NULL, 0 }, value = request->given.body;
+    li_slice key = { NULL, 0 };
+    li_slice value = request->given.body;
     int64_t partition = 0;
     uint64_t offset = 0;
     li_status status;
@@ -360,7 +364,8 @@ static void reshard(lii_request *request, int is_merge)
 {
     li_local_stream *stream = find(request, 0);
     cJSON *body = stream ? lii_body_of(request, "Shard:w Neighbour:w") : NULL;
-    int64_t shard = 0, neighbour = 0;
+    int64_t shard = 0;
+    int64_t neighbour = 0;
     li_status status;
     int got;
 
@@ -372,8 +377,10 @@ static void reshard(lii_request *request, int is_merge)
     cJSON_Delete(body);
     if (got < 0)
         return;
-    status = is_merge ? li_local_stream_merge(stream, (uint32_t)shard, (uint32_t)neighbour)
-                      : li_local_stream_split(stream, (uint32_t)shard);
+    if (is_merge)
+        status = li_local_stream_merge(stream, (uint32_t)shard, (uint32_t)neighbour);
+    else
+        status = li_local_stream_split(stream, (uint32_t)shard);
     if (status == LI_OK)
         lii_reply_empty(request, 204);
     else if (status == LI_E_NOT_FOUND || status == LI_E_INVALID)

@@ -47,8 +47,10 @@ static void put_table(lii_request *request)
     o.name = request->parts[0];
     o.partition_key = lii_body_text(body, "PartitionKey");
     o.sort_key = lii_body_text(body, "SortKey");
-    o.view_type = view.ptr ? lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', view)
-                           : LI_VIEW_NEW_AND_OLD_IMAGES;
+    if (view.ptr)
+        o.view_type = lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', view);
+    else
+        o.view_type = LI_VIEW_NEW_AND_OLD_IMAGES;
     o.is_change = li_local_table_get(request->engine, o.name.ptr, o.name.len, NULL) == LI_OK;
     status = li_local_table_new(request->engine, &o, &stream, &err);
     cJSON_Delete(body);
@@ -66,7 +68,9 @@ static li_slice item_of(const lii_request *request, const char *name)
 {
     lii_json_value item = lii_json_get(lii_json_root(request->given.body.ptr, request->given.body.len), name, LI_Z);
 
-    return item.type == LII_JSON_OBJECT ? lii_piece(item.ptr, item.len) : lii_piece(NULL, 0);
+    if (item.type == LII_JSON_OBJECT)
+        return lii_piece(item.ptr, item.len);
+    return lii_piece(NULL, 0);
 }
 
 static void put_record(lii_request *request)

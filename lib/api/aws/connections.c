@@ -13,7 +13,8 @@ static const char PLACE[] = "/@connections/";
 /* A client signs the path that it asks for; the host may have put the place of its API before that. */
 static const char *refuse_signature(lii_request *request, const char **code)
 {
-    const char *why = lii_signature_refusal(request, "execute-api", code), *next;
+    const char *why = lii_signature_refusal(request, "execute-api", code);
+    const char *next;
     li_slice target = request->given.target;
     int i;
 
@@ -29,7 +30,8 @@ static const char *refuse_signature(lii_request *request, const char **code)
 static int read_id(const lii_request *request, char *out, size_t size)
 {
     li_slice target = request->given.target;
-    const char *mark = lii_memmem(target.ptr, target.len, PLACE, sizeof PLACE - 1), *end;
+    const char *mark = lii_memmem(target.ptr, target.len, PLACE, sizeof PLACE - 1);
+    const char *end;
 
     mark += sizeof PLACE - 1;
     end = memchr(mark, '?', (size_t)(target.ptr + target.len - mark));
@@ -80,7 +82,8 @@ static void run(lii_request *request)
 {
     lii_aws_call call = { .request = request, .service = "execute-api", .protocol = LII_AWS_REST };
     li_slice method = request->given.method;
-    const char *why = lii_access_refusal(request, 0), *code = "ForbiddenException";
+    const char *why = lii_access_refusal(request, 0);
+    const char *code = "ForbiddenException";
     int32_t what = lii_slice_is(method, "POST")     ? LI_API_CONNECTION_SEND
                    : lii_slice_is(method, "GET")    ? LI_API_CONNECTION_GET
                    : lii_slice_is(method, "DELETE") ? LI_API_CONNECTION_END
@@ -108,6 +111,7 @@ const lii_route *lii_connections_route(li_slice target)
 
     const char *query = memchr(target.ptr, '?', target.len);
 
-    return lii_memmem(target.ptr, query ? (size_t)(query - target.ptr) : target.len, PLACE, sizeof PLACE - 1) ? &route
-                                                                                                              : NULL;
+    if (!lii_memmem(target.ptr, query ? (size_t)(query - target.ptr) : target.len, PLACE, sizeof PLACE - 1))
+        return NULL;
+    return &route;
 }

@@ -23,7 +23,8 @@ static void record_entry(const lii_aws_call *call, const char *trace, lii_json_v
 {
     lii_json_value bus = lii_json_get(entry, "EventBusName", LI_Z);
     li_engine *engine = call->request->engine;
-    char name[400] = "default", arn[600];
+    char name[400] = "default";
+    char arn[600];
 
     if (bus.type == LII_JSON_STRING && bus.len < sizeof name)
         name[lii_json_text(bus, name, sizeof name - 1)] = '\0';
@@ -37,10 +38,12 @@ static void record_entry(const lii_aws_call *call, const char *trace, lii_json_v
 static void add_trace(const lii_aws_call *call, li_slice body, lii_buf *out)
 {
     enum { ENTRIES_MAX = 10 };
-    char trace[LII_AWS_TRACE], *lineage = strstr(lii_aws_trace(call, trace), ";Lineage=");
+    char trace[LII_AWS_TRACE];
+    char *lineage = strstr(lii_aws_trace(call, trace), ";Lineage=");
     const char *copied = body.ptr;
     lii_json_value entries, entry;
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
 
     if (!trace[0] || lii_json_check(body.ptr, body.len, LII_JSON_DEPTH, NULL) != 0)
         return;
@@ -70,7 +73,8 @@ static void put_events(const lii_aws_call *call, const struct cJSON *parameters)
     lii_buf traced;
 
     (void)parameters; /* the engine reads the text, which keeps its numbers exact */
-    body.ptr = body.ptr ? body.ptr : "";
+    if (!body.ptr)
+        body.ptr = "";
     lii_buf_init(&traced, &lii_malloc_allocator);
     add_trace(call, body, &traced);
     if (traced.len > 0 && traced.status == LI_OK)

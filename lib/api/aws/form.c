@@ -67,7 +67,8 @@ static void put(cJSON *to, char *name, const char *value)
 /* Some clients sort the parameters as text, so that number 10 comes before number 2. */
 static cJSON *take_lowest(cJSON *numbered)
 {
-    cJSON *lowest = numbered->child, *each;
+    cJSON *lowest = numbered->child;
+    cJSON *each;
 
     cJSON_ArrayForEach(each, numbered) if (strtol(each->string, NULL, 10) < strtol(lowest->string, NULL, 10))
         lowest = each;
@@ -79,7 +80,8 @@ static void collect_all(cJSON *object);
 /* Make a list of numbered members, or a map if they have a key and a value. */
 static cJSON *collect(cJSON *numbered, int is_map)
 {
-    cJSON *to = is_map ? cJSON_CreateObject() : cJSON_CreateArray(), *each, *value;
+    cJSON *to = is_map ? cJSON_CreateObject() : cJSON_CreateArray();
+    cJSON *each, *value;
     const char *key;
 
     while (to && (each = take_lowest(numbered)) != NULL) {
@@ -90,7 +92,10 @@ static cJSON *collect(cJSON *numbered, int is_map)
         }
         /* of any case */
         key = cJSON_GetStringValue(cJSON_GetObjectItem(each, cJSON_HasObjectItem(each, "Name") ? "Name" : "Key"));
-        value = cJSON_HasObjectItem(each, "Value") ? cJSON_DetachItemFromObject(each, "Value") : cJSON_CreateNull();
+        if (cJSON_HasObjectItem(each, "Value"))
+            value = cJSON_DetachItemFromObject(each, "Value");
+        else
+            value = cJSON_CreateNull();
         if (!cJSON_AddItemToObject(to, key ? key : "", value))
             cJSON_Delete(value);
         cJSON_Delete(each);
@@ -110,7 +115,12 @@ static void collect_all(cJSON *object)
             continue;
         f = find_flattened(each->string, 0);
         is_map = f ? f->key != NULL : strcmp(each->child->string, "entry") == 0;
-        numbered = f ? each : is_map || strcmp(each->child->string, "member") == 0 ? each->child : NULL;
+        if (f)
+            numbered = each;
+        else if (is_map || strcmp(each->child->string, "member") == 0)
+            numbered = each->child;
+        else
+            numbered = NULL;
         collected = numbered ? collect(numbered, is_map) : NULL;
         if (!collected || !cJSON_AddItemToObject(object, f ? f->plural : each->string, collected)) {
             cJSON_Delete(collected);
@@ -150,7 +160,8 @@ static int read_members(li_slice form, cJSON *body)
 {
     const char *end, *is;
     lii_buf name, value;
-    int n = 0, is_right = 1;
+    int n = 0;
+    int is_right = 1;
     size_t len;
 
     lii_buf_init(&name, &lii_malloc_allocator);

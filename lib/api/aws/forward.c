@@ -7,7 +7,8 @@
 static void pass_on(void *user, const li_api_response *response)
 {
     lii_request *request = user;
-    const char *type = NULL, *name;
+    const char *type = NULL;
+    const char *name;
     size_t i;
 
     for (i = 0; i < response->n_headers; i++) {

@@ -29,8 +29,8 @@ static void refuse(const lii_aws_call *call, li_status status, const lii_aws_err
 /* NULL: the response is an error. */
 static li_local_stream *find(const lii_aws_call *call, const cJSON *body)
 {
-    const char *arn = lii_aws_text(body, "StreamARN"),
-               *name = strchr(arn, '/') ? strchr(arn, '/') + 1 : lii_aws_text(body, "StreamName");
+    const char *arn = lii_aws_text(body, "StreamARN");
+    const char *name = strchr(arn, '/') ? strchr(arn, '/') + 1 : lii_aws_text(body, "StreamName");
     li_local_stream *stream;
 
     if (li_local_stream_get(call->request->engine, name, LI_Z, &stream) == LI_OK &&
@@ -66,7 +66,8 @@ static void write_hash_key(lii_json_writer *w, const char *name, uint32_t high, 
 {
     uint32_t words[4] = { rest, rest, rest, high };
     char digits[40];
-    size_t at = sizeof digits, i;
+    size_t at = sizeof digits;
+    size_t i;
     uint64_t left;
 
     do {
@@ -116,7 +117,8 @@ static li_status read_record(const cJSON *given, li_local_record *r, lii_aws_err
 static li_status read_records(const cJSON *body, const cJSON *first, size_t n, li_local_record *records,
                               lii_aws_error *error)
 {
-    size_t size = 0, i;
+    size_t size = 0;
+    size_t i;
 
     for (i = 0; i < n; i++, first = first->next) {
         if (read_record(first, &records[i], error) != LI_OK)
@@ -175,7 +177,8 @@ static void put_record(const lii_aws_call *call, const cJSON *body)
 static li_status put_all(const lii_aws_call *call, li_local_stream *stream, li_local_record *records, size_t n)
 {
     li_status status = LI_OK;
-    size_t n_put = 0, i;
+    size_t n_put = 0;
+    size_t i;
     lii_json_writer w;
 
     while (n_put < n && (status = li_local_stream_put_record(stream, &records[n_put])) == LI_OK)
@@ -266,8 +269,8 @@ static int by_name(const void *a, const void *b)
 static void list_streams(const lii_aws_call *call, const cJSON *body)
 {
     const char *after =
-                   lii_aws_text(body, lii_aws_member(body, "NextToken") ? "NextToken" : "ExclusiveStartStreamName"),
-               **names;
+        lii_aws_text(body, lii_aws_member(body, "NextToken") ? "NextToken" : "ExclusiveStartStreamName");
+    const char **names;
     int64_t left = LIST_MAX;
     lii_json_writer w;
     lii_buf list;
@@ -295,7 +298,8 @@ static void list_streams(const lii_aws_call *call, const cJSON *body)
     if (i < n)
         lii_json_member_string(&w, "NextToken", names[i - 1], LI_Z);
     lii_json_close(&w, '}');
-    w.out->status = list.status != LI_OK ? list.status : w.out->status;
+    if (list.status != LI_OK)
+        w.out->status = list.status;
     lii_buf_fini(&list);
     lii_aws_reply(call);
 }

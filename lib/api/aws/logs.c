@@ -130,8 +130,11 @@ static int32_t note_place(void *user, const li_history_entry *e)
 static void choose_range(log_query *q)
 {
     const log_place *places = (const log_place *)(void *)q->places.data;
-    size_t n = q->places.len / sizeof *places, taken = 0, bytes = 0;
-    size_t most = q->pattern[0] ? n : (size_t)q->limit, most_bytes = q->pattern[0] ? MATCHED_BYTES_MAX : PAGE_BYTES;
+    size_t n = q->places.len / sizeof *places;
+    size_t taken = 0;
+    size_t bytes = 0;
+    size_t most = q->pattern[0] ? n : (size_t)q->limit;
+    size_t most_bytes = q->pattern[0] ? MATCHED_BYTES_MAX : PAGE_BYTES;
 
     while (taken < n && taken < most &&
            ((bytes += places[q->is_backward ? n - 1 - taken : taken].size) <= most_bytes || taken == 0))
@@ -174,8 +177,10 @@ static int32_t note_event(void *user, const li_history_entry *e)
 static void write_events(log_query *q, lii_json_writer *w)
 {
     const log_place *places = (const log_place *)(void *)q->places.data;
-    size_t n = q->places.len / sizeof *places, taken = n < (size_t)q->limit ? n : (size_t)q->limit,
-           first = q->is_backward ? n - taken : 0, i;
+    size_t n = q->places.len / sizeof *places;
+    size_t taken = n < (size_t)q->limit ? n : (size_t)q->limit;
+    size_t first = q->is_backward ? n - taken : 0;
+    size_t i;
 
     for (i = 0; i < taken; i++) {
         const char *event = q->events.data + places[q->is_backward && q->is_filter ? n - 1 - i : first + i].size;

@@ -50,7 +50,8 @@ static void note_name(log_names *all, const char *name, uint64_t time_ms, size_t
         all->status = LI_E_NOMEM;
         return;
     }
-    found->first_ms = time_ms < found->first_ms ? time_ms : found->first_ms;
+    if (time_ms < found->first_ms)
+        found->first_ms = time_ms;
     found->last_ms = time_ms;
     found->bytes += bytes;
 }
@@ -100,7 +101,9 @@ li_slice lii_logs_name_in(const char *identifier)
 {
     const char *name = strncmp(identifier, "arn:", 4) == 0 ? strstr(identifier, ":log-group:") : NULL;
 
-    return name ? lii_piece(name + 11, strcspn(name + 11, ":")) : lii_slice(identifier, LI_Z);
+    if (name)
+        return lii_piece(name + 11, strcspn(name + 11, ":"));
+    return lii_slice(identifier, LI_Z);
 }
 
 static int has_group(li_engine *engine, const cJSON *body, char group[LII_LOGS_NAME])
@@ -204,7 +207,8 @@ static void write_log_name(const log_listing *l, const log_name *n, lii_json_wri
 
 static void write_log_names(const lii_aws_call *call, const log_listing *l, log_name **sorted)
 {
-    size_t n = 0, i;
+    size_t n = 0;
+    size_t i;
     const lii_table_slot *slot;
     const log_name *last = NULL;
     char digits[TIME_DIGITS + 1];

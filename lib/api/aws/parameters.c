@@ -35,7 +35,12 @@ static cJSON *parse_with_nul(li_slice json)
 
     lii_buf_init(&copy, &lii_malloc_allocator);
     for (i = 0; i < json.len; i += n) {
-        n = json.ptr[i] != '\\' ? 1 : json.ptr[i + 1] == 'u' ? 6 : 2;
+        if (json.ptr[i] != '\\')
+            n = 1;
+        else if (json.ptr[i + 1] == 'u')
+            n = 6;
+        else
+            n = 2;
         if (n == 6 && memcmp(json.ptr + i, "\\u0000", n) == 0)
             lii_buf_add_z(&copy, LII_AWS_NUL);
         else
@@ -58,8 +63,10 @@ cJSON *lii_aws_parameters(const lii_aws_call *call)
     } else if (given.len == 0) {
         body = cJSON_CreateObject();
     } else if (lii_json_check(given.ptr, given.len, DEPTH_MAX, NULL) == 0) {
-        body = lii_memmem(given.ptr, given.len, "\\u0000", 6) ? parse_with_nul(given)
-                                                              : cJSON_ParseWithLength(given.ptr, given.len);
+        if (lii_memmem(given.ptr, given.len, "\\u0000", 6))
+            body = parse_with_nul(given);
+        else
+            body = cJSON_ParseWithLength(given.ptr, given.len);
     }
     if (cJSON_IsObject(body))
         return body;
@@ -80,7 +87,9 @@ const cJSON *lii_aws_member(const cJSON *map, const char *name)
 
 const cJSON *lii_aws_map(const cJSON *map, const char *name)
 {
-    return cJSON_IsObject(lii_aws_member(map, name)) ? lii_aws_member(map, name) : NULL;
+    if (!cJSON_IsObject(lii_aws_member(map, name)))
+        return NULL;
+    return lii_aws_member(map, name);
 }
 
 const char *lii_aws_text(const cJSON *map, const char *name)
@@ -109,9 +118,11 @@ int lii_aws_boolean(const cJSON *value)
 {
     const char *text = cJSON_IsString(value) ? value->valuestring : "";
 
-    return cJSON_IsTrue(value) || strcasecmp(text, "true") == 0     ? 1
-           : cJSON_IsFalse(value) || strcasecmp(text, "false") == 0 ? 0
-                                                                    : -1;
+    if (cJSON_IsTrue(value) || strcasecmp(text, "true") == 0)
+        return 1;
+    if (cJSON_IsFalse(value) || strcasecmp(text, "false") == 0)
+        return 0;
+    return -1;
 }
 
 const char *lii_aws_shown(const cJSON *value, char room[LII_AWS_SHOWN])
@@ -136,7 +147,8 @@ const char *lii_aws_trace(const lii_aws_call *call, char trace[LII_AWS_TRACE])
 
 long lii_aws_bad_character(const char *text)
 {
-    const unsigned char *p = (const unsigned char *)text, *end = p + strlen(text);
+    const unsigned char *p = (const unsigned char *)text;
+    const unsigned char *end = p + strlen(text);
     size_t n, good;
 
     for (; p < end; p += n) {
@@ -168,9 +180,9 @@ static const char *check_attribute_name(const char *name)
         return "must have a name of 1 to 256 characters";
     if (strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.") < len)
         return "must have a name of only alphanumeric characters, hyphens, underscores and dots";
-    return name[0] == '.' || name[len - 1] == '.' || strstr(name, "..")
-               ? "must not have a name that starts or ends with a dot, or has two in a row"
-               : NULL;
+    if (name[0] == '.' || name[len - 1] == '.' || strstr(name, ".."))
+        return "must not have a name that starts or ends with a dot, or has two in a row";
+    return NULL;
 }
 
 static int is_number(const char *text)
@@ -182,7 +194,8 @@ static int is_number(const char *text)
 
 const char *lii_aws_check_attribute(const cJSON *attribute, size_t *size)
 {
-    const char *type = lii_aws_text(attribute, "DataType"), *why = check_attribute_name(attribute->string);
+    const char *type = lii_aws_text(attribute, "DataType");
+    const char *why = check_attribute_name(attribute->string);
     int kind = lii_word_place("Binary Number String", ' ', lii_piece(type, strcspn(type, ".")));
     const char *value = lii_aws_text(attribute, kind == 0 ? "BinaryValue" : "StringValue");
     size_t len = strlen(value);

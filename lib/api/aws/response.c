@@ -23,7 +23,8 @@ void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, 
         lii_reply_raw(request, status, "application/x-amz-json-1.0", request->out.data, request->out.len);
         return;
     }
-    code = strchr(code, '#') ? strchr(code, '#') + 1 : code;
+    if (strchr(code, '#'))
+        code = strchr(code, '#') + 1;
     if (call->protocol == LII_AWS_QUERY && call->accepts_json) {
         lii_buf_addf(&request->out, "{\"Error\":{\"Code\":\"%s\",\"Message\":\"", code);
         lii_json_escape(&request->out, text, strlen(text));
@@ -60,9 +61,9 @@ const char *lii_aws_unstored_code(const char *service, li_status status)
 
 const char *lii_aws_unstored_text(li_status status)
 {
-    return status == LI_E_FULL
-               ? "The queue or stream is full. Retry later, or raise its limit; see lambdainvoke-limits(7)."
-               : li_strerror(status);
+    if (status != LI_E_FULL)
+        return li_strerror(status);
+    return "The queue or stream is full. Retry later, or raise its limit; see lambdainvoke-limits(7).";
 }
 
 void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status)

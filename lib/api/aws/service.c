@@ -12,14 +12,18 @@
 /* The part of a credential's scope with this number: KEY/DATE/REGION/SERVICE/aws4_request */
 static li_slice scope_part(li_slice text, int number)
 {
-    const char *c = text.ptr, *end = text.ptr + text.len, *slash;
+    const char *c = text.ptr;
+    const char *end = text.ptr + text.len;
+    const char *slash;
 
     for (; c && number > 0; number--) {
         slash = memchr(c, '/', (size_t)(end - c));
         c = slash ? slash + 1 : NULL;
     }
     slash = c ? memchr(c, '/', (size_t)(end - c)) : NULL;
-    return slash ? lii_slice(c, (size_t)(slash - c)) : lii_slice(NULL, 0);
+    if (slash)
+        return lii_slice(c, (size_t)(slash - c));
+    return lii_slice(NULL, 0);
 }
 
 static void copy(char *out, size_t size, li_slice text)
@@ -61,7 +65,8 @@ static li_slice read_action(li_slice body)
 /* 0: it is for no other service than Lambda. */
 static int read_call(lii_request *request, lii_aws_call *call)
 {
-    li_slice target = lii_request_header(request, "X-Amz-Target"), type = lii_request_header(request, "Content-Type");
+    li_slice target = lii_request_header(request, "X-Amz-Target");
+    li_slice type = lii_request_header(request, "Content-Type");
     const char *dot = target.ptr ? memchr(target.ptr, '.', target.len) : NULL;
 
     memset(call, 0, sizeof *call);
@@ -104,8 +109,9 @@ static int use_of(const lii_aws_operation *operation)
 
     if (lii_word_place(changes, ' ', lii_slice(operation->name, LI_Z)) >= 0)
         return LII_LOCKS_SETTINGS;
-    return strncmp(operation->name, "Get", 3) == 0 || strncmp(operation->name, "List", 4) == 0 ? LII_READS_SETTINGS
-                                                                                               : LII_USES_NOTHING;
+    if (strncmp(operation->name, "Get", 3) == 0 || strncmp(operation->name, "List", 4) == 0)
+        return LII_READS_SETTINGS;
+    return LII_USES_NOTHING;
 }
 
 static void run_operation(const lii_aws_operation *operation, const lii_aws_call *call)
@@ -166,5 +172,9 @@ const lii_route *lii_aws_route(lii_request *request)
     if (!read_call(request, &call))
         return NULL;
     connections = strcmp(call.service, "execute-api") == 0 ? lii_connections_route(request->given.target) : NULL;
-    return connections ? connections : lii_aws_is_forwarded(&call) ? &forwarded : &route;
+    if (connections)
+        return connections;
+    if (lii_aws_is_forwarded(&call))
+        return &forwarded;
+    return &route;
 }

@@ -37,7 +37,9 @@ li_status lii_sns_find_topic(const lii_aws_call *call, const char *arn, li_local
     status = li_local_topic_get(call->request->engine, arn, LI_Z, each, user);
     if (status == LI_E_NOT_FOUND && lii_request_refresh(call->request))
         status = li_local_topic_get(call->request->engine, arn, LI_Z, each, user);
-    return status == LI_E_NOT_FOUND ? lii_aws_fail(error, "NotFound", "Topic does not exist: %.300s", arn) : status;
+    if (status == LI_E_NOT_FOUND)
+        return lii_aws_fail(error, "NotFound", "Topic does not exist: %.300s", arn);
+    return status;
 }
 
 /* ---- attributes */
@@ -49,7 +51,8 @@ static int is_fifo(const char *name)
 
 static void copy_attributes(void *user, const char *arn, const li_local_topic_options *o)
 {
-    cJSON *stored = cJSON_ParseWithLength(o->annotations.ptr, o->annotations.len), *map = user;
+    cJSON *stored = cJSON_ParseWithLength(o->annotations.ptr, o->annotations.len);
+    cJSON *map = user;
     const cJSON *each;
 
     cJSON_ArrayForEach(each, stored) if (each->string) lii_aws_set(map, each->string, cJSON_GetStringValue(each));
@@ -65,11 +68,20 @@ static li_status set_attribute(cJSON *map, const char *topic, const char *name, 
                                lii_aws_error *error)
 {
     const char *text = cJSON_IsString(value) ? value->valuestring : "";
-    int choice = lii_aws_boolean(value), is_valid;
+    int choice = lii_aws_boolean(value);
+    int is_valid;
 
     if (strcmp(name, "FifoTopic") == 0 || strcmp(name, "ContentBasedDeduplication") == 0) {
-        is_valid = name[0] == 'F' ? choice == is_fifo(topic) : choice == 0 || (choice == 1 && is_fifo(topic));
-        text = !is_fifo(topic) ? "" : choice ? "true" : "false";
+        if (name[0] == 'F')
+            is_valid = choice == is_fifo(topic);
+        else
+            is_valid = choice == 0 || (choice == 1 && is_fifo(topic));
+        if (!is_fifo(topic))
+            text = "";
+        else if (choice)
+            text = "true";
+        else
+            text = "false";
     } else if (strcmp(name, "FifoThroughputScope") == 0) {
         is_valid = is_fifo(topic) && lii_word_place("Topic MessageGroup", ' ', lii_slice(text, LI_Z)) >= 0;
     } else if (strcmp(name, "ArchivePolicy") == 0 || strcmp(name, "MaximumMessageSize") == 0) {
@@ -104,9 +116,9 @@ static li_status write_topic(li_engine *engine, const char *name, const cJSON *a
     cJSON_free(text);
     if (status == LI_E_FULL)
         return lii_aws_fail(error, "TopicLimitExceeded", "%s", err.text);
-    return status == LI_E_VALIDATION
-               ? lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Topic Name: %s", err.text)
-               : status;
+    if (status == LI_E_VALIDATION)
+        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Topic Name: %s", err.text);
+    return status;
 }
 
 /* ---- operations */
@@ -129,7 +141,9 @@ static li_status create(li_engine *engine, const char *name, const cJSON *given,
         status = lii_aws_fail(error, "InvalidParameter",
                               "Invalid parameter: Attributes Reason: Topic already exists with different attributes");
     cJSON_Delete(before);
-    return status == LI_OK ? write_topic(engine, name, map, error) : status;
+    if (status != LI_OK)
+        return status;
+    return write_topic(engine, name, map, error);
 }
 
 static void create_topic(const lii_aws_call *call, const cJSON *body)
@@ -141,10 +155,11 @@ static void create_topic(const lii_aws_call *call, const cJSON *body)
     li_status status;
 
     pthread_mutex_lock(&call->request->api->changing);
-    status = lii_aws_text(body, "DataProtectionPolicy")[0]
-                 ? lii_aws_fail(&error, "InvalidParameter",
-                                "Invalid parameter: DataProtectionPolicy is not supported by this server")
-                 : create(engine, name, lii_aws_map(body, "Attributes"), map, &error);
+    if (lii_aws_text(body, "DataProtectionPolicy")[0])
+        status = lii_aws_fail(&error, "InvalidParameter",
+                              "Invalid parameter: DataProtectionPolicy is not supported by this server");
+    else
+        status = create(engine, name, lii_aws_map(body, "Attributes"), map, &error);
     pthread_mutex_unlock(&call->request->api->changing);
     cJSON_Delete(map);
     if (status != LI_OK) {
@@ -181,7 +196,8 @@ static void count_subscription(void *user, const li_trigger_info *info)
 
 static void get_attributes(const lii_aws_call *call, const cJSON *body)
 {
-    cJSON *response = cJSON_CreateObject(), *map = cJSON_AddObjectToObject(response, "Attributes");
+    cJSON *response = cJSON_CreateObject();
+    cJSON *map = cJSON_AddObjectToObject(response, "Attributes");
     counting c = { lii_aws_text(body, "TopicArn"), 0 };
     lii_aws_error error = { .code = "" };
     li_status status;

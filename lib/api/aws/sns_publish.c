@@ -58,8 +58,10 @@ static int is_subject(const char *text)
 static li_status check(const cJSON *entry, lii_aws_error *error)
 {
     static const char *const ids[] = { "MessageGroupId", "MessageDeduplicationId" };
-    const char *message = lii_aws_text(entry, "Message"), *why;
-    size_t size = strlen(message), i;
+    const char *message = lii_aws_text(entry, "Message");
+    const char *why;
+    size_t size = strlen(message);
+    size_t i;
     const cJSON *each;
 
     if (size == 0)
@@ -81,9 +83,9 @@ static li_status check(const cJSON *entry, lii_aws_error *error)
                                                                                each->string, why);
     if (size > MESSAGE_MAX)
         return invalid(error, "Message too long");
-    return lii_aws_text(entry, "MessageStructure")[0]
-               ? check_structure(message, lii_aws_text(entry, "MessageStructure"), error)
-               : LI_OK;
+    if (!lii_aws_text(entry, "MessageStructure")[0])
+        return LI_OK;
+    return check_structure(message, lii_aws_text(entry, "MessageStructure"), error);
 }
 
 /* ---- publishing */
@@ -134,7 +136,8 @@ static void finish(publishing *p)
             lii_buf_add_z(out, "],\"Failed\":[");
             lii_buf_add(out, p->failures.data, p->failures.len);
             lii_buf_add_z(out, "]}");
-            out->status = out->status == LI_OK ? p->failures.status : out->status;
+            if (out->status == LI_OK)
+                out->status = p->failures.status;
         }
         lii_aws_reply(&p->call);
     }
@@ -193,7 +196,9 @@ static li_status publish_entry(publishing *p)
         status = li_trigger_publish(p->call.request->engine, "sns", LI_Z, occurrence.data, occurrence.len, published, p,
                                     &err);
     lii_buf_fini(&occurrence);
-    return status == LI_OK || status == LI_E_NOMEM ? status : invalid(&p->error, err.text);
+    if (status == LI_OK || status == LI_E_NOMEM)
+        return status;
+    return invalid(&p->error, err.text);
 }
 
 static void publish_from(publishing *p, const cJSON *entry)
@@ -255,7 +260,8 @@ void lii_sns_publish(const lii_aws_call *call, const cJSON *body)
 
 void lii_sns_publish_batch(const lii_aws_call *call, const cJSON *body)
 {
-    const cJSON *entries = lii_aws_member(body, "PublishBatchRequestEntries"), *each;
+    const cJSON *entries = lii_aws_member(body, "PublishBatchRequestEntries");
+    const cJSON *each;
     lii_aws_error error;
     li_status status = lii_aws_check_batch(entries, &error);
     size_t size = 0;

@@ -74,9 +74,9 @@ static li_status find(const lii_aws_call *call, const cJSON *body, subscription 
                             arn);
     li_trigger_get(call->request->engine, strrchr(arn, ':') + 1, LI_Z, find_one, &s, NULL);
     *found = s.found;
-    return found->options && strcmp(found->arn, arn) == 0
-               ? LI_OK
-               : lii_aws_fail(error, "NotFound", "Subscription does not exist");
+    if (found->options && strcmp(found->arn, arn) == 0)
+        return LI_OK;
+    return lii_aws_fail(error, "NotFound", "Subscription does not exist");
 }
 
 /* ---- attributes */
@@ -127,9 +127,12 @@ static li_status write_trigger(li_engine *engine, const char *id, const char *fu
     spec.id = li_z(id);
     spec.function = li_z(function);
     spec.options = li_z(text);
-    status = !text      ? LI_E_NOMEM
-             : function ? li_trigger_add(engine, &spec, NULL, &err)
-                        : li_trigger_update(engine, &spec, &err);
+    if (!text)
+        status = LI_E_NOMEM;
+    else if (function)
+        status = li_trigger_add(engine, &spec, NULL, &err);
+    else
+        status = li_trigger_update(engine, &spec, &err);
     cJSON_free(text);
     if (status == LI_E_FULL)
         return lii_aws_fail(error, "SubscriptionLimitExceeded", "%s", err.text);
@@ -142,7 +145,8 @@ static li_status write_trigger(li_engine *engine, const char *id, const char *fu
 
 static li_status read_options(const lii_aws_call *call, const cJSON *body, cJSON *options, lii_aws_error *error)
 {
-    const char *protocol = lii_aws_text(body, "Protocol"), *endpoint = lii_aws_text(body, "Endpoint");
+    const char *protocol = lii_aws_text(body, "Protocol");
+    const char *endpoint = lii_aws_text(body, "Endpoint");
     li_status status = lii_sns_find_topic(call, lii_aws_text(body, "TopicArn"), NULL, NULL, error);
     const cJSON *each;
 

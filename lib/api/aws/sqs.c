@@ -132,7 +132,8 @@ static void run_each(const lii_aws_call *call, li_local_queue *queue, const cJSO
     li_status results[LII_AWS_BATCH_MAX] = { LI_OK };
     const cJSON *each;
     lii_json_writer w;
-    int i = 0, n_unstored = 0;
+    int i = 0;
+    int n_unstored = 0;
 
     lii_reply_list(call->request, &w, "Successful");
     cJSON_ArrayForEach(each, entries)
@@ -182,7 +183,8 @@ void lii_sqs_run_batch(const lii_aws_call *call, const cJSON *body, lii_sqs_acti
 static li_status get_url(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
                          lii_aws_error *error)
 {
-    (void)body, (void)error;
+    (void)body;
+    (void)error;
     lii_json_key(w, "QueueUrl");
     lii_sqs_write_url(call, li_local_queue_get_name(queue), w);
     return LI_OK;
@@ -191,7 +193,10 @@ static li_status get_url(const lii_aws_call *call, li_local_queue *queue, const 
 static li_status purge(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
                        lii_aws_error *error)
 {
-    (void)call, (void)body, (void)w, (void)error;
+    (void)call;
+    (void)body;
+    (void)w;
+    (void)error;
     return li_local_queue_clear(queue);
 }
 
@@ -200,7 +205,9 @@ static li_status delete(const lii_aws_call *call, li_local_queue *queue, const c
 {
     li_status status;
 
-    (void)body, (void)w, (void)error;
+    (void)body;
+    (void)w;
+    (void)error;
     pthread_mutex_lock(&call->request->api->changing);
     status = li_local_queue_remove(call->request->engine, queue);
     pthread_mutex_unlock(&call->request->api->changing);

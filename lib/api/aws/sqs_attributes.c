@@ -58,8 +58,10 @@ static void copy_options(void *user, const li_local_queue_options *options)
     s->options = *options;
     s->options.is_change = 1;
     snprintf(s->dead_letter_queue, sizeof s->dead_letter_queue, "%.*s", LII_TEXT_OF(options->dead_letter_queue));
-    s->notes = options->annotations.len > 0 ? cJSON_ParseWithLength(options->annotations.ptr, options->annotations.len)
-                                            : NULL;
+    if (options->annotations.len > 0)
+        s->notes = cJSON_ParseWithLength(options->annotations.ptr, options->annotations.len);
+    else
+        s->notes = NULL;
 }
 
 void lii_sqs_settings_read(li_local_queue *queue, lii_sqs_settings *s)
@@ -201,8 +203,9 @@ static li_status set_attribute(li_engine *engine, lii_sqs_settings *s, const cJS
     } else {
         return lii_aws_fail(error, "InvalidAttributeName", "Unknown Attribute %.100s.", a->string);
     }
-    return is_valid ? LI_OK
-                    : lii_aws_fail(error, "InvalidAttributeValue", "Invalid value for the parameter %s.", a->string);
+    if (!is_valid)
+        return lii_aws_fail(error, "InvalidAttributeValue", "Invalid value for the parameter %s.", a->string);
+    return LI_OK;
 }
 
 static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
@@ -218,7 +221,8 @@ static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJ
 
 static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
 {
-    const cJSON *given = lii_aws_map(body, lii_aws_member(body, "tags") ? "tags" : "Tags"), *each;
+    const cJSON *given = lii_aws_map(body, lii_aws_member(body, "tags") ? "tags" : "Tags");
+    const cJSON *each;
     cJSON *tags = part_of(s->notes, "Tags");
 
     (void)engine;
@@ -240,7 +244,8 @@ static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *b
 static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_settings *wanted, const cJSON *body,
                          lii_aws_error *error)
 {
-    cJSON *theirs = attributes_of(engine, wanted), *mine;
+    cJSON *theirs = attributes_of(engine, wanted);
+    cJSON *mine;
     li_status status = LI_OK;
     lii_sqs_settings s;
     const cJSON *each;
@@ -281,8 +286,9 @@ static li_status create(li_engine *engine, lii_sqs_settings *s, const cJSON *bod
         status = set_tags(engine, s, body, error);
     if (status != LI_OK)
         return status;
-    return li_local_queue_find(engine, name.ptr, name.len, &queue) == LI_OK ? compare(engine, queue, s, body, error)
-                                                                            : lii_sqs_settings_write(engine, s, error);
+    if (li_local_queue_find(engine, name.ptr, name.len, &queue) == LI_OK)
+        return compare(engine, queue, s, body, error);
+    return lii_sqs_settings_write(engine, s, error);
 }
 
 void lii_sqs_create_queue(const lii_aws_call *call, const cJSON *body)
@@ -357,10 +363,13 @@ static void write_map(lii_json_writer *w, const cJSON *map, const cJSON *names)
 static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
                                 lii_aws_error *error)
 {
-    uint64_t n_all = li_local_queue_count(queue), n_visible = li_local_queue_visible(queue),
-             n_delayed = li_local_queue_delayed(queue);
-    const cJSON *names = lii_aws_member(body, "AttributeNames"), *name;
-    cJSON *state = cJSON_CreateObject(), *map;
+    uint64_t n_all = li_local_queue_count(queue);
+    uint64_t n_visible = li_local_queue_visible(queue);
+    uint64_t n_delayed = li_local_queue_delayed(queue);
+    const cJSON *names = lii_aws_member(body, "AttributeNames");
+    const cJSON *name;
+    cJSON *state = cJSON_CreateObject();
+    cJSON *map;
     char arn[LII_SQS_ARN_SIZE];
     li_status status = LI_OK;
     lii_sqs_settings s;
@@ -404,7 +413,9 @@ static li_status list_tags(const lii_aws_call *call, li_local_queue *queue, cons
 {
     lii_sqs_settings s;
 
-    (void)call, (void)body, (void)error;
+    (void)call;
+    (void)body;
+    (void)error;
     lii_sqs_settings_read(queue, &s);
     if (cJSON_GetArraySize(lii_aws_map(s.notes, "Tags")) > 0) {
         lii_json_key(w, "Tags");

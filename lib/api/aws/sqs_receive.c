@@ -82,7 +82,8 @@ void lii_aws_write_attribute(lii_json_writer *w, const li_record_attribute *a)
 static void write_attributes(const receiving *r, const li_local_message *m, lii_json_writer *w)
 {
     li_record_attribute *wanted = lii_alloc(&lii_malloc_allocator, (m->n_attributes + 1) * sizeof *wanted);
-    size_t n = 0, i;
+    size_t n = 0;
+    size_t i;
 
     if (!wanted) {
         w->out->status = LI_E_NOMEM;
@@ -184,7 +185,9 @@ static void copy_wait(void *wait_ms, const li_local_queue_options *options)
 void lii_sqs_receive(const lii_aws_call *call, const cJSON *body)
 {
     li_local_queue *queue = lii_sqs_queue(call, body);
-    int64_t max = 1, timeout_s = -1, wait_s = -1;
+    int64_t max = 1;
+    int64_t timeout_s = -1;
+    int64_t wait_s = -1;
     li_status status = LI_E_NOMEM;
     uint64_t wait_ms = 0;
     lii_aws_error error;
@@ -243,10 +246,13 @@ static li_status delete(const lii_aws_call *call, li_local_queue *queue, const c
     li_id receipt;
     li_status status = read_receipt(entry, &receipt, error);
 
-    (void)call, (void)w;
+    (void)call;
+    (void)w;
     if (status == LI_OK)
         status = li_local_queue_delete(queue, &receipt);
-    return status == LI_E_NOT_FOUND ? LI_OK : status;
+    if (status == LI_E_NOT_FOUND)
+        return LI_OK;
+    return status;
 }
 
 static li_status change_visibility(const lii_aws_call *call, li_local_queue *queue, const cJSON *entry,
@@ -256,7 +262,8 @@ static li_status change_visibility(const lii_aws_call *call, li_local_queue *que
     li_status status;
     li_id receipt;
 
-    (void)call, (void)w;
+    (void)call;
+    (void)w;
     if (read_receipt(entry, &receipt, error) != LI_OK ||
         read_number(entry, "VisibilityTimeout", 0, LII_SQS_VISIBILITY_MAX_S, &seconds, error) != LI_OK)
         return LI_E_VALIDATION;

@@ -64,13 +64,15 @@ void lii_sqs_write_attributes_md5(lii_json_writer *w, const char *name, li_recor
 static li_status read_attributes(const cJSON *message, li_record_attribute *out, size_t *n, size_t *size,
                                  lii_aws_error *error)
 {
-    const cJSON *map = lii_aws_map(message, "MessageAttributes"), *each;
+    const cJSON *map = lii_aws_map(message, "MessageAttributes");
+    const cJSON *each;
 
     if (cJSON_GetArraySize(map) > ATTRIBUTES_MAX)
         return lii_aws_fail(error, "InvalidParameterValue", "A message can have at most 10 attributes.");
     cJSON_ArrayForEach(each, map)
     {
-        const char *why = lii_aws_check_attribute(each, size), *type = lii_aws_text(each, "DataType");
+        const char *why = lii_aws_check_attribute(each, size);
+        const char *type = lii_aws_text(each, "DataType");
         char *binary = cJSON_GetStringValue(lii_aws_member(each, "BinaryValue"));
 
         if (!why && (strncasecmp(each->string, "AWS.", 4) == 0 || strncasecmp(each->string, "Amazon.", 7) == 0))
@@ -184,7 +186,8 @@ static void copy_options(void *user, const li_local_queue_options *options)
 li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, const cJSON *message,
                                lii_json_writer *w, lii_aws_error *error)
 {
-    li_record_attribute attributes[ATTRIBUTES_MAX], trace = { LII_S("AWSTraceHeader"), LII_S("String"), { NULL, 0 } };
+    li_record_attribute attributes[ATTRIBUTES_MAX];
+    li_record_attribute trace = { LII_S("AWSTraceHeader"), LII_S("String"), { NULL, 0 } };
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
     li_local_send send = LI_LOCAL_SEND_INIT;
     char text[LI_ID_TEXT_SIZE], header[LII_AWS_TRACE], arn[LII_SQS_ARN_SIZE];

@@ -44,7 +44,9 @@ static li_status find_code(const lii_request *request, li_slice known, char hash
         return LI_E_NOT_FOUND;
     memcpy(hash, known.ptr, known.len + 1);
     lii_code_name(hash, name);
-    return lii_shelf_has(&request->api->shelf, name, len) ? LI_OK : LI_E_NOT_FOUND;
+    if (!lii_shelf_has(&request->api->shelf, name, len))
+        return LI_E_NOT_FOUND;
+    return LI_OK;
 }
 
 /* Check and keep the code of a request, and say its hash and size in the attributes. */
@@ -58,10 +60,10 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "ImageUri");
     if (lii_body_text(code, "ImageUri").ptr) { /* an image is known by its name alone */
         cJSON_DeleteItemFromObjectCaseSensitive(attributes, "PackageType");
-        return cJSON_AddStringToObject(attributes, "PackageType", "Image") &&
-                       cJSON_AddStringToObject(attributes, "ImageUri", lii_body_text(code, "ImageUri").ptr)
-                   ? LI_OK
-                   : LI_E_NOMEM;
+        if (cJSON_AddStringToObject(attributes, "PackageType", "Image") &&
+            cJSON_AddStringToObject(attributes, "ImageUri", lii_body_text(code, "ImageUri").ptr))
+            return LI_OK;
+        return LI_E_NOMEM;
     }
     status = find_code(request, lii_body_text(code, "CodeSha256"), hash, &len);
     if (status != LI_OK && !zip.ptr)
@@ -150,7 +152,9 @@ static li_slice choose_binding(const lii_request *request, li_slice name, li_sli
         return lii_slice(text, LI_Z);
     if (request->api->options.flags & LI_API_POLL)
         return LII_S("poll:");
-    return li_handler_is_there(engine, "proc:", LI_Z) ? LII_S("proc:") : lii_slice(text, LI_Z);
+    if (li_handler_is_there(engine, "proc:", LI_Z))
+        return LII_S("proc:");
+    return lii_slice(text, LI_Z);
 }
 
 /* A program that runs a package has to know how: C handlers do without (INV-610). */
@@ -187,9 +191,10 @@ static li_status check_new_name(li_engine *engine, li_slice name, li_error *err)
 /* Another function, or a program that registers it, may be faster: the engine decides. */
 static li_status create(lii_request *request, cJSON *body, li_slice zip, li_function_info *info, li_error *err)
 {
-    cJSON *code = cJSON_GetObjectItemCaseSensitive(body, "Code"),
-          *tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
-    li_slice name = lii_name_in(lii_body_text(body, "FunctionName").ptr), handler = lii_body_text(body, "Handler");
+    cJSON *code = cJSON_GetObjectItemCaseSensitive(body, "Code");
+    cJSON *tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
+    li_slice name = lii_name_in(lii_body_text(body, "FunctionName").ptr);
+    li_slice handler = lii_body_text(body, "Handler");
     li_engine *engine = request->engine;
     li_status status = lii_tags_check(tags, tags, err);
     char text[80];
@@ -260,7 +265,8 @@ static const lii_member update_code_members[] = { { "Architectures", LII_LIST_ME
 static li_status check_kind(const cJSON *body, const cJSON *attributes, li_error *err)
 {
     li_slice kind = lii_body_text(attributes, "PackageType");
-    int is_image = lii_slice_is(kind, "Image"), gives_image = lii_body_text(body, "ImageUri").ptr != NULL;
+    int is_image = lii_slice_is(kind, "Image");
+    int gives_image = lii_body_text(body, "ImageUri").ptr != NULL;
 
     if (is_image == gives_image)
         return LI_OK;

@@ -54,8 +54,9 @@ static li_status get_object(const li_access_provider *provider, const char *name
 static li_status read_from_s3(li_engine *engine, const cJSON *code, lii_buf *data, li_error *err)
 {
     const li_access_provider *provider = li_access_provider_get(engine);
-    li_slice bucket = lii_body_text(code, "S3Bucket"), key = lii_body_text(code, "S3Key"),
-             version = lii_body_text(code, "S3ObjectVersion");
+    li_slice bucket = lii_body_text(code, "S3Bucket");
+    li_slice key = lii_body_text(code, "S3Key");
+    li_slice version = lii_body_text(code, "S3ObjectVersion");
     li_status status;
     lii_buf name;
 

@@ -48,7 +48,8 @@ static void write_image(void *user, const char *json, size_t len)
 
 void lii_code_location(lii_request *request, const li_function_info *f, lii_json_writer *w)
 {
-    char hash[48], url[400] = "";
+    char hash[48];
+    char url[400] = "";
     size_t len = request->out.len;
 
     li_function_get_attributes(request->engine, f->name, LI_Z, f->full_version, LI_Z, write_image, w, NULL);

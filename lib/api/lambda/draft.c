@@ -110,8 +110,10 @@ static int check_variables(lii_request *request, const cJSON *variables)
     static const char unable[] =
         "Lambda was unable to configure your environment variables because the environment variables you have provided";
     enum { MOST = 4096 };
-    char names[sizeof reserved / sizeof reserved[0] * 34] = "", *text;
-    size_t i, n = 0;
+    char names[sizeof reserved / sizeof reserved[0] * 34] = "";
+    char *text;
+    size_t i;
+    size_t n = 0;
 
     for (i = 0; i < sizeof reserved / sizeof reserved[0]; i++)
         if (cJSON_GetObjectItemCaseSensitive(variables, reserved[i]))
@@ -171,7 +173,9 @@ int lii_draft_check(lii_request *request, const cJSON *body, const lii_member *o
         (runtime.ptr && lii_model_check_runtime(request, runtime.ptr) != 0) ||
         check_distinct_layers(request, cJSON_GetObjectItemCaseSensitive(body, "Layers")) != 0)
         return -1;
-    return variables ? check_variables(request, variables) : 0;
+    if (!variables)
+        return 0;
+    return check_variables(request, variables);
 }
 
 /* ---- what the engine uses */
@@ -187,7 +191,9 @@ static int32_t level(const cJSON *logging_config, const char *name, int32_t stan
 {
     li_slice word = lii_body_text(logging_config, name);
 
-    return word.ptr ? li_level_parse(word.ptr, word.len) : standard;
+    if (!word.ptr)
+        return standard;
+    return li_level_parse(word.ptr, word.len);
 }
 
 /* What is not given stays as it was, but for the levels of a format that becomes another (INV-706). */
@@ -312,8 +318,9 @@ static cJSON *as_answered(const cJSON *item)
 /* An empty list, object or string removes the setting. */
 static int is_nothing(const cJSON *item)
 {
-    return cJSON_IsString(item) ? item->valuestring[0] == '\0'
-                                : (cJSON_IsArray(item) || cJSON_IsObject(item)) && !item->child;
+    if (cJSON_IsString(item))
+        return item->valuestring[0] == '\0';
+    return (cJSON_IsArray(item) || cJSON_IsObject(item)) && !item->child;
 }
 
 static void keep(cJSON *attributes, cJSON *body)
@@ -393,7 +400,10 @@ li_status lii_draft_begin(const lii_request *request, cJSON *body, const li_func
     memset(s, 0, sizeof *s);
     li_function_spec_init(&s->spec, sizeof s->spec);
     read_engine_settings(body, was ? was : &nothing, s);
-    s->attributes = was ? lii_attributes_of(request->engine, was) : cJSON_CreateObject();
+    if (was)
+        s->attributes = lii_attributes_of(request->engine, was);
+    else
+        s->attributes = cJSON_CreateObject();
     if (!s->attributes)
         return lii_no_memory(err, "a function");
     if (cJSON_IsObject(config))
@@ -413,7 +423,9 @@ li_status lii_draft_close(const lii_request *request, lii_draft *s, li_error *er
     s->text = s->attributes ? cJSON_PrintUnformatted(s->attributes) : NULL;
     s->spec.attributes = lii_slice(s->text, LI_Z);
     s->mask |= LI_FUNCTION_SET_ATTRIBUTES;
-    return s->text ? LI_OK : lii_no_memory(err, "a function");
+    if (!s->text)
+        return lii_no_memory(err, "a function");
+    return LI_OK;
 }
 
 void lii_draft_end(lii_draft *s)

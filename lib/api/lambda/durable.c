@@ -127,10 +127,13 @@ static void checkpoint(lii_request *request)
 
 static void get_state(lii_request *request)
 {
-    char room[LI_DURABLE_ARN_SIZE], token[200] = "", marker[24];
+    char room[LI_DURABLE_ARN_SIZE];
+    char token[200] = "";
+    char marker[24];
     li_slice arn = lii_durable_arn(request, room);
     li_error err = LI_ERROR_INIT;
-    long max = lii_durable_max(request), from = max < 0 ? -1 : lii_durable_marker(request);
+    long max = lii_durable_max(request);
+    long from = max < 0 ? -1 : lii_durable_marker(request);
     li_status status;
 
     if (from < 0)
@@ -280,7 +283,8 @@ static void write_end(void *user, const li_durable_info *info)
 static void stop(lii_request *request)
 {
     char room[LI_DURABLE_ARN_SIZE];
-    li_slice arn = lii_durable_arn(request, room), error = request->given.body;
+    li_slice arn = lii_durable_arn(request, room);
+    li_slice error = request->given.body;
     li_error err = LI_ERROR_INIT;
     li_status status;
     look l;
@@ -353,8 +357,9 @@ static li_slice trace_of(lii_request *request, li_slice given, char out[48])
 
 int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
 {
-    li_slice name = request->parts[0], payload = request->given.body,
-             wanted = lii_request_header(request, "X-Amz-Durable-Execution-Name");
+    li_slice name = request->parts[0];
+    li_slice payload = request->given.body;
+    li_slice wanted = lii_request_header(request, "X-Amz-Durable-Execution-Name");
     li_durable_options o = LI_DURABLE_OPTIONS_INIT;
     li_function_info info = { .size = sizeof info };
     char arn[LI_DURABLE_ARN_SIZE], trace[48];

@@ -180,7 +180,8 @@ static void choose_page(history *h, uint32_t marker, uint32_t max, int is_revers
 
 static void write_page(lii_request *request, history *h, int is_reverse)
 {
-    uint32_t i, next = is_reverse ? h->first - 1 : h->last + 1;
+    uint32_t i;
+    uint32_t next = is_reverse ? h->first - 1 : h->last + 1;
     char marker[24];
 
     lii_reply_list(request, &h->w, "Events");
@@ -202,8 +203,10 @@ static void write_page(lii_request *request, history *h, int is_reverse)
 static void get_history(lii_request *request)
 {
     char room[LI_DURABLE_ARN_SIZE];
-    li_slice arn = lii_durable_arn(request, room), rest;
-    long max = lii_durable_max(request), marker = max < 0 ? -1 : lii_durable_marker(request);
+    li_slice arn = lii_durable_arn(request, room);
+    li_slice rest;
+    long max = lii_durable_max(request);
+    long marker = max < 0 ? -1 : lii_durable_marker(request);
     li_error err = LI_ERROR_INIT;
     li_status status;
     int is_reverse;

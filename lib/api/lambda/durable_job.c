@@ -65,7 +65,8 @@ static void refuse(lii_request *request, li_status status, const li_error *err)
 /* -1: answered. */
 static int read_statuses(lii_request *request, const cJSON *body, uint32_t *flags)
 {
-    const cJSON *item, *list = cJSON_GetObjectItemCaseSensitive(body, "ExecutionStatuses");
+    const cJSON *item;
+    const cJSON *list = cJSON_GetObjectItemCaseSensitive(body, "ExecutionStatuses");
     uint32_t state;
 
     *flags = 0;
@@ -73,9 +74,12 @@ static int read_statuses(lii_request *request, const cJSON *body, uint32_t *flag
     {
         const char *text = cJSON_IsString(item) ? item->valuestring : "";
 
-        state = strcmp(text, "RUNNING") == 0  ? LI_DURABLE_JOB_RUNNING
-                : strcmp(text, "PAUSED") == 0 ? LI_DURABLE_JOB_PAUSED
-                                              : 0;
+        if (strcmp(text, "RUNNING") == 0)
+            state = LI_DURABLE_JOB_RUNNING;
+        else if (strcmp(text, "PAUSED") == 0)
+            state = LI_DURABLE_JOB_PAUSED;
+        else
+            state = 0;
         if (state == 0 || (*flags & state))
             break;
         *flags |= state;

@@ -34,8 +34,10 @@ static void list_one(void *user, const li_durable_info *info)
 
 void lii_query_all(const lii_request *request, const char *name, char out[100])
 {
-    const char *at = request->query.ptr, *end = at + request->query.len;
-    size_t len = 0, n = strlen(name);
+    const char *at = request->query.ptr;
+    const char *end = at + request->query.len;
+    size_t len = 0;
+    size_t n = strlen(name);
 
     for (out[0] = '\0'; at && at < end; at = memchr(at, '&', (size_t)(end - at)), at = at ? at + 1 : NULL)
         if ((size_t)(end - at) > n && memcmp(at, name, n) == 0 && at[n] == '=' && len < 100)
@@ -66,7 +68,8 @@ static int read_offset(const char *text, int64_t *seconds)
 static int read_date(const char *text, int64_t *ms)
 {
     lii_date d = { 0 };
-    int64_t offset, seconds = 0;
+    int64_t offset;
+    int64_t seconds = 0;
     const char *rest = NULL;
     double part = 0;
     char *end;

@@ -66,8 +66,10 @@ li_status lii_layers_refresh(li_api *api)
     if (!store->ops)
         return LI_OK;
     reader.all = cJSON_CreateObject();
-    status = reader.all ? store->ops->each(store->self, lii_slice(layer_table, LI_Z), read_layer_row, &reader)
-                        : LI_E_NOMEM;
+    if (reader.all)
+        status = store->ops->each(store->self, lii_slice(layer_table, LI_Z), read_layer_row, &reader);
+    else
+        status = LI_E_NOMEM;
     if (status != LI_OK || reader.status != LI_OK) {
         cJSON_Delete(reader.all);
         return status != LI_OK ? status : reader.status;
@@ -94,14 +96,18 @@ int lii_layers_lock(lii_request *request)
 static li_status save_layer_row(const li_store *store, const char *name, const char *number, const cJSON *version,
                                 int is_new, li_error *err)
 {
-    char key[200], *text = version ? cJSON_PrintUnformatted(version) : NULL;
+    char key[200];
+    char *text = version ? cJSON_PrintUnformatted(version) : NULL;
     li_store_change change = {
         lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice(text ? text : "{}", LI_Z), 0, is_new ? LII_ROW_IS_NEW : 0
     };
     li_status status;
 
     change.key.len = (size_t)snprintf(key, sizeof key, "%.160s:%010lu", name, strtoul(number, NULL, 10));
-    status = version && !text ? lii_no_memory(err, "layers") : store->ops->write(store->self, &change, 1, err);
+    if (version && !text)
+        status = lii_no_memory(err, "layers");
+    else
+        status = store->ops->write(store->self, &change, 1, err);
     cJSON_free(text);
     return status;
 }
@@ -124,7 +130,11 @@ li_status lii_layers_open(li_api *api)
     lii_buf_fini(&text);
     if (cJSON_IsObject(api->layers))
         return LI_OK;
-    return status == LI_OK ? LI_E_CORRUPT : status == LI_E_NOT_FOUND ? LI_E_NOMEM : status;
+    if (status == LI_OK)
+        return LI_E_CORRUPT;
+    if (status == LI_E_NOT_FOUND)
+        return LI_E_NOMEM;
+    return status;
 }
 
 static li_status save_layer_file(li_api *api, li_error *err)
@@ -144,8 +154,9 @@ static li_status save_layer_file(li_api *api, li_error *err)
 li_status lii_layers_save(li_api *api, const char *name, const char *number, const cJSON *version, int is_new,
                           li_error *err)
 {
-    return api->shelf.shared.ops ? save_layer_row(&api->shelf.shared, name, number, version, is_new, err)
-                                 : save_layer_file(api, err);
+    if (api->shelf.shared.ops)
+        return save_layer_row(&api->shelf.shared, name, number, version, is_new, err);
+    return save_layer_file(api, err);
 }
 
 void lii_code_mark(li_api *api, const char *hash)
@@ -169,9 +180,11 @@ void lii_layers_mark(li_api *api)
 
 const char *lii_layer_name_in(const char *arn, char name[160])
 {
-    const char *mark = strstr(arn, ":layer:"), *version;
+    const char *mark = strstr(arn, ":layer:");
+    const char *version;
 
-    arn = mark ? mark + 7 : arn;
+    if (mark)
+        arn = mark + 7;
     snprintf(name, 160, "%.*s", (int)strcspn(arn, ":"), arn);
     version = arn + strcspn(arn, ":");
     return *version ? version + 1 : version;
@@ -197,7 +210,9 @@ static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
 
     lii_layer_arn(api->engine, name, number, own);
     *is_own = strcmp(own, arn) == 0;
-    return *is_own ? lii_layer_version(api, name, number) : NULL;
+    if (*is_own)
+        return lii_layer_version(api, name, number);
+    return NULL;
 }
 
 /* ---- the layers of a function */
@@ -206,7 +221,8 @@ static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
  * --layer then supplies. */
 static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t *unzipped, li_error *err)
 {
-    const char *arn = lii_body_text(layer, "Arn").ptr, *region = li_engine_get_region(request->engine);
+    const char *arn = lii_body_text(layer, "Arn").ptr;
+    const char *region = li_engine_get_region(request->engine);
     cJSON *size = member(layer, "CodeSize");
     const cJSON *version;
     lii_arn parts;
@@ -234,7 +250,8 @@ static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t 
 li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_error *err)
 {
     const char *hash = lii_body_text(attributes, "CodeSha256").ptr;
-    cJSON *layers = member(attributes, "Layers"), *layer;
+    cJSON *layers = member(attributes, "Layers");
+    cJSON *layer;
     li_status status = LI_OK;
     uint64_t unzipped = 0;
 

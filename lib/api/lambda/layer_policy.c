@@ -52,8 +52,8 @@ static cJSON *statement_named(const layer_policy *p, const char *id)
 /* Replaces the policy by p->statements, with a new revision. After an error, the policy is unchanged. */
 static li_status store_policy(layer_policy *p, li_error *err)
 {
-    cJSON *old = cJSON_DetachItemFromObjectCaseSensitive(p->version, "Policy"),
-          *policy = cJSON_AddObjectToObject(p->version, "Policy");
+    cJSON *old = cJSON_DetachItemFromObjectCaseSensitive(p->version, "Policy");
+    cJSON *policy = cJSON_AddObjectToObject(p->version, "Policy");
     li_api *api = p->request->api;
     char revision[LI_ID_TEXT_SIZE];
     li_status status;
@@ -98,9 +98,12 @@ static li_status write_document(const layer_policy *p, const char *name, const c
 
 static cJSON *new_statement(const layer_policy *p)
 {
-    const char *principal = lii_body_text(p->body, "Principal").ptr,
-               *organization = lii_body_text(p->body, "OrganizationId").ptr;
-    char account[120], who[160] = "\"*\"", condition[120] = "", text[1000];
+    const char *principal = lii_body_text(p->body, "Principal").ptr;
+    const char *organization = lii_body_text(p->body, "OrganizationId").ptr;
+    char account[120];
+    char who[160] = "\"*\"";
+    char condition[120] = "";
+    char text[1000];
 
     snprintf(account, sizeof account, "arn:%s:iam::%.12s:root", li_engine_get_partition(p->request->engine), principal);
     if (principal[0] != '*')
@@ -141,7 +144,9 @@ static li_status add_statement(layer_policy *p, li_error *err)
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_POLICY_SIZE, id, LI_Z,
                         "The final policy size (%zu) is bigger than the limit (%d).", len, LAYER_POLICY_MAX);
     status = store_policy(p, err);
-    return status == LI_OK ? write_document(p, "Statement", statement, err) : status;
+    if (status != LI_OK)
+        return status;
+    return write_document(p, "Statement", statement, err);
 }
 
 static li_status no_policy(const layer_policy *p, li_error *err)
@@ -160,9 +165,10 @@ static li_status read_statements(layer_policy *p, li_error *err)
     document = cJSON_CreateObject();
     cJSON_AddStringToObject(document, "Version", "2012-10-17");
     cJSON_AddStringToObject(document, "Id", "default");
-    status = cJSON_AddItemReferenceToObject(document, "Statement", p->statements)
-                 ? write_document(p, "Policy", document, err)
-                 : lii_no_memory(err, "a policy");
+    if (cJSON_AddItemReferenceToObject(document, "Statement", p->statements))
+        status = write_document(p, "Policy", document, err);
+    else
+        status = lii_no_memory(err, "a policy");
     cJSON_Delete(document);
     return status;
 }
@@ -198,8 +204,10 @@ static void run_on_policy(lii_request *request, const cJSON *body, int32_t http,
     p.version = lii_layer_version(request->api, p.name, request->parts[1].ptr);
     policy = cJSON_GetObjectItemCaseSensitive(p.version, "Policy");
     p.revision = policy ? lii_body_text(policy, "RevisionId").ptr : "";
-    p.statements = policy ? cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(policy, "Statement"), 1)
-                          : cJSON_CreateArray();
+    if (policy)
+        p.statements = cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(policy, "Statement"), 1);
+    else
+        p.statements = cJSON_CreateArray();
     if (!p.version)
         status = lii_fail(&err, LI_E_NOT_FOUND, LI_DETAIL_NONE, p.arn, LI_Z, "Layer version %s does not exist.", p.arn);
     else

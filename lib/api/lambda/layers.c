@@ -70,7 +70,8 @@ static const lii_member members[] = { { "Description", LII_TEXT_MEMBER, 0, 0, 25
 
 static cJSON *new_version(cJSON *layers, const char *name)
 {
-    cJSON *layer = member(layers, name), *next;
+    cJSON *layer = member(layers, name);
+    cJSON *next;
     char number[24];
 
     if (!layer) {
@@ -165,9 +166,9 @@ static void publish_layer(lii_request *request)
 
 static int check_number(lii_request *request, const char *number)
 {
-    return number[0] && strtoll(number, NULL, 10) < 1
-               ? lii_reply_invalid(request, "Layer Version Cannot be less than 1")
-               : 0;
+    if (number[0] && strtoll(number, NULL, 10) < 1)
+        return lii_reply_invalid(request, "Layer Version Cannot be less than 1");
+    return 0;
 }
 
 static void reply_version(lii_request *request, const char *name, const char *number)
@@ -260,7 +261,8 @@ static const cJSON *before(const cJSON *versions, const cJSON *version, const la
 
 static void list_layer_versions(lii_request *request)
 {
-    const cJSON *versions, *version = NULL;
+    const cJSON *versions;
+    const cJSON *version = NULL;
     layer_filter filter;
     lii_page page;
     char name[160];
@@ -317,7 +319,9 @@ static void list_all(lii_request *request)
 /* GET of all, or with ?find=LayerVersion of the one that an ARN names. */
 static void list_layers(lii_request *request)
 {
-    char find[16] = "", arn[2100] = "", name[160];
+    char find[16] = "";
+    char arn[2100] = "";
+    char name[160];
     const char *number;
 
     if (lii_request_query(request, "find", find, sizeof find) != 1 || strcmp(find, "LayerVersion") != 0) {

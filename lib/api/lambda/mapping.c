@@ -45,7 +45,8 @@ static int is_function(const char *given, const char *wanted)
 /* A topic is told with the servers or the cluster that were asked for (ESM-11). */
 static void reply_exists(lii_request *request, const li_mapping_info *there, const char *source)
 {
-    const char *inside = strchr(source, '#'), *name = strstr(there->function, "function:");
+    const char *inside = strchr(source, '#');
+    const char *name = strstr(there->function, "function:");
     int len = (int)strcspn(source, "#");
 
     if (lii_is_queue_arn(li_z(source))) {
@@ -297,12 +298,16 @@ static void update_mapping(lii_request *request)
         no_such_mapping(request);
     } else if (lii_properties_read(request, body, &x) == 0) {
         function = lii_body_text(body, "FunctionName");
-        x.spec.function = function.ptr ? function : x.spec.function;
+        if (function.ptr)
+            x.spec.function = function;
         if (x.enabled != 0 && runs_too_long(request, &x.spec)) /* it can always be stopped */
             goto done;
-        state = x.enabled < 0 || (x.enabled != 0) == (info.state[0] == 'E') ? "Updating"
-                : x.enabled                                                 ? "Enabling"
-                                                                            : "Disabling";
+        if (x.enabled < 0 || (x.enabled != 0) == (info.state[0] == 'E'))
+            state = "Updating";
+        else if (x.enabled)
+            state = "Enabling";
+        else
+            state = "Disabling";
         status = change(request, body, &x, &err);
         if (status != LI_OK)
             reply_wrong(request, status, &err, &x.spec);
@@ -348,7 +353,8 @@ static void list_one(void *user, const li_mapping_info *info)
 static void list_mappings(lii_request *request)
 {
     long max = lii_request_page(request, 10000, PAGE);
-    char marker[64] = "", *end;
+    char marker[64] = "";
+    char *end;
     listing l;
 
     if (max < 0)

@@ -32,7 +32,8 @@ static void forget_locked(struct lii_mapping_changes *all, uint64_t now_ms)
             lii_table_remove(&all->by_uuid, c->uuid, strlen(c->uuid));
         lii_free(&lii_malloc_allocator, c);
     }
-    all->last = all->first ? all->last : NULL;
+    if (!all->first)
+        all->last = NULL;
 }
 
 static lii_mapping_change *find_locked(li_api *api, const char *uuid)
@@ -44,7 +45,9 @@ static lii_mapping_change *find_locked(li_api *api, const char *uuid)
         return NULL;
     forget_locked(api->mapping_changes, now_ms);
     c = lii_table_get(&api->mapping_changes->by_uuid, uuid, strlen(uuid));
-    return c && c->end_ms > now_ms ? c : NULL;
+    if (c && c->end_ms > now_ms)
+        return c;
+    return NULL;
 }
 
 /* When out of memory, the change is over at once. */

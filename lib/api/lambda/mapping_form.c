@@ -48,7 +48,8 @@ int lii_form_name(lii_request *request, const cJSON *value, const char *shown, c
 {
     const char *text = cJSON_GetStringValue(value);
     char all[500] = "";
-    size_t i, len = 0;
+    size_t i;
+    size_t len = 0;
 
     for (i = 0; names[i]; i++) {
         if (text && strcmp(text, names[i]) == 0)
@@ -113,9 +114,9 @@ static int check_arns(lii_request *request, const cJSON *body)
         return lii_reply_invalid(
             request, "The Destination of OnFailure must be the ARN of a standard queue, a topic or a bucket, or "
                      "kafka://TOPIC.");
-    return key && key[0] && !begins_with(key, "arn:")
-               ? lii_reply_invalid(request, "KMSKeyArn must be the ARN of a KMS key.")
-               : 0;
+    if (key && key[0] && !begins_with(key, "arn:"))
+        return lii_reply_invalid(request, "KMSKeyArn must be the ARN of a KMS key.");
+    return 0;
 }
 
 int lii_form_check(lii_request *request, const cJSON *body)

@@ -88,8 +88,9 @@ static void write_on_failure(lii_json_writer *w, lii_json_value on_failure)
 static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value result, int has_all)
 {
     static const char *const positions[] = { "", "LATEST", "TRIM_HORIZON", "AT_TIMESTAMP" };
-    int64_t position = number_of(more, "position"), attempts = number_of(more, "max_attempts"),
-            age_ms = number_of(more, "max_age_ms");
+    int64_t position = number_of(more, "position");
+    int64_t attempts = number_of(more, "max_attempts");
+    int64_t age_ms = number_of(more, "max_age_ms");
     lii_json_value on_failure = lii_json_get(more, "on_failure", LI_Z);
     int is_halving = number_of(more, "is_halving") != 0;
     char text[40];
@@ -147,16 +148,18 @@ static lii_json_value properties_of(lii_json_value all)
 {
     lii_json_value properties = lii_json_get(all, "properties", LI_Z);
 
-    return properties.type == LII_JSON_OBJECT ? properties
-                                              : lii_json_get(lii_json_get(all, "more", LI_Z), "properties", LI_Z);
+    if (properties.type == LII_JSON_OBJECT)
+        return properties;
+    return lii_json_get(lii_json_get(all, "more", LI_Z), "properties", LI_Z);
 }
 
 static void write_mapping(void *user, const char *settings, size_t len)
 {
     const writing *x = user;
     const li_mapping_info *m = x->info;
-    lii_json_value all = lii_json_root(settings, len), more = lii_json_get(all, "more", LI_Z),
-                   filters = lii_json_get(all, "filters", LI_Z);
+    lii_json_value all = lii_json_root(settings, len);
+    lii_json_value more = lii_json_get(all, "more", LI_Z);
+    lii_json_value filters = lii_json_get(all, "filters", LI_Z);
     int is_stream = more.type == LII_JSON_OBJECT && !lii_is_queue_arn(li_z(m->source_arn));
     char kind = lii_source_kind(li_z(m->source_arn));
     int has_all = kind && strchr("QKD", kind) != NULL;
@@ -213,7 +216,9 @@ li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char
     writing x = { w, engine, &info, state, is_listed };
     li_status status = li_mapping_describe(engine, uuid, LI_Z, &info);
 
-    return status == LI_OK ? li_mapping_settings(engine, uuid, LI_Z, write_mapping, &x) : status;
+    if (status != LI_OK)
+        return status;
+    return li_mapping_settings(engine, uuid, LI_Z, write_mapping, &x);
 }
 
 /* ---- a body */
@@ -221,7 +226,8 @@ li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char
 /* {"Filters":[{"Pattern":"…"}]} is a list of texts; without any there are none. */
 static int read_filters(lii_request *request, const cJSON *body, lii_properties *x)
 {
-    const cJSON *criteria = cJSON_GetObjectItemCaseSensitive(body, "FilterCriteria"), *filter;
+    const cJSON *criteria = cJSON_GetObjectItemCaseSensitive(body, "FilterCriteria");
+    const cJSON *filter;
     lii_json_writer w;
 
     if (!cJSON_IsObject(criteria))
@@ -238,7 +244,10 @@ static int read_filters(lii_request *request, const cJSON *body, lii_properties 
         lii_json_string(&w, pattern, LI_Z);
     }
     lii_json_close(&w, ']');
-    x->spec.filters = x->filters.len > 2 ? lii_slice(x->filters.data, x->filters.len) : lii_slice(NULL, 0);
+    if (x->filters.len > 2)
+        x->spec.filters = lii_slice(x->filters.data, x->filters.len);
+    else
+        x->spec.filters = lii_slice(NULL, 0);
     return 0;
 }
 
@@ -262,10 +271,14 @@ static int read_position(lii_request *request, const cJSON *body, li_mapping_spe
         s->position_ms = time->valuedouble < SECONDS_MOST ? (uint64_t)(time->valuedouble * 1000) : UINT64_MAX;
     if (!position)
         return 0;
-    s->position = strcmp(position, "LATEST") == 0         ? LI_POSITION_LATEST
-                  : strcmp(position, "TRIM_HORIZON") == 0 ? LI_POSITION_TRIM_HORIZON
-                  : strcmp(position, "AT_TIMESTAMP") == 0 ? LI_POSITION_TIME
-                                                          : 0;
+    if (strcmp(position, "LATEST") == 0)
+        s->position = LI_POSITION_LATEST;
+    else if (strcmp(position, "TRIM_HORIZON") == 0)
+        s->position = LI_POSITION_TRIM_HORIZON;
+    else if (strcmp(position, "AT_TIMESTAMP") == 0)
+        s->position = LI_POSITION_TIME;
+    else
+        s->position = 0;
     if (s->position == LI_POSITION_TIME && s->position_ms == 0 && lii_source_kind(s->source_arn) != 'D')
         return lii_reply_invalid(
             request, "When the starting position is 'AT_TIMESTAMP', a starting position timestamp must be provided.");
@@ -278,7 +291,8 @@ static int read_position(lii_request *request, const cJSON *body, li_mapping_spe
 
 static int read_destination(lii_request *request, const cJSON *body, lii_properties *x)
 {
-    const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "DestinationConfig"), *on_failure;
+    const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "DestinationConfig");
+    const cJSON *on_failure;
     const char *destination;
 
     if (!cJSON_IsObject(config))
@@ -289,7 +303,10 @@ static int read_destination(lii_request *request, const cJSON *body, lii_propert
                                  "Unsupported DestinationConfig parameter for given event source mapping type.");
     on_failure = cJSON_GetObjectItemCaseSensitive(config, "OnFailure");
     destination = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(on_failure, "Destination"));
-    x->spec.on_failure = destination && destination[0] ? li_z(destination) : lii_slice(NULL, 0);
+    if (destination && destination[0])
+        x->spec.on_failure = li_z(destination);
+    else
+        x->spec.on_failure = lii_slice(NULL, 0);
     return 0;
 }
 
@@ -301,19 +318,24 @@ static int read_numbers(lii_request *request, const cJSON *body, li_mapping_spec
 
     if ((got = lii_body_number(request, body, "BatchSize", 1, 10000, &n)) < 0)
         return -1;
-    s->batch_size = got ? (uint32_t)n : s->batch_size;
+    if (got)
+        s->batch_size = (uint32_t)n;
     if ((got = lii_body_number(request, body, "MaximumBatchingWindowInSeconds", 0, 300, &n)) < 0)
         return -1;
-    s->window_ms = got ? (uint64_t)n * 1000 : s->window_ms;
+    if (got)
+        s->window_ms = (uint64_t)n * 1000;
     if ((got = lii_body_number(request, body, "ParallelizationFactor", 1, 10, &n)) < 0)
         return -1;
-    s->parallel = got ? (uint32_t)n : s->parallel;
+    if (got)
+        s->parallel = (uint32_t)n;
     if ((got = lii_body_number(request, body, "MaximumRetryAttempts", -1, 10000, &n)) < 0)
         return -1;
-    s->max_attempts = got ? (uint32_t)(n + 1) : s->max_attempts;
+    if (got)
+        s->max_attempts = (uint32_t)(n + 1);
     if ((got = lii_body_number(request, body, "MaximumRecordAgeInSeconds", -1, 604800, &n)) < 0)
         return -1;
-    s->max_age_ms = got ? (n < 0 ? 0 : n == 0 ? 1 : (uint64_t)n * 1000) : s->max_age_ms;
+    if (got)
+        s->max_age_ms = (n < 0 ? 0 : n == 0 ? 1 : (uint64_t)n * 1000);
     if (!cJSON_IsObject(scaling))
         return 0;
     if ((got = lii_body_number(request, scaling, "MaximumConcurrency", 2, 1000, &n)) < 0)
@@ -326,7 +348,9 @@ static int read_bool(const cJSON *body, const char *key, int otherwise)
 {
     const cJSON *value = cJSON_GetObjectItemCaseSensitive(body, key);
 
-    return cJSON_IsBool(value) ? cJSON_IsTrue(value) : otherwise;
+    if (!cJSON_IsBool(value))
+        return otherwise;
+    return cJSON_IsTrue(value);
 }
 
 /* Of an update one may be in the body, and the other what the mapping has (ESM-39). */
@@ -353,11 +377,11 @@ int lii_properties_read(lii_request *request, const cJSON *body, lii_properties 
         return -1;
     if (cJSON_IsNumber(cJSON_GetObjectItemCaseSensitive(body, "TumblingWindowInSeconds")))
         x->spec.tumbling_ms = (uint64_t)tumbling * 1000;
-    return read_destination(request, body, x) != 0 || lii_source_read(request, body, x) != 0 ||
-                   read_numbers(request, body, &x->spec) != 0 || read_filters(request, body, x) != 0 ||
-                   read_position(request, body, &x->spec) != 0 || check_scaling(request, &x->spec) != 0
-               ? -1
-               : 0;
+    if (read_destination(request, body, x) != 0 || lii_source_read(request, body, x) != 0 ||
+        read_numbers(request, body, &x->spec) != 0 || read_filters(request, body, x) != 0 ||
+        read_position(request, body, &x->spec) != 0 || check_scaling(request, &x->spec) != 0)
+        return -1;
+    return 0;
 }
 
 /* ---- what a mapping has */

@@ -99,14 +99,17 @@ static int check_members(lii_request *request, const cJSON *body, char kind, int
 
 static const char *only(const cJSON *list)
 {
-    return cJSON_GetArraySize(list) == 1 ? cJSON_GetStringValue(cJSON_GetArrayItem(list, 0)) : NULL;
+    if (cJSON_GetArraySize(list) != 1)
+        return NULL;
+    return cJSON_GetStringValue(cJSON_GetArrayItem(list, 0));
 }
 
 /* Whoever has to log in says with what. Brokers and databases have a user and a password, and RabbitMQ a virtual host,
  * which no update changes (ESM-12, 41, 133, 164). */
 static int check_access(lii_request *request, const cJSON *body, char kind, int is_update)
 {
-    const cJSON *list = cJSON_GetObjectItemCaseSensitive(body, "SourceAccessConfigurations"), *each;
+    const cJSON *list = cJSON_GetObjectItemCaseSensitive(body, "SourceAccessConfigurations");
+    const cJSON *each;
     char text[80];
 
     if (is_update && (!list || cJSON_IsNull(list)))
@@ -130,7 +133,8 @@ static int check_access(lii_request *request, const cJSON *body, char kind, int 
 
 static int add_servers(lii_request *request, const cJSON *body, lii_buf *name)
 {
-    const cJSON *self = cJSON_GetObjectItemCaseSensitive(body, "SelfManagedEventSource"), *server;
+    const cJSON *self = cJSON_GetObjectItemCaseSensitive(body, "SelfManagedEventSource");
+    const cJSON *server;
     const cJSON *servers = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(self, "Endpoints"),
                                                             "KAFKA_BOOTSTRAP_SERVERS");
 
@@ -186,7 +190,9 @@ static int name_source(lii_request *request, const cJSON *body, lii_properties *
         lii_buf_addf(&x->name, "#%s%s%s", inside, collection ? "." : "", collection ? collection : "");
     lii_buf_add_byte(&x->name, '\0');
     x->spec.source_arn = lii_slice(x->name.data, x->name.len - 1);
-    return x->name.status == LI_OK ? 0 : (lii_reply_status(request, LI_E_NOMEM, NULL), -1);
+    if (x->name.status == LI_OK)
+        return 0;
+    return (lii_reply_status(request, LI_E_NOMEM, NULL), -1);
 }
 
 /* ---- what is the source's own */
@@ -194,7 +200,9 @@ static int name_source(lii_request *request, const cJSON *body, lii_properties *
 static int check_pollers(lii_request *request, const cJSON *body, int is_queue)
 {
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "ProvisionedPollerConfig");
-    int64_t fewest = is_queue ? 2 : 1, least = fewest, most = 200;
+    int64_t fewest = is_queue ? 2 : 1;
+    int64_t least = fewest;
+    int64_t most = 200;
 
     if (is_neutral(config))
         return 0;
@@ -205,7 +213,9 @@ static int check_pollers(lii_request *request, const cJSON *body, int is_queue)
     if (lii_body_number(request, config, "MinimumPollers", fewest, 200, &least) < 0 ||
         lii_body_number(request, config, "MaximumPollers", fewest, is_queue ? 10000 : 2000, &most) < 0)
         return -1;
-    return least <= most ? 0 : lii_reply_invalid(request, "MinimumPollers must not be greater than MaximumPollers.");
+    if (least <= most)
+        return 0;
+    return lii_reply_invalid(request, "MinimumPollers must not be greater than MaximumPollers.");
 }
 
 /* Of a change stream an update changes FullDocument alone (ESM-41). */
@@ -230,8 +240,8 @@ static int change_document(lii_request *request, const cJSON *body, cJSON *kept)
  * alone (ESM-243). */
 static int check_metrics(lii_request *request, const cJSON *kept, char kind)
 {
-    int is_kafka = kind == 'M' || kind == 'S',
-        has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
+    int is_kafka = kind == 'M' || kind == 'S';
+    int has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
     const cJSON *metric;
 
     cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics")) if (
@@ -249,7 +259,8 @@ static int check_metrics(lii_request *request, const cJSON *kept, char kind)
  * 207). */
 static int check_destination(lii_request *request, const li_mapping_spec *s, char kind)
 {
-    const char *target = s->on_failure.ptr, *topic = s->source_arn.ptr ? strchr(s->source_arn.ptr, '#') : NULL;
+    const char *target = s->on_failure.ptr;
+    const char *topic = s->source_arn.ptr ? strchr(s->source_arn.ptr, '#') : NULL;
 
     if (!target)
         return 0;
@@ -260,9 +271,9 @@ static int check_destination(lii_request *request, const li_mapping_spec *s, cha
         return 0;
     if (kind != 'M' && kind != 'S')
         return lii_reply_invalid(request, "A Kafka topic can only be the Destination of a Kafka event source.");
-    return topic && strcmp(target + 8, topic + 1) == 0
-               ? lii_reply_invalid(request, "The Destination must not be the source topic.")
-               : 0;
+    if (topic && strcmp(target + 8, topic + 1) == 0)
+        return lii_reply_invalid(request, "The Destination must not be the source topic.");
+    return 0;
 }
 
 /* An update names only what it changes of the access to a broker. */
@@ -353,7 +364,8 @@ int lii_source_read(lii_request *request, const cJSON *body, lii_properties *x)
 static void write_group(lii_json_writer *w, const char *uuid, char kind, lii_json_value properties)
 {
     const char *name = kind == 'M' ? "AmazonManagedKafkaEventSourceConfig" : "SelfManagedKafkaEventSourceConfig";
-    lii_json_value config = lii_json_get(properties, name, LI_Z), key, value;
+    lii_json_value config = lii_json_get(properties, name, LI_Z);
+    lii_json_value key, value;
     int has_group = lii_json_get(config, "ConsumerGroupId", LI_Z).type == LII_JSON_STRING;
     size_t at = 0;
 
@@ -370,7 +382,8 @@ static void write_group(lii_json_writer *w, const char *uuid, char kind, lii_jso
 
 void lii_source_write(lii_json_writer *w, const li_mapping_info *mapping, lii_json_value properties)
 {
-    const char *name = mapping->source_arn, *inside = strchr(name, '#');
+    const char *name = mapping->source_arn;
+    const char *inside = strchr(name, '#');
     char kind = lii_source_kind(li_z(name));
     lii_json_value key, value;
     size_t at = 0;

@@ -17,7 +17,9 @@ static cJSON *tags_of(li_engine *engine, const char *uuid)
     cJSON *tags = NULL;
 
     li_mapping_get_annotations(engine, uuid, LI_Z, parse, &tags);
-    return tags ? tags : cJSON_CreateObject();
+    if (tags)
+        return tags;
+    return cJSON_CreateObject();
 }
 
 static li_status keep(li_engine *engine, const char *uuid, const cJSON *tags, const cJSON *given, li_error *err)
@@ -67,7 +69,8 @@ li_status lii_mapping_tag(li_engine *engine, const char *uuid, const cJSON *give
 const char *lii_mapping_of_arn(lii_request *request, int *is_answered)
 {
     static const char mark[] = ":event-source-mapping:";
-    const char *arn = request->parts[0].ptr, *uuid = strstr(arn, mark);
+    const char *arn = request->parts[0].ptr;
+    const char *uuid = strstr(arn, mark);
     li_mapping_info info = { .size = sizeof info };
 
     *is_answered = 0;

@@ -62,8 +62,9 @@ static const struct parameter {
 
 static int is_parameter_of(const struct parameter *p, const lii_route *route)
 {
-    return p->operations[0] == '/' ? strstr(route->path, p->operations) != NULL
-                                   : lii_word_place(p->operations, ' ', lii_slice(route->operation, LI_Z)) >= 0;
+    if (p->operations[0] == '/')
+        return strstr(route->path, p->operations) != NULL;
+    return lii_word_place(p->operations, ' ', lii_slice(route->operation, LI_Z)) >= 0;
 }
 
 int lii_model_check_parameters(lii_request *request, const lii_route *route)
@@ -72,7 +73,8 @@ int lii_model_check_parameters(lii_request *request, const lii_route *route)
     const struct parameter *p;
     char text[2100];
     cJSON *given;
-    int result, n = 0;
+    int result;
+    int n = 0;
 
     /* Invocations and durable executions check their own, without allocating. */
     if (route->path[1] != '2' || strncmp(route->operation, "Invoke", 6) == 0 || strstr(route->operation, "Durable"))

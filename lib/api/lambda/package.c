@@ -28,7 +28,8 @@ typedef struct source {
 
 static voidpf open_source(voidpf user, const void *name, int mode)
 {
-    (void)name, (void)mode;
+    (void)name;
+    (void)mode;
     return user;
 }
 
@@ -63,7 +64,8 @@ static long seek_source(voidpf user, voidpf stream, ZPOS64_T offset, int origin)
 
 static int end_source(voidpf user, voidpf stream)
 {
-    (void)user, (void)stream;
+    (void)user;
+    (void)stream;
     return 0;
 }
 
@@ -87,7 +89,8 @@ typedef struct listing {
  * slash. */
 static const char *read_name(const char *name, const unz_file_info64 *info, char path[NAME])
 {
-    size_t len = 0, n;
+    size_t len = 0;
+    size_t n;
 
     if (info->size_filename >= NAME)
         return "the entry name is too long";
@@ -113,7 +116,8 @@ static const char *read_name(const char *name, const unz_file_info64 *info, char
 /* Note a path, and the folders that it needs. */
 static const char *list(listing *seen, const char *path, mode_t mode)
 {
-    size_t before = seen->files.table.count, len = strlen(path);
+    size_t before = seen->files.table.count;
+    size_t len = strlen(path);
     const char *slash;
 
     for (slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/'))
@@ -121,7 +125,9 @@ static const char *list(listing *seen, const char *path, mode_t mode)
             return "out of memory for the entry names";
     if (!lii_intern_text(S_ISDIR(mode) ? &seen->folders : &seen->files, path, len))
         return "out of memory for the entry names";
-    return !S_ISDIR(mode) && seen->files.table.count == before ? "duplicate entry" : NULL;
+    if (!S_ISDIR(mode) && seen->files.table.count == before)
+        return "duplicate entry";
+    return NULL;
 }
 
 static const char *find_file_as_folder(const listing *seen)
@@ -167,8 +173,9 @@ static mode_t mode_of(const unz_file_info64 *info, const char *name)
 
 static const char *why_not(int failed)
 {
-    return failed == EEXIST || failed == ENOTDIR || failed == EISDIR ? "a file and a folder have the same name"
-                                                                     : strerror(failed);
+    if (failed == EEXIST || failed == ENOTDIR || failed == EISDIR)
+        return "a file and a folder have the same name";
+    return strerror(failed);
 }
 
 /* Unpack a file. Its checksum is looked at when as many bytes have come as its head promises (size): whether they do is
@@ -178,7 +185,8 @@ static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_
 {
     char piece[PIECE];
     uint64_t at = 0;
-    int n = unzOpenCurrentFile(zip), failed = 0;
+    int n = unzOpenCurrentFile(zip);
+    int failed = 0;
 
     if (n != UNZ_OK)
         return "the entry is damaged or uses an unsupported compression method";
@@ -196,15 +204,21 @@ static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_
     }
     if ((unzCloseCurrentFile(zip) != UNZ_OK || at != size) && n == 0)
         n = -1;
-    return failed ? why_not(failed) : n < 0 ? "damaged" : NULL;
+    if (failed)
+        return why_not(failed);
+    if (n < 0)
+        return "damaged";
+    return NULL;
 }
 
 static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *sink, li_error *err)
 {
     unz_file_info64 info;
-    char name[NAME] = "", path[NAME];
+    char name[NAME] = "";
+    char path[NAME];
     uint64_t total = 0;
-    int got = unzGoToFirstFile(zip), n;
+    int got = unzGoToFirstFile(zip);
+    int n;
     const char *why;
 
     for (n = 0; got == UNZ_OK; got = unzGoToNextFile(zip)) {
@@ -227,7 +241,9 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
     why = find_file_as_folder(seen);
     if (why)
         return bad(err, why, "a file and a folder have the same name");
-    return n > 0 && got == UNZ_END_OF_LIST_OF_FILE ? LI_OK : bad(err, "", "damaged");
+    if (n > 0 && got == UNZ_END_OF_LIST_OF_FILE)
+        return LI_OK;
+    return bad(err, "", "damaged");
 }
 
 li_status lii_package_read(const char *data, size_t len, const lii_package_sink *sink, li_error *err)
@@ -284,7 +300,9 @@ static void hash_package(const char *zip, size_t len, uint8_t hash[LII_SHA256_SI
 
 li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *sink, li_error *err)
 {
-    (void)zip, (void)len, (void)sink;
+    (void)zip;
+    (void)len;
+    (void)sink;
     return lii_fail(
         err, LI_E_NOTSUP, LI_DETAIL_NONE, "zipFile", LI_Z,
         "This server does not accept code uploads: liblambdainvoke-api was built without minizip or nettle");
@@ -292,7 +310,8 @@ li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *
 
 uint64_t lii_package_unzipped_size(const char *zip, size_t len)
 {
-    (void)zip, (void)len;
+    (void)zip;
+    (void)len;
     return 0;
 }
 

@@ -45,7 +45,8 @@ static void reply_policy(lii_request *request, int32_t http, li_status status, l
 
 static void put_resource_policy(lii_request *request)
 {
-    li_slice arn = request->parts[0], policy, revision;
+    li_slice arn = request->parts[0];
+    li_slice policy, revision;
     li_error err = LI_ERROR_INIT;
     li_status status;
     cJSON *body;

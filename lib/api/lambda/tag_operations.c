@@ -79,8 +79,10 @@ static void tag_resource(lii_request *request)
                         "An error occurred and the request cannot be processed.");
     } else {
         pthread_mutex_lock(&request->api->changing);
-        status = uuid ? lii_mapping_tag(request->engine, uuid, tags, &err)
-                      : lii_tags_set(request->engine, lii_slice(info.name, LI_Z), tags, &err);
+        if (uuid)
+            status = lii_mapping_tag(request->engine, uuid, tags, &err);
+        else
+            status = lii_tags_set(request->engine, lii_slice(info.name, LI_Z), tags, &err);
         pthread_mutex_unlock(&request->api->changing);
         lii_reply_result(request, 204, status, &err);
     }

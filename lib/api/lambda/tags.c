@@ -47,7 +47,9 @@ cJSON *lii_tags_in(cJSON *annotations)
 {
     cJSON *tags = cJSON_GetObjectItemCaseSensitive(annotations, "Tags");
 
-    return tags ? tags : cJSON_AddObjectToObject(annotations, "Tags");
+    if (tags)
+        return tags;
+    return cJSON_AddObjectToObject(annotations, "Tags");
 }
 
 li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
@@ -57,14 +59,15 @@ li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
     cJSON_ArrayForEach(one, given) if (strncasecmp(one->string, "aws:", 4) == 0) return lii_fail(
         err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
         "aws: prefixed tag key names are not allowed for external use.");
-    return cJSON_GetArraySize(tags) <= TAGS_MAX ? LI_OK
-                                                : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
-                                                           "Number of tags exceeds resource tag limit.");
+    if (cJSON_GetArraySize(tags) <= TAGS_MAX)
+        return LI_OK;
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z, "Number of tags exceeds resource tag limit.");
 }
 
 li_status lii_tags_set(li_engine *engine, li_slice function, const cJSON *given, li_error *err)
 {
-    cJSON *annotations = lii_annotations_get(engine, function, err), *tags = lii_tags_in(annotations);
+    cJSON *annotations = lii_annotations_get(engine, function, err);
+    cJSON *tags = lii_tags_in(annotations);
     const cJSON *one;
 
     if (!annotations)

@@ -28,7 +28,8 @@ static const char *const management = "RuntimeManagement";
 static void reply_management(lii_request *request, const li_function_info *info, const cJSON *config)
 {
     const char *qualifier = lii_request_qualifier(request);
-    li_slice arn = lii_body_text(config, "RuntimeVersionArn"), on = lii_body_text(config, "UpdateRuntimeOn");
+    li_slice arn = lii_body_text(config, "RuntimeVersionArn");
+    li_slice on = lii_body_text(config, "UpdateRuntimeOn");
     lii_json_writer w;
 
     lii_json_begin(&w, &request->out);
@@ -68,7 +69,8 @@ static const lii_member management_members[] = {
 
 static li_status set_management(lii_request *request, const li_function_info *info, const cJSON *config, li_error *err)
 {
-    cJSON *all = lii_annotations_get(request->engine, lii_slice(info->name, LI_Z), err), *by_qualifier;
+    cJSON *all = lii_annotations_get(request->engine, lii_slice(info->name, LI_Z), err);
+    cJSON *by_qualifier;
 
     if (!all)
         return err->status;

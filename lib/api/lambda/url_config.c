@@ -126,7 +126,9 @@ static cJSON *urls_in(cJSON *annotations)
 {
     cJSON *urls = cJSON_GetObjectItemCaseSensitive(annotations, "Urls");
 
-    return urls ? urls : cJSON_AddObjectToObject(annotations, "Urls");
+    if (urls)
+        return urls;
+    return cJSON_AddObjectToObject(annotations, "Urls");
 }
 
 /* ---- changing */
@@ -169,7 +171,8 @@ static void make_id(li_api *api, char id[LII_URL_ID + 1])
 static cJSON *config_to_change(lii_request *request, cJSON *annotations, const li_function_info *f,
                                const char *qualifier, const char *now, int is_new, li_error *err)
 {
-    cJSON *urls = urls_in(annotations), *config = cJSON_GetObjectItemCaseSensitive(urls, qualifier);
+    cJSON *urls = urls_in(annotations);
+    cJSON *config = cJSON_GetObjectItemCaseSensitive(urls, qualifier);
     char id[LII_URL_ID + 1];
 
     if (!is_new && !config)
@@ -198,7 +201,8 @@ static cJSON *config_to_change(lii_request *request, cJSON *annotations, const l
 static li_status change(lii_request *request, const li_function_info *f, const char *qualifier, const cJSON *body,
                         int is_new, li_error *err)
 {
-    cJSON *annotations = lii_annotations_get(request->engine, lii_slice(f->name, LI_Z), err), *config;
+    cJSON *annotations = lii_annotations_get(request->engine, lii_slice(f->name, LI_Z), err);
+    cJSON *config;
     char now[LII_TIME_SIZE];
     lii_json_writer w;
 

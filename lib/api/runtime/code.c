@@ -6,5 +6,7 @@
 
 li_status li_code_unpack(const char *zip, size_t len, const char *folder, li_error *err)
 {
-    return zip && folder ? lii_unpack(folder, zip, len, err) : lii_is_null(err, "zip or folder");
+    if (zip && folder)
+        return lii_unpack(folder, zip, len, err);
+    return lii_is_null(err, "zip or folder");
 }

@@ -21,7 +21,8 @@ static void add(lii_buf *texts, const char *value, size_t len)
 /* With a blank for each line break, which would end the header: JSON means the same. */
 static void add_context(lii_buf *texts, const char *json, size_t len)
 {
-    size_t from = texts->len, i;
+    size_t from = texts->len;
+    size_t i;
 
     add(texts, json, len);
     for (i = from; texts->status == LI_OK && i + 1 < texts->len; i++)

@@ -25,7 +25,8 @@ lii_extensions *lii_extensions_get_locked(li_runtime *runtime)
 
 lii_extension *lii_extension_add_locked(lii_extensions *all, li_slice name)
 {
-    lii_extension *extension = lii_calloc(&lii_malloc_allocator, 1, sizeof *extension), **link = &all->first;
+    lii_extension *extension = lii_calloc(&lii_malloc_allocator, 1, sizeof *extension);
+    lii_extension **link = &all->first;
 
     if (!extension)
         return NULL;
@@ -197,7 +198,8 @@ static int have_registered_locked(const lii_extensions *all)
 
 void lii_extensions_flush(li_runtime *runtime)
 {
-    li_runtime_request *request = NULL, *next;
+    li_runtime_request *request = NULL;
+    li_runtime_request *next;
     lii_extensions *all;
     int is_registered = 0;
 

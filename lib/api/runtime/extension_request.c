@@ -82,7 +82,9 @@ static void refuse_extension_state(li_runtime_request *request, const char *why)
 /* Returns 0 after refusing the request. */
 static int read_events(li_runtime_request *request, lii_extension *wishes)
 {
-    lii_json_value body = body_of(request), events = lii_json_get(body, "events", LI_Z), key, event;
+    lii_json_value body = body_of(request);
+    lii_json_value events = lii_json_get(body, "events", LI_Z);
+    lii_json_value key, event;
     size_t at = 0;
 
     if (body.type != LII_JSON_OBJECT ||
@@ -128,7 +130,8 @@ static void register_locked(li_runtime_request *request, const char *name, const
 {
     li_runtime *runtime = request->runtime;
     lii_extensions *all = lii_extensions_get_locked(runtime);
-    lii_extension wishes = { .next = NULL }, *extension = all ? all->first : NULL;
+    lii_extension wishes = { .next = NULL };
+    lii_extension *extension = all ? all->first : NULL;
 
     while (extension && strcmp(extension->name, name) != 0)
         extension = extension->next;
@@ -207,7 +210,9 @@ static void report_error_unlock(li_runtime_request *request, lii_extension *exte
 {
     lii_json_value given = lii_json_get(body_of(request), "errorMessage", LI_Z);
     int is_init = request->extension_route == INIT_ERROR;
-    char type[128], text[200] = "", message[LII_EXTENSION_NAME + 300];
+    char type[128];
+    char text[200] = "";
+    char message[LII_EXTENSION_NAME + 300];
 
     if (!given_type[0])
         lii_ask_refuse(request, 403, "Extension.MissingHeader", "Lambda-Extension-Function-Error-Type not found");
@@ -233,7 +238,8 @@ static void report_error_unlock(li_runtime_request *request, lii_extension *exte
 static void subscribe_unlock(li_runtime_request *request, const lii_extension *extension)
 {
     const li_extension_options *o = &request->runtime->extensions->options;
-    int is_logs = request->extension_route == LOGS, is_open = request->runtime->init != NULL;
+    int is_logs = request->extension_route == LOGS;
+    int is_open = request->runtime->init != NULL;
     lii_json_value body = body_of(request);
     li_error err = LI_ERROR_INIT;
 
@@ -256,8 +262,8 @@ static void subscribe_unlock(li_runtime_request *request, const lii_extension *e
 void lii_extension_end(li_runtime_request *request)
 {
     li_runtime *runtime = request->runtime;
-    const char *sender = request->texts.status == LI_OK ? request->texts.data : "\0",
-               *detail = sender + strlen(sender) + 1;
+    const char *sender = request->texts.status == LI_OK ? request->texts.data : "\0";
+    const char *detail = sender + strlen(sender) + 1;
     lii_extension *extension = NULL;
 
     li_runtime_retain(runtime);

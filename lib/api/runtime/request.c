@@ -45,9 +45,11 @@ static int32_t read_path(li_slice path, const char **method, li_slice *id)
     end = memchr(path.ptr, '/', path.len);
     *id = lii_slice(path.ptr, end ? (size_t)(end - path.ptr) : path.len);
     path = lii_slice(path.ptr + id->len, path.len - id->len);
-    return lii_slice_is(path, "/response") ? LII_ASKS_RESPONSE
-           : lii_slice_is(path, "/error")  ? LII_ASKS_ERROR
-                                           : LII_ASKS_REFUSED;
+    if (lii_slice_is(path, "/response"))
+        return LII_ASKS_RESPONSE;
+    if (lii_slice_is(path, "/error"))
+        return LII_ASKS_ERROR;
+    return LII_ASKS_REFUSED;
 }
 
 /* The state may not change so. */
@@ -119,9 +121,11 @@ static int is_streamed(const li_api_request *head, li_slice mode, li_slice type)
 
 static void read_head(li_runtime_request *request, const li_api_request *head)
 {
-    li_slice method = lii_measured(head->method), id = { NULL, 0 };
+    li_slice method = lii_measured(head->method);
+    li_slice id = { NULL, 0 };
     li_slice mode = lii_ask_header(head->headers, head->n_headers, "Lambda-Runtime-Function-Response-Mode");
-    li_slice type = lii_ask_header(head->headers, head->n_headers, "Content-Type"), path = lii_measured(head->target);
+    li_slice type = lii_ask_header(head->headers, head->n_headers, "Content-Type");
+    li_slice path = lii_measured(head->target);
     li_slice host = lii_ask_header(head->headers, head->n_headers, "Host");
     const char *query = memchr(path.ptr, '?', path.len);
     int64_t limit = 0;
@@ -251,7 +255,8 @@ static void release_body(void *user, char *data)
  * did. error_type is for telemetry, and is NULL after a success. */
 static li_invocation *take(li_runtime_request *request, const char *error_type)
 {
-    li_runtime *runtime = request->runtime, *host = runtime->host ? runtime->host : runtime;
+    li_runtime *runtime = request->runtime;
+    li_runtime *host = runtime->host ? runtime->host : runtime;
     li_invocation *inv = NULL;
     int is_late;
 

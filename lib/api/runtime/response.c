@@ -9,7 +9,8 @@
 
 li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name)
 {
-    size_t i, len = strlen(name);
+    size_t i;
+    size_t len = strlen(name);
 
     for (i = 0; i < n; i++)
         if (lii_measured(headers[i].name).len == len && strncasecmp(headers[i].name.ptr, name, len) == 0)

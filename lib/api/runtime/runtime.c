@@ -97,11 +97,15 @@ void lii_runtime_meet(li_runtime *runtime)
     li_runtime_request *request;
     int has_extensions;
 
-    runtime = runtime->host ? runtime->host : runtime;
+    if (runtime->host)
+        runtime = runtime->host;
     li_runtime_retain(runtime); /* a guest may be retired as soon as it has its event */
     do {
         pthread_mutex_lock(&runtime->runtimes->lock);
-        request = runtime->shared ? lii_host_match_locked(runtime) : lii_runtime_match_locked(runtime);
+        if (runtime->shared)
+            request = lii_host_match_locked(runtime);
+        else
+            request = lii_runtime_match_locked(runtime);
         has_extensions = lii_has_extensions(runtime);
         pthread_mutex_unlock(&runtime->runtimes->lock);
         if (request && has_extensions)
@@ -158,7 +162,8 @@ static void fail_with(li_invocation *inv, const char *type, const char *message)
 void lii_runtime_fail_unlock(li_runtime *runtime)
 {
     int status = runtime->exit_status;
-    const char *message, *type = find_failure_locked(runtime, &message);
+    const char *message;
+    const char *type = find_failure_locked(runtime, &message);
     li_invocation *inv = runtime->is_giving ? NULL : lii_runtime_take_locked(runtime);
 
     if (inv)
@@ -191,7 +196,8 @@ void lii_runtime_init_failed(li_runtime *runtime, li_slice document)
 static void end_own_unlock(li_runtime *runtime)
 {
     li_init *init = runtime->init;
-    const char *message, *type = find_failure_locked(runtime, &message);
+    const char *message;
+    const char *type = find_failure_locked(runtime, &message);
     int is_ours;
 
     runtime->has_exited = runtime->is_over ? LII_EXITED_WHEN_OVER : LII_EXITED_FIRST;
@@ -259,7 +265,8 @@ void lii_runtime_drain(li_runtime *runtime)
     const li_runtimes_options *o = &runtime->runtimes->options;
     int is_due;
 
-    runtime = runtime->host ? runtime->host : runtime;
+    if (runtime->host)
+        runtime = runtime->host;
     pthread_mutex_lock(&runtime->runtimes->lock);
     is_due = o->drain && runtime->has_program && !runtime->is_drained;
     if (is_due)

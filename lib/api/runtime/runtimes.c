@@ -173,18 +173,25 @@ static void cancel_init(void *self, li_init *init, void *environment)
 
 static int can_take_locked(const li_runtime *runtime)
 {
-    return runtime->host ? lii_guest_can_run_locked(runtime)
-                         : runtime->has_program && !runtime->has_exited && !lii_extensions_are_late_locked(runtime);
+    if (runtime->host)
+        return lii_guest_can_run_locked(runtime);
+    return runtime->has_program && !runtime->has_exited && !lii_extensions_are_late_locked(runtime);
 }
 
 static int32_t run(void *self, li_invocation *inv, void *environment)
 {
     li_runtimes *runtimes = self;
-    li_runtime *own = environment, *worker;
+    li_runtime *own = environment;
+    li_runtime *worker;
 
     pthread_mutex_lock(&runtimes->lock);
     own->deputy = find_attached_locked(runtimes, li_invocation_get_function_name(inv));
-    worker = own->deputy ? own->deputy : can_take_locked(own) ? own : NULL;
+    if (own->deputy)
+        worker = own->deputy;
+    else if (can_take_locked(own))
+        worker = own;
+    else
+        worker = NULL;
     if (worker) {
         li_invocation_retain(inv);
         worker->invocation = inv;
@@ -205,7 +212,8 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
 static void cancel(void *self, li_invocation *inv, void *environment)
 {
     li_runtimes *runtimes = self;
-    li_runtime *own = environment, *worker = own->deputy ? own->deputy : own;
+    li_runtime *own = environment;
+    li_runtime *worker = own->deputy ? own->deputy : own;
     li_invocation *taken = NULL;
 
     lii_runtime_drain(worker);

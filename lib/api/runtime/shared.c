@@ -36,7 +36,9 @@ static uint32_t read_capacity(const char *attributes, size_t len)
     lii_json_value value = lii_json_get(instances, "PerExecutionEnvironmentMaxConcurrency", LI_Z);
     int64_t n = 0;
 
-    return value.type == LII_JSON_NUMBER && lii_json_i64(value, &n) == 0 && n >= 1 && n <= PARKED_MAX ? (uint32_t)n : 1;
+    if (value.type == LII_JSON_NUMBER && lii_json_i64(value, &n) == 0 && n >= 1 && n <= PARKED_MAX)
+        return (uint32_t)n;
+    return 1;
 }
 
 static int is_alive_locked(const li_runtime *host)
@@ -74,7 +76,9 @@ static li_runtime *new_host(li_runtime *founder, li_init *init, const li_functio
 int32_t lii_guest_join(li_runtime *guest, li_init *init, const li_function_info *info, li_runtime **founded)
 {
     li_runtimes *runtimes = guest->runtimes;
-    li_runtime *spare = new_host(guest, init, info), **link = &runtimes->hosts, *host;
+    li_runtime *spare = new_host(guest, init, info);
+    li_runtime **link = &runtimes->hosts;
+    li_runtime *host;
     int is_waiting;
 
     *founded = NULL;
@@ -264,7 +268,9 @@ li_runtime_request *lii_host_park_locked(li_runtime *host, li_runtime_request *r
     else
         p->first_parked = request;
     p->last_parked = request;
-    return ++p->n_parked > PARKED_MAX ? unpark_locked(p) : NULL;
+    if (++p->n_parked > PARKED_MAX)
+        return unpark_locked(p);
+    return NULL;
 }
 
 li_runtime_request *lii_host_match_locked(li_runtime *host)
@@ -281,7 +287,9 @@ li_runtime_request *lii_host_match_locked(li_runtime *host)
         request = lii_runtime_match_locked(guest);
         guest->parked = NULL;
     }
-    return request ? unpark_locked(p) : NULL;
+    if (!request)
+        return NULL;
+    return unpark_locked(p);
 }
 
 static li_runtime *find_guest_locked(const li_runtime *host, li_slice id)
@@ -295,7 +303,8 @@ static li_runtime *find_guest_locked(const li_runtime *host, li_slice id)
 
 int lii_host_route_locked(li_runtime_request *request, li_slice id)
 {
-    li_runtime *host = request->runtime, *guest = find_guest_locked(host, id);
+    li_runtime *host = request->runtime;
+    li_runtime *guest = find_guest_locked(host, id);
 
     if (!guest)
         return host->shared->n_late == 0;

@@ -62,7 +62,8 @@ static void add_text(lii_buf *out, lii_json_value text)
 
 static void add_loose(lii_buf *out, lii_json_value value, int depth)
 {
-    int is_list = value.type == LII_JSON_ARRAY, n = 0;
+    int is_list = value.type == LII_JSON_ARRAY;
+    int n = 0;
     lii_json_value key, one;
     size_t at = 0;
 
@@ -170,7 +171,8 @@ static void read_document(lii_json_value document, lii_json_value of[MEMBERS])
 static const char *take_multi(lii_request *request, lii_json_value multi, const char **type)
 {
     lii_json_value key, values, one;
-    size_t at = 0, inner;
+    size_t at = 0;
+    size_t inner;
 
     while (multi.type == LII_JSON_OBJECT && lii_json_next(multi, &at, &key, &values)) {
         const char *name = keep_name(&request->path, key);
@@ -185,7 +187,10 @@ static const char *take_multi(lii_request *request, lii_json_value multi, const 
 static const char *take_members(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status,
                                 const char **type)
 {
-    lii_json_value headers = of[HEADERS], cookies = of[COOKIES], code = of[CODE], key, one;
+    lii_json_value headers = of[HEADERS];
+    lii_json_value cookies = of[COOKIES];
+    lii_json_value code = of[CODE];
+    lii_json_value key, one;
     size_t at = 0;
 
     if (code.type != LII_JSON_NONE && !read_status(code, status))
@@ -202,7 +207,9 @@ static const char *take_members(lii_request *request, const lii_json_value of[ME
     for (at = 0; cookies.type == LII_JSON_ARRAY && lii_json_next(cookies, &at, NULL, &one);)
         if (!add_header(request, "set-cookie", one, type))
             return "cookies must have no line break, and fewer than 100 entries together with headers";
-    return request->is_gateway_stream ? take_multi(request, of[MULTI], type) : NULL;
+    if (!request->is_gateway_stream)
+        return NULL;
+    return take_multi(request, of[MULTI], type);
 }
 
 /* All or nothing. */
@@ -228,7 +235,8 @@ const char *lii_url_head(lii_request *request, lii_json_value document, int32_t 
 
 static const char *behind_string(const char *p, const char *end)
 {
-    const unsigned char *at = (const unsigned char *)p + 1, *last = (const unsigned char *)end;
+    const unsigned char *at = (const unsigned char *)p + 1;
+    const unsigned char *last = (const unsigned char *)end;
 
     while ((at = lii_json_skip_plain(at, last)) < last && *at != '"')
         at += *at == '\\' ? 2 : 1;
@@ -238,7 +246,9 @@ static const char *behind_string(const char *p, const char *end)
 /* JSON without the white space between its words (INV-521). */
 static void add_compact(lii_buf *out, const char *text, size_t len)
 {
-    const char *p = text, *from = text, *end = text + len;
+    const char *p = text;
+    const char *from = text;
+    const char *end = text + len;
 
     lii_buf_reserve(out, len);
     while (p < end) {
@@ -268,8 +278,9 @@ static void write_body(lii_buf *out, lii_json_value body, int is_base64)
  * of use, all else is a body as it stands. */
 static void answer_streamed(lii_request *request, const li_invoke_result *result)
 {
-    const char *mark = lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8),
-               *type = "application/json", *wrong;
+    const char *mark = lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8);
+    const char *type = "application/json";
+    const char *wrong;
     size_t len = mark ? (size_t)(mark - result->payload) : 0;
     int32_t status = 200;
 
@@ -284,7 +295,8 @@ static void answer_streamed(lii_request *request, const li_invoke_result *result
 void lii_url_answer(lii_request *request, const li_invoke_result *result)
 {
     lii_json_value document, of[MEMBERS];
-    const char *type = "application/json", *wrong;
+    const char *type = "application/json";
+    const char *wrong;
     int32_t status = 200;
 
     if (result->function_error != LI_FUNCTION_ERROR_NONE) {

@@ -24,7 +24,8 @@ static li_slice with_one_slash(li_slice path)
 static int read_door(const lii_request *request, li_slice *id, li_slice *rest)
 {
     static const char path[] = "/_aws/lambda-url/";
-    li_slice target = request->given.target, name = request->host;
+    li_slice target = request->given.target;
+    li_slice name = request->host;
     size_t n = 0;
 
     if (target.len >= sizeof path - 1 && memcmp(target.ptr, path, sizeof path - 1) == 0) {
@@ -86,7 +87,8 @@ static void invoke(lii_request *request, const lii_url *url, li_slice rest)
 
 static void look(void *user, const char *json, size_t len, const char *warning)
 {
-    lii_json_value statement = lii_json_root(json, len), action = lii_json_get(statement, "Action", LI_Z);
+    lii_json_value statement = lii_json_root(json, len);
+    lii_json_value action = lii_json_get(statement, "Action", LI_Z);
     lii_json_value equals = lii_json_get(lii_json_get(statement, "Condition", LI_Z), "StringEquals", LI_Z);
     lii_json_value auth = lii_json_get(equals, "lambda:FunctionUrlAuthType", LI_Z);
 
@@ -117,8 +119,9 @@ static int is_refused(lii_request *request, const lii_url *url)
 
     if (!url->is_iam)
         return is_closed(request, url);
-    return request->api->options.secret ? lii_signature_refusal(request, "lambda", &code) != NULL
-                                        : !lii_request_header(request, "Authorization").ptr;
+    if (request->api->options.secret)
+        return lii_signature_refusal(request, "lambda", &code) != NULL;
+    return !lii_request_header(request, "Authorization").ptr;
 }
 
 static void serve(lii_request *request)

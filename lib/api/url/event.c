@@ -20,9 +20,12 @@ static int is_one_of(li_slice name, const char *const *names)
 /* The colon before the port of a host; NULL: it has none. There are colons in the brackets of an address, too. */
 static const char *port_of(li_slice host)
 {
-    const char *close = host.ptr ? memchr(host.ptr, ']', host.len) : NULL, *from = close ? close : host.ptr;
+    const char *close = host.ptr ? memchr(host.ptr, ']', host.len) : NULL;
+    const char *from = close ? close : host.ptr;
 
-    return from ? memchr(from, ':', (size_t)(host.ptr + host.len - from)) : NULL;
+    if (!from)
+        return NULL;
+    return memchr(from, ':', (size_t)(host.ptr + host.len - from));
 }
 
 /* What is between client and service, what the service says itself, and, once it is checked, the signature. */
@@ -49,7 +52,8 @@ static int is_dropped(const lii_url *url, li_slice name)
 
 static void write_lower(lii_buf *out, li_slice name)
 {
-    size_t from = out->len, i;
+    size_t from = out->len;
+    size_t i;
 
     lii_json_escape(out, name.ptr, name.len);
     for (i = from; i < out->len; i++)
@@ -59,7 +63,8 @@ static void write_lower(lii_buf *out, li_slice name)
 
 static int same_header(const li_api_header *a, const li_api_header *b)
 {
-    li_slice x = lii_measured(a->name), y = lii_measured(b->name);
+    li_slice x = lii_measured(a->name);
+    li_slice y = lii_measured(b->name);
 
     return x.len == y.len && (x.len == 0 || strncasecmp(x.ptr, y.ptr, x.len) == 0);
 }
@@ -90,7 +95,9 @@ static int write_header(const lii_request *request, size_t i, lii_json_writer *w
 
 static void write_headers(const lii_request *request, const lii_url *url, const char *trace, lii_json_writer *w)
 {
-    li_slice peer = lii_measured(request->given.peer), host = request->host, tls = request->given.tls_version;
+    li_slice peer = lii_measured(request->given.peer);
+    li_slice host = request->host;
+    li_slice tls = request->given.tls_version;
     const char *port = port_of(host);
     size_t i;
 
@@ -123,16 +130,19 @@ static void write_headers(const lii_request *request, const lii_url *url, const 
 static void write_cookies(const lii_request *request, lii_json_writer *w)
 {
     li_slice cookie = lii_request_header(request, "Cookie");
-    const char *p = cookie.ptr, *end = p + cookie.len;
+    const char *p = cookie.ptr;
+    const char *end = p + cookie.len;
 
     if (cookie.len == 0)
         return;
     lii_json_key(w, "cookies");
     lii_json_open(w, '[');
     while (p < end) {
-        const char *stop = memchr(p, ';', (size_t)(end - p)), *next = stop ? stop + 1 : end;
+        const char *stop = memchr(p, ';', (size_t)(end - p));
+        const char *next = stop ? stop + 1 : end;
 
-        stop = stop ? stop : end;
+        if (!stop)
+            stop = end;
         while (p < stop && *p == ' ')
             p++;
         while (stop > p && stop[-1] == ' ')
@@ -155,10 +165,12 @@ typedef struct pair {
 /* Read the pair in [p, end) into room. 0: there is none, or its escapes are bad. */
 static int read_pair(const char *p, const char *end, lii_buf *room, pair *out)
 {
-    const char *equals = memchr(p, '=', (size_t)(end - p)), *middle = equals ? equals : end;
+    const char *equals = memchr(p, '=', (size_t)(end - p));
+    const char *middle = equals ? equals : end;
     char *text = room->data + room->len;
     size_t left = room->cap - room->len;
-    long name = lii_percent_decode(lii_slice(p, (size_t)(middle - p)), 1, text, left), value = 0;
+    long name = lii_percent_decode(lii_slice(p, (size_t)(middle - p)), 1, text, left);
+    long value = 0;
 
     if (p == end || name < 0)
         return 0;
@@ -176,7 +188,8 @@ static int read_pair(const char *p, const char *end, lii_buf *room, pair *out)
 /* Read all pairs: how many there are; each is linked to the one before it that has its name. */
 static size_t read_query(li_slice query, lii_buf *room, pair *pairs, lii_table *last_of)
 {
-    const char *p = query.ptr, *end = p + query.len;
+    const char *p = query.ptr;
+    const char *end = p + query.len;
     size_t n = 0;
 
     while (p < end && room->status == LI_OK) {
@@ -184,7 +197,8 @@ static size_t read_query(li_slice query, lii_buf *room, pair *pairs, lii_table *
         pair *one = &pairs[n];
         void *before = NULL;
 
-        stop = stop ? stop : end;
+        if (!stop)
+            stop = end;
         if (read_pair(p, stop, room, one)) {
             room->status = lii_table_put(last_of, one->name.ptr, one->name.len, one, &before);
             one->is_first = before == NULL;
@@ -221,7 +235,8 @@ static void write_pairs(const pair *pairs, size_t n, lii_json_writer *w)
 
 static void write_query(li_slice query, lii_json_writer *w)
 {
-    size_t i, n = 1;
+    size_t i;
+    size_t n = 1;
     lii_table last_of;
     lii_buf room;
     pair *pairs;
@@ -312,7 +327,8 @@ static void write_times(li_engine *engine, lii_json_writer *w)
 static void write_decoded(lii_json_writer *w, li_slice path)
 {
     char *out = lii_alloc(&lii_malloc_allocator, path.len + 1);
-    size_t i = 0, n = 0;
+    size_t i = 0;
+    size_t n = 0;
 
     for (; out && i < path.len; n++) {
         if (path.ptr[i] == '%' && path.len - i > 2 &&
@@ -332,9 +348,11 @@ static void write_decoded(lii_json_writer *w, li_slice path)
 /* Who has signed. Here are keys and no users: each key is one of the account's root. */
 static void write_authorizer(const lii_request *request, lii_json_writer *w)
 {
-    const char *account = li_engine_get_account(request->engine), *at;
+    const char *account = li_engine_get_account(request->engine);
+    const char *at;
     li_slice given = lii_request_header(request, "Authorization");
-    char key[300] = "", arn[80];
+    char key[300] = "";
+    char arn[80];
 
     if (given.ptr && (at = lii_memmem(given.ptr, given.len, "Credential=", 11)) != NULL)
         snprintf(key, sizeof key, "%.*s", LII_TEXT_OF(lii_slice(at + 11, (size_t)(given.ptr + given.len - at) - 11)));
@@ -361,8 +379,9 @@ static void write_authorizer(const lii_request *request, lii_json_writer *w)
 static void write_context(const lii_request *request, const lii_url *url, li_slice path, const li_id *id,
                           lii_json_writer *w)
 {
-    li_slice agent = lii_request_header(request, "User-Agent"), host = request->host,
-             peer = lii_measured(request->given.peer);
+    li_slice agent = lii_request_header(request, "User-Agent");
+    li_slice host = request->host;
+    li_slice peer = lii_measured(request->given.peer);
     const char *colon = port_of(host);
     char text[LI_ID_TEXT_SIZE];
 
@@ -393,7 +412,8 @@ static void write_context(const lii_request *request, const lii_url *url, li_sli
 void lii_url_event(lii_request *request, const lii_url *url, li_slice rest, const li_id *id, lii_buf *event)
 {
     const char *mark = memchr(rest.ptr, '?', rest.len);
-    li_slice path = lii_slice(rest.ptr, mark ? (size_t)(mark - rest.ptr) : rest.len), query = request->query;
+    li_slice path = lii_slice(rest.ptr, mark ? (size_t)(mark - rest.ptr) : rest.len);
+    li_slice query = request->query;
     char trace[] = "Root=1-ssssssss-rrrrrrrrrrrrrrrrrrrrrrrr";
     uint32_t second = (uint32_t)(li_engine_now_ms(request->engine) / 1000);
     unsigned char at[4] = { (unsigned char)(second >> 24), (unsigned char)(second >> 16), (unsigned char)(second >> 8),

@@ -57,7 +57,8 @@ static lii_json_value member(lii_json_value object, const char *name)
 
 static void load_urls(void *user, const char *json, size_t len)
 {
-    lii_json_value urls = member(lii_json_root(json, len), "Urls"), config;
+    lii_json_value urls = member(lii_json_root(json, len), "Urls");
+    lii_json_value config;
     const loader *l = user;
     size_t at = 0;
 
@@ -140,7 +141,8 @@ static int is_named(lii_json_value key, const char *name)
 void lii_url_members(lii_json_value object, const char *const *names, lii_json_value *values, size_t n)
 {
     lii_json_value key, value;
-    size_t at = 0, i;
+    size_t at = 0;
+    size_t i;
 
     memset(values, 0, n * sizeof *values);
     while (lii_json_next(object, &at, &key, &value))
@@ -160,10 +162,12 @@ static void read_config(void *user, const char *json, size_t len)
 {
     static const char *const names[] = { "Id", "AuthType", "InvokeMode", "Cors" };
     enum { ID, AUTH, MODE, CORS, N };
-    lii_json_value urls = member(lii_url_document(json, len), "Urls"), config, key, of[N];
+    lii_json_value urls = member(lii_url_document(json, len), "Urls");
+    lii_json_value config, key, of[N];
     search *s = user;
     lii_buf *room = &s->request->path;
-    size_t at = 0, n;
+    size_t at = 0;
+    size_t n;
 
     while (!s->is_found && lii_json_next(urls, &at, &key, &config)) {
         lii_url_members(config, names, of, N);

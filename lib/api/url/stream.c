@@ -50,7 +50,8 @@ static void on_head(void *user, const li_stream_head *head)
 /* Where the mark ends, or 0. */
 static size_t find_mark(const lii_buf *prelude)
 {
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     for (i = 0; i < prelude->len; i++) {
         n = prelude->data[i] == '\0' ? n + 1 : 0;
@@ -64,7 +65,8 @@ static size_t find_mark(const lii_buf *prelude)
  * 502. */
 static int begin_with(answer *a, lii_json_value metadata)
 {
-    const char *type = "application/json", *wrong;
+    const char *type = "application/json";
+    const char *wrong;
     int32_t status = 200;
 
     if (metadata.type != LII_JSON_NONE &&

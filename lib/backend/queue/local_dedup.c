@@ -100,7 +100,9 @@ li_status lii_local_dedup_begin_locked(li_local_queue *q, const lii_local_messag
     *dedup = create_locked(q, m->row.ptr, id);
     if (*dedup)
         (*dedup)->is_submitted = waiter != NULL;
-    return *dedup ? LI_OK : LI_E_NOMEM;
+    if (*dedup)
+        return LI_OK;
+    return LI_E_NOMEM;
 }
 
 void lii_local_dedup_write(const li_local_queue *q, lii_local_dedup *d, uint64_t sequence, lii_local_rows *rows)
@@ -145,7 +147,8 @@ size_t lii_local_dedup_expire_locked(li_local_queue *q, uint64_t now_ms, lii_loc
 
 li_status lii_local_dedup_restore(li_local_queue *q, uint64_t sequence, li_slice row)
 {
-    uint64_t now_ms = lii_local_now(q), sent_ms;
+    uint64_t now_ms = lii_local_now(q);
+    uint64_t sent_ms;
     lii_local_dedup *d;
 
     if (row.len <= LII_ROW_HEAD)

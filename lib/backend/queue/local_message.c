@@ -79,7 +79,8 @@ static lii_local_message *block_new(const li_allocator *allocator, size_t n_attr
 static void show(lii_local_message *m, size_t n)
 {
     li_record_attribute *attributes = (li_record_attribute *)(void *)(m + 1);
-    li_slice *texts = (li_slice *)(void *)attributes, body;
+    li_slice *texts = (li_slice *)(void *)attributes;
+    li_slice body;
     const char *at = m->row.ptr + sizeof m->shown.id;
     size_t i;
 
@@ -101,7 +102,8 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
                                          const li_record_attribute *attributes, size_t n)
 {
     const li_slice *texts = (const li_slice *)(const void *)attributes;
-    size_t size = LII_ROW_HEAD + NUMBER + body.len + 1, i;
+    size_t size = LII_ROW_HEAD + NUMBER + body.len + 1;
+    size_t i;
     lii_local_message *m;
     int is_system;
     li_id id;
@@ -139,7 +141,9 @@ static int is_changed(const li_record_attribute *a, const li_record_attribute *c
 lii_local_message *lii_local_message_copy(const lii_local_host *host, const lii_local_message *m,
                                           const li_record_attribute *changes, size_t n)
 {
-    size_t n_old = m->shown.n_attributes + m->shown.n_system, n_new = 0, i;
+    size_t n_old = m->shown.n_attributes + m->shown.n_system;
+    size_t n_new = 0;
+    size_t i;
     li_record_attribute *attributes = lii_alloc(host->allocator, (n_old + n) * sizeof *attributes);
     lii_local_message *copy;
 
@@ -199,7 +203,8 @@ void lii_local_message_number(lii_local_message *m)
 
 li_status lii_local_message_read(const li_allocator *allocator, li_slice row, int is_fifo, lii_local_message **message)
 {
-    size_t left = row.len, n = 0;
+    size_t left = row.len;
+    size_t n = 0;
     const char *at = row.ptr + LII_ROW_HEAD;
     char *copy;
 
@@ -312,7 +317,8 @@ li_status lii_local_rows_write(lii_local_rows *rows, li_destination_done done, v
 {
     li_store_change *changes = (li_store_change *)(void *)rows->changes.data;
     const text *texts = (const text *)(const void *)rows->texts.data;
-    size_t n = rows->changes.len / sizeof *changes, i;
+    size_t n = rows->changes.len / sizeof *changes;
+    size_t i;
     const lii_local_host *host = rows->host;
     li_status status = status_of(rows);
 

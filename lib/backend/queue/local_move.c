@@ -89,7 +89,9 @@ int lii_local_redrive_locked(li_local_queue *q, message *m, lii_local_rows *rows
  * all. */
 static message *take(li_local_queue *from, li_slice source, uint64_t last)
 {
-    message *list = NULL, **end = &list, *m;
+    message *list = NULL;
+    message **end = &list;
+    message *m;
     size_t n = 0;
 
     pthread_mutex_lock(&from->lock);
@@ -111,8 +113,11 @@ static message *take(li_local_queue *from, li_slice source, uint64_t last)
 static li_status move(li_local_queue *from, li_local_queue *to, message *list, uint64_t *n_moved)
 {
     const li_record_attribute no_source = { LII_S(LII_SOURCE_ARN), LII_S(LI_ATTRIBUTE_SYSTEM), { NULL, 0 } };
-    message *added = NULL, *gone = NULL, *m;
-    li_status status = LI_OK, written;
+    message *added = NULL;
+    message *gone = NULL;
+    message *m;
+    li_status status = LI_OK;
+    li_status written;
     lii_local_rows rows;
     uint64_t n = 0;
 

@@ -17,8 +17,10 @@ static lii_cluster_queue cluster_queue(li_local_queue *q)
 {
     lii_cluster_queue c = { .name = q->name, .is_fifo = q->is_fifo };
 
-    c.max_bytes = q->host.max_bytes ? (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed)
-                                    : UINT64_MAX;
+    if (q->host.max_bytes)
+        c.max_bytes = (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed);
+    else
+        c.max_bytes = UINT64_MAX;
     pthread_mutex_lock(&q->lock);
     c.max_messages = q->is_deleted ? 0 : q->locked.max_messages;
     c.retention_ms = q->locked.retention_ms;
@@ -65,7 +67,9 @@ static li_status change_end(shared_change *c, li_status status)
     if (status == LI_OK && (was.kind == LII_CLUSTER_SEND || was.kind == LII_CLUSTER_HIDE ||
                             (was.kind == LII_CLUSTER_DELETE && q->is_fifo)))
         lii_local_notify(q);
-    return status == LI_OK && was.n_found < was.n_receipts ? LI_E_NOT_FOUND : status;
+    if (status == LI_OK && was.n_found < was.n_receipts)
+        return LI_E_NOT_FOUND;
+    return status;
 }
 
 static void change_done(lii_cluster_change *change, li_status status)
@@ -152,7 +156,9 @@ li_status lii_shared_settle(li_local_queue *q, int kind, const li_id *receipts, 
         if ((copy = lii_table_get(&q->locked.receipts, (const char *)c->receipts[i].bytes, sizeof(li_id))) != NULL)
             lii_local_discard_locked(q, copy, NULL);
     pthread_mutex_unlock(&q->lock);
-    return c ? change_end(c, status) : status;
+    if (!c)
+        return status;
+    return change_end(c, status);
 }
 
 void lii_shared_settle_later(li_local_queue *q, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms,
@@ -239,7 +245,8 @@ static li_slice shared_arn(const li_local_queue *q, char *arn, size_t size)
 li_status lii_shared_receive(li_local_queue *q, uint64_t timeout_ms, size_t max, int is_held, message **list)
 {
     lii_cluster_receive how = { .max = max, .timeout_ms = timeout_ms, .is_held = is_held };
-    lii_cluster_queue queue = cluster_queue(q), dead_letter;
+    lii_cluster_queue queue = cluster_queue(q);
+    lii_cluster_queue dead_letter;
     char arn[sizeof q->host.arn + LII_LOCAL_NAME];
     copying c = { q, NULL, &c.first, 0 };
     li_local_queue *dead;
@@ -290,8 +297,9 @@ uint64_t lii_shared_next_ms(li_local_queue *q, int is_waiting)
     const lii_cluster *cluster = &q->host.cluster;
     lii_cluster_queue queue = cluster_queue(q);
 
-    return is_waiting ? cluster->ops->watch(cluster->self, &queue, shared_ready, q)
-                      : cluster->ops->next_visible_ms(cluster->self, &queue);
+    if (is_waiting)
+        return cluster->ops->watch(cluster->self, &queue, shared_ready, q);
+    return cluster->ops->next_visible_ms(cluster->self, &queue);
 }
 
 /* ---- purging and moving */
@@ -305,7 +313,8 @@ li_status lii_shared_purge(li_local_queue *q, int with_deduplication_ids)
 
 li_status lii_shared_move(li_local_queue *from, li_local_queue *to, int is_selective, uint64_t *n_moved)
 {
-    lii_cluster_queue source = cluster_queue(from), target = cluster_queue(to);
+    lii_cluster_queue source = cluster_queue(from);
+    lii_cluster_queue target = cluster_queue(to);
     char arn[sizeof to->host.arn + LII_LOCAL_NAME];
     li_status status = LI_E_NOT_FOUND;
 

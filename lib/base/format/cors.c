@@ -16,7 +16,8 @@ static int allows(lii_json_value list, li_slice word, int is_pattern)
 {
     lii_json_value one;
     char text[260];
-    size_t at = 0, n;
+    size_t at = 0;
+    size_t n;
 
     while (lii_json_next(list, &at, NULL, &one)) {
         n = lii_json_text(one, text, sizeof text);
@@ -32,7 +33,8 @@ static int allows(lii_json_value list, li_slice word, int is_pattern)
 
 static int allows_all(lii_json_value list, li_slice words)
 {
-    size_t i = 0, n;
+    size_t i = 0;
+    size_t n;
 
     while (i < words.len) {
         const char *comma = memchr(words.ptr + i, ',', words.len - i);
@@ -90,8 +92,9 @@ static int is_open(const lii_cors *cors, lii_json_value list)
 
 void lii_cors_preflight(const lii_cors *cors, lii_cors_header add, void *user)
 {
-    lii_json_value methods = member(cors, "AllowMethods"), headers = member(cors, "AllowHeaders"),
-                   age = member(cors, "MaxAge");
+    lii_json_value methods = member(cors, "AllowMethods");
+    lii_json_value headers = member(cors, "AllowHeaders");
+    lii_json_value age = member(cors, "MaxAge");
 
     if (!allows_origin(cors) || (!is_open(cors, methods) && !allows(methods, cors->method, 0)) ||
         (!is_open(cors, headers) && !allows_all(headers, cors->headers)))

@@ -25,7 +25,12 @@ static li_slice trim(const char *begin, const char *end)
 static void reader_begin(profile_reader *r, const char *text)
 {
     memset(r, 0, sizeof *r);
-    r->at = !text ? "" : strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? text + 3 : text;
+    if (!text)
+        r->at = "";
+    else if (strncmp(text, "\xEF\xBB\xBF", 3) == 0)
+        r->at = text + 3;
+    else
+        r->at = text;
 }
 
 /* [ profile   "my name" ] becomes: profile my name */
@@ -33,7 +38,8 @@ static void read_header(profile_reader *r, li_slice line)
 {
     const char *end = memchr(line.ptr, ']', line.len);
     li_slice name = trim(line.ptr + 1, end ? end : line.ptr + line.len);
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     for (i = 0; i < name.len && n + 1 < sizeof r->section; i++) {
         char c = name.ptr[i] == '\t' ? ' ' : name.ptr[i];
@@ -49,7 +55,9 @@ static void read_header(profile_reader *r, li_slice line)
 static int reader_next(profile_reader *r)
 {
     while (*r->at) {
-        const char *begin = r->at, *end = begin + strcspn(begin, "\n"), *mark = begin + strcspn(begin, "=:\n");
+        const char *begin = r->at;
+        const char *end = begin + strcspn(begin, "\n");
+        const char *mark = begin + strcspn(begin, "=:\n");
         li_slice line = trim(begin, end);
         size_t indent = (size_t)(line.ptr - begin);
 

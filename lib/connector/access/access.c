@@ -113,8 +113,10 @@ static int is_object(const char *text, size_t len)
 /* A file has the JSON of a secret, or one line USER:PASSWORD. Appends it as JSON, and returns NULL or what is wrong. */
 static const char *read_login_file(const char *path, lii_buf *out)
 {
-    const char *why = NULL, *text, *colon;
-    size_t len = 0, line;
+    const char *why = NULL;
+    const char *text, *colon;
+    size_t len = 0;
+    size_t line;
     char *file = lii_file_read(path, &len, &why);
     lii_json_writer w;
 
@@ -137,7 +139,11 @@ static const char *read_login_file(const char *path, lii_buf *out)
         why = "it must contain one line USER:PASSWORD, or a JSON object with \"username\" and \"password\"";
     }
     free(file);
-    return why ? why : out->status != LI_OK ? li_strerror(out->status) : NULL;
+    if (why)
+        return why;
+    if (out->status != LI_OK)
+        return li_strerror(out->status);
+    return NULL;
 }
 
 li_status lii_access_check_file(const char *path, li_error *err)
@@ -148,9 +154,10 @@ li_status lii_access_check_file(const char *path, li_error *err)
     lii_buf_init(&text, &lii_malloc_allocator);
     why = read_login_file(path, &text);
     lii_buf_fini(&text);
-    return why ? lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile", "cannot use the login file %.130s: %s", path,
-                           why)
-               : LI_OK;
+    if (why)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile", "cannot use the login file %.130s: %s", path,
+                         why);
+    return LI_OK;
 }
 
 /* ---- a round */
@@ -243,7 +250,12 @@ li_status lii_access_poll(lii_access *a, char why[LII_ACCESS_WHY])
     else if (status != LI_E_BUSY)
         memcpy(why, a->locked.why, LII_ACCESS_WHY);
     pthread_mutex_unlock(&a->locked.lock);
-    a->state = status == LI_OK ? ROUND_TAKEN : status == LI_E_BUSY ? ROUND_RUNNING : ROUND_NEEDED;
+    if (status == LI_OK)
+        a->state = ROUND_TAKEN;
+    else if (status == LI_E_BUSY)
+        a->state = ROUND_RUNNING;
+    else
+        a->state = ROUND_NEEDED;
     return status;
 }
 
@@ -294,7 +306,8 @@ li_status lii_access_poll_login(lii_access *a, char user[LII_ACCESS_LOGIN], char
 
 int lii_access_find_login(const li_access_provider *provider, lii_json_value properties, char uri[LII_ACCESS_NAME])
 {
-    lii_json_value list = lii_json_get(properties, "SourceAccessConfigurations", LI_Z), each;
+    lii_json_value list = lii_json_get(properties, "SourceAccessConfigurations", LI_Z);
+    lii_json_value each;
     size_t at = 0;
 
     while (provider && list.type == LII_JSON_ARRAY && lii_json_next(list, &at, NULL, &each))

@@ -21,7 +21,9 @@ static inline uint64_t lii_source_age_ms(const li_source_host *host)
 {
     uint64_t now_ms = lii_source_is_resumed(host) ? host->now_ms(host->host) : 0;
 
-    return now_ms > 0 && now_ms > host->from->time_ms ? now_ms - host->from->time_ms : 0;
+    if (now_ms > 0 && now_ms > host->from->time_ms)
+        return now_ms - host->from->time_ms;
+    return 0;
 }
 
 #endif

@@ -31,8 +31,8 @@ static void note(lii_activemq *a, li_status status, const char *reason, const ch
 
 static void note_condition(lii_activemq *a, pn_condition_t *c)
 {
-    const char *name = pn_condition_is_set(c) ? pn_condition_get_name(c) : "",
-               *why = pn_condition_is_set(c) ? pn_condition_get_description(c) : NULL;
+    const char *name = pn_condition_is_set(c) ? pn_condition_get_name(c) : "";
+    const char *why = pn_condition_is_set(c) ? pn_condition_get_description(c) : NULL;
 
     if (strcmp(name, "amqp:unauthorized-access") == 0 || (why && strstr(why, "SSL")))
         note(a, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", why);
@@ -73,7 +73,8 @@ static void name_connection(const lii_activemq *a)
 static int begin(lii_activemq *a)
 {
     pn_transport_t *transport = pn_transport();
-    char port[12], *address = malloc(strlen(a->broker.address) + sizeof port + 1);
+    char port[12];
+    char *address = malloc(strlen(a->broker.address) + sizeof port + 1);
     int is_wanted;
 
     a->proactor = pn_proactor();
@@ -154,7 +155,8 @@ static int take_delivery(lii_activemq *a, pn_delivery_t *d)
     m->len = size;
     m->event.generation = a->broker.generation;
     m->event.arrival_ms = lii_broker_now_ms(&a->broker);
-    a->largest = size > a->largest ? size : a->largest;
+    if (size > a->largest)
+        a->largest = size;
     a->has_news = 1;
     pthread_mutex_lock(&a->shared.lock);
     if (a->shared.last)
@@ -212,7 +214,8 @@ static void give_back_locked(lii_activemq *a)
 /* As many as are wanted, and no more than fit into memory if they are as large as the largest so far. */
 static void ask_for_more_locked(const lii_activemq *a)
 {
-    size_t most = AHEAD_BYTES / a->largest + 1, wanted = a->shared.wanted < most ? a->shared.wanted : most;
+    size_t most = AHEAD_BYTES / a->largest + 1;
+    size_t wanted = a->shared.wanted < most ? a->shared.wanted : most;
     size_t coming = a->shared.n + (size_t)pn_link_credit(a->link);
 
     if (wanted > coming)

@@ -74,7 +74,10 @@ static int next_pair(pn_data_t *map, li_slice *name)
 
     if (!pn_data_next(map))
         return 0;
-    bytes = pn_data_type(map) == PN_STRING ? pn_data_get_string(map) : pn_data_get_symbol(map);
+    if (pn_data_type(map) == PN_STRING)
+        bytes = pn_data_get_string(map);
+    else
+        bytes = pn_data_get_symbol(map);
     *name = lii_slice(bytes.start, bytes.size);
     return pn_data_next(map);
 }
@@ -128,11 +131,16 @@ static const char *kind_of(pn_message_t *message, li_slice *data)
         (kind != 0 && kind != JMS_BYTES && kind != JMS_TEXT) ||
         (type != PN_STRING && type != PN_BINARY && type != PN_NULL))
         return NULL;
-    bytes = type == PN_STRING   ? pn_data_get_string(body)
-            : type == PN_BINARY ? pn_data_get_binary(body)
-                                : pn_bytes(0, NULL);
+    if (type == PN_STRING)
+        bytes = pn_data_get_string(body);
+    else if (type == PN_BINARY)
+        bytes = pn_data_get_binary(body);
+    else
+        bytes = pn_bytes(0, NULL);
     *data = lii_slice(bytes.start, bytes.size);
-    return kind == JMS_TEXT || (kind == 0 && has_value && type != PN_BINARY) ? "jms/text-message" : "jms/bytes-message";
+    if (kind == JMS_TEXT || (kind == 0 && has_value && type != PN_BINARY))
+        return "jms/text-message";
+    return "jms/bytes-message";
 }
 
 /* AMQP does not tell when the broker has got a message and sent it: it is when it was made, and when it came here. */
@@ -140,7 +148,8 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
 {
     int64_t made_ms = pn_message_get_creation_time(message) ? pn_message_get_creation_time(message)
                                                             : (int64_t)event->arrival_ms;
-    int64_t expires_ms = pn_message_get_expiry_time(message), left_ms = (int64_t)pn_message_get_ttl(message);
+    int64_t expires_ms = pn_message_get_expiry_time(message);
+    int64_t left_ms = (int64_t)pn_message_get_ttl(message);
     char id[ATOM_MOST];
     const char *kind;
     li_slice data;
@@ -177,5 +186,7 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
 li_status lii_activemq_read(lii_message *event, pn_message_t *reader, const char *bytes, size_t len, const char *queue)
 {
     pn_message_clear(reader);
-    return pn_message_decode(reader, bytes, len) == 0 ? lii_activemq_write(event, reader, queue) : LI_E_NOTSUP;
+    if (pn_message_decode(reader, bytes, len) != 0)
+        return LI_E_NOTSUP;
+    return lii_activemq_write(event, reader, queue);
 }

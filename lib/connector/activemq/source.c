@@ -97,7 +97,8 @@ static lii_activemq_message *take_first(lii_activemq *a)
     m = a->shared.is_returning ? NULL : a->shared.first;
     if (m) {
         a->shared.first = m->next;
-        a->shared.last = m->next ? a->shared.last : NULL;
+        if (!m->next)
+            a->shared.last = NULL;
         a->shared.n--;
     }
     pthread_mutex_unlock(&a->shared.lock);
@@ -109,7 +110,8 @@ static void put_back(lii_activemq *a, lii_activemq_message *m)
     pthread_mutex_lock(&a->shared.lock);
     m->next = a->shared.first;
     a->shared.first = m;
-    a->shared.last = a->shared.last ? a->shared.last : m;
+    if (!a->shared.last)
+        a->shared.last = m;
     a->shared.n++;
     pthread_mutex_unlock(&a->shared.lock);
 }
@@ -157,7 +159,8 @@ static li_status activemq_fetch(void *self, const li_source_lane *lane, uint64_t
     lii_activemq *a = self;
     li_status status;
 
-    (void)lane, (void)wait_ms;
+    (void)lane;
+    (void)wait_ms;
     fetch->n = 0;
     if (fetch->max == 0)
         return LI_OK;
@@ -179,9 +182,11 @@ static uint64_t activemq_next_ready_ms(void *self, const li_source_lane *lane)
     const lii_broker *b = self;
 
     (void)lane;
-    return b->state == LII_BROKER_IDLE                   ? b->again_ms
-           : b->state == LII_BROKER_OPEN && b->return_ms ? b->return_ms
-                                                         : UINT64_MAX;
+    if (b->state == LII_BROKER_IDLE)
+        return b->again_ms;
+    if (b->state == LII_BROKER_OPEN && b->return_ms)
+        return b->return_ms;
+    return UINT64_MAX;
 }
 
 static void activemq_release(void *self, li_fetch *fetch)
@@ -199,7 +204,11 @@ static uint64_t answer_of(const lii_activemq_message *m, int32_t how, uint64_t d
 {
     if (how != LI_SETTLE_RETRY)
         return PN_ACCEPTED;
-    return delay_ms == 0 ? PN_RELEASED : m->n_failed < REDELIVERIES_MOST ? PN_MODIFIED : PN_REJECTED;
+    if (delay_ms == 0)
+        return PN_RELEASED;
+    if (m->n_failed < REDELIVERIES_MOST)
+        return PN_MODIFIED;
+    return PN_REJECTED;
 }
 
 static li_status activemq_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
@@ -298,7 +307,9 @@ li_status li_activemq_source_new(const li_activemq_options *options, li_source *
 
     if (!source)
         return lii_is_null(err, "source");
-    return status == LI_OK ? make(o.allocator, &like, source, err) : status;
+    if (status != LI_OK)
+        return status;
+    return make(o.allocator, &like, source, err);
 }
 
 /* ---- the part: brokers by their places */

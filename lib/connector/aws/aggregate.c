@@ -55,7 +55,12 @@ static int read_field(li_slice *rest, proto_field *f)
     wire = f->tag & 7;
     if (wire == WIRE_VARINT)
         return read_varint(rest, &f->number);
-    len = wire == WIRE_64_BITS ? 8 : wire == WIRE_32_BITS ? 4 : UINT64_MAX;
+    if (wire == WIRE_64_BITS)
+        len = 8;
+    else if (wire == WIRE_32_BITS)
+        len = 4;
+    else
+        len = UINT64_MAX;
     if ((wire == WIRE_BYTES && !read_varint(rest, &len)) || len > rest->len)
         return 0;
     f->bytes = lii_piece(rest->ptr, (size_t)len);
@@ -125,11 +130,13 @@ static void write_member(lii_json_writer *w, const char *name, lii_json_value va
 static int write_user_records(const aggregate *a, const lii_aws_shard *shard, lii_json_value record, lii_json_writer *w,
                               size_t *room)
 {
-    lii_json_value sequence = lii_json_get(record, "SequenceNumber", LI_Z),
-                   arrival = lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z);
-    uint32_t sum = lii_crc32(sequence.ptr, sequence.len), i = 0;
+    lii_json_value sequence = lii_json_get(record, "SequenceNumber", LI_Z);
+    lii_json_value arrival = lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z);
+    uint32_t sum = lii_crc32(sequence.ptr, sequence.len);
+    uint32_t i = 0;
     uint32_t n_read = shard->part.sum == sum && shard->part.n_read < a->n ? shard->part.n_read : 0;
-    li_slice rest = a->message, key, data;
+    li_slice rest = a->message;
+    li_slice key, data;
     proto_field f;
 
     while (*room > 0 && rest.len > 0 && read_field(&rest, &f)) {
@@ -154,7 +161,8 @@ static int write_user_records(const aggregate *a, const lii_aws_shard *shard, li
 
 int lii_shard_unpack(const lii_aws_shard *shard, lii_json_value records, lii_buf *out)
 {
-    size_t at = 0, room = USER_RECORDS_MAX;
+    size_t at = 0;
+    size_t room = USER_RECORDS_MAX;
     lii_json_value record;
     lii_json_writer w;
     int is_whole = 1;
@@ -180,7 +188,8 @@ int lii_shard_unpack(const lii_aws_shard *shard, lii_json_value records, lii_buf
 
 void lii_shard_read_part(lii_json_value record, lii_shards_part *part)
 {
-    int64_t n_read = 0, sum = 0;
+    int64_t n_read = 0;
+    int64_t sum = 0;
 
     lii_json_i64(lii_json_get(record, "PartsRead", LI_Z), &n_read);
     lii_json_i64(lii_json_get(record, "PartsOf", LI_Z), &sum);

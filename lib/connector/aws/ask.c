@@ -48,7 +48,12 @@ static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li
         return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "the resource already exists (%s)",
                         r->code);
     lii_aws_describe(r, r->status, text);
-    status = r->http >= 502 && r->http <= 504 ? LI_E_IO : r->http && r->status == LI_E_IO ? LI_E_INVALID : r->status;
+    if (r->http >= 502 && r->http <= 504)
+        status = LI_E_IO;
+    else if (r->http && r->status == LI_E_IO)
+        status = LI_E_INVALID;
+    else
+        status = r->status;
     return lii_fail(err, status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
 }
 

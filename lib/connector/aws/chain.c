@@ -49,7 +49,9 @@ int lii_aws_from_file(lii_aws_fetch *f, const char *path)
 
 static int load(lii_aws_fetch *f, const char *name, const char *usual, int is_watched, shared_file *file)
 {
-    const char *path = lii_aws_getenv(name) ? lii_aws_getenv(name) : usual, *home = lii_aws_getenv("HOME"), *why = NULL;
+    const char *path = lii_aws_getenv(name) ? lii_aws_getenv(name) : usual;
+    const char *home = lii_aws_getenv("HOME");
+    const char *why = NULL;
     int is_in_home = strncmp(path, "~/", 2) == 0 && home;
     size_t len;
 
@@ -66,7 +68,9 @@ static int load(lii_aws_fetch *f, const char *name, const char *usual, int is_wa
 static const char *config_section(const chain *c, const char *profile, char out[LII_PROFILE_NAME])
 {
     snprintf(out, LII_PROFILE_NAME, "profile %.240s", profile);
-    return strcmp(profile, "default") == 0 && !lii_profile_exists(c->config.text, out) ? profile : out;
+    if (strcmp(profile, "default") == 0 && !lii_profile_exists(c->config.text, out))
+        return profile;
+    return out;
 }
 
 static li_slice setting(const chain *c, const char *profile, const char *name)
@@ -74,12 +78,16 @@ static li_slice setting(const chain *c, const char *profile, const char *name)
     li_slice value = lii_profile_get(c->credentials.text, profile, name);
     char section[LII_PROFILE_NAME];
 
-    return value.len > 0 ? value : lii_profile_get(c->config.text, config_section(c, profile, section), name);
+    if (value.len > 0)
+        return value;
+    return lii_profile_get(c->config.text, config_section(c, profile, section), name);
 }
 
 static li_slice variable_or_setting(const chain *c, const char *name, const char *profile, const char *setting_name)
 {
-    return variable(name).len > 0 ? variable(name) : setting(c, profile, setting_name);
+    if (variable(name).len > 0)
+        return variable(name);
+    return setting(c, profile, setting_name);
 }
 
 static int check_profile(const chain *c, const char *profile)
@@ -131,8 +139,10 @@ static lii_aws_role role_of(const chain *c, const char *profile)
                           .external_id = setting(c, profile, "external_id"),
                           .duration_s = setting(c, profile, "duration_seconds") };
 
-    role.region = variable("AWS_REGION").len > 0 ? variable("AWS_REGION")
-                                                 : variable_or_setting(c, "AWS_DEFAULT_REGION", c->profile, "region");
+    if (variable("AWS_REGION").len > 0)
+        role.region = variable("AWS_REGION");
+    else
+        role.region = variable_or_setting(c, "AWS_DEFAULT_REGION", c->profile, "region");
     return role;
 }
 
@@ -219,9 +229,12 @@ static int from_profile(const chain *c, const char *profile, int depth)
             c->fetch, "the source_profile of \"%.100s\" is part of a cycle, or of a chain of more than %d roles",
             profile, ROLES_MOST);
     snprintf(source, sizeof source, "%.*s", LII_TEXT(setting(c, profile, "source_profile")));
-    result = !source[0]                 ? from_credential_source(c, profile)
-             : check_profile(c, source) ? from_profile(c, source, depth + 1)
-                                        : 0;
+    if (!source[0])
+        result = from_credential_source(c, profile);
+    else if (check_profile(c, source))
+        result = from_profile(c, source, depth + 1);
+    else
+        result = 0;
     if (result == NOT_CONFIGURED)
         return lii_aws_fetch_fail(c->fetch, "the source_profile \"%.100s\" has no credentials", source);
     return result && lii_aws_from_role(c->fetch, &role);

@@ -90,7 +90,9 @@ static const char *header_of(const lii_aws_request *r, const char *name)
 {
     struct curl_header *header;
 
-    return r->easy && curl_easy_header(r->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : NULL;
+    if (r->easy && curl_easy_header(r->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK)
+        return header->value;
+    return NULL;
 }
 
 /* The region becomes part of the Authorization header, so it is used only if it has the form of a region. */
@@ -100,7 +102,8 @@ static void read_bucket_region(lii_aws_request *r)
     char element[LII_AWS_REGION + 1];
 
     lii_aws_element(&r->answer, "<Region>", element, sizeof element);
-    region = region ? region : element;
+    if (!region)
+        region = element;
     if (strlen(region) < LII_AWS_REGION && region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] == '\0')
         memcpy(r->bucket_region, region, strlen(region) + 1);
 }
@@ -162,18 +165,27 @@ static const li_aws_credentials *key_for(const lii_aws *c, const lii_aws_request
 {
     static const li_aws_credentials dummy = { .size = sizeof dummy, .key = "test", .secret = "test" };
 
-    return r->signing == LII_AWS_UNSIGNED ? NULL
-           : r->keys                      ? r->keys
-           : r->endpoint->keys            ? r->endpoint->keys
-           : c->keys                      ? &c->key
-                                          : &dummy;
+    if (r->signing == LII_AWS_UNSIGNED)
+        return NULL;
+    if (r->keys)
+        return r->keys;
+    if (r->endpoint->keys)
+        return r->endpoint->keys;
+    if (c->keys)
+        return &c->key;
+    return &dummy;
 }
 
 static void transfer(lii_aws *c, lii_aws_request *r, const char *url)
 {
     CURLcode code = CURLE_OUT_OF_MEMORY;
 
-    r->easy = r->body.status != LI_OK ? NULL : c->n_idle > 0 ? c->idle[--c->n_idle] : curl_easy_init();
+    if (r->body.status != LI_OK)
+        r->easy = NULL;
+    else if (c->n_idle > 0)
+        r->easy = c->idle[--c->n_idle];
+    else
+        r->easy = curl_easy_init();
     if (r->easy) {
         curl_easy_reset(r->easy);
         code = (CURLcode)lii_aws_set_up(r, key_for(c, r), &c->network, url);
@@ -263,7 +275,8 @@ static int take_posted(lii_aws *c)
  * until its timeout. */
 static int start_due(lii_aws *c)
 {
-    uint64_t now = lii_aws_now_ms(), next_ms = now + POLL_MS;
+    uint64_t now = lii_aws_now_ms();
+    uint64_t next_ms = now + POLL_MS;
     lii_aws_request *r, *next;
     li_status key_status = LI_OK;
     int has_asked = 0;
@@ -376,7 +389,8 @@ lii_aws *lii_aws_new(const li_allocator *allocator)
 
 li_status lii_aws_configure(lii_aws *c, int has_proxy, li_error *err)
 {
-    const char *ca_file = lii_aws_getenv("AWS_CA_BUNDLE"), *why = NULL;
+    const char *ca_file = lii_aws_getenv("AWS_CA_BUNDLE");
+    const char *why = NULL;
     const char *proxy = !has_proxy                      ? NULL
                         : lii_aws_getenv("https_proxy") ? lii_aws_getenv("https_proxy")
                                                         : lii_aws_getenv("HTTPS_PROXY");
@@ -389,9 +403,9 @@ li_status lii_aws_configure(lii_aws *c, int has_proxy, li_error *err)
                          ca_file, why);
     c->network.ca_file = ca_file ? strdup(ca_file) : NULL;
     c->network.proxy = proxy ? strdup(proxy) : NULL;
-    return (ca_file && !c->network.ca_file) || (proxy && !c->network.proxy)
-               ? lii_no_memory(err, "a client of AWS services")
-               : LI_OK;
+    if ((ca_file && !c->network.ca_file) || (proxy && !c->network.proxy))
+        return lii_no_memory(err, "a client of AWS services");
+    return LI_OK;
 }
 
 void lii_aws_use_keys(lii_aws *c, lii_aws_keys *keys)

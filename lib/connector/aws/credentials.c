@@ -52,7 +52,10 @@ int lii_aws_fetch_fail(lii_aws_fetch *f, const char *format, ...)
  * malformed. */
 static uint64_t read_expiration(li_slice given)
 {
-    int n = 0, hours = 0, minutes = 0, has_offset;
+    int n = 0;
+    int hours = 0;
+    int minutes = 0;
+    int has_offset;
     struct tm t = { 0 };
     char text[64];
     const char *rest;
@@ -216,15 +219,18 @@ static int fetch_once(lii_aws_keys *k)
 /* After a failure, the last key stays in use until it expires. */
 static void store_locked(lii_aws_keys *k, int is_fetched)
 {
-    uint64_t now_ms = lii_aws_real_ms(), expires_ms = k->fetch.result.expires_ms,
-             left_ms = expires_ms > now_ms ? expires_ms - now_ms : 0;
+    uint64_t now_ms = lii_aws_real_ms();
+    uint64_t expires_ms = k->fetch.result.expires_ms;
+    uint64_t left_ms = expires_ms > now_ms ? expires_ms - now_ms : 0;
 
     if (is_fetched) {
         k->locked.current = k->fetch.result;
         k->locked.generation++;
         k->locked.n_failures = 0;
-        k->locked.due_ms = expires_ms == 0 ? UINT64_MAX
-                                           : now_ms + (left_ms > 2 * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2);
+        if (expires_ms == 0)
+            k->locked.due_ms = UINT64_MAX;
+        else
+            k->locked.due_ms = now_ms + (left_ms > 2 * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2);
     } else {
         memcpy(k->locked.why, k->fetch.why, sizeof k->locked.why);
         k->locked.due_ms = now_ms + lii_backoff(PAUSE_MS, RETRY_MOST_MS, k->locked.n_failures++);
@@ -238,7 +244,8 @@ static void store_locked(lii_aws_keys *k, int is_fetched)
 /* Texts that differ only after a number, such as a duration or a request ID, have the same cause. */
 static void log_news(lii_aws_keys *k, int is_fetched)
 {
-    const char *news = is_fetched ? k->fetch.origin : k->fetch.why, *after = strstr(news, " after ");
+    const char *news = is_fetched ? k->fetch.origin : k->fetch.why;
+    const char *after = strstr(news, " after ");
     char line[LII_AWS_MESSAGE + 40];
 
     if (strncmp(news, k->logged, after ? (size_t)(after - news) : sizeof k->logged) == 0)
@@ -255,7 +262,8 @@ static void *renew_main(void *argument)
 
     pthread_mutex_lock(&f->lock);
     while (!f->is_ending) {
-        uint64_t now_ms = lii_aws_real_ms(), due_ms = k->locked.is_awaited ? 0 : k->locked.due_ms;
+        uint64_t now_ms = lii_aws_real_ms();
+        uint64_t due_ms = k->locked.is_awaited ? 0 : k->locked.due_ms;
         int is_fetched;
 
         if (k->locked.fetched_ms <= now_ms && due_ms < k->locked.fetched_ms + PAUSE_MS)
@@ -369,7 +377,9 @@ li_status lii_aws_keys_new(lii_aws *client, li_engine *engine, const li_aws_opti
         log_news(k, 1);
     }
     k->has_thread = lii_spawn(&k->thread, renew_main, k) == 0;
-    return k->has_thread ? LI_OK : lii_no_memory(err, "a thread");
+    if (!k->has_thread)
+        return lii_no_memory(err, "a thread");
+    return LI_OK;
 }
 
 void lii_aws_keys_stop(lii_aws_keys *k)

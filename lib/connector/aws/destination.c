@@ -105,9 +105,9 @@ static li_slice type_of(const li_record_attribute *a)
 {
     li_slice type = lii_measured(a->type);
 
-    return lii_word_place("String Number Binary", ' ', lii_piece(type.ptr, type.len < 6 ? type.len : 6)) >= 0
-               ? type
-               : LII_S("String");
+    if (lii_word_place("String Number Binary", ' ', lii_piece(type.ptr, type.len < 6 ? type.len : 6)) >= 0)
+        return type;
+    return LII_S("String");
 }
 
 /* ---- services */
@@ -124,7 +124,8 @@ static void write_queue(const li_record *record, const lii_arn *arn, delivery *d
     lii_buf_init(&url, d->request.body.allocator);
     lii_aws_queue_url(&d->request, arn, &url);
     lii_json_member_string(&w, "QueueUrl", url.data, url.len);
-    d->request.body.status = url.status != LI_OK ? url.status : d->request.body.status;
+    if (url.status != LI_OK)
+        d->request.body.status = url.status;
     lii_buf_fini(&url);
     lii_json_member_string(&w, "MessageBody", record->body.ptr, record->body.len);
     if (record->kind == LI_RECORD_MESSAGE && record->group.len > 0)
@@ -190,7 +191,8 @@ static void write_event(lii_json_writer *w, li_slice body)
     static const char *const names[][2] = { { "source", "Source" },
                                             { "detail-type", "DetailType" },
                                             { "resources", "Resources" } };
-    lii_json_value event = lii_json_root(body.ptr, body.len), value;
+    lii_json_value event = lii_json_root(body.ptr, body.len);
+    lii_json_value value;
     size_t i;
 
     for (i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -283,8 +285,9 @@ static const char *guess_region(const lii_aws_endpoint *endpoint)
 {
     const char *region = li_engine_get_region(endpoint->engine);
 
-    return endpoint->partition && endpoint->partition != lii_aws_partition_of(region) ? endpoint->partition->region
-                                                                                      : region;
+    if (endpoint->partition && endpoint->partition != lii_aws_partition_of(region))
+        return endpoint->partition->region;
+    return region;
 }
 
 static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_arn *, delivery *),

@@ -23,9 +23,10 @@ static uint64_t created_ms(lii_json_value answer)
 
 static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, lii_aws_shard *shard)
 {
-    lii_json_value stream = lii_json_get(answer, "StreamDescription", LI_Z),
-                   shards = lii_json_get(stream, "Shards", LI_Z), one,
-                   last = lii_json_get(stream, "LastEvaluatedShardId", LI_Z);
+    lii_json_value stream = lii_json_get(answer, "StreamDescription", LI_Z);
+    lii_json_value shards = lii_json_get(stream, "Shards", LI_Z);
+    lii_json_value one;
+    lii_json_value last = lii_json_get(stream, "LastEvaluatedShardId", LI_Z);
 
     if (shards.type == LII_JSON_ARRAY && lii_json_next(shards, at, NULL, &one)) {
         lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
@@ -86,7 +87,8 @@ static void write_change(lii_buf *out, lii_json_value change, uint64_t time_ms)
 static void write_identity(lii_buf *out, lii_json_value identity)
 {
     lii_json_value name, value;
-    size_t at = 0, begin = out->len;
+    size_t at = 0;
+    size_t begin = out->len;
 
     while (lii_json_next(identity, &at, &name, &value)) {
         lii_buf_add_z(out, out->len == begin ? "{\"" : ",\"");
@@ -101,10 +103,12 @@ static void write_identity(lii_buf *out, lii_json_value identity)
 static li_status write_record(const lii_shard_source *s, const lii_aws_shard *shard, lii_json_value record,
                               lii_buf *out, lii_shards_record *r)
 {
-    lii_json_value change = lii_json_get(record, "dynamodb", LI_Z),
-                   sequence = lii_json_get(change, "SequenceNumber", LI_Z), keys = lii_json_get(change, "Keys", LI_Z),
-                   name, value;
-    size_t at = out->len, next = 0;
+    lii_json_value change = lii_json_get(record, "dynamodb", LI_Z);
+    lii_json_value sequence = lii_json_get(change, "SequenceNumber", LI_Z);
+    lii_json_value keys = lii_json_get(change, "Keys", LI_Z);
+    lii_json_value name, value;
+    size_t at = out->len;
+    size_t next = 0;
 
     (void)shard;
     if (record.type != LII_JSON_OBJECT || change.type == LII_JSON_ARRAY) /* every member of a record is optional */
@@ -146,7 +150,9 @@ static li_status view(void *self, const li_item *item, const li_writer *out, li_
 
     (void)self;
     data[0] = r->data;
-    return status == LI_OK ? out->write(out->self, r->json + r->data_end, r->len - r->data_end) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, r->json + r->data_end, r->len - r->data_end);
 }
 
 static li_status describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,

@@ -7,7 +7,9 @@
 
 int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn)
 {
-    return lii_arn_parse(text, len, arn) == 0 && arn->region.len < LII_AWS_REGION ? 0 : -1;
+    if (lii_arn_parse(text, len, arn) == 0 && arn->region.len < LII_AWS_REGION)
+        return 0;
+    return -1;
 }
 
 static char *copy(const li_allocator *allocator, li_slice text)
@@ -44,12 +46,16 @@ static lii_aws_endpoint *endpoint_new(lii_aws *client, lii_aws_endpoint **endpoi
     p->service = copy(allocator, service);
     p->target = copy(allocator, target);
     p->uri = uri.ptr ? copy(allocator, uri) : NULL;
-    return p->service && p->target && (p->uri || !uri.ptr) ? p : NULL;
+    if (p->service && p->target && (p->uri || !uri.ptr))
+        return p;
+    return NULL;
 }
 
 static li_status set_keys(lii_aws_endpoint *p, const li_endpoint *e, li_error *err)
 {
-    li_slice key = lii_measured(e->key), secret = lii_measured(e->secret), token = lii_measured(e->token);
+    li_slice key = lii_measured(e->key);
+    li_slice secret = lii_measured(e->secret);
+    li_slice token = lii_measured(e->token);
 
     if (key.len == 0)
         return LI_OK;
@@ -79,7 +85,9 @@ li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, co
         return lii_redact_error(err, LI_E_INVALID, uri);
     }
     p = endpoint_new(client, endpoints, lii_measured(e->service), lii_measured(e->target), uri);
-    return p ? set_keys(p, e, err) : lii_no_memory(err, "an endpoint");
+    if (!p)
+        return lii_no_memory(err, "an endpoint");
+    return set_keys(p, e, err);
 }
 
 /* id is the service's name in AWS_ENDPOINT_URL_ID. */
@@ -141,7 +149,8 @@ void lii_aws_queue_url(const lii_aws_request *r, const lii_arn *arn, lii_buf *ou
 const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *p, const char *arn)
 {
     const lii_aws_endpoint *best = NULL;
-    size_t len, best_len = 0;
+    size_t len;
+    size_t best_len = 0;
 
     for (; p; p = p->next) {
         len = strlen(p->target);
@@ -150,7 +159,9 @@ const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *p, const cha
             best_len = len;
         }
     }
-    return best && !best->uri && strstr(arn, ":000000000000:") ? NULL : best;
+    if (best && !best->uri && strstr(arn, ":000000000000:"))
+        return NULL;
+    return best;
 }
 
 void lii_aws_endpoints_free(lii_aws_endpoint *p)

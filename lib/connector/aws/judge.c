@@ -60,11 +60,15 @@ static li_status of_code(const char *code, li_status otherwise)
 
 static li_status of_http(long http)
 {
-    return http == 429 || http == 503 || http == 509 ? LI_E_THROTTLED
-           : http == 401 || http == 403              ? LI_E_DENIED
-           : http == 404                             ? LI_E_NOT_FOUND
-           : http == 408 || http >= 500              ? LI_E_IO
-                                                     : LI_E_INVALID;
+    if (http == 429 || http == 503 || http == 509)
+        return LI_E_THROTTLED;
+    if (http == 401 || http == 403)
+        return LI_E_DENIED;
+    if (http == 404)
+        return LI_E_NOT_FOUND;
+    if (http == 408 || http >= 500)
+        return LI_E_IO;
+    return LI_E_INVALID;
 }
 
 static int is_bad_certificate(int curl)
@@ -74,12 +78,18 @@ static int is_bad_certificate(int curl)
 
 static void judge_connection(lii_aws_request *r, int curl)
 {
-    r->status = r->answer.status != LI_OK           ? r->answer.status
-                : curl == CURLE_ABORTED_BY_CALLBACK ? LI_E_CANCELLED
-                : curl == CURLE_OUT_OF_MEMORY       ? LI_E_NOMEM
-                : curl == CURLE_OPERATION_TIMEDOUT  ? LI_E_TIMEOUT
-                : is_bad_certificate(curl)          ? LI_E_DENIED
-                                                    : LI_E_IO;
+    if (r->answer.status != LI_OK)
+        r->status = r->answer.status;
+    else if (curl == CURLE_ABORTED_BY_CALLBACK)
+        r->status = LI_E_CANCELLED;
+    else if (curl == CURLE_OUT_OF_MEMORY)
+        r->status = LI_E_NOMEM;
+    else if (curl == CURLE_OPERATION_TIMEDOUT)
+        r->status = LI_E_TIMEOUT;
+    else if (is_bad_certificate(curl))
+        r->status = LI_E_DENIED;
+    else
+        r->status = LI_E_IO;
     if (is_bad_certificate(curl) || curl == CURLE_SSL_CONNECT_ERROR || curl == CURLE_SSL_CIPHER)
         snprintf(r->code, sizeof r->code, "TLS error");
     else if (curl == CURLE_COULDNT_RESOLVE_HOST && !r->endpoint->uri && !r->is_direct)
@@ -115,7 +125,8 @@ static void copy_member(lii_json_value object, const char *name, const char *oth
 
 void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size)
 {
-    const char *at = xml->len > 0 ? memmem(xml->data, xml->len, tag, strlen(tag)) : NULL, *end;
+    const char *at = xml->len > 0 ? memmem(xml->data, xml->len, tag, strlen(tag)) : NULL;
+    const char *end;
 
     at = at ? at + strlen(tag) : NULL;
     end = at ? memchr(at, '<', (size_t)(xml->data + xml->len - at)) : NULL;
@@ -204,9 +215,11 @@ static void advise(const lii_aws_request *r, li_status status, const char *opera
 
 void lii_aws_describe(const lii_aws_request *r, li_status status, char out[LII_AWS_TEXT])
 {
-    const char *dot = r->action ? strrchr(r->action, '.') : NULL, *message = r->message;
+    const char *dot = r->action ? strrchr(r->action, '.') : NULL;
+    const char *message = r->message;
     const char *operation = dot ? dot + 1 : r->operation ? r->operation : "The request";
-    char http[24] = "", advice[136] = "";
+    char http[24] = "";
+    char advice[136] = "";
 
     if (r->http)
         snprintf(http, sizeof http, " (HTTP %d)", (int)r->http);
@@ -243,7 +256,8 @@ static const char *reason_of(const lii_aws_request *r, li_status status)
 void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r,
                   li_status status)
 {
-    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status), before = *last;
+    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status);
+    uint32_t before = *last;
     int is_connection = status == LI_E_IO || status == LI_E_TIMEOUT || status == LI_E_NOT_FOUND;
     char failure[LII_AWS_TEXT], text[LII_AWS_TEXT + 40];
 

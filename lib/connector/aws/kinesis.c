@@ -43,7 +43,9 @@ static void ask_list(const lii_shard_source *s, lii_buf *body)
 
 static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, lii_aws_shard *shard)
 {
-    lii_json_value shards = lii_json_get(answer, "Shards", LI_Z), one, token = lii_json_get(answer, "NextToken", LI_Z);
+    lii_json_value shards = lii_json_get(answer, "Shards", LI_Z);
+    lii_json_value one;
+    lii_json_value token = lii_json_get(answer, "NextToken", LI_Z);
 
     if (shards.type == LII_JSON_ARRAY && lii_json_next(shards, at, NULL, &one)) {
         lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
@@ -102,9 +104,11 @@ static li_slice add_text(lii_buf *out, lii_json_value text)
 static li_status write_record(const lii_shard_source *s, const lii_aws_shard *shard, lii_json_value record,
                               lii_buf *out, lii_shards_record *r)
 {
-    lii_json_value key = lii_json_get(record, "PartitionKey", LI_Z),
-                   sequence = lii_json_get(record, "SequenceNumber", LI_Z), data = lii_json_get(record, "Data", LI_Z);
-    size_t at = out->len, len;
+    lii_json_value key = lii_json_get(record, "PartitionKey", LI_Z);
+    lii_json_value sequence = lii_json_get(record, "SequenceNumber", LI_Z);
+    lii_json_value data = lii_json_get(record, "Data", LI_Z);
+    size_t at = out->len;
+    size_t len;
 
     if (sequence.type != LII_JSON_STRING || data.type != LII_JSON_STRING)
         return LI_E_JSON;
@@ -138,7 +142,9 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
         return out->status;
     len = lii_base64_read(out->data + (uintptr_t)r->data.ptr, r->data.len, out->data + (uintptr_t)r->data.ptr);
     r->data.len = len == SIZE_MAX ? 0 : len;
-    return len == SIZE_MAX ? LI_E_JSON : LI_OK;
+    if (len == SIZE_MAX)
+        return LI_E_JSON;
+    return LI_OK;
 }
 
 /* The members of "kinesis" without the data, and those of the record beside it, in one object (ESM-223). */
@@ -152,7 +158,9 @@ static li_status view(void *self, const li_item *item, const li_writer *out, li_
     data[0] = r->data;
     if (status == LI_OK)
         status = out->write(out->self, r->json + r->data_end, r->inner_end - r->data_end);
-    return status == LI_OK ? out->write(out->self, r->json + r->inner_end + 1, r->len - r->inner_end - 1) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, r->json + r->inner_end + 1, r->len - r->inner_end - 1);
 }
 
 static li_status describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,

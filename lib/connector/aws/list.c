@@ -14,7 +14,8 @@ enum { REFRESH_MS = 60000, RETRY_MS = 250, FAILED_MOST_MS = 8000 };
 /* Searches come in the order of the list, so starting at the last result makes a pass over all shards linear. */
 lii_aws_shard *lii_shards_find_locked(lii_shard_source *s, li_slice id)
 {
-    lii_aws_shard *start = s->found ? s->found : s->first, *shard = start;
+    lii_aws_shard *start = s->found ? s->found : s->first;
+    lii_aws_shard *shard = start;
 
     while (shard && !lii_slice_is(id, shard->id)) {
         shard = shard->next ? shard->next : s->first;
@@ -29,7 +30,8 @@ lii_aws_shard *lii_shards_find_locked(lii_shard_source *s, li_slice id)
 
 static void schedule_locked(lii_shard_source *s)
 {
-    uint64_t now_ms = lii_aws_now_ms(), due_ms = s->is_list_wanted ? s->earliest_ms : s->list_ms;
+    uint64_t now_ms = lii_aws_now_ms();
+    uint64_t due_ms = s->is_list_wanted ? s->earliest_ms : s->list_ms;
 
     if (s->is_listing || !s->host || (s->is_paused && !s->is_list_wanted))
         return;
@@ -67,7 +69,8 @@ static int is_outdated(const lii_aws_shard *shard)
  * given. */
 void lii_shards_forget_locked(lii_shard_source *s)
 {
-    lii_aws_shard **link = &s->first, *shard;
+    lii_aws_shard **link = &s->first;
+    lii_aws_shard *shard;
 
     while ((shard = *link) != NULL) {
         if ((shard->is_gone || is_outdated(shard)) && shard->is_stopped && !shard->is_busy) {
@@ -211,7 +214,8 @@ static void end_summary_locked(lii_shard_source *s, li_status status)
 static void end_locked(lii_shard_source *s, li_status status)
 {
     int is_retry = status != LI_OK || end_list_locked(s) || s->is_summary_throttled;
-    uint64_t now_ms = lii_aws_now_ms(), most_ms = status == LI_OK ? REFRESH_MS : FAILED_MOST_MS;
+    uint64_t now_ms = lii_aws_now_ms();
+    uint64_t most_ms = status == LI_OK ? REFRESH_MS : FAILED_MOST_MS;
 
     if (status != LI_E_THROTTLED && status != LI_E_IO && status != LI_E_TIMEOUT)
         lii_buf_clear(&s->page);
@@ -231,7 +235,8 @@ static void end_locked(lii_shard_source *s, li_status status)
 static void listed(lii_aws_request *r)
 {
     lii_shard_source *s = r->user;
-    int is_open, is_summary = r->action == s->service->summary;
+    int is_open;
+    int is_summary = r->action == s->service->summary;
     li_status status;
 
     pthread_mutex_lock(&s->lock);

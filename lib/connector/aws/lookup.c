@@ -27,13 +27,13 @@ static const lii_aws_endpoint *endpoint_for(const lii_aws_connection *c, int32_t
 
     if (kind == LI_ACCESS_S3_OBJECT) {
         snprintf(bucket, sizeof bucket, "%.*s", (int)strcspn(name, "/"), name);
-        return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, "s3")
-                   ? lii_aws_endpoint_of(c->first, bucket)
-                   : NULL;
+        if (lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, "s3"))
+            return lii_aws_endpoint_of(c->first, bucket);
+        return NULL;
     }
-    return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, service)
-               ? lii_aws_endpoint_of(c->first, name)
-               : NULL;
+    if (lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, service))
+        return lii_aws_endpoint_of(c->first, name);
+    return NULL;
 }
 
 int32_t lii_aws_lookup_has(void *connection, int32_t kind, const char *name)
@@ -41,8 +41,9 @@ int32_t lii_aws_lookup_has(void *connection, int32_t kind, const char *name)
     const lii_aws_connection *c = connection;
     lii_arn arn;
 
-    return kind == LI_ACCESS_MSK_TOKEN ? c->keys && strlen(name) < LII_AWS_REGION
-                                       : endpoint_for(c, kind, name, &arn) != NULL;
+    if (kind == LI_ACCESS_MSK_TOKEN)
+        return c->keys && strlen(name) < LII_AWS_REGION;
+    return endpoint_for(c, kind, name, &arn) != NULL;
 }
 
 /* Replaces the response by its SecretString. */

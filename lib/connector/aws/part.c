@@ -22,14 +22,22 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     snprintf(region, sizeof region, "%.*s", LII_TEXT(arn.region));
     if (!lii_aws_base_url(endpoint, region, url, why))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, wanted->arn, "Invalid EventSourceArn: %s", why);
-    status = lii_slice_is(arn.service, "sqs") ? lii_sqs_source_make(endpoint, &arn, source)
-                                              : lii_shards_source_make(endpoint, wanted->arn, &arn, source);
-    return status == LI_E_NOMEM ? lii_no_memory(err, "a source") : status;
+    if (lii_slice_is(arn.service, "sqs"))
+        status = lii_sqs_source_make(endpoint, &arn, source);
+    else
+        status = lii_shards_source_make(endpoint, wanted->arn, &arn, source);
+    if (status == LI_E_NOMEM)
+        return lii_no_memory(err, "a source");
+    return status;
 }
 
 static li_status refuse(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
 {
-    (void)self, (void)record, (void)done, (void)user, (void)err;
+    (void)self;
+    (void)record;
+    (void)done;
+    (void)user;
+    (void)err;
     return LI_E_NOTSUP;
 }
 
@@ -73,8 +81,9 @@ static li_status set_provider(li_engine *engine, lii_aws_connection *p, li_error
 
     while (endpoint && strcmp(endpoint->service, "secretsmanager") != 0 && strcmp(endpoint->service, "s3") != 0)
         endpoint = endpoint->next;
-    return (!endpoint && !p->keys) || li_access_provider_get(engine) ? LI_OK
-                                                                     : li_access_provider_set(engine, &provider, err);
+    if ((!endpoint && !p->keys) || li_access_provider_get(engine))
+        return LI_OK;
+    return li_access_provider_set(engine, &provider, err);
 }
 
 static void warn_of_variables(const li_engine *engine)
@@ -154,7 +163,9 @@ li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t
         status = add_destinations(engine, p, err);
     if (status == LI_OK)
         status = set_provider(engine, p, err);
-    return status == LI_OK ? li_source_finder_add(engine, &finder, err) : status;
+    if (status != LI_OK)
+        return status;
+    return li_source_finder_add(engine, &finder, err);
 }
 
 static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)

@@ -143,7 +143,8 @@ static int read_role(provider_call *c)
 
 int lii_aws_from_role(lii_aws_fetch *f, const lii_aws_role *role)
 {
-    char region[LII_AWS_REGION], why[LII_AWS_MESSAGE], *file = NULL;
+    char region[LII_AWS_REGION], why[LII_AWS_MESSAGE];
+    char *file = NULL;
     li_slice token = LII_S("");
     provider_call c;
     lii_aws_request *r = &c.request;
@@ -197,9 +198,9 @@ static int is_container_url(const char *url)
 
 int lii_aws_from_container(lii_aws_fetch *f)
 {
-    const char *relative = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
-               *full = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
-               *path = lii_aws_getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+    const char *relative = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    const char *full = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+    const char *path = lii_aws_getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     li_slice token = lii_slice(lii_aws_getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN"), LI_Z);
     char *file = NULL;
     provider_call c;

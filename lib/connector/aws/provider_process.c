@@ -39,7 +39,8 @@ static const char **environment_new(void)
     static const char secrets[] =
         "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_CONTAINER_AUTHORIZATION_TOKEN PGPASSWORD";
     const char **list;
-    size_t n = 0, i;
+    size_t n = 0;
+    size_t i;
 
     while (environ && environ[n])
         n++;

@@ -33,7 +33,9 @@ const lii_aws_partition *lii_aws_partition_of(const char *region)
     region += p->prefix ? strlen(p->prefix) : 3;
     word = strspn(region, letters);
     digits = word > 0 && region[word] == '-' ? strspn(region + word + 1, "0123456789") : 0;
-    return digits > 0 && region[word + 1 + digits] == '\0' ? p : NULL;
+    if (digits > 0 && region[word + 1 + digits] == '\0')
+        return p;
+    return NULL;
 }
 
 int lii_aws_base_url(const lii_aws_endpoint *e, const char *region, char url[LII_AWS_URL], char why[LII_AWS_MESSAGE])
@@ -58,7 +60,9 @@ const char *lii_aws_getenv(const char *name)
 {
     const char *value = getenv(name);
 
-    return value && value[0] ? value : NULL;
+    if (value && value[0])
+        return value;
+    return NULL;
 }
 
 int lii_aws_is_true(const char *name)
@@ -75,5 +79,7 @@ const char *lii_aws_configured_url(const char *service_id)
     snprintf(name, sizeof name, "AWS_ENDPOINT_URL_%s", service_id);
     if (lii_aws_is_true("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))
         return NULL;
-    return lii_aws_getenv(name) ? lii_aws_getenv(name) : lii_aws_getenv("AWS_ENDPOINT_URL");
+    if (lii_aws_getenv(name))
+        return lii_aws_getenv(name);
+    return lii_aws_getenv("AWS_ENDPOINT_URL");
 }

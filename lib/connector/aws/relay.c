@@ -37,8 +37,10 @@ static size_t take_header(char *line, size_t size, size_t n, void *user)
 {
     relayed *r = user;
     size_t len = size * n;
-    const char *colon = memchr(line, ':', len), *space = memchr(line, ' ', len), *value = colon ? colon + 1 : NULL,
-               *end = line + len;
+    const char *colon = memchr(line, ':', len);
+    const char *space = memchr(line, ' ', len);
+    const char *value = colon ? colon + 1 : NULL;
+    const char *end = line + len;
 
     /* an interim response may have come before */
     if (len > 5 && memcmp(line, "HTTP/", 5) == 0 && space && end - space > 4) {
@@ -86,8 +88,10 @@ static void done(lii_aws_request *request)
     size_t at = 0;
 
     response.status = request->status == LI_OK || request->http ? r->status : 0;
-    response.body = response.status ? lii_slice(request->answer.data, request->answer.len)
-                                    : lii_slice(request->message, LI_Z);
+    if (response.status)
+        response.body = lii_slice(request->answer.data, request->answer.len);
+    else
+        response.body = lii_slice(request->message, LI_Z);
     for (; response.status && at < r->head.len && response.n_headers < HEADERS_MAX; response.n_headers++) {
         li_api_header *header = &headers[response.n_headers];
 
@@ -109,7 +113,8 @@ static int add_header(relayed *r, li_slice name, const char *separator, li_slice
     if (lii_buf_addf(&line, "%.*s%s%.*s%c", (int)name.len, name.ptr, separator, (int)value.len,
                      value.len ? value.ptr : "", '\0') == LI_OK)
         longer = strpbrk(line.data, "\r\n") ? r->headers : curl_slist_append(r->headers, line.data);
-    r->headers = longer ? longer : r->headers;
+    if (longer)
+        r->headers = longer;
     lii_buf_fini(&line);
     return longer != NULL;
 }
@@ -117,8 +122,8 @@ static int add_header(relayed *r, li_slice name, const char *separator, li_slice
 static int copy_headers(relayed *r, const li_api_request *from)
 {
     int is_copied = add_header(r, LII_S("Via"), ": ", LII_S(LI_AWS_RELAY_VIA)) &&
-                    add_header(r, LII_S("Expect"), ":", LII_S("")),
-        has_type = 0;
+                    add_header(r, LII_S("Expect"), ":", LII_S(""));
+    int has_type = 0;
     li_slice name, value;
     size_t i;
 
@@ -190,7 +195,9 @@ li_status li_aws_relay_new(li_aws_relay **relay)
         lii_aws_free((lii_aws *)*relay);
         *relay = NULL;
     }
-    return *relay ? LI_OK : LI_E_NOMEM;
+    if (*relay)
+        return LI_OK;
+    return LI_E_NOMEM;
 }
 
 void li_aws_relay_free(li_aws_relay *relay)

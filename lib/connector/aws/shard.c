@@ -131,7 +131,9 @@ static lii_shards_answer *read_answer(lii_aws_shard *shard, lii_json_value recor
     const lii_shard_source *s = shard->source;
     lii_shards_answer *a;
     lii_json_value record;
-    size_t at = 0, n = 0, i;
+    size_t at = 0;
+    size_t n = 0;
+    size_t i;
 
     while (lii_json_next(records, &at, NULL, &record))
         n++;
@@ -150,7 +152,8 @@ static lii_shards_answer *read_answer(lii_aws_shard *shard, lii_json_value recor
             lii_shard_read_part(record, &shard->part);
         add_position(shard, &a->text, &a->records[a->n]);
     }
-    *status = *status == LI_OK ? a->text.status : *status;
+    if (*status == LI_OK)
+        *status = a->text.status;
     for (i = 0; *status == LI_OK && i < a->n; i++) {
         a->records[i].json = a->text.data + (uintptr_t)a->records[i].json;
         fix(&a->text, &a->records[i].sequence);
@@ -199,7 +202,8 @@ static int is_older(const lii_shards_record *r, uint64_t time_ms)
 
 static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
 {
-    lii_json_value records = lii_json_get(all, "Records", LI_Z), next = lii_json_get(all, "NextShardIterator", LI_Z);
+    lii_json_value records = lii_json_get(all, "Records", LI_Z);
+    lii_json_value next = lii_json_get(all, "NextShardIterator", LI_Z);
     lii_json_value lag = lii_json_get(all, "MillisBehindLatest", LI_Z);
     lii_shard_source *s = shard->source;
     int is_omitted = all.type == LII_JSON_OBJECT && (records.type == LII_JSON_NONE || records.type == LII_JSON_NULL);
@@ -211,7 +215,10 @@ static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
         shard->trouble = LI_E_JSON;
         return;
     }
-    a = s->is_consumer ? read_unpacked(shard, records, &is_whole) : read_answer(shard, records, &shard->trouble);
+    if (s->is_consumer)
+        a = read_unpacked(shard, records, &is_whole);
+    else
+        a = read_answer(shard, records, &shard->trouble);
     if (!a)
         return;
     lii_json_i64(lag, &behind_ms);

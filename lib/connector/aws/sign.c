@@ -24,7 +24,8 @@ typedef struct signer {
 /* text has at most HMAC_TEXT_MOST bytes. out may be key. */
 static void hmac_sha256(const void *key, size_t key_len, li_slice text, uint8_t out[LII_SHA256_SIZE])
 {
-    uint8_t padded[HMAC_BLOCK] = { 0 }, inner[HMAC_BLOCK + HMAC_TEXT_MOST], outer[HMAC_BLOCK + LII_SHA256_SIZE];
+    uint8_t padded[HMAC_BLOCK] = { 0 };
+    uint8_t inner[HMAC_BLOCK + HMAC_TEXT_MOST], outer[HMAC_BLOCK + LII_SHA256_SIZE];
     size_t i;
 
     if (key_len > HMAC_BLOCK)
@@ -80,7 +81,8 @@ static void signer_end(signer *s, lii_buf *out)
     hmac_sha256(key, sizeof key, lii_slice(text, LI_Z), digest);
     write_hex(digest, hex);
     lii_buf_add_z(out, hex);
-    out->status = out->status != LI_OK ? out->status : s->canonical.status;
+    if (out->status == LI_OK)
+        out->status = s->canonical.status;
     lii_buf_fini(&s->canonical);
 }
 
@@ -111,7 +113,8 @@ static void add_base64_url(lii_buf *out, const lii_buf *data)
     for (; i < out->len && out->data[i] != '='; i++)
         out->data[i] = out->data[i] == '+' ? '-' : out->data[i] == '/' ? '_' : out->data[i];
     out->len = i;
-    out->status = out->status != LI_OK ? out->status : data->status;
+    if (out->status == LI_OK)
+        out->status = data->status;
 }
 
 /* AWS's signers use this host name in every partition. It is signed, but never contacted. */

@@ -187,7 +187,8 @@ static lii_sqs_receive *idle_receive(lii_sqs_source *s)
 /* Messages of a FIFO queue that come together are one batch, max at most. */
 static void poll_locked(lii_sqs_source *s, size_t max, size_t wanted)
 {
-    size_t most = s->is_fifo && max < LII_SQS_AT_ONCE ? max : LII_SQS_AT_ONCE, lack;
+    size_t most = s->is_fifo && max < LII_SQS_AT_ONCE ? max : LII_SQS_AT_ONCE;
+    size_t lack;
 
     while (s->n_receives < s->most_receives && s->n_asked + s->n_waiting < wanted) {
         lack = wanted - s->n_asked - s->n_waiting;
@@ -209,7 +210,8 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
 {
     const li_source_host *host = s->host ? s->host : &nobody;
     lii_sqs_reception *all = lii_calloc(s->allocator, 1, sizeof *all);
-    uint64_t now_ms = host->now_ms(host->host), margin_ms = hidden_ms / 20 < 1000 ? hidden_ms / 20 : 1000;
+    uint64_t now_ms = host->now_ms(host->host);
+    uint64_t margin_ms = hidden_ms / 20 < 1000 ? hidden_ms / 20 : 1000;
     size_t i;
 
     if (!all) {
@@ -426,7 +428,9 @@ static li_status sqs_lanes(void *self, li_source_lane *lanes, size_t max, size_t
 
 static li_status sqs_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
-    (void)self, (void)lane, (void)from;
+    (void)self;
+    (void)lane;
+    (void)from;
     return LI_OK;
 }
 
@@ -465,7 +469,8 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
     lii_sqs_reception *all;
     li_status status;
 
-    (void)lane, (void)wait_ms;
+    (void)lane;
+    (void)wait_ms;
     pthread_mutex_lock(&s->lock);
     s->is_stopped = 0;
     s->most = fetch->max;

@@ -28,7 +28,8 @@ static void take_due(lii_sqs_sending *x)
 {
     lii_sqs_changes *all = x->all;
     uint64_t now_ms = lii_aws_now_ms();
-    lii_sqs_change **end = &x->sent, *c;
+    lii_sqs_change **end = &x->sent;
+    lii_sqs_change *c;
     int n = 0;
 
     all->n_called--;
@@ -167,9 +168,12 @@ static void done(lii_aws_request *r)
     lii_sqs_source *s = x->source;
     lii_sqs_changes *all = x->all;
     lii_json_value answer = { NULL, 0, LII_JSON_NONE };
-    lii_sqs_change *c, *next, *again = NULL, **end = &again;
-    int is_given_up = r->status == LI_E_NOT_FOUND || r->status == LI_E_INVALID,
-        is_over = r->status == LI_E_CANCELLED && x->sent, n = 0;
+    lii_sqs_change *c, *next;
+    lii_sqs_change *again = NULL;
+    lii_sqs_change **end = &again;
+    int is_given_up = r->status == LI_E_NOT_FOUND || r->status == LI_E_INVALID;
+    int is_over = r->status == LI_E_CANCELLED && x->sent;
+    int n = 0;
 
     if (r->status == LI_OK && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0)
         answer = lii_json_root(r->answer.data, r->answer.len);

@@ -111,7 +111,8 @@ static void settle_text(const lii_buf *text, li_slice *s)
 li_status lii_sqs_read(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all)
 {
     lii_json_value messages, m, attributes;
-    size_t at = 0, i;
+    size_t at = 0;
+    size_t i;
 
     if (lii_json_check(answer->data, answer->len, LII_JSON_DEPTH, NULL) != 0)
         return LI_E_JSON;

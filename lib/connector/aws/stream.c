@@ -22,7 +22,9 @@ uint64_t lii_shards_time_ms(lii_json_value seconds)
 
 uint64_t lii_shards_arrival_ms(lii_json_value seconds)
 {
-    return seconds.type == LII_JSON_NUMBER ? lii_shards_time_ms(seconds) : lii_aws_real_ms();
+    if (seconds.type == LII_JSON_NUMBER)
+        return lii_shards_time_ms(seconds);
+    return lii_aws_real_ms();
 }
 
 void lii_shards_text(lii_json_value text, char *out, size_t size)
@@ -46,7 +48,8 @@ void lii_shards_keep(lii_buf *to, lii_json_value text)
 li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_shard_source *s = self;
-    uint64_t now_ms = lii_aws_real_ms(), age_ms = lii_source_age_ms(host);
+    uint64_t now_ms = lii_aws_real_ms();
+    uint64_t age_ms = lii_source_age_ms(host);
     int is_missing;
 
     pthread_mutex_lock(&s->lock);
@@ -64,9 +67,9 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
         lii_shard_log(
             s, "enhanced fan-out is not supported",
             "the stream is polled with GetRecords, and shares each shard's 2 MB and five calls per second with its other readers");
-    return is_missing
-               ? lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn)
-               : LI_OK;
+    if (is_missing)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn);
+    return LI_OK;
 }
 
 /* Until the first list is there it is an error: a mapping takes shards that come later for new ones. It asks again
@@ -80,7 +83,12 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
 
     *n = 0;
     pthread_mutex_lock(&s->lock);
-    status = s->is_listed ? LI_OK : s->is_listing || s->trouble == LI_OK ? LI_E_BUSY : s->trouble;
+    if (s->is_listed)
+        status = LI_OK;
+    else if (s->is_listing || s->trouble == LI_OK)
+        status = LI_E_BUSY;
+    else
+        status = s->trouble;
     s->was_awaited |= !s->is_listed;
     lii_shards_forget_locked(s);
     if (max > 0 || !s->is_listed || !s->first) /* a disabled mapping only asks how many there are */
@@ -103,7 +111,8 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
 /* A position without a creation time is taken to belong to the present stream. */
 static void restore(lii_aws_shard *shard, li_slice stored)
 {
-    char text[LII_POSITION_TEXT + 2] = "", *rest;
+    char text[LII_POSITION_TEXT + 2] = "";
+    char *rest;
     uint64_t created_ms;
 
     if (stored.len > 0)
@@ -130,7 +139,9 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
         lii_shards_list_locked(s);
     if (!shard || shard->is_busy) { /* it is still being stopped */
         pthread_mutex_unlock(&s->lock);
-        return shard ? LI_E_BUSY : LI_E_NOT_FOUND;
+        if (shard)
+            return LI_E_BUSY;
+        return LI_E_NOT_FOUND;
     }
     lii_shard_drop_locked(shard);
     lii_buf_clear(&shard->iterator);
@@ -217,7 +228,8 @@ li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait
         wait_for_position_locked(shard);
     a = shard->first;
     status = a ? LI_OK : shard->trouble;
-    shard->trouble = a ? shard->trouble : LI_OK;
+    if (!a)
+        shard->trouble = LI_OK;
     for (; a && fetch->n < fetch->max && a->n_given < a->n; a->n_given++)
         give_item(&fetch->items[fetch->n++], &a->records[a->n_given]);
     if (a && fetch->n > 0) {
@@ -262,7 +274,12 @@ void lii_shards_release(void *self, li_fetch *fetch)
 li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                             uint64_t delay_ms)
 {
-    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    (void)self;
+    (void)lane;
+    (void)items;
+    (void)n;
+    (void)how;
+    (void)delay_ms;
     return LI_OK;
 }
 
@@ -314,7 +331,9 @@ li_status lii_shards_encode(void *self, const li_item *const *items, size_t n, c
         if (status == LI_OK)
             status = out->write(out->self, record_of(items[i])->json, record_of(items[i])->len);
     }
-    return status == LI_OK ? out->write(out->self, "]}", 2) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, "]}", 2);
 }
 
 li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *lane, const li_item *const *items,

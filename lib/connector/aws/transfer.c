@@ -48,12 +48,15 @@ static CURLcode set_headers(lii_aws_request *r, const li_aws_credentials *keys, 
     for (at = 0; lines.status == LI_OK && at < lines.len; at += strlen(lines.data + at) + 1) {
         struct curl_slist *longer = curl_slist_append(r->headers, lines.data + at);
 
-        r->headers = longer ? longer : r->headers;
+        if (longer)
+            r->headers = longer;
         lines.status = longer ? LI_OK : LI_E_NOMEM;
     }
     at = lines.status == LI_OK;
     lii_buf_fini(&lines);
-    return at ? curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers) : CURLE_OUT_OF_MEMORY;
+    if (!at)
+        return CURLE_OUT_OF_MEMORY;
+    return curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers);
 }
 
 static CURLcode set_signature(lii_aws_request *r, const li_aws_credentials *keys)
@@ -66,8 +69,11 @@ static CURLcode set_signature(lii_aws_request *r, const li_aws_credentials *keys
         return CURLE_OK;
     snprintf(scope, sizeof scope, "aws:amz:%s:%s", r->region, r->endpoint->service);
     code = curl_easy_setopt(r->easy, CURLOPT_AWS_SIGV4, scope);
-    code = code ? code : curl_easy_setopt(r->easy, CURLOPT_USERNAME, keys->key);
-    return code ? code : curl_easy_setopt(r->easy, CURLOPT_PASSWORD, keys->secret);
+    if (!code)
+        code = curl_easy_setopt(r->easy, CURLOPT_USERNAME, keys->key);
+    if (code)
+        return code;
+    return curl_easy_setopt(r->easy, CURLOPT_PASSWORD, keys->secret);
 }
 
 /* libcurl applies NO_PROXY by itself. */
@@ -80,7 +86,9 @@ static CURLcode set_route(const lii_aws_request *r, const lii_aws_network *netwo
         code = curl_easy_setopt(r->easy, CURLOPT_CAINFO, network->ca_file);
         curl_easy_setopt(r->easy, CURLOPT_CAPATH, (char *)NULL);
     }
-    return code ? code : curl_easy_setopt(r->easy, CURLOPT_PROTOCOLS_STR, "http,https");
+    if (code)
+        return code;
+    return curl_easy_setopt(r->easy, CURLOPT_PROTOCOLS_STR, "http,https");
 }
 
 int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii_aws_network *network,
@@ -93,9 +101,11 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
 
     snprintf(url, sizeof url, "%s%s", base_url, r->url ? "" : r->path ? r->path : "/");
     code = curl_easy_setopt(h, CURLOPT_URL, url);
-    code = code ? code : set_headers(r, keys, url);
+    if (!code)
+        code = set_headers(r, keys, url);
     code = code || !keys ? code : set_signature(r, keys);
-    code = code ? code : set_route(r, network, url);
+    if (!code)
+        code = set_route(r, network, url);
     if (!is_get(r) || r->configure) {
         curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.len);
         curl_easy_setopt(h, CURLOPT_POSTFIELDS, r->body.len ? r->body.data : "");
@@ -110,5 +120,7 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
     curl_easy_setopt(h, CURLOPT_WRITEDATA, r);
     curl_easy_setopt(h, CURLOPT_PRIVATE, r);
     curl_easy_setopt(h, CURLOPT_ERRORBUFFER, r->message);
-    return code || !r->configure ? (int)code : r->configure(r);
+    if (code || !r->configure)
+        return (int)code;
+    return r->configure(r);
 }

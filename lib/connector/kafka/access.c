@@ -52,7 +52,9 @@ static li_status set_user(rd_kafka_conf_t *conf, const li_kafka_options *o, cons
         status = lii_kafka_set(conf, "sasl.mechanisms", mechanism, err);
     if (status == LI_OK)
         status = set_member(conf, o, a, "username", "sasl.username", 1, err);
-    return status == LI_OK ? set_member(conf, o, a, "password", "sasl.password", 1, err) : status;
+    if (status != LI_OK)
+        return status;
+    return set_member(conf, o, a, "password", "sasl.password", 1, err);
 }
 
 /* A certificate alone means TLS; with a user it is sasl_ssl, whichever comes first. */
@@ -62,7 +64,9 @@ static li_status set_tls(rd_kafka_conf_t *conf, li_error *err)
     size_t size = sizeof now;
 
     rd_kafka_conf_get(conf, "security.protocol", now, &size);
-    return strcmp(now, "sasl_ssl") == 0 ? LI_OK : lii_kafka_set(conf, "security.protocol", "ssl", err);
+    if (strcmp(now, "sasl_ssl") == 0)
+        return LI_OK;
+    return lii_kafka_set(conf, "security.protocol", "ssl", err);
 }
 
 static li_status set_certificate(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a,
@@ -74,7 +78,9 @@ static li_status set_certificate(rd_kafka_conf_t *conf, const li_kafka_options *
         status = set_member(conf, o, a, "privateKeyPassword", "ssl.key.password", 0, err);
     if (status == LI_OK)
         status = set_member(conf, o, a, "certificate", "ssl.certificate.pem", 1, err);
-    return status == LI_OK ? set_member(conf, o, a, "privateKey", "ssl.key.pem", 1, err) : status;
+    if (status != LI_OK)
+        return status;
+    return set_member(conf, o, a, "privateKey", "ssl.key.pem", 1, err);
 }
 
 static li_status set_access(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, li_error *err)
@@ -96,7 +102,9 @@ static li_status set_access(rd_kafka_conf_t *conf, const li_kafka_options *o, co
             "or SERVER_ROOT_CA_CERTIFICATE, but is %.*s",
             LII_TEXT(a->type));
     status = set_tls(conf, err);
-    return status == LI_OK ? set_member(conf, o, a, "certificate", "ssl.ca.pem", 1, err) : status;
+    if (status != LI_OK)
+        return status;
+    return set_member(conf, o, a, "certificate", "ssl.ca.pem", 1, err);
 }
 
 li_status lii_kafka_set_login(rd_kafka_conf_t *conf, const li_kafka_access *a, li_error *err)
@@ -104,7 +112,9 @@ li_status lii_kafka_set_login(rd_kafka_conf_t *conf, const li_kafka_access *a, l
     const li_kafka_options o = { .allocator = &lii_malloc_allocator };
     const li_kafka_access file = { LII_S("loginfile"), a->secret };
 
-    return a->type.len > 0 ? set_access(conf, &o, a, err) : set_user(conf, &o, &file, NULL, err);
+    if (a->type.len > 0)
+        return set_access(conf, &o, a, err);
+    return set_user(conf, &o, &file, NULL, err);
 }
 
 li_status lii_kafka_access(rd_kafka_conf_t *conf, const li_kafka_options *o, li_error *err)

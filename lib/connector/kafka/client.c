@@ -52,10 +52,10 @@ static void token_attach(lii_kafka_token *t, rd_kafka_t *client)
 static void set_token(rd_kafka_t *client, li_status status, const char *text, size_t len)
 {
     int is_json = status == LI_OK && lii_json_check(text, len, LII_JSON_DEPTH, NULL) == 0;
-    lii_json_value root = is_json ? lii_json_root(text, len) : lii_json_root("{}", 2),
-                   token = lii_json_get(root, "token", LI_Z);
-    char why[700] = "the access provider returned no token",
-         *value = token.type == LII_JSON_STRING ? calloc(1, token.len) : NULL;
+    lii_json_value root = is_json ? lii_json_root(text, len) : lii_json_root("{}", 2);
+    lii_json_value token = lii_json_get(root, "token", LI_Z);
+    char why[700] = "the access provider returned no token";
+    char *value = token.type == LII_JSON_STRING ? calloc(1, token.len) : NULL;
     int64_t expires_ms = 0;
 
     if (status != LI_OK && len > 0)
@@ -86,7 +86,8 @@ static void refresh_token(rd_kafka_t *client, const char *config, void *user)
 {
     lii_kafka_token *t = ((lii_kafka_client *)user)->token;
 
-    (void)client, (void)config;
+    (void)client;
+    (void)config;
     pthread_mutex_lock(&t->calling);
     if (t->client) {
         pthread_mutex_lock(&t->lock);
@@ -228,8 +229,8 @@ static int wait_for_close(closing *c, unsigned wait_ms)
 
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms)
 {
-    closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .lanes = k->lanes },
-            *c = malloc(sizeof *c);
+    closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .lanes = k->lanes };
+    closing *c = malloc(sizeof *c);
     pthread_t thread;
 
     token_attach(k->consumer->token, NULL);

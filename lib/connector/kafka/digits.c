@@ -21,10 +21,10 @@ __attribute__((target("avx2"))) static size_t write_many(const unsigned char *p,
     size_t at;
 
     for (at = 0; len - at >= 28; at += 24, to += 32) {
-        __m128i first = _mm_loadu_si128((const __m128i *)(const void *)(p + at)),
-                second = _mm_loadu_si128((const __m128i *)(const void *)(p + at + 12));
-        __m256i v = _mm256_shuffle_epi8(_mm256_inserti128_si256(_mm256_castsi128_si256(first), second, 1), threes),
-                kind;
+        __m128i first = _mm_loadu_si128((const __m128i *)(const void *)(p + at));
+        __m128i second = _mm_loadu_si128((const __m128i *)(const void *)(p + at + 12));
+        __m256i v = _mm256_shuffle_epi8(_mm256_inserti128_si256(_mm256_castsi128_si256(first), second, 1), threes);
+        __m256i kind;
 
         v = _mm256_or_si256(
             _mm256_mulhi_epu16(_mm256_and_si256(v, _mm256_set1_epi32(0x0fc0fc00)), _mm256_set1_epi32(0x04000040)),
@@ -45,7 +45,9 @@ static int has_many(void)
 #else
 static size_t write_many(const unsigned char *p, size_t len, char *to)
 {
-    (void)p, (void)len, (void)to;
+    (void)p;
+    (void)len;
+    (void)to;
     return 0;
 }
 
@@ -58,7 +60,8 @@ static int has_many(void)
 /* Less than 28 bytes are done in a copy that has zeros behind them. */
 static char *put_rest(char *at, const char *data, size_t len)
 {
-    size_t n = (len + 2) / 3 * 4, padding = n / 4 * 3 - len;
+    size_t n = (len + 2) / 3 * 4;
+    size_t padding = n / 4 * 3 - len;
     unsigned char copy[52] = { 0 };
     char text[64];
 

@@ -19,7 +19,8 @@ static size_t digits_of(size_t len)
 
 size_t lii_kafka_headers_size(const rd_kafka_headers_t *headers)
 {
-    size_t size = 0, i, len;
+    size_t size = 0;
+    size_t i, len;
     const char *name;
     const void *value;
 
@@ -55,7 +56,8 @@ static char *put_bytes(char *at, const void *data, size_t len)
 static char *put_number(char *at, int64_t number)
 {
     uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
-    char digits[20], *digit = digits + sizeof digits;
+    char digits[20];
+    char *digit = digits + sizeof digits;
 
     do
         *--digit = (char)('0' + rest % 10);
@@ -183,7 +185,9 @@ li_status lii_kafka_encode(void *self, const li_item *const *items, size_t n, co
         status = flush(text, out);
     }
     lii_buf_add_z(text, n ? "]}}" : "}}");
-    return status == LI_OK ? flush(text, out) : status;
+    if (status != LI_OK)
+        return status;
+    return flush(text, out);
 }
 
 li_status lii_kafka_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])

@@ -56,7 +56,8 @@ void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
     char detailed[800];
     size_t i = 0;
 
-    err = is_alert ? CERTIFICATE_REFUSED : err;
+    if (is_alert)
+        err = CERTIFICATE_REFUSED;
     if ((k->is_troubled == (int32_t)err && !k->is_result_stale) ||
         (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_login_failure(k->is_troubled)))
         return;
@@ -215,7 +216,8 @@ static void answer_group(lii_kafka *k)
 
 static void revoke(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
-    int is_lost = rd_kafka_assignment_lost(k->client), i;
+    int is_lost = rd_kafka_assignment_lost(k->client);
+    int i;
     uint64_t until_ms = k->host->now_ms(k->host->host) + k->leave_ms;
 
     k->leaving = rd_kafka_topic_partition_list_copy(partitions);

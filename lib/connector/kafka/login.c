@@ -34,7 +34,8 @@ struct lii_kafka_login {
 
 const char *lii_kafka_setting(const lii_kafka_cluster *c, const char *name)
 {
-    const char *const *s, *value = NULL;
+    const char *const *s;
+    const char *value = NULL;
 
     for (s = c->settings; s[0]; s += 2)
         if (strcmp(s[0], name) == 0)
@@ -54,7 +55,8 @@ static void copy_member(lii_json_value object, const char *name, char *out, size
 
 static li_status read_methods(lii_kafka_login *l, lii_json_value properties, li_error *err)
 {
-    lii_json_value list = lii_json_get(properties, "SourceAccessConfigurations", LI_Z), each;
+    lii_json_value list = lii_json_get(properties, "SourceAccessConfigurations", LI_Z);
+    lii_json_value each;
     char type[sizeof l->methods[0].type];
     size_t at = 0;
     int kind;
@@ -64,11 +66,14 @@ static li_status read_methods(lii_kafka_login *l, lii_json_value properties, li_
         l->is_iam |= strcmp(type, "IAM_AUTH") == 0;
         if (strncmp(type, "VPC_", 4) == 0 || strcmp(type, "IAM_AUTH") == 0)
             continue;
-        kind = lii_word_place("BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH", ' ', lii_slice(type, LI_Z)) >= 0
-                   ? METHOD_USER
-               : strcmp(type, "CLIENT_CERTIFICATE_TLS_AUTH") == 0 ? METHOD_CERTIFICATE
-               : strcmp(type, "SERVER_ROOT_CA_CERTIFICATE") == 0  ? METHOD_CA
-                                                                  : -1;
+        if (lii_word_place("BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH", ' ', lii_slice(type, LI_Z)) >= 0)
+            kind = METHOD_USER;
+        else if (strcmp(type, "CLIENT_CERTIFICATE_TLS_AUTH") == 0)
+            kind = METHOD_CERTIFICATE;
+        else if (strcmp(type, "SERVER_ROOT_CA_CERTIFICATE") == 0)
+            kind = METHOD_CA;
+        else
+            kind = -1;
         if (kind < 0)
             return lii_error(
                 err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, type,
@@ -88,8 +93,9 @@ static li_status read_methods(lii_kafka_login *l, lii_json_value properties, li_
 static void drop_overridden(lii_kafka_login *l, const li_engine *engine)
 {
     const char *protocol = lii_kafka_setting(l->cluster, "security.protocol");
-    int has_sasl = !protocol || strncasecmp(protocol, "sasl_", 5) == 0,
-        has_tls = !protocol || !strcasestr(protocol, "plaintext"), i;
+    int has_sasl = !protocol || strncasecmp(protocol, "sasl_", 5) == 0;
+    int has_tls = !protocol || !strcasestr(protocol, "plaintext");
+    int i;
     char text[300];
 
     l->is_iam &= has_sasl;
@@ -130,8 +136,10 @@ static li_status find_secrets(lii_kafka_login *l, li_error *err)
     for (i = 0; i < N_METHODS; i++) {
         login_method *m = &l->methods[i];
 
-        m->item = i == METHOD_USER && l->cluster->login_file ? add_item(l, LII_ACCESS_FILE, l->cluster->login_file)
-                                                             : NO_ITEM;
+        if (i == METHOD_USER && l->cluster->login_file)
+            m->item = add_item(l, LII_ACCESS_FILE, l->cluster->login_file);
+        else
+            m->item = NO_ITEM;
         if (!m->type[0] || endpoint_has(l->cluster, i))
             continue;
         if (!l->provider || !l->provider->has(l->provider->user, LI_ACCESS_SECRET, m->uri))
@@ -148,7 +156,8 @@ static li_status find_secrets(lii_kafka_login *l, li_error *err)
 /* The brokers of MSK have names such as b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com. */
 static void find_region(lii_kafka_login *l, const li_engine *engine, const char *arn)
 {
-    const char *domain = strstr(l->cluster->servers, ".amazonaws."), *begin = domain;
+    const char *domain = strstr(l->cluster->servers, ".amazonaws.");
+    const char *begin = domain;
     li_slice region = lii_slice(li_engine_get_region(engine), LI_Z);
     lii_arn parts;
 
@@ -195,7 +204,10 @@ li_status lii_kafka_login_new(const lii_kafka_cluster *c, li_engine *engine, con
     l->cluster = c;
     l->provider = li_access_provider_get(engine);
     l->access = lii_access_new(l->provider);
-    status = l->access ? choose(l, engine, arn, properties, err) : lii_no_memory(err, "a source");
+    if (l->access)
+        status = choose(l, engine, arn, properties, err);
+    else
+        status = lii_no_memory(err, "a source");
     if (status == LI_OK)
         *login = l;
     else
@@ -212,7 +224,9 @@ void lii_kafka_login_free(lii_kafka_login *l)
 
 lii_access *lii_kafka_login_access(const lii_kafka_login *l)
 {
-    return l && l->has_items ? l->access : NULL;
+    if (l && l->has_items)
+        return l->access;
+    return NULL;
 }
 
 /* ---- applying */
@@ -224,7 +238,8 @@ static li_status set_brokers(const lii_kafka_login *l, rd_kafka_conf_t *conf, in
                                            "bootstrapBrokerStringSaslIam", "bootstrapBrokerStringTls",
                                            "bootstrapBrokerString" };
     static const char *const methods[] = { "TLS client authentication", "SASL/SCRAM", "IAM authentication" };
-    size_t first = l->methods[METHOD_CERTIFICATE].type[0] ? 0 : l->methods[METHOD_USER].type[0] ? 1 : 2, i;
+    size_t first = l->methods[METHOD_CERTIFICATE].type[0] ? 0 : l->methods[METHOD_USER].type[0] ? 1 : 2;
+    size_t i;
     size_t last = first < 2 || l->is_iam ? first : l->methods[METHOD_CA].type[0] ? 3 : 4;
     char servers[SERVERS_SIZE];
 
@@ -260,14 +275,16 @@ static li_status set_methods(const lii_kafka_login *l, rd_kafka_conf_t *conf, li
     }
     if (status == LI_OK && c->user && !c->login_file && l->methods[METHOD_USER].type[0]) {
         status = lii_kafka_set(conf, "sasl.username", c->user, err);
-        status = status == LI_OK ? lii_kafka_set(conf, "sasl.password", c->password, err) : status;
+        if (status == LI_OK)
+            status = lii_kafka_set(conf, "sasl.password", c->password, err);
     }
     return status;
 }
 
 li_status lii_kafka_login_apply(const lii_kafka_login *l, rd_kafka_conf_t *conf, lii_kafka_iam *iam, li_error *err)
 {
-    int is_iam = l->is_iam, is_tls = 0;
+    int is_iam = l->is_iam;
+    int is_tls = 0;
     li_status status = l->brokers != NO_ITEM ? set_brokers(l, conf, &is_iam, &is_tls, err) : LI_OK;
     const char *const *s;
 

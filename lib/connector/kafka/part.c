@@ -42,8 +42,10 @@ static void clusters_free(void *self)
 /* loginfile and the mechanism AWS_MSK_IAM are not settings of librdkafka. */
 static li_status read_settings(cluster *c, li_error *err)
 {
-    size_t n = 0, n_read = 0;
-    char *at = c->text, *next, *value;
+    size_t n = 0;
+    size_t n_read = 0;
+    char *at = c->text;
+    char *next, *value;
 
     for (; at && *at; at = next, n_read++) {
         next = strchr(at, '&');
@@ -67,7 +69,9 @@ static li_status read_settings(cluster *c, li_error *err)
             c->settings[2 * n++ + 1] = value;
         }
     }
-    return c->login_file ? lii_access_check_file(c->login_file, err) : LI_OK;
+    if (!c->login_file)
+        return LI_OK;
+    return lii_access_check_file(c->login_file, err);
 }
 
 static char *copy_slice(li_slice text)
@@ -79,8 +83,10 @@ static char *copy_slice(li_slice text)
 static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
 {
     static const char scheme[] = "kafka://";
-    li_slice uri = lii_measured(e->uri), target = lii_measured(e->target);
-    const char *rest = uri.len > 0 ? memchr(uri.ptr, '?', uri.len) : NULL, *end = uri.ptr + uri.len;
+    li_slice uri = lii_measured(e->uri);
+    li_slice target = lii_measured(e->target);
+    const char *rest = uri.len > 0 ? memchr(uri.ptr, '?', uri.len) : NULL;
+    const char *end = uri.ptr + uri.len;
     size_t len = (size_t)((rest ? rest : end) - uri.ptr);
 
     if (len < sizeof scheme || memcmp(uri.ptr, scheme, sizeof scheme - 1) != 0 || memchr(uri.ptr, '@', len) ||
@@ -133,12 +139,13 @@ static li_slice text_of(lii_json_value value, char out[PROPERTY_MOST])
 /* "HOST:PORT,…" of SelfManagedEventSource. */
 static void read_servers(lii_json_value properties, char out[SERVERS_MOST])
 {
-    lii_json_value list = lii_json_get(
-                       lii_json_get(lii_json_get(properties, "SelfManagedEventSource", LI_Z), "Endpoints", LI_Z),
-                       "KAFKA_BOOTSTRAP_SERVERS", LI_Z),
-                   each;
+    lii_json_value list =
+        lii_json_get(lii_json_get(lii_json_get(properties, "SelfManagedEventSource", LI_Z), "Endpoints", LI_Z),
+                     "KAFKA_BOOTSTRAP_SERVERS", LI_Z);
+    lii_json_value each;
     char one[PROPERTY_MOST];
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
 
     out[0] = '\0';
     while (list.type == LII_JSON_ARRAY && lii_json_next(list, &at, NULL, &each)) {
@@ -197,7 +204,10 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     properties = lii_json_root(wanted->properties.ptr, wanted->properties.len);
     topics = lii_json_get(properties, "Topics", LI_Z);
     read_servers(properties, servers);
-    c = servers[0] ? cluster_at(all, servers) : cluster_of(all, engine, wanted->arn);
+    if (servers[0])
+        c = cluster_at(all, servers);
+    else
+        c = cluster_of(all, engine, wanted->arn);
     if (!c || topics.type != LII_JSON_ARRAY || !lii_json_next(topics, &at, NULL, &topic))
         return LI_E_NOT_FOUND;
     o.servers = lii_slice(c->servers, LI_Z);
@@ -241,7 +251,9 @@ static li_status create_usual_producer(clusters *all, li_error *err)
         return lii_redact_error(err, status, lii_slice(c->uri, LI_Z));
     }
     all->topics.usual = lii_kafka_producer_new(conf, &none, NULL);
-    return all->topics.usual ? LI_OK : lii_no_memory(err, "a destination");
+    if (!all->topics.usual)
+        return lii_no_memory(err, "a destination");
+    return LI_OK;
 }
 
 static li_status put(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
@@ -272,7 +284,9 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
         return status;
     }
     status = li_destination_add(engine, "kafka:", LI_Z, &topics, err); /* which has the clusters from here on */
-    return status == LI_OK ? li_source_finder_add(engine, &finder, err) : status;
+    if (status != LI_OK)
+        return status;
+    return li_source_finder_add(engine, &finder, err);
 }
 
 const li_part *li_part_kafka(void)

@@ -165,7 +165,8 @@ static size_t take_some(lii_kafka *k, const lii_kafka_lane *lane, size_t max, li
 {
     rd_kafka_message_t *messages[TAKEN_AT_ONCE];
     lii_kafka_record *records = fetch->internal;
-    ssize_t n = rd_kafka_consume_batch_queue(lane->records, 0, messages, max < TAKEN_AT_ONCE ? max : TAKEN_AT_ONCE), i;
+    ssize_t n = rd_kafka_consume_batch_queue(lane->records, 0, messages, max < TAKEN_AT_ONCE ? max : TAKEN_AT_ONCE);
+    ssize_t i;
 
     /* what says whether there are headers stands behind the payload, and is waited for at once */
     for (i = 0; i < n; i++)
@@ -187,7 +188,8 @@ static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wa
 {
     lii_kafka *k = self;
     lii_kafka_lane *lane = lane_of(k, like);
-    size_t max = fetch->max < LII_LOG_FETCH_MOST ? fetch->max : LII_LOG_FETCH_MOST, there, n;
+    size_t max = fetch->max < LII_LOG_FETCH_MOST ? fetch->max : LII_LOG_FETCH_MOST;
+    size_t there, n;
 
     (void)wait_ms;
     fetch->n = 0;
@@ -245,7 +247,12 @@ static li_status kafka_commit(void *self, const li_source_lane *like, const char
 static li_status kafka_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
                               int32_t how, uint64_t delay_ms)
 {
-    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    (void)self;
+    (void)lane;
+    (void)items;
+    (void)n;
+    (void)how;
+    (void)delay_ms;
     return LI_OK; /* offsets say it */
 }
 
@@ -274,7 +281,10 @@ static const li_source_ops ops = { .size = sizeof ops,
 
 void lii_kafka_silent(const rd_kafka_t *client, int level, const char *facility, const char *text)
 {
-    (void)client, (void)level, (void)facility, (void)text;
+    (void)client;
+    (void)level;
+    (void)facility;
+    (void)text;
 }
 
 static li_status configure(lii_kafka *k, const li_kafka_options *o, li_slice servers, li_error *err)

@@ -99,7 +99,8 @@ static rd_kafka_resp_err_t commit(rd_kafka_t *client, const rd_kafka_topic_parti
 
 static rd_kafka_resp_err_t find(lii_kafka *k)
 {
-    rd_kafka_topic_partition_list_t *all = k->start_offset.partitions, *fresh;
+    rd_kafka_topic_partition_list_t *all = k->start_offset.partitions;
+    rd_kafka_topic_partition_list_t *fresh;
     const li_source_position *from = k->host->from;
     rd_kafka_resp_err_t err = rd_kafka_committed(k->client, all, ASK_MS);
 

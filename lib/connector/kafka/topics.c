@@ -162,9 +162,9 @@ static li_status produce(rd_kafka_t *client, const char *topic, const li_record 
                              RD_KAFKA_V_KEY((void *)(uintptr_t)(key ? key->ptr : NULL), key ? key->len : 0),
                              RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_OPAQUE(d), RD_KAFKA_V_END);
 #pragma GCC diagnostic pop
-    return sent == RD_KAFKA_RESP_ERR_NO_ERROR
-               ? LI_OK
-               : lii_fail(err, status_of(sent), LI_DETAIL_NONE, topic, LI_Z, "%s", rd_kafka_err2str(sent));
+    if (sent != RD_KAFKA_RESP_ERR_NO_ERROR)
+        return lii_fail(err, status_of(sent), LI_DETAIL_NONE, topic, LI_Z, "%s", rd_kafka_err2str(sent));
+    return LI_OK;
 }
 
 static lii_kafka_producer *producer_of_locked(const lii_kafka_topics *t, const li_record *record)

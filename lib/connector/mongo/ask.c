@@ -8,8 +8,8 @@
 static int ask_log(const lii_mongo *s, int order, uint32_t *seconds, uint32_t *increment, bson_error_t *error)
 {
     mongoc_collection_t *log = mongoc_client_get_collection(s->server->client, "local", "oplog.rs");
-    bson_t *options = BCON_NEW("sort", "{", "$natural", BCON_INT32(order), "}", "limit", BCON_INT64(1)),
-           all = BSON_INITIALIZER;
+    bson_t *options = BCON_NEW("sort", "{", "$natural", BCON_INT32(order), "}", "limit", BCON_INT64(1));
+    bson_t all = BSON_INITIALIZER;
     mongoc_cursor_t *found = mongoc_collection_find_with_opts(log, &all, options, NULL);
     const bson_t *entry;
     bson_iter_t at;
@@ -28,7 +28,8 @@ static int ask_log(const lii_mongo *s, int order, uint32_t *seconds, uint32_t *i
 /* A server that hides its log, as DocumentDB does, is asked for all that it has. */
 char *lii_mongo_begin(lii_mongo *s, bson_error_t *error)
 {
-    uint32_t seconds = 1, increment = 1;
+    uint32_t seconds = 1;
+    uint32_t increment = 1;
 
     memset(error, 0, sizeof *error);
     if (!ask_log(s, 1, &seconds, &increment, error))
@@ -40,8 +41,10 @@ char *lii_mongo_begin(lii_mongo *s, bson_error_t *error)
 /* Behind the last thing that has happened, which members of a replica set say with every answer. */
 char *lii_mongo_end(const lii_mongo *s, bson_error_t *error)
 {
-    bson_t *ping = BCON_NEW("ping", BCON_INT32(1)), reply;
-    uint32_t seconds = 0, increment = 0;
+    bson_t *ping = BCON_NEW("ping", BCON_INT32(1));
+    bson_t reply;
+    uint32_t seconds = 0;
+    uint32_t increment = 0;
     bson_iter_t at;
     bool is_there = mongoc_client_command_simple(s->server->client, "admin", ping, NULL, &reply, error);
 
@@ -53,5 +56,7 @@ char *lii_mongo_end(const lii_mongo *s, bson_error_t *error)
         seconds = (uint32_t)time(NULL);
     bson_destroy(&reply);
     bson_destroy(ping);
-    return is_there ? lii_mongo_checkpoint_at(s->server->allocator, seconds, increment + 1) : NULL;
+    if (!is_there)
+        return NULL;
+    return lii_mongo_checkpoint_at(s->server->allocator, seconds, increment + 1);
 }

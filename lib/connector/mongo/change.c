@@ -63,7 +63,8 @@ lii_mongo_change *lii_mongo_checkpoint_new(const li_allocator *allocator, const 
 
 char *lii_mongo_checkpoint_of(const li_allocator *allocator, const char *option, const bson_t *token)
 {
-    char *text, *checkpoint = NULL;
+    char *text;
+    char *checkpoint = NULL;
     lii_buf out;
     size_t len;
 
@@ -95,19 +96,22 @@ static const char *option_behind(const bson_t *change)
 {
     bson_iter_t type;
 
-    return bson_iter_init_find(&type, change, "operationType") && BSON_ITER_HOLDS_UTF8(&type) &&
-                   strcmp(bson_iter_utf8(&type, NULL), "invalidate") == 0
-               ? "startAfter"
-               : "resumeAfter";
+    if (bson_iter_init_find(&type, change, "operationType") && BSON_ITER_HOLDS_UTF8(&type) &&
+        strcmp(bson_iter_utf8(&type, NULL), "invalidate") == 0)
+        return "startAfter";
+    return "resumeAfter";
 }
 
 lii_mongo_change *lii_mongo_change_new(const lii_mongo *s, const bson_t *change)
 {
     const li_allocator *allocator = s->server->allocator;
-    uint32_t seconds = 0, increment = 0, size;
+    uint32_t seconds = 0;
+    uint32_t increment = 0;
+    uint32_t size;
     lii_mongo_change *made = NULL;
     const uint8_t *data;
-    char *checkpoint = NULL, *text;
+    char *checkpoint = NULL;
+    char *text;
     bson_iter_t member;
     bson_t token;
     size_t len;

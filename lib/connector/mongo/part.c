@@ -27,7 +27,10 @@ typedef struct servers {
 
 static void silent(mongoc_log_level_t level, const char *domain, const char *text, void *user)
 {
-    (void)level, (void)domain, (void)text, (void)user;
+    (void)level;
+    (void)domain;
+    (void)text;
+    (void)user;
 }
 
 static void begin(void)
@@ -40,8 +43,8 @@ static void begin(void)
 static char *copy_target(const li_allocator *allocator, const li_endpoint *e)
 {
     li_slice target = lii_measured(e->target);
-    char *copy = lii_copy_text(allocator, target.ptr ? target.ptr : "", target.len),
-         *service = copy ? strstr(copy, ":docdb:") : NULL;
+    char *copy = lii_copy_text(allocator, target.ptr ? target.ptr : "", target.len);
+    char *service = copy ? strstr(copy, ":docdb:") : NULL;
 
     if (service)
         strcpy(service, ":rds:");
@@ -58,8 +61,8 @@ static void set_default(mongoc_uri_t *uri, const char *option, int32_t value)
 static li_status take_login_file(lii_mongo_server *server, char *uri, li_error *err)
 {
     static const char name[] = "loginfile=";
-    char *at = strstr(uri, "?loginfile=") ? strstr(uri, "?loginfile=") : strstr(uri, "&loginfile="), *end,
-         path[LII_ACCESS_NAME];
+    char *at = strstr(uri, "?loginfile=") ? strstr(uri, "?loginfile=") : strstr(uri, "&loginfile=");
+    char *end, path[LII_ACCESS_NAME];
 
     if (!at)
         return LI_OK;
@@ -101,8 +104,11 @@ static int has_user(const lii_mongo_server *server)
 /* libmongoc's words about a URI are not passed on: they have parts of it, which may be a password. */
 static li_status read_uri(lii_mongo_server *server, const li_endpoint *e, li_error *err)
 {
-    li_slice given = lii_measured(e->uri), key = lii_measured(e->key), secret = lii_measured(e->secret);
-    char *text = lii_copy_text(server->allocator, given.ptr ? given.ptr : "", given.len), *user, *password;
+    li_slice given = lii_measured(e->uri);
+    li_slice key = lii_measured(e->key);
+    li_slice secret = lii_measured(e->secret);
+    char *text = lii_copy_text(server->allocator, given.ptr ? given.ptr : "", given.len);
+    char *user, *password;
     li_status status = LI_OK;
 
     if (!text)
@@ -153,7 +159,10 @@ li_status lii_mongo_server_new(const li_endpoint *e, lii_mongo_server **out, li_
     pthread_cond_init(&server->news, &monotonic);
     pthread_condattr_destroy(&monotonic);
     server->target = copy_target(server->allocator, e);
-    status = server->target ? read_uri(server, e, err) : lii_no_memory(err, "an endpoint");
+    if (server->target)
+        status = read_uri(server, e, err);
+    else
+        status = lii_no_memory(err, "an endpoint");
     if (status != LI_OK) {
         lii_mongo_server_free(server);
         return status;
@@ -192,8 +201,10 @@ static void servers_free(void *self)
 /* The closest: a cluster's own place, or that of the whole service. */
 static lii_mongo_server *server_of(const servers *all, const char *arn)
 {
-    lii_mongo_server *server, *best = NULL;
-    size_t len, best_len = 0;
+    lii_mongo_server *server;
+    lii_mongo_server *best = NULL;
+    size_t len;
+    size_t best_len = 0;
 
     for (server = all->first; server; server = server->next) {
         len = strlen(server->target);
@@ -219,10 +230,11 @@ static li_status find_copy_locked(servers *all, const li_access_provider *provid
     while (copy && !(copy->secret && strcmp(copy->secret, secret) == 0 && strcmp(copy->target, (*server)->target) == 0))
         copy = copy->next;
     if (!copy) {
-        status = all->n < SERVERS_MOST
-                     ? lii_mongo_server_new(&e, &copy, err)
-                     : lii_error(err, LI_E_FULL, LI_DETAIL_NONE, secret,
-                                 "DocumentDB mappings have used the maximum of %d secrets", SERVERS_MOST);
+        if (all->n < SERVERS_MOST)
+            status = lii_mongo_server_new(&e, &copy, err);
+        else
+            status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, secret,
+                               "DocumentDB mappings have used the maximum of %d secrets", SERVERS_MOST);
         if (status != LI_OK || !copy)
             return status;
         copy->secret = strdup(secret);
@@ -294,14 +306,20 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
         return wrong(err, "FullDocument", "UpdateLookup or Default");
     status = lii_mongo_source_make(server, lii_slice(wanted->arn, LI_Z), lii_slice(database, LI_Z),
                                    lii_slice(collection, LI_Z), document[0] == 'U', source);
-    return status == LI_OK ? LI_OK : lii_no_memory(err, "a source");
+    if (status != LI_OK)
+        return lii_no_memory(err, "a source");
+    return LI_OK;
 }
 
 /* ---- the part */
 
 static li_status refuse(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
 {
-    (void)self, (void)record, (void)done, (void)user, (void)err;
+    (void)self;
+    (void)record;
+    (void)done;
+    (void)user;
+    (void)err;
     return LI_E_NOTSUP;
 }
 
@@ -331,7 +349,9 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
         return status;
     }
     status = li_destination_add(engine, "docdb:client", LI_Z, &d, err);
-    return status == LI_OK ? li_source_finder_add(engine, &finder, err) : status;
+    if (status != LI_OK)
+        return status;
+    return li_source_finder_add(engine, &finder, err);
 }
 
 const li_part *li_part_mongo(void)

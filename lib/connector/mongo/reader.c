@@ -99,10 +99,14 @@ static li_status status_of(const bson_error_t *e, const char **reason)
     *reason = "ESM_CONFIG_NOT_VALID";
     if (is_not_enabled(e))
         return LI_E_STATE;
-    *reason = is_lost(e) ? "the change stream no longer contains the resume position; create a new event "
-                           "source mapping"
-                         : "the server sent an unexpected response";
-    return is_lost(e) ? LI_E_PRECONDITION : LI_E_IO;
+    if (is_lost(e))
+        *reason = "the change stream no longer contains the resume position; create a new event "
+                  "source mapping";
+    else
+        *reason = "the server sent an unexpected response";
+    if (is_lost(e))
+        return LI_E_PRECONDITION;
+    return LI_E_IO;
 }
 
 /* Told once for each change. One that has lost its checkpoint ends. */
@@ -148,8 +152,8 @@ static void put_checkpoint(lii_mongo *s, char *checkpoint)
 /* Changes are asked for without waiting at the server, where others of this thread have their turn. */
 static int open_stream(lii_mongo *s, bson_error_t *error)
 {
-    bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1)),
-           all = BSON_INITIALIZER;
+    bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1));
+    bson_t all = BSON_INITIALIZER;
     bson_t *checkpoint = bson_new_from_json((const uint8_t *)s->checkpoint, -1, error);
     mongoc_client_t *client = s->server->client;
 
@@ -266,7 +270,8 @@ static void look_for_horizon(lii_mongo *s, round_of *r)
 static void take_round_locked(lii_mongo *s, round_of *r)
 {
     lii_mongo_change *c, *next;
-    uint64_t most_ms = LOOK_MOST_MS + s->server->n * LOOK_EACH_MS, wait_ms = 0;
+    uint64_t most_ms = LOOK_MOST_MS + s->server->n * LOOK_EACH_MS;
+    uint64_t wait_ms = 0;
 
     for (c = r->first; c; c = next) {
         next = c->next;

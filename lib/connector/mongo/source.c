@@ -28,7 +28,9 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     s->is_late = lii_source_is_resumed(host) || server->access;
     failed = lii_mongo_run_locked(server);
     pthread_mutex_unlock(&server->lock);
-    return failed ? lii_no_memory(err, "a thread") : LI_OK;
+    if (failed)
+        return lii_no_memory(err, "a thread");
+    return LI_OK;
 }
 
 static void mongo_close(void *self)
@@ -77,8 +79,9 @@ static li_status checkpoint_of(const lii_mongo *s, const li_source_position *fro
         *checkpoint = lii_copy_text(allocator, from->stored.ptr ? from->stored.ptr : "", from->stored.len);
     else if (from->kind == LI_POSITION_TIME)
         *checkpoint = lii_mongo_checkpoint_at(allocator, (uint32_t)((from->time_ms + 999) / 1000), 1);
-    return *checkpoint || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON ? LI_OK
-                                                                                                     : LI_E_NOMEM;
+    if (*checkpoint || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON)
+        return LI_OK;
+    return LI_E_NOMEM;
 }
 
 static li_status mongo_start(void *self, const li_source_lane *lane, const li_source_position *from)
@@ -154,7 +157,8 @@ static li_status wait_for_checkpoint_locked(const lii_mongo *s)
 static void take_locked(lii_mongo *s, li_fetch *fetch, size_t *n_dropped)
 {
     const li_allocator *allocator = s->server->allocator;
-    lii_mongo_change *c, *checkpoint = NULL;
+    lii_mongo_change *c;
+    lii_mongo_change *checkpoint = NULL;
 
     while ((c = s->changes) != NULL && (c->len == 0 || fetch->n < fetch->max)) {
         s->changes = c->next;
@@ -178,7 +182,8 @@ static li_status mongo_fetch(void *self, const li_source_lane *lane, uint64_t wa
     li_status status = LI_OK;
     size_t n_dropped = 0;
 
-    (void)lane, (void)wait_ms;
+    (void)lane;
+    (void)wait_ms;
     fetch->n = 0;
     pthread_mutex_lock(&s->server->lock);
     if (fetch->max == 0)
@@ -210,7 +215,12 @@ static void mongo_release(void *self, li_fetch *fetch)
 static li_status mongo_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
                               int32_t how, uint64_t delay_ms)
 {
-    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    (void)self;
+    (void)lane;
+    (void)items;
+    (void)n;
+    (void)how;
+    (void)delay_ms;
     return LI_OK; /* checkpoints say it */
 }
 
@@ -244,7 +254,9 @@ static li_status mongo_encode(void *self, const li_item *const *items, size_t n,
         if (status == LI_OK)
             status = out->write(out->self, "}", 1);
     }
-    return status == LI_OK ? out->write(out->self, "],\"eventSource\":\"aws:docdb\"}", 28) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, "],\"eventSource\":\"aws:docdb\"}", 28);
 }
 
 /* ---- how it is made */

@@ -93,7 +93,10 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
     b->is_tls = o->is_tls != 0;
     lii_buf_init(&b->scratch, &b->allocator);
     b->hosts = copy(b, o->hosts);
-    b->address = o->hosts.len > 0 ? lii_calloc(&b->allocator, 1, LII_BROKER_HOST) : copy(b, o->host);
+    if (o->hosts.len > 0)
+        b->address = lii_calloc(&b->allocator, 1, LII_BROKER_HOST);
+    else
+        b->address = copy(b, o->host);
     b->queue = copy(b, o->queue);
     b->virtual_host = copy(b, o->virtual_host);
     b->user = copy(b, o->user);
@@ -153,7 +156,9 @@ li_status lii_broker_lanes(void *self, li_source_lane *lanes, size_t max, size_t
 
 li_status lii_broker_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
-    (void)self, (void)lane, (void)from;
+    (void)self;
+    (void)lane;
+    (void)from;
     return LI_OK;
 }
 
@@ -178,7 +183,8 @@ static int replace(const lii_broker *b, char **text, const char *value)
 
 static int has_login(lii_broker *b)
 {
-    char user[LII_ACCESS_LOGIN], password[LII_ACCESS_LOGIN], why[LII_ACCESS_WHY] = "";
+    char user[LII_ACCESS_LOGIN], password[LII_ACCESS_LOGIN];
+    char why[LII_ACCESS_WHY] = "";
     li_status status = lii_access_poll_login(b->access, user, password, why);
 
     if (status == LI_OK && (!replace(b, &b->user, user) || !replace(b, &b->password, password)))

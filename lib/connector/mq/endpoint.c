@@ -43,7 +43,10 @@ static li_slice cut(li_slice *rest, char mark)
     const char *at = rest->len > 0 ? memchr(rest->ptr, mark, rest->len) : NULL;
     li_slice part = lii_piece(rest->ptr, at ? (size_t)(at - rest->ptr) : rest->len);
 
-    *rest = at ? lii_piece(at + 1, rest->len - part.len - 1) : lii_piece(rest->ptr + rest->len, 0);
+    if (at)
+        *rest = lii_piece(at + 1, rest->len - part.len - 1);
+    else
+        *rest = lii_piece(rest->ptr + rest->len, 0);
     return part;
 }
 
@@ -66,7 +69,8 @@ static int read_port(li_slice text, uint32_t *port)
 /* HOST, HOST:PORT, [::1]:PORT */
 int lii_broker_take_host(li_slice *hosts, char name[LII_BROKER_HOST], uint32_t *port)
 {
-    li_slice text = cut(hosts, ','), host;
+    li_slice text = cut(hosts, ',');
+    li_slice host;
 
     if (text.len > 0 && text.ptr[0] == '[') {
         text = lii_piece(text.ptr + 1, text.len - 1);
@@ -96,7 +100,8 @@ static int read_hosts(li_slice hosts, endpoint *p)
 
 static int read_uri(li_slice rest, endpoint *p)
 {
-    li_slice query = rest, path, who, host;
+    li_slice query = rest;
+    li_slice path, who, host;
 
     rest = cut(&query, '?');
     path = rest;
@@ -107,7 +112,8 @@ static int read_uri(li_slice rest, endpoint *p)
             return 0;
     }
     while (query.len > 0) {
-        li_slice value = cut(&query, '&'), name = cut(&value, '=');
+        li_slice value = cut(&query, '&');
+        li_slice name = cut(&value, '=');
         char *file = lii_slice_is(name, "cacertfile")  ? p->ca_file
                      : lii_slice_is(name, "loginfile") ? p->login_file
                                                        : NULL;
@@ -175,7 +181,8 @@ static int is_known(li_slice uri)
 static const endpoint *endpoint_of(const endpoint_list *all, const char *arn)
 {
     const endpoint *best = NULL;
-    size_t i, len, best_len = 0;
+    size_t i, len;
+    size_t best_len = 0;
 
     for (i = 0; i < all->n; i++) {
         const endpoint *p = &all->all[i];

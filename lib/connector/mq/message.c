@@ -41,7 +41,9 @@ size_t lii_broker_encoded_size(void *self, const li_item *item)
 
 size_t lii_broker_number(double value, int is_float, char out[LII_BROKER_NUMBER])
 {
-    int digits = 0, most = is_float ? 9 : 17, power;
+    int digits = 0;
+    int most = is_float ? 9 : 17;
+    int power;
     char *point;
 
     if (!isfinite(value))
@@ -91,7 +93,9 @@ li_status lii_messages_write(lii_buf *scratch, const li_item *const *items, size
         status = flush(scratch, out);
     }
     lii_buf_add_z(scratch, tail);
-    return status == LI_OK ? flush(scratch, out) : status;
+    if (status != LI_OK)
+        return status;
+    return flush(scratch, out);
 }
 
 li_status lii_broker_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
@@ -101,5 +105,7 @@ li_status lii_broker_view(void *self, const li_item *item, const li_writer *out,
 
     (void)self;
     data[0] = lii_slice(m->body.len ? m->body.data : "", m->body.len);
-    return status == LI_OK ? out->write(out->self, "}", 1) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, "}", 1);
 }

@@ -47,9 +47,9 @@ static int is_done(lii_rabbit *r, amqp_rpc_reply_t reply)
                           end->reply_text.len);
     if (reply.reply.id != AMQP_CHANNEL_CLOSE_METHOD)
         return fail(r, LI_E_IO, NULL, "the broker sent an unexpected response", LI_Z);
-    return no->reply_code == AMQP_ACCESS_REFUSED
-               ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", no->reply_text.bytes, no->reply_text.len)
-               : fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", no->reply_text.bytes, no->reply_text.len);
+    if (no->reply_code == AMQP_ACCESS_REFUSED)
+        return fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", no->reply_text.bytes, no->reply_text.len);
+    return fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", no->reply_text.bytes, no->reply_text.len);
 }
 
 /* librabbitmq does not know whom the system trusts: these are the places where systems have it. */
@@ -84,7 +84,10 @@ static amqp_socket_t *new_socket(lii_rabbit *r)
  * after the line. */
 static void keep_alive(int fd)
 {
-    int on = 1, idle_s = 60, each_s = 10, times = 6;
+    int on = 1;
+    int idle_s = 60;
+    int each_s = 10;
+    int times = 6;
 
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
@@ -119,8 +122,8 @@ static int open_socket(lii_rabbit *r)
 
 static int open_queue(lii_rabbit *r)
 {
-    const char *user = r->broker.user[0] ? r->broker.user : "guest",
-               *password = r->broker.user[0] ? r->broker.password : "guest";
+    const char *user = r->broker.user[0] ? r->broker.user : "guest";
+    const char *password = r->broker.user[0] ? r->broker.password : "guest";
     /* Without this a broker says nothing when it deletes the queue. */
     amqp_table_entry_t tells = { amqp_cstring_bytes("consumer_cancel_notify"), { AMQP_FIELD_KIND_BOOLEAN, { 1 } } };
     amqp_table_entry_t can = { amqp_cstring_bytes("capabilities"),
@@ -249,7 +252,8 @@ static lii_rabbit_message *message_new(lii_rabbit *r)
  * again. */
 static void whole(lii_rabbit *r)
 {
-    lii_rabbit_message *m = r->half, **at = r->n_back > 0 && m->is_again ? r->gap : r->last;
+    lii_rabbit_message *m = r->half;
+    lii_rabbit_message **at = r->n_back > 0 && m->is_again ? r->gap : r->last;
 
     r->half = NULL;
     r->n_out++;

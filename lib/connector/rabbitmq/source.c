@@ -57,7 +57,8 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
 {
     lii_rabbit *r = self;
 
-    (void)lane, (void)wait_ms;
+    (void)lane;
+    (void)wait_ms;
     fetch->n = 0;
     if (fetch->max == 0)
         return LI_OK;
@@ -77,11 +78,15 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
     while (r->broker.state == LII_BROKER_OPEN && r->n_back == 0 && r->first && fetch->n < fetch->max) {
         lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
         r->first = r->first->next;
-        r->last = r->first ? r->last : &r->first;
+        if (!r->first)
+            r->last = &r->first;
     }
-    r->look_ms = fetch->n > 0 || r->look_ms == 0 ? LOOK_FIRST_MS
-                 : r->look_ms * 2 < LOOK_MOST_MS ? r->look_ms * 2
-                                                 : LOOK_MOST_MS;
+    if (fetch->n > 0 || r->look_ms == 0)
+        r->look_ms = LOOK_FIRST_MS;
+    else if (r->look_ms * 2 < LOOK_MOST_MS)
+        r->look_ms = r->look_ms * 2;
+    else
+        r->look_ms = LOOK_MOST_MS;
     return LI_OK;
 }
 
@@ -92,9 +97,11 @@ static uint64_t rabbit_next_ready_ms(void *self, const li_source_lane *lane)
     (void)lane;
     if (r->broker.state == LII_BROKER_IDLE)
         return r->broker.again_ms;
-    return r->broker.state != LII_BROKER_OPEN ? UINT64_MAX
-           : r->broker.return_ms              ? r->broker.return_ms
-                                              : lii_broker_now_ms(&r->broker) + r->look_ms;
+    if (r->broker.state != LII_BROKER_OPEN)
+        return UINT64_MAX;
+    if (r->broker.return_ms)
+        return r->broker.return_ms;
+    return lii_broker_now_ms(&r->broker) + r->look_ms;
 }
 
 static void rabbit_release(void *self, li_fetch *fetch)
@@ -129,8 +136,10 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
             continue; /* the broker has it back already */
         if (how == LI_SETTLE_RETRY) {
-            r->broker.return_ms = until_ms > r->broker.return_ms ? until_ms : r->broker.return_ms;
-            r->failed_tag = m->tag > r->failed_tag ? m->tag : r->failed_tag;
+            if (until_ms > r->broker.return_ms)
+                r->broker.return_ms = until_ms;
+            if (m->tag > r->failed_tag)
+                r->failed_tag = m->tag;
             continue;
         }
         r->n_out--;
@@ -209,7 +218,9 @@ li_status li_amqp_source_new(const li_amqp_options *options, li_source *source, 
 
     if (!source)
         return lii_is_null(err, "source");
-    return status == LI_OK ? make(o.allocator, &like, source, err) : status;
+    if (status != LI_OK)
+        return status;
+    return make(o.allocator, &like, source, err);
 }
 
 /* ---- the part: brokers by their places */

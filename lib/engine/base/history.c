@@ -43,7 +43,9 @@ static const size_t string_offsets[HISTORY_STRINGS] = {
 
 li_status lii_history_new(li_engine *engine)
 {
-    return pthread_mutex_init(&engine->history.lock, NULL) == 0 ? LI_OK : LI_E_NOMEM;
+    if (pthread_mutex_init(&engine->history.lock, NULL) != 0)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 /* ---- the limit */
@@ -108,12 +110,14 @@ static struct lii_history_block *block_for_locked(li_engine *engine, size_t size
 
 static size_t kept_length(const li_engine *engine, int32_t kind, li_slice text)
 {
-    uint64_t most = (uint64_t)LII_CONFIG(engine, history_bytes) / HISTORY_SHARE,
-             payload = (uint64_t)LII_CONFIG(engine, history_payload_bytes);
+    uint64_t most = (uint64_t)LII_CONFIG(engine, history_bytes) / HISTORY_SHARE;
+    uint64_t payload = (uint64_t)LII_CONFIG(engine, history_payload_bytes);
 
     if (kind != LI_HISTORY_LOG && kind != LI_HISTORY_STEP && payload < most)
         most = payload;
-    return text.len <= most ? text.len : lii_utf8_cut(text.ptr, text.len, (size_t)most);
+    if (text.len <= most)
+        return text.len;
+    return lii_utf8_cut(text.ptr, text.len, (size_t)most);
 }
 
 uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
@@ -129,14 +133,16 @@ uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
                             .attempt = (uint16_t)entry->attempt,
                             .kind = (uint8_t)entry->kind,
                             .type = (uint8_t)entry->type };
-    size_t size = sizeof stored + stored.text_len, i;
+    size_t size = sizeof stored + stored.text_len;
+    size_t i;
     const char *strings[HISTORY_STRINGS];
     struct lii_history_block *block;
     uint64_t sequence = 0;
 
     for (i = 0; i < HISTORY_STRINGS; i++) {
         memcpy(&strings[i], (const char *)entry + string_offsets[i], sizeof strings[i]);
-        strings[i] = strings[i] ? strings[i] : "";
+        if (!strings[i])
+            strings[i] = "";
         stored.lengths[i] = (uint16_t)strnlen(strings[i], HISTORY_STRING_MAX);
         size += stored.lengths[i] + 1u;
     }

@@ -129,7 +129,9 @@ const char *li_init_get_log_stream(li_init *init)
 
 static uint64_t limit_ns(const li_invocation *inv)
 {
-    return inv->init.phase == IN_INVOKE ? inv->code->timeout_ns : (uint64_t)LII_CONFIG(inv->engine, init_ms) * LI_MS_NS;
+    if (inv->init.phase == IN_INVOKE)
+        return inv->code->timeout_ns;
+    return (uint64_t)LII_CONFIG(inv->engine, init_ms) * LI_MS_NS;
 }
 
 static void retire(li_invocation *inv, int32_t reason)

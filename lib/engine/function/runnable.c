@@ -7,7 +7,9 @@
 
 static lii_version *version_or_latest_locked(li_function *function, uint64_t number)
 {
-    return number == 0 ? &function->latest : lii_version_number_locked(function, number);
+    if (number == 0)
+        return &function->latest;
+    return lii_version_number_locked(function, number);
 }
 
 /* A yes holds until the version changes. A no is logged once, and asked again each time. */
@@ -18,7 +20,8 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     lii_code *code = version ? version->locked.code : NULL;
     li_function_info info = { .size = sizeof info };
     li_error why = LI_ERROR_INIT;
-    int can_run, is_news = 0;
+    int can_run;
+    int is_news = 0;
 
     if (!code || code->binding != LII_BIND_EXECUTOR || !code->handler.executor.can_run)
         return 1;

@@ -74,7 +74,8 @@ void lii_recording_log(li_invocation *inv, const char *text, size_t len)
     for (; len > 0; text += n, len -= n) {
         n = lii_utf8_cut(text, len, LII_LOG_LINE);
         end = memchr(text, '\n', n);
-        n = end ? (size_t)(end - text) + 1 : n;
+        if (end)
+            n = (size_t)(end - text) + 1;
         entry.text = lii_piece(text, n);
         lii_history_add(inv->engine, &entry);
     }

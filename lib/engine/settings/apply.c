@@ -151,7 +151,8 @@ li_status lii_function_follow(void *engine, const li_store_change *change)
 
 static li_status change_version_locked(row_change *c)
 {
-    lii_version *old, *fresh = NULL;
+    lii_version *old;
+    lii_version *fresh = NULL;
     lii_code *code = NULL;
     uint64_t number;
 
@@ -202,7 +203,9 @@ static li_status change_alias_locked(row_change *c)
         lii_alias_link_locked(c->function, alias);
     }
     lii_wake_lanes_locked(c->function, 0);
-    return alias ? LI_OK : LI_E_NOMEM;
+    if (!alias)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 static void copy_value(void *buf, const char *data, size_t len)
@@ -223,7 +226,9 @@ static li_status provision_again(li_engine *engine, li_slice key)
     if (status == LI_OK)
         status = value.status == LI_OK ? lii_provisioned_follow(engine, &row) : value.status;
     lii_buf_fini(&value);
-    return status == LI_E_NOT_FOUND ? LI_OK : status;
+    if (status == LI_E_NOT_FOUND)
+        return LI_OK;
+    return status;
 }
 
 li_status lii_alias_follow(void *engine, const li_store_change *change)
@@ -320,7 +325,7 @@ li_status lii_local_queue_follow(void *engine, const li_store_change *change)
 
     if (!change->is_removal)
         return lii_row_to_queue(engine, change->key, change->value, NULL);
-    return li_local_queue_find(engine, change->key.ptr, change->key.len, &queue) == LI_OK
-               ? li_local_queue_remove(engine, queue)
-               : LI_OK;
+    if (li_local_queue_find(engine, change->key.ptr, change->key.len, &queue) != LI_OK)
+        return LI_OK;
+    return li_local_queue_remove(engine, queue);
 }

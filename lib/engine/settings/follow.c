@@ -223,7 +223,8 @@ static li_status report_existing(li_engine *engine, const table_watcher *w, li_e
 
     lii_buf_init(&rows, &engine->allocator);
     status = lii_store_each(engine, lii_slice(w->table, LI_Z), copy_row, &rows);
-    status = status == LI_OK ? rows.status : status;
+    if (status == LI_OK)
+        status = rows.status;
     lii_applying_engine = engine;
     for (at = 0; status == LI_OK && at < rows.len; at += sizeof row + row.key.len + row.value.len) {
         memcpy(&row, rows.data + at, sizeof row);
@@ -234,15 +235,17 @@ static li_status report_existing(li_engine *engine, const table_watcher *w, li_e
     }
     lii_applying_engine = outer;
     lii_buf_fini(&rows);
-    return status == LI_OK ? LI_OK
-                           : lii_error(err, status, LI_DETAIL_NONE, w->table, "cannot read the table \"%s\": %s",
-                                       w->table, li_strerror(status));
+    if (status != LI_OK)
+        return lii_error(err, status, LI_DETAIL_NONE, w->table, "cannot read the table \"%s\": %s", w->table,
+                         li_strerror(status));
+    return LI_OK;
 }
 
 li_status li_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user,
                             li_error *err)
 {
-    table_watcher given = { NULL, table, changed, user }, **link;
+    table_watcher given = { NULL, table, changed, user };
+    table_watcher **link;
     li_status status;
     lii_follower *f;
 
@@ -292,5 +295,7 @@ li_status li_settings_write(li_engine *engine, const li_store_change *changes, s
 {
     li_status status = engine && changes ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine or changes");
 
-    return status == LI_OK && n > 0 ? lii_store_write(engine, changes, n, err) : status;
+    if (status == LI_OK && n > 0)
+        return lii_store_write(engine, changes, n, err);
+    return status;
 }

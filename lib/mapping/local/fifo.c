@@ -73,8 +73,8 @@ static void collect(void *list, li_local_queue *queue, const char *name)
 
 static int newest_first(const void *a, const void *b)
 {
-    uint64_t x = lii_local_queue_number(*(li_local_queue *const *)a),
-             y = lii_local_queue_number(*(li_local_queue *const *)b);
+    uint64_t x = lii_local_queue_number(*(li_local_queue *const *)a);
+    uint64_t y = lii_local_queue_number(*(li_local_queue *const *)b);
 
     return (x < y) - (x > y);
 }

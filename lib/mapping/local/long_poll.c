@@ -103,8 +103,13 @@ static void serve(lii_timer *timer)
 {
     polled_queue *q = timer->user;
     li_engine *engine = q->all->engine;
-    long_poll *p = take_list(q), *next, *first = NULL, *last = NULL;
-    uint64_t now_ms = li_engine_now_ms(engine), due_ms = UINT64_MAX, ready_ms;
+    long_poll *p = take_list(q);
+    long_poll *next;
+    long_poll *first = NULL;
+    long_poll *last = NULL;
+    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t due_ms = UINT64_MAX;
+    uint64_t ready_ms;
     size_t n_ended = 0;
 
     for (; p; p = next) {
@@ -115,7 +120,8 @@ static void serve(lii_timer *timer)
             lii_free(q->all->allocator, p);
             n_ended++;
         } else {
-            due_ms = p->deadline_ms < due_ms ? p->deadline_ms : due_ms;
+            if (p->deadline_ms < due_ms)
+                due_ms = p->deadline_ms;
             LII_LIST_ADD(first, last, p);
         }
     }
@@ -125,7 +131,8 @@ static void serve(lii_timer *timer)
     q->n -= n_ended;
     if (first) {
         last->next = q->first;
-        q->last = q->first ? q->last : last;
+        if (!q->first)
+            q->last = last;
         q->first = first;
         if (!q->is_woken)
             lii_timer_set(engine, timer, lii_engine_ns_of_ms(engine, ready_ms < due_ms ? ready_ms : due_ms));
@@ -201,7 +208,9 @@ static polled_queue *find_or_add(polls *all, li_local_queue *queue)
         lii_table_put(&all->by_queue, name, strlen(name), q, NULL);
     }
     pthread_mutex_unlock(&all->lock);
-    return q && li_local_queue_listen(queue, on_change, q) == LI_OK ? q : NULL;
+    if (q && li_local_queue_listen(queue, on_change, q) == LI_OK)
+        return q;
+    return NULL;
 }
 
 static li_status add(li_engine *engine, li_local_queue *queue, const long_poll *given)
@@ -241,7 +250,11 @@ li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t
         p.timeout_ms = li_local_queue_get_visibility_timeout_ms(queue);
     p.deadline_ms = wait_ms < INT64_MAX ? li_engine_now_ms(engine) + wait_ms : UINT64_MAX;
     result = try_poll(queue, &p, wait_ms == 0);
-    return result > 0 ? LI_OK : result < 0 ? result : add(engine, queue, &p);
+    if (result > 0)
+        return LI_OK;
+    if (result < 0)
+        return result;
+    return add(engine, queue, &p);
 }
 
 void li_local_queue_end_polls(li_engine *engine)

@@ -63,7 +63,9 @@ static void registry_free(void *self)
 /* NULL: engine is NULL, or out of memory. */
 static registry *registry_of(li_engine *engine)
 {
-    return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, registry_create, registry_free) : NULL;
+    if (!engine)
+        return NULL;
+    return lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, registry_create, registry_free);
 }
 
 static li_status check_count(li_engine *engine, int64_t count, li_error *err)
@@ -112,7 +114,8 @@ li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_
 {
     registry *all = registry_of(engine);
     li_status status = LI_E_NOT_FOUND;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     if (all) {
         pthread_mutex_lock(&all->lock);
@@ -155,7 +158,9 @@ const li_access_provider *li_access_provider_get(li_engine *engine)
 {
     const registry *all = registry_of(engine);
 
-    return all && atomic_load(&all->has_provider) ? &all->provider : NULL;
+    if (all && atomic_load(&all->has_provider))
+        return &all->provider;
+    return NULL;
 }
 
 /* ---- the schema decoder, which mapping/schema.c calls */
@@ -190,7 +195,9 @@ const li_schema_decoder *li_schema_decoder_get(li_engine *engine)
 {
     const registry *all = registry_of(engine);
 
-    return all && atomic_load(&all->has_decoder) ? &all->decoder : NULL;
+    if (all && atomic_load(&all->has_decoder))
+        return &all->decoder;
+    return NULL;
 }
 
 /* ---- streams and topics */
@@ -207,7 +214,9 @@ li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_l
     }
     if (found && stream)
         *stream = found;
-    return found ? LI_OK : LI_E_NOT_FOUND;
+    if (!found)
+        return LI_E_NOT_FOUND;
+    return LI_OK;
 }
 
 li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
@@ -215,7 +224,9 @@ li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
     const char *slash = strstr(arn, ":table/") ? strchr(arn, '/') : strrchr(arn, '/');
     li_local_stream *s;
 
-    return slash && li_local_stream_get(engine, slash + 1, LI_Z, &s) == LI_OK && strcmp(s->arn, arn) == 0 ? s : NULL;
+    if (slash && li_local_stream_get(engine, slash + 1, LI_Z, &s) == LI_OK && strcmp(s->arn, arn) == 0)
+        return s;
+    return NULL;
 }
 
 /* ---- generations: checkpoints can outlive the records of a stream. The store therefore counts how often each stream
@@ -243,7 +254,9 @@ uint32_t lii_stream_last_shards(li_engine *engine, li_slice name)
     generation l = { 0, 0 };
 
     lii_store_get(engine, LII_S("stream"), name, read_generation, &l);
-    return l.n_shards > 0 && l.n_shards <= LII_SHARDS_MAX ? (uint32_t)l.n_shards : 1;
+    if (l.n_shards > 0 && l.n_shards <= LII_SHARDS_MAX)
+        return (uint32_t)l.n_shards;
+    return 1;
 }
 
 static li_status begin_generation(li_local_stream *s, li_error *err)

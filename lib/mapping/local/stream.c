@@ -104,7 +104,8 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
 {
     const li_allocator *allocator = lii_engine_allocator(engine);
     li_local_stream *s = lii_calloc(allocator, 1, sizeof *s);
-    uint64_t part = (UINT64_C(1) << 32) / o->n_shards, i;
+    uint64_t part = (UINT64_C(1) << 32) / o->n_shards;
+    uint64_t i;
 
     if (!s)
         return NULL;
@@ -176,7 +177,9 @@ li_status lii_stream_add(li_engine *engine, const li_local_stream_options *optio
 {
     li_local_stream *s = stream_new(engine, options, kind);
 
-    return s ? lii_stream_register(s, stream, err) : lii_no_memory(err, "a local stream");
+    if (!s)
+        return lii_no_memory(err, "a local stream");
+    return lii_stream_register(s, stream, err);
 }
 
 /* ---- records */
@@ -197,7 +200,8 @@ size_t lii_write_digits(uint64_t number, char out[24])
 static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data,
                                      uint64_t sequence, uint64_t arrival_ms)
 {
-    lii_stream_record head, *r = NULL;
+    lii_stream_record head;
+    lii_stream_record *r = NULL;
     lii_buf json;
 
     memset(&head, 0, sizeof head);
@@ -338,7 +342,9 @@ static li_status free_capacity_locked(li_local_stream *s, size_t bytes)
 
 size_t lii_shard_find(const lii_shard *shard, uint64_t sequence)
 {
-    size_t low = 0, high = shard->n, middle;
+    size_t low = 0;
+    size_t high = shard->n;
+    size_t middle;
 
     while (low < high) {
         middle = low + (high - low) / 2;
@@ -389,7 +395,8 @@ li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_
 
 static li_status put(li_local_stream *s, li_local_record *given)
 {
-    li_slice key = lii_measured(given->key), data = lii_measured(given->data);
+    li_slice key = lii_measured(given->key);
+    li_slice data = lii_measured(given->data);
     lii_stream_record *r;
     li_status status;
 
@@ -436,14 +443,18 @@ li_status li_local_stream_put_record(li_local_stream *s, li_local_record *record
 
     if (status == LI_OK)
         status = put(s, &own);
-    return status == LI_OK ? lii_options_write(record, &own, sizeof own) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_options_write(record, &own, sizeof own);
 }
 
 /* ---- shards */
 
 static int32_t number_of(const char *shard_id)
 {
-    return shard_id ? (int32_t)strtol(strrchr(shard_id, '-') + 1, NULL, 10) : -1;
+    if (!shard_id)
+        return -1;
+    return (int32_t)strtol(strrchr(shard_id, '-') + 1, NULL, 10);
 }
 
 li_status li_local_stream_get_shard(li_local_stream *s, uint32_t number, li_local_shard *shard)
@@ -464,12 +475,16 @@ li_status li_local_stream_get_shard(li_local_stream *s, uint32_t number, li_loca
         found.last_sequence = s->kind->is_topic ? s->shards[number].sequence : s->sequence;
     }
     pthread_mutex_unlock(&s->lock);
-    return exists ? lii_options_write(shard, &found, sizeof found) : LI_E_NOT_FOUND;
+    if (!exists)
+        return LI_E_NOT_FOUND;
+    return lii_options_write(shard, &found, sizeof found);
 }
 
 static lii_shard *find_open_shard(const li_local_stream *s, uint32_t shard)
 {
-    return shard < s->n_shards && !s->shards[shard].is_closed ? &s->shards[shard] : NULL;
+    if (shard < s->n_shards && !s->shards[shard].is_closed)
+        return &s->shards[shard];
+    return NULL;
 }
 
 /* Store the shards from number n_old on, or remove them again after an error. */

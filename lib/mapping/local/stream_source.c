@@ -68,7 +68,8 @@ void lii_reader_free(void *self)
 li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, size_t *n)
 {
     li_local_stream *s = ((lii_stream_reader *)self)->stream;
-    size_t i, k, count = 0;
+    size_t i, k;
+    size_t count = 0;
 
     pthread_mutex_lock(&s->lock);
     for (i = 0; i < s->n_shards; i++) {
@@ -153,7 +154,8 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     lii_stream_reader *r = self;
     li_local_stream *s = r->stream;
     lii_shard *shard = lii_reader_shard(s, lane);
-    uint64_t after = 0, last;
+    uint64_t after = 0;
+    uint64_t last;
     li_status status;
 
     pthread_mutex_lock(&s->lock);
@@ -214,7 +216,8 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     lii_stream_reader *r = self;
     li_local_stream *s = r->stream;
     lii_shard *shard = lii_reader_shard(s, lane);
-    size_t bytes = 0, i;
+    size_t bytes = 0;
+    size_t i;
     lii_reader_position *at;
     uint64_t lag;
 
@@ -293,7 +296,9 @@ static li_status write_rest(const lii_stream_reader *r, const lii_stream_record 
 
     if (status == LI_OK && r->consumer[0])
         status = out->write(out->self, r->consumer, strlen(r->consumer));
-    return status == LI_OK && r->consumer[0] ? out->write(out->self, close, sizeof close - 1) : status;
+    if (status == LI_OK && r->consumer[0])
+        return out->write(out->self, close, sizeof close - 1);
+    return status;
 }
 
 li_status lii_reader_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
@@ -307,7 +312,9 @@ li_status lii_reader_encode(void *self, const li_item *const *items, size_t n, c
         if (status == LI_OK)
             status = write_rest(self, record_of(items[i]), 0, out);
     }
-    return status == LI_OK ? out->write(out->self, "]}", 2) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, "]}", 2);
 }
 
 /* Filters see one object with the members of "kinesis", except for the data, and the other members of the record
@@ -322,7 +329,9 @@ static li_status reader_view(void *self, const li_item *item, const li_writer *o
     data[0] = lii_slice(item->data, item->data_len);
     if (status == LI_OK)
         status = out->write(out->self, json + r->data_end, r->kinesis_end - r->data_end);
-    return status == LI_OK ? write_rest(self, r, r->kinesis_end + 1, out) : status;
+    if (status != LI_OK)
+        return status;
+    return write_rest(self, r, r->kinesis_end + 1, out);
 }
 
 li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
@@ -353,7 +362,12 @@ li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_i
 li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                             uint64_t delay_ms)
 {
-    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    (void)self;
+    (void)lane;
+    (void)items;
+    (void)n;
+    (void)how;
+    (void)delay_ms;
     return LI_OK;
 }
 
@@ -396,8 +410,9 @@ static void add(lii_buf *out, const char *text)
 static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key,
                          li_slice data, lii_buf *out)
 {
-    char seconds[24], ms[5] = { '.', (char)('0' + r->arrival_ms / 100 % 10), (char)('0' + r->arrival_ms / 10 % 10),
-                                (char)('0' + r->arrival_ms % 10), 0 };
+    char seconds[24];
+    char ms[5] = { '.', (char)('0' + r->arrival_ms / 100 % 10), (char)('0' + r->arrival_ms / 10 % 10),
+                   (char)('0' + r->arrival_ms % 10), 0 };
     lii_json_writer w;
 
     if (lii_buf_reserve(out, ENVELOPE + strlen(s->end) + key.len + (data.len + 2) / 3 * 4) != LI_OK)

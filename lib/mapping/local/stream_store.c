@@ -77,7 +77,8 @@ void lii_stream_store_forget(li_local_stream *s, const lii_stream_record *r)
  * record is gone. */
 static void remove_trimmed(li_local_stream *s)
 {
-    size_t n = s->trimmed.len / KEY_SIZE, i;
+    size_t n = s->trimmed.len / KEY_SIZE;
+    size_t i;
     li_store_change *changes;
 
     n = n < REMOVED_AT_ONCE ? n : REMOVED_AT_ONCE;
@@ -139,8 +140,10 @@ static li_status read_shards(loading *l, li_slice row)
 
     lii_stream_drop_shards(s);
     while (status == LI_OK && (row.len > 0 || s->n_shards == 0)) {
-        uint64_t range = lii_row_number(&row), parent = lii_row_number(&row), other = lii_row_number(&row),
-                 sequence = lii_row_number(&row);
+        uint64_t range = lii_row_number(&row);
+        uint64_t parent = lii_row_number(&row);
+        uint64_t other = lii_row_number(&row);
+        uint64_t sequence = lii_row_number(&row);
 
         if (!row.ptr || s->n_shards == LII_SHARDS_MAX || parent > s->n_shards || other > s->n_shards)
             return LI_E_CORRUPT;
@@ -154,8 +157,11 @@ static li_status read_shards(loading *l, li_slice row)
 
 static li_status read_record(loading *l, li_slice row)
 {
-    uint64_t shard = lii_row_number(&row), sequence = lii_row_number(&row), arrival_ms = lii_row_number(&row);
-    li_slice key = lii_row_text(&row), data = lii_row_text(&row);
+    uint64_t shard = lii_row_number(&row);
+    uint64_t sequence = lii_row_number(&row);
+    uint64_t arrival_ms = lii_row_number(&row);
+    li_slice key = lii_row_text(&row);
+    li_slice data = lii_row_text(&row);
 
     if (!row.ptr || shard >= l->stream->n_shards)
         return LI_E_CORRUPT;
@@ -166,7 +172,10 @@ static int32_t read_row(void *user, li_slice key, li_slice value)
 {
     loading *l = user;
 
-    l->status = lii_slice_is(key, shards_key) ? read_shards(l, value) : read_record(l, value);
+    if (lii_slice_is(key, shards_key))
+        l->status = read_shards(l, value);
+    else
+        l->status = read_record(l, value);
     return l->status != LI_OK;
 }
 
@@ -179,7 +188,8 @@ li_status lii_stream_store_open(li_local_stream *s, li_error *err)
         return LI_OK;
     snprintf(s->table, sizeof s->table, "%s/%s", s->kind->service, s->name);
     status = lii_store_each(s->engine, lii_slice(s->table, LI_Z), read_row, &l);
-    status = status == LI_OK ? l.status : status;
+    if (status == LI_OK)
+        status = l.status;
     if (status == LI_OK && l.n_original == 0)
         status = lii_stream_store_shards(s);
     if (status != LI_OK)
@@ -234,5 +244,7 @@ li_status lii_topic_store_start(const lii_stream_reader *r, const lii_shard *par
         return LI_OK;
     status = lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z),
                            read_offset, committed);
-    return status == LI_E_NOT_FOUND ? lii_topic_store_commit(r, partition, first) : status;
+    if (status != LI_E_NOT_FOUND)
+        return status;
+    return lii_topic_store_commit(r, partition, first);
 }

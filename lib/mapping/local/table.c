@@ -64,7 +64,9 @@ static li_status view(void *self, const li_item *item, const li_writer *out, li_
 
     (void)self;
     data[0] = lii_piece(json + r->data_at + NAME, r->data_end - 1 - r->data_at - NAME);
-    return status == LI_OK ? out->write(out->self, json + r->data_end, r->json_len - r->data_end) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, json + r->data_end, r->json_len - r->data_end);
 }
 
 static const li_source_data filtered = { sizeof filtered, { "dynamodb", NULL }, LI_FILTER_OBJECT, 0u };
@@ -163,9 +165,9 @@ li_status li_local_table_get(li_engine *engine, const char *name, size_t name_le
     li_slice table = lii_slice(name, name_len);
     char text[TABLE_NAME_MAX + sizeof LABEL];
 
-    return lii_stream_is_name(table, TABLE_NAME_MAX)
-               ? li_local_stream_get(engine, text, stream_name(table, text).len, stream)
-               : LI_E_NOT_FOUND;
+    if (!lii_stream_is_name(table, TABLE_NAME_MAX))
+        return LI_E_NOT_FOUND;
+    return li_local_stream_get(engine, text, stream_name(table, text).len, stream);
 }
 
 /* ---- items */
@@ -189,7 +191,8 @@ static int are_values(lii_json_value container, size_t *size)
 static int is_set(lii_json_value set, size_t *size)
 {
     lii_json_value element;
-    size_t at = 0, n = 0;
+    size_t at = 0;
+    size_t n = 0;
 
     for (; set.type == LII_JSON_ARRAY && lii_json_next(set, &at, NULL, &element); n++) {
         if (element.type != LII_JSON_STRING)
@@ -266,11 +269,13 @@ static li_status write_key(lii_json_writer *w, const char *name, lii_json_value 
 static li_status write_keys_locked(const li_local_stream *s, const item *keys, lii_json_value image, lii_buf *out,
                                    size_t *size, li_error *err)
 {
-    lii_json_value from = keys->json.ptr ? keys->json : image, name, value;
+    lii_json_value from = keys->json.ptr ? keys->json : image;
+    lii_json_value name, value;
     char text[sizeof s->key_names[0]];
     li_status status = LI_OK;
     lii_json_writer w;
-    size_t at = 0, i, n;
+    size_t at = 0;
+    size_t i, n;
 
     if (!s->key_names[0][0] && !keys->json.ptr)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "Keys",
@@ -316,10 +321,11 @@ static li_status put(li_local_stream *s, li_local_change *c, const item *keys, c
                 &size);
     lii_buf_addf(&data, ",\"SizeBytes\":%zu,\"StreamViewType\":\"%s\"", size, view_types[s->view_type]);
     if (status == LI_OK) {
-        status = key.status != LI_OK || data.status != LI_OK
-                     ? LI_E_NOMEM
-                     : lii_stream_put(s, lii_stream_shard_of(s, lii_piece(key.data, key.len)),
-                                      lii_piece(key.data, key.len), lii_piece(data.data, data.len), &r);
+        if (key.status != LI_OK || data.status != LI_OK)
+            status = LI_E_NOMEM;
+        else
+            status = lii_stream_put(s, lii_stream_shard_of(s, lii_piece(key.data, key.len)),
+                                    lii_piece(key.data, key.len), lii_piece(data.data, data.len), &r);
         if (status == LI_OK)
             memcpy(c->sequence, r->sequence_text, sizeof c->sequence);
         else
@@ -360,5 +366,7 @@ li_status li_local_table_put(li_local_stream *s, li_local_change *change, li_err
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "NewImage",
                          "an item that has expired is removed, so it cannot have a NewImage");
     status = put(s, &c, &keys, &new, &old, err);
-    return status == LI_OK ? lii_options_write(change, &c, sizeof c) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_options_write(change, &c, sizeof c);
 }

@@ -66,7 +66,8 @@ static size_t topic_encoded_size(void *self, const li_item *item)
 static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MAX])
 {
     const li_engine *engine = r->stream->engine;
-    const char *given = r->host->source_arn, *topic = strchr(given, '#');
+    const char *given = r->host->source_arn;
+    const char *topic = strchr(given, '#');
 
     if (topic)
         snprintf(arn, ARN_MAX, "%.*s", (int)(topic - given), given);
@@ -103,7 +104,9 @@ static li_status topic_encode(void *self, const li_item *const *items, size_t n,
         if (status == LI_OK)
             status = out->write(out->self, lii_stream_record_json(items[i]), record_of(items[i])->json_len);
     }
-    return status == LI_OK ? out->write(out->self, "]}}", 3) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, "]}}", 3);
 }
 
 static li_slice null_if_empty(const char *ptr, size_t len)
@@ -122,7 +125,9 @@ static li_status topic_view(void *self, const li_item *item, const li_writer *ou
     (void)self;
     data[0] = null_if_empty(item->group.ptr, item->group.len);
     data[1] = null_if_empty(item->data, item->data_len);
-    return status == LI_OK ? out->write(out->self, json + r->data_end, r->json_len - r->data_end) : status;
+    if (status != LI_OK)
+        return status;
+    return out->write(out->self, json + r->data_end, r->json_len - r->data_end);
 }
 
 static int32_t partition_of_item(const li_item *item)
@@ -134,7 +139,8 @@ static li_status topic_describe(void *self, const li_source_lane *lane, const li
                                 const li_writer *out)
 {
     const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
-    size_t i, size = ENVELOPE;
+    size_t i;
+    size_t size = ENVELOPE;
     char arn[ARN_MAX];
     lii_json_writer w;
     li_status status;
@@ -159,7 +165,8 @@ static li_status topic_describe(void *self, const li_source_lane *lane, const li
 /* Free the consumer groups without a reader, except for the newest GROUPS_KEPT of them. */
 static void forget_groups(li_local_stream *topic)
 {
-    lii_consumer_group **link = &topic->groups, *g;
+    lii_consumer_group **link = &topic->groups;
+    lii_consumer_group *g;
     size_t n = 0;
 
     while (topic->n_idle_groups > GROUPS_KEPT && (g = *link) != NULL) {
@@ -247,14 +254,17 @@ li_status li_local_log_new(li_engine *engine, const li_local_stream_options *opt
 
 static lii_shard *partition_of(const li_local_stream *s, uint32_t partition)
 {
-    return s && s->kind->is_topic && partition < s->n_shards ? &s->shards[partition] : NULL;
+    if (s && s->kind->is_topic && partition < s->n_shards)
+        return &s->shards[partition];
+    return NULL;
 }
 
 li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value,
                            size_t value_len, uint64_t *offset)
 {
     lii_shard *p = partition_of(s, partition);
-    li_slice k = lii_slice(key, key_len), v = lii_slice(value, value_len);
+    li_slice k = lii_slice(key, key_len);
+    li_slice v = lii_slice(value, value_len);
     lii_stream_record *r;
     li_status status;
 

@@ -13,7 +13,8 @@
 /* Append text and a NUL, with own_url in place of CLUSTER_URL. A WebSocket URL keeps its "ws". */
 static inline li_status cluster_url_replace(lii_buf *out, const char *text, const char *own_url)
 {
-    const char *address = &CLUSTER_URL[4], *at;
+    const char *address = &CLUSTER_URL[4];
+    const char *at;
 
     while ((at = strstr(text, address)) != NULL) {
         lii_buf_add(out, text, (size_t)(at - text));

@@ -39,7 +39,9 @@ static char *value_of(char *line, const char *name)
 /* A profile has both; whichever comes first begins a key. */
 static int take_line(char *line)
 {
-    char *id = value_of(line, "aws_access_key_id"), *secret = value_of(line, "aws_secret_access_key"), *to;
+    char *id = value_of(line, "aws_access_key_id");
+    char *secret = value_of(line, "aws_secret_access_key");
+    char *to;
     struct key *key;
 
     if (!id && !secret)
@@ -76,7 +78,8 @@ const char *credentials_of_functions(void)
 const char *credentials_read(const char *path)
 {
     FILE *file = fopen(path, "r");
-    int is_good = 1, i;
+    int is_good = 1;
+    int i;
     char line[1024];
 
     if (!file)
@@ -87,9 +90,9 @@ const char *credentials_read(const char *path)
     memset(line, 0, sizeof line);
     for (i = 0; i < n_keys; i++)
         is_good = is_good && keys[i].id[0] && keys[i].secret[0];
-    return is_good && n_keys > 0
-               ? NULL
-               : "the file must contain aws_access_key_id and aws_secret_access_key, in the format of ~/.aws/credentials";
+    if (is_good && n_keys > 0)
+        return NULL;
+    return "the file must contain aws_access_key_id and aws_secret_access_key, in the format of ~/.aws/credentials";
 }
 
 const char *credentials_choose(const char *path, credentials *found)

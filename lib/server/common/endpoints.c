@@ -26,7 +26,8 @@ static int is_word(const char *list, li_slice word)
 /* NAME is a service, which stands for all its ARNs, or an ARN, whose third word is the service. */
 static void read_name(const li_engine *engine, const char *text, char target[TARGET], li_endpoint *e)
 {
-    size_t len = strcspn(text, "="), before;
+    size_t len = strcspn(text, "=");
+    size_t before;
 
     e->size = sizeof *e;
     e->uri = measured(text + len + 1);
@@ -76,7 +77,9 @@ static li_status connect_part(const server_options *o, li_engine *engine, const 
                                         .service = measured("kafka"),
                                         .target = measured("arn:"),
                                         .uri = measured("kafka://*") };
-    return n > 0 ? li_engine_connect(engine, part, endpoints, n, err) : LI_OK;
+    if (n > 0)
+        return li_engine_connect(engine, part, endpoints, n, err);
+    return LI_OK;
 }
 
 static int has_part(const li_part *const *parts, size_t n_parts, const char *name)
@@ -94,7 +97,8 @@ li_status endpoints_connect(const server_options *o, li_engine *engine, const li
     char targets[MAX_ENDPOINTS][TARGET];
     credentials keys;
     const char *why = o->endpoint_keys ? credentials_choose(o->endpoint_keys, &keys) : NULL;
-    int is_known[MAX_ENDPOINTS] = { 0 }, i;
+    int is_known[MAX_ENDPOINTS] = { 0 };
+    int i;
     li_status status = LI_OK;
     size_t k, n;
 
@@ -146,7 +150,8 @@ int endpoints_is_aws(const char *uri)
         ".c2s.ic.gov",    ".sc2s.sgov.gov",    ".cloud.adc-e.uk", ".csp.hci.ic.gov",           NULL
     };
     const char *host = strstr(uri, "://") ? strstr(uri, "://") + 3 : uri;
-    size_t len = strcspn(host, ":/"), i, n;
+    size_t len = strcspn(host, ":/");
+    size_t i, n;
 
     len -= len > 0 && host[len - 1] == '.';
     for (i = 0; domains[i]; i++)
@@ -161,7 +166,9 @@ static li_status take_answer(void *self, const char *data, size_t len)
 
     free(*answer);
     *answer = strndup(data, len);
-    return *answer ? LI_OK : LI_E_NOMEM;
+    if (*answer)
+        return LI_OK;
+    return LI_E_NOMEM;
 }
 
 li_status endpoints_ask(const server_options *o, const char *uri, const char *service, const char *action,
@@ -172,7 +179,8 @@ li_status endpoints_ask(const server_options *o, const char *uri, const char *se
     };
     li_writer writer = { take_answer, answer };
     const li_part *parts[8];
-    size_t n = parts_list(o, parts), k = 0;
+    size_t n = parts_list(o, parts);
+    size_t k = 0;
     credentials keys = { "", "", "" };
 
     if (answer)

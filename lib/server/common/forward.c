@@ -20,7 +20,9 @@ static const char *find_url(const server_context *context, const char *service)
 {
     const char *url = context->relay.send ? endpoints_find(&context->options, service) : NULL;
 
-    return url && strncmp(url, "http", 4) == 0 && !endpoints_is_aws(url) ? url : NULL;
+    if (url && strncmp(url, "http", 4) == 0 && !endpoints_is_aws(url))
+        return url;
+    return NULL;
 }
 
 int forward_is_wanted(const server_context *context, const char *service)
@@ -55,7 +57,8 @@ static int has_passed_here(const li_api_request *request)
     size_t i;
 
     for (i = 0; i < request->n_headers; i++) {
-        li_slice name = lii_measured(request->headers[i].name), value = lii_measured(request->headers[i].value);
+        li_slice name = lii_measured(request->headers[i].name);
+        li_slice value = lii_measured(request->headers[i].value);
 
         if (name.len == 3 && strncasecmp(name.ptr, "Via", 3) == 0 && lii_slice_is(value, LI_AWS_RELAY_VIA))
             return 1;

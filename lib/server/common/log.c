@@ -39,7 +39,12 @@ static struct {
 void log_open(int level, int is_json)
 {
     out.is_project = level == LOG_PROJECT && !is_json;
-    out.level = level != LOG_PROJECT ? level : is_json ? LI_LOG_DEBUG : LI_LOG_INFO;
+    if (level != LOG_PROJECT)
+        out.level = level;
+    else if (is_json)
+        out.level = LI_LOG_DEBUG;
+    else
+        out.level = LI_LOG_INFO;
     out.is_json = is_json;
 }
 
@@ -105,7 +110,8 @@ static int write_all(const char *text, size_t len)
 static int write_line(int level, const li_slice *function, const char *text, size_t len)
 {
     enum { AROUND = 200, ESCAPED = 6 };
-    char small[ESCAPED * SHORT + AROUND], at[32], *line = len <= SHORT ? small : malloc(ESCAPED * len + AROUND);
+    char small[ESCAPED * SHORT + AROUND], at[32];
+    char *line = len <= SHORT ? small : malloc(ESCAPED * len + AROUND);
     struct timespec now;
     struct tm tm;
     size_t n;
@@ -136,9 +142,10 @@ static int write_line(int level, const li_slice *function, const char *text, siz
 static int has_room(time_t now)
 {
     if (now != out.counted_at) {
-        out.left = now > out.counted_at && (now - out.counted_at) < AT_ONCE
-                       ? out.left + (long)(now - out.counted_at) * A_SECOND
-                       : AT_ONCE;
+        if (now > out.counted_at && (now - out.counted_at) < AT_ONCE)
+            out.left = out.left + (long)(now - out.counted_at) * A_SECOND;
+        else
+            out.left = AT_ONCE;
         out.left = out.left < AT_ONCE ? out.left : AT_ONCE;
         out.counted_at = now;
     }
@@ -168,9 +175,12 @@ static void say(int level, int is_limited, const li_slice *function, const char 
 void log_line(int level, const char *format, ...)
 {
     static const char truncated[] = " [truncated]";
-    char small[SHORT], *text = small, *block;
+    char small[SHORT];
+    char *text = small;
+    char *block;
     va_list arguments;
-    size_t len, size = sizeof small;
+    size_t len;
+    size_t size = sizeof small;
     int n;
 
     if (level > out.level)
@@ -200,7 +210,8 @@ void log_line(int level, const char *format, ...)
 /* NAME REQUEST-ID: text, as the engine has it; 0: it is no line of a function. */
 static int tell_project(const char *text, size_t len)
 {
-    const char *id = memchr(text, ' ', len), *end = text + len;
+    const char *id = memchr(text, ' ', len);
+    const char *end = text + len;
     li_slice name;
 
     if (!id || end - id < ID + 3 || memcmp(id + 1 + ID, ": ", 2) != 0)
@@ -229,5 +240,7 @@ const li_logger *log_of_engine(void)
     static const li_logger_ops all_ops = { sizeof all_ops, 1, LI_LOGGER_FAILURES, "lambdainvoked", engine_line };
     static const li_logger logger = { &ops, NULL }, all = { &all_ops, NULL };
 
-    return out.level == LI_LOG_DEBUG || out.is_project ? &all : &logger;
+    if (out.level == LI_LOG_DEBUG || out.is_project)
+        return &all;
+    return &logger;
 }

@@ -52,7 +52,8 @@ size_t parts_list(const server_options *o, const li_part *parts[8])
 {
     const li_part *(*get)(void);
     char name[40];
-    size_t n = 0, i;
+    size_t n = 0;
+    size_t i;
 
     for (i = 0; names[i]; i++) {
         if (!is_wanted(o, names[i]))
@@ -71,7 +72,9 @@ li_status parts_connect_aws(li_engine *engine, const li_endpoint *endpoints, siz
     li_status (*connect_aws)(li_engine *, const li_endpoint *, size_t, const li_aws_options *, li_error *);
 
     find(load("aws"), "li_aws_connect", &connect_aws);
-    return connect_aws ? connect_aws(engine, endpoints, n, options, err) : LI_E_NOTSUP;
+    if (!connect_aws)
+        return LI_E_NOTSUP;
+    return connect_aws(engine, endpoints, n, options, err);
 }
 
 void parts_open_relay(server_context *context)

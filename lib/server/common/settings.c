@@ -94,7 +94,9 @@ li_status settings_apply(const server_options *o, const generation *g, li_error 
 {
     li_status status = li_settings_watch(g->engine, table.ptr, set_stored, g->engine, err);
 
-    return status == LI_OK ? set_all(g->engine, o, err) : status;
+    if (status != LI_OK)
+        return status;
+    return set_all(g->engine, o, err);
 }
 
 void settings_store_given(const server_options *o, const generation *g)

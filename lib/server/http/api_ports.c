@@ -26,7 +26,8 @@ int api_port_listen(http_server *h, api_port *d)
 {
     const server_options *o = &h->context->options;
     struct epoll_event event = { .events = EPOLLIN, .data = { .ptr = d } };
-    unsigned first = d->port ? d->port : o->first_api_port, i;
+    unsigned first = d->port ? d->port : o->first_api_port;
+    unsigned i;
     uint16_t port = 0;
 
     if (h->api_ports_fd <= 0)
@@ -51,7 +52,8 @@ int api_port_listen(http_server *h, api_port *d)
 
 static api_port *add(http_server *h, const char *api, const char *name)
 {
-    api_port *d = calloc(1, sizeof *d), **last;
+    api_port *d = calloc(1, sizeof *d);
+    api_port **last;
 
     if (!d)
         return NULL;
@@ -86,7 +88,8 @@ api_port *api_ports_want(http_server *h, const char *api, const char *name, cons
 {
     api_port *d = api_ports_find(h, api);
 
-    d = d ? d : add(h, api, name);
+    if (!d)
+        d = add(h, api, name);
     if (d) {
         set_prefix(d, stage);
         d->is_wanted = 1;
@@ -116,7 +119,8 @@ void api_ports_close_unwanted(http_server *h)
 void api_ports_accept(http_server *h)
 {
     struct epoll_event events[16];
-    int n = epoll_wait(h->api_ports_fd, events, 16, 0), i;
+    int n = epoll_wait(h->api_ports_fd, events, 16, 0);
+    int i;
 
     for (i = 0; i < n; i++)
         http_accept(h, ((const api_port *)events[i].data.ptr)->fd);

@@ -52,13 +52,19 @@ static void add_headers(struct MHD_Response *response, int is_page)
 enum MHD_Result console_send(request *r)
 {
     const char *known = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "If-None-Match");
-    int is_page = r->http->context->options.admin, is_known = is_page && known && strstr(known, tag);
+    int is_page = r->http->context->options.admin;
+    int is_known = is_page && known && strstr(known, tag);
     const void *text = is_page ? (const void *)console : closed;
     size_t len = is_known ? 0 : is_page ? sizeof console : sizeof closed - 1;
 
     r->response = MHD_create_response_from_buffer(len, (void *)(uintptr_t)text, MHD_RESPMEM_PERSISTENT);
     if (r->response)
         add_headers(r->response, is_page);
-    r->status = is_known ? 304 : is_page ? 200 : 404;
+    if (is_known)
+        r->status = 304;
+    else if (is_page)
+        r->status = 200;
+    else
+        r->status = 404;
     return answer_send(r);
 }

@@ -91,7 +91,8 @@ static int is_too_long(const request *r)
 
 static li_slice header_of(const li_api_request *given, const char *name)
 {
-    size_t len = strlen(name), i;
+    size_t len = strlen(name);
+    size_t i;
 
     for (i = 0; i < given->n_headers; i++)
         if (given->headers[i].name.len == len && strncasecmp(given->headers[i].name.ptr, name, len) == 0)

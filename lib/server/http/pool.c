@@ -78,10 +78,10 @@ static int kind_of(const request *r)
                : strstr(r->target, "/durable-execution")                              ? POOL_SERVICES
                                                                                       : POOL_CONFIGURATION;
     type = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Content-Type");
-    return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "X-Amz-Target") ||
-                   (type && starts_with(type, "application/x-www-form-urlencoded") && !starts_with(r->target, "/_aws/"))
-               ? POOL_SERVICES
-               : POOL_INVOCATIONS;
+    if (MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "X-Amz-Target") ||
+        (type && starts_with(type, "application/x-www-form-urlencoded") && !starts_with(r->target, "/_aws/")))
+        return POOL_SERVICES;
+    return POOL_INVOCATIONS;
 }
 
 static int downloads_code(const request *r)

@@ -16,7 +16,8 @@ static int shown(const char *target)
 {
     static const char token[] = "/responses/";
     const char *secret = strstr(target, token);
-    size_t i = 0, len = secret ? (size_t)(secret - target) + sizeof token - 1 : 200;
+    size_t i = 0;
+    size_t len = secret ? (size_t)(secret - target) + sizeof token - 1 : 200;
 
     while (i < len && target[i] > ' ' && target[i] != '?')
         i++;
@@ -25,7 +26,8 @@ static int shown(const char *target)
 
 void refusals_count(http_server *h, int status, const char *target)
 {
-    int is_first, i = 0;
+    int is_first;
+    int i = 0;
 
     if (status < 403 || (status == 503 && h->context->shutdown_phase))
         return;

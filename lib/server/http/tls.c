@@ -68,7 +68,9 @@ static int check_pair(const server_options *o, const gnutls_x509_crt_t *chain, u
         gnutls_certificate_free_credentials(both);
     if (status == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
         return refuse("--tls-key", o->tls_key, "the private key does not match the certificate of --tls-cert");
-    return status >= 0 ? 0 : refuse("--tls-cert", o->tls_cert, gnutls_strerror(status));
+    if (status >= 0)
+        return 0;
+    return refuse("--tls-cert", o->tls_cert, gnutls_strerror(status));
 }
 
 static int check_files(const server_options *o, const tls_files *files)
@@ -104,7 +106,9 @@ int tls_read(const server_options *o, tls_files *files)
         return refuse("--tls-cert", o->tls_cert, "the installed libmicrohttpd was built without TLS");
     files->cert = read_file("--tls-cert", o->tls_cert);
     files->key = files->cert ? read_file("--tls-key", o->tls_key) : NULL;
-    return files->key && check_files(o, files) == 0 ? 0 : -1;
+    if (files->key && check_files(o, files) == 0)
+        return 0;
+    return -1;
 }
 
 void tls_forget(tls_files *files)
@@ -212,7 +216,9 @@ void tls_describe(struct MHD_Connection *connection, peer *p, li_api_request *of
 int tls_read(const server_options *o, tls_files *files)
 {
     memset(files, 0, sizeof *files);
-    return o->tls_cert ? refuse("--tls-cert", o->tls_cert, "this lambdainvoked was built without GnuTLS") : 0;
+    if (o->tls_cert)
+        return refuse("--tls-cert", o->tls_cert, "this lambdainvoked was built without GnuTLS");
+    return 0;
 }
 
 void tls_forget(tls_files *files)
@@ -222,12 +228,15 @@ void tls_forget(tls_files *files)
 
 void tls_begin(struct MHD_Connection *connection, peer *p)
 {
-    (void)connection, (void)p;
+    (void)connection;
+    (void)p;
 }
 
 void tls_describe(struct MHD_Connection *connection, peer *p, li_api_request *of)
 {
-    (void)connection, (void)p, (void)of;
+    (void)connection;
+    (void)p;
+    (void)of;
 }
 
 #endif

@@ -88,14 +88,18 @@ static li_status read_zip(deployment *d, li_stack_code *code, li_error *err)
     code->zip.ptr = d->zip = lii_file_read(d->location.zip, &code->zip.len, &why);
     if (!d->zip)
         snprintf(err->text, sizeof err->text, "%.150s: %s", d->location.zip, why);
-    return d->zip ? LI_OK : LI_E_IO;
+    if (!d->zip)
+        return LI_E_IO;
+    return LI_OK;
 }
 
 static li_status allow_key(const deployment *d, const char *key)
 {
     const local_code code = { d->location.folder, d->location.packages, d->location.missing, d->location.path, 0, 0 };
 
-    return local_code_add(d->proj->runtimes, key, &code) == 0 ? LI_OK : LI_E_NOMEM;
+    if (local_code_add(d->proj->runtimes, key, &code) != 0)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 /* Servers of release 0.2 deploy packages that only name the folder, and durable executions stay on the versions that
@@ -174,7 +178,9 @@ static li_status find_code(void *user, const li_template_call *call, const char 
     }
     choose_version(d, code->previous);
     code->version = d->version;
-    return location->zip[0] && strcmp(code->version, code->previous) != 0 ? read_zip(d, code, err) : LI_OK;
+    if (location->zip[0] && strcmp(code->version, code->previous) != 0)
+        return read_zip(d, code, err);
+    return LI_OK;
 }
 
 static li_status allow_code(void *user, const li_stack_resource *resource)
@@ -191,7 +197,9 @@ static const char *find_api_url(void *user, const char *api)
 {
     const api_port *port = api_ports_find(((deployment *)user)->proj->http, api);
 
-    return port && port->port ? port->address : NULL;
+    if (port && port->port)
+        return port->address;
+    return NULL;
 }
 
 static void report(void *user, int32_t level, size_t index, const li_template_call *call, const char *text)

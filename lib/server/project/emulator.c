@@ -41,7 +41,12 @@ static emulator *get(project *proj)
 
 static void retry_later(emulator *e)
 {
-    e->retry_ms = e->retry_ms == 0 ? RETRY_MS : e->retry_ms < RETRY_MAX_MS ? 2 * e->retry_ms : RETRY_MAX_MS;
+    if (e->retry_ms == 0)
+        e->retry_ms = RETRY_MS;
+    else if (e->retry_ms < RETRY_MAX_MS)
+        e->retry_ms = 2 * e->retry_ms;
+    else
+        e->retry_ms = RETRY_MAX_MS;
     e->due_ms = clock_ms(CLOCK_MONOTONIC) + e->retry_ms;
 }
 
@@ -235,9 +240,12 @@ static void publish_batch(emulator *e)
 
 static void delete_finished(emulator *e)
 {
-    cJSON *input = cJSON_CreateObject(), *entries = cJSON_AddArrayToObject(input, "Entries"), *entry;
+    cJSON *input = cJSON_CreateObject();
+    cJSON *entries = cJSON_AddArrayToObject(input, "Entries");
+    cJSON *entry;
     const cJSON *message;
-    char id[] = "0", *text;
+    char id[] = "0";
+    char *text;
 
     cJSON_AddStringToObject(input, "QueueUrl", e->queue_url);
     cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
@@ -277,8 +285,8 @@ static void recreate(project *proj, const char *url, const char *why)
 static void finish_request(project *proj, int state)
 {
     emulator *e = get(proj);
-    const char *url = state == PROBING ? e->down : endpoints_find(&proj->context->options, "s3"),
-               *body = e->body ? e->body : "";
+    const char *url = state == PROBING ? e->down : endpoints_find(&proj->context->options, "s3");
+    const char *body = e->body ? e->body : "";
 
     if (state == PROBING && e->status != 0) {
         recreate(proj, url, "responds");
@@ -311,7 +319,11 @@ int emulator_wait(project *proj)
 
     if (e->state != IDLE)
         return e->n_open == 0 ? 0 : -1;
-    return !has_work(e) ? -1 : e->due_ms > now ? (int)(e->due_ms - now) : 0;
+    if (!has_work(e))
+        return -1;
+    if (e->due_ms > now)
+        return (int)(e->due_ms - now);
+    return 0;
 }
 
 void emulator_work(project *proj)

@@ -34,7 +34,8 @@ static li_status fail(const packer *p, li_status status, const char *why)
 static li_status add_file(packer *p, const struct stat *info)
 {
     const char *name = p->path + p->root_len + 1;
-    size_t len = (size_t)info->st_size, n_before = p->names.table.count;
+    size_t len = (size_t)info->st_size;
+    size_t n_before = p->names.table.count;
     li_status status = LI_OK;
     char *content;
     FILE *file;
@@ -73,7 +74,8 @@ static li_status add_path(packer *p, int depth);
 static li_status add_folder(packer *p, int depth)
 {
     struct dirent **entries;
-    int i, n = scandir(p->path, &entries, is_packed, by_bytes);
+    int i;
+    int n = scandir(p->path, &entries, is_packed, by_bytes);
     size_t len = strlen(p->path);
     li_status status = LI_OK;
 
@@ -118,10 +120,12 @@ static li_status add_path(packer *p, int depth)
 static const char *name_in_project(const project *proj, const char *path)
 {
     const char *root = li_project_get_folder(proj->templates);
-    size_t i, start = 0;
+    size_t i;
+    size_t start = 0;
 
     for (i = 0; path[i] && (path[i] == root[i] || (path[i] == '/' && !root[i])); i++) {
-        start = path[i] == '/' ? i + 1 : start;
+        if (path[i] == '/')
+            start = i + 1;
         if (!root[i])
             break;
     }
@@ -148,7 +152,9 @@ li_status pack_folder(const project *proj, const li_project_code *location, lii_
         lii_zip_add(zip, ".empty", (li_slice){ "", 0 }, 0);
     lii_intern_fini(&p->names);
     free(p);
-    return status == LI_OK ? lii_zip_end(zip, name_in_project(proj, location->path)) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_zip_end(zip, name_in_project(proj, location->path));
 }
 
 void pack_hash(li_slice package, char hash[PACKAGE_HASH_SIZE])

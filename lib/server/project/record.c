@@ -21,7 +21,9 @@ static void name_file(const project *proj, char out[PATH_MAX])
 
 static li_status write_to_file(void *file, const char *data, size_t len)
 {
-    return fwrite(data, 1, len, file) == len ? LI_OK : LI_E_IO;
+    if (fwrite(data, 1, len, file) != len)
+        return LI_E_IO;
+    return LI_OK;
 }
 
 /* The file is replaced by a rename, so a crash leaves either the old or the new one. */
@@ -57,7 +59,8 @@ static li_status read_row(const li_store *store, char **saved, li_error *err)
 
     if (status == LI_E_NOT_FOUND || (status == LI_OK && *saved))
         return LI_OK;
-    status = status == LI_OK ? LI_E_NOMEM : status;
+    if (status == LI_OK)
+        status = LI_E_NOMEM;
     snprintf(err->text, sizeof err->text, "cannot read from the database what the template has created: %s",
              li_strerror(status));
     return status;
@@ -91,7 +94,8 @@ static void save_row(const generation *g)
 
 li_status record_load(const project *proj, generation *g, li_error *err)
 {
-    char path[PATH_MAX] = "the template's record in the database", *saved = NULL;
+    char path[PATH_MAX] = "the template's record in the database";
+    char *saved = NULL;
     li_status status;
     const char *why;
     size_t len;

@@ -99,8 +99,10 @@ li_status services_call(project *proj, const char *service, const char *operatio
         return call_json(o, service, operation, input, output, err);
     if (emulator_is_down(proj, url))
         return LI_E_IO;
-    status = strcmp(service, "s3") == 0 ? call_s3(proj, operation, input, err)
-                                        : call_json(o, service, operation, input, output, err);
+    if (strcmp(service, "s3") == 0)
+        status = call_s3(proj, operation, input, err);
+    else
+        status = call_json(o, service, operation, input, output, err);
     if (status == LI_OK || status == LI_E_NOTSUP)
         return status;
     snprintf(reason, sizeof reason, "%s", err->text[0] ? err->text : li_strerror(status));

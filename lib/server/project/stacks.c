@@ -36,7 +36,8 @@ static int is_template(const li_project *p, const char *file)
 static size_t print_problems(const server_options *o, const li_project *p)
 {
     const li_project_problem *problem;
-    size_t i, n_errors = 0;
+    size_t i;
+    size_t n_errors = 0;
 
     for (i = 0; (problem = li_project_get_problem(p, i)) != NULL; i++) {
         int is_error = problem->is_error || (o->is_strict && is_template(p, problem->file));

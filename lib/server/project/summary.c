@@ -19,8 +19,8 @@ static void print_list(const char *label, const cJSON *list)
 /* What a client has to send, and the backend of a route that has no function. */
 static void print_route_notes(const cJSON *options)
 {
-    const cJSON *jwt = cJSON_GetObjectItemCaseSensitive(options, "jwt"),
-                *keys = cJSON_GetObjectItemCaseSensitive(options, "apiKeys");
+    const cJSON *jwt = cJSON_GetObjectItemCaseSensitive(options, "jwt");
+    const cJSON *keys = cJSON_GetObjectItemCaseSensitive(options, "apiKeys");
     const char *service = member_text(options, member_text(options, "uri")[0] ? "uri" : "integrationSubtype");
 
     if (service[0])
@@ -47,7 +47,8 @@ static void print_route_notes(const cJSON *options)
 static void print_route(const project *proj, const cJSON *options, int is_socket)
 {
     const api_port *d = api_ports_find(proj->http, member_text(options, "apiId"));
-    const char *key = member_text(options, "routeKey"), *path = strchr(key, '/');
+    const char *key = member_text(options, "routeKey");
+    const char *path = strchr(key, '/');
 
     if (!d || d->fd < 0)
         printf("WebSocket route %s is unavailable: %s", key, websocket_missing());
@@ -72,7 +73,8 @@ static void print_next(const project *proj, const char *id, const char *expressi
     const char *zone = member_text(options, "timezone");
     li_schedule *schedule = NULL;
     char text[60] = "never";
-    int64_t next = 0, now = (int64_t)(li_engine_now_ms(proj->context->current->engine) / 1000);
+    int64_t next = 0;
+    int64_t now = (int64_t)(li_engine_now_ms(proj->context->current->engine) / 1000);
     size_t n = 0;
     struct tm day;
     time_t at;
@@ -110,8 +112,8 @@ static void print_caller(const project *proj, const char *address, const struct 
 
 static void print_mapping(const project *proj, const char *address, const char *arn)
 {
-    const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL,
-               *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
+    const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL;
+    const char *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
 
     printf("    event source %s", arn);
     if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
@@ -125,11 +127,13 @@ static void print_mapping(const project *proj, const char *address, const char *
 static void print_trigger(const project *proj, const char *address, const char *id, const cJSON *input)
 {
     const cJSON *options = cJSON_GetObjectItemCaseSensitive(input, "Options");
-    const char *kind = member_text(input, "Kind"), *expression = member_text(options, "schedule");
+    const char *kind = member_text(input, "Kind");
+    const char *expression = member_text(options, "schedule");
     size_t i = 0;
 
     printf("    ");
-    expression = expression[0] ? expression : member_text(options, "expression");
+    if (!expression[0])
+        expression = member_text(options, "expression");
     while (i < sizeof callers / sizeof callers[0] && strcmp(callers[i].kind, kind) != 0)
         i++;
     if (strcmp(kind, "apigw-authorizer") == 0)
@@ -160,7 +164,9 @@ typedef struct listing {
 static void list_resource(void *user, const li_stack_resource *resource)
 {
     listing *all = user;
-    cJSON *input = cJSON_Parse(resource->input), *item = cJSON_CreateObject(), *list;
+    cJSON *input = cJSON_Parse(resource->input);
+    cJSON *item = cJSON_CreateObject();
+    cJSON *list;
     const char *name = member_text(input, "FunctionName");
 
     all->has_jwt |= cJSON_HasObjectItem(cJSON_GetObjectItemCaseSensitive(input, "Options"), "jwt");
@@ -200,8 +206,10 @@ static void print_invoker(const project *proj, const char *address, const cJSON 
 
 static void print_function(const project *proj, const char *address, const cJSON *item)
 {
-    const cJSON *input = cJSON_GetObjectItemCaseSensitive(item, "Input"), *invoker;
-    const char *name = member_text(input, "FunctionName"), *handler = member_text(input, "Handler");
+    const cJSON *input = cJSON_GetObjectItemCaseSensitive(item, "Input");
+    const cJSON *invoker;
+    const char *name = member_text(input, "FunctionName");
+    const char *handler = member_text(input, "Handler");
     li_function_info info = { .size = sizeof info };
 
     if (strncmp(handler, "c:", 2) == 0)

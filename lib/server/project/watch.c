@@ -112,7 +112,8 @@ int watch_is_ignored(const char *name)
 {
     static const char *const names[] = { ".",    "..",    "node_modules", "__pycache__", ".git", ".aws-sam", ".venv",
                                          "venv", ".idea", ".vscode",      ".DS_Store",   "4913", NULL };
-    size_t len = strlen(name), i;
+    size_t len = strlen(name);
+    size_t i;
 
     for (i = 0; names[i]; i++)
         if (strcmp(names[i], name) == 0)
@@ -225,9 +226,12 @@ static void watch_code(void *user, const li_stack_resource *resource)
 static void watch_project(const project *proj)
 {
     static const char *const names[] = { "samconfig.toml", "samconfig.yaml", "samconfig.yml", NULL };
-    const subject *s = find_subject(proj->watch, ""), *build = find_subject(proj->watch, WATCH_BUILD);
+    const subject *s = find_subject(proj->watch, "");
+    const subject *build = find_subject(proj->watch, WATCH_BUILD);
     char path[PATH_MAX + 40], real[PATH_MAX];
-    const char *folder = li_project_get_folder(proj->templates), *output = strstr(folder, "/.aws-sam/"), *file;
+    const char *folder = li_project_get_folder(proj->templates);
+    const char *output = strstr(folder, "/.aws-sam/");
+    const char *file;
     size_t i;
 
     if (!s || !build)
@@ -294,9 +298,9 @@ static int is_program(const char *name)
     char word[12];
 
     snprintf(word, sizeof word, " %.8s ", dot ? dot : "");
-    return strstr(" .py .js .mjs .cjs .ts .rb .sh .so .node .wasm .jar .class .dll .zip ", word) != NULL
-               ? dot != NULL
-               : strcmp(name, "bootstrap") == 0;
+    if (strstr(" .py .js .mjs .cjs .ts .rb .sh .so .node .wasm .jar .class .dll .zip ", word) != NULL)
+        return dot != NULL;
+    return strcmp(name, "bootstrap") == 0;
 }
 
 /* The name of a function of this subject that is running now, or NULL. */
@@ -417,7 +421,8 @@ void watch_read(project *proj)
 
 int watch_wait(const project *proj)
 {
-    uint64_t due = 0, now;
+    uint64_t due = 0;
+    uint64_t now;
 
     if (proj->watch) {
         pthread_mutex_lock(&proj->watch->lock);

@@ -114,7 +114,8 @@ static li_status open_layers(runtimes *all, process_code *code, process_spec *of
 
     cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers"))
     {
-        const char *arn = member_text(layer, "Arn"), *path = layer_given(&all->context->options, arn);
+        const char *arn = member_text(layer, "Arn");
+        const char *path = layer_given(&all->context->options, arn);
 
         if (of->n_layers == MAX_LAYERS)
             break;
@@ -177,7 +178,8 @@ static int needs_surroundings(runtimes *all, const process_spec *of)
 
 const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
 {
-    const char *why = find_code(all, of, code, log, err), *scratch;
+    const char *why = find_code(all, of, code, log, err);
+    const char *scratch;
 
     if (why)
         return why;
@@ -215,7 +217,8 @@ void process_close_code(runtimes *all, process_code *code)
 /* The package of a template's folder only names that folder (project/deploy.c). */
 static int is_placeholder(const char *folder)
 {
-    char path[PATH_TEXT], text[sizeof PLACEHOLDER_TEXT] = "";
+    char path[PATH_TEXT];
+    char text[sizeof PLACEHOLDER_TEXT] = "";
     FILE *file;
 
     snprintf(path, sizeof path, "%s/README", folder);
@@ -235,7 +238,8 @@ int32_t process_can_run(void *user, const li_function_info *function, const char
     process_spec of = { .attributes = attributes, .address = "", .initialization = "", .info = *function };
     process_code code = { .code = NULL };
     li_error err = LI_ERROR_INIT;
-    char text[PATH_TEXT], **arguments = NULL;
+    char text[PATH_TEXT];
+    char **arguments = NULL;
     const char *reason = NULL;
 
     if (strcmp(member_text(attributes, "PackageType"), "Image") != 0)

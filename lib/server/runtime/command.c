@@ -34,7 +34,8 @@ const char *command_advice(const char *output, size_t len)
 /* A program in the function's code or in a layer. For go1.x, the handler is its name. */
 static int command_own(const process_spec *of, char ***arguments, char *why, size_t size)
 {
-    const char *name = strcmp(of->runtime, "go1.x") == 0 ? of->handler : "bootstrap", *problem;
+    const char *name = strcmp(of->runtime, "go1.x") == 0 ? of->handler : "bootstrap";
+    const char *problem;
     const char *const folders[][2] = { { of->folder, of->task_root }, { of->merged, of->opt } };
     char path[PATH_TEXT];
     size_t i;

@@ -39,7 +39,8 @@ static int java_version(const char *java)
 static int find_java(int wanted, char out[PATH_TEXT])
 {
     const char *home = getenv("JAVA_HOME");
-    char **candidates = list_new(), path[PATH_TEXT];
+    char **candidates = list_new();
+    char path[PATH_TEXT];
     glob_t installed;
     int version = -1;
     size_t i;
@@ -75,7 +76,8 @@ static void note_client(void *user, const char *name)
 static int brings_client(const process_spec *of)
 {
     char path[PATH_TEXT + 100];
-    int has = 0, i;
+    int has = 0;
+    int i;
 
     snprintf(path, sizeof path, "%s/lib", of->folder);
     lii_folder_each(path, ".jar", note_client, &has);
@@ -90,7 +92,8 @@ static int brings_client(const process_spec *of)
 /* ~/.m2/repository, unless ~/.m2/settings.xml names another folder by its absolute path. */
 static void find_repository(char out[PATH_TEXT])
 {
-    const char *home = getenv("HOME"), *why, *given, *comment;
+    const char *home = getenv("HOME");
+    const char *why, *given, *comment;
     size_t len;
     char *settings;
 
@@ -110,7 +113,8 @@ static void find_repository(char out[PATH_TEXT])
 /* Append the jar of an artifact's newest version. Returns 0 if the repository has none. */
 static int add_artifact(lii_buf *class_path, const char *repository, const char *group, const char *name)
 {
-    char folder[PATH_TEXT + 100], jar[2 * PATH_TEXT], best[256] = "";
+    char folder[PATH_TEXT + 100], jar[2 * PATH_TEXT];
+    char best[256] = "";
     const struct dirent *version;
     DIR *versions;
 
@@ -148,13 +152,17 @@ static char **add_options(const process_spec *of, char **arguments, int version)
     arguments = list_add(list_add(arguments, "-XX:MaxHeapSize=%um", of->info.memory_mb * 85 / 100), "-XX:+UseSerialGC");
     if (!strstr(variables_given(of, "JAVA_TOOL_OPTIONS"), "Tiered"))
         arguments = list_add(arguments, "-XX:TieredStopAtLevel=1");
-    return version >= 17 ? list_add(arguments, "--add-opens=java.base/java.util=ALL-UNNAMED") : arguments;
+    if (version >= 17)
+        return list_add(arguments, "--add-opens=java.base/java.util=ALL-UNNAMED");
+    return arguments;
 }
 
 int command_java(const process_spec *of, char ***arguments, char *why, size_t size)
 {
     char java[PATH_TEXT];
-    int wanted = atoi(of->runtime + 4), version = find_java(wanted, java), is_found;
+    int wanted = atoi(of->runtime + 4);
+    int version = find_java(wanted, java);
+    int is_found;
     lii_buf class_path;
 
     if (version < 0) {
@@ -174,8 +182,10 @@ int command_java(const process_spec *of, char ***arguments, char *why, size_t si
     if (of->merged[0])
         lii_buf_addf(&class_path, ":%s/java/lib/*", of->opt);
     *arguments = list_add(add_options(of, list_add(*arguments, "%s", java), version), "-cp");
-    *arguments = lii_buf_add_byte(&class_path, '\0') == LI_OK ? list_add(*arguments, "%s", class_path.data)
-                                                              : list_add_all(*arguments, NULL);
+    if (lii_buf_add_byte(&class_path, '\0') == LI_OK)
+        *arguments = list_add(*arguments, "%s", class_path.data);
+    else
+        *arguments = list_add_all(*arguments, NULL);
     *arguments =
         list_add(list_add(*arguments, "com.amazonaws.services.lambda.runtime.api.client.AWSLambda"), "%s", of->handler);
     lii_buf_fini(&class_path);

@@ -56,7 +56,8 @@ static int add_client_script(char path[PATH_TEXT])
 static int is_client_beside(const char *executable, char out[PATH_TEXT])
 {
     char path[PATH_TEXT];
-    size_t n = machine_find(executable, path), tail = strlen("/bin/") + strlen(executable);
+    size_t n = machine_find(executable, path);
+    size_t tail = strlen("/bin/") + strlen(executable);
 
     return n > tail && is_client_in(path, n - tail, "/lib/node_modules", out);
 }

@@ -39,7 +39,8 @@ static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
  * further down on PATH. */
 static int is_activated(const char *folder, size_t len)
 {
-    const char *conda = getenv("CONDA_PREFIX"), *name = getenv("CONDA_DEFAULT_ENV");
+    const char *conda = getenv("CONDA_PREFIX");
+    const char *name = getenv("CONDA_DEFAULT_ENV");
     char path[PATH_TEXT];
 
     if (conda && name && strcmp(name, "base") != 0 && strlen(conda) + 4 == len && strncmp(folder, conda, len - 4) == 0)

@@ -154,7 +154,8 @@ static void write_answer(runtime_connection *c, const char *head, size_t n_head,
     struct iovec parts[2] = { { (void *)(uintptr_t)head, n_head }, { (void *)(uintptr_t)body.ptr, body.len } };
     struct msghdr message = { .msg_iov = parts, .msg_iovlen = 2 };
     ssize_t sent = sendmsg(c->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
-    size_t all = n_head + body.len, done = sent > 0 ? (size_t)sent : 0;
+    size_t all = n_head + body.len;
+    size_t done = sent > 0 ? (size_t)sent : 0;
 
     if (done == all || (sent < 0 && errno != EAGAIN))
         return; /* or its client has gone, which the thread finds out */
@@ -187,7 +188,8 @@ static char *put_number(char *out, size_t number)
  * event costs. */
 static size_t write_head(const runtime_connection *c, const li_api_response *given, char *out)
 {
-    const li_api_header *h, *end = given->headers + given->n_headers;
+    const li_api_header *h;
+    const li_api_header *end = given->headers + given->n_headers;
     const char *begin = out;
 
     out = put_number(stpcpy(out, "HTTP/1.1 "), (size_t)given->status);
@@ -205,7 +207,8 @@ static void connection_respond(void *user, const li_api_response *given)
 {
     runtime_connection *c = user;
     size_t size = 128;
-    char small[SMALL], *head = small;
+    char small[SMALL];
+    char *head = small;
     uint32_t i;
 
     for (i = 0; i < given->n_headers; i++)
@@ -324,7 +327,8 @@ static int take_trailers(runtime_connection *c)
 {
     li_api_header trailers[MAX_HEADERS_OF_RUNTIME];
     int is_none = c->n_in >= 2 && memcmp(c->in, "\r\n", 2) == 0;
-    size_t size = is_none ? 2 : runtime_headers_size(c->in, c->n_in), n = 0;
+    size_t size = is_none ? 2 : runtime_headers_size(c->in, c->n_in);
+    size_t n = 0;
 
     if (size == 0)
         return c->n_in > LONGEST_HEAD ? -1 : 0;
@@ -356,7 +360,9 @@ static int step(runtime_connection *c)
 {
     switch (c->state) {
     case IN_HEAD:
-        return c->n_in > 0 ? begin(c) : 0;
+        if (c->n_in > 0)
+            return begin(c);
+        return 0;
     case IN_BODY:
         if (c->left > 0)
             return give(c);

@@ -15,8 +15,11 @@ const char *extensions_list(const process_spec *of, char ***names, char *why, si
 {
     char path[PATH_TEXT + 300];
     struct dirent **entries = NULL;
-    const char *type = NULL, *problem;
-    int i, n = 0, n_files = 0;
+    const char *type = NULL;
+    const char *problem;
+    int i;
+    int n = 0;
+    int n_files = 0;
     struct stat info;
 
     *names = list_new();

@@ -69,8 +69,8 @@ typedef struct ancestor {
 
 static int copy_file(const merge *m, const struct stat *info)
 {
-    int from = open(m->from, O_RDONLY | O_CLOEXEC),
-        to = from >= 0 ? open(m->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info->st_mode & 0777) : -1;
+    int from = open(m->from, O_RDONLY | O_CLOEXEC);
+    int to = from >= 0 ? open(m->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info->st_mode & 0777) : -1;
     ssize_t n = to >= 0 ? 1 : -1;
     int error;
 
@@ -96,10 +96,9 @@ static size_t read_kept_link(const merge *m, char target[PATH_TEXT])
     if (n <= 0)
         return 0;
     target[n] = '\0';
-    return !realpath(m->from, real) ||
-                   (target[0] != '/' && strncmp(real, m->root, root) == 0 && strchr("/", real[root]))
-               ? (size_t)n
-               : 0;
+    if (!realpath(m->from, real) || (target[0] != '/' && strncmp(real, m->root, root) == 0 && strchr("/", real[root])))
+        return (size_t)n;
+    return 0;
 }
 
 static int merge_folder(merge *m, const ancestor *parent, const struct stat *info);
@@ -108,7 +107,8 @@ static int merge_entry(merge *m, const ancestor *parent)
 {
     struct stat info, there;
     char target[PATH_TEXT];
-    int exists = lstat(m->to, &there) == 0, is_link = read_kept_link(m, target) > 0;
+    int exists = lstat(m->to, &there) == 0;
+    int is_link = read_kept_link(m, target) > 0;
 
     if (++m->n_files > MAX_LAYER_FILES) {
         errno = EFBIG;
@@ -124,15 +124,19 @@ static int merge_entry(merge *m, const ancestor *parent)
         return merge_folder(m, parent, &info);
     if (!S_ISREG(info.st_mode))
         return 0;
-    return linkat(AT_FDCWD, m->from, AT_FDCWD, m->to, AT_SYMLINK_FOLLOW) == 0 ? 0 : copy_file(m, &info);
+    if (linkat(AT_FDCWD, m->from, AT_FDCWD, m->to, AT_SYMLINK_FOLLOW) == 0)
+        return 0;
+    return copy_file(m, &info);
 }
 
 static int merge_folder(merge *m, const ancestor *parent, const struct stat *info)
 {
     const ancestor here = { parent, info->st_dev, info->st_ino };
-    size_t from = strlen(m->from), to = strlen(m->to);
+    size_t from = strlen(m->from);
+    size_t to = strlen(m->to);
     const struct dirent *entry;
-    int failed = 0, error;
+    int failed = 0;
+    int error;
     DIR *folder;
 
     for (; parent; parent = parent->parent)
@@ -288,7 +292,8 @@ const char *layer_tree_path(const layer_tree *tree)
 
 void layer_tree_release(runtimes *all, layer_tree *tree)
 {
-    layer_tree **link, *oldest = NULL;
+    layer_tree **link;
+    layer_tree *oldest = NULL;
     unsigned n_unused = 0;
 
     if (!tree)

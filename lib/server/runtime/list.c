@@ -12,7 +12,8 @@ char **list_new(void)
 
 char **list_add(char **list, const char *format, ...)
 {
-    char *text = NULL, **grown = NULL;
+    char *text = NULL;
+    char **grown = NULL;
     va_list arguments;
     size_t n = 0;
 

@@ -41,7 +41,10 @@ static int read_output(int fd, char *out, size_t size)
     ssize_t n = 1;
 
     while (n > 0 && poll(&wait, 1, PROBE_MS) > 0) {
-        n = len + 1 < size ? read(fd, out + len, size - 1 - len) : read(fd, rest, sizeof rest);
+        if (len + 1 < size)
+            n = read(fd, out + len, size - 1 - len);
+        else
+            n = read(fd, rest, sizeof rest);
         if (n > 0 && len + 1 < size)
             len += (size_t)n;
     }
@@ -53,7 +56,9 @@ static int read_output(int fd, char *out, size_t size)
 int machine_run(char *const *arguments, char *out, size_t size)
 {
     posix_spawn_file_actions_t actions;
-    int pair[2], status = -1, failed;
+    int pair[2];
+    int status = -1;
+    int failed;
     pid_t pid;
 
     if (pipe2(pair, O_CLOEXEC) != 0) {
@@ -100,7 +105,9 @@ static int remember(runtimes *all, const char *key, const char *value, char *out
  * server's directory. */
 int machine_resolve_python(runtimes *all, char path[PATH_TEXT])
 {
-    char shim[PATH_TEXT], option[] = "-c", program[] = "import sys; print(sys.executable)";
+    char shim[PATH_TEXT];
+    char option[] = "-c";
+    char program[] = "import sys; print(sys.executable)";
     char *const arguments[] = { shim, option, program, NULL };
 
     if (!strstr(path, "/shims/"))
@@ -157,9 +164,9 @@ const char *machine_check_program(const char *path)
         int is_foreign = read_start("/proc/self/exe", ours, sizeof ours) > MACHINE + 2 &&
                          start[EI_CLASS] == ours[EI_CLASS] && memcmp(start + MACHINE, ours + MACHINE, 2) != 0;
 
-        return is_foreign && !has_emulator()
-                   ? "exec format error (it was built for another processor than this machine's)"
-                   : NULL;
+        if (is_foreign && !has_emulator())
+            return "exec format error (it was built for another processor than this machine's)";
+        return NULL;
     }
     if (strncmp(start, "#!", 2) != 0)
         return "exec format error (it is neither a Linux program nor a script that begins with #!)";

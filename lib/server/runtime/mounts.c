@@ -37,8 +37,10 @@ static char **add_entries(char **arguments, const char *parent, const char *othe
             continue;
         n = readlink(path, target, sizeof target - 1);
         target[n > 0 ? n : 0] = '\0';
-        arguments = n > 0 ? add_pair(arguments, "--symlink", target, path)
-                          : add_pair(arguments, "--dev-bind-try", path, path);
+        if (n > 0)
+            arguments = add_pair(arguments, "--symlink", target, path);
+        else
+            arguments = add_pair(arguments, "--dev-bind-try", path, path);
     }
     if (folder)
         closedir(folder);
@@ -64,7 +66,8 @@ typedef struct visible {
 static void keep_path(visible *v, const char *text, size_t len)
 {
     char path[PATH_TEXT], in_layers[2 * PATH_TEXT];
-    size_t end = 4, i;
+    size_t end = 4;
+    size_t i;
     struct stat info;
 
     if (len < 6 || (strncmp(text, "/opt/", 5) != 0 && (v->is_only_opt || strncmp(text, "/tmp/", 5) != 0)))
@@ -199,8 +202,10 @@ static char **add_layer_entries(const process_spec *of, char **arguments, char *
             continue;
         snprintf(to, sizeof to, "/opt%.3000s/%s", below, entry->d_name);
         snprintf(from, sizeof from, "%s%s", of->merged, to + 4);
-        arguments = leads_to_visible(visible_paths, to) ? add_layer_entries(of, arguments, visible_paths, to + 4)
-                                                        : add_pair(arguments, "--ro-bind-try", from, to);
+        if (leads_to_visible(visible_paths, to))
+            arguments = add_layer_entries(of, arguments, visible_paths, to + 4);
+        else
+            arguments = add_pair(arguments, "--ro-bind-try", from, to);
     }
     if (folder)
         closedir(folder);
@@ -214,7 +219,9 @@ static char **add_opt(const process_spec *of, char **arguments, char *const *vis
     if (of->merged[0] && !leads_to_visible(visible_paths, "/opt"))
         return add_pair(arguments, "--ro-bind", of->merged, "/opt");
     arguments = list_add(list_add(arguments, "--tmpfs"), "/opt");
-    return of->merged[0] ? add_layer_entries(of, arguments, visible_paths, "") : arguments;
+    if (!of->merged[0])
+        return arguments;
+    return add_layer_entries(of, arguments, visible_paths, "");
 }
 
 /* A variable of the function that names a folder below the machine's /tmp, or a file in one, shares that folder. */
@@ -268,7 +275,8 @@ static char **add_function(const process_spec *of, char **arguments, char *const
 /* LD_PRELOAD and LD_LIBRARY_PATH are meant for the function, and would also apply to bubblewrap. */
 static char **move_loader_variables(char **arguments, char **variables)
 {
-    char **kept = variables, **each;
+    char **kept = variables;
+    char **each;
 
     for (each = variables; *each; each++) {
         if (strncmp(*each, "LD_", 3) != 0) {
@@ -285,7 +293,8 @@ static char **move_loader_variables(char **arguments, char **variables)
 
 void mounts_wrap(const process_spec *of, process_command *c)
 {
-    char **visible_paths = of->temp[0] ? find_visible(of, c) : NULL, **arguments = NULL;
+    char **visible_paths = of->temp[0] ? find_visible(of, c) : NULL;
+    char **arguments = NULL;
 
     if (!of->temp[0])
         return;
@@ -303,7 +312,8 @@ void mounts_wrap(const process_spec *of, process_command *c)
  * `depth` levels of that folder are looked at. */
 static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, unsigned *budget)
 {
-    size_t len = strlen(path), root_len = strlen(root);
+    size_t len = strlen(path);
+    size_t root_len = strlen(root);
     DIR *folder = depth > 0 ? opendir(path) : NULL;
     const struct dirent *entry;
     char real[PATH_TEXT];
@@ -359,7 +369,8 @@ int mounts_needs_parent_packages(const char *folder)
 
 void mounts_probe(runtimes *all)
 {
-    char **arguments, output[200] = "out of memory";
+    char **arguments;
+    char output[200] = "out of memory";
 
     if (all->context->options.no_mounts) {
         strcpy(all->why_no_mounts, "--no-mounts is given");

@@ -11,7 +11,9 @@ static const char *find(const char *text, const char *end, const char *mark, siz
 {
     while (text && (size_t)(end - text) >= len && memcmp(text, mark, len) != 0)
         text = memchr(text + 1, '\r', (size_t)(end - text) - 1);
-    return text && (size_t)(end - text) >= len ? text : NULL;
+    if (text && (size_t)(end - text) >= len)
+        return text;
+    return NULL;
 }
 
 size_t runtime_headers_size(const char *text, size_t len)
@@ -32,8 +34,10 @@ static size_t read_lines(const char *at, const char *last, li_api_header *header
     size_t n = 0;
 
     while (at < last - 2) {
-        const char *end = find(at, last, "\r\n", 2), *colon = end ? memchr(at, ':', (size_t)(end - at)) : NULL;
-        const char *value = colon ? colon + 1 : NULL, *stop = end;
+        const char *end = find(at, last, "\r\n", 2);
+        const char *colon = end ? memchr(at, ':', (size_t)(end - at)) : NULL;
+        const char *value = colon ? colon + 1 : NULL;
+        const char *stop = end;
 
         if (!colon || colon == at || is_blank(at[0]) || is_blank(colon[-1]) || n == MAX_HEADERS_OF_RUNTIME)
             return SIZE_MAX;
@@ -81,7 +85,8 @@ static int read_framing(runtime_headers *head)
     size_t i;
 
     for (i = 0; i < head->request.n_headers; i++) {
-        li_slice name = head->headers[i].name, value = head->headers[i].value;
+        li_slice name = head->headers[i].name;
+        li_slice value = head->headers[i].value;
 
         if (is_word(name, "Content-Length")) {
             n_lengths++;
@@ -118,13 +123,16 @@ int runtime_headers_read(const char *text, size_t size, runtime_headers *head)
     head->request.target = (li_slice){ first + 1, (size_t)(second - first - 1) };
     head->request.headers = head->headers;
     head->request.n_headers = read_lines(end + 2, text + size, head->headers);
-    return head->request.n_headers == SIZE_MAX ? -1 : read_framing(head);
+    if (head->request.n_headers == SIZE_MAX)
+        return -1;
+    return read_framing(head);
 }
 
 size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size)
 {
     enum { LONGEST = 256 };
-    const char *end = find(text, text + len, "\r\n", 2), *stop;
+    const char *end = find(text, text + len, "\r\n", 2);
+    const char *stop;
 
     if (!end)
         return len > LONGEST ? SIZE_MAX : 0;

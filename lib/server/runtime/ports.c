@@ -39,7 +39,9 @@ static int open_port(uint16_t *number)
     struct sockaddr_in address = { .sin_family = AF_INET,
                                    .sin_port = htons(*number),
                                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = *number != 0, failed;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int on = *number != 0;
+    int failed;
     socklen_t size = sizeof address;
 
     if (fd < 0)
@@ -105,7 +107,8 @@ static void port_free(runtime_port *port)
 static int take_in(runtimes *all, uint32_t number)
 {
     li_runtime *runtime = NULL;
-    int fd = -1, on = 1;
+    int fd = -1;
+    int on = 1;
 
     pthread_mutex_lock(&all->lock);
     if (all->ports[number])
@@ -147,7 +150,8 @@ static void serve_runtimes(runtimes *all, int timeout)
 {
     enum { N_EVENTS = 64 };
     struct epoll_event events[N_EVENTS];
-    int i, n = epoll_wait(all->epoll_fd, events, N_EVENTS, timeout);
+    int i;
+    int n = epoll_wait(all->epoll_fd, events, N_EVENTS, timeout);
 
     for (i = 0; i < n; i++)
         if (events[i].data.u64 >= NO_ADDRESS)

@@ -165,7 +165,8 @@ void processes_close(runtimes *all)
 static size_t take_notices(environment *e, const char *text, size_t len)
 {
     static const char mark[] = "\x1elambdainvoke ";
-    const char *at = text, *end, *words;
+    const char *at = text;
+    const char *end, *words;
     char line[1000];
 
     while ((size_t)(text + len - at) > sizeof mark && memcmp(at, mark, sizeof mark - 1) == 0 &&
@@ -183,7 +184,8 @@ static size_t take_notices(environment *e, const char *text, size_t len)
 static void log_output(environment *e, const char *text, size_t len)
 {
     char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     for (i = 0; lines && i < len; i++)
         if (text[i] != '\r')
@@ -199,8 +201,8 @@ static void on_output(void *user, const char *text, size_t len)
     const child *c = user;
     environment *e = c->environment;
     const char *advice = !c->name && e->wants_advice && memmem(text, len, "Error", 5) ? command_advice(text, len)
-                                                                                      : NULL,
-               *notice;
+                                                                                      : NULL;
+    const char *notice;
 
     while (len > 0) {
         size_t n = take_notices(e, text, len);
@@ -363,7 +365,8 @@ static environment *environment_new(const process_spec *of, const process_code *
                                      on_platform_event,        on_extension_finished,
                                      free_environment,         NULL };
     environment *e;
-    size_t n = 0, i;
+    size_t n = 0;
+    size_t i;
 
     while (names[n])
         n++;
@@ -419,11 +422,12 @@ static int32_t refuse(li_init *init, const char *type, const char *why)
 
 static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, process_spec *of, void **out)
 {
-    char text[PATH_TEXT] = "Out of memory while starting the runtime process", **names = NULL;
+    char text[PATH_TEXT] = "Out of memory while starting the runtime process";
+    char **names = NULL;
     li_error err = LI_ERROR_INIT;
     process_code code = { .code = NULL };
-    const char *why = process_open_code(all, of, &code, runtime, &err),
-               *type = why ? NULL : extensions_list(of, &names, text, sizeof text);
+    const char *why = process_open_code(all, of, &code, runtime, &err);
+    const char *type = why ? NULL : extensions_list(of, &names, text, sizeof text);
     environment *e = why || type ? NULL : environment_new(of, &code, names, runtime, init);
 
     if (!e) {

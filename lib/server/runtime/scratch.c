@@ -70,7 +70,9 @@ static int write_file(const char *folder, const char *name, const void *data, si
     snprintf(path, sizeof path, "%s/%s", folder, name);
     file = fopen(path, "we");
     is_written = file && fwrite(data, 1, len, file) == len;
-    return file && fclose(file) == 0 && is_written ? 0 : -1;
+    if (file && fclose(file) == 0 && is_written)
+        return 0;
+    return -1;
 }
 
 /* Extensions listen for telemetry at these names. mounts.c puts the file over /etc/hosts. */
@@ -79,8 +81,8 @@ static int write_hosts(const char *folder)
     static const char names[] = "\n127.0.0.1 sandbox.localdomain sandbox\n";
     const char *why;
     size_t len;
-    char *ours = lii_file_read("/etc/hosts", &len, &why),
-         **text = list_add(list_new(), "%s%s", ours ? ours : "", names);
+    char *ours = lii_file_read("/etc/hosts", &len, &why);
+    char **text = list_add(list_new(), "%s%s", ours ? ours : "", names);
     int result = text ? write_file(folder, "hosts", text[0], strlen(text[0])) : -1;
 
     free(ours);
@@ -107,7 +109,8 @@ static int fill_folder(const char *folder)
 
 static void create_locked(runtimes *all, li_error *err)
 {
-    const char *given = getenv("TMPDIR"), *parent = given && given[0] ? given : "/tmp";
+    const char *given = getenv("TMPDIR");
+    const char *parent = given && given[0] ? given : "/tmp";
     char folder[PATH_TEXT + 30];
     int is_made = realpath(parent, folder) && strlen(folder) < 3000 &&
                   mkdtemp(strcat(folder, "/lambdainvoke-run-XXXXXX"));
@@ -201,7 +204,8 @@ const char *temp_folder_path(const temp_folder *folder)
 
 void temp_folder_keep(runtimes *all, temp_folder *folder)
 {
-    temp_folder **link = &all->spare_folders, *oldest;
+    temp_folder **link = &all->spare_folders;
+    temp_folder *oldest;
     int n;
 
     if (!folder || !folder->key[0])

@@ -81,7 +81,8 @@ static int is_wanted(const subscriber *s, const telemetry_event *event)
 /* Runtime clients separate the lines of one message by carriage returns. */
 static void write_message(lii_buf *out, const char *text, size_t len)
 {
-    const char *end = text + len, *mark;
+    const char *end = text + len;
+    const char *mark;
 
     lii_buf_add_byte(out, '"');
     for (; (mark = memchr(text, '\r', (size_t)(end - text))) != NULL; text = mark + 1) {
@@ -157,14 +158,16 @@ void telemetry_add_platform(telemetry *t, const char *type, const char *record, 
 
 void telemetry_add_output(telemetry *t, int kind, const char *text, size_t len)
 {
-    const char *end = text + len, *stop;
+    const char *end = text + len;
+    const char *stop;
 
     if (!t->is_on)
         return;
     pthread_mutex_lock(&t->lock);
     for (; text < end; text = stop + 1) {
         stop = memchr(text, '\n', (size_t)(end - text));
-        stop = stop ? stop : end;
+        if (!stop)
+            stop = end;
         add_locked(t, kind, kind == TELEMETRY_FUNCTION ? "function" : "extension", text, (size_t)(stop - text));
     }
     pthread_mutex_unlock(&t->lock);
@@ -182,7 +185,9 @@ static void wait_until_locked(telemetry *t, uint64_t ms)
 /* Copy as many pending events as the subscriber takes at once. Returns their number. */
 static size_t copy_batch_locked(const subscriber *s, lii_buf *batch)
 {
-    size_t len = 0, n = 0, next;
+    size_t len = 0;
+    size_t n = 0;
+    size_t next;
 
     for (; n < s->n_pending && n < s->max_items; len = next, n++) {
         next = (size_t)((char *)memchr(s->pending.data + len, '\n', s->pending.len - len) + 1 - s->pending.data);
@@ -215,7 +220,10 @@ static void remove_batch_locked(subscriber *s, size_t n, size_t len)
 static void deliver_locked(subscriber *s, lii_buf *batch)
 {
     telemetry *t = s->telemetry;
-    uint64_t pause_ms = 0, retry_ms = 0, end_ms = 0, now, due;
+    uint64_t pause_ms = 0;
+    uint64_t retry_ms = 0;
+    uint64_t end_ms = 0;
+    uint64_t now, due;
     size_t n;
 
     for (;;) {
@@ -236,11 +244,14 @@ static void deliver_locked(subscriber *s, lii_buf *batch)
         pthread_mutex_lock(&t->lock);
         if (n > 0)
             remove_batch_locked(s, n, batch->len);
-        pause_ms = n > 0                               ? 0
-                   : pause_ms == 0                     ? 10
-                   : pause_ms < 5000 && !t->is_closing ? 2 * pause_ms
-                   : t->is_closing                     ? 100
-                                                       : pause_ms;
+        if (n > 0)
+            pause_ms = 0;
+        else if (pause_ms == 0)
+            pause_ms = 10;
+        else if (pause_ms < 5000 && !t->is_closing)
+            pause_ms = 2 * pause_ms;
+        else if (t->is_closing)
+            pause_ms = 100;
         retry_ms = clock_ms(CLOCK_MONOTONIC) + pause_ms;
     }
 }
@@ -307,15 +318,16 @@ static size_t read_limit(const cJSON *buffering, const char *name, double lowest
 
     if (!given || cJSON_IsNull(given))
         return standard;
-    return cJSON_IsNumber(given) && given->valuedouble >= lowest && given->valuedouble <= highest
-               ? (size_t)given->valuedouble
-               : 0;
+    if (cJSON_IsNumber(given) && given->valuedouble >= lowest && given->valuedouble <= highest)
+        return (size_t)given->valuedouble;
+    return 0;
 }
 
 static const char *read_subscription(subscriber *s, const cJSON *given)
 {
     const cJSON *buffering = cJSON_GetObjectItem(given, "buffering");
-    const char *schema = member_text(given, "schemaVersion"), *why = read_types(s, cJSON_GetObjectItem(given, "types"));
+    const char *schema = member_text(given, "schemaVersion");
+    const char *why = read_types(s, cJSON_GetObjectItem(given, "types"));
 
     s->wants_objects = s->telemetry->is_json && s->api == LI_SUBSCRIBE_TELEMETRY && strcmp(schema, "2022-12-13") >= 0;
     if (s->api == LI_SUBSCRIBE_TELEMETRY && strcmp(schema, "2022-07-01") != 0 && strcmp(schema, "2022-12-13") != 0 &&
@@ -327,7 +339,9 @@ static const char *read_subscription(subscriber *s, const cJSON *given)
         return "buffering.maxBytes must be between 262144 and 1048576";
     if ((s->timeout_ms = read_limit(buffering, "timeoutMs", 25, 30000, 1000)) == 0)
         return "buffering.timeoutMs must be between 25 and 30000";
-    return why ? why : telemetry_read_destination(cJSON_GetObjectItem(given, "destination"), &s->destination);
+    if (why)
+        return why;
+    return telemetry_read_destination(cJSON_GetObjectItem(given, "destination"), &s->destination);
 }
 
 static void announce_locked(telemetry *t, const subscriber *s, const cJSON *given)

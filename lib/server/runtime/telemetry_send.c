@@ -38,15 +38,18 @@ static const char *read_uri(const char *uri, telemetry_destination *to)
 
 const char *telemetry_read_destination(const cJSON *given, telemetry_destination *to)
 {
-    const char *protocol = member_text(given, "protocol"), *method = member_text(given, "method");
-    const cJSON *port = cJSON_GetObjectItem(given, "port"), *uri = cJSON_GetObjectItem(given, "URI");
+    const char *protocol = member_text(given, "protocol");
+    const char *method = member_text(given, "method");
+    const cJSON *port = cJSON_GetObjectItem(given, "port");
+    const cJSON *uri = cJSON_GetObjectItem(given, "URI");
 
     to->fd = -1;
     to->is_tcp = strcmp(protocol, "TCP") == 0;
     if (to->is_tcp) {
-        to->port = cJSON_IsNumber(port) && port->valuedouble >= 1 && port->valuedouble <= UINT16_MAX
-                       ? (uint16_t)port->valuedouble
-                       : 0;
+        if (cJSON_IsNumber(port) && port->valuedouble >= 1 && port->valuedouble <= UINT16_MAX)
+            to->port = (uint16_t)port->valuedouble;
+        else
+            to->port = 0;
         return to->port ? NULL : "destination.port must be between 1 and 65535";
     }
     if (strcmp(protocol, "HTTP") != 0)

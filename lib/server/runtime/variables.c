@@ -11,7 +11,8 @@
 /* Where a variable is in the list; at its end if it is not there. */
 static size_t find(char **variables, const char *name)
 {
-    size_t len = strlen(name), n = 0;
+    size_t len = strlen(name);
+    size_t n = 0;
 
     while (variables[n] && (strncmp(variables[n], name, len) != 0 || variables[n][len] != '='))
         n++;
@@ -28,7 +29,12 @@ static char **set(char **variables, const char *name, const char *value)
         return NULL;
     n = find(variables, name);
     text = malloc(strlen(name) + strlen(value) + 2);
-    grown = !text ? NULL : variables[n] ? variables : realloc(variables, (n + 2) * sizeof *variables);
+    if (!text)
+        grown = NULL;
+    else if (variables[n])
+        grown = variables;
+    else
+        grown = realloc(variables, (n + 2) * sizeof *variables);
     if (!grown) {
         free(text);
         list_free(variables);
@@ -69,14 +75,18 @@ static char **set_path(char **variables, const char *name, lii_buf *path)
         list_free(variables);
         return NULL;
     }
-    return --path->len > 0 ? set(variables, name, path->data) : variables;
+    if (--path->len > 0)
+        return set(variables, name, path->data);
+    return variables;
 }
 
 static char **set_paths(const process_spec *of, char **variables)
 {
     const char *opt = of->merged[0] ? of->opt : "";
-    int is_node = strncmp(of->runtime, "nodejs", 6) == 0, is_python = strncmp(of->runtime, "python", 6) == 0;
-    char versioned[100], packages[PATH_TEXT] = "";
+    int is_node = strncmp(of->runtime, "nodejs", 6) == 0;
+    int is_python = strncmp(of->runtime, "python", 6) == 0;
+    char versioned[100];
+    char packages[PATH_TEXT] = "";
     lii_buf path;
 
     lii_buf_init(&path, &lii_malloc_allocator);
@@ -132,7 +142,8 @@ static char **set_endpoints(const process_spec *of, char **variables)
     int i;
 
     for (i = 0; i < o->n_endpoints; i++) {
-        const char *text = o->endpoints[i], *uri = strchr(text, '=') + 1;
+        const char *text = o->endpoints[i];
+        const char *uri = strchr(text, '=') + 1;
         int len = (int)(uri - text) - 1;
 
         if (strncmp(text, "arn:", 4) == 0 || strncmp(uri, "http", 4) != 0)
@@ -224,8 +235,10 @@ static char **set_given(const process_spec *of, char **variables)
                                                                  !strchr(given->string, '='))
     {
         snprintf(word, sizeof word, " %.17s ", given->string);
-        variables = strstr(folders, word) ? set_own_folders(variables, given->string, given->valuestring)
-                                          : set_with_own_url(of, variables, given->string, given->valuestring);
+        if (strstr(folders, word))
+            variables = set_own_folders(variables, given->string, given->valuestring);
+        else
+            variables = set_with_own_url(of, variables, given->string, given->valuestring);
     }
     return variables;
 }
@@ -242,14 +255,18 @@ static char **set_log(const process_spec *of, char **variables)
     if (of->info.log_format != LI_LOG_FORMAT_JSON)
         return variables;
     variables = set(variables, "AWS_LAMBDA_LOG_FORMAT", "JSON");
-    return level[0] ? set(variables, "AWS_LAMBDA_LOG_LEVEL", level) : variables;
+    if (!level[0])
+        return variables;
+    return set(variables, "AWS_LAMBDA_LOG_LEVEL", level);
 }
 
 static char **inherit(char **variables, const char *name)
 {
     const char *value = getenv(name);
 
-    return value ? set(variables, name, value) : variables;
+    if (!value)
+        return variables;
+    return set(variables, name, value);
 }
 
 /* The keys open this server alone: those of whoever runs it stay with him, unless he says otherwise. */

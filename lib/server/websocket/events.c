@@ -74,7 +74,9 @@ static void decode(char *text)
 static void add_query(const li_api_request *given, cJSON *single, cJSON *multi)
 {
     const char *mark = memchr(given->target.ptr, '?', given->target.len);
-    char *query = mark ? strdup(mark + 1) : NULL, *rest = query, *name, *value;
+    char *query = mark ? strdup(mark + 1) : NULL;
+    char *rest = query;
+    char *name, *value;
 
     while ((name = strsep(&rest, "&")) != NULL) {
         value = name + strcspn(name, "=");
@@ -121,7 +123,9 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
 static void choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
 {
     const api_port *port = api_ports_find(w->all->http, w->api);
-    char expression[sizeof port->route_selection], *rest = expression, *name;
+    char expression[sizeof port->route_selection];
+    char *rest = expression;
+    char *name;
     cJSON *body = cJSON_ParseWithLength(text, len);
     const cJSON *at = body;
     const char *found;

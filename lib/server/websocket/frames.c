@@ -21,7 +21,9 @@ uint64_t websockets_now(const websockets *all)
 {
     const server_context *context = all->http->context;
 
-    return context->clock ? li_clock_wall_ms(context->clock) : clock_ms(CLOCK_REALTIME);
+    if (context->clock)
+        return li_clock_wall_ms(context->clock);
+    return clock_ms(CLOCK_REALTIME);
 }
 
 /* ---- what wslay asks for */
@@ -156,8 +158,10 @@ li_status link_send(websocket *w, const char *text, size_t len)
 /* The close frame is out. To close the connection before the client has read it could take it away from it. */
 static void end_politely(websocket *w)
 {
-    w->state = wslay_event_get_close_received(w->link) || !wslay_event_get_close_sent(w->link) ? SOCKET_OVER
-                                                                                               : SOCKET_ENDS;
+    if (wslay_event_get_close_received(w->link) || !wslay_event_get_close_sent(w->link))
+        w->state = SOCKET_OVER;
+    else
+        w->state = SOCKET_ENDS;
     w->ends_since = time(NULL);
     if (w->state == SOCKET_ENDS)
         shutdown(w->fd, SHUT_WR);

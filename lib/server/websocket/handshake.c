@@ -68,7 +68,8 @@ static void find_kind(void *user, const li_trigger_info *info)
 
 static int take_slot(websockets *all, websocket *w)
 {
-    unsigned i, at = 0;
+    unsigned i;
+    unsigned at = 0;
     int is_found = 0;
 
     pthread_mutex_lock(&all->lock);
@@ -101,7 +102,9 @@ static websocket *find_locked(const websockets *all, const char *id)
     for (i = 0; i < 4; i++)
         bytes[7 + i] ^= bytes[i];
     memcpy(&slot, bytes + 7, sizeof slot);
-    return slot < all->n_slots && all->slots[slot] && strcmp(all->slots[slot]->id, id) == 0 ? all->slots[slot] : NULL;
+    if (slot < all->n_slots && all->slots[slot] && strcmp(all->slots[slot]->id, id) == 0)
+        return all->slots[slot];
+    return NULL;
 }
 
 /* RFC 6455, 4.2.2 */
@@ -253,7 +256,9 @@ static li_status websocket_connect(request *r, const li_api_request *given)
     if (!is_there)
         return li_api_refuse(api, 404, "No WebSocket API has this name.", answer_give, r);
     status = event_connect(r->socket, given, answered, &err);
-    return status == LI_OK || status == LI_E_NOMEM ? status : li_api_refuse(api, 400, err.text, answer_give, r);
+    if (status == LI_OK || status == LI_E_NOMEM)
+        return status;
+    return li_api_refuse(api, 400, err.text, answer_give, r);
 }
 
 /* ---- what functions ask: /@connections/ID */

@@ -95,7 +95,8 @@ static void *take_target(void *user, const char *uri, struct MHD_Connection *con
 {
     posted *p = malloc(sizeof *p);
 
-    (void)user, (void)connection;
+    (void)user;
+    (void)connection;
     if (p) {
         p->target = strdup(uri);
         p->is_begun = 0;
@@ -108,7 +109,9 @@ static void forget(void *user, struct MHD_Connection *connection, void **state, 
 {
     posted *p = *state;
 
-    (void)user, (void)connection, (void)code;
+    (void)user;
+    (void)connection;
+    (void)code;
     if (p)
         free(p->target);
     free(p);
@@ -128,7 +131,8 @@ static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const cha
 static int is_served(const posted *p, struct MHD_Connection *connection)
 {
     static const char prefix[] = "/@connections/";
-    const char *name = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host"), *path = p->target;
+    const char *name = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
+    const char *path = p->target;
 
     if (!name || (strncmp(name, "127.0.0.1:", 10) != 0 && strncmp(name, "localhost:", 10) != 0))
         return 0;
@@ -162,7 +166,8 @@ static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, cons
     generation *g;
     size_t n;
 
-    (void)url, (void)version;
+    (void)url;
+    (void)version;
     if (!p || !p->target)
         return MHD_NO;
     if (!p->is_begun || *len > 0) {
@@ -196,7 +201,8 @@ static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, cons
 
 static void start(websockets *all)
 {
-    gnutls_datum_t cert = { NULL, 0 }, secret = { NULL, 0 };
+    gnutls_datum_t cert = { NULL, 0 };
+    gnutls_datum_t secret = { NULL, 0 };
     struct MHD_Daemon *daemon = NULL;
     uint16_t port = 0;
     int fd = make_pair(&cert, &secret) == 0 ? listen_at("127.0.0.1", &port) : -1;

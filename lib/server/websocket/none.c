@@ -21,12 +21,17 @@ int websockets_fd(const websockets *all)
 
 void websockets_work(websockets *all, int is_readable)
 {
-    (void)all, (void)is_readable;
+    (void)all;
+    (void)is_readable;
 }
 
 li_status websocket_ask(websockets *all, int32_t what, const char *id, li_slice message, li_api_connection *found)
 {
-    (void)all, (void)what, (void)id, (void)message, (void)found;
+    (void)all;
+    (void)what;
+    (void)id;
+    (void)message;
+    (void)found;
     return LI_E_NOT_FOUND;
 }
 

@@ -19,8 +19,9 @@ static uint32_t position(lii_vtl *v, lii_vtl_value list, lii_vtl_value index, in
 static lii_vtl_value size(lii_vtl *v, const lii_vtl_value *x, int is_test)
 {
     (void)v;
-    return is_test ? LII_VTL_BOOL_OF(x->items->n == 0)
-                   : LII_VTL_INTEGER_OF(x->items->n / (x->type == LII_VTL_MAP ? 2 : 1));
+    if (is_test)
+        return LII_VTL_BOOL_OF(x->items->n == 0);
+    return LII_VTL_INTEGER_OF(x->items->n / (x->type == LII_VTL_MAP ? 2 : 1));
 }
 
 static lii_vtl_value clear(lii_vtl *v, const lii_vtl_value *x, int unused)
@@ -42,37 +43,46 @@ static lii_vtl_value element(lii_vtl *v, const lii_vtl_value *x, int is_set)
 
 static lii_vtl_value add(lii_vtl *v, const lii_vtl_value *x, int has_index)
 {
-    uint32_t n = x->items->n, i = has_index ? position(v, x[0], x[1], 1) : n;
+    uint32_t n = x->items->n;
+    uint32_t i = has_index ? position(v, x[0], x[1], 1) : n;
 
     lii_vtl_spend(v, n - i);
     lii_vtl_append(v, x[0], LII_VTL_NONE);
     memmove(x->items->at + i + 1, x->items->at + i, (n - i) * sizeof *x);
     x->items->at[i] = x[1 + has_index];
-    return has_index ? VOID : LII_VTL_BOOL_OF(1);
+    if (has_index)
+        return VOID;
+    return LII_VTL_BOOL_OF(1);
 }
 
 static lii_vtl_value add_all(lii_vtl *v, const lii_vtl_value *x, int is_map)
 {
-    uint32_t n = x[1].items->n, i;
+    uint32_t n = x[1].items->n;
+    uint32_t i;
 
     for (i = 0; i < n; i += is_map ? 2 : 1)
         if (is_map)
             lii_vtl_put(v, x[0], x[1].items->at[i], x[1].items->at[i + 1]);
         else
             lii_vtl_append(v, x[0], x[1].items->at[i]);
-    return is_map ? VOID : LII_VTL_BOOL_OF(n > 0);
+    if (is_map)
+        return VOID;
+    return LII_VTL_BOOL_OF(n > 0);
 }
 
 /* Searches the elements of a list or the values of a map. */
 static lii_vtl_value search(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
-    uint32_t is_map = x->type == LII_VTL_MAP, i;
+    uint32_t is_map = x->type == LII_VTL_MAP;
+    uint32_t i;
     int64_t found = -1;
 
     for (i = is_map; i < x->items->n && (found < 0 || variant == LAST); i += 1 + is_map)
         if (lii_vtl_equals(v, x->items->at[i], x[1], 0))
             found = i;
-    return variant == CONTAINS ? LII_VTL_BOOL_OF(found >= 0) : LII_VTL_INTEGER_OF(found);
+    if (variant == CONTAINS)
+        return LII_VTL_BOOL_OF(found >= 0);
+    return LII_VTL_INTEGER_OF(found);
 }
 
 static lii_vtl_value remove_element(lii_vtl *v, const lii_vtl_value *x, int is_index)
@@ -87,7 +97,8 @@ static lii_vtl_value remove_element(lii_vtl *v, const lii_vtl_value *x, int is_i
 
 static lii_vtl_value sub_list(lii_vtl *v, const lii_vtl_value *x, int unused)
 {
-    uint32_t i = position(v, x[0], x[1], 1), end = position(v, x[0], x[2], 1);
+    uint32_t i = position(v, x[0], x[1], 1);
+    uint32_t end = position(v, x[0], x[2], 1);
     lii_vtl_value list = lii_vtl_new(v, LII_VTL_LIST);
 
     (void)unused;
@@ -102,7 +113,11 @@ static lii_vtl_value get(lii_vtl *v, const lii_vtl_value *x, int has_default)
 {
     const lii_vtl_value *found = lii_vtl_find(v, x[0], x[1]);
 
-    return found ? *found : has_default ? x[2] : LII_VTL_NONE;
+    if (found)
+        return *found;
+    if (has_default)
+        return x[2];
+    return LII_VTL_NONE;
 }
 
 static lii_vtl_value contains_key(lii_vtl *v, const lii_vtl_value *x, int unused)
@@ -113,7 +128,9 @@ static lii_vtl_value contains_key(lii_vtl *v, const lii_vtl_value *x, int unused
 
 static lii_vtl_value put(lii_vtl *v, const lii_vtl_value *x, int only_replaces)
 {
-    return only_replaces && !lii_vtl_find(v, x[0], x[1]) ? LII_VTL_NONE : lii_vtl_put(v, x[0], x[1], x[2]);
+    if (only_replaces && !lii_vtl_find(v, x[0], x[1]))
+        return LII_VTL_NONE;
+    return lii_vtl_put(v, x[0], x[1], x[2]);
 }
 
 static lii_vtl_value remove_key(lii_vtl *v, const lii_vtl_value *x, int unused)
@@ -165,7 +182,9 @@ static lii_vtl_value of_loop(lii_vtl *v, const lii_vtl_value *x, int variant)
 
 static lii_vtl_value of_object(lii_vtl *v, const lii_vtl_value *x, int is_equals)
 {
-    return is_equals ? LII_VTL_BOOL_OF(lii_vtl_equals(v, x[0], x[1], 0)) : lii_vtl_to_string(v, x[0]);
+    if (is_equals)
+        return LII_VTL_BOOL_OF(lii_vtl_equals(v, x[0], x[1], 0));
+    return lii_vtl_to_string(v, x[0]);
 }
 
 const lii_vtl_method lii_vtl_collection_methods[] = {

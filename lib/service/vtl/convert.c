@@ -34,7 +34,8 @@ static int shortest_digits(lii_vtl *v, double x, char digits[24])
 
 static void print_double(lii_vtl *v, double x)
 {
-    char digits[24] = "", text[64];
+    char digits[24] = "";
+    char text[64];
     int exponent, n;
 
     write_z(v, signbit(x) && !isnan(x) ? "-" : "");

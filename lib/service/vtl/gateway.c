@@ -11,7 +11,8 @@
 /* API Gateway treats a missing body as an empty object. */
 static lii_vtl_value body(lii_vtl *v, const lii_vtl_value *x, int unused)
 {
-    (void)x, (void)unused;
+    (void)x;
+    (void)unused;
     return lii_vtl_string(v->input->body.len ? v->input->body : LII_S("{}"));
 }
 
@@ -73,7 +74,10 @@ static lii_vtl_value params(lii_vtl *v, const lii_vtl_value *x, int has_name)
 /* The methods of $util take any value as its text, and null as an empty string. */
 static lii_vtl_value text_of(lii_vtl *v, lii_vtl_value x)
 {
-    x = x.type == LII_VTL_NULL ? lii_vtl_string(LII_S("")) : lii_vtl_to_string(v, x);
+    if (x.type == LII_VTL_NULL)
+        x = lii_vtl_string(LII_S(""));
+    else
+        x = lii_vtl_to_string(v, x);
     lii_vtl_spend(v, x.len);
     return x;
 }
@@ -83,7 +87,8 @@ static lii_vtl_value escape_javascript(lii_vtl *v, const lii_vtl_value *x, int u
 {
     static const char special[] = "\b\t\n\f\r'\"\\/", letters[] = "btnfr'\"\\/";
     lii_vtl_value text = text_of(v, x[1]);
-    size_t mark = v->text.len, at = 0;
+    size_t mark = v->text.len;
+    size_t at = 0;
 
     (void)unused;
     while (at < text.len) {

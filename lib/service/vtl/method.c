@@ -37,7 +37,9 @@ lii_vtl_value lii_vtl_call(lii_vtl *v, li_slice name, const lii_vtl_value *x, un
     const lii_vtl_method *m = x[0].type == LII_VTL_NULL ? NULL : find(name, x, n_arguments);
 
     lii_vtl_spend(v, 4 * (size_t)LII_VTL_NODE_STEPS);
-    return m ? m->call(v, x, m->variant) : LII_VTL_NONE;
+    if (!m)
+        return LII_VTL_NONE;
+    return m->call(v, x, m->variant);
 }
 
 void lii_vtl_check_call(lii_vtl *v, const lii_vtl_node *call)

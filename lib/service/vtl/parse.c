@@ -217,7 +217,8 @@ static int read_unicode_escape(parser *p, char *out, size_t *len)
 static node *read_string(parser *p)
 {
     node *string = new_node(p, LII_VTL_CONSTANT, p->c);
-    char quote = *p->c++, *text;
+    char quote = *p->c++;
+    char *text;
     parser inner = *p;
     size_t len = 0;
 
@@ -323,7 +324,10 @@ static node *read_operand(parser *p)
         return read_value(p);
     descend(p);
     operand = new_node(p, is_not ? LII_VTL_NOT : LII_VTL_GROUP, begin);
-    operand->a = is_not ? read_operand(p) : read_expression(p, 0);
+    if (is_not)
+        operand->a = read_operand(p);
+    else
+        operand->a = read_expression(p, 0);
     if (!is_not)
         require(p, ")");
     operand->source = since(p, begin);
@@ -520,7 +524,8 @@ static node *read_escapes(parser *p)
 {
     const char *begin = p->c;
     size_t n = skip(p, "\\");
-    node *reference = read_reference(p), *statement;
+    node *reference = read_reference(p);
+    node *statement;
 
     if (reference) {
         statement = new_node(p, LII_VTL_PRINT, begin);
@@ -586,7 +591,9 @@ static node *read_statement(parser *p)
 
 static node *read_block(parser *p)
 {
-    node *first = NULL, *last = NULL, *next;
+    node *first = NULL;
+    node *last = NULL;
+    node *next;
 
     descend(p);
     while ((next = read_statement(p)) != NULL) {

@@ -50,7 +50,12 @@ static int read_brackets(scanner *s, selector *to)
         read_name(s, to, quote);
         return accept(s, *quote) && accept(s, ']');
     }
-    to->kind = accept(s, '*') ? BY_WILDCARD : read_integer(s, &to->from) ? BY_INDEX : BY_NAME;
+    if (accept(s, '*'))
+        to->kind = BY_WILDCARD;
+    else if (read_integer(s, &to->from))
+        to->kind = BY_INDEX;
+    else
+        to->kind = BY_NAME;
     if (to->kind != BY_WILDCARD && accept(s, ':')) {
         to->kind = BY_SLICE;
         read_integer(s, &to->to);
@@ -85,7 +90,12 @@ static void apply(lii_vtl *v, const selector *s, lii_vtl_value x, lii_vtl_value 
         lii_vtl_append(v, results, *member);
     n = x.items->n;
     from = s->from < 0 ? s->from + n : s->from;
-    to = s->kind == BY_INDEX ? from + 1 : s->to < 0 ? s->to + n : s->to;
+    if (s->kind == BY_INDEX)
+        to = from + 1;
+    else if (s->to < 0)
+        to = s->to + n;
+    else
+        to = s->to;
     if (is_map ? s->kind == BY_WILDCARD : s->kind != BY_NAME)
         for (i = from > 0 ? from : is_map; i < to && i < n; i += 1 + is_map)
             lii_vtl_append(v, results, x.items->at[i]);
@@ -97,7 +107,8 @@ int lii_vtl_select(lii_vtl *v, lii_vtl_value root, li_slice path, lii_vtl_value 
 {
     scanner s = { path.ptr, path.ptr + path.len };
     lii_vtl_value results = lii_vtl_new(v, LII_VTL_LIST);
-    int is_definite = 1, is_first = !accept(&s, '$');
+    int is_definite = 1;
+    int is_first = !accept(&s, '$');
 
     lii_vtl_spend(v, path.len);
     lii_vtl_append(v, results, root);

@@ -20,7 +20,9 @@ static lii_vtl_value get_property(lii_vtl *v, lii_vtl_value x, li_slice name)
     getter[3] = (char)(getter[3] & 0xdf);
     found = lii_vtl_call(v, lii_piece(getter, name.len + 3), &x, 0);
     memcpy(getter + 1, "is", 2);
-    return found.type != LII_VTL_NULL ? found : lii_vtl_call(v, lii_piece(getter + 1, name.len + 2), &x, 0);
+    if (found.type != LII_VTL_NULL)
+        return found;
+    return lii_vtl_call(v, lii_piece(getter + 1, name.len + 2), &x, 0);
 }
 
 /* A negative index counts from the end of a list. */
@@ -108,7 +110,8 @@ static int are_equal(lii_vtl *v, lii_vtl_value a, lii_vtl_value b)
 
 static lii_vtl_value calculate(lii_vtl *v, char op, lii_vtl_value a, lii_vtl_value b)
 {
-    double x = lii_vtl_double(v, a), y = lii_vtl_double(v, b);
+    double x = lii_vtl_double(v, a);
+    double y = lii_vtl_double(v, b);
     int64_t n = 0;
 
     if ((op == '/' || op == '%') && y == 0)
@@ -143,7 +146,8 @@ static lii_vtl_value operate(lii_vtl *v, const lii_vtl_node *first)
 {
     const lii_vtl_node *node;
     lii_vtl_value a, b;
-    int order, is_or = first->next->op == '|';
+    int order;
+    int is_or = first->next->op == '|';
 
     if (is_or || first->next->op == '&') {
         for (node = first; node && is_true(v, node) != is_or;)
@@ -173,7 +177,9 @@ static lii_vtl_value operate(lii_vtl *v, const lii_vtl_node *first)
 
 static lii_vtl_value new_range(lii_vtl *v, const lii_vtl_node *node)
 {
-    lii_vtl_value from = evaluate(v, node->a), to = evaluate(v, node->b), list = lii_vtl_new(v, LII_VTL_LIST);
+    lii_vtl_value from = evaluate(v, node->a);
+    lii_vtl_value to = evaluate(v, node->b);
+    lii_vtl_value list = lii_vtl_new(v, LII_VTL_LIST);
 
     if (!lii_vtl_is_number(from) || !lii_vtl_is_number(to))
         return LII_VTL_NONE;
@@ -254,7 +260,10 @@ static void run_set(lii_vtl *v, const lii_vtl_node *node)
         last = last->next;
     if (last) {
         x[0] = follow(v, node->a, last);
-        x[1] = last->kind == LII_VTL_INDEX ? evaluate_index(v, last, x[0]) : lii_vtl_string(last->text);
+        if (last->kind == LII_VTL_INDEX)
+            x[1] = evaluate_index(v, last, x[0]);
+        else
+            x[1] = lii_vtl_string(last->text);
     }
     lii_vtl_call(v, x->type == LII_VTL_LIST ? LII_S("set") : LII_S("put"), x, 2);
 }
@@ -270,8 +279,10 @@ static void run_if(lii_vtl *v, const lii_vtl_node *condition)
 static void run_foreach(lii_vtl *v, const lii_vtl_node *node)
 {
     const li_slice names[] = { node->text, LII_S("foreach"), LII_S("velocityCount"), LII_S("velocityHasNext") };
-    lii_vtl_value collection = evaluate(v, node->a), outer[4];
-    uint32_t is_map = collection.type == LII_VTL_MAP, n, at, i;
+    lii_vtl_value collection = evaluate(v, node->a);
+    lii_vtl_value outer[4];
+    uint32_t is_map = collection.type == LII_VTL_MAP;
+    uint32_t n, at, i;
     lii_vtl_loop *loop;
 
     if (!is_map && collection.type != LII_VTL_LIST)

@@ -47,7 +47,9 @@ static size_t find(lii_vtl *v, lii_vtl_value text, lii_vtl_value wanted, size_t 
 
 static lii_vtl_value length(lii_vtl *v, const lii_vtl_value *x, int is_test)
 {
-    return is_test ? LII_VTL_BOOL_OF(x->len == 0) : LII_VTL_INTEGER_OF(count_units(v, x->text, x->len));
+    if (is_test)
+        return LII_VTL_BOOL_OF(x->len == 0);
+    return LII_VTL_INTEGER_OF(count_units(v, x->text, x->len));
 }
 
 static lii_vtl_value contains(lii_vtl *v, const lii_vtl_value *x, int where)
@@ -62,7 +64,8 @@ static lii_vtl_value contains(lii_vtl *v, const lii_vtl_value *x, int where)
 static lii_vtl_value index_of(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
     int64_t from = variant == FIRST_FROM ? x[2].integer : 0;
-    size_t at = find(v, x[0], x[1], advance(v, lii_vtl_slice(*x), &from)), later;
+    size_t at = find(v, x[0], x[1], advance(v, lii_vtl_slice(*x), &from));
+    size_t later;
 
     while (variant == LAST && at != SIZE_MAX && (later = find(v, x[0], x[1], at + 1)) != SIZE_MAX)
         at = later;
@@ -71,9 +74,11 @@ static lii_vtl_value index_of(lii_vtl *v, const lii_vtl_value *x, int variant)
 
 static lii_vtl_value substring(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
-    int64_t from = x[1].integer, to = variant == RANGE ? x[2].integer : from + (variant == ONE && from < INT64_MAX),
-            reached = to;
-    size_t end = advance(v, lii_vtl_slice(*x), &reached), begin;
+    int64_t from = x[1].integer;
+    int64_t to = variant == RANGE ? x[2].integer : from + (variant == ONE && from < INT64_MAX);
+    int64_t reached = to;
+    size_t end = advance(v, lii_vtl_slice(*x), &reached);
+    size_t begin;
 
     if (from < 0 || from > to || reached < to)
         lii_vtl_fail(v, LI_E_INVALID, "the range from %lld to %lld is outside a string of %lld characters",
@@ -84,7 +89,8 @@ static lii_vtl_value substring(lii_vtl *v, const lii_vtl_value *x, int variant)
 
 static lii_vtl_value trim(lii_vtl *v, const lii_vtl_value *x, int unused)
 {
-    size_t begin = 0, end = x->len;
+    size_t begin = 0;
+    size_t end = x->len;
 
     (void)unused;
     while (begin < end && (unsigned char)x->text[begin] <= ' ')
@@ -134,7 +140,9 @@ static size_t after_match(lii_vtl_value text, size_t begin, size_t end)
 
 static lii_vtl_value replace(lii_vtl *v, const lii_vtl_value *x, int unused)
 {
-    size_t mark = v->text.len, done = 0, at = 0;
+    size_t mark = v->text.len;
+    size_t done = 0;
+    size_t at = 0;
 
     (void)unused;
     for (; (at = find(v, x[0], x[1], at)) != SIZE_MAX; at = after_match(*x, at, done)) {
@@ -181,7 +189,8 @@ static lii_vtl_value matches(lii_vtl *v, const lii_vtl_value *x, int unused)
 /* In a replacement, $1 is a group, and a backslash quotes the next character. */
 static void write_replacement(lii_vtl *v, lii_vtl_value replacement, const char *text, const uint32_t *slots)
 {
-    const char *c = replacement.text, *end = c + replacement.len;
+    const char *c = replacement.text;
+    const char *end = c + replacement.len;
 
     for (; c < end; c++) {
         int is_group = *c == '$';
@@ -203,7 +212,9 @@ static void write_replacement(lii_vtl *v, lii_vtl_value replacement, const char 
 
 static lii_vtl_value replace_matches(lii_vtl *v, const lii_vtl_value *x, int is_all)
 {
-    size_t mark = v->text.len, done = 0, at = 0;
+    size_t mark = v->text.len;
+    size_t done = 0;
+    size_t at = 0;
     uint32_t slots[2 * LII_REGEX_GROUPS];
 
     lii_vtl_compile(v, lii_vtl_slice(x[1]), 0);
@@ -221,7 +232,8 @@ static lii_vtl_value split(lii_vtl *v, const lii_vtl_value *x, int has_limit)
     lii_vtl_value list = lii_vtl_new(v, LII_VTL_LIST);
     int64_t limit = has_limit ? x[2].integer : 0;
     uint32_t slots[2 * LII_REGEX_GROUPS];
-    size_t done = 0, at = 0;
+    size_t done = 0;
+    size_t at = 0;
 
     lii_vtl_compile(v, lii_vtl_slice(x[1]), 0);
     for (; list.items->n + 1 != limit && find_match(v, x[0], at, slots); at = after_match(*x, slots[0], done)) {

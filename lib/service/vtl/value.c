@@ -138,7 +138,8 @@ void lii_vtl_remove(lii_vtl *v, lii_vtl_value container, size_t at, size_t n)
 
 static int equal_items(lii_vtl *v, lii_vtl_value a, lii_vtl_value b, unsigned depth)
 {
-    uint32_t is_map = a.type == LII_VTL_MAP, i;
+    uint32_t is_map = a.type == LII_VTL_MAP;
+    uint32_t i;
 
     if (a.items->n != b.items->n)
         return 0;

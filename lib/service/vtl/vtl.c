@@ -10,7 +10,8 @@
 
 void lii_vtl_fail(lii_vtl *v, li_status status, const char *format, ...)
 {
-    uint32_t line = 1, column = 1;
+    uint32_t line = 1;
+    uint32_t column = 1;
     char text[256];
     va_list arguments;
     size_t i;
@@ -144,5 +145,7 @@ li_status li_vtl_check(const char *text, size_t len, li_error *err)
 {
     lii_vtl v = { .template = lii_slice(text, len), .err = err };
 
-    return text ? run(&v, &lii_malloc_allocator, NULL, NULL) : lii_is_null(err, "text");
+    if (text)
+        return run(&v, &lii_malloc_allocator, NULL, NULL);
+    return lii_is_null(err, "text");
 }

@@ -116,8 +116,10 @@ static void add_event(lii_pg *q, lii_buf *a, const li_queue_event *e)
 /* Events with an idempotency key, or those without. */
 static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
 {
-    int is_keeping = q->host && q->host->key && q->host->keys_since, first = is_keyed ? OF_KEYED : OF_PUT, is_tried = 0,
-        has_tail = 0;
+    int is_keeping = q->host && q->host->key && q->host->keys_since;
+    int first = is_keyed ? OF_KEYED : OF_PUT;
+    int is_tried = 0;
+    int has_tail = 0;
     lii_pg_request *r;
     lii_buf *a = NULL;
     li_status status;
@@ -129,8 +131,10 @@ static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
         for (i = 0; i < r->n; i++) {
             const li_queue_event *e = &r->events[i];
 
-            key = is_keeping && e->header.tail_len ? lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY)
-                                                   : lii_slice(NULL, 0);
+            if (is_keeping && e->header.tail_len)
+                key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY);
+            else
+                key = lii_slice(NULL, 0);
             if ((key.len > 0) != is_keyed)
                 continue;
             if (!a)
@@ -249,7 +253,8 @@ static li_status add_settings(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
     li_status status;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
     lii_pg_call *guard;
     lii_buf *a;
 

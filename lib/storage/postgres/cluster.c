@@ -8,7 +8,8 @@ enum { LANES_TOLD = 100 };
 void lii_pg_write_running(lii_pg *q, lii_buf *out)
 {
     lii_json_writer w;
-    size_t i, n = 0;
+    size_t i;
+    size_t n = 0;
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
@@ -25,7 +26,9 @@ void lii_pg_write_running(lii_pg *q, lii_buf *out)
 
 static lii_pg *of_store(const li_store *store)
 {
-    return store && store->ops == &lii_pg_store_ops ? store->self : NULL;
+    if (store && store->ops == &lii_pg_store_ops)
+        return store->self;
+    return NULL;
 }
 
 li_status li_postgres_cluster(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len),
@@ -61,7 +64,8 @@ void li_postgres_leave(const li_store *store)
 
 void li_postgres_continue(const li_store *store, const li_store *before)
 {
-    lii_pg *q = of_store(store), *old = of_store(before);
+    lii_pg *q = of_store(store);
+    lii_pg *old = of_store(before);
     uint64_t late;
 
     if (!q || !old || q == old)
@@ -82,7 +86,9 @@ li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *us
                               void *user)
 {
     lii_pg *q = of_store(store);
-    uint64_t late, silent_ms, events, oldest_ms = 0, now_ms;
+    uint64_t late, silent_ms, events;
+    uint64_t oldest_ms = 0;
+    uint64_t now_ms;
     li_status status;
     lii_buf out;
     size_t i;

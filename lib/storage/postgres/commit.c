@@ -74,7 +74,9 @@ li_status lii_pg_new_number(lii_pg *q)
         q->batch.number = 0;
     }
     lii_pg_clear(&result, 1);
-    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+    if (status == LI_E_UNKNOWN)
+        return LI_E_IO;
+    return status;
 }
 
 /* An event that another host had accepted before us is not stored again: its submitter learns the known id. */
@@ -84,7 +86,8 @@ static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found)
     int i;
 
     for (i = 0; i < PQntuples(found); i++) {
-        li_slice key = lii_pg_bytes(found, i, 1), mine = lii_pg_bytes(found, i, 2);
+        li_slice key = lii_pg_bytes(found, i, 1);
+        li_slice mine = lii_pg_bytes(found, i, 2);
         const lii_pg_request *r;
         size_t k;
 

@@ -13,7 +13,8 @@ enum { MOMENT_MS = 100, REFUSED_MS = 30 };
 
 static lii_pg_credit *credit_of(lii_pg *q, const char *function)
 {
-    size_t i, cap = q->lending.cap ? 2 * q->lending.cap : 8;
+    size_t i;
+    size_t cap = q->lending.cap ? 2 * q->lending.cap : 8;
     lii_pg_credit *credits;
 
     for (i = 0; i < q->lending.n; i++)
@@ -127,7 +128,8 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     PGresult *result;
     lii_pg_call call;
 
-    c->held = used < c->held ? used : c->held;
+    if (used < c->held)
+        c->held = used;
     c->next = 1;
     add_function(&call, LII_PG_GIVE_BACK, c);
     lii_pg_add_number(&call, q->lending.host);

@@ -13,12 +13,15 @@ typedef struct exporter {
 
 static li_status write_line(exporter *x)
 {
-    return x->line.status == LI_OK ? x->write(x->user, x->line.data, x->line.len) : x->line.status;
+    if (x->line.status != LI_OK)
+        return x->line.status;
+    return x->write(x->user, x->line.data, x->line.len);
 }
 
 static li_status one_event(exporter *x, const PGresult *result, int row)
 {
-    li_slice payload = lii_pg_bytes(result, row, 8), tail = lii_pg_bytes(result, row, 9);
+    li_slice payload = lii_pg_bytes(result, row, 8);
+    li_slice tail = lii_pg_bytes(result, row, 9);
     lii_line_event line;
     li_event_header h;
 

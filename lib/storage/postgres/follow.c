@@ -54,7 +54,8 @@ static known_key *key_new(lii_pg *q, li_slice table, li_slice key)
 
 static li_status note_key_locked(lii_pg *q, li_slice table, li_slice key)
 {
-    known_key *k = key_new(q, table, key), *known = k ? lii_table_get(&q->following.keys, k->text, k->len) : NULL;
+    known_key *k = key_new(q, table, key);
+    known_key *known = k ? lii_table_get(&q->following.keys, k->text, k->len) : NULL;
 
     if (k && !known && lii_table_put(&q->following.keys, k->text, k->len, k, NULL) == LI_OK)
         known = k;
@@ -62,7 +63,9 @@ static li_status note_key_locked(lii_pg *q, li_slice table, li_slice key)
         lii_free(&q->allocator, k);
     if (known)
         known->n_reloads = q->following.n_reloads;
-    return known ? LI_OK : LI_E_NOMEM;
+    if (!known)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 /* When out of memory the key stays, which only causes a needless removal later. */
@@ -102,7 +105,8 @@ void lii_pg_following_free(lii_pg *q)
 
 li_status lii_pg_guard_write(lii_pg *q, const li_store_change *changes, size_t n, lii_pg_guard *guard)
 {
-    int has_followed = 0, is_holder;
+    int has_followed = 0;
+    int is_holder;
     li_status status = LI_OK;
     size_t i;
 
@@ -151,7 +155,9 @@ static li_status ask_follow(lii_pg *q, const lii_pg_call *call, PGresult **resul
     pthread_mutex_unlock(&q->follow.lock);
     lii_pg_clear(results, 1);
     *result = results[1];
-    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+    if (status == LI_E_UNKNOWN)
+        return LI_E_IO;
+    return status;
 }
 
 /* is_held may be NULL. */

@@ -60,7 +60,9 @@ static int call_gone(lii_pg *q, uint64_t id, uint64_t beat)
 /* Somebody has our name. If he gives no sign of life for a TTL, he was ours before we died. */
 static li_status inherit(lii_pg *q, li_error *err)
 {
-    uint64_t id, first_id, beat, first, until_ms = lii_pg_clock_ms() + q->ttl_ms, n_opened = q->keep.n_opened;
+    uint64_t id, first_id, beat, first;
+    uint64_t until_ms = lii_pg_clock_ms() + q->ttl_ms;
+    uint64_t n_opened = q->keep.n_opened;
     li_status status = look_for_name(q, &first_id, &first, err);
 
     while (status == LI_OK && first_id != 0 && lii_pg_clock_ms() < until_ms) {
@@ -219,7 +221,8 @@ static int has_stood_still(lii_pg *q, uint64_t id, uint64_t beat, uint64_t now_m
 /* Keep who is gone. A row that is not there any more had no leases left. */
 static void keep_gone(lii_pg *q, const uint64_t *ids, size_t n)
 {
-    uint64_t *copy = lii_alloc(&q->allocator, (n + 1) * sizeof *copy), *old;
+    uint64_t *copy = lii_alloc(&q->allocator, (n + 1) * sizeof *copy);
+    uint64_t *old;
     int is_news;
     size_t i;
 
@@ -450,7 +453,8 @@ static void look_at_health(lii_pg *q)
 
 void lii_pg_beat(lii_pg *q)
 {
-    uint64_t now_ms = lii_pg_clock_ms(), wait_ms = q->ttl_ms / BEATS;
+    uint64_t now_ms = lii_pg_clock_ms();
+    uint64_t wait_ms = q->ttl_ms / BEATS;
 
     if (now_ms - q->keeping.beat_ms < wait_ms)
         return;

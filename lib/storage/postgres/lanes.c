@@ -57,12 +57,15 @@ void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
 /* The number of a lane by its id; UINT32_MAX: not known. */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id)
 {
-    return id < q->locked.cap_by_id && q->locked.by_id[id] ? q->locked.by_id[id] - 1 : UINT32_MAX;
+    if (id < q->locked.cap_by_id && q->locked.by_id[id])
+        return q->locked.by_id[id] - 1;
+    return UINT32_MAX;
 }
 
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name)
 {
-    uint32_t number, *by_id, cap = q->locked.cap_by_id ? q->locked.cap_by_id : 64;
+    uint32_t number, *by_id;
+    uint32_t cap = q->locked.cap_by_id ? q->locked.cap_by_id : 64;
     li_status status;
 
     while (cap <= id)
@@ -170,7 +173,8 @@ static void count_begin(lii_pg *q)
 /* What we do while it is counted is in neither number: unless all was quiet, only a large difference is believed. */
 static void count_end(lii_pg *q, const PGresult *result)
 {
-    uint64_t all = 0, known;
+    uint64_t all = 0;
+    uint64_t known;
     int i;
 
     for (i = 0; i < PQntuples(result); i++)
@@ -239,7 +243,8 @@ void lii_pg_count_beside(lii_pg *q)
 li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
 {
     const li_queue_host *host = q->host;
-    uint64_t now_ms = host->now_ms(host->engine), accepted_ms;
+    uint64_t now_ms = host->now_ms(host->engine);
+    uint64_t accepted_ms;
     li_status status;
     PGresult *result;
     uint32_t number;
@@ -273,5 +278,7 @@ li_status lii_pg_lanes_load(lii_pg *q, li_error *err)
 {
     li_status status = lii_pg_count(q, err);
 
-    return status == LI_OK ? lii_pg_tell_keys(q, err) : status;
+    if (status != LI_OK)
+        return status;
+    return lii_pg_tell_keys(q, err);
 }

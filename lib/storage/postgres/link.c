@@ -129,7 +129,9 @@ uint64_t lii_pg_silent_ms(lii_pg *q)
 {
     uint64_t since_ms = atomic_load(&q->unanswered_ms);
 
-    return since_ms && atomic_load(&q->is_threaded) ? lii_pg_clock_ms() - since_ms : 0;
+    if (since_ms && atomic_load(&q->is_threaded))
+        return lii_pg_clock_ms() - since_ms;
+    return 0;
 }
 
 /* After a TTL without an answer, only the keeper goes on trying. The other links fail at once, so that no worker or
@@ -144,8 +146,8 @@ static int is_cut_off(lii_pg *q, const lii_pg_link *link)
 /* "canceling wait for synchronous replication": the commit is here, and perhaps not on the standby. */
 static void notice(void *user, const PGresult *result)
 {
-    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE),
-               *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    const char *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
 
     if (state && severity && strcmp(severity, "WARNING") == 0 && strcmp(state, "01000") == 0)
         ((lii_pg_link *)user)->is_doubted = 1;
@@ -165,7 +167,8 @@ void lii_pg_disconnect(lii_pg_link *link)
 static li_slice reason_of(const char *text)
 {
     static const char *const marks[] = { "failed: ", "FATAL:  " };
-    const char *at = text, *next;
+    const char *at = text;
+    const char *next;
     size_t i;
 
     for (i = 0; i < sizeof marks / sizeof marks[0]; i++)

@@ -51,11 +51,13 @@ void lii_pg_each(void *self, uint32_t number,
                  int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user)
 {
     lii_pg *q = self;
-    uint64_t due = 0, key = 0;
+    uint64_t due = 0;
+    uint64_t key = 0;
     li_event_header h;
     PGresult *result;
     lii_pg_call call;
-    int i, rows, is_over = lii_pg_id_of_lane(q, number) == 0;
+    int i, rows;
+    int is_over = lii_pg_id_of_lane(q, number) == 0;
 
     if (!is_over)
         lii_pg_flush(q);

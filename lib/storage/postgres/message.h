@@ -82,7 +82,9 @@ static inline uint64_t lii_pg_visible_at(uint64_t now_ms, uint64_t delay_ms)
 /* Messages that were sent before this time have expired. */
 static inline uint64_t lii_pg_expired_before(uint64_t now_ms, uint64_t retention_ms)
 {
-    return retention_ms > 0 && now_ms >= retention_ms ? now_ms - retention_ms + 1 : 0;
+    if (retention_ms > 0 && now_ms >= retention_ms)
+        return now_ms - retention_ms + 1;
+    return 0;
 }
 
 static inline void lii_pg_add_name(lii_pg_call *call, const char *name)

@@ -38,7 +38,8 @@ static void message_done(void *user, li_status status)
 {
     const message_request *m = user;
 
-    status = status == LI_OK && m->is_unknown ? LI_E_UNKNOWN : status;
+    if (status == LI_OK && m->is_unknown)
+        status = LI_E_UNKNOWN;
     if (!m->waiter) {
         m->change->done(m->change, status);
         return;
@@ -53,7 +54,11 @@ static li_status check_room(lii_pg *q, const lii_cluster_change *c)
 {
     lii_pg_local *local = lii_pg_local_use(q, &c->queue);
 
-    return !local ? LI_E_NOMEM : lii_pg_local_room(q, local, &c->queue, c->row.len, 1) > 0 ? LI_OK : LI_E_FULL;
+    if (!local)
+        return LI_E_NOMEM;
+    if (lii_pg_local_room(q, local, &c->queue, c->row.len, 1) > 0)
+        return LI_OK;
+    return LI_E_FULL;
 }
 
 li_status lii_pg_message_submit(void *self, lii_cluster_change *change)
@@ -100,7 +105,8 @@ static int add_call(lii_pg_batch *b, int sql, const lii_buf *a, int n, li_status
     lii_pg_call_init(call, sql);
     for (; n > 0; n--, a++) {
         lii_pg_add_array(call, a);
-        *status = a->status != LI_OK ? a->status : *status;
+        if (a->status != LI_OK)
+            *status = a->status;
     }
     return (int)b->n_calls++;
 }
@@ -151,7 +157,9 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
 {
     message_request *m = message_from(b->requests);
     lii_pg_messages *all = q->messages;
-    int has_sends = 0, has_fifo_sends = 0, has_settles = 0;
+    int has_sends = 0;
+    int has_fifo_sends = 0;
+    int has_settles = 0;
     li_status status = LI_OK;
     lii_buf *a;
 
@@ -176,8 +184,10 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
         has_settles |= c->kind != LII_CLUSTER_SEND;
     }
     all->batch.sends = has_sends ? add_call(b, LII_PG_SEND, &a[OF_SEND], OF_FIFO - OF_SEND, &status) : -1;
-    all->batch.fifo_sends = has_fifo_sends ? add_call(b, LII_PG_SEND_FIFO, &a[OF_FIFO], OF_SETTLE - OF_FIFO, &status)
-                                           : -1;
+    if (has_fifo_sends)
+        all->batch.fifo_sends = add_call(b, LII_PG_SEND_FIFO, &a[OF_FIFO], OF_SETTLE - OF_FIFO, &status);
+    else
+        all->batch.fifo_sends = -1;
     if (has_fifo_sends) {
         lii_pg_add_number(&b->calls[all->batch.fifo_sends], LII_PG_DEDUP_MS);
         lii_pg_add_number(&b->calls[all->batch.fifo_sends], 0);

@@ -43,7 +43,9 @@ static li_status ask_twice(lii_pg *q, lii_pg_link *link, int options, const lii_
 
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - began_ms < LII_PG_ANSWER_MS / 2)
         status = ask_all(q, link, options, calls, n, result);
-    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+    if (status == LI_E_UNKNOWN)
+        return LI_E_IO;
+    return status;
 }
 
 li_status lii_pg_message_ask(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *call, PGresult **result)
@@ -106,7 +108,8 @@ static void add_redrive(lii_pg *q, lii_pg_call *call, const lii_cluster_queue *q
 
 static uint64_t search_from(lii_pg_messages *all, lii_pg_local *local)
 {
-    uint64_t now_ms = lii_pg_clock_ms(), from_ms;
+    uint64_t now_ms = lii_pg_clock_ms();
+    uint64_t from_ms;
 
     pthread_mutex_lock(&all->lock);
     from_ms = now_ms - local->from_start_ms < FROM_START_MS ? local->from_ms : 0;
@@ -286,8 +289,9 @@ li_status lii_pg_message_purge(void *self, const lii_cluster_queue *queue, int w
     lii_pg *q = self;
     li_status status = lii_pg_delete_older(q, queue->name, lii_pg_message_now(q) + LII_PG_SKEW_MS);
 
-    return status == LI_OK && with_deduplication_ids && queue->is_fifo ? lii_pg_delete_ids(q, queue->name, UINT64_MAX)
-                                                                       : status;
+    if (status == LI_OK && with_deduplication_ids && queue->is_fifo)
+        return lii_pg_delete_ids(q, queue->name, UINT64_MAX);
+    return status;
 }
 
 static li_status last_key(lii_pg *q, const char *name, uint64_t *key)
@@ -310,7 +314,9 @@ li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const l
 {
     lii_pg *q = self;
     lii_pg_local *target = lii_pg_local_use(q, to);
-    uint64_t last = 0, now_ms = lii_pg_message_now(q), n_rows, n_before;
+    uint64_t last = 0;
+    uint64_t now_ms = lii_pg_message_now(q);
+    uint64_t n_rows, n_before;
     li_status status = target ? LI_OK : LI_E_NOMEM;
     pass p = { .name = from->name };
     lii_pg_call calls[2];

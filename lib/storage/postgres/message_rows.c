@@ -79,10 +79,13 @@ static void add_system_attribute(lii_buf *out, const char *name, li_slice value)
  * its deduplication ID. */
 void lii_pg_message_row(const lii_pg *q, const PGresult *result, int row, int column, int is_fifo, lii_buf *out)
 {
-    li_slice source = lii_pg_bytes(result, row, column + 2), data = lii_pg_bytes(result, row, column + 3), texts[3];
+    li_slice source = lii_pg_bytes(result, row, column + 2);
+    li_slice data = lii_pg_bytes(result, row, column + 3);
+    li_slice texts[3];
     int has_new_id = is_fifo && source.len > 0;
     char text[LI_ID_TEXT_SIZE];
-    size_t at = HEAD_SIZE, from;
+    size_t at = HEAD_SIZE;
+    size_t from;
     li_id id;
 
     memcpy(&id, lii_pg_bytes(result, row, column).ptr, sizeof id);
@@ -117,7 +120,8 @@ typedef struct owned_row {
 static int read_owned(const PGresult *result, int i, owned_row *r)
 {
     char digits[SEQUENCE_DIGITS + 2] = "";
-    size_t at = HEAD_SIZE, rest;
+    size_t at = HEAD_SIZE;
+    size_t rest;
     const char *colon;
     li_slice texts[3];
 
@@ -154,8 +158,8 @@ static void add_pair(lii_pg_call *call, int sql, li_slice first, li_slice second
  * visibility timeout, and optionally the receives from other queues. */
 static void add_message(lii_pg *q, lii_pg_call *call, const owned_row *r, uint64_t now_ms)
 {
-    uint64_t visible_ms = lii_pg_to_db(q, number_at(r->state, 3 * NUMBER_SIZE)),
-             first_ms = number_at(r->state, NUMBER_SIZE);
+    uint64_t visible_ms = lii_pg_to_db(q, number_at(r->state, 3 * NUMBER_SIZE));
+    uint64_t first_ms = number_at(r->state, NUMBER_SIZE);
     uint64_t sent_ms = lii_pg_to_db(q, number_at(r->value, sizeof(li_id)));
 
     lii_pg_add_bytes(call, r->group.ptr, r->group.len);
@@ -221,7 +225,8 @@ static li_status adopt_page(lii_pg *q, const PGresult *page)
 
 li_status lii_pg_messages_adopt(lii_pg *q)
 {
-    PGresult *page = NULL, *last;
+    PGresult *page = NULL;
+    PGresult *last;
     lii_pg_call call;
     li_status status;
 
@@ -258,13 +263,15 @@ static li_status export_value(message_export *x, const PGresult *page, int i, co
 
     snprintf(key, sizeof key, "%.*s:%016llx%s", LII_TEXT(lii_pg_bytes(page, i, 0)),
              (unsigned long long)lii_pg_number(page, i, 2), suffix);
-    return x->value.status == LI_OK ? x->each(x->user, lii_slice(key, LI_Z), lii_piece(x->value.data, x->value.len))
-                                    : x->value.status;
+    if (x->value.status != LI_OK)
+        return x->value.status;
+    return x->each(x->user, lii_slice(key, LI_Z), lii_piece(x->value.data, x->value.len));
 }
 
 static li_status export_message(message_export *x, const PGresult *page, int i)
 {
-    uint64_t sent_ms = lii_pg_number(page, i, 6), visible_ms = lii_pg_number(page, i, 9);
+    uint64_t sent_ms = lii_pg_number(page, i, 6);
+    uint64_t visible_ms = lii_pg_number(page, i, 9);
     li_status status;
 
     lii_pg_message_row(x->q, page, i, 5, lii_pg_bytes(page, i, 1).len > 0, &x->value);
@@ -293,7 +300,8 @@ static li_status export_id(message_export *x, const PGresult *page, int i)
 static li_status export_table(message_export *x, int sql,
                               li_status (*one)(message_export *x, const PGresult *page, int i), li_error *err)
 {
-    PGresult *page = NULL, *last;
+    PGresult *page = NULL;
+    PGresult *last;
     lii_pg_call call;
     li_status status;
     int i = 0;

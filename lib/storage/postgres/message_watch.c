@@ -23,7 +23,9 @@ enum {
 static li_status count_rows(lii_pg *q, lii_pg_local *local, lii_cluster_counts *counts)
 {
     lii_pg_messages *all = q->messages;
-    uint64_t began_ms = lii_pg_clock_ms(), now_ms = lii_pg_message_now(q), expired_ms;
+    uint64_t began_ms = lii_pg_clock_ms();
+    uint64_t now_ms = lii_pg_message_now(q);
+    uint64_t expired_ms;
     PGresult *result;
     lii_pg_call call;
     li_status status;
@@ -73,9 +75,9 @@ static void tend_queue(lii_pg *q, lii_pg_local *local)
 
 static uint64_t room_locked(const lii_pg_local *local, const lii_cluster_queue *queue, uint64_t bytes)
 {
-    return local->count < queue->max_messages && local->bytes + bytes <= queue->max_bytes
-               ? queue->max_messages - local->count
-               : 0;
+    if (local->count < queue->max_messages && local->bytes + bytes <= queue->max_bytes)
+        return queue->max_messages - local->count;
+    return 0;
 }
 
 /* The estimate knows nothing of deletions, so a queue that seems full is counted before a message is refused. */
@@ -118,7 +120,9 @@ static uint64_t gone_digest(lii_pg *q)
 static void clean_up(lii_pg *q)
 {
     lii_pg_messages *all = q->messages;
-    uint64_t gone = gone_digest(q), clock_ms = lii_pg_clock_ms(), now_ms = lii_pg_message_now(q);
+    uint64_t gone = gone_digest(q);
+    uint64_t clock_ms = lii_pg_clock_ms();
+    uint64_t now_ms = lii_pg_message_now(q);
     PGresult *result;
     lii_pg_call call;
     int is_due;
@@ -192,7 +196,8 @@ static void wake_consumers(lii_pg *q, const lii_pg_local *local)
     PGresult *result = NULL;
     lii_pg_call call;
     lii_buf names;
-    int n = 0, i;
+    int n = 0;
+    int i;
 
     lii_buf_init(&names, &q->allocator);
     lii_pg_array_begin(&names, LII_PG_BYTEA);
@@ -287,7 +292,9 @@ li_status lii_pg_messages_drive(lii_pg *q, int is_threaded)
     if (!is_threaded)
         pthread_join(all->watcher, NULL);
     all->has_watcher = is_threaded && lii_spawn(&all->watcher, watcher_main, q) == 0;
-    return all->has_watcher == is_threaded ? LI_OK : LI_E_NOMEM;
+    if (all->has_watcher != is_threaded)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 /* ---- the methods */
@@ -296,7 +303,9 @@ static li_status count_messages(void *self, const lii_cluster_queue *queue, lii_
 {
     lii_pg_local *local = lii_pg_local_use(self, queue);
 
-    return local ? count_rows(self, local, counts) : LI_E_NOMEM;
+    if (!local)
+        return LI_E_NOMEM;
+    return count_rows(self, local, counts);
 }
 
 static uint64_t first_ready_from(lii_pg *q, const char *name, uint64_t from_ms)
@@ -323,7 +332,8 @@ static uint64_t watch_queue(void *self, const lii_cluster_queue *queue, void (*o
 {
     lii_pg *q = self;
     lii_pg_local *local = lii_pg_local_use(q, queue);
-    uint64_t now_ms = q->store_host->now_ms(q->store_host->engine), ready_ms;
+    uint64_t now_ms = q->store_host->now_ms(q->store_host->engine);
+    uint64_t ready_ms;
 
     if (!local)
         return now_ms + UNWATCHED_MS;
@@ -336,7 +346,9 @@ static uint64_t watch_queue(void *self, const lii_cluster_queue *queue, void (*o
     ready_ms = first_ready_from(q, queue->name, 0);
     if (ready_ms <= now_ms)
         return now_ms + 1; /* another server may have locked it */
-    return q->store_host->is_virtual || ready_ms < now_ms + UNWATCHED_MS ? ready_ms : now_ms + UNWATCHED_MS;
+    if (q->store_host->is_virtual || ready_ms < now_ms + UNWATCHED_MS)
+        return ready_ms;
+    return now_ms + UNWATCHED_MS;
 }
 
 static void flush_messages(void *self)

@@ -113,7 +113,8 @@ static lii_pg *make(const li_allocator *allocator)
 
 static int is_option_of_libpq(li_slice name)
 {
-    PQconninfoOption *all = PQconndefaults(), *o;
+    PQconninfoOption *all = PQconndefaults();
+    PQconninfoOption *o;
     int is_known = lii_slice_is(name, "ssl"); /* as JDBC has it */
 
     for (o = all; o && o->keyword; o++)
@@ -126,7 +127,8 @@ static int is_option_of_libpq(li_slice name)
 static int read_pair(lii_pg *q, li_slice pair, li_error *err)
 {
     const char *equals = memchr(pair.ptr, '=', pair.len);
-    li_slice name = lii_slice(pair.ptr, equals ? (size_t)(equals - pair.ptr) : pair.len), value = { "", 0 };
+    li_slice name = lii_slice(pair.ptr, equals ? (size_t)(equals - pair.ptr) : pair.len);
+    li_slice value = { "", 0 };
     char quoted[68], *end;
 
     if (equals)
@@ -136,7 +138,9 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
             return LI_E_INVALID;
         lii_free(&q->allocator, q->schema);
         q->schema = lii_copy_text(&q->allocator, quoted, LI_Z);
-        return q->schema ? 1 : lii_no_memory(err, "a queue");
+        if (!q->schema)
+            return lii_no_memory(err, "a queue");
+        return 1;
     }
     if (lii_slice_is(name, "name")) {
         if (value.len == 0 || value.len > 200 || memchr(value.ptr, '%', value.len))
@@ -144,7 +148,9 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
                             "name must have 1 to 200 characters, and must not contain %%");
         lii_free(&q->allocator, q->name);
         q->name = lii_copy_text(&q->allocator, value.ptr, value.len);
-        return q->name ? 1 : lii_no_memory(err, "a queue");
+        if (!q->name)
+            return lii_no_memory(err, "a queue");
+        return 1;
     }
     if (lii_slice_is(name, "ttl")) {
         char digits[12] = "";
@@ -166,7 +172,9 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
 
 static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
 {
-    const char *rest = memchr(uri.ptr, '?', uri.len), *end = uri.ptr + uri.len, *next;
+    const char *rest = memchr(uri.ptr, '?', uri.len);
+    const char *end = uri.ptr + uri.len;
+    const char *next;
     lii_buf kept;
     char sign = '?';
     int is_ours = 0;
@@ -178,7 +186,8 @@ static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
     lii_buf_add(&kept, uri.ptr, (size_t)((rest ? rest : end) - uri.ptr));
     for (; rest && rest < end; rest = next) {
         next = memchr(rest + 1, '&', (size_t)(end - rest - 1));
-        next = next ? next : end;
+        if (!next)
+            next = end;
         is_ours = read_pair(q, lii_slice(rest + 1, (size_t)(next - rest - 1)), err);
         if (is_ours < 0)
             break;
@@ -192,14 +201,21 @@ static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
     if (is_ours >= 0 && kept.status == LI_OK)
         q->uri = lii_buf_take(&kept, NULL);
     lii_buf_fini(&kept);
-    return is_ours < 0 ? is_ours : q->uri ? LI_OK : lii_no_memory(err, "a queue");
+    if (is_ours < 0)
+        return is_ours;
+    if (!q->uri)
+        return lii_no_memory(err, "a queue");
+    return LI_OK;
 }
 
 /* Where it is, for messages: hosts and database, without user and password. */
 static li_status name_place(lii_pg *q, li_error *err)
 {
-    PQconninfoOption *all = PQconninfoParse(q->uri, NULL), *o;
-    const char *host = NULL, *database = NULL, *service = NULL;
+    PQconninfoOption *all = PQconninfoParse(q->uri, NULL);
+    PQconninfoOption *o;
+    const char *host = NULL;
+    const char *database = NULL;
+    const char *service = NULL;
 
     if (!all) /* libpq's own text would show all of it */
         return lii_fail(
@@ -235,7 +251,9 @@ static li_status name_host(lii_pg *q, li_error *err)
         return LI_OK;
     lii_id_hex((const uint8_t *)&seed, sizeof seed, name);
     q->name = lii_copy_text(&q->allocator, name, 16);
-    return q->name ? LI_OK : lii_no_memory(err, "a queue");
+    if (!q->name)
+        return lii_no_memory(err, "a queue");
+    return LI_OK;
 }
 
 /* Before a setting is read: which change was the last, who we are, and whether a pooler is between us and the server:

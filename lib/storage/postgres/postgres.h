@@ -366,7 +366,9 @@ struct lii_pg {
 
 static inline uint64_t lii_pg_to_db(const lii_pg *q, uint64_t ms)
 {
-    return ms == UINT64_MAX || (q->ahead_ms > 0 && ms < (uint64_t)q->ahead_ms) ? ms : ms - (uint64_t)q->ahead_ms;
+    if (ms == UINT64_MAX || (q->ahead_ms > 0 && ms < (uint64_t)q->ahead_ms))
+        return ms;
+    return ms - (uint64_t)q->ahead_ms;
 }
 
 static inline uint64_t lii_pg_from_db(const lii_pg *q, uint64_t ms)

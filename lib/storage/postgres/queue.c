@@ -27,7 +27,9 @@ static li_status queue_lane(void *self, const char *name, size_t name_len, uint3
     if (status == LI_OK)
         q->locked.lanes[*number].is_asked_for = 1;
     pthread_mutex_unlock(&q->lock);
-    return status == LI_OK ? LI_OK : lii_no_memory(err, "a lane");
+    if (status != LI_OK)
+        return lii_no_memory(err, "a lane");
+    return LI_OK;
 }
 
 static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len),
@@ -150,7 +152,9 @@ static lii_pg_event *find_locked(lii_pg *q, uint64_t token)
 {
     uint32_t i = (uint32_t)token;
 
-    return i < q->locked.n_slots && q->locked.slots[i].generation == token >> 32 ? q->locked.slots[i].event : NULL;
+    if (i < q->locked.n_slots && q->locked.slots[i].generation == token >> 32)
+        return q->locked.slots[i].event;
+    return NULL;
 }
 
 static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
@@ -195,7 +199,9 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
         lii_pg_changed_locked(q, e);
     }
     pthread_mutex_unlock(&q->lock);
-    return e ? LI_OK : LI_E_NOT_FOUND;
+    if (!e)
+        return LI_E_NOT_FOUND;
+    return LI_OK;
 }
 
 static li_status queue_resolve(void *self, uint64_t token, int32_t outcome, const char *record, size_t record_len,
@@ -227,7 +233,9 @@ static li_status queue_resolve(void *self, uint64_t token, int32_t outcome, cons
     pthread_mutex_unlock(&q->lock);
     if (!e)
         lii_free(&q->allocator, r);
-    return e ? LI_OK : LI_E_NOT_FOUND;
+    if (!e)
+        return LI_E_NOT_FOUND;
+    return LI_OK;
 }
 
 static li_status queue_extend(void *self, uint64_t token, uint64_t lease_until_ms)
@@ -243,7 +251,9 @@ static li_status queue_extend(void *self, uint64_t token, uint64_t lease_until_m
             q->locked.lanes[e->header.lane].first_until_ms = lease_until_ms;
     }
     pthread_mutex_unlock(&q->lock);
-    return e ? LI_OK : LI_E_NOT_FOUND;
+    if (!e)
+        return LI_E_NOT_FOUND;
+    return LI_OK;
 }
 
 /* Sent before the handler is entered, on a connection of its own: it arrives even if the process dies in the handler.

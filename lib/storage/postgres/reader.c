@@ -46,7 +46,9 @@ li_status lii_pg_reader_lease(void *self, const char *uuid, uint64_t *lease)
     pthread_mutex_unlock(&link->lock);
     *lease = status == LI_OK && PQntuples(results[3]) > 0 ? host : 0;
     lii_pg_clear(results, 4);
-    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+    if (status == LI_E_UNKNOWN)
+        return LI_E_IO;
+    return status;
 }
 
 li_status lii_pg_reader_give_up(void *self, const char *uuid, uint64_t lease)

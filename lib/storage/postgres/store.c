@@ -27,7 +27,9 @@ static li_status ask(lii_pg *q, const lii_pg_call *call, PGresult **result)
     if (status == LI_E_UNKNOWN) /* a question may be asked again */
         status = lii_pg_ask(q, &q->take, call, 1, result, NULL);
     pthread_mutex_unlock(&q->take.lock);
-    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+    if (status == LI_E_UNKNOWN)
+        return LI_E_IO;
+    return status;
 }
 
 static li_status get_host(lii_pg *q, li_slice key, void (*value)(void *user, const char *data, size_t len), void *user)

@@ -219,7 +219,8 @@ static li_status look(lii_pg *q, int *version, int *oldest, li_error *err)
         "SELECT application, version, coalesce(to_json(m) ->> 'oldest', version::text) FROM @.meta m"
     };
     li_status status = LI_OK;
-    int i, is_there = 1;
+    int i;
+    int is_there = 1;
 
     *version = *oldest = 0;
     for (i = 0; i < 2 && is_there && status == LI_OK; i++) {
@@ -266,7 +267,8 @@ static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
         q,
         "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(1279347017, 0)",
         err);
-    int version = 0, oldest;
+    int version = 0;
+    int oldest;
     size_t i;
 
     if (status == LI_OK)
@@ -307,7 +309,9 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
     if (may_make && version == LII_PG_SCHEMA && status == LI_OK)
         replace_index(q);
     /* an export also reads older tables */
-    return status == LI_OK && version >= LII_PG_SCHEMA ? try_statements(q, err) : status;
+    if (status == LI_OK && version >= LII_PG_SCHEMA)
+        return try_statements(q, err);
+    return status;
 }
 
 li_status li_postgres_schema(const char *schema, size_t schema_len,
@@ -329,7 +333,10 @@ li_status li_postgres_schema(const char *schema, size_t schema_len,
         return status;
     for (i = 0; status == LI_OK && i < TABLES; i++) {
         sql = lii_pg_sql_text(&q, tables[i].sql);
-        status = sql ? write(user, sql, strlen(sql)) : lii_no_memory(err, "the tables");
+        if (sql)
+            status = write(user, sql, strlen(sql));
+        else
+            status = lii_no_memory(err, "the tables");
         lii_free(&q.allocator, sql);
     }
     return status;

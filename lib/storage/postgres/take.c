@@ -20,8 +20,9 @@ enum { FROM_START_MS = 1000, MOST = 256 }; /* events of one take */
 /* Columns as EVENT_COLUMNS has them. */
 static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint32_t lane, uint64_t lease)
 {
-    li_slice payload = lii_pg_bytes(result, row, 10), tail = lii_pg_bytes(result, row, 11),
-             record = lii_pg_bytes(result, row, 12);
+    li_slice payload = lii_pg_bytes(result, row, 10);
+    li_slice tail = lii_pg_bytes(result, row, 11);
+    li_slice record = lii_pg_bytes(result, row, 12);
     lii_pg_event *e = lii_alloc(&q->allocator, sizeof *e + payload.len + tail.len + record.len + 1);
     li_event_header *h;
 
@@ -61,7 +62,8 @@ static int is_whole(const lii_pg *q, const PGresult *result, int row, const lii_
 
 static int by_due(const void *a, const void *b)
 {
-    const lii_pg_event *x = *(lii_pg_event *const *)a, *y = *(lii_pg_event *const *)b;
+    const lii_pg_event *x = *(lii_pg_event *const *)a;
+    const lii_pg_event *y = *(lii_pg_event *const *)b;
 
     if (x->header.due_ms != y->header.due_ms)
         return x->header.due_ms < y->header.due_ms ? -1 : 1;
@@ -87,7 +89,8 @@ static void set_aside(lii_pg *q, lii_pg_event *e)
 static li_status read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
                              size_t *n)
 {
-    int i, rows = PQntuples(result);
+    int i;
+    int rows = PQntuples(result);
     lii_pg_event *e;
     size_t k;
 
@@ -182,7 +185,10 @@ static li_status lease_all(lii_pg *q, lii_pg_event **events, size_t n, uint64_t 
 static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
                            size_t *n)
 {
-    uint64_t lease, clock_ms = lii_pg_clock_ms(), from_due = 0, from_key = 0;
+    uint64_t lease;
+    uint64_t clock_ms = lii_pg_clock_ms();
+    uint64_t from_due = 0;
+    uint64_t from_key = 0;
     lii_pg_event *events[MOST];
     lii_pg_call calls[3];
     PGresult *results[3];
@@ -360,5 +366,7 @@ li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t 
         PQclear(result);
     }
     pthread_mutex_unlock(&q->take.lock);
-    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+    if (status == LI_E_UNKNOWN)
+        return LI_E_IO;
+    return status;
 }

@@ -30,7 +30,9 @@ static int write_out(lii_sq_frames *f)
     int len = f->len;
 
     f->len = 0;
-    return len > 0 ? f->below->xWrite(f->file, f->bytes, len, f->at) : SQLITE_OK;
+    if (len > 0)
+        return f->below->xWrite(f->file, f->bytes, len, f->at);
+    return SQLITE_OK;
 }
 
 static int frames_write(sqlite3_file *file, const void *data, int len, sqlite3_int64 at)
@@ -53,21 +55,27 @@ static int frames_read(sqlite3_file *file, void *data, int len, sqlite3_int64 at
 {
     int rc = write_out(frames_of(file));
 
-    return rc == SQLITE_OK ? frames_of(file)->below->xRead(file, data, len, at) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return frames_of(file)->below->xRead(file, data, len, at);
 }
 
 static int frames_truncate(sqlite3_file *file, sqlite3_int64 len)
 {
     int rc = write_out(frames_of(file));
 
-    return rc == SQLITE_OK ? frames_of(file)->below->xTruncate(file, len) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return frames_of(file)->below->xTruncate(file, len);
 }
 
 static int frames_file_size(sqlite3_file *file, sqlite3_int64 *size)
 {
     int rc = write_out(frames_of(file));
 
-    return rc == SQLITE_OK ? frames_of(file)->below->xFileSize(file, size) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return frames_of(file)->below->xFileSize(file, size);
 }
 
 /* What is written behind it is seen by others at once. */
@@ -77,7 +85,9 @@ static int frames_sync(sqlite3_file *file, int flags)
     int rc = write_out(f);
 
     f->is_gathering = 0;
-    return rc == SQLITE_OK ? f->below->xSync(file, flags) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return f->below->xSync(file, flags);
 }
 
 li_status lii_sq_frames_begin(lii_sq *q)
@@ -120,7 +130,9 @@ int lii_sq_frames_done(lii_sq *q, int rc)
     q->db.frames->is_gathering = 0;
     if (rc != SQLITE_OK)
         q->db.frames->len = 0;
-    return rc == SQLITE_OK ? write_out(q->db.frames) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return write_out(q->db.frames);
 }
 
 void lii_sq_frames_end(lii_sq *q)

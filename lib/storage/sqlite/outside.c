@@ -24,7 +24,8 @@ static char *text_of(const lii_sq *q, li_slice folder, li_slice name)
 li_status lii_sq_paths(lii_sq *q, li_slice path)
 {
     enum { LINKS = 40 };
-    li_slice none = { NULL, 0 }, folder;
+    li_slice none = { NULL, 0 };
+    li_slice folder;
     char link[4096], *next;
     const char *slash;
     int n, len;
@@ -40,7 +41,9 @@ li_status lii_sq_paths(lii_sq *q, li_slice path)
         q->path = next;
     }
     q->side = q->path ? text_of(q, none, lii_slice(q->path, LI_Z)) : NULL;
-    return q->side ? LI_OK : LI_E_NOMEM;
+    if (!q->side)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 static int is_blank(char c)
@@ -51,7 +54,8 @@ static int is_blank(char c)
 /* A blank was taken along with the name, and another file would be made. One that is called so is opened. */
 li_status lii_sq_new_name_check(const char *path, li_error *err)
 {
-    const char *slash = lii_os_last_separator(path), *name = slash ? slash + 1 : path;
+    const char *slash = lii_os_last_separator(path);
+    const char *name = slash ? slash + 1 : path;
     size_t len = strlen(name);
 
     if (len == 0 || (!is_blank(name[0]) && !is_blank(name[len - 1])) || lii_os_name_exists(path))
@@ -212,7 +216,9 @@ li_status lii_sq_clear_way(lii_sq *q, const lii_sq_outside *file, int *has_log, 
     if (file->page_bytes == 0) {
         if (has_bytes(q, "-journal"))
             lii_io_unlink(&q->io, q->side); /* as SQLite does beside an empty file */
-        return has_bytes(q, "-wal") ? put_aside(q, err) : LI_OK;
+        if (!has_bytes(q, "-wal"))
+            return LI_OK;
+        return put_aside(q, err);
     }
     status = lii_sq_log_look(q, file, &log, &kind, err);
     if (status == LI_OK && kind == LII_SQ_LOG_LOST)

@@ -38,7 +38,8 @@ static int is_whole(uint32_t number)
 
 int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log)
 {
-    int is_numbered = id_of(number_of_file) != 0, needs_log = !is_whole(number_of_file);
+    int is_numbered = id_of(number_of_file) != 0;
+    int needs_log = !is_whole(number_of_file);
 
     if (!log->is_there)
         return needs_log ? LII_SQ_LOG_LOST : LII_SQ_LOG_NONE;
@@ -76,7 +77,9 @@ static int set_to_copy(lii_sq *q, uint32_t state)
 /* Copy the log into the file. *is_over: all of it is there, and the next transaction begins another. */
 static int fill(lii_sq *q, int mode, int *is_over)
 {
-    int n_log = 0, n_done = -1, rc = set_to_copy(q, FILLING);
+    int n_log = 0;
+    int n_done = -1;
+    int rc = set_to_copy(q, FILLING);
 
     *is_over = 0;
     if (rc == SQLITE_OK || (rc & 0xff) == SQLITE_FULL) /* this is how room is made */
@@ -90,26 +93,33 @@ static int end_log(lii_sq *q, int mode)
 {
     int rc = set_to_copy(q, LACKING);
 
-    return rc == SQLITE_OK ? sqlite3_wal_checkpoint_v2(q->db.writer, NULL, mode, NULL, NULL) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return sqlite3_wal_checkpoint_v2(q->db.writer, NULL, mode, NULL, NULL);
 }
 
 int lii_sq_log_turn(lii_sq *q, int *is_over)
 {
     int rc = fill(q, SQLITE_CHECKPOINT_PASSIVE, is_over);
 
-    return rc == SQLITE_OK && *is_over ? end_log(q, SQLITE_CHECKPOINT_PASSIVE) : rc;
+    if (rc == SQLITE_OK && *is_over)
+        return end_log(q, SQLITE_CHECKPOINT_PASSIVE);
+    return rc;
 }
 
 int lii_sq_log_begin(lii_sq *q)
 {
-    return is_whole(q->db.number) ? SQLITE_OK : set(q, "PRAGMA schema_version = %u", WHOLE);
+    if (is_whole(q->db.number))
+        return SQLITE_OK;
+    return set(q, "PRAGMA schema_version = %u", WHOLE);
 }
 
 /* Nothing may be accepted before the file says that it has a log: who reads it is waited for. */
 int lii_sq_log_open(lii_sq *q, int has_log)
 {
     lii_random random;
-    int rc = SQLITE_OK, is_over = 1;
+    int rc = SQLITE_OK;
+    int is_over = 1;
 
     /* it stays when SQLite closes the file, until that is WHOLE again */
     sqlite3_db_config(q->db.writer, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
@@ -124,7 +134,10 @@ int lii_sq_log_open(lii_sq *q, int has_log)
 
 int lii_sq_log_close(lii_sq *q)
 {
-    int is_over, rc = fill(q, SQLITE_CHECKPOINT_PASSIVE, &is_over);
+    int is_over;
+    int rc = fill(q, SQLITE_CHECKPOINT_PASSIVE, &is_over);
 
-    return rc == SQLITE_OK ? set_to_copy(q, WHOLE) : rc;
+    if (rc != SQLITE_OK)
+        return rc;
+    return set_to_copy(q, WHOLE);
 }

@@ -103,7 +103,9 @@ static void remove_entry(lii_apply *a, const cJSON *entry)
 /* The newest resource goes first, because it may depend on older ones. */
 static void remove_unwanted(lii_apply *a, const char *call)
 {
-    cJSON *made = a->stack->entries->object, *entry = made->child ? made->child->prev : NULL, *before;
+    cJSON *made = a->stack->entries->object;
+    cJSON *entry = made->child ? made->child->prev : NULL;
+    cJSON *before;
     const li_template_call *current = a->call;
 
     if (!a->wanted)
@@ -125,7 +127,8 @@ static void remove_unwanted(lii_apply *a, const char *call)
 /* Takes key. NULL: out of memory, now or before. */
 static char *add_word(char *key, const char *word)
 {
-    size_t len = key ? strlen(key) : 0, size = strlen(word) + 1;
+    size_t len = key ? strlen(key) : 0;
+    size_t size = strlen(word) + 1;
     char *longer = key ? realloc(key, len + 1 + size) : NULL;
 
     if (!longer) {
@@ -141,7 +144,9 @@ static char *add_word(char *key, const char *word)
 static char *make_key(const lii_apply *a, const cJSON *input)
 {
     const char *word = a->op->keys;
-    char name[60], *out = strdup(a->op->name), *text;
+    char name[60];
+    char *out = strdup(a->op->name);
+    char *text;
 
     if (!word) {
         text = cJSON_PrintUnformatted(input);
@@ -156,7 +161,12 @@ static char *make_key(const lii_apply *a, const cJSON *input)
         name[len] = '\0';
         word += len;
         item = lii_member(input, name);
-        text = cJSON_IsString(item) ? NULL : item ? cJSON_PrintUnformatted(item) : NULL;
+        if (cJSON_IsString(item))
+            text = NULL;
+        else if (item)
+            text = cJSON_PrintUnformatted(item);
+        else
+            text = NULL;
         if (item)
             out = add_word(out, text ? text : item->valuestring);
         cJSON_free(text);
@@ -275,7 +285,8 @@ static int needs_missing(const lii_apply *a, const cJSON *input)
  * warning. */
 static int is_for_aws(const lii_apply *a, const cJSON *input)
 {
-    const char *arn = lii_member_text(input, "EventSourceArn"), *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
+    const char *arn = lii_member_text(input, "EventSourceArn");
+    const char *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
     char key[300];
 
     if (strcmp(a->call->name, "AddTrigger") == 0)
@@ -296,7 +307,9 @@ static void report_failure(lii_apply *a, const cJSON *input)
 static void apply_call(lii_apply *a)
 {
     char *key;
-    cJSON *input = lii_apply_resolve(a), *entry, *own = NULL;
+    cJSON *input = lii_apply_resolve(a);
+    cJSON *entry;
+    cJSON *own = NULL;
     int is_new, is_other;
 
     key = input ? choose_key(a, input, make_key(a, input)) : NULL;
@@ -434,7 +447,8 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
         return status;
     if (!stack || (!templates && n > 0))
         return lii_is_null(err, "stack or templates");
-    o.url = o.url ? o.url : "http://localhost";
+    if (!o.url)
+        o.url = "http://localhost";
     if (strncmp(o.url, "http://", 7) != 0 && strncmp(o.url, "https://", 8) != 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, o.url,
                          "url must begin with http:// or https://, but is \"%.100s\"", o.url);
@@ -455,7 +469,9 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
     lii_json_map_free(a.wanted);
     lii_json_map_free(a.updated);
     lii_json_map_free(a.failed);
-    return status == LI_OK && a.n_errors > 0 ? LI_E_INVALID : status;
+    if (status == LI_OK && a.n_errors > 0)
+        return LI_E_INVALID;
+    return status;
 }
 
 li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n,

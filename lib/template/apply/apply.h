@@ -45,8 +45,9 @@ static inline const char *lii_member_text(const cJSON *object, const char *name)
 /* The inline code in the parsed li_template_call.code, or "". */
 static inline const char *lii_inline_code(const cJSON *code)
 {
-    return lii_member_text(code, "InlineCode")[0] ? lii_member_text(code, "InlineCode")
-                                                  : lii_member_text(lii_member(code, "Code"), "ZipFile");
+    if (lii_member_text(code, "InlineCode")[0])
+        return lii_member_text(code, "InlineCode");
+    return lii_member_text(lii_member(code, "Code"), "ZipFile");
 }
 
 struct li_stack {

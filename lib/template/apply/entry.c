@@ -63,7 +63,8 @@ static const char *url_key(const char *id, size_t len, char key[URL_KEY])
 
 void lii_entry_note_url(li_stack *stack, const cJSON *entry, int exists)
 {
-    const char *id = lii_member_text(entry, "LogicalId"), *url = lii_member_text(entry, "Url");
+    const char *id = lii_member_text(entry, "LogicalId");
+    const char *url = lii_member_text(entry, "Url");
     char key[URL_KEY];
 
     if (!url[0])

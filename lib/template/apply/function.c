@@ -6,15 +6,17 @@
  * no client can delete that function meanwhile. */
 static const char *find_sent(const lii_apply *a, const char *text)
 {
-    return a->is_first && strcmp(lii_member_text(a->sent, "Code"), text) == 0 ? lii_member_text(a->sent, "CodeSha256")
-                                                                              : "";
+    if (a->is_first && strcmp(lii_member_text(a->sent, "Code"), text) == 0)
+        return lii_member_text(a->sent, "CodeSha256");
+    return "";
 }
 
 /* After an update, $LATEST.PUBLISHED follows it, or is deleted if the template no longer asks for it. */
 static int publish_latest(lii_apply *a, const cJSON *before, const cJSON *input)
 {
     cJSON *request = cJSON_CreateObject();
-    int publishes = lii_member(input, "PublishTo") != NULL, result = 0;
+    int publishes = lii_member(input, "PublishTo") != NULL;
+    int result = 0;
     char hash[LII_HASH_SIZE];
     int32_t status;
 
@@ -33,8 +35,10 @@ static int publish_latest(lii_apply *a, const cJSON *before, const cJSON *input)
 /* The code is `packed`, or else the stored package with the hash `known`, or else unchanged. */
 static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *packed, const char *known)
 {
-    int is_new = !lii_member_text(entry, "CodeSha256")[0], result = 0;
-    cJSON *code = cJSON_CreateObject(), *changed, *own;
+    int is_new = !lii_member_text(entry, "CodeSha256")[0];
+    int result = 0;
+    cJSON *code = cJSON_CreateObject();
+    cJSON *changed, *own;
     char hash[LII_HASH_SIZE] = "";
     int32_t status;
 
@@ -89,7 +93,8 @@ static int send_layer(lii_apply *a, cJSON *entry, cJSON *input, const char *pack
 static char *pack_inline(const lii_apply *a, const cJSON *input)
 {
     cJSON *code = cJSON_Parse(a->call->code ? a->call->code : "{}");
-    const char *handler = lii_member_text(input, "Handler"), *text = lii_inline_code(code);
+    const char *handler = lii_member_text(input, "Handler");
+    const char *text = lii_inline_code(code);
     char name[200], *packed;
 
     snprintf(name, sizeof name, "%.*s.%s", handler[0] ? (int)strcspn(handler, ".") : 5, handler[0] ? handler : "index",
@@ -102,8 +107,9 @@ static char *pack_inline(const lii_apply *a, const cJSON *input)
 /* Send the code if it is new, and the configuration. *packed is its package, or NULL until one is needed. */
 static int send_changes(lii_apply *a, cJSON *entry, cJSON *input, const li_stack_code *code, char **packed)
 {
-    int is_function = strcmp(a->op->name, "CreateFunction") == 0,
-        is_new_code = strcmp(code->previous, code->version) != 0, is_same;
+    int is_function = strcmp(a->op->name, "CreateFunction") == 0;
+    int is_new_code = strcmp(code->previous, code->version) != 0;
+    int is_same;
     const char *known = is_new_code && is_function ? find_sent(a, code->version) : "";
     cJSON *own;
 
@@ -118,8 +124,9 @@ static int send_changes(lii_apply *a, cJSON *entry, cJSON *input, const li_stack
     }
     lii_apply_note_changed(a, input);
     lii_json_map_add(a->updated, lii_member_text(input, is_function ? "FunctionName" : "LayerName"));
-    return is_function ? send_function(a, entry, input, is_new_code && !known[0] ? *packed : NULL, known)
-                       : send_layer(a, entry, input, *packed);
+    if (is_function)
+        return send_function(a, entry, input, is_new_code && !known[0] ? *packed : NULL, known);
+    return send_layer(a, entry, input, *packed);
 }
 
 /* In the second pass, the code is the same as in the first. */
@@ -156,12 +163,18 @@ static li_status record_code(lii_apply *a, cJSON *entry, const char *input, cons
 int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input)
 {
     li_stack_code code = { .size = sizeof code, .previous = lii_member_text(entry, "Code") };
-    char *text = cJSON_PrintUnformatted(input), *packed = NULL;
+    char *text = cJSON_PrintUnformatted(input);
+    char *packed = NULL;
     int result = ask_for_code(a, text ? text : "{}", &code) == LI_OK ? 0 : -1;
 
     if (result == 0 && !code.version) {
         packed = pack_inline(a, input);
-        code.version = packed ? packed : a->call->code ? a->call->code : "{}";
+        if (packed)
+            code.version = packed;
+        else if (a->call->code)
+            code.version = a->call->code;
+        else
+            code.version = "{}";
     }
     if (result == 0)
         result = send_changes(a, entry, input, &code, &packed);

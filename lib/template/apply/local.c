@@ -91,10 +91,12 @@ static li_status make_queue(lii_apply *a, const cJSON *input, li_error *err)
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
     cJSON *parsed = cJSON_Parse(lii_member_text(input, "RedrivePolicy"));
     const cJSON *redrive = parsed ? parsed : lii_member(input, "RedrivePolicy");
-    const char *name = lii_member_text(input, "QueueName"), *dead = lii_member_text(redrive, "deadLetterTargetArn");
+    const char *name = lii_member_text(input, "QueueName");
+    const char *dead = lii_member_text(redrive, "deadLetterTargetArn");
     li_status status;
 
-    dead = strrchr(dead, ':') ? strrchr(dead, ':') + 1 : dead;
+    if (strrchr(dead, ':'))
+        dead = strrchr(dead, ':') + 1;
     o.name = li_z(name);
     o.is_change = o.is_strict = 1;
     o.visibility_timeout_ms = number_in(input, "VisibilityTimeout", 30, 0, 43200, err) * 1000;
@@ -141,8 +143,9 @@ static li_status make_bus(lii_apply *a, const cJSON *input, li_error *err)
     char any[100];
 
     snprintf(any, sizeof any, "arn:%s:events:::event-bus", li_engine_get_partition(a->stack->engine));
-    return has_destination(a, any) ? LI_OK
-                                   : li_local_bus_new(a->stack->engine, lii_member_text(input, "Name"), LI_Z, err);
+    if (has_destination(a, any))
+        return LI_OK;
+    return li_local_bus_new(a->stack->engine, lii_member_text(input, "Name"), LI_Z, err);
 }
 
 static li_status make_stream(lii_apply *a, const cJSON *input, li_error *err)
@@ -153,23 +156,26 @@ static li_status make_stream(lii_apply *a, const cJSON *input, li_error *err)
     o.name = li_z(lii_member_text(input, "StreamName"));
     o.n_shards = (uint32_t)number_in(input, "ShardCount", is_on_demand ? ON_DEMAND_SHARDS : 1, 1, 1000, err);
     o.retention_ms = number_in(input, "RetentionPeriodHours", 24, 24, 8760, err) * HOUR_MS;
-    return err->status != LI_OK ? err->status : li_local_stream_new(a->stack->engine, &o, NULL, err);
+    if (err->status != LI_OK)
+        return err->status;
+    return li_local_stream_new(a->stack->engine, &o, NULL, err);
 }
 
 static li_status make_table_stream(lii_apply *a, const cJSON *input, li_error *err)
 {
     li_local_table_options o = LI_LOCAL_TABLE_OPTIONS_INIT;
-    const char *name = lii_member_text(input, "TableName"),
-               *view = lii_member_text(lii_member(input, "StreamSpecification"), "StreamViewType");
+    const char *name = lii_member_text(input, "TableName");
+    const char *view = lii_member_text(lii_member(input, "StreamSpecification"), "StreamViewType");
     const cJSON *key;
 
     cJSON_ArrayForEach(key, lii_member(input, "KeySchema")) *
         (strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0 ? &o.sort_key : &o.partition_key) =
         li_z(lii_member_text(key, "AttributeName"));
     o.name = li_z(name);
-    o.view_type = view[0]
-                      ? lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', lii_slice(view, LI_Z))
-                      : LI_VIEW_NEW_AND_OLD_IMAGES;
+    if (view[0])
+        o.view_type = lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', lii_slice(view, LI_Z));
+    else
+        o.view_type = LI_VIEW_NEW_AND_OLD_IMAGES;
     o.is_change = 1;
     if (!(a->options->flags & LI_APPLY_LOCAL_EVENTS))
         lii_apply_report(
@@ -206,7 +212,9 @@ int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remo
     if (status == LI_E_CONFLICT && before && is_changed && !a->is_first)
         lii_apply_report(a, LI_LOG_WARN, "hot reload cannot change it; restart the server to apply the change");
     snprintf(a->why, sizeof a->why, "%s", err.text);
-    return status == LI_OK || status == LI_E_CONFLICT ? 0 : -1;
+    if (status == LI_OK || status == LI_E_CONFLICT)
+        return 0;
+    return -1;
 }
 
 /* ---- triggers */
@@ -274,7 +282,8 @@ static void match_route(void *user, const li_trigger_info *info)
  * ID. */
 int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *input)
 {
-    char *options = write_options(a, input), id[TRIGGER_ID_SIZE];
+    char *options = write_options(a, input);
+    char id[TRIGGER_ID_SIZE];
     route_search search = { input, id };
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
     li_error err = LI_ERROR_INIT;

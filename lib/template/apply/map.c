@@ -33,7 +33,9 @@ void lii_json_map_free(lii_json_map *map)
 
 cJSON *lii_json_map_get(const lii_json_map *map, const char *key)
 {
-    return map ? lii_table_get(&map->index, key, strlen(key)) : NULL;
+    if (!map)
+        return NULL;
+    return lii_table_get(&map->index, key, strlen(key));
 }
 
 cJSON *lii_json_map_add(lii_json_map *map, const char *key)

@@ -8,7 +8,8 @@
 /* Cut the next field off a reference. A missing field is "". */
 static const char *take_field(char **fields, int n_colons_inside)
 {
-    char *field = *fields, *end = field + strcspn(field, ":");
+    char *field = *fields;
+    char *end = field + strcspn(field, ":");
 
     while (n_colons_inside-- > 0 && *end)
         end += 1 + strcspn(end + 1, ":");
@@ -30,7 +31,8 @@ static const char *find_secret(const lii_apply *a, const char *name, size_t len)
 /* NAME[:VERSION] */
 static li_status look_up_parameter(lii_apply *a, const char *name, cJSON *known)
 {
-    cJSON *input = cJSON_CreateObject(), *output;
+    cJSON *input = cJSON_CreateObject();
+    cJSON *output;
     li_status status;
 
     cJSON_AddStringToObject(input, "Name", name);
@@ -45,9 +47,11 @@ static li_status look_up_parameter(lii_apply *a, const char *name, cJSON *known)
 /* SECRET-ID[:SecretString[:JSON-KEY[:VERSION-STAGE[:VERSION-ID]]]] */
 static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
 {
-    const char *id = take_field(&fields, strncmp(fields, "arn:", 4) == 0 ? 6 : 0), *name = strrchr(id, ':'), *key,
-               *text;
-    cJSON *input = cJSON_CreateObject(), *output, *object, *member;
+    const char *id = take_field(&fields, strncmp(fields, "arn:", 4) == 0 ? 6 : 0);
+    const char *name = strrchr(id, ':');
+    const char *key, *text;
+    cJSON *input = cJSON_CreateObject();
+    cJSON *output, *object, *member;
     char *printed;
     li_status status;
 
@@ -79,7 +83,8 @@ static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
  * no request. */
 static const char *look_up(lii_apply *a, const char *reference, size_t len)
 {
-    char key[2200], copy[sizeof key], *fields = copy;
+    char key[2200], copy[sizeof key];
+    char *fields = copy;
     const char *service;
     li_status status = LI_E_INVALID;
     cJSON *known;
@@ -111,7 +116,8 @@ static const char *look_up(lii_apply *a, const char *reference, size_t len)
 static void replace(lii_apply *a, const char *text, lii_buf *out)
 {
     static const char name_characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_+=.@-";
-    const char *mark, *end, *value, *name = strncmp(text, "arn:", 4) == 0 ? strstr(text, ":secret:") : NULL;
+    const char *mark, *end, *value;
+    const char *name = strncmp(text, "arn:", 4) == 0 ? strstr(text, ":secret:") : NULL;
     size_t len = name ? strspn(name + 8, name_characters) : 0;
 
     if (name && (value = find_secret(a, name + 8, len))[0]) {

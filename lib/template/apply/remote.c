@@ -42,7 +42,8 @@ static li_status call_and_delete(lii_apply *a, const char *service, const char *
 static li_status create_queue(lii_apply *a, cJSON *entry, const cJSON *input)
 {
     const char *name = lii_member_text(input, "QueueName");
-    cJSON *request = cJSON_CreateObject(), *attributes = cJSON_AddObjectToObject(request, "Attributes");
+    cJSON *request = cJSON_CreateObject();
+    cJSON *attributes = cJSON_AddObjectToObject(request, "Attributes");
     const cJSON *each;
     char *text;
 
@@ -136,10 +137,11 @@ static li_status put_parameter(lii_apply *a, cJSON *entry, const cJSON *input)
 /* Replace GenerateSecretString with a SecretString. Its other members are those of GetRandomPassword. */
 static li_status generate_secret(lii_apply *a, cJSON *request)
 {
-    cJSON *rules = cJSON_DetachItemFromObjectCaseSensitive(request, "GenerateSecretString"), *output = NULL;
+    cJSON *rules = cJSON_DetachItemFromObjectCaseSensitive(request, "GenerateSecretString");
+    cJSON *output = NULL;
     cJSON *object = cJSON_Parse(lii_member_text(rules, "SecretStringTemplate"));
-    cJSON *key = cJSON_DetachItemFromObjectCaseSensitive(rules, "GenerateStringKey"),
-          *length = lii_member(rules, "PasswordLength");
+    cJSON *key = cJSON_DetachItemFromObjectCaseSensitive(rules, "GenerateStringKey");
+    cJSON *length = lii_member(rules, "PasswordLength");
     li_status status = LI_OK;
     char *text = NULL;
 
@@ -165,8 +167,9 @@ static li_status generate_secret(lii_apply *a, cJSON *request)
 /* The entry's Id becomes the ARN of the secret. */
 static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
 {
-    cJSON *request = cJSON_Duplicate(input, 1), *which = object_with("SecretId", lii_member_text(input, "Name")),
-          *output;
+    cJSON *request = cJSON_Duplicate(input, 1);
+    cJSON *which = object_with("SecretId", lii_member_text(input, "Name"));
+    cJSON *output;
     li_status status = lii_apply_call_service(a, "secretsmanager", "DescribeSecret", which, &output);
     int exists = status == LI_OK;
 
@@ -231,8 +234,8 @@ int lii_stack_has_remote(const li_stack *stack, const char *key)
 
 int lii_apply_is_postponed(const lii_apply *a, const cJSON *input)
 {
-    const char *arn = lii_member_text(input, "EventSourceArn"),
-               *name = strstr(arn, ":sqs:") ? strrchr(arn, ':') : strchr(arn, '/');
+    const char *arn = lii_member_text(input, "EventSourceArn");
+    const char *name = strstr(arn, ":sqs:") ? strrchr(arn, ':') : strchr(arn, '/');
     char key[400];
 
     if (!name || a->options->flags & LI_APPLY_LOCAL_EVENTS)

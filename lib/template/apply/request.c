@@ -93,7 +93,8 @@ int lii_apply_request_hash(lii_apply *a, const char *route, const cJSON *input, 
 static void leave_virtual_host(const cJSON *before, cJSON *input)
 {
     static const char member[] = "SourceAccessConfigurations";
-    cJSON *list = lii_member(input, member), *each, *next;
+    cJSON *list = lii_member(input, member);
+    cJSON *each, *next;
     const cJSON *was;
 
     cJSON_ArrayForEach(
@@ -119,7 +120,8 @@ void lii_apply_add_defaults(const cJSON *before, cJSON *input)
         "\"FunctionResponseTypes\":[],\"FilterCriteria\":{},\"ScalingConfig\":{},"
         "\"TenancyConfig\":null,\"CapacityProviderConfig\":null}";
     static const char retention[] = "RetentionPeriodInDays";
-    cJSON *defaults = cJSON_Parse(text), *durable = lii_member(input, "DurableConfig");
+    cJSON *defaults = cJSON_Parse(text);
+    cJSON *durable = lii_member(input, "DurableConfig");
     const cJSON *each;
 
     cJSON_ArrayForEach(each, before) if (!lii_member(input, each->string) && lii_member(defaults, each->string))

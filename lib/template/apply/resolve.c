@@ -25,7 +25,8 @@ static void add_base(lii_buf *out, const char *url, int is_socket)
 static const char *add_local_url(const lii_apply *a, const char *host, int is_socket, lii_buf *out)
 {
     size_t len = strcspn(host, ".");
-    const char *rest = host + len + strspn(host + len, "abcdefghijklmnopqrstuvwxyz0123456789.-"), *url, *stage;
+    const char *rest = host + len + strspn(host + len, "abcdefghijklmnopqrstuvwxyz0123456789.-");
+    const char *url, *stage;
     char api[300];
 
     if (strncmp(host + len, ".lambda-url.", 12) == 0 && (url = lii_entry_find_url(a->stack, host, len))[0]) {
@@ -41,7 +42,9 @@ static const char *add_local_url(const lii_apply *a, const char *host, int is_so
     add_base(out, url ? url : a->options->url, is_socket);
     if (!url)
         lii_buf_addf(out, "/_aws/execute-api/%s/%s", api, stage);
-    return is_stage_at(rest, stage) ? rest + 1 + strlen(stage) : rest;
+    if (!is_stage_at(rest, stage))
+        return rest;
+    return rest + 1 + strlen(stage);
 }
 
 static cJSON *parse_with_local_urls(const lii_apply *a, const char *text)
@@ -92,9 +95,11 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
     if (!a->variables && !a->project->variables)
         return;
     environment = lii_member(input, "Environment");
-    environment = environment ? environment : cJSON_AddObjectToObject(input, "Environment");
+    if (!environment)
+        environment = cJSON_AddObjectToObject(input, "Environment");
     variables = lii_member(environment, "Variables");
-    variables = variables ? variables : cJSON_AddObjectToObject(environment, "Variables");
+    if (!variables)
+        variables = cJSON_AddObjectToObject(environment, "Variables");
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
         add_variables(variables, lii_member(a->project->variables, keys[i]));
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
@@ -106,13 +111,15 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
 /* A template refers to version 1 of its layer, but means the newest one. */
 static void choose_layers(lii_apply *a, cJSON *input)
 {
-    cJSON *layers = lii_member(input, "Layers"), *layer;
+    cJSON *layers = lii_member(input, "Layers");
+    cJSON *layer;
     const char *wrapper =
         lii_member_text(lii_member(lii_member(input, "Environment"), "Variables"), "AWS_LAMBDA_EXEC_WRAPPER");
     int i = 0;
 
     while ((layer = cJSON_GetArrayItem(layers, i)) != NULL) {
-        const char *arn = cJSON_IsString(layer) ? layer->valuestring : "", *mark = strstr(arn, ":layer:");
+        const char *arn = cJSON_IsString(layer) ? layer->valuestring : "";
+        const char *mark = strstr(arn, ":layer:");
         char key[300];
         const cJSON *entry;
 
@@ -169,7 +176,9 @@ static void find_handler(const lii_apply *a, const char *id, cJSON *input)
 /* DynamoDB chooses the ARN of a table's stream. */
 static void find_stream(const lii_apply *a, cJSON *input)
 {
-    const char *arn = lii_member_text(input, "EventSourceArn"), *table = strstr(arn, ":table/"), *id;
+    const char *arn = lii_member_text(input, "EventSourceArn");
+    const char *table = strstr(arn, ":table/");
+    const char *id;
     char key[300];
 
     if (!table || !strstr(table, "/stream/"))

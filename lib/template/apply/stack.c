@@ -59,7 +59,10 @@ li_status li_stack_new(li_engine *engine, li_api *api, const char *saved, li_sta
     stack->engine = engine;
     stack->api = api;
     stack->reported = lii_json_map_new(NULL);
-    status = stack->reported ? li_stack_load(stack, saved, err) : lii_no_memory(err, "a stack");
+    if (stack->reported)
+        status = li_stack_load(stack, saved, err);
+    else
+        status = lii_no_memory(err, "a stack");
     if (status == LI_OK)
         *out = stack;
     else
@@ -120,7 +123,9 @@ li_status li_stack_each(const li_stack *stack, void (*each)(void *user, const li
 {
     li_status status = stack && each ? visit(stack, stack->entries->object, each, user) : LI_E_INVALID;
 
-    return status == LI_OK ? visit(stack, stack->outputs, each, user) : status;
+    if (status != LI_OK)
+        return status;
+    return visit(stack, stack->outputs, each, user);
 }
 
 li_status li_stack_save(const li_stack *stack, const li_writer *to)

@@ -18,7 +18,9 @@ typedef struct lii_feed {
 
 static li_status discard(void *self, const char *data, size_t len)
 {
-    (void)self, (void)data, (void)len;
+    (void)self;
+    (void)data;
+    (void)len;
     return LI_OK;
 }
 
@@ -26,7 +28,9 @@ static li_status discard(void *self, const char *data, size_t len)
 static li_status send_remote(const feed *f, const char *name, const char *group, const char *text,
                              const li_record_attribute *attributes, size_t n)
 {
-    cJSON *body = cJSON_CreateObject(), *list = cJSON_AddObjectToObject(body, "MessageAttributes"), *one;
+    cJSON *body = cJSON_CreateObject();
+    cJSON *list = cJSON_AddObjectToObject(body, "MessageAttributes");
+    cJSON *one;
     const li_writer output = { discard, NULL };
     li_error err = LI_ERROR_INIT;
     char url[600], *sent;
@@ -64,8 +68,9 @@ static li_status send_message(const feed *f, const char *name, const char *group
     message.group = li_z(group);
     message.attributes = attributes;
     message.n_attributes = n;
-    return li_local_queue_find(f->engine, name, LI_Z, &queue) == LI_OK ? li_local_queue_send_message(queue, &message)
-                                                                       : LI_E_NOT_FOUND;
+    if (li_local_queue_find(f->engine, name, LI_Z, &queue) != LI_OK)
+        return LI_E_NOT_FOUND;
+    return li_local_queue_send_message(queue, &message);
 }
 
 static void rename_member(cJSON *map, const char *from, const char *to)
@@ -136,8 +141,10 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
 {
     const feed *f = user;
     size_t len;
-    const char *payload = li_invocation_get_payload(invocation, &len), *name = strrchr(f->target, ':') + 1;
-    cJSON *event = cJSON_ParseWithLength(payload, len), *sns;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+    const char *name = strrchr(f->target, ':') + 1;
+    cJSON *event = cJSON_ParseWithLength(payload, len);
+    cJSON *sns;
     char *text = lii_strndup(payload, len);
     int is_topic = strstr(f->target, ":sns:") != NULL;
     li_status status = LI_E_NOMEM;

@@ -38,7 +38,8 @@ static void read_assets(void *user, const char *name)
     size_t len = 0;
     char *text = lii_file_read(make_absolute(p, name, path), &len, &why);
     cJSON *assets = text ? cJSON_ParseWithLength(text, len) : NULL;
-    const cJSON *files = lii_member(assets, "files"), *file;
+    const cJSON *files = lii_member(assets, "files");
+    const cJSON *file;
 
     for (file = cJSON_IsObject(files) ? files->child : NULL; file; file = file->next) {
         cJSON *asset = lii_json_map_add(p->assets, file->string);
@@ -90,8 +91,8 @@ static void choose_folder(const code_search *search)
 {
     li_project *p = search->project;
     lii_code_location *location = &p->location;
-    const char *method = lii_member_text(search->code, "BuildMethod"),
-               *uri = lii_member_text(lii_json_map_get(p->builds, search->id), "CodeUri");
+    const char *method = lii_member_text(search->code, "BuildMethod");
+    const char *uri = lii_member_text(lii_json_map_get(p->builds, search->id), "CodeUri");
     /* a runtime as the method only installs packages */
     int is_compiled = !is_script(search->runtime) || (method[0] && !is_script(method));
     char build[2 * LII_PATH_SIZE], bootstrap[LII_PATH_SIZE + 20];
@@ -174,8 +175,8 @@ static li_status locate_path(const code_search *search, const char *uri)
 static li_status locate_stored(const code_search *search)
 {
     li_project *p = search->project;
-    const char *key = lii_member_text(lii_member(search->code, "Code"), "S3Key"),
-               *name = strrchr(key, '/') ? strrchr(key, '/') + 1 : key;
+    const char *key = lii_member_text(lii_member(search->code, "Code"), "S3Key");
+    const char *name = strrchr(key, '/') ? strrchr(key, '/') + 1 : key;
     char path[2 * LII_PATH_SIZE];
 
     if (key[0] && lii_file_exists(make_absolute(p, name, path), NULL))
@@ -192,7 +193,8 @@ static li_status locate(const code_search *search)
 {
     lii_code_location *location = &search->project->location;
     const cJSON *code = search->code;
-    const char *uri = lii_member_text(code, "CodeUri"), *asset = lii_member_text(code, "AssetPath");
+    const char *uri = lii_member_text(code, "CodeUri");
+    const char *asset = lii_member_text(code, "AssetPath");
 
     if (lii_inline_code(code)[0]) {
         location->code.is_inline = 1;

@@ -45,5 +45,7 @@ li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_option
     p->assets = NULL;
     status = lii_apply_templates(stack, (const li_template *const *)p->templates.items, p->templates.n, options, &hooks,
                                  err);
-    return status == LI_OK && p->is_out_of_memory ? lii_no_memory(err, "the problems of a project") : status;
+    if (status == LI_OK && p->is_out_of_memory)
+        return lii_no_memory(err, "the problems of a project");
+    return status;
 }

@@ -55,7 +55,8 @@ static void add_string(description *d, cJSON *to, const char *name, const char *
 static void note_route(description *d, const cJSON *input)
 {
     const cJSON *options = lii_member(input, "Options");
-    const char *key = lii_member_text(options, "routeKey"), *path = lii_member_text(options, "path");
+    const char *key = lii_member_text(options, "routeKey");
+    const char *path = lii_member_text(options, "path");
     char route[2100];
     cJSON *api;
 
@@ -96,7 +97,8 @@ static void index_project(description *d)
 static void add_code(description *d, cJSON *resource, const li_template_call *call)
 {
     const li_project_code *found = lii_project_find_code(d->project, call, call->input);
-    cJSON *code = add_item(d, resource, "Code", cJSON_CreateObject()), *given = cJSON_Parse(call->code);
+    cJSON *code = add_item(d, resource, "Code", cJSON_CreateObject());
+    cJSON *given = cJSON_Parse(call->code);
 
     add_string(d, code, "Folder", found->folder);
     add_string(d, code, "Packages", found->packages);
@@ -114,7 +116,8 @@ static void add_code(description *d, cJSON *resource, const li_template_call *ca
 static void add_arn(description *d, cJSON *resource, const struct resource_kind *kind, const char *name,
                     const cJSON *entry)
 {
-    int is_layer = strcmp(kind->type, "layer") == 0, is_global = strcmp(kind->type, "bucket") == 0;
+    int is_layer = strcmp(kind->type, "layer") == 0;
+    int is_global = strcmp(kind->type, "bucket") == 0;
     char arn[2400];
 
     if (!kind->service)
@@ -157,10 +160,13 @@ static void add_url(description *d, cJSON *resource, const char *type, const cha
 
 static void add_resource(description *d, const struct resource_kind *kind, const li_template_call *call)
 {
-    cJSON *resource = add_item(d, d->resources, NULL, cJSON_CreateObject()), *written = cJSON_Parse(call->input),
-          *own = NULL, *routes;
+    cJSON *resource = add_item(d, d->resources, NULL, cJSON_CreateObject());
+    cJSON *written = cJSON_Parse(call->input);
+    cJSON *own = NULL;
+    cJSON *routes;
     const char *name = lii_member_text(written, kind->name);
-    int is_function = strcmp(kind->type, "function") == 0, is_api = strcmp(kind->type, "api") == 0;
+    int is_function = strcmp(kind->type, "function") == 0;
+    int is_api = strcmp(kind->type, "api") == 0;
     const cJSON *entry, *input;
     char key[2100];
 

@@ -15,7 +15,8 @@ enum { VARIABLES_MAX = 2000, VALUE_MAX = 65536 };
  * text after it. */
 static const char *add_reference(lii_buf *out, const char *c, const cJSON *variables)
 {
-    size_t len = strcspn(c + 2, ":}\n"), whole = strcspn(c + 2, "}\n");
+    size_t len = strcspn(c + 2, ":}\n");
+    size_t whole = strcspn(c + 2, "}\n");
     const char *value;
     char name[200], *inherited;
 
@@ -26,7 +27,8 @@ static const char *add_reference(lii_buf *out, const char *c, const cJSON *varia
     snprintf(name, sizeof name, "%.*s", (int)len, c + 2);
     value = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(variables, name));
     inherited = value ? NULL : lii_os_variable(name);
-    value = value ? value : inherited;
+    if (!value)
+        value = inherited;
     if (value)
         lii_buf_add_z(out, value);
     else if (len < whole)
@@ -54,13 +56,18 @@ static const char *read_value(lii_buf *out, const char *c, const cJSON *variable
     }
     while (!quote && out->len > 0 && isspace((unsigned char)out->data[out->len - 1]))
         out->len--;
-    return !quote ? c : *c == quote ? c + 1 : NULL;
+    if (!quote)
+        return c;
+    if (*c == quote)
+        return c + 1;
+    return NULL;
 }
 
 /* Read the line at *at. Returns NULL, or what is wrong with it. */
 static const char *read_line(const char **at, cJSON *variables)
 {
-    const char *c = strncmp(*at, "export ", 7) == 0 ? *at + 6 + strspn(*at + 6, " \t") : *at, *why = NULL;
+    const char *c = strncmp(*at, "export ", 7) == 0 ? *at + 6 + strspn(*at + 6, " \t") : *at;
+    const char *why = NULL;
     size_t len = strcspn(c, "= \t\r\n#");
     char name[200];
     lii_buf value;
@@ -123,7 +130,10 @@ void lii_env_file_read(li_project *p, const char *path)
     if (!text)
         return;
     at = text + strspn(text, " \t\r\n");
-    why = *at == '{' || *at == '[' ? read_json(&at, &p->variables) : read_dotenv(&at, &p->variables);
+    if (*at == '{' || *at == '[')
+        why = read_json(&at, &p->variables);
+    else
+        why = read_dotenv(&at, &p->variables);
     for (c = text; c < at; c++)
         line += *c == '\n';
     if (why)

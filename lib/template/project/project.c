@@ -183,7 +183,9 @@ li_status li_project_read(const char *path, const li_project_options *options, l
         return lii_no_memory(err, "a project");
     }
     *out = p;
-    return p->n_errors == 0 ? LI_OK : fail_with_first_error(p, err);
+    if (p->n_errors != 0)
+        return fail_with_first_error(p, err);
+    return LI_OK;
 }
 
 void li_project_free(li_project *p)
@@ -214,22 +216,30 @@ void li_project_free(li_project *p)
 
 const li_project_problem *li_project_get_problem(const li_project *p, size_t i)
 {
-    return p && i < p->problems.n ? p->problems.items[i] : NULL;
+    if (p && i < p->problems.n)
+        return p->problems.items[i];
+    return NULL;
 }
 
 const li_template *li_project_get_template(const li_project *p, size_t i)
 {
-    return p && i < p->templates.n ? p->templates.items[i] : NULL;
+    if (p && i < p->templates.n)
+        return p->templates.items[i];
+    return NULL;
 }
 
 const char *li_project_get_path(const li_project *p, size_t i)
 {
-    return p && i < p->paths.n ? p->paths.items[i] : NULL;
+    if (p && i < p->paths.n)
+        return p->paths.items[i];
+    return NULL;
 }
 
 const char *li_project_get_file(const li_project *p, size_t i)
 {
-    return p && i < p->files.n ? p->files.items[i] : NULL;
+    if (p && i < p->files.n)
+        return p->files.items[i];
+    return NULL;
 }
 
 const char *li_project_get_folder(const li_project *p)

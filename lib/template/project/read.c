@@ -21,8 +21,8 @@ typedef struct project_reader {
 static li_status include_file(void *user, const char *location, li_slice *text, li_error *err)
 {
     project_reader *r = user;
-    const char *asset = strspn(location, "0123456789abcdef") == 64 ? lii_project_find_asset(r->project, location) : "",
-               *why;
+    const char *asset = strspn(location, "0123456789abcdef") == 64 ? lii_project_find_asset(r->project, location) : "";
+    const char *why;
     char path[2 * LII_PATH_SIZE], real[LII_PATH_SIZE];
     size_t len = strlen(r->folder);
 
@@ -37,7 +37,9 @@ static li_status include_file(void *user, const char *location, li_slice *text, 
         lii_project_note_file(r->project, real);
     free(r->included);
     text->ptr = r->included = lii_file_read(real, &text->len, &why);
-    return r->included ? LI_OK : lii_error(err, LI_E_IO, LI_DETAIL_NONE, NULL, "%s", why);
+    if (!r->included)
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, NULL, "%s", why);
+    return LI_OK;
 }
 
 /* The caller's parameters take precedence over samconfig. The caller frees the list, but not its strings. */
@@ -172,7 +174,10 @@ static void read_exports(project_reader *r)
             add_exports(exports, read);
             li_template_free(read);
         }
-        is_stable = r->exports ? cJSON_Compare(exports, r->exports, 1) : cJSON_GetArraySize(exports) == 0;
+        if (r->exports)
+            is_stable = cJSON_Compare(exports, r->exports, 1);
+        else
+            is_stable = cJSON_GetArraySize(exports) == 0;
         cJSON_Delete(r->exports);
         r->exports = exports;
     }
@@ -183,7 +188,8 @@ static void read_exports(project_reader *r)
 
 static void check_parameter(li_project *p, const char *pair, const char *file, int is_error)
 {
-    char name[256], declared[2000] = "";
+    char name[256];
+    char declared[2000] = "";
     const cJSON *each;
     size_t len = 0;
 

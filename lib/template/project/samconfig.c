@@ -38,9 +38,10 @@ static cJSON *read_yaml(const char *text, char *why, size_t size)
 static cJSON *read_document(config_reader *r)
 {
     const char *end = strrchr(r->path, '.');
-    int is_toml = end && strcmp(end, ".toml") == 0,
-        is_yaml = end && (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
-    char *text = is_toml || is_yaml ? lii_project_read_text(r->project, r->path) : NULL, why[400];
+    int is_toml = end && strcmp(end, ".toml") == 0;
+    int is_yaml = end && (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
+    char *text = is_toml || is_yaml ? lii_project_read_text(r->project, r->path) : NULL;
+    char why[400];
     cJSON *document = !text ? NULL : is_toml ? lii_toml_read(text, why, sizeof why) : read_yaml(text, why, sizeof why);
 
     if (!is_toml && !is_yaml)
@@ -64,7 +65,8 @@ static void resolve_path(const config_reader *r, const char *path, char out[LII_
 /* Add text without the quotes around it, and without the backslashes before spaces and quotes. */
 static void add_unquoted(lii_buf *out, const char *text, size_t len)
 {
-    size_t is_quoted = len >= 2 && strchr("\"'", text[0]) && text[len - 1] == text[0], i;
+    size_t is_quoted = len >= 2 && strchr("\"'", text[0]) && text[len - 1] == text[0];
+    size_t i;
 
     for (i = is_quoted; i < len - is_quoted; i++)
         if (text[i] != '\\' || i + 1 == len - is_quoted || !strchr(" \"'", text[i + 1]))
@@ -107,7 +109,8 @@ static size_t measure_value(const char *value)
 static void add_pairs(config_reader *r, const char *text, int is_item)
 {
     static const char key[] = "ParameterKey=", value[] = ",ParameterValue=";
-    const char *name, *mark = strchr(text, '=');
+    const char *name;
+    const char *mark = strchr(text, '=');
     int n_before = r->out->n_parameters;
     size_t len;
 
@@ -167,7 +170,8 @@ static void add_member(config_reader *r, const cJSON *member)
 /* A string of pairs, a file, a map, or a list of these. */
 static void add_overrides(config_reader *r, const cJSON *overrides, int depth)
 {
-    const char *text = cJSON_GetStringValue(overrides), *outer = r->path;
+    const char *text = cJSON_GetStringValue(overrides);
+    const char *outer = r->path;
     const cJSON *each;
     char path[LII_PATH_SIZE];
     cJSON *included;
@@ -236,7 +240,8 @@ void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *o
 {
     static const char *const names[] = { "samconfig.toml", "samconfig.yaml", "samconfig.yml", NULL };
     config_reader r = { .project = p, .out = out, .path = out->path };
-    int is_default = strcmp(environment, "default") == 0, i;
+    int is_default = strcmp(environment, "default") == 0;
+    int i;
     cJSON *config;
 
     out->parameters = cJSON_CreateArray();

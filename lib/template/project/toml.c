@@ -18,7 +18,8 @@ typedef struct reader {
 
 static void *fail(reader *r, const char *why)
 {
-    r->why = r->why ? r->why : why;
+    if (!r->why)
+        r->why = why;
     return NULL;
 }
 
@@ -124,10 +125,13 @@ static cJSON *enter(reader *r, cJSON *table)
 {
     cJSON *inner = cJSON_GetObjectItemCaseSensitive(table, r->text);
 
-    inner = !inner                                 ? cJSON_AddObjectToObject(table, r->text)
-            : cJSON_IsArray(inner) && inner->child ? inner->child->prev
-                                                   : inner;
-    return cJSON_IsObject(inner) ? inner : fail(r, "a key is used both for a value and for a table");
+    if (!inner)
+        inner = cJSON_AddObjectToObject(table, r->text);
+    else if (cJSON_IsArray(inner) && inner->child)
+        inner = inner->child->prev;
+    if (!cJSON_IsObject(inner))
+        return fail(r, "a key is used both for a value and for a table");
+    return inner;
 }
 
 /* Reads a key such as a.b.c. Returns the table a.b, and leaves c in r->text. */
@@ -153,7 +157,8 @@ static cJSON *read_key(reader *r, cJSON *table)
 
 static cJSON *read_scalar(reader *r)
 {
-    char *word = read_word(r, "+-_.:") ? r->text : NULL, *from, *to, *end;
+    char *word = read_word(r, "+-_.:") ? r->text : NULL;
+    char *from, *to, *end;
     double number;
 
     if (word && (strcmp(word, "true") == 0 || strcmp(word, "false") == 0))
@@ -167,13 +172,16 @@ static cJSON *read_scalar(reader *r)
     number = strtod(word, &end);
     if (*end == '\0')
         return cJSON_CreateNumber(number);
-    return strpbrk(word + 1, "-:") ? cJSON_CreateString(word) : fail(r, "expected a number; put text in quotes");
+    if (!strpbrk(word + 1, "-:"))
+        return fail(r, "expected a number; put text in quotes");
+    return cJSON_CreateString(word);
 }
 
 /* Read a value and add it to a table under the key in r->text, or to an array. */
 static void read_value(reader *r, cJSON *to, int depth)
 {
-    int is_array = take(r, "["), is_table = !is_array && take(r, "{");
+    int is_array = take(r, "[");
+    int is_table = !is_array && take(r, "{");
     char *key = cJSON_IsObject(to) ? strdup(r->text) : NULL;
     cJSON *value = depth > DEPTH_MAX                 ? fail(r, "values are nested too deeply")
                    : is_array                        ? cJSON_CreateArray()
@@ -211,8 +219,8 @@ static void read_value(reader *r, cJSON *to, int depth)
 static cJSON *read_header(reader *r, cJSON *root)
 {
     int is_array = take(r, "[");
-    cJSON *table = read_key(r, root),
-          *array = table && is_array ? cJSON_GetObjectItemCaseSensitive(table, r->text) : NULL;
+    cJSON *table = read_key(r, root);
+    cJSON *array = table && is_array ? cJSON_GetObjectItemCaseSensitive(table, r->text) : NULL;
 
     if (!table || !take(r, is_array ? "]]" : "]"))
         return fail(r, "the name of a table has no closing bracket");
@@ -226,7 +234,9 @@ static cJSON *read_header(reader *r, cJSON *root)
 cJSON *lii_toml_read(const char *text, char *why, size_t size)
 {
     reader r = { .at = text, .text = malloc(strlen(text) + 1) };
-    cJSON *root = cJSON_CreateObject(), *table = root, *inner;
+    cJSON *root = cJSON_CreateObject();
+    cJSON *table = root;
+    cJSON *inner;
     unsigned line = 1;
 
     if (!r.text || !root)
