@@ -4,6 +4,7 @@
 #   V=1                     shows each command
 #   BUILD=DIR               where everything made goes
 #   SAN=address,undefined   builds and checks with sanitizers, in a directory of its own inside BUILD
+#   ASSERTIONS=1            does the same with only the library's assertions, which SAN includes
 #   T=TOPIC                 `make check` runs the suite of tests/suites/*/test_TOPIC.c alone
 #
 # lib/parts.mk lists the sources of the libraries. The programs, packages, examples, tests and benchmarks each have a .mk file in their folder.
@@ -66,7 +67,7 @@ define newline
 endef
 VERSION := $(shell sed -n 's/^.define LI_VERSION_TEXT "\(.*\)"/\1/p' include/lambdainvoke/types.h)
 SOVERSION := 0
-O := $(BUILD)$(if $(SAN),/san-$(subst $(comma),-,$(SAN)))
+O := $(BUILD)$(if $(SAN),/san-$(subst $(comma),-,$(SAN)),$(if $(ASSERTIONS),/assertions))
 Q := $(if $(V),,@)
 say = $(if $(V),,@printf '  %-5s %s\n' '$(1)' '$(patsubst $(O)/%,%,$(2))')
 objects = $(patsubst %,$(O)/obj/%.o,$(basename $(1)))
@@ -90,7 +91,7 @@ lacks = $(strip $(foreach p,$(call asks,$(1)),$(if $(call have,$(p)),,$(p))))
 
 WARN := -Wall -Wextra -Wpedantic -Wconversion -Wshadow
 SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
-OUR_CPPFLAGS := -D_GNU_SOURCE -Iinclude -Ilib $(CJSON_CFLAGS)
+OUR_CPPFLAGS := -D_GNU_SOURCE -Iinclude -Ilib $(CJSON_CFLAGS)$(if $(SAN)$(ASSERTIONS), -DLII_ASSERTIONS=1)
 OUR_CFLAGS := -std=c11 $(WARN) -fPIC -fvisibility=hidden -pthread $(SANFLAGS)
 OUR_CXXFLAGS := -std=c++17 -Wall -Wextra -Wpedantic -Wshadow -fPIC -pthread $(SANFLAGS)
 OUR_LDFLAGS := -pthread $(SANFLAGS)

@@ -76,9 +76,12 @@ check-valgrind: $(TEST_PROG) ## the Check suites under valgrind
 
 # ---- what takes longer than a check may
 
-.PHONY: sim torture storm crash fuzz-smoke fuzz-run
+.PHONY: sim sim-run torture storm crash fuzz-smoke fuzz-run
 SEEDS ?= 1..1000
-sim: $(O)/tests/sim/sim $(O)/tests/sim/mappings ## whole lives of an engine on the virtual clock, checked at each step; SEEDS=1..1000
+sim: ## whole lives of an engine on the virtual clock, checked at each step and with assertions; SEEDS=1..1000
+	+@$(MAKE) --no-print-directory ASSERTIONS=1 sim-run
+
+sim-run: $(O)/tests/sim/sim $(O)/tests/sim/mappings
 	$(O)/tests/sim/sim $(SEEDS)
 	$(O)/tests/sim/mappings $(SEEDS)
 

@@ -1,7 +1,7 @@
 # What the library promises about itself: it never ends the process and never prints; the project
 # speaks of itself alone.
 so=$BUILD/liblambdainvoke.so
-if [ -f "$so" ] && [ -z "${SAN:-}" ]; then
+if [ -f "$so" ] && [ -z "${SAN:-}${ASSERTIONS:-}" ]; then
     # REL-41: no call that ends or prints. The executor signals its child processes, and its workers exit.
     objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/' | sed "s|^|$BUILD/obj/|; s|c\$|o|")
     bad=$(nm --undefined-only $objects | awk '{ print $2 }' | sort -u |
