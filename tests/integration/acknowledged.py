@@ -11,8 +11,9 @@ import subprocess
 import sys
 import tempfile
 
+from harness import wait_until
 from serve import serve, skip
-from shutdown_help import ARN, need, ok, package, until
+from shutdown_help import ARN, need, ok, package
 
 need("boto3")
 import boto3
@@ -82,17 +83,6 @@ ROUTES = {
 }
 
 
-@contextlib.contextmanager
-def killed(*options):
-    """A server that the block ends with SIGKILL."""
-    try:
-        with serve(*options, clock="real") as host:
-            yield host
-    except AssertionError as error:
-        if str(error) != "the host ended with -9":
-            raise
-
-
 def kill_after_success(host, request, acknowledged):
     """Four clients send, and the one that gets the 24th response kills the server at once."""
     def send(_):
@@ -109,7 +99,7 @@ def kill_after_success(host, request, acknowledged):
 def kill_9_loses_nothing_that_was_acknowledged(folder):
     for name, (request, n_each, count) in ROUTES.items():
         options, acknowledged = ("--data", os.path.join(folder, name)), []
-        with killed(*options) as host:
+        with serve(*options, clock="real") as host:
             add_triggers(host)
             add_bucket(host)
             for queue in ("q", "q.fifo"):
@@ -120,12 +110,12 @@ def kill_9_loses_nothing_that_was_acknowledged(folder):
 
 
 def kill_9_does_not_bring_back_removed_events(folder):
-    with killed("--data", folder) as host:
+    with serve("--data", folder, clock="real") as host:
         ok(post(host, "functions/echo/pause", None))
         ids = [host.invoke("echo", X_Amz_Invocation_Type="Event")[1]["x-amzn-requestid"] for _ in range(3)]
         ok(host.call("DELETE", "/_lambdainvoke/events/" + ids[0]))
         host.process.kill()
-    with killed("--data", folder) as host:
+    with serve("--data", folder, clock="real") as host:
         n_left = queued(host)
         ok(post(host, "functions/echo/purge", None))
         host.process.kill()
@@ -193,7 +183,7 @@ def local_queues_have_a_limit_in_bytes(_):
             assert post(host, f"queues/{queue}/messages", {"MessageBody": "x" * 1000, **more})[0] == 429
             assert len(host.messages(queue)) == 2
             ok(host.call("POST", "/2015-03-31/event-source-mappings", {"FunctionName": "echo", "EventSourceArn": ARN.format("sqs", queue)}))
-            until("the queue to be empty", lambda: not host.messages(queue))  # noqa: B023 - called at once
+            wait_until("the queue to be empty", lambda: not host.messages(queue))  # noqa: B023 - called at once
             sqs.send_message(QueueUrl=queue, MessageBody="x" * 1000, **more)
 
 
@@ -234,7 +224,7 @@ def a_full_disk_is_a_server_error(folder):
 
 def check_full_disk(host):
     for size in (200000, 2000, 1):       # use up the space that the database has reserved
-        until("the queue to refuse", lambda: post(host, "queues/q/messages", "x" * size)[0] != 200)  # noqa: B023 - called at once
+        wait_until("the queue to refuse", lambda: post(host, "queues/q/messages", "x" * size)[0] != 200)  # noqa: B023 - called at once
     big = "x" * 200000
     sqs = client(host, "sqs")
     assert error_of(sqs.send_message, QueueUrl="q", MessageBody=big) == (500, "InternalError")

@@ -3,9 +3,9 @@ import base64
 import json
 import os
 import tempfile
-import time
 
 from aws_server import Kinesis, Services, boto3
+from harness import wait_until
 from serve import BUILD, serve
 
 ACCOUNT = "000000000000"
@@ -16,17 +16,6 @@ def check(what, condition, detail=""):
     global checks
     checks += 1
     assert condition, f"{what}: {detail}"
-
-
-def wait_for(what, look, seconds=30):
-    """What look gives once it is true."""
-    end = time.monotonic() + seconds
-    while True:
-        found = look()
-        if found:
-            return found
-        assert time.monotonic() < end, f"{what} did not happen"
-        time.sleep(0.05)
 
 
 class Sink:
@@ -54,7 +43,7 @@ def queue(server, host, sink):
     made = connect(host).create_event_source_mapping(FunctionName="sink", EventSourceArn=f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders")
     text = '{ "a" : 1.0, "ä": "\\u00e4" }'
     sqs.send_message(QueueUrl=url, MessageBody=text, MessageAttributes={"n": {"DataType": "Number", "StringValue": "1"}})
-    got = wait_for("a message", sink.records)[0]
+    got = wait_until("a message", sink.records)[0]
     check("its text", got["body"] == text, got)
     check("its attributes", got["messageAttributes"]["n"] == {"stringValue": "1", "stringListValues": [], "binaryListValues": [],
                                                                "dataType": "Number"}, got)
@@ -63,7 +52,7 @@ def queue(server, host, sink):
         counts = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]
         return counts["ApproximateNumberOfMessages"] == counts["ApproximateNumberOfMessagesNotVisible"] == "0"
 
-    wait_for("its deletion", is_empty)
+    wait_until("its deletion", is_empty)
     check("state", connect(host).get_event_source_mapping(UUID=made["UUID"])["State"] == "Enabled")
     connect(host).delete_event_source_mapping(UUID=made["UUID"])
 
@@ -75,7 +64,7 @@ def fifo(server, host, sink):
     connect(host).create_event_source_mapping(FunctionName="sink", EventSourceArn=f"arn:aws:sqs:us-east-1:{ACCOUNT}:groups.fifo", BatchSize=3)
     for n in range(20):
         sqs.send_message(QueueUrl=url, MessageBody=f"{n % 2}-{n:02}", MessageGroupId=str(n % 2))
-    got = wait_for("twenty messages", lambda: [r["body"] for r in sink.records() if "groups" in r["eventSourceARN"]][19:]
+    got = wait_until("twenty messages", lambda: [r["body"] for r in sink.records() if "groups" in r["eventSourceARN"]][19:]
                    and [r["body"] for r in sink.records() if "groups" in r["eventSourceARN"]])
     for group in "01":
         own = [body for body in got if body[0] == group]
@@ -86,7 +75,7 @@ def stream(server, sink, folder):
     """ESM-104, 106, 274: a stream is split while it is read, and goes on behind its last record after a restart."""
     kinesis = server.client("kinesis")
     kinesis.create_stream(StreamName="clicks", ShardCount=1)
-    wait_for("the stream", lambda: kinesis.describe_stream_summary(StreamName="clicks")["StreamDescriptionSummary"]["StreamStatus"] == "ACTIVE")
+    wait_until("the stream", lambda: kinesis.describe_stream_summary(StreamName="clicks")["StreamDescriptionSummary"]["StreamStatus"] == "ACTIVE")
 
     def put(first, last):
         for n in range(first, last):
@@ -99,15 +88,15 @@ def stream(server, sink, folder):
     with serve("--data", folder, *server.options(), "--handlers", os.path.join(BUILD, "tests", "sink.so"), clock="real") as host:
         connect(host).create_event_source_mapping(FunctionName="sink", EventSourceArn=f"arn:aws:kinesis:us-east-1:{ACCOUNT}:stream/clicks",
                                                   StartingPosition="TRIM_HORIZON")
-        wait_for("ten records", lambda: len(seen()) == 10)
+        wait_until("ten records", lambda: len(seen()) == 10)
         shard = kinesis.list_shards(StreamName="clicks")["Shards"][0]["ShardId"]
         kinesis.split_shard(StreamName="clicks", ShardToSplit=shard, NewStartingHashKey=str(2**127))
-        wait_for("the split", lambda: kinesis.describe_stream_summary(StreamName="clicks")["StreamDescriptionSummary"]["StreamStatus"] == "ACTIVE")
+        wait_until("the split", lambda: kinesis.describe_stream_summary(StreamName="clicks")["StreamDescriptionSummary"]["StreamStatus"] == "ACTIVE")
         put(10, 20)
-        wait_for("those of the new shards", lambda: len(seen()) == 20)
+        wait_until("those of the new shards", lambda: len(seen()) == 20)
     put(20, 30)
     with serve("--data", folder, *server.options(), "--handlers", os.path.join(BUILD, "tests", "sink.so"), clock="real"):
-        got = wait_for("those that came meanwhile", lambda: seen()[29:] and seen())
+        got = wait_until("those that came meanwhile", lambda: seen()[29:] and seen())
     check("each once", sorted(data for _, data in got) == [f"{n:03}" for n in range(30)], got)
     for key in "01234":
         own = [data for k, data in got if k == key]
@@ -124,7 +113,7 @@ def table(server, host, sink):
                                               FilterCriteria={"Filters": [{"Pattern": '{"dynamodb":{"NewImage":{"n":{"N":["1"]}}}}'}]})
     for n in "012":
         dynamodb.put_item(TableName="people", Item={"id": {"S": n}, "n": {"N": n}})
-    got = wait_for("a change", lambda: [r for r in sink.records() if "dynamodb" in r])
+    got = wait_until("a change", lambda: [r for r in sink.records() if "dynamodb" in r])
     check("the one that its filter lets pass", [r["dynamodb"]["Keys"] for r in got] == [{"id": {"S": "1"}}], got)
     check("whole seconds", repr(got[0]["dynamodb"]["ApproximateCreationDateTime"]).endswith(".0"), got)
 
@@ -145,7 +134,7 @@ def destinations(server, host):
         client.put_function_event_invoke_config(FunctionName=name, MaximumRetryAttempts=0, DestinationConfig=config)
 
     def message(name):
-        found = wait_for(f"a message in {name}", lambda: sqs.receive_message(
+        found = wait_until(f"a message in {name}", lambda: sqs.receive_message(
             QueueUrl=urls[name], MessageAttributeNames=["All"]).get("Messages"))
         return found[0]
 
@@ -161,7 +150,7 @@ def destinations(server, host):
     check("a topic", json.loads(message("told")["Body"])["requestContext"]["condition"] == "RetriesExhausted")
     configure("fail", OnFailure={"Destination": "arn:aws:s3:::failures"})
     host.invoke("fail", '{"c":3}', X_Amz_Invocation_Type="Event")
-    key = wait_for("an object", lambda: s3.list_objects_v2(Bucket="failures").get("Contents"))[0]["Key"]
+    key = wait_until("an object", lambda: s3.list_objects_v2(Bucket="failures").get("Contents"))[0]["Key"]
     check("its key", key.startswith("aws/lambda/async/fail/20"), key)
     check("its record", json.loads(s3.get_object(Bucket="failures", Key=key)["Body"].read())["requestPayload"] == {"c": 3})
     configure("fail", OnFailure={"Destination": f"arn:aws:events:us-east-1:{ACCOUNT}:event-bus/default"})
@@ -180,7 +169,7 @@ def failed_batches(server, streams, host):
         FunctionName="fail", EventSourceArn=f"arn:aws:kinesis:us-east-1:{ACCOUNT}:stream/bad", StartingPosition="TRIM_HORIZON",
         MaximumRetryAttempts=0, DestinationConfig={"OnFailure": {"Destination": "arn:aws:s3:::batches"}})
     kinesis.put_record(StreamName="bad", PartitionKey="k", Data=b"x")
-    key = wait_for("an object", lambda: s3.list_objects_v2(Bucket="batches").get("Contents"))[0]["Key"]
+    key = wait_until("an object", lambda: s3.list_objects_v2(Bucket="batches").get("Contents"))[0]["Key"]
     check("its key", key.startswith(f"aws/lambda/{made['UUID']}/shardId-000000000000/20"), key)
     record = json.loads(s3.get_object(Bucket="batches", Key=key)["Body"].read())
     check("its batch", record["KinesisBatchInfo"]["batchSize"] == 1, record)
@@ -193,13 +182,13 @@ def certificate(streams, sink):
         connect(host).create_event_source_mapping(FunctionName="echo", EventSourceArn=f"arn:aws:kinesis:us-east-1:{ACCOUNT}:stream/clicks",
                                                   StartingPosition="TRIM_HORIZON")
         before = len(sink.records())
-        wait_for("a refusal", lambda: b"EVENT_SOURCE_AUTHN_ERROR" in host.call("GET", "/_lambdainvoke/journal?since=0")[2])
+        wait_until("a refusal", lambda: b"EVENT_SOURCE_AUTHN_ERROR" in host.call("GET", "/_lambdainvoke/journal?since=0")[2])
         check("nothing was read", len(sink.records()) == before)
-        wait_for("the cause in the log", lambda: "ListShards failed: TLS error: SSL certificate problem" in host.read_log())
+        wait_until("the cause in the log", lambda: "ListShards failed: TLS error: SSL certificate problem" in host.read_log())
     with serve("--endpoint", f"sqs=https://127.0.0.1:{streams.tls_port}", clock="real") as host:
         client = connect(host)
         uuid = client.create_event_source_mapping(FunctionName="echo", EventSourceArn=f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders")["UUID"]
-        wait_for("the cause in LastProcessingResult",
+        wait_until("the cause in LastProcessingResult",
                  lambda: "GetQueueAttributes failed: TLS error" in client.get_event_source_mapping(UUID=uuid).get("LastProcessingResult", ""))
 
 
@@ -225,7 +214,7 @@ def same_trace(server, streams, folder):
             if options:
                 url = sqs.create_queue(QueueName="same")["QueueUrl"]
                 kinesis.create_stream(StreamName="same", ShardCount=1)
-                wait_for("the stream", lambda: kinesis.describe_stream_summary(StreamName="same")["StreamDescriptionSummary"]["StreamStatus"] == "ACTIVE")
+                wait_until("the stream", lambda: kinesis.describe_stream_summary(StreamName="same")["StreamDescriptionSummary"]["StreamStatus"] == "ACTIVE")
             else:
                 host.call("PUT", "/_lambdainvoke/queues/same", {"VisibilityTimeout": 30})
                 host.call("PUT", "/_lambdainvoke/streams/same", {})
@@ -243,7 +232,7 @@ def same_trace(server, streams, folder):
                     check("sent", status == 200, body)
                     status, _, body = host.call("POST", "/_lambdainvoke/streams/same/records", {"PartitionKey": "k", "Data": data})
                     check("put", status == 200, body)
-            wait_for("all six", lambda sink=sink: len(sink.records()) == 6)
+            wait_until("all six", lambda sink=sink: len(sink.records()) == 6)
         traces.append(sorted(anonymous(record) for record in sink.records()))
     for local, real in zip(*traces, strict=True):
         check("the same", local == real, f"\n{local}\n{real}")

@@ -2,8 +2,10 @@
 import glob
 import json
 import os
+import re
 
-from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, send_to, wait_for, wait_for_result
+from harness import wait_until
+from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, send_to, wait_for_result
 from mock_aws_services import Stream
 
 import botocore.session
@@ -19,12 +21,12 @@ def deliver(host, destination=QUEUE):
     """Returns the host name and the key of the request that delivered a record."""
     before = len(aws.services.delivered)
     send_to(host, destination)
-    wait_for(f"a record at {destination}", lambda: len(aws.services.delivered) > before)
+    wait_until(f"a record at {destination}", lambda: len(aws.services.delivered) > before)
     return [(name, key) for name, operation, key in aws.calls if operation in ("SendMessage", "Publish", "PutEvents", "PutObject")][-1]
 
 
 def wait_for_log(host, text):
-    wait_for(f"{text!r} in the log", lambda: text in host.read_log())
+    host.process.wait_for_log(re.escape(text))
 
 
 def process_printing(members):
@@ -84,7 +86,7 @@ def check_slow_provider():
     aws.provider_may_respond.clear()
     aws.provider_calls.clear()
     with aws.server("--aws", AWS_WEB_IDENTITY_TOKEN_FILE=aws.write("token", "web-identity-token-1"), AWS_ROLE_ARN=ROLE + "pod") as host:
-        wait_for("a call of STS", lambda: aws.provider_calls)
+        wait_until("a call of STS", lambda: aws.provider_calls)
         create_mapping(host, QUEUE)
         assert host.invoke("echo")[0] == 200
     with aws.server("--aws", AWS_CONFIG_FILE=aws.write("config", "[default]\ncredential_process = sleep 1000\n")) as host:
@@ -103,12 +105,12 @@ def check_endpoints():
         host.call("PUT", "/2019-09-25/functions/fail/event-invoke-config",
                   {"MaximumRetryAttempts": 0, "DestinationConfig": {"OnFailure": {"Destination": "arn:aws:s3:::failures"}}})
         host.invoke("fail", "{}", X_Amz_Invocation_Type="Event")
-        wait_for("an object", lambda: aws.services.delivered[-1].startswith("/failures/"))
+        wait_until("an object", lambda: aws.services.delivered[-1].startswith("/failures/"))
         table = f"arn:aws-cn:dynamodb:cn-north-1:{ACCOUNT}:table/people/stream/2026-01-01T00:00:00.000"
         aws.services.streams[table] = Stream()
         aws.services.streams[table].put(0, "from China")
         create_mapping(host, table, StartingPosition="TRIM_HORIZON")
-        wait_for("a change", lambda: "from China" in aws.ledger())
+        wait_until("a change", lambda: "from China" in aws.ledger())
         assert "streams.dynamodb.cn-north-1.amazonaws.com.cn:443" in aws.tunnels
         children = [pid for name in glob.glob(f"/proc/{host.process.pid}/task/*/children") for pid in open(name, encoding="ascii").read().split()]
         environments = [open(f"/proc/{pid}/environ", encoding="utf-8").read() for pid in children]
@@ -117,7 +119,7 @@ def check_endpoints():
         create_mapping(host, "arn:aws:sqs:us-east-1:000000000000:local")
         wait_for_log(host, "so its mapping reads a new, empty local queue")
         send_to(host, "arn:aws:sqs:us-east-1:000000000000:results")
-        wait_for("a local record", lambda: host.messages("results"))
+        wait_until("a local record", lambda: host.messages("results"))
 
 
 def check_bad_input():
@@ -133,7 +135,7 @@ def check_bad_input():
         uuid = create_mapping(host, QUEUE)
         wait_for_result(host, uuid, "need the IAM action sqs:DeleteMessage)")
         aws.allowed.add("sqs:DeleteMessage")
-        wait_for("the deletion", lambda: not aws.services.in_flight)
+        wait_until("the deletion", lambda: not aws.services.in_flight)
         key.expires = 0
         wait_for_result(host, uuid, "the access key has expired")
     key = aws.issue("environment")
@@ -166,7 +168,7 @@ def check_without_aws():
         send_to(host, QUEUE)
         wait_for_log(host, "the access key has expired")
         aws.write("keys", aws.issue("renewed").profile("renewed"))
-        wait_for("the record", lambda: len(aws.services.delivered) > before)
+        wait_until("the record", lambda: len(aws.services.delivered) > before)
         assert "No endpoint is configured" in create_mapping(host, f"arn:aws:kinesis:eu-west-1:{ACCOUNT}:stream/clicks", 400, StartingPosition="LATEST")
     assert not aws.provider_calls and not aws.tunnels
 

@@ -5,7 +5,8 @@ import json
 import os
 import time
 
-from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, send_to, wait_for
+from harness import wait_until
+from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, send_to
 from mock_aws_services import Stream
 
 RECORDS = int(os.environ.get("RECORDS", "3000"))
@@ -72,8 +73,8 @@ with aws.server("--aws", "--log-level", "info", "--set", "delivery.attempts=20",
     for i in range(ROUNDS):
         produce(server, i)
         time.sleep(0.5)
-    wait_for(lambda: f"{RECORDS} records; there are {ledger.count()}", lambda: ledger.count() == RECORDS, 300)
-    wait_for("all results at the destination", lambda: len(services.delivered) >= ROUNDS)
+    wait_until(lambda: f"{RECORDS} records; there are {ledger.count()}", lambda: ledger.count() == RECORDS, timeout_s=300)
+    wait_until("all results at the destination", lambda: len(services.delivered) >= ROUNDS)
     n_keys = len({key.id for _, _, key in aws.calls})
 assert ledger.n_disordered == 0 and n_keys >= 2, (ledger.n_disordered, n_keys)
 print(f"{RECORDS} records in {time.monotonic() - begin:.0f} s, lost 0, delivered twice {ledger.n_twice}; {n_keys} keys, "

@@ -1,13 +1,11 @@
 """A server that speaks as SQS, SNS, S3, EventBridge, Kinesis and DynamoDB do, on a free port of 127.0.0.1, ended by its own pid."""
 import os
 import shutil
-import socket
-import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 
+from harness import ServerProcess, reserve_port
 from serve import skip
 
 try:
@@ -31,42 +29,28 @@ Server.prototype.listen = function (to, ...rest) {
 """
 
 
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
-
-
-class Server:
-    """A process that can end and begin again with what it had."""
+class Emulator:
+    """An emulator that keeps its port and its folder over a restart. A subclass defines start()."""
     services = ()
     ready = "/"
 
     def __init__(self):
         self.folder = tempfile.mkdtemp()
-        self.port = free_port()
+        self.port = reserve_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self.process = None
         self.start()
 
     def run(self, command, more):
-        with open(os.path.join(self.folder, "log"), "ab") as log:
-            self.process = subprocess.Popen(command, env={**os.environ, **more}, cwd=self.folder, stdout=log, stderr=log)
-        for _ in range(1200):
-            try:
-                urllib.request.urlopen(self.url + self.ready, timeout=5).close()
-                return
-            except OSError:
-                assert self.process.poll() is None, f"{command[0]} ended"
-                time.sleep(0.05)
-        raise AssertionError(f"{command[0]} does not answer")
+        self.process = ServerProcess(command, name=type(self).__name__, env={**os.environ, **more}, cwd=self.folder)
+        self.process.wait_until_ready(self.is_ready)
+
+    def is_ready(self):
+        with urllib.request.urlopen(self.url + self.ready, timeout=5):
+            return True
 
     def stop(self):
-        self.process.terminate()
-        try:
-            self.process.wait(30)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
+        self.process.stop()
 
     def end(self):
         self.stop()
@@ -81,7 +65,7 @@ class Server:
         return [word for service in self.services for word in ("--endpoint", f"{service}={self.url}")]
 
 
-class Services(Server):
+class Services(Emulator):
     """All but Kinesis, whose shards never end there."""
     services = ("sqs", "sns", "s3", "events", "dynamodb")
     ready = "/_ministack/ready"
@@ -98,9 +82,13 @@ class Services(Server):
             "S3_DATA_DIR": os.path.join(self.folder, "s3"), "PERSIST_STATE": "1", "STATE_DIR": state})
 
 
-class Kinesis(Server):
+class Kinesis(Emulator):
     services = ("kinesis",)
     ready = "/healthcheck"
+
+    def __init__(self):
+        self.tls_port = reserve_port()
+        super().__init__()
 
     def start(self):
         if not os.path.exists(KINESIS):
@@ -109,7 +97,6 @@ class Kinesis(Server):
         with open(preload, "w", encoding="utf-8") as file:
             file.write(LOOPBACK)
         quick = {f"{name}_DURATION": "20ms" for name in ("CREATE_STREAM", "DELETE_STREAM", "SPLIT_SHARD", "MERGE_SHARDS")}
-        self.tls_port = free_port()
         self.run(["node", "-r", preload, os.path.join(KINESIS, "main.js")], {
             "KINESIS_MOCK_PLAIN_PORT": str(self.port), "KINESIS_MOCK_TLS_PORT": str(self.tls_port),
             "KINESIS_MOCK_CERT_PATH": os.path.join(KINESIS, "server.json"), "SHOULD_PERSIST_DATA": "true",

@@ -8,8 +8,9 @@ import threading
 import urllib.parse
 
 from executions import CALLBACKS, EXECUTIONS, MB, WRONG, Execution, create, refused, zipped
+from harness import reserve_port, wait_until
 from serve import serve
-from turns import Turns, free_port
+from turns import Turns
 
 
 def step(id, action="START", **more):
@@ -74,8 +75,7 @@ def an_early_answer(one):
     """The callback's answer overtakes that of the checkpoint which made it."""
     late = http.client.HTTPConnection("127.0.0.1", one.host.port, timeout=30)
     late.request("POST", one.path + "/checkpoint", json.dumps({"CheckpointToken": one.token, "Updates": [{"Id": "early", "Type": "CALLBACK", "Action": "START"}]}))
-    while (last := one.history()[-1])["EventType"] != "CallbackStarted" or last["Id"] != "early":
-        pass
+    last, = wait_until("the callback to start", lambda: [e for e in one.history() if e["EventType"] == "CallbackStarted" and e["Id"] == "early"], interval_s=0)
     id = urllib.parse.quote(last["CallbackStartedDetails"]["CallbackId"], safe="")
     status, _, body = one.host.call("POST", f"{CALLBACKS}{id}/succeed", "soon")
     assert status == 200, body
@@ -225,7 +225,7 @@ def a_function_that_exits_in_each_of_its_steps():
             assert kinds.count("StepSucceeded") == 4, kinds
 
 
-port = free_port()
+port = reserve_port()
 with serve("--attach", f"f={port}", clock="real") as host:
     turns = Turns(port)
     host.call("DELETE", "/2015-03-31/functions/f")       # it was made for the runtime, and is not durable

@@ -13,8 +13,9 @@ import urllib.parse
 import uuid
 
 from executions import CALLBACKS, WRONG, Execution, create, refused, zipped
+from harness import reserve_port
 from serve import BUILD, serve, skip
-from turns import Turns, free_port
+from turns import Turns
 
 LARGE = "x" * 300000
 OLD = pathlib.Path(__file__).resolve().parent.parent / "compat/0.1/data/written.tar.gz"
@@ -50,7 +51,7 @@ def fill(folder):
 
 
 def a_full_disk(folder):
-    port = free_port()
+    port = reserve_port()
     with lives_in(folder, port) as (host, turns):
         begin(host)
         one = Execution(host, turns, "one")
@@ -82,7 +83,7 @@ def a_full_disk(folder):
 
 def a_damaged_row(folder):
     """Of the step that was answered last: without it, the step would run again."""
-    port = free_port()
+    port = reserve_port()
     with lives_in(folder, port) as (host, turns):
         begin(host)
         whole = Execution(host, turns, "whole")
@@ -108,7 +109,7 @@ def a_damaged_row(folder):
 
 
 def a_file_of_release_0_1(folder):
-    port = free_port()
+    port = reserve_port()
     with tarfile.open(OLD) as archive:
         archive.extractall(folder, filter="data")
     for life in "stopped", "killed":

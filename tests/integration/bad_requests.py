@@ -7,10 +7,10 @@ import os
 import socket
 import tempfile
 import threading
-import time
 import warnings
 import zipfile
 
+from harness import wait_until
 from serve import has_strict_microhttpd, serve
 
 SAYS = os.environ["SAYS"]
@@ -44,9 +44,7 @@ class Watched:
     def check(self, what, is_right, detail):
         assert is_right, f"{what}: {detail}"
         assert self.host.invoke("echo", "7")[2] == b"7", f"{what}: the next request"
-        end = time.monotonic() + 20
-        while self.running():
-            assert time.monotonic() < end, f"{what}: something still runs"
+        wait_until(f"{what}: all invocations to end", lambda: not self.running())
         assert self.list_files() == self.files, f"{what}: left {self.list_files()}"
         assert os.environ.get("SAN") or self.memory_mb() < MEMORY_MB, f"{what}: {self.memory_mb()} MB"
         self.n += 1
@@ -248,13 +246,7 @@ def limits():
         except ConnectionResetError:
             pass
         there.pop().close()
-        end = time.monotonic() + 20
-        while True:
-            try:
-                assert host.invoke("echo", "7")[2] == b"7"
-                break
-            except OSError:
-                assert time.monotonic() < end, "the place of one who left is free again"
+        assert wait_until("the closed connection to free its slot", lambda: host.invoke("echo", "7"), ignore=OSError)[2] == b"7"
         assert "rejected a request with status 429: 127.0.0.1" in host.read_log()
 
 

@@ -9,7 +9,8 @@ import struct
 import threading
 import urllib.parse
 
-from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, wait_for, wait_for_result
+from harness import wait_until
+from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, wait_for_result
 from serve import BUILD
 
 enter_namespace()
@@ -71,7 +72,7 @@ class Broker:
 
     def wait_for_login(self, password):
         login = f"\0me\0{password}".encode()       # libmongoc sends it in base64
-        wait_for(f"a login with {password}", lambda: login in self.received or base64.b64encode(login) in self.received)
+        wait_until(f"a login with {password}", lambda: login in self.received or base64.b64encode(login) in self.received)
 
 
 def check(protocol, endpoint, mapping):

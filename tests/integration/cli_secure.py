@@ -3,9 +3,9 @@ import json
 import os
 import socket
 import tempfile
-import time
 
 from certificates import make, run
+from harness import wait_until
 from serve import BUILD, serve
 
 CLI = os.path.join(BUILD, "lambdainvoke")
@@ -60,9 +60,7 @@ def check_trigger(cli):
 
 def check_durable(cli):
     arn = cli("invoke", "order", "--qualifier", "$LATEST", "--type", "Event")
-    deadline = time.monotonic() + 30
-    while "cool-off" not in cli("durable", "show", arn):
-        assert time.monotonic() < deadline
+    wait_until("the execution to reach its wait", lambda: "cool-off" in cli("durable", "show", arn))
     assert arn in cli("durable", "list", "order:$LATEST")
     assert cli("durable", "replay", "-", "order", data=cli("durable", "export", arn).encode()) == ""
     assert cli("durable", "pause", arn) == cli("durable", "resume", arn) == cli("durable", "stop", arn, "--error", "why") == ""

@@ -7,6 +7,7 @@ import socket
 import tempfile
 import threading
 
+from harness import TIMEOUT_S, wait_until
 from serve import has_strict_microhttpd, serve
 
 CALL = b"POST /2015-03-31/functions/echo/invocations HTTP/1.1\r\n"
@@ -178,18 +179,16 @@ def end(how, *more):
         threads.append(threading.Thread(target=go_on, args=(host, told)))
         for thread in threads:
             thread.start()
-        while not answers and b'function_concurrent_executions{function="sleep"} 2\n' not in metrics():
-            pass
+        wait_until("both calls to run", lambda: answers or b'function_concurrent_executions{function="sleep"} 2\n' in metrics())
         check("an event", host.invoke("sleep", '{"ms":2500}', X_Amz_Invocation_Type="Event")[0] == 202)
-        while b'function_async_event_attempts_total{function="sleep"} 1\n' not in metrics():
-            pass
+        wait_until("the event to run", lambda: b'function_async_event_attempts_total{function="sleep"} 1\n' in metrics())
         host.process.send_signal(how)
         for thread in threads:
             thread.join(30)
         check("what runs is answered", answers == [200, 200], answers)
         # 200: the call was there before the signal
         check("who goes on is told", isinstance(told[0], bytes) and told[0][9:12] in (b"503", b"200") and b"Connection: close" in told[0], told)
-        check("the end", host.process.wait(20) == 0)
+        check("the end", host.process.wait(TIMEOUT_S) == 0)
         check("an event that runs may end", "server stopped; 0 invocations were interrupted" in host.read_log(), host.read_log())
         try:
             connect(host).close()

@@ -14,6 +14,7 @@ import urllib.parse
 
 from certificates import make, make_expired
 from database import database
+from harness import TIMEOUT_S, wait_until
 from serve import BUILD, serve, skip
 
 PROGRAM = os.path.join(BUILD, "lambdainvoked")
@@ -22,16 +23,6 @@ PROGRAM = os.path.join(BUILD, "lambdainvoked")
 def check(what, is_so, seen=""):
     if not is_so:
         raise AssertionError(f"{what}: {seen}")
-
-
-def until(what, ask, seconds=30):
-    end = time.monotonic() + seconds
-    while True:
-        seen = ask()
-        if seen:
-            return seen
-        check(what, time.monotonic() < end, seen)
-        time.sleep(0.05)
 
 
 def host(server, more="", **options):
@@ -146,7 +137,7 @@ def sizes(server):
         for name in ("a'b", 'a"b', "a%00b", "x" * 2000):
             status, _, text = accept(one, name=urllib.parse.quote(name, safe="%"))
             check("no such name: " + name[:20], 400 <= status < 500, (status, text))
-        until("both ran", lambda: metric(one, "events_succeeded_total") == 2)
+        wait_until("both ran", lambda: metric(one, "events_succeeded_total") == 2)
 
 
 def one_name(server):
@@ -184,15 +175,15 @@ def wrong_days(server):
         accepted += put("with a statement_timeout of 1 ms", [202, 500, 503])
         server.ask("SET statement_timeout = 0; ALTER ROLE test RESET statement_timeout", may_fail=True)
         server.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'lambdainvoke'", may_fail=True)
-        accepted += until("it accepts again", lambda: put("after it", [202, 500]))
-        until("all have run", lambda: metric(one, "events_succeeded_total") >= accepted)
-        check("none is left", until("none is left", lambda: server.ask("SELECT count(*) FROM days.event") == "0"))
+        accepted += wait_until("it accepts again", lambda: put("after it", [202, 500]))
+        wait_until("all have run", lambda: metric(one, "events_succeeded_total") >= accepted)
+        wait_until("none is left", lambda: server.ask("SELECT count(*) FROM days.event") == "0")
         # a row that somebody changed
         one.call("POST", "/_lambdainvoke/functions/echo/pause")
         check("paused", accept(one)[0] == 202)
         server.ask("UPDATE days.event SET payload = 'x'")
         one.call("POST", "/_lambdainvoke/functions/echo/resume")
-        until("it is set aside", lambda: server.ask("SELECT count(*) FROM days.aside") == "1")
+        wait_until("it is set aside", lambda: server.ask("SELECT count(*) FROM days.aside") == "1")
         check("and counted", metric(one, "events_dropped_total") == 1)
 
 
@@ -206,23 +197,22 @@ def told(server):
                 status, _, text = one.call("GET", "/_lambdainvoke/cluster")
                 check("the cluster", status == 200, text)
                 return {h["Name"]: h for h in json.loads(text)["Hosts"]}
-            until("who runs it", lambda: [h["State"] for h in hosts().values() if h["Running"] == {"sleep": 1}] == ["alive"])
+            wait_until("who runs it", lambda: [h["State"] for h in hosts().values() if h["Running"] == {"sleep": 1}] == ["alive"])
             two.process.send_signal(signal.SIGTERM)
-            until("who leaves", lambda: hosts()["two"]["State"] in ("leaving", "gone"))
-            two.process.wait(30)
-        until("who is gone", lambda: hosts()["two"]["State"] == "gone")
+            wait_until("who leaves", lambda: hosts()["two"]["State"] in ("leaving", "gone"))
+            two.process.wait(TIMEOUT_S)
+        wait_until("who is gone", lambda: hosts()["two"]["State"] == "gone")
         check("commits", metric(one, "database_commits_total") > 0)
 
 
 def take_over(server):
     """What a host had accepted, others run when it is killed, also functions that they were never asked for."""
     with host(server, "&schema=over") as living:
-        with contextlib.suppress(AssertionError), host(server, "&schema=over") as victim:
+        with host(server, "&schema=over") as victim:
             check("it waits", accept(victim, "sleep", '{"ms":3000}')[0] == 202)
-            until("it runs there", lambda: server.ask("SELECT count(*) FROM over.event WHERE lease <> 0") == "1")
-            victim.process.send_signal(signal.SIGKILL)
-            victim.process.wait()
-        until("another has it", lambda: metric(living, "async_event_attempts_total") == 1)
+            wait_until("it runs there", lambda: server.ask("SELECT count(*) FROM over.event WHERE lease <> 0") == "1")
+            victim.process.kill()
+        wait_until("another has it", lambda: metric(living, "async_event_attempts_total") == 1)
 
 
 def common(server):
@@ -230,11 +220,11 @@ def common(server):
     config = "/2019-09-25/functions/echo/event-invoke-config"
     with host(server, "&schema=common") as one, host(server, "&schema=common") as two:
         check("it runs", accept(two)[0] == 202)
-        until("it ran", lambda: metric(one, "events_succeeded_total") + metric(two, "events_succeeded_total") == 1)
+        wait_until("it ran", lambda: metric(one, "events_succeeded_total") + metric(two, "events_succeeded_total") == 1)
         names = ["async_events_received_total", "events_succeeded_total", "database_commits_total"]
         before = [metric(two, name) for name in names]
         check("set on one", one.call("PUT", config, {"MaximumRetryAttempts": 0})[0] == 200)
-        until("known to the other", lambda: b'"MaximumRetryAttempts":0' in two.call("GET", config)[2])
+        wait_until("known to the other", lambda: b'"MaximumRetryAttempts":0' in two.call("GET", config)[2])
         after = [metric(two, name) for name in names]
         check("its counters go on", before[0] == 1 and all(map(int.__le__, before, after)), (before, after))
 
@@ -244,9 +234,9 @@ def operated(server):
     with contextlib.ExitStack() as living:
         one, two, three = [living.enter_context(host(server, "&schema=operated")) for _ in range(3)]
         event = server.ask("SELECT operated.submit('echo', '{}', '1 hour')")
-        until("another lists it", lambda: event in two.call("GET", "/_lambdainvoke/events")[2].decode())
-        until("a third cancels it", lambda: three.call("DELETE", f"/_lambdainvoke/events/{event}")[0] // 100 == 2)
-        until("it is gone", lambda: server.ask("SELECT count(*) FROM operated.event") == "0")
+        wait_until("another lists it", lambda: event in two.call("GET", "/_lambdainvoke/events")[2].decode())
+        wait_until("a third cancels it", lambda: three.call("DELETE", f"/_lambdainvoke/events/{event}")[0] // 100 == 2)
+        wait_until("it is gone", lambda: server.ask("SELECT count(*) FROM operated.event") == "0")
 
         def runs(*hosts):
             return sum(metric(h, "async_event_attempts_total") for h in hosts)
@@ -258,17 +248,16 @@ def operated(server):
                 "Options": {"expression": time.strftime("at(%Y-%m-%dT%H:%M:%S)", time.gmtime(when))}})
             check("a schedule", status in (200, 201), text)
         for h in (two, three):
-            until("the others have them", lambda h=h: b'"second"' in h.call("GET", "/_lambdainvoke/triggers")[2])
+            wait_until("the others have them", lambda h=h: b'"second"' in h.call("GET", "/_lambdainvoke/triggers")[2])
         check("in time", time.time() < at, "the machine is too slow for this test")
-        until("the first fires", lambda: runs(one, two, three) > 0)
-        until("its time is over", lambda: time.time() > at + 1)
+        wait_until("the first fires", lambda: runs(one, two, three) > 0)
+        wait_until("its time is over", lambda: time.time() > at + 1)
         check("once", runs(one, two, three) == 1, runs(one, two, three))
         before = runs(two, three)
         one.process.kill()
         one.process.wait()
-        one.process.returncode = 0
-        until("the second fires without who made it", lambda: runs(two, three) > before)
-        until("its time is over", lambda: time.time() > at + 7)
+        wait_until("the second fires without who made it", lambda: runs(two, three) > before)
+        wait_until("its time is over", lambda: time.time() > at + 7)
         check("once, too", runs(two, three) == before + 1, runs(two, three))
 
 
@@ -278,17 +267,17 @@ def mixed(server):
 
     def waits(one, known):
         server.ask("SELECT mixed.submit('sink', '{}')")
-        until("it is said", lambda: "sink: this process has no handler for the function;" in one.read_log())
+        wait_until("it is said", lambda: "sink: this process has no handler for the function;" in one.read_log())
         check("it waits" + known, server.ask("SELECT count(*) FROM mixed.event") == "1")
 
     with host(server, "&schema=mixed") as one:
         waits(one, "")
         with serve("--queue", server.uri("?ttl=1000&schema=mixed"), *module, clock="real") as two:
-            until("it runs there", lambda: metric(two, "events_succeeded_total") == 1)
+            wait_until("it runs there", lambda: metric(two, "events_succeeded_total") == 1)
     with host(server, "&schema=mixed") as one:           # which has read of it in the settings
         waits(one, ", known from the settings")
         with serve("--queue", server.uri("?ttl=1000&schema=mixed"), *module, clock="real") as two:
-            until("it runs there", lambda: metric(two, "events_succeeded_total") == 1)
+            wait_until("it runs there", lambda: metric(two, "events_succeeded_total") == 1)
         check("none was dropped", metric(one, "events_dropped_total") == 0)
 
 
@@ -296,7 +285,7 @@ def safety(server):
     """What may lose events is said at the start; who keeps the tables from being cleaned is named."""
     server.ask("ALTER SYSTEM SET fsync = off")
     server.ask("SELECT pg_reload_conf()")
-    until("it is set", lambda: server.ask("SHOW fsync") == "off")
+    wait_until("it is set", lambda: server.ask("SHOW fsync") == "off")
     with host(server, "&schema=safety") as one:
         for text in ("fsync=off", "no synchronous standby"):
             check(text, text in one.read_log(), one.read_log())
@@ -305,7 +294,7 @@ def safety(server):
                               stderr=subprocess.DEVNULL) as report:
             def oldest():
                 return json.loads(one.call("GET", "/_lambdainvoke/cluster")[2])["OldestSnapshot"] or {}
-            until("who holds it", lambda: oldest().get("Application") == "report")
+            wait_until("who holds it", lambda: oldest().get("Application") == "report")
             server.ask(f"SELECT pg_terminate_backend({oldest()['Pid']})")
             report.wait()
     server.ask("ALTER ROLE test SET synchronous_commit = off")
@@ -318,21 +307,21 @@ def interrupted(server):
     """A session is ended by an administrator while it waits for the standby: its commit may be there, and is there once."""
     with host(server, "&schema=cut_off") as one:
         check("before", accept(one)[0] == 202)
-        until("it ran", lambda: metric(one, "events_succeeded_total") == 1)
-        until("its end is written, or that would wait in place of the next", lambda: server.ask("SELECT count(*) FROM cut_off.event") == "0")
+        wait_until("it ran", lambda: metric(one, "events_succeeded_total") == 1)
+        wait_until("its end is written, or that would wait in place of the next", lambda: server.ask("SELECT count(*) FROM cut_off.event") == "0")
         server.ask("ALTER SYSTEM SET synchronous_standby_names = 'nobody'")
         server.ask("SELECT pg_reload_conf()")
         seen = []
         client = threading.Thread(target=lambda: seen.append(accept(one)))
         client.start()
-        until("it waits for the standby", lambda: server.ask(
+        wait_until("it waits for the standby", lambda: server.ask(
             "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%event (lane%'") != "0")
         server.ask("ALTER SYSTEM RESET synchronous_standby_names")
         server.ask("SELECT pg_reload_conf()")
         client.join()
         check("accepted", seen[0][0] == 202, seen)
-        until("once", lambda: metric(one, "events_succeeded_total") == 2)
-        until("none is left", lambda: server.ask("SELECT count(*) FROM cut_off.event") == "0")
+        wait_until("once", lambda: metric(one, "events_succeeded_total") == 2)
+        wait_until("none is left", lambda: server.ask("SELECT count(*) FROM cut_off.event") == "0")
 
 
 def submitted(server, n=100):
@@ -340,8 +329,8 @@ def submitted(server, n=100):
     with host(server, "&schema=sent") as one:
         server.ask(f"DO $$ BEGIN FOR i IN 1..{2 * n} LOOP PERFORM sent.submit('echo', '{{}}'); IF i % 2 = 0 THEN COMMIT; ELSE ROLLBACK; END IF; "
                    "END LOOP; END $$")
-        until("each that was committed runs", lambda: metric(one, "events_succeeded_total") >= n, 300)
-        until("none is left", lambda: server.ask("SELECT count(*) FROM sent.event") == "0")
+        wait_until("each that was committed runs", lambda: metric(one, "events_succeeded_total") >= n, timeout_s=300)
+        wait_until("none is left", lambda: server.ask("SELECT count(*) FROM sent.event") == "0")
         check("the others do not", metric(one, "events_succeeded_total") == n)
 
 

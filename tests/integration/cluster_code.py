@@ -8,12 +8,12 @@ import json
 import os
 import sys
 import tempfile
-import time
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
 
 from cable import Cable
 from database import database
+from harness import wait_until
 from serve import BUILD, serve, skip
 
 os.environ["PATH"] = os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]       # functions run with this Python and its packages
@@ -27,14 +27,6 @@ def handler(event, context):
             file.write(f"{event['n']}\\n")
     return %s
 """
-
-
-def until(what, ask, seconds=90):
-    end = time.monotonic() + seconds
-    while not (seen := ask()):
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
-    return seen
 
 
 def server(uri, *more):
@@ -65,7 +57,7 @@ def create(on, name, files, **more):
 
 
 def returns(on, name, expected):
-    until(f"{name} returns {expected}", lambda: on.invoke(name)[2] == json.dumps(expected).encode())
+    wait_until(f"{name} returns {expected}", lambda: on.invoke(name)[2] == json.dumps(expected).encode())
 
 
 def send(on, name, payload):
@@ -122,13 +114,13 @@ def left_to_others(db):
     with tempfile.NamedTemporaryFile() as ledger, server(uri) as unable:
         with server(uri, "--allow-code") as able:
             create(able, "task", {"app.py": HANDLER % 0})
-        until("it is known", lambda: unable.call("GET", FUNCTIONS + "/task")[0] == 200)
+        wait_until("it is known", lambda: unable.call("GET", FUNCTIONS + "/task")[0] == 200)
         for n in range(10):
             send(unable, "task", {"ledger": ledger.name, "n": n, "takes": 0.1})
-        until("it says why", lambda: "stay queued for a server that can: Running uploaded code is disabled" in unable.read_log())
+        wait_until("it says why", lambda: "stay queued for a server that can: Running uploaded code is disabled" in unable.read_log())
         assert db.ask("SELECT count(*) FROM others.event WHERE starts = 0") == "10"
         with server(uri, "--allow-code"):
-            until("all have run", lambda: read(ledger.name) == list(range(10)))
+            wait_until("all have run", lambda: read(ledger.name) == list(range(10)))
         assert unable.read_log().count("cannot run the function") == 1
 
 
@@ -143,22 +135,22 @@ def cut_off(db):
             server(db.uri("?schema=cut&ttl=2000").replace(str(db.port), str(cable.port)), "--allow-code") as one:
         create(one, "task", {"app.py": HANDLER % 7})
         returns(one, "task", 7)
-        until("it is healthy", lambda: health(one) is None)
+        wait_until("it is healthy", lambda: health(one) is None)
         with cable.cut():
             waiting = [threads.submit(one.call, "POST", "/", {"QueueName": f"q{n}"},
                                       {"X-Amz-Target": "AmazonSQS.CreateQueue", "Content-Type": "application/x-amz-json-1.0"}) for n in range(4)]
             waiting.append(threads.submit(one.call, "PUT", FUNCTIONS + "/task/configuration", {"Timeout": 50}))
-            assert "database" in until("it is unhealthy", lambda: health(one))
+            assert "database" in wait_until("it is unhealthy", lambda: health(one))
             assert one.invoke("task")[2] == b"7"
             assert waiting[-1].result()[0] >= 500
-        until("it is healthy again", lambda: health(one) is None)
+        wait_until("it is healthy again", lambda: health(one) is None)
 
         db.ask("ALTER SYSTEM SET default_transaction_read_only = on")
         db.ask("SELECT pg_reload_conf()")
-        until("it notices a database that only reads", lambda: "read-only" in (health(one) or ""))
+        wait_until("it notices a database that only reads", lambda: "read-only" in (health(one) or ""))
         db.ask("ALTER SYSTEM RESET default_transaction_read_only")
         db.ask("SELECT pg_reload_conf()")
-        until("it is healthy at last", lambda: health(one) is None)
+        wait_until("it is healthy at last", lambda: health(one) is None)
 
 
 def serializable(db):
@@ -173,7 +165,7 @@ def serializable(db):
         for _ in range(20):
             send(one, "echo", {})
         ask(one, "PUT", FUNCTIONS + "/echo/configuration", {"Timeout": 9})
-        until("all have run", lambda: db.ask("SELECT count(*) FROM strict.event") == "0")
+        wait_until("all have run", lambda: db.ask("SELECT count(*) FROM strict.event") == "0")
     assert db.ask("SELECT DISTINCT level FROM strict.seen") == "read committed"
 
 

@@ -6,9 +6,9 @@ import os
 import subprocess
 import sys
 import tempfile
-import time
 
 from database import database
+from harness import wait_until
 from serve import BUILD, serve, skip
 
 PAYLOAD = json.dumps(base64.b64encode(os.urandom(30000)).decode())          # nothing that a database could make smaller
@@ -23,13 +23,6 @@ def accept(host):
     return host.invoke("echo", PAYLOAD, X_Amz_Invocation_Type="Event")
 
 
-def until(what, ask):
-    end = time.monotonic() + 60
-    while not ask():
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
-
-
 def run(server, ballast):
     with serve("--queue", server.uri("?ttl=1000"), clock="real") as host:
         assert host.call("POST", "/_lambdainvoke/functions/echo/pause")[0] // 100 == 2
@@ -42,12 +35,12 @@ def run(server, ballast):
             assert n < 5000, "it is never full"
         assert n > 20 and status in (500, 503, 507) and b"space" in text, (n, status, text)
         assert host.call("POST", "/_lambdainvoke/functions/echo/resume")[0] // 100 == 2
-        until("what was accepted runs", lambda: metric(host, "events_succeeded_total") == n)
-        until("its rows go", lambda: server.ask("SELECT count(*) FROM lambdainvoke.event") == "0")
+        wait_until("what was accepted runs", lambda: metric(host, "events_succeeded_total") == n)
+        wait_until("its rows go", lambda: server.ask("SELECT count(*) FROM lambdainvoke.event") == "0")
         os.unlink(ballast)                                   # somebody makes room for the little that cleaning up needs
         server.ask("VACUUM lambdainvoke.event")              # as the hosts do when enough has ended
-        until("there is room again", lambda: accept(host)[0] == 202)
-        until("it runs, too", lambda: metric(host, "events_succeeded_total") > n)
+        wait_until("there is room again", lambda: accept(host)[0] == 202)
+        wait_until("it runs, too", lambda: metric(host, "events_succeeded_total") > n)
         return n
 
 

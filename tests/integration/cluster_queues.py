@@ -5,20 +5,19 @@ import http.server
 import json
 import os
 import re
-import signal
 import struct
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from database import database
+from harness import wait_until
 from serve import BUILD, serve, skip
-from shutdown_help import ARN, ledger, need, ok, release, until
+from shutdown_help import ARN, ledger, need, ok, release
 
 CODE = """
 import base64, os, time
@@ -165,7 +164,7 @@ def mappings_on_all_servers_keep_the_order(db):
                     for host in (one, two)[::1 if n % 2 else -1] * (group != "s"):
                         sqs(host, "SendMessage", "jobs.fifo", MessageBody=body, MessageGroupId=group, MessageDeduplicationId=body)
             list(pool.map(send, "abcs"))
-            until("all messages to be deleted", lambda: counts(one, "jobs") == counts(two, "jobs.fifo") == [0, 0, 0])
+            wait_until("all messages to be deleted", lambda: counts(one, "jobs") == counts(two, "jobs.fifo") == [0, 0, 0])
         for group in "abc":
             steps = [" ".join(line.split()[:2]) for line in ledger(folder) if line.split()[1][0] == group]
             assert steps == [f"{what} {group}{n:02}" for n in range(20) for what in ("begin", "end")], steps
@@ -181,15 +180,14 @@ def messages_in_flight_outlive_their_server(db):
         sqs(one, "SendMessage", "jobs", MessageBody="held")
         for body in ("fifo-held", "fifo-next"):
             sqs(one, "SendMessage", "jobs.fifo", MessageBody=body, MessageGroupId="g", MessageDeduplicationId=body)
-        until("both handlers to begin", lambda: {body for body, _ in noted(folder, "begin")} == {"held", "fifo-held"})
+        wait_until("both handlers to begin", lambda: {body for body, _ in noted(folder, "begin")} == {"held", "fifo-held"})
         with server(db, "kill", *options, ttl=5000) as two:
             one.process.kill()
             one.process.wait()
-            one.process.returncode = 0
-            until("the takeover", lambda: {("held", two.port), ("fifo-held", two.port)} <= set(noted(folder, "begin")))
+            wait_until("the takeover", lambda: {("held", two.port), ("fifo-held", two.port)} <= set(noted(folder, "begin")))
             assert not noted(folder, "begin fifo-next")
             release(folder)
-            until("all messages to be deleted", lambda: counts(two, "jobs") == counts(two, "jobs.fifo") == [0, 0, 0])
+            wait_until("all messages to be deleted", lambda: counts(two, "jobs") == counts(two, "jobs.fifo") == [0, 0, 0])
             assert noted(folder, "end fifo-next")
 
 
@@ -211,7 +209,7 @@ def messages_of_release_0_2_are_adopted(db):
         with server(db, "upgrade") as starting:
             assert counts(starting, "old") == [0, 0, 0]
         db.ask("UPDATE upgrade.host SET is_gone = true, ended = now() WHERE name = 'old'")
-        until("the adoption", lambda: counts(host, "old") == [150, 0, 0])
+        wait_until("the adoption", lambda: counts(host, "old") == [150, 0, 0])
         first = receive(host, "old", VisibilityTimeout=600)
         assert bodies(first) == [f"m{n:03}" for n in range(1, 11)] and first[0]["Attributes"]["ApproximateReceiveCount"] == "4", first
         sent = [sqs(host, "SendMessage", "new.fifo", MessageBody=body, MessageGroupId="g", MessageDeduplicationId=body) for body in "ab"]
@@ -272,32 +270,27 @@ def one_server_reads_a_stream_and_another_takes_over(db):
         return [base64.b64decode(json.loads(row)["position"]).decode() for row in rows.splitlines()]
 
     def is_at(*numbers):
-        time.sleep(0.2)          # each look starts psql
         return [int(re.match(r"\d*", position)[0] or 0) for position in checkpoints()] == list(numbers)
 
     with project() as (folder, template), kinesis(folder) as (a, b, endpoint), server(db, "stream", *template, *endpoint, ttl=20000) as one:
         add_mapping(one, "arn:aws:kinesis:us-east-1:123456789012:stream/clicks", StartingPosition="TRIM_HORIZON", BatchSize=1)
-        until("the lease", lambda: db.ask("SELECT host FROM stream.reader"))
+        wait_until("the lease", lambda: db.ask("SELECT host FROM stream.reader"))
         with server(db, "stream", *template, *endpoint, ttl=20000) as two:
             a += ["a1", "a2", "a3-held", "a4"]
             b += ["b1", "b2"]
-            until("the first records", lambda: noted(folder, "begin a3") and is_at(2, 2))
+            wait_until("the first records", lambda: noted(folder, "begin a3") and is_at(2, 2), interval_s=0.2)
             assert {port for _, port in noted(folder, "begin")} == {one.port}
-            one.process.send_signal(signal.SIGSTOP)
-            try:
+            with one.process.frozen():
                 db.ask("UPDATE stream.host SET is_gone = true, ended = now() WHERE id IN (SELECT host FROM stream.reader)")
                 release(folder)
-                until("the takeover", lambda: is_at(4, 2))
-            finally:
-                one.process.send_signal(signal.SIGCONT)
-            until("the first server to notice", lambda: "has lost the stream" in one.read_log())
+                wait_until("the takeover", lambda: is_at(4, 2), interval_s=0.2)
+            wait_until("the first server to notice", lambda: "has lost the stream" in one.read_log())
             assert is_at(4, 2), checkpoints()
             b += ["b3", "b4"]
-            until("the last record", lambda: is_at(4, 4))
-            two.process.terminate()
-            assert two.process.wait(60) == 0
+            wait_until("the last record", lambda: is_at(4, 4), interval_s=0.2)
+            two.process.stop_and_check()
             a += ["a5"]
-            until("the first server to read again", lambda: is_at(5, 4))
+            wait_until("the first server to read again", lambda: is_at(5, 4), interval_s=0.2)
             for host, wanted in ((one, "a1 a2 a3-held a5 b1 b2"), (two, "a3-held a4 b3 b4")):
                 assert sorted(body for body, port in noted(folder, "begin") if port == host.port) == wanted.split(), ledger(folder)
 

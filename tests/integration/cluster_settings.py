@@ -5,15 +5,15 @@ import contextlib
 import json
 import os
 import shutil
-import signal
 import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from database import database
+from harness import wait_until
 from serve import BUILD, serve, skip
-from shutdown_help import ARN, create, ledger, need, ok, release, send_event, until
+from shutdown_help import ARN, create, ledger, need, ok, release, send_event
 
 FUNCTIONS, MAPPINGS, TRIGGERS = "/2015-03-31/functions", "/2015-03-31/event-source-mappings", "/_lambdainvoke/triggers"
 
@@ -129,13 +129,10 @@ def check_same(*servers):
 
 @contextlib.contextmanager
 def frozen(*servers):
-    for server in servers:
-        server.process.send_signal(signal.SIGSTOP)
-    try:
-        yield
-    finally:
+    with contextlib.ExitStack() as stack:
         for server in servers:
-            server.process.send_signal(signal.SIGCONT)
+            stack.enter_context(server.process.frozen())
+        yield
 
 
 def every_kind(db, folder):
@@ -172,8 +169,8 @@ def database_down(db, folder):
             status, _, text = two.call(method, FUNCTIONS + "/f/configuration", body)
             assert status == 503 and b"configuration is not available" in text, (status, text)
         db.start("-c", "fsync=off")
-        until("a change to succeed", lambda: two.call("PUT", FUNCTIONS + "/f/configuration", {"Timeout": 8})[0] == 200)
-        until("a read to succeed", lambda: one.call("GET", FUNCTIONS + "/f/configuration")[0] == 200)
+        wait_until("a change to succeed", lambda: two.call("PUT", FUNCTIONS + "/f/configuration", {"Timeout": 8})[0] == 200)
+        wait_until("a read to succeed", lambda: one.call("GET", FUNCTIONS + "/f/configuration")[0] == 200)
         assert ask(one, "GET", FUNCTIONS + "/f/configuration")["Timeout"] == 8
 
 
@@ -257,7 +254,7 @@ def running_work(db, folder):
             send_event(server, "worker", json.dumps({"name": f"event{i}"}))
             for k in range(2):
                 sqs(server, "SendMessage", QueueUrl="jobs.fifo", MessageBody=f"group{i}-{k}", MessageGroupId=str(i))
-        until("the work to begin", lambda: len(ledger(folder)) == 6)
+        wait_until("the work to begin", lambda: len(ledger(folder)) == 6)
         uuid = ask(servers[0], "GET", MAPPINGS)["EventSourceMappings"][0]["UUID"]
         for i, server in enumerate(servers * 2):
             ask(server, "PUT", FUNCTIONS + "/worker/configuration", {"Description": str(i)})
@@ -267,7 +264,7 @@ def running_work(db, folder):
         assert [tell(server)["pid"] for server in servers] == pids, "an execution environment of another function was restarted"
         release(folder)
         names = [f"event{i}" for i in range(3)] + [f"group{i}-{k}" for i in range(3) for k in range(2)]
-        until("the work to end", lambda: all("end " + name in ledger(folder) for name in names))
+        wait_until("the work to end", lambda: all("end " + name in ledger(folder) for name in names))
         check_without_reads(servers, folder)
     lines = ledger(folder)
     assert sorted(lines) == sorted(f"{what} {name}" for name in names for what in ("begin", "end")), lines
@@ -285,7 +282,7 @@ def check_without_reads(servers, folder):
         sqs(one, "CreateQueue", QueueName=f"new{i}")
         sqs(two, "SendMessage", QueueUrl=f"new{i}", MessageBody="x")
     ask(one, "PUT", FUNCTIONS + "/tell/configuration", {"Environment": {"Variables": {"FOLDER": folder, "QUEUE": "", "SETTING": "new"}}})
-    until("the new setting", lambda: tell(three)["setting"] == "new")
+    wait_until("the new setting", lambda: tell(three)["setting"] == "new")
 
 
 def versions(server):
@@ -315,8 +312,8 @@ def template(db, folder):
         assert db.ask("SELECT changed FROM project.meta") == "0", "a start would make servers of release 0.2 replace their engines"
 
         write(f"{folder}/0/src/app.py", APP.replace("CODE", "second"))
-        until("the reload", lambda: versions(two) == ["$LATEST", "1", "2"])
-        until("the reloaded code", lambda: [tell(server, "tell:live")["code"] for server in (one, two)] == ["second"] * 2)
+        wait_until("the reload", lambda: versions(two) == ["$LATEST", "1", "2"])
+        wait_until("the reloaded code", lambda: [tell(server, "tell:live")["code"] for server in (one, two)] == ["second"] * 2)
         assert [tell(server, "tell:1")["code"] for server in (one, two)] == ["first"] * 2
 
         write(paths[2], TEMPLATE % folder)
@@ -324,7 +321,7 @@ def template(db, folder):
         with member(db, "project", "--template", paths[2]):
             assert names_of(one) == (["tell", "worker"], 0) and versions(one) == ["$LATEST", "1", "2"]
         write(paths[0], TEMPLATE % folder + EXTRA)
-        until("the function to be created again", lambda: names_of(two) == (["extra", "tell", "worker"], 1))
+        wait_until("the function to be created again", lambda: names_of(two) == (["extra", "tell", "worker"], 1))
         assert tell(two, "extra")["code"] == "second"
 
 

@@ -5,24 +5,17 @@ import glob
 import os
 import pwd
 import signal
-import socket
 import subprocess
 import tempfile
-import time
 
+from harness import ServerProcess, reserve_port
 from serve import skip
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 class Database:
     def __init__(self, folder, programs, user, name="data"):
         self.folder, self.programs, self.user, self.data = folder, programs, user, os.path.join(folder, name)
-        self.port, self.process = free_port(), None
+        self.port, self.process = reserve_port(), None
 
     def uri(self, more=""):
         return f"postgresql://test@127.0.0.1:{self.port}/postgres{more}"
@@ -40,22 +33,14 @@ class Database:
                            preexec_fn=self._before)
 
     def start(self, *options):
-        with open(os.path.join(self.folder, "log"), "a") as log:
-            self.process = subprocess.Popen(
-                [os.path.join(self.programs, "postgres"), "-D", self.data, "-p", str(self.port), "-c", "listen_addresses=127.0.0.1",
-                 "-c", "unix_socket_directories=", "-c", "max_connections=200", *options], cwd="/", stdout=log, stderr=log,
-                preexec_fn=self._before)  # noqa: PLW1509 - it only makes system calls
-        for _ in range(600):
-            if self.ask("SELECT 1", may_fail=True) == "1":
-                return
-            time.sleep(0.05)
-        with open(os.path.join(self.folder, "log")) as log:
-            raise AssertionError("the server did not start: " + log.read()[-2000:])
+        command = [os.path.join(self.programs, "postgres"), "-D", self.data, "-p", str(self.port), "-c", "listen_addresses=127.0.0.1",
+                   "-c", "unix_socket_directories=", "-c", "max_connections=200", *options]
+        self.process = ServerProcess(command, cwd="/", preexec_fn=self._before)
+        self.process.wait_until_ready(lambda: self.ask("SELECT 1", may_fail=True) == "1")
 
     def stop(self, sign=signal.SIGINT):
         if self.process:
-            self.process.send_signal(sign)
-            self.process.wait(30)
+            self.process.stop(sign)
         self.process = None
 
     def ask(self, sql, may_fail=False):

@@ -4,12 +4,12 @@ import json
 import os
 import sys
 import tempfile
-import time
 
 import boto3
 from botocore.config import Config
 from database import database
 from durable_sdks import need_sdks
+from harness import wait_until
 from serve import serve
 
 SHIP = """
@@ -79,14 +79,6 @@ def write_template(folder):
     return path
 
 
-def until(what, ask, seconds=60):
-    end = time.monotonic() + seconds
-    while not (seen := ask()):
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
-    return seen
-
-
 def history(client, arn):
     return client.get_durable_execution_history(DurableExecutionArn=arn, IncludeExecutionData=True)["Events"]
 
@@ -101,12 +93,12 @@ def start(client, runtime, ledger, takes=0):
 
 
 def approve(client, arn):
-    id = until("the order asks nobody", lambda: callback(client, arn))
+    id = wait_until("the order's callback", lambda: callback(client, arn))
     client.send_durable_execution_callback_success(CallbackId=id, Result=b'"Ada"')
 
 
 def end(client, arn):
-    return until("the order has no end", lambda: client.get_durable_execution(DurableExecutionArn=arn).get("Result"))
+    return wait_until("the order's result", lambda: client.get_durable_execution(DurableExecutionArn=arn).get("Result"))
 
 
 def test_dur_84_an_order_goes_on_wherever_it_is_asked_for(clients, folder):
@@ -124,10 +116,9 @@ def test_dur_84_a_function_whose_host_is_killed_is_invoked_again(hosts, clients,
     ledger = f"{folder}/killed"
     arn = start(clients[0], "python3.13", ledger, takes=3)
     approve(clients[0], arn)
-    until("nothing is invoked", lambda: [e for e in history(clients[1], arn) if e["EventType"] == "ChainedInvokeStarted"])
+    wait_until("the chained invocation", lambda: [e for e in history(clients[1], arn) if e["EventType"] == "ChainedInvokeStarted"])
     hosts[0].process.kill()
     hosts[0].process.wait()
-    hosts[0].process.returncode = 0
     assert json.loads(end(clients[1], arn))[2] == "on its way"
 
 

@@ -5,11 +5,11 @@ import os
 import subprocess
 import sys
 import tempfile
-import time
 import zipfile
 
 import boto3
 from durable_sdks import need_sdks
+from harness import wait_until
 from serve import BUILD, serve
 
 # The same orders in both: a plan is a list of steps, where "rest" is a wait, "sign" a callback and [...] a child.
@@ -148,17 +148,15 @@ def record(host, client, name, folder, advance_s=0, ended=False):
     """The file with the history of a new execution that sleeps, or goes on to its end after so long; or of the last one."""
     arn = client.list_durable_executions_by_function(FunctionName=name)["DurableExecutions"][0]["DurableExecutionArn"] if ended else client.invoke(FunctionName=name + ":$LATEST", InvocationType="Event", Payload=b'{"order": 17}')["DurableExecutionArn"]
 
-    def until(wanted):
-        for _ in range(3000):
-            last = client.get_durable_execution_history(DurableExecutionArn=arn)["Events"][-1]
-            if last["EventType"] == wanted:
-                return
-            time.sleep(0.01)
-        raise AssertionError(f"{name}: {wanted} does not come after {last}")
-    until("ExecutionSucceeded" if ended else "InvocationCompleted")
+    def last_event():
+        return client.get_durable_execution_history(DurableExecutionArn=arn)["Events"][-1]
+
+    def wait_for_event(wanted):
+        wait_until(lambda: f"{name}: {wanted} after {last_event()}", lambda: last_event()["EventType"] == wanted)
+    wait_for_event("ExecutionSucceeded" if ended else "InvocationCompleted")
     if advance_s:
         host.advance(advance_s * 1000)
-        until("ExecutionSucceeded")
+        wait_for_event("ExecutionSucceeded")
     path = os.path.join(folder, f"{name}-{advance_s}.json")
     with open(path, "w", encoding="utf-8") as file:
         file.write(durable(host, "export", arn).stdout)

@@ -7,6 +7,7 @@ import sys
 import time
 import zipfile
 
+from harness import wait_until
 from model import judged
 from serve import serve, skip
 
@@ -96,13 +97,13 @@ def create_of(client, name, runtime, handler, fill):
 
 def test_dur_62_a_year_passes_in_one_advance(host, client, function):
     arn = client.invoke(FunctionName=function, InvocationType="Event", Payload=json.dumps({"order": 17, "seconds": YEAR_S}))["DurableExecutionArn"]
-    while client.get_durable_execution_history(DurableExecutionArn=arn)["Events"][-1]["EventType"] != "InvocationCompleted":
-        time.sleep(0.01)
+    wait_until("the first invocation to end",
+               lambda: client.get_durable_execution_history(DurableExecutionArn=arn)["Events"][-1]["EventType"] == "InvocationCompleted")
     begun = time.monotonic()
     host.advance(YEAR_S * 1000)
-    while (x := client.get_durable_execution(DurableExecutionArn=arn))["Status"] == "RUNNING":
-        time.sleep(0.01)
+    wait_until("the execution to end", lambda: client.get_durable_execution(DurableExecutionArn=arn)["Status"] != "RUNNING")
     took = time.monotonic() - begun
+    x = client.get_durable_execution(DurableExecutionArn=arn)
     assert x["Status"] == "SUCCEEDED" and json.loads(x["Result"]) == {"paid": 17}, x
     assert (x["EndTimestamp"] - x["StartTimestamp"]).days == 360, x
     print(f"{function}: 360 days in {took * 1000:.0f} ms")

@@ -5,9 +5,10 @@ import subprocess
 import sys
 import urllib.request
 
-from aws_server import MINISTACK, Server, boto3, free_port
+from aws_server import MINISTACK, Emulator, boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
+from harness import reserve_port
 from project import Project
 from serve import BUILD, skip
 
@@ -78,7 +79,7 @@ def show(event, context):
 """
 
 
-class Ministack(Server):
+class Ministack(Emulator):
     ready = "/_ministack/ready"
 
     def start(self):
@@ -88,7 +89,7 @@ class Ministack(Server):
             "S3_DATA_DIR": os.path.join(self.folder, "s3")})
 
 
-class Moto(Server):
+class Moto(Emulator):
     ready = "/moto-api/"
 
     def start(self):
@@ -184,7 +185,7 @@ def test_nothing_is_created_in_aws_and_requests_do_not_loop():
     for url, says in ("https://dynamodb.us-east-1.amazonaws.com", "must not be real AWS"), ("localhost:4566", "must be a URL such as"):
         run = subprocess.run([os.path.join(BUILD, "lambdainvoked"), "--emulator", url], capture_output=True, text=True, check=False)
         assert run.returncode == 2 and says in run.stderr, run
-    address = f"127.0.0.1:{free_port()}"
+    address = f"127.0.0.1:{reserve_port()}"
     with Project({"template.yaml": "Resources:\n  Q: {Type: AWS::SQS::Queue}\n"}, "--listen", address, "--endpoint", f"ssm=http://{address}") as project:
         assert "is lambdainvoked itself" in error_of(client(project, "ssm").get_parameter, Name="a")["Message"]
 

@@ -13,6 +13,7 @@ import venv
 import zipfile
 from unittest import mock
 
+from harness import wait_until
 from project import NODEJS, PYTHON, Project, get
 from serve import BUILD, skip
 
@@ -139,7 +140,7 @@ def test_inv_334_the_runtime_has_time_to_handle_sigterm(options):
             p.save("src/app.py", EVAL)
             p.wait("F: code reloaded")
             return os.path.isdir(p.path("stopped"))
-        p.until(has_handled_it)
+        wait_until("a runtime to handle SIGTERM", has_handled_it)
 
 
 def test_a_function_that_clears_its_tmp_deletes_nothing_of_the_machine():

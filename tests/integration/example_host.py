@@ -3,9 +3,8 @@ import http.client
 import json
 import os
 import subprocess
-import tempfile
-import time
 
+from harness import TIMEOUT_S, ServerProcess
 from serve import BUILD, Host, skip
 
 try:
@@ -17,13 +16,6 @@ except ImportError:
 PROGRAM = os.path.join(BUILD, "examples", "host")
 INVOKE = "/2015-03-31/functions/echo/invocations"
 LIMIT = 6 * 1024 * 1024
-
-
-def wait_for(host, text):
-    deadline = time.monotonic() + 30
-    while text not in host.read_log():
-        assert host.process.poll() is None and time.monotonic() < deadline, (text, host.read_log())
-        time.sleep(0.01)
 
 
 def error_code(client, **arguments):
@@ -39,7 +31,7 @@ def check_operations(host, client):
     response = client.invoke(FunctionName=arn, Qualifier="$LATEST", Payload=b'{"a":1}')     # both are percent-encoded in the target
     assert (response["StatusCode"], response["Payload"].read()) == (200, b'{"a":1}')
     assert client.invoke(FunctionName="echo", InvocationType="Event", Payload=b'"later"')["StatusCode"] == 202
-    wait_for(host, 'echo received "later"')
+    host.process.wait_for_log('echo received "later"')
     assert error_code(client, FunctionName="nobody") == "ResourceNotFoundException"
     assert error_code(client, FunctionName="echo", Payload=b"{") == "InvalidRequestContentException"
 
@@ -61,7 +53,7 @@ def check_shutdown(host):
     for number in range(100):
         assert host.invoke("echo", f"[{number}]", X_Amz_Invocation_Type="Event")[0] == 202
     host.process.terminate()
-    assert host.process.wait(20) == 0, host.read_log()
+    assert host.process.wait(TIMEOUT_S) == 0, host.read_log()
     assert host.read_log().count("echo received [") == 100
     unfinished.close()
 
@@ -70,18 +62,13 @@ def main():
     if not os.path.exists(PROGRAM):
         skip("examples/host is not built (libmicrohttpd is missing)")
     assert subprocess.run([PROGRAM, "65536"], capture_output=True, timeout=30, check=False).returncode == 2
-    with tempfile.NamedTemporaryFile() as log, subprocess.Popen([PROGRAM, "0"], stdout=log, stderr=log) as process:
-        try:
-            starting = Host(0, process, log.name)
-            wait_for(starting, "\n")
-            host = Host(int(starting.read_log().rsplit(":", 1)[1]), process, log.name)
-            client = boto3.client("lambda", endpoint_url=host.url, region_name="us-east-1", aws_access_key_id="x", aws_secret_access_key="x",
-                                  config=Config(retries={"total_max_attempts": 1}, proxies={}))
-            check_operations(host, client)
-            check_limits(host, client)
-            check_shutdown(host)
-        finally:
-            process.kill()
+    with ServerProcess([PROGRAM, "0"]) as process:
+        host = Host(int(process.wait_for_log(r":(\d+)\n")[1]), process)
+        client = boto3.client("lambda", endpoint_url=host.url, region_name="us-east-1", aws_access_key_id="x", aws_secret_access_key="x",
+                              config=Config(retries={"total_max_attempts": 1}, proxies={}))
+        check_operations(host, client)
+        check_limits(host, client)
+        check_shutdown(host)
 
 
 main()

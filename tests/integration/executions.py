@@ -5,6 +5,8 @@ import json
 import urllib.parse
 import zipfile
 
+from harness import wait_until
+
 WRONG, MB = "InvalidParameterValueException", 1 << 20
 EXECUTIONS, CALLBACKS = "/2025-12-01/durable-executions/", "/2025-12-01/durable-execution-callbacks/"
 
@@ -40,9 +42,11 @@ class Execution:
     def end(self, **answer):
         """The turn's last word; the execution has ended a moment after it was taken."""
         self.turns.end(self.turn, **answer)
-        while (status := json.loads(self.host.call("GET", self.path)[2])["Status"]) == "RUNNING":
-            pass
-        return status
+
+        def status():
+            return json.loads(self.host.call("GET", self.path)[2])["Status"]
+        wait_until("the execution to end", lambda: status() != "RUNNING", interval_s=0.002)
+        return status()
 
 
 def refused(answer, code, part, what):

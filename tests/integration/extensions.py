@@ -7,6 +7,7 @@ import os
 import sys
 
 from environment import EVAL, new_project, refs, run, template, variables
+from harness import wait_until
 
 with open(os.path.join(os.path.dirname(__file__), "extension.py")) as source:
     EXTENSION = f"#!{sys.executable}\n{source.read()}"
@@ -71,11 +72,11 @@ def test_inv_430_inv_431_an_extension_registers_first_and_gets_each_event(option
         assert body == b"true" and b"EXTENSION\tName: observer\tState: Ready\tEvents: [INVOKE, SHUTDOWN]\n" in base64.b64decode(headers["x-amz-log-result"])
         assert notes(p, "registered") == [{"functionName": "F", "functionVersion": "$LATEST", "handler": "app.handler", "accountId": "000000000000"}]
         assert not {"_HANDLER", "LAMBDA_TASK_ROOT", "AWS_EXECUTION_ENV"} & set(notes(p, "started")[0]["variables"])
-        event = p.until(lambda: notes(p, "event"))[0]
+        event = wait_until("the extension's first event", lambda: notes(p, "event"))[0]
         assert (event["eventType"], event["requestId"], event["tracing"]["type"]) == ("INVOKE", headers["x-amzn-requestid"], "X-Amzn-Trace-Id"), event
         assert event["invokedFunctionArn"].endswith(":function:F") and event["deadlineMs"] > 0
         assert run(p, "F", "os._exit(1)")["errorType"] == "Runtime.ExitError"
-        p.until(lambda: not running(p))
+        wait_until("the extension to exit", lambda: not running(p))
         run(p, "F", "")
     assert shutdown_reasons(p) == ["failure", "spindown"]        # the second one when the server stopped
 
@@ -92,7 +93,7 @@ def test_inv_434_the_caller_does_not_wait_for_the_extension_but_the_next_invocat
 def test_inv_334_an_extension_that_ignores_shutdown_is_killed():
     with extended("stay", Timeout=1) as p:
         assert run(p, "F", "time.sleep(600)")["errorType"] == "Sandbox.Timedout"
-        p.until(lambda: not running(p))
+        wait_until("the extension to exit", lambda: not running(p))
         assert shutdown_reasons(p) == ["timeout"]
 
 
@@ -101,11 +102,11 @@ def test_inv_432_an_extension_that_fails_takes_its_environment_along(options):
         with extended(do, *options) as p:
             error = run(p, "F", "")
             assert error["errorType"] == kind and words in error["errorMessage"], error
-            p.until(lambda: not running(p))
+            wait_until("the extension to exit", lambda: not running(p))
     with extended("silent", "--set", "limits.init_ms=300", *options, Timeout=1) as p:
         assert run(p, "F", "")["errorType"] == "Sandbox.Timedout"
         p.wait("EXTENSION\tName: observer\tState: Started")
-        p.until(lambda: not running(p))
+        wait_until("the extension to exit", lambda: not running(p))
         assert not any("loading" in line for line in p.seen)
     with extended("die", *options) as p:
         error = run(p, "F", "time.sleep(600)")
@@ -120,7 +121,7 @@ def test_inv_433_wrong_requests_and_wrong_files_are_refused():
         assert notes(p, "errors") == [[[403, kind if kind == "InvalidRequestFormat" else "Extension." + kind] for kind in (
             "InvalidExtensionName", "InvalidRequestFormat", "InvalidEventType", "InvalidEventType", "InvalidExtensionState",
             "MissingExtensionIdentifier", "InvalidExtensionIdentifier", "UnknownExtensionIdentifier")]]
-        assert p.until(lambda: notes(p, "late")) == ["Extension.RegistrationClosed"]
+        assert wait_until("the late registration", lambda: notes(p, "late")) == ["Extension.RegistrationClosed"]
     with extended("", executable=False) as p:
         error = run(p, "F", "")
         assert error["errorType"] == "Extension.LaunchError" and error["errorMessage"].endswith("/extensions/observer: permission denied"), error
@@ -136,7 +137,7 @@ def test_an_internal_extension_gets_invoke_events():
 def test_inv_440_inv_441_a_subscriber_gets_platform_events_and_logs(options, do):
     with extended(do, *options) as p:
         request_id = p.host.invoke("F", json.dumps("print('say \"é\"'); r = 'abc'"))[1]["x-amzn-requestid"]
-        report = p.until(lambda: telemetry(p, "platform.report"))[0]
+        report = wait_until("a report", lambda: telemetry(p, "platform.report"))[0]
         assert [event["type"] for event in notes(p, "telemetry") if event["type"].startswith("platform.")] == ["platform." + name for name in (
             "initStart", "extension", "telemetrySubscription", "initRuntimeDone", "initReport", "start", "runtimeDone", "report")]
         assert (report["requestId"], report["status"], report["metrics"]["memorySizeMB"]) == (request_id, "success", 512), report
@@ -145,14 +146,14 @@ def test_inv_440_inv_441_a_subscriber_gets_platform_events_and_logs(options, do)
         assert (telemetry(p, "function"), telemetry(p, "extension")) == (["loading\n", 'say "é"\n'], ["the extension starts\n"])
         assert [(status, body["errorType"]) for status, body in notes(p, "refused")] == [(400, "ValidationError")] * 4
         run(p, "F", "1 / 0")
-        p.until(lambda: [record["status"] for record in telemetry(p, "platform.report")] == ["success", "error"])
+        wait_until("both reports", lambda: [record["status"] for record in telemetry(p, "platform.report")] == ["success", "error"])
         assert telemetry(p, "function")[-1].startswith("[ERROR] ZeroDivisionError: division by zero\nTraceback")
 
 
 def test_buffered_telemetry_arrives_before_shutdown():
     with extended("subscribe slow", LoggingConfig={"LogFormat": "JSON"}) as p:
         run(p, "F", "print('{\"level\": \"INFO\", \"order\": 7}', flush=True); os._exit(1)")
-        p.until(lambda: shutdown_reasons(p))
+        wait_until("the SHUTDOWN event", lambda: shutdown_reasons(p))
         assert telemetry(p, "platform.report")[0]["errorType"] == "Runtime.ExitError" and {"level": "INFO", "order": 7} in telemetry(p, "function")
 
 
@@ -160,7 +161,7 @@ def test_a_subscriber_that_falls_behind_is_told_what_it_has_lost():
     with extended("subscribe refuse", "--log-level", "error") as p:
         run(p, "F", "for i in range(60): print(i, 'x' * 100000)")
         p.save("notes.accept", "")
-        dropped = p.until(lambda: telemetry(p, "platform.logsDropped"))[0]
+        dropped = wait_until("a record about dropped logs", lambda: telemetry(p, "platform.logsDropped"))[0]
         kept = [line for line in telemetry(p, "function") if line.endswith("x\n")]
         assert kept[0].startswith("0 ") and len(kept) < 60 <= len(kept) + dropped["droppedRecords"], dropped
 

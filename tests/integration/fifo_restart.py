@@ -4,8 +4,9 @@ import json
 import os
 import tempfile
 
+from harness import wait_until
 from serve import serve
-from shutdown_help import ARN, create, ledger, need, ok, release, until
+from shutdown_help import ARN, create, ledger, need, ok, release
 
 need("boto3", "awslambdaric")
 import boto3
@@ -14,13 +15,9 @@ import boto3
 @contextlib.contextmanager
 def killed(data):
     """A server that is killed with SIGKILL at the end of the block, and its SQS client."""
-    try:
-        with serve("--data", data, "--allow-code", clock="real", handlers=False) as host:
-            yield host, boto3.client("sqs", endpoint_url=host.url, region_name="us-east-1", aws_access_key_id="test", aws_secret_access_key="test")
-            host.process.kill()
-    except AssertionError as error:
-        if str(error) != "the host ended with -9":
-            raise
+    with serve("--data", data, "--allow-code", clock="real", handlers=False) as host:
+        yield host, boto3.client("sqs", endpoint_url=host.url, region_name="us-east-1", aws_access_key_id="test", aws_secret_access_key="test")
+        host.process.kill()
 
 
 def send(sqs, body, **more):
@@ -45,10 +42,10 @@ def main(folder):
         ok(host.call("POST", "/2015-03-31/event-source-mappings",
                      {"FunctionName": "consumer", "EventSourceArn": ARN.format("sqs", "q.fifo"), "BatchSize": 1}))
         deleted = send(sqs, "a0", MessageDeduplicationId="deleted")
-        until("the first message to be deleted", lambda: not contents(host))
+        wait_until("the first message to be deleted", lambda: not contents(host))
         os.remove(os.path.join(folder, "gate"))
         sent = [send(sqs, f"a{i}") for i in range(1, 6)]
-        until("a1 to be in flight", lambda: ledger(folder).count("begin consumer") == 2)
+        wait_until("a1 to be in flight", lambda: ledger(folder).count("begin consumer") == 2)
         mapping = json.loads(ok(host.call("GET", "/2015-03-31/event-source-mappings")))["EventSourceMappings"][0]["UUID"]
         ok(host.call("PUT", "/2015-03-31/event-source-mappings/" + mapping, {"Enabled": False}))
         before = contents(host)
@@ -67,7 +64,7 @@ def main(folder):
         assert host.call("PUT", "/_lambdainvoke/queues/standard", {"ContentBasedDeduplication": True})[0] == 400
         create(host, folder, "reader", "quick", Timeout=4)
         ok(host.call("POST", "/2015-03-31/event-source-mappings", {"FunctionName": "reader", "EventSourceArn": ARN.format("sqs", "q.fifo")}))
-        until("the queue to be empty", lambda: not contents(host))
+        wait_until("the queue to be empty", lambda: not contents(host))
         records = [record for line in ledger(folder) if line.startswith("quick ") for record in json.loads(line[6:])["Records"]]
         assert [record["body"] for record in records] == [f"a{i}" for i in range(1, 7)], records
         assert int(records[0]["attributes"]["ApproximateReceiveCount"]) == before[0][1] + 1

@@ -12,9 +12,9 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import zipfile
 
+from harness import wait_until
 from serve import serve, skip
 
 ROLE = "arn:aws:iam::000000000000:role/any"
@@ -300,16 +300,12 @@ def marked():
 
 def nothing_is_left():
     for by in (signal.SIGTERM, signal.SIGKILL):
-        with contextlib.suppress(AssertionError), serve("--allow-code", clock="real", handlers=False) as host:
+        with serve("--allow-code", clock="real", handlers=False) as host:
             create_shell(host, "family", "sleep 1000 & setsid sleep 1000 & (setsid sleep 1000 &)")
             assert ask(host, "family")[0] == "done"
             assert len(marked()) > 3
-            host.process.send_signal(by)
-            host.process.wait(20)
-        end = time.monotonic() + 10
-        while marked() and time.monotonic() < end:
-            time.sleep(0.02)
-        assert marked() == [], by
+            host.process.stop(by)
+        wait_until(f"all processes of the function to exit after {by.name}", lambda: not marked())
 
 
 def full():
@@ -324,8 +320,7 @@ def full():
         for name in "first", "other":
             create_shell(host, name, f"touch {folder}/$$; until [ -e {folder}/{name} ]; do sleep 0.1; done")
         callers = [call("first")] + [call("other") for _ in range(31)]
-        while len(os.listdir(folder)) < 32:
-            time.sleep(0.02)
+        wait_until("32 handlers to begin", lambda: len(os.listdir(folder)) >= 32)
         late = call("none")
         open(f"{folder}/first", "w").close()
         late.settimeout(10)

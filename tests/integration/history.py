@@ -6,11 +6,11 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
+from harness import wait_until
 from serve import serve, serve_signed
 
 CODE = """import json, os, sys
@@ -81,14 +81,6 @@ def refusal(call, **parameters):
     except ClientError as e:
         return "{Code}: {Message}".format(**e.response["Error"])
     raise AssertionError(f"{parameters} was accepted")
-
-
-def wait_for(condition):
-    deadline = time.monotonic() + 120
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition was not met"
-        time.sleep(0.05)
-    return result
 
 
 def messages(logs, group=TALK, **parameters):
@@ -210,7 +202,7 @@ def check_one_request(host):
     detail = admin(host, f"invocations/{runs[4]['Id']}")
     assert json.loads(detail["Event"])["detail-type"] == "packed" and "no stock" in detail["Response"] and "no stock" in detail["Log"], detail
     again = admin(host, f"invocations/{runs[4]['Id']}/rerun", "POST", 202)
-    (run,) = wait_for(lambda: admin(host, "invocations?trace=" + again["TraceId"])["Invocations"])
+    (run,) = wait_until("the invocation in the history", lambda: admin(host, "invocations?trace=" + again["TraceId"])["Invocations"])
     assert run["Cause"] == "rerun" and admin(host, f"invocations/{run['Id']}")["Event"] == detail["Event"], run
 
 

@@ -8,11 +8,11 @@ import re
 import shutil
 import sys
 import tempfile
-import time
 import urllib.error
 import urllib.request
 import zipfile
 
+from harness import wait_until
 from model import judged
 from serve import serve
 
@@ -144,15 +144,8 @@ def refused(action, code, part):
     raise AssertionError(f"{code} was expected: {part}")
 
 
-def wait_until(condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, "waited for a minute"
-        time.sleep(0.01)
-
-
 def read_report(path):
-    wait_until(lambda: os.path.exists(path))
+    wait_until(path, lambda: os.path.exists(path))
     with open(path, encoding="utf-8") as file:
         return json.load(file)
 
@@ -164,7 +157,7 @@ def touch(path):
 def together(pool, client, name, prefix, n, **more):
     """Starts n invocations, and returns when all of them are in their handlers. They respond once the file PREFIX.go exists."""
     calls = [pool.submit(call, client, name, {"arrive": f"{prefix}.{i}", "until": prefix + ".go"}, **more) for i in range(n)]
-    wait_until(lambda: all(os.path.exists(f"{prefix}.{i}") for i in range(n)))
+    wait_until(f"{n} handlers to begin", lambda: all(os.path.exists(f"{prefix}.{i}") for i in range(n)))
     return calls
 
 

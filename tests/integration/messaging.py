@@ -193,15 +193,12 @@ def poll_of_a_client_that_left(p):
 
 def survives_kill(data):
     p = project(STREAMS, "--data", data)
-    try:
-        p.__enter__()
+    with p:
         client(p.host, "sns").publish(TopicArn=TOPIC + "News", Message="kept")
         client(p.host, "kinesis").put_record(StreamName="Clicks", Data=b"click", PartitionKey="k")
         status, _, body = p.host.call("POST", "/_lambdainvoke/tables/Items/records", {"NewImage": {"id": {"S": "a"}, "n": {"N": "1"}}})
         assert status < 300, body
-    finally:
         p.process.kill()
-        p.process.wait()
     p.save("template.yaml", STREAMS + READER)
     with p:
         p.host.advance(5000)

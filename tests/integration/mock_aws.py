@@ -19,6 +19,7 @@ import time
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from harness import wait_until
 from mock_aws_services import Fault, Services
 from serve import BUILD, serve, skip
 
@@ -44,14 +45,6 @@ def enter_namespace():
     assert [name for _, name in socket.if_nameindex() if name.startswith(("e", "w"))] == [], "run this test in a network namespace"
     with socket.socket() as probe:
         fcntl.ioctl(probe, 0x8914, struct.pack("16sH14x", b"lo", 0x41))    # SIOCSIFFLAGS: IFF_UP | IFF_RUNNING
-
-
-def wait_for(what, condition, seconds=120):
-    end = time.monotonic() + seconds
-    while not (result := condition()):
-        assert time.monotonic() < end, f"still waiting for {what() if callable(what) else what}"
-        time.sleep(0.02)
-    return result
 
 
 def signature_of(key, method, url, headers, body, scope, date):
@@ -298,7 +291,7 @@ def create_mapping(host, arn=None, status=202, **more):
 def wait_for_result(host, uuid, text):
     def result():
         return json.loads(host.call("GET", f"{MAPPINGS}/{uuid}")[2]).get("LastProcessingResult", "")
-    wait_for(lambda: f"{text!r} in {result()!r}", lambda: text in result())
+    wait_until(lambda: f"{text!r} in {result()!r}", lambda: text in result())
 
 
 def send_to(host, destination):

@@ -1,16 +1,14 @@
 """lambdainvoked --template for who works on a project: files are saved, and the next request has the new answer. What the host prints is waited for."""
 import json
 import os
-import queue
 import re
 import subprocess
 import sys
 import tempfile
-import threading
-import time
 import urllib.request
 import urllib.error
 
+from harness import ServerProcess, wait_until
 from serve import BUILD, Host, skip
 
 VENV = os.environ.get("VENV", "")
@@ -47,47 +45,27 @@ class Project:
         self.save(name, text.replace(old, new))
 
     def __enter__(self):
-        port, self.seen = self.path(".port"), []
-        self.process = subprocess.Popen(
-            [*self.launcher, os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--port-file", port, "--api-listen", "127.0.0.1:0", "--admin",
-             "--clock", self.clock, "--template", self.template, *self.more],
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        self.lines = queue.Queue()
-        threading.Thread(target=self.read, args=(self.process.stdout, self.lines), daemon=True).start()
-        self.host = Host(int(self.wait(r"listens on https?://127.0.0.1:(\d+)")), self.process)
-        self.wait("Hot reload is on")
+        self.seen = []
+        self.process = ServerProcess(
+            [*self.launcher, os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--port-file", self.path(".port"),
+             "--api-listen", "127.0.0.1:0", "--admin", "--clock", self.clock, "--template", self.template, *self.more], name="lambdainvoked")
+        port = self.process.wait_until_ready(lambda: self.next_match(r"listens on https?://127.0.0.1:(\d+)"))[1]
+        self.host = Host(int(port), self.process)
+        self.process.wait_until_ready(lambda: self.next_match("Hot reload is on"))
         return self
 
-    @staticmethod
-    def read(output, lines):
-        """The reader of a server that was killed may outlive it, so it must not see the next server's queue."""
-        with output:
-            for line in output:
-                lines.put(line.rstrip("\n"))
-        lines.put(None)
+    def next_match(self, pattern):
+        """Move the log's new lines to `seen`, up to the first one that matches."""
+        for line in self.process.new_lines():
+            self.seen.append(line)
+            if found := re.search(pattern, line):
+                return found
+        return None
 
     def wait(self, pattern):
         """The next line that matches: its first group, or all of it."""
-        while True:
-            try:
-                line = self.lines.get(timeout=60)
-            except queue.Empty:
-                line = None
-            if line is None:
-                raise AssertionError(f"no {pattern!r} in\n" + "\n".join(self.seen))
-            self.seen.append(line)
-            found = re.search(pattern, line)
-            if found:
-                return found.group(1) if found.groups() else line
-
-    @staticmethod
-    def until(condition):
-        """The first result of condition() that is true."""
-        end = time.monotonic() + 60
-        while not (result := condition()):
-            assert time.monotonic() < end, "the condition did not come true"
-            time.sleep(0.01)
-        return result
+        found = wait_until(f"a log line that matches {pattern!r}", lambda: self.next_match(pattern), interval_s=0.005, server=self.process)
+        return found.group(1) if found.groups() else found.string
 
     def find(self, pattern):
         """In what was printed until now."""
@@ -96,13 +74,7 @@ class Project:
         return found[-1]
 
     def __exit__(self, *error):
-        self.process.terminate()
-        try:
-            assert self.process.wait(20) == 0, self.process.returncode
-        finally:
-            if self.process.poll() is None:
-                self.process.kill()
-                self.process.wait()
+        self.process.stop_and_check()
 
 
 def get(url):

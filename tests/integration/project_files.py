@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 
+from harness import ServerProcess
 from project import NODE, Project
 from serve import BUILD, skip
 
@@ -79,11 +80,8 @@ def test_configuration():
 
 def test_the_server_points_to_a_template_that_it_does_not_run():
     project = Project({"template.yaml": TEMPLATE})
-    with subprocess.Popen([os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0"], cwd=project.folder.name, stdout=subprocess.PIPE,
-                          text=True) as server:
-        server.stdout.readline()
-        server.terminate()
-        assert "To run it: lambdainvoked --template template.yaml" in server.stdout.read()
+    with ServerProcess([os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0"], cwd=project.folder.name) as server:
+        server.wait_for_log("To run it: lambdainvoked --template template.yaml")
 
 
 APP = """from common import words

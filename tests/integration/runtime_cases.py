@@ -207,8 +207,8 @@ def check_all(p, client, cases, json_cases, handlers):
 
 def check_notice(p, is_built_in):
     """The server says once that it uses the built-in client."""
-    p.process.terminate()
-    lines = p.seen + list(iter(p.lines.get, None))
+    p.process.stop()
+    lines = p.seen + list(p.process.new_lines())
     assert sum("use the built-in runtime client" in line for line in lines) == is_built_in, lines
     assert not any("\x1e" in line for line in lines), lines
 

@@ -10,15 +10,10 @@ import tempfile
 import threading
 import time
 
+from harness import reserve_port, wait_until
 from serve import BUILD, serve
 
 LIMIT = 6291556
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 class Runtime:
@@ -111,9 +106,7 @@ def half_a_body(host, runtime):
 def leaves_while_it_waits(host, runtime):
     """An event does not go to a client that has gone: the function's own program would run it, and here there is none."""
     runtime.raw(b"GET /2018-06-01/runtime/invocation/next HTTP/1.1\r\nHost: localhost\r\n\r\n")
-    end = time.monotonic() + 10
-    while b"--allow-code" not in host.invoke("f")[2]:
-        assert time.monotonic() < end
+    wait_until("the server to notice that the runtime has left", lambda: b"--allow-code" in host.invoke("f")[2])
     works(host, runtime)
 
 
@@ -233,7 +226,7 @@ def is_heard(host, runtime, client, wait):
 
 def busy_hosts():
     """A process starts, and the package.json of its client is a pipe here; a queue is asked whether it is there, and says nothing."""
-    port = free_port()
+    port = reserve_port()
     with tempfile.TemporaryDirectory() as folder, socket.create_server(("127.0.0.1", 0)) as queue:
         pipe = os.path.join(folder, "node_modules", "aws-lambda-ric", "package.json")
         os.makedirs(os.path.dirname(pipe))
@@ -264,7 +257,7 @@ def busy_hosts():
 
 def main():
     busy_hosts()
-    port = free_port()
+    port = reserve_port()
     with serve("--attach", f"f={port}", clock="real", handlers=False) as host:
         runtime = Runtime(port)
         rows = works, out_of_order, too_large, half_a_body, streams, fails_in_the_middle, pages_of_others, rubbish, leaves_while_it_waits, caller_leaves

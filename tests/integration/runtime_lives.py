@@ -10,6 +10,7 @@ import threading
 import time
 import zipfile
 
+from harness import wait_until
 from serve import serve, skip
 
 RUNTIME = "python%d.%d" % sys.version_info[:2]
@@ -51,13 +52,6 @@ def create(host, name, code, **more):
     assert status == 201, body
 
 
-def wait_for(what, condition):
-    end = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < end, what
-        time.sleep(0.01)
-
-
 def retries():
     """INV-203: attempts at 0, 60 and 180 s, then its record lies in the dead-letter queue."""
     with serve("--allow-code", clock="virtual") as host:
@@ -93,7 +87,7 @@ def new_code(folder):
         calls = [threading.Thread(target=call, args=(host, n)) for n in range(8)]
         for one in calls:
             one.start()
-        wait_for("8 calls run", lambda: len(os.listdir(folder)) == 8)
+        wait_until("8 calls run", lambda: len(os.listdir(folder)) == 8)
         status, _, body = host.call("PUT", "/2015-03-31/functions/f/code", {"ZipFile": package(WAITS % "new")})
         assert status == 200, body
         open(f"{folder}/go", "w").close()

@@ -6,7 +6,8 @@ import os
 import subprocess
 import sys
 import tempfile
-import time
+
+from harness import TIMEOUT_S, ServerProcess, read_port_file
 
 BUILD = os.path.abspath(os.environ.get("BUILD", "build"))
 if os.access("/var/tmp", os.W_OK):       # tests talk to their functions through files, and a function has a /tmp of its own
@@ -26,11 +27,11 @@ def has_strict_microhttpd():
 class Host:
     address = "127.0.0.1"
 
-    def __init__(self, port, process, log=None):
-        self.port, self.process, self.url, self.log = port, process, f"http://127.0.0.1:{port}", log
+    def __init__(self, port, process):
+        self.port, self.process, self.url = port, process, f"http://127.0.0.1:{port}"
 
     def call(self, method, path, body=None, headers=None):
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_S)
         if isinstance(body, (dict, list)):
             body = json.dumps(body)
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):     # it is refused before all of it was sent: the answer is there
@@ -45,8 +46,7 @@ class Host:
                          {k.replace("_", "-"): v for k, v in headers.items()})
 
     def read_log(self):
-        with open(self.log, encoding="utf-8") as f:
-            return f.read()
+        return self.process.read_log()
 
     def advance(self, ms):
         status, _, body = self.call("POST", "/_lambdainvoke/clock", {"advance_ms": ms})
@@ -75,27 +75,11 @@ def serve(*more, clock="virtual", admin=True, handlers=True):
         skip("lambdainvoked is not built (libmicrohttpd is missing)")
     with tempfile.TemporaryDirectory() as folder:
         port_file = os.path.join(folder, "port")
-        with open(os.path.join(folder, "log"), "w+") as log:
-            process = subprocess.Popen(
-                [program, "--listen", "127.0.0.1:0", "--port-file", port_file, "--clock", clock,
-                 *(["--handlers", os.path.join(BUILD, "examples", "handlers.so")] if handlers else []), *(["--admin"] if admin else []), *more],
-                stdout=log, stderr=log)
-            try:
-                for _ in range(2400):        # a minute: the servers of a cluster start one after the other
-                    if process.poll() is not None or os.path.exists(port_file):
-                        break
-                    time.sleep(0.025)
-                if not os.path.exists(port_file):
-                    log.seek(0)
-                    raise AssertionError("the host did not start: " + log.read())
-                with open(port_file) as f:
-                    port = int(f.read().strip().rsplit(":", 1)[1])
-                yield Host(port, process, log.name)
-            finally:
-                process.terminate()
-                try:
-                    assert process.wait(20) == 0, f"the host ended with {process.returncode}"
-                finally:
-                    if process.poll() is None:
-                        process.kill()
-                        process.wait()
+        process = ServerProcess(
+            [program, "--listen", "127.0.0.1:0", "--port-file", port_file, "--clock", clock,
+             *(["--handlers", os.path.join(BUILD, "examples", "handlers.so")] if handlers else []), *(["--admin"] if admin else []), *more])
+        port = process.wait_until_ready(lambda: read_port_file(port_file))
+        try:
+            yield Host(port, process)
+        finally:
+            process.stop_and_check()

@@ -2,11 +2,11 @@
 import concurrent.futures
 import json
 import os
-import socket
-import subprocess
+import signal
 import sys
 import tempfile
 
+from harness import ServerProcess, reserve_port, wait_until
 from shutdown_help import (
     ARN,
     CODE,
@@ -20,7 +20,6 @@ from shutdown_help import (
     send_event,
     server,
     survives_clean_restarts,
-    until,
 )
 
 SOURCES = {
@@ -55,7 +54,7 @@ def running_work_finishes_and_is_not_repeated(folder):
             put(host, name)
         send_event(host, "event")
         call = pool.submit(host.invoke, "call")
-        until("all handlers to begin", lambda: len(ledger(folder)) == len(names))
+        wait_until("all handlers to begin", lambda: len(ledger(folder)) == len(names))
         begin_shutdown(host)
         assert host.invoke("call")[0] == 503
         assert host.call("GET", "/_lambdainvoke/health")[0] == 503
@@ -78,13 +77,13 @@ def a_running_handler_calls_the_server(folder):
         ok(host.call("PUT", "/_lambdainvoke/queues/out", {}))
         ok(host.call("POST", "/_lambdainvoke/triggers", {"Kind": "sns", "FunctionName": "quick", "Options": {"topic": ARN.format("sns", "topic")}}))
         send_event(host, "calling")
-        until("the handler to begin", lambda: ledger(folder))
+        wait_until("the handler to begin", lambda: ledger(folder))
         begin_shutdown(host)
         release(folder)
         log = end_shutdown(host)
     assert ledger(folder) == ["begin calling", 'quick "nested"', "end calling"], (ledger(folder), log)   # stored events are not started
     with server(*options) as host:
-        until("the stored events", lambda: len(ledger(folder)) == 5)
+        wait_until("the stored events", lambda: len(ledger(folder)) == 5)
         assert 'quick "queued"' in ledger(folder) and any("published" in line for line in ledger(folder))
         assert [message["Body"] for message in host.messages("out")] == ["sent"]
 
@@ -94,16 +93,16 @@ def a_durable_step_is_checkpointed(folder):
     with server(*options) as host:
         create(host, folder, "order", "durable", DurableConfig={"ExecutionTimeout": 600})
         send_event(host, "order:$LATEST")
-        until("the step to begin", lambda: ledger(folder))
+        wait_until("the step to begin", lambda: ledger(folder))
         begin_shutdown(host)
         release(folder)
         assert "; 0 invocations were interrupted" in end_shutdown(host)
     with server(*options) as host, concurrent.futures.ThreadPoolExecutor() as pool:
-        until("the last step", lambda: "last order" in ledger(folder))
+        wait_until("the last step", lambda: "last order" in ledger(folder))
         assert ledger(folder) == ["begin order", "end order", "last order"], ledger(folder)
         os.remove(os.path.join(folder, "gate"))
         call = pool.submit(host.invoke, "order:$LATEST")       # a caller who waits gets the result, although that takes another invocation
-        until("the step to begin", lambda: len(ledger(folder)) == 4)
+        wait_until("the step to begin", lambda: len(ledger(folder)) == 4)
         begin_shutdown(host)
         release(folder)
         assert ok(call.result()) == b'"finished"'
@@ -122,7 +121,7 @@ def work_in_memory_runs_while_there_is_time(folder):
         put(host, "stream")
         for _ in range(5):
             send_event(host, "one")
-        until("both handlers to begin", lambda: len(ledger(folder)) == 2)
+        wait_until("both handlers to begin", lambda: len(ledger(folder)) == 2)
         put(host, "stream")
         begin_shutdown(host)
         release(folder)
@@ -138,7 +137,7 @@ def what_is_lost_is_logged(folder):
             send_event(host, "one")
         for name in SOURCES:
             put(host, name)
-        until("the handler to begin", lambda: ledger(folder))
+        wait_until("the handler to begin", lambda: ledger(folder))
         begin_shutdown(host)
         log = end_shutdown(host)
     for line in ("; 1 invocations were interrupted", "function one: 3 accepted events are lost", "queue in: 1 messages are lost",
@@ -166,12 +165,12 @@ def cut_off_messages_are_not_dead_letters(folder):
                              {"FunctionName": "queue", "EventSourceArn": ARN.format("sqs", "window"), "MaximumBatchingWindowInSeconds": 300}))
                 put(host, "queue")
                 ok(host.call("POST", "/_lambdainvoke/queues/window/messages", "text"))
-            until(f"attempt {n}", lambda: len(ledger(folder)) == n and counts(host) == [1, 1])  # noqa: B023 - called at once
+            wait_until(f"attempt {n}", lambda: len(ledger(folder)) == n and counts(host) == [1, 1])  # noqa: B023 - called at once
             begin_shutdown(host)
             assert "; 1 invocations were interrupted" in end_shutdown(host)
     release(folder)
     with server(*options) as host:
-        until("the message to be deleted", lambda: not host.messages("in"))
+        wait_until("the message to be deleted", lambda: not host.messages("in"))
         assert "end queue" in ledger(folder) and host.messages("dead") == []
 
 
@@ -190,12 +189,12 @@ def lost_events_of_triggers_are_logged(folder):
         create(host, folder, "one")
         ok(host.call("POST", "/_lambdainvoke/limits", {"limits.queued_events": 1}))
         send_event(host, "one")
-        until("the handler to begin", lambda: ledger(folder))
+        wait_until("the handler to begin", lambda: ledger(folder))
         for name, options in (("retried", {}), ("once", {"maxAttempts": 0}), ("dead", {"maxAttempts": 0, "deadLetterArn": "arn:aws:sqs:eu-west-1:111111111111:none"}),
                               ("flexible", {"flexible": "FLEXIBLE", "window": 1440})):
             ok(host.call("POST", "/_lambdainvoke/triggers",
                          {"Id": name, "Kind": "scheduler", "FunctionName": "one", "Options": {"name": name, "expression": "rate(1 day)", **options}}))
-        until("the losses", lambda: "trigger once is lost" in host.read_log() and "trigger dead is lost" in host.read_log())
+        wait_until("the losses", lambda: "trigger once is lost" in host.read_log() and "trigger dead is lost" in host.read_log())
         begin_shutdown(host)
         log = end_shutdown(host)
     assert log.count("trigger retried is lost") == log.count("trigger flexible is lost") == 1, log
@@ -205,7 +204,7 @@ def a_virtual_clock_waits_for_runtime_processes(folder):
     with server("--stop-time", "60", clock="virtual") as host:
         create(host, folder, "event")
         send_event(host, "event")
-        until("the handler to begin", lambda: ledger(folder))
+        wait_until("the handler to begin", lambda: ledger(folder))
         begin_shutdown(host)
         release(folder)
         log = end_shutdown(host)
@@ -213,25 +212,18 @@ def a_virtual_clock_waits_for_runtime_processes(folder):
 
 
 def an_attached_runtime_finishes(folder):
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
+    port = reserve_port()
     with open(os.path.join(folder, "app.py"), "w") as file:
         file.write(CODE)
     with server("--stop-time", "60", "--attach", f"mine={port}") as host:
-        runtime = subprocess.Popen([sys.executable, "-m", "awslambdaric", "app.held"], cwd=folder, stderr=subprocess.DEVNULL,
-                                   stdout=subprocess.DEVNULL,
-                                   env={"AWS_LAMBDA_RUNTIME_API": f"127.0.0.1:{port}", "AWS_LAMBDA_FUNCTION_NAME": "mine", "FOLDER": folder})
-        try:
+        variables = {"AWS_LAMBDA_RUNTIME_API": f"127.0.0.1:{port}", "AWS_LAMBDA_FUNCTION_NAME": "mine", "FOLDER": folder}
+        with ServerProcess([sys.executable, "-m", "awslambdaric", "app.held"], stop_signal=signal.SIGKILL, cwd=folder, env=variables):
             # An event fails unless the runtime is already waiting for it.
             ok(host.call("PUT", "/2019-09-25/functions/mine/event-invoke-config", {"MaximumRetryAttempts": 0}))
-            until("the handler to begin", lambda: ledger(folder) or send_event(host, "mine"))
+            wait_until("the handler to begin", lambda: ledger(folder) or send_event(host, "mine"))
             begin_shutdown(host)
             release(folder)
             log = end_shutdown(host)
-        finally:
-            runtime.kill()
-            runtime.wait()
     assert "end mine" in ledger(folder) and "lost" not in log, log
 
 
@@ -239,7 +231,7 @@ def a_worker_process_finishes(folder):
     options = ("--handlers-in-processes", "--data", os.path.join(folder, "data"))
     with server(*options, handlers=True) as host:
         send_event(host, "sleep", '{"ms":1500}')
-        until("the attempt", lambda: b'attempts_total{function="sleep"} 1\n' in ok(host.call("GET", "/_lambdainvoke/metrics")))
+        wait_until("the attempt", lambda: b'attempts_total{function="sleep"} 1\n' in ok(host.call("GET", "/_lambdainvoke/metrics")))
         begin_shutdown(host)
         assert "; 0 invocations were interrupted" in end_shutdown(host)
     with server(*options, handlers=True) as host:

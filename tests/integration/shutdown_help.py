@@ -4,9 +4,9 @@ import contextlib
 import io
 import os
 import sys
-import time
 import zipfile
 
+from harness import TIMEOUT_S, wait_until
 from serve import serve, skip
 
 os.environ["PATH"] = os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]
@@ -67,13 +67,6 @@ def need(*modules):
             skip(f"{module} is not installed: make all-deps")
 
 
-def until(what, condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.02)
-
-
 def ok(response):
     assert response[0] // 100 == 2, response
     return response[2]
@@ -108,12 +101,12 @@ def release(folder):
 
 def begin_shutdown(host):
     host.process.terminate()
-    until("the shutdown to begin", lambda: "shutting down" in host.read_log())
+    host.process.wait_for_log("shutting down")
 
 
 def end_shutdown(host):
     """Return the server's log."""
-    assert host.process.wait(60) == 0
+    assert host.process.wait(TIMEOUT_S) == 0
     return host.read_log()
 
 
@@ -128,10 +121,10 @@ def survives_clean_restarts(folder, *options):
             if n == 1:
                 create(host, folder, "slow")
                 send_event(host, "slow")
-            until(f"attempt {n}", lambda: ledger(folder).count("begin slow") == n)  # noqa: B023 - called at once
+            wait_until(f"attempt {n}", lambda: ledger(folder).count("begin slow") == n)  # noqa: B023 - called at once
             begin_shutdown(host)
             log = end_shutdown(host)
             assert "1 invocations were interrupted" in log and "lost" not in log, log
     release(folder)
     with server(*options):
-        until("the event to finish", lambda: "end slow" in ledger(folder))
+        wait_until("the event to finish", lambda: "end slow" in ledger(folder))

@@ -4,7 +4,8 @@ import os
 import tempfile
 
 from aws_server import Services
-from shutdown_help import ARN, begin_shutdown, create, end_shutdown, ledger, need, ok, release, send_event, server, until
+from harness import wait_until
+from shutdown_help import ARN, begin_shutdown, create, end_shutdown, ledger, need, ok, release, send_event, server
 
 
 def messages_left(sqs, url):
@@ -35,8 +36,8 @@ def batches_finish(aws, folder, is_other_cut_off):
             os.mkdir(other)
             create(host, other, "other")
             send_event(host, "other")
-            until("the other handler to begin", lambda: ledger(other))
-        until("all handlers to begin", lambda: len(ledger(folder)) == len(sources))
+            wait_until("the other handler to begin", lambda: ledger(other))
+        wait_until("all handlers to begin", lambda: len(ledger(folder)) == len(sources))
         begin_shutdown(host)
         release(folder)
         assert f"; {int(is_other_cut_off)} invocations were interrupted" in end_shutdown(host)
@@ -45,7 +46,7 @@ def batches_finish(aws, folder, is_other_cut_off):
     with server(*options) as host:
         if is_other_cut_off:
             release(other)
-        until("the next record", lambda: ledger(folder).count("end table") == 2)
+        wait_until("the next record", lambda: ledger(folder).count("end table") == 2)
     assert len(ledger(folder)) == 2 * len(sources) + 2, ledger(folder)
     with open(os.path.join(folder, "event-table")) as file:
         event = file.read()

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import urllib.parse
 
+from harness import reserve_port, wait_until
 from project import BUILD, Project
 from serve import Host, skip
 
@@ -133,10 +134,11 @@ def queues_are_fed():
         assert [b["Records"][0]["s3"]["object"]["key"] for b in bodies if "Records" in b] == ["a.txt"], bodies
         assert delay(p) == "60"
         p.change("template.yaml", "DelaySeconds: 60", "DelaySeconds: 5")
-        assert any(delay(p) == "5" for _ in range(5000)), "a saved delay is in force"
+        wait_until("the saved delay to take effect", lambda: delay(p) == "5")
         p.change("template.yaml", "ContentBasedDeduplication: true", "ContentBasedDeduplication: false")
         question = {"QueueUrl": "Line.fifo", "AttributeNames": ["ContentBasedDeduplication"]}
-        assert any(ask(p, "AmazonSQS.GetQueueAttributes", question)["Attributes"] == {"ContentBasedDeduplication": "false"} for _ in range(5000))
+        wait_until("the saved deduplication setting to take effect",
+                   lambda: ask(p, "AmazonSQS.GetQueueAttributes", question)["Attributes"] == {"ContentBasedDeduplication": "false"})
 
 
 def stacks_import_what_others_export():
@@ -185,9 +187,7 @@ Outputs:
 
 
 def a_durable_function_can_be_attached_to():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        port = s.getsockname()[1]
+    port = reserve_port()
     with project("Transform: AWS::Serverless-2016-10-31\nResources:" + FUNCTION + CHAT, "--attach", f"Note={port}") as p:
         assert p.find("^Chat = (.*)").startswith("ws://127.0.0.1:"), p.seen
         assert "Store = rediss://store/0" in p.seen, p.seen
@@ -253,7 +253,7 @@ def a_changed_mapping_keeps_its_virtual_host():
             before = mapping()
             assert before["BatchSize"] == 10, before
             p.change("template.yaml", "BatchSize: 10", "BatchSize: 20")
-            assert any(mapping()["BatchSize"] == 20 for _ in range(5000)), "\n".join(p.seen)
+            wait_until("the saved batch size to take effect", lambda: mapping()["BatchSize"] == 20)
             assert mapping()["SourceAccessConfigurations"] == before["SourceAccessConfigurations"], mapping()
 
 

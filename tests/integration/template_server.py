@@ -1,8 +1,8 @@
 """A template beside servers of --endpoint: what it has is made there, once, and its functions are called by what comes there."""
 import json
-import time
 
 from aws_server import Kinesis, Services
+from harness import wait_until
 from project import Project
 
 TEMPLATE = """Transform: AWS::Serverless-2016-10-31
@@ -39,18 +39,12 @@ def handler(event, context):
 """
 
 
-def wait_for(p, said):
+def wait_for_record(p, said):
     """The line of a record that has this text."""
-    for _ in range(600):
-        try:
-            with open(p.path("notes")) as f:
-                for line in f:
-                    if said in line:
-                        return json.loads(line)
-        except FileNotFoundError:
-            pass
-        time.sleep(0.05)
-    raise AssertionError(f"no {said} came\n" + "\n".join(p.seen))
+    def find():
+        with open(p.path("notes")) as lines:
+            return [line for line in lines if said in line and line.endswith("\n")]
+    return json.loads(wait_until(f"a record with {said!r}", find, ignore=FileNotFoundError)[0])
 
 
 def live(services, kinesis):
@@ -66,16 +60,16 @@ def live(services, kinesis):
         assert sorted(tables.list_tables()["TableNames"]) == ["Simple", "Stock"]
         assert streams.describe_stream_summary(StreamName="Clicks")["StreamDescriptionSummary"]["OpenShardCount"] == 2
         sqs.send_message(QueueUrl=url, MessageBody="one")
-        assert wait_for(p, "one")[1].startswith(services.url + "/"), "the URL of a queue leads to its server"
+        assert wait_for_record(p, "one")[1].startswith(services.url + "/"), "the URL of a queue leads to its server"
         tables.put_item(TableName="Stock", Item={"sku": {"S": "apples"}})
-        wait_for(p, "apples")
+        wait_for_record(p, "apples")
         p.host.call("POST", "/_lambdainvoke/occur/sns", {"topic": "arn:aws:sns:us-east-1:000000000000:News", "message": "extra"})
-        wait_for(p, "extra")
+        wait_for_record(p, "extra")
         assert not [line for line in p.seen if "warning" in line], p.seen
     with project as p:                   # all is there already
         assert not [line for line in p.seen if "warning" in line], p.seen
         tables.put_item(TableName="Stock", Item={"sku": {"S": "pears"}})
-        wait_for(p, "pears")
+        wait_for_record(p, "pears")
 
 
 def main():

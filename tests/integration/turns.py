@@ -1,18 +1,12 @@
 """Operations of durable executions, each judged: the test itself is the function, and takes its turns from the Runtime API."""
 import http.client
 import json
-import socket
 
+from harness import reserve_port, wait_until
 from model import answered, judged
 from serve import serve
 
 INVOCATION = "/2018-06-01/runtime/invocation/"
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 class Turns:
@@ -48,7 +42,7 @@ def update(id, **more):
 
 
 def each_operation_of_executions(role, code):
-    port = free_port()
+    port = reserve_port()
     with serve("--attach", f"turns={port}", clock="real") as host:
         client, turns, f = judged(host), Turns(port), {"FunctionName": "turns"}
         client.delete_function(**f)              # it was made for the runtime, and is not durable
@@ -88,17 +82,12 @@ def each_operation_of_executions(role, code):
         kinds = [e["EventType"] for e in client.get_durable_execution_history(**one)["Events"]]
         assert kinds[0] == "ExecutionStarted" and kinds.count("CallbackStarted") == 3 and "ExecutionStopped" in kinds, kinds
         assert kinds.count("ExecutionPaused") == kinds.count("ExecutionResumed") == 1, kinds
-        while True:
-            try:
-                client.delete_durable_execution(**one)
-                break
-            except client.exceptions.ResourceConflictException:    # its end is being delivered
-                pass
+        wait_until("the execution's end to be delivered, so that it can be deleted", lambda: client.delete_durable_execution(**one),
+                   ignore=client.exceptions.ResourceConflictException)
         client.invoke(InvocationType="Event", Qualifier="$LATEST", DurableExecutionName="two", Payload=b"2", **f)
         turn, event = turns.begin()
         job = {"JobId": client.stop_durable_executions_by_function(ExecutionStatuses=["RUNNING"], StopReason="enough", **f)["JobId"], **f}
-        while client.get_durable_execution_job(**job)["JobStatus"] == "IN_PROGRESS":
-            pass
+        wait_until("the job to end", lambda: client.get_durable_execution_job(**job)["JobStatus"] != "IN_PROGRESS")
         assert client.get_durable_execution_job(**job)["StopDurableExecutionsByFunctionDetails"]["StoppedExecutionCount"] == 1
         assert client.list_durable_execution_jobs(JobStatuses=["COMPLETED"], **f)["Jobs"][0]["JobId"] == job["JobId"]
         turns.end(turn, Status="PENDING")

@@ -16,6 +16,7 @@ import urllib.request
 from unittest import mock
 
 from certificates import make
+from harness import wait_until
 from project import Project
 from serve import BUILD, skip
 
@@ -112,22 +113,20 @@ def who(client):
 
 def events(p, kind):
     with open(p.path("notes")) as f:
-        return [e for e in map(json.loads, f) if e["requestContext"]["eventType"] == kind]
+        noted = [json.loads(line) for line in f if line.endswith("\n")]
+    return [e for e in noted if e["requestContext"]["eventType"] == kind]
 
 
-def wait_for(p, kind, wanted, n=1):
-    """Functions run at once: another client asks until these events are there, and each of its answers takes a moment."""
-    with connect(p.find("^Url = (.*)")) as other:
-        for _ in range(20000):
-            who(other)
-            found = [e for e in events(p, kind) if wanted(e["requestContext"])]
-            if len(found) >= n:
-                return found
-    raise AssertionError(f"no {kind} came")
+def wait_for_events(p, kind, wanted, n=1):
+    """Return the events of this type whose request context is wanted, once there are n of them."""
+    def find():
+        return [e for e in events(p, kind) if wanted(e["requestContext"])]
+    wait_until(f"{n} {kind} events", lambda: len(find()) >= n, ignore=FileNotFoundError)
+    return find()
 
 
 def wait_for_end(p, identity):
-    return wait_for(p, "DISCONNECT", lambda c: c["connectionId"] == identity)[0]["requestContext"]
+    return wait_for_events(p, "DISCONNECT", lambda c: c["connectionId"] == identity)[0]["requestContext"]
 
 
 def connect_refuse_and_routes(p, url):
@@ -150,7 +149,7 @@ def connect_refuse_and_routes(p, url):
         client.send('{"action": "unknown"}')
         client.send('["me"]')
         assert json.loads(ask(client, action="fail"))["message"] == "Internal server error"
-    others = wait_for(p, "MESSAGE", lambda c: c["routeKey"] == "$default", 3)
+    others = wait_for_events(p, "MESSAGE", lambda c: c["routeKey"] == "$default", 3)
     assert {e["body"] for e in others} == {"this is no JSON", '{"action": "unknown"}', '["me"]'}, others
 
 
@@ -288,7 +287,7 @@ def a_client_may_go_before_it_is_let_in():
             assert p.host.call("GET", "/_lambdainvoke/health")[0] == 200         # one loop serves both: it has read the first
             reset(s)
         p.save("notes.go", "")
-        wait_for(p, "DISCONNECT", lambda c: True, 6)
+        wait_for_events(p, "DISCONNECT", lambda c: True, 6)
 
 
 def by_cloudformation():
