@@ -18,6 +18,7 @@ from unittest import mock
 os.environ["BUILD"] = sys.argv[1]
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "integration"))
 
+from harness import wait_until
 from serve import Host, serve
 
 ROUNDS, CALLS, EVENTS, CONNECTIONS = int(os.environ.get("BENCH_ROUNDS") or 21), 200, 4000, 8
@@ -69,9 +70,7 @@ def per_second(server: Host, kind: str) -> float:
     before, start = count(), time.perf_counter()
     with concurrent.futures.ProcessPoolExecutor(2) as processes:
         list(processes.map(load, [server.port] * 2, [kind] * 2))
-    while count() < before + EVENTS:
-        assert time.perf_counter() - start < 60, "the events did not run"
-        time.sleep(0.005)
+    wait_until("the events to run", lambda: count() >= before + EVENTS, interval_s=0.005)
     return EVENTS / (time.perf_counter() - start)
 
 

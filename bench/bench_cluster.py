@@ -13,6 +13,7 @@ os.environ["BUILD"] = sys.argv[1]
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "integration"))
 
 from database import database
+from harness import wait_until
 from serve import serve
 from shutdown_help import create, ok
 
@@ -32,8 +33,7 @@ def change(servers, reserved):
     ok(servers[0].call("PUT", "/2017-10-31/functions/echo/concurrency", {"ReservedConcurrentExecutions": reserved}))
     call_ms = (time.perf_counter() - start) * 1000
     for server in servers[1:]:
-        while (server.invoke("echo")[0] == 429) != (reserved == 0):
-            time.sleep(0.001)
+        wait_until("the change to take effect", lambda server=server: (server.invoke("echo")[0] == 429) == (reserved == 0), interval_s=0.001)
     return call_ms, (time.perf_counter() - start) * 1000
 
 

@@ -1,7 +1,6 @@
 """bench_sdk.py HOST - what a step costs a function in Python that uses AWS's SDK, beside the least that it can cost: the same function whose host
 answers at once and keeps nothing, and a durable write. And what a checkpoint costs without the SDK, beside AWS's emulator of durable executions."""
 
-import contextlib
 import http.client
 import importlib.util
 import io
@@ -9,7 +8,6 @@ import json
 import os
 import socket
 import statistics
-import subprocess
 import sys
 import tempfile
 import threading
@@ -17,6 +15,9 @@ import time
 import urllib.parse
 import zipfile
 from types import SimpleNamespace
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "integration"))
+from harness import ServerProcess, read_port_file, reserve_port, wait_until
 
 STEPS = 200
 ROWS = (("DE3", f"a step by AWS's SDK for Python, {STEPS} in an execution, on disk"), ("DE3", "control: the same"),
@@ -107,29 +108,9 @@ def emulate(port, endpoint):
     runner.serve_forever()
 
 
-@contextlib.contextmanager
-def started(*command):
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        yield process
-    finally:
-        process.terminate()
-        process.wait()
-
-
-def until(there):
-    for _ in range(600):
-        with contextlib.suppress(OSError):
-            if found := there():
-                return found
-        time.sleep(0.05)
-    sys.exit("bench_sdk: a server does not start")
-
-
-def free_port():
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return free.getsockname()[1]
+def is_listening(port):
+    with socket.create_connection(("127.0.0.1", port)):
+        return True
 
 
 def create(client, name, text, port=None, **more):
@@ -179,8 +160,9 @@ def run_emulated(port, name):
     arn = call("POST", "/start-durable-execution", {
         "AccountId": "000000000000", "FunctionName": name, "FunctionQualifier": "$LATEST", "ExecutionName": f"bench-{time.time_ns()}",
         "ExecutionTimeoutSeconds": 300, "ExecutionRetentionPeriodDays": 7, "Input": str(STEPS)})["ExecutionArn"]
-    ended = until(lambda: (found := call("GET", "/2025-12-01/durable-executions/" + urllib.parse.quote(arn, safe=""))) and found["Status"] != "RUNNING" and found)
-    return float(ended["Result"])
+    path = "/2025-12-01/durable-executions/" + urllib.parse.quote(arn, safe="")
+    wait_until("the execution to end", lambda: call("GET", path)["Status"] != "RUNNING", interval_s=0.05, ignore=OSError)
+    return float(call("GET", path)["Result"])
 
 
 def main():
@@ -194,27 +176,27 @@ def main():
     os.environ.update(AWS_ACCESS_KEY_ID="x", AWS_SECRET_ACCESS_KEY="x", AWS_DEFAULT_REGION="us-east-1", AWS_EC2_METADATA_DISABLED="true",
                       AWS_CONFIG_FILE="/dev/null", AWS_SHARED_CREDENTIALS_FILE="/dev/null")
     rounds = int(os.environ.get("BENCH_ROUNDS", 9))
-    answering, emulating = free_port(), free_port()
+    answering, emulating = reserve_port(), reserve_port()
     with tempfile.TemporaryDirectory(dir=os.environ.get("BENCH_DIR", ".")) as folder:
         port_file = os.path.join(folder, "port")
-        with started(sys.argv[1], "--listen", "127.0.0.1:0", "--port-file", port_file, "--data", os.path.join(folder, "data"), "--allow-code"):
-            address = until(lambda: os.path.exists(port_file) and open(port_file).read().strip())
+        with ServerProcess([sys.argv[1], "--listen", "127.0.0.1:0", "--port-file", port_file, "--data", os.path.join(folder, "data"), "--allow-code"]) as server:
+            address = f"127.0.0.1:{server.wait_until_ready(lambda: read_port_file(port_file))}"
             client = boto3.client("lambda", endpoint_url="http://" + address)
             create(client, "ours", FUNCTION, DurableConfig={"ExecutionTimeout": 3600})
             create(client, "plain", PLAIN, DurableConfig={"ExecutionTimeout": 3600})
             create(client, "answered", FUNCTION, answering)
             create(client, "emulated", FUNCTION, emulating)
             create(client, "emulated-plain", PLAIN, emulating)
-            with started(sys.executable, __file__, "answer", str(answering)):
-                until(lambda: socket.create_connection(("127.0.0.1", answering)).close() is None)
+            with ServerProcess([sys.executable, __file__, "answer", str(answering)]) as other:
+                other.wait_until_ready(lambda: is_listening(answering))
                 times = [(run_ours(client, "ours"), run_answered(client), write_plainly(address), sdk_alone(), write(client)) for _ in range(rounds)]
             ours, answered, written, alone, by_boto3 = (statistics.median(column) for column in zip(*times, strict=True))
             row(*ROWS[0], "a server that stores nothing, and one commit", answered + written, ours,
                 statistics.median(a / (b + c) for a, b, c, _, _ in times), "<= 1.1")
             row(*ROWS[1], "the SDK without a server, and a write by boto3", alone + by_boto3, ours,
                 statistics.median(a / (b + c) for a, _, _, b, c in times), "-")
-            with started(sys.executable, __file__, "emulate", str(emulating), "http://" + address):
-                until(lambda: socket.create_connection(("127.0.0.1", emulating)).close() is None)
+            with ServerProcess([sys.executable, __file__, "emulate", str(emulating), "http://" + address]) as other:
+                other.wait_until_ready(lambda: is_listening(emulating))
                 times = [(run_ours(client, "plain"), run_emulated(emulating, "emulated-plain"), run_emulated(emulating, "emulated")) for _ in range(min(rounds, 3))]
             plain, theirs, by_sdk = (statistics.median(column) for column in zip(*times, strict=True))
             row(*ROWS[2], "the emulator, in memory", by_sdk, ours, by_sdk / ours, ">= 15")

@@ -38,7 +38,7 @@ start() {
     javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$jars/*" -d "$DIR/classes" "$(dirname "$0")/MskToken.java" \
         >>"$DIR/log" 2>&1 || die "javac failed, see $DIR/log"
     # shellcheck disable=SC2046 # five numbers
-    set -- $(free_ports 5)
+    set -- $(reserve_ports 5)
     module=org.apache.kafka.common.security
     rm -rf "$DIR/data"
     cat >"$DIR/server.properties" <<-END

@@ -13,7 +13,8 @@ import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
-from mock_aws import ACCOUNT, MAPPINGS, MockAws, create_mapping, enter_namespace, wait_for, wait_for_result  # noqa: E402
+from harness import wait_until  # noqa: E402
+from mock_aws import ACCOUNT, MAPPINGS, MockAws, create_mapping, enter_namespace, wait_for_result  # noqa: E402
 
 enter_namespace()
 aws = MockAws(lifetime=8)
@@ -40,7 +41,7 @@ def values():
 
 
 def wait_for_value(text):
-    wait_for(f"a record with {text!r}", lambda: any(text in value for value in values()))
+    wait_until(f"a record with {text!r}", lambda: any(text in value for value in values()))
 
 
 def secret(name, **members):

@@ -16,7 +16,7 @@ again() {
 start() {
     need_npm kinesis-local 0.6.2
     # shellcheck disable=SC2046 # two numbers
-    set -- $(free_ports 2)
+    set -- $(reserve_ports 2)
     mkdir -p "$DIR/state"
     # It has no setting for the address and would listen on every one.
     cat >"$DIR/loopback.js" <<-'END'

@@ -8,7 +8,7 @@
 #   need_npm NAME VERSION      set $npm to a folder with node_modules
 #   need_pip NAME VERSION      set $venv to a virtual environment
 #   need_go NAME MODULE VER    set $gobin to a folder with the command
-#   free_ports N               print N free loopback ports
+#   reserve_ports N            print N loopback ports, reserved until the stop
 #   spawn COMMAND...           run it in the background, note its process id
 #   wait_for SECONDS COMMAND   until COMMAND succeeds, or a spawned process dies
 #   put_env NAME VALUE         add a line to DIR/env
@@ -143,19 +143,12 @@ fetch_go() {
 
 # --- running ----------------------------------------------------------------
 
-# Below the range that the kernel gives to outgoing connections, so that none
-# of those takes a port between this look and the server's own bind.
-free_ports() {
-    perl -MIO::Socket::INET -e '
-        my @held;
-        for (1 .. 1000) {
-            last if @held == $ARGV[0];
-            my $s = IO::Socket::INET->new(Listen => 1, Proto => "tcp",
-                LocalAddr => "127.0.0.1", LocalPort => 20000 + int rand 12000);
-            push @held, $s if $s;
-        }
-        exit 1 if @held < $ARGV[0];
-        print join(" ", map { $_->sockport } @held), "\n";' "$1"
+reserve_ports() {
+    python3 -B "$(dirname "$0")/hold_ports.py" "$1" "$DIR/ports"
+}
+
+release_ports() {
+    rm -f "$DIR/ports"
 }
 
 listening() {
@@ -205,6 +198,7 @@ wait_for() {
 give_up() {
     tail -n 20 "$DIR/log" >&2
     stop
+    release_ports
     die "$1; see $DIR/log"
 }
 
@@ -237,12 +231,14 @@ run_recipe() {
         DIR=$(cd "$2" && pwd)
         [ ! -f "$DIR/pid" ] || ! all_alive || die "already running in $DIR"
         rm -f "$DIR/env" "$DIR/pid" "$DIR/born" "$DIR/log"
+        release_ports
         start
         ;;
     stop)
         [ -d "$2" ] || die "no such folder: $2"
         DIR=$(cd "$2" && pwd)
         stop
+        release_ports
         ;;
     again)
         DIR=$(cd "$2" && pwd)

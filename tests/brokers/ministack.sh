@@ -18,7 +18,7 @@ start() {
     need_pip ministack 1.5.33
     mkdir -p "$DIR/state"
     put_env PROGRAM "$venv/bin/ministack"
-    put_env MINISTACK "http://127.0.0.1:$(free_ports 1)"
+    put_env MINISTACK "http://127.0.0.1:$(reserve_ports 1)"
     # shellcheck disable=SC1091
     . "$DIR/env"
     put_env "${place:?}" "$MINISTACK"

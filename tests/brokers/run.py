@@ -5,13 +5,15 @@ order keeps it. A kind whose server cannot be had is skipped aloud."""
 import json
 import os
 import shlex
-import signal
 import subprocess
 import sys
 import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "integration"))
+from harness import ServerProcess, WaitError, wait_until
+
 SENT = int(os.environ.get("RECORDS", "10000"))
 MOST_S = int(os.environ.get("SECS", "120"))      # without a new record
 LIFE = sys.argv[1]
@@ -36,7 +38,9 @@ KINDS = {
 }
 
 
-class Server:
+class Recipe:
+    """The shell script that starts, restarts and stops a broker."""
+
     def __init__(self, kind, folder):
         self.command = ["sh", os.path.join(HERE, kind + ".sh")]
         self.folder = folder
@@ -73,7 +77,7 @@ def disorder(processed, key_of):
 
 
 def start(kind, environment, ledger):
-    return subprocess.Popen([LIFE, kind, "run", ledger], env=environment)  # pylint: disable=consider-using-with
+    return ServerProcess([LIFE, kind, "run", ledger], name=f"the engine of {kind}", env=environment)
 
 
 def drive(kind, server, folder):
@@ -86,59 +90,51 @@ def drive(kind, server, folder):
         if os.environ.get("V"):
             print(f"  {time.monotonic() - begin:6.1f} s  {what}", file=sys.stderr, flush=True)
 
+    def count_done():
+        processed, given_up = read_ledger(ledger, numbers_of)
+        return len(set(processed) | given_up)
+
+    def wait_for_records(goal):
+        """The timeout begins again with each new record."""
+        while (done := count_done()) < goal:
+            say(f"{done} done")
+            time.sleep(0.2)      # reading the ledger is expensive
+            wait_until(f"{kind}: more than {done} of {SENT} records", lambda done=done: count_done() > done, timeout_s=MOST_S, interval_s=0.2)
+
     with open(ledger, "w", encoding="utf-8"):
         pass
     subprocess.run([LIFE, kind, "send", str(SENT)], env=environment, check=True)
-    life = start(kind, environment, ledger)
-    is_killed = is_restarted = False
-    end, last = time.monotonic() + MOST_S, 0
-    try:
-        while time.monotonic() < end:
-            processed, given_up = read_ledger(ledger, numbers_of)
-            done = len(set(processed) | given_up)
-            if done > last:
-                end, last = time.monotonic() + MOST_S, done
-            say(f"{done} done")
-            if done >= SENT and is_restarted:
-                break
-            if done >= SENT * 3 // 10 and not is_killed:
-                life.send_signal(signal.SIGKILL)
-                life.wait()
-                life, is_killed = start(kind, environment, ledger), True
-            elif done >= SENT * 6 // 10 and not is_restarted:
-                before = time.monotonic()
-                server.do("again")
-                end += time.monotonic() - before       # a busy machine takes minutes for a server
-                say("the server was restarted")
-                is_restarted = True
-            elif life.poll() is not None:
-                raise SystemExit(f"{kind}: the engine ended by itself with {life.returncode}")
-            time.sleep(0.2)
+    with start(kind, environment, ledger) as life:
+        wait_for_records(SENT * 3 // 10)
+        life.kill()
+    with start(kind, environment, ledger) as life:
+        wait_for_records(SENT * 6 // 10)
+        server.do("again")
+        say("the server was restarted")
+        wait_for_records(SENT)
         if kind == "kafka":
             subprocess.run([LIFE, kind, "send", "0"], env=environment, check=True)   # an engine whose topic was deleted ends like others
-        life.terminate()
-        if life.wait(60) != 0:
-            raise SystemExit(f"{kind}: the engine did not end well")
-    finally:
-        life.kill()
-        life.wait()
+        life.stop_and_check()
     processed, given_up = read_ledger(ledger, numbers_of)
     lost = SENT - len(set(processed) | given_up)
     wrong = disorder(processed, key_of) if key_of else 0
     print(f"{kind}: sent {SENT}, processed {len(set(processed))}, in the on-failure destination {len(given_up)}, "
           f"delivered twice {len(processed) - len(set(processed))}, lost {lost}" + (f", out of order {wrong}" if key_of else ""), flush=True)
-    return lost == 0 and wrong == 0 and is_killed and is_restarted
+    return lost == 0 and wrong == 0
 
 
 def check(kind):
     with tempfile.TemporaryDirectory() as folder:
-        server = Server(kind, os.path.join(folder, "server"))
+        server = Recipe(kind, os.path.join(folder, "server"))
         started = server.do("start")
         if started.returncode != 0:
             print(f"skipped: {kind}: its server does not start: {started.stdout.strip()[-300:]}")
             return True
         try:
             return drive(kind, server, folder)
+        except WaitError as error:
+            print(error)
+            return False
         finally:
             server.do("stop")
 

@@ -10,7 +10,10 @@ import tempfile
 import threading
 import time
 
-from cluster import NOTE, TTL_MS, Host, database
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))     # which has a cluster.py, too
+from cluster import NOTE, TTL_MS, Host
+from database import database
+from harness import wait_until
 
 TASK = "/2015-03-31/functions/task/invocations"
 
@@ -56,11 +59,9 @@ def main():
         hosts = [Host(folder, i, lambda: uri) for i in range(n_hosts)]
         for host in hosts:
             host.start()
-        while not all(h.ready() for h in hosts):
-            time.sleep(0.01)
+        wait_until("all hosts to be ready", lambda: all(h.ready() for h in hosts))
         assert call(hosts[0].port, "PUT", "/2017-10-31/functions/task/concurrency", '{"ReservedConcurrentExecutions":1}') == 200
-        while any(call(h.port, "GET", "/2019-09-30/functions/task/concurrency", None) != 200 for h in hosts):
-            time.sleep(0.1)
+        wait_until("all hosts to know the function", lambda: all(call(h.port, "GET", "/2019-09-30/functions/task/concurrency", None) == 200 for h in hosts))
         time.sleep(TTL_MS / 1000)                        # all have read it
         first, killed, pauses = len(read(folder)) if os.path.exists(os.path.join(folder, "ledger")) else 0, set(), []
         over, counts = threading.Event(), [{"asked": 0} for _ in hosts]
@@ -75,9 +76,7 @@ def main():
             killed.add(last)
             victim.end(signal.SIGKILL)
             began, n = time.monotonic(), len(read(folder))
-            while len(read(folder)) == n:
-                time.sleep(0.01)
-                assert time.monotonic() - began < 60, "it does not go on"
+            wait_until("another host to run the function", lambda n=n: len(read(folder)) > n)
             pauses.append(time.monotonic() - began)
             victim.start()
         over.set()

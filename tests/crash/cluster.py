@@ -6,13 +6,13 @@ nothing that was accepted is lost, nothing that was refused has run, only what a
 one way: one of ten fails first, another always, which its destination is told."""
 import bisect
 import collections
+import contextlib
 import http.client
 import itertools
 import os
 import random
 import signal
 import struct
-import subprocess
 import sys
 import tempfile
 import threading
@@ -21,6 +21,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 from database import Database, database
+from harness import ServerProcess, WaitError, read_port_file, wait_until
 from serve import BUILD
 
 NOTE = struct.Struct("<cBBxI16sQ")                        # as ledger.h has it
@@ -35,28 +36,25 @@ class Host:
     def __init__(self, folder, number, uri):
         self.folder, self.number, self.uri = folder, number, uri
         self.port_file, self.port, self.process, self.accepted = os.path.join(folder, f"port{number}"), None, None, 0
-        self.lives = 0
+        self.port_lock = threading.Lock()    # without it, ready() could store the old port after end() has cleared it
 
     def start(self):
-        self.lives += 1
-        with open(os.path.join(self.folder, f"host{self.number}.log"), "a") as log:
-            self.process = subprocess.Popen(
-                [os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--port-file", self.port_file, "--clock", "real",
-                 "--handlers", os.path.join(BUILD, "tests", "crash", "ledger.so"), "--queue", self.uri()], stdout=log, stderr=log,
-                env={**os.environ, "LEDGER": os.path.join(self.folder, "ledger")})
+        self.process = ServerProcess(
+            [os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--port-file", self.port_file, "--clock", "real",
+             "--handlers", os.path.join(BUILD, "tests", "crash", "ledger.so"), "--queue", self.uri()],
+            log=os.path.join(self.folder, f"host{self.number}.log"), name=f"host {self.number}",
+            env={**os.environ, "LEDGER": os.path.join(self.folder, "ledger")})
 
     def ready(self):
-        if not self.port and os.path.exists(self.port_file):
-            with open(self.port_file) as f:
-                self.port = int(f.read().strip().rsplit(":", 1)[1])
-        return self.port is not None
+        with self.port_lock:
+            self.port = self.port or read_port_file(self.port_file)
+            return self.port is not None
 
     def end(self, sign):
-        if os.path.exists(self.port_file):
-            os.remove(self.port_file)    # before the port is forgotten: nobody is to read it again
-        self.port = None
-        self.process.send_signal(sign)
-        self.process.wait(60)
+        with self.port_lock, contextlib.suppress(FileNotFoundError):
+            self.port = None
+            os.remove(self.port_file)
+        self.process.stop(sign)
 
 
 class Client(threading.Thread):
@@ -140,8 +138,7 @@ class Cluster:
         second.start()
         first.ask("ALTER SYSTEM SET synchronous_standby_names = '*'")
         first.ask("SELECT pg_reload_conf()")
-        while "sync" not in first.ask("SELECT sync_state FROM pg_stat_replication"):
-            time.sleep(0.05)
+        wait_until("a synchronous standby", lambda: first.ask("SELECT sync_state FROM pg_stat_replication") == "sync")
         self.servers.append(second)
 
     def kill_host(self):
@@ -159,9 +156,8 @@ class Cluster:
     def freeze_host(self):
         host = self.victim()
         self.victims.begin(host.process.pid)
-        host.process.send_signal(signal.SIGSTOP)
-        time.sleep(2 * TTL_MS / 1000)
-        host.process.send_signal(signal.SIGCONT)
+        with host.process.frozen():
+            time.sleep(2 * TTL_MS / 1000)
         time.sleep(TTL_MS / 1000)        # until it knows
         self.victims.end()
 
@@ -183,8 +179,7 @@ class Cluster:
         new.ask("SELECT pg_reload_conf(), pg_promote()")
         self.victims.end()
         before, began = sum(h.accepted for h in self.hosts), time.monotonic()
-        while sum(h.accepted for h in self.hosts) == before:
-            time.sleep(0.005)
+        wait_until("an accepted event after the promotion", lambda: sum(h.accepted for h in self.hosts) > before, interval_s=0.005)
         print(f"the first accept came {time.monotonic() - began:.2f} s after the promotion", flush=True)
         self.servers = [new]
         return self.add_standby(old.port)        # hosts know both places since their start
@@ -221,11 +216,8 @@ class Cluster:
         self.hosts.append(host)
 
     def victim(self):
-        while True:                      # a round counts only if its victim has done something before
-            host = random.choice(self.hosts)
-            if host.port and host.accepted > 20:
-                return host
-            time.sleep(0.01)
+        """A round is meaningful only if its victim has done some work."""
+        return random.choice(wait_until("a host that has accepted events", lambda: [h for h in self.hosts if h.port and h.accepted > 20]))
 
 
 class Ledger:
@@ -269,8 +261,7 @@ def main():
         began = time.monotonic()
         for host in cluster.hosts:
             host.start()
-        while not all(h.ready() for h in cluster.hosts):
-            time.sleep(0.01)
+        wait_until("all hosts to be ready", lambda: all(h.ready() for h in cluster.hosts))
         print(f"{n_hosts} hosts started at once on an empty database accept after {time.monotonic() - began:.1f} s", flush=True)
         clients = [Client(cluster.hosts, numbers, over) for _ in range(4 * n_hosts)]
         for client in clients:
@@ -294,9 +285,8 @@ def main():
             client.join(90)
         accepted = {k.replace("-", ""): v for c in clients for k, v in c.accepted.items()}
         refused = {k: v for c in clients for k, v in c.refused.items()}
-        end = time.monotonic() + 120
-        while cluster.servers[0].ask("SELECT count(*) FROM lambdainvoke.event") != "0" and time.monotonic() < end:
-            time.sleep(0.2)
+        with contextlib.suppress(WaitError):     # the events that are left are reported below
+            wait_until("the queue to be empty", lambda: cluster.servers[0].ask("SELECT count(*) FROM lambdainvoke.event") == "0", interval_s=0.2)
         for host in cluster.hosts:
             host.end(signal.SIGTERM)
         for server in cluster.servers[1:]:

@@ -24,7 +24,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 from balancer import balancer
 from database import Database, database
-from networks import Server, enter_private_network, until
+from harness import WaitError, wait_until
+from networks import IsolatedServer, enter_private_network
 
 FUNCTIONS, TTL_S, GROUPS = "/2015-03-31/functions", 4, 8
 DATABASE_OPTIONS = ("-c", "listen_addresses=*", "-c", "fsync=off")
@@ -55,7 +56,7 @@ class Client:
         return None
 
     def insist(self, *request):
-        return json.loads(until(f"a server accepts {request[:2]}", lambda: self.ask(*request)))
+        return json.loads(wait_until(f"a server accepts {request[:2]}", lambda: self.ask(*request)))
 
     @staticmethod
     def sqs(operation, **members):
@@ -150,8 +151,8 @@ class Cluster:
         stack.callback(self.standby.stop)
         primary.ask("ALTER SYSTEM SET synchronous_standby_names = '*'")
         primary.ask("SELECT pg_reload_conf()")
-        until("a synchronous standby", lambda: primary.ask("SELECT sync_state FROM pg_stat_replication") == "sync")
-        self.servers = [stack.enter_context(contextlib.closing(Server(n, os.path.join(folder, f"server{n}.log")))) for n in range(3)]
+        wait_until("a synchronous standby", lambda: primary.ask("SELECT sync_state FROM pg_stat_replication") == "sync")
+        self.servers = [stack.enter_context(contextlib.closing(IsolatedServer(n, os.path.join(folder, f"server{n}.log")))) for n in range(3)]
         self.start(*self.servers)
 
     def start(self, *servers):
@@ -162,7 +163,7 @@ class Cluster:
         self.wait_for_health()
 
     def wait_for_health(self):
-        until("all servers are healthy", lambda: all(server.is_healthy() for server in self.servers))
+        wait_until("all servers are healthy", lambda: all(server.is_healthy() for server in self.servers))
 
     @contextlib.contextmanager
     def fault(self, *victims):
@@ -172,20 +173,19 @@ class Cluster:
 
     def kill(self, server):
         with self.fault(server):
-            server.stop(signal.SIGKILL)
+            server.process.stop(signal.SIGKILL)
         self.start(server)
 
     def freeze(self, server):
         with self.fault(server):
-            server.process.send_signal(signal.SIGSTOP)
-            time.sleep(2 * TTL_S)
-            server.process.send_signal(signal.SIGCONT)
+            with server.process.frozen():
+                time.sleep(2 * TTL_S)
             time.sleep(TTL_S / 2)        # until it has learnt that it was considered dead
 
     def partition(self, server):
         with self.fault(server):
             server.set_database_link("down")
-            until("the server that is cut off says so", lambda: not server.is_healthy())
+            wait_until("the server that is cut off says so", lambda: not server.is_healthy())
             time.sleep(2 * TTL_S)
             server.set_database_link("up")
             self.wait_for_health()
@@ -199,7 +199,7 @@ class Cluster:
 
     def restart_each(self, _):
         for server in self.servers:
-            assert server.stop() == 0
+            assert server.process.stop() == 0
             self.start(server)
 
 
@@ -239,7 +239,7 @@ def run(cluster, port, n_items):
             faults = (cluster.kill, cluster.freeze, cluster.partition, cluster.kill, cluster.fail_over, cluster.restart_each)
             for n, fault in enumerate((*faults, None), 1):
                 goal = max(n * n_items // (len(faults) + 1), len(load.acknowledged) + 300)
-                until("the load goes on", lambda goal=goal: [s.result() for s in senders if s.done()] or len(load.acknowledged) >= goal, 600)
+                wait_until("the load goes on", lambda goal=goal: [s.result() for s in senders if s.done()] or len(load.acknowledged) >= goal, timeout_s=600)
                 if fault:
                     print(f"{len(load.acknowledged)} acknowledged: {fault.__name__}", flush=True)
                     fault(cluster.servers[n % 3])
@@ -247,11 +247,11 @@ def run(cluster, port, n_items):
             load.is_over.set()
     for sender in senders:
         sender.result()
-    end = time.monotonic() + 400         # a throttled event can wait for five minutes
-    while Ledger(cluster.ledger).lost(load.acknowledged) and time.monotonic() < end:
-        time.sleep(3)
+    with contextlib.suppress(WaitError):     # main() lists the lost items
+        # A throttled event can wait for five minutes.
+        wait_until("all items to run", lambda: not Ledger(cluster.ledger).lost(load.acknowledged), timeout_s=400, interval_s=3)
     versions = Client(port).insist("GET", FUNCTIONS + "/templated/versions", None)["Versions"]
-    assert [server.stop() for server in cluster.servers] == [0, 0, 0]
+    assert [server.process.stop() for server in cluster.servers] == [0, 0, 0]
     return load, len(versions) - 1
 
 

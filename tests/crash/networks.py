@@ -6,8 +6,8 @@ import os
 import signal
 import subprocess
 import sys
-import time
 
+from harness import ServerProcess, wait_until
 from serve import BUILD, skip
 
 os.environ["PATH"] = os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]       # functions run with this Python and its packages
@@ -28,15 +28,7 @@ def ip(command, inside=()):
     subprocess.run([*inside, "ip", *command.split()], check=True)
 
 
-def until(what, ask, seconds=120):
-    end = time.monotonic() + seconds
-    while not (seen := ask()):
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
-    return seen
-
-
-class Server:
+class IsolatedServer:
     """Clients reach it at 10.1.N.2, and it reaches the database at 10.2.N.1."""
 
     def __init__(self, number, log):
@@ -44,7 +36,7 @@ class Server:
         self.address, self.port, self.database_address = f"10.1.{number}.2", 9001, f"10.2.{number}.1"
         self.holder = subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
         path = f"/proc/{self.holder.pid}/ns/net"
-        until("a new namespace", lambda: os.stat(path).st_ino != os.stat("/proc/self/ns/net").st_ino)
+        wait_until("a new namespace", lambda: os.stat(path).st_ino != os.stat("/proc/self/ns/net").st_ino)
         self.network, self.inside = os.stat(path).st_ino, ["nsenter", "--net=" + path]
         ip("link set lo up", self.inside)
         for link, subnet in ((f"clients{number}", f"10.1.{number}"), (f"database{number}", f"10.2.{number}")):
@@ -54,12 +46,10 @@ class Server:
                 ip(f"link set {link} up", inside)
 
     def start(self, *options):
-        with open(self.log, "a") as log:
-            self.process = subprocess.Popen([*self.inside, os.path.join(BUILD, "lambdainvoked"), "--listen", f"0.0.0.0:{self.port}", "--no-auth",
-                                             "--names", self.address, *options], stdout=log, stderr=log)
+        command = [os.path.join(BUILD, "lambdainvoked"), "--listen", f"0.0.0.0:{self.port}", "--no-auth", "--names", self.address, *options]
+        self.process = ServerProcess([*self.inside, *command], log=self.log, name=f"server {self.number}")
 
     def is_healthy(self):
-        assert self.process.poll() is None, f"server {self.number} has exited"
         connection = http.client.HTTPConnection(self.address, self.port, timeout=10)
         try:
             connection.request("GET", "/_lambdainvoke/health")
@@ -69,14 +59,10 @@ class Server:
         finally:
             connection.close()
 
-    def stop(self, how=signal.SIGTERM):
-        self.process.send_signal(how)
-        return self.process.wait(60)
-
     def set_database_link(self, state):
         ip(f"link set database{self.number} {state}")
 
     def close(self):
-        if self.process and self.process.poll() is None:
-            self.stop(signal.SIGKILL)
+        if self.process:
+            self.process.stop(signal.SIGKILL)
         self.holder.communicate()

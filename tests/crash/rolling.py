@@ -15,9 +15,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
-from database import database, free_port
+from database import database
+from harness import ServerProcess, WaitError, reserve_port, wait_until
 from interchangeable import FUNCTIONS, Client, Ledger
-from networks import until
 from serve import BUILD, skip
 
 RELEASE = "31459ab"
@@ -51,21 +51,21 @@ def write_template(folder):
         json.dump({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}, file)
 
 
-class Server:
+class Member:
+    """A server of the cluster. It keeps its port when another release replaces it."""
+
     def __init__(self, folder, uri):
-        self.port, self.process = free_port(), None
+        self.port, self.process = reserve_port(), None
         self.options = ["--listen", f"127.0.0.1:{self.port}", "--api-listen", "127.0.0.1:0", "--queue", uri, "--template", os.path.join(folder, "template.json")]
         self.log = os.path.join(folder, f"server{self.port}.log")
 
     def start(self, build):
-        with open(self.log, "a") as log:
-            self.process = subprocess.Popen([os.path.join(build, "lambdainvoked"), *self.options], stdout=log, stderr=log)
+        self.process = ServerProcess([os.path.join(build, "lambdainvoked"), *self.options], log=self.log)
         Client(self.port).insist("GET", "/_lambdainvoke/health", None)
 
     def close(self):
         if self.process:
-            self.process.terminate()
-            self.process.wait(60)
+            self.process.stop()
 
 
 def send(server, acknowledged, is_over):
@@ -88,12 +88,12 @@ def is_refused(old, *options):
 
 
 def upgrade(db, folder, old, stack):
-    servers = [stack.enter_context(contextlib.closing(Server(folder, db.uri("?ttl=3000")))) for _ in range(3)]
+    servers = [stack.enter_context(contextlib.closing(Member(folder, db.uri("?ttl=3000")))) for _ in range(3)]
     acknowledged, is_over = [], threading.Event()
 
     def go_on():
         goal = len(acknowledged) + 300
-        until("the load goes on", lambda: [sender.result() for sender in senders if sender.done()] or len(acknowledged) >= goal)
+        wait_until("the load goes on", lambda: [sender.result() for sender in senders if sender.done()] or len(acknowledged) >= goal)
 
     for server in servers:
         server.start(old)
@@ -108,8 +108,8 @@ def upgrade(db, folder, old, stack):
             go_on()
         finally:
             is_over.set()
-    with contextlib.suppress(AssertionError):
-        until("all is done", lambda: not Ledger(os.path.join(folder, "ledger")).lost(acknowledged), 200)
+    with contextlib.suppress(WaitError):     # main() lists the lost items
+        wait_until("all is done", lambda: not Ledger(os.path.join(folder, "ledger")).lost(acknowledged), timeout_s=200, interval_s=0.5)
     return acknowledged
 
 

@@ -4,6 +4,7 @@ The page runs in an empty folder, with an installed copy of the project on its p
 use the ports that readers use, and it reaches nothing but loopback.
 """
 
+import contextlib
 import os
 import re
 import shlex
@@ -11,13 +12,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "integration"))
+from harness import WaitError, wait_until
 
 BUILD = Path(os.environ["BUILD"]).resolve()
 VENV = Path(os.environ["VENV"]).resolve()
 PREFIX = BUILD / "guides/prefix"
-PATIENCE = 120  # seconds; it only has to catch a hang
 
 
 def skip(reason):
@@ -69,7 +71,9 @@ class Terminal:
         out.write_text("")
         self.shell.stdin.write(f"eval {shlex.quote(command)} {target} 2>&1 </dev/null; echo $? >{status}.new; mv {status}.new {status}\n")
         self.shell.stdin.flush()
-        if not wait_until(lambda: status.exists() or self.shell.poll() is not None, 0.01) or not status.exists():
+        with contextlib.suppress(WaitError):
+            wait_until(command, lambda: status.exists() or self.shell.poll() is not None, interval_s=0.01)
+        if not status.exists():
             self.fail(command, "it did not end", out.read_text(errors="replace"))
         return ends_line(out.read_text(errors="replace")), int(status.read_text())
 
@@ -78,7 +82,9 @@ class Terminal:
 
     def expect_log(self, what, lines, start=0):
         wanted = re.compile("^" + pattern(lines), re.M)
-        if not wait_until(lambda: wanted.search(self.log.read_text(errors="replace"), start)):
+        try:
+            wait_until(what, lambda: wanted.search(self.log.read_text(errors="replace"), start))
+        except WaitError:
             self.fail(what, "\n".join(lines), "")
 
     def command(self, command, lines, options):
@@ -89,17 +95,18 @@ class Terminal:
             result[:] = self.run(command)
             return (result[1] == 0 or "fails" in options) and (command.endswith("&") or re.fullmatch(pattern(lines), result[0]))
 
-        if not (wait_until(is_right, 0.3, 60) if "poll" in options else is_right()):
+        def fail():
             self.fail(command, "\n".join(lines), f"{result[0]}(exit status {result[1]})\n")
+
+        if "poll" in options:
+            try:
+                wait_until(command, is_right, interval_s=0.3)
+            except WaitError:
+                fail()
+        elif not is_right():
+            fail()
         if command.endswith("&"):
             self.expect_log(command, lines, start)
-
-
-def wait_until(condition, pause=0.05, patience=PATIENCE):
-    deadline = time.monotonic() + patience
-    while not (result := condition()) and time.monotonic() < deadline:
-        time.sleep(pause)
-    return result
 
 
 def commands(lines):
