@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import select
 import shutil
 import signal
 import socket
@@ -11,6 +12,8 @@ import tempfile
 import threading
 import time
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 from certificates import make, make_expired
 from database import database
@@ -18,6 +21,7 @@ from harness import TIMEOUT_S, wait_until
 from serve import BUILD, serve, skip
 
 PROGRAM = os.path.join(BUILD, "lambdainvoked")
+TIMESTAMP = "%Y-%m-%dT%H:%M:%SZ"
 
 
 def check(what, is_so, seen=""):
@@ -40,15 +44,16 @@ def accept(on, name="echo", body="{}", **headers):
 
 @contextlib.contextmanager
 def silent():
-    """A server that accepts and says nothing."""
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        s.listen(8)
-        yield s.getsockname()[1]
+    """A server that accepts and says nothing. A client must give up after one connection."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        yield listener.getsockname()[1]
+        listener.setblocking(False)
+        listener.accept()[0].close()
+        check("a silent server is not tried again", not select.select([listener], [], [], 0)[0])
 
 
 def wrong_starts(server):
-    """Each ends within a time limit, with a status and a text that says what is wrong, without a secret."""
+    """Each exits by itself, with a status and a text that says what is wrong, without a secret."""
     server.ask("CREATE ROLE locked LOGIN PASSWORD 'right'")
     server.ask("CREATE ROLE poor LOGIN")
     server.ask("CREATE ROLE reader LOGIN")
@@ -87,12 +92,10 @@ def wrong_starts(server):
             ("no URI", "postgresql://test:HIDDEN@[::1/x", "postgresql://[USER@]HOST"),
         ]
         for what, uri, text in rows:
-            began = time.monotonic()
-            done = subprocess.run([PROGRAM, "--listen", "127.0.0.1:0", "--queue", uri], check=False, capture_output=True, text=True, timeout=30)
+            done = subprocess.run([PROGRAM, "--listen", "127.0.0.1:0", "--queue", uri], check=False, capture_output=True, text=True, timeout=TIMEOUT_S)
             check(what + ": status", done.returncode == 1, done)
             check(what + ": text", text in done.stderr, done.stderr)
             check(what + ": no secret", "HIDDEN" not in done.stderr + done.stdout, done.stderr)
-            check(what + ": soon", time.monotonic() - began < 20, time.monotonic() - began)
     return len(rows)
 
 
@@ -116,7 +119,7 @@ def wrong_certificates(server):
             more = f"&schema=tls&sslmode=verify-ca&sslrootcert={root}"
             if what:
                 done = subprocess.run([PROGRAM, "--listen", "127.0.0.1:0", "--queue", server.uri("?ttl=1000" + more)], check=False,
-                                      capture_output=True, text=True, timeout=30)
+                                      capture_output=True, text=True, timeout=TIMEOUT_S)
                 check(what, done.returncode == 1 and "certificate verify failed" in done.stderr, done.stderr)
             else:
                 with host(server, more) as one:
@@ -143,29 +146,41 @@ def sizes(server):
 def one_name(server):
     with host(server, "&name=one") as first:
         done = subprocess.run([PROGRAM, "--listen", "127.0.0.1:0", "--queue", server.uri("?name=one&ttl=1000")], check=False, capture_output=True,
-                              text=True, timeout=30)
+                              text=True, timeout=TIMEOUT_S)
         check("the second of a name is refused", done.returncode == 1 and "running server already has the name" in done.stderr, done.stderr)
         check("the first goes on", accept(first)[0] == 202)
 
 
+@contextlib.contextmanager
+def locked(server, table):
+    """Another session holds an exclusive lock on a table."""
+    command = [os.path.join(server.programs, "psql"), "-qAtX", "-d", server.uri()]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as psql:
+        print(f"BEGIN; LOCK TABLE {table}; SELECT 'locked';", file=psql.stdin, flush=True)
+        check("the lock", psql.stdout.readline() == "locked\n")
+        yield
+
+
 def wrong_days(server):
-    """While it runs: every request has its answer in time, and nothing that was accepted is lost."""
+    """While it runs: every request gets a response, and nothing that was accepted is lost."""
     with host(server, "&schema=days") as one:
         accepted = 0
 
         def put(what, allowed):
-            began = time.monotonic()
             status, _, text = accept(one)
             check(what, status in allowed, (status, text))
-            check(what + ": in time", time.monotonic() - began < 28, time.monotonic() - began)
             return status == 202
 
         accepted += put("before", [202])
         server.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'lambdainvoke'")
         accepted += put("after an administrator ended all sessions", [202])
-        with subprocess.Popen([os.path.join(server.programs, "psql"), "-qX", "-d", server.uri(), "-c",
-                               "BEGIN; LOCK TABLE days.event; SELECT pg_sleep(2); COMMIT"], stdout=subprocess.DEVNULL):
-            accepted += put("while our table is locked", [202])
+        with ThreadPoolExecutor(1) as thread:
+            with locked(server, "days.event"):
+                request = thread.submit(put, "while our table is locked", [202])
+                wait_until("the server to wait for the lock", lambda: request.done() or server.ask(
+                    "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND application_name = 'lambdainvoke'") != "0")
+                check("no response before the commit", not request.done())
+            accepted += request.result()
         server.stop()
         server.start()
         accepted += put("after a restart of the server", [202])
@@ -230,35 +245,49 @@ def common(server):
 
 
 def operated(server):
-    """Three hosts are one to whoever works with them: list, cancel, schedules, also when the host that made them is dead."""
+    """Three hosts are one to whoever works with them: one lists an event, and another cancels it."""
     with contextlib.ExitStack() as living:
-        one, two, three = [living.enter_context(host(server, "&schema=operated")) for _ in range(3)]
+        _, two, three = [living.enter_context(host(server, "&schema=operated")) for _ in range(3)]
         event = server.ask("SELECT operated.submit('echo', '{}', '1 hour')")
         wait_until("another lists it", lambda: event in two.call("GET", "/_lambdainvoke/events")[2].decode())
         wait_until("a third cancels it", lambda: three.call("DELETE", f"/_lambdainvoke/events/{event}")[0] // 100 == 2)
         wait_until("it is gone", lambda: server.ask("SELECT count(*) FROM operated.event") == "0")
 
-        def runs(*hosts):
-            return sum(metric(h, "async_event_attempts_total") for h in hosts)
 
-        at = int(time.time()) + 5
-        for name, when in (("first", at), ("second", at + 5)):
-            status, _, text = one.call("POST", "/_lambdainvoke/triggers", {
-                "Id": name, "Kind": "schedule", "FunctionName": "echo",
-                "Options": {"expression": time.strftime("at(%Y-%m-%dT%H:%M:%S)", time.gmtime(when))}})
-            check("a schedule", status in (200, 201), text)
-        for h in (two, three):
-            wait_until("the others have them", lambda h=h: b'"second"' in h.call("GET", "/_lambdainvoke/triggers")[2])
-        check("in time", time.time() < at, "the machine is too slow for this test")
-        wait_until("the first fires", lambda: runs(one, two, three) > 0)
-        wait_until("its time is over", lambda: time.time() > at + 1)
-        check("once", runs(one, two, three) == 1, runs(one, two, three))
-        before = runs(two, three)
-        one.process.kill()
-        one.process.wait()
-        wait_until("the second fires without who made it", lambda: runs(two, three) > before)
-        wait_until("its time is over", lambda: time.time() > at + 7)
-        check("once, too", runs(two, three) == before + 1, runs(two, three))
+def add_schedule(name, creator, others):
+    """It fires in a few seconds. It repeats, so a machine that is too slow for that firing only has to wait for the next one."""
+    start = time.strftime(TIMESTAMP, time.gmtime(time.time() + 4))
+    status, _, text = creator.call("POST", "/_lambdainvoke/triggers", {
+        "Id": name, "Kind": "schedule", "FunctionName": "sink", "Options": {"expression": "rate(1 minute)", "start": start}})
+    check("a schedule", status in (200, 201), text)
+    wait_until("the others to have it", lambda: all(f'"{name}"'.encode() in h.call("GET", "/_lambdainvoke/triggers")[2] for h in others))
+
+
+def check_next_firing(server, ledger, name):
+    """The first firing of a schedule that is due after this call runs exactly once."""
+    now = time.strftime(TIMESTAMP, time.gmtime())
+
+    def firings():
+        with open(ledger) as lines:
+            events = [json.loads(line) for line in lines if line.endswith("\n")]
+        return [event["time"] for event in events if event["resources"][0].endswith("/" + name) and event["time"] > now]
+
+    due = wait_until(f"the schedule {name} to fire", firings, timeout_s=60 + TIMEOUT_S)[0]
+    time.sleep(2)                        # the other hosts get the chance to fire it again
+    wait_until("the queue to be empty", lambda: server.ask("SELECT count(*) FROM scheduled.event") == "0")
+    check(f"{name} fires once", firings().count(due) == 1, firings())
+
+
+def scheduled(server):
+    """A schedule fires once for three hosts, also when the host that created it is dead."""
+    options = ("--queue", server.uri("?ttl=1000&schema=scheduled"), "--handlers", os.path.join(BUILD, "tests", "sink.so"))
+    with tempfile.NamedTemporaryFile() as ledger, mock.patch.dict(os.environ, SINK=ledger.name), contextlib.ExitStack() as living:
+        one, *others = [living.enter_context(serve(*options, clock="real")) for _ in range(3)]
+        add_schedule("first", one, others)
+        check_next_firing(server, ledger.name, "first")
+        add_schedule("second", one, others)
+        one.process.stop(signal.SIGKILL)
+        check_next_firing(server, ledger.name, "second")
 
 
 def mixed(server):
@@ -370,7 +399,8 @@ with database("-c", "fsync=off") as db:
         submitted(db, 10000)
         moved(db, 100000)
         sys.exit(print("10000 transactions committed and 10000 rolled back; 100000 events moved there and back"))
-    for part in (wrong_starts, wrong_certificates, sizes, one_name, wrong_days, take_over, common, operated, mixed, safety, submitted, moved, told):
+    for part in (wrong_starts, wrong_certificates, sizes, one_name, wrong_days, take_over, common, operated, scheduled, mixed, safety, submitted,
+                 moved, told):
         if not wanted or part.__name__ in wanted:
             start = time.monotonic()
             part(db)

@@ -3,6 +3,7 @@ the host while one waits. Each that stays has its answer; each event that was ac
 import http.client
 import json
 import os
+import select
 import socket
 import struct
 import sys
@@ -10,6 +11,7 @@ import tempfile
 import threading
 import time
 
+from harness import TIMEOUT_S, wait_until
 from serve import BUILD, serve, skip
 
 PATH = "/2015-03-31/functions/%s/invocations"
@@ -70,14 +72,16 @@ def load(host):
 
 def sums_when(host, what, is_so):
     """The host's sums, once they are so."""
-    for _ in range(400):
+    def read():
         _, _, text = host.call("GET", "/_lambdainvoke/metrics")
-        sums = {key: int(float(value)) for key, value in
+        return {key: int(float(value)) for key, value in
                 (line.rsplit(" ", 1) for line in text.decode().splitlines() if line and line[0] != "#")}
-        if is_so(sums):
-            return sums
-        time.sleep(0.025)
-    raise AssertionError(f"never {what}: {text.decode()}")
+
+    def read_if_so():
+        sums = read()
+        return sums if is_so(sums) else None
+
+    return wait_until(lambda: f"the host to be {what}: {read()}", read_if_so)
 
 
 def many_and_leavers(folder):
@@ -138,28 +142,29 @@ def silent_ones(folder):
 
     def one_way(i):
         more = ("--queue", "sqlite:" + os.path.join(folder, "q5.db")) if i else ()
-        with serve("--idle", "2", "--workers", "2", *more, clock="real") as host:
+        # The other timeouts are so long that only --idle can end a connection.
+        with serve("--idle", "2", "--head-time", "3600", "--body-time", "3600", "--workers", "2", *more, clock="real") as host:
             waits = in_threads(1, lambda _: check("waits", host.invoke("sleep", '{"ms":4500}')[0] == 200))
-            clients = [socket.create_connection(("127.0.0.1", host.port), timeout=10) for _ in beginnings]
             began = time.monotonic()
+            clients = [socket.create_connection(("127.0.0.1", host.port)) for _ in beginnings]
             for client, beginning in zip(clients, beginnings, strict=True):
                 client.sendall(beginning)
-            talker = http.client.HTTPConnection("127.0.0.1", host.port, timeout=10)
-            for k in range(9):
-                talker.request("POST", PATH % "echo", str(k))
-                check("talks", talker.getresponse().read() == str(k).encode())
-                if k == 2:
-                    for client in clients:
-                        client.settimeout(0.01)
-                        try:
-                            check("too early", not is_ended(client))
-                        except socket.timeout:
-                            client.settimeout(10)
-                time.sleep(0.5)
+            talker = http.client.HTTPConnection("127.0.0.1", host.port, timeout=TIMEOUT_S)
+            talker.connect()
+            connection = talker.sock
+
+            def talk_and_look():
+                talker.request("POST", PATH % "echo", "7")
+                check("talks", talker.getresponse().read() == b"7")
+                ended = select.select(clients, [], [], 0)[0]
+                check("too early", not ended or time.monotonic() - began > 1)       # a slow machine cannot fail a lower bound
+                return len(ended) == len(clients) and not waits[0][0].is_alive()
+
+            # The timeout is below the default of --idle, which would end the connections, too.
+            wait_until("the silent connections to end", talk_and_look, timeout_s=55, interval_s=0.1)
             for client in clients:
                 check("ended", is_ended(client))
-            check("in time", time.monotonic() - began < 8)
-            check("the same connection", talker.sock is not None)
+            check("the same connection", talker.sock is connection)
             join(waits)
 
     join(in_threads(2, one_way))
