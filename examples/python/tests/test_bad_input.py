@@ -217,12 +217,16 @@ def test_two_thousand_engines_do_not_grow():
 
 def test_a_handler_on_a_worker_at_the_end_of_the_interpreter():
     program = """
-import time
+import threading, time
 from lambdainvoke import Engine
+has_begun = threading.Event()
+def slow(event, context):
+    has_begun.set()
+    time.sleep(600)
 engine = Engine(workers=2)
-engine.function("slow", lambda event, context: time.sleep(30), timeout=60).send()
-time.sleep(0.2)
+engine.function("slow", slow, timeout=900).send()
+has_begun.wait()
 print("the end")
 """
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=20)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stdout, done.stderr) == (0, "the end\n", "")

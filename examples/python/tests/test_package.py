@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import threading
 import time
 from time import sleep
 
@@ -142,11 +143,20 @@ def test_a_future_that_never_comes_times_out(lambda_engine):
 
 
 def test_workers_run_at_once_and_a_time_out_ends_the_wait():
+    may_return, has_returned = threading.Event(), threading.Event()
+
+    def slow(event, context):
+        may_return.wait(120)
+        has_returned.set()
+
     with Engine(workers=2) as engine:
         assert engine.function("echo", echo).invoke({"a": 1}) == {"a": 1}
-        start = time.monotonic()
-        call = engine.function("slow", lambda event, context: time.sleep(0.6), timeout=0.1).call()
-        assert call.error["errorType"] == "Sandbox.Timedout" and time.monotonic() - start < 0.5
+        try:
+            call = engine.function("slow", slow, timeout=0.1).call()
+            assert call.error["errorType"] == "Sandbox.Timedout"
+            assert not has_returned.is_set()
+        finally:
+            may_return.set()
 
 
 def test_messages_are_listed_completely_while_workers_delete_them():
