@@ -19,6 +19,7 @@
 #include <lambdainvoke/stack.h>
 
 #include "base/table.h"
+#include "json/document.h"
 
 enum { MAX_MODULES = 64, MAX_SETTINGS = 64, MAX_RUNTIMES = 64, MAX_PARAMETERS = 200, MAX_ENDPOINTS = 64 };
 

@@ -241,19 +241,19 @@ static void publish_batch(emulator *e)
 static void delete_finished(emulator *e)
 {
     cJSON *input = cJSON_CreateObject();
-    cJSON *entries = cJSON_AddArrayToObject(input, "Entries");
+    cJSON *entries = lii_doc_add_array(input, "Entries");
     cJSON *entry;
     const cJSON *message;
     char id[] = "0";
     char *text;
 
-    cJSON_AddStringToObject(input, "QueueUrl", e->queue_url);
+    lii_doc_add_string(input, "QueueUrl", e->queue_url);
     cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
     {
-        if (id[0] < '0' + BATCH && e->publications[id[0] - '0'].is_finished &&
-            cJSON_AddItemToArray(entries, entry = cJSON_CreateObject())) {
-            cJSON_AddStringToObject(entry, "Id", id);
-            cJSON_AddStringToObject(entry, "ReceiptHandle", member_text(message, "ReceiptHandle"));
+        if (id[0] < '0' + BATCH && e->publications[id[0] - '0'].is_finished) {
+            entry = lii_doc_append(entries, cJSON_CreateObject());
+            lii_doc_add_string(entry, "Id", id);
+            lii_doc_add_string(entry, "ReceiptHandle", member_text(message, "ReceiptHandle"));
         }
         id[0] = (char)(id[0] + (id[0] < '0' + BATCH));
     }

@@ -54,6 +54,8 @@ static li_status call_s3(project *proj, const char *operation, const char *input
     li_status status = LI_E_NOTSUP;
     char xml[300] = "";
 
+    if (!members)
+        return LI_E_NOMEM;
     if (strcmp(operation, "PutBucketVersioning") == 0) {
         status = services_put_bucket(
             o, bucket, "?versioning",

@@ -174,14 +174,15 @@ int template_open_ports(project *proj, const li_project *p)
 
     api_ports_want_none(proj->http);
     while ((call = template_next(p, &at)) != NULL) {
-        cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
+        int is_api = strcmp(call->name, "CreateApi") == 0;
+        cJSON *input = is_api ? cJSON_Parse(call->input) : NULL;
         api_port *port = input ? api_ports_want(proj->http, member_text(input, "ApiId"), call->logical_id,
                                                 member_text(input, "Stage"))
                                : NULL;
         int is_socket = strcmp(member_text(input, "Kind"), "apigw-ws") == 0;
 
-        is_right &= !input || (port && (port->fd >= 0 || (is_socket && websocket_missing()) ||
-                                        api_port_listen(proj->http, port) == 0));
+        is_right &= !is_api || (port && (port->fd >= 0 || (is_socket && websocket_missing()) ||
+                                         api_port_listen(proj->http, port) == 0));
         if (port && is_socket) {
             snprintf(port->route_selection, sizeof port->route_selection, "%s",
                      member_text(input, "RouteSelectionExpression"));

@@ -167,27 +167,34 @@ static void list_resource(void *user, const li_stack_resource *resource)
     cJSON *input = cJSON_Parse(resource->input);
     cJSON *item = cJSON_CreateObject();
     cJSON *list;
-    const char *name = member_text(input, "FunctionName");
+    const char *name;
 
     all->has_jwt |= cJSON_HasObjectItem(cJSON_GetObjectItemCaseSensitive(input, "Options"), "jwt");
-    cJSON_AddItemToObject(item, "Input", input);
-    cJSON_AddStringToObject(item, "Call", resource->call);
+    input = lii_doc_add(item, "Input", input);
+    name = member_text(input, "FunctionName");
+    lii_doc_add_string(item, "Call", resource->call);
     if (strcmp(resource->call, "Output") == 0) {
-        cJSON_AddStringToObject(item, "LogicalId", resource->logical_id);
+        lii_doc_add_string(item, "LogicalId", resource->logical_id);
         list = all->is_reload ? NULL : all->outputs;
     } else if (strcmp(resource->call, "AddRoute") == 0) {
         list = all->is_reload ? NULL : all->routes;
     } else if (strcmp(resource->call, "CreateFunction") == 0) {
-        cJSON_AddStringToObject(item, "Description", resource->description);
+        lii_doc_add_string(item, "Description", resource->description);
         list = !all->is_reload || resource->is_changed ? all->functions : NULL;
-        if (list && cJSON_AddArrayToObject(item, "Invokers"))
+        if (list && lii_doc_add_array(item, "Invokers") && lii_doc_is_complete(item))
             lii_table_put(&all->by_name, name, strlen(name), cJSON_GetObjectItemCaseSensitive(item, "Invokers"), NULL);
     } else {
-        cJSON_AddStringToObject(item, "Id", resource->id);
-        cJSON_AddStringToObject(item, "Url", resource->url);
+        lii_doc_add_string(item, "Id", resource->id);
+        lii_doc_add_string(item, "Url", resource->url);
         list = lii_table_get(&all->by_name, name, strcspn(name, ":"));
     }
-    if (!list || !cJSON_AddItemToArray(list, item))
+    if (!lii_doc_is_complete(item)) {
+        log_line(LI_LOG_WARN, "out of memory: %s is missing from the summary", resource->logical_id);
+        list = NULL;
+    }
+    if (list)
+        lii_doc_append(list, item);
+    else
         cJSON_Delete(item);
 }
 

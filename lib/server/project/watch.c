@@ -218,7 +218,7 @@ static void watch_code(void *user, const li_stack_resource *resource)
             watch_tree(proj->watch, s, code->path, 0);
     }
     if (s && member_text(input, "FunctionName")[0])
-        cJSON_AddItemToArray(s->functions, cJSON_DetachItemFromObjectCaseSensitive(input, "FunctionName"));
+        lii_doc_append(s->functions, cJSON_DetachItemFromObjectCaseSensitive(input, "FunctionName"));
     cJSON_Delete(input);
 }
 
@@ -325,7 +325,7 @@ static int is_written_by_function(watch *w, const subject *s, const char *path)
 
     if (function && cJSON_GetArraySize(w->written) < WARNINGS_MAX &&
         !cJSON_GetObjectItemCaseSensitive(w->written, path)) {
-        cJSON_AddTrueToObject(w->written, path);
+        lii_doc_add_bool(w->written, path, 1);
         log_line(
             LI_LOG_WARN,
             "%s changed while %s was running, so it does not cause a reload. On AWS the code's folder is read-only: "
@@ -339,8 +339,8 @@ static void note_change(watch *w, const subject *s)
 {
     if (!w->changed)
         w->changed = cJSON_CreateObject();
-    if (!cJSON_GetObjectItemCaseSensitive(w->changed, s->path))
-        cJSON_AddTrueToObject(w->changed, s->path);
+    if (!cJSON_GetObjectItemCaseSensitive(w->changed, s->path) && !lii_doc_add_bool(w->changed, s->path, 1))
+        log_line(LI_LOG_WARN, "out of memory: a changed file is not reloaded; save it again");
     if (w->due_ms == 0) {
         w->due_ms = clock_ms(CLOCK_MONOTONIC) + GATHER_MS;
         eventfd_write(w->context->wake_fd, 1);

@@ -95,7 +95,7 @@ static int remember(runtimes *all, const char *key, const char *value, char *out
     if (known && out)
         snprintf(out, PATH_TEXT, "%s", known->valuestring);
     if (!known && value && cJSON_GetArraySize(all->remembered) < MAX_REMEMBERED)
-        cJSON_AddStringToObject(all->remembered, key, value);
+        lii_doc_add_string(all->remembered, key, value);
     pthread_mutex_unlock(&all->process_lock);
     return known != NULL;
 }

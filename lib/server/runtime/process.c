@@ -454,6 +454,10 @@ int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const c
                         .info.size = sizeof of.info };
     int32_t verdict;
 
+    if (!attributes && len > 0) {
+        li_init_fail(init, "Runtime.Unknown", "the server is out of memory");
+        return LI_FAILED;
+    }
     li_init_describe(init, &of.info);
     of.log_stream = li_init_get_log_stream(init);
     verdict = start(all, runtime, init, &of, out);

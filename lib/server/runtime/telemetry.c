@@ -349,9 +349,9 @@ static void announce_locked(telemetry *t, const subscriber *s, const cJSON *give
     cJSON *record = cJSON_CreateObject();
     char *text;
 
-    cJSON_AddStringToObject(record, "name", s->name);
-    cJSON_AddStringToObject(record, "state", "Subscribed");
-    cJSON_AddItemReferenceToObject(record, "types", cJSON_GetObjectItem(given, "types"));
+    lii_doc_add_string(record, "name", s->name);
+    lii_doc_add_string(record, "state", "Subscribed");
+    lii_doc_add_copy(record, "types", cJSON_GetObjectItem(given, "types"));
     text = cJSON_PrintUnformatted(record);
     if (text)
         add_locked(t, TELEMETRY_PLATFORM,

@@ -50,8 +50,10 @@ static void add(cJSON *single, cJSON *multi, const char *name, const char *value
     cJSON *all = cJSON_GetObjectItemCaseSensitive(multi, name);
 
     cJSON_DeleteItemFromObjectCaseSensitive(single, name);
-    cJSON_AddStringToObject(single, name, value);
-    cJSON_AddItemToArray(all ? all : cJSON_AddArrayToObject(multi, name), cJSON_CreateString(value));
+    lii_doc_add_string(single, name, value);
+    if (!all)
+        all = lii_doc_add_array(multi, name);
+    lii_doc_append(all, cJSON_CreateString(value));
 }
 
 static void add_headers(const li_api_request *given, cJSON *single, cJSON *multi)
@@ -78,6 +80,8 @@ static void add_query(const li_api_request *given, cJSON *single, cJSON *multi)
     char *rest = query;
     char *name, *value;
 
+    if (mark && !query)
+        lii_doc_fail(single, NULL);
     while ((name = strsep(&rest, "&")) != NULL) {
         value = name + strcspn(name, "=");
         if (*value)
@@ -97,7 +101,7 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
     li_member m[COMMON + 5];
     cJSON *maps[4];
     char *texts[4];
-    li_status status;
+    li_status status = LI_OK;
     int i;
 
     describe(w, "$connect", "CONNECT", m);
@@ -106,11 +110,17 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
     add_headers(given, maps[0], maps[1]);
     add_query(given, maps[2], maps[3]);
     for (i = 0; i < 4; i++) {
-        texts[i] = maps[i] && maps[i]->child ? cJSON_PrintUnformatted(maps[i]) : NULL;
-        m[COMMON + 1 + i] = li_member_json(names[i], texts[i]);
+        texts[i] = cJSON_PrintUnformatted(maps[i]);
+        if (!texts[i])
+            status = LI_E_NOMEM;
+        m[COMMON + 1 + i] = li_member_json(names[i], cJSON_GetArraySize(maps[i]) > 0 ? texts[i] : NULL);
         cJSON_Delete(maps[i]);
     }
-    status = li_trigger_occur_with(w->asked->generation->engine, "apigw-ws", LI_Z, m, COMMON + 5, done, w, NULL, err);
+    if (status == LI_OK)
+        status =
+            li_trigger_occur_with(w->asked->generation->engine, "apigw-ws", LI_Z, m, COMMON + 5, done, w, NULL, err);
+    else
+        snprintf(err->text, sizeof err->text, "out of memory");
     for (i = 0; i < 4; i++)
         cJSON_free(texts[i]);
     return status;
