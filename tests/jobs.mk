@@ -69,15 +69,26 @@ $(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(wildcard examples/python/*.py examp
 JOBS ?= $(shell echo $$((2 * $$(nproc))))
 
 # The jobs of a group, or those that T names. A name is the last part of a job's name, or all of it; "all" names every suite, "slow" the suites of
-# check-servers, and "quick" the others.
-SUITES_all := $(SUITE_JOBS)
-SUITES_slow := $(filter suite/%,$(GROUP_servers))
-SUITES_quick := $(filter suite/%,$(GROUP_quick))
-named = $(or $(SUITES_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
+# check-servers, and "quick" the others. "programs" names the simulations, the allocation tests and the fuzzers' corpora, and "integration",
+# "servers" and "guides" name those groups.
+NAMED_all := $(SUITE_JOBS)
+NAMED_slow := $(filter suite/%,$(GROUP_servers))
+NAMED_quick := $(filter suite/%,$(GROUP_quick))
+NAMED_programs := $(filter program/%,$(GROUP_quick))
+NAMED_integration := $(GROUP_integration)
+NAMED_servers := $(GROUP_servers)
+NAMED_guides := $(GUIDE_JOBS)
+named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
 chosen = $(if $(T),$(sort $(foreach name,$(T),$(call named,$(name),$(1)))),$(1))
-run_jobs = results=$$(mktemp -d) && trap 'rm -rf "$$results"' EXIT && \
-	$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$(JOBS)) RESULTS="$$results" $(addprefix job/,$(1)) && \
-	sh tests/run.sh "$$results" $(words $(1))
+
+# The first make only builds what the jobs need, so that no test with a deadline competes with the compiler. A job whose program cannot
+# be built leaves no result and counts as failed, and the others still run. BUILD_ONLY=1 stops after the first make.
+make_jobs = $(MAKE) -k --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$(JOBS)) RESULTS="$$results" $(addprefix job/,$(1))
+run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status=0; \
+	$(call make_jobs,$(1)) RUN=@: || status=1; \
+	[ -z '$(BUILD_ONLY)' ] || exit $$status; \
+	$(call make_jobs,$(1)) || status=1; \
+	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
 .PHONY: check check-integration check-servers check-packages check-guides check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
