@@ -31,7 +31,7 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-DEPS := deps test-deps all-deps platform-deps
+DEPS := deps test-deps lint-deps all-deps platform-deps
 .PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
@@ -39,7 +39,10 @@ deps: ## install what building and running needs (Debian packages; root or sudo)
 test-deps: ## deps, and what `make check` needs
 	@sh .ci/needs.sh test
 
-all-deps: ## test-deps, and the clients, servers and tools that check-all, the linters and the benchmarks need
+lint-deps: ## test-deps, and the formatters and linters of `make precommit`
+	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh lint
+
+all-deps: ## lint-deps, and the clients, servers and tools that check-all and the benchmarks need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' GODIR='$(GODIR)' sh .ci/needs.sh all
 
 platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make wheels` and check-platforms need

@@ -1,16 +1,15 @@
 #!/bin/sh
-# lint.sh [FILE...] - look for mistakes in code that is new: clang-tidy on C and C++, ruff on Python, mypy on Python packages and
-# the scripts in lib.
+# lint.sh [FILE...] - look for mistakes: clang-tidy on C and C++, ruff on Python, and mypy on the Python package and the scripts in lib
+# and .ci. plain_c.py checks the C of the library, the examples and the guides.
 #
-# New is what was written after the commit below, and what is not committed yet; a file that was moved is not (new_files.py).
-# Older files are not looked at unless they are named. `make all-deps` brings the tools; VENV has ruff and mypy. Exit 77: skipped.
+# Without arguments, this checks the newer files that files.sh lists, the README and the guides. `make lint-deps` installs the tools.
+# Status 77 means that the check was skipped.
 #
 # A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
 # checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share.
 # LINT_NODES limits the states that the static analyzer explores for each function (default: 225000). .ci/run lowers it to save time.
 set -eu
 cd "$(dirname "$0")/.."
-since=f471a694e3d45164b3d184edbf7d8eb4e3af6b37
 VENV=${VENV:-build/venv}
 
 # What finds mistakes and is quiet on good code. Left out is what our own good code does not pass: adjacent parameters of one
@@ -32,28 +31,29 @@ if [ "${1:-}" = --tidy ]; then # a file and its flags; the script calls itself l
 fi
 
 for tool in clang-tidy "$VENV/bin/ruff" "$VENV/bin/mypy"; do
-    command -v "$tool" >/dev/null || { echo "$tool is missing: make all-deps" >&2; exit 1; }
+    command -v "$tool" >/dev/null || { echo "$tool is missing: make lint-deps" >&2; exit 1; }
 done
 if [ $# = 0 ]; then
-    git cat-file -e "$since^{commit}" 2>/dev/null || {
-        echo "lint: skipped, this clone does not go back to $since and nobody can say what is new: git fetch --unshallow" >&2
-        exit 77
-    }
-    new=$("$VENV/bin/python" .ci/new_files.py $since .c .h .cc .py)
-    # Programs of a release are kept as they were, in tests/compat.
-    # shellcheck disable=SC2046
-    set -- $({ echo "$new"; git diff --name-only --diff-filter=A HEAD; git ls-files --others --exclude-standard; } |
-        sort -u | grep -v '^tests/compat/[0-9.]*/source/' | grep -v '^tests/compat/0\.1/\|/layout\.c$')
+    files=$(sh .ci/files.sh) || exit
+    # shellcheck disable=SC2086  # a list of names without spaces
+    set -- $files README.md man/guide/*.md
 fi
 
-c='' python='' packages=''
+c='' plain='' python='' packages=''
 for file in "$@"; do
     case $file in
         *.c | *.cc | *.h) c="$c $file" ;;
         *.py) python="$python $file" ;;
     esac
-    case $file in tests/*) ;; */__init__.py) packages="$packages ${file%/__init__.py}" ;; lib/*.py) packages="$packages $file" ;; esac
+    case $file in
+        tests/* | bench/* | .ci/*.h) ;;
+        *.c | *.h | *.md) plain="$plain $file" ;;
+        examples/python/src/lambdainvoke/*.py) packages="$packages examples/python/src/lambdainvoke" ;;
+        lib/*.py | .ci/*.py) packages="$packages $file" ;;
+    esac
 done
+# shellcheck disable=SC2086  # a list
+packages=$(printf '%s\n' $packages | sort -u)
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 mkdir -p "$cache"
@@ -71,13 +71,13 @@ flags() # sources …: each with the flags that make compiles it with, by clang
 
 tidy() # files …: a command each
 {
-    plain=examples/minimal/minimal.c     # a header is read as part of a plain program
-    flags $plain $(printf '%s\n' "$@" | grep -v '\.h$') > "$tmp/flags"
+    sample=examples/minimal/minimal.c     # a header is read as part of a plain program
+    flags $sample $(printf '%s\n' "$@" | grep -v '\.h$') > "$tmp/flags"
     make -s BUILD="$tmp" "$tmp/console.h" "$tmp/scripts.h"  # which files of lib/server include
     for file in "$@"; do
-        case $file in *.h) like=$plain more="-x c -I tests $(for package in libpq mongoc2 libmongoc-1.0; do pkg-config --cflags $package 2>/dev/null || :; done | xargs)" ;; *) like=$file more= ;; esac
+        case $file in *.h) like=$sample more="-x c -I tests $(for package in libpq mongoc2 libmongoc-1.0; do pkg-config --cflags $package 2>/dev/null || :; done | xargs)" ;; *) like=$file more= ;; esac
         case $file in examples/python/*.c)       # cffi compiles it after Python.h, with the single header
-            like=$plain more="-iquote include/lambdainvoke -isystem $("$VENV/bin/python" -c 'import sysconfig; print(sysconfig.get_path("include"))') -include Python.h" ;;
+            like=$sample more="-iquote include/lambdainvoke -isystem $("$VENV/bin/python" -c 'import sysconfig; print(sysconfig.get_path("include"))') -include Python.h" ;;
         esac
         case $file in lib/*) more="$more -include .ci/lint.h" ;; esac
         echo "sh .ci/lint.sh --tidy $file $more $(sed -n "s|^$like ||p" "$tmp/flags" | head -n 1 | sed 's/ -MMD -MP//')"
@@ -87,8 +87,9 @@ tidy() # files …: a command each
 bad=0
 # shellcheck disable=SC2086  # lists of names without spaces
 {
+    [ -z "$plain" ] || "$VENV/bin/python" .ci/plain_c.py $plain || bad=1
     [ -z "$c" ] || tidy $c | xargs -d '\n' -n 1 -P "$(nproc)" sh -c || bad=1
-    [ -z "$python" ] || "$VENV/bin/ruff" check --isolated --no-cache --quiet --select=E9,F,B,PLE $python || bad=1
+    [ -z "$python" ] || "$VENV/bin/ruff" check --output-format=concise --isolated --no-cache --quiet --select=E9,F,B,PLE $python || bad=1
     [ -z "$packages" ] || "$VENV/bin/mypy" --cache-dir="$tmp/mypy" $packages || bad=1
     [ -n "$packages" ] || packages_said='no Python package for mypy'
     echo "lint: $(count $c) files of C and C++, $(count $python) of Python, ${packages_said:-$(count $packages) Python packages and scripts}"

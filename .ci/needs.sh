@@ -1,5 +1,5 @@
 #!/bin/sh
-# needs.sh build|test|all|node|platforms|crates - install what `make`, `make check`, every other test, `make node` or the cross builds need.
+# needs.sh build|test|lint|all|node|platforms|crates - install what `make`, `make check`, the linters, every other test, `make node` or the cross builds need.
 # Debian's packages are installed as root or through sudo; without either, the script prints the command. Anything that is already there is
 # left alone.
 #
@@ -36,6 +36,18 @@ curl                command -v curl
 openssl             command -v openssl
 python3             command -v python3
 '
+lint_needs='
+clang               command -v clang
+clang-tidy          command -v clang-tidy
+golang-go           command -v go
+npm                 command -v npm
+python3-venv        python3 -c "import ensurepip"
+libuv1-dev          pkg-config --exists libuv
+libevent-dev        pkg-config --exists libevent
+libssl-dev          pkg-config --exists libcrypto
+libglib2.0-dev      pkg-config --exists glib-2.0
+'
+prettier=prettier@3.10.3
 clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
 all_needs="
 iproute2            command -v ip
@@ -44,20 +56,12 @@ postgresql          ls /usr/lib/postgresql/*/bin/postgres
 pgbouncer           test -x /usr/sbin/pgbouncer
 valgrind            command -v valgrind
 musl-tools          command -v musl-gcc
-clang               command -v clang
-clang-tidy          command -v clang-tidy
 ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
 awscli              aws --version
-golang-go           command -v go
 libjna-java         test -f /usr/share/java/jna.jar
 libcmocka-dev       pkg-config --exists cmocka
-python3-venv        python3 -c 'import ensurepip'
-libuv1-dev          pkg-config --exists libuv
-libevent-dev        pkg-config --exists libevent
 wrk                 command -v wrk
 redis-tools         command -v redis-check-rdb
-libssl-dev          pkg-config --exists libcrypto
-libglib2.0-dev      pkg-config --exists glib-2.0
 chromium            command -v chromium
 autoconf            command -v autoconf
 automake            command -v automake
@@ -69,7 +73,7 @@ chrpath             command -v chrpath
 lintian             command -v lintian
 "
 python_needs='boto3==1.45.7 pytest==9.2.0 aws-lambda-powertools[parser]==3.37.0 croniter==7.0.0
-ruff==0.17.7 mypy==2.4.1 awslambdaric==4.2.2 setuptools==84.2.1 cffi==2.1.1 build==1.6.1 abi3audit==0.0.26
+clang-format==23.1.5 ruff==0.17.7 mypy==2.4.1 awslambdaric==4.2.2 setuptools==84.2.1 cffi==2.1.1 build==1.6.1 abi3audit==0.0.26
 auditwheel==6.8.2 aws-durable-execution-sdk-python==3.0.1
 aws-durable-execution-sdk-python-testing==1.4.0 pyyaml==6.0.3 websockets==17.4 moto[dynamodb,s3]==5.2.7
 time-machine==3.6.0 pytest-xdist==3.9.0 pytest-cov==7.1.0 flask==3.1.3 flask-cors==6.0.5'
@@ -316,7 +320,9 @@ case ${1:-} in
         conda_program actionlint actionlint "$actionlint" ;;
     build) packages "$build_needs" ;;
     test) packages "$build_needs$test_needs" ;;
-    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$all_needs"; python_packages; durable_package
+    lint) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs"; python_packages; node_packages prettier "$prettier" ;;
+    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$all_needs"; python_packages; durable_package
+        node_packages prettier "$prettier"
         { webassembly_tools || echo 'left out: the compiler of the npm package'; } &
         conda_program s3 minio "$s3_server"
         conda_program tofu tofu "$tofu"

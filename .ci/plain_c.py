@@ -274,7 +274,7 @@ def main(arguments: list[str]) -> int:
     for path in arguments:
         for statement in statements(parse(read_code(path))):
             for fault in faults(statement):
-                print(f"{path}:{statement[0].line}: {fault}")
+                print(f"{path}:{statement[0].line}: error: {fault}")
                 status = 1
     return status
 

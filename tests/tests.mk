@@ -60,6 +60,15 @@ include tests/jobs.mk
 .PHONY: check-program
 check-program: $(TEST_PROG)
 
+SINGLE_FLAGS = $(call pkg,cflags,$(foreach p,$(PARTS_MADE),$(call part_packages,$(p))))
+.PHONY: precommit format
+precommit: ## the quick checks: formatters, linters, the single source file and the manual; SINCE=COMMIT says which files count as changed
+	+@BUILD='$(O)' VENV='$(VENV)' CC='$(CC)' MAKE='$(MAKE)' SINGLE='$(SINGLE)' SINGLE_FLAGS='$(SINGLE_FLAGS)' LEFT_OUT='$(LEFT_OUT)' \
+	    SINCE='$(SINCE)' CFLAGS='$(CFLAGS)' sh .ci/precommit
+
+format: ## format the C, Python, JavaScript and Go files that `make precommit` checks
+	@VENV='$(VENV)' sh .ci/format.sh
+
 .PHONY: check-asan check-ubsan check-tsan check-valgrind
 check-asan: ## the checks under AddressSanitizer and LeakSanitizer
 	+@$(MAKE) --no-print-directory SAN=address check
@@ -119,12 +128,12 @@ fuzz-smoke: ## every fuzzer for a while under sanitizers, with clang's engine; S
 
 FUZZERS := $(patsubst tests/fuzz/%.c,$(O)/fuzz/%,$(FUZZ_SRC))
 fuzz-run: $(if $(F),$(O)/fuzz/fuzz_$(F),$(FUZZERS))
-	@for fuzzer in $^; do name=$${fuzzer##*/fuzz_}; mkdir -p $(O)/fuzz/corpus/$$name; \
+	@status=0; for fuzzer in $^; do name=$${fuzzer##*/fuzz_}; mkdir -p $(O)/fuzz/corpus/$$name; \
 	    seeds=tests/fuzz/corpus/$$name; [ -d $$seeds ] || seeds=; echo "fuzz_$$name"; \
 	    $$fuzzer -max_total_time=$(or $(SECS),20) -max_len=4096 -timeout=10 -rss_limit_mb=2048 -print_final_stats=1 \
 	        -artifact_prefix=$(O)/fuzz/found-$$name- $(O)/fuzz/corpus/$$name $$seeds > $(O)/fuzz/$$name.log 2>&1 || \
-	        { tail -n 40 $(O)/fuzz/$$name.log; exit 1; }; \
-	    sed -n 's/^stat::number_of_executed_units: */  inputs: /p' $(O)/fuzz/$$name.log; done
+	        { tail -n 40 $(O)/fuzz/$$name.log; echo "FAILED: fuzz_$$name"; status=1; }; \
+	    sed -n 's/^stat::number_of_executed_units: */  inputs: /p' $(O)/fuzz/$$name.log; done; exit $$status
 
 $(FUZZERS): $(O)/fuzz/%: $(O)/obj/tests/fuzz/%.o $(call objects,$(NAIVE_SRC)) $(PARTS_A) $(CORE_A)
 	$(call say,LD,$@)
