@@ -13,7 +13,37 @@
 #ifndef LII_JSON_DOCUMENT_H
 #define LII_JSON_DOCUMENT_H
 
+#include <errno.h>
+#include <string.h>
+
 #include <cjson/cJSON.h>
+
+#include "json/write.h"
+
+/* Parses a text that may be invalid. Returns LI_OK, LI_E_JSON or LI_E_NOMEM; *document is NULL after an error. cJSON
+ * does not say why it failed, but malloc sets errno. */
+static inline li_status lii_doc_parse(const char *text, size_t len, cJSON **document)
+{
+    errno = 0;
+    *document = cJSON_ParseWithLength(text, len);
+    if (*document)
+        return LI_OK;
+    return errno == ENOMEM ? LI_E_NOMEM : LI_E_JSON;
+}
+
+/* Writes a document as a member of the writer's current object. A failure becomes the status of the writer's buffer. */
+static inline void lii_doc_write(lii_json_writer *w, const char *name, const cJSON *document)
+{
+    char *text = cJSON_PrintUnformatted(document);
+
+    if (!text) {
+        w->out->status = LI_E_NOMEM;
+        return;
+    }
+    lii_json_key(w, name);
+    lii_json_raw(w, text, strlen(text));
+    cJSON_free(text);
+}
 
 /* Marks a container as incomplete, and deletes the item that it should have got. Returns NULL. */
 static inline cJSON *lii_doc_fail(cJSON *container, cJSON *item)
@@ -50,6 +80,16 @@ static inline cJSON *lii_doc_add(cJSON *object, const char *name, cJSON *item)
     if (!cJSON_AddItemToObject(object, name, item))
         return lii_doc_fail(object, item);
     return item;
+}
+
+/* Adds to a document that outlives the current operation, and so must stay valid. If the item is incomplete or memory
+ * runs out, the object is unchanged and is not marked. */
+__attribute__((warn_unused_result)) static inline cJSON *lii_doc_try_add(cJSON *object, const char *name, cJSON *item)
+{
+    if (lii_doc_is_complete(item) && cJSON_AddItemToObject(object, name, item))
+        return item;
+    cJSON_Delete(item);
+    return NULL;
 }
 
 /* Like lii_doc_add, but does not copy the name, which must outlive the document. */

@@ -77,8 +77,9 @@ li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, 
 /* a member of MessageAttributes */
 void lii_aws_write_attribute(lii_json_writer *w, const li_record_attribute *attribute);
 
-/* ---- form.c. Returns NULL if a form is malformed, or memory runs out. */
-struct cJSON *lii_aws_form_read(li_slice query, li_slice form);
+/* ---- form.c */
+/* Errors: LI_E_INVALID the form is malformed; LI_E_NOMEM. *body is NULL then. */
+li_status lii_aws_form_read(li_slice query, li_slice form, struct cJSON **body);
 void lii_aws_form_reply(const lii_aws_call *call);
 
 /* ---- response.c */

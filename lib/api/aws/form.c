@@ -9,6 +9,7 @@
 #include "api/aws/aws.h"
 #include "base/os.h"
 #include "base/utf8.h"
+#include "json/document.h"
 
 enum { MEMBERS_MAX = 2000, PARTS_MAX = 12 }; /* ten messages with ten attributes each have 400 members */
 
@@ -57,11 +58,11 @@ static void put(cJSON *to, char *name, const char *value)
     for (n = 1; n < PARTS_MAX && (dot = strchr(name, '.')) != NULL; name = dot + 1, n++) {
         *dot = '\0';
         inside = cJSON_GetObjectItemCaseSensitive(to, name);
-        to = inside ? inside : cJSON_AddObjectToObject(to, name);
+        to = inside ? inside : lii_doc_add_object(to, name);
         if (!cJSON_IsObject(to))
             return;
     }
-    cJSON_AddStringToObject(to, name, value);
+    lii_doc_add_string(to, name, value);
 }
 
 /* Some clients sort the parameters as text, so that number 10 comes before number 2. */
@@ -86,8 +87,10 @@ static cJSON *collect(cJSON *numbered, int is_map)
 
     while (to && (each = take_lowest(numbered)) != NULL) {
         collect_all(each);
+        if (cJSON_IsInvalid(each))
+            lii_doc_fail(to, NULL);
         if (!is_map) {
-            cJSON_AddItemToArray(to, each);
+            lii_doc_append(to, each);
             continue;
         }
         /* of any case */
@@ -96,8 +99,7 @@ static cJSON *collect(cJSON *numbered, int is_map)
             value = cJSON_DetachItemFromObject(each, "Value");
         else
             value = cJSON_CreateNull();
-        if (!cJSON_AddItemToObject(to, key ? key : "", value))
-            cJSON_Delete(value);
+        lii_doc_add(to, key ? key : "", value);
         cJSON_Delete(each);
     }
     return to;
@@ -120,12 +122,10 @@ static void collect_all(cJSON *object)
         else if (is_map || strcmp(each->child->string, "member") == 0)
             numbered = each->child;
         else
-            numbered = NULL;
-        collected = numbered ? collect(numbered, is_map) : NULL;
-        if (!collected || !cJSON_AddItemToObject(object, f ? f->plural : each->string, collected)) {
-            cJSON_Delete(collected);
             continue;
-        }
+        collected = lii_doc_add(object, f ? f->plural : each->string, collect(numbered, is_map));
+        if (!collected)
+            return;
         collected->valueint = 1; /* this loop comes to it again, and the keys of a map can be any text */
         cJSON_Delete(cJSON_DetachItemViaPointer(object, each));
     }
@@ -178,21 +178,30 @@ static int read_members(li_slice form, cJSON *body)
         }
         len += end != NULL;
     }
+    if (name.status != LI_OK || value.status != LI_OK)
+        lii_doc_fail(body, NULL);
     lii_buf_fini(&name);
     lii_buf_fini(&value);
     return is_right;
 }
 
-cJSON *lii_aws_form_read(li_slice query, li_slice form)
+li_status lii_aws_form_read(li_slice query, li_slice form, cJSON **body)
 {
-    cJSON *body = cJSON_CreateObject();
+    cJSON *members = cJSON_CreateObject();
+    li_status status = LI_OK;
 
-    if (body && read_members(form, body) && read_members(query, body)) {
-        collect_all(body);
-        return body;
+    if (!read_members(form, members) || !read_members(query, members))
+        status = LI_E_INVALID;
+    else if (lii_doc_is_complete(members))
+        collect_all(members);
+    if (!lii_doc_is_complete(members))
+        status = LI_E_NOMEM;
+    if (status != LI_OK) {
+        cJSON_Delete(members);
+        members = NULL;
     }
-    cJSON_Delete(body);
-    return NULL;
+    *body = members;
+    return status;
 }
 
 /* ---- the response */
@@ -284,15 +293,15 @@ static void replace_nul(lii_buf *json)
 }
 
 /* API Gateway's direct integrations ask for JSON, which has the same nesting as the XML. */
-static void reply_json(const lii_aws_call *call, cJSON *result)
+static void reply_json(const lii_aws_call *call, const char *name, cJSON *result)
 {
     lii_buf *out = &call->request->out;
-    char *text = cJSON_PrintUnformatted(result);
+    lii_json_writer w;
 
-    lii_buf_addf(out, "{\"%sResponse\":{\"%sResult\":", call->operation, call->operation);
-    lii_buf_add_z(out, text ? text : "null");
+    lii_buf_addf(out, "{\"%sResponse\":{", call->operation);
+    lii_json_begin(&w, out);
+    lii_doc_write(&w, name, result);
     lii_buf_add_z(out, ",\"ResponseMetadata\":{\"RequestId\":\"" LII_AWS_REQUEST_ID "\"}}}");
-    cJSON_free(text);
     cJSON_Delete(result);
     lii_reply_raw(call->request, 200, "application/json", out->data, out->len);
 }
@@ -310,14 +319,14 @@ void lii_aws_form_reply(const lii_aws_call *call)
         return;
     }
     lii_buf_clear(out);
+    snprintf(name, sizeof name, "%sResult", call->operation);
     if (call->accepts_json) {
-        reply_json(call, result);
+        reply_json(call, name, result);
         return;
     }
     lii_buf_addf(out, "<%sResponse xmlns=\"%s\">", call->operation,
                  strcmp(call->service, "sqs") == 0 ? "http://queue.amazonaws.com/doc/2012-11-05/"
                                                    : "http://sns.amazonaws.com/doc/2010-03-31/");
-    snprintf(name, sizeof name, "%sResult", call->operation);
     write_element(call, name, result);
     lii_buf_addf(out, "<ResponseMetadata><RequestId>" LII_AWS_REQUEST_ID "</RequestId></ResponseMetadata></%sResponse>",
                  call->operation);

@@ -11,6 +11,7 @@
 #include "base/base64.h"
 #include "base/os.h"
 #include "base/utf8.h"
+#include "json/document.h"
 #include "json/scan.h"
 
 enum { DEPTH_MAX = 32, BATCH_ID_MAX = 80, ATTRIBUTE_NAME_MAX = 256, FIFO_ID_MAX = 128 };
@@ -27,9 +28,9 @@ li_status lii_aws_fail(lii_aws_error *error, const char *code, const char *forma
 }
 
 /* cJSON ends a string at a NUL, so that the rest would be lost without an error. */
-static cJSON *parse_with_nul(li_slice json)
+static li_status parse_with_nul(li_slice json, cJSON **body)
 {
-    cJSON *body;
+    li_status status = LI_E_NOMEM;
     lii_buf copy;
     size_t i, n;
 
@@ -46,27 +47,33 @@ static cJSON *parse_with_nul(li_slice json)
         else
             lii_buf_add(&copy, json.ptr + i, n);
     }
-    body = copy.status == LI_OK ? cJSON_ParseWithLength(copy.data, copy.len) : NULL;
+    if (copy.status == LI_OK)
+        status = lii_doc_parse(copy.data, copy.len, body);
     lii_buf_fini(&copy);
-    return body;
+    return status;
 }
 
 cJSON *lii_aws_parameters(const lii_aws_call *call)
 {
     li_slice given = call->request->given.body;
     const char *why = "The request body must be a JSON object";
+    li_status status = LI_E_JSON;
     cJSON *body = NULL;
 
     if (call->protocol == LII_AWS_QUERY) {
-        body = lii_aws_form_read(call->request->query, call->has_form ? given : lii_piece(NULL, 0));
+        status = lii_aws_form_read(call->request->query, call->has_form ? given : lii_piece(NULL, 0), &body);
         why = "The request has too many parameters, or one that cannot be URL-decoded";
     } else if (given.len == 0) {
-        body = cJSON_CreateObject();
+        status = lii_doc_parse("{}", 2, &body);
     } else if (lii_json_check(given.ptr, given.len, DEPTH_MAX, NULL) == 0) {
         if (lii_memmem(given.ptr, given.len, "\\u0000", 6))
-            body = parse_with_nul(given);
+            status = parse_with_nul(given, &body);
         else
-            body = cJSON_ParseWithLength(given.ptr, given.len);
+            status = lii_doc_parse(given.ptr, given.len, &body);
+    }
+    if (status == LI_E_NOMEM) {
+        lii_aws_refuse_unstored(call, status);
+        return NULL;
     }
     if (cJSON_IsObject(body))
         return body;
@@ -272,5 +279,5 @@ void lii_aws_set(cJSON *map, const char *name, const char *text)
 {
     cJSON_DeleteItemFromObjectCaseSensitive(map, name);
     if (text)
-        cJSON_AddStringToObject(map, name, text);
+        lii_doc_add_string(map, name, text);
 }

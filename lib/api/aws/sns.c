@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/format/names.h"
+#include "json/document.h"
 
 void lii_sns_refuse(const lii_aws_call *call, const lii_aws_error *error)
 {
@@ -51,9 +52,12 @@ static int is_fifo(const char *name)
 
 static void copy_attributes(void *user, const char *arn, const li_local_topic_options *o)
 {
-    cJSON *stored = cJSON_ParseWithLength(o->annotations.ptr, o->annotations.len);
     cJSON *map = user;
+    cJSON *stored;
     const cJSON *each;
+
+    if (lii_doc_parse(o->annotations.ptr, o->annotations.len, &stored) == LI_E_NOMEM)
+        lii_doc_fail(map, NULL);
 
     cJSON_ArrayForEach(each, stored) if (each->string) lii_aws_set(map, each->string, cJSON_GetStringValue(each));
     cJSON_Delete(stored);
@@ -137,6 +141,8 @@ static li_status create(li_engine *engine, const char *name, const cJSON *given,
             lii_aws_fail(error, "InvalidParameter",
                          "Invalid parameter: Topic Name: a name that ends in .fifo requires the attribute FifoTopic");
     cJSON_ArrayForEach(each, given) if (status == LI_OK) status = set_attribute(map, name, each->string, each, error);
+    if (!before || !lii_doc_is_complete(map))
+        status = LI_E_NOMEM;
     if (status == LI_OK && exists && !cJSON_Compare(before, map, 1))
         status = lii_aws_fail(error, "InvalidParameter",
                               "Invalid parameter: Attributes Reason: Topic already exists with different attributes");
@@ -197,7 +203,7 @@ static void count_subscription(void *user, const li_trigger_info *info)
 static void get_attributes(const lii_aws_call *call, const cJSON *body)
 {
     cJSON *response = cJSON_CreateObject();
-    cJSON *map = cJSON_AddObjectToObject(response, "Attributes");
+    cJSON *map = lii_doc_add_object(response, "Attributes");
     counting c = { lii_aws_text(body, "TopicArn"), 0 };
     lii_aws_error error = { .code = "" };
     li_status status;
@@ -253,16 +259,15 @@ static void list_one(void *user, const char *arn, const li_local_topic_options *
     (void)options;
     if (strcmp(arn, l->after) <= 0 || ++l->n > LII_SNS_PAGE)
         return;
-    l->last = cJSON_CreateObject();
+    l->last = lii_doc_append(l->topics, cJSON_CreateObject());
     lii_aws_set(l->last, "TopicArn", arn);
-    cJSON_AddItemToArray(l->topics, l->last);
 }
 
 static void list_topics(const lii_aws_call *call, const cJSON *body)
 {
     listing l = { .after = lii_aws_text(body, "NextToken"), .response = cJSON_CreateObject() };
 
-    l.topics = cJSON_AddArrayToObject(l.response, "Topics");
+    l.topics = lii_doc_add_array(l.response, "Topics");
     if (!l.topics || li_local_topic_each(call->request->engine, list_one, &l) != LI_OK) {
         cJSON_Delete(l.response);
         l.response = NULL;

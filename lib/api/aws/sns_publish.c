@@ -5,6 +5,7 @@
 
 #include "api/aws/sns.h"
 #include "base/utf8.h"
+#include "json/document.h"
 #include "json/scan.h"
 
 enum { MESSAGE_MAX = 262144, SUBJECT_MAX = 100 };
@@ -253,8 +254,7 @@ void lii_sns_publish(const lii_aws_call *call, const cJSON *body)
         return;
     }
     entries = cJSON_CreateArray();
-    if (entries)
-        cJSON_AddItemToArray(entries, cJSON_Duplicate(body, 1));
+    lii_doc_append(entries, cJSON_Duplicate(body, 1));
     begin(call, lii_aws_text(body, lii_aws_member(body, "TopicArn") ? "TopicArn" : "TargetArn"), entries, 0);
 }
 

@@ -6,6 +6,7 @@
 
 #include "api/aws/sns.h"
 #include "base/format/names.h"
+#include "json/document.h"
 #include "json/scan.h"
 
 typedef struct subscription {
@@ -19,17 +20,26 @@ typedef struct subscription {
 static void keep_policy(const li_trigger_info *info, cJSON *options)
 {
     lii_json_value policy = lii_json_get(lii_json_root(info->options, info->options_len), "filterPolicy", LI_Z);
-    char *text = policy.type == LII_JSON_OBJECT ? lii_copy_text(&lii_malloc_allocator, policy.ptr, policy.len) : NULL;
+    char *text;
 
+    if (policy.type != LII_JSON_OBJECT)
+        return;
+    text = lii_copy_text(&lii_malloc_allocator, policy.ptr, policy.len);
     if (text)
         lii_aws_set(options, "filterPolicy", text);
+    else
+        lii_doc_fail(options, NULL);
     lii_free(&lii_malloc_allocator, text);
 }
 
-static void read_subscription(const li_engine *engine, const li_trigger_info *info, subscription *s)
+/* Reads a trigger of kind "sns". The caller deletes s->options, also after LI_E_NOMEM. */
+static li_status read_subscription(const li_engine *engine, const li_trigger_info *info, subscription *s)
 {
-    s->options = strcmp(info->kind, "sns") == 0 ? cJSON_ParseWithLength(info->options, info->options_len) : NULL;
+    if (lii_doc_parse(info->options, info->options_len, &s->options) == LI_E_NOMEM)
+        return LI_E_NOMEM;
     keep_policy(info, s->options);
+    if (cJSON_IsInvalid(s->options))
+        return LI_E_NOMEM;
     memcpy(s->id, info->id, sizeof s->id);
     snprintf(s->arn, sizeof s->arn, "%s:%s", info->source_arn, info->id);
     s->protocol = info->function[0] ? "lambda" : "sqs";
@@ -39,23 +49,32 @@ static void read_subscription(const li_engine *engine, const li_trigger_info *in
     else
         snprintf(s->endpoint, sizeof s->endpoint, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(engine),
                  li_engine_get_region(engine), li_engine_get_account(engine), info->function);
+    return LI_OK;
 }
 
 typedef struct search {
     const lii_aws_call *call;
     const char *topic, *endpoint; /* NULL: any */
     subscription found;
-    cJSON *list;     /* of a listing */
-    long skipped, n; /* a NextToken is the number of subscriptions on the pages before */
+    li_status status; /* of reading it */
+    cJSON *list;      /* of a listing */
+    long skipped, n;  /* a NextToken is the number of subscriptions on the pages before */
 } search;
+
+static int is_wanted_subscription(const search *s, const li_trigger_info *info)
+{
+    if (strcmp(info->kind, "sns") != 0)
+        return 0;
+    return !s->topic || strcmp(info->source_arn, s->topic) == 0;
+}
 
 static void find_one(void *user, const li_trigger_info *info)
 {
     search *s = user;
 
-    if (s->found.options || (s->topic && strcmp(info->source_arn, s->topic) != 0))
+    if (s->found.options || s->status != LI_OK || !is_wanted_subscription(s, info))
         return;
-    read_subscription(s->call->request->engine, info, &s->found);
+    s->status = read_subscription(s->call->request->engine, info, &s->found);
     if (s->endpoint && strcmp(s->found.endpoint, s->endpoint) != 0) {
         cJSON_Delete(s->found.options);
         s->found.options = NULL;
@@ -74,6 +93,8 @@ static li_status find(const lii_aws_call *call, const cJSON *body, subscription 
                             arn);
     li_trigger_get(call->request->engine, strrchr(arn, ':') + 1, LI_Z, find_one, &s, NULL);
     *found = s.found;
+    if (s.status != LI_OK)
+        return s.status;
     if (found->options && strcmp(found->arn, arn) == 0)
         return LI_OK;
     return lii_aws_fail(error, "NotFound", "Subscription does not exist");
@@ -94,15 +115,18 @@ static li_status set_attribute(cJSON *options, const char *name, const cJSON *va
                                 text);
         lii_aws_set(options, "rawMessageDelivery", NULL);
         if (lii_aws_boolean(value))
-            cJSON_AddTrueToObject(options, "rawMessageDelivery");
+            lii_doc_add_bool(options, "rawMessageDelivery", 1);
     } else if (strcmp(name, "FilterPolicy") == 0) {
         lii_aws_set(options, "filterPolicy", text[0] && strcmp(text, "{}") != 0 ? text : NULL);
     } else if (strcmp(name, "FilterPolicyScope") == 0) {
         lii_aws_set(options, "filterScope", strcmp(text, "MessageAttributes") != 0 ? text : NULL);
     } else if (strcmp(name, "RedrivePolicy") == 0) {
-        policy = cJSON_Parse(text);
+        if (lii_doc_parse(text, strlen(text), &policy) == LI_E_NOMEM)
+            return LI_E_NOMEM;
         lii_aws_set(options, "deadLetterArn", text[0] ? lii_aws_text(policy, "deadLetterTargetArn") : NULL);
         cJSON_Delete(policy);
+        if (!lii_doc_is_complete(options))
+            return LI_E_NOMEM;
         if (text[0] && !lii_arn_is_of(lii_aws_text(options, "deadLetterArn"), LI_Z, "sqs"))
             return lii_aws_fail(error, "InvalidParameter",
                                 "Invalid parameter: RedrivePolicy: deadLetterTargetArn is an invalid arn");
@@ -172,6 +196,8 @@ static li_status subscribe(search *s, const cJSON *body, const cJSON *options, l
     li_engine *engine = s->call->request->engine;
 
     li_trigger_each(engine, NULL, 0, find_one, s);
+    if (s->status != LI_OK || !lii_doc_is_complete(options))
+        return LI_E_NOMEM;
     if (!s->found.options)
         return write_trigger(engine, lii_aws_new_id(s->call, s->found.id),
                              lii_aws_member(options, "targetArn") ? "" : s->endpoint, options, error);
@@ -212,7 +238,7 @@ void lii_sns_unsubscribe(const lii_aws_call *call, const cJSON *body)
 
     if (status == LI_OK)
         status = li_trigger_remove(call->request->engine, s.id, LI_Z, NULL);
-    else if (strcmp(error.code, "NotFound") == 0)
+    else if (status == LI_E_VALIDATION && strcmp(error.code, "NotFound") == 0)
         status = LI_OK;
     cJSON_Delete(s.options);
     lii_sns_end(call, status == LI_E_NOT_FOUND ? LI_OK : status, &error);
@@ -230,16 +256,18 @@ static void describe(const lii_aws_call *call, const subscription *s, cJSON *map
 static void list_one(void *user, const li_trigger_info *info)
 {
     search *s = user;
-    cJSON *entry;
+    long place;
 
-    if (strcmp(info->kind, "sns") != 0 || (s->topic && strcmp(info->source_arn, s->topic) != 0) ||
-        ++s->n <= s->skipped || s->n - s->skipped > LII_SNS_PAGE)
+    if (!is_wanted_subscription(s, info))
         return;
-    read_subscription(s->call->request->engine, info, &s->found);
-    entry = cJSON_CreateObject();
-    describe(s->call, &s->found, entry);
-    if (!cJSON_AddItemToArray(s->list, entry))
-        cJSON_Delete(entry);
+    s->n++;
+    place = s->n - s->skipped;
+    if (place < 1 || place > LII_SNS_PAGE)
+        return;
+    if (read_subscription(s->call->request->engine, info, &s->found) == LI_OK)
+        describe(s->call, &s->found, lii_doc_append(s->list, cJSON_CreateObject()));
+    else
+        lii_doc_fail(s->list, NULL);
     cJSON_Delete(s->found.options);
 }
 
@@ -260,7 +288,7 @@ void lii_sns_list_subscriptions(const lii_aws_call *call, const cJSON *body)
         return;
     }
     response = cJSON_CreateObject();
-    s.list = cJSON_AddArrayToObject(response, "Subscriptions");
+    s.list = lii_doc_add_array(response, "Subscriptions");
     s.skipped = (long)skipped;
     li_trigger_each(call->request->engine, NULL, 0, list_one, &s);
     snprintf(token, sizeof token, "%ld", s.skipped + LII_SNS_PAGE);
@@ -274,14 +302,15 @@ void lii_sns_get_subscription(const lii_aws_call *call, const cJSON *body)
     lii_aws_error error;
     char policy[1700];
     subscription s;
+    li_status status = find(call, body, &s, &error);
 
-    if (find(call, body, &s, &error) != LI_OK) {
+    if (status != LI_OK) {
         cJSON_Delete(s.options);
-        lii_sns_refuse(call, &error);
+        lii_sns_end(call, status, &error);
         return;
     }
     response = cJSON_CreateObject();
-    map = cJSON_AddObjectToObject(response, "Attributes");
+    map = lii_doc_add_object(response, "Attributes");
     describe(call, &s, map);
     lii_aws_set(map, "ConfirmationWasAuthenticated", "true");
     lii_aws_set(map, "PendingConfirmation", "false");

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "api/aws/sqs.h"
+#include "json/document.h"
 
 enum { QUEUE_NAME_MAX = 80, RETENTION_S = 345600, RETENTION_MAX_S = 1209600, RECEIVES_MAX = 1000, TAGS_MAX = 50 };
 
@@ -35,10 +36,11 @@ static cJSON *part_of(cJSON *notes, const char *name)
 {
     cJSON *part = cJSON_GetObjectItemCaseSensitive(notes, name);
 
-    if (cJSON_IsObject(part))
+    if (cJSON_IsObject(part) ||
+        cJSON_IsInvalid(part)) /* an incomplete part must stay, so that the notes are not stored */
         return part;
     cJSON_DeleteItemFromObjectCaseSensitive(notes, name);
-    return cJSON_AddObjectToObject(notes, name);
+    return lii_doc_add_object(notes, name);
 }
 
 static void set_number(cJSON *map, const char *name, uint64_t value)
@@ -58,20 +60,18 @@ static void copy_options(void *user, const li_local_queue_options *options)
     s->options = *options;
     s->options.is_change = 1;
     snprintf(s->dead_letter_queue, sizeof s->dead_letter_queue, "%.*s", LII_TEXT_OF(options->dead_letter_queue));
-    if (options->annotations.len > 0)
-        s->notes = cJSON_ParseWithLength(options->annotations.ptr, options->annotations.len);
-    else
-        s->notes = NULL;
+    if (lii_doc_parse(options->annotations.ptr, options->annotations.len, &s->notes) == LI_E_NOMEM)
+        return;
+    if (!cJSON_IsObject(s->notes)) {
+        cJSON_Delete(s->notes);
+        s->notes = cJSON_CreateObject();
+    }
 }
 
 void lii_sqs_settings_read(li_local_queue *queue, lii_sqs_settings *s)
 {
     memset(s, 0, sizeof *s);
     li_local_queue_describe(queue, copy_options, s);
-    if (!cJSON_IsObject(s->notes)) {
-        cJSON_Delete(s->notes);
-        s->notes = cJSON_CreateObject();
-    }
 }
 
 li_status lii_sqs_settings_write(li_engine *engine, lii_sqs_settings *s, lii_aws_error *error)
@@ -118,6 +118,8 @@ static cJSON *attributes_of(const li_engine *engine, lii_sqs_settings *s)
     const cJSON *each;
     size_t i;
 
+    if (!lii_doc_is_complete(s->notes))
+        lii_doc_fail(map, NULL);
     for (i = 0; i < N_NUMBERS; i++)
         set_number(map, numbers[i].name, *option_of(s, &numbers[i]) / numbers[i].unit);
     if (o->retention_ms == 0) /* it has no limit, which SQS cannot express */
@@ -139,20 +141,33 @@ static cJSON *attributes_of(const li_engine *engine, lii_sqs_settings *s)
     return map;
 }
 
+/* Returns what is wrong with a RedrivePolicy, or NULL. *count receives its maxReceiveCount. */
+static const char *check_redrive(const lii_sqs_settings *s, const cJSON *policy, const li_local_queue *dead,
+                                 int64_t *count)
+{
+    if (!cJSON_IsObject(policy))
+        return "Redrive policy is not a valid JSON map.";
+    if (!dead)
+        return "Dead letter target does not exist.";
+    if (!lii_aws_integer(lii_aws_member(policy, "maxReceiveCount"), 1, RECEIVES_MAX, count))
+        return "maxReceiveCount must be from 1 to 1000.";
+    if ((uint32_t)li_local_queue_is_fifo(dead) != s->options.is_fifo)
+        return "Dead-letter queue must be same type of queue as the source.";
+    return NULL;
+}
+
 static li_status set_redrive(li_engine *engine, lii_sqs_settings *s, const char *text, lii_aws_error *error)
 {
-    cJSON *policy = cJSON_Parse(text);
-    const li_local_queue *dead = lii_sqs_queue_of_arn(engine, lii_aws_text(policy, "deadLetterTargetArn"));
+    const li_local_queue *dead;
+    const char *why = NULL;
     int64_t count = 10;
-    const char *why = !text[0]                  ? NULL
-                      : !cJSON_IsObject(policy) ? "Redrive policy is not a valid JSON map."
-                      : !dead                   ? "Dead letter target does not exist."
-                      : !lii_aws_integer(lii_aws_member(policy, "maxReceiveCount"), 1, RECEIVES_MAX, &count)
-                          ? "maxReceiveCount must be from 1 to 1000."
-                      : (uint32_t)li_local_queue_is_fifo(dead) != s->options.is_fifo
-                          ? "Dead-letter queue must be same type of queue as the source."
-                          : NULL;
+    cJSON *policy;
 
+    if (lii_doc_parse(text, strlen(text), &policy) == LI_E_NOMEM)
+        return LI_E_NOMEM;
+    dead = lii_sqs_queue_of_arn(engine, lii_aws_text(policy, "deadLetterTargetArn"));
+    if (text[0])
+        why = check_redrive(s, policy, dead, &count);
     cJSON_Delete(policy);
     if (why)
         return lii_aws_fail(error, "InvalidParameterValue",
@@ -252,6 +267,8 @@ static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_setti
 
     lii_sqs_settings_read(queue, &s);
     mine = attributes_of(engine, &s);
+    if (!lii_doc_is_complete(mine) || !lii_doc_is_complete(theirs))
+        status = LI_E_NOMEM;
     cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK &&
                                                                   strcmp(lii_aws_text(mine, each->string),
                                                                          lii_aws_text(theirs, each->string)) != 0)
@@ -390,6 +407,8 @@ static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue,
                            lii_slice(text, LI_Z)) < 0)
             status = lii_aws_fail(error, "InvalidAttributeName", "Unknown Attribute %.100s.", text);
     }
+    if (!lii_doc_is_complete(state) || !lii_doc_is_complete(map))
+        status = LI_E_NOMEM;
     if (names) {
         lii_json_key(w, "Attributes");
         lii_json_open(w, '{');
@@ -417,6 +436,8 @@ static li_status list_tags(const lii_aws_call *call, li_local_queue *queue, cons
     (void)body;
     (void)error;
     lii_sqs_settings_read(queue, &s);
+    if (!s.notes)
+        return LI_E_NOMEM;
     if (cJSON_GetArraySize(lii_aws_map(s.notes, "Tags")) > 0) {
         lii_json_key(w, "Tags");
         lii_json_open(w, '{');

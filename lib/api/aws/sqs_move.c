@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/aws/sqs.h"
+#include "json/document.h"
 
 enum { RATE_MAX = 500 };
 
@@ -66,7 +67,8 @@ static li_status check(const lii_aws_call *call, const cJSON *body, task *t, con
     return LI_OK;
 }
 
-static void remember(const lii_aws_call *call, const cJSON *body, const task *t, uint64_t n_to_move)
+/* Stores the result of a task for ListMessageMoveTasks. */
+static li_status remember(const lii_aws_call *call, const cJSON *body, const task *t, uint64_t n_to_move)
 {
     const char *failure = t->status != LI_OK       ? li_strerror(t->status)
                           : t->n_moved < n_to_move ? "CouldNotDetermineMessageSource"
@@ -74,22 +76,24 @@ static void remember(const lii_aws_call *call, const cJSON *body, const task *t,
     lii_request *request = call->request;
     lii_aws_error error;
     lii_sqs_settings s;
+    li_status status;
     cJSON *result;
 
     pthread_mutex_lock(&request->api->changing);
     lii_sqs_settings_read(t->source, &s);
     cJSON_DeleteItemFromObjectCaseSensitive(s.notes, "MoveTask");
-    result = cJSON_AddObjectToObject(s.notes, "MoveTask");
+    result = lii_doc_add_object(s.notes, "MoveTask");
     lii_aws_set(result, "Status", failure ? "FAILED" : "COMPLETED");
     lii_aws_set(result, "FailureReason", failure);
     lii_aws_set(result, "SourceArn", lii_aws_text(body, "SourceArn"));
     lii_aws_set(result, "DestinationArn", cJSON_GetStringValue(lii_aws_member(body, "DestinationArn")));
-    cJSON_AddNumberToObject(result, "ApproximateNumberOfMessagesMoved", (double)t->n_moved);
-    cJSON_AddNumberToObject(result, "ApproximateNumberOfMessagesToMove", (double)n_to_move);
-    cJSON_AddNumberToObject(result, "StartedTimestamp", (double)li_engine_now_ms(request->engine));
-    lii_sqs_settings_write(request->engine, &s, &error);
+    lii_doc_add_number(result, "ApproximateNumberOfMessagesMoved", (double)t->n_moved);
+    lii_doc_add_number(result, "ApproximateNumberOfMessagesToMove", (double)n_to_move);
+    lii_doc_add_number(result, "StartedTimestamp", (double)li_engine_now_ms(request->engine));
+    status = lii_sqs_settings_write(request->engine, &s, &error);
     pthread_mutex_unlock(&request->api->changing);
     cJSON_Delete(s.notes);
+    return status;
 }
 
 void lii_sqs_start_move(const lii_aws_call *call, const cJSON *body)
@@ -112,7 +116,8 @@ void lii_sqs_start_move(const lii_aws_call *call, const cJSON *body)
         t.status = li_local_queue_move(t.source, destination, 0, &t.n_moved);
     else
         li_local_queue_list(call->request->engine, move_back, &t);
-    remember(call, body, &t, n_to_move);
+    if (remember(call, body, &t, n_to_move) == LI_E_NOMEM)
+        t.status = LI_E_NOMEM;
     if (t.status != LI_OK) {
         lii_aws_refuse_unstored(call, t.status);
         return;
@@ -131,10 +136,12 @@ void lii_sqs_list_moves(const lii_aws_call *call, const cJSON *body)
         return;
     lii_sqs_settings_read(source, &s);
     response = cJSON_CreateObject();
-    results = cJSON_AddArrayToObject(response, "Results");
+    results = lii_doc_add_array(response, "Results");
     last = cJSON_DetachItemFromObjectCaseSensitive(s.notes, "MoveTask");
-    if (!cJSON_AddItemToArray(results, last))
-        cJSON_Delete(last);
+    if (!s.notes)
+        lii_doc_fail(results, NULL);
+    else if (last)
+        lii_doc_append(results, last);
     cJSON_Delete(s.notes);
     lii_aws_reply_document(call, response);
 }

@@ -6,6 +6,7 @@
 #include "api/aws/sqs.h"
 #include "base/base64.h"
 #include "base/os.h"
+#include "json/document.h"
 
 /* A ReceiveMessage request that may outlive its body. */
 typedef struct receiving {
@@ -182,6 +183,30 @@ static void copy_wait(void *wait_ms, const li_local_queue_options *options)
     *(uint64_t *)wait_ms = options->wait_ms;
 }
 
+/* *copy is NULL if the request has no such list. Returns 0 if memory ran out. */
+static int copy_names(const cJSON *body, const char *name, cJSON **copy)
+{
+    const cJSON *names = lii_aws_member(body, name);
+
+    *copy = cJSON_Duplicate(names, 1);
+    return *copy || !names;
+}
+
+/* NULL: out of memory. */
+static receiving *receiving_new(const lii_aws_call *call, const cJSON *body)
+{
+    receiving *r = lii_zalloc(&lii_malloc_allocator, sizeof *r);
+
+    if (!r)
+        return NULL;
+    r->call = *call;
+    if (copy_names(body, "MessageSystemAttributeNames", &r->system_names[0]) &&
+        copy_names(body, "AttributeNames", &r->system_names[1]) && copy_names(body, "MessageAttributeNames", &r->names))
+        return r;
+    receiving_free(r);
+    return NULL;
+}
+
 void lii_sqs_receive(const lii_aws_call *call, const cJSON *body)
 {
     li_local_queue *queue = lii_sqs_queue(call, body);
@@ -189,6 +214,7 @@ void lii_sqs_receive(const lii_aws_call *call, const cJSON *body)
     int64_t timeout_s = -1;
     int64_t wait_s = -1;
     li_status status = LI_E_NOMEM;
+    uint64_t timeout_ms = UINT64_MAX; /* the queue's own */
     uint64_t wait_ms = 0;
     lii_aws_error error;
     receiving *r;
@@ -204,16 +230,14 @@ void lii_sqs_receive(const lii_aws_call *call, const cJSON *body)
     li_local_queue_describe(queue, copy_wait, &wait_ms);
     if (would_wait_forever(call->request))
         wait_s = 0;
-    r = lii_alloc(&lii_malloc_allocator, sizeof *r);
-    if (r) {
-        r->call = *call;
-        r->system_names[0] = cJSON_Duplicate(lii_aws_member(body, "MessageSystemAttributeNames"), 1);
-        r->system_names[1] = cJSON_Duplicate(lii_aws_member(body, "AttributeNames"), 1);
-        r->names = cJSON_Duplicate(lii_aws_member(body, "MessageAttributeNames"), 1);
-        status = li_local_queue_poll(call->request->engine, queue,
-                                     timeout_s < 0 ? UINT64_MAX : (uint64_t)timeout_s * 1000, (size_t)max,
-                                     wait_s < 0 ? wait_ms : (uint64_t)wait_s * 1000, received, is_abandoned, r);
-    }
+    if (wait_s >= 0)
+        wait_ms = (uint64_t)wait_s * 1000;
+    if (timeout_s >= 0)
+        timeout_ms = (uint64_t)timeout_s * 1000;
+    r = receiving_new(call, body);
+    if (r)
+        status = li_local_queue_poll(call->request->engine, queue, timeout_ms, (size_t)max, wait_ms, received,
+                                     is_abandoned, r);
     if (status == LI_OK)
         return;
     if (r)
