@@ -12,6 +12,7 @@
 #include "api/lambda/tags.h"
 #include "base/error.h"
 #include "base/format/names.h"
+#include "json/document.h"
 
 enum { LII_CODE_BODY = 70167211 };
 
@@ -60,8 +61,8 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "ImageUri");
     if (lii_body_text(code, "ImageUri").ptr) { /* an image is known by its name alone */
         cJSON_DeleteItemFromObjectCaseSensitive(attributes, "PackageType");
-        if (cJSON_AddStringToObject(attributes, "PackageType", "Image") &&
-            cJSON_AddStringToObject(attributes, "ImageUri", lii_body_text(code, "ImageUri").ptr))
+        if (lii_doc_add_string(attributes, "PackageType", "Image") &&
+            lii_doc_add_string(attributes, "ImageUri", lii_body_text(code, "ImageUri").ptr))
             return LI_OK;
         return LI_E_NOMEM;
     }
@@ -72,17 +73,17 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
         status = lii_code_keep(request, zip, is_dry, hash, err);
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSha256");
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSize");
-    if (status == LI_OK &&
-        (!cJSON_AddStringToObject(attributes, "CodeSha256", hash) ||
-         (snprintf(size, sizeof size, "%zu", len), !cJSON_AddRawToObject(attributes, "CodeSize", size))))
-        status = LI_E_NOMEM;
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "TemplateCodeSha256");
+    if (status != LI_OK)
+        return status;
+    snprintf(size, sizeof size, "%zu", len);
+    lii_doc_add_string(attributes, "CodeSha256", hash);
+    lii_doc_add(attributes, "CodeSize", cJSON_CreateRaw(size));
     /* The other servers of a cluster run a template's code without --allow-code. Clients can neither see nor set this
-     * attribute. */
-    if (status == LI_OK && request->given.flags & LI_API_OF_HOST && li_settings_is_shared(request->engine) &&
-        !cJSON_AddStringToObject(attributes, "TemplateCodeSha256", hash))
-        status = LI_E_NOMEM;
-    return status;
+ * attribute. */
+    if (request->given.flags & LI_API_OF_HOST && li_settings_is_shared(request->engine))
+        lii_doc_add_string(attributes, "TemplateCodeSha256", hash);
+    return lii_doc_is_complete(attributes) ? LI_OK : LI_E_NOMEM;
 }
 
 /* What a function is after its change, or the version that the request wants published of it. The host gets the hash of
@@ -297,7 +298,7 @@ static li_status update(lii_request *request, cJSON *body, li_slice zip, li_func
     if (status == LI_OK && cJSON_IsArray(cJSON_GetObjectItemCaseSensitive(body, "Architectures"))) {
         cJSON_DeleteItemFromObjectCaseSensitive(s.attributes, "Architectures");
         /* it keeps its name */
-        cJSON_AddItemToArray(s.attributes, cJSON_DetachItemFromObjectCaseSensitive(body, "Architectures"));
+        lii_doc_append(s.attributes, cJSON_DetachItemFromObjectCaseSensitive(body, "Architectures"));
     }
     if (status == LI_OK)
         status = lii_draft_close(request, &s, err);

@@ -7,6 +7,7 @@
 #include "api/lambda/function.h"
 #include "api/lambda/model.h"
 #include "base/error.h"
+#include "json/document.h"
 
 /* ---- what members may be */
 
@@ -126,7 +127,11 @@ static int check_variables(lii_request *request, const cJSON *variables)
         return -1;
     }
     text = cJSON_PrintUnformatted(variables);
-    n = text ? strlen(text) : 0;
+    if (!text) {
+        lii_reply_status(request, LI_E_NOMEM, NULL);
+        return -1;
+    }
+    n = strlen(text);
     if (n > MOST)
         lii_reply_error(request, 400, "InvalidParameterValueException", "User",
                         "%s exceeded the 4KB limit. String measured: %s", unable, text);
@@ -284,35 +289,35 @@ static int is_kept(const char *name)
     return 1;
 }
 
-/* An answer says more of some than a request; NULL: not of this one. */
-static cJSON *as_answered(const cJSON *item)
+static void keep_layers(cJSON *attributes, const cJSON *arns)
 {
-    cJSON *kept, *outer;
-    const cJSON *one;
+    cJSON *layers = lii_doc_add_array(attributes, "Layers");
+    const cJSON *arn;
 
-    if (strcmp(item->string, "Layers") == 0) {
-        kept = cJSON_CreateArray();
-        cJSON_ArrayForEach(one, item)
-        {
-            cJSON_AddItemToArray(kept, outer = cJSON_CreateObject());
-            cJSON_AddStringToObject(outer, "Arn", one->valuestring);
-            cJSON_AddNumberToObject(outer, "CodeSize", -1); /* lii_layers_check sets it */
-        }
-        return kept;
+    cJSON_ArrayForEach(arn, arns)
+    {
+        cJSON *kept = lii_doc_append(layers, cJSON_CreateObject());
+
+        lii_doc_add_string(kept, "Arn", arn->valuestring);
+        lii_doc_add_number(kept, "CodeSize", -1); /* lii_layers_check sets it */
     }
-    if (strcmp(item->string, "VpcConfig") != 0 && strcmp(item->string, "SnapStart") != 0 &&
-        strcmp(item->string, "ImageConfig") != 0)
-        return NULL;
-    kept = cJSON_Duplicate(item, 1);
-    if (item->string[0] == 'V')
-        cJSON_AddStringToObject(kept, "VpcId", "");
-    if (item->string[0] == 'S')
-        cJSON_AddStringToObject(kept, "OptimizationStatus", "Off");
-    if (item->string[0] != 'I')
-        return kept;
-    outer = cJSON_CreateObject();
-    cJSON_AddItemToObject(outer, "ImageConfig", kept);
-    return outer;
+}
+
+/* Adds a member of the body to the attributes. Some have more fields in a response than in a request. The others are moved out of the body. */
+static void keep_member(cJSON *attributes, cJSON *body, cJSON *item)
+{
+    const char *name = item->string;
+
+    if (strcmp(name, "Layers") == 0)
+        keep_layers(attributes, item);
+    else if (strcmp(name, "VpcConfig") == 0)
+        lii_doc_add_string(lii_doc_add_copy(attributes, name, item), "VpcId", "");
+    else if (strcmp(name, "SnapStart") == 0)
+        lii_doc_add_string(lii_doc_add_copy(attributes, name, item), "OptimizationStatus", "Off");
+    else if (strcmp(name, "ImageConfig") == 0)
+        lii_doc_add_copy(lii_doc_add_object(attributes, "ImageConfigResponse"), name, item);
+    else
+        lii_doc_append(attributes, cJSON_DetachItemViaPointer(body, item));
 }
 
 /* An empty list, object or string removes the setting. */
@@ -327,7 +332,7 @@ static void keep(cJSON *attributes, cJSON *body)
 {
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "LoggingConfig");
     li_slice group = lii_body_text(config, "LogGroup");
-    cJSON *item, *next, *answered;
+    cJSON *item, *next;
 
     for (item = body->child; item; item = next) {
         const char *name = strcmp(item->string, "ImageConfig") == 0 ? "ImageConfigResponse" : item->string;
@@ -336,17 +341,12 @@ static void keep(cJSON *attributes, cJSON *body)
         if (!is_kept(item->string) || cJSON_IsNull(item))
             continue;
         cJSON_DeleteItemFromObjectCaseSensitive(attributes, name);
-        if (is_nothing(item))
-            continue;
-        answered = as_answered(item);
-        if (answered)
-            cJSON_AddItemToObject(attributes, name, answered);
-        else /* the body's own, which has its name */
-            cJSON_AddItemToArray(attributes, cJSON_DetachItemViaPointer(body, item));
+        if (!is_nothing(item))
+            keep_member(attributes, body, item);
     }
     if (group.ptr) {
         cJSON_DeleteItemFromObjectCaseSensitive(attributes, "LogGroup");
-        cJSON_AddStringToObject(attributes, "LogGroup", group.ptr);
+        lii_doc_add_string(attributes, "LogGroup", group.ptr);
     }
 }
 
@@ -365,11 +365,11 @@ static void complete(cJSON *config, const cJSON *was)
     cJSON_ArrayForEach(one, was) if (!has(config, one->string))
     {
         cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
-        cJSON_AddItemToObject(config, one->string, cJSON_Duplicate(one, 1));
+        lii_doc_add_copy(config, one->string, one);
     }
     if (!has(config, "RetentionPeriodInDays")) {
         cJSON_DeleteItemFromObjectCaseSensitive(config, "RetentionPeriodInDays");
-        cJSON_AddNumberToObject(config, "RetentionPeriodInDays", RETENTION_DAYS);
+        lii_doc_add_number(config, "RetentionPeriodInDays", RETENTION_DAYS);
     }
     if (lii_body_text(config, "KMSKeyArn").len == 0)
         cJSON_DeleteItemFromObjectCaseSensitive(config, "KMSKeyArn");
@@ -409,6 +409,8 @@ li_status lii_draft_begin(const lii_request *request, cJSON *body, const li_func
     if (cJSON_IsObject(config))
         complete(config, cJSON_GetObjectItemCaseSensitive(s->attributes, "DurableConfig"));
     status = lii_isolation_read(request, body, was, s, err);
+    if (!lii_doc_is_complete(body)) /* both calls add defaults to it */
+        return lii_no_memory(err, "a function");
     if (status == LI_OK)
         keep(s->attributes, body);
     return status;

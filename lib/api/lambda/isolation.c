@@ -9,6 +9,7 @@
 #include "api/lambda/function.h"
 #include "api/lambda/model.h"
 #include "base/error.h"
+#include "json/document.h"
 
 #define INSTANCES_CONFIG "LambdaManagedInstancesCapacityProviderConfig"
 #define MAX_CONCURRENCY "PerExecutionEnvironmentMaxConcurrency"
@@ -48,7 +49,7 @@ static double number_or_add(cJSON *object, const char *name, double standard)
     if (cJSON_IsNumber(given))
         return given->valuedouble;
     cJSON_DeleteItemFromObjectCaseSensitive(object, name);
-    cJSON_AddNumberToObject(object, name, standard);
+    lii_doc_add_number(object, name, standard);
     return standard;
 }
 

@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "base/format/names.h"
 #include "base/shared.h"
+#include "json/document.h"
 
 enum { DOCUMENT_MAX = 16 << 20 };
 static const char file[] = "layers.json", layer_table[] = "layer";
@@ -28,32 +29,47 @@ typedef struct layer_reader {
     li_status status;
 } layer_reader;
 
-static int32_t read_layer_row(void *user, li_slice key, li_slice value)
+/* Takes version. */
+static li_status add_layer_row(layer_reader *reader, li_slice key, cJSON *version)
 {
-    cJSON *version = cJSON_ParseWithLength(value.ptr, value.len);
-    layer_reader *reader = user;
     char text[200], name[160];
     unsigned long number;
-    int is_added;
 
     snprintf(text, sizeof text, "%.*s", LII_TEXT_OF(key));
     number = strtoul(lii_layer_name_in(text, name), NULL, 10);
     if (!reader->last || strcmp(reader->last->string, name) != 0) {
-        reader->last = cJSON_AddObjectToObject(reader->all, name);
-        cJSON_AddNumberToObject(reader->last, "Next", 1);
-        cJSON_AddObjectToObject(reader->last, "Versions");
+        reader->last = lii_doc_add_object(reader->all, name);
+        lii_doc_add_number(reader->last, "Next", 1);
+        lii_doc_add_object(reader->last, "Versions");
+        if (!lii_doc_is_complete(reader->last)) {
+            cJSON_Delete(version);
+            return LI_E_NOMEM;
+        }
     }
-    if (!cJSON_IsObject(version) || !member(reader->last, "Next") || !member(reader->last, "Versions"))
-        reader->status = LI_E_CORRUPT;
-    else
-        cJSON_SetNumberHelper(member(reader->last, "Next"), (double)number + 1);
-    snprintf(text, sizeof text, "%lu", number);
-    is_added = reader->status == LI_OK && version->child &&
-               cJSON_AddItemToObject(member(reader->last, "Versions"), text, version);
-    if (reader->status == LI_OK && version->child && !is_added)
-        reader->status = LI_E_NOMEM;
-    if (!is_added)
+    cJSON_SetNumberHelper(member(reader->last, "Next"), (double)number + 1);
+    if (!version->child) { /* the version was deleted */
         cJSON_Delete(version);
+        return LI_OK;
+    }
+    snprintf(text, sizeof text, "%lu", number);
+    if (!lii_doc_add(member(reader->last, "Versions"), text, version))
+        return LI_E_NOMEM;
+    return LI_OK;
+}
+
+static int32_t read_layer_row(void *user, li_slice key, li_slice value)
+{
+    layer_reader *reader = user;
+    cJSON *version;
+
+    if (lii_doc_parse(value.ptr, value.len, &version) == LI_E_NOMEM) {
+        reader->status = LI_E_NOMEM;
+    } else if (cJSON_IsObject(version)) {
+        reader->status = add_layer_row(reader, key, version);
+    } else {
+        cJSON_Delete(version);
+        reader->status = LI_E_CORRUPT;
+    }
     return reader->status != LI_OK;
 }
 
@@ -124,16 +140,12 @@ li_status lii_layers_open(li_api *api)
     lii_buf_init(&text, &lii_malloc_allocator);
     status = lii_shelf_get(&api->shelf, file, &text);
     if (status == LI_OK)
-        api->layers = cJSON_ParseWithLengthOpts(text.data, text.len, NULL, 0);
+        status = lii_doc_parse(text.data, text.len, &api->layers);
     else if (status == LI_E_NOT_FOUND)
-        api->layers = cJSON_CreateObject();
+        status = lii_doc_parse("{}", 2, &api->layers);
     lii_buf_fini(&text);
-    if (cJSON_IsObject(api->layers))
-        return LI_OK;
-    if (status == LI_OK)
+    if (status == LI_E_JSON || (status == LI_OK && !cJSON_IsObject(api->layers)))
         return LI_E_CORRUPT;
-    if (status == LI_E_NOT_FOUND)
-        return LI_E_NOMEM;
     return status;
 }
 
@@ -257,8 +269,8 @@ li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_err
 
     if (cJSON_GetArraySize(layers) > 5)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Cannot reference more than 5 layers.");
-    if (layers)
-        lii_layers_refresh(request->api);
+    if (layers && lii_layers_refresh(request->api) == LI_E_NOMEM)
+        return lii_no_memory(err, "layers");
     for (layer = layers && cJSON_IsArray(layers) ? layers->child : NULL; layer && status == LI_OK; layer = layer->next)
         status = check_layer(request, layer, &unzipped, err);
     if (status == LI_OK && unzipped > 0 && hash)

@@ -7,6 +7,7 @@
 #include "api/lambda/function.h"
 #include "api/members.h"
 #include "base/error.h"
+#include "json/document.h"
 
 enum { LAYER_POLICY_MAX = 20480 };
 
@@ -53,7 +54,7 @@ static cJSON *statement_named(const layer_policy *p, const char *id)
 static li_status store_policy(layer_policy *p, li_error *err)
 {
     cJSON *old = cJSON_DetachItemFromObjectCaseSensitive(p->version, "Policy");
-    cJSON *policy = cJSON_AddObjectToObject(p->version, "Policy");
+    cJSON *policy = cJSON_CreateObject();
     li_api *api = p->request->api;
     char revision[LI_ID_TEXT_SIZE];
     li_status status;
@@ -63,8 +64,10 @@ static li_status store_policy(layer_policy *p, li_error *err)
     lii_random_id(&api->locked.random, &id);
     pthread_mutex_unlock(&api->locked.lock);
     li_id_format(&id, revision);
-    if (cJSON_AddStringToObject(policy, "RevisionId", revision) &&
-        cJSON_AddItemToObjectCS(policy, "Statement", cJSON_Duplicate(p->statements, 1)))
+    lii_doc_add_string(policy, "RevisionId", revision);
+    lii_doc_add_copy(policy, "Statement", p->statements);
+    policy = lii_doc_try_add(p->version, "Policy", policy);
+    if (policy)
         status = lii_layers_save(api, p->name, p->version->string, p->version, 0, err);
     else
         status = lii_no_memory(err, "a policy");
@@ -75,7 +78,7 @@ static li_status store_policy(layer_policy *p, li_error *err)
     }
     cJSON_DeleteItemFromObjectCaseSensitive(p->version, "Policy");
     if (old)
-        cJSON_AddItemToArray(p->version, old);
+        lii_doc_append(p->version, old);
     return status;
 }
 
@@ -134,8 +137,8 @@ static li_status add_statement(layer_policy *p, li_error *err)
             err, LI_E_CONFLICT, LI_DETAIL_NONE, id, LI_Z,
             "The statement id (%s) provided already exists. Please provide a new statement id, or remove the existing statement.",
             id);
-    statement = new_statement(p);
-    text = cJSON_AddItemToArray(p->statements, statement) ? cJSON_PrintUnformatted(p->statements) : NULL;
+    statement = lii_doc_append(p->statements, new_statement(p));
+    text = cJSON_PrintUnformatted(p->statements);
     len = text ? strlen(text) : 0;
     cJSON_free(text);
     if (len == 0)
@@ -163,12 +166,10 @@ static li_status read_statements(layer_policy *p, li_error *err)
     if (!p->statements->child)
         return no_policy(p, err);
     document = cJSON_CreateObject();
-    cJSON_AddStringToObject(document, "Version", "2012-10-17");
-    cJSON_AddStringToObject(document, "Id", "default");
-    if (cJSON_AddItemReferenceToObject(document, "Statement", p->statements))
-        status = write_document(p, "Policy", document, err);
-    else
-        status = lii_no_memory(err, "a policy");
+    lii_doc_add_string(document, "Version", "2012-10-17");
+    lii_doc_add_string(document, "Id", "default");
+    lii_doc_add_copy(document, "Statement", p->statements);
+    status = write_document(p, "Policy", document, err);
     cJSON_Delete(document);
     return status;
 }

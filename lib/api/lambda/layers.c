@@ -8,6 +8,7 @@
 #include "api/page.h"
 #include "base/error.h"
 #include "base/time.h"
+#include "json/document.h"
 
 static cJSON *member(const cJSON *object, const char *name)
 {
@@ -41,14 +42,8 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
         lii_json_member_string(w, "Description", "", 0);
     cJSON_ArrayForEach(item, version)
     {
-        char *text;
-
-        if (strncmp(item->string, "Code", 4) == 0 || strcmp(item->string, "Policy") == 0 ||
-            !(text = cJSON_PrintUnformatted(item)))
-            continue;
-        lii_json_key(w, item->string);
-        lii_json_raw(w, text, strlen(text));
-        cJSON_free(text);
+        if (strncmp(item->string, "Code", 4) != 0 && strcmp(item->string, "Policy") != 0)
+            lii_doc_write(w, item->string, item);
     }
     lii_json_close(w, '}');
 }
@@ -68,23 +63,29 @@ static const lii_member members[] = { { "Description", LII_TEXT_MEMBER, 0, 0, 25
                                       { "LicenseInfo", LII_TEXT_MEMBER, 0, 0, 512, NULL, NULL },
                                       LII_MEMBERS_END };
 
-static cJSON *new_version(cJSON *layers, const char *name)
+/* Gives a version the next number of its layer, and adds it to the list. Takes version. NULL: out of memory. */
+static cJSON *add_layer_version(cJSON *layers, const char *name, cJSON *version)
 {
     cJSON *layer = member(layers, name);
     cJSON *next;
     char number[24];
 
     if (!layer) {
-        layer = cJSON_AddObjectToObject(layers, name);
-        cJSON_AddNumberToObject(layer, "Next", 1);
-        cJSON_AddObjectToObject(layer, "Versions");
+        layer = cJSON_CreateObject();
+        lii_doc_add_number(layer, "Next", 1);
+        lii_doc_add_object(layer, "Versions");
+        layer = lii_doc_try_add(layers, name, layer);
     }
     next = member(layer, "Next");
-    if (!next)
+    if (!next) {
+        cJSON_Delete(version);
         return NULL;
+    }
     snprintf(number, sizeof number, "%d", next->valueint);
-    cJSON_SetNumberValue(next, next->valueint + 1); /* a number is never given again */
-    return cJSON_AddObjectToObject(member(layer, "Versions"), number);
+    version = lii_doc_try_add(member(layer, "Versions"), number, version);
+    if (version)
+        cJSON_SetNumberValue(next, next->valueint + 1); /* a number is never given again */
+    return version;
 }
 
 static li_status publish(lii_request *request, const char *name, const cJSON *body, li_slice zip, li_error *err)
@@ -101,18 +102,22 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
     status = lii_code_keep(request, zip, 0, hash, err);
     if (status != LI_OK)
         return status;
-    version = new_version(request->api->layers, name);
-    for (i = 0; version && members[i].name; i++)
-        if (i != 1 && member(body, members[i].name) && !cJSON_IsNull(member(body, members[i].name)))
-            cJSON_AddItemToObject(version, members[i].name, cJSON_Duplicate(member(body, members[i].name), 1));
+    version = cJSON_CreateObject();
+    for (i = 0; members[i].name; i++) {
+        const cJSON *given = member(body, members[i].name);
+
+        if (given && !cJSON_IsNull(given) && strcmp(members[i].name, "Content") != 0)
+            lii_doc_add_copy(version, members[i].name, given);
+    }
     lii_time_offset(li_engine_now_ms(request->engine), now);
-    cJSON_AddStringToObject(version, "CreatedDate", now);
-    if (version && cJSON_AddNumberToObject(version, "CodeSize", (double)zip.len) &&
-        cJSON_AddStringToObject(version, "CodeSha256", hash) &&
-        cJSON_AddNumberToObject(version, "CodeUnzipped", (double)lii_code_unzipped_size(request->api, hash)))
-        status = lii_layers_save(request->api, name, version->string, version, 1, err);
-    else
-        status = lii_no_memory(err, "a layer");
+    lii_doc_add_string(version, "CreatedDate", now);
+    lii_doc_add_number(version, "CodeSize", (double)zip.len);
+    lii_doc_add_string(version, "CodeSha256", hash);
+    lii_doc_add_number(version, "CodeUnzipped", (double)lii_code_unzipped_size(request->api, hash));
+    version = add_layer_version(request->api->layers, name, version);
+    if (!version)
+        return lii_no_memory(err, "a layer");
+    status = lii_layers_save(request->api, name, version->string, version, 1, err);
     if (status != LI_OK) {
         cJSON_Delete(cJSON_DetachItemViaPointer(member(member(request->api->layers, name), "Versions"), version));
         return status;

@@ -3,6 +3,7 @@
 #include <lambdainvoke/schema.h>
 
 #include "api/lambda/mapping.h"
+#include "json/document.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>
@@ -23,10 +24,10 @@ void lii_schema_change(const cJSON *body, cJSON *kept)
             continue;
         config = cJSON_GetObjectItemCaseSensitive(kept, configs[i]);
         if (!config)
-            config = cJSON_AddObjectToObject(kept, configs[i]);
+            config = lii_doc_add_object(kept, configs[i]);
         cJSON_DeleteItemFromObjectCaseSensitive(config, "SchemaRegistryConfig");
         if (given->child)
-            cJSON_AddItemToObject(config, "SchemaRegistryConfig", cJSON_Duplicate(given, 1));
+            lii_doc_add_copy(config, "SchemaRegistryConfig", given);
     }
 }
 

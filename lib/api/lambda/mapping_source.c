@@ -4,6 +4,7 @@
  * A source inside another, a topic of a cluster or a queue of a broker, has the ARN of that with the name behind a '#':
  * two topics are two sources. A cluster without an ARN has its servers: kafka://HOST:PORT,…#TOPIC. */
 #include "api/lambda/mapping.h"
+#include "json/document.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>
@@ -231,7 +232,7 @@ static int change_document(lii_request *request, const cJSON *body, cJSON *kept)
         return lii_reply_invalid(request, "Invalid parameters: collectionName");
     if (cJSON_IsString(document) && now) {
         cJSON_DeleteItemFromObjectCaseSensitive(now, "FullDocument");
-        cJSON_AddStringToObject(now, "FullDocument", document->valuestring);
+        lii_doc_add_string(now, "FullDocument", document->valuestring);
     }
     return 0;
 }
@@ -286,7 +287,7 @@ static void keep_virtual_host(cJSON *now, const cJSON *before)
         const char *type = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(each, "Type"));
 
         if (now && type && strcmp(type, "VIRTUAL_HOST") == 0)
-            cJSON_AddItemToArray(now, cJSON_Duplicate(each, 1));
+            lii_doc_append(now, cJSON_Duplicate(each, 1));
     }
 }
 
@@ -295,6 +296,7 @@ static int keep_members(lii_request *request, const cJSON *body, lii_properties 
 {
     cJSON *kept = x->spec.properties.len > 0 ? cJSON_ParseWithLength(x->spec.properties.ptr, x->spec.properties.len)
                                              : cJSON_CreateObject();
+    int is_empty;
     size_t i;
 
     if (is_update && change_document(request, body, kept) != 0) {
@@ -309,22 +311,27 @@ static int keep_members(lii_request *request, const cJSON *body, lii_properties 
             continue;
         before = cJSON_DetachItemFromObjectCaseSensitive(kept, members[i].name);
         if (!is_neutral(value))
-            cJSON_AddItemToObject(kept, members[i].name, cJSON_Duplicate(value, 1));
+            lii_doc_add_copy(kept, members[i].name, value);
         keep_virtual_host(cJSON_GetObjectItemCaseSensitive(kept, members[i].name), before);
         cJSON_Delete(before);
     }
     if (is_update)
         lii_schema_change(body, kept);
+    if (!lii_doc_is_complete(kept)) {
+        cJSON_Delete(kept);
+        lii_reply_status(request, LI_E_NOMEM, NULL);
+        return -1;
+    }
     if (check_metrics(request, kept, lii_source_kind(x->spec.source_arn)) != 0 ||
         lii_schema_check(request, kept, x->enabled > 0 || (x->enabled < 0 && (!is_update || x->was_enabled))) != 0) {
         cJSON_Delete(kept);
         return -1;
     }
-    x->kept = kept && kept->child ? cJSON_PrintUnformatted(kept) : NULL;
+    is_empty = !kept->child;
+    x->kept = is_empty ? NULL : cJSON_PrintUnformatted(kept);
     x->spec.properties = lii_slice(x->kept, x->kept ? LI_Z : 0);
-    i = kept && (!kept->child || x->kept);
     cJSON_Delete(kept);
-    if (i)
+    if (is_empty || x->kept)
         return 0;
     lii_reply_status(request, LI_E_NOMEM, NULL);
     return -1;

@@ -5,10 +5,14 @@
 
 #include "api/lambda/mapping.h"
 #include "api/lambda/tags.h"
+#include "json/document.h"
 
 static void parse(void *user, const char *text, size_t len)
 {
-    *(cJSON **)user = cJSON_ParseWithLength(text, len);
+    cJSON **tags = user;
+
+    if (lii_doc_parse(text, len, tags) == LI_E_JSON) /* the mapping has never had tags */
+        *tags = cJSON_CreateObject();
 }
 
 /* NULL: no memory. */
@@ -16,10 +20,9 @@ static cJSON *tags_of(li_engine *engine, const char *uuid)
 {
     cJSON *tags = NULL;
 
-    li_mapping_get_annotations(engine, uuid, LI_Z, parse, &tags);
-    if (tags)
-        return tags;
-    return cJSON_CreateObject();
+    if (li_mapping_get_annotations(engine, uuid, LI_Z, parse, &tags) == LI_E_NOT_FOUND)
+        return cJSON_CreateObject();
+    return tags;
 }
 
 static li_status keep(li_engine *engine, const char *uuid, const cJSON *tags, const cJSON *given, li_error *err)
@@ -59,7 +62,7 @@ li_status lii_mapping_tag(li_engine *engine, const char *uuid, const cJSON *give
     cJSON_ArrayForEach(one, given)
     {
         cJSON_DeleteItemFromObjectCaseSensitive(tags, one->string);
-        cJSON_AddItemToObject(tags, one->string, cJSON_Duplicate(one, 1));
+        lii_doc_add_copy(tags, one->string, one);
     }
     status = keep(engine, uuid, tags, given, err);
     cJSON_Delete(tags);
@@ -87,10 +90,12 @@ const char *lii_mapping_of_arn(lii_request *request, int *is_answered)
 void lii_mapping_tags_list(lii_request *request, const char *uuid)
 {
     cJSON *tags = tags_of(request->engine, uuid);
-    char *text = cJSON_PrintUnformatted(tags);
+    lii_json_writer w;
 
-    lii_buf_addf(&request->out, "{\"Tags\":%s}", text ? text : "{}");
-    cJSON_free(text);
+    lii_json_begin(&w, &request->out);
+    lii_json_open(&w, '{');
+    lii_doc_write(&w, "Tags", tags);
+    lii_json_close(&w, '}');
     cJSON_Delete(tags);
     lii_reply(request, 200);
 }

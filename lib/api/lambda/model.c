@@ -4,6 +4,7 @@
 
 #include "api/lambda/model.h"
 #include "base/log.h"
+#include "json/document.h"
 
 #define TAGGABLE                                                                                                                      \
     "arn:(aws[a-zA-Z-]*):lambda:" LII_MODEL_REGION ":\\d{12}:(function:[a-zA-Z0-9-_]+(:(\\$LATEST|[a-zA-Z0-9-_]+))?|"                  \
@@ -90,10 +91,15 @@ int lii_model_check_parameters(lii_request *request, const lii_route *route)
             memcpy(text, "(invalid)", sizeof "(invalid)");
         if (found == 0 || (p->part == IN_QUERY && !text[0])) /* some SDKs send an empty value for one that is not set */
             continue;
-        cJSON_AddStringToObject(given, p->member.name, p->part == IN_QUERY ? text : request->parts[p->part].ptr);
+        lii_doc_add_string(given, p->member.name, p->part == IN_QUERY ? text : request->parts[p->part].ptr);
         members[n++] = p->member;
     }
-    result = given ? lii_members_check(request, given, members, NULL) : 0;
+    if (lii_doc_is_complete(given)) {
+        result = lii_members_check(request, given, members, NULL);
+    } else {
+        lii_reply_status(request, LI_E_NOMEM, NULL);
+        result = -1;
+    }
     cJSON_Delete(given);
     return result;
 }

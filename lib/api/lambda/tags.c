@@ -6,6 +6,7 @@
 #include "api/lambda/annotations.h"
 #include "api/lambda/tags.h"
 #include "base/error.h"
+#include "json/document.h"
 
 enum { TAGS_MAX = 50 };
 
@@ -49,7 +50,7 @@ cJSON *lii_tags_in(cJSON *annotations)
 
     if (tags)
         return tags;
-    return cJSON_AddObjectToObject(annotations, "Tags");
+    return lii_doc_add_object(annotations, "Tags");
 }
 
 li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
@@ -75,7 +76,8 @@ li_status lii_tags_set(li_engine *engine, li_slice function, const cJSON *given,
     cJSON_ArrayForEach(one, given)
     {
         cJSON_DeleteItemFromObjectCaseSensitive(tags, one->string);
-        cJSON_AddStringToObject(tags, one->string, one->valuestring);
+        if (cJSON_IsString(one))
+            lii_doc_add_string(tags, one->string, one->valuestring);
     }
     if (lii_tags_check(tags, given, err) == LI_OK)
         return lii_annotations_set(engine, function, annotations, err);
@@ -85,15 +87,14 @@ li_status lii_tags_set(li_engine *engine, li_slice function, const cJSON *given,
 
 void lii_tags_write(li_engine *engine, const li_function_info *f, lii_json_writer *w)
 {
-    cJSON *annotations = lii_annotations_get(engine, lii_slice(f->name, LI_Z), NULL);
+    li_error err = LI_ERROR_INIT;
+    cJSON *annotations = lii_annotations_get(engine, lii_slice(f->name, LI_Z), &err);
     cJSON *tags = cJSON_GetObjectItemCaseSensitive(annotations, "Tags");
-    char *text = tags && tags->child ? cJSON_PrintUnformatted(tags) : NULL;
 
-    if (text) {
-        lii_json_key(w, "Tags");
-        lii_json_raw(w, text, strlen(text));
-    }
-    cJSON_free(text);
+    if (err.status == LI_E_NOMEM)
+        w->out->status = LI_E_NOMEM;
+    if (tags && tags->child)
+        lii_doc_write(w, "Tags", tags);
     cJSON_Delete(annotations);
 }
 

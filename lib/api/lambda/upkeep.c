@@ -5,6 +5,7 @@
 
 #include "api/lambda/annotations.h"
 #include "api/lambda/model.h"
+#include "json/document.h"
 
 static void get_code_signing(lii_request *request)
 {
@@ -46,12 +47,17 @@ static void reply_management(lii_request *request, const li_function_info *info,
 
 static void get_management(lii_request *request)
 {
+    li_error err = LI_ERROR_INIT;
     li_function_info info;
     cJSON *all;
 
     if (lii_request_function(request, &info) != 0)
         return;
-    all = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), NULL);
+    all = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), &err);
+    if (!all) {
+        lii_reply_status(request, err.status, &err);
+        return;
+    }
     reply_management(request, &info,
                      cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(all, management),
                                                       lii_request_qualifier(request)));
@@ -76,9 +82,9 @@ static li_status set_management(lii_request *request, const li_function_info *in
         return err->status;
     by_qualifier = cJSON_GetObjectItemCaseSensitive(all, management);
     if (!by_qualifier)
-        by_qualifier = cJSON_AddObjectToObject(all, management);
+        by_qualifier = lii_doc_add_object(all, management);
     cJSON_DeleteItemFromObjectCaseSensitive(by_qualifier, lii_request_qualifier(request));
-    cJSON_AddItemToObject(by_qualifier, lii_request_qualifier(request), cJSON_Duplicate(config, 1));
+    lii_doc_add_copy(by_qualifier, lii_request_qualifier(request), config);
     return lii_annotations_set(request->engine, lii_slice(info->name, LI_Z), all, err);
 }
 

@@ -9,6 +9,7 @@
 #include "api/url/url.h"
 #include "base/error.h"
 #include "base/time.h"
+#include "json/document.h"
 
 #define QUALIFIER "((?!^\\d+$)^[0-9a-zA-Z-_]+$)"
 
@@ -58,7 +59,6 @@ static void write_config(const lii_request *request, lii_json_writer *w, const l
                          int has_mode, int is_new)
 {
     const cJSON *allowed = cJSON_GetObjectItemCaseSensitive(config, "Cors");
-    char *text = allowed ? cJSON_PrintUnformatted(allowed) : NULL;
     char arn[340];
 
     snprintf(arn, sizeof arn, "%s%s%s", f->arn, config->string[0] ? ":" : "", config->string);
@@ -66,17 +66,14 @@ static void write_config(const lii_request *request, lii_json_writer *w, const l
     write_url(request, w, config);
     lii_json_member_string(w, "FunctionArn", arn, LI_Z);
     write_text(w, config, "AuthType", NULL);
-    if (text) {
-        lii_json_key(w, "Cors");
-        lii_json_raw(w, text, strlen(text));
-    }
+    if (allowed)
+        lii_doc_write(w, "Cors", allowed);
     write_text(w, config, "CreationTime", NULL);
     if (!is_new)
         write_text(w, config, "LastModifiedTime", NULL);
     if (has_mode)
         write_text(w, config, "InvokeMode", "BUFFERED");
     lii_json_close(w, '}');
-    cJSON_free(text);
 }
 
 /* ---- finding */
@@ -128,7 +125,7 @@ static cJSON *urls_in(cJSON *annotations)
 
     if (urls)
         return urls;
-    return cJSON_AddObjectToObject(annotations, "Urls");
+    return lii_doc_add_object(annotations, "Urls");
 }
 
 /* ---- changing */
@@ -145,10 +142,10 @@ static void take_members(cJSON *config, const cJSON *body, const char *now)
             continue;
         cJSON_DeleteItemFromObjectCaseSensitive(config, names[i]);
         if (!cJSON_IsObject(item) || item->child) /* {} ends what was allowed */
-            cJSON_AddItemToObject(config, names[i], cJSON_Duplicate(item, 1));
+            lii_doc_add_copy(config, names[i], item);
     }
     cJSON_DeleteItemFromObjectCaseSensitive(config, "LastModifiedTime");
-    cJSON_AddStringToObject(config, "LastModifiedTime", now);
+    lii_doc_add_string(config, "LastModifiedTime", now);
 }
 
 static void make_id(li_api *api, char id[LII_URL_ID + 1])
@@ -188,10 +185,10 @@ static cJSON *config_to_change(lii_request *request, cJSON *annotations, const l
     if (!is_new)
         return config;
     make_id(request->api, id);
-    config = cJSON_AddObjectToObject(urls, qualifier);
-    cJSON_AddStringToObject(config, "Id", id);
-    if (!cJSON_AddStringToObject(config, "CreationTime", now) ||
-        lii_url_index_add(request->api, id, f->name) != LI_OK) {
+    config = lii_doc_add_object(urls, qualifier);
+    lii_doc_add_string(config, "Id", id);
+    lii_doc_add_string(config, "CreationTime", now);
+    if (!lii_doc_is_complete(config) || lii_url_index_add(request->api, id, f->name) != LI_OK) {
         lii_no_memory(err, "a function URL");
         return NULL;
     }
@@ -270,6 +267,8 @@ static void delete_url(lii_request *request)
         if (status == LI_OK)
             lii_url_index_forget(request->api, info.name, id);
     } else {
+        if (!annotations)
+            status = err.status;
         cJSON_Delete(annotations);
     }
     pthread_mutex_unlock(&request->api->changing);
@@ -283,6 +282,7 @@ static void delete_url(lii_request *request)
 
 static void get_url(lii_request *request)
 {
+    li_error err = LI_ERROR_INIT;
     cJSON *annotations, *config;
     li_function_info info;
     char qualifier[136];
@@ -290,12 +290,14 @@ static void get_url(lii_request *request)
 
     if (read_function(request, &info, qualifier) != 0)
         return;
-    annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), NULL);
+    annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), &err);
     config = cJSON_GetObjectItemCaseSensitive(urls_in(annotations), qualifier);
     lii_json_begin(&w, &request->out);
     if (config) {
         write_config(request, &w, &info, config, 1, 0);
         lii_reply(request, 200);
+    } else if (err.status == LI_E_NOMEM) {
+        lii_reply_status(request, err.status, &err);
     } else {
         reply_missing(request);
     }
@@ -305,6 +307,7 @@ static void get_url(lii_request *request)
 static void list_urls(lii_request *request)
 {
     li_function_info info;
+    li_error err = LI_ERROR_INIT;
     const cJSON *config;
     cJSON *annotations;
     char qualifier[136];
@@ -313,7 +316,9 @@ static void list_urls(lii_request *request)
     if (read_function(request, &info, qualifier) != 0 ||
         lii_page_begin(request, &page, "FunctionUrlConfigs", "urls", 50) != 0)
         return;
-    annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), NULL);
+    annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), &err);
+    if (err.status == LI_E_NOMEM)
+        request->out.status = LI_E_NOMEM;
     cJSON_ArrayForEach(config, urls_in(annotations)) if (lii_page_takes(&page, config->string))
         write_config(request, &page.w, &info, config, 1, 0);
     cJSON_Delete(annotations);
