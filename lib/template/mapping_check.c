@@ -14,6 +14,7 @@
 #include <lambdainvoke/source.h>
 
 #include "base/alloc.h"
+#include "json/document.h"
 
 enum { MESSAGE = 700 };
 #define MOST_SECONDS 99999999999       /* the year 5138 */
@@ -31,13 +32,26 @@ static int has_unknown(const lii_node *node)
     return 0;
 }
 
+typedef struct mapping_refusal {
+    char *message; /* MESSAGE bytes */
+    int is_out_of_memory;
+} mapping_refusal;
+
 static void take_message(void *user, const li_api_response *response)
 {
-    cJSON *body = cJSON_ParseWithLength(response->body.ptr, response->body.len);
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message"));
-    const char *mark = text ? strstr(text, "detected: ") : NULL;
+    static const char prefix[] = "detected: ";
+    mapping_refusal *refusal = user;
+    const char *text;
+    cJSON *body;
 
-    snprintf(user, MESSAGE, "%s", mark ? mark + 10 : text ? text : "it is not a valid event source mapping");
+    if (lii_doc_parse(response->body.ptr, response->body.len, &body) == LI_E_NOMEM || response->status == 500)
+        refusal->is_out_of_memory = 1;
+    text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message"));
+    if (!text)
+        text = "it is not a valid event source mapping";
+    else if (strstr(text, prefix))
+        text = strstr(text, prefix) + strlen(prefix);
+    snprintf(refusal->message, MESSAGE, "%s", text);
     cJSON_Delete(body);
 }
 
@@ -83,9 +97,13 @@ static const char *members_of(const char *arn)
 /* Such a pattern is right, and no record ever matches it. */
 static void look_at_members(li_template *t, const lii_node *pattern, const char *members)
 {
-    cJSON *json = members ? cJSON_Parse(pattern->text) : NULL;
     const cJSON *each;
+    cJSON *json;
 
+    if (!members)
+        return;
+    if (lii_doc_parse(pattern->text, strlen(pattern->text), &json) == LI_E_NOMEM)
+        lii_tree_end(&t->tree, LI_E_NOMEM);
     cJSON_ArrayForEach(each, json) if (each->string && each->string[0] != '$' &&
                                        !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
         lii_warn_at(t, pattern,
@@ -104,6 +122,7 @@ static int look_at_patterns(li_template *t, const lii_node *input)
     const li_filter_ops *ops = li_pattern_filter_ops();
     li_error err = LI_ERROR_INIT;
     const char *list;
+    li_status status;
     void *filter;
     int n_wrong = 0;
 
@@ -119,12 +138,13 @@ static int look_at_patterns(li_template *t, const lii_node *input)
         }
         list = lii_tree_format(&t->tree, "[%s]", lii_tree_json(&t->tree, pattern));
         filter = NULL;
-        if (ops->compile(&lii_malloc_allocator, &any, list, strlen(list), 1, &filter, &err) == LI_E_INVALID)
+        status = ops->compile(&lii_malloc_allocator, &any, list, strlen(list), 1, &filter, &err);
+        if (filter)
+            ops->free(filter);
+        if (status == LI_E_INVALID)
             lii_warn_at(t, pattern, "this filter is invalid: %s", err.text);
         else
             look_at_members(t, pattern, members_of(lii_tree_text(input, "EventSourceArn")));
-        if (filter)
-            ops->free(filter);
     }
     return n_wrong;
 }
@@ -172,7 +192,9 @@ static void ask(li_template *t, const lii_node *at, const lii_node *input, char 
 {
     lii_node *known = lii_tree_new(&t->tree, LII_MAP, NULL, at);
     const lii_node *each;
+    mapping_refusal refusal = { .message = message };
     const char *json;
+    li_status status;
 
     message[0] = '\0';
     for (each = input->first; each; each = each->next)
@@ -181,7 +203,9 @@ static void ask(li_template *t, const lii_node *at, const lii_node *input, char 
         else if (strcmp(each->key, "EventSourceArn") != 0)
             return;
     json = lii_tree_json(&t->tree, known);
-    li_api_check_mapping(json, strlen(json), take_message, message);
+    status = li_api_check_mapping(json, strlen(json), take_message, &refusal);
+    if (status == LI_E_NOMEM || refusal.is_out_of_memory)
+        lii_tree_end(&t->tree, LI_E_NOMEM);
 }
 
 void lii_mapping_judge(li_template *t, const lii_node *at, const lii_node *input)

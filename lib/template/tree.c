@@ -27,7 +27,7 @@ void lii_tree_fini(lii_tree *tree)
     tree->left = 0;
 }
 
-_Noreturn static void end(lii_tree *tree, li_status status)
+_Noreturn void lii_tree_end(lii_tree *tree, li_status status)
 {
     tree->status = status;
     longjmp(tree->end, 1);
@@ -39,15 +39,15 @@ void *lii_tree_alloc(lii_tree *tree, size_t size)
     size_t whole;
 
     if (size > tree->most)
-        end(tree, LI_E_TOO_LARGE);
+        lii_tree_end(tree, LI_E_TOO_LARGE);
     size = (size + 15) & ~(size_t)15;
     if (size > tree->left) {
         whole = sizeof *b + (size > BLOCK / 4 ? size : BLOCK);
         if (tree->total + whole > tree->most)
-            end(tree, LI_E_TOO_LARGE);
+            lii_tree_end(tree, LI_E_TOO_LARGE);
         b = lii_calloc(&lii_malloc_allocator, 1, whole);
         if (!b)
-            end(tree, LI_E_NOMEM);
+            lii_tree_end(tree, LI_E_NOMEM);
         tree->total += whole;
         b->size = whole;
         if (size > BLOCK / 4 && tree->blocks) { /* a block of its own; the last one still has room */
@@ -150,7 +150,7 @@ static void take_in(lii_tree *tree, lii_node *node, const lii_node *child)
     node->is_open |= child->is_open;
     node->whole += 1 + child->whole;
     if (node->whole > tree->most / sizeof *node)
-        end(tree, LI_E_TOO_LARGE);
+        lii_tree_end(tree, LI_E_TOO_LARGE);
 }
 
 lii_node *lii_tree_add(lii_tree *tree, lii_node *list, const lii_node *value)

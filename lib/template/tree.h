@@ -37,7 +37,8 @@ typedef struct lii_tree {
 } lii_tree;
 
 void lii_tree_fini(lii_tree *tree);
-void *lii_tree_alloc(lii_tree *tree, size_t size); /* zeroed */
+_Noreturn void lii_tree_end(lii_tree *tree, li_status status); /* jumps to li_template_read, which returns status */
+void *lii_tree_alloc(lii_tree *tree, size_t size);             /* zeroed */
 char *lii_tree_copy(lii_tree *tree, const char *text, size_t len);
 const char *lii_tree_format(lii_tree *tree, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

@@ -60,12 +60,12 @@ static void remove_entry(lii_apply *a, const cJSON *entry)
 {
     const lii_apply_operation *op = find_operation(lii_member_text(entry, "Call"));
     cJSON *own;
-    const cJSON *input = lii_entry_input(entry, &own);
+    const cJSON *input = lii_apply_entry_input(a, entry, &own);
     li_local_queue *queue;
     const char *name;
     lii_apply_response r;
 
-    if (!op) { /* a later release has saved it */
+    if (!op || a->is_out_of_memory) { /* no op: a later release has saved it */
         cJSON_Delete(own);
         return;
     }
@@ -93,7 +93,7 @@ static void remove_entry(lii_apply *a, const cJSON *entry)
                 (unsigned long long)li_local_queue_count(queue));
     } else if (strcmp(op->name, "CreateTopic") == 0) {
         li_local_topic_remove(a->stack->engine, lii_member_text(input, "Name"), LI_Z, NULL);
-    } else if (op->remove) {
+    } else if (op->remove && input) {
         lii_apply_request(a, op->remove, input, lii_member_text(entry, "Id"), &r); /* it may be gone already */
         cJSON_Delete(r.body);
     }
@@ -108,7 +108,7 @@ static void remove_unwanted(lii_apply *a, const char *call)
     cJSON *before;
     const li_template_call *current = a->call;
 
-    if (!a->wanted)
+    if (!a->wanted || a->is_out_of_memory)
         return;
     a->call = NULL;
     for (; entry; entry = before) {
@@ -116,7 +116,9 @@ static void remove_unwanted(lii_apply *a, const char *call)
         if (lii_json_map_get(a->wanted, entry->string) || (call && strcmp(lii_member_text(entry, "Call"), call) != 0))
             continue;
         remove_entry(a, entry);
-        lii_entry_note_url(a->stack, entry, 0);
+        if (a->is_out_of_memory) /* the next apply deletes it */
+            break;
+        lii_entry_forget_url(a->stack->urls, entry);
         lii_json_map_remove(a->stack->entries, entry->string);
     }
     a->call = current;
@@ -124,13 +126,18 @@ static void remove_unwanted(lii_apply *a, const char *call)
 
 /* ---- creating and updating */
 
-/* Takes key. NULL: out of memory, now or before. */
+/* Takes key. Returns NULL if memory ran out, now or before: key or word is NULL then. */
 static char *add_word(char *key, const char *word)
 {
-    size_t len = key ? strlen(key) : 0;
-    size_t size = strlen(word) + 1;
-    char *longer = key ? realloc(key, len + 1 + size) : NULL;
+    size_t len = 0;
+    size_t size = 0;
+    char *longer = NULL;
 
+    if (key && word) {
+        len = strlen(key);
+        size = strlen(word) + 1;
+        longer = realloc(key, len + 1 + size);
+    }
     if (!longer) {
         free(key);
         return NULL;
@@ -140,20 +147,25 @@ static char *add_word(char *key, const char *word)
     return longer;
 }
 
+static char *add_json_word(char *key, const cJSON *value)
+{
+    char *text = cJSON_PrintUnformatted(value);
+
+    key = add_word(key, text);
+    cJSON_free(text);
+    return key;
+}
+
 /* The key of an entry is the name of its call and the members that identify the resource. */
 static char *make_key(const lii_apply *a, const cJSON *input)
 {
     const char *word = a->op->keys;
     char name[60];
     char *out = strdup(a->op->name);
-    char *text;
 
-    if (!word) {
-        text = cJSON_PrintUnformatted(input);
-        out = add_word(out, text ? text : "");
-        cJSON_free(text);
-    }
-    for (; word && *word; word += strspn(word, " ")) {
+    if (!word)
+        return add_json_word(out, input);
+    for (; *word; word += strspn(word, " ")) {
         const cJSON *item;
         size_t len = strcspn(word, " ");
 
@@ -162,14 +174,9 @@ static char *make_key(const lii_apply *a, const cJSON *input)
         word += len;
         item = lii_member(input, name);
         if (cJSON_IsString(item))
-            text = NULL;
+            out = add_word(out, item->valuestring);
         else if (item)
-            text = cJSON_PrintUnformatted(item);
-        else
-            text = NULL;
-        if (item)
-            out = add_word(out, text ? text : item->valuestring);
-        cJSON_free(text);
+            out = add_json_word(out, item);
     }
     return out;
 }
@@ -190,11 +197,13 @@ static char *choose_key(lii_apply *a, const cJSON *input, char *key)
     route = add_word(strdup("Route"), lii_member_text(input, "Kind"));
     for (i = 0; i < sizeof members / sizeof members[0]; i++)
         route = add_word(route, lii_member_text(options, members[i]));
-    if (!route || lii_json_map_get(a->routes, route) || !lii_json_map_add(a->routes, route)) {
+    if (route && lii_json_map_get(a->routes, route)) {
         free(route);
         return key;
     }
     free(key);
+    if (route)
+        lii_apply_note(a, a->routes, route);
     return route;
 }
 
@@ -205,7 +214,7 @@ static void forget_version(lii_apply *a, cJSON *entry, const cJSON *input)
     cJSON *which = cJSON_Duplicate(input, 1);
     lii_apply_response r;
 
-    cJSON_AddStringToObject(which, "Qualifier", old);
+    lii_doc_add_string(which, "Qualifier", old);
     if (old[0] && strcmp(old, lii_member_text(entry, "Id")) != 0) {
         lii_apply_request(a, "DELETE /2015-03-31/functions/{FunctionName}{?Qualifier}", which, "", &r);
         cJSON_Delete(r.body);
@@ -299,61 +308,90 @@ static int is_for_aws(const lii_apply *a, const cJSON *input)
 
 static void report_failure(lii_apply *a, const cJSON *input)
 {
+    int is_warning = !a->is_out_of_memory && is_for_aws(a, input);
+
     if (strcmp(a->call->name, "CreateFunction") == 0)
-        lii_json_map_add(a->failed, lii_member_text(input, "FunctionName"));
-    lii_apply_report(a, is_for_aws(a, input) ? LI_LOG_WARN : LI_LOG_ERROR, "%s: %s", a->call->name, a->why);
+        lii_apply_note(a, a->failed, lii_member_text(input, "FunctionName"));
+    lii_apply_report(a, is_warning ? LI_LOG_WARN : LI_LOG_ERROR, "%s: %s", a->call->name, a->why);
 }
 
+/* Returns the key of the current call's entry, for the caller to free, and its input. NULL: out of memory. */
+static char *resolve_call(lii_apply *a, cJSON **input)
+{
+    char *key = NULL;
+
+    *input = lii_apply_resolve(a);
+    if (*input)
+        key = choose_key(a, *input, make_key(a, *input));
+    if (key && !a->is_out_of_memory)
+        return key;
+    lii_apply_no_memory(a);
+    free(key);
+    return NULL;
+}
+
+/* Creates or updates the resource of an entry. Takes input, which the entry keeps after a success. Returns 0 or -1. */
+static int update_entry(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
+{
+    cJSON *own;
+    int is_other = !cJSON_Compare(lii_apply_entry_input(a, entry, &own), input, 1);
+    int result = -1;
+
+    cJSON_Delete(own);
+    lii_entry_set(entry, "Call", a->op->name);
+    lii_entry_set(entry, "LogicalId", a->call->logical_id);
+    if (cJSON_IsObject(entry) && !a->is_out_of_memory)
+        result = make(a, key, entry, input);
+    if (a->is_out_of_memory || !cJSON_IsObject(entry))
+        result = lii_apply_no_memory(a);
+    if (result != 0) {
+        report_failure(a, input);
+        cJSON_Delete(input);
+        return -1;
+    }
+    if (is_other)
+        lii_apply_note_changed(a, input);
+    lii_entry_keep_input(entry, input);
+    if (cJSON_IsInvalid(entry))
+        return lii_apply_no_memory(a);
+    if (!lii_entry_note_url(a->stack->urls, entry))
+        lii_apply_no_memory(a);
+    return 0;
+}
+
+/* After a failure, an entry that existed keeps its previous Input, so that the next apply repeats the update. */
 static void apply_call(lii_apply *a)
 {
-    char *key;
-    cJSON *input = lii_apply_resolve(a);
+    cJSON *input;
+    char *key = resolve_call(a, &input);
     cJSON *entry;
-    cJSON *own = NULL;
-    int is_new, is_other;
 
-    key = input ? choose_key(a, input, make_key(a, input)) : NULL;
     if (!key || needs_missing(a, input) || lii_apply_is_postponed(a, input)) {
-        if (!key)
-            lii_apply_report(a, LI_LOG_ERROR, "out of memory");
         cJSON_Delete(input);
         free(key);
         return;
     }
-    lii_json_map_add(a->wanted, key); /* another service may just have changed its ARN */
+    if (a->wanted) /* another service may just have changed its ARN */
+        lii_apply_note(a, a->wanted, key);
     entry = lii_json_map_get(a->stack->entries, key);
-    is_new = !entry;
-    if (is_new)
-        entry = lii_json_map_add(a->stack->entries, key);
-    lii_entry_set(entry, "Call", a->op->name);
-    lii_entry_set(entry, "LogicalId", a->call->logical_id);
-    is_other = is_new || !cJSON_Compare(lii_entry_input(entry, &own), input, 1);
-    cJSON_Delete(own);
-    if (make(a, key, entry, input) == 0) {
-        if (is_other)
-            lii_apply_note_changed(a, input);
-        lii_entry_keep_input(entry, input);
-        lii_entry_note_url(a->stack, entry, 1);
-    } else {
-        report_failure(a, input);
-        if (is_new)
-            lii_json_map_remove(a->stack->entries, key);
-        cJSON_Delete(input);
+    if (entry) {
+        update_entry(a, key, entry, input);
+        entry->type = cJSON_Object; /* it may be marked as incomplete, but has lost none of its old members */
+    } else if (update_entry(a, key, lii_json_map_add(a->stack->entries, key), input) != 0) {
+        lii_json_map_remove(a->stack->entries, key);
     }
     free(key);
 }
 
 static void want_call(lii_apply *a)
 {
-    cJSON *input = lii_apply_resolve(a);
-    char *key = input ? choose_key(a, input, make_key(a, input)) : NULL;
+    cJSON *input;
+    char *key = resolve_call(a, &input);
 
     if (key)
-        lii_json_map_add(a->wanted, key);
-    else
-        lii_apply_report(a, LI_LOG_ERROR, "out of memory");
-    cJSON_Delete(input);
+        lii_apply_note(a, a->wanted, key);
     free(key);
+    cJSON_Delete(input);
 }
 
 static void note_api(lii_apply *a)
@@ -361,7 +399,10 @@ static void note_api(lii_apply *a)
     cJSON *input = cJSON_Parse(a->call->input);
     const char *stage = lii_member_text(input, "Stage");
 
-    lii_entry_set(lii_json_map_add(a->apis, lii_member_text(input, "ApiId")), "Stage", stage[0] ? stage : "$default");
+    if (!stage[0])
+        stage = "$default";
+    if (!input || !lii_json_map_set(a->apis, lii_member_text(input, "ApiId"), "Stage", stage))
+        lii_apply_no_memory(a);
     cJSON_Delete(input);
 }
 
@@ -372,10 +413,15 @@ static void note_output(lii_apply *a)
     lii_entry_set(entry, "Call", "Output");
     lii_entry_set(entry, "LogicalId", a->call->logical_id);
     lii_entry_keep_input(entry, lii_apply_resolve(a));
-    cJSON_AddItemToArray(a->stack->outputs, entry);
+    if (lii_doc_is_complete(entry)) {
+        lii_doc_append(a->stack->outputs, entry);
+    } else {
+        cJSON_Delete(entry);
+        lii_apply_no_memory(a);
+    }
 }
 
-/* Visit the calls with this name; NULL: those that create a resource. */
+/* Visit the calls with this name, until memory runs out; NULL: those that create a resource. */
 static void for_each(lii_apply *a, const char *name, void (*each)(lii_apply *a))
 {
     size_t i;
@@ -383,8 +429,16 @@ static void for_each(lii_apply *a, const char *name, void (*each)(lii_apply *a))
     a->routes = lii_json_map_new(NULL);
     for (a->index = 0; a->index < a->n_templates; a->index++)
         for (i = 0; (a->call = li_template_get_call(a->templates[a->index], i)) != NULL; i++) {
-            a->op = name ? NULL : find_operation(a->call->name);
-            if (name ? strcmp(a->call->name, name) == 0 : a->op != NULL)
+            int is_visited;
+
+            if (name) {
+                a->op = NULL;
+                is_visited = strcmp(a->call->name, name) == 0;
+            } else {
+                a->op = find_operation(a->call->name);
+                is_visited = a->op != NULL;
+            }
+            if (is_visited && !a->is_out_of_memory)
                 each(a);
         }
     a->index = 0;
@@ -399,7 +453,7 @@ static void apply_all(lii_apply *a)
         for_each(a, NULL, want_call);
     a->is_listing = 0;
     for_each(a, NULL, apply_call);
-    if (a->is_first)
+    if (a->is_first && !a->is_out_of_memory)
         lii_feeds_upgrade(a);
     a->is_second_pass = 1;
     /* an environment variable may hold a function URL that is known only now */
@@ -420,7 +474,7 @@ static int begin(lii_apply *a)
     stack->changed = lii_json_map_new(NULL);
     stack->outputs = cJSON_CreateArray();
     stack->is_pending = 0;
-    if (!stack->remote || a->options->flags & LI_APPLY_RECREATE) {
+    if (!stack->remote || !stack->resolved || a->options->flags & LI_APPLY_RECREATE) {
         lii_json_map_free(stack->remote);
         lii_json_map_free(stack->resolved);
         stack->remote = lii_json_map_new(NULL);
@@ -452,7 +506,9 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
     if (strncmp(o.url, "http://", 7) != 0 && strncmp(o.url, "https://", 8) != 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, o.url,
                          "url must begin with http:// or https://, but is \"%.100s\"", o.url);
-    if (o.variables && !cJSON_IsObject(a.variables = cJSON_Parse(o.variables))) {
+    if (o.variables && lii_doc_parse(o.variables, strlen(o.variables), &a.variables) == LI_E_NOMEM)
+        return lii_no_memory(err, "the variables");
+    if (o.variables && !cJSON_IsObject(a.variables)) {
         cJSON_Delete(a.variables);
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL,
                          "variables must be a JSON object such as {\"FUNCTION\":{\"NAME\":\"VALUE\"}}");
@@ -460,18 +516,21 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
     a.is_first = !stack->is_applied;
     if (a.is_first)
         stack->options = o;
-    stack->is_applied = 1;
-    status = begin(&a) ? LI_OK : lii_no_memory(err, "a stack");
-    if (status == LI_OK)
+    if (begin(&a))
         apply_all(&a);
+    else
+        lii_apply_no_memory(&a);
     cJSON_Delete(a.variables);
     lii_json_map_free(a.apis);
     lii_json_map_free(a.wanted);
     lii_json_map_free(a.updated);
     lii_json_map_free(a.failed);
-    if (status == LI_OK && a.n_errors > 0)
+    if (a.is_out_of_memory)
+        return lii_no_memory(err, "a stack");
+    stack->is_applied = 1;
+    if (a.n_errors > 0)
         return LI_E_INVALID;
-    return status;
+    return LI_OK;
 }
 
 li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n,

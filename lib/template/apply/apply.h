@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 #include "base/table.h"
+#include "json/document.h"
 
 /* ---- map.c: a JSON object with a hash index. A NULL map is empty, and nothing can be added to it. */
 typedef struct lii_json_map {
@@ -25,8 +26,10 @@ typedef struct lii_json_map {
 lii_json_map *lii_json_map_new(cJSON *object); /* takes object, which may be NULL; NULL: out of memory */
 void lii_json_map_free(lii_json_map *map);
 cJSON *lii_json_map_get(const lii_json_map *map, const char *key);
-/* the member, which is a new empty object if there was none */
+/* Returns the member, which is a new empty object if there was none. NULL: out of memory; the map is unchanged. */
 cJSON *lii_json_map_add(lii_json_map *map, const char *key);
+/* Gives the member this one string, unless text is "". Returns 0 if memory ran out; the map then has no such member. */
+int lii_json_map_set(lii_json_map *map, const char *key, const char *name, const char *text);
 void lii_json_map_remove(lii_json_map *map, const char *key);
 
 static inline cJSON *lii_member(const cJSON *object, const char *name)
@@ -114,6 +117,7 @@ typedef struct lii_apply {
     int has_removed_triggers; /* the triggers that are not wanted are gone */
     int is_listing;           /* the calls are visited only for their keys */
     int is_second_pass;
+    int is_out_of_memory; /* nothing more is sent to the engine or to a service, and the apply returns LI_E_NOMEM */
     size_t n_errors;
     li_error *err;
     char why[1000]; /* the reason for the last failure */
@@ -123,15 +127,23 @@ typedef struct lii_apply {
  *
  * An entry has the members Call, LogicalId and Input, and may have Id, Code, CodeSha256, Older, Url, Description and
  * Pending. The Input of a function is stored as text to save memory, so lii_entry_input may parse it into *own, which
- * the caller deletes. */
+ * the caller deletes. It returns NULL if the entry has no Input, or if memory ran out. */
 const cJSON *lii_entry_input(const cJSON *entry, cJSON **own);
+/* As lii_entry_input, but sets a->is_out_of_memory. */
+const cJSON *lii_apply_entry_input(lii_apply *a, const cJSON *entry, cJSON **own);
+/* If memory runs out, these two keep the old member and mark the entry as incomplete (json/document.h). */
 void lii_entry_set(cJSON *entry, const char *name, const char *text); /* name is not copied */
 void lii_entry_keep_input(cJSON *entry, cJSON *input);                /* takes input */
 li_stack_resource lii_entry_describe(const cJSON *entry, const char *input);
-/* for references to the entry's function URL */
-void lii_entry_note_url(li_stack *stack, const cJSON *entry, int exists);
+/* Index the entry's function URL for references to it. Returns 0 if memory ran out. */
+int lii_entry_note_url(lii_json_map *urls, const cJSON *entry);
+void lii_entry_forget_url(lii_json_map *urls, const cJSON *entry);
 const char *lii_entry_find_url(const li_stack *stack, const char *id, size_t len); /* its path, or "" */
 void lii_apply_note_changed(lii_apply *a, const cJSON *input); /* the function that the input names is_changed */
+/* Sets a->is_out_of_memory and a->why. Returns -1. */
+int lii_apply_no_memory(lii_apply *a);
+/* lii_json_map_add, which sets a->is_out_of_memory if it fails. */
+void lii_apply_note(lii_apply *a, lii_json_map *map, const char *key);
 /* Report about the current call, or about a removed resource if a->call is NULL. */
 void lii_apply_report(lii_apply *a, int32_t level, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
@@ -150,7 +162,7 @@ int lii_apply_request(lii_apply *a, const char *route, const cJSON *input, const
 int lii_apply_request_hash(lii_apply *a, const char *route, const cJSON *input, char hash[LII_HASH_SIZE],
                            int32_t *status);
 /* An update leaves the members alone that it does not name, so this adds the defaults of those that the template has
- * dropped. */
+ * dropped. If memory runs out, input is marked as incomplete. */
 void lii_apply_add_defaults(const cJSON *before, cJSON *input);
 
 /* ---- These create or update the resource of an entry. They return 0, or -1 with the reason in a->why. */
@@ -181,8 +193,8 @@ li_status lii_apply_call_service(lii_apply *a, const char *service, const char *
  * memory */
 cJSON *lii_apply_resolve(lii_apply *a);
 
-/* ---- reference.c: replaces within all strings of a value; 0: out of memory */
-int lii_apply_resolve_references(lii_apply *a, cJSON *value);
+/* ---- reference.c: replaces within all strings of an object or array, which is marked as incomplete if memory runs out */
+void lii_apply_resolve_references(lii_apply *a, cJSON *container);
 
 /* ---- zip.c: a package in base64, for the caller to free; NULL: out of memory */
 char *lii_zip_of_file(const char *name, const char *text); /* a zip with this one file */

@@ -6,33 +6,52 @@
 #include "base/error.h"
 #include "template/apply/apply.h"
 
+/* Takes value, which is NULL if memory ran out. */
+static void set_entry_member(cJSON *entry, const char *name, cJSON *value)
+{
+    if (value)
+        cJSON_DeleteItemFromObjectCaseSensitive(entry, name);
+    lii_doc_add_static(entry, name, value);
+}
+
 void lii_entry_set(cJSON *entry, const char *name, const char *text)
 {
-    cJSON *value = text[0] ? cJSON_CreateString(text) : NULL; /* lii_member_text reads a missing member as "" */
-
-    cJSON_DeleteItemFromObjectCaseSensitive(entry, name);
-    if (value && !cJSON_AddItemToObjectCS(entry, name, value)) /* entry is NULL if memory ran out */
-        cJSON_Delete(value);
+    if (text[0])
+        set_entry_member(entry, name, cJSON_CreateString(text));
+    else /* lii_member_text reads a missing member as "" */
+        cJSON_DeleteItemFromObjectCaseSensitive(entry, name);
 }
 
 const cJSON *lii_entry_input(const cJSON *entry, cJSON **own)
 {
     const cJSON *input = lii_member(entry, "Input");
 
-    *own = cJSON_IsRaw(input) ? cJSON_Parse(input->valuestring) : NULL;
-    return *own ? *own : input;
+    *own = NULL;
+    if (!cJSON_IsRaw(input))
+        return input;
+    *own = cJSON_Parse(input->valuestring);
+    return *own;
+}
+
+const cJSON *lii_apply_entry_input(lii_apply *a, const cJSON *entry, cJSON **own)
+{
+    const cJSON *input = lii_entry_input(entry, own);
+
+    if (!input && lii_member(entry, "Input"))
+        lii_apply_no_memory(a);
+    return input;
 }
 
 void lii_entry_keep_input(cJSON *entry, cJSON *input)
 {
-    char *text = strcmp(lii_member_text(entry, "Call"), "CreateFunction") == 0 ? cJSON_PrintUnformatted(input) : NULL;
-    cJSON *raw = text ? cJSON_CreateRaw(text) : NULL;
+    if (strcmp(lii_member_text(entry, "Call"), "CreateFunction") == 0) {
+        char *text = cJSON_PrintUnformatted(input);
 
-    cJSON_DeleteItemFromObjectCaseSensitive(entry, "Input");
-    cJSON_AddItemToObjectCS(entry, "Input", raw ? raw : input);
-    if (raw)
         cJSON_Delete(input);
-    cJSON_free(text);
+        input = cJSON_CreateRaw(text);
+        cJSON_free(text);
+    }
+    set_entry_member(entry, "Input", input);
 }
 
 li_stack_resource lii_entry_describe(const cJSON *entry, const char *input)
@@ -61,7 +80,18 @@ static const char *url_key(const char *id, size_t len, char key[URL_KEY])
     return key;
 }
 
-void lii_entry_note_url(li_stack *stack, const cJSON *entry, int exists)
+int lii_entry_note_url(lii_json_map *urls, const cJSON *entry)
+{
+    const char *id = lii_member_text(entry, "LogicalId");
+    const char *url = lii_member_text(entry, "Url");
+    char key[URL_KEY];
+
+    if (!url[0])
+        return 1;
+    return lii_json_map_set(urls, url_key(id, strlen(id), key), "Url", url);
+}
+
+void lii_entry_forget_url(lii_json_map *urls, const cJSON *entry)
 {
     const char *id = lii_member_text(entry, "LogicalId");
     const char *url = lii_member_text(entry, "Url");
@@ -70,10 +100,8 @@ void lii_entry_note_url(li_stack *stack, const cJSON *entry, int exists)
     if (!url[0])
         return;
     url_key(id, strlen(id), key);
-    if (exists)
-        lii_entry_set(lii_json_map_add(stack->urls, key), "Url", url);
-    else if (strcmp(lii_member_text(lii_json_map_get(stack->urls, key), "Url"), url) == 0)
-        lii_json_map_remove(stack->urls, key);
+    if (strcmp(lii_member_text(lii_json_map_get(urls, key), "Url"), url) == 0)
+        lii_json_map_remove(urls, key);
 }
 
 /* The ID is that of an AWS::Lambda::Url, or "hellourl" for the URL that SAM generates for a function Hello. */
@@ -89,6 +117,19 @@ const char *lii_entry_find_url(const li_stack *stack, const char *id, size_t len
 
 /* ---- reports to the caller */
 
+int lii_apply_no_memory(lii_apply *a)
+{
+    a->is_out_of_memory = 1;
+    snprintf(a->why, sizeof a->why, "out of memory");
+    return -1;
+}
+
+void lii_apply_note(lii_apply *a, lii_json_map *map, const char *key)
+{
+    if (!lii_json_map_add(map, key))
+        lii_apply_no_memory(a);
+}
+
 void lii_apply_note_changed(lii_apply *a, const cJSON *input)
 {
     const char *function = lii_member_text(input, "FunctionName");
@@ -97,8 +138,8 @@ void lii_apply_note_changed(lii_apply *a, const cJSON *input)
     if (a->is_first)
         return;
     snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
-    if (name[0] && !lii_json_map_get(a->stack->changed, name))
-        lii_json_map_add(a->stack->changed, name);
+    if (name[0])
+        lii_apply_note(a, a->stack->changed, name);
 }
 
 void lii_apply_report(lii_apply *a, int32_t level, const char *format, ...)
@@ -115,7 +156,7 @@ void lii_apply_report(lii_apply *a, int32_t level, const char *format, ...)
     if (level == LI_LOG_WARN) {
         if (lii_json_map_get(a->stack->reported, text))
             return;
-        lii_json_map_add(a->stack->reported, text);
+        lii_apply_note(a, a->stack->reported, text);
     }
     if (a->project->report)
         a->project->report(a->project->user, level, a->index, a->call, text);

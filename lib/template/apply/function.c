@@ -20,8 +20,8 @@ static int publish_latest(lii_apply *a, const cJSON *before, const cJSON *input)
     char hash[LII_HASH_SIZE];
     int32_t status;
 
-    cJSON_AddStringToObject(request, "FunctionName", lii_member_text(input, "FunctionName"));
-    cJSON_AddStringToObject(request, "PublishTo", "LATEST_PUBLISHED");
+    lii_doc_add_string(request, "FunctionName", lii_member_text(input, "FunctionName"));
+    lii_doc_add_string(request, "PublishTo", "LATEST_PUBLISHED");
     if (publishes || lii_member(before, "PublishTo"))
         result = lii_apply_request_hash(
             a,
@@ -42,9 +42,10 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
     char hash[LII_HASH_SIZE] = "";
     int32_t status;
 
-    cJSON_AddStringToObject(code, known[0] ? "CodeSha256" : "ZipFile", packed ? packed : known);
+    lii_doc_add_string(code, known[0] ? "CodeSha256" : "ZipFile", packed ? packed : known);
     if (is_new) {
-        cJSON_AddItemToObjectCS(input, "Code", code);
+        if (!lii_doc_add_static(input, "Code", code))
+            return lii_apply_no_memory(a);
         result = lii_apply_request_hash(a, a->op->create, input, hash, &status);
         cJSON_DetachItemViaPointer(input, code);
         if (status == 409) { /* a previous run created it, and ended before it saved the stack */
@@ -53,13 +54,13 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
         }
     }
     if (!is_new && (packed || known[0])) {
-        cJSON_AddStringToObject(code, "FunctionName", lii_member_text(input, "FunctionName"));
+        lii_doc_add_string(code, "FunctionName", lii_member_text(input, "FunctionName"));
         result = lii_apply_request_hash(a, "PUT /2015-03-31/functions/{FunctionName}/code", code, hash, &status);
     }
     if (result == 0 && hash[0])
         lii_entry_set(entry, "CodeSha256", hash);
     if (!is_new && result == 0) {
-        const cJSON *before = lii_entry_input(entry, &own);
+        const cJSON *before = lii_apply_entry_input(a, entry, &own);
 
         changed = cJSON_Duplicate(input, 1);
         lii_apply_add_defaults(before, changed);
@@ -75,11 +76,11 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
 
 static int send_layer(lii_apply *a, cJSON *entry, cJSON *input, const char *packed)
 {
-    cJSON *content = cJSON_AddObjectToObject(input, "Content");
+    cJSON *content = lii_doc_add_object(input, "Content");
     int result;
     lii_apply_response r;
 
-    cJSON_AddStringToObject(content, "ZipFile", packed);
+    lii_doc_add_string(content, "ZipFile", packed);
     result = lii_apply_request(a, a->op->create, input, "", &r);
     cJSON_Delete(cJSON_DetachItemViaPointer(input, content));
     if (result == 0)
@@ -90,16 +91,22 @@ static int send_layer(lii_apply *a, cJSON *entry, cJSON *input, const char *pack
 
 /* The package of the template's inline code, or NULL. The file is named after the handler: index.handler of Python is
  * in index.py. */
-static char *pack_inline(const lii_apply *a, const cJSON *input)
+static char *pack_inline(lii_apply *a, const cJSON *input)
 {
     cJSON *code = cJSON_Parse(a->call->code ? a->call->code : "{}");
     const char *handler = lii_member_text(input, "Handler");
     const char *text = lii_inline_code(code);
-    char name[200], *packed;
+    int is_python = strncmp(lii_member_text(input, "Runtime"), "python", 6) == 0;
+    char *packed = NULL;
+    char name[200];
 
-    snprintf(name, sizeof name, "%.*s.%s", handler[0] ? (int)strcspn(handler, ".") : 5, handler[0] ? handler : "index",
-             strncmp(lii_member_text(input, "Runtime"), "python", 6) == 0 ? "py" : "js");
-    packed = text[0] ? lii_zip_of_file(name, text) : NULL;
+    if (!handler[0])
+        handler = "index";
+    snprintf(name, sizeof name, "%.*s.%s", (int)strcspn(handler, "."), handler, is_python ? "py" : "js");
+    if (text[0])
+        packed = lii_zip_of_file(name, text);
+    if (!code || (text[0] && !packed))
+        lii_apply_no_memory(a);
     cJSON_Delete(code);
     return packed;
 }
@@ -113,17 +120,20 @@ static int send_changes(lii_apply *a, cJSON *entry, cJSON *input, const li_stack
     const char *known = is_new_code && is_function ? find_sent(a, code->version) : "";
     cJSON *own;
 
-    is_same = cJSON_Compare(lii_entry_input(entry, &own), input, 1);
+    is_same = cJSON_Compare(lii_apply_entry_input(a, entry, &own), input, 1);
     cJSON_Delete(own);
     if (!is_new_code && (is_same || !is_function)) /* a layer version cannot be changed */
         return 0;
-    if (is_new_code && !known[0] && !*packed &&
-        (*packed = code->zip.len > 0 ? lii_zip_encode(code->zip) : lii_zip_of_file("README", code->version)) == NULL) {
-        snprintf(a->why, sizeof a->why, "out of memory");
-        return -1;
+    if (is_new_code && !known[0] && !*packed) {
+        if (code->zip.len > 0)
+            *packed = lii_zip_encode(code->zip);
+        else
+            *packed = lii_zip_of_file("README", code->version);
+        if (!*packed)
+            return lii_apply_no_memory(a);
     }
     lii_apply_note_changed(a, input);
-    lii_json_map_add(a->updated, lii_member_text(input, is_function ? "FunctionName" : "LayerName"));
+    lii_apply_note(a, a->updated, lii_member_text(input, is_function ? "FunctionName" : "LayerName"));
     if (is_function)
         return send_function(a, entry, input, is_new_code && !known[0] ? *packed : NULL, known);
     return send_layer(a, entry, input, *packed);
@@ -152,6 +162,8 @@ static li_status record_code(lii_apply *a, cJSON *entry, const char *input, cons
 
     lii_entry_set(entry, "Code", code->version);
     lii_entry_set(entry, "Description", code->description ? code->description : "");
+    if (cJSON_IsInvalid(entry))
+        return LI_E_NOMEM;
     resource = lii_entry_describe(entry, input);
     status = a->options->deployed ? a->options->deployed(a->options->user, &resource) : LI_OK;
     snprintf(a->why, sizeof a->why, "%s", li_strerror(status));
@@ -165,7 +177,11 @@ int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input)
     li_stack_code code = { .size = sizeof code, .previous = lii_member_text(entry, "Code") };
     char *text = cJSON_PrintUnformatted(input);
     char *packed = NULL;
-    int result = ask_for_code(a, text ? text : "{}", &code) == LI_OK ? 0 : -1;
+    int result;
+
+    if (!text)
+        return lii_apply_no_memory(a);
+    result = ask_for_code(a, text, &code) == LI_OK ? 0 : -1;
 
     if (result == 0 && !code.version) {
         packed = pack_inline(a, input);
@@ -178,7 +194,9 @@ int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input)
     }
     if (result == 0)
         result = send_changes(a, entry, input, &code, &packed);
-    if (result == 0 && !a->is_second_pass && record_code(a, entry, text ? text : "{}", &code) != LI_OK)
+    if (a->is_out_of_memory || cJSON_IsInvalid(entry))
+        result = lii_apply_no_memory(a);
+    if (result == 0 && !a->is_second_pass && record_code(a, entry, text, &code) != LI_OK)
         result = -1;
     free(packed);
     cJSON_free(text);

@@ -13,9 +13,22 @@ enum { ON_DEMAND_SHARDS = 4, HOUR_MS = 3600000 };
 
 /* ---- destinations */
 
-static void note_destination(void *map, const li_destination_info *info)
+static void note_destination(void *user, const li_destination_info *info)
 {
-    lii_json_map_add(map, info->target);
+    lii_apply *a = user;
+
+    lii_apply_note(a, a->stack->destinations, info->target);
+}
+
+/* An incomplete list is dropped, so that the next apply asks again. */
+static void list_destinations(lii_apply *a)
+{
+    a->stack->destinations = lii_json_map_new(NULL);
+    li_destination_each(a->stack->engine, note_destination, a);
+    if (a->is_out_of_memory) {
+        lii_json_map_free(a->stack->destinations);
+        a->stack->destinations = NULL;
+    }
 }
 
 /* Whether the engine had a destination for this ARN, or for all ARNs of its service, when it was first asked. */
@@ -24,10 +37,8 @@ static int has_destination(lii_apply *a, const char *arn)
     char prefix[100];
     lii_arn parts;
 
-    if (!a->stack->destinations) {
-        a->stack->destinations = lii_json_map_new(NULL);
-        li_destination_each(a->stack->engine, note_destination, a->stack->destinations);
-    }
+    if (!a->stack->destinations)
+        list_destinations(a);
     if (lii_arn_parse(arn, strlen(arn), &parts) != 0)
         return 0;
     snprintf(prefix, sizeof prefix, "%.*s", (int)(parts.region.ptr - arn), arn);
@@ -48,7 +59,7 @@ void lii_apply_destinations(lii_apply *a, const cJSON *input)
     const char *arn = lii_member_text(lii_member(lii_member(input, "DestinationConfig"), "OnFailure"), "Destination");
     li_destination nowhere;
 
-    if (!lii_arn_is_of(arn, LI_Z, "s3") || has_destination(a, arn))
+    if (!lii_arn_is_of(arn, LI_Z, "s3") || has_destination(a, arn) || a->is_out_of_memory)
         return;
     lii_apply_report(a, LI_LOG_WARN, "the on-failure destination %s gets no records, because S3 has no endpoint%s", arn,
                      a->project->is_embedded ? "" : "; start the server with --emulator URL or --endpoint s3=URI");
@@ -89,12 +100,18 @@ static uint64_t number_in(const cJSON *map, const char *name, int standard, int 
 static li_status make_queue(lii_apply *a, const cJSON *input, li_error *err)
 {
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    cJSON *parsed = cJSON_Parse(lii_member_text(input, "RedrivePolicy"));
-    const cJSON *redrive = parsed ? parsed : lii_member(input, "RedrivePolicy");
+    const cJSON *redrive = lii_member(input, "RedrivePolicy");
+    const char *policy = lii_member_text(input, "RedrivePolicy");
     const char *name = lii_member_text(input, "QueueName");
-    const char *dead = lii_member_text(redrive, "deadLetterTargetArn");
+    const char *dead;
     li_status status;
+    cJSON *parsed;
 
+    if (lii_doc_parse(policy, strlen(policy), &parsed) == LI_E_NOMEM)
+        return LI_E_NOMEM;
+    if (parsed)
+        redrive = parsed;
+    dead = lii_member_text(redrive, "deadLetterTargetArn");
     if (strrchr(dead, ':'))
         dead = strrchr(dead, ':') + 1;
     o.name = li_z(name);
@@ -131,7 +148,7 @@ static li_status make_topic(lii_apply *a, const cJSON *input, li_error *err)
     o.is_content_based = is_fifo(name) && is_true(input, "ContentBasedDeduplication");
     o.is_group_scoped = is_fifo(name) && strcmp(lii_member_text(input, "FifoThroughputScope"), "MessageGroup") == 0;
     o.is_change = 1;
-    status = li_local_topic_new(a->stack->engine, &o, err);
+    status = text ? li_local_topic_new(a->stack->engine, &o, err) : LI_E_NOMEM;
     cJSON_free(text);
     cJSON_Delete(attributes);
     return status;
@@ -145,6 +162,8 @@ static li_status make_bus(lii_apply *a, const cJSON *input, li_error *err)
     snprintf(any, sizeof any, "arn:%s:events:::event-bus", li_engine_get_partition(a->stack->engine));
     if (has_destination(a, any))
         return LI_OK;
+    if (a->is_out_of_memory)
+        return LI_E_NOMEM;
     return li_local_bus_new(a->stack->engine, lii_member_text(input, "Name"), LI_Z, err);
 }
 
@@ -194,6 +213,8 @@ int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remo
     li_error err = LI_ERROR_INIT;
     li_status status = LI_OK;
 
+    if (a->is_out_of_memory)
+        return -1;
     if (!is_changed && !a->is_first) /* what was changed through the API stays until a restart */
         return 0;
     if (strcmp(a->op->name, "CreateQueue") == 0) {
@@ -209,6 +230,8 @@ int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remo
         lii_entry_set(entry, "Id", ""); /* a previous run may have had an endpoint, which chose another ARN */
         status = make_table_stream(a, input, &err);
     }
+    if (status == LI_E_NOMEM)
+        return lii_apply_no_memory(a);
     if (status == LI_E_CONFLICT && before && is_changed && !a->is_first)
         lii_apply_report(a, LI_LOG_WARN, "hot reload cannot change it; restart the server to apply the change");
     snprintf(a->why, sizeof a->why, "%s", err.text);
@@ -243,10 +266,10 @@ static char *write_options(lii_apply *a, const cJSON *input)
 
     if (target[0]) {
         check_target(a, target);
-        cJSON_AddStringToObject(options, "targetArn", target);
+        lii_doc_add_string(options, "targetArn", target);
     }
     if (lii_member(input, "Raw"))
-        cJSON_AddTrueToObject(options, "rawMessageDelivery");
+        lii_doc_add_bool(options, "rawMessageDelivery", 1);
     text = cJSON_PrintUnformatted(options);
     cJSON_Delete(options);
     return text;
@@ -289,6 +312,10 @@ int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *
     li_error err = LI_ERROR_INIT;
     li_status status;
 
+    if (!options || a->is_out_of_memory) {
+        cJSON_free(options);
+        return lii_apply_no_memory(a);
+    }
     snprintf(id, sizeof id, "template-%016llx",
              (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ key, strlen(key) }));
     if (lii_member(entry, "Id"))
@@ -296,7 +323,7 @@ int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *
     spec.id = li_z(id);
     spec.kind = li_z(lii_member_text(input, "Kind"));
     spec.function = li_z(lii_member_text(input, "FunctionName"));
-    spec.options = li_z(options ? options : "{}");
+    spec.options = li_z(options);
     spec.is_disabled = strcmp(lii_member_text(input, "State"), "DISABLED") == 0;
     status = li_trigger_put(a->stack->engine, &spec, NULL, &err);
     if (status != LI_OK && a->is_first && strncmp(key, "Route ", 6) == 0) {

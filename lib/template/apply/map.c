@@ -11,7 +11,11 @@ lii_json_map *lii_json_map_new(cJSON *object)
         cJSON_Delete(object);
         return NULL;
     }
-    map->object = cJSON_IsObject(object) ? object : (cJSON_Delete(object), cJSON_CreateObject());
+    if (!cJSON_IsObject(object)) {
+        cJSON_Delete(object);
+        object = cJSON_CreateObject();
+    }
+    map->object = object;
     lii_table_init(&map->index, &lii_malloc_allocator);
     if (!map->object || lii_table_reserve(&map->index, (size_t)cJSON_GetArraySize(map->object)) != LI_OK) {
         lii_json_map_free(map);
@@ -44,10 +48,21 @@ cJSON *lii_json_map_add(lii_json_map *map, const char *key)
 
     if (member || !map || lii_table_reserve(&map->index, 1) != LI_OK)
         return member;
-    member = cJSON_AddObjectToObject(map->object, key);
+    member = lii_doc_try_add(map->object, key, cJSON_CreateObject());
     if (member)
         lii_table_put(&map->index, member->string, strlen(key), member, NULL);
     return member;
+}
+
+int lii_json_map_set(lii_json_map *map, const char *key, const char *name, const char *text)
+{
+    cJSON *member = lii_json_map_add(map, key);
+
+    lii_entry_set(member, name, text);
+    if (lii_doc_is_complete(member))
+        return 1;
+    lii_json_map_remove(map, key);
+    return 0;
 }
 
 void lii_json_map_remove(lii_json_map *map, const char *key)

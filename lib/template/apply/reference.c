@@ -35,8 +35,8 @@ static li_status look_up_parameter(lii_apply *a, const char *name, cJSON *known)
     cJSON *output;
     li_status status;
 
-    cJSON_AddStringToObject(input, "Name", name);
-    cJSON_AddTrueToObject(input, "WithDecryption");
+    lii_doc_add_string(input, "Name", name);
+    lii_doc_add_bool(input, "WithDecryption", 1);
     status = lii_apply_call_service(a, "ssm", "GetParameter", input, &output);
     lii_entry_set(known, "Value", lii_member_text(lii_member(output, "Parameter"), "Value"));
     cJSON_Delete(input);
@@ -51,23 +51,32 @@ static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
     const char *name = strrchr(id, ':');
     const char *key, *text;
     cJSON *input = cJSON_CreateObject();
-    cJSON *output, *object, *member;
-    char *printed;
+    cJSON *object = NULL;
+    cJSON *output, *member;
+    char *printed = NULL;
     li_status status;
 
-    cJSON_AddStringToObject(input, "SecretId", name && find_secret(a, name + 1, strlen(name + 1))[0] ? name + 1 : id);
+    lii_doc_add_string(input, "SecretId", name && find_secret(a, name + 1, strlen(name + 1))[0] ? name + 1 : id);
     take_field(&fields, 0);
     key = take_field(&fields, 0);
     if ((text = take_field(&fields, 0))[0])
-        cJSON_AddStringToObject(input, "VersionStage", text);
+        lii_doc_add_string(input, "VersionStage", text);
     if ((text = take_field(&fields, 0))[0])
-        cJSON_AddStringToObject(input, "VersionId", text);
+        lii_doc_add_string(input, "VersionId", text);
     status = lii_apply_call_service(a, "secretsmanager", "GetSecretValue", input, &output);
     text = lii_member_text(output, "SecretString");
-    object = key[0] ? cJSON_Parse(text) : NULL;
+    if (key[0] && lii_doc_parse(text, strlen(text), &object) == LI_E_NOMEM)
+        lii_apply_no_memory(a);
     member = lii_member(object, key);
-    printed = member && !cJSON_IsString(member) ? cJSON_PrintUnformatted(member) : NULL;
-    lii_entry_set(known, "Value", printed ? printed : key[0] ? lii_member_text(object, key) : text);
+    if (member && !cJSON_IsString(member)) {
+        printed = cJSON_PrintUnformatted(member);
+        if (printed)
+            lii_entry_set(known, "Value", printed);
+        else
+            lii_apply_no_memory(a);
+    } else {
+        lii_entry_set(known, "Value", key[0] ? lii_member_text(object, key) : text);
+    }
     if (status == LI_OK && key[0] && !member) {
         snprintf(a->why, sizeof a->why, "the secret is not a JSON object with the key \"%.100s\"", key);
         status = LI_E_NOT_FOUND;
@@ -101,10 +110,12 @@ static const char *look_up(lii_apply *a, const char *reference, size_t len)
         status = look_up_parameter(a, fields, known);
     else if (strcmp(service, "secretsmanager") == 0)
         status = look_up_secret(a, fields, known);
-    if (status == LI_OK)
+    if (!lii_doc_is_complete(known))
+        lii_apply_no_memory(a);
+    if (status == LI_OK && !a->is_out_of_memory)
         return lii_member_text(known, "Value");
     lii_json_map_remove(a->stack->resolved, key);
-    if (status != LI_E_IO && status != LI_E_TIMEOUT)
+    if (!a->is_out_of_memory && status != LI_E_IO && status != LI_E_TIMEOUT)
         lii_apply_report(a, LI_LOG_WARN, "the dynamic reference " REFERENCE "%.200s}} is left unchanged: %s", key,
                          status != LI_E_NOTSUP     ? a->why
                          : a->project->is_embedded ? "its service is not available"
@@ -133,19 +144,29 @@ static void replace(lii_apply *a, const char *text, lii_buf *out)
     lii_buf_add(out, text, strlen(text) + 1);
 }
 
-int lii_apply_resolve_references(lii_apply *a, cJSON *value)
+static int may_have_references(const cJSON *value)
 {
-    cJSON *each;
-    lii_buf out;
-    int is_done = 1;
+    if (!cJSON_IsString(value))
+        return 0;
+    return strstr(value->valuestring, REFERENCE) || strstr(value->valuestring, ":secret:");
+}
 
-    for (each = value->child; each && is_done; each = each->next)
-        is_done = lii_apply_resolve_references(a, each);
-    if (!cJSON_IsString(value) || !(strstr(value->valuestring, REFERENCE) || strstr(value->valuestring, ":secret:")))
-        return is_done;
-    lii_buf_init(&out, &lii_malloc_allocator);
-    replace(a, value->valuestring, &out);
-    is_done = out.status == LI_OK && cJSON_SetValuestring(value, out.data);
-    lii_buf_fini(&out);
-    return is_done;
+void lii_apply_resolve_references(lii_apply *a, cJSON *container)
+{
+    cJSON *each, *next;
+    lii_buf out;
+
+    for (each = container->child; each; each = next) {
+        next = each->next;
+        lii_apply_resolve_references(a, each);
+        if (!may_have_references(each))
+            continue;
+        lii_buf_init(&out, &lii_malloc_allocator);
+        replace(a, each->valuestring, &out);
+        if (out.status == LI_OK)
+            lii_doc_replace(container, each, cJSON_CreateString(out.data));
+        else
+            lii_doc_fail(container, NULL);
+        lii_buf_fini(&out);
+    }
 }

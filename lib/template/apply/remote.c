@@ -10,17 +10,27 @@ static li_status collect(void *self, const char *data, size_t len)
 li_status lii_apply_call_service(lii_apply *a, const char *service, const char *operation, const cJSON *input,
                                  cJSON **output)
 {
-    char *text = a->options->service ? cJSON_PrintUnformatted(input) : NULL;
-    li_status status = a->options->service ? LI_E_NOMEM : LI_E_NOTSUP;
+    li_status status = LI_E_NOTSUP;
     li_error err = LI_ERROR_INIT;
     lii_buf response;
     const li_writer writer = { collect, &response };
+    char *text = NULL;
 
+    *output = NULL;
     lii_buf_init(&response, &lii_malloc_allocator);
-    if (text)
-        status = a->options->service(a->options->user, service, operation, text, &writer, &err);
-    *output = status == LI_OK && response.len > 0 ? cJSON_ParseWithLength(response.data, response.len) : NULL;
-    a->stack->is_pending |= status == LI_E_IO || status == LI_E_TIMEOUT;
+    if (a->options->service) {
+        text = cJSON_PrintUnformatted(input);
+        if (!text || a->is_out_of_memory)
+            status = LI_E_NOMEM;
+        else
+            status = a->options->service(a->options->user, service, operation, text, &writer, &err);
+    }
+    if (status == LI_OK && lii_doc_parse(response.data, response.len, output) == LI_E_NOMEM)
+        status = LI_E_NOMEM;
+    if (status == LI_E_NOMEM)
+        lii_apply_no_memory(a);
+    if (status == LI_E_IO || status == LI_E_TIMEOUT)
+        a->stack->is_pending = 1;
     snprintf(a->why, sizeof a->why, "%s", err.text[0] ? err.text : li_strerror(status));
     lii_buf_fini(&response);
     cJSON_free(text);
@@ -43,21 +53,26 @@ static li_status create_queue(lii_apply *a, cJSON *entry, const cJSON *input)
 {
     const char *name = lii_member_text(input, "QueueName");
     cJSON *request = cJSON_CreateObject();
-    cJSON *attributes = cJSON_AddObjectToObject(request, "Attributes");
+    cJSON *attributes = lii_doc_add_object(request, "Attributes");
     const cJSON *each;
     char *text;
 
     (void)entry;
-    cJSON_AddStringToObject(request, "QueueName", name);
+    lii_doc_add_string(request, "QueueName", name);
     cJSON_ArrayForEach(each, input)
     {
-        text = cJSON_IsString(each) ? NULL : cJSON_PrintUnformatted(each);
-        if (strcmp(each->string, "QueueName") != 0 && strcmp(each->string, "FifoQueue") != 0)
-            cJSON_AddStringToObject(attributes, each->string, text ? text : each->valuestring);
-        cJSON_free(text);
+        if (strcmp(each->string, "QueueName") == 0 || strcmp(each->string, "FifoQueue") == 0)
+            continue;
+        if (cJSON_IsString(each)) {
+            lii_doc_add_string(attributes, each->string, each->valuestring);
+        } else {
+            text = cJSON_PrintUnformatted(each);
+            lii_doc_add_string(attributes, each->string, text);
+            cJSON_free(text);
+        }
     }
     if (strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0)
-        cJSON_AddStringToObject(attributes, "FifoQueue", "true");
+        lii_doc_add_string(attributes, "FifoQueue", "true");
     return call_and_delete(a, "sqs", "CreateQueue", request);
 }
 
@@ -67,8 +82,8 @@ static li_status create_stream(lii_apply *a, cJSON *entry, const cJSON *input)
     const cJSON *count = lii_member(input, "ShardCount");
 
     (void)entry;
-    cJSON_AddStringToObject(request, "StreamName", lii_member_text(input, "StreamName"));
-    cJSON_AddNumberToObject(request, "ShardCount", cJSON_IsNumber(count) ? count->valuedouble : 1);
+    lii_doc_add_string(request, "StreamName", lii_member_text(input, "StreamName"));
+    lii_doc_add_number(request, "ShardCount", cJSON_IsNumber(count) ? count->valuedouble : 1);
     return call_and_delete(a, "kinesis", "CreateStream", request);
 }
 
@@ -81,7 +96,7 @@ static li_status create_table(lii_apply *a, cJSON *entry, const cJSON *input)
 
     if (status == LI_E_CONFLICT && !is_local && lii_member(input, "StreamSpecification")) {
         which = cJSON_CreateObject();
-        cJSON_AddStringToObject(which, "TableName", lii_member_text(input, "TableName"));
+        lii_doc_add_string(which, "TableName", lii_member_text(input, "TableName"));
         status = lii_apply_call_service(a, "dynamodb", "DescribeTable", which, &output);
         cJSON_Delete(which);
     }
@@ -97,7 +112,7 @@ static cJSON *object_with(const char *name, const char *text)
 {
     cJSON *object = cJSON_CreateObject();
 
-    cJSON_AddStringToObject(object, name, text);
+    lii_doc_add_string(object, name, text);
     return object;
 }
 
@@ -130,7 +145,7 @@ static li_status put_parameter(lii_apply *a, cJSON *entry, const cJSON *input)
 {
     cJSON *request = cJSON_Duplicate(input, 1);
 
-    cJSON_AddBoolToObject(request, "Overwrite", is_new_value(a, entry, input));
+    lii_doc_add_bool(request, "Overwrite", is_new_value(a, entry, input));
     return call_and_delete(a, "ssm", "PutParameter", request);
 }
 
@@ -139,23 +154,32 @@ static li_status generate_secret(lii_apply *a, cJSON *request)
 {
     cJSON *rules = cJSON_DetachItemFromObjectCaseSensitive(request, "GenerateSecretString");
     cJSON *output = NULL;
-    cJSON *object = cJSON_Parse(lii_member_text(rules, "SecretStringTemplate"));
+    const char *pattern = lii_member_text(rules, "SecretStringTemplate");
+    cJSON *object;
     cJSON *key = cJSON_DetachItemFromObjectCaseSensitive(rules, "GenerateStringKey");
     cJSON *length = lii_member(rules, "PasswordLength");
     li_status status = LI_OK;
     char *text = NULL;
 
+    if (lii_doc_parse(pattern, strlen(pattern), &object) == LI_E_NOMEM)
+        lii_apply_no_memory(a);
     cJSON_DeleteItemFromObjectCaseSensitive(rules, "SecretStringTemplate");
     if (cJSON_IsString(length))
-        cJSON_ReplaceItemInObjectCaseSensitive(rules, "PasswordLength",
-                                               cJSON_CreateNumber(strtod(length->valuestring, NULL)));
+        lii_doc_replace(rules, length, cJSON_CreateNumber(strtod(length->valuestring, NULL)));
     if (rules)
         status = lii_apply_call_service(a, "secretsmanager", "GetRandomPassword", rules, &output);
-    if (output && cJSON_IsObject(object) && cJSON_IsString(key) &&
-        cJSON_AddStringToObject(object, key->valuestring, lii_member_text(output, "RandomPassword")))
+    if (output && cJSON_IsObject(object) && cJSON_IsString(key)) {
+        lii_doc_add_string(object, key->valuestring, lii_member_text(output, "RandomPassword"));
         text = cJSON_PrintUnformatted(object);
-    if (output)
-        lii_entry_set(request, "SecretString", text ? text : lii_member_text(output, "RandomPassword"));
+        if (text)
+            lii_entry_set(request, "SecretString", text);
+        else
+            lii_apply_no_memory(a);
+    } else if (output) {
+        lii_entry_set(request, "SecretString", lii_member_text(output, "RandomPassword"));
+    }
+    if (!lii_doc_is_complete(request))
+        lii_apply_no_memory(a);
     cJSON_free(text);
     cJSON_Delete(key);
     cJSON_Delete(object);
@@ -207,6 +231,7 @@ static const struct creator {
 int lii_apply_remote(lii_apply *a, const char *key, cJSON *entry, const cJSON *input)
 {
     const struct creator *c = creators;
+    int is_down, exists;
     li_status status;
 
     while (c->call && strcmp(c->call, a->op->name) != 0)
@@ -216,14 +241,17 @@ int lii_apply_remote(lii_apply *a, const char *key, cJSON *entry, const cJSON *i
     if (lii_json_map_get(a->stack->remote, key) && cJSON_Compare(lii_member(entry, "Input"), input, 1))
         return 1;
     status = c->create(a, entry, input);
-    if (status == LI_E_IO || status == LI_E_TIMEOUT) /* the callback reports an endpoint that is down */
+    if (a->is_out_of_memory)
+        return 1;
+    is_down = status == LI_E_IO || status == LI_E_TIMEOUT;
+    exists = status == LI_OK || status == LI_E_CONFLICT;
+    if (is_down) /* the callback reports an endpoint that is down */
         lii_json_map_remove(a->stack->remote, key);
-    else if (status != LI_E_NOTSUP)
-        lii_entry_set(lii_json_map_add(a->stack->remote, key), "Exists",
-                      status == LI_OK || status == LI_E_CONFLICT ? "1" : "");
-    if (lii_json_map_get(a->stack->remote, key) && status != LI_OK && status != LI_E_CONFLICT)
+    else if (status != LI_E_NOTSUP && !lii_json_map_set(a->stack->remote, key, "Exists", exists ? "1" : ""))
+        lii_apply_no_memory(a);
+    if (lii_json_map_get(a->stack->remote, key) && !exists)
         lii_apply_report(a, LI_LOG_WARN, "%s: %s", a->op->name, a->why);
-    lii_entry_set(entry, "Pending", status == LI_E_IO || status == LI_E_TIMEOUT ? "1" : "");
+    lii_entry_set(entry, "Pending", is_down ? "1" : "");
     return status != LI_E_NOTSUP;
 }
 

@@ -3,6 +3,8 @@
 #include "json/scan.h"
 #include "template/apply/apply.h"
 
+enum { NO_RESPONSE = 0 }; /* as an HTTP status: memory ran out for the request or for its response */
+
 /* The response is known to be valid JSON, so it is not parsed as a whole. */
 static void take_hash(li_slice json, char hash[LII_HASH_SIZE])
 {
@@ -19,8 +21,8 @@ static void take_response(void *user, const li_api_response *response)
     r->status = response->status;
     if (r->hash && r->status / 100 == 2)
         take_hash(response->body, r->hash);
-    else
-        r->body = cJSON_ParseWithLength(response->body.ptr, response->body.len);
+    else if (lii_doc_parse(response->body.ptr, response->body.len, &r->body) == LI_E_NOMEM)
+        r->status = NO_RESPONSE;
 }
 
 static void expand(const char *path, const cJSON *input, const char *id, char *out, size_t size)
@@ -56,8 +58,10 @@ static int ask(lii_apply *a, const char *route, const cJSON *input, const char *
     };
     size_t method = strcspn(route, " ");
 
-    r->status = 0;
+    r->status = NO_RESPONSE;
     r->body = NULL;
+    if (a->is_out_of_memory || !lii_doc_is_complete(input))
+        return lii_apply_no_memory(a);
     headers[1].value = li_z(strstr(a->options->url, "//") + 2);
     expand(route + method + 1, input, id, target, sizeof target);
     asked.method = (li_slice){ route, method };
@@ -68,6 +72,8 @@ static int ask(lii_apply *a, const char *route, const cJSON *input, const char *
         return 0;
     snprintf(a->why, sizeof a->why, "%s",
              lii_member_text(r->body, lii_member_text(r->body, "Message")[0] ? "Message" : "message"));
+    if (r->status == NO_RESPONSE || (r->status == 500 && strstr(a->why, "out of memory")))
+        return lii_apply_no_memory(a);
     return -1;
 }
 
@@ -124,16 +130,17 @@ void lii_apply_add_defaults(const cJSON *before, cJSON *input)
     cJSON *durable = lii_member(input, "DurableConfig");
     const cJSON *each;
 
+    if (!defaults)
+        lii_doc_fail(input, NULL);
     cJSON_ArrayForEach(each, before) if (!lii_member(input, each->string) && lii_member(defaults, each->string))
-        cJSON_AddItemToObject(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
+        lii_doc_add(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
     if (lii_member(lii_member(before, "LoggingConfig"), "LogFormat") && !lii_member(input, "LoggingConfig"))
-        cJSON_AddStringToObject(cJSON_AddObjectToObject(input, "LoggingConfig"), "LogFormat", "Text");
+        lii_doc_add_string(lii_doc_add_object(input, "LoggingConfig"), "LogFormat", "Text");
     if (lii_member(before, "BatchSize") && !lii_member(input, "BatchSize"))
-        cJSON_AddNumberToObject(input, "BatchSize",
-                                strstr(lii_member_text(input, "EventSourceArn"), ":sqs:") ? 10 : 100);
+        lii_doc_add_number(input, "BatchSize", strstr(lii_member_text(input, "EventSourceArn"), ":sqs:") ? 10 : 100);
     if (cJSON_IsObject(durable) && !lii_member(durable, retention) &&
         lii_member(lii_member(before, "DurableConfig"), retention))
-        cJSON_AddNumberToObject(durable, retention, 14);
+        lii_doc_add_number(durable, retention, 14);
     cJSON_Delete(defaults);
     leave_virtual_host(before, input);
 }

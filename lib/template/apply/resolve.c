@@ -76,13 +76,18 @@ static void add_variables(cJSON *variables, const cJSON *given)
     const cJSON *each;
     char *text;
 
+    if (!cJSON_IsObject(given))
+        return;
     cJSON_ArrayForEach(each, given)
     {
-        text = cJSON_IsString(each) ? NULL : cJSON_PrintUnformatted(each);
         cJSON_DeleteItemFromObjectCaseSensitive(variables, each->string);
-        if (!cJSON_IsNull(each))
-            cJSON_AddStringToObject(variables, each->string, text ? text : lii_member_text(given, each->string));
-        cJSON_free(text);
+        if (cJSON_IsString(each)) {
+            lii_doc_add_string(variables, each->string, lii_member_text(given, each->string));
+        } else if (!cJSON_IsNull(each)) {
+            text = cJSON_PrintUnformatted(each);
+            lii_doc_add_string(variables, each->string, text);
+            cJSON_free(text);
+        }
     }
 }
 
@@ -96,10 +101,10 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
         return;
     environment = lii_member(input, "Environment");
     if (!environment)
-        environment = cJSON_AddObjectToObject(input, "Environment");
+        environment = lii_doc_add_object(input, "Environment");
     variables = lii_member(environment, "Variables");
     if (!variables)
-        variables = cJSON_AddObjectToObject(environment, "Variables");
+        variables = lii_doc_add_object(environment, "Variables");
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
         add_variables(variables, lii_member(a->project->variables, keys[i]));
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
@@ -127,7 +132,8 @@ static void choose_layers(lii_apply *a, cJSON *input)
                  mark ? mark + 7 : "");
         entry = lii_json_map_get(a->stack->entries, key);
         if (entry) {
-            cJSON_ReplaceItemInArray(layers, i++, cJSON_CreateString(lii_member_text(entry, "Id")));
+            lii_doc_replace(layers, layer, cJSON_CreateString(lii_member_text(entry, "Id")));
+            i++;
             continue;
         }
         if (a->options->has_layer && a->options->has_layer(a->options->user, arn)) {
@@ -145,6 +151,15 @@ static void choose_layers(lii_apply *a, cJSON *input)
     }
 }
 
+/* A member that the input does not have is not added. */
+static void replace_string(cJSON *input, const char *name, const char *text)
+{
+    cJSON *member = lii_member(input, name);
+
+    if (member)
+        lii_doc_replace(input, member, cJSON_CreateString(text));
+}
+
 static void choose_version(const lii_apply *a, cJSON *input)
 {
     char key[300];
@@ -153,8 +168,7 @@ static void choose_version(const lii_apply *a, cJSON *input)
     snprintf(key, sizeof key, "PublishVersion %.200s", lii_member_text(input, "FunctionName"));
     version = lii_member_text(lii_json_map_get(a->stack->entries, key), "Id");
     if (strcmp(lii_member_text(input, "FunctionVersion"), "$LATEST") != 0)
-        cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionVersion",
-                                               cJSON_CreateString(version[0] ? version : "$LATEST"));
+        replace_string(input, "FunctionVersion", version[0] ? version : "$LATEST");
 }
 
 /* A C handler that is registered under the function's logical ID or Handler takes the place of its code. */
@@ -167,7 +181,7 @@ static void find_handler(const lii_apply *a, const char *id, cJSON *input)
     for (i = 0; i < 2; i++) {
         snprintf(binding, sizeof binding, "c:%s", names[i]);
         if (names[i][0] && li_handler_is_there(a->stack->engine, binding, LI_Z)) {
-            cJSON_ReplaceItemInObjectCaseSensitive(input, "Handler", cJSON_CreateString(binding));
+            replace_string(input, "Handler", binding);
             return;
         }
     }
@@ -186,7 +200,7 @@ static void find_stream(const lii_apply *a, cJSON *input)
     snprintf(key, sizeof key, "CreateTable %.*s", (int)strcspn(table + 7, "/"), table + 7);
     id = lii_member_text(lii_json_map_get(a->stack->entries, key), "Id");
     if (id[0])
-        cJSON_ReplaceItemInObjectCaseSensitive(input, "EventSourceArn", cJSON_CreateString(id));
+        replace_string(input, "EventSourceArn", id);
 }
 
 /* li_trigger_put takes the alias as part of the function's name. */
@@ -197,7 +211,7 @@ static void name_alias(cJSON *input)
 
     if (qualifier) {
         snprintf(name, sizeof name, "%s:%s", lii_member_text(input, "FunctionName"), qualifier->valuestring);
-        cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionName", cJSON_CreateString(name));
+        replace_string(input, "FunctionName", name);
     }
     cJSON_Delete(qualifier);
 }
@@ -207,10 +221,9 @@ cJSON *lii_apply_resolve(lii_apply *a)
     const li_template_call *call = a->call;
     cJSON *input = parse_with_local_urls(a, call->input);
 
-    if (!input || !lii_apply_resolve_references(a, input)) {
-        cJSON_Delete(input);
+    if (!input)
         return NULL;
-    }
+    lii_apply_resolve_references(a, input);
     if (strcmp(call->name, "CreateFunction") == 0) {
         give_variables(a, call->logical_id, input);
         choose_layers(a, input);
@@ -221,5 +234,9 @@ cJSON *lii_apply_resolve(lii_apply *a)
         find_stream(a, input);
     else if (strcmp(call->name, "AddTrigger") == 0)
         name_alias(input);
+    if (a->is_out_of_memory || !lii_doc_is_complete(input)) {
+        cJSON_Delete(input);
+        return NULL;
+    }
     return input;
 }

@@ -18,21 +18,35 @@ static int is_saved_stack(const cJSON *entries)
     return cJSON_IsObject(entries);
 }
 
+/* Returns 0 if memory ran out. */
+static int index_urls(const lii_json_map *entries, lii_json_map *urls)
+{
+    const cJSON *entry;
+
+    cJSON_ArrayForEach(entry, entries->object)
+    {
+        if (!lii_entry_note_url(urls, entry))
+            return 0;
+    }
+    return 1;
+}
+
 li_status li_stack_load(li_stack *stack, const char *saved, li_error *err)
 {
-    cJSON *parsed = stack && saved ? cJSON_Parse(saved) : NULL;
+    cJSON *parsed = NULL;
     lii_json_map *entries, *urls;
-    const cJSON *entry;
 
     if (!stack)
         return lii_is_null(err, "stack");
+    if (saved && lii_doc_parse(saved, strlen(saved), &parsed) == LI_E_NOMEM)
+        return lii_no_memory(err, "a stack");
     if (saved && !is_saved_stack(parsed)) {
         cJSON_Delete(parsed);
         return lii_error(err, LI_E_JSON, LI_DETAIL_NONE, NULL, "the saved state of the stack is damaged");
     }
     entries = lii_json_map_new(parsed);
     urls = lii_json_map_new(NULL);
-    if (!entries || !urls) {
+    if (!entries || !urls || !index_urls(entries, urls)) {
         lii_json_map_free(entries);
         lii_json_map_free(urls);
         return lii_no_memory(err, "a stack");
@@ -41,7 +55,6 @@ li_status li_stack_load(li_stack *stack, const char *saved, li_error *err)
     lii_json_map_free(stack->urls);
     stack->entries = entries;
     stack->urls = urls;
-    cJSON_ArrayForEach(entry, stack->entries->object) lii_entry_note_url(stack, entry, 1);
     return LI_OK;
 }
 

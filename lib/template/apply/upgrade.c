@@ -29,7 +29,7 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
                              const li_record_attribute *attributes, size_t n)
 {
     cJSON *body = cJSON_CreateObject();
-    cJSON *list = cJSON_AddObjectToObject(body, "MessageAttributes");
+    cJSON *list = lii_doc_add_object(body, "MessageAttributes");
     cJSON *one;
     const li_writer output = { discard, NULL };
     li_error err = LI_ERROR_INIT;
@@ -38,15 +38,15 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
     size_t i;
 
     snprintf(url, sizeof url, "http://localhost/%s/%s", li_engine_get_account(f->engine), name);
-    cJSON_AddStringToObject(body, "QueueUrl", url);
-    cJSON_AddStringToObject(body, "MessageBody", text);
+    lii_doc_add_string(body, "QueueUrl", url);
+    lii_doc_add_string(body, "MessageBody", text);
     if (strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0)
-        cJSON_AddStringToObject(body, "MessageGroupId", group);
+        lii_doc_add_string(body, "MessageGroupId", group);
     for (i = 0; i < n; i++) {
-        one = cJSON_AddObjectToObject(list, attributes[i].name.ptr);
-        cJSON_AddStringToObject(one, "DataType", attributes[i].type.ptr);
-        cJSON_AddStringToObject(one, strcmp(attributes[i].type.ptr, "Binary") == 0 ? "BinaryValue" : "StringValue",
-                                attributes[i].value.ptr);
+        one = lii_doc_add_object(list, attributes[i].name.ptr);
+        lii_doc_add_string(one, "DataType", attributes[i].type.ptr);
+        lii_doc_add_string(one, strcmp(attributes[i].type.ptr, "Binary") == 0 ? "BinaryValue" : "StringValue",
+                           attributes[i].value.ptr);
     }
     sent = cJSON_PrintUnformatted(body);
     status = sent ? f->options->service(f->options->user, "sqs", "SendMessage", sent, &output, &err) : LI_E_NOMEM;
@@ -78,7 +78,7 @@ static void rename_member(cJSON *map, const char *from, const char *to)
     cJSON *member = cJSON_DetachItemFromObjectCaseSensitive(map, from);
 
     if (member)
-        cJSON_AddItemToObject(map, to, member);
+        lii_doc_add(map, to, member);
 }
 
 /* A queue gets the notification; or its message, with what was said beside it. */
@@ -121,12 +121,12 @@ static void published(void *invocation, const li_trigger_answer *a)
 static li_status publish(const feed *f, li_invocation *invocation, const char *text)
 {
     cJSON *message = cJSON_CreateObject();
-    char *json = cJSON_AddStringToObject(message, "topic", f->target) &&
-                         cJSON_AddStringToObject(message, "message", text)
-                     ? cJSON_PrintUnformatted(message)
-                     : NULL;
     li_status status = LI_E_NOMEM;
+    char *json;
 
+    lii_doc_add_string(message, "topic", f->target);
+    lii_doc_add_string(message, "message", text);
+    json = cJSON_PrintUnformatted(message);
     li_invocation_retain(invocation);
     if (json)
         status = li_trigger_publish(f->engine, "sns", LI_Z, json, LI_Z, published, invocation, NULL);
@@ -143,18 +143,21 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
     size_t len;
     const char *payload = li_invocation_get_payload(invocation, &len);
     const char *name = strrchr(f->target, ':') + 1;
-    cJSON *event = cJSON_ParseWithLength(payload, len);
-    cJSON *sns;
+    cJSON *event, *sns;
+    li_status status = lii_doc_parse(payload, len, &event);
     char *text = lii_strndup(payload, len);
     int is_topic = strstr(f->target, ":sns:") != NULL;
-    li_status status = LI_E_NOMEM;
 
     (void)environment;
     sns = lii_member(cJSON_GetArrayItem(lii_member(event, "Records"), 0), "Sns");
-    if (text && is_topic)
+    if (!text || status == LI_E_NOMEM)
+        status = LI_E_NOMEM;
+    else if (is_topic)
         status = publish(f, invocation, text);
-    else if (text)
-        status = sns ? send_notification(f, name, sns) : send_message(f, name, "events", text, NULL, 0);
+    else if (sns)
+        status = send_notification(f, name, sns);
+    else
+        status = send_message(f, name, "events", text, NULL, 0);
     cJSON_Delete(event);
     free(text);
     if (status == LI_OK)

@@ -37,15 +37,18 @@ static void read_assets(void *user, const char *name)
     const char *why;
     size_t len = 0;
     char *text = lii_file_read(make_absolute(p, name, path), &len, &why);
-    cJSON *assets = text ? cJSON_ParseWithLength(text, len) : NULL;
-    const cJSON *files = lii_member(assets, "files");
-    const cJSON *file;
+    cJSON *assets = NULL;
+    const cJSON *files, *file;
 
-    for (file = cJSON_IsObject(files) ? files->child : NULL; file; file = file->next) {
-        cJSON *asset = lii_json_map_add(p->assets, file->string);
-
-        if (asset)
-            lii_entry_set(asset, "Path", lii_member_text(lii_member(file, "source"), "path"));
+    if (text && lii_doc_parse(text, len, &assets) == LI_E_NOMEM)
+        p->is_out_of_memory = 1;
+    files = lii_member(assets, "files");
+    if (cJSON_IsObject(files)) {
+        cJSON_ArrayForEach(file, files)
+        {
+            if (!lii_json_map_set(p->assets, file->string, "Path", lii_member_text(lii_member(file, "source"), "path")))
+                p->is_out_of_memory = 1;
+        }
     }
     cJSON_Delete(assets);
     free(text);
@@ -55,8 +58,13 @@ const char *lii_project_find_asset(li_project *p, const char *name)
 {
     char hash[200];
 
-    if (!p->assets && (p->assets = lii_json_map_new(NULL)) != NULL)
-        lii_folder_each(p->folder, ".assets.json", read_assets, p);
+    if (!p->assets) {
+        p->assets = lii_json_map_new(NULL);
+        if (p->assets)
+            lii_folder_each(p->folder, ".assets.json", read_assets, p);
+        else
+            p->is_out_of_memory = 1;
+    }
     snprintf(hash, sizeof hash, "%.*s", (int)strcspn(name, "."), name);
     return lii_member_text(lii_json_map_get(p->assets, hash), "Path");
 }
@@ -256,6 +264,8 @@ const li_project_code *lii_project_find_code(li_project *p, const li_template_ca
         snprintf(err.text, sizeof err.text, "%.200s is a container image", call->logical_id);
     else if (li_project_locate_code(p, call, input, NULL, &code, &err) == LI_OK)
         return code;
+    if (err.status == LI_E_NOMEM)
+        p->is_out_of_memory = 1;
     clear_location(&p->location);
     put_text(p->location.missing, sizeof p->location.missing, err.text);
     return &p->location.code;

@@ -7,9 +7,11 @@
 static li_status name_code(void *user, const li_template_call *call, const char *input, li_stack_code *code,
                            li_error *err)
 {
-    const li_project_code *found = lii_project_find_code(user, call, input);
+    li_project *p = user;
+    const li_project_code *found = lii_project_find_code(p, call, input);
 
-    (void)err;
+    if (p->is_out_of_memory)
+        return lii_no_memory(err, "the location of code");
     code->description = found->name;
     if (!found->is_inline)
         code->version = found->folder[0] ? found->folder : found->zip[0] ? found->zip : found->missing;
@@ -45,7 +47,7 @@ li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_option
     p->assets = NULL;
     status = lii_apply_templates(stack, (const li_template *const *)p->templates.items, p->templates.n, options, &hooks,
                                  err);
-    if (status == LI_OK && p->is_out_of_memory)
-        return lii_no_memory(err, "the problems of a project");
+    if (p->is_out_of_memory)
+        return lii_no_memory(err, "a project");
     return status;
 }

@@ -37,11 +37,13 @@ typedef struct description {
 /* Takes value. Returns it, or NULL. name is not copied; it is NULL for a list. */
 static cJSON *add_item(description *d, cJSON *to, const char *name, cJSON *value)
 {
-    if (name ? cJSON_AddItemToObjectCS(to, name, value) : cJSON_AddItemToArray(to, value))
-        return value;
-    d->is_failed = 1;
-    cJSON_Delete(value);
-    return NULL;
+    if (name)
+        value = lii_doc_add_static(to, name, value);
+    else
+        value = lii_doc_append(to, value);
+    if (!value)
+        d->is_failed = 1;
+    return value;
 }
 
 static void add_string(description *d, cJSON *to, const char *name, const char *text)
@@ -100,6 +102,8 @@ static void add_code(description *d, cJSON *resource, const li_template_call *ca
     cJSON *code = add_item(d, resource, "Code", cJSON_CreateObject());
     cJSON *given = cJSON_Parse(call->code);
 
+    if (call->code && !given)
+        d->is_failed = 1;
     add_string(d, code, "Folder", found->folder);
     add_string(d, code, "Packages", found->packages);
     add_string(d, code, "Source", found->source);
@@ -170,6 +174,8 @@ static void add_resource(description *d, const struct resource_kind *kind, const
     const cJSON *entry, *input;
     char key[2100];
 
+    if (!written)
+        d->is_failed = 1;
     snprintf(key, sizeof key, "%s %s", call->name, name);
     entry = d->stack ? lii_json_map_get(d->stack->entries, key) : NULL;
     input = entry ? lii_entry_input(entry, &own) : written;
@@ -199,7 +205,8 @@ static void add_resource(description *d, const struct resource_kind *kind, const
 
 static void add_output(description *d, cJSON *outputs, const char *name, const cJSON *input)
 {
-    d->is_failed |= !cJSON_AddStringToObject(outputs, name, lii_member_text(input, "Value"));
+    if (!input || !lii_doc_add_string(outputs, name, lii_member_text(input, "Value")))
+        d->is_failed = 1;
 }
 
 static void add_calls(description *d, cJSON *outputs, cJSON *skipped)
@@ -265,7 +272,7 @@ li_status li_project_describe(li_project *project, const li_stack *stack, const 
     description d = { .project = project, .stack = stack };
     li_status status;
     cJSON *root;
-    char *text;
+    char *text = NULL;
 
     if (!project || !to || !to->write)
         return LI_E_INVALID;
@@ -273,8 +280,10 @@ li_status li_project_describe(li_project *project, const li_stack *stack, const 
     d.function_ids = lii_json_map_new(NULL);
     d.urls = lii_json_map_new(NULL);
     d.routes = lii_json_map_new(NULL);
+    project->is_out_of_memory = 0;
     describe_into(&d, root);
-    text = d.is_failed ? NULL : cJSON_PrintUnformatted(root);
+    if (!d.is_failed && !project->is_out_of_memory)
+        text = cJSON_PrintUnformatted(root);
     status = text ? to->write(to->self, text, strlen(text)) : LI_E_NOMEM;
     cJSON_free(text);
     cJSON_Delete(root);

@@ -80,8 +80,10 @@ static const char *read_line(const char **at, cJSON *variables)
     value.limit = VALUE_MAX;
     c = read_value(&value, c + 1 + strspn(c + 1, " \t"), variables);
     cJSON_DeleteItemFromObjectCaseSensitive(variables, name);
-    if (lii_buf_add_byte(&value, '\0') != LI_OK || !cJSON_AddStringToObject(variables, name, value.data))
+    if (lii_buf_add_byte(&value, '\0') != LI_OK)
         why = "the value is longer than 64 KB";
+    else if (!lii_doc_add_string(variables, name, value.data))
+        why = "out of memory";
     else if (!c)
         why = "the value has no closing quote";
     else if (!strchr("#\r\n", c[strspn(c, " \t")]))
@@ -95,7 +97,7 @@ static const char *read_line(const char **at, cJSON *variables)
 /* Both return NULL, or what is wrong at *at. */
 static const char *read_dotenv(const char **at, cJSON **all)
 {
-    cJSON *variables = cJSON_AddObjectToObject(*all = cJSON_CreateObject(), "Parameters");
+    cJSON *variables = lii_doc_add_object(*all = cJSON_CreateObject(), "Parameters");
     const char *why = NULL;
     int n = 0;
 
@@ -112,9 +114,10 @@ static const char *read_json(const char **at, cJSON **all)
     const char *start = *at;
     const cJSON *each;
 
+    errno = 0; /* as in lii_doc_parse, which does not say where an error is */
     *all = cJSON_ParseWithOpts(start, at, 1);
     if (!*all)
-        return "invalid JSON";
+        return errno == ENOMEM ? "out of memory" : "invalid JSON";
     *at = start;
     cJSON_ArrayForEach(
         each, *all) if (!cJSON_IsObject(each)) return "each top-level value must be an object of environment variables";
@@ -134,6 +137,8 @@ void lii_env_file_read(li_project *p, const char *path)
         why = read_json(&at, &p->variables);
     else
         why = read_dotenv(&at, &p->variables);
+    if (!why && !lii_doc_is_complete(p->variables))
+        p->is_out_of_memory = 1;
     for (c = text; c < at; c++)
         line += *c == '\n';
     if (why)

@@ -87,7 +87,8 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
 
 static void take_results(project_reader *r, const char *path, const li_template *read)
 {
-    cJSON *names = cJSON_Parse(lii_template_get_parameters(read));
+    const char *declared = lii_template_get_parameters(read);
+    cJSON *names = NULL;
     const li_template_problem *problem;
     const cJSON *each;
     size_t i;
@@ -95,7 +96,10 @@ static void take_results(project_reader *r, const char *path, const li_template 
     for (i = 0; (problem = li_template_get_problem(read, i)) != NULL; i++)
         lii_project_add_problem(r->project, problem->is_error, path, problem->line, problem->column, "%s",
                                 problem->text);
-    r->are_parameters_known &= names != NULL;
+    if (declared && lii_doc_parse(declared, strlen(declared), &names) == LI_E_NOMEM)
+        r->project->is_out_of_memory = 1;
+    if (!names)
+        r->are_parameters_known = 0;
     cJSON_ArrayForEach(each, names)
         r->project->is_out_of_memory |= !lii_json_map_add(r->project->parameters, each->valuestring);
     cJSON_Delete(names);
@@ -136,8 +140,10 @@ static void add_export(cJSON *list, const char *prefix, const char *name, const 
 
     lii_buf_init(&text, &lii_malloc_allocator);
     lii_buf_addf(&text, "Fn::ImportValue:%s%s=%s", prefix, name, value);
-    if (name[0] && lii_buf_add_byte(&text, '\0') == LI_OK)
-        cJSON_AddItemToArray(list, cJSON_CreateString(text.data));
+    if (lii_buf_add_byte(&text, '\0') != LI_OK)
+        lii_doc_fail(list, NULL);
+    else if (name[0])
+        lii_doc_append(list, cJSON_CreateString(text.data));
     lii_buf_fini(&text);
 }
 
@@ -147,7 +153,13 @@ static void add_exports(cJSON *list, const li_template *read)
     size_t i;
 
     for (i = 0; (call = li_template_get_call(read, i)) != NULL; i++) {
-        cJSON *input = strcmp(call->name, "Output") == 0 ? cJSON_Parse(call->input) : NULL;
+        cJSON *input;
+
+        if (strcmp(call->name, "Output") != 0)
+            continue;
+        input = cJSON_Parse(call->input);
+        if (!input)
+            lii_doc_fail(list, NULL);
 
         if (lii_member_text(input, "Export")[0])
             add_export(list, "", lii_member_text(input, "Export"), lii_member_text(input, "Value"));
@@ -174,6 +186,8 @@ static void read_exports(project_reader *r)
             add_exports(exports, read);
             li_template_free(read);
         }
+        if (!lii_doc_is_complete(exports))
+            r->project->is_out_of_memory = 1;
         if (r->exports)
             is_stable = cJSON_Compare(exports, r->exports, 1);
         else
@@ -235,9 +249,12 @@ static void read_builds(project_reader *r)
     for (i = 0; (call = li_template_get_call(build, i)) != NULL; i++) {
         cJSON *code = cJSON_Parse(call->code);
 
-        if (lii_member_text(code, "CodeUri")[0])
-            lii_entry_set(lii_json_map_add(r->project->builds, call->logical_id), "CodeUri",
-                          lii_member_text(code, "CodeUri"));
+        const char *uri = lii_member_text(code, "CodeUri");
+
+        if (call->code && !code)
+            r->project->is_out_of_memory = 1;
+        if (uri[0] && !lii_json_map_set(r->project->builds, call->logical_id, "CodeUri", uri))
+            r->project->is_out_of_memory = 1;
         cJSON_Delete(code);
     }
     li_template_free(build);

@@ -83,8 +83,7 @@ static void add_parameter(config_reader *r, li_slice name, li_slice value)
     add_unquoted(&pair, value.ptr, value.len);
     if (r->out->n_parameters++ == PARAMETERS_MAX)
         complain(r, "parameter_overrides has more than %d entries", PARAMETERS_MAX);
-    if (lii_buf_add_byte(&pair, '\0') != LI_OK ||
-        !cJSON_AddItemToArray(r->out->parameters, cJSON_CreateString(pair.data)))
+    if (lii_buf_add_byte(&pair, '\0') != LI_OK || !lii_doc_append(r->out->parameters, cJSON_CreateString(pair.data)))
         complain(r, "out of memory");
     lii_buf_fini(&pair);
 }
@@ -142,14 +141,21 @@ static void add_pairs(config_reader *r, const char *text, int is_item)
 /* The SAM CLI converts a value with Python's str(), and joins the items of a list with commas. */
 static void add_text(lii_buf *out, const cJSON *value)
 {
-    char *printed = cJSON_IsNumber(value) || cJSON_IsObject(value) ? cJSON_PrintUnformatted(value) : NULL;
     const cJSON *each;
 
-    lii_buf_add_z(out, printed                 ? printed
-                       : cJSON_IsString(value) ? value->valuestring
-                       : cJSON_IsBool(value)   ? (cJSON_IsTrue(value) ? "True" : "False")
-                                               : "");
-    cJSON_free(printed);
+    if (cJSON_IsNumber(value) || cJSON_IsObject(value)) {
+        char *printed = cJSON_PrintUnformatted(value);
+
+        if (printed)
+            lii_buf_add_z(out, printed);
+        else
+            out->status = LI_E_NOMEM;
+        cJSON_free(printed);
+    } else if (cJSON_IsString(value)) {
+        lii_buf_add_z(out, value->valuestring);
+    } else if (cJSON_IsBool(value)) {
+        lii_buf_add_z(out, cJSON_IsTrue(value) ? "True" : "False");
+    }
     for (each = cJSON_IsArray(value) ? value->child : NULL; each; each = each->next) {
         if (out->len > 0 && !cJSON_IsNull(each) && !(cJSON_IsString(each) && !each->valuestring[0]))
             lii_buf_add_byte(out, ',');
@@ -163,6 +169,8 @@ static void add_member(config_reader *r, const cJSON *member)
 
     lii_buf_init(&text, &lii_malloc_allocator);
     add_text(&text, member);
+    if (text.status != LI_OK)
+        r->project->is_out_of_memory = 1;
     add_parameter(r, (li_slice){ member->string, strlen(member->string) }, (li_slice){ text.data, text.len });
     lii_buf_fini(&text);
 }

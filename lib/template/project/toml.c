@@ -126,9 +126,11 @@ static cJSON *enter(reader *r, cJSON *table)
     cJSON *inner = cJSON_GetObjectItemCaseSensitive(table, r->text);
 
     if (!inner)
-        inner = cJSON_AddObjectToObject(table, r->text);
+        inner = lii_doc_add_object(table, r->text);
     else if (cJSON_IsArray(inner) && inner->child)
         inner = inner->child->prev;
+    if (!inner || cJSON_IsInvalid(inner))
+        return fail(r, "out of memory");
     if (!cJSON_IsObject(inner))
         return fail(r, "a key is used both for a value and for a table");
     return inner;
@@ -191,10 +193,9 @@ static void read_value(reader *r, cJSON *to, int depth)
 
     if (key && cJSON_GetObjectItemCaseSensitive(to, key))
         fail(r, "a key is defined twice");
-    if (!(key ? cJSON_AddItemToObject(to, key, value) : cJSON_AddItemToArray(to, value))) {
-        cJSON_Delete(value);
+    value = cJSON_IsArray(to) ? lii_doc_append(to, value) : lii_doc_add(to, key, value);
+    if (!value)
         fail(r, "out of memory");
-    }
     free(key);
     while ((is_array || is_table) && !r->why) {
         cJSON *inner = value;
@@ -225,9 +226,9 @@ static cJSON *read_header(reader *r, cJSON *root)
     if (!table || !take(r, is_array ? "]]" : "]"))
         return fail(r, "the name of a table has no closing bracket");
     if (is_array && !array)
-        array = cJSON_AddArrayToObject(table, r->text);
+        array = lii_doc_add_array(table, r->text);
     if (cJSON_IsArray(array))
-        cJSON_AddItemToArray(array, cJSON_CreateObject());
+        lii_doc_append(array, cJSON_CreateObject());
     return enter(r, table);
 }
 
@@ -255,6 +256,8 @@ cJSON *lii_toml_read(const char *text, char *why, size_t size)
             fail(&r, "unexpected text at the end of a line");
     }
     free(r.text);
+    if (!lii_doc_is_complete(root))
+        fail(&r, "out of memory");
     if (!r.why)
         return root;
     for (; text < r.at; text++)
