@@ -47,7 +47,10 @@ void lii_event_write(li_runtime_request *request, li_invocation *inv)
     context = li_invocation_get_client_context(inv, &context_len);
     add_context(texts, context, context_len);
     li_durable_get_tenant(inv, tenant);
-    add_context(texts, li_invocation_get_tenant(inv) ? li_invocation_get_tenant(inv) : tenant, LI_Z);
+    if (li_invocation_get_tenant(inv))
+        add_context(texts, li_invocation_get_tenant(inv), LI_Z);
+    else
+        add_context(texts, tenant, LI_Z);
     payload = li_invocation_get_payload(inv, &len);
     lii_buf_clear(&request->body);
     lii_buf_add(&request->body, payload, len);

@@ -17,10 +17,24 @@ li_status li_extension_options_init(li_extension_options *options, size_t size)
 
 lii_extensions *lii_extensions_get_locked(li_runtime *runtime)
 {
-    if (!runtime->extensions &&
-        (runtime->extensions = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtime->extensions)) != NULL)
+    if (runtime->extensions)
+        return runtime->extensions;
+    runtime->extensions = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtime->extensions);
+    if (runtime->extensions)
         strcpy(runtime->extensions->version, "$LATEST");
     return runtime->extensions;
+}
+
+lii_extension *lii_extension_find_locked(const lii_extensions *all, const char *name)
+{
+    lii_extension *extension;
+
+    if (!all)
+        return NULL;
+    for (extension = all->first; extension; extension = extension->next)
+        if (strcmp(extension->name, name) == 0)
+            return extension;
+    return NULL;
 }
 
 lii_extension *lii_extension_add_locked(lii_extensions *all, li_slice name)
@@ -87,7 +101,8 @@ li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li
 
         if (extension)
             extension->is_external = 1;
-        status = extension ? LI_OK : LI_E_NOMEM;
+        else
+            status = LI_E_NOMEM;
     }
     if (!all || status != LI_OK) {
         lii_extensions_free(all);
@@ -108,11 +123,14 @@ li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li
 /* Nothing waits for the extensions of an attached runtime, because somebody may stop them at any time. */
 int lii_extensions_are_ready_locked(const li_runtime *runtime)
 {
-    const lii_extension *extension = runtime->extensions && !runtime->function ? runtime->extensions->first : NULL;
+    const lii_extension *extension;
 
-    while (extension && extension->state == LII_EXTENSION_READY)
-        extension = extension->next;
-    return extension == NULL;
+    if (!runtime->extensions || runtime->function)
+        return 1;
+    for (extension = runtime->extensions->first; extension; extension = extension->next)
+        if (extension->state != LII_EXTENSION_READY)
+            return 0;
+    return 1;
 }
 
 int lii_extensions_are_late_locked(const li_runtime *runtime)
@@ -160,19 +178,21 @@ void lii_extensions_invoke_locked(li_runtime *runtime, li_invocation *inv)
     }
 }
 
+static const char *shutdown_reason(const li_runtime *runtime)
+{
+    if (runtime->stop_reason == LI_RETIRE_TIMEOUT)
+        return "timeout";
+    if (runtime->stop_reason == LI_RETIRE_FAILURE || runtime->has_exited == LII_EXITED_FIRST)
+        return "failure";
+    return "spindown";
+}
+
 void lii_extension_shut_down_locked(li_runtime *runtime, lii_extension *extension)
 {
-    int32_t reason = runtime->has_exited == LII_EXITED_FIRST && runtime->stop_reason != LI_RETIRE_TIMEOUT
-                         ? LI_RETIRE_FAILURE
-                         : runtime->stop_reason;
     lii_json_writer w;
 
     begin_event(extension->parked, &w, extension->id, "SHUTDOWN", runtime->extensions->shutdown_deadline_ms);
-    lii_json_member_string(&w, "shutdownReason",
-                           reason == LI_RETIRE_TIMEOUT   ? "timeout"
-                           : reason == LI_RETIRE_FAILURE ? "failure"
-                                                         : "spindown",
-                           LI_Z);
+    lii_json_member_string(&w, "shutdownReason", shutdown_reason(runtime), LI_Z);
     lii_json_close(&w, '}');
     extension->state = LII_EXTENSION_SHUTDOWN;
     post_locked(runtime->extensions, extension);
@@ -209,7 +229,8 @@ void lii_extensions_flush(li_runtime *runtime)
         request = all->outbox;
         all->outbox = NULL;
         is_registered = !all->is_registration_told && runtime->init && have_registered_locked(all);
-        all->is_registration_told |= (uint8_t)is_registered;
+        if (is_registered)
+            all->is_registration_told = 1;
     }
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (is_registered && all->options.registered)
@@ -222,6 +243,17 @@ void lii_extensions_flush(li_runtime *runtime)
 
 /* ---- the end */
 
+static const char *wanted_events(const lii_extension *extension)
+{
+    if (extension->wants_invoke && extension->wants_shutdown)
+        return "INVOKE, SHUTDOWN";
+    if (extension->wants_invoke)
+        return "INVOKE";
+    if (extension->wants_shutdown)
+        return "SHUTDOWN";
+    return "";
+}
+
 void lii_extensions_log_states_locked(li_runtime *runtime)
 {
     static const char *const states[] = { "Started", "Registered", "Ready", "Running", "Running", "Exited" };
@@ -229,9 +261,8 @@ void lii_extensions_log_states_locked(li_runtime *runtime)
     char line[LII_EXTENSION_NAME + 200];
 
     for (e = runtime->extensions->first; e && runtime->init; e = e->next) {
-        snprintf(line, sizeof line, "EXTENSION\tName: %s\tState: %s\tEvents: [%s%s%s]\n", e->name, states[e->state],
-                 e->wants_invoke ? "INVOKE" : "", e->wants_invoke && e->wants_shutdown ? ", " : "",
-                 e->wants_shutdown ? "SHUTDOWN" : "");
+        snprintf(line, sizeof line, "EXTENSION\tName: %s\tState: %s\tEvents: [%s]\n", e->name, states[e->state],
+                 wanted_events(e));
         li_init_log(runtime->init, line, LI_Z);
     }
 }
@@ -270,12 +301,12 @@ void li_runtime_extension_exited(li_runtime *runtime, const char *name, int32_t 
     lii_extension *extension;
     char message[LII_EXTENSION_NAME + 100];
 
-    snprintf(message, sizeof message, "Error: the extension %.255s has ended: %s %d", name,
-             status < 0 ? "signal" : "exit status", (int)(status < 0 ? -status : status));
+    if (status < 0)
+        snprintf(message, sizeof message, "Error: the extension %.255s has ended: signal %d", name, (int)-status);
+    else
+        snprintf(message, sizeof message, "Error: the extension %.255s has ended: exit status %d", name, (int)status);
     pthread_mutex_lock(&runtime->runtimes->lock);
-    for (extension = runtime->extensions ? runtime->extensions->first : NULL;
-         extension && strcmp(extension->name, name) != 0;)
-        extension = extension->next;
+    extension = lii_extension_find_locked(runtime->extensions, name);
     if (!extension) {
         pthread_mutex_unlock(&runtime->runtimes->lock);
         return;

@@ -64,6 +64,8 @@ static inline int lii_has_extensions(const li_runtime *runtime)
 
 lii_extensions *lii_extensions_get_locked(li_runtime *runtime); /* creates them on first use; NULL: out of memory */
 lii_extension *lii_extension_add_locked(lii_extensions *all, li_slice name); /* NULL: out of memory */
+/* Returns NULL if no extension has this name. `all` may be NULL. */
+lii_extension *lii_extension_find_locked(const lii_extensions *all, const char *name);
 void lii_extensions_free(lii_extensions *all);
 int lii_extensions_are_ready_locked(const li_runtime *runtime); /* all of them wait for an event */
 /* one has outlasted the timeout of the last invocation */

@@ -125,51 +125,76 @@ static void write_registration(li_runtime_request *request, const lii_extension 
     lii_json_close(&w, '}');
 }
 
+/* An attached runtime accepts registrations at any time, because its extensions may be restarted. */
+static int is_registration_open_locked(const li_runtime *runtime)
+{
+    if (runtime->is_over)
+        return 0;
+    if (runtime->function)
+        return 1;
+    return runtime->init && runtime->state == LII_RUNTIME_STARTED;
+}
+
 /* An extension whose name is not that of a file in /opt/extensions is an internal one. */
 static void register_locked(li_runtime_request *request, const char *name, const char *features)
 {
     li_runtime *runtime = request->runtime;
     lii_extensions *all = lii_extensions_get_locked(runtime);
     lii_extension wishes = { .next = NULL };
-    lii_extension *extension = all ? all->first : NULL;
+    lii_extension *extension = lii_extension_find_locked(all, name);
+    int is_external = extension && extension->is_external;
 
-    while (extension && strcmp(extension->name, name) != 0)
-        extension = extension->next;
     if (!name[0] || strlen(name) >= LII_EXTENSION_NAME) {
         lii_ask_refuse(request, 403, "Extension.InvalidExtensionName",
                        "Lambda-Extension-Name must have 1 to 255 characters");
-    } else if (!read_events(request, &wishes)) {
         return;
-    } else if (runtime->is_over || (!runtime->function && (!runtime->init || runtime->state != LII_RUNTIME_STARTED))) {
+    }
+    if (!read_events(request, &wishes))
+        return;
+    if (!is_registration_open_locked(runtime)) {
         lii_ask_refuse(request, 403, "Extension.RegistrationClosed", "Extension registration closed already");
-    } else if (extension && extension->id[0] && !runtime->function) {
+        return;
+    }
+    if (extension && extension->id[0] && !runtime->function) {
         refuse_extension_state(request, "it has registered already");
-    } else if (wishes.wants_shutdown && !runtime->function && !(extension && extension->is_external)) {
+        return;
+    }
+    if (wishes.wants_shutdown && !runtime->function && !is_external) {
         lii_ask_refuse(request, 403, "Extension.InvalidEventType",
                        "ShutdownEventNotSupportedForInternalExtension: an external extension must register "
                        "with the name of its file, but /opt/extensions has no file \"%.60s\"",
                        name);
-    } else if (!extension && all && all->n >= MAX_EXTENSIONS) {
-        lii_ask_refuse(request, 403, "Extension.TooManyExtensions", "Extension limit (%d) reached", MAX_EXTENSIONS);
-    } else if (!extension && (!all || (extension = lii_extension_add_locked(all, lii_slice(name, LI_Z))) == NULL)) {
-        lii_ask_refuse(request, 500, "InternalServerError", "out of memory");
-    } else {
-        extension->wants_invoke = wishes.wants_invoke;
-        extension->wants_shutdown = wishes.wants_shutdown;
-        extension->state = LII_EXTENSION_REGISTERED;
-        snprintf(extension->id, sizeof extension->id, "%08x-0000-4000-8000-000000000000",
-                 (unsigned)++runtime->runtimes->n_registrations);
-        lii_platform_extension_locked(runtime, extension);
-        write_registration(request, extension, strstr(features, "accountId") != NULL);
+        return;
     }
+    if (!extension && all && all->n >= MAX_EXTENSIONS) {
+        lii_ask_refuse(request, 403, "Extension.TooManyExtensions", "Extension limit (%d) reached", MAX_EXTENSIONS);
+        return;
+    }
+    if (!extension && all)
+        extension = lii_extension_add_locked(all, lii_slice(name, LI_Z));
+    if (!extension) {
+        lii_ask_refuse(request, 500, "InternalServerError", "out of memory");
+        return;
+    }
+
+    extension->wants_invoke = wishes.wants_invoke;
+    extension->wants_shutdown = wishes.wants_shutdown;
+    extension->state = LII_EXTENSION_REGISTERED;
+    runtime->runtimes->n_registrations++;
+    snprintf(extension->id, sizeof extension->id, "%08x-0000-4000-8000-000000000000",
+             (unsigned)runtime->runtimes->n_registrations);
+    lii_platform_extension_locked(runtime, extension);
+    write_registration(request, extension, strstr(features, "accountId") != NULL);
 }
 
 /* ---- the requests of a registered extension */
 
 static lii_extension *identify_locked(li_runtime_request *request, const char *id)
 {
-    lii_extension *extension = request->runtime->extensions ? request->runtime->extensions->first : NULL;
+    lii_extension *extension = NULL;
 
+    if (request->runtime->extensions)
+        extension = request->runtime->extensions->first;
     while (extension && strcmp(extension->id, id) != 0)
         extension = extension->next;
     if (!id[0])
@@ -181,7 +206,9 @@ static lii_extension *identify_locked(li_runtime_request *request, const char *i
         lii_ask_refuse(request, 403, "Extension.UnknownExtensionIdentifier", "Unknown extension %s", id);
     else if (extension->state == LII_EXTENSION_ENDED && !request->runtime->function)
         refuse_extension_state(request, "it has ended");
-    return request->what == LII_ASKS_REFUSED ? NULL : extension;
+    if (request->what == LII_ASKS_REFUSED)
+        return NULL;
+    return extension;
 }
 
 /* Opens the lock. An extension that asks again after SHUTDOWN has nothing left to do. */
@@ -224,10 +251,12 @@ static void report_error_unlock(li_runtime_request *request, lii_extension *exte
     }
     if (given.type == LII_JSON_STRING)
         lii_json_text(given, text, sizeof text - 1);
-    snprintf(type, sizeof type, "%s",
-             strncmp(given_type, "Extension.", 10) == 0 ? given_type
-             : is_init                                  ? "Extension.InitError"
-                                                        : "Extension.ExitError");
+    if (strncmp(given_type, "Extension.", 10) == 0)
+        snprintf(type, sizeof type, "%s", given_type);
+    else if (is_init)
+        strcpy(type, "Extension.InitError");
+    else
+        strcpy(type, "Extension.ExitError");
     snprintf(message, sizeof message, "Error: the extension %s has failed: %.200s", extension->name,
              text[0] ? text : given_type);
     accept_with(request, 202, "{\"status\":\"OK\"}");
@@ -239,24 +268,27 @@ static void subscribe_unlock(li_runtime_request *request, const lii_extension *e
 {
     const li_extension_options *o = &request->runtime->extensions->options;
     int is_logs = request->extension_route == LOGS;
+    int32_t api = is_logs ? LI_SUBSCRIBE_LOGS : LI_SUBSCRIBE_TELEMETRY;
+    const char *api_name = is_logs ? "Logs" : "Telemetry";
     int is_open = request->runtime->init != NULL;
     lii_json_value body = body_of(request);
     li_error err = LI_ERROR_INIT;
+    char type[40];
 
     pthread_mutex_unlock(&request->runtime->runtimes->lock);
-    if (!o->subscribe)
-        lii_ask_refuse(request, 202, is_logs ? "Logs.NotSupported" : "Telemetry.NotSupported",
-                       "%s API is not supported", is_logs ? "Logs" : "Telemetry");
-    else if (!is_open)
-        lii_ask_refuse(request, 403, is_logs ? "Logs.SubscriptionClosed" : "Telemetry.SubscriptionClosed",
-                       "Extensions can subscribe only during the initialization");
-    else if (body.type != LII_JSON_OBJECT)
+    if (!o->subscribe) {
+        snprintf(type, sizeof type, "%s.NotSupported", api_name);
+        lii_ask_refuse(request, 202, type, "%s API is not supported", api_name);
+    } else if (!is_open) {
+        snprintf(type, sizeof type, "%s.SubscriptionClosed", api_name);
+        lii_ask_refuse(request, 403, type, "Extensions can subscribe only during the initialization");
+    } else if (body.type != LII_JSON_OBJECT) {
         lii_ask_refuse(request, 400, "ValidationError", "The body must be a JSON object");
-    else if (o->subscribe(o->user, extension->name, is_logs ? LI_SUBSCRIBE_LOGS : LI_SUBSCRIBE_TELEMETRY, body.ptr,
-                          body.len, &err) != LI_OK)
+    } else if (o->subscribe(o->user, extension->name, api, body.ptr, body.len, &err) != LI_OK) {
         lii_ask_refuse(request, 400, "ValidationError", "%s", err.text);
-    else
+    } else {
         accept_with(request, 200, "\"OK\"");
+    }
 }
 
 void lii_extension_end(li_runtime_request *request)
@@ -278,7 +310,7 @@ void lii_extension_end(li_runtime_request *request)
     } else if (request->extension_route == NEXT_EVENT) {
         wait_for_event_unlock(request, extension);
         request = NULL;
-    } else if (request->extension_route >= TELEMETRY) {
+    } else if (request->extension_route == TELEMETRY || request->extension_route == LOGS) {
         subscribe_unlock(request, extension);
     } else {
         report_error_unlock(request, extension, detail);

@@ -79,24 +79,31 @@ static void begin_answer_locked(li_runtime_request *request, li_slice id, int is
         refuse_state(request, is_response ? "InvocationResponse" : "InvocationErrorResponse");
         return;
     }
-    runtime->state = is_response ? LII_RUNTIME_RESPONSE : LII_RUNTIME_ERROR;
+    if (is_response)
+        runtime->state = LII_RUNTIME_RESPONSE;
+    else
+        runtime->state = LII_RUNTIME_ERROR;
     runtime->answer = request;
     request->invocation = runtime->invocation;
     li_invocation_retain(request->invocation);
     request->is_streamed = is_response && request->ready && is_stream;
 }
 
-/* A type that is no name of an error is none (INV-407). */
+/* A type that is not Runtime.Name or Function.Name is replaced by Runtime.Unknown or Function.Unknown (INV-407). */
 static void keep_error_type(li_runtime_request *request, li_slice type)
 {
-    size_t at = 0;
+    enum { MAX_TYPE_LEN = 120 };
+    li_slice name = type;
+    int is_function = skip(&name, "Function.");
+    int has_prefix = is_function || skip(&name, "Runtime.");
+    int has_name = name.len >= 2 && name.ptr[0] >= 'A' && name.ptr[0] <= 'Z';
 
-    if ((type.len > 8 && memcmp(type.ptr, "Runtime.", 8) == 0) ||
-        (type.len > 9 && memcmp(type.ptr, "Function.", 9) == 0))
-        at = type.ptr[0] == 'R' ? 8 : 9;
-    if (at == 0 || type.ptr[at] < 'A' || type.ptr[at] > 'Z' || type.len - at < 2 || type.len > 120)
-        type = type.len >= 9 && memcmp(type.ptr, "Function.", 9) == 0 ? LII_S("Function.Unknown")
-                                                                      : LII_S("Runtime.Unknown");
+    if (!has_prefix || !has_name || type.len > MAX_TYPE_LEN) {
+        if (is_function)
+            type = LII_S("Function.Unknown");
+        else
+            type = LII_S("Runtime.Unknown");
+    }
     lii_buf_add(&request->texts, type.ptr, type.len);
     lii_buf_add_byte(&request->texts, '\0');
 }
@@ -114,9 +121,11 @@ static int is_streamed(const li_api_request *head, li_slice mode, li_slice type)
 {
     if (mode.len > 0)
         return lii_slice_is(mode, "streaming");
-    return lii_slice_is(type, "application/vnd.awslambda.http-integration-response") ||
-           (type.len > 0 && !skip(&type, "application/json") &&
-            lii_ask_header(head->headers, head->n_headers, "Trailer").ptr);
+    if (lii_slice_is(type, "application/vnd.awslambda.http-integration-response"))
+        return 1;
+    if (type.len == 0 || skip(&type, "application/json"))
+        return 0;
+    return lii_ask_header(head->headers, head->n_headers, "Trailer").ptr != NULL;
 }
 
 static void read_head(li_runtime_request *request, const li_api_request *head)
@@ -142,8 +151,8 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
     if (request->what == LII_ASKS_REFUSED && lii_extension_read_head(request, head, path))
         return;
     if (request->what == LII_ASKS_REFUSED || !lii_slice_is(method, right)) {
-        lii_ask_refuse(request, request->what == LII_ASKS_REFUSED ? 404 : 405, "InvalidRequest",
-                       "The Runtime API has no %.*s %.*s", LII_TEXT_OF(method),
+        int32_t status = request->what == LII_ASKS_REFUSED ? 404 : 405;
+        lii_ask_refuse(request, status, "InvalidRequest", "The Runtime API has no %.*s %.*s", LII_TEXT_OF(method),
                        LII_TEXT_OF(lii_measured(head->target)));
         return;
     }
@@ -277,13 +286,18 @@ static li_invocation *take(li_runtime_request *request, const char *error_type)
     return inv;
 }
 
+static const char *error_type_of(const li_runtime_request *request)
+{
+    if (request->texts.data)
+        return request->texts.data;
+    return "Runtime.Unknown";
+}
+
 /* A document of the runtime's own goes to the caller as it is; what is none is the message of ours. */
 static void fail(const li_runtime_request *request, li_invocation *inv, const char *document, size_t len)
 {
-    const char *type = request->texts.data ? request->texts.data : "Runtime.Unknown";
-
     if (li_invocation_fail_document(inv, document, len, 0) == LI_E_JSON)
-        li_invocation_fail(inv, type, len > 0 ? "Invalid error body" : "");
+        li_invocation_fail(inv, error_type_of(request), len > 0 ? "Invalid error body" : "");
 }
 
 /* A handler that fails in the middle says so behind the body; its document is in base64 (INV-410). 1: it has. */
@@ -292,7 +306,7 @@ static int fails_behind(li_runtime_request *request, li_invocation *inv, const l
     li_slice type = lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Type");
     li_slice body = lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Body");
     lii_buf text;
-    size_t len;
+    size_t len = 0;
 
     if (type.len == 0)
         return 0;
@@ -300,8 +314,11 @@ static int fails_behind(li_runtime_request *request, li_invocation *inv, const l
     keep_error_type(request, type);
     lii_buf_init(&text, &lii_malloc_allocator);
     lii_buf_add(&text, body.ptr, body.len);
-    len = text.len > 0 ? lii_base64_read(text.data, text.len, text.data) : 0;
-    fail(request, inv, text.data, len == SIZE_MAX ? 0 : len);
+    if (text.len > 0)
+        len = lii_base64_read(text.data, text.len, text.data);
+    if (len == SIZE_MAX) /* not base64 */
+        len = 0;
+    fail(request, inv, text.data, len);
     lii_buf_fini(&text);
     return 1;
 }
@@ -314,11 +331,13 @@ static void succeed(li_runtime_request *request, li_invocation *inv)
     if (request->is_streamed) {
         li_invocation_stream(inv, "", 0); /* nothing at all is an answer, too */
         li_invocation_respond(inv, NULL, 0);
-    } else if ((data = lii_buf_take(&request->body, &len)) != NULL) {
-        li_invocation_respond_give(inv, data, len, release_body, NULL);
-    } else {
-        li_invocation_respond(inv, "", 0);
+        return;
     }
+    data = lii_buf_take(&request->body, &len);
+    if (data)
+        li_invocation_respond_give(inv, data, len, release_body, NULL);
+    else
+        li_invocation_respond(inv, "", 0);
 }
 
 static void end_response(li_runtime_request *request, const li_api_header *trailers, size_t n, int is_whole)
@@ -326,12 +345,16 @@ static void end_response(li_runtime_request *request, const li_api_header *trail
     int is_bad_mode = request->status == 400;
     int has_failed = is_bad_mode || !is_whole ||
                      lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Type").len > 0;
+    const char *error_type = NULL;
     li_invocation *inv;
 
-    request->is_too_large |= request->body.len > request->limit;
-    inv = take(request, request->is_too_large ? "Function.ResponseSizeTooLarge"
-                        : has_failed          ? "Runtime.Unknown"
-                                              : NULL);
+    if (request->body.len > request->limit)
+        request->is_too_large = 1;
+    if (request->is_too_large)
+        error_type = "Function.ResponseSizeTooLarge";
+    else if (has_failed)
+        error_type = "Runtime.Unknown";
+    inv = take(request, error_type);
     if (!inv)
         return;
     if (is_bad_mode) {
@@ -356,7 +379,7 @@ static void end_response(li_runtime_request *request, const li_api_header *trail
 
 static void end_error(li_runtime_request *request, int is_whole)
 {
-    li_invocation *inv = take(request, request->texts.data ? request->texts.data : "Runtime.Unknown");
+    li_invocation *inv = take(request, error_type_of(request));
 
     if (!inv)
         return;
@@ -408,8 +431,12 @@ static int end_next(li_runtime_request *request)
     } else if (runtime->is_over) {
         lii_ask_refuse(request, 500, "InternalServerError", "The execution environment has been shut down.");
     } else {
-        before = runtime->shared ? lii_host_park_locked(runtime, request) : runtime->parked;
-        runtime->parked = runtime->shared ? NULL : request;
+        if (runtime->shared) {
+            before = lii_host_park_locked(runtime, request);
+        } else {
+            before = runtime->parked;
+            runtime->parked = request;
+        }
         runtime->state = LII_RUNTIME_READY;
         waits = 1;
         lii_runtime_advance_locked(runtime);

@@ -32,9 +32,10 @@ static void forget_log_locked(li_runtime *runtime)
  * attached may have outlived the engine. */
 static void print_locked(const li_runtime *runtime, const char *text, size_t len)
 {
-    if (len > 0 && !runtime->is_over && !runtime->function)
-        lii_log_output(li_engine_get_logger(runtime->runtimes->engine), runtime->name,
-                       runtime->id[0] ? runtime->id : "00000000-0000-0000-0000-000000000000", text, len);
+    if (len > 0 && !runtime->is_over && !runtime->function) {
+        const char *id = runtime->id[0] ? runtime->id : "00000000-0000-0000-0000-000000000000";
+        lii_log_output(li_engine_get_logger(runtime->runtimes->engine), runtime->name, id, text, len);
+    }
 }
 
 static void flush_log_locked(li_runtime *runtime)
@@ -136,7 +137,9 @@ static const char *find_failure_locked(const li_runtime *runtime, const char **m
         return runtime->extensions->failure_type;
     }
     *message = "Error: Runtime exited with error: signal: killed";
-    return runtime->is_out_of_memory ? "Runtime.OutOfMemory" : NULL;
+    if (runtime->is_out_of_memory)
+        return "Runtime.OutOfMemory";
+    return NULL;
 }
 
 static void fail_with(li_invocation *inv, const char *type, const char *message)
@@ -164,8 +167,10 @@ void lii_runtime_fail_unlock(li_runtime *runtime)
     int status = runtime->exit_status;
     const char *message;
     const char *type = find_failure_locked(runtime, &message);
-    li_invocation *inv = runtime->is_giving ? NULL : lii_runtime_take_locked(runtime);
+    li_invocation *inv = NULL;
 
+    if (!runtime->is_giving)
+        inv = lii_runtime_take_locked(runtime);
     if (inv)
         lii_platform_runtime_done_locked(runtime, "failure", type ? type : "Runtime.ExitError", 0);
     lii_platform_report_locked(runtime);
@@ -182,8 +187,10 @@ void lii_runtime_fail_unlock(li_runtime *runtime)
 
 void lii_runtime_init_failed(li_runtime *runtime, li_slice document)
 {
-    li_runtime *founder = runtime->shared ? lii_host_take_founder(runtime) : NULL;
+    li_runtime *founder = NULL;
 
+    if (runtime->shared)
+        founder = lii_host_take_founder(runtime);
     li_runtime_retain(runtime);
     lii_runtime_over(runtime, LI_RETIRE_FAILURE);
     if (runtime->shared)
@@ -200,7 +207,10 @@ static void end_own_unlock(li_runtime *runtime)
     const char *type = find_failure_locked(runtime, &message);
     int is_ours;
 
-    runtime->has_exited = runtime->is_over ? LII_EXITED_WHEN_OVER : LII_EXITED_FIRST;
+    if (runtime->is_over)
+        runtime->has_exited = LII_EXITED_WHEN_OVER;
+    else
+        runtime->has_exited = LII_EXITED_FIRST;
     flush_log_locked(runtime);
     if (runtime->invocation && runtime->is_deferred) {
         li_invocation_resume(runtime->invocation, LI_GONE);

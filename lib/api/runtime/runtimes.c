@@ -124,8 +124,12 @@ static int32_t init(void *self, li_init *init, void **environment)
     pthread_mutex_unlock(&runtimes->lock);
     li_runtime_retain(runtime); /* its program may end at any moment */
     li_init_describe(init, &info);
-    if (!is_attached) /* else its program starts when it is needed */
-        verdict = info.flags & LI_FUNCTION_MANAGED ? start_shared(runtime, init, &info) : start(runtime, init);
+    if (!is_attached) { /* else its program starts when it is needed */
+        if (info.flags & LI_FUNCTION_MANAGED)
+            verdict = start_shared(runtime, init, &info);
+        else
+            verdict = start(runtime, init);
+    }
     li_runtime_release(runtime);
     return verdict;
 }
@@ -268,7 +272,7 @@ li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options,
         return status;
     if (!engine || !o.start || !o.stop)
         return lii_is_null(err, "engine, start or stop");
-    runtimes = executor.self = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtimes);
+    runtimes = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtimes);
     if (!runtimes)
         return lii_no_memory(err, "runtimes");
     pthread_mutex_init(&runtimes->lock, NULL);
@@ -276,6 +280,7 @@ li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options,
     runtimes->engine = engine;
     snprintf(runtimes->account, sizeof runtimes->account, "%s", li_engine_get_account(engine));
     runtimes->options = o;
+    executor.self = runtimes;
     status = li_executor_register(engine, "proc", LI_Z, &executor, err);
     if (status == LI_OK)
         *out = runtimes;

@@ -50,17 +50,24 @@ static int can_join_locked(const li_runtime *host, const li_function_info *info,
 {
     const lii_shared_process *p = host->shared;
 
-    return is_alive_locked(host) && p->n_guests > 0 && p->n_guests + p->n_late < p->capacity &&
-           p->attributes == attributes && p->memory_mb == info->memory_mb && strcmp(host->name, info->name) == 0 &&
-           strcmp(p->version, info->full_version) == 0;
+    if (!is_alive_locked(host) || p->n_guests == 0)
+        return 0;
+    if (p->n_guests + p->n_late >= p->capacity)
+        return 0;
+    if (strcmp(host->name, info->name) != 0 || strcmp(p->version, info->full_version) != 0)
+        return 0;
+    return p->attributes == attributes && p->memory_mb == info->memory_mb;
 }
 
 static li_runtime *new_host(li_runtime *founder, li_init *init, const li_function_info *info)
 {
     li_runtime *host = lii_runtime_new(founder->runtimes);
-    lii_shared_process *p = host ? lii_calloc(&lii_malloc_allocator, 1, sizeof *p) : NULL;
+    lii_shared_process *p;
     size_t len;
 
+    if (!host)
+        return NULL;
+    p = lii_calloc(&lii_malloc_allocator, 1, sizeof *p);
     if (!p)
         return host;
     host->shared = p;
@@ -90,7 +97,8 @@ int32_t lii_guest_join(li_runtime *guest, li_init *init, const li_function_info 
     while (*link && !can_join_locked(*link, info, spare->shared->attributes))
         link = &(*link)->next;
     if (!*link) {
-        *link = *founded = spare;
+        *link = spare;
+        *founded = spare;
         li_runtime_retain(spare);
     }
     host = *link;
@@ -125,7 +133,8 @@ void lii_guest_leave(li_runtime *guest, int32_t reason)
     unlink_runtime(&p->guests, guest);
     if (p->founder == guest)
         p->founder = NULL;
-    is_last = --p->n_guests == 0;
+    p->n_guests--;
+    is_last = p->n_guests == 0;
     pthread_mutex_unlock(&guest->runtimes->lock);
     if (is_last)
         lii_runtime_over(guest->host, reason);
@@ -184,7 +193,9 @@ void lii_host_fail_guests(li_runtime *host, li_slice document)
 
     for (;;) {
         pthread_mutex_lock(&host->runtimes->lock);
-        guest = p->guests && p->guests == p->founder ? p->guests->next : p->guests;
+        guest = p->guests;
+        if (guest && guest == p->founder)
+            guest = guest->next;
         if (!guest)
             break;
         unlink_runtime(&p->guests, guest);
@@ -246,7 +257,8 @@ int lii_guest_can_run_locked(const li_runtime *guest)
 
 void lii_guest_timed_out_locked(li_runtime *guest)
 {
-    guest->host->shared->n_late += (uint32_t)is_running(guest);
+    if (is_running(guest))
+        guest->host->shared->n_late++;
     guest->state = LII_RUNTIME_SENT;
 }
 

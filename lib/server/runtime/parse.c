@@ -20,7 +20,9 @@ size_t runtime_headers_size(const char *text, size_t len)
 {
     const char *end = find(text, text + len, "\r\n\r\n", 4);
 
-    return end ? (size_t)(end - text) + 4 : 0;
+    if (!end)
+        return 0;
+    return (size_t)(end - text) + 4;
 }
 
 static int is_blank(char c)
@@ -35,18 +37,25 @@ static size_t read_lines(const char *at, const char *last, li_api_header *header
 
     while (at < last - 2) {
         const char *end = find(at, last, "\r\n", 2);
-        const char *colon = end ? memchr(at, ':', (size_t)(end - at)) : NULL;
-        const char *value = colon ? colon + 1 : NULL;
+        const char *colon;
+        const char *value;
         const char *stop = end;
 
-        if (!colon || colon == at || is_blank(at[0]) || is_blank(colon[-1]) || n == MAX_HEADERS_OF_RUNTIME)
+        if (!end || n == MAX_HEADERS_OF_RUNTIME)
             return SIZE_MAX;
+        colon = memchr(at, ':', (size_t)(end - at));
+        if (!colon || colon == at)
+            return SIZE_MAX;
+        if (is_blank(at[0]) || is_blank(colon[-1]))
+            return SIZE_MAX;
+        value = colon + 1;
         while (value < stop && is_blank(*value))
             value++;
         while (value < stop && is_blank(stop[-1]))
             stop--;
         headers[n].name = (li_slice){ at, (size_t)(colon - at) };
-        headers[n++].value = (li_slice){ value, (size_t)(stop - value) };
+        headers[n].value = (li_slice){ value, (size_t)(stop - value) };
+        n++;
         at = end + 2;
     }
     return n;
@@ -75,7 +84,9 @@ static int read_number(li_slice text, int base, uint64_t *number)
             return -1;
         *number = *number * (uint64_t)base + (uint64_t)digit;
     }
-    return text.len > 0 ? 0 : -1;
+    if (text.len == 0)
+        return -1;
+    return 0;
 }
 
 /* What the headers say of the body and of the connection. */
@@ -98,23 +109,31 @@ static int read_framing(runtime_headers *head)
             if (!head->is_chunked)
                 return -1;
         } else if (is_word(name, "Connection")) {
-            head->is_last |= is_word(value, "close");
+            if (is_word(value, "close"))
+                head->is_last = 1;
         } else if (is_word(name, "Expect")) {
             head->wants_continue = is_word(value, "100-continue");
         }
     }
-    return n_lengths > 1 ? -1 : 0;
+    if (n_lengths > 1)
+        return -1;
+    return 0;
 }
 
 int runtime_headers_read(const char *text, size_t size, runtime_headers *head)
 {
     const char *end = find(text, text + size, "\r\n", 2);
     const char *first = memchr(text, ' ', (size_t)(end - text));
-    const char *second = first ? memchr(first + 1, ' ', (size_t)(end - first - 1)) : NULL;
+    const char *second;
 
     memset(head, 0, offsetof(runtime_headers, headers));
     head->length = 0;
-    head->is_chunked = head->is_last = head->wants_continue = 0;
+    head->is_chunked = 0;
+    head->is_last = 0;
+    head->wants_continue = 0;
+    if (!first)
+        return -1;
+    second = memchr(first + 1, ' ', (size_t)(end - first - 1));
     if (!second || end - second != 9 || memcmp(second + 1, "HTTP/1.", 7) != 0 || memchr(text, '\0', size))
         return -1;
     head->is_last = second[8] == '0';
@@ -137,7 +156,9 @@ size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size)
     if (!end)
         return len > LONGEST ? SIZE_MAX : 0;
     stop = memchr(text, ';', (size_t)(end - text));
-    if (read_number((li_slice){ text, (size_t)((stop ? stop : end) - text) }, 16, size) != 0)
+    if (!stop)
+        stop = end;
+    if (read_number((li_slice){ text, (size_t)(stop - text) }, 16, size) != 0)
         return SIZE_MAX;
     return (size_t)(end - text) + 2;
 }
