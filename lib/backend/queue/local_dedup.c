@@ -53,7 +53,10 @@ static void free_locked(li_local_queue *q, lii_local_dedup *d)
 static void append_locked(li_local_queue *q, lii_local_dedup *d, uint64_t sent_ms)
 {
     d->expires_ms = sent_ms + DEDUP_INTERVAL_MS;
-    *(q->locked.first_dedup ? &q->locked.last_dedup->next : &q->locked.first_dedup) = d;
+    if (q->locked.first_dedup)
+        q->locked.last_dedup->next = d;
+    else
+        q->locked.first_dedup = d;
     q->locked.last_dedup = d;
 }
 
@@ -98,11 +101,10 @@ li_status lii_local_dedup_begin_locked(li_local_queue *q, const lii_local_messag
     if (!lii_local_is_within_limit(q, q->locked.dedup_bytes + size_of(id.len)))
         return LI_E_FULL;
     *dedup = create_locked(q, m->row.ptr, id);
-    if (*dedup)
-        (*dedup)->is_submitted = waiter != NULL;
-    if (*dedup)
-        return LI_OK;
-    return LI_E_NOMEM;
+    if (!*dedup)
+        return LI_E_NOMEM;
+    (*dedup)->is_submitted = waiter != NULL;
+    return LI_OK;
 }
 
 void lii_local_dedup_write(const li_local_queue *q, lii_local_dedup *d, uint64_t sequence, lii_local_rows *rows)
@@ -136,7 +138,10 @@ size_t lii_local_dedup_expire_locked(li_local_queue *q, uint64_t now_ms, lii_loc
     lii_local_dedup *d;
     size_t n;
 
-    for (n = 0; (d = q->locked.first_dedup) != NULL && d->expires_ms <= now_ms && n < LII_LOCAL_ROWS_AT_ONCE; n++) {
+    for (n = 0; n < LII_LOCAL_ROWS_AT_ONCE; n++) {
+        d = q->locked.first_dedup;
+        if (!d || d->expires_ms > now_ms)
+            break;
         q->locked.first_dedup = d->next;
         if (rows)
             lii_local_rows_set(rows, q->name, d->sequence, LII_ROW_DEDUP, lii_piece(NULL, 0));
@@ -159,6 +164,8 @@ li_status lii_local_dedup_restore(li_local_queue *q, uint64_t sequence, li_slice
     d->sequence = sequence;
     sent_ms = lii_local_row_sent_ms(d->row);
     /* a clock that was set back does not prolong the interval */
-    append_locked(q, d, sent_ms < now_ms ? sent_ms : now_ms);
+    if (sent_ms > now_ms)
+        sent_ms = now_ms;
+    append_locked(q, d, sent_ms);
     return LI_OK;
 }

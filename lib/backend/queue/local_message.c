@@ -243,7 +243,9 @@ void lii_local_rows_begin(lii_local_rows *rows, const lii_local_host *host)
 
 static li_status status_of(const lii_local_rows *rows)
 {
-    return rows->changes.status != LI_OK ? rows->changes.status : rows->texts.status;
+    if (rows->changes.status != LI_OK)
+        return rows->changes.status;
+    return rows->texts.status;
 }
 
 /* A value that has a length and no pointer is t->state. */

@@ -51,7 +51,8 @@ static message *dead_letter_new(const li_local_queue *q, const message *m, uint6
     message *copy;
 
     li_id_format(&m->shown.id, id);
-    copy = lii_local_message_copy(&q->host, m, changes, q->is_fifo ? 2 : 1);
+    size_t n_changes = q->is_fifo ? 2 : 1;
+    copy = lii_local_message_copy(&q->host, m, changes, n_changes);
     if (!copy)
         return NULL;
     lii_local_message_stamp(copy, &m->shown.id, q->is_fifo ? now_ms : m->shown.sent_ms);
@@ -122,8 +123,11 @@ static li_status move(li_local_queue *from, li_local_queue *to, message *list, u
     uint64_t n = 0;
 
     lii_local_rows_begin(&rows, &from->host);
-    while ((m = list) != NULL &&
-           (status = append(to, lii_local_message_copy(&to->host, m, &no_source, 1), &rows, &added)) == LI_OK) {
+    while (list) {
+        m = list;
+        status = append(to, lii_local_message_copy(&to->host, m, &no_source, 1), &rows, &added);
+        if (status != LI_OK)
+            break;
         lii_local_rows_remove(&rows, from->name, m);
         list = m->written;
         m->written = gone;
@@ -134,8 +138,10 @@ static li_status move(li_local_queue *from, li_local_queue *to, message *list, u
     lii_local_written(from, gone, written != LI_OK);
     lii_local_written(from, list, 1);
     lii_local_written(to, added, written == LI_OK);
-    *n_moved += written == LI_OK ? n : 0;
-    return written != LI_OK ? written : status;
+    if (written != LI_OK)
+        return written;
+    *n_moved += n;
+    return status;
 }
 
 li_status li_local_queue_move(li_local_queue *from, li_local_queue *to, int32_t is_selective, uint64_t *n_moved)
@@ -156,7 +162,15 @@ li_status li_local_queue_move(li_local_queue *from, li_local_queue *to, int32_t 
     pthread_mutex_lock(&from->lock);
     last = from->locked.sequence; /* messages that fail again meanwhile stay */
     pthread_mutex_unlock(&from->lock);
-    while (status == LI_OK && (list = take(from, is_selective ? arn_of(to, arn) : lii_piece(NULL, 0), last)) != NULL)
+    while (status == LI_OK) {
+        li_slice source = lii_piece(NULL, 0);
+
+        if (is_selective)
+            source = arn_of(to, arn);
+        list = take(from, source, last);
+        if (!list)
+            break;
         status = move(from, to, list, n_moved);
+    }
     return status;
 }

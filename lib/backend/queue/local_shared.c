@@ -61,11 +61,12 @@ static li_status change_end(shared_change *c, li_status status)
 {
     const lii_cluster_change was = c->change;
     li_local_queue *q = c->queue;
+    int may_free_messages = was.kind == LII_CLUSTER_SEND || was.kind == LII_CLUSTER_HIDE;
+    int may_free_group = was.kind == LII_CLUSTER_DELETE && q->is_fifo;
 
     lii_free(q->host.allocator, c->message);
     lii_free(q->host.allocator, c);
-    if (status == LI_OK && (was.kind == LII_CLUSTER_SEND || was.kind == LII_CLUSTER_HIDE ||
-                            (was.kind == LII_CLUSTER_DELETE && q->is_fifo)))
+    if (status == LI_OK && (may_free_messages || may_free_group))
         lii_local_notify(q);
     if (status == LI_OK && was.n_found < was.n_receipts)
         return LI_E_NOT_FOUND;
@@ -110,13 +111,18 @@ li_status lii_shared_send(li_local_queue *q, li_local_send *send, li_destination
     if (!c)
         return LI_E_NOMEM;
     c->message = lii_local_message_new(&q->host, send->body, send->attributes, send->n_attributes);
-    if (!c->message || q->is_deleted)
-        return change_end(c, c->message ? LI_E_NOT_FOUND : LI_E_NOMEM);
+    if (!c->message)
+        return change_end(c, LI_E_NOMEM);
+    if (q->is_deleted)
+        return change_end(c, LI_E_NOT_FOUND);
     c->change.row = c->message->row;
     c->change.id = c->message->shown.id;
     c->change.group = lii_local_system_attribute(&c->message->shown, LII_S(LII_GROUP_ID));
     c->change.deduplication_id = lii_piece((const char *)c->receipts, id.len);
-    c->change.delay_ms = send->delay_ms == LI_LOCAL_QUEUE_DELAY ? q->delay_ms : send->delay_ms;
+    if (send->delay_ms == LI_LOCAL_QUEUE_DELAY)
+        c->change.delay_ms = q->delay_ms;
+    else
+        c->change.delay_ms = send->delay_ms;
     if (done) {
         c->sent = done;
         submit_later(c, user);
@@ -145,19 +151,26 @@ li_status lii_shared_settle(li_local_queue *q, int kind, const li_id *receipts, 
                             size_t *n_found)
 {
     shared_change *c = settling_new(q, kind, receipts, n, hide_ms);
-    li_status status = c ? q->host.cluster.ops->submit(q->host.cluster.self, &c->change) : LI_E_NOMEM;
+    li_status status;
     message *copy;
     size_t i;
 
     if (n_found)
-        *n_found = c ? c->change.n_found : 0;
-    pthread_mutex_lock(&q->lock);
-    for (i = 0; status == LI_OK && kind == LII_CLUSTER_DELETE && c->change.n_found == n && i < n; i++)
-        if ((copy = lii_table_get(&q->locked.receipts, (const char *)c->receipts[i].bytes, sizeof(li_id))) != NULL)
-            lii_local_discard_locked(q, copy, NULL);
-    pthread_mutex_unlock(&q->lock);
+        *n_found = 0;
     if (!c)
-        return status;
+        return LI_E_NOMEM;
+    status = q->host.cluster.ops->submit(q->host.cluster.self, &c->change);
+    if (n_found)
+        *n_found = c->change.n_found;
+    pthread_mutex_lock(&q->lock);
+    if (status == LI_OK && kind == LII_CLUSTER_DELETE && c->change.n_found == n) {
+        for (i = 0; i < n; i++) {
+            copy = lii_table_get(&q->locked.receipts, (const char *)c->receipts[i].bytes, sizeof(li_id));
+            if (copy)
+                lii_local_discard_locked(q, copy, NULL);
+        }
+    }
+    pthread_mutex_unlock(&q->lock);
     return change_end(c, status);
 }
 
@@ -263,7 +276,9 @@ li_status lii_shared_receive(li_local_queue *q, uint64_t timeout_ms, size_t max,
     how.arn = shared_arn(q, arn, sizeof arn);
     status = q->host.cluster.ops->receive(q->host.cluster.self, &queue, &how, copy_message, &c);
     *list = c.first;
-    return c.first ? LI_OK : status;
+    if (c.first)
+        return LI_OK;
+    return status;
 }
 
 li_status lii_shared_peek(li_local_queue *q, size_t skip, size_t max, message **list)
