@@ -59,10 +59,13 @@ static int32_t index_key(void *registry, li_slice key, li_slice value)
     (void)value;
     if (len == 0)
         return 0;
-    if (!k && lii_table_reserve(&r->checkpoints, 1) == LI_OK &&
-        (k = lii_alloc(r->allocator, sizeof *k + len)) != NULL) {
-        lii_intern_init(&k->set, r->allocator);
-        lii_table_put(&r->checkpoints, memcpy(k->uuid, key.ptr, len), len, k, NULL);
+    if (!k && lii_table_reserve(&r->checkpoints, 1) == LI_OK) {
+        k = lii_alloc(r->allocator, sizeof *k + len);
+        if (k) {
+            lii_intern_init(&k->set, r->allocator);
+            memcpy(k->uuid, key.ptr, len);
+            lii_table_put(&r->checkpoints, k->uuid, len, k, NULL);
+        }
     }
     if (!k || !lii_intern_text(&k->set, key.ptr, key.len))
         r->has_checkpoints = 0;
@@ -78,10 +81,13 @@ static li_status index_all(lii_mappings *r)
         return LI_OK;
     r->has_checkpoints = 1;
     status = lii_store_each(r->engine, LII_S(table), index_key, r);
-    r->has_checkpoints &= status == LI_OK;
-    if (status != LI_OK || r->has_checkpoints)
+    if (status != LI_OK) {
+        r->has_checkpoints = 0;
         return status;
-    return LI_E_NOMEM;
+    }
+    if (!r->has_checkpoints)
+        return LI_E_NOMEM;
+    return LI_OK;
 }
 
 li_status lii_checkpoint_write(li_engine *engine, const char *uuid, const li_store_change *changes, size_t n,
@@ -110,12 +116,14 @@ li_status lii_mapping_unstore(const li_mapping *m, li_error *err)
     lii_mappings *r = m->registry;
     li_status status = index_all(r);
     const keys *k = lii_table_get(&r->checkpoints, uuid.ptr, uuid.len);
-    li_store_change *changes =
-        status == LI_OK ? lii_calloc(r->allocator, 1 + (k ? k->set.table.count : 0), sizeof *changes) : NULL;
+    size_t n_keys = k ? k->set.table.count : 0;
+    li_store_change *changes = NULL;
     const lii_table_slot *each;
     size_t i;
     size_t n = 0;
 
+    if (status == LI_OK)
+        changes = lii_calloc(r->allocator, n_keys + 1, sizeof *changes);
     if (!changes) {
         if (status == LI_OK)
             status = LI_E_NOMEM;
@@ -183,8 +191,11 @@ li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *
 {
     const li_mapping *m = host;
     lii_checkpoint c;
-    li_status status = m->ops.traits ? LI_E_NOT_FOUND : lii_checkpoint_read(m, lii_slice(lane, lane_len), &c, NULL);
+    li_status status;
 
+    if (m->ops.traits)
+        return LI_E_NOT_FOUND;
+    status = lii_checkpoint_read(m, lii_slice(lane, lane_len), &c, NULL);
     if (status != LI_OK)
         return status;
     *len = c.len;
@@ -203,7 +214,9 @@ li_slice lii_checkpoint_of(const lii_plan_record *record)
 {
     const lii_polled_record *r = lii_record_of(record);
 
-    return r->item ? r->item->sequence : r->fetched->fetch.position;
+    if (r->item)
+        return r->item->sequence;
+    return r->fetched->fetch.position;
 }
 
 /* Appends the value of a row to text, and returns its length. partition is NULL if the row has no tumbling window. */
@@ -213,7 +226,9 @@ static size_t write_value(lii_buf *text, li_slice position, int is_end, const li
 
     lii_buf_add_z(text, "{\"position\":\"");
     lii_base64(text, position.ptr, position.len);
-    lii_buf_add_z(text, is_end ? "\",\"ended\":true" : "\"");
+    lii_buf_add_byte(text, '"');
+    if (is_end)
+        lii_buf_add_z(text, ",\"ended\":true");
     if (partition)
         lii_window_save(partition, text);
     lii_buf_add_byte(text, '}');
@@ -231,7 +246,10 @@ li_status lii_position_put(void *host, const char *lane, size_t lane_len, const 
     lii_buf text;
 
     pthread_mutex_lock(&m->registry->lock);
-    status = m->ops.traits || !m->locked.is_live || m->locked.is_removed ? LI_E_NOT_FOUND : LI_OK;
+    if (m->ops.traits || !m->locked.is_live || m->locked.is_removed)
+        status = LI_E_NOT_FOUND;
+    else
+        status = LI_OK;
     pthread_mutex_unlock(&m->registry->lock);
     if (len > LII_POSITION_MOST || id.len > LII_PARTITION_ID_MOST)
         return LI_E_TOO_LARGE;
@@ -241,7 +259,9 @@ li_status lii_position_put(void *host, const char *lane, size_t lane_len, const 
     change.key = key_of(m, id, key);
     change.value.len = write_value(&text, lii_piece(data, len), 0, NULL);
     change.value.ptr = text.data;
-    status = text.status == LI_OK ? lii_checkpoint_write(m->engine, m->info.uuid, &change, 1, NULL) : text.status;
+    status = text.status;
+    if (status == LI_OK)
+        status = lii_checkpoint_write(m->engine, m->info.uuid, &change, 1, NULL);
     lii_buf_fini(&text);
     return status;
 }
@@ -264,19 +284,27 @@ static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, 
     lii_buf_init(&text, p->allocator);
     for (i = 0; i < n; i++) {
         const lii_partition *partition = rows[i].partition;
-        li_slice none = { NULL, 0 };
+        li_slice id = { NULL, 0 };
+        li_slice position = { NULL, 0 };
+        int is_end = 0;
 
-        changes[i] = (li_store_change){ .table = LII_S(table),
-                                        .key = key_of(p->mapping, partition ? partition->lane.id : none, rows[i].key) };
-        changes[i].value.len = write_value(&text, partition ? lii_checkpoint_of(rows[i].passed) : none,
-                                           partition && rows[i].passed->is_end, partition);
+        if (partition) {
+            id = partition->lane.id;
+            position = lii_checkpoint_of(rows[i].passed);
+            is_end = rows[i].passed->is_end;
+        }
+        changes[i] = (li_store_change){ .table = LII_S(table), .key = key_of(p->mapping, id, rows[i].key) };
+        changes[i].value.len = write_value(&text, position, is_end, partition);
     }
-    for (i = 0; text.status == LI_OK && i < n; at += changes[i++].value.len)
-        changes[i].value.ptr = text.data + at;
     status = text.status;
-    if (status == LI_OK)
-        status = lii_lease_is_needed(p) ? lii_lease_save(p, changes, n)
-                                        : lii_checkpoint_write(p->engine, p->mapping->info.uuid, changes, n, NULL);
+    for (i = 0; status == LI_OK && i < n; i++) {
+        changes[i].value.ptr = text.data + at;
+        at += changes[i].value.len;
+    }
+    if (status == LI_OK && lii_lease_is_needed(p))
+        status = lii_lease_save(p, changes, n);
+    else if (status == LI_OK)
+        status = lii_checkpoint_write(p->engine, p->mapping->info.uuid, changes, n, NULL);
     lii_buf_fini(&text);
     return status;
 }
@@ -285,6 +313,7 @@ static li_status save(lii_poller *p)
 {
     size_t i;
     size_t n = 0;
+    size_t n_rows;
     size_t most = p->plan.n_passing + 1;
     row *rows = lii_alloc(p->allocator, most * (sizeof *rows + sizeof(li_store_change)));
     lii_plan_partition *each;
@@ -297,14 +326,17 @@ static li_status save(lii_poller *p)
             rows[n].partition = lii_partition_of(each);
             rows[n++].passed = lii_plan_passed(each);
         }
-    rows[n].partition = NULL;
-    status = write_rows(p, rows, (li_store_change *)(void *)(rows + most), n + !p->has_begun);
+    n_rows = n;
+    if (!p->has_begun)
+        rows[n_rows++].partition = NULL;
+    status = write_rows(p, rows, (li_store_change *)(void *)(rows + most), n_rows);
     for (i = 0; status == LI_OK && i < n; i++) {
         if (p->mapping->source.ops == lii_kind_stream.ops) /* a full local stream deletes only finished records */
             lii_reader_finished(p->mapping->source.self, &rows[i].partition->lane, lii_checkpoint_of(rows[i].passed));
         lii_records_release(p, lii_plan_saved(&p->plan, &rows[i].partition->plan, rows[i].passed));
     }
-    p->has_begun |= status == LI_OK;
+    if (status == LI_OK)
+        p->has_begun = 1;
     lii_free(p->allocator, rows);
     return status;
 }
@@ -343,10 +375,10 @@ li_status lii_checkpoints_save(lii_poller *p)
         return save(p);
     for (each = p->plan.first; each; each = each->next) {
         lii_plan_record *passed = each->is_passing ? lii_plan_passed(each) : NULL;
-        li_status status = passed && !p->options.is_queue
-                               ? commit(p->mapping, lii_partition_of(each), lii_checkpoint_of(passed))
-                               : LI_OK;
+        li_status status = LI_OK;
 
+        if (passed && !p->options.is_queue)
+            status = commit(p->mapping, lii_partition_of(each), lii_checkpoint_of(passed));
         if (passed && status == LI_OK)
             lii_records_release(p, lii_plan_saved(&p->plan, each, passed));
         if (first == LI_OK)

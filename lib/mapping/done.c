@@ -34,9 +34,11 @@ void lii_done_keep(const lii_partition *partition)
 {
     const lii_plan_record *records = partition->plan.first;
     lii_poller *p = partition->poller;
-    lii_done *d = p->options.n_slots > 1 && !partition->plan.is_finished ? lii_calloc(p->allocator, 1, sizeof *d)
-                                                                         : NULL;
+    lii_done *d;
 
+    if (p->options.n_slots <= 1 || partition->plan.is_finished)
+        return;
+    d = lii_calloc(p->allocator, 1, sizeof *d);
     if (!d)
         return;
     lii_buf_init(&d->sequences, p->allocator);

@@ -150,8 +150,10 @@ void lii_failure_records_send(lii_polled_batch *batch)
 
     lii_failure_records_detach(batch); /* from the previous attempt */
     for (i = 0; i < batch->n_failure_records; i++)
-        n += !batch->failure_records[i].is_sent;
-    delivery = batch->delivery = delivery_new(batch, n);
+        if (!batch->failure_records[i].is_sent)
+            n++;
+    delivery = delivery_new(batch, n);
+    batch->delivery = delivery;
     batch->status = LI_OK;
     if (!delivery) {
         batch->status = LI_E_NOMEM;

@@ -38,8 +38,10 @@ static void write_offset(const lii_buf *described, const li_item *item, lii_buf 
     lii_json_key(&w, "recordInfo");
     lii_json_open(&w, '{');
     /* In the position of an AWS shard, a NUL and the stream's creation time follow the sequence number. */
-    lii_json_member_string(&w, "offset", item->sequence.ptr,
-                           item->sequence.len > 0 ? strnlen(item->sequence.ptr, item->sequence.len) : 0);
+    size_t offset_len = 0;
+    if (item->sequence.len > 0)
+        offset_len = strnlen(item->sequence.ptr, item->sequence.len);
+    lii_json_member_string(&w, "offset", item->sequence.ptr, offset_len);
     lii_json_member_string(&w, "timestamp", time, LI_Z);
     lii_json_close(&w, '}');
 }
@@ -99,8 +101,10 @@ static void write_response_context(lii_json_writer *w, const lii_polled_batch *b
         lii_json_key(w, "functionError");
         if (batch->function_error == LI_FUNCTION_ERROR_NONE)
             lii_json_null(w);
+        else if (batch->function_error == LI_FUNCTION_ERROR_HANDLED)
+            lii_json_string(w, "Handled", LI_Z);
         else
-            lii_json_string(w, batch->function_error == LI_FUNCTION_ERROR_HANDLED ? "Handled" : "Unhandled", LI_Z);
+            lii_json_string(w, "Unhandled", LI_Z);
         lii_json_close(w, '}');
     }
 }
@@ -179,5 +183,7 @@ li_status lii_failure_records_write(lii_polled_batch *batch)
         }
         failure_record->more = batch->text.len - failure_record->at - failure_record->len;
     }
-    return status == LI_OK ? batch->text.status : status;
+    if (status != LI_OK)
+        return status;
+    return batch->text.status;
 }

@@ -26,8 +26,12 @@ static void recycle(lii_poller *p, lii_fetched *f)
 {
     lii_fetched *other = p->spare;
 
-    p->spare = other && other->capacity >= f->capacity ? other : f;
-    lii_free(p->allocator, p->spare == f ? other : f);
+    if (other && other->capacity >= f->capacity) {
+        lii_free(p->allocator, f);
+        return;
+    }
+    p->spare = f;
+    lii_free(p->allocator, other);
 }
 
 static void release(lii_poller *p, lii_fetched *f)
@@ -56,9 +60,12 @@ void lii_records_release(lii_poller *p, lii_plan_record *records)
 static lii_fetched *shrink(lii_poller *p, lii_fetched *f)
 {
     size_t n = f->fetch.n;
-    lii_fetched *small = n <= f->capacity / 2 && (p->mapping->ops.traits || p->mapping->is_local) ? fetched_new(p, n)
-                                                                                                  : NULL;
+    int may_move = p->mapping->ops.traits || p->mapping->is_local;
+    lii_fetched *small;
 
+    if (!may_move || n > f->capacity / 2)
+        return f;
+    small = fetched_new(p, n);
     if (!small)
         return f;
     small->fetch = f->fetch;
@@ -108,8 +115,10 @@ static li_status read_record(const lii_partition *partition, lii_polled_record *
     r->plan.size = m->ops.encoded_size(m->source.self, item);
     if (p->options.is_queue && ((m->ops.caps & LI_SOURCE_LEASED) || !m->ops.traits))
         r->plan.until_ms = item->lease_until_ms;
+    else if (m->options.max_age_ms)
+        r->plan.until_ms = item->arrival_ms + m->options.max_age_ms + 1;
     else
-        r->plan.until_ms = m->options.max_age_ms ? item->arrival_ms + m->options.max_age_ms + 1 : UINT64_MAX;
+        r->plan.until_ms = UINT64_MAX;
     if (p->options.tumbling_ms)
         r->plan.tumbling_ms = item->arrival_ms - item->arrival_ms % p->options.tumbling_ms;
     if (p->options.n_slots > 1)
@@ -168,9 +177,13 @@ static li_status read_records(const lii_partition *partition, lii_fetched *f)
     int32_t is_wanted;
 
     memset(f->records, 0, (f->fetch.n + 1) * sizeof f->records[0]);
-    for (n = 0; n < f->fetch.n && (status = read_record(partition, &f->records[n], &f->items[n], &is_wanted)) == LI_OK;
-         n++)
-        n_filtered += !is_wanted;
+    for (n = 0; n < f->fetch.n; n++) {
+        status = read_record(partition, &f->records[n], &f->items[n], &is_wanted);
+        if (status != LI_OK)
+            break;
+        if (!is_wanted)
+            n_filtered++;
+    }
     for (i = n; p->options.is_queue && i < f->fetch.n; i++) {
         const li_item *item = &f->items[i];
 
@@ -214,9 +227,11 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
 {
     lii_poller *p = partition->poller;
     const li_mapping *m = p->mapping;
-    lii_fetched *f = p->spare && p->spare->capacity >= max ? p->spare : fetched_new(p, max);
+    lii_fetched *f = p->spare;
     li_status status;
 
+    if (!f || f->capacity < max)
+        f = fetched_new(p, max);
     if (!f)
         return LI_E_NOMEM;
     if (f == p->spare)
@@ -224,37 +239,48 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
     if (!m->ops.traits && !m->is_local)
         memset(f->items, 0, max * sizeof f->items[0]);
     f->fetch = (li_fetch){ .size = sizeof f->fetch, .items = f->items, .max = max, .wanted = wanted };
-    f->fetch.hold_ms = p->options.is_queue ? p->options.window_ms + p->timeout_ms : 0;
+    if (p->options.is_queue)
+        f->fetch.hold_ms = p->options.window_ms + p->timeout_ms;
     status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);
     partition->is_astray = status == LI_E_NOMEM;
-    if (status == LI_OK)
-        *out = f->fetch.n > 0 || f->fetch.position.len > 0 ? shrink(p, f) : f;
-    else
+    if (status != LI_OK) {
         recycle(p, f);
-    return status;
+        return status;
+    }
+    if (f->fetch.n > 0 || f->fetch.position.len > 0)
+        f = shrink(p, f);
+    *out = f;
+    return LI_OK;
 }
 
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms)
 {
     lii_poller *p = partition->poller;
-    li_status status = partition->is_astray && !p->options.is_scaled ? lii_partition_start(partition) : LI_OK;
+    li_status status = LI_OK;
     uint64_t hold_ms = p->options.window_ms + p->timeout_ms;
     lii_fetched *f = NULL;
     int is_all;
     size_t i;
 
+    if (partition->is_astray && !p->options.is_scaled)
+        status = lii_partition_start(partition);
     if (status == LI_OK)
         status = call_source(partition, max, wanted, &f);
     if (status != LI_OK)
         return status;
-    is_all = p->mapping->ops.traits ? f->fetch.n < max : f->fetch.n == 0;
+    if (p->mapping->ops.traits)
+        is_all = f->fetch.n < max;
+    else
+        is_all = f->fetch.n == 0;
     partition->plan.seen_ms = f->fetch.seen_ms;
     status = read_records(partition, f);
     partition->is_astray = status != LI_OK;
     for (i = 0; p->options.is_fifo && p->options.window_ms > 0 && i < f->refs; i++)
         lii_settle_extend(partition, &f->records[i].plan, hold_ms, now_ms);
-    if (status == LI_OK || f->refs > 0)
-        lii_plan_fetched(&p->plan, &partition->plan, f->refs > 0 ? &f->records[0].plan : NULL, is_all, now_ms);
+    if (status == LI_OK || f->refs > 0) {
+        lii_plan_record *first = f->refs > 0 ? &f->records[0].plan : NULL;
+        lii_plan_fetched(&p->plan, &partition->plan, first, is_all, now_ms);
+    }
     if (f->refs == 0)
         release(p, f);
     if (status == LI_OK && is_all)

@@ -20,7 +20,9 @@ static const char *own(const li_mapping *m, const char *service, const char *res
     size_t len = (size_t)snprintf(start, sizeof start, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(m->engine),
                                   service, li_engine_get_region(m->engine), li_engine_get_account(m->engine), resource);
 
-    return strncmp(m->info.source_arn, start, len) == 0 ? m->info.source_arn + len : NULL;
+    if (strncmp(m->info.source_arn, start, len) != 0)
+        return NULL;
+    return m->info.source_arn + len;
 }
 
 /* The name of the service for --endpoint. NULL: the ARN is of a local queue or stream, or of no known service. */
@@ -59,8 +61,9 @@ static li_status not_found(const li_mapping *m, li_error *err)
             err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
             "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
             "The specified queue does not exist.");
-    return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
-                    own(m, "kinesis", "stream/") ? "Stream not found: %s" : "Unrecognized event source.", arn);
+    if (own(m, "kinesis", "stream/"))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z, "Stream not found: %s", arn);
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z, "Unrecognized event source.");
 }
 
 /* ---- creating a missing source */
@@ -153,9 +156,11 @@ static li_status create_missing(li_mapping *m, int is_new, li_local_stream **str
     li_config_get(m->engine, "local_queues.auto", &is_on);
     if (!is_on)
         return not_found(m, err);
-    if ((name = own(m, lii_kind_stream.service, lii_kind_stream.arn)) != NULL)
+    name = own(m, lii_kind_stream.service, lii_kind_stream.arn);
+    if (name)
         return make_stream(m, name, &lii_kind_stream, stream, err);
-    if ((name = topic_of(m)) != NULL)
+    name = topic_of(m);
+    if (name)
         return make_stream(m, name, &lii_kind_topic, stream, err);
     name = own(m, "sqs", "");
     if (name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))))
@@ -194,14 +199,20 @@ li_status lii_source_find(li_mapping *m, int is_new, li_error *err)
         li_local_queue_find(m->engine, name, LI_Z, &queue);
     else
         stream = lii_stream_by_arn(m->engine, arn);
-    if (!stream && !queue && (status = create_missing(m, is_new, &stream, &queue, err)) != LI_OK)
-        return status;
+    if (!stream && !queue) {
+        status = create_missing(m, is_new, &stream, &queue, err);
+        if (status != LI_OK)
+            return status;
+    }
     if (stream)
         status = lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source);
     else
         status = lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source);
     m->is_local = !stream;
-    m->is_volatile = stream ? !stream->table[0] : !lii_store_is_given(m->engine);
+    if (stream)
+        m->is_volatile = !stream->table[0];
+    else
+        m->is_volatile = !lii_store_is_given(m->engine);
     if (status != LI_OK)
         return lii_no_memory(err, "a source");
     return LI_OK;

@@ -20,7 +20,10 @@ void lii_batch_post(lii_polled_batch *b)
 
     pthread_mutex_lock(&m->registry->lock);
     b->next_answered = NULL;
-    *(p->last_answered ? &p->last_answered->next_answered : &p->answered) = b;
+    if (p->last_answered)
+        p->last_answered->next_answered = b;
+    else
+        p->answered = b;
     p->last_answered = b;
     status = lii_mapping_wake_locked(m);
     pthread_mutex_unlock(&m->registry->lock);
@@ -65,7 +68,8 @@ static void record_causes(const lii_polled_batch *b)
     for (i = 0; i < b->n && n < CAUSES_MAX; i++) {
         li_slice trace = trace_of_item(b, b->items[i], root);
 
-        trace.len = trace.len < sizeof last ? trace.len : sizeof last - 1;
+        if (trace.len >= sizeof last)
+            trace.len = sizeof last - 1;
         if (trace.len == 0 || lii_slice_is(trace, last))
             continue;
         snprintf(last, sizeof last, "%.*s", (int)trace.len, trace.ptr);
@@ -94,7 +98,9 @@ static void invoke(lii_polled_batch *b)
         if (options.trace.len == 0 && b->n > 0)
             options.trace = trace_of_item(b, b->items[0], root);
     }
-    b->started_ms = b->poller->options.is_scaled ? li_engine_now_ms(m->engine) : 0;
+    b->started_ms = 0;
+    if (b->poller->options.is_scaled)
+        b->started_ms = li_engine_now_ms(m->engine);
     if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
         answered(b, LI_E_TIMEOUT, NULL, NULL);
     else if (lii_invoke_give(m->engine, m->info.function, &b->text, &options, answered, b) != LI_OK)
@@ -199,11 +205,14 @@ static li_status take_items(lii_polled_batch *b, size_t *bytes)
                          b->n * sizeof(const li_item *) + n_decoded * sizeof(const lii_decoded *) + b->n + 1);
     if (!b->items)
         return LI_E_NOMEM;
-    b->decoded = n_decoded ? (const lii_decoded **)(void *)(b->items + b->n) : NULL;
+    b->decoded = NULL;
+    if (n_decoded)
+        b->decoded = (const lii_decoded **)(void *)(b->items + b->n);
     b->failed = (unsigned char *)(void *)(b->items + b->n + n_decoded);
     b->until_ms = UINT64_MAX;
-    for (slot = b->first; slot; slot = slot->joined)
-        for (r = slot->first, end += slot->n_joined; i < end; i++, r = r->behind) {
+    for (slot = b->first; slot; slot = slot->joined) {
+        end += slot->n_joined;
+        for (r = slot->first; i < end; i++, r = r->behind) {
             b->items[i] = lii_record_of(r)->item;
             if (n_decoded)
                 b->decoded[i] = lii_record_of(r)->decoded;
@@ -211,6 +220,7 @@ static li_status take_items(lii_polled_batch *b, size_t *bytes)
                 b->until_ms = r->until_ms;
             *bytes += r->size;
         }
+    }
     return LI_OK;
 }
 
@@ -233,7 +243,10 @@ static void set_in_flight(lii_polled_batch *b, int is_in_flight)
 
     pthread_mutex_lock(&m->registry->lock);
     b->is_in_flight = is_in_flight;
-    m->locked.in_flight += is_in_flight ? 1 : UINT32_MAX;
+    if (is_in_flight)
+        m->locked.in_flight++;
+    else
+        m->locked.in_flight--;
     pthread_mutex_unlock(&m->registry->lock);
 }
 
@@ -273,7 +286,8 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
     size_t n = is_delivered ? b->n : 0;
 
     for (i = 0; !is_delivered && b->failure_records && i < b->n_failure_records; i++)
-        n += (size_t)b->failure_records[i].is_sent;
+        if (b->failure_records[i].is_sent)
+            n++;
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
     lii_poller_count(p, "DroppedEventCount", b->n - n);
     if (!is_delivered && m->options.on_failure) {
@@ -307,7 +321,7 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
         conclude(b, 0, now_ms);
         return;
     }
-    if (a->attempts <= (b->reason ? 0 : 1))
+    if (a->attempts == 0 || (a->attempts == 1 && !b->reason))
         lii_engine_new_id(p->engine, &b->id);
     if (b->reason && !p->mapping->options.on_failure) {
         end_discarded(b, 0, now_ms);
@@ -316,8 +330,10 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     status = take_items(b, &bytes);
     if (status == LI_OK && !b->reason)
         status = lii_buf_reserve(&b->text, bytes);
-    if (status == LI_OK)
-        status = b->reason ? lii_failure_records_write(b) : lii_batch_encode(b, 0, b->n, &b->text);
+    if (status == LI_OK && b->reason)
+        status = lii_failure_records_write(b);
+    else if (status == LI_OK)
+        status = lii_batch_encode(b, 0, b->n, &b->text);
     if (status != LI_OK) {
         conclude(b, 1, now_ms);
         return;

@@ -40,15 +40,19 @@ int lii_lease_update(lii_poller *p, int may_take)
 
     if (!lii_lease_is_needed(p))
         return LII_LEASE_HELD;
-    if (p->lease == 0 && may_take && !p->plan.first &&
-        cluster->ops->lease(cluster->self, m->info.uuid, &p->lease) == LI_OK && p->lease != 0)
-        lii_log(lii_engine_logger(p->engine), LI_LOG_INFO, "%s: mapping %s: this server reads the stream", m->name,
-                m->info.uuid);
+    if (p->lease == 0 && may_take && !p->plan.first) {
+        status = cluster->ops->lease(cluster->self, m->info.uuid, &p->lease);
+        if (status == LI_OK && p->lease != 0)
+            lii_log(lii_engine_logger(p->engine), LI_LOG_INFO, "%s: mapping %s: this server reads the stream", m->name,
+                    m->info.uuid);
+    }
     if (p->lease == 0)
         return LII_LEASE_ELSEWHERE;
     status = cluster->ops->holds(cluster->self, p->lease);
+    if (status == LI_OK)
+        return LII_LEASE_HELD;
     if (status != LI_E_NOT_FOUND)
-        return status == LI_OK ? LII_LEASE_HELD : LII_LEASE_DOUBTED;
+        return LII_LEASE_DOUBTED;
     lose_lease(p, "it was considered dead");
     return LII_LEASE_ELSEWHERE;
 }
@@ -66,10 +70,12 @@ void lii_lease_give_up(lii_poller *p)
 li_status lii_lease_save(lii_poller *p, const li_store_change *changes, size_t n)
 {
     const lii_cluster *cluster = lii_engine_cluster(p->engine);
-    li_status status = p->lease != 0 ? cluster->ops->save(cluster->self, p->mapping->info.uuid, p->lease, changes, n)
-                                     : LI_E_NOT_FOUND;
+    li_status status;
 
-    if (status == LI_E_NOT_FOUND && p->lease != 0)
+    if (p->lease == 0)
+        return LI_E_NOT_FOUND;
+    status = cluster->ops->save(cluster->self, p->mapping->info.uuid, p->lease, changes, n);
+    if (status == LI_E_NOT_FOUND)
         lose_lease(p, "it was considered dead or the mapping was deleted");
     return status;
 }

@@ -10,8 +10,11 @@ static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
 {
     const lii_plan_slot *slot = partition->slots[0];
 
-    return partition->state == LII_PARTITION_OPEN && partition->has_position && partition->lost_ms == UINT64_MAX &&
-           !partition->is_passing && slot->state == LII_BATCH_IDLE && slot->first && slot->not_before_ms <= now_ms;
+    if (partition->state != LII_PARTITION_OPEN || !partition->has_position)
+        return 0;
+    if (partition->lost_ms != UINT64_MAX || partition->is_passing)
+        return 0;
+    return slot->state == LII_BATCH_IDLE && slot->first && slot->not_before_ms <= now_ms;
 }
 
 int lii_mix_is_full(lii_plan *p)
@@ -20,15 +23,20 @@ int lii_mix_is_full(lii_plan *p)
     size_t n = 0;
     size_t bytes = 0;
 
-    if (!p->options.is_mixing || p->is_full >= 0)
-        return p->is_full > 0;
+    if (!p->options.is_mixing)
+        return 0;
+    if (p->is_full != LII_FULL_UNKNOWN)
+        return p->is_full == LII_FULL_YES;
     for (partition = p->first; partition; partition = partition->next)
         if (may_join(partition, UINT64_MAX) && partition->slots[0]->n_parts == 0) {
             n += partition->slots[0]->cut.n;
             bytes += partition->slots[0]->cut.bytes;
         }
-    p->is_full = n >= p->options.batch_size || bytes >= p->options.max_bytes;
-    return p->is_full;
+    if (n >= p->options.batch_size || bytes >= p->options.max_bytes)
+        p->is_full = LII_FULL_YES;
+    else
+        p->is_full = LII_FULL_NO;
+    return p->is_full == LII_FULL_YES;
 }
 
 /* How many records of the slot fit into a batch that has n. A batch that failed before fits as a whole or not at
@@ -79,6 +87,7 @@ static size_t join(const lii_plan *p, lii_plan_slot *slot, const lii_action *wit
 void lii_mix(lii_plan *p, lii_action *a, uint64_t now_ms)
 {
     int is_discard = a->kind == LII_ACTION_DISCARD;
+    uint64_t due_by_ms = is_discard ? UINT64_MAX : now_ms; /* a discard does not wait for a backoff */
     lii_plan_slot *own = a->slot;
     lii_plan_slot **link = &a->first;
     const lii_plan_record *r = own->first;
@@ -98,10 +107,15 @@ void lii_mix(lii_plan *p, lii_action *a, uint64_t now_ms)
         lii_plan_slot *slot = partition->slots[0];
 
         if (slot != own) {
-            n = may_join(partition, is_discard ? UINT64_MAX : now_ms) ? join(p, slot, a, &bytes, now_ms) : 0;
+            if (!may_join(partition, due_by_ms))
+                continue;
+            n = join(p, slot, a, &bytes, now_ms);
             if (n == 0)
                 continue;
-            slot->state = is_discard ? LII_BATCH_DISCARDS : LII_BATCH_JOINS;
+            if (is_discard)
+                slot->state = LII_BATCH_DISCARDS;
+            else
+                slot->state = LII_BATCH_JOINS;
             slot->n_joined = n;
             slot->is_mixed = own->is_mixed = 1;
             partition->n_busy++;

@@ -40,7 +40,9 @@ static void read_concurrency(const li_mapping *m, lii_plan_options *o)
             o->least_running = o->most_running;
     } else {
         o->least_running = BATCHES_AT_FIRST;
-        o->most_running = o->is_fifo || strcmp(m->info.kind, "sqs") == 0 ? BATCHES_MOST : BATCHES_AT_FIRST;
+        o->most_running = BATCHES_AT_FIRST;
+        if (o->is_fifo || strcmp(m->info.kind, "sqs") == 0)
+            o->most_running = BATCHES_MOST;
     }
 }
 
@@ -53,8 +55,12 @@ static void read_metrics(lii_poller *p)
 
     p->is_counting = p->is_counting_errors = metrics.type != LII_JSON_ARRAY;
     while (metrics.type == LII_JSON_ARRAY && lii_json_next(metrics, &at, NULL, &each)) {
-        p->is_counting |= each.type == LII_JSON_STRING && lii_json_text_is(each, "EventCount", LI_Z);
-        p->is_counting_errors |= each.type == LII_JSON_STRING && lii_json_text_is(each, "ErrorCount", LI_Z);
+        if (each.type != LII_JSON_STRING)
+            continue;
+        if (lii_json_text_is(each, "EventCount", LI_Z))
+            p->is_counting = 1;
+        if (lii_json_text_is(each, "ErrorCount", LI_Z))
+            p->is_counting_errors = 1;
     }
 }
 
@@ -70,7 +76,10 @@ static void read_options(lii_poller *p)
     li_config_get(p->engine, "limits.sync_request_bytes", &limit);
     li_config_get(p->engine, "limits.mapping_ahead", &ahead);
     p->from.size = sizeof p->from;
-    p->from.kind = m->options.position ? m->options.position : LI_POSITION_TRIM_HORIZON;
+    if (m->options.position)
+        p->from.kind = m->options.position;
+    else
+        p->from.kind = LI_POSITION_TRIM_HORIZON;
     p->from.time_ms = m->options.position_ms;
     if (p->from.kind == LI_POSITION_LATEST) /* only a mapping that has existed before has a sequence number yet */
         p->from.time_ms = m->sequence != 0 ? m->info.created_ms : 0;
@@ -91,13 +100,18 @@ static void read_options(lii_poller *p)
         o->fetch_max = LOCAL_FETCH_MAX;
     else
         o->fetch_max = LII_FETCH_MAX;
-    o->ahead = ahead > 0 ? (size_t)ahead : (o->batch_size * BATCHES_AHEAD + 1000) * o->n_slots;
+    if (ahead > 0)
+        o->ahead = (size_t)ahead;
+    else
+        o->ahead = (o->batch_size * BATCHES_AHEAD + 1000) * o->n_slots;
     o->ahead_bytes = BYTES_AHEAD;
     o->window_ms = m->info.window_ms;
     o->is_window_of_record = t->window_from == LI_WINDOW_FROM_RECORD;
     o->tumbling_ms = m->options.tumbling_ms;
-    if (o->tumbling_ms)
-        o->max_bytes -= o->max_bytes > 2 * STATE_MOST ? STATE_MOST : o->max_bytes / 2;
+    if (o->tumbling_ms && o->max_bytes > 2 * STATE_MOST)
+        o->max_bytes -= STATE_MOST;
+    else if (o->tumbling_ms)
+        o->max_bytes -= o->max_bytes / 2;
     o->max_attempts = m->options.max_attempts;
     if (o->max_attempts == 0 && t->report == LI_REPORT_OFFSET && m->options.on_failure)
         o->max_attempts = KAFKA_ATTEMPTS; /* otherwise the destination would never get anything (ESM-145) */
@@ -139,7 +153,9 @@ static void poller_free(lii_poller *p)
 
     pthread_mutex_lock(&m->registry->lock);
     m->poller = NULL;
-    next = p->done ? lii_mapping_find(m->registry, lii_slice(m->info.uuid, LI_Z)) : NULL;
+    next = NULL;
+    if (p->done)
+        next = lii_mapping_find(m->registry, lii_slice(m->info.uuid, LI_Z));
     if (next && next->poller && !next->poller->done) {
         next->poller->done = p->done;
         p->done = NULL;
@@ -183,9 +199,13 @@ static li_status begin(lii_poller *p, li_error *err)
     li_status status;
 
     if (m->ops.traits) {
-        if (p->options.needs_positions && !m->locked.is_restored && !m->is_replacing &&
-            lii_lease_update(p, 1) == LII_LEASE_HELD &&
-            lii_checkpoint_read(m, lii_slice(NULL, 0), &begun, NULL) == LI_OK && !begun.is_found)
+        int is_new = !m->locked.is_restored && !m->is_replacing;
+
+        if (!p->options.needs_positions || !is_new)
+            return LI_OK;
+        if (lii_lease_update(p, 1) != LII_LEASE_HELD)
+            return LI_OK;
+        if (lii_checkpoint_read(m, lii_slice(NULL, 0), &begun, NULL) == LI_OK && !begun.is_found)
             start_now(p);
         return LI_OK;
     }

@@ -46,19 +46,27 @@ static li_status add(lii_poller *p, const li_source_lane *lane)
 {
     lii_checkpoint checkpoint;
     li_status status = lii_checkpoint_read(p->mapping, lane->id, &checkpoint, NULL);
-    lii_partition *partition = status == LI_OK ? lii_zalloc(p->allocator, sizeof *partition) : NULL;
+    lii_partition *partition;
     uint32_t i;
 
+    if (status != LI_OK)
+        return status;
+    partition = lii_zalloc(p->allocator, sizeof *partition);
     if (!partition)
-        return status == LI_OK ? LI_E_NOMEM : status;
+        return LI_E_NOMEM;
     partition->poller = p;
     partition->lane = *lane;
-    partition->lane.id.ptr = lane->id.len > 0 ? memcpy(partition->id, lane->id.ptr, lane->id.len) : partition->id;
+    if (lane->id.len > 0)
+        memcpy(partition->id, lane->id.ptr, lane->id.len);
+    partition->lane.id.ptr = partition->id;
     partition->is_late = p->has_begun || p->is_listed;
     partition->plan.is_finished = checkpoint.is_end && checkpoint.len == 0;
     lii_buf_init(&partition->state, p->allocator);
-    for (i = 0; status == LI_OK && i < p->options.n_slots; i++)
-        status = (partition->plan.slots[i] = lii_batch_new(partition)) != NULL ? LI_OK : LI_E_NOMEM;
+    for (i = 0; status == LI_OK && i < p->options.n_slots; i++) {
+        partition->plan.slots[i] = lii_batch_new(partition);
+        if (!partition->plan.slots[i])
+            status = LI_E_NOMEM;
+    }
     pthread_mutex_lock(&p->mapping->registry->lock);
     if (status == LI_OK)
         status = lii_table_put(&p->partitions, partition->id, lane->id.len, partition, NULL);
@@ -105,9 +113,11 @@ static li_status take_list(lii_poller *p, li_source_lane *list, size_t n)
         if (status == LI_OK && !find(p, list[i].id))
             status = add(p, &list[i]);
     }
-    for (i = 0; i < n; i++)
-        if ((partition = find(p, list[i].id)) != NULL)
+    for (i = 0; i < n; i++) {
+        partition = find(p, list[i].id);
+        if (partition)
             mark_listed(partition, &list[i]);
+    }
     if (status != LI_OK)
         return status;
     for (each = p->plan.first; each; each = each->next)
@@ -144,14 +154,20 @@ static li_status list_all(lii_poller *p)
         if (status != LI_OK)
             return status;
         p->has_begun = begun.is_found;
-        p->plan.options.needs_positions &= !p->has_begun;
+        if (p->has_begun)
+            p->plan.options.needs_positions = 0;
     }
-    while ((status = m->ops.lanes(m->source.self, list, room, &n)) == LI_OK && n > room) {
+    for (;;) {
+        status = m->ops.lanes(m->source.self, list, room, &n);
+        if (status != LI_OK || n <= room)
+            break;
         lii_free(p->allocator, list);
+        if (n > LII_PARTITIONS_MOST)
+            return LI_E_FULL;
         room = n;
-        list = n <= LII_PARTITIONS_MOST ? lii_calloc(p->allocator, n, sizeof *list) : NULL;
+        list = lii_calloc(p->allocator, n, sizeof *list);
         if (!list)
-            return n > LII_PARTITIONS_MOST ? LI_E_FULL : LI_E_NOMEM;
+            return LI_E_NOMEM;
     }
     if (status == LI_OK)
         status = take_list(p, list, n);
@@ -161,9 +177,14 @@ static li_status list_all(lii_poller *p)
 
 li_status lii_partitions_list(lii_poller *p)
 {
-    li_status status = p->mapping->ops.traits ? list_all(p) : list_queue(p);
+    li_status status;
 
-    p->is_listed |= status == LI_OK;
+    if (p->mapping->ops.traits)
+        status = list_all(p);
+    else
+        status = list_queue(p);
+    if (status == LI_OK)
+        p->is_listed = 1;
     p->has_partitions = status != LI_OK;
     return status;
 }

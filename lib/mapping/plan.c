@@ -49,23 +49,27 @@ void lii_plan_add(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms)
 
 static void set_position(lii_plan *p, lii_plan_partition *partition)
 {
-    p->n_starting -= !partition->has_position;
+    if (!partition->has_position)
+        p->n_starting--;
     partition->has_position = 1;
 }
 
 static void set_passing(lii_plan *p, lii_plan_partition *partition, int is_passing)
 {
-    p->n_passing += (size_t)is_passing - (size_t)partition->is_passing;
+    if (is_passing && !partition->is_passing)
+        p->n_passing++;
+    else if (!is_passing && partition->is_passing)
+        p->n_passing--;
     partition->is_passing = is_passing;
 }
 
 void lii_plan_update_passing(lii_plan *p, lii_plan_partition *partition)
 {
     const lii_plan_record *r = partition->first;
+    int has_passed = r && r->is_finished && !lii_tumble_holds_end(partition, r);
+    int is_ours = partition->state == LII_PARTITION_OPEN && partition->lost_ms != 0;
 
-    set_passing(p, partition,
-                r && r->is_finished && !lii_tumble_holds_end(partition, r) && partition->state == LII_PARTITION_OPEN &&
-                    partition->lost_ms != 0);
+    set_passing(p, partition, has_passed && is_ours);
 }
 
 void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_record *records, int is_all, uint64_t now_ms)
@@ -81,7 +85,8 @@ void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_recor
             LII_LIST_ADD(partition->first, partition->last, r);
             partition->n++;
             partition->bytes += r->size;
-            partition->is_ended |= r->is_end;
+            if (r->is_end)
+                partition->is_ended = 1;
         } else if (r->is_finished) {
             r->next = p->finished;
             p->finished = r;
@@ -106,7 +111,8 @@ void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t n
 {
     if (!is_started)
         partition->state = LII_PARTITION_NEW;
-    partition->ready_ms = now_ms + lii_backoff(BACKOFF_FIRST_MS, TROUBLE_MOST_MS, partition->troubles++);
+    partition->ready_ms = now_ms + lii_backoff(BACKOFF_FIRST_MS, TROUBLE_MOST_MS, partition->troubles);
+    partition->troubles++;
 }
 
 void lii_plan_revoked(lii_plan *p, lii_plan_partition *partition, uint64_t deadline_ms)
@@ -127,7 +133,9 @@ lii_plan_partition *lii_plan_remove(lii_plan *p)
     lii_plan_partition *removed = NULL;
     size_t i;
 
-    for (p->first = p->last = NULL; partition; partition = next) {
+    p->first = NULL;
+    p->last = NULL;
+    for (; partition; partition = next) {
         next = partition->next;
         for (i = 0; i < 2; i++)
             if (partition->parents[i] && partition->parents[i]->is_removed)
@@ -137,7 +145,8 @@ lii_plan_partition *lii_plan_remove(lii_plan *p)
             continue;
         }
         set_passing(p, partition, 0);
-        p->n_starting -= !partition->has_position && !partition->is_finished;
+        if (!partition->has_position && !partition->is_finished)
+            p->n_starting--;
         p->n_partitions--;
         if (p->at == partition)
             p->at = next;
@@ -171,7 +180,8 @@ lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_
     for (r = first; r; r = r->next) {
         partition->n--;
         partition->bytes -= r->size;
-        partition->is_finished |= r->is_end;
+        if (r->is_end)
+            partition->is_finished = 1;
     }
     p->n_unsaved = 0;
     p->options.needs_positions = 0;
@@ -181,7 +191,8 @@ lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_
 
 void lii_plan_unsaved(lii_plan *p, uint64_t now_ms)
 {
-    p->save_ms = now_ms + lii_plan_backoff_ms(++p->n_unsaved);
+    p->n_unsaved++;
+    p->save_ms = now_ms + lii_plan_backoff_ms(p->n_unsaved);
 }
 
 /* ---- actions */
@@ -238,10 +249,12 @@ static int waits_for_parent(const lii_plan_partition *partition)
 static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     size_t n = 0;
-    size_t room = p->options.ahead > partition->n ? p->options.ahead - partition->n : 0;
+    size_t room;
     uint32_t i;
 
-    if (partition->is_ended || waits_for_parent(partition) || room == 0 || partition->bytes >= p->options.ahead_bytes)
+    if (partition->is_ended || waits_for_parent(partition))
+        return 0;
+    if (partition->n >= p->options.ahead || partition->bytes >= p->options.ahead_bytes)
         return 0;
     for (i = 0; i < p->options.n_slots; i++) {
         const lii_plan_slot *slot = partition->slots[i];
@@ -252,9 +265,13 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
     }
     if (n == 0 || !lii_is_due(partition->ready_ms, now_ms, a))
         return 0;
-    a->wanted = n < room ? n : room;
-    return lii_action_set(a, LII_ACTION_FETCH, partition,
-                          a->wanted < p->options.fetch_max ? a->wanted : p->options.fetch_max);
+    room = p->options.ahead - partition->n;
+    if (n > room)
+        n = room;
+    a->wanted = n;
+    if (n > p->options.fetch_max)
+        n = p->options.fetch_max;
+    return lii_action_set(a, LII_ACTION_FETCH, partition, n);
 }
 
 static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
@@ -290,7 +307,7 @@ int32_t lii_plan_next(lii_plan *p, uint64_t now_ms, lii_action *a)
         lii_action_set(a, LII_ACTION_SAVE, NULL, p->n_passing);
         return a->kind;
     }
-    p->is_full = -1;
+    p->is_full = LII_FULL_UNKNOWN;
     for (i = 0; i < p->n_partitions; i++) {
         lii_plan_partition *partition = p->at ? p->at : p->first;
 

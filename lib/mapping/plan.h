@@ -43,6 +43,9 @@ typedef struct lii_plan_part {
     uint32_t attempts; /* throttles do not count (ESM-171) */
 } lii_plan_part;
 
+/* lii_plan.is_full */
+enum { LII_FULL_UNKNOWN = 0, LII_FULL_NO = 1, LII_FULL_YES = 2 };
+
 /* EARLY: the window's state is too large, and is reset (ESM-194) */
 enum { LII_LAST_NONE = 0, LII_LAST_DUE = 1, LII_LAST_EARLY = 2 };
 
@@ -59,7 +62,7 @@ typedef struct lii_plan_slot {
     lii_cut cut;                         /* the next batch, while there are no parts */
     lii_plan_part parts[LII_PARTS_MOST]; /* a stack: the last one runs next */
     uint32_t n_parts;
-    int32_t state;                /* LII_SLOT_* */
+    int32_t state;                /* LII_BATCH_* */
     uint32_t refusals;            /* consecutive invocations that the engine refused */
     uint32_t n_discarded;         /* with LII_BATCH_DISCARDS: how many of its first records */
     struct lii_plan_slot *joined; /* the next slot that has records in the same batch, or NULL */
@@ -141,7 +144,7 @@ typedef struct lii_plan {
     int32_t is_wanted;  /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
     /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
     int32_t is_held;
-    int32_t is_full; /* the records of all partitions together fill a batch; -1: not computed yet */
+    int32_t is_full; /* LII_FULL_*: whether the records of all partitions together fill a batch */
 } lii_plan;
 
 enum {

@@ -64,9 +64,11 @@ static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, 
     slot->n = p->options.is_fifo ? from->n : from->cut.n;
     slot->cut = from->cut;
     slot->refusals = 0;
-    if (slot->n < from->n)
-        for (slot->last = slot->first, i = 1; i < slot->n; i++)
+    if (slot->n < from->n) {
+        slot->last = slot->first;
+        for (i = 1; i < slot->n; i++)
             slot->last = slot->last->behind;
+    }
     from->first = slot->last->behind;
     slot->last->behind = NULL;
     from->n -= slot->n;
@@ -84,11 +86,17 @@ static int fetch(const lii_plan *p, lii_plan_partition *queue, uint32_t room, li
     size_t n = queue->slots[0]->n;
     size_t lack = p->options.batch_size - n;
 
-    queue->n_fetches += n > 0;
-    a->wanted = n > 0 && p->options.window_ms == 0 ? 0 : lack;
+    if (n > 0)
+        queue->n_fetches++;
+    if (n == 0 || p->options.window_ms > 0)
+        a->wanted = lack;
+    else
+        a->wanted = 0;
     if (n == 0 || !p->options.is_fifo)
         a->wanted += (room - 1) * p->options.batch_size;
-    return lii_action_set(a, LII_ACTION_FETCH, queue, lack < p->options.fetch_max ? lack : p->options.fetch_max);
+    if (lack > p->options.fetch_max)
+        lack = p->options.fetch_max;
+    return lii_action_set(a, LII_ACTION_FETCH, queue, lack);
 }
 
 int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, lii_action *a)
@@ -96,7 +104,7 @@ int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms,
     lii_plan_slot *gathering = queue->slots[0];
     lii_plan_slot **link;
     uint32_t room = lii_scale_room(p, now_ms);
-    int is_due;
+    int is_due, must_start;
 
     for (link = &queue->waiting; *link; link = &(*link)->next)
         if (lii_slot_next(p, *link, now_ms, a)) {
@@ -109,13 +117,14 @@ int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms,
         return 0;
     is_due = gathering->first &&
              (gathering->cut.is_closed || lii_is_due(gathering->since_ms + p->options.window_ms, now_ms, a));
-    if (!gathering->cut.is_closed && !(is_due && (p->options.is_fifo || queue->n_fetches >= FETCHES_MOST)) &&
-        lii_is_due(queue->ready_ms, now_ms, a))
+    must_start = is_due && (p->options.is_fifo || queue->n_fetches >= FETCHES_MOST);
+    if (!gathering->cut.is_closed && !must_start && lii_is_due(queue->ready_ms, now_ms, a))
         return fetch(p, queue, room, a);
     if (!is_due)
         return 0;
     if (queue->spare)
         return start_batch(p, queue, now_ms, a);
-    return (queue->troubles == 0 || lii_is_due(queue->ready_ms, now_ms, a)) &&
-           lii_action_set(a, LII_ACTION_ADD_SLOT, queue, 0);
+    if (queue->troubles > 0 && !lii_is_due(queue->ready_ms, now_ms, a))
+        return 0;
+    return lii_action_set(a, LII_ACTION_ADD_SLOT, queue, 0);
 }

@@ -5,6 +5,8 @@
 
 #include "backend/queue/local_queue.h"
 
+enum { END_IS_NEW = 1, END_IS_IN_JOURNAL = 2 }; /* li_mapping.locked.is_ended */
+
 enum { AGAIN_MS = 1000, ACTIONS_MOST = 1000 };
 
 static int may_be_local_queue(const li_mapping *m)
@@ -58,7 +60,8 @@ void lii_poller_take_posted(lii_poller *p, uint64_t now_ms)
         m->locked.list_ms = 0;
         p->has_partitions = 1;
     }
-    p->has_partitions |= m->locked.has_partitions;
+    if (m->locked.has_partitions)
+        p->has_partitions = 1;
     if (m->locked.has_revoked)
         take_revoked_locked(p);
     m->locked.is_ready = m->locked.has_partitions = m->locked.has_revoked = 0;
@@ -75,7 +78,8 @@ static void set_wanted(lii_poller *p, int is_wanted)
     if (!is_wanted) {
         p->plan.is_wanted = 0;
     } else if (!p->plan.is_wanted && !p->plan.first) {
-        p->options.needs_positions &= !p->has_begun;
+        if (p->has_begun)
+            p->options.needs_positions = 0;
         lii_plan_begin(&p->plan, &p->options);
     }
 }
@@ -121,7 +125,8 @@ li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
         slot = lii_batch_new(partition);
         if (slot)
             lii_plan_add_slot(a->partition, slot);
-        status = slot ? LI_OK : LI_E_NOMEM;
+        else
+            status = LI_E_NOMEM;
         break;
     case LII_ACTION_SAVE:
         status = lii_checkpoints_save(p);
@@ -171,9 +176,12 @@ static void sweep(lii_poller *p)
 
     for (each = p->plan.first; each; each = each->next) {
         each->is_removed = !each->is_finished && lii_plan_is_over(each);
-        p->has_partitions |= each->is_removed && lii_partition_of(each)->is_listed == LII_LISTED_AGAIN;
-        n_over += (size_t)each->is_removed;
-        n_open += !each->is_finished && !each->is_removed;
+        if (each->is_removed && lii_partition_of(each)->is_listed == LII_LISTED_AGAIN)
+            p->has_partitions = 1;
+        if (each->is_removed)
+            n_over++;
+        else if (!each->is_finished)
+            n_open++;
     }
     if (p->plan.is_wanted || n_open > 0) {
         if (n_over > 0)
@@ -196,6 +204,18 @@ typedef struct turn {
     uint32_t n_before; /* the batches that those mappings have in flight */
 } turn;
 
+/* Whether this server can invoke the function now. Updates p->timeout_ms. */
+static int can_invoke(lii_poller *p)
+{
+    const li_mapping *m = p->mapping;
+
+    if (p->is_stopping)
+        return 0;
+    if (lii_function_timeout(m->engine, m->name, &p->timeout_ms) != LI_OK)
+        return 0;
+    return !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
+}
+
 /* Returns when the next turn is due, or UINT64_MAX if it is not due before something happens.
  *
  * A stream or an ordered queue waits for the mapping that it replaced, and goes on where that one stops (ESM-26). A
@@ -217,16 +237,18 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         return UINT64_MAX;
     p->is_stopping = !lii_engine_starts_work(m->engine, m->is_volatile);
     lii_poller_take_posted(p, now_ms);
-    can_run = t->is_wanted && !p->is_stopping && lii_function_timeout(m->engine, m->name, &p->timeout_ms) == LI_OK &&
-              !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
+    can_run = t->is_wanted && can_invoke(p);
     lease = lii_lease_update(p, can_run);
     is_wanted = t->is_wanted && lease != LII_LEASE_ELSEWHERE && (can_run || p->lease == 0);
     set_wanted(p, is_wanted || !m->ops.traits);
     set_held(p, !can_run || is_early || lease != LII_LEASE_HELD);
     p->plan.n_before = t->n_before;
-    if (p->has_partitions && p->plan.is_wanted && (status = lii_partitions_list(p)) != LI_OK) {
-        note_trouble(p, status);
-        again_ms = now_ms + AGAIN_MS;
+    if (p->has_partitions && p->plan.is_wanted) {
+        status = lii_partitions_list(p);
+        if (status != LI_OK) {
+            note_trouble(p, status);
+            again_ms = now_ms + AGAIN_MS;
+        }
     } else if (p->has_partitions && !p->plan.is_wanted && p->plan.first) {
         p->has_partitions = 0;
         /* a Kafka consumer needs this call to commit the batches that still run */
@@ -238,8 +260,10 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         lii_lease_give_up(p);
     if (t->is_wanted && p->plan.is_held)
         again_ms = now_ms + AGAIN_MS;
-    if (is_wanted && (p->plan.is_wanted ? p->has_partitions && again_ms == UINT64_MAX : !p->plan.first))
-        return now_ms; /* partitions must be listed, or it was enabled again while it was being stopped */
+    if (is_wanted && p->plan.is_wanted && p->has_partitions && again_ms == UINT64_MAX)
+        return now_ms; /* partitions must be listed */
+    if (is_wanted && !p->plan.is_wanted && !p->plan.first)
+        return now_ms; /* it was enabled again while it was being stopped */
     return due_ms < again_ms ? due_ms : again_ms;
 }
 
@@ -247,7 +271,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
 static uint64_t turn_locked(li_mapping *m)
 {
     turn t = { m->locked.is_enabled && !m->locked.is_removed, 0, 0 };
-    const char *end = m->locked.is_ended == 1 ? lii_mapping_reason_locked(m) : NULL;
+    const char *end = m->locked.is_ended == END_IS_NEW ? lii_mapping_reason_locked(m) : NULL;
     uint64_t due_ms = UINT64_MAX;
     const li_mapping *before;
     li_status status;
@@ -257,12 +281,14 @@ static uint64_t turn_locked(li_mapping *m)
         t.n_before += before->locked.in_flight;
     }
     if (end)
-        m->locked.is_ended = 2;
+        m->locked.is_ended = END_IS_IN_JOURNAL;
     m->locked.is_again = 0;
     pthread_mutex_unlock(&m->registry->lock);
     if (end)
         lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, end);
-    status = m->poller || !t.is_wanted ? LI_OK : lii_mapping_open(m);
+    status = LI_OK;
+    if (!m->poller && t.is_wanted)
+        status = lii_mapping_open(m);
     if (m->poller)
         due_ms = take_turn(m->poller, &t);
     else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
@@ -292,7 +318,9 @@ void lii_mapping_poll(lii_timer *timer)
         due_ms = turn_locked(m);
     while (m->locked.is_again);
     is_over = m->locked.is_removed && m->locked.in_flight == 0;
-    next = m->locked.is_removed && !is_over ? lii_mapping_find(m->registry, lii_slice(m->info.uuid, LI_Z)) : NULL;
+    next = NULL;
+    if (m->locked.is_removed && !is_over)
+        next = lii_mapping_find(m->registry, lii_slice(m->info.uuid, LI_Z));
     if (next) {
         lii_mapping_hand_on_locked(m, next);
         lii_mapping_wake_locked(next); /* it may have room for another batch now */

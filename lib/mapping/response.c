@@ -43,7 +43,9 @@ static void write_offsets(const lii_polled_batch *b, const lii_plan_slot *slot, 
     while (lii_json_next(list, &at, NULL, &entry)) {
         offset = lii_json_get(lii_json_get(entry, "itemIdentifier", LI_Z), "offset", LI_Z);
         partition = lii_json_get(lii_json_get(entry, "itemIdentifier", LI_Z), "partition", LI_Z);
-        len = offset.type == LII_JSON_NUMBER && partition.type == LII_JSON_STRING ? offset.len : 0;
+        len = 0;
+        if (offset.type == LII_JSON_NUMBER && partition.type == LII_JSON_STRING)
+            len = offset.len;
         if (len > 0 && !names(partition, slot)) {
             if (is_of_batch(b, partition))
                 continue;
@@ -87,8 +89,16 @@ static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, 
 /* A retry would be refused for the same reason, so such a refusal counts as a failed attempt (ESM-52, 171). */
 int lii_batch_is_refused(const lii_polled_batch *b)
 {
-    return b->status != LI_OK && b->status != LI_E_TOO_LARGE && b->status != LI_E_JSON && b->status != LI_E_DEPTH &&
-           b->status != LI_E_RECURSION;
+    switch (b->status) {
+    case LI_OK:
+    case LI_E_TOO_LARGE:
+    case LI_E_JSON:
+    case LI_E_DEPTH:
+    case LI_E_RECURSION:
+        return 0;
+    default:
+        return 1;
+    }
 }
 
 int lii_batch_is_undeliverable(const lii_polled_batch *b)
@@ -101,6 +111,8 @@ int lii_batch_is_undeliverable(const lii_polled_batch *b)
 /* Only the first of consecutive failures is logged. */
 static void log_failure(li_mapping *m, const li_invoke_result *result)
 {
+    const char *payload = result->payload ? result->payload : "";
+    int len = (int)(result->payload_len < LOGGED_MOST ? result->payload_len : LOGGED_MOST);
     int is_known;
 
     pthread_mutex_lock(&m->registry->lock);
@@ -109,8 +121,7 @@ static void log_failure(li_mapping *m, const li_invoke_result *result)
     pthread_mutex_unlock(&m->registry->lock);
     if (!is_known)
         lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %.*s", m->name,
-                m->info.uuid, (int)(result->payload_len < LOGGED_MOST ? result->payload_len : LOGGED_MOST),
-                result->payload ? result->payload : "");
+                m->info.uuid, len, payload);
 }
 
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
@@ -128,9 +139,10 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
                  li_engine_now_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
     memcpy(b->version, result->executed_version, sizeof b->version);
     for (slot = b->first; slot && !is_failed; at += slot->n_joined, slot = slot->joined) {
-        size_t n = is_reporting && b->n > 0 ? read_report(b, slot, lii_piece(result->payload, result->payload_len), at)
-                                            : slot->n_joined;
+        size_t n = slot->n_joined;
 
+        if (is_reporting && b->n > 0)
+            n = read_report(b, slot, lii_piece(result->payload, result->payload_len), at);
         lii_batch_of(slot)->n_done = n;
         b->n_all_done += n;
     }
@@ -138,6 +150,17 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
         b->n_done = b->n_all_done = 1;
     if (b->n_all_done == 0 && b->n > 0)
         log_failure(p->mapping, result);
+}
+
+static const char *journal_text_of(const lii_polled_batch *b, li_status status)
+{
+    size_t n_needed = b->poller->options.is_scaled ? 1 : b->n;
+
+    if (status != LI_OK)
+        return li_status_name(status);
+    if (b->n_all_done >= n_needed)
+        return "done";
+    return "failed";
 }
 
 void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_result *result)
@@ -162,10 +185,7 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
                 "%s: mapping %s drops record %.*s of %s, which is too large for an event", m->name, m->info.uuid,
                 LII_TEXT(id), lii_partition_of(b->slot.partition)->id);
     }
-    lii_engine_journal(m->engine, LI_STEP_BATCH, &b->id, m->name, b->attempts,
-                       status != LI_OK                                              ? li_status_name(status)
-                       : b->n_all_done >= (b->poller->options.is_scaled ? 1 : b->n) ? "done"
-                                                                                    : "failed");
+    lii_engine_journal(m->engine, LI_STEP_BATCH, &b->id, m->name, b->attempts, journal_text_of(b, status));
 }
 
 /* ---- in the mapping's turn */
@@ -195,9 +215,12 @@ void lii_response_count(const lii_polled_batch *b, uint64_t now_ms)
     int is_invoked = !lii_batch_is_refused(b);
 
     pthread_mutex_lock(&m->registry->lock);
-    m->info.invoked += (uint64_t)is_invoked;
-    m->info.failed += is_invoked && b->n_all_done == 0;
-    m->info.deleted += p->options.is_queue ? 0 : n_done;
+    if (is_invoked)
+        m->info.invoked++;
+    if (is_invoked && b->n_all_done == 0)
+        m->info.failed++;
+    if (!p->options.is_queue)
+        m->info.deleted += n_done;
     if (is_invoked || !p->options.is_scaled)
         m->locked.result = b->n_all_done > 0 ? "OK" : call_failed;
     pthread_mutex_unlock(&m->registry->lock);

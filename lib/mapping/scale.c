@@ -50,10 +50,13 @@ void lii_scale_succeeded(lii_plan *p, int is_late, uint64_t now_ms)
 
 void lii_scale_failed(lii_plan *p)
 {
-    p->limit -= p->limit > 1;
+    if (p->limit > 1)
+        p->limit--;
 }
 
 void lii_scale_refused(lii_plan *p)
 {
-    p->limit = p->limit > 1 ? p->limit / 2 : 1;
+    p->limit /= 2;
+    if (p->limit == 0)
+        p->limit = 1;
 }

@@ -7,6 +7,8 @@
 #include "json/write.h"
 #include "mapping/poller.h"
 
+enum { PART_KEY, PART_VALUE }; /* the parts of a record that can be decoded */
+
 static const char *const names[] = { "key", "value" };
 
 struct lii_decoded {
@@ -36,8 +38,12 @@ void lii_schema_options(lii_poller *p)
     registry = lii_json_get(lii_json_root(p->registry.ptr, p->registry.len), "SchemaValidationConfigs", LI_Z);
     while (registry.type == LII_JSON_ARRAY && lii_json_next(registry, &at, NULL, &each)) {
         each = lii_json_get(each, "Attribute", LI_Z);
-        if (each.type == LII_JSON_STRING)
-            p->is_decoding[lii_json_text_is(each, "VALUE", LI_Z)] = 1;
+        if (each.type != LII_JSON_STRING)
+            continue;
+        if (lii_json_text_is(each, "VALUE", LI_Z))
+            p->is_decoding[PART_VALUE] = 1;
+        else
+            p->is_decoding[PART_KEY] = 1;
     }
 }
 
@@ -70,13 +76,17 @@ static li_status decode(const lii_poller *p, lii_decoded *d, int i, li_slice dat
     part->registry = p->registry;
     part->data = data;
     part->source_arn = p->mapping->info.source_arn;
-    part->is_key = i == 0;
+    part->is_key = i == PART_KEY;
     status = decoder->decode(decoder->user, part, &out);
     part->data_format[sizeof part->data_format - 1] = part->schema_id[sizeof part->schema_id - 1] = '\0';
-    if (d->text.status != LI_OK || li_status_is_retryable(status))
-        return d->text.status != LI_OK ? d->text.status : status;
-    if (status != LI_OK)
-        d->why = status == LI_E_NOT_FOUND ? "SCHEMA_NOT_FOUND" : "DESERIALIZATION_ERROR";
+    if (d->text.status != LI_OK)
+        return d->text.status;
+    if (li_status_is_retryable(status))
+        return status;
+    if (status == LI_E_NOT_FOUND)
+        d->why = "SCHEMA_NOT_FOUND";
+    else if (status != LI_OK)
+        d->why = "DESERIALIZATION_ERROR";
     return LI_OK;
 }
 
@@ -96,17 +106,19 @@ static size_t digits_of(size_t len)
 static size_t point_at_parts(lii_decoded *d, li_slice data[2])
 {
     static const char ids[] = ",\"valueSchemaMetadata\":{\"dataFormat\":\"\",\"schemaId\":\"\"}";
+    const char *text = d->text.data ? d->text.data : "";
+    const li_slice key_and_value[2] = { { text, d->key_len }, { text + d->key_len, d->text.len - d->key_len } };
     size_t more = 0;
     size_t i;
 
     for (i = 0; i < 2; i++) {
-        li_slice now = { d->text.data ? d->text.data + (i ? d->key_len : 0) : "",
-                         i ? d->text.len - d->key_len : d->key_len };
+        li_slice now = key_and_value[i];
 
         if (d->parts[i].size == 0)
             continue;
         more += digits_of(now.len) + sizeof ids + 6 * (strlen(d->parts[i].data_format) + strlen(d->parts[i].schema_id));
-        d->parts[i].data = data[i] = now;
+        data[i] = now;
+        d->parts[i].data = now;
     }
     return more;
 }
@@ -116,10 +128,11 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
     li_mapping *m = p->mapping;
     li_slice data[2] = { { NULL, 0 }, { NULL, 0 } };
     li_writer metadata = { lii_write_to_buf, &p->view };
-    lii_decoded *d = r->decoded = lii_calloc(p->allocator, 1, sizeof *d);
+    lii_decoded *d = lii_calloc(p->allocator, 1, sizeof *d);
     li_status status = d ? LI_OK : LI_E_NOMEM;
     int i;
 
+    r->decoded = d;
     *is_wanted = 1;
     if (!d)
         return status;

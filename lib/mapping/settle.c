@@ -14,7 +14,8 @@ static void count_deleted(void *mapping, li_status status, size_t n)
     (void)status;
     pthread_mutex_lock(&m->registry->lock);
     m->info.deleted += n;
-    n = m->poller && m->poller->is_counting && m->poller->options.is_scaled ? n : 0;
+    if (!m->poller || !m->poller->is_counting || !m->poller->options.is_scaled)
+        n = 0;
     pthread_mutex_unlock(&m->registry->lock);
     lii_mapping_measure(m, "DeletedEventCount", n);
 }
@@ -31,10 +32,14 @@ static void ignore(void *user, li_status status, size_t n_done)
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
     li_mapping *m = queue->poller->mapping;
-    size_t most = m->ops.traits ? n : kind == LI_SETTLE_DONE ? DELETED_AT_ONCE : 1;
+    size_t most = 1;
     size_t len;
     size_t n_done = 0;
 
+    if (m->ops.traits)
+        most = n;
+    else if (kind == LI_SETTLE_DONE)
+        most = DELETED_AT_ONCE;
     if (m->ops.change) {
         li_source_change change = { .size = sizeof change,
                                     .lane = &queue->lane,
@@ -51,7 +56,8 @@ void lii_settle(const lii_partition *queue, const li_item *const *items, size_t 
     } else {
         for (; n > 0; n -= len, items += len) {
             len = n < most ? n : most;
-            n_done += m->ops.settle(m->source.self, &queue->lane, items, len, kind, delay_ms) == LI_OK ? len : 0;
+            if (m->ops.settle(m->source.self, &queue->lane, items, len, kind, delay_ms) == LI_OK)
+                n_done += len;
         }
         if (kind == LI_SETTLE_DONE)
             count_deleted(m, LI_OK, n_done);
@@ -131,9 +137,10 @@ void lii_settle_batch(const lii_polled_batch *b)
 
         for (to = b->n_done == b->n ? b->n : i + 1; to < b->n && fate(b, to) == kind;)
             to++;
-        if (kind != 0)
-            lii_settle(queue, b->items + i, to - i, kind,
-                       kind == LI_SETTLE_RETRY ? lii_plan_backoff_ms(queue->failures) : 0);
+        if (kind == LI_SETTLE_RETRY)
+            lii_settle(queue, b->items + i, to - i, kind, lii_plan_backoff_ms(queue->failures));
+        else if (kind != 0)
+            lii_settle(queue, b->items + i, to - i, kind, 0);
     }
     if (b->n_done == b->n)
         return;

@@ -41,7 +41,9 @@ void lii_slot_add(const lii_plan *p, lii_plan_slot *slot, lii_plan_record *r, ui
 /* The part that runs next; NULL if no batch has been cut yet. */
 static lii_plan_part *part_of(lii_plan_slot *slot)
 {
-    return slot->n_parts ? &slot->parts[slot->n_parts - 1] : NULL;
+    if (slot->n_parts == 0)
+        return NULL;
+    return &slot->parts[slot->n_parts - 1];
 }
 
 /* ---- results */
@@ -64,11 +66,14 @@ static void finish(lii_plan *p, lii_plan_slot *slot, size_t n)
         }
     }
     slot->n -= n;
-    slot->n_parted = part ? slot->n_parted - n : 0;
     if (part) {
+        slot->n_parted -= n;
         part->n -= (uint32_t)n;
         part->attempts = 0;
-        slot->n_parts -= part->n == 0;
+        if (part->n == 0)
+            slot->n_parts--;
+    } else {
+        slot->n_parted = 0;
     }
     if (slot->n_parts == 0)
         lii_slot_cut(p, slot);
@@ -98,7 +103,8 @@ static int is_stopped(const lii_plan_slot *slot)
 
 static void make_idle(lii_plan *p, lii_plan_slot *slot)
 {
-    p->n_running -= slot->state == LII_BATCH_RUNS;
+    if (slot->state == LII_BATCH_RUNS)
+        p->n_running--;
     slot->partition->n_busy--;
     slot->state = LII_BATCH_IDLE;
     if (p->options.is_scaled)
@@ -140,7 +146,8 @@ void lii_plan_answered(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_e
 void lii_plan_refused(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms)
 {
     slot->is_unreported = slot->state == LII_BATCH_DISCARDS;
-    slot->not_before_ms = now_ms + lii_plan_backoff_ms(++slot->refusals);
+    slot->refusals++;
+    slot->not_before_ms = now_ms + lii_plan_backoff_ms(slot->refusals);
     if (p->options.is_scaled)
         lii_scale_refused(p);
     make_idle(p, slot);
@@ -164,7 +171,9 @@ static int occupy(lii_plan_slot *slot, int32_t state, size_t n, lii_action *a)
     slot->state = state;
     slot->partition->n_busy++;
     a->slot = slot;
-    return lii_action_set(a, state == LII_BATCH_RUNS ? LII_ACTION_INVOKE : LII_ACTION_DISCARD, slot->partition, n);
+    if (state == LII_BATCH_RUNS)
+        return lii_action_set(a, LII_ACTION_INVOKE, slot->partition, n);
+    return lii_action_set(a, LII_ACTION_DISCARD, slot->partition, n);
 }
 
 int lii_slot_discard(lii_plan_slot *slot, size_t n, int32_t reason, lii_action *a)
@@ -234,5 +243,7 @@ int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action 
         lii_is_due(slot->since_ms + p->options.window_ms, now_ms, a);
         return 0;
     }
-    return p->n_running + p->n_before < p->limit && lii_slot_invoke(p, slot, a);
+    if (p->n_running + p->n_before >= p->limit)
+        return 0;
+    return lii_slot_invoke(p, slot, a);
 }

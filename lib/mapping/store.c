@@ -158,8 +158,9 @@ static li_status read_interned(const li_mapping *m, lii_json_value row, const ch
 
     if (value.type == LII_JSON_OBJECT)
         return lii_mapping_intern(m->registry, lii_piece(value.ptr, value.len), out);
-    return lii_mapping_intern(m->registry, lii_slice(read_text(row, name, text, sizeof text) == 0 ? text : "", LI_Z),
-                              out);
+    if (read_text(row, name, text, sizeof text) != 0)
+        text[0] = '\0';
+    return lii_mapping_intern(m->registry, lii_slice(text, LI_Z), out);
 }
 
 static li_status read_options(li_mapping *m, lii_json_value row)
@@ -219,8 +220,10 @@ static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
 static li_status take_row(lii_mappings *r, li_slice uuid, lii_json_value row)
 {
     li_mapping *m = lii_mapping_take(r);
-    li_status status = m ? read_row(m, uuid, row) : LI_E_NOMEM;
+    li_status status = LI_E_NOMEM;
 
+    if (m)
+        status = read_row(m, uuid, row);
     if (status == LI_OK) {
         pthread_mutex_lock(&r->lock);
         status = lii_mappings_reserve_locked(r);
@@ -258,9 +261,14 @@ static int32_t load_row(void *user, li_slice key, li_slice value)
 li_status lii_mappings_load(lii_mappings *r)
 {
     loading l = { r, LI_OK };
-    li_status status = lii_store_is_given(r->engine) ? lii_store_each(r->engine, LII_S(table), load_row, &l) : LI_OK;
+    li_status status;
 
-    return status == LI_OK ? l.status : status;
+    if (!lii_store_is_given(r->engine))
+        return LI_OK;
+    status = lii_store_each(r->engine, LII_S(table), load_row, &l);
+    if (status != LI_OK)
+        return status;
+    return l.status;
 }
 
 /* ---- rows that another engine has changed */
@@ -288,11 +296,13 @@ static li_status put_changed(lii_mappings *r, li_mapping *old, li_mapping *m, in
     li_status status = LI_OK;
 
     pthread_mutex_lock(&r->lock);
+    if (!is_same && m)
+        status = lii_mappings_reserve_locked(r);
     if (is_same && (old->info.changed_ms != m->info.changed_ms || !old->locked.is_ended)) {
         old->locked.is_enabled = m->locked.is_enabled;
         old->locked.is_ended = 0;
         old->info.changed_ms = m->info.changed_ms;
-    } else if (!is_same && (!m || (status = lii_mappings_reserve_locked(r)) == LI_OK)) {
+    } else if (!is_same && status == LI_OK) {
         if (m)
             lii_mapping_link_locked(m);
         if (old)
@@ -321,7 +331,10 @@ li_status lii_mapping_follow(void *engine, const li_store_change *change)
         if (lii_json_check(change->value.ptr, change->value.len, LII_JSON_DEPTH, NULL) != 0)
             return LI_E_JSON;
         m = lii_mapping_take(r);
-        status = m ? read_row(m, change->key, lii_json_root(change->value.ptr, change->value.len)) : LI_E_NOMEM;
+        if (m)
+            status = read_row(m, change->key, lii_json_root(change->value.ptr, change->value.len));
+        else
+            status = LI_E_NOMEM;
     }
     pthread_mutex_lock(&r->changing);
     old = lii_mapping_find(r, change->key);

@@ -25,14 +25,19 @@ int lii_tumble_ends(const lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii
 {
     uint64_t end_ms = slot->tumbling_ms + p->options.tumbling_ms;
     lii_plan_partition *partition = slot->partition;
+    uint64_t look_ms = slot->looked_ms + LOOK_MS;
 
     if (slot->last_call != LII_LAST_NONE)
         return 1;
-    if (slot->first ? slot->first->tumbling_ms != slot->tumbling_ms : is_over(partition, end_ms, now_ms)) {
+    if (slot->first && slot->first->tumbling_ms == slot->tumbling_ms)
+        return 0;
+    if (slot->first || is_over(partition, end_ms, now_ms)) {
         slot->last_call = LII_LAST_DUE;
         return 1;
     }
-    if (!slot->first && lii_is_due(now_ms < end_ms ? end_ms : slot->looked_ms + LOOK_MS, now_ms, a)) {
+    if (now_ms < end_ms)
+        look_ms = end_ms;
+    if (lii_is_due(look_ms, now_ms, a)) {
         slot->looked_ms = now_ms;
         lii_is_due(now_ms + LOOK_MS, now_ms, a);
         if (partition->troubles == 0)

@@ -48,9 +48,11 @@ static int begins_with(li_slice text, const char *start)
 /* Functions, event buses and FIFO queues do not take the failure records of batches (ESM-200). */
 static int is_destination(li_slice target)
 {
-    return target.len <= LII_ON_FAILURE_MOST && !memchr(target.ptr, '\0', target.len) &&
-           !begins_with(target, "arn:aws:lambda:") && !begins_with(target, "arn:aws:events:") &&
-           !(target.len > 5 && memcmp(target.ptr + target.len - 5, ".fifo", 5) == 0);
+    int is_fifo = target.len > 5 && memcmp(target.ptr + target.len - 5, ".fifo", 5) == 0;
+
+    if (target.len > LII_ON_FAILURE_MOST || memchr(target.ptr, '\0', target.len))
+        return 0;
+    return !is_fifo && !begins_with(target, "arn:aws:lambda:") && !begins_with(target, "arn:aws:events:");
 }
 
 li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li_error *err)
@@ -92,6 +94,15 @@ li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li
 
 /* ---- rules that depend on the source */
 
+static int has_required_methods(const li_source_ops *ops)
+{
+    int can_begin = ops->open && ops->lanes && ops->start;
+    int can_read = ops->fetch && ops->encoded_size && ops->encode;
+    int can_end = ops->settle && ops->release && ops->close;
+
+    return can_begin && can_read && can_end;
+}
+
 li_status lii_mapping_check_source(li_mapping *m, li_error *err)
 {
     const li_source_ops *ops = memset(&m->ops, 0, sizeof m->ops);
@@ -99,8 +110,7 @@ li_status lii_mapping_check_source(li_mapping *m, li_error *err)
 
     if (status != LI_OK)
         return status;
-    if (!ops->open || !ops->lanes || !ops->start || !ops->fetch || !ops->encoded_size || !ops->encode || !ops->settle ||
-        !ops->release || !ops->close)
+    if (!has_required_methods(ops))
         return lii_error(
             err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "source",
             "an event source must implement open, lanes, start, fetch, encoded_size, encode, settle, release and close");
@@ -136,6 +146,11 @@ static li_status check_position(const li_mapping *m, uint32_t allowed, li_error 
     return LI_OK;
 }
 
+static int has_failure_options(const lii_mapping_options *o)
+{
+    return o->max_attempts || o->max_age_ms || o->is_bisecting || o->on_failure;
+}
+
 static li_status check_traits(const li_mapping *m, const li_source_traits *t, li_error *err)
 {
     int is_fifo = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED));
@@ -149,7 +164,7 @@ static li_status check_traits(const li_mapping *m, const li_source_traits *t, li
             "must be 1 to 10 for a FIFO queue, without a window, unless the mapping has a ProvisionedPollerConfig");
     if (!is_fifo && m->info.max_concurrency != 0)
         return wrong(err, "max_concurrency", "is only supported for SQS queues; for a stream, set parallel");
-    if (!(t->features & LI_TRAIT_LIMITS) && (o->max_attempts || o->max_age_ms || o->is_bisecting || o->on_failure))
+    if (!(t->features & LI_TRAIT_LIMITS) && has_failure_options(o))
         return wrong(err, "max_attempts, max_age_ms, is_halving or on_failure",
                      "is not supported for this kind of source");
     if (!is_sharded && (o->tumbling_ms != 0 || o->parallel > 1))
@@ -169,6 +184,7 @@ static li_status check_traits(const li_mapping *m, const li_source_traits *t, li
 li_status lii_mapping_check_options(const li_mapping *m, li_error *err)
 {
     const lii_mapping_options *o = &m->options;
+    int has_position = o->position || o->position_ms;
 
     if (strcmp(m->info.kind, "sqs") == 0 && m->info.batch_size > FREE_BATCH && m->info.window_ms < 1000)
         return lii_error(
@@ -176,8 +192,7 @@ li_status lii_mapping_check_options(const li_mapping *m, li_error *err)
             "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10");
     if (m->ops.traits)
         return check_traits(m, m->ops.traits, err);
-    if (o->on_failure || o->max_age_ms || o->position_ms || o->tumbling_ms || o->position || o->max_attempts ||
-        o->parallel || o->is_bisecting)
+    if (has_failure_options(o) || has_position || o->tumbling_ms || o->parallel)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "on_failure",
                          "on_failure, retry limits, parallel, tumbling_ms and position are only supported for streams");
     return LI_OK;

@@ -48,8 +48,10 @@ li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event)
     w.needs_comma = 1;
     write_span(&w, partition);
     lii_json_key(&w, "state");
-    lii_json_raw(&w, partition->state.len ? partition->state.data : "{}",
-                 partition->state.len ? partition->state.len : 2);
+    if (partition->state.len > 0)
+        lii_json_raw(&w, partition->state.data, partition->state.len);
+    else
+        lii_json_raw(&w, "{}", 2);
     lii_json_member_string(&w, "shardId", partition->lane.id.ptr, partition->lane.id.len);
     lii_json_member_string(&w, "eventSourceARN", partition->poller->mapping->info.source_arn, LI_Z);
     write_last(&w, batch);

@@ -28,10 +28,13 @@ li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *opti
 {
     li_local_fifo_options given = LI_LOCAL_FIFO_OPTIONS_INIT;
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_status status = engine ? lii_options_read(&given, sizeof given, options, "li_local_fifo_options", err)
-                              : lii_is_null(err, "engine");
+    li_status status;
     li_local_queue *queue = NULL;
 
+    if (engine)
+        status = lii_options_read(&given, sizeof given, options, "li_local_fifo_options", err);
+    else
+        status = lii_is_null(err, "engine");
     if (status != LI_OK)
         return status;
     if (given.visibility_timeout_ms == 0)
@@ -76,7 +79,11 @@ static int newest_first(const void *a, const void *b)
     uint64_t x = lii_local_queue_number(*(li_local_queue *const *)a);
     uint64_t y = lii_local_queue_number(*(li_local_queue *const *)b);
 
-    return (x < y) - (x > y);
+    if (x > y)
+        return -1;
+    if (x < y)
+        return 1;
+    return 0;
 }
 
 size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name),
@@ -104,9 +111,10 @@ li_status li_local_fifo_put(li_local_fifo *fifo, const li_local_fifo_message *me
 {
     li_local_fifo_message given = { .size = sizeof given };
     li_local_send send = LI_LOCAL_SEND_INIT;
-    li_status status = message ? lii_options_read(&given, sizeof given, message, "li_local_fifo_message", NULL)
-                               : LI_E_INVALID;
+    li_status status = LI_E_INVALID;
 
+    if (message)
+        status = lii_options_read(&given, sizeof given, message, "li_local_fifo_message", NULL);
     send.body = given.body;
     send.attributes = given.attributes;
     send.n_attributes = given.n_attributes;
@@ -116,7 +124,8 @@ li_status li_local_fifo_put(li_local_fifo *fifo, const li_local_fifo_message *me
         status = li_local_queue_send_message(queue_of(fifo), &send);
     if (status == LI_OK && id) {
         *id = send.id;
-        id->bytes[15] ^= send.is_duplicate ? 0xff : 0; /* this function gives a duplicate an ID that no message has */
+        if (send.is_duplicate) /* this function gives a duplicate an ID that no message has */
+            id->bytes[15] ^= 0xff;
     }
     return status;
 }

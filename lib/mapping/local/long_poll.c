@@ -54,7 +54,9 @@ static int try_poll(li_local_queue *queue, const long_poll *p, int is_last_try)
     if (status == LI_OK && (loan.n > 0 || is_last_try))
         p->done(p->user, messages, loan.n);
     lii_local_queue_return(queue, &loan);
-    return status != LI_OK ? status : loan.n > 0 || is_last_try;
+    if (status != LI_OK)
+        return status;
+    return loan.n > 0 || is_last_try;
 }
 
 static int try_waiting_poll(li_local_queue *queue, const long_poll *p, int is_last_try)
@@ -73,7 +75,8 @@ static li_status wake_locked(polled_queue *q)
 {
     li_status status = lii_timer_set(q->all->engine, &q->timer, lii_engine_now_ns(q->all->engine));
 
-    q->is_woken |= status == LI_OK;
+    if (status == LI_OK)
+        q->is_woken = 1;
     return status;
 }
 
@@ -126,7 +129,10 @@ static void serve(lii_timer *timer)
         }
     }
     ready_ms = lii_local_queue_next_ready_ms(q->queue);
-    ready_ms = ready_ms > now_ms ? ready_ms : now_ms + 1; /* a receive that runs out of memory must not loop */
+    if (ready_ms <= now_ms) /* a receive that runs out of memory must not loop */
+        ready_ms = now_ms + 1;
+    if (ready_ms < due_ms)
+        due_ms = ready_ms;
     pthread_mutex_lock(&q->all->lock);
     q->n -= n_ended;
     if (first) {
@@ -135,7 +141,7 @@ static void serve(lii_timer *timer)
             q->last = last;
         q->first = first;
         if (!q->is_woken)
-            lii_timer_set(engine, timer, lii_engine_ns_of_ms(engine, ready_ms < due_ms ? ready_ms : due_ms));
+            lii_timer_set(engine, timer, lii_engine_ns_of_ms(engine, due_ms));
     }
     pthread_mutex_unlock(&q->all->lock);
 }
@@ -216,15 +222,24 @@ static polled_queue *find_or_add(polls *all, li_local_queue *queue)
 static li_status add(li_engine *engine, li_local_queue *queue, const long_poll *given)
 {
     polls *all = lii_engine_registry(engine, LII_REGISTRY_POLLS, polls_new, polls_free);
-    polled_queue *q = all ? find_or_add(all, queue) : NULL;
-    long_poll *p = q ? lii_alloc(all->allocator, sizeof *p) : NULL;
+    polled_queue *q;
+    long_poll *p;
     li_status status;
 
+    if (!all)
+        return LI_E_NOMEM;
+    q = find_or_add(all, queue);
+    if (!q)
+        return LI_E_NOMEM;
+    p = lii_alloc(all->allocator, sizeof *p);
     if (!p)
         return LI_E_NOMEM;
     *p = *given;
     pthread_mutex_lock(&all->lock);
-    status = q->n < POLLS_MAX ? wake_locked(q) : LI_E_FULL; /* a message may have arrived since the first try */
+    if (q->n < POLLS_MAX)
+        status = wake_locked(q); /* a message may have arrived since the first try */
+    else
+        status = LI_E_FULL;
     if (status == LI_OK) {
         LII_LIST_ADD(q->first, q->last, p);
         q->n++;
@@ -242,13 +257,17 @@ li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t
     long_poll p = { NULL, visibility_timeout_ms, 0, max, done, is_abandoned, user };
     int result;
 
-    if (!engine || !queue || !done || max < 1 || max > MESSAGES_MAX)
+    if (!engine || !queue || !done)
+        return LI_E_INVALID;
+    if (max < 1 || max > MESSAGES_MAX)
         return LI_E_INVALID;
     if (lii_engine_check_fork(engine, NULL) != LI_OK)
         return LI_E_FORKED;
     if (p.timeout_ms == UINT64_MAX)
         p.timeout_ms = li_local_queue_get_visibility_timeout_ms(queue);
-    p.deadline_ms = wait_ms < INT64_MAX ? li_engine_now_ms(engine) + wait_ms : UINT64_MAX;
+    p.deadline_ms = UINT64_MAX;
+    if (wait_ms < INT64_MAX)
+        p.deadline_ms = li_engine_now_ms(engine) + wait_ms;
     result = try_poll(queue, &p, wait_ms == 0);
     if (result > 0)
         return LI_OK;
@@ -259,10 +278,11 @@ li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t
 
 void li_local_queue_end_polls(li_engine *engine)
 {
-    polls *all = engine && lii_engine_check_fork(engine, NULL) == LI_OK
-                     ? lii_engine_registry(engine, LII_REGISTRY_POLLS, NULL, NULL)
-                     : NULL;
+    polls *all;
 
+    if (!engine || lii_engine_check_fork(engine, NULL) != LI_OK)
+        return;
+    all = lii_engine_registry(engine, LII_REGISTRY_POLLS, NULL, NULL);
     if (all)
         end_all(all);
 }

@@ -89,8 +89,10 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
     li_status status = LI_OK;
 
     memset(&f, 0, sizeof f);
+    if (!engine)
+        return lii_is_null(err, "engine");
     if (!all)
-        return engine ? lii_no_memory(err, "a source finder") : lii_is_null(err, "engine");
+        return lii_no_memory(err, "a source finder");
     status = lii_ops_read(&f, sizeof f, finder, "li_source_finder", err);
     if (status == LI_OK && !f.find)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z,
@@ -135,8 +137,10 @@ li_status li_access_provider_set(li_engine *engine, const li_access_provider *pr
     li_access_provider p = { 0 };
     li_status status;
 
+    if (!engine)
+        return lii_is_null(err, "engine");
     if (!all)
-        return engine ? lii_no_memory(err, "an access provider") : lii_is_null(err, "engine");
+        return lii_no_memory(err, "an access provider");
     status = lii_ops_read(&p, sizeof p, provider, "li_access_provider", err);
     if (status == LI_OK && (!p.has || !p.get))
         status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, p.has ? "get" : "has",
@@ -172,8 +176,10 @@ li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *deco
     li_status status;
 
     memset(&d, 0, sizeof d);
+    if (!engine)
+        return lii_is_null(err, "engine");
     if (!all)
-        return engine ? lii_no_memory(err, "a schema decoder") : lii_is_null(err, "engine");
+        return lii_no_memory(err, "a schema decoder");
     status = lii_ops_read(&d, sizeof d, decoder, "li_schema_decoder", err);
     if (status == LI_OK && !d.decode)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z,
@@ -278,21 +284,31 @@ static li_status begin_generation(li_local_stream *s, li_error *err)
     return lii_store_write(s->engine, &change, 1, err);
 }
 
+static const char *noun_of(const lii_stream_kind *kind)
+{
+    if (kind->is_topic)
+        return "Kafka topic";
+    return "stream";
+}
+
+static const char *real_service_of(const lii_stream_kind *kind)
+{
+    if (kind->is_topic)
+        return "Amazon MSK or Apache Kafka";
+    if (strcmp(kind->service, "dynamodb") == 0)
+        return "DynamoDB Streams";
+    return "Kinesis Data Streams";
+}
+
 /* Each server would have a stream of its own, and lose it at its exit. */
 static li_status refuse_in_cluster(const li_local_stream *s, li_error *err)
 {
-    const char *service = s->kind->service;
-
     if (!lii_engine_cluster(s->engine)->ops)
         return LI_OK;
     return lii_fail(
         err, LI_E_VALIDATION, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
         "cannot create the local %s %s, because the servers of a cluster cannot share it. Use %s, with --aws or --endpoint %s=URI",
-        s->kind->is_topic ? "Kafka topic" : "stream", s->name,
-        s->kind->is_topic                  ? "Amazon MSK or Apache Kafka"
-        : strcmp(service, "dynamodb") == 0 ? "DynamoDB Streams"
-                                           : "Kinesis Data Streams",
-        service);
+        noun_of(s->kind), s->name, real_service_of(s->kind), s->kind->service);
 }
 
 li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_error *err)
@@ -304,7 +320,10 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
     if (all) {
         pthread_mutex_lock(&all->lock);
         there = lii_table_get(&all->by_name, s->name, strlen(s->name));
-        status = there ? LI_E_CONFLICT : check_count(s->engine, (int64_t)all->by_name.count, err);
+        if (there)
+            status = LI_E_CONFLICT;
+        else
+            status = check_count(s->engine, (int64_t)all->by_name.count, err);
         if (status == LI_OK)
             status = refuse_in_cluster(s, err);
         if (status == LI_OK && lii_table_reserve(&all->by_name, 1) != LI_OK)
@@ -320,8 +339,10 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
         }
         pthread_mutex_unlock(&all->lock);
     }
-    if (stream && (there || status == LI_OK))
-        *stream = there ? there : s;
+    if (stream && there)
+        *stream = there;
+    else if (stream && status == LI_OK)
+        *stream = s;
     if (there)
         lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "a local stream or topic named %s already exists",
                  s->name);
@@ -333,7 +354,7 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
         lii_log(
             lii_engine_logger(s->engine), LI_LOG_WARN,
             "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
-            s->kind->is_topic ? "Kafka topic" : "stream", s->name);
+            noun_of(s->kind), s->name);
     lii_wake_waiting_mappings(s->engine);
     return LI_OK;
 }
@@ -354,7 +375,8 @@ li_status li_local_stream_describe(li_local_stream *s, li_local_stream_info *out
     lii_stream_trim_locked(s);
     info.n_bytes = s->bytes;
     for (i = 0; i < s->n_shards; i++) {
-        info.n_shards += !s->shards[i].is_closed;
+        if (!s->shards[i].is_closed)
+            info.n_shards++;
         info.n_records += s->shards[i].n;
         info.n_unread += lii_stream_unread_locked(s, &s->shards[i]);
     }

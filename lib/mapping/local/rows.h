@@ -57,7 +57,9 @@ static inline li_slice lii_row_text(li_slice *row)
 {
     uint64_t len = lii_row_number(row);
 
-    return len > 0 ? lii_row_take(row, len - 1) : (li_slice){ NULL, 0 };
+    if (len == 0)
+        return (li_slice){ NULL, 0 };
+    return lii_row_take(row, len - 1);
 }
 
 /* A change that sets the row to value, or removes the row if value is NULL. */

@@ -124,7 +124,9 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
     s->retention_ms = o->retention_ms;
     s->max_bytes = o->max_bytes;
     s->created_ms = li_engine_now_ms(engine);
-    s->setting = o->max_bytes == defaults.max_bytes ? lii_engine_setting(engine, "limits.local_stream_bytes") : NULL;
+    s->setting = NULL;
+    if (o->max_bytes == defaults.max_bytes)
+        s->setting = lii_engine_setting(engine, "limits.local_stream_bytes");
     s->name = s->arn + snprintf(s->arn, sizeof s->arn, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(engine),
                                 kind->service, li_engine_get_region(engine), li_engine_get_account(engine), kind->arn);
     snprintf(s->arn + strlen(s->arn), sizeof s->arn - strlen(s->arn), "%.*s", (int)o->name.len, o->name.ptr);
@@ -134,13 +136,16 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
             "\",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
             "\"eventSourceARN\":\"%s\"}",
             li_engine_get_partition(engine), li_engine_get_account(engine), li_engine_get_region(engine), s->arn);
-    for (i = 0; i < o->n_shards; i++)
-        if (lii_stream_open_shard(s, (uint32_t)(i * part),
-                                  i + 1 < o->n_shards ? (uint32_t)((i + 1) * part - 1) : UINT32_MAX, NULL,
-                                  NULL) != LI_OK) {
+    for (i = 0; i < o->n_shards; i++) {
+        uint32_t high = UINT32_MAX;
+
+        if (i + 1 < o->n_shards)
+            high = (uint32_t)((i + 1) * part - 1);
+        if (lii_stream_open_shard(s, (uint32_t)(i * part), high, NULL, NULL) != LI_OK) {
             lii_stream_release(s);
             return NULL;
         }
+    }
     return s;
 }
 
@@ -159,9 +164,12 @@ li_status lii_stream_create(li_engine *engine, const li_local_stream_options *op
                             li_local_stream **stream, li_error *err)
 {
     li_local_stream_options o = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_stream_options", err)
-                              : lii_is_null(err, "engine");
+    li_status status;
 
+    if (engine)
+        status = lii_options_read(&o, sizeof o, options, "li_local_stream_options", err);
+    else
+        status = lii_is_null(err, "engine");
     o.name = lii_measured(o.name);
     if (status == LI_OK)
         status = check(&o, err);
@@ -211,7 +219,10 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
     head.key_len = (uint32_t)key.len;
     head.shard = (uint32_t)(shard - s->shards);
     head.data_len = data.len;
-    lii_write_digits(sequence - (s->kind->is_topic != 0), head.sequence_text);
+    if (s->kind->is_topic) /* offsets begin at 0 */
+        lii_write_digits(sequence - 1, head.sequence_text);
+    else
+        lii_write_digits(sequence, head.sequence_text);
     lii_buf_init(&json, s->allocator);
     s->kind->write(s, shard, &head, key, data, &json);
     head.json_len = json.len;
@@ -267,8 +278,11 @@ static void append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
 li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data,
                                     uint64_t sequence, uint64_t arrival_ms)
 {
-    lii_stream_record *r = reserve(s, shard) == LI_OK ? record_new(s, shard, key, data, sequence, arrival_ms) : NULL;
+    lii_stream_record *r;
 
+    if (reserve(s, shard) != LI_OK)
+        return LI_E_NOMEM;
+    r = record_new(s, shard, key, data, sequence, arrival_ms);
     if (!r)
         return LI_E_NOMEM;
     append(s, shard, r);
@@ -319,9 +333,11 @@ size_t lii_stream_unread_locked(const li_local_stream *s, const lii_shard *shard
 /* Delete the oldest finished records until a record of this size fits. */
 static li_status free_capacity_locked(li_local_stream *s, size_t bytes)
 {
-    uint64_t max_bytes = s->setting ? (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed) : s->max_bytes;
+    uint64_t max_bytes = s->max_bytes;
     lii_shard *shard, *oldest;
 
+    if (s->setting)
+        max_bytes = (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed);
     if (bytes > max_bytes)
         return LI_E_TOO_LARGE;
     while (s->bytes > max_bytes - bytes) {
@@ -377,7 +393,10 @@ li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_
     li_status status;
 
     lii_stream_trim_locked(s);
-    status = r ? free_capacity_locked(s, size_of(r)) : LI_E_NOMEM;
+    if (r)
+        status = free_capacity_locked(s, size_of(r));
+    else
+        status = LI_E_NOMEM;
     if (status == LI_OK)
         status = reserve(s, shard);
     if (status == LI_OK)
@@ -407,9 +426,10 @@ static li_status put(li_local_stream *s, li_local_record *given)
     if (data.len > LII_STREAM_DATA_MAX)
         return LI_E_TOO_LARGE;
     pthread_mutex_lock(&s->lock);
-    status = lii_stream_put(
-        s, given->hash_key < 0 ? lii_stream_shard_of(s, key) : shard_of_hash(s, (uint32_t)given->hash_key), key, data,
-        &r);
+    if (given->hash_key < 0)
+        status = lii_stream_put(s, lii_stream_shard_of(s, key), key, data, &r);
+    else
+        status = lii_stream_put(s, shard_of_hash(s, (uint32_t)given->hash_key), key, data, &r);
     if (status == LI_OK) {
         memcpy(given->sequence, r->sequence_text, sizeof r->sequence_text);
         given->shard = r->shard;
@@ -439,8 +459,10 @@ li_status li_local_record_init(li_local_record *record, size_t size)
 li_status li_local_stream_put_record(li_local_stream *s, li_local_record *record)
 {
     li_local_record own = LI_LOCAL_RECORD_INIT;
-    li_status status = record ? lii_options_read(&own, sizeof own, record, "li_local_record", NULL) : LI_E_INVALID;
+    li_status status = LI_E_INVALID;
 
+    if (record)
+        status = lii_options_read(&own, sizeof own, record, "li_local_record", NULL);
     if (status == LI_OK)
         status = put(s, &own);
     if (status != LI_OK)
@@ -546,9 +568,10 @@ li_status li_local_stream_merge(li_local_stream *s, uint32_t shard, uint32_t nei
         status = LI_E_INVALID;
     else if (s->n_shards + 1 > LII_SHARDS_MAX)
         status = LI_E_FULL;
-    if (status == LI_OK)
-        status =
-            lii_stream_open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
+    if (status == LI_OK && a->low < b->low)
+        status = lii_stream_open_shard(s, a->low, b->high, a, b);
+    else if (status == LI_OK)
+        status = lii_stream_open_shard(s, b->low, a->high, a, b);
     if (status == LI_OK)
         status = commit_shards_locked(s, s->n_shards - 1, status);
     if (status == LI_OK) {

@@ -25,7 +25,9 @@ li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
     lii_stream_reader *r = self;
 
     pthread_mutex_lock(&r->stream->lock);
-    r->group = r->stream->kind->is_topic ? lii_topic_join_group(r->stream, host->uuid) : NULL;
+    r->group = NULL;
+    if (r->stream->kind->is_topic)
+        r->group = lii_topic_join_group(r->stream, host->uuid);
     if (r->stream->kind->is_topic && !r->group) {
         pthread_mutex_unlock(&r->stream->lock);
         return lii_no_memory(err, "a consumer group");
@@ -111,9 +113,10 @@ static uint64_t before_time(const lii_shard *shard, uint64_t last, uint64_t time
 
 static li_status reserve(lii_stream_reader *r, size_t n)
 {
-    lii_reader_position *at = n > r->n_positions ? lii_realloc(r->stream->allocator, r->positions, n * sizeof *at)
-                                                 : r->positions;
+    lii_reader_position *at = r->positions;
 
+    if (n > r->n_positions)
+        at = lii_realloc(r->stream->allocator, r->positions, n * sizeof *at);
     if (!at)
         return LI_E_NOMEM;
     r->positions = at;
@@ -129,7 +132,9 @@ static uint64_t sequence_of(const li_local_stream *s, li_slice position)
 
     if (position.len > 0 && position.len < sizeof text)
         memcpy(text, position.ptr, position.len);
-    return strtoull(text, NULL, 10) + (s->kind->is_topic != 0);
+    if (s->kind->is_topic)
+        return strtoull(text, NULL, 10) + 1;
+    return strtoull(text, NULL, 10);
 }
 
 static void finish_locked(lii_stream_reader *r, lii_shard *shard, uint64_t sequence)
@@ -162,7 +167,8 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     last = s->kind->is_topic ? shard->sequence : s->sequence;
     if (from->kind == LI_POSITION_STORED) {
         after = sequence_of(s, from->stored);
-        after = after > last ? 0 : after; /* the checkpoint is of an earlier stream of this name */
+        if (after > last) /* the checkpoint is of an earlier stream of this name */
+            after = 0;
     } else if (from->kind == LI_POSITION_LATEST) {
         after = last;
     } else if (from->kind == LI_POSITION_TIME) {
@@ -225,9 +231,12 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     fetch->n = 0;
     pthread_mutex_lock(&s->lock);
     at = &r->positions[shard - s->shards];
-    if (!at->is_start_reported && !(fetch->internal = checkpoint_text(s, at->after))) {
-        pthread_mutex_unlock(&s->lock);
-        return LI_E_NOMEM;
+    if (!at->is_start_reported) {
+        fetch->internal = checkpoint_text(s, at->after);
+        if (!fetch->internal) {
+            pthread_mutex_unlock(&s->lock);
+            return LI_E_NOMEM;
+        }
     }
     lii_stream_trim_locked(s);
     for (i = lii_shard_find(shard, at->after); i < shard->n && fetch->n < fetch->max && bytes < FETCH_BYTES; i++) {
@@ -238,8 +247,13 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
         at->after = record->sequence;
     }
     fetch->is_end = fetch->max > 0 && shard->is_closed && i == shard->n;
-    fetch->seen_ms = i < shard->n ? shard->records[shard->first + i]->arrival_ms : li_engine_now_ms(s->engine);
-    fetch->behind_ms = i < shard->n ? li_engine_now_ms(s->engine) - shard->records[shard->first + i]->arrival_ms : 0;
+    if (i < shard->n) {
+        fetch->seen_ms = shard->records[shard->first + i]->arrival_ms;
+        fetch->behind_ms = li_engine_now_ms(s->engine) - fetch->seen_ms;
+    } else {
+        fetch->seen_ms = li_engine_now_ms(s->engine);
+        fetch->behind_ms = 0;
+    }
     /* a checkpoint before the first record (ESM-352) */
     if (fetch->n == 0 && !at->is_start_reported && !s->kind->is_topic)
         fetch->position = lii_slice(fetch->internal, LI_Z);
@@ -291,7 +305,8 @@ static li_status write_rest(const lii_stream_reader *r, const lii_stream_record 
                             const li_writer *out)
 {
     static const char close[] = "\"}";
-    size_t end = record->json_len - (r->consumer[0] ? sizeof close - 1 : 0);
+    size_t n_cut = r->consumer[0] ? sizeof close - 1 : 0;
+    size_t end = record->json_len - n_cut;
     li_status status = out->write(out->self, json_of(record) + from, end - from);
 
     if (status == LI_OK && r->consumer[0])
@@ -346,8 +361,13 @@ li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_i
                        lane->id.ptr, r->stream->arn, r->consumer);
         return out->write(out->self, text, (size_t)len);
     }
-    (r->stream->kind->is_table ? lii_time_s : lii_time_ms)(items[0]->arrival_ms, first);
-    (r->stream->kind->is_table ? lii_time_s : lii_time_ms)(items[n - 1]->arrival_ms, last);
+    if (r->stream->kind->is_table) {
+        lii_time_s(items[0]->arrival_ms, first);
+        lii_time_s(items[n - 1]->arrival_ms, last);
+    } else {
+        lii_time_ms(items[0]->arrival_ms, first);
+        lii_time_ms(items[n - 1]->arrival_ms, last);
+    }
     len = snprintf(
         text, sizeof text,
         "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%s\",\"endSequenceNumber\":\"%s\","

@@ -56,7 +56,9 @@ li_status lii_stream_store_shards(const li_local_stream *s)
     lii_buf_init(&row, s->allocator);
     write_shards(s, &row);
     change = lii_row_change(s->table, shards_key, &row);
-    status = row.status == LI_OK ? lii_store_write(s->engine, &change, 1, NULL) : row.status;
+    status = row.status;
+    if (status == LI_OK)
+        status = lii_store_write(s->engine, &change, 1, NULL);
     lii_buf_fini(&row);
     return status;
 }
@@ -81,8 +83,11 @@ static void remove_trimmed(li_local_stream *s)
     size_t i;
     li_store_change *changes;
 
-    n = n < REMOVED_AT_ONCE ? n : REMOVED_AT_ONCE;
-    changes = n > 0 ? lii_alloc(s->allocator, n * sizeof *changes) : NULL;
+    if (n == 0)
+        return;
+    if (n > REMOVED_AT_ONCE)
+        n = REMOVED_AT_ONCE;
+    changes = lii_alloc(s->allocator, n * sizeof *changes);
     if (!changes)
         return;
     for (i = 0; i < n; i++)
@@ -111,7 +116,9 @@ li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r
     lii_row_add_text(&row, key);
     lii_row_add_text(&row, data);
     change = lii_row_change(s->table, row_key, &row);
-    status = row.status == LI_OK ? lii_store_write(s->engine, &change, 1, NULL) : row.status;
+    status = row.status;
+    if (status == LI_OK)
+        status = lii_store_write(s->engine, &change, 1, NULL);
     lii_buf_fini(&row);
     return status;
 }
@@ -147,7 +154,8 @@ static li_status read_shards(loading *l, li_slice row)
 
         if (!row.ptr || s->n_shards == LII_SHARDS_MAX || parent > s->n_shards || other > s->n_shards)
             return LI_E_CORRUPT;
-        l->n_original += parent == 0;
+        if (parent == 0)
+            l->n_original++;
         s->shards[s->n_shards].sequence = sequence;
         status = lii_stream_open_shard(s, (uint32_t)range, (uint32_t)(range >> 32), close_parent(s, parent),
                                        close_parent(s, other));

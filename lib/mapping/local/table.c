@@ -22,6 +22,15 @@ static const char *const view_types[] = { "NEW_AND_OLD_IMAGES", "NEW_IMAGE", "OL
 
 /* ---- the event */
 
+static const char *event_name_of(int kind)
+{
+    if (kind == INSERT)
+        return "INSERT";
+    if (kind == MODIFY)
+        return "MODIFY";
+    return "REMOVE";
+}
+
 static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key,
                          li_slice data, lii_buf *out)
 {
@@ -35,11 +44,7 @@ static void write_record(const li_local_stream *s, const lii_shard *shard, lii_s
     lii_buf_addf(
         out,
         "{\"eventID\":\"%.32s\",\"eventName\":\"%s\",\"eventVersion\":\"1.1\",\"eventSource\":\"aws:dynamodb\",\"awsRegion\":\"%s\",",
-        id,
-        kind == INSERT   ? "INSERT"
-        : kind == MODIFY ? "MODIFY"
-                         : "REMOVE",
-        li_engine_get_region(s->engine));
+        id, event_name_of(kind), li_engine_get_region(s->engine));
     if (kind == EXPIRE)
         lii_buf_add_z(out, "\"userIdentity\":{\"type\":\"Service\",\"principalId\":\"dynamodb.amazonaws.com\"},");
     r->data_at = out->len;
@@ -132,11 +137,14 @@ li_status li_local_table_new(li_engine *engine, const li_local_table_options *op
 {
     li_local_table_options o = LI_LOCAL_TABLE_OPTIONS_INIT;
     li_local_stream_options of_stream = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_table_options", err)
-                              : lii_is_null(err, "engine");
+    li_status status;
     char name[TABLE_NAME_MAX + sizeof LABEL];
     li_local_stream *s = NULL;
 
+    if (engine)
+        status = lii_options_read(&o, sizeof o, options, "li_local_table_options", err);
+    else
+        status = lii_is_null(err, "engine");
     o.name = lii_measured(o.name);
     o.partition_key = lii_measured(o.partition_key);
     o.sort_key = lii_measured(o.sort_key);
@@ -181,7 +189,10 @@ static int are_values(lii_json_value container, size_t *size)
     size_t at = 0;
 
     while (lii_json_next(container, &at, container.type == LII_JSON_OBJECT ? &name : NULL, &value)) {
-        *size += container.type == LII_JSON_OBJECT ? lii_json_text(name, NULL, 0) : 1;
+        if (container.type == LII_JSON_OBJECT)
+            *size += lii_json_text(name, NULL, 0);
+        else
+            *size += 1;
         if (!is_value(value, size))
             return 0;
     }
@@ -205,6 +216,7 @@ static int is_set(lii_json_value set, size_t *size)
 /* An AttributeValue is an object with one member, whose name is the type. */
 static int is_value(lii_json_value value, size_t *size)
 {
+    enum { TYPE_S, TYPE_N, TYPE_B, TYPE_SS, TYPE_NS, TYPE_BS, TYPE_M, TYPE_L, TYPE_BOOL, TYPE_NULL };
     lii_json_value type, inner, other;
     size_t at = 0;
     int kind;
@@ -213,18 +225,31 @@ static int is_value(lii_json_value value, size_t *size)
         lii_json_next(value, &at, &other, &other))
         return 0;
     kind = lii_word_place("S N B SS NS BS M L BOOL NULL", ' ', lii_piece(type.ptr + 1, type.len - 2));
-    if (kind < 0)
-        return 0;
-    if (kind < 3) {
-        *size += inner.type == LII_JSON_STRING ? lii_json_text(inner, NULL, 0) : 0;
-        return inner.type == LII_JSON_STRING;
-    }
-    if (kind < 6)
+    switch (kind) {
+    case TYPE_S:
+    case TYPE_N:
+    case TYPE_B:
+        if (inner.type != LII_JSON_STRING)
+            return 0;
+        *size += lii_json_text(inner, NULL, 0);
+        return 1;
+    case TYPE_SS:
+    case TYPE_NS:
+    case TYPE_BS:
         return is_set(inner, size);
-    *size += kind < 8 ? 3 : 1;
-    if (kind < 8)
-        return inner.type == (kind == 6 ? LII_JSON_OBJECT : LII_JSON_ARRAY) && are_values(inner, size);
-    return inner.type == LII_JSON_TRUE || inner.type == LII_JSON_FALSE;
+    case TYPE_M:
+        *size += 3;
+        return inner.type == LII_JSON_OBJECT && are_values(inner, size);
+    case TYPE_L:
+        *size += 3;
+        return inner.type == LII_JSON_ARRAY && are_values(inner, size);
+    case TYPE_BOOL:
+    case TYPE_NULL:
+        *size += 1;
+        return inner.type == LII_JSON_TRUE || inner.type == LII_JSON_FALSE;
+    default:
+        return 0;
+    }
 }
 
 typedef struct item {
@@ -286,7 +311,9 @@ static li_status write_keys_locked(const li_local_stream *s, const item *keys, l
         status = write_key(&w, s->key_names[i], lii_json_get(from, s->key_names[i], LI_Z), size, err);
     while (status == LI_OK && !s->key_names[0][0] && lii_json_next(from, &at, &name, &value)) {
         n = lii_json_text(name, text, sizeof text - 1);
-        text[n < sizeof text ? n : sizeof text - 1] = '\0';
+        if (n >= sizeof text)
+            n = sizeof text - 1;
+        text[n] = '\0';
         status = write_key(&w, text, value, size, err);
     }
     lii_json_close(&w, '}');
@@ -302,19 +329,31 @@ static void write_image(const char *name, const item *image, int is_shown, lii_b
     *size += image->size;
 }
 
+static char kind_of_change(const li_local_change *c, const item *new, const item *old)
+{
+    if (c->is_expired)
+        return EXPIRE;
+    if (!new->json.ptr)
+        return REMOVE;
+    if (old->json.ptr)
+        return MODIFY;
+    return INSERT;
+}
+
 static li_status put(li_local_stream *s, li_local_change *c, const item *keys, const item *new, const item *old,
                      li_error *err)
 {
     lii_stream_record *r;
     lii_buf key, data;
     li_status status;
+    lii_json_value image = new->json.ptr ? new->json : old->json;
     size_t size = 0;
 
     lii_buf_init(&key, s->allocator);
     lii_buf_init(&data, s->allocator);
     pthread_mutex_lock(&s->lock);
-    status = write_keys_locked(s, keys, new->json.ptr ? new->json : old->json, &key, &size, err);
-    lii_buf_add_byte(&data, c->is_expired ? EXPIRE : !new->json.ptr ? REMOVE : old->json.ptr ? MODIFY : INSERT);
+    status = write_keys_locked(s, keys, image, &key, &size, err);
+    lii_buf_add_byte(&data, kind_of_change(c, new, old));
     write_image("NewImage", new, s->view_type == LI_VIEW_NEW_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data,
                 &size);
     write_image("OldImage", old, s->view_type == LI_VIEW_OLD_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data,
@@ -355,9 +394,12 @@ li_status li_local_table_put(li_local_stream *s, li_local_change *change, li_err
         return status;
     if (!s->kind->is_table)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, s->name, "%s is not the stream of a table", s->name);
-    if ((status = read_item(c.keys, "Keys", &keys, err)) != LI_OK ||
-        (status = read_item(c.new_image, "NewImage", &new, err)) != LI_OK ||
-        (status = read_item(c.old_image, "OldImage", &old, err)) != LI_OK)
+    status = read_item(c.keys, "Keys", &keys, err);
+    if (status == LI_OK)
+        status = read_item(c.new_image, "NewImage", &new, err);
+    if (status == LI_OK)
+        status = read_item(c.old_image, "OldImage", &old, err);
+    if (status != LI_OK)
         return status;
     if (!new.json.ptr && !old.json.ptr)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "NewImage",

@@ -157,7 +157,9 @@ static li_status topic_describe(void *self, const li_source_lane *lane, const li
         cluster_of(self, arn), size);
     w.needs_comma = 1;
     lii_log_describe(&w, s->name, partition_of_item, items, n);
-    status = text.status == LI_OK ? out->write(out->self, text.data, text.len) : text.status;
+    status = text.status;
+    if (status == LI_OK)
+        status = out->write(out->self, text.data, text.len);
     lii_buf_fini(&text);
     return status;
 }
@@ -187,8 +189,10 @@ lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *nam
     size_t i;
 
     if (!g) {
-        if (lii_table_reserve(&topic->groups_by_name, 1) != LI_OK ||
-            !(g = lii_calloc(topic->allocator, 1, sizeof *g + topic->n_shards * sizeof g->committed[0])))
+        if (lii_table_reserve(&topic->groups_by_name, 1) != LI_OK)
+            return NULL;
+        g = lii_calloc(topic->allocator, 1, sizeof *g + topic->n_shards * sizeof g->committed[0]);
+        if (!g)
             return NULL;
         snprintf(g->name, sizeof g->name, "%s", name);
         for (i = 0; i < topic->n_shards; i++)
@@ -198,7 +202,9 @@ lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *nam
         topic->n_idle_groups++;
         lii_table_put(&topic->groups_by_name, g->name, strlen(g->name), g, NULL);
     }
-    topic->n_idle_groups -= g->n_readers++ == 0;
+    if (g->n_readers == 0)
+        topic->n_idle_groups--;
+    g->n_readers++;
     forget_groups(topic);
     return g;
 }
@@ -293,9 +299,12 @@ li_status li_local_log_revoke(li_local_stream *s, uint32_t partition, uint64_t g
     lane.id = lii_slice(p->id, LI_Z);
     pthread_mutex_lock(&s->lock);
     p->is_revoked = 1;
-    for (r = s->readers; r; r = r->next)
-        r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane,
-                            grace_ms ? li_engine_now_ms(s->engine) + grace_ms : 0);
+    for (r = s->readers; r; r = r->next) {
+        uint64_t deadline_ms = 0;
+        if (grace_ms)
+            deadline_ms = li_engine_now_ms(s->engine) + grace_ms;
+        r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane, deadline_ms);
+    }
     pthread_mutex_unlock(&s->lock);
     return LI_OK;
 }
