@@ -33,16 +33,20 @@ static lii_live *open_operation(lii_durables *r, li_slice callback, int8_t type,
                                 li_error *err)
 {
     char bytes[1024];
-    size_t len = callback.len <= sizeof bytes ? lii_base64_read(callback.ptr, callback.len, bytes) : SIZE_MAX;
+    size_t len = SIZE_MAX;
     lii_live *l = NULL;
     li_id id;
 
+    if (callback.len <= sizeof bytes)
+        len = lii_base64_read(callback.ptr, callback.len, bytes);
     *status = LI_E_NOT_FOUND;
     if (len != SIZE_MAX && len > sizeof id) {
         memcpy(&id, bytes, sizeof id);
         l = lii_live_open(r, &id, status);
     }
-    *o = l ? lii_operation_find(&l->x, lii_slice(bytes + sizeof id, len - sizeof id)) : NULL;
+    *o = NULL;
+    if (l)
+        *o = lii_operation_find(&l->x, lii_slice(bytes + sizeof id, len - sizeof id));
     if (*o && (*o)->type == type)
         return l;
     if (l)
@@ -52,6 +56,14 @@ static lii_live *open_operation(lii_durables *r, li_slice callback, int8_t type,
     else
         *status = lii_fail(err, *status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(*status));
     return NULL;
+}
+
+static int accepts_answer(const lii_execution *x, const lii_operation *o, uint64_t now_ms)
+{
+    int has_timed_out = o->due_ms && o->due_ms <= now_ms;
+    int has_missed_heartbeat = o->heartbeat_ms && o->heartbeat_ms <= now_ms;
+
+    return x->status == LI_DURABLE_RUNNING && o->is_open && !has_timed_out && !has_missed_heartbeat;
 }
 
 li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int32_t kind, li_slice payload,
@@ -67,8 +79,7 @@ li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int
     if (!l)
         return status;
     do {
-        if (l->x.status != LI_DURABLE_RUNNING || !o->is_open || (o->due_ms && o->due_ms <= now_ms) ||
-            (o->heartbeat_ms && o->heartbeat_ms <= now_ms)) {
+        if (!accepts_answer(&l->x, o, now_ms)) {
             has_news = l->x.status == LI_DURABLE_RUNNING && l->x.n_news_of_others > 0;
             pthread_mutex_unlock(&l->lock);
             /* it was written, and whoever did that may not have learned it, or have died: nobody else wakes it */
@@ -94,24 +105,26 @@ li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int
 li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t callback_id_len, int32_t what,
                             const char *data, size_t len, li_error *err)
 {
-    static const int32_t kinds[] = { 0, LI_DURABLE_CALLBACK_SUCCEEDED, LI_DURABLE_CALLBACK_FAILED,
-                                     LII_EVENT_HEARTBEAT };
     li_slice id = lii_slice(callback_id, callback_id_len);
     li_slice given = lii_slice(data, len);
     li_slice none = { NULL, 0 };
     lii_durables *r = lii_durables_get(engine);
 
-    if (!r || what < LI_DURABLE_SUCCEED || what > LI_DURABLE_HEARTBEAT)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s",
-                        r ? "invalid type of callback response"
-                          : "durable functions are not enabled; call li_durable_add for this engine");
+    if (!r)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
+    if (what < LI_DURABLE_SUCCEED || what > LI_DURABLE_HEARTBEAT)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "invalid type of callback response");
     if (given.len > LII_PAYLOAD_MOST)
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "a callback result must have at most %d bytes",
                         LII_PAYLOAD_MOST);
-    if (what == LI_DURABLE_FAIL && !given.ptr)
+    if (what == LI_DURABLE_SUCCEED)
+        return lii_operation_end(r, id, LII_TYPE_CALLBACK, LI_DURABLE_CALLBACK_SUCCEEDED, given, none, err);
+    if (what == LI_DURABLE_HEARTBEAT)
+        return lii_operation_end(r, id, LII_TYPE_CALLBACK, LII_EVENT_HEARTBEAT, none, none, err);
+    if (!given.ptr)
         given = LII_S("{}");
-    if (what == LI_DURABLE_FAIL && lii_error_check(given, err) != LI_OK)
+    if (lii_error_check(given, err) != LI_OK)
         return LI_E_JSON;
-    return lii_operation_end(r, id, LII_TYPE_CALLBACK, kinds[what], what == LI_DURABLE_SUCCEED ? given : none,
-                             what == LI_DURABLE_FAIL ? given : none, err);
+    return lii_operation_end(r, id, LII_TYPE_CALLBACK, LI_DURABLE_CALLBACK_FAILED, none, given, err);
 }

@@ -23,14 +23,24 @@ typedef struct call {
  * before it. */
 static int has_qualifier(li_slice name)
 {
-    const char *colon = name.len > 0 ? lii_memrchr(name.ptr, ':', name.len) : NULL;
-    size_t before = colon ? (size_t)(colon - name.ptr) : 0;
+    const char *colon;
+    size_t before;
 
-    if (!colon || before + 1 == name.len)
+    if (name.len == 0)
         return 0;
-    return colon[1] == '$' ||
-           !((before >= 8 && memcmp(colon - 8, "function", 8) == 0) ||
-             (before >= 12 && strspn(colon - 12, "0123456789") == 12 && (before == 12 || colon[-13] == ':')));
+    colon = lii_memrchr(name.ptr, ':', name.len);
+    if (!colon)
+        return 0;
+    before = (size_t)(colon - name.ptr);
+    if (before + 1 == name.len)
+        return 0;
+    if (colon[1] == '$')
+        return 1;
+    if (before >= 8 && memcmp(colon - 8, "function", 8) == 0)
+        return 0;
+    if (before >= 12 && strspn(colon - 12, "0123456789") == 12) /* an account ID, if it is the whole field */
+        return before > 12 && colon[-13] != ':';
+    return 1;
 }
 
 li_status lii_target_name(lii_durables *r, lii_update *u, char arn[LI_DURABLE_ARN_SIZE], char version[24],
@@ -152,9 +162,12 @@ static void call_again(lii_timer *timer)
 static call *call_new(const lii_live *live, const lii_operation *o, const lii_buf *id)
 {
     lii_durables *r = live->registry;
-    call *c = id->status == LI_OK ? lii_calloc(r->allocator, 1, sizeof *c + id->len + 1) : NULL;
+    call *c;
     li_status status;
 
+    if (id->status != LI_OK)
+        return NULL;
+    c = lii_calloc(r->allocator, 1, sizeof *c + id->len + 1);
     if (!c)
         return NULL;
     c->timer.run = call_again;
@@ -220,18 +233,21 @@ static void answered(void *user, li_status status, const li_invoke_result *resul
         if (err && err->detail == LI_DETAIL_FUNCTION_NOT_FOUND)
             snprintf(missing, sizeof missing, "Function not found: %s%s", err->subject,
                      has_qualifier(lii_slice(err->subject, LI_Z)) ? "" : ":$LATEST");
-        lii_json_member_string(&w, "ErrorMessage",
-                               missing[0]            ? missing
-                               : err && err->text[0] ? err->text
-                                                     : li_strerror(status),
-                               LI_Z);
+        if (missing[0])
+            lii_json_member_string(&w, "ErrorMessage", missing, LI_Z);
+        else if (err && err->text[0])
+            lii_json_member_string(&w, "ErrorMessage", err->text, LI_Z);
+        else
+            lii_json_member_string(&w, "ErrorMessage", li_strerror(status), LI_Z);
         lii_json_close(&w, '}');
         error = lii_slice(text.data, text.len);
     }
     if (lii_is_without_code(c->registry, error)) /* written as invoked by nobody */
         end_call(c, LII_EVENT_INVOKED, payload, payload);
+    else if (error.ptr)
+        end_call(c, LI_DURABLE_INVOKE_FAILED, payload, error);
     else
-        end_call(c, error.ptr ? LI_DURABLE_INVOKE_FAILED : LI_DURABLE_INVOKE_SUCCEEDED, payload, error);
+        end_call(c, LI_DURABLE_INVOKE_SUCCEEDED, payload, error);
     lii_buf_fini(&text);
 }
 
@@ -337,10 +353,12 @@ lii_operation *lii_call_next(const lii_execution *x, uint32_t from)
     lii_operation *o;
     lii_operation *found = NULL;
 
-    for (o = x->open; o; o = o->next_open)
-        if (o->type == LII_TYPE_CHAINED_INVOKE && !o->is_called && o->number >= from &&
-            (!found || o->number < found->number))
+    for (o = x->open; o; o = o->next_open) {
+        if (o->type != LII_TYPE_CHAINED_INVOKE || o->is_called || o->number < from)
+            continue;
+        if (!found || o->number < found->number)
             found = o;
+    }
     return found;
 }
 
@@ -379,7 +397,10 @@ static call *next_call(lii_live *live, lii_operation *out, lii_buf *trace, int *
 
     lii_buf_init(&id, live->registry->allocator);
     pthread_mutex_lock(&live->lock);
-    while (!c && live->x.status == LI_DURABLE_RUNNING && (found = lii_call_next(&live->x, from)) != NULL) {
+    while (!c && live->x.status == LI_DURABLE_RUNNING) {
+        found = lii_call_next(&live->x, from);
+        if (!found)
+            break;
         from = found->number + 1;
         lii_buf_clear(&id);
         lii_callback_id(live, found->id, &id);
@@ -388,16 +409,19 @@ static call *next_call(lii_live *live, lii_operation *out, lii_buf *trace, int *
         } else if (may_call(live, found)) {
             c = call_new(live, found, &id);
             found->is_called = c != NULL;
-            *is_short |= !c;
+            if (!c)
+                *is_short = 1;
         }
     }
     if (c) {
-        li_slice own = found->called->trace;
-        li_slice last = live->trace.len > 0 ? lii_slice(live->trace.data, live->trace.len) : live->x.trace;
-
         *out = *found;
         lii_buf_clear(trace);
-        lii_buf_add(trace, own.ptr ? own.ptr : last.ptr, own.ptr ? own.len : last.len);
+        if (found->called->trace.ptr)
+            lii_buf_add(trace, found->called->trace.ptr, found->called->trace.len);
+        else if (live->trace.len > 0)
+            lii_buf_add(trace, live->trace.data, live->trace.len);
+        else
+            lii_buf_add(trace, live->x.trace.ptr, live->x.trace.len);
     }
     pthread_mutex_unlock(&live->lock);
     lii_buf_fini(&id);

@@ -143,9 +143,12 @@ static li_status read_updates(reader *r, li_slice json, li_error *err)
     all = lii_json_root(json.ptr, json.len);
     while (all.type == LII_JSON_ARRAY && lii_json_next(all, &at, &key, &value))
         n++;
-    r->updates = n > 0 ? lii_calloc(r->texts.allocator, n, sizeof *r->updates) : NULL;
-    if (n > 0 && (!r->updates || lii_buf_reserve(&r->texts, json.len) != LI_OK))
-        return lii_no_memory(err, "a checkpoint");
+    r->updates = NULL;
+    if (n > 0) {
+        r->updates = lii_calloc(r->texts.allocator, n, sizeof *r->updates);
+        if (!r->updates || lii_buf_reserve(&r->texts, json.len) != LI_OK)
+            return lii_no_memory(err, "a checkpoint");
+    }
     for (at = 0; r->n < n && lii_json_next(all, &at, &key, &value); r->n++)
         take_update(r, value, &r->updates[r->n]);
     if (r->wrong)
@@ -166,7 +169,10 @@ static li_status read_context(lii_update *u, li_error *err)
         u->context = lii_slice(NULL, 0);
         return LI_OK;
     }
-    len = len <= MOST ? lii_base64_read(text, len, text) : SIZE_MAX;
+    if (len <= MOST)
+        len = lii_base64_read(text, len, text);
+    else
+        len = SIZE_MAX;
     if (len == SIZE_MAX || lii_json_check(text, len, 128, NULL) != 0)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                         "ClientContext must be a valid Base64-encoded JSON object of at most %d bytes.", MOST);
@@ -182,11 +188,16 @@ static li_status name_targets(lii_live *l, reader *r, char **block, li_error *er
     size_t n = 0;
 
     for (i = 0; i < r->n; i++)
-        n += r->updates[i].type == LII_TYPE_CALLBACK || r->updates[i].type == LII_TYPE_CHAINED_INVOKE;
-    *block = n > 0 ? lii_alloc(l->registry->allocator, n * ROOM) : NULL;
-    if (n > 0 && !*block)
+        if (r->updates[i].type == LII_TYPE_CALLBACK || r->updates[i].type == LII_TYPE_CHAINED_INVOKE)
+            n++;
+    *block = NULL;
+    if (n == 0)
+        return LI_OK;
+    *block = lii_alloc(l->registry->allocator, n * ROOM);
+    if (!*block)
         return lii_no_memory(err, "a checkpoint");
-    for (i = n = 0; i < r->n; i++) {
+    n = 0;
+    for (i = 0; i < r->n; i++) {
         lii_update *u = &r->updates[i];
         char *room = *block + n * ROOM;
         lii_buf id;
@@ -310,13 +321,13 @@ li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_l
     if (status == LI_OK)
         status = lii_pause_reached(l, err);
     if (status == LI_OK) {
+        enum { CLIENT_TOKEN_MOST = 64 };
         size_t i;
 
         /* a turn that only polls waits for time to pass: a virtual clock need not stand still for it (DUR-63) */
         li_invocation_hold_clock(l->invocation, r.n > 0 || l->x.news != NULL);
         l->answered_token = l->token++;
-        snprintf(l->client_token, sizeof l->client_token, "%.*s", (int)(client_token.len < 64 ? client_token.len : 64),
-                 client_token.ptr ? client_token.ptr : "");
+        lii_head_text(l->client_token, CLIENT_TOKEN_MOST + 1, client_token);
         write_answer(l);
         status = l->answer.status;
         for (i = 0; i < r.n; i++) /* a function that goes on in other branches is not waited for */
@@ -342,10 +353,11 @@ li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, l
                            size_t max_items, void (*told)(void *user, const char *json, size_t len), void *user,
                            li_error *err)
 {
-    enum { PAGE_BYTES = 5 << 20 };
+    enum { PAGE_BYTES = 5 << 20, MARKER_DIGITS = 20 };
     li_status status;
     lii_live *l = open_turn(engine, arn, arn_len, &status, err);
-    char next[24], given[24];
+    char next[24];
+    char given[MARKER_DIGITS + 1] = "0";
     lii_json_writer w;
     lii_buf out;
     size_t at;
@@ -353,7 +365,8 @@ li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, l
     if (!l)
         return status;
     marker = lii_measured(marker);
-    snprintf(given, sizeof given, "%.*s", (int)(marker.len < 20 ? marker.len : 20), marker.ptr ? marker.ptr : "0");
+    if (marker.ptr)
+        lii_head_text(given, MARKER_DIGITS + 1, marker);
     at = strtoull(given, NULL, 10);
     status = check_token(l, lii_measured(token), err);
     lii_buf_init(&out, l->registry->allocator);
@@ -362,7 +375,9 @@ li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, l
         lii_json_open(&w, '{');
         lii_json_key(&w, "Operations");
         lii_json_open(&w, '[');
-        lii_operations_write(&w, l, &at, max_items ? max_items : 1000, PAGE_BYTES, LII_SECONDS);
+        if (max_items == 0)
+            max_items = 1000;
+        lii_operations_write(&w, l, &at, max_items, PAGE_BYTES, LII_SECONDS);
         lii_json_close(&w, ']');
         snprintf(next, sizeof next, "%zu", at);
         if (at < l->x.n)

@@ -45,9 +45,11 @@ void lii_left_write(lii_durables *r)
     li_store_change c;
     lii_buf row;
 
-    if (!r->is_recovered || r->host[0] || r->deferred || r->measures.awaiting > 0 || atomic_load(&r->left.stands))
+    if (!r->is_recovered || r->host[0])
         return;
-    e.kind = 1;
+    if (r->deferred || r->measures.awaiting > 0 || atomic_load(&r->left.stands))
+        return;
+    e.kind = LI_DURABLE_EXECUTION_STARTED; /* the kind is not read */
     e.seconds = r->measures.sums.running;
     e.heartbeat_s = r->measures.sums.paused;
     if (e.seconds + e.heartbeat_s == 0)

@@ -51,8 +51,26 @@ void lii_defer(lii_durables *r, const li_id *id, uint64_t delay_ms, void (*run)(
 
 int lii_will_pass(li_status status)
 {
-    return status == LI_E_IO || status == LI_E_UNKNOWN || status == LI_E_NOSPC || status == LI_E_NOMEM ||
-           status == LI_E_BUSY || status == LI_E_CLOSED;
+    switch (status) {
+    case LI_E_IO:
+    case LI_E_UNKNOWN:
+    case LI_E_NOSPC:
+    case LI_E_NOMEM:
+    case LI_E_BUSY:
+    case LI_E_CLOSED:
+        return 1;
+    default:
+        return 0;
+    }
+}
+
+static uint64_t clamp_delay(uint64_t delay_ms, uint64_t least_ms, uint64_t most_ms)
+{
+    if (delay_ms < least_ms)
+        return least_ms;
+    if (delay_ms > most_ms)
+        return most_ms;
+    return delay_ms;
 }
 
 static void wake(lii_timer *timer)
@@ -127,10 +145,9 @@ static void look(lii_timer *timer)
 void lii_look_later(lii_durables *r, const li_id *id, uint64_t age_ms)
 {
     enum { LEAST_MS = 10, MOST_MS = 1000 };
-    uint64_t delay_ms = age_ms / 8;
 
     if (r->host[0])
-        lii_defer(r, id, delay_ms < LEAST_MS ? LEAST_MS : delay_ms > MOST_MS ? MOST_MS : delay_ms, look);
+        lii_defer(r, id, clamp_delay(age_ms / 8, LEAST_MS, MOST_MS), look);
 }
 
 static void recover(lii_timer *timer)
@@ -168,8 +185,9 @@ static void take_back(lii_timer *timer)
 void lii_take_back_later(lii_live *live)
 {
     enum { LEAST_MS = 1000, MOST_MS = 3600000 };
-    /* whoever invokes it waits until it can begin anew */
-    uint64_t age_ms = live->head.parent[0] ? 0 : li_engine_now_ms(live->registry->engine) - live->x.start_ms;
+    uint64_t age_ms = 0;
 
-    lii_defer(live->registry, &live->id, age_ms < LEAST_MS ? LEAST_MS : age_ms > MOST_MS ? MOST_MS : age_ms, take_back);
+    if (!live->head.parent[0]) /* otherwise whoever invokes it waits until it can begin anew */
+        age_ms = li_engine_now_ms(live->registry->engine) - live->x.start_ms;
+    lii_defer(live->registry, &live->id, clamp_delay(age_ms, LEAST_MS, MOST_MS), take_back);
 }

@@ -69,6 +69,9 @@ typedef struct lii_called {
     li_slice host;           /* which invokes it, when several share the execution */
 } lii_called;
 
+/* lii_operation.is_news */
+enum { LII_NEWS_OF_ITS_OWN = 1, LII_NEWS_OF_OTHERS = 2 };
+
 typedef struct lii_operation {
     struct lii_operation *next_open, *prev_open; /* those that have not ended */
     struct lii_operation *next_news;
@@ -82,7 +85,7 @@ typedef struct lii_operation {
     uint32_t number; /* in the order of their start */
     int8_t type, state;
     int8_t is_open;
-    int8_t is_news; /* it has changed, and the function has not been told: 2 when not by itself */
+    int8_t is_news; /* LII_NEWS_*: it has changed, and the function has not been told; 0: it has not */
     int8_t replays_children;
     int8_t is_called; /* of the caller: the function was invoked in this process */
 } lii_operation;

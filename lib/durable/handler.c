@@ -89,13 +89,19 @@ void lii_root_left(li_invocation *inv)
 
 li_durable *li_durable_of(li_invocation *inv)
 {
-    li_durable *found = inv ? atomic_load(lii_invocation_turn(inv)) : NULL;
     const char *binding;
+    li_durable *found;
     li_status status;
-    lii_live *l = inv && !found ? lii_live_of(inv, &binding, &status) : NULL;
+    lii_live *l;
 
-    if (!l)
+    if (!inv)
+        return NULL;
+    found = atomic_load(lii_invocation_turn(inv));
+    if (found)
         return found;
+    l = lii_live_of(inv, &binding, &status);
+    if (!l)
+        return NULL;
     if (l->has_turn && l->invocation == inv && (l->root || lii_root_open(l) == LI_OK))
         found = l->root;
     lii_live_close(l); /* its event keeps it */
@@ -155,7 +161,10 @@ static void look(call *c, lii_operation *o)
     c->o = o;
     c->verdict = LI_PENDING;
     if (o && !o->is_open) {
-        c->verdict = o->state == LII_IS_SUCCEEDED ? LI_DONE : LI_FAILED;
+        if (o->state == LII_IS_SUCCEEDED)
+            c->verdict = LI_DONE;
+        else
+            c->verdict = LI_FAILED;
         if (o->state == LII_IS_SUCCEEDED)
             c->said = o->result;
         else if (o->error.ptr)
@@ -316,6 +325,7 @@ static int32_t known(const call *c, li_slice *result)
 static int32_t checkpoint(call *c, lii_update *updates, size_t n)
 {
     lii_live *l = c->d->live;
+    const char *type = "Runtime.Checkpoint";
     li_error err;
     li_status status;
 
@@ -326,7 +336,10 @@ static int32_t checkpoint(call *c, lii_update *updates, size_t n)
         pthread_mutex_unlock(&l->lock);
         return LI_FAILED;
     }
-    status = l->x.status == LI_DURABLE_RUNNING ? lii_live_checkpoint(l, updates, n, &err) : LI_E_STATE;
+    if (l->x.status == LI_DURABLE_RUNNING)
+        status = lii_live_checkpoint(l, updates, n, &err);
+    else
+        status = LI_E_STATE;
     if (status == LI_OK)
         status = lii_pause_reached(l, &err);
     look(c, find_call(&l->x, c->update.id, c->d->n_calls));
@@ -334,8 +347,11 @@ static int32_t checkpoint(call *c, lii_update *updates, size_t n)
     if (status == LI_OK)
         return LI_DONE;
     /* a store that fails ends the turn, and not the execution */
-    return fail_with(c->d, status == LI_E_INVALID ? "InvalidParameterValueException" : "Runtime.Checkpoint",
-                     err.text[0] ? err.text : li_strerror(status));
+    if (status == LI_E_INVALID)
+        type = "InvalidParameterValueException";
+    if (err.text[0])
+        return fail_with(c->d, type, err.text);
+    return fail_with(c->d, type, li_strerror(status));
 }
 
 /* ---- steps */
@@ -374,7 +390,9 @@ static uint64_t ask_policy(const li_durable *d, uint32_t attempt, uint64_t age_m
         status = li_retry_next(d->limits, LI_FAULT_FUNCTION, attempt, age_ms, &verdict, &wait_ms);
     if (status != LI_OK || verdict != LI_VERDICT_RETRY)
         return 0;
-    return wait_ms < 1000 ? 1 : (wait_ms + 999) / 1000;
+    if (wait_ms < 1000)
+        return 1;
+    return (wait_ms + 999) / 1000;
 }
 
 static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *result)
@@ -387,7 +405,9 @@ static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *res
     int32_t verdict;
 
     step_open(&step, c->d, c->id);
-    step.attempt = c->o ? c->o->attempt + 1 : 1;
+    step.attempt = 1;
+    if (c->o)
+        step.attempt += c->o->attempt;
     verdict = work(&step, user);
     updates[0].action = LII_ACT_START;
     if (verdict == LI_DONE) {
@@ -399,9 +419,15 @@ static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *res
         updates[1].error = lii_slice(step.error.data, step.error.len);
         updates[1].seconds = ask_policy(c->d, step.attempt, li_engine_now_ms(l->registry->engine) - began_ms);
         updates[1].has_options = 1;
-        updates[1].action = updates[1].seconds > 0 ? LII_ACT_RETRY : LII_ACT_FAIL;
+        if (updates[1].seconds > 0)
+            updates[1].action = LII_ACT_RETRY;
+        else
+            updates[1].action = LII_ACT_FAIL;
     }
-    verdict = checkpoint(c, starts ? updates : updates + 1, starts ? 2 : 1);
+    if (starts)
+        verdict = checkpoint(c, updates, 2);
+    else
+        verdict = checkpoint(c, &updates[1], 1);
     step_close(&step);
     if (verdict == LI_DONE)
         verdict = known(c, result);
@@ -417,7 +443,8 @@ int32_t li_durable_step(li_durable *d, const char *name, li_durable_work work, v
 
     if (!result && is_known(d, LII_TYPE_STEP, name))
         return LI_DONE;
-    if ((verdict = begin(&c, d, LII_TYPE_STEP, LII_S("Step"), name)) != LI_DONE)
+    verdict = begin(&c, d, LII_TYPE_STEP, LII_S("Step"), name);
+    if (verdict != LI_DONE)
         return verdict;
     verdict = known(&c, result);
     if (verdict != LI_PENDING)
@@ -452,9 +479,12 @@ int32_t li_durable_wait(li_durable *d, const char *name, uint64_t duration_ns)
 
     if (is_known(d, LII_TYPE_WAIT, name))
         return LI_DONE;
-    if ((verdict = begin(&c, d, LII_TYPE_WAIT, LII_S("Wait"), name)) != LI_DONE)
+    verdict = begin(&c, d, LII_TYPE_WAIT, LII_S("Wait"), name);
+    if (verdict != LI_DONE)
         return verdict;
-    c.update.seconds = duration_ns / LI_SECOND_NS + (duration_ns % LI_SECOND_NS != 0);
+    c.update.seconds = duration_ns / LI_SECOND_NS;
+    if (duration_ns % LI_SECOND_NS != 0)
+        c.update.seconds++;
     return await(&c, NULL);
 }
 
@@ -475,7 +505,8 @@ int32_t li_durable_callback(li_durable *d, const char *name, const li_durable_ca
 
     if (!result && is_known(d, LII_TYPE_CALLBACK, name))
         return LI_DONE;
-    if ((verdict = begin(&c, d, LII_TYPE_CALLBACK, LII_S("Callback"), name)) != LI_DONE)
+    verdict = begin(&c, d, LII_TYPE_CALLBACK, LII_S("Callback"), name);
+    if (verdict != LI_DONE)
         return verdict;
     if (lii_options_read(&o, sizeof o, options, "li_durable_callback_options", NULL) != LI_OK)
         return fail_with(d, "Durable.Options", "The callback options require a newer version of the library.");
@@ -501,7 +532,8 @@ int32_t li_durable_invoke(li_durable *d, const char *name, const char *function,
 
     if (!result && is_known(d, LII_TYPE_CHAINED_INVOKE, name))
         return LI_DONE;
-    if ((verdict = begin(&c, d, LII_TYPE_CHAINED_INVOKE, LII_S("ChainedInvoke"), name)) != LI_DONE)
+    verdict = begin(&c, d, LII_TYPE_CHAINED_INVOKE, LII_S("ChainedInvoke"), name);
+    if (verdict != LI_DONE)
         return verdict;
     c.update.function = lii_slice(function, LI_Z);
     c.update.payload = lii_measured(payload);
@@ -520,7 +552,8 @@ int32_t li_durable_child(li_durable *d, const char *name, li_durable_work work, 
 
     if (!result && is_known(d, LII_TYPE_CONTEXT, name))
         return LI_DONE;
-    if ((verdict = begin(&c, d, LII_TYPE_CONTEXT, LII_S("RunInChildContext"), name)) != LI_DONE)
+    verdict = begin(&c, d, LII_TYPE_CONTEXT, LII_S("RunInChildContext"), name);
+    if (verdict != LI_DONE)
         return verdict;
     if (d->live->replay) { /* what is in it is compared, too, and its result is the one of then */
         step_open(&child, d, c.id);
@@ -543,9 +576,10 @@ int32_t li_durable_child(li_durable *d, const char *name, li_durable_work work, 
         c.update.action = verdict == LI_DONE ? LII_ACT_SUCCEED : LII_ACT_FAIL;
         if (verdict == LI_DONE)
             c.update.payload = lii_slice(child.result.data, child.result.len);
+        else if (child.error.len > 0)
+            c.update.error = lii_slice(child.error.data, child.error.len);
         else
-            c.update.error = child.error.len > 0 ? lii_slice(child.error.data, child.error.len)
-                                                 : LII_S("{\"ErrorType\":\"Error\"}");
+            c.update.error = LII_S("{\"ErrorType\":\"Error\"}");
         verdict = checkpoint(&c, &c.update, 1);
         if (verdict == LI_DONE)
             verdict = known(&c, result);

@@ -59,8 +59,10 @@ lii_operation *lii_operation_find(const lii_execution *x, li_slice id)
     uint32_t sign;
     size_t i;
 
-    if (!id.ptr || x->n > LII_FEW)
-        return id.ptr ? lii_table_get(&x->by_id, id.ptr, id.len) : NULL;
+    if (!id.ptr)
+        return NULL;
+    if (x->n > LII_FEW)
+        return lii_table_get(&x->by_id, id.ptr, id.len);
     sign = sign_of(id);
     for (i = x->n; i > 0; i--)
         if (x->signs[i - 1] == sign && lii_slice_equal(x->operations[i - 1]->id, id))
@@ -130,10 +132,12 @@ static void grow(lii_execution *x)
 static lii_operation *operation_new(lii_execution *x, const li_durable_event *e)
 {
     int8_t type = said[e->kind].type;
-    size_t size = sizeof(lii_operation) +
-                  (type == LII_TYPE_CALLBACK || type == LII_TYPE_CHAINED_INVOKE ? sizeof(lii_called) : 0);
-    lii_operation *o = lii_chunks_get(&x->memory, size);
+    size_t size = sizeof(lii_operation);
+    lii_operation *o;
 
+    if (type == LII_TYPE_CALLBACK || type == LII_TYPE_CHAINED_INVOKE)
+        size += sizeof(lii_called);
+    o = lii_chunks_get(&x->memory, size);
     if (o)
         memset(o, 0, size);
     if (o && x->n == x->cap)
@@ -178,10 +182,13 @@ static void open_or_close(lii_execution *x, lii_operation *o, int is_open)
 /* A function knows what it checkpoints; the rest comes from timers and others (DUR-23). */
 static int is_of_others(const lii_operation *o)
 {
-    return o->state > LII_IS_STARTED && o->state != LII_IS_PENDING &&
-           (o->type == LII_TYPE_WAIT   ? o->state == LII_IS_SUCCEEDED
-            : o->type == LII_TYPE_STEP ? o->state == LII_IS_READY
-                                       : o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE);
+    if (o->state <= LII_IS_STARTED || o->state == LII_IS_PENDING)
+        return 0;
+    if (o->type == LII_TYPE_WAIT)
+        return o->state == LII_IS_SUCCEEDED;
+    if (o->type == LII_TYPE_STEP)
+        return o->state == LII_IS_READY;
+    return o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE;
 }
 
 static void note_news(lii_execution *x, lii_operation *o)
@@ -191,11 +198,11 @@ static void note_news(lii_execution *x, lii_operation *o)
         *x->last_news = o;
         x->last_news = &o->next_news;
     }
-    if (o->is_news != 2 && is_of_others(o)) {
-        o->is_news = 2;
+    if (o->is_news != LII_NEWS_OF_OTHERS && is_of_others(o)) {
+        o->is_news = LII_NEWS_OF_OTHERS;
         x->n_news_of_others++;
     } else if (!o->is_news) {
-        o->is_news = 1;
+        o->is_news = LII_NEWS_OF_ITS_OWN;
     }
 }
 
@@ -212,10 +219,11 @@ void lii_news_told(lii_execution *x)
 
 int lii_event_is_of_turn(int32_t kind)
 {
-    return (kind >= LI_DURABLE_INVOCATION_COMPLETED && kind <= LI_DURABLE_CALLBACK_STARTED &&
-            kind != LI_DURABLE_WAIT_SUCCEEDED) ||
-           kind == LI_DURABLE_INVOKE_STARTED ||
-           (kind >= LI_DURABLE_CONTEXT_STARTED && kind <= LI_DURABLE_CONTEXT_FAILED);
+    if (kind >= LI_DURABLE_INVOCATION_COMPLETED && kind <= LI_DURABLE_CALLBACK_STARTED)
+        return kind != LI_DURABLE_WAIT_SUCCEEDED;
+    if (kind >= LI_DURABLE_CONTEXT_STARTED && kind <= LI_DURABLE_CONTEXT_FAILED)
+        return 1;
+    return kind == LI_DURABLE_INVOKE_STARTED;
 }
 
 static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
@@ -233,7 +241,8 @@ static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
     o->heartbeat_ms = 0;
     if (e->kind == LII_EVENT_HEARTBEAT) {
         o->due_ms = e->seconds; /* as it was */
-        o->heartbeat_ms = o->heartbeat_s ? e->time_ms + o->heartbeat_s * 1000 : 0;
+        if (o->heartbeat_s)
+            o->heartbeat_ms = e->time_ms + o->heartbeat_s * 1000;
         return;
     }
     if (e->kind == LI_DURABLE_STEP_SUCCEEDED || e->kind == LI_DURABLE_STEP_FAILED) {
@@ -264,7 +273,8 @@ static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
     o->end_ms = is_over ? e->time_ms : 0;
     open_or_close(x, o, !is_over);
     note_news(x, o);
-    x->owes_turn |= lii_event_is_of_turn(e->kind); /* until it has ended: a crash may have cut it off */
+    if (lii_event_is_of_turn(e->kind)) /* until it has ended: a crash may have cut it off */
+        x->owes_turn = 1;
 }
 
 static uint64_t paused_for(const lii_execution *x, uint64_t now_ms)
@@ -277,13 +287,17 @@ static uint64_t paused_for(const lii_execution *x, uint64_t now_ms)
 static void apply_pause(lii_execution *x, const li_durable_event *e)
 {
     if (e->kind == LI_DURABLE_EXECUTION_PAUSED || e->kind == LII_EVENT_PAUSE_ASKED) {
-        x->pause.state = e->kind == LII_EVENT_PAUSE_ASKED ? LII_PAUSING : LII_PAUSED;
+        if (e->kind == LII_EVENT_PAUSE_ASKED)
+            x->pause.state = LII_PAUSING;
+        else
+            x->pause.state = LII_PAUSED;
         x->pause.flags = e->flags;
         x->pause.asked_ms = e->start_ms;
         x->pause.began_ms = e->time_ms;
         x->pause.reason = e->payload;
         x->pause.token = e->tenant;
-        x->owes_turn |= (e->flags & LII_PAUSE_OWES_TURN) != 0;
+        if (e->flags & LII_PAUSE_OWES_TURN)
+            x->owes_turn = 1;
         return;
     }
     if (!(x->pause.flags & LI_DURABLE_TIMEOUT_RUNS))
@@ -313,11 +327,17 @@ static void apply_to_whole(lii_execution *x, const li_durable_event *e)
         x->tenant = e->tenant;
         x->trace = e->trace;
         x->context = e->client_context;
-        x->output_most = e->flags & LII_STARTED_ASYNC ? LII_PAYLOAD_MOST : LII_OUTPUT_MOST;
+        if (e->flags & LII_STARTED_ASYNC)
+            x->output_most = LII_PAYLOAD_MOST;
+        else
+            x->output_most = LII_OUTPUT_MOST;
     } else if (e->kind == LI_DURABLE_INVOCATION_COMPLETED) {
-        x->stalls = e->flags & LII_TURN_STALLED ? x->stalls + 1 : 0;
-        if (x->stalls == 0)
+        if (e->flags & LII_TURN_STALLED) {
+            x->stalls++;
+        } else {
+            x->stalls = 0;
             x->failures = e->error.ptr ? x->failures + 1 : 0;
+        }
         if (x->pause.state != LII_PAUSED)
             x->owes_turn = e->error.ptr != NULL || e->flags != 0;
         if (x->is_loading)
@@ -332,6 +352,11 @@ static void apply_to_whole(lii_execution *x, const li_durable_event *e)
     }
 }
 
+static int is_of_operation(const li_durable_event *e)
+{
+    return e->kind < (int)(sizeof said / sizeof said[0]) && said[e->kind].type && e->id.ptr;
+}
+
 /* given: the event as it was written, or NULL. */
 static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
 {
@@ -339,7 +364,7 @@ static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
     lii_operation *o = NULL;
     li_durable_event read;
     li_durable_event *e = given ? given : &read;
-    int is_known, is_whole;
+    int is_whole;
 
     if (!past)
         return LI_E_NOMEM;
@@ -348,17 +373,20 @@ static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
     memcpy(past->bytes, row.ptr, row.len);
     if (given)
         lii_event_point_texts(given, lii_slice(past->bytes, row.len));
-    is_known = (given || lii_event_row_read(lii_slice(past->bytes, row.len), &read) == 0) && e->kind > 0;
-    is_whole = is_known && (e->kind <= LI_DURABLE_INVOCATION_COMPLETED || is_pause(e->kind));
-    is_known = is_whole ||
-               (is_known && e->kind < (int)(sizeof said / sizeof said[0]) && said[e->kind].type && e->id.ptr);
-    if (is_known && !is_whole) {
+    else if (lii_event_row_read(lii_slice(past->bytes, row.len), &read) != 0)
+        return LI_E_CORRUPT;
+    if (e->kind <= 0)
+        return LI_E_CORRUPT;
+    is_whole = e->kind <= LI_DURABLE_INVOCATION_COMPLETED || is_pause(e->kind);
+    if (!is_whole) {
+        if (!is_of_operation(e))
+            return LI_E_CORRUPT;
         o = lii_operation_find(x, e->id);
         if (!o)
             o = operation_new(x, e);
+        if (!o)
+            return LI_E_NOMEM;
     }
-    if (!is_known || (!o && !is_whole))
-        return is_known ? LI_E_NOMEM : LI_E_CORRUPT;
     *x->last = past; /* one that is not stored, too: operations point into it */
     x->last = &past->next;
     if (lii_event_is_stored(row)) {
@@ -383,7 +411,10 @@ li_status lii_execution_take(lii_execution *x, lii_events *events)
     size_t at = 0;
     li_slice row;
 
-    while (status == LI_OK && lii_events_next(events, &at, &row))
-        status = take(x, row, at == events->rows.len ? &events->last : NULL);
+    while (status == LI_OK && lii_events_next(events, &at, &row)) {
+        li_durable_event *given = at == events->rows.len ? &events->last : NULL;
+
+        status = take(x, row, given);
+    }
     return status;
 }

@@ -21,11 +21,14 @@ typedef struct search {
 
 static int is_wanted(const li_durable_job *job, const lii_head *head)
 {
-    uint32_t state = head->pause == 0 ? LI_DURABLE_JOB_RUNNING : head->pause == LII_PAUSED ? LI_DURABLE_JOB_PAUSED : 0;
+    int is_running = head->pause == 0 && (job->flags & LI_DURABLE_JOB_RUNNING);
+    int is_paused = head->pause == LII_PAUSED && (job->flags & LI_DURABLE_JOB_PAUSED);
 
-    return head->status == LI_DURABLE_RUNNING && (job->flags & state) && head->start_ms < job->started_before_ms &&
-           lii_slice_is(job->function, head->function) &&
-           (!job->version.ptr || lii_slice_is(job->version, head->version));
+    if (head->status != LI_DURABLE_RUNNING || !(is_running || is_paused))
+        return 0;
+    if (head->start_ms >= job->started_before_ms || !lii_slice_is(job->function, head->function))
+        return 0;
+    return !job->version.ptr || lii_slice_is(job->version, head->version);
 }
 
 static int32_t look(void *user, const li_id *id, const lii_head *head)
@@ -79,6 +82,7 @@ static void run(lii_timer *timer)
     char text[LI_ID_TEXT_SIZE];
     size_t end = j->n - j->at < PER_STEP ? j->n : j->at + PER_STEP;
     uint64_t n_stopped = 0;
+    uint64_t delay_ns;
     li_durable_job job;
     li_status status;
     lii_buf row;
@@ -104,9 +108,9 @@ static void run(lii_timer *timer)
         status = lii_job_write(r, &j->id, &job, NULL);
     }
     is_over = status == LI_E_NOT_FOUND || status == LI_E_CORRUPT || (status == LI_OK && !lii_job_is_active(&job));
+    delay_ns = status == LI_OK ? 0 : LI_SECOND_NS;
     /* no memory for the timer: the next start of the engine goes on with it */
-    if (is_over ||
-        lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + (status == LI_OK ? 0 : LI_SECOND_NS)) != LI_OK)
+    if (is_over || lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + delay_ns) != LI_OK)
         forget_job(j);
     pthread_mutex_unlock(&r->jobs_lock);
     lii_buf_fini(&row);
@@ -128,7 +132,9 @@ li_status lii_job_begin(lii_durables *r, const li_id *id, li_durable_job *job, l
     if (status == LI_OK)
         status = s.ids.status;
     n = s.ids.len / sizeof *id;
-    j = status == LI_OK ? lii_calloc(r->allocator, 1, sizeof *j + s.ids.len) : NULL;
+    j = NULL;
+    if (status == LI_OK)
+        j = lii_calloc(r->allocator, 1, sizeof *j + s.ids.len);
     if (!j) {
         lii_buf_fini(&s.ids);
         if (status == LI_OK)

@@ -85,7 +85,9 @@ static li_status check(lii_durables *r, li_durable_job *job, li_function_info *i
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes",
                         REASON_MOST);
     job->function = lii_slice(info->name, LI_Z);
-    job->version = version.ptr ? lii_slice(info->full_version, LI_Z) : version;
+    job->version = version;
+    if (version.ptr)
+        job->version = lii_slice(info->full_version, LI_Z);
     job->start_ms = now_ms;
     job->end_ms = job->n_found = job->n_stopped = 0;
     job->status = LI_DURABLE_JOB_IN_PROGRESS;
@@ -160,9 +162,10 @@ li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t jo
     pthread_mutex_lock(&r->jobs_lock);
     if (li_id_parse(name.ptr, name.len, &id) == LI_OK)
         status = lii_job_find(r, &id, text, &row, &job);
-    if (status != LI_OK) {
-        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len,
-                 status == LI_E_NOT_FOUND ? "no job for stopping executions has this ID" : "%s", li_strerror(status));
+    if (status == LI_E_NOT_FOUND) {
+        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len, "no job for stopping executions has this ID");
+    } else if (status != LI_OK) {
+        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len, "%s", li_strerror(status));
     } else if (job.status == LI_DURABLE_JOB_IN_PROGRESS) {
         job.status = LI_DURABLE_JOB_CANCELLING;
         status = lii_job_write(r, &id, &job, err);
@@ -184,8 +187,10 @@ static int newest_first(const void *a, const void *b)
     const lii_job_entry *x = a;
     const lii_job_entry *y = b;
 
-    if (x->start_ms != y->start_ms)
-        return (x->start_ms < y->start_ms) - (x->start_ms > y->start_ms);
+    if (x->start_ms > y->start_ms)
+        return -1;
+    if (x->start_ms < y->start_ms)
+        return 1;
     return memcmp(&y->id, &x->id, sizeof x->id);
 }
 

@@ -113,8 +113,11 @@ static int32_t take(void *user, li_slice key, li_slice row)
     li_durable_job job;
     lii_job_entry e;
 
-    if (lii_job_read(key, row, text, &job) != 0 || (l->function.ptr && !lii_slice_equal(job.function, l->function)) ||
-        (l->is_active && !lii_job_is_active(&job)))
+    if (lii_job_read(key, row, text, &job) != 0)
+        return 0;
+    if (l->function.ptr && !lii_slice_equal(job.function, l->function))
+        return 0;
+    if (l->is_active && !lii_job_is_active(&job))
         return 0;
     e.start_ms = job.start_ms;
     memcpy(&e.id, key.ptr, sizeof e.id);
@@ -126,5 +129,7 @@ li_status lii_jobs_list(lii_durables *r, li_slice function, int is_active, lii_b
     list l = { function, is_active, entries };
     li_status status = lii_store_each(r->engine, LII_JOB_TABLE, take, &l);
 
-    return status == LI_OK ? entries->status : status;
+    if (status != LI_OK)
+        return status;
+    return entries->status;
 }

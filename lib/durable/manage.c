@@ -55,8 +55,12 @@ li_status lii_live_stop(lii_live *l, li_slice error, li_error *err)
     e.kind = LI_DURABLE_EXECUTION_STOPPED;
     e.time_ms = li_engine_now_ms(l->registry->engine);
     e.error = error.ptr ? error : LII_S("{}");
-    while (l->x.status == LI_DURABLE_RUNNING && (status = lii_live_add(l, &e, err)) == LI_E_CONFLICT)
+    while (l->x.status == LI_DURABLE_RUNNING) {
+        status = lii_live_add(l, &e, err);
+        if (status != LI_E_CONFLICT)
+            break;
         status = LI_OK;
+    }
     pthread_mutex_unlock(&l->lock);
     if (is_running && status == LI_OK) {
         lii_live_ended(l);
@@ -69,10 +73,14 @@ li_status lii_live_stop(lii_live *l, li_slice error, li_error *err)
 li_status li_durable_stop(li_engine *engine, const char *arn, size_t arn_len, li_slice error, li_error *err)
 {
     li_slice given = lii_measured(error);
-    li_status status = given.ptr ? lii_error_check(given, err) : LI_OK;
-    lii_live *l = status == LI_OK ? lii_live_open_arn(lii_durables_get(engine), lii_slice(arn, arn_len), &status, err)
-                                  : NULL;
+    li_status status = LI_OK;
+    lii_live *l;
 
+    if (given.ptr)
+        status = lii_error_check(given, err);
+    if (status != LI_OK)
+        return status;
+    l = lii_live_open_arn(lii_durables_get(engine), lii_slice(arn, arn_len), &status, err);
     if (!l)
         return status;
     return lii_live_stop(l, given, err);
@@ -120,8 +128,10 @@ static int newest_first(const void *a, const void *b)
     const entry *x = a;
     const entry *y = b;
 
-    if (x->head.start_ms != y->head.start_ms)
-        return (x->head.start_ms < y->head.start_ms) - (x->head.start_ms > y->head.start_ms);
+    if (x->head.start_ms > y->head.start_ms)
+        return -1;
+    if (x->head.start_ms < y->head.start_ms)
+        return 1;
     return memcmp(&y->id, &x->id, sizeof x->id);
 }
 
@@ -151,10 +161,11 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
     if (n > 0)
         qsort(l.entries.data, n, sizeof(entry), newest_first);
     for (i = 0; i < n; i++) {
+        size_t index = is_oldest_first ? n - 1 - i : i;
         lii_live one; /* what describes one looks at no more than this */
         entry e;
 
-        memcpy(&e, l.entries.data + (is_oldest_first ? n - 1 - i : i) * sizeof e, sizeof e);
+        memcpy(&e, l.entries.data + index * sizeof e, sizeof e);
         memset(&one, 0, sizeof one);
         one.registry = r;
         one.id = e.id;

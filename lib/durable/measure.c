@@ -14,8 +14,10 @@ li_status li_durable_metrics_get(li_engine *engine, li_durable_metrics *metrics)
     li_durable_metrics m = LI_DURABLE_METRICS_INIT;
     lii_durables *r = lii_durables_get(engine);
 
-    if (!r || !metrics)
-        return r ? LI_E_INVALID : LI_E_MISUSE;
+    if (!r)
+        return LI_E_MISUSE;
+    if (!metrics)
+        return LI_E_INVALID;
     pthread_mutex_lock(&r->measures.lock);
     m = r->measures.sums;
     pthread_mutex_unlock(&r->measures.lock);
@@ -46,9 +48,14 @@ void lii_measure_all(lii_durables *r, uint64_t n_running, uint64_t n_paused, uin
 /* How long it was RUNNING, as the service measures it. */
 static uint64_t duration_of(const lii_live *l)
 {
-    uint64_t all = l->head.end_ms > l->head.start_ms ? l->head.end_ms - l->head.start_ms : 0;
+    uint64_t all;
 
-    return all > l->x.pause.total_ms ? all - l->x.pause.total_ms : 0;
+    if (l->head.end_ms <= l->head.start_ms)
+        return 0;
+    all = l->head.end_ms - l->head.start_ms;
+    if (all <= l->x.pause.total_ms)
+        return 0;
+    return all - l->x.pause.total_ms;
 }
 
 /* Under the lock of the sums: an execution that was in one gauge is in another. */
@@ -59,8 +66,10 @@ static void move_locked(lii_durables *r, const lii_head *before, const lii_head 
 
     if (!r->measures.is_counted)
         return;
-    r->measures.awaiting -= from && before->awaits_others && r->measures.awaiting > 0;
-    r->measures.awaiting += to && now->awaits_others;
+    if (from && before->awaits_others && r->measures.awaiting > 0)
+        r->measures.awaiting--;
+    if (to && now->awaits_others)
+        r->measures.awaiting++;
     if (from == to)
         return;
     if (from && *from > 0)

@@ -35,8 +35,9 @@ int lii_error_is_one(lii_json_value error)
     while (trace.type == LII_JSON_ARRAY && lii_json_next(trace, &at, &key, &v))
         if (v.type != LII_JSON_STRING)
             return 0;
-    return (error.type == LII_JSON_OBJECT || error.type == LII_JSON_NONE) &&
-           (trace.type == LII_JSON_ARRAY || trace.type == LII_JSON_NONE || trace.type == LII_JSON_NULL);
+    if (error.type != LII_JSON_OBJECT && error.type != LII_JSON_NONE)
+        return 0;
+    return trace.type == LII_JSON_ARRAY || trace.type == LII_JSON_NONE || trace.type == LII_JSON_NULL;
 }
 
 li_status lii_error_check(li_slice json, li_error *err)
@@ -51,9 +52,14 @@ li_status lii_error_check(li_slice json, li_error *err)
 /* The same words under other names. */
 li_slice lii_error_read(li_slice document, lii_buf *out)
 {
-    static const char *const names[][2] = { { "errorType", "ErrorType" },
-                                            { "errorMessage", "ErrorMessage" },
-                                            { "stackTrace", "StackTrace" } };
+    static const struct {
+        const char *of_runtime, *of_execution;
+        int type;
+    } members[] = {
+        { "errorType", "ErrorType", LII_JSON_STRING },
+        { "errorMessage", "ErrorMessage", LII_JSON_STRING },
+        { "stackTrace", "StackTrace", LII_JSON_ARRAY },
+    };
     lii_json_value root;
     lii_json_writer w;
     size_t i;
@@ -63,13 +69,13 @@ li_slice lii_error_read(li_slice document, lii_buf *out)
     root = lii_json_root(document.ptr, document.len);
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    for (i = 0; i < 3; i++) {
-        lii_json_value v = lii_json_get(root, names[i][0], strlen(names[i][0]));
+    for (i = 0; i < sizeof members / sizeof members[0]; i++) {
+        lii_json_value v = lii_json_get(root, members[i].of_runtime, LI_Z);
 
         if (v.type == LII_JSON_NONE)
-            v = lii_json_get(root, names[i][1], strlen(names[i][1]));
-        if (v.type == (i < 2 ? LII_JSON_STRING : LII_JSON_ARRAY)) {
-            lii_json_key(&w, names[i][1]);
+            v = lii_json_get(root, members[i].of_execution, LI_Z);
+        if ((int)v.type == members[i].type) {
+            lii_json_key(&w, members[i].of_execution);
             lii_json_raw(&w, v.ptr, v.len);
         }
     }

@@ -16,7 +16,9 @@ li_durable_event lii_pause_event(const lii_live *l, uint64_t now_ms)
     e.start_ms = l->x.pause.asked_ms;
     e.payload = l->x.pause.reason;
     e.tenant = l->x.pause.token;
-    e.flags = l->x.pause.flags | (l->has_turn && (l->is_cut || l->x.n_news_of_others > 0) ? LII_PAUSE_OWES_TURN : 0);
+    e.flags = l->x.pause.flags;
+    if (l->has_turn && (l->is_cut || l->x.n_news_of_others > 0))
+        e.flags |= LII_PAUSE_OWES_TURN;
     return e;
 }
 
@@ -84,10 +86,11 @@ static lii_live *open_for(li_engine *engine, li_slice arn, const li_durable_paus
                           li_status *status, li_error *err)
 {
     li_durable_pause_options o = LI_DURABLE_PAUSE_OPTIONS_INIT;
-    lii_live *l;
+    lii_live *l = NULL;
 
     *status = read_options(&o, given, err);
-    l = *status == LI_OK ? lii_live_open_arn(lii_durables_get(engine), arn, status, err) : NULL;
+    if (*status == LI_OK)
+        l = lii_live_open_arn(lii_durables_get(engine), arn, status, err);
     e->time_ms = e->start_ms = li_engine_now_ms(engine);
     e->payload = o.reason;
     e->tenant = o.client_token;
@@ -112,9 +115,10 @@ li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, c
             return close_with(
                 l, lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "Only a RUNNING execution can be paused."));
         e.kind = l->has_turn ? LII_EVENT_PAUSE_ASKED : LI_DURABLE_EXECUTION_PAUSED;
+        e.flags = flags;
         /* another host may have a turn for it, which ends at its next checkpoint */
-        e.flags = flags |
-                  (!l->has_turn && (l->x.n_news_of_others > 0 || l->registry->host[0]) ? LII_PAUSE_OWES_TURN : 0);
+        if (!l->has_turn && (l->x.n_news_of_others > 0 || l->registry->host[0]))
+            e.flags |= LII_PAUSE_OWES_TURN;
         /* Its event is left alone: when it is due, it finds the pause. One that has never run would grow too old if it
          * were moved. */
         status = lii_live_add(l, &e, err);
@@ -138,7 +142,10 @@ li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len, 
         if (l->x.status != LI_DURABLE_RUNNING || !l->x.pause.state)
             return close_with(l,
                               lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "The execution is not paused."));
-        e.kind = l->x.pause.state == LII_PAUSING ? LII_EVENT_PAUSE_CANCELLED : LI_DURABLE_EXECUTION_RESUMED;
+        if (l->x.pause.state == LII_PAUSING)
+            e.kind = LII_EVENT_PAUSE_CANCELLED;
+        else
+            e.kind = LI_DURABLE_EXECUTION_RESUMED;
         status = lii_live_add(l, &e, err);
     } while (status == LI_E_CONFLICT);
     pthread_mutex_unlock(&l->lock);

@@ -13,7 +13,9 @@ static int has_work(const lii_live *l)
 
     if (l->x.status != LI_DURABLE_RUNNING || l->x.pause.state == LII_PAUSED)
         return 0;
-    if (l->has_turn || l->x.owes_turn || l->x.n_news_of_others > 0 || l->x.failures > 0 || l->x.stalls > 0)
+    if (l->has_turn || l->x.owes_turn || l->x.n_news_of_others > 0)
+        return 1;
+    if (l->x.failures > 0 || l->x.stalls > 0) /* it will be invoked again */
         return 1;
     for (o = l->x.open; o; o = o->next_open)
         if (o->due_ms != 0 && (o->type == LII_TYPE_WAIT || o->type == LII_TYPE_STEP))

@@ -23,20 +23,28 @@ static size_t add_marks(lii_json_value all, int had_all, lii_buf *text)
     lii_json_value key, item;
     size_t at = 0;
     size_t n = 0;
-    size_t n_open = 0;
+    const char *separator = "";
 
     lii_buf_add_z(text, ",\"itemStatuses\":\"");
     while (lii_json_next(all, &at, &key, &item)) {
         lii_json_value status = bare(lii_json_get(bare(item), "status", LI_Z));
 
-        lii_buf_add_z(text, lii_json_text_is(status, "STARTED", 7)  ? "-"
-                            : lii_json_text_is(status, "FAILED", 6) ? "F"
-                                                                    : "S");
+        if (lii_json_text_is(status, "STARTED", 7))
+            lii_buf_add_z(text, "-");
+        else if (lii_json_text_is(status, "FAILED", 6))
+            lii_buf_add_z(text, "F");
+        else
+            lii_buf_add_z(text, "S");
     }
-    lii_buf_add_z(text, had_all ? "S\",\"startedIndexes\":[" : "\",\"startedIndexes\":[");
-    for (at = 0; lii_json_next(all, &at, &key, &item); n++)
-        if (lii_json_text_is(bare(lii_json_get(bare(item), "status", LI_Z)), "STARTED", 7))
-            lii_buf_addf(text, "%s%zu", n_open++ ? "," : "", n);
+    if (had_all)
+        lii_buf_add_z(text, "S");
+    lii_buf_add_z(text, "\",\"startedIndexes\":[");
+    for (at = 0; lii_json_next(all, &at, &key, &item); n++) {
+        if (!lii_json_text_is(bare(lii_json_get(bare(item), "status", LI_Z)), "STARTED", 7))
+            continue;
+        lii_buf_addf(text, "%s%zu", separator, n);
+        separator = ",";
+    }
     lii_buf_add_z(text, "]");
     return n;
 }
@@ -50,16 +58,19 @@ li_slice lii_record_add(li_slice result, lii_buf *text)
     int64_t n = 0;
     int had_all;
 
-    if (lii_json_check(result.ptr ? result.ptr : "", result.len, LII_JSON_DEPTH, NULL) != 0)
+    if (!result.ptr || lii_json_check(result.ptr, result.len, LII_JSON_DEPTH, NULL) != 0)
         return result;
     root = bare(lii_json_root(result.ptr, result.len));
     all = bare(lii_json_get(root, "all", LI_Z));
     reason = bare(lii_json_get(root, "completionReason", LI_Z));
     marks = lii_json_get(root, "itemStatuses", LI_Z);
     had_all = lii_json_text_is(reason, "ALL_COMPLETED", 13);
-    if (all.type != LII_JSON_ARRAY &&
-        (!had_all || lii_json_i64(lii_json_get(root, "totalCount", LI_Z), &n) != 0 || n < 0 || n > LII_OPERATIONS_MOST))
-        return result;
+    if (all.type != LII_JSON_ARRAY) {
+        if (!had_all || lii_json_i64(lii_json_get(root, "totalCount", LI_Z), &n) != 0)
+            return result;
+        if (n < 0 || n > LII_OPERATIONS_MOST)
+            return result;
+    }
     lii_buf_add(text, root.ptr, root.len - 1);
     if (all.type == LII_JSON_ARRAY)
         n = (int64_t)add_marks(all, had_all, text);
@@ -67,7 +78,9 @@ li_slice lii_record_add(li_slice result, lii_buf *text)
         lii_buf_addf(text, ",\"itemStatuses\":%.*sS\"", (int)marks.len - 1, marks.ptr);
     if (reason.type == LII_JSON_STRING)
         lii_buf_addf(text, ",\"completionReason\":%.*s", (int)reason.len, reason.ptr);
-    if (lii_buf_addf(text, ",\"totalCount\":%lld}", (long long)n + had_all) != LI_OK)
+    if (had_all)
+        n++;
+    if (lii_buf_addf(text, ",\"totalCount\":%lld}", (long long)n) != LI_OK)
         return result;
     return lii_slice(text->data, text->len);
 }

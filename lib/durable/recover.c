@@ -31,7 +31,10 @@ static void note_function(running *found, li_slice name)
         lii_table_get(&found->functions, name.ptr, name.len))
         return;
     copy = lii_copy_text(found->allocator, name.ptr, name.len);
-    found->status = copy ? lii_table_put(&found->functions, copy, name.len, copy, NULL) : LI_E_NOMEM;
+    if (copy)
+        found->status = lii_table_put(&found->functions, copy, name.len, copy, NULL);
+    else
+        found->status = LI_E_NOMEM;
     if (found->status != LI_OK)
         lii_free(found->allocator, copy);
     else
@@ -47,7 +50,10 @@ static int32_t take_running(void *user, li_slice id, li_slice row)
 
     if (id.len != sizeof(li_id) || !lii_head_runs(row, &function, &pause, &awaits_others))
         return 0;
-    ++*(pause == LII_PAUSED ? &found->n_paused : &found->n_running);
+    if (pause == LII_PAUSED)
+        found->n_paused++;
+    else
+        found->n_running++;
     note_function(found, function);
     count(&found->executions, id.ptr);
     if (awaits_others)
@@ -96,12 +102,17 @@ li_status lii_recover_one(lii_durables *r, const li_id *id, int may_be_there)
     li_status status;
     lii_live *l = lii_live_open(r, id, &status);
 
+    if (!l && (status == LI_E_CORRUPT || status == LI_E_NOT_FOUND))
+        return LI_OK; /* set aside; the others go on */
     if (!l)
-        return status == LI_E_CORRUPT || status == LI_E_NOT_FOUND ? LI_OK : status; /* set aside; the others go on */
+        return status;
     is_alone = l->x.status == LI_DURABLE_RUNNING && !l->is_beginning;
     if (is_alone && (may_be_there || l->x.start_ms >= r->made_ms))
         is_alone = li_event_get(r->engine, id, &info, NULL) != LI_OK;
-    status = is_alone && r->host[0] && li_engine_now_ms(r->engine) < l->x.start_ms + LII_YOUNG_MS ? LI_E_BUSY : LI_OK;
+    if (is_alone && r->host[0] && li_engine_now_ms(r->engine) < l->x.start_ms + LII_YOUNG_MS)
+        status = LI_E_BUSY;
+    else
+        status = LI_OK;
     pthread_mutex_unlock(&l->lock);
     if (status == LI_OK && is_alone)
         status = lii_event_again(l);
@@ -127,19 +138,26 @@ static li_status put_missing(lii_durables *r, const running *found)
     status = lii_heads_each(r, take_id, &executions);
     each_event(r, found, take_event, &ids);
     if (status == LI_OK)
-        status = executions.status != LI_OK ? executions.status : ids.status;
+        status = executions.status;
+    if (status == LI_OK)
+        status = ids.status;
     for (at = 0; status == LI_OK && at < ids.len; at += sizeof id)
         status = lii_table_put(&events, ids.data + at, sizeof id, ids.data + at, NULL);
     for (at = 0; status == LI_OK && at < executions.len; at += sizeof id)
         if (!lii_table_get(&events, executions.data + at, sizeof id)) {
             memcpy(&id, executions.data + at, sizeof id);
             one = lii_recover_one(r, &id, ids.len > 0);
-            *(one == LI_E_BUSY ? &busy : &status) = one;
+            if (one == LI_E_BUSY)
+                busy = one;
+            else
+                status = one;
         }
     lii_table_fini(&events);
     lii_buf_fini(&ids);
     lii_buf_fini(&executions);
-    return status == LI_OK ? busy : status;
+    if (status != LI_OK)
+        return status;
+    return busy;
 }
 
 static li_status recover(lii_durables *r, running *found)
@@ -173,7 +191,9 @@ static li_status look_at_all(lii_durables *r)
     lii_table_init(&found.functions, r->allocator);
     status = lii_heads_each(r, take_running, &found);
     if (status == LI_OK)
-        status = found.status != LI_OK ? found.status : found.others.status;
+        status = found.status;
+    if (status == LI_OK)
+        status = found.others.status;
     if (status == LI_OK) {
         lii_measure_all(r, found.n_running, found.n_paused, found.others.len / sizeof(li_id));
         status = recover(r, &found);

@@ -91,9 +91,12 @@ static void take_host(void *user, const char *data, size_t len)
 
 li_status li_durable_add(li_engine *engine, li_error *err)
 {
-    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
+    li_status status;
     lii_durables *r;
 
+    if (!engine)
+        return lii_is_null(err, "engine");
+    status = lii_engine_check_fork(engine, err);
     if (status != LI_OK)
         return status;
     r = lii_engine_registry(engine, LII_REGISTRY_DURABLE, make, end);
@@ -151,7 +154,8 @@ lii_live *lii_live_new(lii_durables *r, const li_id *id, const lii_head *head)
     lii_live *l, *known;
 
     pthread_mutex_lock(&r->lock);
-    l = known = lii_table_get(&r->by_id, key_of(id), sizeof *id);
+    known = lii_table_get(&r->by_id, key_of(id), sizeof *id);
+    l = known;
     if (known) /* somebody looks for it, and does not find it */
         known->refs++;
     else
@@ -206,7 +210,9 @@ lii_live *lii_live_open(lii_durables *r, const li_id *id, li_status *status)
         l->trouble = read_again(l);
     else if (!is_new && r->host[0] && !l->has_turn && l->x.status == LI_DURABLE_RUNNING)
         lii_live_catch_up(l);
-    *status = l->x.status == 0 && l->trouble == LI_OK ? LI_E_NOT_FOUND : l->trouble;
+    *status = l->trouble;
+    if (l->x.status == 0 && l->trouble == LI_OK)
+        *status = LI_E_NOT_FOUND;
     if (*status == LI_OK)
         return l;
     lii_live_close(l);
@@ -286,7 +292,10 @@ static void release(lii_live *l, uint32_t n, const lii_turn *needs)
 
 void lii_live_end_turn(lii_live *l, const lii_turn *needs, int sleeps)
 {
-    release(l, 1 + (sleeps != 0), needs);
+    if (sleeps)
+        release(l, 2, needs);
+    else
+        release(l, 1, needs);
 }
 
 void lii_live_release(lii_live *l)
@@ -338,7 +347,9 @@ lii_live *lii_live_open_arn(lii_durables *r, li_slice arn, li_status *status, li
 
     arn = lii_measured(arn);
     *status = lii_live_read_arn(r, arn, &id, err);
-    l = *status == LI_OK ? lii_live_open(r, &id, status) : NULL;
+    l = NULL;
+    if (*status == LI_OK)
+        l = lii_live_open(r, &id, status);
     if (l) {
         lii_live_write_arn(l, known);
         if (lii_slice_is(arn, known) && !lii_retention_is_over(&l->head, li_engine_now_ms(r->engine)))

@@ -39,8 +39,15 @@ static li_status take_place(lii_live *l, const li_durable_event *e)
 
     if (parent == o)
         return LI_E_CORRUPT;
-    snprintf(p->name, sizeof p->name, "%.50s%s%u", parent ? r->places[parent->number].name : "", parent ? "-" : "",
-             (unsigned)++*(parent ? &r->places[parent->number].n_children : &r->n_top));
+    if (parent) {
+        place *outer = &r->places[parent->number];
+
+        outer->n_children++;
+        snprintf(p->name, sizeof p->name, "%.50s-%u", outer->name, (unsigned)outer->n_children);
+    } else {
+        r->n_top++;
+        snprintf(p->name, sizeof p->name, "%u", (unsigned)r->n_top);
+    }
     p->event = e->number;
     return lii_table_put(&r->by_place, p->name, strlen(p->name), o, NULL);
 }
@@ -74,8 +81,8 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
                         "event %u: an execution can have at most %d operations", (unsigned)e->number,
                         LII_OPERATIONS_MOST);
     lii_buf_init(&text, l->registry->allocator);
-    if (e->kind == LI_DURABLE_CONTEXT_SUCCEEDED && (o = lii_operation_find(&l->x, e->id)) != NULL &&
-        lii_has_branches(o->sub_type))
+    o = lii_operation_find(&l->x, e->id);
+    if (e->kind == LI_DURABLE_CONTEXT_SUCCEEDED && o && lii_has_branches(o->sub_type))
         e->payload = lii_record_add(e->payload, &text);
     lii_events_init(&events, l->registry->allocator);
     status = lii_events_add(&events, e);
@@ -83,7 +90,8 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
         status = lii_execution_add(&l->x, row);
     if (status == LI_OK && l->x.n > n)
         status = take_place(l, e);
-    if (status == LI_OK && (o = lii_operation_find(&l->x, e->id)) != NULL)
+    o = lii_operation_find(&l->x, e->id);
+    if (status == LI_OK && o)
         r->places[o->number].end = e->number;
     lii_events_fini(&events);
     lii_buf_fini(&text);
@@ -133,18 +141,34 @@ static void differ(lii_live *l, uint32_t event, const char *expected, const char
     l->replay->is_different = 1;
 }
 
+static int have_other_sub_types(li_slice a, li_slice b)
+{
+    return a.len > 0 && b.len > 0 && !lii_slice_equal(a, b);
+}
+
+static void describe_sub_type(char out[96], li_slice sub_type, const char *suffix)
+{
+    if (sub_type.len > 32)
+        sub_type.len = 32;
+    snprintf(out, 96, "a %.*s%s", (int)sub_type.len, sub_type.ptr, suffix);
+}
+
 /* The function makes a call in the place of o, inside parent. LI_DONE: it has ended, or is a child; LI_PENDING: it goes
  * no further. */
 static int32_t meet(lii_live *l, const lii_operation *o, const lii_operation *parent, const lii_update *call)
 {
-    static const int32_t ends[] = { LI_DURABLE_CONTEXT_SUCCEEDED, LI_DURABLE_CONTEXT_FAILED };
     char expected[96], got[96];
+    const char *other = got;
+    int is_same;
 
     if (l->replay->is_different)
         return LI_FAILED;
     describe(got, start_of(call->type), call->name);
     if (!o && parent && !parent->is_open) {
-        describe(expected, ends[parent->state != LII_IS_SUCCEEDED], parent->name);
+        if (parent->state == LII_IS_SUCCEEDED)
+            describe(expected, LI_DURABLE_CONTEXT_SUCCEEDED, parent->name);
+        else
+            describe(expected, LI_DURABLE_CONTEXT_FAILED, parent->name);
         differ(l, l->replay->places[parent->number].end, expected, got);
         return LI_FAILED;
     }
@@ -155,21 +179,24 @@ static int32_t meet(lii_live *l, const lii_operation *o, const lii_operation *pa
         return LI_FAILED;
     }
     l->replay->places[o->number].is_met = 1;
-    if (o->type == call->type && lii_slice_equal(o->name, call->name) && l->is_foreign && o->sub_type.len > 0 &&
-        call->sub_type.len > 0 &&
-        !lii_slice_equal(o->sub_type, call->sub_type)) { /* its SDK would not take the one for the other */
-        snprintf(expected, sizeof expected, "a %.*s", (int)(o->sub_type.len < 32 ? o->sub_type.len : 32),
-                 o->sub_type.ptr);
-        snprintf(got, sizeof got, "a %.*s of that name", (int)(call->sub_type.len < 32 ? call->sub_type.len : 32),
-                 call->sub_type.ptr);
+    is_same = o->type == call->type && lii_slice_equal(o->name, call->name);
+    if (is_same && l->is_foreign && have_other_sub_types(o->sub_type, call->sub_type)) {
+        /* its SDK would not take the one for the other */
+        describe_sub_type(expected, o->sub_type, "");
+        describe_sub_type(got, call->sub_type, " of that name");
         differ(l, l->replay->places[o->number].event, expected, got);
         return LI_FAILED;
     }
-    if (o->type == call->type && lii_slice_equal(o->name, call->name))
-        return o->is_open && o->type != LII_TYPE_CONTEXT ? LI_PENDING : LI_DONE;
+    if (is_same && o->is_open && o->type != LII_TYPE_CONTEXT)
+        return LI_PENDING;
+    if (is_same)
+        return LI_DONE;
     describe(expected, start_of(o->type), o->name);
-    differ(l, l->replay->places[o->number].event, expected,
-           o->type == call->type ? strchr(got, '"') ? strchr(got, '"') : "one without a name" : got);
+    if (o->type == call->type) /* only the name differs */
+        other = strchr(got, '"');
+    if (!other)
+        other = "one without a name";
+    differ(l, l->replay->places[o->number].event, expected, other);
     return LI_FAILED;
 }
 
@@ -230,7 +257,8 @@ static int is_cut_off(const lii_live *l, const lii_operation *o)
     for (; o; o = lii_operation_find(&l->x, o->parent_id)) {
         if (is_open && !o->is_open)
             return 1;
-        is_open |= o->is_open;
+        if (o->is_open)
+            is_open = 1;
     }
     return 0;
 }
@@ -274,6 +302,16 @@ static void leave(lii_live *l)
         li_invocation_release(inv);
 }
 
+/* The kind of event with which this result would end the execution; 0: the function waits. */
+static int32_t end_of_result(const li_invoke_result *result)
+{
+    if (result->function_error)
+        return LI_DURABLE_EXECUTION_FAILED;
+    if (result->payload_len == 0)
+        return 0;
+    return LI_DURABLE_EXECUTION_SUCCEEDED;
+}
+
 static li_status run(lii_live *l, li_slice function, li_error *err)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -286,9 +324,7 @@ static li_status run(lii_live *l, li_slice function, li_error *err)
                        &result, err);
     leave(l);
     if (status == LI_OK)
-        status = compare_end(l, result.function_error     ? LI_DURABLE_EXECUTION_FAILED
-                                : result.payload_len == 0 ? 0
-                                                          : LI_DURABLE_EXECUTION_SUCCEEDED);
+        status = compare_end(l, end_of_result(&result));
     li_invoke_result_fini(&result);
     return status;
 }
@@ -307,9 +343,11 @@ static int runs_again(const lii_operation *o)
 {
     if (o->type != LII_TYPE_CONTEXT || o->state != LII_IS_SUCCEEDED)
         return 0;
-    return !lii_has_branches(o->sub_type) ||
-           (lii_json_check(o->result.ptr ? o->result.ptr : "", o->result.len, LII_JSON_DEPTH, NULL) == 0 &&
-            get(lii_json_root(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER);
+    if (!lii_has_branches(o->sub_type))
+        return 1;
+    if (!o->result.ptr || lii_json_check(o->result.ptr, o->result.len, LII_JSON_DEPTH, NULL) != 0)
+        return 0;
+    return get(lii_json_root(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER;
 }
 
 /* What is open in the history stays so: a step that a crash has cut off does not run, and no timer comes due. */
@@ -333,7 +371,8 @@ static void stand_still(lii_live *l)
 /* ["ID", "STEP", "charge"], perhaps with the id of its child and its sub-type */
 static li_status compare_call(lii_live *l, lii_json_value call, lii_buf *text)
 {
-    li_slice words[5] = { { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 } };
+    enum { WORD_ID, WORD_TYPE, WORD_NAME, WORD_PARENT, WORD_SUB_TYPE, N_WORDS };
+    li_slice words[N_WORDS] = { { NULL, 0 } };
     lii_json_value key, word;
     lii_update update;
     size_t i;
@@ -343,22 +382,22 @@ static li_status compare_call(lii_live *l, lii_json_value call, lii_buf *text)
     lii_buf_clear(text);
     if (lii_buf_reserve(text, call.len) != LI_OK)
         return LI_E_NOMEM;
-    for (i = 0; i < 5 && lii_json_next(call, &at, &key, &word); i++)
+    for (i = 0; i < N_WORDS && lii_json_next(call, &at, &key, &word); i++)
         if (word.type == LII_JSON_STRING) {
             words[i] =
                 lii_slice(text->data + text->len, lii_json_text(word, text->data + text->len, text->cap - text->len));
             text->len += words[i].len;
         }
     memset(&update, 0, sizeof update);
-    update.name = words[2];
-    update.sub_type = words[4];
-    for (i = 1; i < LII_TYPE_EXECUTION; i++)
-        if (lii_slice_is(words[1], lii_operation_names[i]))
+    update.name = words[WORD_NAME];
+    update.sub_type = words[WORD_SUB_TYPE];
+    for (i = LII_TYPE_STEP; i < LII_TYPE_EXECUTION; i++)
+        if (lii_slice_is(words[WORD_TYPE], lii_operation_names[i]))
             update.type = (int8_t)i;
     if (!update.type)
         return LI_E_JSON;
-    o = lii_operation_find(&l->x, words[0]);
-    meet(l, o, lii_operation_find(&l->x, words[3]), &update);
+    o = lii_operation_find(&l->x, words[WORD_ID]);
+    meet(l, o, lii_operation_find(&l->x, words[WORD_PARENT]), &update);
     return LI_OK;
 }
 
@@ -382,22 +421,26 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
     if (status != LI_OK)
         return status;
     answer = lii_measured(answer);
-    if (lii_json_check(answer.ptr ? answer.ptr : "", answer.len, LII_JSON_DEPTH, NULL) == 0) {
+    if (answer.ptr && lii_json_check(answer.ptr, answer.len, LII_JSON_DEPTH, NULL) == 0) {
         calls = get(lii_json_root(answer.ptr, answer.len), "Calls");
         ended = get(lii_json_root(answer.ptr, answer.len), "Status");
     }
-    status = calls.type == LII_JSON_ARRAY && ended.type == LII_JSON_STRING ? LI_OK : LI_E_JSON;
+    if (calls.type != LII_JSON_ARRAY || ended.type != LII_JSON_STRING)
+        status = LI_E_JSON;
     lii_buf_init(&text, l->registry->allocator);
     while (status == LI_OK && lii_json_next(calls, &at, &key, &call))
         status = compare_call(l, call, &text);
     lii_buf_fini(&text);
+    if (status == LI_E_NOMEM)
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a replay");
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0,
-                        status == LI_E_NOMEM ? "out of memory for a replay"
-                                             : "the function's process did not report which operations it called");
-    return compare_end(l, lii_json_text_is(ended, "SUCCEEDED", 9) ? LI_DURABLE_EXECUTION_SUCCEEDED
-                          : lii_json_text_is(ended, "FAILED", 6)  ? LI_DURABLE_EXECUTION_FAILED
-                                                                  : 0);
+                        "the function's process did not report which operations it called");
+    if (lii_json_text_is(ended, "SUCCEEDED", 9))
+        return compare_end(l, LI_DURABLE_EXECUTION_SUCCEEDED);
+    if (lii_json_text_is(ended, "FAILED", 6))
+        return compare_end(l, LI_DURABLE_EXECUTION_FAILED);
+    return compare_end(l, 0);
 }
 
 /* ---- both */
@@ -442,7 +485,8 @@ static li_status replay_by(li_engine *engine, li_slice function, li_slice histor
     l = lii_live_new(r, &id, &head);
     if (!l)
         return lii_no_memory(err, "a replay");
-    replay = l->replay = lii_calloc(r->allocator, 1, sizeof *replay);
+    replay = lii_calloc(r->allocator, 1, sizeof *replay);
+    l->replay = replay;
     if (replay) {
         lii_table_init(&replay->by_place, r->allocator);
         replay->err = err ? err : &own;
@@ -454,8 +498,10 @@ static li_status replay_by(li_engine *engine, li_slice function, li_slice histor
     else
         status = lii_no_memory(err, "a replay");
     pthread_mutex_unlock(&l->lock);
-    if (status == LI_OK)
-        status = p ? run_program(l, p, err) : run(l, function, err);
+    if (status == LI_OK && p)
+        status = run_program(l, p, err);
+    else if (status == LI_OK)
+        status = run(l, function, err);
     pthread_mutex_lock(&l->lock);
     if (!l->overran)     /* else lii_root_left does it */
         l->x.status = 0; /* nothing remembers it */

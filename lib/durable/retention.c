@@ -110,7 +110,9 @@ li_status lii_live_remove(lii_live *l, int was_refused, li_error *err)
         return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, NULL, 0,
                         "The result of the execution is still being delivered. Try again later.");
     pthread_mutex_lock(&l->lock);
-    status = l->x.status ? forget(l, err) : LI_OK;
+    status = LI_OK;
+    if (l->x.status)
+        status = forget(l, err);
     pthread_mutex_unlock(&l->lock);
     return status;
 }
@@ -175,9 +177,12 @@ static int is_held_back(const sweep *s, const char *function)
 static int32_t look(void *user, const li_id *id, const lii_head *head)
 {
     sweep *s = user;
-    int is_wanted = s->function ? head->status == LI_DURABLE_RUNNING && is_of(head, s->function)
-                                : lii_retention_is_over(head, s->now_ms) && !is_held_back(s, head->function);
+    int is_wanted;
 
+    if (s->function)
+        is_wanted = head->status == LI_DURABLE_RUNNING && is_of(head, s->function);
+    else
+        is_wanted = lii_retention_is_over(head, s->now_ms) && !is_held_back(s, head->function);
     if (is_wanted && s->paused.status == LI_OK && lii_buf_add(&s->ids, id, sizeof *id) != LI_OK)
         return 1;
     return s->paused.status != LI_OK || (!s->function && s->ids.len == AT_ONCE * sizeof *id);
@@ -225,7 +230,8 @@ static void end_all(lii_durables *r, sweep *s)
         li_id id;
 
         memcpy(&id, s->ids.data + at, sizeof id);
-        if ((l = lii_live_open(r, &id, &status)) != NULL)
+        l = lii_live_open(r, &id, &status);
+        if (l)
             end_one(l, s);
     }
     lii_buf_fini(&s->ids);

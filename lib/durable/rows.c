@@ -86,7 +86,8 @@ void lii_row_of_head(const lii_execution *x, lii_buf *out)
         li_slice event = lii_slice(past->bytes, past->len);
 
         add(out, event);
-        n += (uint32_t)lii_event_is_stored(event);
+        if (lii_event_is_stored(event))
+            n++;
     }
 }
 
@@ -101,7 +102,10 @@ li_status lii_row_read(lii_execution *x, li_slice row)
         status = lii_execution_add(x, row);
     else
         for (at = 1; status == LI_OK && at < row.len; at += len) {
-            len = row.len - at >= 4 ? read_length(row.ptr + at) : row.len;
+            if (row.len - at >= 4)
+                len = read_length(row.ptr + at);
+            else
+                len = row.len;
             at += 4;
             if (at <= row.len && len <= row.len - at)
                 status = lii_execution_add(x, lii_slice(row.ptr + at, len));

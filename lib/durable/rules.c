@@ -84,12 +84,16 @@ static int differs(li_slice given, li_slice known)
 
 static const char *wrong_parent(const batch *b, const lii_update *u)
 {
-    const lii_update *started = u->parent_id.ptr ? lii_table_get(&b->started, u->parent_id.ptr, u->parent_id.len)
-                                                 : NULL;
-    const lii_operation *parent = lii_operation_find(b->x, u->parent_id);
+    const lii_update *started;
+    const lii_operation *parent;
 
-    if (!u->parent_id.ptr || (started && started->type == LII_TYPE_CONTEXT) ||
-        (!started && parent && parent->type == LII_TYPE_CONTEXT))
+    if (!u->parent_id.ptr)
+        return NULL;
+    started = lii_table_get(&b->started, u->parent_id.ptr, u->parent_id.len);
+    if (started && started->type == LII_TYPE_CONTEXT)
+        return NULL;
+    parent = lii_operation_find(b->x, u->parent_id);
+    if (!started && parent && parent->type == LII_TYPE_CONTEXT)
         return NULL;
     return "Invalid parent operation id.";
 }
@@ -147,9 +151,11 @@ static int is_word(li_slice text, size_t most, const char *others)
 
     for (i = 0; i < text.len; i++) {
         char c = text.ptr[i];
-        char small = (char)(c | 32);
+        int is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        int is_digit = c >= '0' && c <= '9';
+        int is_other = c && strchr(others, c);
 
-        if (!((small >= 'a' && small <= 'z') || (c >= '0' && c <= '9') || (c && strchr(others, c))))
+        if (!is_letter && !is_digit && !is_other)
             return 0;
     }
     return text.len >= 1 && text.len <= most;
@@ -177,9 +183,15 @@ static li_status add_event(const lii_update *u, const struct rule *rule, const l
 
     if (u->type != LII_TYPE_EXECUTION) {
         e->id = u->id;
-        e->name = o ? o->name : u->name; /* those of its start, where this update has none */
-        e->sub_type = o ? o->sub_type : u->sub_type;
-        e->parent_id = o ? o->parent_id : u->parent_id;
+        if (o) { /* those of its start, where this update has none */
+            e->name = o->name;
+            e->sub_type = o->sub_type;
+            e->parent_id = o->parent_id;
+        } else {
+            e->name = u->name;
+            e->sub_type = u->sub_type;
+            e->parent_id = u->parent_id;
+        }
     }
     e->payload = u->payload;
     e->error = u->error;
@@ -193,31 +205,55 @@ static li_status add_event(const lii_update *u, const struct rule *rule, const l
     e->client_context = u->context;
     e->flags = u->replays_children != 0;
     if (u->type == LII_TYPE_STEP && u->action != LII_ACT_START)
-        e->attempt = (o ? o->attempt : 0) + 1;
+        e->attempt = o ? o->attempt + 1 : 1;
     if (u->action == LII_ACT_RETRY && !u->error.ptr) /* a condition that is polled (DUR-51) */
         e->kind = LI_DURABLE_STEP_SUCCEEDED;
     return lii_event_end(events);
+}
+
+static const char *wrong_execution_update(const batch *b, size_t i)
+{
+    const lii_update *u = &b->updates[i];
+
+    if (i + 1 < b->n)
+        return "EXECUTION checkpoint must be the last update.";
+    if (u->payload.len > b->x->output_most)
+        return LII_OUTPUT_TOO_LARGE;
+    if (u->action == LII_ACT_RETRY) /* there is no such rule */
+        return NULL;
+    return wrong_content(u);
+}
+
+/* One request may update an operation twice only to start a step or a context, and then to end it. */
+static int may_follow(const lii_update *before, const lii_update *u)
+{
+    if (before->type != LII_TYPE_STEP && before->type != LII_TYPE_CONTEXT)
+        return 0;
+    return before->action == LII_ACT_START && u->action != LII_ACT_START;
 }
 
 /* What is wrong with an update, as the service says it; NULL: nothing. */
 static const char *check(batch *b, size_t i, const struct rule *rule, const lii_operation *o)
 {
     const lii_update *u = &b->updates[i];
-    const lii_update *before = b->n > 1 ? lii_table_get(&b->started, u->id.ptr, u->id.len) : NULL;
-    const char *wrong;
+    const lii_update *before = NULL;
+    const char *wrong = NULL;
     unsigned state = o ? (unsigned)o->state : LII_IS_NEW;
 
     if (u->type == LII_TYPE_EXECUTION)
-        return i + 1 < b->n                         ? "EXECUTION checkpoint must be the last update."
-               : u->payload.len > b->x->output_most ? LII_OUTPUT_TOO_LARGE
-               : u->action == LII_ACT_RETRY         ? NULL /* there is no such rule */
-                                                    : wrong_content(u);
-    if (!o && (wrong = wrong_text(u)) != NULL)
+        return wrong_execution_update(b, i);
+    if (!o)
+        wrong = wrong_text(u);
+    if (wrong)
         return wrong;
-    if (before && (before->action != LII_ACT_START || u->action == LII_ACT_START ||
-                   (before->type != LII_TYPE_STEP && before->type != LII_TYPE_CONTEXT)))
+    if (b->n > 1)
+        before = lii_table_get(&b->started, u->id.ptr, u->id.len);
+    if (before && !may_follow(before, u))
         return "Cannot update the same operation twice in a single request.";
-    if ((wrong = wrong_parent(b, u)) != NULL || (wrong = wrong_names(o, u)) != NULL)
+    wrong = wrong_parent(b, u);
+    if (!wrong)
+        wrong = wrong_names(o, u);
+    if (wrong)
         return wrong;
     if (!rule)
         return "Invalid action for the given operation type.";
@@ -225,7 +261,8 @@ static const char *check(batch *b, size_t i, const struct rule *rule, const lii_
         state = before->type == u->type ? LII_IS_STARTED : LII_IS_END;
     if (!(rule->from & (1 << state)))
         return rule->otherwise;
-    b->n_new += !o && !before;
+    if (!o && !before)
+        b->n_new++;
     b->bytes += u->payload.len + u->error.len;
     if (b->x->n + b->n_new > LII_OPERATIONS_MOST)
         return "An execution can have at most 3000 operations.";
@@ -336,7 +373,9 @@ static li_status run_timer(const lii_operation *o, uint64_t now_ms, lii_events *
             (unsigned long long)((o->due_ms - o->start_ms) / 1000));
         e->error = lii_slice(text.data, text.len);
     }
-    status = text.status == LI_OK ? lii_event_end(events) : text.status;
+    status = text.status;
+    if (status == LI_OK)
+        status = lii_event_end(events);
     lii_buf_fini(&text);
     return status;
 }

@@ -97,7 +97,9 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
     *status = lii_name_find(r, head, &id);
     if (*status == LI_E_NOT_FOUND)
         return 0;
-    l = *status == LI_OK ? lii_live_open(r, &id, status) : NULL;
+    if (*status != LI_OK)
+        return 1;
+    l = lii_live_open(r, &id, status);
     if (!l)
         return *status != LI_E_NOT_FOUND;
     /* nobody else begins a named one now; and after a crash its rows may be there */
@@ -167,9 +169,11 @@ li_status lii_take_back(lii_live *l)
     e.kind = LI_DURABLE_EXECUTION_FAILED;
     e.time_ms = li_engine_now_ms(l->registry->engine);
     e.error = LII_S(NOT_ACCEPTED);
-    while (l->x.status == LI_DURABLE_RUNNING && l->x.n_events == 1 &&
-           (status = lii_live_add(l, &e, NULL)) == LI_E_CONFLICT)
-        continue;
+    while (l->x.status == LI_DURABLE_RUNNING && l->x.n_events == 1) {
+        status = lii_live_add(l, &e, NULL);
+        if (status != LI_E_CONFLICT)
+            break;
+    }
     was_refused = lii_was_refused(&l->x);
     /* the queue had its event after all, or another host has found it without one and put it */
     goes_on = l->x.status && l->x.n_events > 1 && !was_refused;
@@ -178,13 +182,16 @@ li_status lii_take_back(lii_live *l)
         waiters = l->waiters;
         l->waiters = NULL;
     }
-    l->is_beginning &= !goes_on;
+    if (goes_on)
+        l->is_beginning = 0;
     pthread_mutex_unlock(&l->lock);
     lii_waiters_tell(l, waiters, NULL);
     if (was_refused)
         lii_live_ended(l);
+    if (!goes_on && status != LI_OK && status != LI_E_CONFLICT)
+        return status;
     if (!goes_on)
-        return status == LI_OK || status == LI_E_CONFLICT ? lii_live_remove(l, 1, NULL) : status;
+        return lii_live_remove(l, 1, NULL);
     status = lii_recover_one(l->registry, &l->id, 1); /* it may only have been paused, and have no event */
     if (status == LI_E_BUSY)
         lii_recover_later(l->registry, &l->id);
@@ -218,7 +225,8 @@ static li_status begin(lii_durables *r, const li_id *id, const char *parent, con
     start.tenant = lii_measured(o->tenant);
     start.trace = lii_measured(o->trace);
     start.client_context = lii_measured(o->client_context);
-    start.flags = type == LI_EVENT ? LII_STARTED_ASYNC : 0;
+    if (type == LI_EVENT)
+        start.flags = LII_STARTED_ASYNC;
     if (!id)
         lii_live_new_id(r->engine, &fresh);
     l = lii_live_begin(r, id ? id : &fresh, parent, lii_slice(head->function, LI_Z), lii_slice(head->version, LI_Z),

@@ -152,7 +152,8 @@ static void take_more(void *user, const char *data, size_t len)
 
     take_row(l, lii_slice(data, len));
     for (past = *from; l->has_turn && past; past = past->next)
-        l->is_lost |= lii_event_is_of_turn(past->bytes[0]);
+        if (lii_event_is_of_turn(past->bytes[0]))
+            l->is_lost = 1;
 }
 
 /* Rows and head are written at once, but read one by one: until both say the same of its end. */
@@ -176,8 +177,10 @@ li_status lii_live_catch_up(lii_live *l)
         if (l->x.n_events == n && l->head.status == l->x.status)
             return LI_OK;
         status = lii_store_get(engine, LII_S("durable"), id_key(&l->id), take_head, l);
-        if (status != LI_OK || l->head.status == l->x.status)
-            return status == LI_OK ? LI_E_CONFLICT : status;
+        if (status != LI_OK)
+            return status;
+        if (l->head.status == l->x.status)
+            return LI_E_CONFLICT;
     }
     return LI_E_CORRUPT;
 }
@@ -192,8 +195,14 @@ static li_status load(lii_live *l)
         return LI_OK; /* there is none: its status says so */
     if (status == LI_OK && l->trouble == LI_OK)
         status = lii_store_each(engine, lii_event_table(&l->id, table), take_event, l);
-    if (status == LI_OK && l->trouble == LI_OK)
-        status = l->x.status == 0 ? LI_E_CORRUPT : l->registry->host[0] ? lii_live_catch_up(l) : check_last(l);
+    if (status == LI_OK && l->trouble == LI_OK) {
+        if (l->x.status == 0)
+            status = LI_E_CORRUPT;
+        else if (l->registry->host[0])
+            status = lii_live_catch_up(l);
+        else
+            status = check_last(l);
+    }
     if (status == LI_OK || status == LI_E_CONFLICT)
         return l->trouble;
     return status;
@@ -226,9 +235,12 @@ li_status lii_head_version(li_engine *engine, const li_id *id, char version[24])
     version[0] = '\0';
     if (r && lii_store_is_given(engine)) { /* its head alone: the turn is about to read the rest */
         status = lii_store_get(engine, LII_S("durable"), id_key(id), take_version, version);
-    } else if (r && (l = lii_live_open(r, id, &status)) != NULL) {
-        memcpy(version, l->head.version, sizeof l->head.version);
-        lii_live_close(l);
+    } else if (r) {
+        l = lii_live_open(r, id, &status);
+        if (l) {
+            memcpy(version, l->head.version, sizeof l->head.version);
+            lii_live_close(l);
+        }
     }
     if (status == LI_OK && !version[0])
         return LI_E_NOT_FOUND;
@@ -266,8 +278,11 @@ static int is_of_head(const lii_live *l, int kind)
 {
     if (kind == LI_DURABLE_INVOKE_STARTED || kind == LI_DURABLE_CALLBACK_STARTED)
         return !l->head.awaits_others;
-    return kind < LI_DURABLE_INVOCATION_COMPLETED || kind == LI_DURABLE_EXECUTION_PAUSED ||
-           kind == LI_DURABLE_EXECUTION_RESUMED || kind == LII_EVENT_PAUSE_ASKED || kind == LII_EVENT_PAUSE_CANCELLED;
+    if (kind == LI_DURABLE_EXECUTION_PAUSED || kind == LI_DURABLE_EXECUTION_RESUMED)
+        return 1;
+    if (kind == LII_EVENT_PAUSE_ASKED || kind == LII_EVENT_PAUSE_CANCELLED)
+        return 1;
+    return kind < LI_DURABLE_INVOCATION_COMPLETED;
 }
 
 static int changes_head(const lii_live *l, const lii_events *events)
@@ -331,6 +346,7 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
     li_slice of_head = { NULL, 0 };
     li_status status;
     size_t n = 0;
+    size_t behind_head = 0;
 
     lii_buf_init(&head_row, r->allocator);
     lii_buf_init(&event_row, r->allocator);
@@ -346,6 +362,7 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
         of_head = lii_slice(old_row.data, old_row.len);
     }
     if (head) {
+        behind_head = 1;
         head_write(&head_row, head, of_head);
         if (is_given)
             change(&changes[n++], LII_S("durable"), id_key(&l->id), lii_slice(head_row.data, head_row.len));
@@ -357,9 +374,10 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
         change(&changes[n++], lii_event_table(&l->id, table), lii_slice(number, 4),
                lii_slice(event_row.data, event_row.len));
     }
-    if (r->host[0] && n > (head != NULL)) /* behind the head: the name of one that begins, or the next event */
-        changes[head != NULL].reserved = LII_ROW_IS_NEW;
-    n += is_given && lii_left_removal(r, &changes[n]);
+    if (r->host[0] && n > behind_head) /* the name of one that begins, or the next event */
+        changes[behind_head].reserved = LII_ROW_IS_NEW;
+    if (is_given && lii_left_removal(r, &changes[n]))
+        n++;
     if (head_row.status != LI_OK)
         status = head_row.status;
     else if (event_row.status != LI_OK)
@@ -384,15 +402,20 @@ li_status lii_live_commit(lii_live *l, lii_events *events, li_error *err)
     lii_row written = { .len = 0 };
     lii_past **first = l->x.unwritten;
     lii_head before, after;
+    int takes_name = 0;
 
     if (has_head) {
         before = l->head;
         head_after(l, events, &after);
+        takes_name = l->x.status == 0 && after.name[0];
     }
-    if (status == LI_OK && (is_given || (has_head && l->x.status == 0 && after.name[0])))
+    if (status == LI_OK && (is_given || takes_name))
         status = write_rows(l, events, has_head ? &after : NULL, is_given, &written, err);
-    if (status == LI_E_CONFLICT && l->x.status != 0 && (status = lii_live_catch_up(l)) == LI_OK)
-        status = LI_E_IO; /* what was first is not there: this database is not the one that was written to */
+    if (status == LI_E_CONFLICT && l->x.status != 0) {
+        status = lii_live_catch_up(l);
+        if (status == LI_OK) /* what was first is not there: this database is not the one that was written to */
+            status = LI_E_IO;
+    }
     if (status != LI_OK)
         return status;
     status = lii_execution_take(&l->x, events);

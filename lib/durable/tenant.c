@@ -10,19 +10,25 @@ typedef struct tenant {
 
 li_status lii_tenant_keep(lii_durables *r, const li_id *id, li_slice name)
 {
-    tenant *t = name.len > 0 ? lii_alloc(r->allocator, sizeof *t + name.len) : NULL;
+    tenant *t;
     void *old = NULL;
     li_status status;
 
+    if (name.len == 0)
+        return LI_OK;
+    t = lii_alloc(r->allocator, sizeof *t + name.len);
     if (!t)
-        return name.len > 0 ? LI_E_NOMEM : LI_OK;
+        return LI_E_NOMEM;
     t->id = *id;
     t->len = name.len;
     memcpy(t->text, name.ptr, name.len);
     pthread_mutex_lock(&r->lock);
     status = lii_table_put(&r->tenants, (const char *)t->id.bytes, sizeof t->id, t, &old);
     pthread_mutex_unlock(&r->lock);
-    lii_free(r->allocator, status == LI_OK ? old : t);
+    if (status == LI_OK)
+        lii_free(r->allocator, old);
+    else
+        lii_free(r->allocator, t);
     return status;
 }
 
@@ -56,9 +62,10 @@ size_t li_durable_get_tenant(const li_invocation *inv, char out[LI_DURABLE_TENAN
     if (r) {
         pthread_mutex_lock(&r->lock);
         t = lii_table_get(&r->tenants, (const char *)lii_invocation_id(inv, &binding)->bytes, sizeof t->id);
-        len = t ? t->len : 0;
-        if (t)
+        if (t) {
+            len = t->len;
             memcpy(out, t->text, len);
+        }
         pthread_mutex_unlock(&r->lock);
     }
     out[len] = '\0';

@@ -47,9 +47,12 @@ li_status lii_live_run_timers(lii_live *l, li_error *err)
     do {
         lii_events_init(&events, l->registry->allocator);
         status = lii_timers_run(&l->x, li_engine_now_ms(l->registry->engine), &events);
-        if (status == LI_OK && events.n > 0)
-            status = l->has_turn || l->x.pause.state ? lii_live_commit(l, &events, err)
-                                                     : lii_live_note(l, &events, err);
+        if (status == LI_OK && events.n > 0) {
+            if (l->has_turn || l->x.pause.state)
+                status = lii_live_commit(l, &events, err);
+            else
+                status = lii_live_note(l, &events, err);
+        }
         lii_events_fini(&events);
     } while (status == LI_E_CONFLICT);
     return status;
@@ -70,7 +73,9 @@ static int is_watched(const lii_live *l)
 {
     const lii_operation *o;
 
-    for (o = l->registry->host[0] ? l->x.open : NULL; o; o = o->next_open)
+    if (!l->registry->host[0])
+        return 0;
+    for (o = l->x.open; o; o = o->next_open)
         if (o->type == LII_TYPE_CHAINED_INVOKE && !(o->called->arn.ptr && o->called->host.len))
             return 1;
     return 0;
@@ -89,22 +94,24 @@ static void write_request_id(const lii_live *l, char request_id[LI_ID_TEXT_SIZE]
     li_id_format(&id, request_id);
 }
 
+enum { RUN_HANDLER = -1 }; /* the result of turn_begin when it has no verdict of its own */
+
 static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload, size_t *len, li_slice *context,
                           char *request_id)
 {
-    int32_t verdict = -1;
+    int32_t verdict = RUN_HANDLER;
     const char *binding = "";
     li_status status;
     lii_live *l;
 
     if (!is_event) { /* what is replayed begins nothing */
         lii_replay_begin(inv);
-        return -1;
+        return RUN_HANDLER;
     }
     l = lii_live_of(inv, &binding, &status);
     if (l && l->has_turn && (atomic_load(lii_invocation_turn(inv)) || *payload == l->envelope.data)) {
         lii_live_close(l); /* it has begun, and found no environment: it ends */
-        return -1;
+        return RUN_HANDLER;
     }
     if (!l && status == LI_E_NOT_FOUND)
         l = adopt(inv, lii_slice(*payload, *len), &status);
@@ -156,7 +163,8 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
     }
     l->is_out = 1;
     pthread_mutex_unlock(&l->lock); /* its reference is the event's: until it leaves the queue, or sleeps */
-    if (verdict >= 0) /* its time was over; or the host that wrote its end may have died before it told anybody */
+    if (verdict !=
+        RUN_HANDLER) /* its time was over; or the host that wrote its end may have died before it told anybody */
         lii_live_ended(l);
     return verdict;
 }
@@ -166,8 +174,8 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
 /* The turn has completed, and perhaps with it the execution: one write (DUR-101). */
 static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_ms)
 {
-    int is_stalled = l->is_foreign && o->status == LI_DURABLE_RUNNING && !o->has_failed && !l->is_cut &&
-                     !lii_execution_waits(&l->x);
+    int is_pending = o->status == LI_DURABLE_RUNNING && !o->has_failed && !l->is_cut;
+    int is_stalled = l->is_foreign && is_pending && !lii_execution_waits(&l->x);
     li_durable_event *e;
     lii_events events;
     li_status status;
@@ -176,7 +184,10 @@ static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_
     e = lii_event_begin(&events, LI_DURABLE_INVOCATION_COMPLETED, now_ms);
     e->start_ms = l->turn_ms;
     /* With either flag another invocation is due, also when this is read again. */
-    e->flags = (l->x.n_news_of_others > 0 ? LII_TURN_HAS_NEWS : 0) | (is_stalled ? LII_TURN_STALLED : 0);
+    if (l->x.n_news_of_others > 0)
+        e->flags |= LII_TURN_HAS_NEWS;
+    if (is_stalled)
+        e->flags |= LII_TURN_STALLED;
     if (o->has_failed)
         e->error = o->error;
     if (l->is_foreign)
@@ -190,7 +201,8 @@ static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_
     } else if (l->x.pause.state == LII_PAUSING) {
         li_durable_event pause = lii_pause_event(l, now_ms);
 
-        pause.flags |= is_stalled ? LII_PAUSE_OWES_TURN : 0;
+        if (is_stalled)
+            pause.flags |= LII_PAUSE_OWES_TURN;
         lii_events_add(&events, &pause);
     }
     status = lii_live_commit(l, &events, NULL);
@@ -246,15 +258,17 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     uint64_t now_ms = li_engine_now_ms(engine);
     uint64_t due_ms = 0;
     int is_over = 0;
-    int has_turn, sleeps;
+    int has_turn, has_missed_turn, sleeps;
     li_status status;
     lii_live *l = open_turn(inv, &status);
     lii_buf text;
     lii_turn_outcome o;
     lii_turn needs;
 
-    if (!l) /* its rows cannot be read now, or are damaged: the others go on */
-        return now_ms + (status == LI_E_CORRUPT ? 3600000 : 1000);
+    if (!l && status == LI_E_CORRUPT) /* its rows are damaged: the others go on */
+        return now_ms + 3600000;
+    if (!l) /* its rows cannot be read now */
+        return now_ms + 1000;
     has_turn = l->has_turn && l->invocation == inv;
     lii_buf_init(&text, l->registry->allocator);
     memset(&o, 0, sizeof o);
@@ -271,13 +285,15 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
             else
                 status = write_end(l, &o, now_ms);
         } while (status == LI_E_CONFLICT);
-        l->x.owes_turn |= status != LI_OK; /* it was told its news, and what it made of them is lost */
+        if (status != LI_OK) /* it was told its news, and what it made of them is lost */
+            l->x.owes_turn = 1;
         l->has_turn = 0;
         lii_root_end(l);
         l->invocation = NULL;
         is_over = l->x.status != LI_DURABLE_RUNNING;
     }
-    if (status != LI_OK || (!has_turn && l->x.status == LI_DURABLE_RUNNING && !l->x.pause.state && !l->is_guarded)) {
+    has_missed_turn = !has_turn && l->x.status == LI_DURABLE_RUNNING && !l->x.pause.state && !l->is_guarded;
+    if (status != LI_OK || has_missed_turn) {
         due_ms = now_ms + 1000; /* the disk is full, or a fault struck before the turn: it runs again */
     } else if (l->x.status == LI_DURABLE_RUNNING) {
         due_ms = next_turn(l, &o, now_ms);
@@ -287,8 +303,13 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
             lii_calls_later(l->registry, &l->id, 0);
         }
     } else {
-        *function_error = l->x.status == LI_DURABLE_SUCCEEDED ? LI_FUNCTION_ERROR_NONE : LI_FUNCTION_ERROR_UNHANDLED;
-        *answer = l->x.status == LI_DURABLE_SUCCEEDED ? l->x.result : l->x.error;
+        if (l->x.status == LI_DURABLE_SUCCEEDED) {
+            *function_error = LI_FUNCTION_ERROR_NONE;
+            *answer = l->x.result;
+        } else {
+            *function_error = LI_FUNCTION_ERROR_UNHANDLED;
+            *answer = l->x.error;
+        }
         if (!answer->ptr)
             *answer = LII_S("null");
     }
@@ -317,10 +338,13 @@ static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
     lii_durables *r = lii_durables_get(engine);
     li_durable_event e = LII_EVENT_INIT;
     li_status status;
-    lii_live *l = r ? lii_live_open(r, id, &status) : NULL;
+    lii_live *l;
     int is_running, is_out;
     char error[160];
 
+    if (!r)
+        return;
+    l = lii_live_open(r, id, &status);
     if (!l)
         return;
     is_running = l->x.status == LI_DURABLE_RUNNING;
@@ -363,13 +387,32 @@ li_status lii_live_checkpoint(lii_live *l, lii_update *updates, size_t n, li_err
     while (status == LI_E_CONFLICT && l->x.status == LI_DURABLE_RUNNING && !l->is_lost) {
         lii_events_init(&events, l->registry->allocator);
         status = lii_updates_check(&l->x, updates, n, li_engine_now_ms(l->registry->engine), &events, err);
-        if (status == LI_OK && events.n > 0)
-            status = begins_to_wait ? lii_live_note(l, &events, err) : lii_live_commit(l, &events, err);
+        if (status == LI_OK && events.n > 0) {
+            if (begins_to_wait)
+                status = lii_live_note(l, &events, err);
+            else
+                status = lii_live_commit(l, &events, err);
+        }
         lii_events_fini(&events);
     }
     if (status == LI_E_CONFLICT)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "Invalid checkpoint token");
     return status;
+}
+
+/* The kind of event that ends a chained invoke whose execution has ended with this status. */
+static int32_t invoke_end_of(int32_t status)
+{
+    switch (status) {
+    case LI_DURABLE_SUCCEEDED:
+        return LI_DURABLE_INVOKE_SUCCEEDED;
+    case LI_DURABLE_TIMED_OUT:
+        return LI_DURABLE_INVOKE_TIMED_OUT;
+    case LI_DURABLE_STOPPED:
+        return LI_DURABLE_INVOKE_STOPPED;
+    default:
+        return LI_DURABLE_INVOKE_FAILED;
+    }
 }
 
 void lii_live_ended(lii_live *l)
@@ -402,11 +445,7 @@ void lii_live_ended(lii_live *l)
         info.error = lii_slice(error, LI_Z);
     }
     if (parent[0])
-        status = lii_operation_end(r, lii_slice(parent, LI_Z), LII_TYPE_CHAINED_INVOKE,
-                                   info.status == LI_DURABLE_SUCCEEDED   ? LI_DURABLE_INVOKE_SUCCEEDED
-                                   : info.status == LI_DURABLE_TIMED_OUT ? LI_DURABLE_INVOKE_TIMED_OUT
-                                   : info.status == LI_DURABLE_STOPPED   ? LI_DURABLE_INVOKE_STOPPED
-                                                                         : LI_DURABLE_INVOKE_FAILED,
+        status = lii_operation_end(r, lii_slice(parent, LI_Z), LII_TYPE_CHAINED_INVOKE, invoke_end_of(info.status),
                                    info.result, info.error, NULL);
     if (lii_will_pass(status))
         lii_end_later(r, &l->id);
@@ -439,7 +478,9 @@ void lii_live_wake(lii_live *l)
     pthread_mutex_unlock(&l->lock);
     /* A turn asks for news at its end. An event that is out without one is about to have it, or to be put back; or
      * another host has the turn. Such hosts find each other's events after seconds. */
-    status = has_turn ? LI_OK : lii_event_move(engine, &l->id, due_ms);
+    status = LI_OK;
+    if (!has_turn)
+        status = lii_event_move(engine, &l->id, due_ms);
     if (status == LI_E_STATE || (status == LI_E_NOT_FOUND && is_shared && is_there))
         lii_wake_later(l->registry, &l->id, is_shared ? 500 : 1);
     else if (lii_will_pass(status))

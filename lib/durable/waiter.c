@@ -147,8 +147,12 @@ static void call_ended(void *user, const li_durable_info *info)
     result.payload = answer.ptr;
     result.payload_len = answer.len;
     result.status_code = 200;
-    result.function_error = has_succeeded ? LI_FUNCTION_ERROR_NONE : LI_FUNCTION_ERROR_UNHANDLED;
-    result.duration_ns = now_ms > info->start_ms ? (now_ms - info->start_ms) * LI_MS_NS : 0;
+    if (has_succeeded)
+        result.function_error = LI_FUNCTION_ERROR_NONE;
+    else
+        result.function_error = LI_FUNCTION_ERROR_UNHANDLED;
+    if (now_ms > info->start_ms)
+        result.duration_ns = (now_ms - info->start_ms) * LI_MS_NS;
     li_id_parse(strrchr(info->arn.ptr, '/') + 1, LI_ID_TEXT_SIZE - 1, &result.request_id);
     snprintf(result.executed_version, sizeof result.executed_version, "%s", info->version.ptr);
     c->done(c->user, LI_OK, &result, NULL);

@@ -167,8 +167,10 @@ void lii_envelope_write(lii_live *l)
     write_text(&w, "InputPayload", l->x.input);
     lii_json_close(&w, '}');
     lii_json_close(&w, '}');
-    lii_operations_write(&w, l, &at, SIZE_MAX, l->x.input.len < event_most ? event_most - l->x.input.len : 0,
-                         LII_MILLISECONDS);
+    size_t max_bytes = 0;
+    if (l->x.input.len < event_most)
+        max_bytes = event_most - l->x.input.len;
+    lii_operations_write(&w, l, &at, SIZE_MAX, max_bytes, LII_MILLISECONDS);
     lii_json_close(&w, ']');
     snprintf(marker, sizeof marker, "%zu", at);
     lii_json_member_string(&w, "NextMarker", at < l->x.n ? marker : "", LI_Z);
