@@ -21,7 +21,7 @@ static lii_vtl_value size(lii_vtl *v, const lii_vtl_value *x, int is_test)
     (void)v;
     if (is_test)
         return LII_VTL_BOOL_OF(x->items->n == 0);
-    return LII_VTL_INTEGER_OF(x->items->n / (x->type == LII_VTL_MAP ? 2 : 1));
+    return LII_VTL_INTEGER_OF(x->items->n / lii_vtl_stride(*x));
 }
 
 static lii_vtl_value clear(lii_vtl *v, const lii_vtl_value *x, int unused)
@@ -44,12 +44,17 @@ static lii_vtl_value element(lii_vtl *v, const lii_vtl_value *x, int is_set)
 static lii_vtl_value add(lii_vtl *v, const lii_vtl_value *x, int has_index)
 {
     uint32_t n = x->items->n;
-    uint32_t i = has_index ? position(v, x[0], x[1], 1) : n;
+    uint32_t i = n;
+    lii_vtl_value element = x[1];
 
+    if (has_index) {
+        i = position(v, x[0], x[1], 1);
+        element = x[2];
+    }
     lii_vtl_spend(v, n - i);
     lii_vtl_append(v, x[0], LII_VTL_NONE);
     memmove(x->items->at + i + 1, x->items->at + i, (n - i) * sizeof *x);
-    x->items->at[i] = x[1 + has_index];
+    x->items->at[i] = element;
     if (has_index)
         return VOID;
     return LII_VTL_BOOL_OF(1);
@@ -60,7 +65,7 @@ static lii_vtl_value add_all(lii_vtl *v, const lii_vtl_value *x, int is_map)
     uint32_t n = x[1].items->n;
     uint32_t i;
 
-    for (i = 0; i < n; i += is_map ? 2 : 1)
+    for (i = 0; i < n; i += lii_vtl_stride(x[1]))
         if (is_map)
             lii_vtl_put(v, x[0], x[1].items->at[i], x[1].items->at[i + 1]);
         else
@@ -73,13 +78,16 @@ static lii_vtl_value add_all(lii_vtl *v, const lii_vtl_value *x, int is_map)
 /* Searches the elements of a list or the values of a map. */
 static lii_vtl_value search(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
-    uint32_t is_map = x->type == LII_VTL_MAP;
     uint32_t i;
     int64_t found = -1;
 
-    for (i = is_map; i < x->items->n && (found < 0 || variant == LAST); i += 1 + is_map)
-        if (lii_vtl_equals(v, x->items->at[i], x[1], 0))
-            found = i;
+    for (i = lii_vtl_first_value(*x); i < x->items->n; i += lii_vtl_stride(*x)) {
+        if (!lii_vtl_equals(v, x->items->at[i], x[1], 0))
+            continue;
+        found = i;
+        if (variant != LAST)
+            break;
+    }
     if (variant == CONTAINS)
         return LII_VTL_BOOL_OF(found >= 0);
     return LII_VTL_INTEGER_OF(found);
@@ -87,9 +95,16 @@ static lii_vtl_value search(lii_vtl *v, const lii_vtl_value *x, int variant)
 
 static lii_vtl_value remove_element(lii_vtl *v, const lii_vtl_value *x, int is_index)
 {
-    int64_t i = is_index ? position(v, x[0], x[1], 0) : search(v, x, FIRST).integer;
-    lii_vtl_value result = is_index ? x->items->at[i] : LII_VTL_BOOL_OF(i >= 0);
+    lii_vtl_value result;
+    int64_t i;
 
+    if (is_index) {
+        i = position(v, x[0], x[1], 0);
+        result = x->items->at[i];
+    } else {
+        i = search(v, x, FIRST).integer;
+        result = LII_VTL_BOOL_OF(i >= 0);
+    }
     if (i >= 0)
         lii_vtl_remove(v, x[0], (size_t)i, 1);
     return result;
@@ -151,9 +166,12 @@ static lii_vtl_value view(lii_vtl *v, const lii_vtl_value *x, int variant)
     uint32_t i;
 
     for (i = 0; i < x->items->n; i += 2) {
-        lii_vtl_value each = variant == ENTRIES ? lii_vtl_new(v, LII_VTL_ENTRY) : x->items->at[i + (variant == VALUES)];
+        lii_vtl_value each = x->items->at[i];
 
-        if (variant == ENTRIES) {
+        if (variant == VALUES) {
+            each = x->items->at[i + 1];
+        } else if (variant == ENTRIES) {
+            each = lii_vtl_new(v, LII_VTL_ENTRY);
             lii_vtl_append(v, each, x->items->at[i]);
             lii_vtl_append(v, each, x->items->at[i + 1]);
         }
@@ -165,7 +183,9 @@ static lii_vtl_value view(lii_vtl *v, const lii_vtl_value *x, int variant)
 static lii_vtl_value of_entry(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
     (void)v;
-    return x->items->at[variant == VALUES];
+    if (variant == VALUES)
+        return x->items->at[1];
+    return x->items->at[0];
 }
 
 static lii_vtl_value of_loop(lii_vtl *v, const lii_vtl_value *x, int variant)
@@ -173,11 +193,22 @@ static lii_vtl_value of_loop(lii_vtl *v, const lii_vtl_value *x, int variant)
     const lii_vtl_loop *loop = x->loop;
 
     (void)v;
-    if (variant == PARENT)
-        return loop->parent ? (lii_vtl_value){ .type = LII_VTL_LOOP, .loop = loop->parent } : LII_VTL_NONE;
-    if (variant == INDEX || variant == COUNT)
-        return LII_VTL_INTEGER_OF(loop->index + (variant == COUNT));
-    return LII_VTL_BOOL_OF(variant == IS_FIRST ? loop->index == 0 : loop->has_next == (variant == HAS_NEXT));
+    switch (variant) {
+    case PARENT:
+        if (!loop->parent)
+            return LII_VTL_NONE;
+        return (lii_vtl_value){ .type = LII_VTL_LOOP, .loop = loop->parent };
+    case INDEX:
+        return LII_VTL_INTEGER_OF(loop->index);
+    case COUNT:
+        return LII_VTL_INTEGER_OF(loop->index + 1);
+    case IS_FIRST:
+        return LII_VTL_BOOL_OF(loop->index == 0);
+    case HAS_NEXT:
+        return LII_VTL_BOOL_OF(loop->has_next);
+    default:
+        return LII_VTL_BOOL_OF(!loop->has_next);
+    }
 }
 
 static lii_vtl_value of_object(lii_vtl *v, const lii_vtl_value *x, int is_equals)

@@ -58,14 +58,29 @@ static void print_double(lii_vtl *v, double x)
 
 static void print_items(lii_vtl *v, lii_vtl_value x, unsigned depth)
 {
+    const char *opening = "";
+    const char *closing = "";
     uint32_t i;
 
-    write_z(v, x.type == LII_VTL_MAP ? "{" : x.type == LII_VTL_LIST ? "[" : "");
+    if (x.type == LII_VTL_MAP) {
+        opening = "{";
+        closing = "}";
+    } else if (x.type == LII_VTL_LIST) {
+        opening = "[";
+        closing = "]";
+    }
+    write_z(v, opening);
     for (i = 0; i < x.items->n; i++) {
-        write_z(v, i == 0 ? "" : x.type != LII_VTL_LIST && i % 2 ? "=" : ", ");
+        const char *separator = ", ";
+
+        if (i == 0)
+            separator = "";
+        else if (x.type != LII_VTL_LIST && i % 2 == 1)
+            separator = "=";
+        write_z(v, separator);
         lii_vtl_print(v, x.items->at[i], depth + 1);
     }
-    write_z(v, x.type == LII_VTL_MAP ? "}" : x.type == LII_VTL_LIST ? "]" : "");
+    write_z(v, closing);
 }
 
 void lii_vtl_print(lii_vtl *v, lii_vtl_value x, unsigned depth)
@@ -92,7 +107,10 @@ void lii_vtl_print(lii_vtl *v, lii_vtl_value x, unsigned depth)
     case LII_VTL_LIST:
     case LII_VTL_MAP:
     case LII_VTL_ENTRY:
-        (x.items->is_json ? lii_vtl_print_json : print_items)(v, x, depth);
+        if (x.items->is_json)
+            lii_vtl_print_json(v, x, depth);
+        else
+            print_items(v, x, depth);
         break;
     default:
         write_z(v, "{}");
@@ -134,7 +152,13 @@ void lii_vtl_print_json(lii_vtl *v, lii_vtl_value x, unsigned depth)
     lii_vtl_check_depth(v, depth);
     write_z(v, is_map ? "{" : "[");
     for (i = 0; i < x.items->n; i++) {
-        write_z(v, i == 0 ? "" : is_map && i % 2 ? ":" : ",");
+        const char *separator = ",";
+
+        if (i == 0)
+            separator = "";
+        else if (is_map && i % 2 == 1)
+            separator = ":";
+        write_z(v, separator);
         if (is_map && i % 2 == 0)
             print_json_string(v, x.items->at[i]);
         else

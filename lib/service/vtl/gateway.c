@@ -13,7 +13,9 @@ static lii_vtl_value body(lii_vtl *v, const lii_vtl_value *x, int unused)
 {
     (void)x;
     (void)unused;
-    return lii_vtl_string(v->input->body.len ? v->input->body : LII_S("{}"));
+    if (v->input->body.len == 0)
+        return lii_vtl_string(LII_S("{}"));
+    return lii_vtl_string(v->input->body);
 }
 
 /* Text that does not even begin like JSON, such as a form, is read as one string. */
@@ -129,9 +131,12 @@ static lii_vtl_value decode(lii_vtl *v, const lii_vtl_value *x, int is_base64)
 {
     lii_vtl_value text = text_of(v, x[1]);
     char *out = memcpy(lii_vtl_alloc(v, text.len + 1), text.text, text.len);
-    size_t len = is_base64 ? lii_base64_read_lenient(out, text.len)
-                           : lii_percent_decode_in(lii_vtl_slice(text), LII_PERCENT_PLUS | LII_PERCENT_STRICT, out);
+    size_t len;
 
+    if (is_base64)
+        len = lii_base64_read_lenient(out, text.len);
+    else
+        len = lii_percent_decode_in(lii_vtl_slice(text), LII_PERCENT_PLUS | LII_PERCENT_STRICT, out);
     if (len == SIZE_MAX)
         lii_vtl_fail(v, LI_E_INVALID,
                      "the argument of $util.urlDecode() has a %% that is not followed by two hexadecimal digits");

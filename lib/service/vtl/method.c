@@ -34,8 +34,10 @@ static const lii_vtl_method *find(li_slice name, const lii_vtl_value *x, unsigne
 
 lii_vtl_value lii_vtl_call(lii_vtl *v, li_slice name, const lii_vtl_value *x, unsigned n_arguments)
 {
-    const lii_vtl_method *m = x[0].type == LII_VTL_NULL ? NULL : find(name, x, n_arguments);
+    const lii_vtl_method *m = NULL;
 
+    if (x[0].type != LII_VTL_NULL)
+        m = find(name, x, n_arguments);
     lii_vtl_spend(v, 4 * (size_t)LII_VTL_NODE_STEPS);
     if (!m)
         return LII_VTL_NONE;

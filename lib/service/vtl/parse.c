@@ -67,7 +67,9 @@ static li_slice since(const parser *p, const char *begin)
 
 static char peek(const parser *p, size_t ahead)
 {
-    return (size_t)(p->end - p->c) > ahead ? p->c[ahead] : '\0';
+    if (ahead >= (size_t)(p->end - p->c))
+        return '\0';
+    return p->c[ahead];
 }
 
 static int is_digit(char c)
@@ -77,7 +79,9 @@ static int is_digit(char c)
 
 static int is_letter(char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
+    if (c == '_')
+        return 1;
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
 /* A word is accepted only as a whole. */
@@ -85,8 +89,9 @@ static int accept(parser *p, const char *token)
 {
     size_t n = strlen(token);
 
-    if ((size_t)(p->end - p->c) < n || memcmp(p->c, token, n) != 0 ||
-        (is_letter(token[n - 1]) && (is_letter(peek(p, n)) || is_digit(peek(p, n)))))
+    if ((size_t)(p->end - p->c) < n || memcmp(p->c, token, n) != 0)
+        return 0;
+    if (is_letter(token[n - 1]) && (is_letter(peek(p, n)) || is_digit(peek(p, n))))
         return 0;
     p->c += n;
     return 1;
@@ -129,7 +134,9 @@ static li_slice read_name(parser *p, int has_hyphens)
 {
     const char *begin = p->c;
 
-    while (is_letter(peek(p, 0)) || (p->c > begin && (is_digit(peek(p, 0)) || (has_hyphens && peek(p, 0) == '-'))))
+    if (!is_letter(peek(p, 0)))
+        return since(p, begin);
+    while (is_letter(peek(p, 0)) || is_digit(peek(p, 0)) || (has_hyphens && peek(p, 0) == '-'))
         p->c++;
     return since(p, begin);
 }
@@ -143,10 +150,18 @@ static void read_values(parser *p, node *parent, const char *closing)
 
     while (!accept_token(p, closing)) {
         int is_after_key = parent->kind == LII_VTL_NEW_MAP && parent->count % 2;
+        node *value;
 
-        if (last && !accept(p, is_after_key ? ":" : ","))
-            require(p, is_after_key ? ":" : closing);
-        last = *(last ? &last->next : &parent->a) = read_value(p);
+        if (last && is_after_key && !accept(p, ":"))
+            require(p, ":");
+        else if (last && !is_after_key && !accept(p, ","))
+            require(p, closing);
+        value = read_value(p);
+        if (last)
+            last->next = value;
+        else
+            parent->a = value;
+        last = value;
         parent->count++;
     }
     if (parent->kind == LII_VTL_NEW_MAP && parent->count % 2)
@@ -166,7 +181,8 @@ static node *read_step(parser *p)
     }
     if (peek(p, 0) != '.' || !is_letter(peek(p, 1)) || peek(p, 1) == '_')
         return NULL;
-    step = new_node(p, LII_VTL_PROPERTY, ++p->c);
+    p->c++;
+    step = new_node(p, LII_VTL_PROPERTY, p->c);
     step->text = read_name(p, 1);
     p->step_end = p->c;
     if (accept(p, "(")) {
@@ -182,35 +198,56 @@ static node *read_step(parser *p)
 static node *read_reference(parser *p)
 {
     const char *begin = p->c;
-    size_t n = 1 + (peek(p, 1) == '!');
-    int has_braces = peek(p, n) == '{';
-    node *reference, **tail;
+    size_t n = 1; /* the length of $, $!, ${ or $!{ */
+    int has_braces;
+    node *reference, *step, **tail;
 
-    if (peek(p, 0) != '$' || !is_letter(peek(p, n + (size_t)has_braces)))
+    if (peek(p, n) == '!')
+        n++;
+    has_braces = peek(p, n) == '{';
+    if (has_braces)
+        n++;
+    if (peek(p, 0) != '$' || !is_letter(peek(p, n)))
         return NULL;
     reference = new_node(p, LII_VTL_REFERENCE, begin);
-    p->c += n + (size_t)has_braces;
+    p->c += n;
     reference->text = read_name(p, 1);
-    for (tail = &reference->a; (*tail = read_step(p)) != NULL;)
-        tail = &(*tail)->next;
+    tail = &reference->a;
+    while ((step = read_step(p)) != NULL) {
+        *tail = step;
+        tail = &step->next;
+    }
     if (has_braces && !accept(p, "}"))
         expected(p, "\"}\"");
     reference->source = since(p, begin);
     return reference;
 }
 
+static int is_unicode_escape(const parser *p, size_t ahead)
+{
+    size_t i;
+
+    if (peek(p, ahead) != '\\' || peek(p, ahead + 1) != 'u')
+        return 0;
+    for (i = 2; i < 6; i++)
+        if (lii_hex_digit(peek(p, ahead + i)) < 0)
+            return 0;
+    return 1;
+}
+
 /* Reads \uXXXX, or two of them for a surrogate pair, and appends the character. */
 static int read_unicode_escape(parser *p, char *out, size_t *len)
 {
-    size_t n = 0;
+    int may_be_surrogate = peek(p, 2) == 'd' || peek(p, 2) == 'D';
+    size_t n = 6;
 
-    while (n < 12 && peek(p, n) == '\\' && peek(p, n + 1) == 'u' && lii_hex_digit(peek(p, n + 2)) >= 0 &&
-           lii_hex_digit(peek(p, n + 3)) >= 0 && lii_hex_digit(peek(p, n + 4)) >= 0 &&
-           lii_hex_digit(peek(p, n + 5)) >= 0 && (n == 0 || (peek(p, 2) | 0x20) == 'd'))
-        n += 6;
-    *len += n ? lii_json_unescape(p->c, n, out + *len) : 0;
+    if (!is_unicode_escape(p, 0))
+        return 0;
+    if (may_be_surrogate && is_unicode_escape(p, 6))
+        n = 12;
+    *len += lii_json_unescape(p->c, n, out + *len);
     p->c += n;
-    return n > 0;
+    return 1;
 }
 
 /* A quote is escaped by doubling it. A backslash is an ordinary character, except in \uXXXX between double quotes. */
@@ -260,8 +297,10 @@ static node *read_number(parser *p)
         p->c = begin;
         expected(p, "a reference, string, number, boolean, list or map");
     }
-    n = peek(p, 1) == '-' || peek(p, 1) == '+' ? 2 : 1;
-    if ((peek(p, 0) | 0x20) == 'e' && is_digit(peek(p, n))) {
+    n = 1;
+    if (peek(p, 1) == '-' || peek(p, 1) == '+')
+        n++;
+    if ((peek(p, 0) == 'e' || peek(p, 0) == 'E') && is_digit(peek(p, n))) {
         p->c += n;
         skip(p, digits);
     }
@@ -307,8 +346,10 @@ static node *read_value(parser *p)
     } else if (accept(p, "true") || accept(p, "false")) {
         value = new_node(p, LII_VTL_CONSTANT, begin);
         value->value = LII_VTL_BOOL_OF(*begin == 't');
-    } else if ((value = read_reference(p)) == NULL) {
-        value = read_number(p);
+    } else {
+        value = read_reference(p);
+        if (!value)
+            value = read_number(p);
     }
     p->depth--;
     return value;
@@ -374,8 +415,13 @@ static node *read_expression(parser *p, unsigned level)
 
     if (level == LEVELS)
         return read_operand(p);
-    for (first = last = read_expression(p, level + 1); (op = read_operator(p, level)) != 0; last->op = op)
-        last = last->next = read_expression(p, level + 1);
+    first = read_expression(p, level + 1);
+    last = first;
+    while ((op = read_operator(p, level)) != 0) {
+        last->next = read_expression(p, level + 1);
+        last = last->next;
+        last->op = op;
+    }
     if (first == last)
         return first;
     operation = new_node(p, LII_VTL_OPERATION, p->c);
@@ -391,8 +437,10 @@ static directive read_directive_name(parser *p)
 {
     const char *begin = p->c;
     int has_braces = accept(p, "#{");
-    directive d = has_braces || accept(p, "#") ? (directive)lii_word_place(directives, ' ', read_name(p, 0)) : NONE;
+    directive d = NONE;
 
+    if (has_braces || accept(p, "#"))
+        d = (directive)lii_word_place(directives, ' ', read_name(p, 0));
     if (d != NONE && (!has_braces || accept(p, "}")))
         return d;
     p->c = begin;
@@ -405,14 +453,20 @@ static void close_arguments(parser *p)
     skip_line_end(p);
 }
 
+static const char *name_of_opener(const node *opener)
+{
+    if (opener->kind == LII_VTL_IF)
+        return "#if";
+    if (opener->kind == LII_VTL_DEFINE)
+        return "#define";
+    return "#foreach";
+}
+
 static void require_end(parser *p, const node *opener)
 {
     p->v->offset = opener->offset;
     if (p->closer == NONE)
-        lii_vtl_fail(p->v, LI_E_INVALID, "syntax error: %s has no #end",
-                     opener->kind == LII_VTL_IF       ? "#if"
-                     : opener->kind == LII_VTL_DEFINE ? "#define"
-                                                      : "#foreach");
+        lii_vtl_fail(p->v, LI_E_INVALID, "syntax error: %s has no #end", name_of_opener(opener));
     if (p->closer != END)
         expected(p, "#end");
 }
@@ -420,7 +474,8 @@ static void require_end(parser *p, const node *opener)
 static void read_set(parser *p, node *set)
 {
     skip(p, " \t\r\n");
-    if ((set->a = read_reference(p)) == NULL)
+    set->a = read_reference(p);
+    if (!set->a)
         expected(p, "a reference");
     require(p, "=");
     set->b = read_expression(p, 0);
@@ -476,6 +531,12 @@ static node *new_text(parser *p, const char *begin, size_t len)
     return text;
 }
 
+static int accept_arguments(parser *p)
+{
+    skip(p, " ");
+    return accept(p, "(");
+}
+
 /* Reads the rest of a directive that began at `begin`. Returns NULL for one that ends a block. */
 static node *read_directive(parser *p, directive d, const char *begin)
 {
@@ -498,7 +559,7 @@ static node *read_directive(parser *p, directive d, const char *begin)
         read_if(p, statement);
     else if (d == FOREACH || d == DEFINE)
         read_named_block(p, statement);
-    else if (skip(p, " "), !accept(p, "("))
+    else if (!accept_arguments(p))
         return d == SET ? new_text(p, begin, (size_t)(p->c - begin)) : statement;
     else if (d == SET)
         read_set(p, statement);
@@ -514,8 +575,12 @@ static int skip_past(parser *p, const char *token)
 {
     const char *found = lii_memmem(p->c, (size_t)(p->end - p->c), token, strlen(token));
 
-    p->c = found ? found + strlen(token) : p->end;
-    return found != NULL;
+    if (!found) {
+        p->c = p->end;
+        return 0;
+    }
+    p->c = found + strlen(token);
+    return 1;
 }
 
 /* Backslashes are ordinary text, except before a reference or a directive. There each pair gives one, and an odd one
@@ -534,7 +599,8 @@ static node *read_escapes(parser *p)
         return statement;
     }
     if (n == 0 || read_directive_name(p) == NONE) {
-        p->c += n == 0;
+        if (n == 0)
+            p->c++;
         return new_text(p, begin, (size_t)(p->c - begin));
     }
     if (n % 2 == 0)
@@ -547,7 +613,7 @@ static int is_before_set(const parser *p)
     parser ahead = *p;
 
     skip(&ahead, " \t");
-    return read_directive_name(&ahead) == SET && (skip(&ahead, " "), accept(&ahead, "("));
+    return read_directive_name(&ahead) == SET && accept_arguments(&ahead);
 }
 
 /* Returns NULL at the end of a block. A comment gives an empty text. */
@@ -580,7 +646,8 @@ static node *read_statement(parser *p)
             expected(p, "\"]]#\"");
         return new_text(p, begin + 3, (size_t)(p->c - begin) - 6);
     }
-    if ((d = read_directive_name(p)) != NONE)
+    d = read_directive_name(p);
+    if (d != NONE)
         return read_directive(p, d, begin);
     if (*begin == '\\' || *begin == '$' || *begin == '#')
         return read_escapes(p);
@@ -598,10 +665,15 @@ static node *read_block(parser *p)
     descend(p);
     while ((next = read_statement(p)) != NULL) {
         if (last && last->kind == LII_VTL_TEXT && next->kind == LII_VTL_TEXT &&
-            last->text.ptr + last->text.len == next->text.ptr)
+            last->text.ptr + last->text.len == next->text.ptr) {
             last->text.len += next->text.len;
+            continue;
+        }
+        if (last)
+            last->next = next;
         else
-            last = *(last ? &last->next : &first) = next;
+            first = next;
+        last = next;
     }
     p->depth--;
     return first;

@@ -27,7 +27,8 @@ static int read_integer(scanner *s, int64_t *out)
     int64_t n = 0;
 
     for (; s->c < s->end && *s->c >= '0' && *s->c <= '9'; s->c++)
-        n = n > INT32_MAX ? n : n * 10 + (*s->c - '0');
+        if (n <= INT32_MAX)
+            n = n * 10 + (*s->c - '0');
     if (s->c > begin)
         *out = sign * n;
     return s->c > begin;
@@ -86,20 +87,27 @@ static void apply(lii_vtl *v, const selector *s, lii_vtl_value x, lii_vtl_value 
     lii_vtl_check_depth(v, depth);
     if (!is_map && x.type != LII_VTL_LIST)
         return;
-    if (is_map && s->kind == BY_NAME && (member = lii_vtl_find(v, x, s->name)) != NULL)
-        lii_vtl_append(v, results, *member);
+    if (is_map && s->kind == BY_NAME) {
+        member = lii_vtl_find(v, x, s->name);
+        if (member)
+            lii_vtl_append(v, results, *member);
+    }
     n = x.items->n;
-    from = s->from < 0 ? s->from + n : s->from;
+    from = s->from;
+    if (from < 0)
+        from += n;
     if (s->kind == BY_INDEX)
         to = from + 1;
     else if (s->to < 0)
         to = s->to + n;
     else
         to = s->to;
-    if (is_map ? s->kind == BY_WILDCARD : s->kind != BY_NAME)
-        for (i = from > 0 ? from : is_map; i < to && i < n; i += 1 + is_map)
+    if (from <= 0)
+        from = lii_vtl_first_value(x);
+    if (s->kind == BY_WILDCARD || (!is_map && s->kind != BY_NAME))
+        for (i = from; i < to && i < n; i += lii_vtl_stride(x))
             lii_vtl_append(v, results, x.items->at[i]);
-    for (i = is_map; s->is_descent && i < n; i += 1 + is_map)
+    for (i = lii_vtl_first_value(x); s->is_descent && i < n; i += lii_vtl_stride(x))
         apply(v, s, x.items->at[i], results, depth + 1);
 }
 
@@ -120,12 +128,16 @@ int lii_vtl_select(lii_vtl *v, lii_vtl_value root, li_slice path, lii_vtl_value 
         if (!read_selector(&s, &next, is_first))
             lii_vtl_fail(v, LI_E_NOTSUP, "the JSONPath \"%.*s\" is not supported; use names, indexes, slices, * and ..",
                          LII_TEXT(path));
-        is_definite &= !next.is_descent && (next.kind == BY_NAME || next.kind == BY_INDEX);
+        if (next.is_descent || (next.kind != BY_NAME && next.kind != BY_INDEX))
+            is_definite = 0;
         results = lii_vtl_new(v, LII_VTL_LIST);
         for (i = 0; i < current->n; i++)
             apply(v, &next, current->at[i], results, 0);
     }
     results.items->is_json = 1;
-    *found = is_definite && results.items->n > 0 ? results.items->at[0] : results;
+    if (is_definite && results.items->n > 0)
+        *found = results.items->at[0];
+    else
+        *found = results;
     return !is_definite || results.items->n > 0;
 }

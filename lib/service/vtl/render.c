@@ -85,14 +85,77 @@ static int is_true(lii_vtl *v, const lii_vtl_node *node)
     while (node->kind == LII_VTL_GROUP)
         node = node->a;
     x = evaluate(v, node);
-    return x.type == LII_VTL_BOOL ? (int)x.integer : x.type != LII_VTL_NULL && node->kind == LII_VTL_REFERENCE;
+    if (x.type == LII_VTL_BOOL)
+        return (int)x.integer;
+    return x.type != LII_VTL_NULL && node->kind == LII_VTL_REFERENCE;
 }
 
 static int compare_numbers(lii_vtl *v, lii_vtl_value a, lii_vtl_value b)
 {
-    if (a.type == LII_VTL_INTEGER && b.type == LII_VTL_INTEGER)
-        return (a.integer > b.integer) - (a.integer < b.integer);
-    return (lii_vtl_double(v, a) > lii_vtl_double(v, b)) - (lii_vtl_double(v, a) < lii_vtl_double(v, b));
+    double x, y;
+
+    if (a.type == LII_VTL_INTEGER && b.type == LII_VTL_INTEGER) {
+        if (a.integer < b.integer)
+            return -1;
+        return a.integer > b.integer;
+    }
+    x = lii_vtl_double(v, a);
+    y = lii_vtl_double(v, b);
+    if (x < y)
+        return -1;
+    return x > y;
+}
+
+/* op is one of < > l g, where l stands for <= and g for >=. */
+static int is_in_order(char op, int order)
+{
+    switch (op) {
+    case '<':
+        return order < 0;
+    case '>':
+        return order > 0;
+    case 'l':
+        return order <= 0;
+    default:
+        return order >= 0;
+    }
+}
+
+static double calculate_doubles(lii_vtl *v, char op, double x, double y)
+{
+    enum { REMAINDER_STEPS = 4200 };
+
+    switch (op) {
+    case '+':
+        return x + y;
+    case '-':
+        return x - y;
+    case '*':
+        return x * y;
+    case '/':
+        return x / y;
+    default:
+        lii_vtl_spend(v, REMAINDER_STEPS);
+        return lii_number_remainder(x, y);
+    }
+}
+
+/* Returns 0 after an overflow. A divisor must not be 0. */
+static int calculate_integers(char op, int64_t a, int64_t b, int64_t *result)
+{
+    if (op == '+')
+        return !__builtin_add_overflow(a, b, result);
+    if (op == '-')
+        return !__builtin_sub_overflow(a, b, result);
+    if (op == '*')
+        return !__builtin_mul_overflow(a, b, result);
+    if (a == INT64_MIN && b == -1)
+        return 0;
+    if (op == '/')
+        *result = a / b;
+    else
+        *result = a % b;
+    return 1;
 }
 
 /* Unlike in Velocity, null equals an empty string, because templates for API Gateway test for a missing value with !=
@@ -116,20 +179,11 @@ static lii_vtl_value calculate(lii_vtl *v, char op, lii_vtl_value a, lii_vtl_val
 
     if ((op == '/' || op == '%') && y == 0)
         return LII_VTL_NONE;
-    if (a.type != LII_VTL_INTEGER || b.type != LII_VTL_INTEGER) {
-        lii_vtl_spend(v, op == '%' ? 4200 : 0);
-        return LII_VTL_DOUBLE_OF(op == '+'   ? x + y
-                                 : op == '-' ? x - y
-                                 : op == '*' ? x * y
-                                 : op == '/' ? x / y
-                                             : lii_number_remainder(x, y));
-    }
-    if (op == '+'   ? __builtin_add_overflow(a.integer, b.integer, &n)
-        : op == '-' ? __builtin_sub_overflow(a.integer, b.integer, &n)
-        : op == '*' ? __builtin_mul_overflow(a.integer, b.integer, &n)
-                    : a.integer == INT64_MIN && b.integer == -1)
+    if (a.type != LII_VTL_INTEGER || b.type != LII_VTL_INTEGER)
+        return LII_VTL_DOUBLE_OF(calculate_doubles(v, op, x, y));
+    if (!calculate_integers(op, a.integer, b.integer, &n))
         lii_vtl_fail(v, LI_E_NOTSUP, "integers of more than 64 bits are not supported");
-    return LII_VTL_INTEGER_OF(op == '/' ? a.integer / b.integer : op == '%' ? a.integer % b.integer : n);
+    return LII_VTL_INTEGER_OF(n);
 }
 
 /* Velocity concatenates a null operand as its source text. */
@@ -137,8 +191,12 @@ static lii_vtl_value concatenate(lii_vtl *v, lii_vtl_value a, li_slice a_source,
 {
     size_t mark = v->text.len;
 
-    lii_vtl_print(v, a.type == LII_VTL_NULL ? lii_vtl_string(a_source) : a, 0);
-    lii_vtl_print(v, b.type == LII_VTL_NULL ? lii_vtl_string(b_source) : b, 0);
+    if (a.type == LII_VTL_NULL)
+        a = lii_vtl_string(a_source);
+    if (b.type == LII_VTL_NULL)
+        b = lii_vtl_string(b_source);
+    lii_vtl_print(v, a, 0);
+    lii_vtl_print(v, b, 0);
     return lii_vtl_take(v, mark);
 }
 
@@ -146,15 +204,16 @@ static lii_vtl_value operate(lii_vtl *v, const lii_vtl_node *first)
 {
     const lii_vtl_node *node;
     lii_vtl_value a, b;
-    int order;
     int is_or = first->next->op == '|';
 
     if (is_or || first->next->op == '&') {
-        for (node = first; node && is_true(v, node) != is_or;)
-            node = node->next;
-        return LII_VTL_BOOL_OF(node ? is_or : !is_or);
+        for (node = first; node; node = node->next)
+            if (is_true(v, node) == is_or)
+                return LII_VTL_BOOL_OF(is_or);
+        return LII_VTL_BOOL_OF(!is_or);
     }
-    for (a = evaluate(v, first), node = first->next; node; node = node->next) {
+    a = evaluate(v, first);
+    for (node = first->next; node; node = node->next) {
         b = evaluate(v, node);
         if (node->op == '=' || node->op == '!') {
             a = LII_VTL_BOOL_OF(are_equal(v, a, b) == (node->op == '='));
@@ -163,11 +222,7 @@ static lii_vtl_value operate(lii_vtl *v, const lii_vtl_node *first)
         } else if (!lii_vtl_is_number(a) || !lii_vtl_is_number(b)) {
             a = strchr("<>lg", node->op) ? LII_VTL_BOOL_OF(0) : LII_VTL_NONE;
         } else if (strchr("<>lg", node->op)) {
-            order = compare_numbers(v, a, b);
-            a = LII_VTL_BOOL_OF(node->op == '<'   ? order < 0
-                                : node->op == '>' ? order > 0
-                                : node->op == 'l' ? order <= 0
-                                                  : order >= 0);
+            a = LII_VTL_BOOL_OF(is_in_order(node->op, compare_numbers(v, a, b)));
         } else {
             a = calculate(v, node->op, a, b);
         }
@@ -185,8 +240,14 @@ static lii_vtl_value new_range(lii_vtl *v, const lii_vtl_node *node)
         return LII_VTL_NONE;
     from = lii_vtl_call(v, LII_S("intValue"), &from, 0);
     to = lii_vtl_call(v, LII_S("intValue"), &to, 0);
-    for (lii_vtl_append(v, list, from); from.integer != to.integer; lii_vtl_append(v, list, from))
-        from.integer += from.integer < to.integer ? 1 : -1;
+    lii_vtl_append(v, list, from);
+    while (from.integer != to.integer) {
+        if (from.integer < to.integer)
+            from.integer++;
+        else
+            from.integer--;
+        lii_vtl_append(v, list, from);
+    }
     return list;
 }
 
@@ -238,8 +299,10 @@ static lii_vtl_value evaluate(lii_vtl *v, const lii_vtl_node *node)
 static void run_print(lii_vtl *v, const lii_vtl_node *node)
 {
     lii_vtl_value x = evaluate(v, node->a);
-    unsigned n = node->count / 2 + (node->count % 2 && x.type == LII_VTL_NULL);
+    unsigned n = node->count / 2;
 
+    if (node->count % 2 && x.type == LII_VTL_NULL)
+        n++;
     while (n-- > 0)
         lii_vtl_write(v, LII_S("\\"));
     if (node->count % 2)
@@ -265,7 +328,10 @@ static void run_set(lii_vtl *v, const lii_vtl_node *node)
         else
             x[1] = lii_vtl_string(last->text);
     }
-    lii_vtl_call(v, x->type == LII_VTL_LIST ? LII_S("set") : LII_S("put"), x, 2);
+    if (x->type == LII_VTL_LIST)
+        lii_vtl_call(v, LII_S("set"), x, 2);
+    else
+        lii_vtl_call(v, LII_S("put"), x, 2);
 }
 
 static void run_if(lii_vtl *v, const lii_vtl_node *condition)
@@ -281,19 +347,20 @@ static void run_foreach(lii_vtl *v, const lii_vtl_node *node)
     const li_slice names[] = { node->text, LII_S("foreach"), LII_S("velocityCount"), LII_S("velocityHasNext") };
     lii_vtl_value collection = evaluate(v, node->a);
     lii_vtl_value outer[4];
-    uint32_t is_map = collection.type == LII_VTL_MAP;
     uint32_t n, at, i;
     lii_vtl_loop *loop;
 
-    if (!is_map && collection.type != LII_VTL_LIST)
+    if (collection.type != LII_VTL_MAP && collection.type != LII_VTL_LIST)
         return;
     loop = lii_vtl_alloc(v, sizeof *loop);
     loop->parent = v->loop;
     v->loop = loop;
     for (i = 0; i < 4; i++)
         outer[i] = lii_vtl_get(v, v->variables, lii_vtl_string(names[i]));
-    for (n = collection.items->n, at = is_map; at < n && loop->index < LII_VTL_ITERATIONS && v->flow == LII_VTL_RUNNING;
-         at += 1 + is_map) {
+    n = collection.items->n;
+    for (at = lii_vtl_first_value(collection); at < n; at += lii_vtl_stride(collection)) {
+        if (loop->index >= LII_VTL_ITERATIONS || v->flow != LII_VTL_RUNNING)
+            break;
         v->offset = node->offset;
         if (collection.items->n != n)
             lii_vtl_fail(v, LI_E_INVALID, "the collection was changed inside its #foreach");
@@ -330,7 +397,9 @@ void lii_vtl_run(lii_vtl *v, const lii_vtl_node *block)
         else if (block->kind == LII_VTL_DEFINE)
             lii_vtl_put(v, v->variables, lii_vtl_string(block->text),
                         (lii_vtl_value){ .type = LII_VTL_BLOCK, .block = block->b });
+        else if (block->kind == LII_VTL_BREAK)
+            v->flow = LII_VTL_BREAKING;
         else
-            v->flow = block->kind == LII_VTL_BREAK ? LII_VTL_BREAKING : LII_VTL_STOPPING;
+            v->flow = LII_VTL_STOPPING;
     }
 }

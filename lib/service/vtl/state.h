@@ -141,6 +141,22 @@ static inline lii_vtl_value lii_vtl_string(li_slice text)
     return (lii_vtl_value){ .type = LII_VTL_STRING, .len = (uint32_t)text.len, .text = text.len ? text.ptr : "" };
 }
 
+/* A map keeps each key before its value. These two give the position of the first value of a map or a list, and the
+ * distance from one value to the next. */
+static inline uint32_t lii_vtl_first_value(lii_vtl_value collection)
+{
+    if (collection.type == LII_VTL_MAP)
+        return 1;
+    return 0;
+}
+
+static inline uint32_t lii_vtl_stride(lii_vtl_value collection)
+{
+    if (collection.type == LII_VTL_MAP)
+        return 2;
+    return 1;
+}
+
 static inline li_slice lii_vtl_slice(lii_vtl_value string)
 {
     return lii_piece(string.text, string.len);

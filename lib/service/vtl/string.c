@@ -38,7 +38,10 @@ static size_t find(lii_vtl *v, lii_vtl_value text, lii_vtl_value wanted, size_t 
     for (; from + wanted.len <= text.len; from++) {
         int may_match = wanted.len == 0 || text.text[from] == wanted.text[0];
 
-        lii_vtl_spend(v, may_match ? 1 + wanted.len / 8 : 1);
+        if (may_match)
+            lii_vtl_spend(v, 1 + wanted.len / 8);
+        else
+            lii_vtl_spend(v, 1);
         if (may_match && memcmp(text.text + from, wanted.text, wanted.len) == 0)
             return from;
     }
@@ -57,8 +60,11 @@ static lii_vtl_value contains(lii_vtl *v, const lii_vtl_value *x, int where)
     if (where == ANYWHERE)
         return LII_VTL_BOOL_OF(find(v, x[0], x[1], 0) != SIZE_MAX);
     lii_vtl_spend(v, x[1].len / 8);
-    return LII_VTL_BOOL_OF(x[1].len <= x->len &&
-                           memcmp(x->text + (where == SUFFIX ? x->len - x[1].len : 0), x[1].text, x[1].len) == 0);
+    if (x[1].len > x->len)
+        return LII_VTL_BOOL_OF(0);
+    if (where == SUFFIX)
+        return LII_VTL_BOOL_OF(memcmp(x->text + x->len - x[1].len, x[1].text, x[1].len) == 0);
+    return LII_VTL_BOOL_OF(memcmp(x->text, x[1].text, x[1].len) == 0);
 }
 
 static lii_vtl_value index_of(lii_vtl *v, const lii_vtl_value *x, int variant)
@@ -69,22 +75,31 @@ static lii_vtl_value index_of(lii_vtl *v, const lii_vtl_value *x, int variant)
 
     while (variant == LAST && at != SIZE_MAX && (later = find(v, x[0], x[1], at + 1)) != SIZE_MAX)
         at = later;
-    return LII_VTL_INTEGER_OF(at == SIZE_MAX ? -1 : count_units(v, x->text, at));
+    if (at == SIZE_MAX)
+        return LII_VTL_INTEGER_OF(-1);
+    return LII_VTL_INTEGER_OF(count_units(v, x->text, at));
 }
 
 static lii_vtl_value substring(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
     int64_t from = x[1].integer;
-    int64_t to = variant == RANGE ? x[2].integer : from + (variant == ONE && from < INT64_MAX);
-    int64_t reached = to;
-    size_t end = advance(v, lii_vtl_slice(*x), &reached);
-    size_t begin;
+    int64_t to = from;
+    int64_t reached;
+    size_t begin, end;
 
+    if (variant == RANGE)
+        to = x[2].integer;
+    else if (variant == ONE && from < INT64_MAX)
+        to = from + 1;
+    reached = to;
+    end = advance(v, lii_vtl_slice(*x), &reached);
     if (from < 0 || from > to || reached < to)
         lii_vtl_fail(v, LI_E_INVALID, "the range from %lld to %lld is outside a string of %lld characters",
                      (long long)from, (long long)to, (long long)count_units(v, x->text, x->len));
     begin = advance(v, lii_vtl_slice(*x), &from);
-    return lii_vtl_string(lii_piece(x->text + begin, (variant == TO_END ? x->len : end) - begin));
+    if (variant == TO_END)
+        end = x->len;
+    return lii_vtl_string(lii_piece(x->text + begin, end - begin));
 }
 
 static lii_vtl_value trim(lii_vtl *v, const lii_vtl_value *x, int unused)
@@ -162,17 +177,19 @@ void lii_vtl_compile(lii_vtl *v, li_slice pattern, int is_whole)
     status = lii_regex_compile(v->text.allocator, pattern, is_whole, &v->regex, &v->scratch);
     if (status == LI_E_NOMEM)
         lii_vtl_fail(v, status, "out of memory");
+    if (status == LI_E_NOTSUP)
+        lii_vtl_fail(v, status, "the regular expression \"%.*s\" is not supported", LII_TEXT(pattern));
     if (status != LI_OK)
-        lii_vtl_fail(v, status, "the regular expression \"%.*s\" is %s", LII_TEXT(pattern),
-                     status == LI_E_NOTSUP ? "not supported" : "malformed");
+        lii_vtl_fail(v, status, "the regular expression \"%.*s\" is malformed", LII_TEXT(pattern));
     lii_vtl_spend(v, LII_VTL_NODE_STEPS * (pattern.len + v->regex.work));
 }
 
 static int find_match(lii_vtl *v, lii_vtl_value text, size_t from, uint32_t *slots)
 {
-    int result =
-        from <= text.len ? lii_regex_find(&v->regex, lii_vtl_slice(text), from, slots, v->scratch, &v->steps_left) : 0;
+    int result = 0;
 
+    if (from <= text.len)
+        result = lii_regex_find(&v->regex, lii_vtl_slice(text), from, slots, v->scratch, &v->steps_left);
     lii_vtl_spend(v, LII_VTL_NODE_STEPS);
     return result;
 }
@@ -218,10 +235,11 @@ static lii_vtl_value replace_matches(lii_vtl *v, const lii_vtl_value *x, int is_
     uint32_t slots[2 * LII_REGEX_GROUPS];
 
     lii_vtl_compile(v, lii_vtl_slice(x[1]), 0);
-    for (; find_match(v, x[0], at, slots); at = is_all ? after_match(*x, slots[0], done) : SIZE_MAX) {
+    while (find_match(v, x[0], at, slots)) {
         lii_vtl_write(v, lii_piece(x->text + done, slots[0] - done));
         write_replacement(v, x[2], x->text, slots);
         done = slots[1];
+        at = is_all ? after_match(*x, slots[0], done) : SIZE_MAX;
     }
     lii_vtl_write(v, lii_piece(x->text + done, x->len - done));
     return lii_vtl_take(v, mark);
@@ -251,8 +269,10 @@ static lii_vtl_value convert_number(lii_vtl *v, const lii_vtl_value *x, int is_d
 {
     double real = lii_vtl_double(v, *x);
 
-    if (is_double || x->type == LII_VTL_INTEGER)
-        return is_double ? LII_VTL_DOUBLE_OF(real) : *x;
+    if (is_double)
+        return LII_VTL_DOUBLE_OF(real);
+    if (x->type == LII_VTL_INTEGER)
+        return *x;
     if (!(real > -9e18 && real < 9e18))
         lii_vtl_fail(v, LI_E_NOTSUP, "integers of more than 64 bits are not supported");
     return LII_VTL_INTEGER_OF(real);
@@ -264,12 +284,18 @@ static lii_vtl_value parse_number(lii_vtl *v, const lii_vtl_value *x, int is_dou
     li_slice text = lii_vtl_slice(x[1]);
     lii_vtl_value number = LII_VTL_NONE;
     double real;
+    int is_number = lii_number_read(text, &real);
 
-    if (lii_number_read(text, &real))
-        number = is_double ? LII_VTL_DOUBLE_OF(real)
-                           : lii_vtl_number(*text.ptr == '+' ? lii_piece(text.ptr + 1, text.len - 1) : text);
-    if (number.type != (is_double ? LII_VTL_DOUBLE : LII_VTL_INTEGER))
-        lii_vtl_fail(v, LI_E_INVALID, "\"%.*s\" is not %s", LII_TEXT(text), is_double ? "a number" : "an integer");
+    if (is_double && !is_number)
+        lii_vtl_fail(v, LI_E_INVALID, "\"%.*s\" is not a number", LII_TEXT(text));
+    if (is_double)
+        return LII_VTL_DOUBLE_OF(real);
+    if (is_number && *text.ptr == '+')
+        number = lii_vtl_number(lii_piece(text.ptr + 1, text.len - 1));
+    else if (is_number)
+        number = lii_vtl_number(text);
+    if (number.type != LII_VTL_INTEGER)
+        lii_vtl_fail(v, LI_E_INVALID, "\"%.*s\" is not an integer", LII_TEXT(text));
     return number;
 }
 

@@ -25,8 +25,10 @@ double lii_vtl_double(lii_vtl *v, lii_vtl_value number)
 {
     double real;
 
+    if (number.type == LII_VTL_INTEGER)
+        return (double)number.integer;
     if (number.type != LII_VTL_DECIMAL)
-        return number.type == LII_VTL_INTEGER ? (double)number.integer : number.real;
+        return number.real;
     if (!lii_number_read(lii_vtl_slice(number), &real))
         lii_vtl_fail(v, LI_E_NOTSUP, "arithmetic on a number of %u digits is not supported", number.len);
     return real;
@@ -57,11 +59,14 @@ void lii_vtl_append(lii_vtl *v, lii_vtl_value list, lii_vtl_value x)
  * cannot take unbounded time. */
 static uint32_t *slot_of(lii_vtl *v, const lii_vtl_items *map, lii_vtl_value key)
 {
-    uint64_t hash = key.type == LII_VTL_STRING    ? lii_fnv(LII_FNV_START, lii_vtl_slice(key))
-                    : key.type == LII_VTL_INTEGER ? (uint64_t)key.integer
-                                                  : 0;
-    uint32_t i = (uint32_t)(hash ^ hash >> 32) & (map->capacity - 1);
+    uint64_t hash = 0;
+    uint32_t i;
 
+    if (key.type == LII_VTL_STRING)
+        hash = lii_fnv(LII_FNV_START, lii_vtl_slice(key));
+    else if (key.type == LII_VTL_INTEGER)
+        hash = (uint64_t)key.integer;
+    i = (uint32_t)(hash ^ hash >> 32) & (map->capacity - 1);
     lii_vtl_spend(v, key.len);
     while (map->index[i] && !lii_vtl_equals(v, map->at[map->index[i] - 1], key, 0))
         i = (i + 1) & (map->capacity - 1);
@@ -97,9 +102,14 @@ lii_vtl_value *lii_vtl_find(lii_vtl *v, lii_vtl_value map, lii_vtl_value key)
 
 lii_vtl_value lii_vtl_get(lii_vtl *v, lii_vtl_value map, lii_vtl_value key)
 {
-    const lii_vtl_value *found = map.type == LII_VTL_MAP ? lii_vtl_find(v, map, key) : NULL;
+    const lii_vtl_value *found;
 
-    return found ? *found : LII_VTL_NONE;
+    if (map.type != LII_VTL_MAP)
+        return LII_VTL_NONE;
+    found = lii_vtl_find(v, map, key);
+    if (!found)
+        return LII_VTL_NONE;
+    return *found;
 }
 
 lii_vtl_value lii_vtl_put(lii_vtl *v, lii_vtl_value map, lii_vtl_value key, lii_vtl_value x)
@@ -109,8 +119,9 @@ lii_vtl_value lii_vtl_put(lii_vtl *v, lii_vtl_value map, lii_vtl_value key, lii_
     if (key.type >= LII_VTL_LIST) /* it could change while it is a key */
         lii_vtl_fail(v, LI_E_NOTSUP, "the key of a map must be a string, a number or a boolean");
     found = lii_vtl_find(v, map, key);
-    previous = found ? *found : LII_VTL_NONE;
+    previous = LII_VTL_NONE;
     if (found) {
+        previous = *found;
         *found = x;
         return previous;
     }
@@ -138,15 +149,18 @@ void lii_vtl_remove(lii_vtl *v, lii_vtl_value container, size_t at, size_t n)
 
 static int equal_items(lii_vtl *v, lii_vtl_value a, lii_vtl_value b, unsigned depth)
 {
-    uint32_t is_map = a.type == LII_VTL_MAP;
     uint32_t i;
 
     if (a.items->n != b.items->n)
         return 0;
-    for (i = 0; i < a.items->n && a.items != b.items; i += 1 + is_map) {
-        const lii_vtl_value *other = is_map ? lii_vtl_find(v, b, a.items->at[i]) : &b.items->at[i];
+    if (a.items == b.items)
+        return 1;
+    for (i = lii_vtl_first_value(a); i < a.items->n; i += lii_vtl_stride(a)) {
+        const lii_vtl_value *other = &b.items->at[i];
 
-        if (!other || !lii_vtl_equals(v, a.items->at[i + is_map], *other, depth + 1))
+        if (a.type == LII_VTL_MAP)
+            other = lii_vtl_find(v, b, a.items->at[i - 1]);
+        if (!other || !lii_vtl_equals(v, a.items->at[i], *other, depth + 1))
             return 0;
     }
     return 1;

@@ -17,8 +17,12 @@ void lii_vtl_fail(lii_vtl *v, li_status status, const char *format, ...)
     size_t i;
 
     for (i = 0; i < v->offset; i++) {
-        column = v->template.ptr[i] == '\n' ? 1 : column + 1;
-        line += v->template.ptr[i] == '\n';
+        if (v->template.ptr[i] == '\n') {
+            line++;
+            column = 1;
+        } else {
+            column++;
+        }
     }
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
@@ -31,7 +35,8 @@ void lii_vtl_fail(lii_vtl *v, li_status status, const char *format, ...)
 
 void lii_vtl_spend(lii_vtl *v, size_t steps)
 {
-    if ((v->steps_left -= (int64_t)steps) < 0)
+    v->steps_left -= (int64_t)steps;
+    if (v->steps_left < 0)
         lii_vtl_fail(v, LI_E_TOO_LARGE, "rendering takes more than %d steps", LII_VTL_STEPS);
 }
 
@@ -68,15 +73,22 @@ void lii_vtl_write(lii_vtl *v, li_slice text)
 lii_vtl_value lii_vtl_take(lii_vtl *v, size_t mark)
 {
     size_t len = v->text.len - mark;
+    char *copy;
 
     lii_vtl_write(v, LII_S("")); /* reports an error of a direct write to v->text */
     v->text.len = mark;
-    return lii_vtl_string(lii_piece(len ? memcpy(lii_vtl_alloc(v, len), v->text.data + mark, len) : "", len));
+    if (len == 0)
+        return lii_vtl_string(LII_S(""));
+    copy = lii_vtl_alloc(v, len);
+    memcpy(copy, v->text.data + mark, len);
+    return lii_vtl_string(lii_piece(copy, len));
 }
 
 static lii_vtl_value read_object(lii_vtl *v, li_slice json)
 {
-    return lii_vtl_read_json(v, json.len ? json : LII_S("{}"), "a variable");
+    if (json.len == 0)
+        json = LII_S("{}");
+    return lii_vtl_read_json(v, json, "a variable");
 }
 
 static lii_vtl_value define(lii_vtl *v, lii_vtl_value map, const char *name, lii_vtl_value x)
