@@ -36,6 +36,9 @@ static inline li_slice lii_buf_slice(const lii_buf *buf)
     return lii_piece(buf->len ? buf->data : "", buf->len);
 }
 
+/* Compares the names of two parameters. Those of headers are case-insensitive. */
+int lii_gateway_is_same_name(li_slice a, li_slice b, int is_header);
+
 /* The options that routes of all three types of API have. */
 #define LII_GATEWAY_PROTECTION_FIELDS                                                                                                    \
     { .name = "authorizer", .label = "Lambda authorizer", .min = 1, .max = 64, .pattern = LII_NAME,                                      \

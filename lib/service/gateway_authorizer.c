@@ -70,6 +70,13 @@ static void read_result(li_slice text, result *r)
             r->usage_key = value;
 }
 
+static void add_quoted(lii_buf *out, lii_json_value value)
+{
+    lii_buf_add_byte(out, '"');
+    lii_buf_add(out, value.ptr, value.len);
+    lii_buf_add_byte(out, '"');
+}
+
 /* Writes requestContext.authorizer. Outside HTTP APIs every value becomes a string, and the result is 0 if one is an
  * object or an array. */
 static int write_context(const li_trigger *t, const result *r, uint64_t latency_ms, lii_buf *out)
@@ -78,27 +85,34 @@ static int write_context(const li_trigger *t, const result *r, uint64_t latency_
     size_t at = 0;
 
     if (lii_gateway_is_http(t)) {
-        lii_buf_add(out, r->context.ptr ? r->context.ptr : "null", r->context.ptr ? r->context.len : 4);
+        if (r->context.ptr)
+            lii_buf_add(out, r->context.ptr, r->context.len);
+        else
+            lii_buf_add_z(out, "null");
         return 1;
     }
     lii_buf_reserve(out, r->context.len + r->principal.len + 64);
     lii_buf_add_byte(out, '{');
     while (lii_json_next(r->context, &at, &key, &value)) {
-        size_t n_quotes = value.type != LII_JSON_STRING;
-
         if (value.type == LII_JSON_OBJECT || value.type == LII_JSON_ARRAY)
             return 0;
         if (value.type == LII_JSON_NULL || lii_json_text_is(key, "principalId", 11))
             continue;
         lii_buf_add(out, key.ptr, key.len);
-        lii_buf_add(out, ":\"", 1 + n_quotes);
-        lii_buf_add(out, value.ptr, value.len);
-        lii_buf_add(out, &"\","[1 - n_quotes], 1 + n_quotes);
+        lii_buf_add_byte(out, ':');
+        if (value.type == LII_JSON_STRING)
+            lii_buf_add(out, value.ptr, value.len);
+        else
+            add_quoted(out, value);
+        lii_buf_add_byte(out, ',');
     }
     lii_buf_add_z(out, "\"principalId\":");
-    lii_buf_add(out, "\"", r->principal.type == LII_JSON_NUMBER);
-    lii_buf_add(out, r->principal.ptr ? r->principal.ptr : "null", r->principal.ptr ? r->principal.len : 4);
-    lii_buf_add(out, "\"", r->principal.type == LII_JSON_NUMBER);
+    if (r->principal.type == LII_JSON_NUMBER)
+        add_quoted(out, r->principal);
+    else if (r->principal.ptr)
+        lii_buf_add(out, r->principal.ptr, r->principal.len);
+    else
+        lii_buf_add_z(out, "null");
     lii_buf_add_z(out, ",\"integrationLatency\":");
     lii_buf_add_u64(out, latency_ms);
     lii_buf_add_byte(out, '}');
@@ -148,9 +162,10 @@ static void answered(void *user, const li_trigger_answer *answer)
     li_trigger *t = ((lii_http *)occasion->occurrence.state)->route;
     uint64_t now_ms = li_engine_now_ms(t->engine);
     uint64_t start_ms = occasion->occurrence.time_ms;
+    uint64_t latency_ms = now_ms > start_ms ? now_ms - start_ms : 0;
 
     if (answer->status == 200 || answer->status == 403) {
-        apply(t, occasion, lii_slice(answer->body, answer->body_len), now_ms > start_ms ? now_ms - start_ms : 0);
+        apply(t, occasion, lii_slice(answer->body, answer->body_len), latency_ms);
     } else if (answer->status == 501) {
         lii_gateway_message(
             &occasion->answer, 501, "unsupported",
@@ -158,10 +173,10 @@ static void answered(void *user, const li_trigger_answer *answer)
         lii_gateway_finish(t, occasion);
     } else if (answer->status == 401) {
         refuse(t, occasion, LII_GATEWAY_UNAUTHORIZED);
+    } else if (strcmp(answer->verdict, "malformed") == 0) {
+        refuse(t, occasion, LII_GATEWAY_AUTHORIZER_INVALID);
     } else {
-        refuse(t, occasion,
-               strcmp(answer->verdict, "malformed") == 0 ? LII_GATEWAY_AUTHORIZER_INVALID
-                                                         : LII_GATEWAY_AUTHORIZER_FAILED);
+        refuse(t, occasion, LII_GATEWAY_AUTHORIZER_FAILED);
     }
 }
 
@@ -178,13 +193,17 @@ static void write_identity(lii_json_writer *w, const char *name, li_slice identi
         lii_json_null(w);
         return;
     }
-    lii_buf_add_z(w->out, is_list ? "[\"" : "\"");
+    if (is_list)
+        lii_buf_add_byte(w->out, '[');
+    lii_buf_add_byte(w->out, '"');
     for (; p < end; p += strlen(p) + 1) {
         if (p > identity.ptr)
             lii_buf_add_z(w->out, is_list ? "\",\"" : ",");
         lii_json_escape(w->out, p, strlen(p));
     }
-    lii_buf_add_z(w->out, is_list ? "\"]" : "\"");
+    lii_buf_add_byte(w->out, '"');
+    if (is_list)
+        lii_buf_add_byte(w->out, ']');
     w->needs_comma = 1;
 }
 
@@ -200,7 +219,12 @@ static void write_request(lii_json_writer *w, const li_trigger *t, const lii_occ
 
     lii_buf_init(&event, w->out->allocator);
     h->body.len = 0;
-    (h->is_websocket ? lii_ws_event : is_v2 ? lii_http_v2 : lii_http_v1)(t, o, &event);
+    if (h->is_websocket)
+        lii_ws_event(t, o, &event);
+    else if (is_v2)
+        lii_http_v2(t, o, &event);
+    else
+        lii_http_v1(t, o, &event);
     h->body = body;
     if (event.status == LI_OK)
         request = lii_json_root(event.data, event.len);
@@ -210,7 +234,10 @@ static void write_request(lii_json_writer *w, const li_trigger *t, const lii_occ
         if (lii_json_text_is(key, "body", 4) || lii_json_text_is(key, "isBase64Encoded", 15))
             continue;
         lii_json_key_text(w, key.ptr + 1, key.len - 2);
-        lii_json_raw(w, value.type == LII_JSON_NULL ? "{}" : value.ptr, value.type == LII_JSON_NULL ? 2 : value.len);
+        if (value.type == LII_JSON_NULL)
+            lii_json_raw(w, "{}", 2);
+        else
+            lii_json_raw(w, value.ptr, value.len);
     }
     if (h->is_websocket && h->n_parameters == 0)
         lii_buf_add_z(w->out, ",\"queryStringParameters\":{},\"multiValueQueryStringParameters\":{}");
@@ -248,7 +275,9 @@ static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasio
     if (!is_token)
         write_request(&w, t, &occasion->occurrence, is_v2);
     lii_buf_add_z(&text, "}}");
-    status = arn.status != LI_OK ? arn.status : text.status;
+    status = arn.status;
+    if (status == LI_OK)
+        status = text.status;
     if (status == LI_OK)
         status = lii_authorizer_invoke(authorizer, identity, lii_buf_slice(&text), &occasion->occurrence, answered,
                                        occasion);
@@ -293,6 +322,7 @@ static int read_identity(const li_trigger *authorizer, const li_trigger *t, cons
 
 void lii_gateway_authorize(li_trigger *t, lii_occasion *occasion)
 {
+    int has_identity;
     li_trigger *authorizer =
         lii_authorizer_find(t->engine, lii_option_text(t, "apiId"), lii_option_text(t, "authorizer"));
     lii_http *h = occasion->occurrence.state;
@@ -307,8 +337,11 @@ void lii_gateway_authorize(li_trigger *t, lii_occasion *occasion)
     h->is_simple_response = lii_option_number(authorizer, "simpleResponses") != 0;
     lii_buf_init(&identity, lii_engine_allocator(t->engine));
     lii_buf_init(&cached, identity.allocator);
-    if (!read_identity(authorizer, t, &occasion->occurrence, &identity) || identity.status != LI_OK)
-        refuse(t, occasion, identity.status == LI_OK ? LII_GATEWAY_UNAUTHORIZED : LII_GATEWAY_AUTHORIZER_FAILED);
+    has_identity = read_identity(authorizer, t, &occasion->occurrence, &identity);
+    if (identity.status != LI_OK)
+        refuse(t, occasion, LII_GATEWAY_AUTHORIZER_FAILED);
+    else if (!has_identity)
+        refuse(t, occasion, LII_GATEWAY_UNAUTHORIZED);
     else if (identity.len > 0 && lii_authorizer_cached(authorizer, lii_buf_slice(&identity), &cached))
         apply(t, occasion, lii_buf_slice(&cached), 0);
     else if (invoke(authorizer, t, occasion, lii_buf_slice(&identity)) != LI_OK)

@@ -58,9 +58,17 @@ void lii_gateway_log(const li_trigger *t, const lii_occurrence *o, const char *w
             lii_trigger_label(t), LII_TEXT(h->method), LII_TEXT(lii_http_route_path(t)), what, why);
 }
 
+static const char *default_type_of(const struct error *e)
+{
+    if (e->status < 500)
+        return "DEFAULT_4XX";
+    return "DEFAULT_5XX";
+}
+
 /* The JSON of $context.error. */
 static void write_error(lii_buf *out, const struct error *e, li_slice quoted, const char *validation)
 {
+    const char *type = e->type ? e->type : default_type_of(e);
     lii_json_writer w;
 
     lii_json_begin(&w, out);
@@ -68,11 +76,7 @@ static void write_error(lii_buf *out, const struct error *e, li_slice quoted, co
     lii_json_key(&w, "message");
     lii_json_raw(&w, quoted.ptr, quoted.len);
     lii_json_member_string(&w, "messageString", quoted.ptr, quoted.len);
-    lii_json_member_string(&w, "responseType",
-                           e->type           ? e->type
-                           : e->status < 500 ? "DEFAULT_4XX"
-                                             : "DEFAULT_5XX",
-                           LI_Z);
+    lii_json_member_string(&w, "responseType", type, LI_Z);
     lii_json_key(&w, "validationErrorString");
     lii_buf_add_byte(out, '"');
     if (validation) { /* API Gateway escapes it, so that a template can put it between quotes. */
@@ -113,10 +117,13 @@ static void customize(const lii_gateway_scope *scope, lii_json_value response, l
 
 static void fail_http_api(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, const struct error *e)
 {
-    lii_gateway_message(a, e->status, e->verdict,
-                        e->status == 403   ? "Forbidden"
-                        : e->status == 500 ? "Internal Server Error"
-                                           : e->message);
+    const char *message = e->message;
+
+    if (e->status == 403)
+        message = "Forbidden";
+    else if (e->status == 500)
+        message = "Internal Server Error";
+    lii_gateway_message(a, e->status, e->verdict, message);
     lii_gateway_cors(t, o, a);
 }
 
@@ -139,22 +146,27 @@ void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction
         lii_reaction_header(a, "x-amzn-ErrorType", e->exception, LI_Z);
     lii_reaction_body(a, e->body_start ? e->body_start : "{\"message\":", LI_Z);
     start = a->body.len;
-    lii_buf_addf(&a->body, e->message ? "\"%s" : "%s", e->message ? e->message : "null");
-    if (error == LII_GATEWAY_BAD_PARAMETERS)
-        lii_json_escape(&a->body, detail, strlen(detail));
-    lii_buf_add_z(&a->body, e->message ? "\"}" : "}");
+    if (e->message) {
+        lii_buf_addf(&a->body, "\"%s", e->message);
+        if (error == LII_GATEWAY_BAD_PARAMETERS)
+            lii_json_escape(&a->body, detail, strlen(detail));
+        lii_buf_add_z(&a->body, "\"}");
+    } else {
+        lii_buf_add_z(&a->body, "null}");
+    }
     if (!t || a->body.status != LI_OK)
         return;
     all = lii_option_json(t, "gatewayResponses");
     if (e->type)
         response = lii_gateway_get(all, e->type);
     if (response.type != LII_JSON_OBJECT)
-        response = lii_gateway_get(all, e->status < 500 ? "DEFAULT_4XX" : "DEFAULT_5XX");
+        response = lii_gateway_get(all, default_type_of(e));
     if (response.type != LII_JSON_OBJECT)
         return;
     lii_buf_init(&json, a->body.allocator);
-    write_error(&json, e, lii_piece(a->body.data + start, a->body.len - start - 1),
-                error == LII_GATEWAY_BAD_BODY ? detail : NULL);
+    if (error != LII_GATEWAY_BAD_BODY)
+        detail = NULL;
+    write_error(&json, e, lii_piece(a->body.data + start, a->body.len - start - 1), detail);
     scope.error = lii_buf_slice(&json);
     customize(&scope, response, a);
     lii_buf_fini(&json);

@@ -35,7 +35,9 @@ static lii_json_value decode(char *text, size_t len)
     if (lii_json_check(text, len, 32, NULL) != 0)
         return none;
     value = lii_json_root(text, len);
-    return value.type == LII_JSON_OBJECT ? value : none;
+    if (value.type != LII_JSON_OBJECT)
+        return none;
+    return value;
 }
 
 static const char *read_claims(lii_buf *token, lii_json_value *claims)
@@ -47,7 +49,9 @@ static const char *read_claims(lii_buf *token, lii_json_value *claims)
     if (token->len > 7 && strncasecmp(start, "Bearer ", 7) == 0)
         start += 7;
     first = memchr(start, '.', (size_t)(end - start));
-    second = first ? memchr(first + 1, '.', (size_t)(end - first - 1)) : NULL;
+    second = NULL;
+    if (first)
+        second = memchr(first + 1, '.', (size_t)(end - first - 1));
     if (!second || memchr(second + 1, '.', (size_t)(end - second - 1)))
         return "token contains an invalid number of segments";
     *claims = decode(first + 1, (size_t)(second - first - 1));
@@ -105,12 +109,16 @@ static void join(lii_json_value claim, char separator, lii_buf *out)
 static int next_word(li_slice *text, char separator, li_slice *word)
 {
     const char *stop = memchr(text->ptr, separator, text->len);
-    size_t n = stop ? (size_t)(stop - text->ptr) : text->len;
+    size_t n = text->len;
 
     if (text->len == 0)
         return 0;
+    if (stop)
+        n = (size_t)(stop - text->ptr);
     *word = lii_piece(text->ptr, n);
-    *text = lii_piece(text->ptr + n + (stop != NULL), text->len - n - (stop != NULL));
+    if (stop)
+        n++;
+    *text = lii_piece(text->ptr + n, text->len - n);
     return 1;
 }
 
@@ -170,7 +178,9 @@ static const char *check_claims(const li_trigger *t, lii_json_value jwt, lii_jso
     if (lii_gateway_is_rest(t) && scopes.type == LII_JSON_NONE &&
         lii_json_text_is(lii_gateway_get(claims, "token_use"), "access", 6))
         return "a method without authorization scopes needs an ID token, not an access token";
-    return accepts(scopes, either(claims, "scope", "scp"), ' ', scratch) ? NULL : no_scope;
+    if (accepts(scopes, either(claims, "scope", "scp"), ' ', scratch))
+        return NULL;
+    return no_scope;
 }
 
 /* ---- what the function gets */
@@ -178,12 +188,25 @@ static const char *check_claims(const li_trigger *t, lii_json_value jwt, lii_jso
 /* A REST API formats exp and iat as Java's Date does. */
 static void add_date(lii_buf *out, int64_t seconds)
 {
+    static const char weekdays[][4] = { "Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat" };
+    static const char months[][4] = {
+        "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"
+    };
     lii_date d;
 
     lii_date_read((uint64_t)seconds * 1000, &d);
-    lii_buf_addf(out, "%.3s %.3s %02d %02d:%02d:%02d UTC %d", &"SunMonTueWedThuFriSat"[3 * (size_t)d.weekday],
-                 &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * (size_t)(d.month - 1)], d.day, d.hour, d.minute, d.second,
-                 d.year);
+    lii_buf_addf(out, "%s %s %02d %02d:%02d:%02d UTC %d", weekdays[d.weekday], months[d.month - 1], d.day, d.hour,
+                 d.minute, d.second, d.year);
+}
+
+/* Returns 0 unless the claim is a time that can be written as a date. */
+static int read_date_claim(lii_json_value key, lii_json_value value, int64_t *seconds)
+{
+    const int64_t year_10000 = INT64_C(253402300800);
+
+    if (!lii_json_text_is(key, "exp", 3) && !lii_json_text_is(key, "iat", 3))
+        return 0;
+    return read_time(value, seconds) && *seconds >= 0 && *seconds < year_10000;
 }
 
 /* Every claim becomes a string. An array is "a,b" in a REST API, and "[a b]" in an HTTP API. */
@@ -197,19 +220,20 @@ static void write_claims(const li_trigger *t, lii_json_value claims, lii_json_wr
     lii_json_key(w, "claims");
     lii_json_open(w, '{');
     while (lii_json_next(claims, &at, &key, &value)) {
-        size_t has_brackets = !is_rest && value.type == LII_JSON_ARRAY;
+        int has_brackets = !is_rest && value.type == LII_JSON_ARRAY;
 
         text->len = 0;
         lii_gateway_text(key, text);
         lii_json_key_text(w, lii_buf_slice(text).ptr, text->len);
         text->len = 0;
-        lii_buf_add(text, "[", has_brackets);
-        if (is_rest && (lii_json_text_is(key, "exp", 3) || lii_json_text_is(key, "iat", 3)) &&
-            read_time(value, &seconds) && seconds >= 0 && seconds < INT64_C(253402300800))
+        if (has_brackets)
+            lii_buf_add_byte(text, '[');
+        if (is_rest && read_date_claim(key, value, &seconds))
             add_date(text, seconds);
         else
             join(value, is_rest ? ',' : ' ', text);
-        lii_buf_add(text, "]", has_brackets);
+        if (has_brackets)
+            lii_buf_add_byte(text, ']');
         lii_json_string(w, lii_buf_slice(text).ptr, text->len);
     }
     lii_json_close(w, '}');
@@ -243,25 +267,32 @@ static void refuse(const li_trigger *t, const lii_occurrence *o, lii_json_value 
                    lii_buf *header)
 {
     if (lii_gateway_is_rest(t)) {
-        lii_gateway_fail(t, o, a, why == expired ? LII_GATEWAY_TOKEN_EXPIRED : LII_GATEWAY_UNAUTHORIZED, NULL);
+        if (why == expired)
+            lii_gateway_fail(t, o, a, LII_GATEWAY_TOKEN_EXPIRED, NULL);
+        else
+            lii_gateway_fail(t, o, a, LII_GATEWAY_UNAUTHORIZED, NULL);
+        if (why == no_scope)
+            why = "it has none of the method's scopes";
         if (why != missing)
-            lii_gateway_log(t, o, "the Cognito authorizer refused the token",
-                            why == no_scope ? "it has none of the method's scopes" : why);
+            lii_gateway_log(t, o, "the Cognito authorizer refused the token", why);
         return;
     }
-    lii_gateway_fail(t, o, a, why == no_scope ? LII_GATEWAY_NOT_ALLOWED : LII_GATEWAY_UNAUTHORIZED, NULL);
+    if (why == no_scope)
+        lii_gateway_fail(t, o, a, LII_GATEWAY_NOT_ALLOWED, NULL);
+    else
+        lii_gateway_fail(t, o, a, LII_GATEWAY_UNAUTHORIZED, NULL);
     header->len = 0;
     lii_buf_add_z(header, "Bearer");
     if (why != missing) {
         lii_buf_add_z(header, " scope=\"");
         join(lii_gateway_get(jwt, "scopes"), ' ', header);
-        lii_buf_addf(header, "\" error=\"%s\" error_description=\"%s",
-                     why == no_scope ? "insufficient_scope" : "invalid_token", why);
         if (why == no_scope) {
-            lii_buf_add_z(header, ": [");
+            lii_buf_addf(header, "\" error=\"insufficient_scope\" error_description=\"%s: [", why);
             join(lii_gateway_get(jwt, "scopes"), ' ', header);
+            lii_buf_add_z(header, "]\"");
+        } else {
+            lii_buf_addf(header, "\" error=\"invalid_token\" error_description=\"%s\"", why);
         }
-        lii_buf_add_z(header, why == no_scope ? "]\"" : "\"");
     }
     lii_http_set_header(a, LII_S("www-authenticate"), lii_buf_slice(header));
 }

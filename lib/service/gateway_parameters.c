@@ -14,18 +14,37 @@ typedef struct mapping {
 /* Returns 0 if the key is not ACTION:LOCATION or ACTION:LOCATION.NAME. */
 static int read_mapping(lii_json_value key, mapping *m)
 {
+    enum { APPEND, OVERWRITE, REMOVE };
     const char *start = key.ptr + 1;
     const char *end = key.ptr + key.len - 1;
     const char *colon = memchr(start, ':', (size_t)(end - start));
     const char *dot;
-    int action = colon ? lii_word_place("append overwrite remove", ' ', lii_piece(start, (size_t)(colon - start))) : -1;
+    int action;
 
+    if (!colon)
+        return 0;
+    action = lii_word_place("append overwrite remove", ' ', lii_piece(start, (size_t)(colon - start)));
     if (action < 0)
         return 0;
+    m->adds = action != REMOVE;
+    m->removes = action != APPEND;
     dot = memchr(colon, '.', (size_t)(end - colon));
-    *m = (mapping){ action != 2, action != 0, lii_piece(colon + 1, (size_t)((dot ? dot : end) - colon - 1)),
-                    dot ? lii_piece(dot + 1, (size_t)(end - dot - 1)) : LII_S("") };
+    if (dot) {
+        m->location = lii_piece(colon + 1, (size_t)(dot - colon - 1));
+        m->name = lii_piece(dot + 1, (size_t)(end - dot - 1));
+    } else {
+        m->location = lii_piece(colon + 1, (size_t)(end - colon - 1));
+        m->name = LII_S("");
+    }
     return 1;
+}
+
+/* `named` lists the locations that take a name. `single` is the location that takes none, and cannot be removed. */
+static int has_valid_location(const mapping *m, const char *named, const char *single)
+{
+    if (m->name.len > 0)
+        return lii_word_place(named, ' ', m->location) >= 0;
+    return lii_slice_is(m->location, single) && m->adds;
 }
 
 static li_status check_keys(const char *option, lii_json_value map, const char *named, const char *single,
@@ -38,8 +57,7 @@ static li_status check_keys(const char *option, lii_json_value map, const char *
     if (map.type != LII_JSON_NONE && map.type != LII_JSON_OBJECT)
         return lii_option_wrong(option, err, "the parameters must be an object");
     while (lii_json_next(map, &at, &key, &value))
-        if (!read_mapping(key, &m) || (m.name.len > 0 ? lii_word_place(named, ' ', m.location) < 0
-                                                      : !lii_slice_is(m.location, single) || !m.adds))
+        if (!read_mapping(key, &m) || !has_valid_location(&m, named, single))
             return lii_option_wrong(
                 option, err,
                 "%.*s must be append:, overwrite: or remove: followed by a location such as header.NAME, "
@@ -81,14 +99,17 @@ int lii_gateway_parameter_value(const lii_gateway_scope *scope, lii_json_value e
 
 static int is_removed(lii_json_value map, const char *location, li_slice name)
 {
+    int is_header = strcmp(location, "header") == 0;
     lii_json_value key, value;
     size_t at = 0;
     mapping m;
 
-    while (lii_json_next(map, &at, &key, &value))
-        if (read_mapping(key, &m) && m.removes && lii_slice_is(m.location, location) && m.name.len == name.len &&
-            (location[0] == 'h' ? strncasecmp : strncmp)(m.name.ptr, name.ptr, name.len) == 0)
+    while (lii_json_next(map, &at, &key, &value)) {
+        if (!read_mapping(key, &m) || !m.removes || !lii_slice_is(m.location, location))
+            continue;
+        if (lii_gateway_is_same_name(m.name, name, is_header))
             return 1;
+    }
     return 0;
 }
 

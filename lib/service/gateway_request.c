@@ -92,12 +92,15 @@ static int has_valid_body(const li_trigger *t, const lii_occurrence *o, lii_reac
     if (by_type.type == LII_JSON_NONE)
         return 1;
     type = lii_http_media_type(h);
-    schema = lii_gateway_by_media_type(by_type, type.len > 0 ? type : LII_S("application/json"));
+    if (type.len == 0)
+        type = LII_S("application/json");
+    schema = lii_gateway_by_media_type(by_type, type);
     if (schema.type == LII_JSON_NONE)
         return 1;
     models = lii_option_json(t, "models");
+    li_slice body = h->body.len > 0 ? h->body : LII_S("{}");
     status = lii_json_schema_validate(a->body.allocator, lii_piece(schema.ptr, schema.len),
-                                      lii_piece(models.ptr, models.len), h->body.len > 0 ? h->body : LII_S("{}"), &err);
+                                      lii_piece(models.ptr, models.len), body, &err);
     if (status == LI_E_INVALID || status == LI_E_JSON) {
         lii_gateway_fail(t, o, a, LII_GATEWAY_BAD_BODY, err.text);
     } else if (status != LI_OK) {

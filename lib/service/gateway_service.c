@@ -60,7 +60,8 @@ static int set_operation(outgoing *out, li_slice operation)
 
 static void add_form_field(lii_buf *form, li_slice name, li_slice value)
 {
-    lii_buf_add(form, "&", form->len > 0 && form->data[form->len - 1] != '?');
+    if (form->len > 0 && form->data[form->len - 1] != '?')
+        lii_buf_add_byte(form, '&');
     lii_percent_encode(form, name, LII_UNRESERVED);
     lii_buf_add_byte(form, '=');
     lii_percent_encode(form, value, LII_UNRESERVED);
@@ -85,7 +86,10 @@ static int read_uri(li_slice uri, li_slice *service, int *is_action, li_slice *r
     *is_action = end - p > 7 && memcmp(p, "action/", 7) == 0;
     if (!*is_action && (end - p < 5 || memcmp(p, "path/", 5) != 0))
         return 0;
-    p += *is_action ? 7 : 5;
+    if (*is_action)
+        p += strlen("action/");
+    else
+        p += strlen("path/");
     *rest = lii_piece(p, (size_t)(end - p));
     return lii_is_plain(*service, 39);
 }
@@ -111,13 +115,21 @@ static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf 
     const char *end = p + path.len;
     const char *open, *close;
 
-    while ((open = memchr(p, '{', (size_t)(end - p))) != NULL &&
-           (close = memchr(open, '}', (size_t)(end - open))) != NULL) {
+    for (;;) {
+        const char *kept = LII_UNRESERVED "/%";
+
+        open = memchr(p, '{', (size_t)(end - p));
+        if (!open)
+            break;
+        close = memchr(open, '}', (size_t)(end - open));
+        if (!close)
+            break;
         lii_buf_add(target, p, (size_t)(open - p));
         value->len = 0;
         lii_custom_parameter(h, "path", lii_piece(open + 1, (size_t)(close - open - 1)), value);
-        lii_percent_encode(target, lii_buf_slice(value),
-                           lii_memmem(lii_buf_slice(value).ptr, value->len, "..", 2) ? "-_~" : LII_UNRESERVED "/%");
+        if (lii_memmem(lii_buf_slice(value).ptr, value->len, "..", 2))
+            kept = "-_~";
+        lii_percent_encode(target, lii_buf_slice(value), kept);
         p = close + 1;
     }
     lii_buf_add(target, p, (size_t)(end - p));
@@ -165,11 +177,14 @@ static void build_of_rest(const li_trigger *t, const lii_http *h, outgoing *out,
     snprintf(out->service, sizeof out->service, "%.*s", (int)service.len, service.ptr);
     out->method = lii_slice_is(method, "ANY") ? h->method : method;
     add_header(out, LII_S("Accept"), LII_S("application/json"));
-    add_header(out, LII_S("Content-Type"), type.len > 0 ? type : LII_S("application/json"));
+    if (type.len == 0)
+        type = LII_S("application/json");
+    add_header(out, LII_S("Content-Type"), type);
     if (lii_buf_add_byte(&out->target, '/') != LI_OK)
         return;
     if (!is_action) {
-        add_path(h, lii_slice_is(rest, "/") ? LII_S("") : rest, &out->target, scratch);
+        if (!lii_slice_is(rest, "/"))
+            add_path(h, rest, &out->target, scratch);
     } else if (!set_operation(out, rest)) {
         lii_buf_add_z(&out->target, "?Action=");
         add_path(h, rest, &out->target, scratch);
@@ -201,13 +216,18 @@ static void add_form_entries(lii_buf *form, li_slice plural, lii_json_value entr
 
     for (n = 1; lii_json_next(entries, &at, &key, &entry); n++) {
         len = snprintf(name, sizeof name, "%.*s.%d", (int)plural.len - 1, plural.ptr, n);
-        snprintf(name + len, sizeof name - (size_t)len, "%s", entries.type == LII_JSON_OBJECT ? ".Name" : "");
         text->len = 0;
-        lii_gateway_text(entries.type == LII_JSON_OBJECT ? key : entry, text);
+        if (entries.type == LII_JSON_OBJECT) {
+            snprintf(name + len, sizeof name - (size_t)len, ".Name");
+            lii_gateway_text(key, text);
+        } else {
+            lii_gateway_text(entry, text);
+        }
         add_form_field(form, lii_slice(name, LI_Z), lii_buf_slice(text));
         for (inner = 0; entry.type == LII_JSON_OBJECT && lii_json_next(entry, &inner, &member, &value);) {
-            snprintf(name + len, sizeof name - (size_t)len, ".Value.%.*s", (int)(member.len < 50 ? member.len - 2 : 0),
-                     member.ptr + 1);
+            int member_len = member.len < 50 ? (int)member.len - 2 : 0;
+
+            snprintf(name + len, sizeof name - (size_t)len, ".Value.%.*s", member_len, member.ptr + 1);
             text->len = 0;
             lii_gateway_text(value, text);
             add_form_field(form, lii_slice(name, LI_Z), lii_buf_slice(text));
@@ -274,7 +294,12 @@ static int build_of_subtype(const li_trigger *t, const lii_occurrence *o, outgoi
     int is_valid;
     lii_json_writer w;
 
-    snprintf(out->service, sizeof out->service, "%s", is_events ? "events" : subtype.ptr[0] == 'K' ? "kinesis" : "sqs");
+    if (is_events)
+        strcpy(out->service, "events");
+    else if (subtype.ptr[0] == 'K')
+        strcpy(out->service, "kinesis");
+    else
+        strcpy(out->service, "sqs");
     out->method = LII_S("POST");
     lii_buf_add_byte(&out->target, '/');
     lii_json_begin(&w, &out->body);
@@ -359,10 +384,12 @@ li_status lii_gateway_service_call(li_trigger *t, const lii_occurrence *o, lii_r
     } else if (is_valid && h->send) {
         status = send_request(&c, &out);
     } else {
-        lii_gateway_message(
-            a, is_valid ? 501 : 400, is_valid ? "unsupported" : "invalid",
-            is_valid ? "This route calls an AWS service, which works only for requests to /_aws/execute-api/."
-                     : "Bad Request");
+        if (is_valid)
+            lii_gateway_message(
+                a, 501, "unsupported",
+                "This route calls an AWS service, which works only for requests to /_aws/execute-api/.");
+        else
+            lii_gateway_message(a, 400, "invalid", "Bad Request");
         lii_gateway_cors(t, o, a);
         done(user, LI_OK);
     }

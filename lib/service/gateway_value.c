@@ -71,15 +71,16 @@ li_status lii_gateway_check_pattern(const li_trigger *t, const char *option, li_
     lii_regex regex;
     li_status status = lii_regex_compile(lii_engine_allocator(t->engine), pattern, 1, &regex, &scratch);
 
-    if (status == LI_OK)
-        lii_regex_free(lii_engine_allocator(t->engine), &regex, scratch);
-    else if (status == LI_E_NOMEM)
+    if (status == LI_E_NOMEM)
         return lii_no_memory(err, "a trigger");
-    else
-        return lii_option_wrong(option, err, "the regular expression \"%.*s\" %s", LII_TEXT(pattern),
-                                status == LI_E_NOTSUP
-                                    ? "uses a feature that is not supported, such as lookaround or a back reference"
-                                    : "is malformed");
+    if (status == LI_E_NOTSUP)
+        return lii_option_wrong(
+            option, err,
+            "the regular expression \"%.*s\" uses a feature that is not supported, such as lookaround or a back reference",
+            LII_TEXT(pattern));
+    if (status != LI_OK)
+        return lii_option_wrong(option, err, "the regular expression \"%.*s\" is malformed", LII_TEXT(pattern));
+    lii_regex_free(lii_engine_allocator(t->engine), &regex, scratch);
     return LI_OK;
 }
 
@@ -102,11 +103,23 @@ static int add_at_path(li_slice json, li_slice path, lii_buf *out)
 
     if (path.len >= sizeof dotted || json.len == 0 || lii_json_check(json.ptr, json.len, LII_JSON_DEPTH, NULL) != 0)
         return 0;
-    for (i = 0; i < path.len; i++)
-        if (path.ptr[i] != ']' && (path.ptr[i] != '[' || n > 0))
-            dotted[n++] = (char)(path.ptr[i] == '[' ? '.' : path.ptr[i]);
+    for (i = 0; i < path.len; i++) {
+        if (path.ptr[i] == '[' && n > 0)
+            dotted[n++] = '.';
+        else if (path.ptr[i] != '[' && path.ptr[i] != ']')
+            dotted[n++] = path.ptr[i];
+    }
     dotted[n] = '\0';
     return lii_gateway_text(lii_json_path(lii_json_root(json.ptr, json.len), dotted, n), out);
+}
+
+int lii_gateway_is_same_name(li_slice a, li_slice b, int is_header)
+{
+    if (a.len != b.len)
+        return 0;
+    if (is_header)
+        return strncasecmp(a.ptr, b.ptr, a.len) == 0;
+    return strncmp(a.ptr, b.ptr, a.len) == 0;
 }
 
 static int add_body(li_slice body, li_slice rest, lii_buf *out)
@@ -124,8 +137,7 @@ static int add_named(const lii_pair *list, size_t n, li_slice name, int is_heade
     int is_found = 0;
 
     for (i = 0; i < n; i++) {
-        if (list[i].name.len != name.len ||
-            (is_header ? strncasecmp : strncmp)(list[i].name.ptr, name.ptr, name.len) != 0)
+        if (!lii_gateway_is_same_name(list[i].name, name, is_header))
             continue;
         if (!is_joined)
             out->len = start;
@@ -258,8 +270,13 @@ void lii_gateway_map_headers(const lii_gateway_scope *s, lii_json_value paramete
 
 static int is_variable(li_slice name)
 {
-    return skip(&name, "context.") || skip(&name, "stageVariables.") || skip(&name, "method.request.") ||
-           skip(&name, "request.") || skip(&name, "response.");
+    static const char *const prefixes[] = { "context.", "stageVariables.", "method.request.", "request.", "response." };
+    size_t i;
+
+    for (i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+        if (skip(&name, prefixes[i]))
+            return 1;
+    return 0;
 }
 
 void lii_gateway_substitute(const lii_gateway_scope *s, li_slice text, lii_buf *out)
@@ -270,17 +287,20 @@ void lii_gateway_substitute(const lii_gateway_scope *s, li_slice text, lii_buf *
 
     while (p < end && (dollar = memchr(p, '$', (size_t)(end - p))) != NULL) {
         int has_braces = dollar + 1 < end && dollar[1] == '{';
-        const char *name = dollar + 1 + has_braces;
+        const char *name = has_braces ? dollar + 2 : dollar + 1;
+        const char *others = has_braces ? "._-[]:" : "._-";
         const char *stop = name;
 
-        while (stop < end && (isalnum((unsigned char)*stop) || (*stop && strchr(has_braces ? "._-[]:" : "._-", *stop))))
+        while (stop < end && (isalnum((unsigned char)*stop) || (*stop && strchr(others, *stop))))
             stop++;
         while (!has_braces && stop > name && stop[-1] == '.')
             stop--;
         lii_buf_add(out, p, (size_t)(dollar - p));
         if (is_variable(lii_piece(name, (size_t)(stop - name))) && (!has_braces || (stop < end && *stop == '}'))) {
             lii_gateway_value(s, lii_piece(name, (size_t)(stop - name)), out);
-            p = stop + has_braces;
+            p = stop;
+            if (has_braces)
+                p++;
         } else {
             lii_buf_add_byte(out, '$');
             p = dollar + 1;

@@ -100,7 +100,10 @@ li_status lii_gateway_websocket_prepare(li_trigger *t, li_error *err)
 static void write_map(lii_json_writer *w, const char *name, lii_json_value map)
 {
     lii_json_key(w, name);
-    lii_json_raw(w, map.type == LII_JSON_OBJECT ? map.ptr : "{}", map.type == LII_JSON_OBJECT ? map.len : 2);
+    if (map.type == LII_JSON_OBJECT)
+        lii_json_raw(w, map.ptr, map.len);
+    else
+        lii_json_raw(w, "{}", 2);
 }
 
 /* Appends the body, or what the template in this option makes of it. $context is the requestContext of the proxy

@@ -51,7 +51,10 @@ __attribute__((format(printf, 3, 4))) static int fail(validator *v, li_status st
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    lii_error(v->err, is_violation ? LI_E_INVALID : status, LI_DETAIL_NONE, NULL, is_violation ? "[%s]" : "%s", text);
+    if (is_violation)
+        lii_error(v->err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "[%s]", text);
+    else
+        lii_error(v->err, status, LI_DETAIL_NONE, NULL, "%s", text);
     v->status = status;
     return 0;
 }
@@ -75,7 +78,9 @@ static int next(validator *v, json container, size_t *at, json *key, json *value
 
 static json get(validator *v, json object, li_slice name)
 {
-    return spend(v, object.len) ? lii_json_get(object, name.ptr, name.len) : (json){ "", 0, LII_JSON_NONE };
+    if (!spend(v, object.len))
+        return (json){ "", 0, LII_JSON_NONE };
+    return lii_json_get(object, name.ptr, name.len);
 }
 
 /* The result is valid until the next call. */
@@ -113,10 +118,18 @@ static double number_of(validator *v, json number)
 static int compare_numbers(validator *v, json a, json b)
 {
     int64_t i, j;
+    double x, y;
 
-    if (lii_json_i64(a, &i) == 0 && lii_json_i64(b, &j) == 0)
-        return (i > j) - (i < j);
-    return (number_of(v, a) > number_of(v, b)) - (number_of(v, a) < number_of(v, b));
+    if (lii_json_i64(a, &i) == 0 && lii_json_i64(b, &j) == 0) {
+        if (i < j)
+            return -1;
+        return i > j;
+    }
+    x = number_of(v, a);
+    y = number_of(v, b);
+    if (x < y)
+        return -1;
+    return x > y;
 }
 
 static int are_equal(validator *v, json a, json b)
@@ -131,8 +144,10 @@ static int are_equal(validator *v, json a, json b)
         return 0;
     if (a.type == LII_JSON_NUMBER)
         return compare_numbers(v, a, b) == 0;
-    if (a.type == LII_JSON_STRING)
-        return text = text_of(v, a), lii_json_text_is(b, text.ptr, text.len);
+    if (a.type == LII_JSON_STRING) {
+        text = text_of(v, a);
+        return lii_json_text_is(b, text.ptr, text.len);
+    }
     if (count(v, a) != count(v, b))
         return 0;
     while (next(v, a, &at, &key, &each)) {
@@ -154,11 +169,16 @@ static uint64_t hash_of(validator *v, json x)
     size_t at = 0;
     json key, each;
 
-    while (next(v, x, &at, &key, &each))
-        hash = x.type == LII_JSON_ARRAY ? hash * 31 + hash_of(v, each)
-                                        : hash + (hash_of(v, key) | 1) * hash_of(v, each);
-    hash = lii_fnv(hash ^ LII_FNV_START,
-                   x.type == LII_JSON_STRING ? text_of(v, x) : lii_piece((const char *)&number, sizeof number));
+    while (next(v, x, &at, &key, &each)) {
+        if (x.type == LII_JSON_ARRAY)
+            hash = hash * 31 + hash_of(v, each);
+        else
+            hash += (hash_of(v, key) | 1) * hash_of(v, each);
+    }
+    if (x.type == LII_JSON_STRING)
+        hash = lii_fnv(hash ^ LII_FNV_START, text_of(v, x));
+    else
+        hash = lii_fnv(hash ^ LII_FNV_START, lii_piece((const char *)&number, sizeof number));
     return hash ^ hash >> 32;
 }
 
@@ -198,14 +218,24 @@ static json follow_pointer(validator *v, json x, char *c, const char *end)
         json each = { "", 0, LII_JSON_NONE };
         double index;
 
-        for (; c < end && *c != '/'; c++)
-            *out++ = (char)(*c == '~' && c + 1 < end ? (*++c == '1' ? '/' : '~') : *c);
+        for (; c < end && *c != '/'; c++) {
+            if (*c == '~' && c + 1 < end) {
+                c++;
+                *out = *c == '1' ? '/' : '~';
+            } else {
+                *out = *c;
+            }
+            out++;
+        }
         len = lii_percent_decode_in(lii_piece(token, (size_t)(out - token)), 0, token);
         if (x.type == LII_JSON_ARRAY && lii_number_read(lii_piece(token, len), &index) && index >= 0 &&
             index < (double)count(v, x))
             for (len = (size_t)index + 1; len > 0; len--)
                 next(v, x, &at, &key, &each);
-        x = x.type == LII_JSON_ARRAY ? each : get(v, x, lii_piece(token, len));
+        if (x.type == LII_JSON_ARRAY)
+            x = each;
+        else
+            x = get(v, x, lii_piece(token, len));
     }
     return x;
 }
@@ -226,18 +256,22 @@ static int resolve(validator *v, json ref, json *target)
     if (target->type == LII_JSON_OBJECT)
         return 1;
     text = text_of(v, ref);
-    for (i = 0; i < 3 && !name; i++)
-        if ((name = lii_memmem(text.ptr, text.len, prefixes[i], strlen(prefixes[i]))) != NULL)
+    for (i = 0; i < sizeof prefixes / sizeof prefixes[0] && !name; i++) {
+        name = lii_memmem(text.ptr, text.len, prefixes[i], strlen(prefixes[i]));
+        if (name)
             name += strlen(prefixes[i]);
+    }
     if (name) {
         for (pointer = name; pointer < end && *pointer != '/' && *pointer != '#';)
             pointer++;
         v->root = get(v, v->models, lii_piece(name, (size_t)(pointer - name)));
-        *target =
-            follow_pointer(v, v->root, v->text.data + (pointer - text.ptr) + (pointer < end && *pointer == '#'), end);
+        if (pointer < end && *pointer == '#')
+            pointer++;
+        *target = follow_pointer(v, v->root, v->text.data + (pointer - text.ptr), end);
     }
-    return target->type == LII_JSON_OBJECT ||
-           fail(v, LI_E_NOTSUP, "the $ref %.*s names no model of the API", LII_TEXT(ref));
+    if (target->type == LII_JSON_OBJECT)
+        return 1;
+    return fail(v, LI_E_NOTSUP, "the $ref %.*s names no model of the API", LII_TEXT(ref));
 }
 
 /* ---- the keywords. Each function gets the schema, the value of its keyword, and the instance. */
@@ -275,8 +309,13 @@ static int apply_type(validator *v, const use *u)
 
     while (!is_valid && next(v, u->value, &at, &key, &each))
         is_valid = has_type(v, each, u->x);
-    return is_valid || VIOLATION(v, "instance type (%s) does not match any allowed primitive type (allowed: %s%.*s%s)",
-                                 type_name(u->x), is_list ? "" : "[", SHOW(u->value), is_list ? "" : "]");
+    if (is_valid)
+        return 1;
+    if (is_list)
+        return VIOLATION(v, "instance type (%s) does not match any allowed primitive type (allowed: %.*s)",
+                         type_name(u->x), SHOW(u->value));
+    return VIOLATION(v, "instance type (%s) does not match any allowed primitive type (allowed: [%.*s])",
+                     type_name(u->x), SHOW(u->value));
 }
 
 static int apply_enum(validator *v, const use *u)
@@ -292,17 +331,24 @@ static int apply_enum(validator *v, const use *u)
 
 static int apply_bound(validator *v, const use *u)
 {
-    int is_least = u->variant == LEAST;
-    int order = compare_numbers(v, u->x, u->value) * (is_least ? 1 : -1);
-    const char *name = is_least ? "minimum" : "maximum";
+    static const struct bound {
+        const char *name, *exclusive, *inside, *outside;
+    } minimum = { "minimum", "exclusiveMinimum", "greater", "lower" };
+    static const struct bound maximum = { "maximum", "exclusiveMaximum", "lower", "greater" };
+    const struct bound *bound = &minimum;
+    int order = compare_numbers(v, u->x, u->value);
 
+    if (u->variant != LEAST) {
+        bound = &maximum;
+        order = -order;
+    }
     if (order < 0)
-        return VIOLATION(v, "numeric instance is %s than the required %s (%s: %.*s, found: %.*s)",
-                         is_least ? "lower" : "greater", name, name, SHOW(u->value), SHOW(u->x));
-    return order > 0 ||
-           get(v, u->schema, is_least ? LII_S("exclusiveMinimum") : LII_S("exclusiveMaximum")).type != LII_JSON_TRUE ||
-           VIOLATION(v, "numeric instance is not strictly %s than the required %s %.*s", is_least ? "greater" : "lower",
-                     name, SHOW(u->value));
+        return VIOLATION(v, "numeric instance is %s than the required %s (%s: %.*s, found: %.*s)", bound->outside,
+                         bound->name, bound->name, SHOW(u->value), SHOW(u->x));
+    if (order > 0 || get(v, u->schema, lii_slice(bound->exclusive, LI_Z)).type != LII_JSON_TRUE)
+        return 1;
+    return VIOLATION(v, "numeric instance is not strictly %s than the required %s %.*s", bound->inside, bound->name,
+                     SHOW(u->value));
 }
 
 /* API Gateway divides exactly, so the rounding error of a quotient such as 0.3 / 0.1 is tolerated. */
@@ -312,33 +358,45 @@ static int apply_multiple(validator *v, const use *u)
     double size = quotient < 0 ? -quotient : quotient;
     double error = size < 1e18 ? size - (double)(int64_t)(size + 0.5) : 0;
     int64_t i, j;
+    int is_multiple;
 
-    if (lii_json_i64(u->x, &i) == 0 && lii_json_i64(u->value, &j) == 0 && j > 0
-            ? i % j == 0
-            : error <= size * 1e-15 && -error <= size * 1e-15)
+    if (lii_json_i64(u->x, &i) == 0 && lii_json_i64(u->value, &j) == 0 && j > 0)
+        is_multiple = i % j == 0;
+    else
+        is_multiple = error <= size * 1e-15 && -error <= size * 1e-15;
+    if (is_multiple)
         return 1;
     return VIOLATION(v, "remainder of division is not zero (%.*s / %.*s)", SHOW(u->x), SHOW(u->value));
 }
 
 static int apply_size(validator *v, const use *u)
 {
-    int is_least = u->variant == LEAST;
+    static const struct size_words {
+        const char *length, *amount, *limit, *extreme;
+    } too_small = { "short", "few", "required minimum", "least" };
+    static const struct size_words too_large = { "long", "many", "maximum allowed", "most" };
+    const struct size_words *words = u->variant == LEAST ? &too_small : &too_large;
+    double limit;
     li_slice text = text_of(v, u->x);
     size_t n = count(v, u->x);
     size_t i;
 
     for (i = 0; i < text.len; i++)
-        n += (text.ptr[i] & 0xC0) != 0x80;
-    if (is_least ? (double)n >= number_of(v, u->value) : (double)n <= number_of(v, u->value))
+        if ((text.ptr[i] & 0xC0) != 0x80) /* the first byte of a character */
+            n++;
+    limit = number_of(v, u->value);
+    if (u->variant == LEAST && (double)n >= limit)
+        return 1;
+    if (u->variant != LEAST && (double)n <= limit)
         return 1;
     if (u->x.type == LII_JSON_STRING)
-        return VIOLATION(v, "string %.*s is too %s (length: %zu, %s: %.*s)", SHOW(u->x), is_least ? "short" : "long", n,
-                         is_least ? "required minimum" : "maximum allowed", SHOW(u->value));
+        return VIOLATION(v, "string %.*s is too %s (length: %zu, %s: %.*s)", SHOW(u->x), words->length, n, words->limit,
+                         SHOW(u->value));
     if (u->x.type == LII_JSON_ARRAY)
         return VIOLATION(v, "array is too %s: must have at %s %.*s elements but instance has %zu elements",
-                         is_least ? "short" : "long", is_least ? "least" : "most", SHOW(u->value), n);
-    return VIOLATION(v, "object has too %s properties (found %zu but schema requires at %s %.*s)",
-                     is_least ? "few" : "many", n, is_least ? "least" : "most", SHOW(u->value));
+                         words->length, words->extreme, SHOW(u->value), n);
+    return VIOLATION(v, "object has too %s properties (found %zu but schema requires at %s %.*s)", words->amount, n,
+                     words->extreme, SHOW(u->value));
 }
 
 static int apply_pattern(validator *v, const use *u)
@@ -405,7 +463,8 @@ static int apply_unique(validator *v, const use *u)
 
     if (u->value.type != LII_JSON_TRUE)
         return 1;
-    if ((slots = lii_calloc(v->allocator, n_slots, sizeof *slots)) == NULL)
+    slots = lii_calloc(v->allocator, n_slots, sizeof *slots);
+    if (!slots)
         return fail(v, LI_E_NOMEM, "out of memory");
     while (is_unique && next(v, u->x, &at, &key, &each)) {
         uint64_t hash = hash_of(v, each);
@@ -483,11 +542,18 @@ static int apply_dependencies(validator *v, const use *u)
     size_t at = 0;
     json name;
 
-    while (next(v, u->value, &at, &name, &dependency.value))
-        if (get(v, u->x, text_of(v, name)).type != LII_JSON_NONE &&
-            !(dependency.value.type == LII_JSON_ARRAY ? apply_required(v, &dependency)
-                                                      : validate(v, dependency.value, u->x)))
+    while (next(v, u->value, &at, &name, &dependency.value)) {
+        int is_valid;
+
+        if (get(v, u->x, text_of(v, name)).type == LII_JSON_NONE)
+            continue;
+        if (dependency.value.type == LII_JSON_ARRAY)
+            is_valid = apply_required(v, &dependency);
+        else
+            is_valid = validate(v, dependency.value, u->x);
+        if (!is_valid)
             return 0;
+    }
     return 1;
 }
 
@@ -588,6 +654,13 @@ static int descend(validator *v)
            fail(v, LI_E_TOO_LARGE, "schemas are nested or refer to each other more than %d levels deep", DEPTH_MAX);
 }
 
+static int keyword_applies(const keyword *k, const use *u)
+{
+    if (!k || !k->apply || !(k->types >> u->value.type & 1))
+        return 0;
+    return k->instance_type == LII_JSON_NONE || k->instance_type == u->x.type;
+}
+
 /* A schema that is missing or true accepts everything. Keywords beside a $ref are ignored, as draft 4 says. */
 static int validate(validator *v, json schema, json x)
 {
@@ -604,8 +677,7 @@ static int validate(validator *v, json schema, json x)
            next(v, schema, &at, &name, &u.value)) {
         const keyword *k = find_keyword(v, name);
 
-        if (k && k->apply && k->types >> u.value.type & 1 &&
-            (k->instance_type == LII_JSON_NONE || k->instance_type == x.type)) {
+        if (keyword_applies(k, &u)) {
             u.variant = k->variant;
             is_valid = k->apply(v, &u);
         }
@@ -724,10 +796,15 @@ li_status li_json_schema_check(const char *schema, size_t schema_len, const char
 {
     li_slice text = lii_slice(schema, schema_len);
     li_slice others = lii_slice(models, models_len);
-    li_status status = schema ? lii_json_validate(text.ptr, text.len, err) : lii_is_null(err, "schema");
+    li_status status;
     validator v;
 
-    if (status != LI_OK || (others.len && (status = lii_json_validate(others.ptr, others.len, err)) != LI_OK))
+    if (!schema)
+        return lii_is_null(err, "schema");
+    status = lii_json_validate(text.ptr, text.len, err);
+    if (status == LI_OK && others.len > 0)
+        status = lii_json_validate(others.ptr, others.len, err);
+    if (status != LI_OK)
         return status;
     v = begin(&lii_malloc_allocator, text, others, err);
     lii_table_init(&v.checked, v.allocator);

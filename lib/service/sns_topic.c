@@ -73,7 +73,9 @@ static li_slice name_of(li_slice arn)
 {
     lii_arn parts;
 
-    return lii_arn_parse(arn.ptr, arn.len, &parts) == 0 ? parts.resource : arn;
+    if (lii_arn_parse(arn.ptr, arn.len, &parts) == 0)
+        return parts.resource;
+    return arn;
 }
 
 /* ---- the registry. A row of the table "topic" is the name, and a digit for each of the two flags followed by the
@@ -153,12 +155,18 @@ static void *topics_new(li_engine *engine)
 
 static li_status topics_get(li_engine *engine, topics **all, li_error *err)
 {
-    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
+    li_status status;
 
-    *all = status == LI_OK ? lii_engine_registry(engine, LII_REGISTRY_TOPICS, topics_new, topics_free) : NULL;
-    if (status != LI_OK || *all)
+    *all = NULL;
+    if (!engine)
+        return lii_is_null(err, "engine");
+    status = lii_engine_check_fork(engine, err);
+    if (status != LI_OK)
         return status;
-    return lii_no_memory(err, "the topics");
+    *all = lii_engine_registry(engine, LII_REGISTRY_TOPICS, topics_new, topics_free);
+    if (!*all)
+        return lii_no_memory(err, "the topics");
+    return LI_OK;
 }
 
 li_status lii_topic_follow(void *engine, const li_store_change *change)
@@ -224,9 +232,11 @@ li_status li_local_topic_options_init(li_local_topic_options *options, size_t si
 static li_status check(const li_local_topic_options *o, li_error *err)
 {
     int is_fifo = lii_is_fifo_arn(o->name);
+    li_slice stem = o->name;
 
-    if (o->name.len > TOPIC_NAME_MAX ||
-        !lii_is_plain(lii_piece(o->name.ptr, o->name.len - (is_fifo ? 5 : 0)), TOPIC_NAME_MAX))
+    if (is_fifo)
+        stem.len -= strlen(".fifo");
+    if (o->name.len > TOPIC_NAME_MAX || !lii_is_plain(stem, TOPIC_NAME_MAX))
         return lii_blame(
             err, LI_E_VALIDATION, LI_DETAIL_TEXT, o->name,
             "a topic's name must be 1 to 256 characters of a-z, A-Z, 0-9, - and _, and end in .fifo for a FIFO topic, not \"%.*s\"");
@@ -247,7 +257,9 @@ static li_status put_changing(topics *all, topic *t, int is_change, li_error *er
     li_status status;
 
     pthread_mutex_lock(&all->lock);
-    status = lii_table_reserve(&all->by_arn, 1) == LI_OK ? LI_OK : lii_no_memory(err, "a topic");
+    status = lii_table_reserve(&all->by_arn, 1);
+    if (status != LI_OK)
+        status = lii_no_memory(err, "a topic");
     pthread_mutex_unlock(&all->lock);
     if (old && !is_change)
         status = lii_blame(err, LI_E_CONFLICT, LI_DETAIL_NONE, name_of(arn), "the topic %.*s already exists");
@@ -325,11 +337,13 @@ li_status li_local_topic_remove(li_engine *engine, const char *name, size_t name
     while ((status == LI_OK || status == LI_E_NOT_FOUND) && find_subscription(engine, arn, id))
         status = li_trigger_remove(engine, id, LI_Z, err);
     pthread_mutex_lock(&all->changing);
-    if ((status == LI_OK || status == LI_E_NOT_FOUND) && find(all, arn) &&
-        (status = write_row(all, name_of(arn), NULL, err)) == LI_OK) {
-        pthread_mutex_lock(&all->lock);
-        lii_free(all->allocator, lii_table_remove(&all->by_arn, arn.ptr, arn.len));
-        pthread_mutex_unlock(&all->lock);
+    if ((status == LI_OK || status == LI_E_NOT_FOUND) && find(all, arn)) {
+        status = write_row(all, name_of(arn), NULL, err);
+        if (status == LI_OK) {
+            pthread_mutex_lock(&all->lock);
+            lii_free(all->allocator, lii_table_remove(&all->by_arn, arn.ptr, arn.len));
+            pthread_mutex_unlock(&all->lock);
+        }
     }
     pthread_mutex_unlock(&all->changing);
     return status;
@@ -431,11 +445,13 @@ li_status li_local_topic_each(li_engine *engine, li_local_topic_seen each, void 
 static void key_of(const topic *t, const lii_fifo_message *m, uint8_t key[LII_SHA256_SIZE])
 {
     char text[1500];
-    int n = snprintf(text, sizeof text, "%.*s %.*s %.*s", (int)m->topic.len, m->topic.ptr,
-                     t && t->is_group_scoped ? (int)m->group.len : 0, m->group.ptr, (int)m->deduplication_id.len,
-                     m->deduplication_id.ptr);
+    int group_len = t && t->is_group_scoped ? (int)m->group.len : 0;
+    size_t len = (size_t)snprintf(text, sizeof text, "%.*s %.*s %.*s", (int)m->topic.len, m->topic.ptr, group_len,
+                                  m->group.ptr, (int)m->deduplication_id.len, m->deduplication_id.ptr);
 
-    lii_sha256(text, (size_t)n < sizeof text ? (size_t)n : sizeof text - 1, key);
+    if (len >= sizeof text)
+        len = sizeof text - 1;
+    lii_sha256(text, len, key);
 }
 
 li_status lii_topic_number(li_engine *engine, lii_fifo_message *m)
@@ -457,14 +473,21 @@ li_status lii_topic_number(li_engine *engine, lii_fifo_message *m)
     }
     pthread_mutex_lock(&all->lock);
     t = lii_table_get(&all->by_arn, m->topic.ptr, m->topic.len);
-    status = has_id || !t || t->is_content_based ? LI_OK : LI_E_INVALID;
+    if (has_id || !t || t->is_content_based)
+        status = LI_OK;
+    else
+        status = LI_E_INVALID;
     expire_locked(all, now_ms);
     key_of(t, m, key);
     d = lii_table_get(&all->dedups, (const char *)key, sizeof key);
     m->is_duplicate = d != NULL;
-    m->sequence = d ? d->sequence : ++all->sequence;
-    if (d)
+    if (d) {
+        m->sequence = d->sequence;
         memcpy(m->id, d->id, sizeof m->id);
+    } else {
+        all->sequence++;
+        m->sequence = all->sequence;
+    }
     pthread_mutex_unlock(&all->lock);
     return status;
 }
@@ -473,8 +496,11 @@ li_status lii_topic_number(li_engine *engine, lii_fifo_message *m)
 void lii_topic_remember(li_engine *engine, const lii_fifo_message *m)
 {
     topics *all;
-    dedup *d = topics_get(engine, &all, NULL) == LI_OK ? lii_zalloc(all->allocator, sizeof *d) : NULL;
+    dedup *d;
 
+    if (topics_get(engine, &all, NULL) != LI_OK)
+        return;
+    d = lii_zalloc(all->allocator, sizeof *d);
     if (!d)
         return;
     d->expires_ms = li_engine_now_ms(engine) + DEDUP_INTERVAL_MS;
