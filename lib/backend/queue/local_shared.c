@@ -291,8 +291,8 @@ li_status lii_shared_peek(li_local_queue *q, size_t skip, size_t max, message **
     return status;
 }
 
-/* If the database cannot be reached, the queue must not seem empty: a template deletes the empty queues that it no
- * longer has. */
+/* If the database cannot be reached, this reports one message: the queue may hold messages, so it must not seem
+ * empty. */
 lii_cluster_counts lii_shared_count(li_local_queue *q)
 {
     lii_cluster_queue queue = cluster_queue(q);
