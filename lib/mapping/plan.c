@@ -16,6 +16,7 @@ uint64_t lii_plan_backoff_ms(uint32_t times)
 
 void lii_plan_begin(lii_plan *p, const lii_plan_options *options)
 {
+    LII_ASSERT(options->n_slots >= 1 && options->n_slots <= LII_SLOTS_MOST);
     memset(p, 0, sizeof *p);
     p->options = *options;
     if (options->is_scaled)
@@ -45,6 +46,8 @@ void lii_plan_add(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms)
         partition->state = LII_PARTITION_STOPPED;
     else
         p->n_starting++;
+    if (LII_ASSERTIONS)
+        lii_plan_check(p);
 }
 
 static void set_position(lii_plan *p, lii_plan_partition *partition)
@@ -76,6 +79,7 @@ void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_recor
 {
     lii_plan_record *r, *next;
 
+    LII_ASSERT(partition->state == LII_PARTITION_OPEN);
     set_position(p, partition);
     partition->troubles = 0;
     partition->ready_ms = is_all ? UINT64_MAX : 0;
@@ -95,6 +99,8 @@ void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_recor
             lii_slot_add(p, partition->slots[r->key % p->options.n_slots], r, now_ms);
     }
     lii_plan_update_passing(p, partition);
+    if (LII_ASSERTIONS)
+        lii_plan_check(p);
 }
 
 void lii_plan_ready(lii_plan *p)
@@ -119,6 +125,8 @@ void lii_plan_revoked(lii_plan *p, lii_plan_partition *partition, uint64_t deadl
 {
     partition->lost_ms = deadline_ms;
     lii_plan_update_passing(p, partition);
+    if (LII_ASSERTIONS)
+        lii_plan_check(p);
 }
 
 int lii_plan_is_over(const lii_plan_partition *partition)
@@ -154,6 +162,8 @@ lii_plan_partition *lii_plan_remove(lii_plan *p)
         removed = partition;
     }
     p->starting = NULL;
+    if (LII_ASSERTIONS)
+        lii_plan_check(p);
     return removed;
 }
 
@@ -173,11 +183,14 @@ lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_
     lii_plan_record *first = partition->first;
     lii_plan_record *r;
 
+    LII_ASSERT(partition->is_passing);
+    LII_ASSERT(passed->is_finished);
     partition->first = passed->next;
     if (!partition->first)
         partition->last = NULL;
     passed->next = NULL;
     for (r = first; r; r = r->next) {
+        LII_ASSERT(r->is_finished); /* a checkpoint never passes a record that is still to be delivered */
         partition->n--;
         partition->bytes -= r->size;
         if (r->is_end)
@@ -186,6 +199,8 @@ lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_
     p->n_unsaved = 0;
     p->options.needs_positions = 0;
     lii_plan_update_passing(p, partition);
+    if (LII_ASSERTIONS)
+        lii_plan_check(p);
     return first;
 }
 
@@ -295,7 +310,7 @@ static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t n
     return fetch(p, partition, now_ms, a);
 }
 
-int32_t lii_plan_next(lii_plan *p, uint64_t now_ms, lii_action *a)
+static int32_t choose_action(lii_plan *p, uint64_t now_ms, lii_action *a)
 {
     size_t i;
 
@@ -319,4 +334,20 @@ int32_t lii_plan_next(lii_plan *p, uint64_t now_ms, lii_action *a)
         return a->kind;
     }
     return LII_ACTION_WAIT;
+}
+
+int32_t lii_plan_next(lii_plan *p, uint64_t now_ms, lii_action *a)
+{
+    int32_t kind = choose_action(p, now_ms, a);
+
+    if (kind == LII_ACTION_WAIT)
+        LII_ASSERT(a->at_ms > now_ms); /* otherwise the poller would spin */
+    if (kind == LII_ACTION_INVOKE) {
+        LII_ASSERT(p->is_wanted && !p->is_held);
+        LII_ASSERT(a->n <= p->options.batch_size);
+        LII_ASSERT(a->n > 0 || a->last_call != LII_LAST_NONE);
+    }
+    if (LII_ASSERTIONS)
+        lii_plan_check(p);
+    return kind;
 }

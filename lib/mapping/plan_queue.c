@@ -11,6 +11,7 @@ enum { FETCHES_MOST = 1000 };
 
 void lii_plan_add_slot(lii_plan_partition *queue, lii_plan_slot *slot)
 {
+    LII_ASSERT(slot->state == LII_BATCH_IDLE);
     slot->partition = queue;
     slot->next = queue->spare;
     queue->spare = slot;
@@ -26,6 +27,7 @@ void lii_plan_queue_park(lii_plan *p, lii_plan_slot *slot)
     if (slot == queue->slots[0])
         return;
     if (!slot->first || queue->state == LII_PARTITION_STOPPED) {
+        LII_ASSERT(p->n_batches > 0);
         p->n_batches--;
         lii_plan_add_slot(queue, slot);
         return;
@@ -57,6 +59,8 @@ static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, 
     lii_plan_slot *slot = queue->spare;
     size_t i;
 
+    LII_ASSERT(p->n_batches + p->n_before < p->limit);
+    LII_ASSERT(from->cut.n > 0);
     queue->spare = slot->next;
     queue->n_fetches = 0;
     slot->first = from->first;

@@ -55,6 +55,8 @@ static void finish(lii_plan *p, lii_plan_slot *slot, size_t n)
     lii_plan_part *part = part_of(slot);
     size_t i;
 
+    LII_ASSERT(n <= slot->n);
+    LII_ASSERT(!part || n <= part->n);
     for (i = 0; i < n; i++) {
         lii_plan_record *r = slot->first;
 
@@ -103,12 +105,18 @@ static int is_stopped(const lii_plan_slot *slot)
 
 static void make_idle(lii_plan *p, lii_plan_slot *slot)
 {
+    LII_ASSERT(slot->state != LII_BATCH_IDLE);
+    LII_ASSERT(slot->partition->n_busy > 0);
     if (slot->state == LII_BATCH_RUNS)
         p->n_running--;
     slot->partition->n_busy--;
     slot->state = LII_BATCH_IDLE;
     if (p->options.is_scaled)
         lii_plan_queue_park(p, slot);
+    if (LII_ASSERTIONS) {
+        lii_slot_check(slot);
+        lii_plan_check(p);
+    }
 }
 
 static void take_result(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms)
@@ -138,6 +146,7 @@ static void take_result(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_
 /* The result of a batch changes nothing once its partition has been stopped. */
 void lii_plan_answered(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms)
 {
+    LII_ASSERT(slot->state == LII_BATCH_RUNS || slot->state == LII_BATCH_JOINS);
     if (!is_stopped(slot))
         take_result(p, slot, n_done, is_error, now_ms);
     make_idle(p, slot);
@@ -155,6 +164,7 @@ void lii_plan_refused(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms)
 
 void lii_plan_discarded(lii_plan *p, lii_plan_slot *slot)
 {
+    LII_ASSERT(slot->state == LII_BATCH_DISCARDS);
     slot->not_before_ms = 0;
     slot->is_unreported = 0;
     if (!is_stopped(slot) && slot->n_discarded == 0)
@@ -168,6 +178,9 @@ void lii_plan_discarded(lii_plan *p, lii_plan_slot *slot)
 
 static int occupy(lii_plan_slot *slot, int32_t state, size_t n, lii_action *a)
 {
+    LII_ASSERT(slot->state == LII_BATCH_IDLE);
+    LII_ASSERT(slot->partition->state != LII_PARTITION_STOPPED);
+    LII_ASSERT(n <= slot->n);
     slot->state = state;
     slot->partition->n_busy++;
     a->slot = slot;
@@ -213,6 +226,7 @@ int lii_slot_invoke(lii_plan *p, lii_plan_slot *slot, lii_action *a)
     } else {
         a->is_alone = p->options.is_bisecting;
     }
+    LII_ASSERT(!slot->partition->is_passing); /* the checkpoint is saved before the next batch starts */
     p->n_running++;
     a->last_call = part->n == 0 ? slot->last_call : LII_LAST_NONE;
     a->attempts = part->attempts + 1;

@@ -6,6 +6,7 @@
 #ifndef LII_MAPPING_SLOT_H
 #define LII_MAPPING_SLOT_H
 
+#include "base/invariant.h"
 #include "mapping/plan.h"
 
 static inline int lii_action_set(lii_action *action, int32_t kind, lii_plan_partition *partition, size_t n)
@@ -26,6 +27,10 @@ static inline int lii_is_due(uint64_t at_ms, uint64_t now_ms, lii_action *action
 
 /* ---- plan.c */
 void lii_plan_update_passing(lii_plan *plan, lii_plan_partition *partition);
+
+/* ---- plan_check.c */
+void lii_plan_check(const lii_plan *plan);
+void lii_slot_check(const lii_plan_slot *slot);
 
 /* ---- slot.c */
 /* finds out anew which of its records make the next batch */
