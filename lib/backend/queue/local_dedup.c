@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/invariant.h"
 #include "base/slice.h"
 
 enum { DEDUP_INTERVAL_MS = 300000 };
@@ -46,12 +47,14 @@ static void free_locked(li_local_queue *q, lii_local_dedup *d)
 {
     if (lii_table_get(&q->locked.dedups, d->row + LII_ROW_HEAD, d->id_len) == d)
         lii_table_remove(&q->locked.dedups, d->row + LII_ROW_HEAD, d->id_len);
+    LII_ASSERT(q->locked.dedup_bytes >= size_of(d->id_len));
     q->locked.dedup_bytes -= size_of(d->id_len);
     lii_free(q->host.allocator, d);
 }
 
 static void append_locked(li_local_queue *q, lii_local_dedup *d, uint64_t sent_ms)
 {
+    LII_ASSERT(d->expires_ms == 0); /* it is not in the list yet */
     d->expires_ms = sent_ms + DEDUP_INTERVAL_MS;
     if (q->locked.first_dedup)
         q->locked.last_dedup->next = d;

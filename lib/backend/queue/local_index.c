@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/invariant.h"
 #include "base/slice.h"
 
 typedef lii_local_message message;
@@ -11,6 +12,82 @@ typedef lii_local_message message;
 message *lii_local_message_of(lii_heap_node *node)
 {
     return (message *)(void *)((char *)node - offsetof(message, node));
+}
+
+/* ---- invariants. Long lists are not walked, so that builds with assertions can run the tests with large queues. */
+
+enum { MESSAGES_WALKED = 32 };
+
+static void check_group_locked(const lii_local_group *g)
+{
+    const message *m;
+    size_t n_in_flight = 0;
+
+    for (m = g->first; m; m = m->group_next) {
+        LII_ASSERT(m->group == g);
+        LII_ASSERT(m->group_next ? m->group_next->group_prev == m : g->last == m);
+        if (m->state == LII_LOCAL_IN_FLIGHT)
+            n_in_flight++;
+    }
+    LII_ASSERT(n_in_flight == g->n_in_flight);
+}
+
+static int belongs_in_heap(const message *m)
+{
+    if (!m->is_attached)
+        return 0;
+    if (m->state != LII_LOCAL_VISIBLE || !m->group)
+        return 1;
+    return m == m->group->first && m->group->n_in_flight == 0;
+}
+
+static void check_messages_locked(const li_local_queue *q)
+{
+    uint64_t n_attached[LII_LOCAL_STATES] = { 0 };
+    uint64_t count = 0;
+    uint64_t bytes = 0;
+    size_t n_groups = 0;
+    const message *m;
+
+    for (m = q->locked.first; m; m = m->next) {
+        LII_ASSERT(m->next ? m->next->prev == m : q->locked.last == m);
+        LII_ASSERT((m->node.place != 0) == belongs_in_heap(m));
+        count++;
+        bytes += m->row.len;
+        if (m->is_attached)
+            n_attached[m->state]++;
+        if (m->group && m == m->group->first) {
+            check_group_locked(m->group);
+            n_groups++;
+        }
+    }
+    LII_ASSERT(count == q->locked.count);
+    LII_ASSERT(bytes == q->locked.bytes);
+    LII_ASSERT(n_groups == q->locked.groups.count);
+    LII_ASSERT(memcmp(n_attached, q->locked.n_attached, sizeof n_attached) == 0);
+}
+
+static void check_queue_locked(const li_local_queue *q)
+{
+    uint64_t n_visible = q->locked.n_attached[LII_LOCAL_VISIBLE];
+    uint64_t n_hidden = q->locked.n_attached[LII_LOCAL_DELAYED] + q->locked.n_attached[LII_LOCAL_IN_FLIGHT];
+
+    LII_ASSERT(n_visible + n_hidden <= q->locked.count);
+    LII_ASSERT(q->locked.hidden.count == n_hidden);
+    LII_ASSERT(q->locked.receipts.count <= q->locked.count);
+    LII_ASSERT(q->locked.n_pins > 0 || !q->locked.retired);
+    if (q->is_fifo)
+        LII_ASSERT(q->locked.ready.count <= q->locked.groups.count);
+    else
+        LII_ASSERT(q->locked.ready.count == n_visible);
+    if (q->locked.count <= MESSAGES_WALKED)
+        check_messages_locked(q);
+}
+
+/* A shared queue has its messages in the database, and only copies of received ones here. */
+static int is_checked(const li_local_queue *q)
+{
+    return LII_ASSERTIONS && !q->host.cluster.ops;
 }
 
 /* ---- message groups */
@@ -82,6 +159,7 @@ li_status lii_local_reserve_locked(li_local_queue *q, const message *m, lii_loca
 
 void lii_local_add_locked(li_local_queue *q, message *m, lii_local_group *g, uint64_t sequence)
 {
+    LII_ASSERT(!m->is_attached);
     m->sequence = sequence;
     m->next = NULL;
     m->prev = q->locked.last;
@@ -113,6 +191,7 @@ void lii_local_forget_receipt_locked(li_local_queue *q, message *m)
 
 void lii_local_remove_locked(li_local_queue *q, message *m)
 {
+    LII_ASSERT(q->locked.count > 0);
     lii_local_forget_receipt_locked(q, m);
     lii_local_detach_locked(q, m);
     *(m->prev ? &m->prev->next : &q->locked.first) = m->next;
@@ -122,6 +201,8 @@ void lii_local_remove_locked(li_local_queue *q, message *m)
     q->locked.peeked = NULL;
     if (m->group)
         leave_group_locked(q, m);
+    if (is_checked(q))
+        check_queue_locked(q);
 }
 
 void lii_local_discard_locked(li_local_queue *q, message *m, lii_local_rows *rows)
@@ -142,6 +223,7 @@ void lii_local_queue_pin(li_local_queue *q, int is_pinned)
     message *m;
 
     pthread_mutex_lock(&q->lock);
+    LII_ASSERT(is_pinned || q->locked.n_pins > 0);
     q->locked.n_pins = is_pinned ? q->locked.n_pins + 1 : q->locked.n_pins - 1;
     while (q->locked.n_pins == 0 && (m = q->locked.retired) != NULL) {
         q->locked.retired = m->next;
@@ -156,6 +238,7 @@ void lii_local_detach_locked(li_local_queue *q, message *m)
 {
     if (!m->is_attached)
         return;
+    LII_ASSERT(q->locked.n_attached[m->state] > 0);
     m->is_attached = 0;
     q->locked.n_attached[m->state]--;
     lii_heap_remove(m->state == LII_LOCAL_VISIBLE ? &q->locked.ready : &q->locked.hidden, &m->node);
@@ -182,6 +265,8 @@ li_status lii_local_set_state_locked(li_local_queue *q, message *m, int state, u
         lii_heap_set(&q->locked.ready, &m->node, m->sequence, 0);
     if (m->group)
         update_group_locked(q, m->group);
+    if (is_checked(q))
+        check_queue_locked(q);
     return LI_OK;
 }
 
