@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/chunks.h"
+#include "base/invariant.h"
 #include "base/slice.h"
 #include "base/table.h"
 

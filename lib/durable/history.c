@@ -352,6 +352,75 @@ static void apply_to_whole(lii_execution *x, const li_durable_event *e)
     }
 }
 
+/* ---- invariants. They hold for any history, even a damaged one. */
+
+static void check_open_operations(const lii_execution *x)
+{
+    const lii_operation *before = NULL;
+    const lii_operation *o;
+    size_t n_flagged = 0;
+    size_t n_listed = 0;
+    size_t i;
+
+    for (i = 0; i < x->n; i++)
+        if (x->operations[i]->is_open)
+            n_flagged++;
+    for (o = x->open; o; o = o->next_open) {
+        LII_ASSERT(o->prev_open == before);
+        LII_ASSERT(o->is_open && o->state <= LII_IS_READY);
+        before = o;
+        n_listed++;
+    }
+    LII_ASSERT(n_listed == n_flagged);
+}
+
+static void check_news(const lii_execution *x)
+{
+    lii_operation *const *link;
+    size_t n_flagged = 0;
+    size_t n_listed = 0;
+    size_t n_of_others = 0;
+    size_t i;
+
+    for (i = 0; i < x->n; i++)
+        if (x->operations[i]->is_news)
+            n_flagged++;
+    for (link = &x->news; *link; link = &(*link)->next_news) {
+        n_listed++;
+        if ((*link)->is_news == LII_NEWS_OF_OTHERS)
+            n_of_others++;
+    }
+    LII_ASSERT(link == x->last_news);
+    LII_ASSERT(n_listed == n_flagged);
+    LII_ASSERT(n_of_others == x->n_news_of_others);
+}
+
+/* The operations of a long execution are not walked, because this runs after each event. */
+static void check_execution(const lii_execution *x)
+{
+    enum { OPERATIONS_WALKED = 2 * LII_FEW };
+    size_t i;
+
+    LII_ASSERT(x->n <= x->cap);
+    LII_ASSERT(x->n <= LII_FEW || x->by_id.count == x->n);
+    LII_ASSERT(x->n_news_of_others <= x->n);
+    LII_ASSERT(*x->last == NULL);
+    if (x->n > OPERATIONS_WALKED)
+        return;
+    for (i = 0; i < x->n; i++) {
+        const lii_operation *o = x->operations[i];
+        int is_ended_by_others = o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE;
+
+        LII_ASSERT(o->number == i);
+        LII_ASSERT(lii_operation_find(x, o->id) == o);
+        LII_ASSERT((o->called != NULL) == is_ended_by_others);
+    }
+    check_open_operations(x);
+    check_news(x);
+}
+
+/* ---- adding events */
+
 static int is_of_operation(const li_durable_event *e)
 {
     return e->kind < (int)(sizeof said / sizeof said[0]) && said[e->kind].type && e->id.ptr;
@@ -397,6 +466,8 @@ static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
         apply(x, o, e);
     else
         apply_to_whole(x, e);
+    if (LII_ASSERTIONS)
+        check_execution(x);
     return LI_OK;
 }
 

@@ -253,6 +253,7 @@ li_status lii_lives_each(lii_durables *r, int32_t (*each)(void *user, const li_i
 void lii_live_retain(lii_live *l)
 {
     pthread_mutex_lock(&l->registry->lock);
+    LII_ASSERT(l->refs > 0);
     l->refs++;
     pthread_mutex_unlock(&l->registry->lock);
 }
@@ -262,6 +263,7 @@ void lii_live_take_turn(lii_live *l)
     lii_durables *r = l->registry;
 
     pthread_mutex_lock(&r->lock);
+    LII_ASSERT(l->refs > 0);
     l->refs++;
     lii_turn_begins_locked(l);
     pthread_mutex_unlock(&r->lock);
@@ -273,6 +275,7 @@ static void release(lii_live *l, uint32_t n, const lii_turn *needs)
     int is_unused;
 
     pthread_mutex_lock(&r->lock);
+    LII_ASSERT(l->refs >= n);
     l->refs -= n;
     if (needs) {
         l->turn.waits = needs->waits;
@@ -280,6 +283,8 @@ static void release(lii_live *l, uint32_t n, const lii_turn *needs)
         l->turn.root = needs->root;
         l->turn.known = needs->known;
     }
+    if (l->refs == 0)
+        LII_ASSERT(!l->is_out); /* an event that is out holds a reference */
     is_unused = l->refs == 0 && (lii_store_is_given(r->engine) || l->x.status == 0);
     if (is_unused) {
         lii_table_remove(&r->by_id, key_of(&l->id), sizeof l->id);

@@ -378,6 +378,7 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
         changes[behind_head].reserved = LII_ROW_IS_NEW;
     if (is_given && lii_left_removal(r, &changes[n]))
         n++;
+    LII_ASSERT(n <= sizeof changes / sizeof changes[0]);
     if (head_row.status != LI_OK)
         status = head_row.status;
     else if (event_row.status != LI_OK)
@@ -404,6 +405,7 @@ li_status lii_live_commit(lii_live *l, lii_events *events, li_error *err)
     lii_head before, after;
     int takes_name = 0;
 
+    LII_ASSERT(!l->replay); /* a replay never reaches the store */
     if (has_head) {
         before = l->head;
         head_after(l, events, &after);

@@ -160,6 +160,7 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
         }
         *context = l->x.context;
         lii_news_told(&l->x); /* it sees all that is there */
+        LII_ASSERT(l->is_foreign || l->root->invocation == inv);
     }
     l->is_out = 1;
     pthread_mutex_unlock(&l->lock); /* its reference is the event's: until it leaves the queue, or sleeps */
@@ -180,6 +181,8 @@ static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_
     lii_events events;
     li_status status;
 
+    LII_ASSERT(l->has_turn && l->invocation);
+    LII_ASSERT(!l->replay);
     lii_events_init(&events, l->registry->allocator);
     e = lii_event_begin(&events, LI_DURABLE_INVOCATION_COMPLETED, now_ms);
     e->start_ms = l->turn_ms;
@@ -317,6 +320,7 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     l->is_guarded = 0;
     if (l->x.tenant.ptr)
         lii_tenant_forget(l->registry, &l->id);
+    LII_ASSERT(due_ms != 0 || l->x.status != LI_DURABLE_RUNNING); /* a running execution keeps its event */
     sleeps = due_ms && l->is_out;
     if (due_ms)
         l->is_out = 0;
