@@ -141,6 +141,7 @@ int lii_extensions_are_late_locked(const li_runtime *runtime)
 
 static void post_locked(lii_extensions *all, lii_extension *extension)
 {
+    LII_ASSERT(extension->parked->status != 0); /* its response is written */
     extension->parked->next_waiting = all->outbox;
     all->outbox = extension->parked;
     extension->parked = NULL;
@@ -224,6 +225,8 @@ void lii_extensions_flush(li_runtime *runtime)
     int is_registered = 0;
 
     pthread_mutex_lock(&runtime->runtimes->lock);
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
     all = runtime->extensions;
     if (all) {
         request = all->outbox;

@@ -83,10 +83,13 @@ static void begin_answer_locked(li_runtime_request *request, li_slice id, int is
         runtime->state = LII_RUNTIME_RESPONSE;
     else
         runtime->state = LII_RUNTIME_ERROR;
+    LII_ASSERT(!runtime->answer);
     runtime->answer = request;
     request->invocation = runtime->invocation;
     li_invocation_retain(request->invocation);
     request->is_streamed = is_response && request->ready && is_stream;
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
 }
 
 /* A type that is not Runtime.Name or Function.Name is replaced by Runtime.Unknown or Function.Unknown (INV-407). */
@@ -408,6 +411,8 @@ static void end_init_error(li_runtime_request *request)
             li_init_fail(init, request->texts.data, "Invalid error body");
         is_ours = init && li_init_complete(init, LI_FAILED);
     }
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (is_ours)
         lii_runtime_init_failed(runtime, lii_piece(request->body.data, request->body.len));
@@ -441,6 +446,8 @@ static int end_next(li_runtime_request *request)
         waits = 1;
         lii_runtime_advance_locked(runtime);
     }
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (before) {
         lii_ask_refuse(before, 403, "InvalidStateTransition",

@@ -20,6 +20,57 @@ const char *lii_runtime_state_name(const li_runtime *runtime)
     return names[runtime->state];
 }
 
+/* ---- invariants */
+
+static void check_extensions_locked(const lii_extensions *all)
+{
+    const lii_extension *extension;
+    unsigned n = 0;
+
+    for (extension = all->first; extension; extension = extension->next) {
+        n++;
+        if (extension->state == LII_EXTENSION_STARTED)
+            LII_ASSERT(extension->is_external && !extension->id[0]);
+        else if (extension->state != LII_EXTENSION_ENDED)
+            LII_ASSERT(extension->id[0]);
+        if (extension->state == LII_EXTENSION_READY)
+            LII_ASSERT(extension->parked);
+        if (extension->state == LII_EXTENSION_RUNNING)
+            LII_ASSERT(extension->wants_invoke && !extension->parked);
+        if (extension->state == LII_EXTENSION_SHUTDOWN)
+            LII_ASSERT(extension->wants_shutdown && all->is_shutting_down);
+        if (extension->state == LII_EXTENSION_ENDED)
+            LII_ASSERT(!extension->parked);
+    }
+    LII_ASSERT(n == all->n);
+}
+
+void lii_runtime_check_locked(const li_runtime *runtime)
+{
+    if (runtime->shared) /* a host passes requests and invocations to its guests */
+        LII_ASSERT(!runtime->host && !runtime->parked && !runtime->invocation);
+    if (runtime->host)
+        LII_ASSERT(!runtime->has_program && !runtime->extensions);
+    if (runtime->init)
+        LII_ASSERT(!runtime->invocation);
+    if (runtime->is_over)
+        LII_ASSERT(!runtime->parked && !runtime->invocation);
+    if (runtime->parked)
+        LII_ASSERT(runtime->parked->what == LII_ASKS_NEXT);
+    if (runtime->answer)
+        LII_ASSERT(runtime->invocation && runtime->answer->invocation == runtime->invocation);
+    if (runtime->extensions)
+        check_extensions_locked(runtime->extensions);
+    if (runtime->function) { /* an attached one may be restarted, and ask for an event in any state */
+        LII_ASSERT(!runtime->host && !runtime->shared && !runtime->init);
+        return;
+    }
+    if (runtime->parked)
+        LII_ASSERT(runtime->state == LII_RUNTIME_READY);
+    if (runtime->answer)
+        LII_ASSERT(runtime->state == LII_RUNTIME_RESPONSE || runtime->state == LII_RUNTIME_ERROR);
+}
+
 /* ---- its output between two invocations */
 
 static void forget_log_locked(li_runtime *runtime)
@@ -74,6 +125,8 @@ li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
     runtime->state = LII_RUNTIME_RUNNING;
     if (lii_has_extensions(runtime))
         lii_extensions_invoke_locked(runtime, runtime->invocation);
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
     return request;
 }
 
@@ -107,6 +160,8 @@ void lii_runtime_meet(li_runtime *runtime)
             request = lii_host_match_locked(runtime);
         else
             request = lii_runtime_match_locked(runtime);
+        if (LII_ASSERTIONS)
+            lii_runtime_check_locked(runtime);
         has_extensions = lii_has_extensions(runtime);
         pthread_mutex_unlock(&runtime->runtimes->lock);
         if (request && has_extensions)
@@ -123,6 +178,8 @@ li_invocation *lii_runtime_take_locked(li_runtime *runtime)
 
     runtime->invocation = NULL;
     runtime->answer = NULL;
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
     return inv;
 }
 
@@ -320,6 +377,8 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason)
     runtime->is_over = 1;
     runtime->stop_reason = reason;
     runtime->parked = NULL;
+    if (LII_ASSERTIONS)
+        lii_runtime_check_locked(runtime);
     stop_unlock(runtime);
     if (has_extensions)
         lii_extensions_flush(runtime);

@@ -22,6 +22,7 @@
 #include <lambdainvoke/runtime.h>
 
 #include "base/buf.h"
+#include "base/invariant.h"
 #include "base/slice.h"
 
 /* What a runtime does, by the names that the service has for it (INV-403). */
@@ -126,6 +127,8 @@ void lii_runtimes_release(li_runtimes *runtimes);
 /* ---- runtime.c */
 
 const char *lii_runtime_state_name(const li_runtime *runtime);
+/* Assert its invariants, and those of its extensions. Call it only if LII_ASSERTIONS. */
+void lii_runtime_check_locked(const li_runtime *runtime);
 /* The engine lets go of it: its program ends, and so does its `next`. */
 void lii_runtime_over(li_runtime *runtime, int32_t reason);
 /* Have all of its output that is there now. */

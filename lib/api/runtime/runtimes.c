@@ -197,6 +197,8 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
     else
         worker = NULL;
     if (worker) {
+        LII_ASSERT(!worker->invocation);
+        LII_ASSERT(!worker->init && !worker->is_over);
         li_invocation_retain(inv);
         worker->invocation = inv;
         /* A process may exit after its last response, so the invocation is bound to it only when its `next` gets the

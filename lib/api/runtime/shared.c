@@ -107,6 +107,7 @@ int32_t lii_guest_join(li_runtime *guest, li_init *init, const li_function_info 
     guest->next = host->shared->guests;
     host->shared->guests = guest;
     host->shared->n_guests++;
+    LII_ASSERT(host->shared->n_guests <= host->shared->capacity);
     is_waiting = host->shared->founder != NULL;
     if (is_waiting && host != spare)
         guest->init = init;
@@ -133,6 +134,7 @@ void lii_guest_leave(li_runtime *guest, int32_t reason)
     unlink_runtime(&p->guests, guest);
     if (p->founder == guest)
         p->founder = NULL;
+    LII_ASSERT(p->n_guests > 0);
     p->n_guests--;
     is_last = p->n_guests == 0;
     pthread_mutex_unlock(&guest->runtimes->lock);
@@ -215,6 +217,7 @@ static li_runtime_request *unpark_locked(lii_shared_process *p)
 {
     li_runtime_request *request = p->first_parked;
 
+    LII_ASSERT((request != NULL) == (p->n_parked > 0));
     if (request) {
         p->first_parked = request->next_waiting;
         p->n_parked--;
@@ -301,6 +304,7 @@ li_runtime_request *lii_host_match_locked(li_runtime *host)
     }
     if (!request)
         return NULL;
+    LII_ASSERT(request == p->first_parked);
     return unpark_locked(p);
 }
 
