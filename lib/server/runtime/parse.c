@@ -149,12 +149,17 @@ int runtime_headers_read(const char *text, size_t size, runtime_headers *head)
 
 size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size)
 {
-    enum { LONGEST = 256 };
-    const char *end = find(text, text + len, "\r\n", 2);
+    enum { LONGEST = 256 }; /* including CR LF */
+    const char *end;
     const char *stop;
 
+    if (len > LONGEST) /* the result must not depend on how much has arrived at once */
+        len = LONGEST;
+    end = find(text, text + len, "\r\n", 2);
+    if (!end && len == LONGEST)
+        return SIZE_MAX;
     if (!end)
-        return len > LONGEST ? SIZE_MAX : 0;
+        return 0;
     stop = memchr(text, ';', (size_t)(end - text));
     if (!stop)
         stop = end;
