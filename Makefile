@@ -139,9 +139,10 @@ $(O)/obj/%.o: %.cc $(O)/flags
 	$(call say,CXX,$<)
 	$(Q)mkdir -p $(@D) && $(COMPILE_CXX) -c -o $@ $<
 
-# symbols.txt has a symbol and the version it came with on each line; a version becomes a node of the export map.
-$(O)/%.map:
-	$(Q)mkdir -p $(@D) && sed 's/\#.*//' $^ | awk 'NF == 2 { n[$$2] = n[$$2] "    " $$1 ";\n" } \
+# symbols.txt has a symbol and the version it came with on each line; a version becomes a node of the export map. The version
+# "private" becomes a node that is named after this exact version; see lib/base/private.h.
+$(O)/%.map: include/lambdainvoke/types.h
+	$(Q)mkdir -p $(@D) && sed 's/\#.*//; s/ private *$$/ private_$(VERSION)/' $(filter %.txt,$^) | awk 'NF == 2 { n[$$2] = n[$$2] "    " $$1 ";\n" } \
 	    END { for (v in n) { printf "li_%s {\n  global:\n%s", v, n[v]; if (!done++) print "  local: *;"; print "};" } }' > $@
 
 $(O)/%.a:

@@ -199,7 +199,7 @@ class Amalgam:
                 words = {source.word(i) for i, depth in statement if depth == 0}
                 if "static" in words or "typedef" in words or not (is_function or words & {"extern", "="}):
                     continue
-                if self.is_header(file):
+                if self.is_header(file) and "LI_API" not in words:
                     declared.update(names)
                 if "{" in words if is_function else "extern" not in words:
                     defined.update(names)

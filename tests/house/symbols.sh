@@ -1,5 +1,6 @@
 #!/bin/sh
 # symbols.sh - four lists agree: exported symbols, LI_API declarations, symbols.txt, names of the manual pages. And no two types share a name, nor two functions.
+# The private exports are those of lib/base/private.h, and have a version node of their own.
 cd "$(dirname "$0")/../.." || exit 1
 BUILD=${BUILD:-build}
 dir=$(mktemp -d) || exit 1
@@ -32,10 +33,11 @@ part() # symbols.txt, library, headers …
     list=$1 so=$2
     shift 2
     declared "$@" > "$dir/declared"
-    sed -e 's/#.*//' -e '/^ *$/d' "$list" | awk '{ print $1 }' | sort > "$dir/listed"
+    awk '/^li_/ && $2 != "private" { print $1 }' "$list" | sort > "$dir/listed"
     same 'the headers' "$dir/declared" "$list" "$dir/listed"
     [ -e "$so" ] || { echo "$so is not built"; bad=1; return; }
-    nm -D --defined-only "$so" | awk '$2 != "A" { sub(/@.*/, "", $3); print $3 }' | sort > "$dir/exported"
+    nm -D --defined-only "$so" | awk '$2 != "A" { sub(/@@li_private_.*/, " private", $3); sub(/@.*/, "", $3); print $3 }' | sort > "$dir/exported"
+    awk '/^li_/ { print $1 ($2 == "private" ? " private" : "") }' "$list" | sort > "$dir/listed"
     same "$list" "$dir/listed" "$so" "$dir/exported"
     cat "$dir/declared" >> "$dir/all"
 }
@@ -54,6 +56,11 @@ for list in $(find lib/*/ -name symbols.txt); do
         *) part "$list" "$BUILD/liblambdainvoke-$name.so" $(headers_of "$list") ;;
     esac
 done
+declared lib/base/private.h > "$dir/declared"
+find lib -name symbols.txt -exec awk '/^li_/ && $2 == "private" { print $1 }' {} + | sort > "$dir/listed"
+same lib/base/private.h "$dir/declared" 'the private symbols' "$dir/listed"
+! grep -v '^li_private_' "$dir/declared" || { echo 'the name of a private export must begin with li_private_'; bad=1; }
+! grep '^li_private_' "$dir/all" || { echo 'a private export must not be in a public header'; bad=1; }
 sort "$dir/all" > "$dir/declared"
 for page in man/*.3; do
     sed -n '/^\.Sh NAME/,/^\.Sh LIBRARY/s/^\.Nm \(li_[a-z0-9_]*\).*/\1/p' "$page"
