@@ -8,13 +8,17 @@ SUITE_JOBS := $(addprefix suite/,$(SUITES))
 # examples/host serves until it is stopped, so integration/example_host runs it.
 PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/host,$(EXAMPLE_PROGS)))
 SCRIPT_JOBS := $(foreach folder,house compat integration packages,$(call scripts,$(folder)))
-GUIDE_JOBS := guide/README $(patsubst man/guide/%.md,guide/%,$(sort $(wildcard man/guide/*.md)))
+# The frozen pages of a release run as guide/RELEASE/NAME.
+FROZEN_PAGES := $(sort $(wildcard tests/compat/*/source/README.md tests/compat/*/source/man/guide/*.md))
+job_of_page = guide/$(if $(filter tests/compat/%,$(1)),$(word 3,$(subst /, ,$(1)))/)$(basename $(notdir $(1)))
+PAGES := README.md $(sort $(wildcard man/guide/*.md)) $(FROZEN_PAGES)
+GUIDE_JOBS := $(foreach page,$(PAGES),$(call job_of_page,$(page)))
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
 # A job is in exactly one of five groups. Jobs that start a server, or that mostly wait for the disk, are named here.
 GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka sqlite_copies sqlite_faults sqlite_file) \
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
-	cluster_settings durable_hosts emulator full_disk s3 shutdown_postgres template_server) compat/database, \
+	cluster_settings durable_hosts emulator full_disk s3 shutdown_postgres template_server) compat/database-0.2 compat/database-0.3, \
 	$(SUITE_JOBS) $(SCRIPT_JOBS))
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 SMOKE_JOB := integration/host
@@ -45,8 +49,8 @@ job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.l
 
 # Guides run with an installed copy. Those that import the Python or Node package get that too.
 GUIDES := $(O)/guides
-page_of = $(if $(filter README,$(1)),README.md,man/guide/$(1).md)
-pages_with = $(patsubst %.md,job/guide/%,$(notdir $(shell grep -lE $(1) README.md $(wildcard man/guide/*.md))))
+page_of = $(foreach page,$(PAGES),$(if $(filter guide/$(1),$(call job_of_page,$(page))),$(page)))
+pages_with = $(foreach page,$(shell grep -lE $(1) $(PAGES)),job/$(call job_of_page,$(page)))
 job/packages/go: $(if $(SAN),,guide-prefix)
 $(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
 	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$*)

@@ -35,7 +35,8 @@ def environment(home):
         "HOME": str(home), "LANG": "C.UTF-8", "TZ": "UTC", "VENV": str(VENV), "BUILD": str(BUILD), "AWS_PAGER": "", "AWS_EC2_METADATA_DISABLED": "true",
         "SAM_CLI_TELEMETRY": "0", "CHECKPOINT_DISABLE": "1", "PYTHONDONTWRITEBYTECODE": "1",
         "PKG_CONFIG_PATH": str(PREFIX / "lib/pkgconfig"), "LD_LIBRARY_PATH": str(PREFIX / "lib"), "MANPATH": f"{PREFIX}/share/man:",
-        "PYTHONPATH": str(BUILD / "guides/python"), "NODE_PATH": str(VENV / "node/node_modules"), "PAGE": os.path.abspath(sys.argv[1]),
+        "PYTHONPATH": str(BUILD / "guides/python"), "NODE_PATH": str(VENV / "node/node_modules"),
+        "PAGE": re.sub(r"/tests/compat/[0-9.]+/source/", "/", os.path.abspath(sys.argv[1])),  # a frozen page uses today's checkout
         # Compilers keep their toolchains and caches in the real home folder.
         **{name: os.environ.get(name, str(Path.home() / folder))
            for name, folder in (("RUSTUP_HOME", ".rustup"), ("GOPATH", "go"), ("GOCACHE", ".cache/go-build"))},

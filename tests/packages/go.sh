@@ -12,4 +12,8 @@ done
 [ "${PACKAGE_OPTIMIZATION:-}" = -O0 ] && race= || race=-race
 go test $race -count=1 || exit 1
 (cd example && go test -count=1) || exit 1
-echo "the module${race:+ with -race}, and the example with the AWS SDK"
+tmp=$(mktemp -d) || exit 1
+trap 'rm -rf "$tmp"' EXIT
+cp ../../tests/compat/0.3/source/examples/go/example/* "$tmp"
+go -C "$tmp" mod edit -replace lambdainvoke="$PWD" && go -C "$tmp" test -count=1 || exit 1
+echo "the module${race:+ with -race}, and the example with the AWS SDK, also that of release 0.3"

@@ -46,7 +46,6 @@ run_runner() # the summary that shows one failure, and a command: that failure i
 
 run_runners()
 {
-    quiet "$modules/.bin/esbuild" runners/node.ts --target=node20 --format=cjs --outfile=runners/node.js
     run_runner '^# fail 1$' node --test --test-reporter=tap runners/node.js
     run_runner 'Tests  *1 failed | [0-9]* passed' "$modules/.bin/vitest" run runners/vitest.spec.mjs
     run_runner 'Tests:  *1 failed, [0-9]* passed' node --experimental-vm-modules "$modules/.bin/jest" --cacheDirectory "$tmp/jest" runners/jest.spec.js
@@ -67,14 +66,22 @@ run_tests() # the folder of a package: its tests and the examples of its README 
         quiet "$modules/.bin/tsc" --strict --noEmit --module nodenext --target es2022 --types node types.ts
         said="$said, tsc"
     fi
-    if [ -d runners ]; then
+    [ ! -d runners ] || quiet "$modules/.bin/esbuild" runners/node.ts --target=node20 --format=cjs --outfile=runners/node.js
+    if [ -f runners/jest.spec.js ]; then
         run_runners
         said="$said, vitest, jest"
+    elif [ -d runners ]; then
+        quiet node --test runners/node.js
+        said="$said, the shop"
     fi
     echo "$said"
 )
 today=$(run_tests examples/node) || fail "$today"
-released=$(run_tests tests/compat/0.2/source/examples/node) || fail "$released"
+released=
+for release in 0.2 0.3; do
+    said=$(run_tests tests/compat/$release/source/examples/node) || fail "release $release: $said"
+    released="$released of release $release: $said;"
+done
 installed=$(ls -d "$tmp"/project.*/node_modules | head -n 1)
 like_aws=$("${PYTHON:-python3}" -B tests/packages/like_aws/check.py node "$installed" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
-echo "$today; $((size / 1000)) KB; of release 0.2: $released; $like_aws"
+echo "$today; $((size / 1000)) KB; ${released# } $like_aws"

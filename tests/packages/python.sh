@@ -38,6 +38,8 @@ said="$(tail -n 1 "$tmp/tests"); $((size / 1000)) KB"
 (cd examples/python/tests && PYTHONPATH=$tmp/site quiet "$python" -m mypy --strict --cache-dir="$tmp/mypy" test_application.py) || exit 1
 run_tests tests/compat/0.2/source/examples/python
 said="$said; of release 0.2: $(tail -n 1 "$tmp/tests")"
+run_tests tests/compat/0.3/source/examples/python
+said="$said; of release 0.3: $(tail -n 1 "$tmp/tests")"
 like_aws=$("$python" tests/packages/like_aws/check.py python "$tmp/site" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
 said="$said; $like_aws"
 

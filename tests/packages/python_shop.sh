@@ -1,4 +1,5 @@
 # The tests of examples/python/shop pass with the Python package that the guides use. One of them also runs the shop on lambdainvoked.
+# The shop of release 0.3 passes too.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 [ -n "${HOST:-}" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 python=${PYTHON:-python3}
@@ -7,4 +8,6 @@ python=${PYTHON:-python3}
     { echo 'pytest, moto, awslambdaric or the durable execution SDK is missing: make all-deps'; exit 77; }
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$BUILD/guides/python"
 PATH=$BUILD:$(dirname "$(command -v "$python")"):$PATH
-cd examples/python/shop && "$python" -m pytest -q -rs -p no:cacheprovider tests
+for checkout in tests/compat/0.3/source .; do
+    (cd $checkout/examples/python/shop && "$python" -m pytest -q -rs -p no:cacheprovider tests) || exit 1
+done

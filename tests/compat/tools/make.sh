@@ -2,7 +2,7 @@
 # make.sh COMMIT RELEASE [BUILT] - freeze a release in tests/compat/RELEASE, once. It needs what `make all-deps` installs. BUILT is a
 # checkout of the commit in which `make` has already run.
 #
-#   sh tests/compat/tools/make.sh 31459ab 0.2
+#   sh tests/compat/tools/make.sh 680b9a8 0.3
 #
 # Write layout.c, data/module.c and data/stored.py first; ../README.md describes them and the files that this script adds.
 set -eu
@@ -21,19 +21,20 @@ fi
 
 rm -rf "$to/source" "$to/printed"
 mkdir "$to/source" "$to/printed"
-git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples examples/python/tests examples/node/tests \
-    examples/python/README.md examples/node/README.md tests/data/branches.json tests/data/emulator-order.json | tar -x -C "$to/source"
+# Of the packages, only what users copy is frozen: the examples of the READMEs and guides, and the tests of the shops. The packages' own
+# tests also cover behaviour that differs from AWS, which a later release may correct.
+git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples \
+    README.md man/guide/testing-python.md man/guide/testing-node.md man/guide/ffi.md \
+    examples/python/README.md examples/python/tests/app.py examples/python/shop ':!examples/python/shop/tests/test_server.py' \
+    examples/node/README.md examples/node/tests/app.js examples/node/tests/types.ts examples/node/tests/shop \
+    examples/node/tests/runners/cases.js examples/node/tests/runners/node.ts \
+    examples/go/README.md examples/go/example | tar -x -C "$to/source"
 for example in "$built"/build/examples/*; do
     [ -f "$example" ] && [ "$example" = "${example%.so}" ] || continue
+    [ "${example##*/}" != host ] || continue # it serves until it is stopped
     git archive "$commit" "examples/${example##*/}" | tar -x -C "$to/source"
     "$example" >"$to/printed/${example##*/}.out"
 done
-
-# The server, without WebSocket APIs, so that it needs no more libraries than libmicrohttpd and cJSON.
-mkdir "$tmp/server"
-cp "$built"/examples/host/*.[ch] "$built/build/console.h" "$built/build/replay.h" "$tmp/server"
-(cd "$tmp/server" && rm websocket.c websocket_back.c websocket_event.c websocket_link.c)
-tar -C "$tmp" --owner=0 --group=0 -c server | gzip -9n >"$to/server.tar.gz"
 
 headers=$to/source/include
 grep -v layout.rows "$to/layout.c" | ${CC:-cc} -E -P -I"$headers" -x c - | awk -f tests/compat/tools/layout.awk >"$to/layout.rows"

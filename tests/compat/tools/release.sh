@@ -11,6 +11,7 @@ cache=$BUILD/tests/compat/$(basename "$0" .sh)
 tmp=$(mktemp -d) || exit 1
 server=
 trap '[ -z "$server" ] || kill "$server" 2>/dev/null; rm -rf "$tmp"' EXIT
+ln -s "$source/man" "$tmp/man" # a program of the manual reads a file that is beside its source
 export LD_LIBRARY_PATH="$BUILD" LD_BIND_NOW=1 PYTHONDONTWRITEBYTECODE=1
 
 note() # ok, bad or left-out, and what
@@ -41,14 +42,15 @@ library_of() # symbols.txt
     sed -n '1s/.*lib\(lambdainvoke[a-z-]*\).*/\1/p' "$1"
 }
 
+lists="$(find "$source"/lib/*/ -name symbols.txt | sort) $source/lib/symbols.txt"
 libraries=
-for list in "$source"/lib/*/symbols.txt "$source"/lib/symbols.txt; do
+for list in $lists; do
     name=$(library_of "$list")
     [ -e "$BUILD/lib$name.so" ] || continue
     libraries="$libraries -l$name"
     [ ! -e "$cache/linked/lib$name.so" ] || continue
-    awk '/^li_/ { of[$2] = of[$2] " " $1 ";" } END { for (v in of) print "li_" v " { global:" of[v] " };" }' "$list" >"$tmp/map"
-    awk '/^li_/ { print "void " $1 "(void) {}" }' "$list" |
+    awk '/^li_.* [0-9]/ { of[$2] = of[$2] " " $1 ";" } END { for (v in of) print "li_" v " { global:" of[v] " };" }' "$list" >"$tmp/map"
+    awk '/^li_.* [0-9]/ { print "void " $1 "(void) {}" }' "$list" |
         ${CC:-cc} -x c - -shared -fPIC -Wl,-soname,"lib$name.so.0" -Wl,--version-script,"$tmp/map" -o "$cache/linked/lib$name.so" || exit 1
 done
 for package in check libmicrohttpd libcjson; do libraries="$libraries $(pkg-config --libs $package 2>/dev/null)"; done
@@ -121,13 +123,27 @@ layout()
     else note 'bad layout'; fi
 }
 
+# Today's server, or the one in this folder, opens the data folders. A script calls has_server first.
+folders() # the folder of a server
+{
+    if BUILD=$1 "${PYTHON:-python3}" "$frozen/data/stored.py" folder "$cache/linked/module.so"; then note 'ok folders'
+    else note "bad $1/lambdainvoked with the data folders"; fi
+}
+
+has_server()
+{
+    case ${LEFT_OUT:-} in *lambdainvoked~* | *-sqlite~* | *code~over*) note 'left-out the servers'; return 1 ;; esac
+    command -v curl >/dev/null && command -v "${PYTHON:-python3}" >/dev/null || { note 'left-out the servers'; return 1; }
+    compile linked module.so "$frozen/data/module.c" -shared -fPIC || { note 'bad module.c does not compile'; return 1; }
+}
+
 # For each library, the loader resolves a program that was linked with every one of its symbols.
 symbols()
 {
-    for list in "$source"/lib/symbols.txt "$source"/lib/*/symbols.txt; do
+    for list in $lists; do
         name=$(library_of "$list")
         [ -e "$BUILD/lib$name.so" ] || { note "left-out lib$name"; continue; }
-        awk '/^li_/ { print "void " $1 "(void);"; all = all $1 ", " }
+        awk '/^li_.* [0-9]/ { print "void " $1 "(void);"; all = all $1 ", " }
             END { print "void (*volatile all[])(void) = { " all "};\nint main(void) { return !all[0]; }" }' "$list" >"$tmp/all.c"
         if compile linked "all-$name" "$tmp/all.c" && "$cache/linked/all-$name" &&
             readelf -V "$cache/linked/all-$name" | grep -A 1 "File: lib$name.so.0 " | grep -q 'Name: li_0\.'; then note "ok lib$name"

@@ -1,0 +1,3 @@
+const { price } = require('./tariff.js')
+
+exports.handler = async () => price()

@@ -1,0 +1,3 @@
+let n = 0
+
+module.exports = { count: () => ++n, table: process.env.TABLE }

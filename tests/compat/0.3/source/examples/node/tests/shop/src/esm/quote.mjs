@@ -1,0 +1,3 @@
+import { price } from './tariff.mjs'
+
+export const handler = async () => price()

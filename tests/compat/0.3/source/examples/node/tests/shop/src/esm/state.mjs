@@ -1,0 +1,4 @@
+let n = 0
+
+export const count = () => ++n
+export const table = process.env.TABLE
