@@ -192,8 +192,9 @@ def computes_with_truth(nodes: list[Node]) -> bool:
 
 def expressions(nodes: list[Node]) -> Iterator[list[Node]]:
     yield nodes
-    for node in nodes:
-        if node.inside:
+    for i, node in enumerate(nodes):
+        is_attribute = i > 0 and nodes[i - 1].text == "__attribute__"
+        if node.inside and not is_attribute:
             yield from expressions(node.inside)
 
 
