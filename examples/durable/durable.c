@@ -42,14 +42,19 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
 
 static int32_t shipping(li_invocation *invocation, void *environment, void *user)
 {
-    (void)environment, (void)user;
+    (void)environment;
+    (void)user;
     return li_invocation_respond(invocation, "\"shipped\"", LI_Z) == LI_OK ? LI_DONE : LI_FAILED;
 }
 
 static int32_t print(void *first_ms, const li_durable_event *e)
 {
-    uint64_t *first = first_ms, ms = e->time_ms - (*first ? *first : (*first = e->time_ms));
+    uint64_t *first = first_ms;
+    uint64_t ms;
 
+    if (*first == 0)
+        *first = e->time_ms;
+    ms = e->time_ms - *first;
     printf("day %2llu  %-24s %.*s\n", (unsigned long long)(ms / 86400000), li_durable_event_name(e->kind),
            (int)e->name.len, e->name.ptr ? e->name.ptr : "");
     return 0;
@@ -63,17 +68,28 @@ int main(void)
     li_error err = LI_ERROR_INIT;
     uint64_t first_ms = 0;
     li_engine *engine;
+    li_status status;
 
     functions[0].name = li_z("order");
     functions[0].handler = order;
     functions[0].flags = LI_FUNCTION_DURABLE;
     functions[1].name = li_z("shipping");
     functions[1].handler = shipping;
-    if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_durable_add(engine, &err) != LI_OK || li_function_register(engine, &functions[0], NULL, &err) != LI_OK ||
-        li_function_register(engine, &functions[1], NULL, &err) != LI_OK ||
-        li_durable_start(engine, "order", LI_Z, "{\"order\":1}", LI_Z, NULL, arn, &err) != LI_OK)
-        return fprintf(stderr, "%s\n", err.text), 1;
+    status = li_clock_virtual_new(NULL, NULL, &options.clock);
+    if (status == LI_OK)
+        status = li_engine_new(&engine, &options, &err);
+    if (status == LI_OK)
+        status = li_durable_add(engine, &err);
+    if (status == LI_OK)
+        status = li_function_register(engine, &functions[0], NULL, &err);
+    if (status == LI_OK)
+        status = li_function_register(engine, &functions[1], NULL, &err);
+    if (status == LI_OK)
+        status = li_durable_start(engine, "order", LI_Z, "{\"order\":1}", LI_Z, NULL, arn, &err);
+    if (status != LI_OK) {
+        fprintf(stderr, "%s\n", err.text);
+        return 1;
+    }
     li_clock_advance(options.clock, 16 * 24 * LI_HOUR_NS, NULL);
     li_durable_answer(engine, waits_for, LI_Z, LI_DURABLE_SUCCEED, "\"Ada\"", LI_Z, NULL);
     li_engine_run_until_idle(engine, NULL);

@@ -43,7 +43,8 @@ static int32_t echo(li_invocation *invocation, void *environment, void *user)
     size_t len;
     const char *event = li_invocation_get_payload(invocation, &len);
 
-    (void)environment, (void)user;
+    (void)environment;
+    (void)user;
     printf("echo received %.*s\n", len < 200 ? (int)len : 200, event);
     return li_invocation_respond(invocation, event, len) == LI_OK ? LI_DONE : LI_FAILED;
 }
@@ -68,7 +69,8 @@ static void *begin_request(void *user, const char *target, struct MHD_Connection
     size_t size = strlen(target) + 1;
     request *r = calloc(1, sizeof *r + size);
 
-    (void)user, (void)connection;
+    (void)user;
+    (void)connection;
     if (r) {
         memcpy(r->target, target, size);
         sem_init(&r->responded, 0, 0);
@@ -81,7 +83,9 @@ static void end_request(void *user, struct MHD_Connection *connection, void **st
 {
     request *r = *state;
 
-    (void)user, (void)connection, (void)why;
+    (void)user;
+    (void)connection;
+    (void)why;
     if (!r)
         return;
     if (r->response)
@@ -151,7 +155,9 @@ static enum MHD_Result finish_request(li_api *api, request *r, struct MHD_Connec
         return MHD_NO;
     while (sem_wait(&r->responded) != 0)
         continue; /* interrupted, for example by a debugger */
-    return r->response ? MHD_queue_response(connection, r->status, r->response) : MHD_NO;
+    if (!r->response)
+        return MHD_NO;
+    return MHD_queue_response(connection, r->status, r->response);
 }
 
 /* libmicrohttpd calls this once for the headers, once for each part of the body, and once at the end of the request. */
@@ -160,12 +166,15 @@ static enum MHD_Result serve(void *api, struct MHD_Connection *connection, const
 {
     request *r = *state;
 
-    (void)url, (void)version;
+    (void)url;
+    (void)version;
     if (!r)
         return MHD_NO;
     if (!r->parsed.method.ptr)
         return check_headers(api, r, connection, method);
-    return *len > 0 ? add_to_body(r, data, len) : finish_request(api, r, connection);
+    if (*len > 0)
+        return add_to_body(r, data, len);
+    return finish_request(api, r, connection);
 }
 
 static struct MHD_Daemon *start_server(li_api *api, uint16_t port)

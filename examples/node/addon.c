@@ -20,9 +20,15 @@ static void done(void *user, li_status status, const li_invoke_result *result, c
     } else {
         li_id_format(&result->request_id, id);
         push_text(NULL);
-        push_slice(result->payload ? result->payload : "null", result->payload ? result->payload_len : 4);
+        if (result->payload)
+            push_slice(result->payload, result->payload_len);
+        else
+            push_text("null");
         push_number(result->function_error);
-        push_slice(result->log_tail ? result->log_tail : "", result->log_tail ? result->log_tail_len : 0);
+        if (result->log_tail)
+            push_slice(result->log_tail, result->log_tail_len);
+        else
+            push_text("");
         push_text(id);
         push_number((double)result->duration_ns / 1e6);
         callback_call(user, 6);
@@ -85,7 +91,9 @@ static li_status equip(world *w, li_slice hosts, li_error *err)
         status = li_executor_register(w->engine, "proc", LI_Z, &executor, err);
     if (status == LI_OK)
         status = li_trigger_listen(w->engine, heard, w->heard);
-    return status == LI_OK ? li_api_new(w->engine, &options, &w->api) : status;
+    if (status != LI_OK)
+        return status;
+    return li_api_new(w->engine, &options, &w->api);
 }
 
 /* (is real, first wall reading in ms, host names besides localhost, init, run, cancel, retire, heard) */
@@ -109,7 +117,10 @@ CALL(open_engine, "open")
                   .heard = callback_new(7) };
     if (number(1) > 0)
         clock.wall_ms = (uint64_t)number(1);
-    status = number(0) != 0 ? li_clock_real_new(NULL, &w->clock) : li_clock_virtual_new(NULL, &clock, &w->clock);
+    if (number(0) != 0)
+        status = li_clock_real_new(NULL, &w->clock);
+    else
+        status = li_clock_virtual_new(NULL, &clock, &w->clock);
     if (status == LI_OK)
         status = li_zones_new(NULL, &zones, &w->zones, &err);
     if (status == LI_OK) {
@@ -174,7 +185,8 @@ CALL(start_execution, "startExecution")
     char arn[LI_DURABLE_ARN_SIZE] = "";
     BEGIN;
     world *w = pointer(0);
-    li_slice name = text(&c, 1), payload = text(&c, 2);
+    li_slice name = text(&c, 1);
+    li_slice payload = text(&c, 2);
     li_status status;
 
     options.name = text(&c, 3);
@@ -204,7 +216,8 @@ CALL(invoke, "invoke")
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     BEGIN;
     world *w = pointer(0);
-    li_slice name = text(&c, 1), payload = text(&c, 2);
+    li_slice name = text(&c, 1);
+    li_slice payload = text(&c, 2);
     callback *b = callback_new(3);
     li_status status;
 
@@ -222,7 +235,8 @@ CALL(send_event, "send")
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     BEGIN;
     world *w = pointer(0);
-    li_slice name = text(&c, 1), payload = text(&c, 2);
+    li_slice name = text(&c, 1);
+    li_slice payload = text(&c, 2);
     char id_text[LI_ID_TEXT_SIZE] = "";
     li_id id;
     li_status status;
@@ -300,9 +314,14 @@ EXPORT("wall") double wall(const world *w)
 /* The ns until something is due, or Infinity */
 EXPORT("untilDue") double until_due(const world *w)
 {
-    uint64_t next = li_engine_next_deadline(w->engine), now_ns = li_clock_now_ns(w->clock);
+    uint64_t next = li_engine_next_deadline(w->engine);
+    uint64_t now_ns = li_clock_now_ns(w->clock);
 
-    return next == LI_NEVER ? INFINITY : next > now_ns ? (double)(next - now_ns) : 0;
+    if (next == LI_NEVER)
+        return INFINITY;
+    if (next > now_ns)
+        return (double)(next - now_ns);
+    return 0;
 }
 
 static void list_pending(void *user, const char *function, const char *what)
@@ -426,7 +445,8 @@ CALL(occur, "occur")
 {
     BEGIN;
     world *w = pointer(0);
-    li_slice kind = text(&c, 1), what = text(&c, 2);
+    li_slice kind = text(&c, 1);
+    li_slice what = text(&c, 2);
     callback *b = callback_new(3);
     li_status status;
 

@@ -129,7 +129,8 @@ CALL(simulate, "simulate")
 CALL(stream, "stream")
 {
     BEGIN;
-    li_slice chunk = text(&c, 1), type = text(&c, 2);
+    li_slice chunk = text(&c, 1);
+    li_slice type = text(&c, 2);
 
     if (type.ptr)
         li_invocation_set_content_type(pointer(0), type.ptr, type.len);

@@ -93,9 +93,12 @@ CALL(load, "load")
     li_project *project = NULL;
     li_stack *stack = NULL;
     BEGIN;
-    li_slice path = text(&c, 1), rest = text(&c, 2), directory = text(&c, 6);
+    li_slice path = text(&c, 1);
+    li_slice rest = text(&c, 2);
+    li_slice directory = text(&c, 6);
     li_writer writer = { write_piece, callback_new(5) };
-    li_status status, described = LI_OK;
+    li_status status;
+    li_status described = LI_OK;
 
     while (rest.len > 0 && options.n_parameters < PARAMETERS_MAX)
         parameters[options.n_parameters++] = take(&rest).ptr;

@@ -33,7 +33,9 @@ static PyMethodDef *find_method(PyObject *module, const char *name)
 
     while (method && method->ml_name && strcmp(method->ml_name, name) != 0)
         method++;
-    return method && method->ml_name && (method->ml_flags == METH_O || method->ml_flags == METH_NOARGS) ? method : NULL;
+    if (method && method->ml_name && (method->ml_flags == METH_O || method->ml_flags == METH_NOARGS))
+        return method;
+    return NULL;
 }
 
 /* Prepare the redirection of one function, and store a function that is never redirected in the dict `originals`.

@@ -82,16 +82,23 @@ int main(void)
     li_engine *engine = NULL;
     shop s = { 0, 0, 0, 0 };
     int i;
+    li_status status;
 
     orders.name = li_z("orders");
     orders.n_shards = 2;
     function.name = li_z("send-orders");
     function.handler = send_orders;
     function.user = &s;
-    if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_local_stream_new(engine, &orders, &stream, &err) != LI_OK ||
-        li_function_register(engine, &function, NULL, &err) != LI_OK ||
-        map(engine, li_local_stream_get_arn(stream), &err) != LI_OK) {
+    status = li_clock_virtual_new(NULL, NULL, &options.clock);
+    if (status == LI_OK)
+        status = li_engine_new(&engine, &options, &err);
+    if (status == LI_OK)
+        status = li_local_stream_new(engine, &orders, &stream, &err);
+    if (status == LI_OK)
+        status = li_function_register(engine, &function, NULL, &err);
+    if (status == LI_OK)
+        status = map(engine, li_local_stream_get_arn(stream), &err);
+    if (status != LI_OK) {
         fprintf(stderr, "stream: %s\n", err.text);
         return 1;
     }

@@ -8,7 +8,8 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     size_t len;
     const char *event = li_invocation_get_payload(invocation, &len);
 
-    (void)environment, (void)user;
+    (void)environment;
+    (void)user;
     printf("%.*s\n", (int)len, event); /* {"eventSource":"aws:mq",…,"messages":[{"messageID":…}]} */
     return LI_DONE;
 }

@@ -37,14 +37,22 @@ int main(void)
     li_durable_options start = LI_DURABLE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_engine *engine;
+    li_status status;
 
     spec.name = li_z("order");
     spec.handler = order;
     spec.flags = LI_FUNCTION_DURABLE;
     start.ended = ended;
-    if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
-        li_durable_add(engine, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
-        li_durable_start(engine, "order", LI_Z, "{}", LI_Z, &start, NULL, NULL) != LI_OK)
+    status = li_clock_virtual_new(NULL, NULL, &options.clock);
+    if (status == LI_OK)
+        status = li_engine_new(&engine, &options, NULL);
+    if (status == LI_OK)
+        status = li_durable_add(engine, NULL);
+    if (status == LI_OK)
+        status = li_function_register(engine, &spec, NULL, NULL);
+    if (status == LI_OK)
+        status = li_durable_start(engine, "order", LI_Z, "{}", LI_Z, &start, NULL, NULL);
+    if (status != LI_OK)
         return 1;
     li_clock_advance(options.clock, 15 * 24 * LI_HOUR_NS, NULL);
     li_engine_free(engine);

@@ -3,7 +3,8 @@
 
 static int32_t handler(li_invocation *invocation, void *environment, void *user)
 {
-    (void)environment, (void)user;
+    (void)environment;
+    (void)user;
     li_invocation_log(invocation, "INFO checking the stock\nERROR no chairs left\n", LI_Z);
     return LI_DONE;
 }

@@ -14,7 +14,8 @@ static void on_output(void *user, const char *text, size_t len)
 
 static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
 {
-    (void)user, (void)is_out_of_memory;
+    (void)user;
+    (void)is_out_of_memory;
     printf("it has ended with %d\n", (int)status);
     pthread_mutex_lock(&lock);
     is_ended = 1;

@@ -8,7 +8,8 @@ static li_runtime *started;
 /* A host opens a port for the runtime here, and starts the program with AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT. */
 static int32_t start(void *user, li_runtime *runtime, li_init *init, void **program)
 {
-    (void)user, (void)program;
+    (void)user;
+    (void)program;
     printf("start %s\n", li_init_get_function_name(init));
     started = runtime;
     return LI_DONE;
@@ -16,7 +17,9 @@ static int32_t start(void *user, li_runtime *runtime, li_init *init, void **prog
 
 static void stop(void *user, void *program, int32_t reason)
 {
-    (void)user, (void)program, (void)reason;
+    (void)user;
+    (void)program;
+    (void)reason;
     puts("stop");
 }
 
@@ -49,8 +52,12 @@ static void ask(const char *method, const char *target, const char *body, char *
 
 static void done(void *user, li_status status, const li_invoke_result *result, const li_error *err)
 {
-    (void)user, (void)err;
-    printf("%s %.*s\n", li_status_name(status), result ? (int)result->payload_len : 0, result ? result->payload : "");
+    (void)user;
+    (void)err;
+    if (result)
+        printf("%s %.*s\n", li_status_name(status), (int)result->payload_len, result->payload);
+    else
+        puts(li_status_name(status));
 }
 
 int main(void)

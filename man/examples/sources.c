@@ -11,7 +11,8 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     const char *payload, *found;
     size_t len;
 
-    (void)environment, (void)user;
+    (void)environment;
+    (void)user;
     payload = li_invocation_get_payload(invocation, &len);
     snprintf(event, sizeof event, "%.*s", (int)len, payload);
     found = strstr(event, bad);

@@ -21,7 +21,9 @@ static const char text[] = "Transform: AWS::Serverless-2016-10-31\n"
 
 static int32_t work(li_invocation *invocation, void *environment, void *user)
 {
-    (void)invocation, (void)environment, (void)user;
+    (void)invocation;
+    (void)environment;
+    (void)user;
     puts("Worker has received a batch");
     return LI_DONE;
 }
@@ -35,21 +37,33 @@ int main(void)
     li_stack *stack = NULL;
     li_api *api = NULL;
     li_local_queue *orders;
-    int is_done;
+    li_status status;
 
     message.body = li_z("order 7");
-    is_done = li_engine_new(&engine, NULL, &err) == LI_OK && li_services_add(engine, &err) == LI_OK &&
-              li_handler_register(engine, "Worker", LI_Z, work, NULL, NULL, NULL) == LI_OK &&
-              li_api_new(engine, NULL, &api) == LI_OK && li_stack_new(engine, api, NULL, &stack, &err) == LI_OK &&
-              li_template_read(text, strlen(text), NULL, &read, &err) == LI_OK &&
-              li_template_apply(stack, (const li_template *const *)&read, 1, NULL, &err) == LI_OK &&
-              li_local_queue_find(engine, "Orders", LI_Z, &orders) == LI_OK &&
-              li_local_queue_send_message(orders, &message) == LI_OK && li_engine_run_until_idle(engine, NULL) == LI_OK;
-    if (!is_done)
+    status = li_engine_new(&engine, NULL, &err);
+    if (status == LI_OK)
+        status = li_services_add(engine, &err);
+    if (status == LI_OK)
+        status = li_handler_register(engine, "Worker", LI_Z, work, NULL, NULL, NULL);
+    if (status == LI_OK)
+        status = li_api_new(engine, NULL, &api);
+    if (status == LI_OK)
+        status = li_stack_new(engine, api, NULL, &stack, &err);
+    if (status == LI_OK)
+        status = li_template_read(text, strlen(text), NULL, &read, &err);
+    if (status == LI_OK)
+        status = li_template_apply(stack, (const li_template *const *)&read, 1, NULL, &err);
+    if (status == LI_OK)
+        status = li_local_queue_find(engine, "Orders", LI_Z, &orders);
+    if (status == LI_OK)
+        status = li_local_queue_send_message(orders, &message);
+    if (status == LI_OK)
+        status = li_engine_run_until_idle(engine, NULL);
+    if (status != LI_OK)
         puts(err.text);
     li_template_free(read);
     li_api_free(api);
     li_engine_free(engine);
     li_stack_free(stack);
-    return !is_done;
+    return status != LI_OK;
 }

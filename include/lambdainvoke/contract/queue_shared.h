@@ -42,7 +42,8 @@ static inline void li_ch_found(void *user, const char *lane)
     li_ch *w = (li_ch *)(void *)((char *)user - offsetof(li_ch, two));
 
     pthread_mutex_lock(&w->two.lock);
-    w->is_found |= strcmp(lane, "theirs") == 0;
+    if (strcmp(lane, "theirs") == 0)
+        w->is_found = 1;
     pthread_mutex_unlock(&w->two.lock);
 }
 

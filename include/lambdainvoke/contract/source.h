@@ -240,8 +240,10 @@ static inline int li_cv_rule_memory(li_cv *t)
 
             t->memory->fail_in = nth;
             status = li_cv_fetch(t, lane, 1, &fetch);
-            has_failed |= t->memory->fail_in < 0;
-            is_used |= has_failed;
+            if (t->memory->fail_in < 0) {
+                has_failed = 1;
+                is_used = 1;
+            }
             t->memory->fail_in = -1;
             LI_CONTRACT_CHECK(t->c, status == LI_OK || status == LI_E_NOMEM);
             for (i = 0; status == LI_OK && i < fetch.n; i++, n++)

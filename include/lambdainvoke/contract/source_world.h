@@ -26,8 +26,10 @@ static inline void *li_cm_realloc(void *self, void *block, size_t size)
     if (m->fail_in >= 0 && m->fail_in-- == 0)
         return NULL;
     got = realloc(block, size);
-    m->live += got && !block;
-    m->made += got && !block;
+    if (got && !block) {
+        m->live++;
+        m->made++;
+    }
     return got;
 }
 
@@ -38,7 +40,8 @@ static inline void *li_cm_alloc(void *self, size_t size)
 
 static inline void li_cm_free(void *self, void *block)
 {
-    ((li_contract_memory *)self)->live -= block != NULL;
+    if (block)
+        ((li_contract_memory *)self)->live--;
     free(block);
 }
 
@@ -119,7 +122,9 @@ static inline void li_cv_post(void *host, int32_t event, const li_source_lane *l
 {
     li_cv *t = (li_cv *)host;
 
-    (void)event, (void)lane, (void)deadline_ms;
+    (void)event;
+    (void)lane;
+    (void)deadline_ms;
     __atomic_fetch_add(&t->n_posted, 1u, __ATOMIC_RELAXED); /* any thread */
     if (!t->is_open)
         li_contract_fail(t->c, "nothing is posted after close", __LINE__);
@@ -128,24 +133,38 @@ static inline void li_cv_post(void *host, int32_t event, const li_source_lane *l
 static inline li_status li_cv_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size,
                                            size_t *len)
 {
-    (void)host, (void)lane, (void)lane_len, (void)out, (void)out_size, (void)len;
+    (void)host;
+    (void)lane;
+    (void)lane_len;
+    (void)out;
+    (void)out_size;
+    (void)len;
     return LI_E_NOT_FOUND;
 }
 
 static inline li_status li_cv_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len)
 {
-    (void)host, (void)lane, (void)lane_len, (void)data, (void)len;
+    (void)host;
+    (void)lane;
+    (void)lane_len;
+    (void)data;
+    (void)len;
     return LI_E_NOT_FOUND;
 }
 
 static inline void li_cv_measure(void *host, const char *metric, uint64_t value)
 {
-    (void)host, (void)metric, (void)value;
+    (void)host;
+    (void)metric;
+    (void)value;
 }
 
 static inline void li_cv_state(void *host, li_status status, const char *reason, const char *text)
 {
-    (void)host, (void)status, (void)reason, (void)text;
+    (void)host;
+    (void)status;
+    (void)reason;
+    (void)text;
 }
 
 /* ---- opening and closing */
@@ -313,8 +332,10 @@ static inline void li_cv_change(li_cv *t, size_t lane, const li_item *items, siz
     for (i = 0; i < n; i++)
         list[i] = &items[i];
     if (!t->ops.change) {
-        status = kind == LI_SETTLE_COMMIT ? t->ops.commit(t->source.self, &t->lanes[lane], position, strlen(position))
-                                          : t->ops.settle(t->source.self, &t->lanes[lane], list, n, kind, 0);
+        if (kind == LI_SETTLE_COMMIT)
+            status = t->ops.commit(t->source.self, &t->lanes[lane], position, strlen(position));
+        else
+            status = t->ops.settle(t->source.self, &t->lanes[lane], list, n, kind, 0);
         LI_CONTRACT_CHECK(t->c, status == LI_OK);
         return;
     }
