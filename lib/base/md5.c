@@ -32,15 +32,19 @@ static void block(uint32_t state[4], const uint8_t *p)
         uint32_t f, k, word;
         uint32_t was = d;
 
-        if (round == 0)
+        if (round == 0) {
             f = (b & c) | (~b & d);
-        else if (round == 1)
+            k = i;
+        } else if (round == 1) {
             f = (b & d) | (c & ~d);
-        else if (round == 2)
+            k = (5 * i + 1) % 16;
+        } else if (round == 2) {
             f = b ^ c ^ d;
-        else
+            k = (3 * i + 5) % 16;
+        } else {
             f = c ^ (b | ~d);
-        k = (round == 0 ? i : round == 1 ? 5 * i + 1 : round == 2 ? 3 * i + 5 : 7 * i) % 16;
+            k = (7 * i) % 16;
+        }
         word = (uint32_t)p[4 * k] | (uint32_t)p[4 * k + 1] << 8 | (uint32_t)p[4 * k + 2] << 16 |
                (uint32_t)p[4 * k + 3] << 24;
         d = c;

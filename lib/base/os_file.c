@@ -142,12 +142,15 @@ int lii_os_list(const char *folder, void (*each)(void *user, const char *name), 
 int lii_os_resolve(const char *path, char *out, size_t size)
 {
     char *real = realpath(path, NULL);
-    int got = !real ? -errno : strlen(real) >= size ? -ENAMETOOLONG : 0;
+    size_t len;
 
-    if (real && got == 0)
-        memcpy(out, real, strlen(real) + 1);
+    if (!real)
+        return -errno;
+    len = strlen(real);
+    if (len < size)
+        memcpy(out, real, len + 1);
     free(real);
-    return got;
+    return len < size ? 0 : -ENAMETOOLONG;
 }
 
 int lii_os_is_absolute(const char *path)

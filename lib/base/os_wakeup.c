@@ -13,13 +13,13 @@
 int lii_os_wakeup_open(lii_os_wakeup *wakeup)
 {
     struct epoll_event readable = { EPOLLIN, { 0 } };
-    int failed;
+    int is_open, failed;
 
     wakeup->fd = epoll_create1(EPOLL_CLOEXEC);
     wakeup->event = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
     wakeup->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (wakeup->fd >= 0 && wakeup->event >= 0 && wakeup->timer >= 0 &&
-        epoll_ctl(wakeup->fd, EPOLL_CTL_ADD, wakeup->event, &readable) == 0 &&
+    is_open = wakeup->fd >= 0 && wakeup->event >= 0 && wakeup->timer >= 0;
+    if (is_open && epoll_ctl(wakeup->fd, EPOLL_CTL_ADD, wakeup->event, &readable) == 0 &&
         epoll_ctl(wakeup->fd, EPOLL_CTL_ADD, wakeup->timer, &readable) == 0)
         return 0;
     failed = -errno;
@@ -105,8 +105,11 @@ static void *alarm_main(void *user)
 /* Returns 0, or a positive number of errno.h. */
 static int start_alarm(struct lii_os_alarm *a, int pipe_in)
 {
-    int failed = (a->mark = lii_fork_mark()) != NULL ? pthread_mutex_init(&a->lock, NULL) : ENOMEM;
+    int failed = ENOMEM;
 
+    a->mark = lii_fork_mark();
+    if (a->mark)
+        failed = pthread_mutex_init(&a->lock, NULL);
     if (failed)
         return failed;
     a->pipe_in = pipe_in;

@@ -79,19 +79,23 @@ static int outcome_of(BOOL is_done)
 static BOOL widen_path(const char *path, wchar_t out[WIDE_SIZE])
 {
     wchar_t given[WIDE_SIZE], full[WIDE_SIZE - 16];
-    DWORD len = MultiByteToWideChar(CP_UTF8, MB_ERR_INVALID_CHARS, path, -1, given, WIDE_SIZE)
-                    ? GetFullPathNameW(given, WIDE_SIZE - 16, full, NULL)
-                    : 0;
-    int is_device, is_share;
+    DWORD len = 0;
 
+    if (MultiByteToWideChar(CP_UTF8, MB_ERR_INVALID_CHARS, path, -1, given, WIDE_SIZE))
+        len = GetFullPathNameW(given, WIDE_SIZE - 16, full, NULL);
     if (len >= WIDE_SIZE - 16)
         SetLastError(ERROR_FILENAME_EXCED_RANGE);
     if (len == 0 || len >= WIDE_SIZE - 16)
         return FALSE;
-    is_device = wcsncmp(full, L"\\\\?\\", 4) == 0 || wcsncmp(full, L"\\\\.\\", 4) == 0;
-    is_share = !is_device && wcsncmp(full, L"\\\\", 2) == 0;
-    wcscpy(out, is_device ? L"" : is_share ? L"\\\\?\\UNC" : L"\\\\?\\");
-    wcscat(out, full + is_share);
+    if (wcsncmp(full, L"\\\\?\\", 4) == 0 || wcsncmp(full, L"\\\\.\\", 4) == 0) { /* a device */
+        wcscpy(out, full);
+    } else if (wcsncmp(full, L"\\\\", 2) == 0) { /* a network share */
+        wcscpy(out, L"\\\\?\\UNC");
+        wcscat(out, full + 1);
+    } else {
+        wcscpy(out, L"\\\\?\\");
+        wcscat(out, full);
+    }
     return TRUE;
 }
 
@@ -120,14 +124,25 @@ static OVERLAPPED position_of(uint64_t at)
 
 /* ---- open files */
 
+static DWORD access_of(int flags)
+{
+    if (flags & O_RDWR)
+        return GENERIC_READ | GENERIC_WRITE;
+    return flags & O_WRONLY ? GENERIC_WRITE : GENERIC_READ;
+}
+
+static DWORD creation_of(int flags)
+{
+    if (!(flags & O_CREAT))
+        return flags & O_TRUNC ? TRUNCATE_EXISTING : OPEN_EXISTING;
+    if (flags & O_EXCL)
+        return CREATE_NEW;
+    return flags & O_TRUNC ? CREATE_ALWAYS : OPEN_ALWAYS;
+}
+
 int lii_os_open(const char *path, int flags, unsigned mode)
 {
-    DWORD access = flags & O_RDWR ? GENERIC_READ | GENERIC_WRITE : flags & O_WRONLY ? GENERIC_WRITE : GENERIC_READ;
-    DWORD creation = !(flags & O_CREAT) ? (flags & O_TRUNC ? TRUNCATE_EXISTING : OPEN_EXISTING)
-                     : flags & O_EXCL   ? CREATE_NEW
-                     : flags & O_TRUNC  ? CREATE_ALWAYS
-                                        : OPEN_ALWAYS;
-    HANDLE handle = open_handle(path, access, creation, FILE_ATTRIBUTE_NORMAL);
+    HANDLE handle = open_handle(path, access_of(flags), creation_of(flags), FILE_ATTRIBUTE_NORMAL);
     int file;
 
     (void)mode; /* a new file inherits the access control list of its folder */

@@ -3,6 +3,7 @@
  * The URIs that end up in messages are mostly malformed, so nothing here parses one. Each rule marks a span that could
  * be a secret, and the spans may overlap. Hiding too much is better than hiding too little. */
 #include "base/redact.h"
+#include "base/ascii.h"
 #include "base/os.h"
 
 #include <string.h>
@@ -19,7 +20,7 @@ static int is_one_of(char c, const char *set)
 
 static int is_word_byte(char c)
 {
-    return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (unsigned char)c >= 0x80;
+    return lii_ascii_is_alnum(c) || (unsigned char)c >= 0x80;
 }
 
 static int is_name_byte(char c)
@@ -58,12 +59,24 @@ static int has_word(li_slice secret, const char *word, size_t len, int is_last)
 {
     size_t i;
 
-    for (i = 0; i + len <= secret.len; i++)
-        if ((i == 0 || !is_word_byte(secret.ptr[i - 1]) || (i >= 3 && secret.ptr[i - 3] == '%')) &&
-            strncasecmp(secret.ptr + i, word, len) == 0 &&
-            (i + len == secret.len || !is_word_byte(secret.ptr[i + len]) || is_last || len >= CUT_WORD))
+    for (i = 0; i + len <= secret.len; i++) {
+        int is_after_escape = i >= 3 && secret.ptr[i - 3] == '%';
+        int begins_word = i == 0 || !is_word_byte(secret.ptr[i - 1]) || is_after_escape;
+        int ends_word = i + len == secret.len || !is_word_byte(secret.ptr[i + len]);
+        int may_be_truncated = is_last || len >= CUT_WORD;
+
+        if (begins_word && (ends_word || may_be_truncated) && strncasecmp(secret.ptr + i, word, len) == 0)
             return 1;
+    }
     return 0;
+}
+
+/* Whether text[at] is where a URI, a quotation or an assignment has its value. */
+static int begins_value(const char *text, size_t at)
+{
+    if (at > 0 && is_one_of(text[at - 1], ":=\"'"))
+        return 1;
+    return at > 1 && text[at - 1] == ' ' && text[at - 2] == '=';
 }
 
 /* Returns how many bytes at text[at] show the secret. A secret without delimiters counts only where a URI or a
@@ -71,14 +84,14 @@ static int has_word(li_slice secret, const char *word, size_t len, int is_last)
 static size_t shown_at(const char *text, size_t at, li_slice secret, int has_delimiter)
 {
     size_t n = 0;
+    int is_shown;
 
     if (at > 0 && is_word_byte(text[at - 1]) && is_word_byte(text[at]))
         return 0;
     while (n < secret.len && text[at + n] != '\0' && text[at + n] == secret.ptr[n])
         n++;
-    if (((n == secret.len && !is_word_byte(text[at + n])) || text[at + n] == '\0' || n >= CUT_WORD) &&
-        (has_delimiter || (at > 0 && is_one_of(text[at - 1], ":=\"'")) ||
-         (at > 1 && text[at - 1] == ' ' && text[at - 2] == '=')))
+    is_shown = (n == secret.len && !is_word_byte(text[at + n])) || text[at + n] == '\0' || n >= CUT_WORD;
+    if (is_shown && (has_delimiter || begins_value(text, at)))
         return n;
     for (n = 0; is_word_byte(text[at + n]);)
         n++;
@@ -164,14 +177,17 @@ static int is_secret_name(li_slice name)
     static const char *const secrets[] = { "pass",       "pwd",       "secret", "token",     "key",
                                            "credential", "signature", "jaas",   "properties" };
     static const char *const harmless[] = { "file", "location", "sslkey", "secretsmanager" };
-    int is_secret = 0;
     size_t i;
 
-    for (i = 0; i < sizeof secrets / sizeof secrets[0]; i++)
-        is_secret |= contains(name, secrets[i]);
+    if (contains(name, "password"))
+        return 1;
     for (i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
-        is_secret &= !contains(name, harmless[i]);
-    return is_secret || contains(name, "password");
+        if (contains(name, harmless[i]))
+            return 0;
+    for (i = 0; i < sizeof secrets / sizeof secrets[0]; i++)
+        if (contains(name, secrets[i]))
+            return 1;
+    return 0;
 }
 
 /* A value ends where the next NAME= begins, so that it can contain the separator. libpq's values can be quoted. */
@@ -181,7 +197,8 @@ static size_t end_of_value(li_slice uri, size_t at, const char *separators)
 
     if (at < uri.len && uri.ptr[at] == '\'')
         for (at++; at < uri.len && uri.ptr[at] != '\''; at++)
-            at += uri.ptr[at] == '\\' && at + 1 < uri.len;
+            if (uri.ptr[at] == '\\' && at + 1 < uri.len)
+                at++;
     for (at = find(uri, at, separators); at < uri.len; at = find(uri, name, separators)) {
         name = skip(uri, at, separators);
         end = skip(uri, end_of_name(uri, name), " ");

@@ -21,10 +21,16 @@ int lii_byte_set_add_class(lii_byte_set *set, char letter)
 {
     int lower = letter | 0x20;
     int i;
-    const char *ranges = lower == 'd' ? "09" : lower == 's' ? "\t\r  " : lower == 'w' ? "09azAZ__" : NULL;
+    const char *ranges; /* pairs of a first and a last byte */
     lii_byte_set class = { { 0, 0, 0, 0 } };
 
-    if (!ranges)
+    if (lower == 'd')
+        ranges = "09";
+    else if (lower == 's')
+        ranges = "\t\r  ";
+    else if (lower == 'w')
+        ranges = "09azAZ__";
+    else
         return 0;
     for (; *ranges; ranges += 2)
         lii_byte_set_add(&class, (unsigned)ranges[0], (unsigned)ranges[1]);

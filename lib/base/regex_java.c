@@ -2,6 +2,7 @@
  * CloudFormation's AllowedPattern, the string methods of mapping templates and the patterns of JSON Schema use it. */
 #include "base/regex.h"
 
+#include "base/ascii.h"
 #include "base/buf.h"
 #include "base/percent.h"
 #include "base/utf8.h"
@@ -80,7 +81,7 @@ static void put(reader *r, lii_byte_set *set, uint32_t from, uint32_t to, int is
 
     for (; from <= to && from < 0x80; from++) {
         lii_byte_set_add(set, from, from);
-        if (r->ignores_case && (from | 0x20) >= 'a' && (from | 0x20) <= 'z')
+        if (r->ignores_case && lii_ascii_is_letter((int)from))
             lii_byte_set_add(set, from ^ 0x20, from ^ 0x20);
     }
     if (to >= 0x80 && count_ranges(r) >= RANGES_MAX)
@@ -114,7 +115,7 @@ static uint32_t read_character(reader *r, lii_byte_set *set)
     }
     c = lii_utf8_next(r->c, (size_t)(r->end - r->c), &len);
     r->c += len;
-    if (!is_escaped || !((c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z')))
+    if (!is_escaped || !lii_ascii_is_alnum((int)c))
         return c;
     if (c == 'x' || c == 'u')
         return read_hex(r, c == 'x' ? 2 : 4);
@@ -261,14 +262,21 @@ static void read_counted(reader *r)
     unsigned first = r->n;
     unsigned n_groups = r->n_groups;
     unsigned fork = 0;
-    int least, most, is_lazy, i;
+    int least, most, is_lazy, n_copies, i;
 
     read_atom(r, begin, n_groups);
     is_lazy = read_count(r, &least, &most);
     end = r->c;
-    if (least == 0)
+    if (most >= 0)
+        n_copies = most;
+    else
+        n_copies = least > 0 ? least : 1;
+    i = 1; /* the atom that was read is the first copy, unless that one is optional */
+    if (least == 0) {
         r->n = first;
-    for (i = least > 0; i < (most >= 0 ? most : least > 0 ? least : 1) && r->status == LI_OK; i++) {
+        i = 0;
+    }
+    for (; i < n_copies && r->status == LI_OK; i++) {
         if (i >= least)
             fork = open_fork(r, fork);
         first = r->n;

@@ -1,6 +1,8 @@
 /* slice.c - see slice.h. */
 #include "base/slice.h"
 
+#include "base/ascii.h"
+
 int lii_is_plain(li_slice text, size_t most)
 {
     size_t i;
@@ -8,7 +10,7 @@ int lii_is_plain(li_slice text, size_t most)
     for (i = 0; i < text.len; i++) {
         char c = text.ptr[i];
 
-        if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_'))
+        if (!lii_ascii_is_alnum(c) && c != '-' && c != '_')
             return 0;
     }
     return text.len > 0 && text.len <= most;
@@ -20,10 +22,13 @@ int lii_word_place(const char *list, char between, li_slice word)
     size_t n;
     int i;
 
-    for (i = 0; *list; i++, list += n + (list[n] == between)) {
+    for (i = 0; *list; i++) {
         n = strcspn(list, separators);
         if (n == word.len && memcmp(list, word.ptr, n) == 0)
             return i;
+        list += n;
+        if (*list == between)
+            list++;
     }
     return -1;
 }

@@ -73,9 +73,12 @@ static void add_origin(const lii_cors *cors, lii_cors_header add, void *user)
 {
     int is_any = allows(member(cors, "AllowOrigins"), LII_S("*"), 0);
 
-    add(user, "Access-Control-Allow-Origin", is_any ? "*" : cors->origin.ptr, is_any ? 1 : cors->origin.len);
-    if (!is_any)
+    if (is_any) {
+        add(user, "Access-Control-Allow-Origin", "*", 1);
+    } else {
+        add(user, "Access-Control-Allow-Origin", cors->origin.ptr, cors->origin.len);
         add(user, "Vary", "Origin", 6);
+    }
     if (member(cors, "AllowCredentials").type == LII_JSON_TRUE)
         add(user, "Access-Control-Allow-Credentials", "true", 4);
 }
@@ -96,8 +99,11 @@ void lii_cors_preflight(const lii_cors *cors, lii_cors_header add, void *user)
     lii_json_value headers = member(cors, "AllowHeaders");
     lii_json_value age = member(cors, "MaxAge");
 
-    if (!allows_origin(cors) || (!is_open(cors, methods) && !allows(methods, cors->method, 0)) ||
-        (!is_open(cors, headers) && !allows_all(headers, cors->headers)))
+    if (!allows_origin(cors))
+        return;
+    if (!is_open(cors, methods) && !allows(methods, cors->method, 0))
+        return;
+    if (!is_open(cors, headers) && !allows_all(headers, cors->headers))
         return;
     add_origin(cors, add, user);
     add_list(methods, "Access-Control-Allow-Methods", add, user);

@@ -43,8 +43,10 @@ static void read_header(profile_reader *r, li_slice line)
 
     for (i = 0; i < name.len && n + 1 < sizeof r->section; i++) {
         char c = name.ptr[i] == '\t' ? ' ' : name.ptr[i];
+        int is_quote = c == '"' || c == '\'';
+        int is_second_space = c == ' ' && n > 0 && r->section[n - 1] == ' ';
 
-        if (c != '"' && c != '\'' && !(c == ' ' && n > 0 && r->section[n - 1] == ' '))
+        if (!is_quote && !is_second_space)
             r->section[n++] = c;
     }
     r->section[n] = '\0';
@@ -61,7 +63,7 @@ static int reader_next(profile_reader *r)
         li_slice line = trim(begin, end);
         size_t indent = (size_t)(line.ptr - begin);
 
-        r->at = end + (*end != '\0');
+        r->at = *end == '\0' ? end : end + 1;
         if (line.len > 0 && line.ptr[0] == '[') {
             read_header(r, line);
             return 1;
