@@ -38,8 +38,10 @@ static void note_timer_locked(listing *l, const lii_timer *timer, int knows_exec
 
     if (atomic_load_explicit(&timer->is_passive, memory_order_relaxed))
         return;
-    if (!lane)
-        note(l, timer->function ? timer->function : "", timer->function ? "an event source mapping" : "a delivery");
+    if (!lane && timer->function)
+        note(l, timer->function, "an event source mapping");
+    else if (!lane)
+        note(l, "", "a delivery");
     else if (!knows_executions || !code || !(code->flags & LI_FUNCTION_DURABLE))
         note(l, lane->name, "asynchronous events");
 }

@@ -19,7 +19,8 @@ int lii_has_invocations_locked(li_function *function)
 
     for (version = &function->latest; version && busy > 0; version = version->next)
         for (env = version->locked.all; env && busy > 0; env = env->next_all)
-            busy -= (uint64_t)env->is_abandoned;
+            if (env->is_abandoned)
+                busy--;
     return busy > 0;
 }
 
@@ -29,9 +30,11 @@ int lii_has_work_locked(li_engine *engine)
     li_function *function;
     size_t i = 0;
 
-    if (engine->locked.timers.n_running > 0 || engine->locked.deliveries > 0 || engine->locked.postponed ||
-        atomic_load(&engine->external) > 0 || lii_timers_due_locked(engine) <= now_ns ||
-        lii_deadlines_due_locked(engine) <= now_ns)
+    if (engine->locked.timers.n_running > 0 || engine->locked.deliveries > 0 || engine->locked.postponed)
+        return 1;
+    if (atomic_load(&engine->external) > 0)
+        return 1;
+    if (lii_timers_due_locked(engine) <= now_ns || lii_deadlines_due_locked(engine) <= now_ns)
         return 1;
     while ((function = lii_function_next_locked(engine, &i)) != NULL)
         if (lii_has_invocations_locked(function))

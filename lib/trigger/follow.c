@@ -17,8 +17,9 @@ static li_status read_changed(lii_triggers *r, const li_store_change *change, li
 
 static int is_same_trigger(const li_trigger *a, const li_trigger *b)
 {
-    return a->kind == b->kind && a->is_enabled == b->is_enabled && a->declared == b->declared &&
-           lii_slice_equal(a->function, b->function) && lii_slice_equal(a->options, b->options);
+    if (a->kind != b->kind || a->is_enabled != b->is_enabled || a->declared != b->declared)
+        return 0;
+    return lii_slice_equal(a->function, b->function) && lii_slice_equal(a->options, b->options);
 }
 
 /* t is NULL for a removal. The caller releases t unless it is listed afterwards, and *gone. */

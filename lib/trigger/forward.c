@@ -39,11 +39,11 @@ li_status lii_target_check(const li_trigger *t, const char *services, li_error *
                                 "a trigger has either a function or a targetArn, but this one has both");
     if (has_group && !lii_target_is_of(t, "sqs"))
         return lii_option_wrong("messageGroupId", err, "it can only be set when targetArn is a queue");
-    if (!has_group && lii_is_fifo_arn(target) && lii_field_find(t->kind->fields, "messageGroupId") != SIZE_MAX)
-        return lii_target_is_of(t, "sqs")
-                   ? lii_option_wrong("messageGroupId", err, "it is required for a FIFO queue (SqsParameters)")
-                   : lii_option_wrong("targetArn", err, "a FIFO topic cannot be the target of a rule or schedule");
-    return LI_OK;
+    if (has_group || !lii_is_fifo_arn(target) || lii_field_find(t->kind->fields, "messageGroupId") == SIZE_MAX)
+        return LI_OK;
+    if (lii_target_is_of(t, "sqs"))
+        return lii_option_wrong("messageGroupId", err, "it is required for a FIFO queue (SqsParameters)");
+    return lii_option_wrong("targetArn", err, "a FIFO topic cannot be the target of a rule or schedule");
 }
 
 /* ---- a message on its way */

@@ -71,6 +71,20 @@ static int is_action_match(li_slice pattern, li_slice action)
 
 /* ---- evaluation */
 
+static int meets_condition(const char *operator, lii_json_value values, li_slice actual)
+{
+    int is_negated = strstr(operator, "Not") != NULL;
+    int is_match;
+
+    if (strncmp(operator, "Arn", 3) == 0)
+        is_match = has_match(values, actual, is_arn_match);
+    else if (strstr(operator, "Like"))
+        is_match = has_match(values, actual, lii_text_is_like);
+    else
+        is_match = has_match(values, actual, is_same_text);
+    return is_match != is_negated;
+}
+
 /* A key that a service's request does not have matches nothing, so only a negated operator is true for it. */
 static int meets_conditions(lii_json_value conditions, const char *account, li_slice arn, li_slice token)
 {
@@ -92,10 +106,7 @@ static int meets_conditions(lii_json_value conditions, const char *account, li_s
                 actual = lii_slice(account, LI_Z);
             else if (strcmp(key, "lambda:eventsourcetoken") == 0)
                 actual = token;
-            if (has_match(values, actual,
-                          operator[0] == 'A'         ? is_arn_match
-                          : strstr(operator, "Like") ? lii_text_is_like
-                                                     : is_same_text) == (strstr(operator, "Not") != NULL))
+            if (!meets_condition(operator, values, actual))
                 return 0;
         }
     }
@@ -107,11 +118,14 @@ int lii_document_effect(const lii_statement *s, li_engine *engine, const char *p
     lii_json_value statement = lii_json_root(s->json.ptr, s->json.len);
     lii_json_value who = element(statement, "Principal");
     int is_everyone = has_match(who.type == LII_JSON_OBJECT ? element(who, "AWS") : who, LII_S("*"), is_same_text);
+    int is_named = who.type == LII_JSON_OBJECT &&
+                   has_match(element(who, "Service"), lii_slice(principal, LI_Z), is_same_text);
 
-    if (!(is_everyone || (who.type == LII_JSON_OBJECT &&
-                          has_match(element(who, "Service"), lii_slice(principal, LI_Z), is_same_text))) ||
-        !has_match(element(statement, "Action"), LII_S("lambda:invokefunction"), is_action_match) ||
-        !meets_conditions(element(statement, "Condition"), li_engine_get_account(engine), arn, token))
+    if (!is_everyone && !is_named)
+        return 0;
+    if (!has_match(element(statement, "Action"), LII_S("lambda:invokefunction"), is_action_match))
+        return 0;
+    if (!meets_conditions(element(statement, "Condition"), li_engine_get_account(engine), arn, token))
         return 0;
     return lii_json_text_is(element(statement, "Effect"), "Allow", LI_Z) ? 1 : -1;
 }

@@ -152,8 +152,9 @@ uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
         char *at = block->data + block->used + sizeof stored;
 
         /* A client that follows a log asks for what is newer than the last time that it has seen. */
-        stored.time_ms = engine->history.time_ms = stored.time_ms > engine->history.time_ms ? stored.time_ms
-                                                                                            : engine->history.time_ms;
+        if (stored.time_ms < engine->history.time_ms)
+            stored.time_ms = engine->history.time_ms;
+        engine->history.time_ms = stored.time_ms;
         memcpy(at - sizeof stored, &stored, sizeof stored);
         for (i = 0; i < HISTORY_STRINGS; i++) {
             memcpy(at, strings[i], stored.lengths[i]);
@@ -171,8 +172,9 @@ uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
 
 li_status li_history_add(li_engine *engine, const li_history_entry *entry)
 {
-    if (!engine || !entry || entry->size < sizeof *entry ||
-        (entry->kind != LI_HISTORY_CAUSE && entry->kind != LI_HISTORY_SEND))
+    if (!engine || !entry || entry->size < sizeof *entry)
+        return LI_E_INVALID;
+    if (entry->kind != LI_HISTORY_CAUSE && entry->kind != LI_HISTORY_SEND)
         return LI_E_INVALID;
     if (lii_is_forked(engine))
         return LI_E_FORKED;

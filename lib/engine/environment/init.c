@@ -32,8 +32,10 @@ void li_init_fail(li_init *init, const char *error_type, const char *message)
 {
     li_invocation *inv = of(init);
 
+    if (!error_type)
+        error_type = "Runtime.InitError";
     lii_buf_clear(&inv->response_buf);
-    lii_error_document(&inv->response_buf, error_type ? error_type : "Runtime.InitError", message ? message : "", "");
+    lii_error_document(&inv->response_buf, error_type, message ? message : "", "");
     set_document(inv);
 }
 
@@ -147,6 +149,22 @@ static void retire(li_invocation *inv, int32_t reason)
     lii_frame_pop(&frame);
 }
 
+/* An init for provisioned concurrency belongs to no request. */
+static LII_COLD void journal_init(li_invocation *inv, int32_t step, int32_t phase, const char *why)
+{
+    if (phase == AHEAD)
+        lii_journal(inv->engine, step, NULL, inv->function->name, 0, why);
+    else
+        lii_journal(inv->engine, step, &inv->id, inv->function->name, inv->attempt, why);
+}
+
+static const char *name_of_verdict(int32_t verdict)
+{
+    if (verdict == LI_DONE)
+        return "ok";
+    return verdict == OVERRAN ? "timeout" : "error";
+}
+
 /* What a try comes to: LI_DONE or LI_FAILED. */
 static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
 {
@@ -157,11 +175,7 @@ static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
         retire(inv, LI_RETIRE_FAILURE);
         verdict = OVERRAN;
     }
-    lii_journal(inv->engine, LI_STEP_INIT_END, init->phase == AHEAD ? NULL : &inv->id, inv->function->name,
-                init->phase == AHEAD ? 0 : inv->attempt,
-                verdict == LI_DONE   ? "ok"
-                : verdict == OVERRAN ? "timeout"
-                                     : "error");
+    journal_init(inv, LI_STEP_INIT_END, init->phase, name_of_verdict(verdict));
     if (init->phase != IN_INVOKE) {
         inv->init_ns = took > 0 ? took : 1;
         inv->lead_ns = init->simulated_ns;
@@ -222,8 +236,7 @@ static LII_COLD int32_t try_once(li_invocation *inv, int32_t phase)
     int32_t verdict;
     lii_frame frame;
 
-    lii_journal(inv->engine, LI_STEP_INIT, phase == AHEAD ? NULL : &inv->id, inv->function->name,
-                phase == AHEAD ? 0 : inv->attempt, names[phase]);
+    journal_init(inv, LI_STEP_INIT, phase, names[phase]);
     inv->init = (li_init){ inv, lii_now_ns(inv->engine), 0, phase, LI_PENDING };
     inv->answer_kind = LII_ANSWER_NONE;
     inv->response = NULL;

@@ -20,6 +20,7 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     lii_code *code = version ? version->locked.code : NULL;
     li_function_info info = { .size = sizeof info };
     li_error why = LI_ERROR_INIT;
+    li_slice attributes = LII_S("{}");
     int can_run;
     int is_news = 0;
 
@@ -30,9 +31,9 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
         return 1;
     lii_code_retain(code);
     pthread_mutex_unlock(&engine->lock);
-    can_run = code->handler.executor.can_run(code->handler.user, &info,
-                                             code->attributes ? code->attributes->json : "{}",
-                                             code->attributes ? code->attributes->len : 2, &why) != 0;
+    if (code->attributes)
+        attributes = lii_piece(code->attributes->json, code->attributes->len);
+    can_run = code->handler.executor.can_run(code->handler.user, &info, attributes.ptr, attributes.len, &why) != 0;
     pthread_mutex_lock(&engine->lock);
     version = version_or_latest_locked(function, number);
     if (version) {

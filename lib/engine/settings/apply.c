@@ -66,7 +66,8 @@ static void replace_code_locked(row_change *c, lii_code *code)
     else if (pending_ms > 0)
         code->active_ns =
             lii_engine_ns_of_ms(c->engine, (uint64_t)lii_row_integer(&c->row, "modifiedMs", 0) + pending_ms);
-    c->engine->locked.known.n_existing += old == NULL;
+    if (!old)
+        c->engine->locked.known.n_existing++;
     function->latest.locked.code = code;
     function->was_removed = 0;
     atomic_store(&function->exists, 1);
@@ -94,9 +95,12 @@ static li_status set_function_locked(row_change *c)
     int is_new_code = !lii_function_exists_locked(function) || has_new_code_locked(c);
     lii_code *code = is_new_code ? bound_code_locked(c) : NULL;
     lii_attributes *annotations;
-    li_status status = is_new_code && !code ? LI_E_NOMEM
-                                            : lii_row_attributes(c->engine, &c->row, "annotations", &annotations);
+    li_status status;
 
+    if (is_new_code && !code)
+        status = LI_E_NOMEM;
+    else
+        status = lii_row_attributes(c->engine, &c->row, "annotations", &annotations);
     if (status != LI_OK) {
         lii_code_release(c->engine, code);
         return status;

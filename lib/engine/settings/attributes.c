@@ -42,7 +42,10 @@ void lii_attributes_write(lii_json_writer *w, const char *name, const lii_attrib
 static void tell(li_engine *engine, lii_attributes *attributes, void (*told)(void *user, const char *json, size_t len),
                  void *user)
 {
-    told(user, attributes ? attributes->json : "{}", attributes ? attributes->len : 2);
+    if (attributes)
+        told(user, attributes->json, attributes->len);
+    else
+        told(user, "{}", 2);
     lii_attributes_release(engine, attributes);
 }
 
