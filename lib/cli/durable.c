@@ -30,7 +30,7 @@ static int read_options(request *r, int argc, char **argv)
                                    { "error", &r->error, NULL },
                                    { "heartbeat", NULL, &r->is_heartbeat },
                                    { NULL, NULL, NULL } };
-    int first, c;
+    int first, has_body, c;
 
     memset(r, 0, sizeof *r);
     first = cli_read_options("durable", options, argc, argv);
@@ -44,7 +44,8 @@ static int read_options(request *r, int argc, char **argv)
     for (c = 1; c < r->n_words; c++)
         if (!r->words[c][0])
             return cli_usage("durable", "unexpected empty argument after", r->words[c - 1]);
-    if ((r->payload != NULL) + (r->error != NULL) + r->is_heartbeat > 1)
+    has_body = r->payload || r->error;
+    if ((r->payload && r->error) || (has_body && r->is_heartbeat))
         return cli_usage("durable", "give only one of --payload, --error and --heartbeat", NULL);
     return CLI_OK;
 }
@@ -84,12 +85,15 @@ void cli_print_time(double seconds)
 
 static int list(const request *r)
 {
-    char *path = r->n_words == 2 ? cli_path("durable", "/_lambdainvoke/executions?function=", r->words[1], NULL)
-                                 : strdup("/_lambdainvoke/executions");
     lii_json_value all, key, one;
     cli_reply reply;
     size_t at = 0;
+    char *path;
 
+    if (r->n_words == 2)
+        path = cli_path("durable", "/_lambdainvoke/executions?function=", r->words[1], NULL);
+    else
+        path = strdup("/_lambdainvoke/executions");
     if (ask(r, "GET", path, NULL, 0, &reply) != CLI_OK)
         return CLI_FAILED;
     if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) != 0) {
@@ -197,19 +201,27 @@ static char *write_error(const char *message, size_t *len)
     return lii_buf_take(&out, len);
 }
 
+static char *path_of_action(const request *r)
+{
+    const char *outcome = "succeed";
+
+    if (strcmp(r->words[0], "answer") != 0)
+        return cli_path("durable", EXECUTION, r->words[1], "/", r->words[0], NULL);
+    if (r->error)
+        outcome = "fail";
+    else if (r->is_heartbeat)
+        outcome = "heartbeat";
+    return cli_path("durable", "/2025-12-01/durable-execution-callbacks/", r->words[1], "/", outcome, NULL);
+}
+
 static int send(const request *r)
 {
-    int is_answer = strcmp(r->words[0], "answer") == 0;
-    int status;
-    const char *what = !is_answer ? r->words[0] : r->error ? "fail" : r->is_heartbeat ? "heartbeat" : "succeed";
     size_t len = r->payload ? strlen(r->payload) : 0;
     char *body = r->error ? write_error(r->error, &len) : NULL;
     cli_reply reply;
+    int status;
 
-    status = ask(r, "POST",
-                 cli_path("durable", is_answer ? "/2025-12-01/durable-execution-callbacks/" : EXECUTION, r->words[1],
-                          "/", what, NULL),
-                 body ? body : r->payload, len, &reply);
+    status = ask(r, "POST", path_of_action(r), body ? body : r->payload, len, &reply);
     if (status == CLI_OK)
         free(reply.text);
     free(body);
@@ -277,12 +289,14 @@ static int run(int argc, char **argv)
 
     if (read_options(&r, argc, argv) != CLI_OK)
         return CLI_USAGE;
-    if (r.n_words > 0 && strcmp(r.words[0], "answer") != 0 &&
-        (r.payload || r.is_heartbeat || (r.error && strcmp(r.words[0], "stop") != 0)))
-        return cli_usage("durable",
-                         r.error ? "--error applies only to `answer` and `stop`"
-                                 : "--payload and --heartbeat apply only to `answer`",
-                         NULL);
+    if (r.n_words > 0 && strcmp(r.words[0], "answer") != 0) {
+        int is_unused = r.payload || r.is_heartbeat || (r.error && strcmp(r.words[0], "stop") != 0);
+
+        if (is_unused && r.error)
+            return cli_usage("durable", "--error applies only to `answer` and `stop`", NULL);
+        if (is_unused)
+            return cli_usage("durable", "--payload and --heartbeat apply only to `answer`", NULL);
+    }
     for (i = 0; r.n_words > 0 && i < sizeof verbs / sizeof verbs[0]; i++)
         if (strcmp(r.words[0], verbs[i].verb) == 0 && r.n_words >= verbs[i].least && r.n_words <= verbs[i].most)
             return verbs[i].has_arn && read_arn(&r) != CLI_OK ? CLI_FAILED : verbs[i].run(&r);

@@ -72,7 +72,10 @@ static operation *find(line *l, lii_json_value event, const char *kind)
         return NULL;
     if (!above)
         above = &l->top;
-    *(above->last_inside ? &above->last_inside->next : &above->inside) = o;
+    if (above->last_inside)
+        above->last_inside->next = o;
+    else
+        above->inside = o;
     above->last_inside = o;
     l->n++;
     return o;
@@ -179,7 +182,7 @@ static void print_bar(const line *l, const operation *o)
     bar[BAR] = '\0';
     for (i = first; i <= until; i++)
         bar[i] = i <= last ? sign : '.';
-    if (o->end > 0 && o->state[0] != 'd')
+    if (o->end > 0 && strcmp(o->state, "done") != 0)
         bar[last] = 'x';
     fputs(bar, stdout);
 }
@@ -204,9 +207,11 @@ static void print_state(const line *l, const operation *o)
     } else if (o->end == 0 && o->due > 0) {
         printf("till ");
         cli_print_time(o->due);
+    } else if (o->end == 0 && strcmp(o->kind, "step") == 0) {
+        printf("running");
     } else if (o->end == 0) {
-        printf(o->kind[0] == 's' ? "running" : strcmp(o->kind, "child") == 0 ? "open" : "waiting");
-    } else if (o->state[0] == 'd') {
+        printf(strcmp(o->kind, "child") == 0 ? "open" : "waiting");
+    } else if (strcmp(o->state, "done") == 0) {
         print_span(o->end - o->start);
         if (o->attempts > 1)
             printf(", attempt %d", o->attempts);

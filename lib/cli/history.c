@@ -81,7 +81,8 @@ static int say_wrong(const char *name, const char *text, size_t len, size_t at, 
     if (at + wrong->offset >= len)
         return cli_fail(command, "%s is truncated: its JSON ends unexpectedly", name);
     for (i = 0; i < at; i++)
-        line += text[i] == '\n';
+        if (text[i] == '\n')
+            line++;
     return cli_fail(command, "%s: not JSON at byte %zu (line %u, column %u): %s", name, at + wrong->offset, line,
                     (unsigned)wrong->column, wrong->reason);
 }
@@ -117,11 +118,15 @@ int cli_history_read(const char *path, lii_buf *out)
 {
     size_t len = 0;
     char *text = cli_read_file(command, path, &len);
+    const char *name = strcmp(path, "-") == 0 ? "standard input" : path;
     int status;
 
     cli_history_begin(out);
-    text = text ? cli_plain(command, text, &len) : NULL;
-    status = text ? join(strcmp(path, "-") == 0 ? "standard input" : path, text, len, out) : CLI_FAILED;
+    if (text)
+        text = cli_plain(command, text, &len);
+    if (!text)
+        return CLI_FAILED;
+    status = join(name, text, len, out);
     free(text);
     return status;
 }

@@ -10,10 +10,14 @@
 
 enum { LINE = 80 };
 
-/* What turns the direction of all that follows on a line. */
+/* Whether a character changes the direction of the text that follows it. */
 static int is_turn(uint32_t c)
 {
-    return c == 0x200E || c == 0x200F || c == 0x61C || (c >= 0x202A && c <= 0x202E) || (c >= 0x2066 && c <= 0x2069);
+    int is_mark = c == 0x200E || c == 0x200F || c == 0x61C;
+    int is_embedding = c >= 0x202A && c <= 0x202E;
+    int is_isolate = c >= 0x2066 && c <= 0x2069;
+
+    return is_mark || is_embedding || is_isolate;
 }
 
 /* The sign at p, len bytes, and how many columns it takes; -1: it is not for terminals. */

@@ -178,7 +178,8 @@ int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
     pid_t pid;
 
     while (proc && (pid = next_pid(proc)) != 0)
-        n += is_in_exec(pid) || kill_marked(pid, mark, first, newest) || is_in_exec(pid);
+        if (is_in_exec(pid) || kill_marked(pid, mark, first, newest) || is_in_exec(pid))
+            n++;
     if (proc)
         closedir(proc);
     return n;

@@ -84,9 +84,10 @@ void lii_guard_tell(const lii_guard *guard, char what, pid_t pid)
 li_status li_processes_clean(li_processes *processes, const char *folder, li_error *err)
 {
     char line[PATH_MAX + 8];
+    int is_absolute = folder && folder[0] == '/';
     int len;
 
-    if (!processes || !folder || folder[0] != '/' || strchr(folder, '\n') || strlen(folder) >= PATH_MAX)
+    if (!processes || !is_absolute || strchr(folder, '\n') || strlen(folder) >= PATH_MAX)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "folder", LI_Z,
                         "the folder must be an absolute path without a line break");
     len = snprintf(line, sizeof line, "r %s\n", folder);

@@ -328,7 +328,8 @@ static void end(li_process *process, uint64_t grace_ms, int is_free)
         ask_to_end(process);
     if (kill_at < process->state.kill_at && !(is_free && process->state.kill_at != LI_NEVER))
         process->state.kill_at = kill_at;
-    process->state.is_free |= is_free;
+    if (is_free)
+        process->state.is_free = 1;
     pthread_mutex_unlock(&all->locked.lock);
     lii_watch_wake(all);
 }

@@ -20,10 +20,10 @@ static li_status no_descriptor(li_error *err)
 {
     li_status status = errno == ENOSYS ? LI_E_NOTSUP : lii_io_status(errno);
 
-    return lii_fail(err, status, LI_DETAIL_NONE, "processes", LI_Z,
-                    status == LI_E_NOTSUP ? "running functions in processes requires Linux 5.3 or later"
-                                          : "cannot create file descriptors: %s",
-                    strerror(errno));
+    if (status == LI_E_NOTSUP)
+        return lii_error(err, status, LI_DETAIL_NONE, "processes",
+                         "running functions in processes requires Linux 5.3 or later");
+    return lii_error(err, status, LI_DETAIL_NONE, "processes", "cannot create file descriptors: %s", strerror(errno));
 }
 
 static li_status open_descriptors(li_processes *all, li_error *err)

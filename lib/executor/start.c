@@ -49,17 +49,23 @@ static int close_others(posix_spawn_file_actions_t *actions)
 }
 #endif
 
+/* Without a descriptor, the child gets /dev/null. */
+static int set_file(posix_spawn_file_actions_t *actions, int from, int to, int mode)
+{
+    if (from < 0)
+        return posix_spawn_file_actions_addopen(actions, to, "/dev/null", mode, 0);
+    return posix_spawn_file_actions_adddup2(actions, from, to);
+}
+
 /* Outputs first: the input may have a low number that one of them takes. */
 static int set_files(posix_spawn_file_actions_t *actions, const char *directory, int input, int output)
 {
-    int failed = output >= 0 ? posix_spawn_file_actions_adddup2(actions, output, 1)
-                             : posix_spawn_file_actions_addopen(actions, 1, "/dev/null", O_WRONLY, 0);
+    int failed = set_file(actions, output, STDOUT_FILENO, O_WRONLY);
 
     if (!failed)
-        failed = posix_spawn_file_actions_adddup2(actions, 1, 2);
+        failed = posix_spawn_file_actions_adddup2(actions, STDOUT_FILENO, STDERR_FILENO);
     if (!failed)
-        failed = input >= 0 ? posix_spawn_file_actions_adddup2(actions, input, 0)
-                            : posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
+        failed = set_file(actions, input, STDIN_FILENO, O_RDONLY);
     if (!failed && directory)
         failed = posix_spawn_file_actions_addchdir_np(actions, directory);
     if (failed)

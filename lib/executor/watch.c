@@ -239,6 +239,18 @@ static int is_over(li_processes *all)
     return is_ending(all) && all->sweep_at == LI_NEVER && !is_any_running(first_of(all, &newest));
 }
 
+/* The timeout for epoll_wait, rounded up. */
+static int timeout_until(uint64_t next)
+{
+    uint64_t now = lii_watch_now();
+
+    if (next == LI_NEVER)
+        return -1;
+    if (next <= now)
+        return 0;
+    return (int)((next - now) / MS) + 1;
+}
+
 void *lii_watch(void *user)
 {
     struct epoll_event events[64];
@@ -246,9 +258,7 @@ void *lii_watch(void *user)
     uint64_t newest;
 
     while (!is_over(all)) {
-        uint64_t next = work(all);
-        uint64_t now = lii_watch_now();
-        int wait_ms = next == LI_NEVER ? -1 : next <= now ? 0 : (int)((next - now) / MS) + 1;
+        int wait_ms = timeout_until(work(all));
         int i;
         int n = is_over(all) ? 0 : epoll_wait(all->epoll, events, 64, wait_ms);
 
