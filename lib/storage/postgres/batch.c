@@ -24,9 +24,13 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
     lii_pg_event **end = &b->changes;
     int is_alone = q->locked.first && q->locked.first->guard.writer; /* its conditions may fail the transaction */
 
-    while (q->locked.first && (b->n_requests == 0 ||
-                               (!is_alone && !q->locked.first->guard.writer && n + q->locked.first->n <= LII_PG_BATCH &&
-                                bytes + q->locked.first->bytes <= LII_PG_BATCH_BYTES))) {
+    while (q->locked.first) {
+        const lii_pg_request *next = q->locked.first;
+        int fits = n + next->n <= LII_PG_BATCH && bytes + next->bytes <= LII_PG_BATCH_BYTES;
+        int may_join = !is_alone && !next->guard.writer && fits;
+
+        if (b->n_requests > 0 && !may_join)
+            break;
         *link = q->locked.first;
         n += (*link)->n;
         bytes += (*link)->bytes;
@@ -54,16 +58,11 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
         q->locked.changed_last = NULL;
 }
 
-/* Start a call, with its arrays. types: a letter for each, n number, u id, b bytes. */
+/* Starts a call, and the arrays that are its parameters. */
 static lii_buf *begin_call(lii_pg *q, lii_pg_batch *b, int sql, int first, const char *types)
 {
-    int i;
-
     lii_pg_call_init(&b->calls[b->n_calls++], sql);
-    for (i = 0; types[i]; i++)
-        lii_pg_array_begin(&q->batch.arrays[first + i], types[i] == 'n'   ? LII_PG_INT8
-                                                        : types[i] == 'u' ? LII_PG_UUID
-                                                                          : LII_PG_BYTEA);
+    lii_pg_arrays_begin(&q->batch.arrays[first], types);
     return &q->batch.arrays[first];
 }
 
@@ -137,12 +136,15 @@ static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
                 key = lii_slice(NULL, 0);
             if ((key.len > 0) != is_keyed)
                 continue;
-            if (!a)
-                a = begin_call(q, b, is_keyed ? LII_PG_PUT_KEYED : LII_PG_PUT, first,
-                               is_keyed ? "nunnnnnnbbb" : "nunnnnnnbb");
+            if (!a && is_keyed)
+                a = begin_call(q, b, LII_PG_PUT_KEYED, first, "nunnnnnnbbb");
+            else if (!a)
+                a = begin_call(q, b, LII_PG_PUT, first, "nunnnnnnbb");
             add_event(q, a, e);
-            is_tried |= (e->header.starts | e->header.function_failures | e->header.system_failures) != 0;
-            has_tail |= e->header.tail_len != 0;
+            if (e->header.starts > 0 || e->header.function_failures > 0 || e->header.system_failures > 0)
+                is_tried = 1;
+            if (e->header.tail_len > 0)
+                has_tail = 1;
             if (is_keyed)
                 lii_pg_array_add(&a[10], key.ptr, key.len);
         }
@@ -268,7 +270,10 @@ static li_status add_settings(lii_pg *q, lii_pg_batch *b)
 
             lii_pg_array_add(&a[0], c->table.len ? c->table.ptr : "", c->table.len);
             lii_pg_array_add(&a[1], c->key.len ? c->key.ptr : "", c->key.len);
-            lii_pg_array_add(&a[2], c->is_removal ? NULL : c->value.len ? c->value.ptr : "", c->value.len);
+            if (c->is_removal)
+                lii_pg_array_add(&a[2], NULL, c->value.len);
+            else
+                lii_pg_array_add(&a[2], c->value.len ? c->value.ptr : "", c->value.len);
             lii_pg_array_add_number(&a[3], !is_shared(q, c->table));
             lii_pg_array_add_number(
                 &a[4], lii_slice_is(c->table, "message") || lii_slice_is(c->table, "outcome") ? q->owner : 0);
@@ -304,7 +309,8 @@ static li_status add_ends(lii_pg *q, lii_pg_batch *b, int change, int sql, int f
     for (; e; e = next_change(e->next, change)) {
         lii_pg_array_add_number(&a[0], e->key);
         lii_pg_array_add_number(&a[1], e->lease);
-        b->n_ends += change == LII_PG_ENDED;
+        if (change == LII_PG_ENDED)
+            b->n_ends++;
     }
     return end_call(q, b, first, 2);
 }

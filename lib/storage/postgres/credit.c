@@ -37,11 +37,12 @@ static lii_pg_credit *credit_of(lii_pg *q, const char *function)
 /* Our number; 0: others may hold us for dead. What was borrowed under another number is theirs. */
 static uint64_t living_host(lii_pg *q)
 {
-    uint64_t host;
+    uint64_t host = 0;
     size_t i;
 
     pthread_mutex_lock(&q->lock);
-    host = !atomic_load(&q->is_threaded) || lii_pg_clock_ms() - q->locked.alive_ms <= q->ttl_ms / 2 ? q->locked.id : 0;
+    if (!atomic_load(&q->is_threaded) || lii_pg_clock_ms() - q->locked.alive_ms <= q->ttl_ms / 2)
+        host = q->locked.id;
     pthread_mutex_unlock(&q->lock);
     if (host != 0 && host != q->lending.host) {
         for (i = 0; i < q->lending.n; i++) {
@@ -107,7 +108,8 @@ void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t
     c = living_host(q) ? credit_of(q, function) : NULL;
     if (c && lii_pg_clock_ms() >= c->again_ms) {
         status = ask_for_more(q, c, reserved, timeout_ms, &n);
-        c->is_doubted |= status != LI_OK;
+        if (status != LI_OK)
+            c->is_doubted = 1;
         if (n > 0) {
             c->held += n;
             c->next *= 2;

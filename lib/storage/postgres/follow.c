@@ -242,7 +242,8 @@ static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_r
     size_t at;
     int i;
 
-    q->following.n_reloads += (uint64_t)is_reload;
+    if (is_reload)
+        q->following.n_reloads++;
     for (i = 0; i < PQntuples(result) && !PQgetisnull(result, i, 2); i++) {
         li_store_change c = { lii_pg_bytes(result, i, 2), lii_pg_bytes(result, i, 3), lii_pg_bytes(result, i, 4),
                               PQgetisnull(result, i, 4), 0 };

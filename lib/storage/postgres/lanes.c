@@ -46,8 +46,10 @@ void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
     uint64_t bytes = (uint64_t)h->payload_len + h->tail_len;
 
     q->locked.moves++;
-    lane->events -= lane->events > 0;
-    q->locked.events -= q->locked.events > 0;
+    if (lane->events > 0)
+        lane->events--;
+    if (q->locked.events > 0)
+        q->locked.events--;
     lane->bytes -= lane->bytes < bytes ? lane->bytes : bytes;
     q->locked.bytes -= q->locked.bytes < bytes ? q->locked.bytes : bytes;
     if (lane->events == 0)

@@ -87,6 +87,20 @@ void lii_pg_array_begin(lii_buf *array, uint32_t type)
     lii_buf_add(array, head, sizeof head);
 }
 
+void lii_pg_arrays_begin(lii_buf *arrays, const char *types)
+{
+    size_t i;
+
+    for (i = 0; types[i]; i++) {
+        if (types[i] == 'n')
+            lii_pg_array_begin(&arrays[i], LII_PG_INT8);
+        else if (types[i] == 'u')
+            lii_pg_array_begin(&arrays[i], LII_PG_UUID);
+        else
+            lii_pg_array_begin(&arrays[i], LII_PG_BYTEA);
+    }
+}
+
 void lii_pg_array_add(lii_buf *array, const void *data, size_t len)
 {
     char *at = lii_buf_extend(array, 4 + (data ? len : 0));
@@ -279,7 +293,8 @@ static int collect(lii_pg *q, lii_pg_link *link, size_t n, PGresult **results, u
         if (!result) {
             if (PQstatus(link->conn) != CONNECTION_OK)
                 return -1;
-            at += link->n_unread == 0;
+            if (link->n_unread == 0)
+                at++;
         } else if (PQresultStatus(result) == PGRES_PIPELINE_SYNC) {
             PQclear(result);
             if (link->n_unread == 0)
@@ -383,6 +398,7 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
         atomic_store(&q->unanswered_ms, 0);
     for (i = 0; i < n; i++) {
         ExecStatusType is = PQresultStatus(results[i]);
+        const char *message;
 
         if (is == PGRES_TUPLES_OK || is == PGRES_COMMAND_OK)
             continue;
@@ -391,10 +407,8 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
             return lii_pg_ask(q, link, calls, n, results, err);
         }
         status = results[i] ? status_of(results[i]) : LI_E_IO;
-        lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
-                 results[i] && PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY)
-                     ? PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY)
-                     : "the statement failed");
+        message = PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY);
+        lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place, message ? message : "the statement failed");
         break;
     }
     return status;
@@ -425,7 +439,8 @@ void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t 
     while (link->n_unread > 0 && !PQisBusy(link->conn)) {
         PGresult *result = PQgetResult(link->conn);
 
-        link->n_unread -= PQresultStatus(result) == PGRES_PIPELINE_SYNC;
+        if (PQresultStatus(result) == PGRES_PIPELINE_SYNC)
+            link->n_unread--;
         if (has_lost_statements(q, link, result) || (!result && PQstatus(link->conn) != CONNECTION_OK)) {
             lii_pg_disconnect(link);
             PQclear(result);

@@ -90,13 +90,6 @@ li_status lii_pg_message_submit(void *self, lii_cluster_change *change)
 
 /* ---- the statements */
 
-/* types has a letter for each array: n number, u ID, b bytes. */
-static void begin_arrays(lii_buf *a, const char *types)
-{
-    for (; *types; types++)
-        lii_pg_array_begin(a++, *types == 'n' ? LII_PG_INT8 : *types == 'u' ? LII_PG_UUID : LII_PG_BYTEA);
-}
-
 /* Returns the number of the new call. */
 static int add_call(lii_pg_batch *b, int sql, const lii_buf *a, int n, li_status *status)
 {
@@ -139,11 +132,12 @@ static size_t handle_of(const lii_cluster_change *c, size_t i, char handle[HANDL
 static void add_settle(lii_buf *a, const message_request *m)
 {
     const lii_cluster_change *c = m->change;
+    lii_buf *handles = c->kind == LII_CLUSTER_DELETE ? &a[0] : &a[1];
     char handle[HANDLE_SIZE];
     size_t i;
 
     for (i = 0; i < c->n_receipts; i++) {
-        lii_pg_array_add(&a[c->kind != LII_CLUSTER_DELETE], handle, handle_of(c, i, handle));
+        lii_pg_array_add(handles, handle, handle_of(c, i, handle));
         if (c->kind == LII_CLUSTER_DELETE)
             continue;
         lii_pg_array_add_number(&a[2], c->kind == LII_CLUSTER_HIDE ? lii_pg_visible_at(m->now_ms, c->delay_ms) : 0);
@@ -166,10 +160,10 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
     if (!m)
         return LI_OK;
     a = all->batch.arrays;
-    begin_arrays(a, "bunnb"
-                    "bunnbbb"
-                    "b"
-                    "bbnn");
+    lii_pg_arrays_begin(a, "bunnb"
+                           "bunnbbb"
+                           "b"
+                           "bbnn");
     for (; m; m = message_from(m->request.next)) {
         const lii_cluster_change *c = m->change;
 
@@ -179,9 +173,12 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
             add_send(&a[c->queue.is_fifo ? OF_FIFO : OF_SEND], m);
         else
             add_settle(&a[OF_SETTLE], m);
-        has_sends |= is_send(c, 0);
-        has_fifo_sends |= is_send(c, 1);
-        has_settles |= c->kind != LII_CLUSTER_SEND;
+        if (is_send(c, 0))
+            has_sends = 1;
+        if (is_send(c, 1))
+            has_fifo_sends = 1;
+        if (c->kind != LII_CLUSTER_SEND)
+            has_settles = 1;
     }
     all->batch.sends = has_sends ? add_call(b, LII_PG_SEND, &a[OF_SEND], OF_FIFO - OF_SEND, &status) : -1;
     if (has_fifo_sends)
@@ -224,7 +221,10 @@ static void ask_for_sends(lii_pg *q, const lii_pg_batch *b)
 
     call.n--;
     lii_pg_add_number(&call, 1);
-    note_sends(b, 1, lii_pg_ask(q, &q->commit, &call, 1, &result, NULL) == LI_OK ? result : NULL);
+    if (lii_pg_ask(q, &q->commit, &call, 1, &result, NULL) == LI_OK)
+        note_sends(b, 1, result);
+    else
+        note_sends(b, 1, NULL);
     lii_pg_clear(&result, 1);
 }
 
@@ -244,7 +244,8 @@ static void note_settles(lii_pg *q, const lii_pg_batch *b, const PGresult *resul
         lii_table_put(&valid, lii_pg_bytes(result, row, 0).ptr, lii_pg_bytes(result, row, 0).len, &valid, NULL);
     for (m = message_from(b->requests); m; m = message_from(m->request.next))
         for (i = 0; i < m->change->n_receipts; i++)
-            m->change->n_found += !result || lii_table_get(&valid, handle, handle_of(m->change, i, handle));
+            if (!result || lii_table_get(&valid, handle, handle_of(m->change, i, handle)))
+                m->change->n_found++;
     lii_table_fini(&valid);
 }
 

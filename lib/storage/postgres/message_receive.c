@@ -96,9 +96,12 @@ static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGres
 static void add_redrive(lii_pg *q, lii_pg_call *call, const lii_cluster_queue *queue, const lii_cluster_receive *how)
 {
     lii_pg_local *dead = how->dead_letter && how->max_receive_count > 0 ? lii_pg_local_use(q, how->dead_letter) : NULL;
-    int is_on = how->dead_letter ? dead && lii_pg_local_room(q, dead, how->dead_letter, 0, 0) > 0
-                                 : queue->is_fifo && how->max_receive_count > 0;
+    int is_on;
 
+    if (how->dead_letter)
+        is_on = dead && lii_pg_local_room(q, dead, how->dead_letter, 0, 0) > 0;
+    else
+        is_on = queue->is_fifo && how->max_receive_count > 0;
     lii_pg_add_number(call, is_on ? how->max_receive_count : UINT64_MAX);
     lii_pg_add_name(call, dead ? how->dead_letter->name : "");
     if (!dead)

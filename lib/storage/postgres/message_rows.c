@@ -107,8 +107,10 @@ void lii_pg_message_row(const lii_pg *q, const PGresult *result, int row, int co
 
 /* ---- adopting */
 
-/* A row of LII_PG_OWNED. Its key is QUEUE:SEQUENCE, followed by "." for a message's state or by "#" for a deduplication
- * ID. */
+/* What a row holds: a message, its state, or a deduplication ID. */
+enum { ROW_MESSAGE = '\0', ROW_STATE = '.', ROW_ID = '#' };
+
+/* A row of LII_PG_OWNED. Its key is QUEUE:SEQUENCE, followed by its kind. */
 typedef struct owned_row {
     li_slice key, value, state;
     li_slice queue, group, source;
@@ -135,8 +137,8 @@ static int read_owned(const PGresult *result, int i, owned_row *r)
     memcpy(digits, colon + 1, rest);
     r->kind = digits[SEQUENCE_DIGITS];
     r->sequence = strtoull(digits, NULL, 16);
-    if (r->kind != '\0')
-        return r->kind == '.' || (r->kind == '#' && r->value.len > HEAD_SIZE);
+    if (r->kind != ROW_MESSAGE)
+        return r->kind == ROW_STATE || (r->kind == ROW_ID && r->value.len > HEAD_SIZE);
     if (!read_texts(r->value, &at, texts, 1))
         return 0;
     while (read_texts(r->value, &at, texts, 3))
@@ -162,9 +164,10 @@ static void add_message(lii_pg *q, lii_pg_call *call, const owned_row *r, uint64
     uint64_t first_ms = number_at(r->state, NUMBER_SIZE);
     uint64_t sent_ms = lii_pg_to_db(q, number_at(r->value, sizeof(li_id)));
 
+    if (visible_ms <= now_ms)
+        visible_ms = lii_pg_visible_at(sent_ms < now_ms ? sent_ms : now_ms, 0);
     lii_pg_add_bytes(call, r->group.ptr, r->group.len);
-    lii_pg_add_number(call,
-                      visible_ms > now_ms ? visible_ms : lii_pg_visible_at(sent_ms < now_ms ? sent_ms : now_ms, 0));
+    lii_pg_add_number(call, visible_ms);
     lii_pg_add_number(call, number_at(r->state, 0) & INT32_MAX);
     lii_pg_add_number(call, first_ms > 0 ? lii_pg_to_db(q, first_ms) : 0);
     lii_pg_add_number(call, number_at(r->state, 4 * NUMBER_SIZE) & INT32_MAX);
@@ -176,21 +179,27 @@ static void add_message(lii_pg *q, lii_pg_call *call, const owned_row *r, uint64
 static size_t add_adoption(lii_pg *q, const owned_row *r, lii_pg_call *calls)
 {
     int is_grouped = r->group.len > 0;
-    lii_pg_call *call = &calls[is_grouped];
+    lii_pg_call *call = &calls[0];
 
     if (is_grouped) {
         add_pair(&calls[0], LII_PG_LOCK_QUEUE, r->queue, r->queue);
+        call = &calls[1];
         add_pair(&calls[2], LII_PG_HEAD, r->queue, r->group);
     }
-    lii_pg_call_init(call, r->kind == '.' ? LII_PG_DROP_OWNED : r->kind == '#' ? LII_PG_ADOPT_ID : LII_PG_ADOPT);
+    if (r->kind == ROW_STATE)
+        lii_pg_call_init(call, LII_PG_DROP_OWNED);
+    else if (r->kind == ROW_ID)
+        lii_pg_call_init(call, LII_PG_ADOPT_ID);
+    else
+        lii_pg_call_init(call, LII_PG_ADOPT);
     lii_pg_add_bytes(call, r->key.ptr, r->key.len);
     lii_pg_add_number(call, r->owner);
-    if (r->kind == '.')
+    if (r->kind == ROW_STATE)
         return 1;
     lii_pg_add_bytes(call, r->queue.ptr, r->queue.len);
     lii_pg_add_bytes(call, r->value.ptr, sizeof(li_id));
     lii_pg_add_number(call, lii_pg_to_db(q, number_at(r->value, sizeof(li_id))));
-    if (r->kind == '#') {
+    if (r->kind == ROW_ID) {
         lii_pg_add_number(call, r->sequence);
         lii_pg_add_bytes(call, r->value.ptr + HEAD_SIZE, r->value.len - HEAD_SIZE);
     } else {
@@ -231,11 +240,17 @@ li_status lii_pg_messages_adopt(lii_pg *q)
     li_status status;
 
     do {
+        li_slice after_key = LII_S("");
+        uint64_t after_owner = 0;
+
         last = page;
+        if (last) {
+            after_key = lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0);
+            after_owner = lii_pg_number(last, ADOPTED_AT_ONCE - 1, 1);
+        }
         lii_pg_call_init(&call, LII_PG_OWNED);
-        lii_pg_add_bytes(&call, last ? lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0).ptr : "",
-                         last ? lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0).len : 0);
-        lii_pg_add_number(&call, last ? lii_pg_number(last, ADOPTED_AT_ONCE - 1, 1) : 0);
+        lii_pg_add_bytes(&call, after_key.ptr, after_key.len);
+        lii_pg_add_number(&call, after_owner);
         lii_pg_add_number(&call, q->owner);
         lii_pg_add_number(&call, ADOPTED_AT_ONCE);
         status = lii_pg_message_ask(q, &q->messages->watch, LII_PG_OPTIONS, &call, &page);
@@ -308,9 +323,13 @@ static li_status export_table(message_export *x, int sql,
 
     do {
         last = page;
-        add_pair(&call, sql, last ? lii_pg_bytes(last, i - 1, 0) : LII_S(""),
-                 last ? lii_pg_bytes(last, i - 1, 1) : LII_S(""));
-        lii_pg_add_number(&call, last ? lii_pg_number(last, i - 1, 2) : 0);
+        if (last) {
+            add_pair(&call, sql, lii_pg_bytes(last, i - 1, 0), lii_pg_bytes(last, i - 1, 1));
+            lii_pg_add_number(&call, lii_pg_number(last, i - 1, 2));
+        } else {
+            add_pair(&call, sql, LII_S(""), LII_S(""));
+            lii_pg_add_number(&call, 0);
+        }
         status = lii_pg_ask(x->q, &x->q->keep, &call, 1, &page, err);
         PQclear(last);
         for (i = 0; status == LI_OK && i < PQntuples(page); i++)

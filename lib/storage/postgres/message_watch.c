@@ -90,8 +90,9 @@ uint64_t lii_pg_local_room(lii_pg *q, lii_pg_local *local, const lii_cluster_que
 
     pthread_mutex_lock(&all->lock);
     if (room_locked(local, queue, bytes) == 0 && lii_pg_clock_ms() >= local->full_ms) {
-        local->full_ms = lii_pg_clock_ms() +
-                         (local->count_took_ms > WATCH_MS / FULL_SHARE ? FULL_SHARE * local->count_took_ms : 0);
+        local->full_ms = lii_pg_clock_ms();
+        if (local->count_took_ms > WATCH_MS / FULL_SHARE)
+            local->full_ms += FULL_SHARE * local->count_took_ms;
         pthread_mutex_unlock(&all->lock);
         count_rows(q, local, &counts);
         pthread_mutex_lock(&all->lock);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/random.h"
 #include "base/redact.h"
 #include "storage/postgres/postgres.h"
@@ -158,7 +159,7 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
         if (value.len > 0 && value.len < sizeof digits)
             memcpy(digits, value.ptr, value.len);
         q->ttl_ms = strtoull(digits, &end, 10);
-        if (*end || q->ttl_ms < 100 || q->ttl_ms > 3600000 || digits[0] < '0' || digits[0] > '9')
+        if (!lii_ascii_is_digit(digits[0]) || *end || q->ttl_ms < 100 || q->ttl_ms > 3600000)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "ttl", LI_Z,
                             "ttl must be between 100 and 3600000 milliseconds");
         return 1;
@@ -230,11 +231,9 @@ static li_status name_place(lii_pg *q, li_error *err)
         else if (strcmp(o->keyword, "service") == 0)
             service = o->val;
     }
-    snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s",
-             host      ? host
-             : service ? service
-                       : "",
-             database ? database : "");
+    if (!host)
+        host = service ? service : "";
+    snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s", host, database ? database : "");
     /* libpq takes the rest of a password with @ or / for the host or the database */
     li_uri_redact(q->place, sizeof q->place, q->uri, LI_Z);
     PQconninfoFree(all);
@@ -329,7 +328,7 @@ static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue 
 
     if (status != LI_OK)
         return status;
-    atomic_store(&q->refs, (unsigned)((queue != NULL) + (store != NULL)));
+    atomic_store(&q->refs, queue && store ? 2 : 1);
     if (queue) {
         queue->ops = &lii_pg_queue_ops;
         queue->self = q;

@@ -104,6 +104,8 @@ void lii_pg_make_null(lii_pg_call *call, int n); /* the argument with this numbe
 
 enum { LII_PG_INT8 = 20, LII_PG_BYTEA = 17, LII_PG_UUID = 2950 }; /* types of elements, as pg_type has them */
 void lii_pg_array_begin(lii_buf *array, uint32_t type);
+/* Begins an array for each letter of types: n for numbers, u for IDs, and b for bytes. */
+void lii_pg_arrays_begin(lii_buf *arrays, const char *types);
 void lii_pg_array_add(lii_buf *array, const void *data, size_t len); /* data NULL: NULL */
 void lii_pg_array_add_number(lii_buf *array, uint64_t value);
 

@@ -399,23 +399,35 @@ static void stop(lii_pg *q, int n_threads)
     q->locked.is_stopping = q->lending.is_stopping = 0;
 }
 
+enum { N_THREADS = 3 };
+
+/* Returns how many of the threads have started, for stop(). */
+static int start_threads(lii_pg *q)
+{
+    if (lii_spawn(&q->committer, lii_pg_committer, q) != 0)
+        return 0;
+    if (lii_spawn(&q->keeper, lii_pg_keeper, q) != 0)
+        return 1;
+    if (lii_spawn(&q->lender, lii_pg_lender, q) != 0)
+        return 2;
+    return N_THREADS;
+}
+
 static li_status queue_drive(void *self, int32_t is_threaded)
 {
     lii_pg *q = self;
-    int n = 0;
+    int n;
 
     if (is_threaded == atomic_load(&q->is_threaded))
         return LI_OK;
     if (!is_threaded) {
-        stop(q, 3);
+        stop(q, N_THREADS);
         return LI_OK;
     }
     q->locked.alive_ms = lii_pg_clock_ms();
     atomic_store(&q->is_threaded, 1);
-    n += lii_spawn(&q->committer, lii_pg_committer, q) == 0;
-    n += n == 1 && lii_spawn(&q->keeper, lii_pg_keeper, q) == 0;
-    n += n == 2 && lii_spawn(&q->lender, lii_pg_lender, q) == 0;
-    if (n == 3 && lii_pg_messages_drive(q, 1) == LI_OK)
+    n = start_threads(q);
+    if (n == N_THREADS && lii_pg_messages_drive(q, 1) == LI_OK)
         return LI_OK;
     stop(q, n);
     return LI_E_NOMEM;

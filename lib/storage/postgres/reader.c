@@ -13,9 +13,10 @@ li_status lii_pg_reader_holds(void *self, uint64_t lease)
     pthread_mutex_lock(&q->lock);
     if (q->locked.id != lease)
         status = LI_E_NOT_FOUND;
+    else if (atomic_load(&q->is_threaded) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2)
+        status = LI_E_BUSY;
     else
-        status = atomic_load(&q->is_threaded) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2 ? LI_E_BUSY
-                                                                                                        : LI_OK;
+        status = LI_OK;
     pthread_mutex_unlock(&q->lock);
     return status;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "storage/postgres/postgres.h"
 
 /* event_due is a partial index, although no lane is NULL, so that only statements which name a lane can use it. After
@@ -181,14 +182,15 @@ static li_status run(lii_pg *q, const char *text, li_error *err)
     PGresult *result = sql ? PQexec(q->commit.conn, sql) : NULL;
     ExecStatusType is = PQresultStatus(result);
     const char *state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+    const char *message = result ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response";
+    int is_denied = state && strcmp(state, "42501") == 0;
     li_status status = LI_OK;
 
     if (!sql)
         status = lii_no_memory(err, "the tables");
     else if (is != PGRES_COMMAND_OK && is != PGRES_TUPLES_OK)
-        status = lii_fail(err, state && strcmp(state, "42501") == 0 ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
-                          "%s: cannot create the tables: %s. See: lambdainvoke queue schema", q->place,
-                          result ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
+        status = lii_fail(err, is_denied ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                          "%s: cannot create the tables: %s. See: lambdainvoke queue schema", q->place, message);
     PQclear(result);
     lii_free(&q->allocator, sql);
     return status;
@@ -251,10 +253,14 @@ static li_status try_statements(lii_pg *q, li_error *err)
     for (i = 0; status == LI_OK && i < LII_PG_N_SQL; i++) {
         result = PQprepare(q->commit.conn, "", q->sql[i], 0, NULL);
         state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
-        if (PQresultStatus(result) != PGRES_COMMAND_OK)
-            status = lii_fail(err, state && strncmp(state, "42", 2) == 0 ? LI_E_CORRUPT : LI_E_IO, LI_DETAIL_NONE, NULL,
-                              0, "%s: the tables in the schema %s do not have the expected structure: %s", q->place,
-                              q->schema, state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
+        if (PQresultStatus(result) != PGRES_COMMAND_OK) {
+            const char *message = state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response";
+            int is_refused = state && strncmp(state, "42", 2) == 0; /* syntax error or access rule violation */
+
+            status = lii_fail(err, is_refused ? LI_E_CORRUPT : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                              "%s: the tables in the schema %s do not have the expected structure: %s", q->place,
+                              q->schema, message);
+        }
         PQclear(result);
     }
     return status;
@@ -286,8 +292,11 @@ static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
  * to the next start. */
 static void replace_index(lii_pg *q)
 {
-    if (run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'", NULL) == LI_OK)
-        PQclear(PQexec(q->commit.conn, run(q, partial_index, NULL) == LI_OK ? "COMMIT" : "ROLLBACK"));
+    if (run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'", NULL) == LI_OK) {
+        int is_replaced = run(q, partial_index, NULL) == LI_OK;
+
+        PQclear(PQexec(q->commit.conn, is_replaced ? "COMMIT" : "ROLLBACK"));
+    }
 }
 
 li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
@@ -346,10 +355,13 @@ li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err)
 {
     size_t i;
 
-    for (i = 0; i < name.len && i < 64; i++)
-        if (!((name.ptr[i] >= 'a' && name.ptr[i] <= 'z') || name.ptr[i] == '_' ||
-              (i > 0 && name.ptr[i] >= '0' && name.ptr[i] <= '9')))
+    for (i = 0; i < name.len && i < 64; i++) {
+        char c = name.ptr[i];
+        int is_allowed = lii_ascii_is_lower(c) || c == '_' || (i > 0 && lii_ascii_is_digit(c));
+
+        if (!is_allowed)
             break;
+    }
     if (i == 0 || i != name.len || i > 63)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "schema", LI_Z,
                         "schema must have 1 to 63 characters of a-z, 0-9 and _, but is \"%.*s\"", LII_TEXT(name));

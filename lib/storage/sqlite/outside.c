@@ -104,6 +104,13 @@ static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, 
     return n;
 }
 
+static const char *name_of_file_type(int type)
+{
+    if (type == LII_OS_FOLDER)
+        return "a directory";
+    return type == LII_OS_PIPE ? "a pipe (FIFO)" : "a device or a socket";
+}
+
 /* If a process of ours may have the file, the caller has its lock: a descriptor that closes here would end the locks of
  * a connection of this process. */
 li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
@@ -120,9 +127,7 @@ li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
                         strerror((int)-n));
     if (st.type != LII_OS_FILE)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s is %s, not a file", q->path,
-                        st.type == LII_OS_FOLDER ? "a directory"
-                        : st.type == LII_OS_PIPE ? "a pipe (FIFO)"
-                                                 : "a device or a socket");
+                        name_of_file_type(st.type));
     if (n > 0)
         return read_header(q->path, h, n, out, err);
     out->is_empty = 1;
@@ -171,8 +176,12 @@ static int has_bytes(lii_sq *q, const char *suffix)
 /* An empty file alone is new, as mktemp makes them. */
 static li_status check_empty(lii_sq *q, li_error *err)
 {
-    const char *shown = has_bytes(q, "-wal") ? "-wal" : lii_sq_lock_is_signed(q) ? "-lock" : NULL;
+    const char *shown = NULL;
 
+    if (has_bytes(q, "-wal"))
+        shown = "-wal";
+    else if (lii_sq_lock_is_signed(q))
+        shown = "-lock";
     if (!shown) {
         snprintf(q->notes[3], sizeof q->notes[3], "the file existed but was empty, so a new queue was created");
         return LI_OK;

@@ -43,8 +43,11 @@ int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log)
 
     if (!log->is_there)
         return needs_log ? LII_SQ_LOG_LOST : LII_SQ_LOG_NONE;
-    if (log->is_empty || log->has_number_of_file || (is_numbered && id_of(log->number) == next_id(number_of_file)) ||
-        (id_of(log->number) == 0 && !needs_log))
+    if (log->is_empty || log->has_number_of_file)
+        return LII_SQ_LOG_OWN;
+    if (is_numbered && id_of(log->number) == next_id(number_of_file))
+        return LII_SQ_LOG_OWN;
+    if (id_of(log->number) == 0 && !needs_log)
         return LII_SQ_LOG_OWN;
     return needs_log ? LII_SQ_LOG_LOST : LII_SQ_LOG_OTHER;
 }
