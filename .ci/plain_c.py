@@ -117,7 +117,9 @@ def statements(block: list[Node]) -> Iterator[list[Node]]:
         is_label_end = node.text == ":" and not has(current, {"?"})
         if node.text == "{" and not is_initializer(current):
             yield from statements(node.inside)
-            current = []
+            is_struct = has(current, {"struct", "union"}) and current[-1].text != "("
+            if not is_struct:  # the declaration of a struct goes on after its members
+                current = []
         elif node.text in ("else", "do") or is_label_end:
             current = []
         elif node.text == ";":
@@ -137,8 +139,6 @@ def is_declaration(statement: list[Node]) -> bool:
     if statement[0].text == "return" or len(statement) < 2:
         return False
     first, second = statement[0].text, statement[1].text
-    if first == "*" or second == ",":  # the names after the closing brace of a struct, or an assignment through a pointer
-        return second == "," or not has(statement, ASSIGNMENTS)
     return first.isidentifier() and (second.isidentifier() or second == "*" or TYPE_NAME.fullmatch(first) is not None)
 
 
