@@ -58,7 +58,10 @@ lii_access *lii_access_new(const li_access_provider *provider)
     lii_access *a = calloc(1, sizeof *a);
 
     if (a) {
-        a->provider = provider ? *provider : (li_access_provider){ 0 };
+        if (provider)
+            a->provider = *provider;
+        else
+            a->provider = (li_access_provider){ 0 };
         pthread_mutex_init(&a->locked.lock, NULL);
     }
     return a;
@@ -122,7 +125,9 @@ static const char *read_login_file(const char *path, lii_buf *out)
 
     if (!file)
         return why;
-    text = file + (strncmp(file, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
+    text = file;
+    if (strncmp(file, "\xEF\xBB\xBF", 3) == 0) /* a byte order mark */
+        text += 3;
     len -= (size_t)(text - file);
     line = strcspn(text, "\r\n");
     colon = memchr(text, ':', line);
@@ -167,7 +172,7 @@ static void looked_up(void *user, li_status status, const char *text, size_t len
     static const char *const nouns[] = { "the login file", "the secret", "the brokers of" }; /* by kind */
     access_item *item = user;
     lii_access *a = item->access;
-    li_slice result = lii_slice(text ? text : "", text ? len : 0);
+    li_slice result = text ? lii_slice(text, len) : LII_S("");
     int is_last;
 
     pthread_mutex_lock(&a->locked.lock);
@@ -198,7 +203,10 @@ static void look_up_file(access_item *item)
 
     lii_buf_init(&text, &lii_malloc_allocator);
     why = read_login_file(item->name, &text);
-    looked_up(item, why ? LI_E_INVALID : LI_OK, why ? why : text.data, why ? LI_Z : text.len);
+    if (why)
+        looked_up(item, LI_E_INVALID, why, LI_Z);
+    else
+        looked_up(item, LI_OK, text.data, text.len);
     lii_buf_fini(&text);
 }
 
@@ -228,11 +236,13 @@ static void take_values_locked(lii_access *a)
         access_item *item = &a->items[i];
         lii_buf old = item->value;
 
-        has_changed |= !lii_slice_equal(lii_piece(old.data, old.len), lii_piece(item->fetched.data, item->fetched.len));
+        if (!lii_slice_equal(lii_piece(old.data, old.len), lii_piece(item->fetched.data, item->fetched.len)))
+            has_changed = 1;
         item->value = item->fetched;
         item->fetched = old;
     }
-    a->version += (uint32_t)has_changed;
+    if (has_changed)
+        a->version++;
 }
 
 li_status lii_access_poll(lii_access *a, char why[LII_ACCESS_WHY])

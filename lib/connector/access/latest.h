@@ -19,8 +19,10 @@ static inline int lii_source_is_resumed(const li_source_host *host)
  * virtual. */
 static inline uint64_t lii_source_age_ms(const li_source_host *host)
 {
-    uint64_t now_ms = lii_source_is_resumed(host) ? host->now_ms(host->host) : 0;
+    uint64_t now_ms = 0;
 
+    if (lii_source_is_resumed(host))
+        now_ms = host->now_ms(host->host);
     if (now_ms > 0 && now_ms > host->from->time_ms)
         return now_ms - host->from->time_ms;
     return 0;

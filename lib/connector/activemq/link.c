@@ -31,9 +31,13 @@ static void note(lii_activemq *a, li_status status, const char *reason, const ch
 
 static void note_condition(lii_activemq *a, pn_condition_t *c)
 {
-    const char *name = pn_condition_is_set(c) ? pn_condition_get_name(c) : "";
-    const char *why = pn_condition_is_set(c) ? pn_condition_get_description(c) : NULL;
+    const char *name = "";
+    const char *why = NULL;
 
+    if (pn_condition_is_set(c)) {
+        name = pn_condition_get_name(c);
+        why = pn_condition_get_description(c);
+    }
     if (strcmp(name, "amqp:unauthorized-access") == 0 || (why && strstr(why, "SSL")))
         note(a, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", why);
     else if (strcmp(name, "amqp:not-allowed") == 0)
@@ -46,17 +50,29 @@ static void note_condition(lii_activemq *a, pn_condition_t *c)
 
 /* ---- how it begins */
 
+static int use_tls_domain(const lii_activemq *a, pn_transport_t *transport, pn_ssl_domain_t *domain)
+{
+    if (a->broker.ca_file[0] && pn_ssl_domain_set_trusted_ca_db(domain, a->broker.ca_file) != 0)
+        return -1;
+    if (pn_ssl_domain_set_peer_authentication(domain, PN_SSL_VERIFY_PEER_NAME, NULL) != 0)
+        return -1;
+    if (pn_ssl_init(pn_ssl(transport), domain, NULL) != 0)
+        return -1;
+    if (pn_ssl_set_peer_hostname(pn_ssl(transport), a->broker.address) != 0)
+        return -1;
+    return 0;
+}
+
 static int set_tls(const lii_activemq *a, pn_transport_t *transport)
 {
     pn_ssl_domain_t *domain = pn_ssl_domain(PN_SSL_MODE_CLIENT);
-    int failed = !domain || (a->broker.ca_file[0] && pn_ssl_domain_set_trusted_ca_db(domain, a->broker.ca_file) != 0) ||
-                 pn_ssl_domain_set_peer_authentication(domain, PN_SSL_VERIFY_PEER_NAME, NULL) != 0 ||
-                 pn_ssl_init(pn_ssl(transport), domain, NULL) != 0 ||
-                 pn_ssl_set_peer_hostname(pn_ssl(transport), a->broker.address) != 0;
+    int result;
 
-    if (domain)
-        pn_ssl_domain_free(domain);
-    return failed ? -1 : 0;
+    if (!domain)
+        return -1;
+    result = use_tls_domain(a, transport, domain);
+    pn_ssl_domain_free(domain);
+    return result;
 }
 
 /* A broker refuses a name that it still has a connection of, as that of a host that has lost its power. The consumer's
@@ -75,13 +91,17 @@ static int begin(lii_activemq *a)
     pn_transport_t *transport = pn_transport();
     char port[12];
     char *address = malloc(strlen(a->broker.address) + sizeof port + 1);
+    int is_allocated;
     int is_wanted;
 
     a->proactor = pn_proactor();
     a->connection = pn_connection();
-    if (!address || !transport || !a->proactor || !a->connection || (a->broker.is_tls && set_tls(a, transport) != 0)) {
-        note(a, a->broker.is_tls ? LI_E_INVALID : LI_E_NOMEM, "ESM_CONFIG_NOT_VALID",
-             a->broker.is_tls ? "cannot read the certificates in ca_file" : "out of memory");
+    is_allocated = address && transport && a->proactor && a->connection;
+    if (!is_allocated || (a->broker.is_tls && set_tls(a, transport) != 0)) {
+        if (a->broker.is_tls)
+            note(a, LI_E_INVALID, "ESM_CONFIG_NOT_VALID", "cannot read the certificates in ca_file");
+        else
+            note(a, LI_E_NOMEM, "ESM_CONFIG_NOT_VALID", "out of memory");
         if (transport)
             pn_transport_free(transport);
         if (a->connection)

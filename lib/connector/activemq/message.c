@@ -6,6 +6,7 @@
 #include "json/write.h"
 
 enum { JMS_BYTES = 3, JMS_TEXT = 5, ATOM_MOST = 48 };
+enum { JMS_NON_PERSISTENT = 1, JMS_PERSISTENT = 2 }; /* delivery modes */
 
 static li_slice digits_of(int64_t n, char out[ATOM_MOST])
 {
@@ -127,9 +128,11 @@ static const char *kind_of(pn_message_t *message, li_slice *data)
     pn_data_rewind(body);
     has_value = pn_data_next(body);
     type = has_value ? pn_data_type(body) : PN_NULL;
-    if ((content && strcmp(content, "application/x-java-serialized-object") == 0) ||
-        (kind != 0 && kind != JMS_BYTES && kind != JMS_TEXT) ||
-        (type != PN_STRING && type != PN_BINARY && type != PN_NULL))
+    if (content && strcmp(content, "application/x-java-serialized-object") == 0)
+        return NULL;
+    if (kind != 0 && kind != JMS_BYTES && kind != JMS_TEXT)
+        return NULL;
+    if (type != PN_STRING && type != PN_BINARY && type != PN_NULL)
         return NULL;
     if (type == PN_STRING)
         bytes = pn_data_get_string(body);
@@ -146,8 +149,7 @@ static const char *kind_of(pn_message_t *message, li_slice *data)
 /* AMQP does not tell when the broker has got a message and sent it: it is when it was made, and when it came here. */
 li_status lii_activemq_write(lii_message *event, pn_message_t *message, const char *queue)
 {
-    int64_t made_ms = pn_message_get_creation_time(message) ? pn_message_get_creation_time(message)
-                                                            : (int64_t)event->arrival_ms;
+    int64_t made_ms = pn_message_get_creation_time(message);
     int64_t expires_ms = pn_message_get_expiry_time(message);
     int64_t left_ms = (int64_t)pn_message_get_ttl(message);
     char id[ATOM_MOST];
@@ -158,12 +160,14 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     kind = kind_of(message, &data);
     if (!kind)
         return LI_E_NOTSUP;
+    if (made_ms == 0)
+        made_ms = (int64_t)event->arrival_ms;
     lii_json_begin(&w, &event->text);
     lii_json_open(&w, '{');
     member(&w, "messageID", text_of(pn_message_get_id(message), id));
     member(&w, "messageType", lii_slice(kind, LI_Z));
     number(&w, "timestamp", made_ms);
-    number(&w, "deliveryMode", pn_message_is_durable(message) ? 2 : 1);
+    number(&w, "deliveryMode", pn_message_is_durable(message) ? JMS_PERSISTENT : JMS_NON_PERSISTENT);
     member(&w, "correlationID", text_of(pn_message_get_correlation_id(message), id));
     member(&w, "replyTo", lii_slice(pn_message_get_reply_to(message), LI_Z));
     lii_json_key(&w, "destination");
@@ -173,13 +177,17 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     lii_json_key(&w, "redelivered");
     lii_json_bool(&w, pn_message_get_delivery_count(message) > 0);
     member(&w, "type", lii_slice(pn_message_get_subject(message), LI_Z));
-    number(&w, "expiration", expires_ms || !left_ms ? expires_ms : (int64_t)event->arrival_ms + left_ms);
+    if (expires_ms == 0 && left_ms != 0)
+        expires_ms = (int64_t)event->arrival_ms + left_ms;
+    number(&w, "expiration", expires_ms);
     number(&w, "priority", pn_message_get_priority(message));
     number(&w, "brokerInTime", made_ms);
     number(&w, "brokerOutTime", (int64_t)event->arrival_ms);
     properties(&w, pn_message_properties(message));
     lii_buf_add(&event->body, data.ptr, data.len);
-    return event->text.status == LI_OK ? event->body.status : event->text.status;
+    if (event->text.status != LI_OK)
+        return event->text.status;
+    return event->body.status;
 }
 
 /* The reader keeps what the last message had and this one has not, unless it is told. */

@@ -68,7 +68,9 @@ static li_status read_message(lii_activemq *a, lii_activemq_message *m)
 {
     li_status status;
 
-    if (!a->reader && !(a->reader = pn_message()))
+    if (!a->reader)
+        a->reader = pn_message();
+    if (!a->reader)
         return LI_E_NOMEM;
     lii_message_init(&m->event, &a->broker.allocator);
     status = lii_activemq_read(&m->event, a->reader, m->bytes, m->len, a->broker.queue);

@@ -111,9 +111,15 @@ static int read_aggregate(aggregate *a, lii_json_value text)
     for (rest = a->message; rest.len > 0;)
         if (!read_field(&rest, &f) || (f.tag == TAG_KEY && lii_buf_add(&a->keys, &f.bytes, sizeof f.bytes) != LI_OK))
             return 0;
-    for (rest = a->message, a->n = 0; rest.len > 0 && read_field(&rest, &f); a->n += f.tag == TAG_RECORD)
-        if (f.tag == TAG_RECORD && !read_user_record(a, f.bytes, &key, &data))
+    rest = a->message;
+    a->n = 0;
+    while (rest.len > 0 && read_field(&rest, &f)) {
+        if (f.tag != TAG_RECORD)
+            continue;
+        if (!read_user_record(a, f.bytes, &key, &data))
             return 0;
+        a->n++;
+    }
     return a->n > 0;
 }
 

@@ -42,8 +42,10 @@ static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li
     char text[LII_AWS_TEXT];
     li_status status;
 
+    if (r->status == LI_OK && answer && r->answer.len > 0)
+        return answer->write(answer->self, r->answer.data, r->answer.len);
     if (r->status == LI_OK)
-        return answer && r->answer.len > 0 ? answer->write(answer->self, r->answer.data, r->answer.len) : LI_OK;
+        return LI_OK;
     if (strstr(r->code, "InUse") || strstr(r->code, "Exists") || strstr(r->code, "AlreadyOwned"))
         return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "the resource already exists (%s)",
                         r->code);

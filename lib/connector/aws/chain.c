@@ -49,13 +49,17 @@ int lii_aws_from_file(lii_aws_fetch *f, const char *path)
 
 static int load(lii_aws_fetch *f, const char *name, const char *usual, int is_watched, shared_file *file)
 {
-    const char *path = lii_aws_getenv(name) ? lii_aws_getenv(name) : usual;
+    const char *path = lii_aws_getenv(name);
     const char *home = lii_aws_getenv("HOME");
     const char *why = NULL;
-    int is_in_home = strncmp(path, "~/", 2) == 0 && home;
     size_t len;
 
-    snprintf(file->path, sizeof file->path, "%s%s", is_in_home ? home : "", path + is_in_home);
+    if (!path)
+        path = usual;
+    if (home && strncmp(path, "~/", 2) == 0)
+        snprintf(file->path, sizeof file->path, "%s%s", home, path + 1);
+    else
+        snprintf(file->path, sizeof file->path, "%s", path);
     if (is_watched)
         lii_aws_fetch_watch(f, file->path);
     if (!lii_file_exists(file->path, NULL) || strcmp(file->path, "/dev/null") == 0)
@@ -149,12 +153,14 @@ static lii_aws_role role_of(const chain *c, const char *profile)
 /* The environment variables apply only to the profile at which the chain begins. */
 static int from_web_identity(const chain *c, const char *profile, int depth)
 {
-    li_slice file = depth == 0
-                        ? variable_or_setting(c, "AWS_WEB_IDENTITY_TOKEN_FILE", profile, "web_identity_token_file")
-                        : setting(c, profile, "web_identity_token_file");
+    li_slice file;
     lii_aws_role role = role_of(c, profile);
     char path[LII_PATH_SIZE];
 
+    if (depth == 0)
+        file = variable_or_setting(c, "AWS_WEB_IDENTITY_TOKEN_FILE", profile, "web_identity_token_file");
+    else
+        file = setting(c, profile, "web_identity_token_file");
     if (file.len == 0)
         return NOT_CONFIGURED;
     if (depth == 0) {
@@ -197,11 +203,14 @@ static int from_own_settings(const chain *c, const char *profile, int depth)
 static int from_credential_source(const chain *c, const char *profile)
 {
     li_slice source = setting(c, profile, "credential_source");
-    int result = lii_slice_is(source, "Environment")           ? from_environment(c->fetch)
-                 : lii_slice_is(source, "EcsContainer")        ? lii_aws_from_container(c->fetch)
-                 : lii_slice_is(source, "Ec2InstanceMetadata") ? from_instance(c)
-                                                               : NOT_CONFIGURED;
+    int result = NOT_CONFIGURED;
 
+    if (lii_slice_is(source, "Environment"))
+        result = from_environment(c->fetch);
+    else if (lii_slice_is(source, "EcsContainer"))
+        result = lii_aws_from_container(c->fetch);
+    else if (lii_slice_is(source, "Ec2InstanceMetadata"))
+        result = from_instance(c);
     if (result != NOT_CONFIGURED)
         return result;
     return lii_aws_fetch_fail(
@@ -244,10 +253,13 @@ static int from_files_or_machine(const chain *c)
 {
     lii_aws_fetch *f = c->fetch;
     char why[LII_AWS_MESSAGE];
-    int result = strcmp(c->profile, "default") == 0 || check_profile(c, c->profile) ? from_profile(c, c->profile, 0)
-                                                                                    : 0;
+    int result;
 
-    f->is_from_profile |= result == 1;
+    if (strcmp(c->profile, "default") != 0 && !check_profile(c, c->profile))
+        return 0;
+    result = from_profile(c, c->profile, 0);
+    if (result == 1)
+        f->is_from_profile = 1;
     if (result != NOT_CONFIGURED)
         return result;
     if (f->is_from_profile) /* the file may be empty while it is rewritten */

@@ -112,8 +112,10 @@ static void read_bucket_region(lii_aws_request *r)
  * might quote a token. */
 static void clean_message(const lii_aws *c, lii_aws_request *r)
 {
-    char *token = r->hidden[0] ? strstr(r->message, r->hidden) : NULL;
+    char *token = NULL;
 
+    if (r->hidden[0])
+        token = strstr(r->message, r->hidden);
     if (r->status == LI_OK)
         r->message[0] = '\0';
     else if (token)
@@ -208,8 +210,11 @@ static void start(lii_aws *c, lii_aws_request *r, li_status key_status)
     if (r->prepare && !r->prepare(r)) {
         finish(c, r, CURLE_ABORTED_BY_CALLBACK);
     } else if (key_status != LI_OK) {
-        snprintf(r->message, sizeof r->message, "%s",
-                 key_status == LI_E_BUSY ? "the credential provider has not responded in time" : c->why_no_key);
+        const char *why = c->why_no_key;
+
+        if (key_status == LI_E_BUSY)
+            why = "the credential provider has not responded in time";
+        snprintf(r->message, sizeof r->message, "%s", why);
         finish_unsent(r, LI_E_DENIED, "No AWS credentials");
     } else if (r->signing == LII_AWS_MSK_TOKEN) {
         lii_aws_sign_msk_token(key_for(c, r), r->region, &r->answer);
@@ -355,7 +360,8 @@ static void *client_main(void *argument)
         if (is_ending && wait > 0) {
             if (!c->running && !c->waiting)
                 return NULL;
-            wait = wait < WAKE_MS ? wait : WAKE_MS;
+            if (wait > WAKE_MS)
+                wait = WAKE_MS;
             if (lii_aws_now_ms() >= end_ms) {
                 cancel_all(c->waiting);
                 cancel_all(c->running);
@@ -391,11 +397,13 @@ li_status lii_aws_configure(lii_aws *c, int has_proxy, li_error *err)
 {
     const char *ca_file = lii_aws_getenv("AWS_CA_BUNDLE");
     const char *why = NULL;
-    const char *proxy = !has_proxy                      ? NULL
-                        : lii_aws_getenv("https_proxy") ? lii_aws_getenv("https_proxy")
-                                                        : lii_aws_getenv("HTTPS_PROXY");
+    const char *proxy = NULL;
     size_t len;
 
+    if (has_proxy)
+        proxy = lii_aws_getenv("https_proxy");
+    if (has_proxy && !proxy)
+        proxy = lii_aws_getenv("HTTPS_PROXY");
     if (ca_file && has_proxy)
         free(lii_file_read(ca_file, &len, &why));
     if (why)

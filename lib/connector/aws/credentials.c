@@ -65,21 +65,33 @@ static uint64_t read_expiration(li_slice given)
     if (sscanf(text, "%4d-%2d-%2d%*1[Tt ]%2d:%2d:%2d%n", &t.tm_year, &t.tm_mon, &t.tm_mday, &t.tm_hour, &t.tm_min,
                &t.tm_sec, &n) != 6)
         return 0;
-    rest = text + n + (text[n] == '.' ? 1 + strspn(text + n + 1, "0123456789") : 0);
+    rest = text + n;
+    if (*rest == '.')
+        rest += 1 + strspn(rest + 1, "0123456789");
     has_offset = (*rest == '+' || *rest == '-') && (sscanf(rest + 1, "%2d:%2d", &hours, &minutes) == 2 ||
                                                     sscanf(rest + 1, "%2d%2d", &hours, &minutes) == 2);
-    if (!has_offset && *rest && strcmp(rest, "Z") != 0 && strcmp(rest, "z") != 0 && strcmp(rest, "UTC") != 0)
+    if (!has_offset && *rest && lii_word_place("Z z UTC", ' ', lii_slice(rest, LI_Z)) < 0)
         return 0;
     t.tm_year -= 1900;
     t.tm_mon--;
-    seconds = (int64_t)timegm(&t) - (*rest == '-' ? -60 : 60) * (hours * 60 + minutes);
-    return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
+    seconds = (int64_t)timegm(&t);
+    if (*rest == '-')
+        seconds += 60 * (hours * 60 + minutes);
+    else
+        seconds -= 60 * (hours * 60 + minutes);
+    if (seconds > 0)
+        return (uint64_t)seconds * 1000;
+    return 1;
 }
 
 static int copy_part(li_slice part, char *out, size_t size)
 {
-    snprintf(out, size, "%.*s", (int)(part.len < size ? part.len : 0), part.len > 0 ? part.ptr : "");
-    return part.len < size;
+    out[0] = '\0';
+    if (part.len >= size)
+        return 0;
+    if (part.len > 0)
+        snprintf(out, size, "%.*s", (int)part.len, part.ptr);
+    return 1;
 }
 
 int lii_aws_fetch_set(lii_aws_fetch *f, li_slice key, li_slice secret, li_slice token, li_slice expiration)
@@ -89,7 +101,10 @@ int lii_aws_fetch_set(lii_aws_fetch *f, li_slice key, li_slice secret, li_slice 
     if (!copy_part(key, c->key, sizeof c->key) || !copy_part(secret, c->secret, sizeof c->secret) ||
         !copy_part(token, c->token, sizeof c->token))
         return lii_aws_fetch_fail(f, "the access key or session token from %s is too long", f->origin);
-    c->expires_ms = expiration.len > 0 ? read_expiration(expiration) : 0;
+    if (expiration.len > 0)
+        c->expires_ms = read_expiration(expiration);
+    else
+        c->expires_ms = 0;
     if (expiration.len > 0 && c->expires_ms == 0)
         return lii_aws_fetch_fail(f, "the expiration time from %s must have the form 2026-01-31T12:00:00Z", f->origin);
     return 1;
@@ -170,8 +185,11 @@ static int from_callback(lii_aws_keys *k)
     li_status status = k->callback(k->user, &k->fetch.result, &err);
 
     snprintf(k->fetch.origin, sizeof k->fetch.origin, "the application's callback");
-    return status == LI_OK || lii_aws_fetch_fail(&k->fetch, "the application's callback failed: %.250s",
-                                                 err.text[0] ? err.text : li_strerror(status));
+    if (status == LI_OK)
+        return 1;
+    if (!err.text[0])
+        snprintf(err.text, sizeof err.text, "%s", li_strerror(status));
+    return lii_aws_fetch_fail(&k->fetch, "the application's callback failed: %.250s", err.text);
 }
 
 /* The parts go into HTTP headers. */
@@ -189,9 +207,10 @@ static int check_result(lii_aws_fetch *f)
     const li_aws_credentials *c = &f->result;
     char when[LII_TIME_SIZE];
 
-    if (!c->key[0] || !c->secret[0])
-        return lii_aws_fetch_fail(f, "the credentials from %s have no %s", f->origin,
-                                  c->key[0] ? "secret access key" : "access key ID");
+    if (!c->key[0])
+        return lii_aws_fetch_fail(f, "the credentials from %s have no access key ID", f->origin);
+    if (!c->secret[0])
+        return lii_aws_fetch_fail(f, "the credentials from %s have no secret access key", f->origin);
     if (!is_printable(c->key, sizeof c->key) || !is_printable(c->secret, sizeof c->secret) ||
         !is_printable(c->token, sizeof c->token))
         return lii_aws_fetch_fail(
@@ -206,14 +225,18 @@ static int check_result(lii_aws_fetch *f)
 static int fetch_once(lii_aws_keys *k)
 {
     lii_aws_fetch *f = &k->fetch;
+    int is_fetched;
 
     memset(&f->result, 0, sizeof f->result);
     f->result.size = sizeof f->result;
     f->file[0] = '\0';
-    return (k->callback ? from_callback(k)
-            : k->file   ? lii_aws_from_file(f, k->file)
-                        : lii_aws_from_chain(f)) &&
-           check_result(f);
+    if (k->callback)
+        is_fetched = from_callback(k);
+    else if (k->file)
+        is_fetched = lii_aws_from_file(f, k->file);
+    else
+        is_fetched = lii_aws_from_chain(f);
+    return is_fetched && check_result(f);
 }
 
 /* After a failure, the last key stays in use until it expires. */
@@ -229,8 +252,10 @@ static void store_locked(lii_aws_keys *k, int is_fetched)
         k->locked.n_failures = 0;
         if (expires_ms == 0)
             k->locked.due_ms = UINT64_MAX;
+        else if (left_ms > 2 * EARLY_MS)
+            k->locked.due_ms = now_ms + left_ms - EARLY_MS;
         else
-            k->locked.due_ms = now_ms + (left_ms > 2 * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2);
+            k->locked.due_ms = now_ms + left_ms / 2;
     } else {
         memcpy(k->locked.why, k->fetch.why, sizeof k->locked.why);
         k->locked.due_ms = now_ms + lii_backoff(PAUSE_MS, RETRY_MOST_MS, k->locked.n_failures++);
@@ -251,8 +276,13 @@ static void log_news(lii_aws_keys *k, int is_fetched)
     if (strncmp(news, k->logged, after ? (size_t)(after - news) : sizeof k->logged) == 0)
         return;
     snprintf(k->logged, sizeof k->logged, "%s", news);
-    snprintf(line, sizeof line, is_fetched ? "AWS credentials come from %s" : "cannot get AWS credentials: %s", news);
-    li_part_log(k->engine, is_fetched ? LI_LOG_INFO : LI_LOG_WARN, line);
+    if (is_fetched) {
+        snprintf(line, sizeof line, "AWS credentials come from %s", news);
+        li_part_log(k->engine, LI_LOG_INFO, line);
+    } else {
+        snprintf(line, sizeof line, "cannot get AWS credentials: %s", news);
+        li_part_log(k->engine, LI_LOG_WARN, line);
+    }
 }
 
 static void *renew_main(void *argument)
@@ -269,7 +299,9 @@ static void *renew_main(void *argument)
         if (k->locked.fetched_ms <= now_ms && due_ms < k->locked.fetched_ms + PAUSE_MS)
             due_ms = k->locked.fetched_ms + PAUSE_MS;
         if (due_ms > now_ms) {
-            lii_aws_sleep(&f->changed, &f->lock, due_ms - now_ms < SLEEP_MOST_MS ? due_ms : now_ms + SLEEP_MOST_MS);
+            if (due_ms - now_ms > SLEEP_MOST_MS)
+                due_ms = now_ms + SLEEP_MOST_MS;
+            lii_aws_sleep(&f->changed, &f->lock, due_ms);
             continue;
         }
         pthread_mutex_unlock(&f->lock);
@@ -311,7 +343,10 @@ li_status lii_aws_keys_take(lii_aws_keys *k, li_aws_credentials *out, uint64_t *
     pthread_mutex_lock(&k->fetch.lock);
     snprintf(file, sizeof file, "%s", k->locked.file);
     pthread_mutex_unlock(&k->fetch.lock);
-    stamp = file[0] ? stamp_of(file) : (lii_file_info){ 0, 0, 0 };
+    if (file[0])
+        stamp = stamp_of(file);
+    else
+        stamp = (lii_file_info){ 0, 0, 0 };
     pthread_mutex_lock(&k->fetch.lock);
     if (file[0] && (stamp.size != k->locked.stamp.size || stamp.modified_ns != k->locked.stamp.modified_ns))
         await_locked(k);

@@ -28,28 +28,34 @@ typedef struct delivery {
 /* PutEvents responds with 200 even if it rejects the entry. */
 static li_status status_of(lii_aws_request *r)
 {
-    lii_json_value entry;
+    lii_json_value entries, entry;
     size_t at = 0;
 
-    if (r->status == LI_OK && strcmp(r->endpoint->service, "events") == 0 &&
-        lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
-        lii_json_next(lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z), &at, NULL, &entry) &&
-        lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
+    if (r->status != LI_OK || strcmp(r->endpoint->service, "events") != 0)
+        return r->status;
+    if (lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) != 0)
+        return LI_OK;
+    entries = lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z);
+    if (lii_json_next(entries, &at, NULL, &entry) && lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
         return lii_aws_judge_entry(r, entry);
-    return r->status;
+    return LI_OK;
 }
 
 /* A failure is logged once, until the endpoint accepts a record or fails in another way. */
 static void report(const delivery *d, li_status status)
 {
     const lii_aws_request *r = &d->request;
-    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status) + 2 * lii_crc32(d->target.ptr, d->target.len);
+    uint32_t key = 0;
     char failure[LII_AWS_TEXT], text[LII_AWS_TEXT + 400];
 
     if (status != LI_OK) {
+        int target_len = d->target.len < 300 ? (int)d->target.len : 300;
+        const char *region_note = r->bucket_region[0] ? " The bucket is in " : "";
+
+        key = lii_aws_failure_key(r, status) + 2 * lii_crc32(d->target.ptr, d->target.len);
         lii_aws_describe(r, status, failure);
-        snprintf(text, sizeof text, "destination %.*s: %s%s%s", (int)(d->target.len < 300 ? d->target.len : 300),
-                 d->target.ptr, failure, r->bucket_region[0] ? " The bucket is in " : "", r->bucket_region);
+        snprintf(text, sizeof text, "destination %.*s: %s%s%s", target_len, d->target.ptr, failure, region_note,
+                 r->bucket_region);
         if (d->error)
             snprintf(d->error, d->error_size, "%s", text);
         if (key != d->endpoint->logged)
@@ -74,7 +80,9 @@ static void delivered(lii_aws_request *r)
         return;
     }
     report(d, status);
-    d->done(d->user, status == LI_E_IO || status == LI_E_TIMEOUT || r->needs_new_key ? LI_E_BUSY : status);
+    if (status == LI_E_IO || status == LI_E_TIMEOUT || r->needs_new_key)
+        status = LI_E_BUSY;
+    d->done(d->user, status);
     lii_aws_request_end(r);
     lii_free(allocator, d);
 }
@@ -207,10 +215,10 @@ static void write_event(lii_json_writer *w, li_slice body)
 static void write_result(lii_json_writer *w, const li_record *record)
 {
     lii_json_member_string(w, "Source", "lambda", LI_Z);
-    lii_json_member_string(w, "DetailType",
-                           record->is_success ? "Lambda Function Invocation Result - Success"
-                                              : "Lambda Function Invocation Result - Failure",
-                           LI_Z);
+    if (record->is_success)
+        lii_json_member_string(w, "DetailType", "Lambda Function Invocation Result - Success", LI_Z);
+    else
+        lii_json_member_string(w, "DetailType", "Lambda Function Invocation Result - Failure", LI_Z);
     lii_json_member_string(w, "Detail", record->body.ptr, record->body.len);
     lii_json_key(w, "Resources");
     lii_json_open(w, '[');
@@ -263,9 +271,14 @@ static void write_stream(const li_record *record, const lii_arn *arn, delivery *
 static void write_object(const li_record *record, const lii_arn *arn, delivery *d)
 {
     char id[LI_ID_TEXT_SIZE];
+    const char *prefix = "";
     li_slice folder = record->folder;
     lii_date t;
 
+    if (folder.len == 0) {
+        prefix = "aws/lambda/async/";
+        folder = record->function_name;
+    }
     lii_date_read(record->time_ms, &t);
     li_id_format(&record->id, id);
     d->request.type = "application/octet-stream";
@@ -273,10 +286,8 @@ static void write_object(const li_record *record, const lii_arn *arn, delivery *
     d->request.method = "PUT";
     d->request.path = d->path;
     snprintf(d->path, sizeof d->path, "/%.*s/%s%.*s/%04d/%02d/%02d/%04d-%02d-%02dT%02d.%02d.%02d-%s",
-             LII_TEXT(arn->resource), folder.len > 0 ? "" : "aws/lambda/async/",
-             (int)(folder.len > 0 ? folder.len : record->function_name.len),
-             folder.len > 0 ? folder.ptr : record->function_name.ptr, t.year, t.month, t.day, t.year, t.month, t.day,
-             t.hour, t.minute, t.second, id);
+             LII_TEXT(arn->resource), prefix, (int)folder.len, folder.ptr, t.year, t.month, t.day, t.year, t.month,
+             t.day, t.hour, t.minute, t.second, id);
     lii_buf_add(&d->request.body, record->body.ptr, record->body.len);
 }
 
@@ -321,7 +332,9 @@ static li_status put(const li_record *record, void *self, void (*write)(const li
     return LI_OK;
 }
 
-/* The first table is for a configured endpoint, and the second for one that is derived from ARNs. */
+/* Each service has a table for a configured endpoint, and another for an endpoint that is derived from ARNs. */
+enum { OPS_CONFIGURED, OPS_DERIVED };
+
 #define SERVICE(name, write, text)                                                                                                  \
     static li_status name##_put(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)           \
     {                                                                                                                               \
@@ -341,10 +354,11 @@ SERVICE(bucket, write_object, "s3")
 const li_destination_ops *lii_aws_destination_of(const lii_aws_endpoint *endpoint)
 {
     static const li_destination_ops *const all[] = { queue, topic, bus, stream, bucket };
+    size_t variant = endpoint->uri ? OPS_CONFIGURED : OPS_DERIVED;
     size_t i;
 
     for (i = 0; i < sizeof all / sizeof all[0]; i++)
         if (strcmp(all[i]->name, endpoint->service) == 0)
-            return &all[i][endpoint->uri == NULL];
+            return &all[i][variant];
     return NULL;
 }

@@ -44,17 +44,18 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
 static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
 {
     int has_record = shard->cursor[0] && shard->cursor[0] != '@';
+    const char *type = "TRIM_HORIZON";
     lii_json_writer w;
 
+    if (shard->is_latest)
+        type = "LATEST";
+    else if (has_record)
+        type = "AFTER_SEQUENCE_NUMBER";
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "StreamArn", shard->source->arn, LI_Z);
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
-    lii_json_member_string(&w, "ShardIteratorType",
-                           shard->is_latest ? "LATEST"
-                           : has_record     ? "AFTER_SEQUENCE_NUMBER"
-                                            : "TRIM_HORIZON",
-                           LI_Z);
+    lii_json_member_string(&w, "ShardIteratorType", type, LI_Z);
     if (!shard->is_latest && has_record)
         lii_json_member_string(&w, "SequenceNumber", shard->cursor, LI_Z);
     lii_json_close(&w, '}');
@@ -91,8 +92,12 @@ static void write_identity(lii_buf *out, lii_json_value identity)
     size_t begin = out->len;
 
     while (lii_json_next(identity, &at, &name, &value)) {
+        char initial = name.ptr[1];
+
+        if (initial >= 'A' && initial <= 'Z')
+            initial = (char)(initial - 'A' + 'a');
         lii_buf_add_z(out, out->len == begin ? "{\"" : ",\"");
-        lii_buf_add_byte(out, name.ptr[1] >= 'A' && name.ptr[1] <= 'Z' ? (char)(name.ptr[1] + 'a' - 'A') : name.ptr[1]);
+        lii_buf_add_byte(out, initial);
         lii_buf_add(out, name.ptr + 2, name.len - 2);
         lii_buf_add_byte(out, ':');
         lii_buf_add(out, value.ptr, value.len);
@@ -135,10 +140,14 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
     r->data_end = out->len - at;
     lii_buf_addf(out, "\"eventSourceARN\":\"%s\"}", s->arn);
     r->len = out->len - at;
-    r->sequence = lii_slice((const char *)(uintptr_t)out->len, sequence.type == LII_JSON_STRING ? sequence.len - 2 : 0);
+    r->sequence = lii_slice((const char *)(uintptr_t)out->len, 0);
+    if (sequence.type == LII_JSON_STRING)
+        r->sequence.len = sequence.len - 2;
     if (r->sequence.len > 0)
         lii_buf_add(out, sequence.ptr + 1, r->sequence.len);
-    r->key = lii_slice((const char *)(uintptr_t)out->len, keys.type == LII_JSON_OBJECT ? keys.len : 0);
+    r->key = lii_slice((const char *)(uintptr_t)out->len, 0);
+    if (keys.type == LII_JSON_OBJECT)
+        r->key.len = keys.len;
     lii_buf_add(out, keys.ptr, r->key.len);
     return out->status;
 }

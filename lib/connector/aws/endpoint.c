@@ -20,15 +20,19 @@ static char *copy(const li_allocator *allocator, li_slice text)
 /* http://HOST[:PORT] or https://…, and nothing behind it but a slash. */
 static int is_good(li_slice uri)
 {
-    size_t scheme = uri.len > 7 && memcmp(uri.ptr, "http://", 7) == 0    ? 7
-                    : uri.len > 8 && memcmp(uri.ptr, "https://", 8) == 0 ? 8
-                                                                         : 0;
+    size_t scheme;
     size_t i;
 
+    if (uri.len > 7 && memcmp(uri.ptr, "http://", 7) == 0)
+        scheme = 7;
+    else if (uri.len > 8 && memcmp(uri.ptr, "https://", 8) == 0)
+        scheme = 8;
+    else
+        return 0;
     for (i = scheme; i < uri.len; i++)
         if ((unsigned char)uri.ptr[i] <= ' ' || strchr("/?#@", uri.ptr[i]))
             return 0;
-    return scheme > 0 && uri.len < 300;
+    return uri.len < 300;
 }
 
 /* uri.ptr is NULL for an endpoint that is derived from the region. */
@@ -99,7 +103,8 @@ static li_status derive(lii_aws *client, const li_engine *engine, lii_aws_endpoi
     lii_aws_endpoint *p;
     char text[500];
 
-    uri.len -= uri.len > 0 && uri.ptr[uri.len - 1] == '/';
+    if (uri.len > 0 && uri.ptr[uri.len - 1] == '/')
+        uri.len--;
     if (uri.ptr && !is_good(uri))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, service,
                          "AWS_ENDPOINT_URL_%s and AWS_ENDPOINT_URL must have the form https://HOST[:PORT]", id);

@@ -94,9 +94,10 @@ static void judge_connection(lii_aws_request *r, int curl)
         snprintf(r->code, sizeof r->code, "TLS error");
     else if (curl == CURLE_COULDNT_RESOLVE_HOST && !r->endpoint->uri && !r->is_direct)
         snprintf(r->code, sizeof r->code, "DNS error");
-    if (r->answer.status != LI_OK || !r->message[0])
-        snprintf(r->message, sizeof r->message, "%s",
-                 r->answer.status != LI_OK ? li_strerror(r->status) : curl_easy_strerror((CURLcode)curl));
+    if (r->answer.status != LI_OK)
+        snprintf(r->message, sizeof r->message, "%s", li_strerror(r->status));
+    else if (!r->message[0])
+        snprintf(r->message, sizeof r->message, "%s", curl_easy_strerror((CURLcode)curl));
 }
 
 /* ---- the body of an error */
@@ -125,11 +126,15 @@ static void copy_member(lii_json_value object, const char *name, const char *oth
 
 void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size)
 {
-    const char *at = xml->len > 0 ? memmem(xml->data, xml->len, tag, strlen(tag)) : NULL;
-    const char *end;
+    const char *at = NULL;
+    const char *end = NULL;
 
-    at = at ? at + strlen(tag) : NULL;
-    end = at ? memchr(at, '<', (size_t)(xml->data + xml->len - at)) : NULL;
+    if (xml->len > 0)
+        at = memmem(xml->data, xml->len, tag, strlen(tag));
+    if (at) {
+        at += strlen(tag);
+        end = memchr(at, '<', (size_t)(xml->data + xml->len - at));
+    }
     copy_line(lii_slice(at, end ? (size_t)(end - at) : 0), out, size);
 }
 
@@ -187,16 +192,19 @@ static int lacks_permission(const lii_aws_request *r)
 static void advise(const lii_aws_request *r, li_status status, const char *operation, char *out, size_t size)
 {
     const char *batch = strstr(operation, "Batch"); /* IAM has no actions for the batch operations of SQS */
+    int is_about_kms = strstr(r->code, "KMS") || strstr(r->code, "Kms") || strstr(r->message, "KMS") ||
+                       strstr(r->message, "kms:");
+    int action_len = batch ? (int)(batch - operation) : 40;
 
     if (r->signing != LII_AWS_SIGNED)
         return;
-    if (lacks_permission(r) && !strstr(r->code, "KMS") && !strstr(r->code, "Kms") && !strstr(r->message, "KMS") &&
-        !strstr(r->message, "kms:"))
-        snprintf(out, size, " (the credentials need the IAM action %s:%.*s)", r->endpoint->service,
-                 batch ? (int)(batch - operation) : 40, operation);
+    if (lacks_permission(r) && !is_about_kms)
+        snprintf(out, size, " (the credentials need the IAM action %s:%.*s)", r->endpoint->service, action_len,
+                 operation);
+    else if (is_one_of(expired_key, r->code) && r->generation > 0)
+        snprintf(out, size, " (the access key has expired, and is being fetched again)");
     else if (is_one_of(expired_key, r->code))
-        snprintf(out, size, " (the access key has expired, and %s)",
-                 r->generation > 0 ? "is being fetched again" : "must be replaced");
+        snprintf(out, size, " (the access key has expired, and must be replaced)");
     else if (is_one_of(unknown_key, r->code))
         snprintf(
             out, size,
@@ -217,26 +225,33 @@ void lii_aws_describe(const lii_aws_request *r, li_status status, char out[LII_A
 {
     const char *dot = r->action ? strrchr(r->action, '.') : NULL;
     const char *message = r->message;
-    const char *operation = dot ? dot + 1 : r->operation ? r->operation : "The request";
+    const char *operation = "The request";
+    const char *separator = r->code[0] && message[0] ? ": " : "";
     char http[24] = "";
     char advice[136] = "";
 
+    if (dot)
+        operation = dot + 1;
+    else if (r->operation)
+        operation = r->operation;
     if (r->http)
         snprintf(http, sizeof http, " (HTTP %d)", (int)r->http);
     if (!r->code[0] && !message[0])
         message = status == LI_E_JSON ? "the response does not have the format of this operation" : li_strerror(status);
     advise(r, status, operation, advice, sizeof advice);
-    snprintf(out, LII_AWS_TEXT, "%.40s failed%s: %s%s%.499s%s", operation, http, r->code,
-             r->code[0] && message[0] ? ": " : "", message, advice);
+    snprintf(out, LII_AWS_TEXT, "%.40s failed%s: %s%s%.499s%s", operation, http, r->code, separator, message, advice);
 }
 
 uint32_t lii_aws_failure_key(const lii_aws_request *r, li_status status)
 {
     size_t words = r->code[0] ? strcspn(r->message, "0123456789:") : 0;
+    const char *action = r->action ? r->action : "";
     char text[LII_AWS_CODE + 160];
 
-    snprintf(text, sizeof text, "%.60s %d %d %s %.*s", r->action ? r->action : "", (int)status, (int)r->http, r->code,
-             (int)(words < 60 ? words : 60), r->message);
+    if (words > 60)
+        words = 60;
+    snprintf(text, sizeof text, "%.60s %d %d %s %.*s", action, (int)status, (int)r->http, r->code, (int)words,
+             r->message);
     return lii_crc32(text, strlen(text)) | 1u;
 }
 
@@ -256,16 +271,20 @@ static const char *reason_of(const lii_aws_request *r, li_status status)
 void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r,
                   li_status status)
 {
-    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status);
+    uint32_t key = 0;
     uint32_t before = *last;
     int is_connection = status == LI_E_IO || status == LI_E_TIMEOUT || status == LI_E_NOT_FOUND;
     char failure[LII_AWS_TEXT], text[LII_AWS_TEXT + 40];
 
+    if (status != LI_OK)
+        key = lii_aws_failure_key(r, status);
     if (!host || !host->state || status == LI_E_CANCELLED)
         return;
     *last = key;
-    health->n_failing += (key != 0) - (before != 0);
+    if (key != 0 && before == 0)
+        health->n_failing++;
     if (key == 0 && before != 0) {
+        health->n_failing--;
         if (before == health->shown) /* another failure, if there is one, takes its place when it recurs */
             health->shown = 0;
         if (health->n_failing == 0)

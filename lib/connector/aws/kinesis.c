@@ -63,17 +63,19 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
 static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
 {
     const char *position = shard->cursor;
+    const char *type = "TRIM_HORIZON";
     lii_json_writer w;
 
+    if (shard->is_latest)
+        type = "LATEST";
+    else if (position[0] == '@')
+        type = "AT_TIMESTAMP";
+    else if (position[0])
+        type = "AFTER_SEQUENCE_NUMBER";
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
-    lii_json_member_string(&w, "ShardIteratorType",
-                           shard->is_latest     ? "LATEST"
-                           : position[0] == '@' ? "AT_TIMESTAMP"
-                           : position[0]        ? "AFTER_SEQUENCE_NUMBER"
-                                                : "TRIM_HORIZON",
-                           LI_Z);
+    lii_json_member_string(&w, "ShardIteratorType", type, LI_Z);
     if (!shard->is_latest && position[0] == '@') {
         char seconds[40];
         uint64_t ms = strtoull(position + 1, NULL, 10);

@@ -156,14 +156,16 @@ static int end_list_locked(lii_shard_source *s)
         return 1;
     for (shard = s->first; shard; shard = shard->next) {
         shard->is_gone = !shard->is_listed;
-        if (shard->is_gone && shard->is_missing == 2 && !shard->is_ended) {
+        if (shard->is_gone && shard->presence == LII_SHARD_MISSING_BEFORE_LIST && !shard->is_ended) {
             lii_shard_log(s, shard->id, "the shard no longer exists, and any unread records in it are lost");
             shard->is_ended = 1;
             shard->trouble = LI_OK;
             lii_aws_tell(s->host, &s->health, &shard->failure, &shard->request, LI_OK);
         }
-        s->has_changed |= shard->is_gone || is_outdated(shard);
-        is_lagging |= is_outdated(shard) || (shard->is_ended && !shard->is_gone && !has_child(shard));
+        if (shard->is_gone || is_outdated(shard))
+            s->has_changed = 1;
+        if (is_outdated(shard) || (shard->is_ended && !shard->is_gone && !has_child(shard)))
+            is_lagging = 1;
     }
     s->is_listed = 1;
     return is_lagging;
@@ -178,11 +180,15 @@ static int prepare(lii_aws_request *r)
 
     pthread_mutex_lock(&s->lock);
     if (!s->is_listing && s->page.len == 0) {
-        r->action = s->service->summary ? s->service->summary : s->service->list;
+        if (s->service->summary)
+            r->action = s->service->summary;
+        else
+            r->action = s->service->list;
         s->is_list_wanted = 0;
         for (shard = s->first; shard; shard = shard->next) {
             shard->is_listed = 0;
-            shard->is_missing = shard->is_missing ? 2 : 0;
+            if (shard->presence == LII_SHARD_MISSING)
+                shard->presence = LII_SHARD_MISSING_BEFORE_LIST;
         }
     }
     s->is_listing = 1;
@@ -197,9 +203,10 @@ static int prepare(lii_aws_request *r)
 static void end_summary_locked(lii_shard_source *s, li_status status)
 {
     char text[LII_AWS_TEXT];
-    uint32_t key =
-        status != LI_OK && status != LI_E_NOT_FOUND && s->listing.http ? lii_aws_failure_key(&s->listing, status) : 0;
+    uint32_t key = 0;
 
+    if (status != LI_OK && status != LI_E_NOT_FOUND && s->listing.http)
+        key = lii_aws_failure_key(&s->listing, status);
     if (key != 0 && key != s->summary_failure) {
         lii_aws_describe(&s->listing, status, text);
         lii_shard_log(s, "cannot check whether the stream has been created again", text);
@@ -219,7 +226,10 @@ static void end_locked(lii_shard_source *s, li_status status)
 
     if (status != LI_E_THROTTLED && status != LI_E_IO && status != LI_E_TIMEOUT)
         lii_buf_clear(&s->page);
-    s->list_ms = now_ms + (is_retry ? lii_backoff(RETRY_MS, most_ms, s->n_retries) : REFRESH_MS);
+    if (is_retry)
+        s->list_ms = now_ms + lii_backoff(RETRY_MS, most_ms, s->n_retries);
+    else
+        s->list_ms = now_ms + REFRESH_MS;
     s->earliest_ms = status == LI_OK ? now_ms + RETRY_MS : s->list_ms;
     s->n_retries = is_retry ? s->n_retries + 1 : 0;
     s->n_lists++;
@@ -241,7 +251,10 @@ static void listed(lii_aws_request *r)
 
     pthread_mutex_lock(&s->lock);
     is_open = s->host && r->status != LI_E_CANCELLED;
-    status = is_open && r->status == LI_OK ? take_answer_locked(s) : r->status;
+    if (is_open && r->status == LI_OK)
+        status = take_answer_locked(s);
+    else
+        status = r->status;
     if (is_open && (is_summary || (status == LI_OK && s->page.len > 0))) {
         if (is_summary)
             end_summary_locked(s, status);

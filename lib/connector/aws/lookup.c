@@ -22,9 +22,13 @@ typedef struct lookup {
 
 static const lii_aws_endpoint *endpoint_for(const lii_aws_connection *c, int32_t kind, const char *name, lii_arn *arn)
 {
-    const char *service = kind == LI_ACCESS_SECRET ? "secretsmanager" : kind == LI_ACCESS_MSK_BROKERS ? "kafka" : "";
+    const char *service = "";
     char bucket[160];
 
+    if (kind == LI_ACCESS_SECRET)
+        service = "secretsmanager";
+    else if (kind == LI_ACCESS_MSK_BROKERS)
+        service = "kafka";
     if (kind == LI_ACCESS_S3_OBJECT) {
         snprintf(bucket, sizeof bucket, "%.*s", (int)strcspn(name, "/"), name);
         if (lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, "s3"))
@@ -126,11 +130,13 @@ void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_acc
 {
     const lii_aws_connection *c = connection;
     int is_known = lii_aws_lookup_has(connection, kind, name);
-    lookup *l = is_known ? calloc(1, sizeof *l) : NULL;
+    lookup *l = NULL;
     const lii_aws_endpoint *endpoint;
     char region[LII_AWS_REGION];
     lii_arn arn;
 
+    if (is_known)
+        l = calloc(1, sizeof *l);
     if (!l) {
         const char *why = is_known ? "out of memory" : "no endpoint is configured for it";
 
@@ -139,9 +145,13 @@ void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_acc
     }
     *l = (lookup){ .signing_only = { .client = c->client }, .kind = kind, .done = done, .user = user };
     endpoint = endpoint_for(c, kind, name, &arn);
-    snprintf(region, sizeof region, "%.*s", (int)(endpoint ? arn.region.len : strlen(name)),
-             endpoint ? arn.region.ptr : name);
-    lii_aws_request_begin(&l->request, endpoint ? endpoint : &l->signing_only, region);
+    if (endpoint) {
+        snprintf(region, sizeof region, "%.*s", (int)arn.region.len, arn.region.ptr);
+        lii_aws_request_begin(&l->request, endpoint, region);
+    } else {
+        snprintf(region, sizeof region, "%.*s", (int)strlen(name), name);
+        lii_aws_request_begin(&l->request, &l->signing_only, region);
+    }
     lii_buf_init(&l->path, &lii_malloc_allocator);
     l->request.answer.limit = LOOKUP_BYTES_MAX;
     l->request.timeout_ms = LOOKUP_MS;

@@ -97,7 +97,9 @@ static char *read_token(lii_aws_fetch *f, const char *path, li_slice *token)
         lii_aws_fetch_fail(f, "cannot read the token file %.300s: %s", path, why);
         return NULL;
     }
-    *token = lii_slice(text + (strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0), LI_Z);
+    *token = lii_slice(text, LI_Z);
+    if (strncmp(text, "\xEF\xBB\xBF", 3) == 0) /* a byte order mark */
+        *token = lii_slice(text + 3, LI_Z);
     while (token->len > 0 && strchr(" \r\n", token->ptr[token->len - 1]))
         token->len--;
     return text;
@@ -119,8 +121,10 @@ static void choose_region(const lii_aws_fetch *f, const lii_aws_role *role, char
     const lii_aws_partition *partition;
     lii_arn arn;
 
-    snprintf(region, LII_AWS_REGION, "%.*s",
-             LII_TEXT(role->region.len > 0 ? role->region : lii_slice(f->region, LI_Z)));
+    if (role->region.len > 0)
+        snprintf(region, LII_AWS_REGION, "%.*s", LII_TEXT(role->region));
+    else
+        snprintf(region, LII_AWS_REGION, "%.*s", LII_TEXT(lii_slice(f->region, LI_Z)));
     if (lii_arn_parse(role->arn.ptr, role->arn.len, &arn) != 0)
         return;
     for (partition = lii_aws_partitions; partition->name; partition++)
@@ -155,10 +159,18 @@ int lii_aws_from_role(lii_aws_fetch *f, const lii_aws_role *role)
     c.endpoint.uri = (char *)(uintptr_t)lii_aws_configured_url("STS");
     if (!lii_aws_base_url(&c.endpoint, region, c.url, why))
         return call_end(&c, lii_aws_fetch_fail(f, "%s: %s", f->origin, why));
-    if (role->token_file && !(file = read_token(f, role->token_file, &token)))
-        return call_end(&c, 0);
-    r->operation = role->token_file ? "AssumeRoleWithWebIdentity" : "AssumeRole";
-    r->signing = role->token_file ? LII_AWS_UNSIGNED : LII_AWS_SIGNED;
+    if (role->token_file) {
+        file = read_token(f, role->token_file, &token);
+        if (!file)
+            return call_end(&c, 0);
+    }
+    if (role->token_file) {
+        r->operation = "AssumeRoleWithWebIdentity";
+        r->signing = LII_AWS_UNSIGNED;
+    } else {
+        r->operation = "AssumeRole";
+        r->signing = LII_AWS_SIGNED;
+    }
     r->keys = &f->result;
     r->type = "application/x-www-form-urlencoded";
     r->timeout_ms = STS_MS;
@@ -171,7 +183,9 @@ int lii_aws_from_role(lii_aws_fetch *f, const lii_aws_role *role)
     add_parameter(&r->body, "WebIdentityToken", token);
     lii_aws_hide(r, token);
     free(file);
-    return call_end(&c, call_send(&c, NULL) ? read_role(&c) : call_failed(&c, f->origin));
+    if (!call_send(&c, NULL))
+        return call_end(&c, call_failed(&c, f->origin));
+    return call_end(&c, read_role(&c));
 }
 
 /* ---- containers */
@@ -184,9 +198,9 @@ static int is_container_url(const char *url)
     char *host = NULL;
     struct in_addr address;
     int is_allowed = strncmp(url, "https://", 8) == 0;
+    int is_http = strncmp(url, "http://", 7) == 0;
 
-    if (!is_allowed && strncmp(url, "http://", 7) == 0 && parsed &&
-        curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+    if (is_http && parsed && curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
         curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK)
         is_allowed = lii_word_place("localhost [::1] 169.254.170.2 169.254.170.23 [fd00:ec2::23]", ' ',
                                     lii_slice(host, LI_Z)) >= 0 ||
@@ -208,10 +222,10 @@ int lii_aws_from_container(lii_aws_fetch *f)
 
     call_begin(&c, f, "");
     snprintf(f->origin, sizeof f->origin, "the container's credential endpoint");
-    snprintf(c.url, sizeof c.url, "%s%s", relative ? "http://169.254.170.2" : "",
-             relative ? relative
-             : full   ? full
-                      : "");
+    if (relative)
+        snprintf(c.url, sizeof c.url, "http://169.254.170.2%s", relative);
+    else
+        snprintf(c.url, sizeof c.url, "%s", full ? full : "");
     if (relative && (relative[0] != '/'))
         return call_end(&c, lii_aws_fetch_fail(f, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with a slash"));
     if (!is_container_url(c.url))
@@ -219,14 +233,18 @@ int lii_aws_from_container(lii_aws_fetch *f)
             &c, lii_aws_fetch_fail(
                     f, "AWS_CONTAINER_CREDENTIALS_FULL_URI must be an https URL, or an http URL of a loopback address "
                        "or of the ECS or EKS agent"));
-    if (path && !(file = read_token(f, path, &token)))
-        return call_end(&c, 0);
+    if (path) {
+        file = read_token(f, path, &token);
+        if (!file)
+            return call_end(&c, 0);
+    }
     has_header = token.len == 0 || set_header(&c, "Authorization", token);
     free(file);
     if (!has_header)
         return call_end(&c, 0);
-    return call_end(&c, call_send(&c, "GET") ? lii_aws_fetch_set_json(f, &c.request.answer, "Token")
-                                             : call_failed(&c, f->origin));
+    if (!call_send(&c, "GET"))
+        return call_end(&c, call_failed(&c, f->origin));
+    return call_end(&c, lii_aws_fetch_set_json(f, &c.request.answer, "Token"));
 }
 
 /* ---- EC2 instances */
@@ -242,14 +260,16 @@ static int ask_instance(provider_call *c, li_slice base, const char *method, con
 static int open_session(provider_call *c, li_slice base)
 {
     const lii_aws_request *r = &c->request;
+    int may_be_version_1;
 
     c->request.header = "X-aws-ec2-metadata-token-ttl-seconds: 21600";
     if (ask_instance(c, base, "PUT", "api/token", LII_S("")))
         return set_header(c, "X-aws-ec2-metadata-token", lii_piece(r->answer.data, r->answer.len));
     c->request.header = NULL;
-    return ((r->status == LI_E_TIMEOUT || (r->http >= 403 && r->http <= 405)) &&
-            !lii_aws_is_true("AWS_EC2_METADATA_V1_DISABLED")) ||
-           call_failed(c, "the instance metadata service gave no session token");
+    may_be_version_1 = r->status == LI_E_TIMEOUT || (r->http >= 403 && r->http <= 405);
+    if (may_be_version_1 && !lii_aws_is_true("AWS_EC2_METADATA_V1_DISABLED"))
+        return 1;
+    return call_failed(c, "the instance metadata service gave no session token");
 }
 
 int lii_aws_from_instance(lii_aws_fetch *f, li_slice base, li_slice mode)
@@ -261,17 +281,21 @@ int lii_aws_from_instance(lii_aws_fetch *f, li_slice base, li_slice mode)
 
     if (lii_aws_is_true("AWS_EC2_METADATA_DISABLED"))
         return lii_aws_fetch_fail(f, "AWS_EC2_METADATA_DISABLED turns off the instance metadata service");
-    if (base.len == 0)
-        base = mode.len == 4 && strncasecmp(mode.ptr, "IPv6", 4) == 0 ? LII_S("http://[fd00:ec2::254]")
-                                                                      : LII_S("http://169.254.169.254");
-    base.len -= base.ptr[base.len - 1] == '/';
+    if (base.len == 0 && mode.len == 4 && strncasecmp(mode.ptr, "IPv6", 4) == 0)
+        base = LII_S("http://[fd00:ec2::254]");
+    else if (base.len == 0)
+        base = LII_S("http://169.254.169.254");
+    if (base.ptr[base.len - 1] == '/')
+        base.len--;
     call_begin(&c, f, "");
     response = &c.request.answer;
     if (!open_session(&c, base))
         return call_end(&c, 0);
-    if (!ask_instance(&c, base, "GET", path, LII_S("")))
-        return call_end(&c, call_failed(&c, c.request.http == 404 ? "the instance has no IAM role"
-                                                                  : "the instance metadata service named no role"));
+    if (!ask_instance(&c, base, "GET", path, LII_S(""))) {
+        if (c.request.http == 404)
+            return call_end(&c, call_failed(&c, "the instance has no IAM role"));
+        return call_end(&c, call_failed(&c, "the instance metadata service named no role"));
+    }
     snprintf(role, sizeof role, "%.*s", LII_TEXT(lii_piece(response->data, response->len)));
     role[strspn(role, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_+=,.@-")] = '\0';
     snprintf(f->origin, sizeof f->origin, "the instance's role %s", role);

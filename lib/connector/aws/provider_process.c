@@ -75,8 +75,9 @@ static int run_script(process_run *run, const char *script, const char *const *e
         return lii_aws_fetch_fail(f, "cannot start %s: %s", f->origin, err.text);
     if (!has_ended)
         return lii_aws_fetch_fail(f, "%s did not end within %d seconds", f->origin, PROCESS_MS / 1000);
-    return run->exit_status == 0 ||
-           lii_aws_fetch_fail(f, "%s ended with %s %d; run the command in a shell to see its error message", f->origin,
+    if (run->exit_status == 0)
+        return 1;
+    return lii_aws_fetch_fail(f, "%s ended with %s %d; run the command in a shell to see its error message", f->origin,
                               run->exit_status < 0 ? "signal" : "exit status", abs(run->exit_status));
 }
 

@@ -32,7 +32,10 @@ const lii_aws_partition *lii_aws_partition_of(const char *region)
         return NULL;
     region += p->prefix ? strlen(p->prefix) : 3;
     word = strspn(region, letters);
-    digits = word > 0 && region[word] == '-' ? strspn(region + word + 1, "0123456789") : 0;
+    if (word > 0 && region[word] == '-')
+        digits = strspn(region + word + 1, "0123456789");
+    else
+        digits = 0;
     if (digits > 0 && region[word + 1 + digits] == '\0')
         return p;
     return NULL;
@@ -40,8 +43,10 @@ const lii_aws_partition *lii_aws_partition_of(const char *region)
 
 int lii_aws_base_url(const lii_aws_endpoint *e, const char *region, char url[LII_AWS_URL], char why[LII_AWS_MESSAGE])
 {
-    const lii_aws_partition *partition = e->uri ? NULL : lii_aws_partition_of(region);
+    const lii_aws_partition *partition = NULL;
 
+    if (!e->uri)
+        partition = lii_aws_partition_of(region);
     url[0] = '\0';
     if (e->uri)
         snprintf(url, LII_AWS_URL, "%s", e->uri);
@@ -50,9 +55,10 @@ int lii_aws_base_url(const lii_aws_endpoint *e, const char *region, char url[LII
     else if (e->partition && e->partition != partition)
         snprintf(why, LII_AWS_MESSAGE, "the region %s is in the partition %s, but the ARN begins with arn:%s:", region,
                  partition->name, e->partition->name);
+    else if (strcmp(e->service, "dynamodb") == 0)
+        snprintf(url, LII_AWS_URL, "https://streams.dynamodb.%s.%s", region, partition->domain);
     else
-        snprintf(url, LII_AWS_URL, "https://%s%s.%s.%s", strcmp(e->service, "dynamodb") == 0 ? "streams." : "",
-                 e->service, region, partition->domain);
+        snprintf(url, LII_AWS_URL, "https://%s.%s.%s", e->service, region, partition->domain);
     return url[0] != '\0';
 }
 

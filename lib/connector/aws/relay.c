@@ -87,7 +87,10 @@ static void done(lii_aws_request *request)
     li_api_response response = { .size = sizeof response, .headers = headers };
     size_t at = 0;
 
-    response.status = request->status == LI_OK || request->http ? r->status : 0;
+    if (request->status == LI_OK || request->http)
+        response.status = r->status;
+    else
+        response.status = 0;
     if (response.status)
         response.body = lii_slice(request->answer.data, request->answer.len);
     else
@@ -130,7 +133,8 @@ static int copy_headers(relayed *r, const li_api_request *from)
     for (i = 0; is_copied && i < from->n_headers; i++) {
         name = lii_measured(from->headers[i].name);
         value = lii_measured(from->headers[i].value);
-        has_type |= name.len == 12 && strncasecmp(name.ptr, "Content-Type", 12) == 0;
+        if (name.len == 12 && strncasecmp(name.ptr, "Content-Type", 12) == 0)
+            has_type = 1;
         if (!is_of_connection(name) && !(name.len == 14 && strncasecmp(name.ptr, "Content-Length", 14) == 0))
             is_copied = add_header(r, name, value.len ? ": " : ";", value);
     }

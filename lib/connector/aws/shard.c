@@ -197,7 +197,9 @@ static int is_behind(const lii_aws_shard *shard, const lii_shards_answer *a, lii
  * new. */
 static int is_older(const lii_shards_record *r, uint64_t time_ms)
 {
-    return r->arrival_ms + (r->arrival_ms % 1000 == 0 ? 999 : 0) < time_ms;
+    if (r->arrival_ms % 1000 == 0)
+        return r->arrival_ms + 999 < time_ms;
+    return r->arrival_ms < time_ms;
 }
 
 static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
@@ -287,13 +289,15 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
         if (status == LI_E_INVALID || status == LI_E_NOT_FOUND) {
             /* the list shows whether the shard has expired or the stream is new */
             lii_shards_list_locked(shard->source);
-            if (shard->iterator.len == 0 && !shard->is_missing)
-                shard->is_missing = status == LI_E_NOT_FOUND && shard->request.code[0];
+            if (shard->iterator.len == 0 && shard->presence == LII_SHARD_PRESENT && status == LI_E_NOT_FOUND &&
+                shard->request.code[0])
+                shard->presence = LII_SHARD_MISSING;
             lii_buf_clear(&shard->iterator); /* a server that has restarted does not know old iterators */
         }
         shard->trouble = status;
     }
-    shard->refusals += shard->trouble == LI_OK;
+    if (shard->trouble == LI_OK)
+        shard->refusals++;
 }
 
 /* Occasional throttling is normal when a shard has several readers, and an iterator expires while a function is slow.
@@ -321,7 +325,7 @@ static void answered(lii_aws_request *r)
         shard->is_latest = 0;
         if (r->status == LI_OK) {
             /* the list that was to say why may have failed, too: a later one says nothing of then */
-            shard->is_missing = 0;
+            shard->presence = LII_SHARD_PRESENT;
             take_answer_locked(shard);
         } else {
             take_refusal_locked(shard, r->status);

@@ -110,8 +110,12 @@ static void add_base64_url(lii_buf *out, const lii_buf *data)
     size_t i = out->len;
 
     lii_base64(out, data->data, data->len);
-    for (; i < out->len && out->data[i] != '='; i++)
-        out->data[i] = out->data[i] == '+' ? '-' : out->data[i] == '/' ? '_' : out->data[i];
+    for (; i < out->len && out->data[i] != '='; i++) {
+        if (out->data[i] == '+')
+            out->data[i] = '-';
+        else if (out->data[i] == '/')
+            out->data[i] = '_';
+    }
     out->len = i;
     if (out->status == LI_OK)
         out->status = data->status;
@@ -133,8 +137,9 @@ void lii_aws_sign_msk_token(const li_aws_credentials *keys, const char *region, 
     lii_percent_encode(&url, lii_slice(keys->key, LI_Z), LII_UNRESERVED);
     lii_buf_add_z(&url, "%2F");
     lii_percent_encode(&url, lii_slice(s.scope, LI_Z), LII_UNRESERVED);
-    lii_buf_addf(&url, "&X-Amz-Date=%s&X-Amz-Expires=%d%s", s.time, MSK_TOKEN_S,
-                 keys->token[0] ? "&X-Amz-Security-Token=" : "");
+    lii_buf_addf(&url, "&X-Amz-Date=%s&X-Amz-Expires=%d", s.time, MSK_TOKEN_S);
+    if (keys->token[0])
+        lii_buf_add_z(&url, "&X-Amz-Security-Token=");
     lii_percent_encode(&url, lii_slice(keys->token, LI_Z), LII_UNRESERVED);
     if (lii_buf_add_z(&url, "&X-Amz-SignedHeaders=host") == LI_OK)
         lii_buf_addf(&s.canonical, "GET\n/\n%.*s\nhost:kafka.%s.amazonaws.com\n\nhost\n%s", (int)(url.len - query),
@@ -145,8 +150,8 @@ void lii_aws_sign_msk_token(const li_aws_credentials *keys, const char *region, 
     expires_ms = s.now_ms + MSK_TOKEN_S * 1000;
     lii_buf_add_z(out, "{\"token\":\"");
     add_base64_url(out, &url);
-    lii_buf_addf(
-        out, "\",\"expires_ms\":%llu}",
-        (unsigned long long)(keys->expires_ms > 0 && keys->expires_ms < expires_ms ? keys->expires_ms : expires_ms));
+    if (keys->expires_ms > 0 && keys->expires_ms < expires_ms)
+        expires_ms = keys->expires_ms;
+    lii_buf_addf(out, "\",\"expires_ms\":%llu}", (unsigned long long)expires_ms);
     lii_buf_fini(&url);
 }

@@ -81,7 +81,10 @@ static void take_setup_locked(lii_sqs_source *s)
     if (!s->needs_url) {
         lii_json_text(lii_json_get(lii_json_get(all, "Attributes", LI_Z), "VisibilityTimeout", LI_Z), seconds,
                       sizeof seconds - 1);
-        s->visibility_ms = seconds[0] ? strtoull(seconds, NULL, 10) * 1000 : VISIBILITY_MS;
+        if (seconds[0])
+            s->visibility_ms = strtoull(seconds, NULL, 10) * 1000;
+        else
+            s->visibility_ms = VISIBILITY_MS;
         s->is_known = 1;
         if (s->host)
             s->host->hides(s->host->host, s->visibility_ms);
@@ -309,8 +312,10 @@ static void received(lii_aws_request *r)
     lii_aws_tell(s->host, &s->health, &s->failure, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
     if (n == 0)
         s->most_receives = 1;
+    else if (n >= x->asked && s->most_receives < LII_SQS_RECEIVES / 2)
+        s->most_receives *= 2;
     else if (n >= x->asked)
-        s->most_receives = s->most_receives < LII_SQS_RECEIVES / 2 ? 2 * s->most_receives : LII_SQS_RECEIVES;
+        s->most_receives = LII_SQS_RECEIVES;
     s->n_asked -= x->asked;
     s->n_receives--;
     x->asked = 0;
@@ -323,17 +328,19 @@ static void received(lii_aws_request *r)
 static li_status wait_for_queue(lii_sqs_source *s, li_error *err)
 {
     uint64_t end_ms = lii_aws_real_ms() + OPEN_MS;
+    char advice[64 + sizeof s->setup.region] = "";
 
     while (s->is_asking && lii_aws_wait(s->endpoint, &s->known, &s->lock, end_ms))
         ;
     if (s->trouble != LI_E_NOT_FOUND)
         return LI_OK;
+    if (!s->endpoint->uri)
+        snprintf(advice, sizeof advice, " (Check the ARN's name, account and region, %s.)", s->setup.region);
     return lii_fail(
         err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
         "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
-        "The specified queue does not exist.%s%s%s",
-        s->endpoint->uri ? "" : " (Check the ARN's name, account and region, ", s->endpoint->uri ? "" : s->setup.region,
-        s->endpoint->uri ? "" : ".)");
+        "The specified queue does not exist.%s",
+        advice);
 }
 
 static void sqs_close(void *self);
@@ -495,7 +502,10 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
             s->refs++;
             ask_locked(s);
         } else if (s->is_known) {
-            s->longer_ms = fetch->hold_ms > s->visibility_ms ? fetch->hold_ms + LONGER_MS : 0;
+            if (fetch->hold_ms > s->visibility_ms)
+                s->longer_ms = fetch->hold_ms + LONGER_MS;
+            else
+                s->longer_ms = 0;
             poll_locked(s, fetch->max, fetch->wanted);
         }
     }
@@ -538,7 +548,10 @@ static uint64_t sqs_next_ready_ms(void *self, const li_source_lane *lane)
 
     (void)lane;
     pthread_mutex_lock(&s->lock);
-    ready = !s->first && (s->n_receives > 0 || s->is_asking) ? UINT64_MAX : 0;
+    if (!s->first && (s->n_receives > 0 || s->is_asking))
+        ready = UINT64_MAX;
+    else
+        ready = 0;
     pthread_mutex_unlock(&s->lock);
     return ready;
 }

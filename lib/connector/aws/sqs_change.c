@@ -194,7 +194,8 @@ static void done(lii_aws_request *r)
         }
     }
     x->sent = NULL;
-    all->n_called -= x->state == LII_SQS_CALLED; /* it was cancelled before it began */
+    if (x->state == LII_SQS_CALLED) /* it was cancelled before it began */
+        all->n_called--;
     x->state = LII_SQS_IDLE;
     x->failures = again ? x->failures + 1 : 0;
     if (again) {

@@ -89,7 +89,8 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
         status = LI_E_BUSY;
     else
         status = s->trouble;
-    s->was_awaited |= !s->is_listed;
+    if (!s->is_listed)
+        s->was_awaited = 1;
     lii_shards_forget_locked(s);
     if (max > 0 || !s->is_listed || !s->first) /* a disabled mapping only asks how many there are */
         lii_shards_resume_locked(s);
@@ -150,17 +151,22 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     shard->is_latest = shard->is_telling && !s->was_awaited && !shard->was_started;
     shard->was_started = 1;
     shard->part.n_read = 0;
-    shard->is_ended = shard->is_finished = shard->is_stopped = shard->is_missing = 0;
+    shard->is_ended = shard->is_finished = shard->is_stopped = 0;
+    shard->presence = LII_SHARD_PRESENT;
     shard->trouble = LI_OK;
     shard->created_ms = s->created_ms;
     shard->skip_ms = 0;
-    if (from->kind == LI_POSITION_STORED)
+    if (from->kind == LI_POSITION_STORED) {
         restore(shard, from->stored);
-    else if (from->kind != LI_POSITION_TRIM_HORIZON)
-        snprintf(shard->cursor, sizeof shard->cursor, "@%llu",
-                 (unsigned long long)(shard->is_latest    ? lii_aws_real_ms()
-                                      : shard->is_telling ? s->latest_ms
-                                                          : from->time_ms));
+    } else if (from->kind != LI_POSITION_TRIM_HORIZON) {
+        uint64_t start_ms = from->time_ms;
+
+        if (shard->is_latest)
+            start_ms = lii_aws_real_ms();
+        else if (shard->is_telling)
+            start_ms = s->latest_ms;
+        snprintf(shard->cursor, sizeof shard->cursor, "@%llu", (unsigned long long)start_ms);
+    }
     if (shard->is_telling) {
         shard->told_len = lii_shard_position(shard, shard->told);
         lii_shard_read_locked(shard);
@@ -178,7 +184,8 @@ void lii_shards_stop(void *self, const li_source_lane *lane)
     shard = lane ? lii_shards_find_locked(s, lane->id) : NULL;
     if (shard) {
         shard->is_stopped = 1;
-        s->is_paused |= !shard->is_finished;
+        if (!shard->is_finished)
+            s->is_paused = 1;
         lii_aws_tell(s->host, &s->health, &shard->failure, &shard->request, LI_OK);
         lii_shard_drop_locked(shard);
         if (shard->is_busy)
@@ -244,7 +251,8 @@ li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait
     } else if (shard->is_telling && status == LI_OK) {
         fetch->position = lii_slice(shard->told, shard->told_len);
     }
-    shard->is_telling &= status != LI_OK;
+    if (status == LI_OK)
+        shard->is_telling = 0;
     fetch->behind_ms = shard->behind_ms;
     fetch->seen_ms = shard->first ? 0 : shard->seen_ms;
     fetch->is_end = fetch->max > 0 && status == LI_OK && shard->is_ended && !shard->first;
@@ -372,8 +380,10 @@ li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *w
     const char *name = memchr(arn->resource.ptr, '/', arn->resource.len);
     lii_shard_source *s;
 
-    if (!name || strlen(whole) >= sizeof s->arn || arn->resource.len >= 2 * sizeof s->name + 100 ||
-        arn->account.len >= sizeof s->account || (is_table && !strstr(name, "/stream/")))
+    if (!name || (is_table && !strstr(name, "/stream/")))
+        return LI_E_NOT_FOUND;
+    if (strlen(whole) >= sizeof s->arn || arn->resource.len >= 2 * sizeof s->name + 100 ||
+        arn->account.len >= sizeof s->account)
         return LI_E_NOT_FOUND;
     s = lii_calloc(allocator, 1, sizeof *s);
     if (!s)

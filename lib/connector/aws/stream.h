@@ -43,6 +43,12 @@ typedef struct lii_shards_answer {
 
 typedef struct lii_shard_source lii_shard_source;
 
+typedef enum lii_shard_presence {
+    LII_SHARD_PRESENT,
+    LII_SHARD_MISSING,            /* the service says that the shard does not exist */
+    LII_SHARD_MISSING_BEFORE_LIST /* and a list of the shards has begun since */
+} lii_shard_presence;
+
 typedef struct lii_aws_shard {
     struct lii_aws_shard *next;
     lii_shard_source *source;
@@ -66,10 +72,10 @@ typedef struct lii_aws_shard {
     int32_t is_closed;   /* the list gives it an EndingSequenceNumber */
     int32_t has_child;   /* a child of it has been listed */
     int32_t is_finished; /* a fetch has reported its end to the mapping */
-    int32_t is_missing;  /* 1: the service says that it does not exist; 2: and a list has begun since */
-    uint32_t refusals;   /* throttled requests and lost iterators since the last successful GetRecords */
-    uint32_t failure;    /* for lii_aws_tell */
-    li_status trouble;   /* for the next fetch */
+    lii_shard_presence presence;
+    uint32_t refusals; /* throttled requests and lost iterators since the last successful GetRecords */
+    uint32_t failure;  /* for lii_aws_tell */
+    li_status trouble; /* for the next fetch */
     uint64_t behind_ms, seen_ms, next_ms; /* next_ms: client's clock; not asked before */
     lii_shards_answer *first, **last;
 } lii_aws_shard;

@@ -15,7 +15,11 @@ void lii_aws_hide(lii_aws_request *r, li_slice secret)
 
 static size_t keep(char *data, size_t size, size_t n, void *user)
 {
-    return lii_buf_add(&((lii_aws_request *)user)->answer, data, size * n) == LI_OK ? size * n : 0;
+    lii_aws_request *r = user;
+
+    if (lii_buf_add(&r->answer, data, size * n) != LI_OK)
+        return 0;
+    return size * n;
 }
 
 static int is_get(const lii_aws_request *r)
@@ -96,21 +100,26 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
 {
     /* an S3 key and a version ID have up to 1024 bytes each, before they are percent-encoded */
     char url[8 * LII_AWS_URL];
+    const char *path = "";
     CURL *h = r->easy;
     CURLcode code;
 
-    snprintf(url, sizeof url, "%s%s", base_url, r->url ? "" : r->path ? r->path : "/");
+    if (!r->url)
+        path = r->path ? r->path : "/";
+    snprintf(url, sizeof url, "%s%s", base_url, path);
     code = curl_easy_setopt(h, CURLOPT_URL, url);
     if (!code)
         code = set_headers(r, keys, url);
-    code = code || !keys ? code : set_signature(r, keys);
+    if (!code && keys)
+        code = set_signature(r, keys);
     if (!code)
         code = set_route(r, network, url);
     if (!is_get(r) || r->configure) {
         curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.len);
         curl_easy_setopt(h, CURLOPT_POSTFIELDS, r->body.len ? r->body.data : "");
     }
-    code = code || !r->method ? code : curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, r->method);
+    if (!code && r->method)
+        code = curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, r->method);
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L); /* a long body waits for no 100, which may never come */

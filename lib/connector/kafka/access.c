@@ -46,8 +46,10 @@ static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, co
 static li_status set_user(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a,
                           const char *mechanism, li_error *err)
 {
-    li_status status = mechanism ? lii_kafka_set(conf, "security.protocol", "sasl_ssl", err) : LI_OK;
+    li_status status = LI_OK;
 
+    if (mechanism)
+        status = lii_kafka_set(conf, "security.protocol", "sasl_ssl", err);
     if (status == LI_OK && mechanism)
         status = lii_kafka_set(conf, "sasl.mechanisms", mechanism, err);
     if (status == LI_OK)

@@ -55,9 +55,11 @@ static void set_token(rd_kafka_t *client, li_status status, const char *text, si
     lii_json_value root = is_json ? lii_json_root(text, len) : lii_json_root("{}", 2);
     lii_json_value token = lii_json_get(root, "token", LI_Z);
     char why[700] = "the access provider returned no token";
-    char *value = token.type == LII_JSON_STRING ? calloc(1, token.len) : NULL;
+    char *value = NULL;
     int64_t expires_ms = 0;
 
+    if (token.type == LII_JSON_STRING)
+        value = calloc(1, token.len);
     if (status != LI_OK && len > 0)
         snprintf(why, sizeof why, "%.*s", (int)(len < sizeof why ? len : sizeof why), text);
     if (value)
@@ -134,7 +136,10 @@ lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *co
         return NULL;
     }
     token_attach(c->token, c->handle);
-    error = c->token ? rd_kafka_sasl_background_callbacks_enable(c->handle) : NULL;
+    if (c->token)
+        error = rd_kafka_sasl_background_callbacks_enable(c->handle);
+    else
+        error = NULL;
     if (!error)
         return c;
     snprintf(why, size, "%s", rd_kafka_error_string(error));

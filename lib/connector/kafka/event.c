@@ -149,7 +149,10 @@ static void write_cluster(const lii_kafka *k, lii_json_writer *w)
 
 static li_status flush(lii_buf *text, const li_writer *out)
 {
-    li_status status = text->status == LI_OK ? out->write(out->self, text->data, text->len) : text->status;
+    li_status status = text->status;
+
+    if (status == LI_OK)
+        status = out->write(out->self, text->data, text->len);
 
     lii_buf_clear(text);
     return status;

@@ -73,9 +73,11 @@ void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
         k->host->state(k->host->host, LI_E_IO, rd_kafka_err2name(err), text);
         return;
     }
-    if (troubles[i].text)
+    if (troubles[i].text) {
         snprintf(detailed, sizeof detailed, "PROBLEM: %s. %s", troubles[i].text, text ? text : "");
-    k->host->state(k->host->host, troubles[i].status, troubles[i].reason, troubles[i].text ? detailed : text);
+        text = detailed;
+    }
+    k->host->state(k->host->host, troubles[i].status, troubles[i].reason, text);
 }
 
 /* ---- partitions */
@@ -401,8 +403,10 @@ static void show_brokers(lii_kafka *k)
     size_t size = 0;
     char *servers;
 
-    if (strcmp(k->servers, "*") != 0 || rd_kafka_conf_get(conf, "bootstrap.servers", NULL, &size) != RD_KAFKA_CONF_OK ||
-        (servers = lii_calloc(&k->allocator, 1, size + 1)) == NULL)
+    if (strcmp(k->servers, "*") != 0 || rd_kafka_conf_get(conf, "bootstrap.servers", NULL, &size) != RD_KAFKA_CONF_OK)
+        return;
+    servers = lii_calloc(&k->allocator, 1, size + 1);
+    if (!servers)
         return;
     rd_kafka_conf_get(conf, "bootstrap.servers", servers, &size);
     lii_free(&k->allocator, k->servers);

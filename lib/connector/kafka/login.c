@@ -48,8 +48,10 @@ const char *lii_kafka_setting(const lii_kafka_cluster *c, const char *name)
 static void copy_member(lii_json_value object, const char *name, char *out, size_t size)
 {
     lii_json_value member = lii_json_get(object, name, LI_Z);
-    size_t len = member.type == LII_JSON_STRING ? lii_json_text(member, out, size) : 0;
+    size_t len = 0;
 
+    if (member.type == LII_JSON_STRING)
+        len = lii_json_text(member, out, size);
     out[len < size ? len : size - 1] = '\0';
 }
 
@@ -63,7 +65,8 @@ static li_status read_methods(lii_kafka_login *l, lii_json_value properties, li_
 
     while (list.type == LII_JSON_ARRAY && lii_json_next(list, &at, NULL, &each)) {
         copy_member(each, "Type", type, sizeof type);
-        l->is_iam |= strcmp(type, "IAM_AUTH") == 0;
+        if (strcmp(type, "IAM_AUTH") == 0)
+            l->is_iam = 1;
         if (strncmp(type, "VPC_", 4) == 0 || strcmp(type, "IAM_AUTH") == 0)
             continue;
         if (lii_word_place("BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH", ' ', lii_slice(type, LI_Z)) >= 0)
@@ -98,9 +101,12 @@ static void drop_overridden(lii_kafka_login *l, const li_engine *engine)
     int i;
     char text[300];
 
-    l->is_iam &= has_sasl;
+    if (!has_sasl)
+        l->is_iam = 0;
     for (i = 0; i < N_METHODS; i++) {
-        if (!l->methods[i].type[0] || (i == METHOD_USER ? has_sasl : has_tls))
+        int is_usable = i == METHOD_USER ? has_sasl : has_tls;
+
+        if (!l->methods[i].type[0] || is_usable)
             continue;
         snprintf(text, sizeof text,
                  "a mapping's %.40s is not used, because the endpoint for %.100s sets security.protocol=%.20s",
@@ -189,7 +195,10 @@ static li_status choose(lii_kafka_login *l, li_engine *engine, const char *arn, 
         return lii_error(
             err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, "IAM_AUTH",
             "IAM authentication needs AWS credentials. Start lambdainvoked with --aws or --endpoint-keys FILE.");
-    l->brokers = l->cluster->is_looked_up ? add_item(l, LI_ACCESS_MSK_BROKERS, arn) : NO_ITEM;
+    if (l->cluster->is_looked_up)
+        l->brokers = add_item(l, LI_ACCESS_MSK_BROKERS, arn);
+    else
+        l->brokers = NO_ITEM;
     return find_secrets(l, err);
 }
 
@@ -231,23 +240,43 @@ lii_access *lii_kafka_login_access(const lii_kafka_login *l)
 
 /* ---- applying */
 
+/* The lists of brokers that MSK has for a cluster. */
+enum { BROKERS_CERTIFICATE, BROKERS_SCRAM, BROKERS_IAM, BROKERS_TLS, BROKERS_PLAIN };
+
 /* Without a secret, Lambda uses the strongest method that the cluster offers: IAM, then TLS, then plain text. */
 static li_status set_brokers(const lii_kafka_login *l, rd_kafka_conf_t *conf, int *is_iam, int *is_tls, li_error *err)
 {
-    static const char *const members[] = { "bootstrapBrokerStringTls", "bootstrapBrokerStringSaslScram",
-                                           "bootstrapBrokerStringSaslIam", "bootstrapBrokerStringTls",
-                                           "bootstrapBrokerString" };
-    static const char *const methods[] = { "TLS client authentication", "SASL/SCRAM", "IAM authentication" };
-    size_t first = l->methods[METHOD_CERTIFICATE].type[0] ? 0 : l->methods[METHOD_USER].type[0] ? 1 : 2;
-    size_t i;
-    size_t last = first < 2 || l->is_iam ? first : l->methods[METHOD_CA].type[0] ? 3 : 4;
+    static const char *const members[] = {
+        [BROKERS_CERTIFICATE] = "bootstrapBrokerStringTls", [BROKERS_SCRAM] = "bootstrapBrokerStringSaslScram",
+        [BROKERS_IAM] = "bootstrapBrokerStringSaslIam",     [BROKERS_TLS] = "bootstrapBrokerStringTls",
+        [BROKERS_PLAIN] = "bootstrapBrokerString",
+    };
+    static const char *const methods[] = {
+        [BROKERS_CERTIFICATE] = "TLS client authentication",
+        [BROKERS_SCRAM] = "SASL/SCRAM",
+        [BROKERS_IAM] = "IAM authentication",
+    };
+    size_t first = BROKERS_IAM;
+    size_t last, i;
     char servers[SERVERS_SIZE];
+
+    if (l->methods[METHOD_CERTIFICATE].type[0])
+        first = BROKERS_CERTIFICATE;
+    else if (l->methods[METHOD_USER].type[0])
+        first = BROKERS_SCRAM;
+
+    if (first != BROKERS_IAM || l->is_iam)
+        last = first;
+    else if (l->methods[METHOD_CA].type[0])
+        last = BROKERS_TLS;
+    else
+        last = BROKERS_PLAIN;
 
     for (i = first; i <= last; i++) {
         copy_member(lii_access_value(l->access, (size_t)l->brokers), members[i], servers, sizeof servers);
         if (servers[0]) {
-            *is_iam = i == 2;
-            *is_tls = i < 4;
+            *is_iam = i == BROKERS_IAM;
+            *is_tls = i != BROKERS_PLAIN;
             return lii_kafka_set(conf, "bootstrap.servers", servers, err);
         }
     }
@@ -285,9 +314,11 @@ li_status lii_kafka_login_apply(const lii_kafka_login *l, rd_kafka_conf_t *conf,
 {
     int is_iam = l->is_iam;
     int is_tls = 0;
-    li_status status = l->brokers != NO_ITEM ? set_brokers(l, conf, &is_iam, &is_tls, err) : LI_OK;
+    li_status status = LI_OK;
     const char *const *s;
 
+    if (l->brokers != NO_ITEM)
+        status = set_brokers(l, conf, &is_iam, &is_tls, err);
     if (status == LI_OK && (is_tls || is_iam))
         status = lii_kafka_set(conf, "security.protocol", is_iam ? "sasl_ssl" : "ssl", err);
     if (status == LI_OK && is_iam)
@@ -296,7 +327,10 @@ li_status lii_kafka_login_apply(const lii_kafka_login *l, rd_kafka_conf_t *conf,
         status = set_methods(l, conf, err);
     for (s = l->cluster->settings; status == LI_OK && s[0]; s += 2)
         status = lii_kafka_set(conf, s[0], s[1], err);
-    iam->provider = is_iam && l->provider ? *l->provider : (li_access_provider){ 0 };
+    if (is_iam && l->provider)
+        iam->provider = *l->provider;
+    else
+        iam->provider = (li_access_provider){ 0 };
     memcpy(iam->region, l->region, sizeof iam->region);
     return status;
 }

@@ -88,6 +88,7 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
     const char *rest = uri.len > 0 ? memchr(uri.ptr, '?', uri.len) : NULL;
     const char *end = uri.ptr + uri.len;
     size_t len = (size_t)((rest ? rest : end) - uri.ptr);
+    int has_user = lii_measured(e->key).len > 0;
 
     if (len < sizeof scheme || memcmp(uri.ptr, scheme, sizeof scheme - 1) != 0 || memchr(uri.ptr, '@', len) ||
         memchr(uri.ptr + sizeof scheme - 1, '/', len - (sizeof scheme - 1)))
@@ -96,12 +97,16 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
                         LII_TEXT(target));
     c->target = strndup(target.ptr, target.len);
     c->servers = strndup(uri.ptr + sizeof scheme - 1, len - (sizeof scheme - 1));
-    c->text = rest ? strndup(rest + 1, (size_t)(end - rest - 1)) : NULL;
+    if (rest)
+        c->text = strndup(rest + 1, (size_t)(end - rest - 1));
+    else
+        c->text = NULL;
     c->uri = strndup(uri.ptr, uri.len);
-    c->user = lii_measured(e->key).len > 0 ? copy_slice(e->key) : NULL;
+    c->user = has_user ? copy_slice(e->key) : NULL;
     c->password = copy_slice(e->secret);
-    if (!c->target || !c->servers || !c->uri || (rest && !c->text) || (!c->user && lii_measured(e->key).len > 0) ||
-        !c->password)
+    if (!c->target || !c->servers || !c->uri || !c->password)
+        return lii_no_memory(err, "an endpoint");
+    if ((rest && !c->text) || (has_user && !c->user))
         return lii_no_memory(err, "an endpoint");
     c->is_looked_up = strcmp(c->servers, "*") == 0;
     return read_settings(c, err);
@@ -109,21 +114,31 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
 
 /* ---- the source of a mapping */
 
+/* A target is a whole ARN, or a prefix that ends with a colon. */
+static int target_matches(const char *target, const char *arn)
+{
+    size_t len = strlen(target);
+
+    if (len > 0 && target[len - 1] == ':')
+        return strncmp(target, arn, len) == 0;
+    return strcmp(target, arn) == 0;
+}
+
 /* The endpoint with the longest target serves an ARN. */
 static const cluster *cluster_of(const clusters *c, li_engine *engine, const char *arn)
 {
     const li_access_provider *provider = li_access_provider_get(engine);
     const cluster *best = NULL;
-    size_t i, len;
+    size_t i;
 
     for (i = 0; i < c->n; i++) {
         const cluster *one = &c->all[i];
 
-        len = strlen(one->target);
-        if ((strcmp(one->target, arn) == 0 ||
-             (len > 0 && one->target[len - 1] == ':' && strncmp(one->target, arn, len) == 0)) &&
-            (!best || len > strlen(best->target)) &&
-            (!one->is_looked_up || (provider && provider->has(provider->user, LI_ACCESS_MSK_BROKERS, arn))))
+        if (!target_matches(one->target, arn))
+            continue;
+        if (best && strlen(one->target) <= strlen(best->target))
+            continue;
+        if (!one->is_looked_up || (provider && provider->has(provider->user, LI_ACCESS_MSK_BROKERS, arn)))
             best = one;
     }
     return best;
@@ -131,8 +146,10 @@ static const cluster *cluster_of(const clusters *c, li_engine *engine, const cha
 
 static li_slice text_of(lii_json_value value, char out[PROPERTY_MOST])
 {
-    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, out, PROPERTY_MOST) : 0;
+    size_t len = 0;
 
+    if (value.type == LII_JSON_STRING)
+        len = lii_json_text(value, out, PROPERTY_MOST);
     return lii_slice(out, len < PROPERTY_MOST ? len : PROPERTY_MOST);
 }
 
@@ -156,9 +173,18 @@ static void read_servers(lii_json_value properties, char out[SERVERS_MOST])
     }
 }
 
+/* The rest of a comma-separated list, after its first server. */
+static const char *next_server(const char *servers)
+{
+    servers += strcspn(servers, ",");
+    if (*servers == ',')
+        servers++;
+    return servers;
+}
+
 static int has_server(const char *servers, const char *one, size_t len)
 {
-    for (; *servers; servers += strcspn(servers, ","), servers += *servers == ',')
+    for (; *servers; servers = next_server(servers))
         if (strcspn(servers, ",") == len && memcmp(servers, one, len) == 0)
             return 1;
     return 0;
@@ -166,7 +192,7 @@ static int has_server(const char *servers, const char *one, size_t len)
 
 static int names_one_of(const char *servers, const char *wanted)
 {
-    for (; *wanted; wanted += strcspn(wanted, ","), wanted += *wanted == ',')
+    for (; *wanted; wanted = next_server(wanted))
         if (has_server(servers, wanted, strcspn(wanted, ",")))
             return 1;
     return 0;
@@ -195,6 +221,8 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     li_kafka_options o = LI_KAFKA_OPTIONS_INIT;
     clusters *all = user;
     const cluster *c;
+    const char *arn = NULL;
+    lii_json_value config;
     li_status status;
     size_t at = 0;
 
@@ -210,18 +238,19 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
         c = cluster_of(all, engine, wanted->arn);
     if (!c || topics.type != LII_JSON_ARRAY || !lii_json_next(topics, &at, NULL, &topic))
         return LI_E_NOT_FOUND;
+    if (servers[0]) {
+        config = lii_json_get(properties, "SelfManagedKafkaEventSourceConfig", LI_Z);
+    } else {
+        config = lii_json_get(properties, "AmazonManagedKafkaEventSourceConfig", LI_Z);
+        arn = wanted->arn;
+    }
     o.servers = lii_slice(c->servers, LI_Z);
     o.shown_servers = lii_slice(servers, LI_Z);
-    o.cluster_arn = lii_slice(servers[0] ? NULL : wanted->arn, LI_Z);
+    o.cluster_arn = lii_slice(arn, LI_Z);
     o.topic = text_of(topic, name);
-    o.group = text_of(lii_json_get(lii_json_get(properties,
-                                                servers[0] ? "SelfManagedKafkaEventSourceConfig"
-                                                           : "AmazonManagedKafkaEventSourceConfig",
-                                                LI_Z),
-                                   "ConsumerGroupId", LI_Z),
-                      group);
+    o.group = text_of(lii_json_get(config, "ConsumerGroupId", LI_Z), group);
     o.settings = c->settings;
-    status = lii_kafka_login_new(c, engine, servers[0] ? NULL : wanted->arn, properties, &login, err);
+    status = lii_kafka_login_new(c, engine, arn, properties, &login, err);
     if (status == LI_OK)
         status = lii_redact_error(err, li_kafka_source_new(&o, source, err), lii_slice(c->uri, LI_Z));
     if (status != LI_OK) {

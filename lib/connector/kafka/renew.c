@@ -9,9 +9,10 @@ enum { REFETCH_MS = 1000, REFETCH_MOST_MS = 60000 };
 /* The mapping has one timer for this, which a pending commit needs sooner. */
 static void ask_again(const lii_kafka *k, uint64_t now_ms)
 {
-    uint64_t due_ms = k->next_commit_ms > now_ms && k->next_commit_ms < k->refetch_ms ? k->next_commit_ms
-                                                                                      : k->refetch_ms;
+    uint64_t due_ms = k->refetch_ms;
 
+    if (k->next_commit_ms > now_ms && k->next_commit_ms < due_ms)
+        due_ms = k->next_commit_ms;
     k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, due_ms);
 }
 

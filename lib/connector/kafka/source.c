@@ -21,7 +21,10 @@ static li_status kafka_open(void *self, const li_source_host *host, li_error *er
     k->host = host;
     clock_gettime(CLOCK_REALTIME, &now);
     k->latest_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-    k->latest_ms -= lii_source_age_ms(host) < k->latest_ms ? lii_source_age_ms(host) : k->latest_ms;
+    if (lii_source_age_ms(host) < k->latest_ms)
+        k->latest_ms -= lii_source_age_ms(host);
+    else
+        k->latest_ms = 0;
     lii_access_watch(lii_kafka_login_access(k->login), host, LI_SOURCE_LANES);
     return LI_OK;
 }
@@ -118,8 +121,10 @@ static li_status kafka_start(void *self, const li_source_lane *like, const li_so
 static void kafka_stop(void *self, const li_source_lane *like)
 {
     lii_kafka *k = self;
-    lii_kafka_lane *lane = like ? lane_of(k, like) : NULL;
+    lii_kafka_lane *lane = NULL;
 
+    if (like)
+        lane = lane_of(k, like);
     if (!like)
         lii_kafka_leave(k);
     else if (lane && lane->until_ms)
@@ -153,7 +158,10 @@ static void give_item(li_item *item, lii_kafka_record *record, rd_kafka_message_
     item->tag = (uint64_t)m->offset;
     item->sequence = item->identifier = lii_slice(digit, (size_t)(record->offset + sizeof record->offset - 1 - digit));
     item->group = lii_slice(m->key, m->key ? m->key_len : 0);
-    item->arrival_ms = record->timestamp > 0 ? (uint64_t)record->timestamp : 0;
+    if (record->timestamp > 0)
+        item->arrival_ms = (uint64_t)record->timestamp;
+    else
+        item->arrival_ms = 0;
     item->lease_until_ms = UINT64_MAX;
     item->data = m->payload;
     item->data_len = m->payload ? m->len : 0;
@@ -199,7 +207,8 @@ static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wa
     there = rd_kafka_queue_length(lane->records);
     if (there == 0)
         return LI_OK;
-    there = there < max ? there : max;
+    if (there > max)
+        there = max;
     fetch->internal = lii_alloc(&k->allocator, there * sizeof(lii_kafka_record));
     if (!fetch->internal)
         return LI_E_NOMEM;
@@ -340,7 +349,10 @@ li_status li_kafka_options_init(li_kafka_options *options, size_t size)
 static int copy(const lii_kafka *k, li_slice text, char **to)
 {
     text = lii_measured(text);
-    *to = text.len ? lii_copy_text(&k->allocator, text.ptr, text.len) : NULL;
+    if (text.len)
+        *to = lii_copy_text(&k->allocator, text.ptr, text.len);
+    else
+        *to = NULL;
     return text.len == 0 || *to;
 }
 
@@ -350,9 +362,12 @@ li_status li_kafka_source_new(const li_kafka_options *options, li_source *source
     li_allocator allocator;
     li_slice servers;
     lii_kafka *k;
-    li_status status = source ? lii_options_read(&o, sizeof o, options, "li_kafka_options", err)
-                              : lii_is_null(err, "source");
+    li_status status;
 
+    if (source)
+        status = lii_options_read(&o, sizeof o, options, "li_kafka_options", err);
+    else
+        status = lii_is_null(err, "source");
     if (status == LI_OK)
         status = lii_allocator_read(o.allocator, &allocator, err);
     if (status != LI_OK)

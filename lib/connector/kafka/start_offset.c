@@ -28,9 +28,11 @@ static rd_kafka_topic_partition_list_t *list_new(const rd_kafka_topic_partition_
 static rd_kafka_resp_err_t ask(rd_kafka_t *client, rd_kafka_topic_partition_list_t *all, int64_t time)
 {
     rd_kafka_topic_partition_list_t *list = list_new(all, time);
-    rd_kafka_resp_err_t err = list->cnt ? rd_kafka_offsets_for_times(client, list, ASK_MS) : RD_KAFKA_RESP_ERR_NO_ERROR;
+    rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
     int i;
 
+    if (list->cnt)
+        err = rd_kafka_offsets_for_times(client, list, ASK_MS);
     for (i = 0; err == RD_KAFKA_RESP_ERR_NO_ERROR && i < list->cnt; i++) {
         err = list->elems[i].err;
         rd_kafka_topic_partition_list_set_offset(all, list->elems[i].topic, list->elems[i].partition,
@@ -55,7 +57,9 @@ static rd_kafka_resp_err_t count(const lii_kafka *k, int32_t *n)
         return err != RD_KAFKA_RESP_ERR_NO_ERROR ? err : RD_KAFKA_RESP_ERR__FAIL;
     *n = about->topic_cnt == 1 ? about->topics[0].partition_cnt : 0;
     rd_kafka_metadata_destroy(about);
-    return *n > 0 ? RD_KAFKA_RESP_ERR_NO_ERROR : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+    if (*n <= 0)
+        return RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
 /* Behind the last partition of which the group has a commit; 0: it has none. A mapping commits where each partition
@@ -87,10 +91,12 @@ static rd_kafka_resp_err_t commit(rd_kafka_t *client, const rd_kafka_topic_parti
 {
     rd_kafka_queue_t *results = rd_kafka_queue_new(client);
     rd_kafka_resp_err_t err = rd_kafka_commit_queue(client, offsets, results, NULL, NULL);
-    rd_kafka_event_t *event = err == RD_KAFKA_RESP_ERR_NO_ERROR ? rd_kafka_queue_poll(results, ASK_MS) : NULL;
+    rd_kafka_event_t *event = NULL;
 
-    if (err == RD_KAFKA_RESP_ERR_NO_ERROR)
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        event = rd_kafka_queue_poll(results, ASK_MS);
         err = event ? rd_kafka_event_error(event) : RD_KAFKA_RESP_ERR__TIMED_OUT;
+    }
     if (event)
         rd_kafka_event_destroy(event);
     rd_kafka_queue_destroy(results);

@@ -149,17 +149,21 @@ static li_status start_client(lii_kafka_producer *p, li_error *err)
 
 static li_status produce(rd_kafka_t *client, const char *topic, const li_record *record, delivery *d, li_error *err)
 {
-    const li_slice *key = NULL;
+    li_slice key = { NULL, 0 };
     rd_kafka_resp_err_t sent;
     size_t i;
 
-    for (i = 0; i < record->n_attributes && !key; i++)
-        key = lii_slice_is(record->attributes[i].name, "key") ? &record->attributes[i].value : NULL;
+    for (i = 0; i < record->n_attributes; i++) {
+        if (lii_slice_is(record->attributes[i].name, "key")) {
+            key = record->attributes[i].value;
+            break;
+        }
+    }
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wpedantic" /* the macros of librdkafka use statement expressions */
     sent = rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic),
                              RD_KAFKA_V_VALUE((void *)(uintptr_t)record->body.ptr, record->body.len),
-                             RD_KAFKA_V_KEY((void *)(uintptr_t)(key ? key->ptr : NULL), key ? key->len : 0),
+                             RD_KAFKA_V_KEY((void *)(uintptr_t)key.ptr, key.len),
                              RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_OPAQUE(d), RD_KAFKA_V_END);
 #pragma GCC diagnostic pop
     if (sent != RD_KAFKA_RESP_ERR_NO_ERROR)
@@ -195,7 +199,11 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_
     d = lii_alloc(&lii_malloc_allocator, sizeof *d);
     if (!d)
         return lii_no_memory(err, "a message");
-    *d = (delivery){ done, user, has_error ? record->error : NULL, has_error ? record->error_size : 0 };
+    *d = (delivery){ done, user, NULL, 0 };
+    if (has_error) {
+        d->error = record->error;
+        d->error_size = record->error_size;
+    }
     pthread_mutex_lock(&t->lock);
     p = producer_of_locked(t, record);
     if (!p)

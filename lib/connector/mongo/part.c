@@ -44,8 +44,10 @@ static char *copy_target(const li_allocator *allocator, const li_endpoint *e)
 {
     li_slice target = lii_measured(e->target);
     char *copy = lii_copy_text(allocator, target.ptr ? target.ptr : "", target.len);
-    char *service = copy ? strstr(copy, ":docdb:") : NULL;
+    char *service = NULL;
 
+    if (copy)
+        service = strstr(copy, ":docdb:");
     if (service)
         strcpy(service, ":rds:");
     return copy;
@@ -61,9 +63,11 @@ static void set_default(mongoc_uri_t *uri, const char *option, int32_t value)
 static li_status take_login_file(lii_mongo_server *server, char *uri, li_error *err)
 {
     static const char name[] = "loginfile=";
-    char *at = strstr(uri, "?loginfile=") ? strstr(uri, "?loginfile=") : strstr(uri, "&loginfile=");
+    char *at = strstr(uri, "?loginfile=");
     char *end, path[LII_ACCESS_NAME];
 
+    if (!at)
+        at = strstr(uri, "&loginfile=");
     if (!at)
         return LI_OK;
     end = at + 1 + strcspn(at + 1, "&");
@@ -71,7 +75,10 @@ static li_status take_login_file(lii_mongo_server *server, char *uri, li_error *
         return lii_error(
             err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile",
             "the path in loginfile is too long, or has a %% that is not followed by two hexadecimal digits");
-    memmove(at + (*end != '\0'), end + (*end != '\0'), strlen(end + (*end != '\0')) + 1);
+    if (*end == '\0')
+        *at = '\0';
+    else
+        memmove(at + 1, end + 1, strlen(end + 1) + 1);
     server->access = lii_access_new(NULL);
     if (!server->access)
         return lii_no_memory(err, "an endpoint");
@@ -208,8 +215,9 @@ static lii_mongo_server *server_of(const servers *all, const char *arn)
 
     for (server = all->first; server; server = server->next) {
         len = strlen(server->target);
-        if (!server->secret && len > best_len && strncmp(arn, server->target, len) == 0 &&
-            (server->target[len - 1] == ':' || arn[len] == '\0')) {
+        if (server->secret || len <= best_len || strncmp(arn, server->target, len) != 0)
+            continue;
+        if (server->target[len - 1] == ':' || arn[len] == '\0') {
             best = server;
             best_len = len;
         }
@@ -273,8 +281,10 @@ static li_status find_server(servers *all, li_engine *engine, const char *arn, l
 static int read_name(lii_json_value config, const char *member, size_t most, char name[NAME_SIZE])
 {
     lii_json_value text = lii_json_get(config, member, LI_Z);
-    size_t len = text.type == LII_JSON_STRING ? lii_json_text(text, name, NAME_SIZE) : 0;
+    size_t len = 0;
 
+    if (text.type == LII_JSON_STRING)
+        len = lii_json_text(text, name, NAME_SIZE);
     name[len < NAME_SIZE ? len : 0] = '\0';
     return len <= most;
 }
@@ -288,8 +298,8 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
 {
     int has_properties = wanted->properties.len > 0 &&
                          lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) == 0;
-    lii_json_value properties = has_properties ? lii_json_root(wanted->properties.ptr, wanted->properties.len)
-                                               : lii_json_root("null", 4);
+    li_slice json = has_properties ? wanted->properties : LII_S("null");
+    lii_json_value properties = lii_json_root(json.ptr, json.len);
     lii_json_value config = lii_json_get(properties, "DocumentDBEventSourceConfig", LI_Z);
     char database[NAME_SIZE], collection[NAME_SIZE], document[NAME_SIZE];
     lii_mongo_server *server;

@@ -46,7 +46,8 @@ void lii_mongo_add_locked(lii_mongo *s, lii_mongo_change *c)
     c->next = NULL;
     *s->last = c;
     s->last = &c->next;
-    s->n += c->len > 0;
+    if (c->len > 0)
+        s->n++;
     s->is_placing = 0;
 }
 
@@ -65,19 +66,29 @@ void lii_mongo_release(lii_mongo *s)
 
 /* ---- troubles: what a mapping is told (ESM-20, 163) */
 
-enum { AUTHENTICATION_FAILED = 18, UNAUTHORIZED = 13 };
+/* The server's error codes. */
+enum {
+    UNAUTHORIZED = 13,
+    AUTHENTICATION_FAILED = 18,
+    CAPPED_POSITION_LOST = 136,
+    INVALID_RESUME_TOKEN = 260,
+    CHANGE_STREAM_FATAL_ERROR = 280,
+    CHANGE_STREAM_HISTORY_LOST = 286
+};
 
-/* Code 136 is CappedPositionLost, but DocumentDB also uses it when change streams have not been enabled. */
+/* DocumentDB also uses CappedPositionLost when change streams have not been enabled. */
 static int is_not_enabled(const bson_error_t *e)
 {
-    return e->domain == MONGOC_ERROR_SERVER && e->code == 136 && !strcasestr(e->message, "capped");
+    return e->domain == MONGOC_ERROR_SERVER && e->code == CAPPED_POSITION_LOST && !strcasestr(e->message, "capped");
 }
 
 /* The server's codes for a checkpoint that it does not have any more, or never had. */
 static int is_lost(const bson_error_t *e)
 {
-    return e->domain == MONGOC_ERROR_SERVER && (e->code == 286 || e->code == 280 || e->code == 260 || e->code == 136) &&
-           !is_not_enabled(e);
+    if (e->domain != MONGOC_ERROR_SERVER || is_not_enabled(e))
+        return 0;
+    return e->code == CHANGE_STREAM_HISTORY_LOST || e->code == CHANGE_STREAM_FATAL_ERROR ||
+           e->code == INVALID_RESUME_TOKEN || e->code == CAPPED_POSITION_LOST;
 }
 
 /* libmongoc has no code for a certificate that does not fit, only these words. */
@@ -86,12 +97,19 @@ static int is_strange(const bson_error_t *e)
     return e->domain == MONGOC_ERROR_SERVER_SELECTION && strstr(e->message, "TLS handshake failed") != NULL;
 }
 
+static int is_login_refused(const bson_error_t *e)
+{
+    if (e->domain == MONGOC_ERROR_CLIENT)
+        return e->code == MONGOC_ERROR_CLIENT_AUTHENTICATE;
+    if (e->domain == MONGOC_ERROR_SERVER)
+        return e->code == AUTHENTICATION_FAILED;
+    return e->domain == MONGOC_ERROR_SCRAM || e->domain == MONGOC_ERROR_SASL;
+}
+
 static li_status status_of(const bson_error_t *e, const char **reason)
 {
     *reason = "EVENT_SOURCE_AUTHN_ERROR";
-    if (is_strange(e) || e->domain == MONGOC_ERROR_SCRAM || e->domain == MONGOC_ERROR_SASL ||
-        (e->domain == MONGOC_ERROR_CLIENT && e->code == MONGOC_ERROR_CLIENT_AUTHENTICATE) ||
-        (e->domain == MONGOC_ERROR_SERVER && e->code == AUTHENTICATION_FAILED))
+    if (is_strange(e) || is_login_refused(e))
         return LI_E_DENIED;
     *reason = "EVENT_SOURCE_AUTHZ_ERROR";
     if (e->domain == MONGOC_ERROR_SERVER && e->code == UNAUTHORIZED)
@@ -113,21 +131,27 @@ static li_status status_of(const bson_error_t *e, const char **reason)
 static void tell_locked(lii_mongo *s, const bson_error_t *e)
 {
     const char *reason = NULL;
-    li_status status = e ? status_of(e, &reason) : LI_OK;
+    const char *message = NULL;
+    li_status status = LI_OK;
     char text[sizeof e->message + 200];
 
-    snprintf(text, sizeof text, "%s%s",
-             e && is_not_enabled(e) ? "PROBLEM: Change streams are not enabled yet. Run modifyChangeStreams for this "
-                                      "database or collection; the mapping keeps trying. The server said: "
-                                    : "",
-             e ? e->message : "");
-    li_uri_redact(text, sizeof text, mongoc_uri_get_string(s->server->uri), LI_Z);
+    if (e) {
+        const char *advice = "";
+
+        if (is_not_enabled(e))
+            advice = "PROBLEM: Change streams are not enabled yet. Run modifyChangeStreams for this "
+                     "database or collection; the mapping keeps trying. The server said: ";
+        snprintf(text, sizeof text, "%s%s", advice, e->message);
+        li_uri_redact(text, sizeof text, mongoc_uri_get_string(s->server->uri), LI_Z);
+        if (is_strange(e))
+            message = "Lambda failed to authenticate server";
+        else
+            message = text;
+        status = status_of(e, &reason);
+    }
     s->is_lost = e && is_lost(e);
     if (status != s->told || reason != s->told_reason)
-        s->host->state(s->host->host, status, reason,
-                       e && is_strange(e) ? "Lambda failed to authenticate server"
-                       : e                ? text
-                                          : NULL);
+        s->host->state(s->host->host, status, reason, message);
     s->told = status;
     s->told_reason = reason;
     if (s->is_lost)
@@ -187,8 +211,10 @@ typedef struct round {
 
 static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
 {
-    char *checkpoint = c ? lii_copy_text(s->server->allocator, c->text + c->len, c->checkpoint_len) : NULL;
+    char *checkpoint = NULL;
 
+    if (c)
+        checkpoint = lii_copy_text(s->server->allocator, c->text + c->len, c->checkpoint_len);
     if (!checkpoint) { /* without memory it is read again from where it stood */
         lii_free(s->server->allocator, c);
         end_stream(s);
@@ -198,7 +224,8 @@ static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
     s->placed_ms = lii_mongo_now_ms();
     *r->last = c;
     r->last = &c->next;
-    r->n += c->len > 0;
+    if (c->len > 0)
+        r->n++;
     r->bytes += c->len;
     return 1;
 }
@@ -243,10 +270,14 @@ static void read_stream(lii_mongo *s, size_t most, round_of *r)
 /* late_ms is the time that LATEST stands for if the server did not respond then, and otherwise 0. */
 static void begin_checkpoint(lii_mongo *s, int32_t position, uint64_t late_ms, round_of *r)
 {
-    char *checkpoint = position != LI_POSITION_LATEST ? lii_mongo_begin(s, &r->error)
-                       : late_ms > 0 ? lii_mongo_checkpoint_at(s->server->allocator, (uint32_t)(late_ms / 1000), 1)
-                                     : lii_mongo_end(s, &r->error);
+    char *checkpoint;
 
+    if (position != LI_POSITION_LATEST)
+        checkpoint = lii_mongo_begin(s, &r->error);
+    else if (late_ms > 0)
+        checkpoint = lii_mongo_checkpoint_at(s->server->allocator, (uint32_t)(late_ms / 1000), 1);
+    else
+        checkpoint = lii_mongo_end(s, &r->error);
     r->is_failed = !checkpoint;
     if (checkpoint)
         add(s, r, lii_mongo_checkpoint_new(s->server->allocator, checkpoint));
@@ -285,8 +316,10 @@ static void take_round_locked(lii_mongo *s, round_of *r)
     else if (!r->first)
         wait_ms = lii_backoff(LOOK_FIRST_MS, most_ms, s->n_empty);
     s->due_ms = lii_mongo_now_ms() + wait_ms;
-    s->server->is_broken |= r->is_failed && r->error.domain != MONGOC_ERROR_SERVER;
-    s->is_late |= r->is_failed;
+    if (r->is_failed)
+        s->is_late = 1;
+    if (r->is_failed && r->error.domain != MONGOC_ERROR_SERVER)
+        s->server->is_broken = 1;
     tell_locked(s, r->is_failed ? &r->error : NULL);
     if (s->told == LI_E_DENIED && s->server->access) { /* the password may have been rotated */
         lii_access_expire(s->server->access);
@@ -317,9 +350,10 @@ static int has_login_locked(lii_mongo *s)
 {
     lii_mongo_server *server = s->server;
     char why[LII_ACCESS_WHY];
-    li_status status = server->access ? lii_access_poll_login(server->access, server->user, server->password, why)
-                                      : LI_OK;
+    li_status status = LI_OK;
 
+    if (server->access)
+        status = lii_access_poll_login(server->access, server->user, server->password, why);
     if (status == LI_E_BUSY) {
         s->due_ms = lii_mongo_now_ms() + LOGIN_LOOK_MS;
     } else if (status != LI_OK) {
@@ -351,8 +385,9 @@ static void read_locked(lii_mongo *s)
     pthread_mutex_unlock(&server->lock);
     if (is_new)
         end_stream(s);
-    r.is_failed = (!server->client && !connect_to(server, &r.error)) ||
-                  (s->checkpoint && !s->stream && !open_stream(s, &r.error));
+    r.is_failed = !server->client && !connect_to(server, &r.error);
+    if (!r.is_failed && s->checkpoint && !s->stream)
+        r.is_failed = !open_stream(s, &r.error);
     if (!r.is_failed && !s->checkpoint) {
         begin_checkpoint(s, position, late_ms, &r);
     } else {
@@ -392,7 +427,9 @@ static void free_locked(lii_mongo_server *server, lii_mongo **link)
 
 static int is_due(const lii_mongo *s, uint64_t now_ms, uint64_t *due_ms)
 {
-    if (!s->host || !s->is_started || s->is_lost || (s->wanted == 0 && !s->is_new))
+    if (!s->host || !s->is_started || s->is_lost)
+        return 0;
+    if (s->wanted == 0 && !s->is_new)
         return 0;
     if (s->due_ms > now_ms && s->due_ms < *due_ms)
         *due_ms = s->due_ms;
@@ -475,9 +512,12 @@ static void *reader_thread(void *user)
 
 int lii_mongo_run_locked(lii_mongo_server *server)
 {
-    int failed = server->has_thread ? 0 : lii_spawn(&server->thread, reader_thread, server);
+    int failed;
 
-    server->has_thread |= !failed;
+    if (server->has_thread)
+        return 0;
+    failed = lii_spawn(&server->thread, reader_thread, server);
+    server->has_thread = !failed;
     return failed;
 }
 

@@ -24,7 +24,10 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     s->told = LI_OK;
     clock_gettime(CLOCK_REALTIME, &now);
     s->latest_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-    s->latest_ms -= lii_source_age_ms(host) < s->latest_ms ? lii_source_age_ms(host) : s->latest_ms;
+    if (lii_source_age_ms(host) < s->latest_ms)
+        s->latest_ms -= lii_source_age_ms(host);
+    else
+        s->latest_ms = 0;
     s->is_late = lii_source_is_resumed(host) || server->access;
     failed = lii_mongo_run_locked(server);
     pthread_mutex_unlock(&server->lock);
@@ -97,7 +100,10 @@ static li_status mongo_start(void *self, const li_source_lane *lane, const li_so
     pthread_mutex_lock(&s->server->lock);
     if (from->kind == LI_POSITION_LATEST && s->is_late) { /* this needs no server, so the mapping does not wait */
         checkpoint = lii_mongo_checkpoint_at(s->server->allocator, (uint32_t)(s->latest_ms / 1000), 1);
-        first = checkpoint ? lii_mongo_checkpoint_new(s->server->allocator, checkpoint) : NULL;
+        if (checkpoint)
+            first = lii_mongo_checkpoint_new(s->server->allocator, checkpoint);
+        else
+            first = NULL;
     }
     lii_mongo_drop_locked(s);
     lii_free(s->server->allocator, s->from);
@@ -162,12 +168,16 @@ static void take_locked(lii_mongo *s, li_fetch *fetch, size_t *n_dropped)
 
     while ((c = s->changes) != NULL && (c->len == 0 || fetch->n < fetch->max)) {
         s->changes = c->next;
-        s->n -= c->len > 0;
-        *n_dropped += c->is_dropped != 0;
+        if (c->is_dropped)
+            (*n_dropped)++;
         lii_free(allocator, checkpoint);
-        checkpoint = c->len == 0 ? c : NULL;
-        if (c->len > 0)
+        if (c->len == 0) {
+            checkpoint = c;
+        } else {
+            checkpoint = NULL;
+            s->n--;
             give_item(&fetch->items[fetch->n++], c);
+        }
     }
     if (!s->changes)
         s->last = &s->changes;
@@ -245,10 +255,15 @@ static li_status mongo_encode(void *self, const li_item *const *items, size_t n,
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "eventSourceArn", s->arn, LI_Z);
     lii_buf_add_z(&head, ",\"events\":[");
-    status = head.status == LI_OK ? out->write(out->self, head.data, head.len) : head.status;
+    if (head.status == LI_OK)
+        status = out->write(out->self, head.data, head.len);
+    else
+        status = head.status;
     lii_buf_fini(&head);
     for (i = 0; status == LI_OK && i < n; i++) {
-        status = out->write(out->self, &",{\"event\":"[i == 0], 10 - (i == 0));
+        const char *opening = i == 0 ? "{\"event\":" : ",{\"event\":";
+
+        status = out->write(out->self, opening, strlen(opening));
         if (status == LI_OK)
             status = out->write(out->self, items[i]->data, items[i]->data_len);
         if (status == LI_OK)

@@ -74,6 +74,7 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
 {
     li_allocator memory;
     lii_broker *b;
+    int has_endpoint, has_queue;
 
     *status = lii_allocator_read(allocator, &memory, err);
     if (*status == LI_OK)
@@ -103,8 +104,9 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
     b->password = copy(b, o->password);
     b->arn = copy(b, o->arn);
     b->ca_file = copy(b, o->ca_file);
-    if (!b->address || !b->queue || !b->virtual_host || !b->user || !b->password || !b->arn || !b->ca_file ||
-        !b->hosts) {
+    has_endpoint = b->address && b->hosts && b->ca_file;
+    has_queue = b->queue && b->virtual_host && b->arn;
+    if (!has_endpoint || !has_queue || !b->user || !b->password) {
         lii_broker_free(b);
         lii_no_memory(err, "a source");
         return NULL;
@@ -200,8 +202,11 @@ static int has_login(lii_broker *b)
 
 int lii_broker_may_connect(lii_broker *b)
 {
-    return b->state == LII_BROKER_IDLE && (b->is_fetching || b->again_ms <= lii_broker_now_ms(b)) &&
-           (!b->access || has_login(b));
+    if (b->state != LII_BROKER_IDLE)
+        return 0;
+    if (!b->is_fetching && b->again_ms > lii_broker_now_ms(b))
+        return 0;
+    return !b->access || has_login(b);
 }
 
 void lii_broker_opened(lii_broker *b)
@@ -214,7 +219,8 @@ void lii_broker_opened(lii_broker *b)
 /* Who restarts a broker wants to see its messages within seconds. One that refuses us is not pestered. */
 void lii_broker_failed(lii_broker *b, li_status status, const char *reason, const char *why)
 {
-    uint64_t wait_ms = lii_backoff(AGAIN_FIRST_MS, status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS, b->troubles);
+    uint64_t max_wait_ms = status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS;
+    uint64_t wait_ms = lii_backoff(AGAIN_FIRST_MS, max_wait_ms, b->troubles);
     char text[600], uri[4000];
 
     /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library
@@ -227,7 +233,9 @@ void lii_broker_failed(lii_broker *b, li_status status, const char *reason, cons
     turn(b);
     b->troubles++;
     b->again_ms = lii_broker_now_ms(b) + wait_ms;
-    b->host->state(b->host->host, status, reason ? reason : "the broker does not respond", why ? text : NULL);
+    if (!reason)
+        reason = "the broker does not respond";
+    b->host->state(b->host->host, status, reason, why ? text : NULL);
 }
 
 void lii_broker_lost(lii_broker *b)

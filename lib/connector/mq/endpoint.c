@@ -114,10 +114,12 @@ static int read_uri(li_slice rest, endpoint *p)
     while (query.len > 0) {
         li_slice value = cut(&query, '&');
         li_slice name = cut(&value, '=');
-        char *file = lii_slice_is(name, "cacertfile")  ? p->ca_file
-                     : lii_slice_is(name, "loginfile") ? p->login_file
-                                                       : NULL;
+        char *file = NULL;
 
+        if (lii_slice_is(name, "cacertfile"))
+            file = p->ca_file;
+        else if (lii_slice_is(name, "loginfile"))
+            file = p->login_file;
         if (!file || !keep(value, file))
             return 0;
     }
@@ -198,8 +200,10 @@ static const endpoint *endpoint_of(const endpoint_list *all, const char *arn)
 
 static li_slice text_of(lii_json_value value, char out[TEXT])
 {
-    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, out, TEXT) : 0;
+    size_t len = 0;
 
+    if (value.type == LII_JSON_STRING)
+        len = lii_json_text(value, out, TEXT);
     return lii_slice(out, len < TEXT ? len : 0);
 }
 
@@ -216,8 +220,10 @@ static li_status find_login(const endpoint *p, li_engine *engine, lii_json_value
     *access = lii_access_new(provider);
     if (!*access)
         return lii_no_memory(err, "a source");
-    lii_access_add(*access, p->login_file[0] ? LII_ACCESS_FILE : LI_ACCESS_SECRET,
-                   p->login_file[0] ? p->login_file : uri);
+    if (p->login_file[0])
+        lii_access_add(*access, LII_ACCESS_FILE, p->login_file);
+    else
+        lii_access_add(*access, LI_ACCESS_SECRET, uri);
     return LI_OK;
 }
 

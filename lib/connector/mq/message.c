@@ -43,20 +43,27 @@ size_t lii_broker_number(double value, int is_float, char out[LII_BROKER_NUMBER]
 {
     int digits = 0;
     int most = is_float ? 9 : 17;
+    double read_back;
     int power;
     char *point;
 
-    if (!isfinite(value))
-        return (size_t)snprintf(out, LII_BROKER_NUMBER, "%s",
-                                isnan(value) ? "NaN"
-                                : value < 0  ? "-Infinity"
-                                             : "Infinity");
-    do
+    if (isnan(value))
+        return (size_t)snprintf(out, LII_BROKER_NUMBER, "NaN");
+    if (isinf(value))
+        return (size_t)snprintf(out, LII_BROKER_NUMBER, "%s", value < 0 ? "-Infinity" : "Infinity");
+    do {
         snprintf(out, LII_BROKER_NUMBER, "%.*e", digits, value);
-    while (++digits < most && (is_float ? (double)strtof(out, NULL) : strtod(out, NULL)) != value);
+        digits++;
+        if (is_float)
+            read_back = (double)strtof(out, NULL);
+        else
+            read_back = strtod(out, NULL);
+    } while (digits < most && read_back != value);
     power = (int)strtol(strchr(out, 'e') + 1, NULL, 10);
     if (power >= -3 && power < 7) {
-        snprintf(out, LII_BROKER_NUMBER, "%.*f", digits - 1 > power ? digits - 1 - power : 1, value);
+        int decimals = digits - 1 > power ? digits - 1 - power : 1;
+
+        snprintf(out, LII_BROKER_NUMBER, "%.*f", decimals, value);
     } else {
         snprintf(out, LII_BROKER_NUMBER, "%.*e", digits > 1 ? digits - 1 : 1, value);
         snprintf(strchr(out, 'e'), sizeof "E-324", "E%d", power);
@@ -69,7 +76,10 @@ size_t lii_broker_number(double value, int is_float, char out[LII_BROKER_NUMBER]
 
 static li_status flush(lii_buf *text, const li_writer *out)
 {
-    li_status status = text->status == LI_OK ? out->write(out->self, text->data, text->len) : text->status;
+    li_status status = text->status;
+
+    if (status == LI_OK)
+        status = out->write(out->self, text->data, text->len);
 
     lii_buf_clear(text);
     return status;

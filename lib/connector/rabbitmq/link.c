@@ -39,12 +39,13 @@ static int is_done(lii_rabbit *r, amqp_rpc_reply_t reply)
         return 1;
     if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION)
         return failed(r, LI_E_IO, NULL, reply.library_error);
-    if (reply.reply.id == AMQP_CONNECTION_CLOSE_METHOD)
-        return end->reply_code == AMQP_ACCESS_REFUSED
-                   ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", end->reply_text.bytes, end->reply_text.len)
-                   : fail(r, end->reply_code == AMQP_NOT_ALLOWED ? LI_E_NOT_FOUND : LI_E_IO,
-                          end->reply_code == AMQP_NOT_ALLOWED ? "ESM_CONFIG_NOT_VALID" : NULL, end->reply_text.bytes,
-                          end->reply_text.len);
+    if (reply.reply.id == AMQP_CONNECTION_CLOSE_METHOD) {
+        if (end->reply_code == AMQP_ACCESS_REFUSED)
+            return fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", end->reply_text.bytes, end->reply_text.len);
+        if (end->reply_code == AMQP_NOT_ALLOWED)
+            return fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", end->reply_text.bytes, end->reply_text.len);
+        return fail(r, LI_E_IO, NULL, end->reply_text.bytes, end->reply_text.len);
+    }
     if (reply.reply.id != AMQP_CHANNEL_CLOSE_METHOD)
         return fail(r, LI_E_IO, NULL, "the broker sent an unexpected response", LI_Z);
     if (no->reply_code == AMQP_ACCESS_REFUSED)
@@ -106,15 +107,10 @@ static int open_socket(lii_rabbit *r)
     amqp_set_handshake_timeout(r->connection, &most);
     amqp_set_rpc_timeout(r->connection, &most);
     error = amqp_socket_open_noblock(socket, r->broker.address, r->broker.port, &most);
+    if (error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED)
+        return failed(r, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", error);
     if (error != AMQP_STATUS_OK)
-        return failed(r,
-                      error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED
-                          ? LI_E_DENIED
-                          : LI_E_IO,
-                      error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED
-                          ? "EVENT_SOURCE_AUTHN_ERROR"
-                          : NULL,
-                      error);
+        return failed(r, LI_E_IO, NULL, error);
     keep_alive(amqp_get_sockfd(r->connection));
     atomic_store(&r->fd, amqp_get_sockfd(r->connection));
     return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "the connection attempt was canceled", LI_Z);
@@ -129,9 +125,10 @@ static int open_queue(lii_rabbit *r)
     amqp_table_entry_t can = { amqp_cstring_bytes("capabilities"),
                                { AMQP_FIELD_KIND_TABLE, { .table = { 1, &tells } } } };
     amqp_table_t client = { 1, &can };
+    const char *virtual_host = r->broker.virtual_host[0] ? r->broker.virtual_host : "/";
 
-    if (!is_done(r, amqp_login_with_properties(r->connection, r->broker.virtual_host[0] ? r->broker.virtual_host : "/",
-                                               0, FRAME_MOST, 0, &client, AMQP_SASL_METHOD_PLAIN, user, password)))
+    if (!is_done(r, amqp_login_with_properties(r->connection, virtual_host, 0, FRAME_MOST, 0, &client,
+                                               AMQP_SASL_METHOD_PLAIN, user, password)))
         return 0;
     amqp_channel_open(r->connection, CHANNEL);
     if (!is_done(r, amqp_get_rpc_reply(r->connection)))
@@ -210,7 +207,10 @@ static void end_thread(lii_rabbit *r)
     if (atomic_load(&r->fd) >= 0)
         shutdown(atomic_load(&r->fd), SHUT_RDWR);
     pthread_join(r->thread, NULL);
-    r->broker.state = r->status == LI_OK ? LII_BROKER_OPEN : LII_BROKER_LOST;
+    if (r->status == LI_OK)
+        r->broker.state = LII_BROKER_OPEN;
+    else
+        r->broker.state = LII_BROKER_LOST;
 }
 
 /* A broker that has the good-bye has read all acknowledgements before it. */
@@ -283,7 +283,11 @@ static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
             return f->payload.method.id != AMQP_CHANNEL_CLOSE_METHOD &&
                    f->payload.method.id != AMQP_CONNECTION_CLOSE_METHOD &&
                    f->payload.method.id != AMQP_BASIC_CANCEL_METHOD;
-        if (m || !(m = r->half = message_new(r)))
+        if (m)
+            return 0;
+        m = message_new(r);
+        r->half = m;
+        if (!m)
             return 0;
         m->tag = delivery->delivery_tag;
         m->body_size = SIZE_MAX; /* until the header is there */

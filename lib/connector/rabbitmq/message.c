@@ -34,10 +34,14 @@ static void date(lii_json_writer *w, uint64_t seconds)
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     char out[80];
     lii_date d;
+    int hour;
 
     lii_date_read(seconds * 1000, &d);
-    snprintf(out, sizeof out, "%.3s %d, %d, %d:%02d:%02d %s", months + 3 * (d.month - 1), d.day, d.year,
-             d.hour % 12 ? d.hour % 12 : 12, d.minute, d.second, d.hour < 12 ? "AM" : "PM");
+    hour = d.hour % 12;
+    if (hour == 0)
+        hour = 12;
+    snprintf(out, sizeof out, "%.3s %d, %d, %d:%02d:%02d %s", months + 3 * (d.month - 1), d.day, d.year, hour, d.minute,
+             d.second, d.hour < 12 ? "AM" : "PM");
     lii_json_string(w, out, LI_Z);
 }
 
