@@ -20,6 +20,17 @@ static int open_kept(const server *s)
     return -1;
 }
 
+/* Returns 0, or -1 with errno. A missing file is not an error. */
+static int read_stored_time(server *s, char *text, size_t size)
+{
+    s->clock_fd = open_kept(s);
+    if (s->clock_fd < 0)
+        return errno == ENOENT ? 0 : -1;
+    if (read(s->clock_fd, text, size - 1) < 0)
+        return -1;
+    return 0;
+}
+
 /* A folder that is not there yet is made with the engine, which says what is wrong with it. */
 int clock_start(server *s)
 {
@@ -28,15 +39,17 @@ int clock_start(server *s)
 
     if (s->context.options.clock == CLOCK_REAL)
         return 0;
-    s->clock_fd = s->context.options.data ? open_kept(s) : -1;
-    if (s->context.options.data && (s->clock_fd < 0 ? errno != ENOENT : read(s->clock_fd, text, sizeof text - 1) < 0)) {
+    s->clock_fd = -1;
+    if (s->context.options.data && read_stored_time(s, text, sizeof text) != 0) {
         log_line(LI_LOG_ERROR, "cannot open %s/clock, which stores the virtual time: %s", s->context.options.data,
                  strerror(errno));
         return -1;
     }
     if (strtoull(text, NULL, 10) > options.wall_ms)
         options.wall_ms = strtoull(text, NULL, 10);
-    return li_clock_virtual_new(NULL, &options, &s->context.clock) == LI_OK ? 0 : -1;
+    if (li_clock_virtual_new(NULL, &options, &s->context.clock) != LI_OK)
+        return -1;
+    return 0;
 }
 
 li_status clock_move(server *s, uint64_t ns, uint64_t *left)

@@ -13,9 +13,11 @@ void notify(const char *state)
 {
     const char *path = getenv("NOTIFY_SOCKET");
     struct sockaddr_un to = { .sun_family = AF_UNIX };
-    size_t len = path ? strlen(path) : 0;
+    size_t len = 0;
     int fd;
 
+    if (path)
+        len = strlen(path);
     if (len == 0 || len >= sizeof to.sun_path || (path[0] != '/' && path[0] != '@'))
         return;
     memcpy(to.sun_path, path, len);

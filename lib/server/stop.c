@@ -26,7 +26,8 @@ static int is_busy(server *s)
     int has_any = has_work(s, s->context.current);
 
     for (g = s->old; g; g = g->next)
-        has_any |= has_work(s, g);
+        if (has_work(s, g))
+            has_any = 1;
     return has_any || (s->context.options.clock == CLOCK_REAL && peers_count_served(&s->http) > 0);
 }
 
@@ -100,8 +101,9 @@ static void log_lost_records(void *user, const li_local_stream_info *stream)
 static void log_losses(const server *s, li_engine *engine)
 {
     const server_options *o = &s->context.options;
+    int is_in_memory = o->queue ? strncmp(o->queue, "memory", 6) == 0 : !o->data;
 
-    if (o->queue ? strncmp(o->queue, "memory", 6) == 0 : !o->data)
+    if (is_in_memory)
         li_function_each(engine, NULL, 0, SIZE_MAX, log_lost_events, engine);
     if (!s->context.current->store.ops || !s->context.current->store.ops->submit)
         li_local_queue_list(engine, log_lost_messages, NULL);
@@ -121,9 +123,12 @@ int stop_engines(server *s, uint64_t left_ms)
     sigaddset(&set, SIGINT);
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
     for (g = s->old; g; g = g->next)
-        is_stopped &= li_engine_stop(g->engine, LEAST_MS, log_cut, &n_cut) == LI_OK;
-    is_stopped &=
-        li_engine_stop(s->context.current->engine, left_ms > LEAST_MS ? left_ms : LEAST_MS, log_cut, &n_cut) == LI_OK;
+        if (li_engine_stop(g->engine, LEAST_MS, log_cut, &n_cut) != LI_OK)
+            is_stopped = 0;
+    if (left_ms < LEAST_MS)
+        left_ms = LEAST_MS;
+    if (li_engine_stop(s->context.current->engine, left_ms, log_cut, &n_cut) != LI_OK)
+        is_stopped = 0;
     log_losses(s, s->context.current->engine);
     if (!is_stopped && n_cut == 0)
         log_line(LI_LOG_WARN,

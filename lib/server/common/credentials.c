@@ -41,12 +41,19 @@ static int take_line(char *line)
 {
     char *id = value_of(line, "aws_access_key_id");
     char *secret = value_of(line, "aws_secret_access_key");
+    int needs_new_key;
     char *to;
     struct key *key;
 
     if (!id && !secret)
         return 1;
-    if (n_keys == 0 || (id ? keys[n_keys - 1].id : keys[n_keys - 1].secret)[0]) {
+    if (n_keys == 0)
+        needs_new_key = 1;
+    else if (id)
+        needs_new_key = keys[n_keys - 1].id[0] != '\0';
+    else
+        needs_new_key = keys[n_keys - 1].secret[0] != '\0';
+    if (needs_new_key) {
         if (n_keys == MAX_KEYS)
             return 0;
         n_keys++;

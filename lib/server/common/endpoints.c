@@ -45,14 +45,15 @@ static void read_name(const li_engine *engine, const char *text, char target[TAR
 static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice service, li_error *err)
 {
     char known[300] = "";
+    int service_len = service.len < 80 ? (int)service.len : 80;
     size_t i;
 
     for (i = 0; i < n_parts; i++)
         if (parts[i]->size >= sizeof *parts[i] && parts[i]->services)
             snprintf(known + strlen(known), sizeof known - strlen(known), " %s", parts[i]->services);
     snprintf(err->text, sizeof err->text,
-             "--endpoint: no connector is installed for the service \"%.*s\"; available services:%.100s",
-             (int)(service.len < 80 ? service.len : 80), service.ptr, known[0] ? known : " none");
+             "--endpoint: no connector is installed for the service \"%.*s\"; available services:%.100s", service_len,
+             service.ptr, known[0] ? known : " none");
 }
 
 /* A service that only functions call: they get its address. */
@@ -70,8 +71,11 @@ static li_status connect_part(const server_options *o, li_engine *engine, const 
 
     aws.credentials_file = o->endpoint_keys;
     aws.is_real = o->is_real_aws;
-    if (strcmp(part->name, "aws") == 0)
-        return n > 0 || o->is_real_aws || o->endpoint_keys ? parts_connect_aws(engine, endpoints, n, &aws, err) : LI_OK;
+    if (strcmp(part->name, "aws") == 0) {
+        if (n == 0 && !o->is_real_aws && !o->endpoint_keys)
+            return LI_OK;
+        return parts_connect_aws(engine, endpoints, n, &aws, err);
+    }
     if (o->is_real_aws && strcmp(part->name, "kafka") == 0) /* MSK tells the brokers of every other cluster */
         endpoints[n++] = (li_endpoint){ .size = sizeof *endpoints,
                                         .service = measured("kafka"),
@@ -140,7 +144,9 @@ const char *endpoints_find(const server_options *o, const char *service)
     for (i = 0; i < o->n_endpoints; i++)
         if (strncmp(o->endpoints[i], service, len) == 0 && o->endpoints[i][len] == '=')
             return o->endpoints[i] + len + 1;
-    return is_word("lambda execute-api sqs sns events kinesis", measured(service)) ? NULL : o->emulator;
+    if (is_word("lambda execute-api sqs sns events kinesis", measured(service)))
+        return NULL;
+    return o->emulator;
 }
 
 int endpoints_is_aws(const char *uri)
@@ -149,14 +155,19 @@ int endpoints_is_aws(const char *uri)
         ".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu",   ".amazonwebservices.com.cn", ".aws",
         ".c2s.ic.gov",    ".sc2s.sgov.gov",    ".cloud.adc-e.uk", ".csp.hci.ic.gov",           NULL
     };
-    const char *host = strstr(uri, "://") ? strstr(uri, "://") + 3 : uri;
+    const char *scheme_end = strstr(uri, "://");
+    const char *host = scheme_end ? scheme_end + 3 : uri;
     size_t len = strcspn(host, ":/");
-    size_t i, n;
+    size_t i;
 
-    len -= len > 0 && host[len - 1] == '.';
-    for (i = 0; domains[i]; i++)
-        if (len >= (n = strlen(domains[i])) && strncasecmp(host + len - n, domains[i], n) == 0)
+    if (len > 0 && host[len - 1] == '.')
+        len--;
+    for (i = 0; domains[i]; i++) {
+        size_t n = strlen(domains[i]);
+
+        if (len >= n && strncasecmp(host + len - n, domains[i], n) == 0)
             return 1;
+    }
     return 0;
 }
 

@@ -18,8 +18,10 @@ typedef struct forwarded {
 /* A client's signature for this server would be wrong at real AWS. */
 static const char *find_url(const server_context *context, const char *service)
 {
-    const char *url = context->relay.send ? endpoints_find(&context->options, service) : NULL;
+    const char *url = NULL;
 
+    if (context->relay.send)
+        url = endpoints_find(&context->options, service);
     if (url && strncmp(url, "http", 4) == 0 && !endpoints_is_aws(url))
         return url;
     return NULL;

@@ -125,10 +125,11 @@ static int write_line(int level, const li_slice *function, const char *text, siz
         clock_gettime(CLOCK_REALTIME, &now);
         gmtime_r(&now.tv_sec, &tm);
         strftime(at, sizeof at, "%Y-%m-%dT%H:%M:%S", &tm);
-        n = (size_t)sprintf(line,
-                            out.is_json ? "{\"time\":\"%s.%03ldZ\",\"level\":\"%s\",\"message\":\""
-                                        : "lambdainvoked: %s.%03ldZ %s: ",
-                            at, now.tv_nsec / 1000000, levels[level]);
+        if (out.is_json)
+            n = (size_t)sprintf(line, "{\"time\":\"%s.%03ldZ\",\"level\":\"%s\",\"message\":\"", at,
+                                now.tv_nsec / 1000000, levels[level]);
+        else
+            n = (size_t)sprintf(line, "lambdainvoked: %s.%03ldZ %s: ", at, now.tv_nsec / 1000000, levels[level]);
     }
     n += put(line + n, text, len);
     n += (size_t)sprintf(line + n, out.is_json ? "\"}\n" : "\n");
@@ -146,7 +147,8 @@ static int has_room(time_t now)
             out.left = out.left + (long)(now - out.counted_at) * A_SECOND;
         else
             out.left = AT_ONCE;
-        out.left = out.left < AT_ONCE ? out.left : AT_ONCE;
+        if (out.left > AT_ONCE)
+            out.left = AT_ONCE;
         out.counted_at = now;
     }
     return out.left > 0;
@@ -159,13 +161,16 @@ static void say(int level, int is_limited, const li_slice *function, const char 
 
     pthread_mutex_lock(&out.lock);
     if (!is_limited || has_room(time(NULL))) {
-        out.left -= is_limited;
-        if (out.n_left_out > 0 &&
-            write_line(
-                LI_LOG_WARN, NULL, more,
-                (size_t)snprintf(more, sizeof more, "dropped %lu log lines: stderr was blocked", out.n_left_out)))
-            out.n_left_out = 0;
-        out.n_left_out += !write_line(level, function, text, len);
+        if (is_limited)
+            out.left--;
+        if (out.n_left_out > 0) {
+            int n = snprintf(more, sizeof more, "dropped %lu log lines: stderr was blocked", out.n_left_out);
+
+            if (write_line(LI_LOG_WARN, NULL, more, (size_t)n))
+                out.n_left_out = 0;
+        }
+        if (!write_line(level, function, text, len))
+            out.n_left_out++;
     } else {
         out.n_left_out++;
     }
@@ -179,7 +184,7 @@ void log_line(int level, const char *format, ...)
     char *text = small;
     char *block;
     va_list arguments;
-    size_t len;
+    size_t len, block_size;
     size_t size = sizeof small;
     int n;
 
@@ -189,10 +194,11 @@ void log_line(int level, const char *format, ...)
     n = vsnprintf(small, sizeof small, format, arguments);
     va_end(arguments);
     len = n > 0 ? (size_t)n : 0;
-    block = len >= size ? malloc((len < LONGEST ? len : LONGEST) + 1) : NULL;
+    block_size = (len < LONGEST ? len : LONGEST) + 1;
+    block = len >= size ? malloc(block_size) : NULL;
     if (block) {
         text = block;
-        size = (len < LONGEST ? len : LONGEST) + 1;
+        size = block_size;
         va_start(arguments, format);
         vsnprintf(text, size, format, arguments);
         va_end(arguments);

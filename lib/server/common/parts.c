@@ -30,8 +30,10 @@ static void *load(const char *part)
 /* A function of a part goes into *function, or NULL if the part is not installed. */
 static void find(void *library, const char *name, void *function)
 {
-    void *found = library ? dlsym(library, name) : NULL;
+    void *found = NULL;
 
+    if (library)
+        found = dlsym(library, name);
     memcpy(function, &found, sizeof found);
 }
 
@@ -44,8 +46,9 @@ static int is_wanted(const server_options *o, const char *part)
 {
     if (strcmp(part, "sqlite") == 0)
         return o->data || is_scheme(o->queue, "sqlite:");
-    return o->n_endpoints > 0 || o->is_real_aws ||
-           (o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:"));
+    if (o->n_endpoints > 0 || o->is_real_aws)
+        return 1;
+    return o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:");
 }
 
 size_t parts_list(const server_options *o, const li_part *parts[8])

@@ -46,8 +46,10 @@ static li_status set_all(li_engine *engine, const server_options *o, li_error *e
 li_status settings_check(const server_options *o, li_error *err)
 {
     li_engine *engine = NULL;
-    li_status status = o->n_settings > 0 ? li_engine_new(&engine, NULL, err) : LI_OK;
+    li_status status = LI_OK;
 
+    if (o->n_settings > 0)
+        status = li_engine_new(&engine, NULL, err);
     if (status == LI_OK)
         status = set_all(engine, o, err);
     li_engine_free(engine);
@@ -62,9 +64,10 @@ static li_status set_stored(void *engine, const li_store_change *row)
     char name[LONGEST_NAME], text[64];
     long long value;
 
+    if (row->is_removal)
+        return LI_OK;
     snprintf(name, sizeof name, "%.*s", (int)row->key.len, row->key.ptr);
-    snprintf(text, sizeof text, "%.*s", row->is_removal ? 0 : (int)row->value.len,
-             row->is_removal ? "" : row->value.ptr);
+    snprintf(text, sizeof text, "%.*s", (int)row->value.len, row->value.ptr);
     if (sscanf(text, "{\"value\":%lld}", &value) == 1 && li_config_set(engine, name, value, &err) != LI_OK)
         log_line(LI_LOG_WARN, "ignoring the stored setting %s=%lld: %s", name, value, err.text);
     return LI_OK;

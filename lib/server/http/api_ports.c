@@ -75,7 +75,10 @@ static void set_prefix(api_port *d, const char *stage)
 
     if (!prefix)
         return;
-    strcat(strcat(strcat(strcpy(prefix, "/_aws/execute-api/"), d->api), "/"), stage[0] ? stage : "$default");
+    strcpy(prefix, "/_aws/execute-api/");
+    strcat(prefix, d->api);
+    strcat(prefix, "/");
+    strcat(prefix, stage[0] ? stage : "$default");
     if (d->prefix && strcmp(d->prefix, prefix) == 0) {
         free(prefix);
         return;

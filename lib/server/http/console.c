@@ -17,19 +17,22 @@ static const char closed[] =
  * nothing (REL-78). */
 static int is_own_name(const char *name)
 {
-    return !name || strncmp(name, "[::1]", 5) == 0 ||
-           (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.:") == strlen(name)) ||
-           (strncasecmp(name, "localhost", 9) == 0 && (name[9] == '\0' || name[9] == ':'));
+    if (!name || strncmp(name, "[::1]", 5) == 0)
+        return 1;
+    if (strncmp(name, "127.", 4) == 0)
+        return strspn(name, "0123456789.:") == strlen(name);
+    return strncasecmp(name, "localhost", 9) == 0 && (name[9] == '\0' || name[9] == ':');
 }
 
 /* A client of AWS that lists buckets asks here, too, and signs it. */
 int console_is_requested(const request *r, const char *method)
 {
     int is_root = r->target[0] == '/' && (r->target[1] == '\0' || r->target[1] == '?');
+    int is_read = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
 
-    return is_root && !MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Authorization") &&
-           (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) &&
-           is_own_name(MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Host"));
+    if (!is_root || !is_read || MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Authorization"))
+        return 0;
+    return is_own_name(MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Host"));
 }
 
 static void add_headers(struct MHD_Response *response, int is_page)
@@ -54,9 +57,13 @@ enum MHD_Result console_send(request *r)
     const char *known = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "If-None-Match");
     int is_page = r->http->context->options.admin;
     int is_known = is_page && known && strstr(known, tag);
-    const void *text = is_page ? (const void *)console : closed;
-    size_t len = is_known ? 0 : is_page ? sizeof console : sizeof closed - 1;
+    const void *text = closed;
+    size_t len = sizeof closed - 1;
 
+    if (is_page) {
+        text = console;
+        len = is_known ? 0 : sizeof console;
+    }
     r->response = MHD_create_response_from_buffer(len, (void *)(uintptr_t)text, MHD_RESPMEM_PERSISTENT);
     if (r->response)
         add_headers(r->response, is_page);

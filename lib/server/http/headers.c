@@ -151,5 +151,7 @@ const char *headers_check(const request *r, const char *method, const char *vers
     *status = 400;
     if (!has_host(r) && strcmp(version, "HTTP/1.0") != 0)
         return "An HTTP/1.1 request must have a Host header.";
-    return is_well_formed(r, method, version) ? NULL : "The request line or a header is malformed.";
+    if (!is_well_formed(r, method, version))
+        return "The request line or a header is malformed.";
+    return NULL;
 }

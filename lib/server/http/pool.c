@@ -73,10 +73,13 @@ static int kind_of(const request *r)
     /* they need no database, and are wanted most when it is down */
     if (starts_with(r->target, "/_lambdainvoke/metrics"))
         return POOL_INVOCATIONS;
-    if (starts_with(r->target, "/20") || starts_with(r->target, "/_lambdainvoke/"))
-        return strstr(r->target, "invocations") || strstr(r->target, "/invoke-async") ? POOL_INVOCATIONS
-               : strstr(r->target, "/durable-execution")                              ? POOL_SERVICES
-                                                                                      : POOL_CONFIGURATION;
+    if (starts_with(r->target, "/20") || starts_with(r->target, "/_lambdainvoke/")) {
+        if (strstr(r->target, "invocations") || strstr(r->target, "/invoke-async"))
+            return POOL_INVOCATIONS;
+        if (strstr(r->target, "/durable-execution"))
+            return POOL_SERVICES;
+        return POOL_CONFIGURATION;
+    }
     type = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Content-Type");
     if (MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "X-Amz-Target") ||
         (type && starts_with(type, "application/x-www-form-urlencoded") && !starts_with(r->target, "/_aws/")))
@@ -89,9 +92,11 @@ static int downloads_code(const request *r)
     static const char member[] = "\"S3Bucket\"";
     enum { BODY_MAX = 65536 }; /* a longer body contains the code itself */
 
-    return (starts_with(r->target, "/2015-03-31/functions") || starts_with(r->target, "/2018-10-31/layers")) &&
-           kind_of(r) == POOL_CONFIGURATION && r->len > 0 && r->len <= BODY_MAX &&
-           memmem(r->body, r->len, member, sizeof member - 1);
+    if (!starts_with(r->target, "/2015-03-31/functions") && !starts_with(r->target, "/2018-10-31/layers"))
+        return 0;
+    if (kind_of(r) != POOL_CONFIGURATION || r->len == 0 || r->len > BODY_MAX)
+        return 0;
+    return memmem(r->body, r->len, member, sizeof member - 1) != NULL;
 }
 
 int pools_take(const request *r)
@@ -114,7 +119,10 @@ void pools_run(request *r, const li_api_request *given)
     is_queued = job && p->n_threads > 0;
     if (is_queued) {
         *job = (pool_job){ NULL, r, *given };
-        *(p->first ? &p->last->next : &p->first) = job;
+        if (p->first)
+            p->last->next = job;
+        else
+            p->first = job;
         p->last = job;
         p->n_jobs++;
     }

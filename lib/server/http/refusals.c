@@ -54,7 +54,9 @@ void refusals_tell(http_server *h, time_t now)
         unsigned long n;
 
         pthread_mutex_lock(&h->lock);
-        n = h->refusals[i].told_at != 0 && now - h->refusals[i].told_at >= AGAIN_SECONDS ? h->refusals[i].n + 1 : 0;
+        n = 0;
+        if (h->refusals[i].told_at != 0 && now - h->refusals[i].told_at >= AGAIN_SECONDS)
+            n = h->refusals[i].n + 1;
         if (n > 0) {
             h->refusals[i].n = 0;
             h->refusals[i].told_at = n > 1 ? now : 0;

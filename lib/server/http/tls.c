@@ -105,7 +105,10 @@ int tls_read(const server_options *o, tls_files *files)
     if (MHD_is_feature_supported(MHD_FEATURE_TLS) != MHD_YES)
         return refuse("--tls-cert", o->tls_cert, "the installed libmicrohttpd was built without TLS");
     files->cert = read_file("--tls-cert", o->tls_cert);
-    files->key = files->cert ? read_file("--tls-key", o->tls_key) : NULL;
+    if (files->cert)
+        files->key = read_file("--tls-key", o->tls_key);
+    else
+        files->key = NULL;
     if (files->key && check_files(o, files) == 0)
         return 0;
     return -1;
@@ -184,7 +187,9 @@ static void write_suite(const char *name, int is_13, char *out, size_t size)
         char word[16];
 
         snprintf(word, sizeof word, "%.*s", len, name);
-        name += len + (name[len] == '_');
+        name += len;
+        if (*name == '_')
+            name++;
         if (strcmp(word, "TLS") == 0 || strcmp(word, "WITH") == 0 || strcmp(word, "CBC") == 0)
             continue;
         n += (size_t)snprintf(out + n, size - n, "%s%s", between, word);

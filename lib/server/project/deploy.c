@@ -52,7 +52,9 @@ static void choose_version(deployment *d, const char *previous)
 
     write_version(d, 1);
     turn = strcmp(d->version, previous) == 0;
-    write_version(d, turn ^ has_changed(d->proj->changes, &d->location));
+    if (has_changed(d->proj->changes, &d->location))
+        turn = !turn;
+    write_version(d, turn);
 }
 
 /* --code replaces the template's location, and code that --runtime knows how to start needs no build. */
@@ -134,14 +136,17 @@ static li_status pack_code(deployment *d, li_stack_code *code, li_error *err)
     snprintf(paths, sizeof paths, "%s\n%s\n%s", d->location.path, d->location.folder, d->location.packages);
     if (d->location.zip[0]) {
         d->packed[0] = '\0';
-        if ((status = read_zip(d, code, err)) == LI_OK)
+        status = read_zip(d, code, err);
+        if (status == LI_OK)
             pack_hash(code->zip, d->hash);
     } else if (strcmp(paths, d->packed) != 0) {
         d->packed[0] = '\0';
         lii_zip_fini(&d->package);
         lii_zip_init(&d->package, &lii_malloc_allocator);
         status = pack_folder(d->proj, &d->location, &d->package, err);
-        if (status == LI_OK && (status = allow_placeholders(d)) == LI_OK) {
+        if (status == LI_OK)
+            status = allow_placeholders(d);
+        if (status == LI_OK) {
             pack_hash((li_slice){ d->package.out.data, d->package.out.len }, d->hash);
             strcpy(d->packed, paths);
         }
@@ -163,8 +168,10 @@ static li_status find_code(void *user, const li_template_call *call, const char 
     if (status != LI_OK)
         return status;
     note = location->missing[0] ? location->missing : location->note;
-    snprintf(d->description, sizeof d->description, "%s%s%s%s", location->name, note[0] ? " (" : "", note,
-             note[0] ? ")" : "");
+    if (note[0])
+        snprintf(d->description, sizeof d->description, "%s (%s)", location->name, note);
+    else
+        snprintf(d->description, sizeof d->description, "%s", location->name);
     code->description = d->description;
     if (location->is_inline)
         return LI_OK;
@@ -209,7 +216,8 @@ static void report(void *user, int32_t level, size_t index, const li_template_ca
 
     if (d->is_trial && level != LI_LOG_ERROR) /* the real apply follows, and has the endpoints */
         return;
-    d->n_warnings += level == LI_LOG_WARN;
+    if (level == LI_LOG_WARN)
+        d->n_warnings++;
     if (level == LI_LOG_INFO)
         puts(text);
     else if (call)
@@ -236,11 +244,17 @@ static li_status apply(project *proj, li_stack *stack, int is_trial, li_error *e
     d->n_warnings = 0;
     lii_zip_init(&d->package, &lii_malloc_allocator);
     d->packed[0] = '\0';
-    options.url = proj->context->is_shared ? CLUSTER_URL : proj->context->url;
+    if (proj->context->is_shared)
+        options.url = CLUSTER_URL;
+    else
+        options.url = proj->context->url;
     options.code = find_code;
     options.deployed = allow_code;
     options.api_url = proj->context->is_shared ? NULL : find_api_url;
-    options.service = is_trial || proj->context->options.n_endpoints == 0 ? NULL : call_service;
+    if (is_trial || proj->context->options.n_endpoints == 0)
+        options.service = NULL;
+    else
+        options.service = call_service;
     options.report = report;
     options.has_layer = has_layer;
     options.user = d;
@@ -269,7 +283,8 @@ li_status template_apply(project *proj, generation *g, li_error *err)
         return status;
     status = record_load(proj, g, err);
     if (status == LI_OK) {
-        proj->runtimes->code_epoch += (unsigned)proj->context->is_shared;
+        if (proj->context->is_shared)
+            proj->runtimes->code_epoch++;
         status = apply(proj, g->stack, 0, err);
         record_save(proj, g);
     }

@@ -97,8 +97,10 @@ static li_status create_queue(project *proj, li_error *err)
              "{\"QueueName\":\"lambdainvoked-%016llx\",\"Attributes\":{\"VisibilityTimeout\":\"10\"}}",
              (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ folder, strlen(folder) }));
     status = call_sqs(e, "CreateQueue", input, &output, err);
-    snprintf(e->queue_url, sizeof e->queue_url, "%s",
-             strpbrk(member_text(output, "QueueUrl"), "\"\\") ? "" : member_text(output, "QueueUrl"));
+    if (strpbrk(member_text(output, "QueueUrl"), "\"\\"))
+        e->queue_url[0] = '\0';
+    else
+        snprintf(e->queue_url, sizeof e->queue_url, "%s", member_text(output, "QueueUrl"));
     cJSON_Delete(output);
     if (e->queue_url[0]) {
         snprintf(input, sizeof input, "{\"QueueUrl\":\"%s\",\"AttributeNames\":[\"QueueArn\"]}", e->queue_url);
@@ -117,9 +119,11 @@ li_status emulator_watch_bucket(project *proj, const char *bucket, li_error *err
 {
     emulator *e = get(proj);
     int is_aws = endpoints_is_aws(endpoints_find(&proj->context->options, "s3"));
-    li_status status = e->queue_url[0] || e->has_no_queues || is_aws ? LI_OK : create_queue(proj, err);
+    li_status status = LI_OK;
     char xml[1000];
 
+    if (!e->queue_url[0] && !e->has_no_queues && !is_aws)
+        status = create_queue(proj, err);
     if (status != LI_OK)
         return status;
     if (!e->queue_url[0]) {
@@ -250,14 +254,19 @@ static void delete_finished(emulator *e)
     lii_doc_add_string(input, "QueueUrl", e->queue_url);
     cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
     {
-        if (id[0] < '0' + BATCH && e->publications[id[0] - '0'].is_finished) {
+        if (id[0] == '0' + BATCH)
+            break;
+        if (e->publications[id[0] - '0'].is_finished) {
             entry = lii_doc_append(entries, cJSON_CreateObject());
             lii_doc_add_string(entry, "Id", id);
             lii_doc_add_string(entry, "ReceiptHandle", member_text(message, "ReceiptHandle"));
         }
-        id[0] = (char)(id[0] + (id[0] < '0' + BATCH));
+        id[0]++;
     }
-    text = entries && entries->child ? cJSON_PrintUnformatted(input) : NULL;
+    if (entries && entries->child)
+        text = cJSON_PrintUnformatted(input);
+    else
+        text = NULL;
     if (text)
         send_request(e, DELETING, endpoints_find(&e->context->options, "s3"), "AmazonSQS.DeleteMessageBatch", text);
     cJSON_free(text);
@@ -308,8 +317,9 @@ static void finish_request(project *proj, int state)
 
 static int has_work(const emulator *e)
 {
-    return e->context->relay.send && !e->context->shutdown_phase &&
-           (e->down || e->queue_url[0] || (e->context->options.emulator && !e->has_no_queues));
+    if (!e->context->relay.send || e->context->shutdown_phase)
+        return 0;
+    return e->down || e->queue_url[0] || (e->context->options.emulator && !e->has_no_queues);
 }
 
 int emulator_wait(project *proj)

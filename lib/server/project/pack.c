@@ -100,12 +100,16 @@ static li_status add_path(packer *p, int depth)
     struct stat info;
     int i;
 
-    if (++p->n_entries > ENTRIES_MAX || depth == PACK_DEPTH_MAX)
-        return fail(p, LI_E_TOO_LARGE,
-                    depth == PACK_DEPTH_MAX ? "the folders are nested too deeply"
-                                            : "the folder has more than 65,000 files");
-    if (stat(p->path, &info) != 0)
-        return errno == ENOENT || errno == ELOOP ? LI_OK : fail(p, LI_E_IO, strerror(errno));
+    p->n_entries++;
+    if (depth == PACK_DEPTH_MAX)
+        return fail(p, LI_E_TOO_LARGE, "the folders are nested too deeply");
+    if (p->n_entries > ENTRIES_MAX)
+        return fail(p, LI_E_TOO_LARGE, "the folder has more than 65,000 files");
+    if (stat(p->path, &info) != 0) {
+        if (errno == ENOENT || errno == ELOOP)
+            return LI_OK;
+        return fail(p, LI_E_IO, strerror(errno));
+    }
     if (!S_ISDIR(info.st_mode))
         return S_ISREG(info.st_mode) && depth > 0 ? add_file(p, &info) : LI_OK;
     for (i = 0; i < depth; i++)
@@ -129,7 +133,9 @@ static const char *name_in_project(const project *proj, const char *path)
         if (!root[i])
             break;
     }
-    return strcmp(path, root) == 0 ? "" : path + start;
+    if (strcmp(path, root) == 0)
+        return "";
+    return path + start;
 }
 
 li_status pack_folder(const project *proj, const li_project_code *location, lii_zip *zip, li_error *err)

@@ -38,8 +38,8 @@ static void save_file(const project *proj, const li_stack *stack)
     snprintf(temporary, sizeof temporary, "%s.part", path);
     writer.self = file = fopen(temporary, "we");
     is_saved = file && li_stack_save(stack, &writer) == LI_OK && fflush(file) == 0 && fsync(fileno(file)) == 0;
-    if (file)
-        is_saved &= fclose(file) == 0;
+    if (file && fclose(file) != 0)
+        is_saved = 0;
     if (!is_saved || rename(temporary, path) != 0)
         log_line(LI_LOG_WARN, "cannot write %s: %s; the next start will deploy the whole template again", path,
                  strerror(errno));
@@ -102,7 +102,9 @@ li_status record_load(const project *proj, generation *g, li_error *err)
 
     if (g->stack && !proj->context->is_shared)
         return LI_OK;
-    status = g->stack ? LI_OK : li_stack_new(g->engine, g->api, NULL, &g->stack, err);
+    status = LI_OK;
+    if (!g->stack)
+        status = li_stack_new(g->engine, g->api, NULL, &g->stack, err);
     if (status == LI_OK && proj->context->is_shared) {
         status = read_row(&g->store, &saved, err);
     } else if (status == LI_OK && proj->context->options.data) {

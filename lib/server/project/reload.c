@@ -26,8 +26,10 @@ static int read_again(project *proj)
 
 static void print_reloaded(void *user, const li_stack_resource *resource)
 {
-    cJSON *input = resource->is_changed ? cJSON_Parse(resource->input) : NULL;
+    cJSON *input = NULL;
 
+    if (resource->is_changed)
+        input = cJSON_Parse(resource->input);
     (void)user;
     if (input)
         printf("%s: code reloaded\n", member_text(input, "FunctionName"));

@@ -42,7 +42,8 @@ static size_t print_problems(const server_options *o, const li_project *p)
     for (i = 0; (problem = li_project_get_problem(p, i)) != NULL; i++) {
         int is_error = problem->is_error || (o->is_strict && is_template(p, problem->file));
 
-        n_errors += (size_t)is_error;
+        if (is_error)
+            n_errors++;
         if (!problem->file[0]) {
             fprintf(stderr, "lambdainvoked: %s\n", problem->text);
             continue;
@@ -73,8 +74,11 @@ static li_project *read_project(const server_options *o, const char *endpoint, u
     options.n_parameters = (size_t)o->n_parameters;
     options.config_env = o->config_env;
     options.env_file = o->env_vars;
-    options.template_flags = (o->n_endpoints > 0 ? LI_TEMPLATE_OTHER_SERVICES : 0) |
-                             (o->no_authorizers ? LI_TEMPLATE_NO_AUTHORIZERS : 0);
+    options.template_flags = 0;
+    if (o->n_endpoints > 0)
+        options.template_flags |= LI_TEMPLATE_OTHER_SERVICES;
+    if (o->no_authorizers)
+        options.template_flags |= LI_TEMPLATE_NO_AUTHORIZERS;
     options.flags = LI_PROJECT_COMMAND_LINE | flags;
     status = li_project_read(o->template, &options, &p, &err);
     if (!p)
@@ -143,7 +147,9 @@ int template_print(const server_options *o)
         puts("}");
     }
     li_project_free(p);
-    return fflush(stdout) == 0 ? 0 : 1;
+    if (fflush(stdout) != 0)
+        return 1;
+    return 0;
 }
 
 /* --code for what is not there would be without effect. */
@@ -166,6 +172,14 @@ static void check_codes(const project *proj, const li_project *p)
     }
 }
 
+/* Returns 0, or -1. A WebSocket API gets no listener if this build does not support it. */
+static int open_api_port(project *proj, api_port *port, int is_socket)
+{
+    if (port->fd >= 0 || (is_socket && websocket_missing()))
+        return 0;
+    return api_port_listen(proj->http, port);
+}
+
 int template_open_ports(project *proj, const li_project *p)
 {
     const li_template_call *call;
@@ -174,15 +188,19 @@ int template_open_ports(project *proj, const li_project *p)
 
     api_ports_want_none(proj->http);
     while ((call = template_next(p, &at)) != NULL) {
-        int is_api = strcmp(call->name, "CreateApi") == 0;
-        cJSON *input = is_api ? cJSON_Parse(call->input) : NULL;
-        api_port *port = input ? api_ports_want(proj->http, member_text(input, "ApiId"), call->logical_id,
-                                                member_text(input, "Stage"))
-                               : NULL;
-        int is_socket = strcmp(member_text(input, "Kind"), "apigw-ws") == 0;
+        cJSON *input;
+        api_port *port = NULL;
+        int is_socket;
 
-        is_right &= !is_api || (port && (port->fd >= 0 || (is_socket && websocket_missing()) ||
-                                         api_port_listen(proj->http, port) == 0));
+        if (strcmp(call->name, "CreateApi") != 0)
+            continue;
+        input = cJSON_Parse(call->input);
+        if (input)
+            port =
+                api_ports_want(proj->http, member_text(input, "ApiId"), call->logical_id, member_text(input, "Stage"));
+        is_socket = strcmp(member_text(input, "Kind"), "apigw-ws") == 0;
+        if (!port || open_api_port(proj, port, is_socket) != 0)
+            is_right = 0;
         if (port && is_socket) {
             snprintf(port->route_selection, sizeof port->route_selection, "%s",
                      member_text(input, "RouteSelectionExpression"));

@@ -13,7 +13,11 @@ static void print_list(const char *label, const cJSON *list)
     const cJSON *each;
 
     cJSON_ArrayForEach(each, list)
-        printf("%s%s", each == list->child ? label : " or ", cJSON_IsString(each) ? each->valuestring : "");
+    {
+        fputs(each == list->child ? label : " or ", stdout);
+        if (cJSON_IsString(each))
+            fputs(each->valuestring, stdout);
+    }
 }
 
 /* What a client has to send, and the backend of a route that has no function. */
@@ -54,8 +58,10 @@ static void print_route(const project *proj, const cJSON *options, int is_socket
         printf("WebSocket route %s is unavailable: %s", key, websocket_missing());
     else if (is_socket)
         printf("%s ws%s", key, d->address + 4);
+    else if (path)
+        printf("%.*s %s%s", (int)(path - key) - 1, key, d->address, path);
     else if (key[0])
-        printf("%.*s %s%s", path ? (int)(path - key) - 1 : 3, path ? key : "ANY", d->address, path ? path : "/");
+        printf("ANY %s/", d->address);
     else
         printf("%s %s%s", member_text(options, "method"), d->address, member_text(options, "path"));
     print_route_notes(options);
@@ -113,8 +119,10 @@ static void print_caller(const project *proj, const char *address, const struct 
 static void print_mapping(const project *proj, const char *address, const char *arn)
 {
     const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL;
-    const char *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
+    const char *stream = NULL;
 
+    if (strstr(arn, ":kinesis:"))
+        stream = strstr(arn, ":stream/");
     printf("    event source %s", arn);
     if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
         printf(": curl -d hello '%s/_lambdainvoke/streams/%s/records?key=a'", address, stream + 8);
@@ -149,7 +157,9 @@ static void print_trigger(const project *proj, const char *address, const char *
                member_text(options, "bus")[0] ? member_text(options, "bus") : "default");
     else
         printf("%s", kind);
-    printf(strcmp(member_text(input, "State"), "DISABLED") == 0 ? " (disabled)\n" : "\n");
+    if (strcmp(member_text(input, "State"), "DISABLED") == 0)
+        printf(" (disabled)");
+    putchar('\n');
 }
 
 /* The resources of a stack, in a form that outlasts li_stack_each. */
@@ -180,7 +190,10 @@ static void list_resource(void *user, const li_stack_resource *resource)
         list = all->is_reload ? NULL : all->routes;
     } else if (strcmp(resource->call, "CreateFunction") == 0) {
         lii_doc_add_string(item, "Description", resource->description);
-        list = !all->is_reload || resource->is_changed ? all->functions : NULL;
+        if (!all->is_reload || resource->is_changed)
+            list = all->functions;
+        else
+            list = NULL;
         if (list && lii_doc_add_array(item, "Invokers") && lii_doc_is_complete(item))
             lii_table_put(&all->by_name, name, strlen(name), cJSON_GetObjectItemCaseSensitive(item, "Invokers"), NULL);
     } else {

@@ -60,17 +60,28 @@ typedef struct watch {
 
 /* ---- what is watched */
 
+static void warn_too_many(watch *w, const char *path, const char *advice)
+{
+    if (w->is_full)
+        return;
+    w->is_full = 1;
+    log_line(LI_LOG_WARN,
+             "hot reload cannot watch %s and further directories (%s); restart the server to apply changes in them",
+             path, advice);
+}
+
 static watched *watch_folder(watch *w, const char *path)
 {
-    int number = w->n_wanted < FOLDERS_MAX ? inotify_add_watch(w->fd, path[0] ? path : "/", EVENTS) : -1;
+    int number;
     watched *folder;
 
-    if (number < 0 && (w->n_wanted >= FOLDERS_MAX || errno == ENOSPC) && !w->is_full++)
-        log_line(LI_LOG_WARN,
-                 "hot reload cannot watch %s and further directories (%s); restart the server to apply changes in them",
-                 path,
-                 w->n_wanted < FOLDERS_MAX ? "raise fs.inotify.max_user_watches"
-                                           : "the project has too many directories");
+    if (w->n_wanted >= FOLDERS_MAX) {
+        warn_too_many(w, path, "the project has too many directories");
+        return NULL;
+    }
+    number = inotify_add_watch(w->fd, path[0] ? path : "/", EVENTS);
+    if (number < 0 && errno == ENOSPC)
+        warn_too_many(w, path, "raise fs.inotify.max_user_watches");
     if (number < 0)
         return NULL;
     if (number >= w->n) {
@@ -86,7 +97,8 @@ static watched *watch_folder(watch *w, const char *path)
         free(folder->path);
         folder->path = strdup(path);
     }
-    w->n_wanted += !folder->is_wanted;
+    if (!folder->is_wanted)
+        w->n_wanted++;
     folder->is_wanted = 1;
     return folder;
 }
@@ -97,14 +109,25 @@ static void add_interest(watch *w, const char *path, const subject *s, int is_tr
     place *p = lii_table_get(&w->places, path, len);
     struct interest *more;
 
-    if (!p && lii_table_reserve(&w->places, 1) == LI_OK && (p = calloc(1, sizeof *p + len + 1)) != NULL)
-        lii_table_put(&w->places, memcpy(p->path, path, len), len, p, NULL);
-    if (p && p->n > 0 && p->interests[p->n - 1].subject == s) {
-        p->interests[p->n - 1].is_tree |= is_tree;
-    } else if (p && (more = realloc(p->interests, (p->n + 1) * sizeof *more)) != NULL) {
-        p->interests = more;
-        more[p->n++] = (struct interest){ s, is_tree };
+    if (!p) {
+        if (lii_table_reserve(&w->places, 1) != LI_OK)
+            return;
+        p = calloc(1, sizeof *p + len + 1);
+        if (!p)
+            return;
+        memcpy(p->path, path, len);
+        lii_table_put(&w->places, p->path, len, p, NULL);
     }
+    if (p->n > 0 && p->interests[p->n - 1].subject == s) {
+        if (is_tree)
+            p->interests[p->n - 1].is_tree = 1;
+        return;
+    }
+    more = realloc(p->interests, (p->n + 1) * sizeof *more);
+    if (!more)
+        return;
+    p->interests = more;
+    more[p->n++] = (struct interest){ s, is_tree };
 }
 
 /* Files of tools and editors, and installed packages, which are many. */
@@ -118,9 +141,9 @@ int watch_is_ignored(const char *name)
     for (i = 0; names[i]; i++)
         if (strcmp(names[i], name) == 0)
             return 1;
-    return len == 0 || name[len - 1] == '~' ||
-           (len > 4 && (strcmp(name + len - 4, ".swp") == 0 || strcmp(name + len - 4, ".pyc") == 0)) ||
-           strncmp(name, ".#", 2) == 0;
+    if (len == 0 || name[len - 1] == '~' || strncmp(name, ".#", 2) == 0)
+        return 1;
+    return len > 4 && (strcmp(name + len - 4, ".swp") == 0 || strcmp(name + len - 4, ".pyc") == 0);
 }
 
 /* Watch the way to an absolute path, through its links, and put the real path into `real`. Returns 0 if it does not
@@ -160,11 +183,13 @@ static void watch_tree(watch *w, const subject *s, const char *path, int depth);
 static void watch_content(watch *w, const subject *s, const char *path, int depth)
 {
     watched *folder = strcmp(path, w->data) != 0 ? watch_folder(w, path) : NULL;
-    DIR *listing = folder && folder->walker != s && depth < DEPTH_MAX ? opendir(path) : NULL;
+    DIR *listing = NULL;
     char below[PATH_MAX];
     const struct dirent *each;
     struct stat info;
 
+    if (folder && folder->walker != s && depth < DEPTH_MAX)
+        listing = opendir(path);
     if (!listing)
         return;
     folder->walker = s;
@@ -196,8 +221,11 @@ static subject *find_subject(watch *w, const char *path)
     size_t len = strlen(path);
     subject *s = lii_table_get(&w->subjects, path, len);
 
-    if (s || lii_table_reserve(&w->subjects, 1) != LI_OK || (s = calloc(1, sizeof *s + len + 1)) == NULL)
+    if (s || lii_table_reserve(&w->subjects, 1) != LI_OK)
         return s;
+    s = calloc(1, sizeof *s + len + 1);
+    if (!s)
+        return NULL;
     lii_table_put(&w->subjects, memcpy(s->path, path, len), len, s, NULL);
     s->next = w->first;
     w->first = s;
@@ -210,8 +238,10 @@ static void watch_code(void *user, const li_stack_resource *resource)
     const project *proj = user;
     const local_code *code = local_code_find(proj->runtimes, resource->id);
     subject *s = code && code->path[0] ? find_subject(proj->watch, code->path) : NULL;
-    cJSON *input = s ? cJSON_Parse(resource->input) : NULL;
+    cJSON *input = NULL;
 
+    if (s)
+        input = cJSON_Parse(resource->input);
     if (s && !s->functions) {
         s->functions = cJSON_CreateArray();
         if (!strstr(code->folder, "/.aws-sam/"))
@@ -321,8 +351,10 @@ static const char *find_running(watch *w, const subject *s)
  * from that code. */
 static int is_written_by_function(watch *w, const subject *s, const char *path)
 {
-    const char *function = is_program(strrchr(path, '/') + 1) ? NULL : find_running(w, s);
+    const char *function = NULL;
 
+    if (!is_program(strrchr(path, '/') + 1))
+        function = find_running(w, s);
     if (function && cJSON_GetArraySize(w->written) < WARNINGS_MAX &&
         !cJSON_GetObjectItemCaseSensitive(w->written, path)) {
         lii_doc_add_bool(w->written, path, 1);
@@ -358,11 +390,20 @@ static void note_path(watch *w, const char *path, const char *name)
     if (watch_is_ignored(name) || (p && !p->interests[0].subject->functions))
         return;
     for (len = strlen(path); len-- > 1;) {
-        p = path[len] == '/' ? lii_table_get(&w->places, path, len) : NULL;
+        if (path[len] != '/')
+            continue;
+        p = lii_table_get(&w->places, path, len);
         for (i = 0; p && i < p->n; i++)
             if (p->interests[i].is_tree && !is_written_by_function(w, p->interests[i].subject, path))
                 note_change(w, p->interests[i].subject);
     }
+}
+
+static int is_link(const char *path)
+{
+    struct stat info;
+
+    return lstat(path, &info) == 0 && (S_ISLNK(info.st_mode) || info.st_nlink > 1);
 }
 
 static void note_event(watch *w, const struct inotify_event *event)
@@ -370,16 +411,15 @@ static void note_event(watch *w, const struct inotify_event *event)
     const char *folder = event->wd >= 0 && event->wd < w->n ? w->folders[event->wd].path : NULL;
     const subject *s;
     char path[2 * PATH_MAX];
-    struct stat info;
 
-    for (s = event->mask & IN_Q_OVERFLOW ? w->first : NULL; s; s = s->next)
-        note_change(w, s);
+    if (event->mask & IN_Q_OVERFLOW)
+        for (s = w->first; s; s = s->next)
+            note_change(w, s);
     if (!folder || event->len == 0)
         return;
     snprintf(path, sizeof path, "%s/%s", folder, event->name);
     /* The content of a new file is still to come. */
-    if (!(event->mask & IN_CREATE) || event->mask & IN_ISDIR ||
-        (lstat(path, &info) == 0 && (S_ISLNK(info.st_mode) || info.st_nlink > 1)))
+    if (!(event->mask & IN_CREATE) || event->mask & IN_ISDIR || is_link(path))
         note_path(w, path, event->name);
 }
 
@@ -452,8 +492,10 @@ cJSON *watch_take_changes(project *proj)
 int watch_start(project *proj)
 {
     int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    watch *w = fd >= 0 ? calloc(1, sizeof *w) : NULL;
+    watch *w = NULL;
 
+    if (fd >= 0)
+        w = calloc(1, sizeof *w);
     if (!w) {
         log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes",
                  strerror(errno));

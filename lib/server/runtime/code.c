@@ -35,9 +35,15 @@ int local_code_add(runtimes *all, const char *key, const local_code *code)
     pthread_mutex_lock(&all->process_lock);
     /* a package names its folder, so equal keys have equal folders */
     known = lii_table_get(&all->local_codes, key, strlen(key));
-    (known ? known : c)->epoch = all->code_epoch;
-    (known ? known : c)->has_outside_link = -1;
-    if (known || (status = lii_table_put(&all->local_codes, key, strlen(key), c, NULL)) != LI_OK)
+    if (known) {
+        free(c);
+        c = known;
+    }
+    c->epoch = all->code_epoch;
+    c->has_outside_link = LINKS_UNCHECKED;
+    if (!known)
+        status = lii_table_put(&all->local_codes, key, strlen(key), c, NULL);
+    if (status != LI_OK)
         free(c);
     pthread_mutex_unlock(&all->process_lock);
     return status == LI_OK ? 0 : -1;
@@ -122,9 +128,15 @@ static li_status open_layers(runtimes *all, process_code *code, process_spec *of
         named = local_code_find(all, arn);
         if (!path && has_own_folder(all, named))
             path = named->folder;
-        status = path ? LI_OK : open_code(all, arn, &code->layers[of->n_layers], err);
+        if (path)
+            status = LI_OK;
+        else
+            status = open_code(all, arn, &code->layers[of->n_layers], err);
         if (status == LI_OK) {
-            of->layers[of->n_layers] = path ? path : li_api_code_get_path(code->layers[of->n_layers]);
+            if (path)
+                of->layers[of->n_layers] = path;
+            else
+                of->layers[of->n_layers] = li_api_code_get_path(code->layers[of->n_layers]);
             of->layer_arns[of->n_layers++] = arn;
         } else if (status != LI_E_NOT_FOUND) {
             return status;
@@ -159,7 +171,9 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
         clean(all, of->folder);
     of->packages = is_local ? named->packages : "";
     of->is_of_template = named || is_of_shared_template(all, of->attributes);
-    return open_layers(all, code, of, log, err) == LI_OK ? NULL : err->text;
+    if (open_layers(all, code, of, log, err) != LI_OK)
+        return err->text;
+    return NULL;
 }
 
 /* `sam build` follows links and installs packages into the function's folder, but the server runs the source folder as
@@ -170,7 +184,7 @@ static int needs_surroundings(runtimes *all, const process_spec *of)
 
     if (!has_own_folder(all, named))
         return 0;
-    if (named->has_outside_link < 0)
+    if (named->has_outside_link == LINKS_UNCHECKED)
         named->has_outside_link = mounts_has_outside_link(of->folder);
     return named->has_outside_link > 0 ||
            (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
@@ -183,15 +197,21 @@ const char *process_open_code(runtimes *all, process_spec *of, process_code *cod
 
     if (why)
         return why;
-    if ((scratch = scratch_get(all, err)) == NULL ||
-        (of->n_layers > 0 && (code->tree = layer_tree_take(all, of, err)) == NULL))
+    scratch = scratch_get(all, err);
+    if (!scratch)
         return err->text;
+    if (of->n_layers > 0) {
+        code->tree = layer_tree_take(all, of, err);
+        if (!code->tree)
+            return err->text;
+    }
     snprintf(code->scripts, sizeof code->scripts, "%.4000s/runtime", scratch);
     of->runtime_dir = of->scripts = code->scripts;
     of->opt = of->merged = code->tree ? layer_tree_path(code->tree) : "";
     if (!all->bubblewrap[0])
         return NULL;
-    if ((code->temp = temp_folder_take(all, of, err)) == NULL)
+    code->temp = temp_folder_take(all, of, err);
+    if (!code->temp)
         return err->text;
     of->temp = temp_folder_path(code->temp);
     of->needs_surroundings = needs_surroundings(all, of);

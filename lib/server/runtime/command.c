@@ -110,10 +110,13 @@ int command_make_arguments(const process_spec *of, char ***arguments, char *why,
     *arguments = add_wrapper(of, list_new());
     if (of->is_replay &&
         (given || (strncmp(of->runtime, "python", 6) != 0 && strncmp(of->runtime, "nodejs", 6) != 0))) {
-        snprintf(why, size, "Replay supports only the built-in Python and Node.js runtimes, not %s",
-                 given            ? "a command given with --runtime"
-                 : of->runtime[0] ? of->runtime
-                                  : "a function without a Runtime");
+        const char *unsupported = "a function without a Runtime";
+
+        if (given)
+            unsupported = "a command given with --runtime";
+        else if (of->runtime[0])
+            unsupported = of->runtime;
+        snprintf(why, size, "Replay supports only the built-in Python and Node.js runtimes, not %s", unsupported);
         return -1;
     }
     if (given) {

@@ -18,18 +18,24 @@
 /* The major version, from the file `release` of the installation; 0: unknown. */
 static int java_version(const char *java)
 {
+    static const char key[] = "JAVA_VERSION=\"";
     char real[PATH_TEXT], path[PATH_TEXT + 20], *text, *at;
     const char *why;
     size_t len;
-    int version;
+    int version = 0;
 
     if (!realpath(java, real))
         return 0;
     *strrchr(real, '/') = '\0';
     snprintf(path, sizeof path, "%s/../release", real);
     text = lii_file_read(path, &len, &why);
-    at = text ? strstr(text, "JAVA_VERSION=\"") : NULL;
-    version = at ? atoi(at + (strncmp(at + 14, "1.", 2) == 0 ? 16 : 14)) : 0;
+    at = text ? strstr(text, key) : NULL;
+    if (at) {
+        at += sizeof key - 1;
+        if (strncmp(at, "1.", 2) == 0) /* Java 8 calls itself 1.8 */
+            at += 2;
+        version = atoi(at);
+    }
     free(text);
     return version;
 }
@@ -53,8 +59,10 @@ static int find_java(int wanted, char out[PATH_TEXT])
         candidates = list_add_all(candidates, installed.gl_pathv);
     globfree(&installed);
     for (i = 0; candidates && candidates[i] && version != wanted; i++) {
-        int found = access(candidates[i], X_OK) == 0 ? java_version(candidates[i]) : -1;
+        int found = -1;
 
+        if (access(candidates[i], X_OK) == 0)
+            found = java_version(candidates[i]);
         if (found >= 0 && (version < 0 || found == wanted)) {
             snprintf(out, PATH_TEXT, "%s", candidates[i]);
             version = found;
@@ -68,7 +76,10 @@ static int find_java(int wanted, char out[PATH_TEXT])
 
 static void note_client(void *user, const char *name)
 {
-    *(int *)user |= strstr(name, JAVA_CLIENT) != NULL;
+    int *has_client = user;
+
+    if (strstr(name, JAVA_CLIENT))
+        *has_client = 1;
 }
 
 /* As a jar in lib/, or unpacked from a shaded jar. The layers of a function are not merged yet when a cluster asks

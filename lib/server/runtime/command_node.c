@@ -13,9 +13,11 @@
 static cJSON *read_package(const char *folder)
 {
     char path[PATH_TEXT], text[65536];
-    FILE *file = snprintf(path, sizeof path, "%s/package.json", folder) < PATH_TEXT ? fopen(path, "re") : NULL;
+    FILE *file = NULL;
     cJSON *package;
 
+    if (snprintf(path, sizeof path, "%s/package.json", folder) < PATH_TEXT)
+        file = fopen(path, "re");
     if (!file)
         return NULL;
     package = cJSON_ParseWithLength(text, fread(text, 1, sizeof text, file));
@@ -69,12 +71,13 @@ static int find_node_client(const process_spec *of, char out[PATH_TEXT])
 
     if (is_client_in(of->folder, strlen(of->folder), "/node_modules", out))
         return 1;
-    for (folder = folder ? folder : ""; *folder; folder += *folder == ':') {
+    if (!folder)
+        folder = "";
+    for (; *folder; folder = machine_next_folder(folder)) {
         size_t len = strcspn(folder, ":");
 
         if (is_client_in(folder, len, "", out))
             return 1;
-        folder += len;
     }
     return is_client_beside(NODE_CLIENT, out) || is_client_beside("node", out) ||
            is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
@@ -95,14 +98,17 @@ void command_node_packages(const process_spec *of, char out[PATH_TEXT])
 {
     size_t n;
 
-    if (find_node_client(of, out))
+    if (find_node_client(of, out)) {
         *strrchr(out, '/') = '\0';
-    else if ((n = machine_find("node", out)) < 9 || n > PATH_TEXT - 20 || strcmp(out + n - 9, "/bin/node") != 0)
+        return;
+    }
+    n = machine_find("node", out);
+    if (n < 9 || n > PATH_TEXT - 20 || strcmp(out + n - 9, "/bin/node") != 0)
         out[0] = '\0';
-    else /* Debian's npm installs below /usr/local */
-        strcpy(out + n - 9, strcmp(out, "/usr/bin/node") == 0 && access("/usr/lib/node_modules", F_OK) != 0
-                                ? "/local/lib/node_modules"
-                                : "/lib/node_modules");
+    else if (strcmp(out, "/usr/bin/node") == 0 && access("/usr/lib/node_modules", F_OK) != 0)
+        strcpy(out, "/usr/local/lib/node_modules"); /* where Debian's npm installs */
+    else
+        strcpy(out + n - 9, "/lib/node_modules");
 }
 
 int command_node(const process_spec *of, char ***arguments, char *why, size_t size)

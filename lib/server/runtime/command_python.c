@@ -41,18 +41,19 @@ static int is_activated(const char *folder, size_t len)
 {
     const char *conda = getenv("CONDA_PREFIX");
     const char *name = getenv("CONDA_DEFAULT_ENV");
+    int is_conda_active = conda && name && strcmp(name, "base") != 0;
     char path[PATH_TEXT];
 
-    if (conda && name && strcmp(name, "base") != 0 && strlen(conda) + 4 == len && strncmp(folder, conda, len - 4) == 0)
+    if (is_conda_active && strlen(conda) + 4 == len && strncmp(folder, conda, len - 4) == 0)
         return 1;
     return snprintf(path, sizeof path, "%.*s/../pyvenv.cfg", (int)len, folder) < PATH_TEXT && access(path, F_OK) == 0;
 }
 
 static int find_on_path(const process_spec *of, char out[PATH_TEXT])
 {
-    const char *folder = getenv("PATH");
+    const char *folder;
 
-    for (folder = folder ? folder : "/usr/bin:/bin"; *folder; folder += *folder == ':') {
+    for (folder = machine_path(); *folder; folder = machine_next_folder(folder)) {
         size_t len = strcspn(folder, ":");
 
         if (folder[0] == '/' && !strchr(of->runtime, '/') && is_program_at(out, folder, len, "", of->runtime) &&
@@ -60,7 +61,6 @@ static int find_on_path(const process_spec *of, char out[PATH_TEXT])
             return 1;
         if (folder[0] == '/' && is_activated(folder, len) && is_program_at(out, folder, len, "", "python3"))
             return 1;
-        folder += len;
     }
     return machine_find("python3", out) && machine_resolve_python(of->all, out);
 }

@@ -44,20 +44,24 @@ struct runtime_connection {
 static void watch(runtime_connection *c, uint32_t events)
 {
     struct epoll_event event = { .events = events, .data.ptr = c };
+    int operation = EPOLL_CTL_MOD;
 
-    if (events != c->events)
-        epoll_ctl(c->all->epoll_fd,
-                  events == 0      ? EPOLL_CTL_DEL
-                  : c->events == 0 ? EPOLL_CTL_ADD
-                                   : EPOLL_CTL_MOD,
-                  c->fd, &event);
+    if (events == c->events)
+        return;
+    if (events == 0)
+        operation = EPOLL_CTL_DEL;
+    else if (c->events == 0)
+        operation = EPOLL_CTL_ADD;
+    epoll_ctl(c->all->epoll_fd, operation, c->fd, &event);
     c->events = events;
 }
 
 void connection_new(runtimes *all, li_runtime *runtime, int fd)
 {
-    runtime_connection *c = all->n_connections < all->max_connections ? calloc(1, sizeof *c) : NULL;
+    runtime_connection *c = NULL;
 
+    if (all->n_connections < all->max_connections)
+        c = calloc(1, sizeof *c);
     if (!c) {
         li_runtime_release(runtime);
         close(fd);
@@ -193,8 +197,8 @@ static size_t write_head(const runtime_connection *c, const li_api_response *giv
     const char *begin = out;
 
     out = put_number(stpcpy(out, "HTTP/1.1 "), (size_t)given->status);
-    out = put_number(stpcpy(out, given->status < 300 ? " OK\r\nContent-Length: " : " Error\r\nContent-Length: "),
-                     given->body.len);
+    out = stpcpy(out, given->status < 300 ? " OK" : " Error");
+    out = put_number(stpcpy(out, "\r\nContent-Length: "), given->body.len);
     out = stpcpy(out, c->is_last ? "\r\nConnection: close\r\n" : "\r\n");
     for (h = given->headers; h < end; h++) {
         out = mempcpy(mempcpy(out, h->name.ptr, h->name.len), ": ", 2);
@@ -327,9 +331,13 @@ static int take_trailers(runtime_connection *c)
 {
     li_api_header trailers[MAX_HEADERS_OF_RUNTIME];
     int is_none = c->n_in >= 2 && memcmp(c->in, "\r\n", 2) == 0;
-    size_t size = is_none ? 2 : runtime_headers_size(c->in, c->n_in);
+    size_t size;
     size_t n = 0;
 
+    if (is_none)
+        size = 2;
+    else
+        size = runtime_headers_size(c->in, c->n_in);
     if (size == 0)
         return c->n_in > LONGEST_HEAD ? -1 : 0;
     if (!is_none)
@@ -353,7 +361,9 @@ static int rest(runtime_connection *c)
     if (waits || c->n_out > 0)
         return 0;
     c->state = IN_HEAD;
-    return c->is_last ? -1 : c->n_in > 0;
+    if (c->is_last)
+        return -1;
+    return c->n_in > 0;
 }
 
 static int step(runtime_connection *c)
@@ -452,8 +462,11 @@ void connection_serve(runtime_connection *c)
     is_full = c->is_full;
     is_gone = c->is_gone;
     pthread_mutex_unlock(&c->all->lock);
-    if (is_gone || (!is_asked && c->n_out > 0 && !drain(c)) ||
-        (!is_full && c->n_in < LONGEST_HEAD + PIECE && !fill(c))) {
+    if (!is_gone && !is_asked && c->n_out > 0)
+        is_gone = !drain(c);
+    if (!is_gone && !is_full && c->n_in < LONGEST_HEAD + PIECE)
+        is_gone = !fill(c);
+    if (is_gone) {
         leave(c);
         return;
     }
@@ -474,7 +487,12 @@ void connection_serve(runtime_connection *c)
     is_full = c->is_full || (c->is_asked && c->n_in >= PIECE);
     is_asked = c->is_asked;
     pthread_mutex_unlock(&c->all->lock);
-    watch(c, is_full ? 0 : !is_asked && c->n_out > 0 ? EPOLLOUT : EPOLLIN);
+    if (is_full)
+        watch(c, 0);
+    else if (!is_asked && c->n_out > 0)
+        watch(c, EPOLLOUT);
+    else
+        watch(c, EPOLLIN);
 }
 
 void connections_serve_due(runtimes *all)

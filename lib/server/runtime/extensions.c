@@ -68,9 +68,11 @@ static int reserve(uint16_t *port)
 uint16_t extensions_reserve_web_port(process_spec *of, char *const *names)
 {
     const char *given = variables_given(of, variables_given(of, "AWS_LWA_PORT")[0] ? "AWS_LWA_PORT" : "PORT");
-    uint16_t port = given[0] ? (uint16_t)atoi(given) : 8080;
+    uint16_t port = 8080;
     int attempt;
 
+    if (given[0])
+        port = (uint16_t)atoi(given);
     while (*names && strcmp(*names, "lambda-adapter") != 0)
         names++;
     if (!*names || port == 0)

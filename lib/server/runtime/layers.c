@@ -31,12 +31,17 @@ struct layer_tree {
 static int names_layer(const char *key, const char *arn)
 {
     const char *name = strstr(arn, ":layer:");
+    const char *version;
     char unversioned[400];
 
-    snprintf(unversioned, sizeof unversioned, "%.*s", name ? (int)(name + 7 + strcspn(name + 7, ":") - arn) : 0, arn);
-    return fnmatch(key, arn, 0) == 0 ||
-           (name && name - arn < 300 &&
-            (fnmatch(key, unversioned, 0) == 0 || strcmp(key, unversioned + (name + 7 - arn)) == 0));
+    if (fnmatch(key, arn, 0) == 0)
+        return 1;
+    if (!name || name - arn >= 300)
+        return 0;
+    name += strlen(":layer:");
+    version = name + strcspn(name, ":");
+    snprintf(unversioned, sizeof unversioned, "%.*s", (int)(version - arn), arn);
+    return fnmatch(key, unversioned, 0) == 0 || strcmp(key, unversioned + (name - arn)) == 0;
 }
 
 const char *layer_given(const server_options *o, const char *arn)
@@ -142,7 +147,10 @@ static int merge_folder(merge *m, const ancestor *parent, const struct stat *inf
     for (; parent; parent = parent->parent)
         if (parent->device == here.device && parent->inode == here.inode)
             return 0;
-    if ((mkdir(m->to, 0755) != 0 && errno != EEXIST) || (folder = opendir(m->from)) == NULL)
+    if (mkdir(m->to, 0755) != 0 && errno != EEXIST)
+        return -1;
+    folder = opendir(m->from);
+    if (!folder)
         return -1;
     while (!failed && (entry = readdir(folder)) != NULL) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
@@ -162,11 +170,12 @@ static li_status unpack_file(const char *zip, size_t len, const char *folder, li
 {
     int fd = open(zip, O_RDONLY | O_CLOEXEC);
     void *bytes = fd >= 0 ? mmap(NULL, len, PROT_READ, MAP_PRIVATE, fd, 0) : MAP_FAILED;
-    li_status status = bytes != MAP_FAILED ? li_code_unpack(bytes, len, folder, err) : LI_E_IO;
+    li_status status = LI_E_IO;
 
-    if (bytes != MAP_FAILED)
+    if (bytes != MAP_FAILED) {
+        status = li_code_unpack(bytes, len, folder, err);
         munmap(bytes, len);
-    else
+    } else
         snprintf(err->text, sizeof err->text, "%s", strerror(errno));
     if (fd >= 0)
         close(fd);
@@ -191,11 +200,13 @@ static int merge_layer(merge *m, const char *layer, const char *tree, li_error *
         snprintf(m->to, sizeof m->to, "%s", tree);
         failed = merge_folder(m, NULL, &info);
     }
-    if (failed)
-        snprintf(err->text, sizeof err->text, "Cannot extract a layer: %.120s: %.100s", m->from,
-                 why.text[0]      ? why.text
-                 : errno == EFBIG ? "it has too many files"
-                                  : strerror(errno));
+    if (failed) {
+        const char *reason = why.text;
+
+        if (!reason[0])
+            reason = errno == EFBIG ? "it has too many files" : strerror(errno);
+        snprintf(err->text, sizeof err->text, "Cannot extract a layer: %.120s: %.100s", m->from, reason);
+    }
     if (unpacked[0])
         scratch_remove(unpacked);
     return failed ? -1 : 0;

@@ -17,17 +17,31 @@
 
 enum { PROBE_MS = 10000, MAX_REMEMBERED = 200 };
 
+const char *machine_path(void)
+{
+    const char *path = getenv("PATH");
+
+    return path ? path : "/usr/bin:/bin";
+}
+
+const char *machine_next_folder(const char *list)
+{
+    list += strcspn(list, ":");
+    if (*list == ':')
+        list++;
+    return list;
+}
+
 size_t machine_find(const char *name, char out[PATH_TEXT])
 {
-    const char *folder = getenv("PATH");
+    const char *folder;
 
-    for (folder = folder ? folder : "/usr/bin:/bin"; *folder; folder += *folder == ':') {
+    for (folder = machine_path(); *folder; folder = machine_next_folder(folder)) {
         size_t n = strcspn(folder, ":");
         int len = snprintf(out, PATH_TEXT, "%.*s/%s", (int)n, folder, name);
 
         if (folder[0] == '/' && len < PATH_TEXT && access(out, X_OK) == 0)
             return (size_t)len;
-        folder += n;
     }
     return 0;
 }
@@ -134,10 +148,12 @@ void machine_notice(runtimes *all, int level, const char *text)
 static size_t read_start(const char *path, char *out, size_t size)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    ssize_t n = fd >= 0 ? read(fd, out, size - 1) : 0;
+    ssize_t n = 0;
 
-    if (fd >= 0)
+    if (fd >= 0) {
+        n = read(fd, out, size - 1);
         close(fd);
+    }
     out[n > 0 ? n : 0] = '\0';
     return n > 0 ? (size_t)n : 0;
 }

@@ -74,15 +74,17 @@ static void keep_path(visible *v, const char *text, size_t len)
         return;
     do {
         end += 1 + strcspn(text + end + 1, "/");
-        end = end < len ? end : len;
+        if (end > len)
+            end = len;
         snprintf(path, sizeof path, "%.*s", (int)end, text);
         snprintf(in_layers, sizeof in_layers, "%s%s", v->of->merged, path + 4);
-        if (text[1] == 't' || !v->of->merged[0] || lstat(in_layers, &info) != 0)
+        if (strncmp(text, "/tmp/", 5) == 0 || !v->of->merged[0] || lstat(in_layers, &info) != 0)
             break;
         path[0] = '\0';
     } while (end < len && S_ISDIR(info.st_mode));
-    if (strlen(path) < 6 || path[strlen(path) - 1] == '/' || strstr(path, "/..") || strcmp(path + 4, "/.") == 0 ||
-        access(path, F_OK) != 0)
+    if (strlen(path) < 6 || path[strlen(path) - 1] == '/' || strstr(path, "/..") || strcmp(path + 4, "/.") == 0)
+        return;
+    if (access(path, F_OK) != 0)
         return;
     for (i = 0; v->paths && v->paths[i]; i++)
         if (strcmp(v->paths[i], path) == 0)
@@ -254,9 +256,11 @@ static char **add_function(const process_spec *of, char **arguments, char *const
 
     arguments = add_pair(add_pair(arguments, "--bind", of->temp, "/tmp"), "--ro-bind", of->scripts, "/var/runtime");
     arguments = add_opt(of, arguments, visible_paths);
-    for (; *visible_paths; visible_paths++)
-        arguments = add_pair(arguments, (*visible_paths)[1] == 't' ? "--ro-bind-try" : "--bind-try", *visible_paths,
-                             *visible_paths);
+    for (; *visible_paths; visible_paths++) {
+        const char *option = strncmp(*visible_paths, "/tmp/", 5) == 0 ? "--ro-bind-try" : "--bind-try";
+
+        arguments = add_pair(arguments, option, *visible_paths, *visible_paths);
+    }
     arguments = add_shared_folders(of, arguments);
     arguments = list_add(list_add(arguments, "--remount-ro"), "/opt");
     if (of->needs_surroundings)
@@ -293,11 +297,12 @@ static char **move_loader_variables(char **arguments, char **variables)
 
 void mounts_wrap(const process_spec *of, process_command *c)
 {
-    char **visible_paths = of->temp[0] ? find_visible(of, c) : NULL;
+    char **visible_paths;
     char **arguments = NULL;
 
     if (!of->temp[0])
         return;
+    visible_paths = find_visible(of, c);
     if (visible_paths)
         arguments = move_loader_variables(add_function(of, add_machine(of->all), visible_paths), c->variables);
     arguments = list_add_all(list_add(arguments, "--"), c->arguments);
@@ -314,22 +319,29 @@ static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, u
 {
     size_t len = strlen(path);
     size_t root_len = strlen(root);
-    DIR *folder = depth > 0 ? opendir(path) : NULL;
+    DIR *folder = NULL;
     const struct dirent *entry;
     char real[PATH_TEXT];
     int has = 0;
 
+    if (depth > 0)
+        folder = opendir(path);
     while (folder && !has && *budget > 0 && (entry = readdir(folder)) != NULL) {
+        const char *name = entry->d_name;
+
         --*budget;
-        if (entry->d_type == DT_REG || (entry->d_name[0] == '.' && entry->d_type != DT_LNK) ||
-            strcmp(entry->d_name + (entry->d_name[0] == '.'), "venv") == 0 ||
-            (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", entry->d_name) >= PATH_TEXT - len)
+        if (entry->d_type == DT_REG || (name[0] == '.' && entry->d_type != DT_LNK))
+            continue;
+        if (strcmp(name, "venv") == 0 || strcmp(name, ".venv") == 0)
+            continue;
+        if ((size_t)snprintf(path + len, PATH_TEXT - len, "/%s", name) >= PATH_TEXT - len)
             continue;
         if (entry->d_type != DT_DIR && readlink(path, real, 1) > 0)
             has = realpath(path, real) && (strncmp(real, root, root_len) != 0 || !strchr("/", real[root_len]));
+        else if (strcmp(name, "node_modules") == 0 && depth > 2)
+            has = has_outside_link(root, path, 2, budget);
         else
-            has = has_outside_link(root, path, strcmp(entry->d_name, "node_modules") == 0 && depth > 2 ? 2 : depth - 1,
-                                   budget);
+            has = has_outside_link(root, path, depth - 1, budget);
     }
     if (folder)
         closedir(folder);

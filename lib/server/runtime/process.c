@@ -76,7 +76,8 @@ static void release(environment *e)
     extensions_release_web_port(e->web_port);
     process_close_code(all, &e->code);
     li_runtime_release(e->runtime);
-    all->n_lingering -= (unsigned)is_lingering;
+    if (is_lingering)
+        all->n_lingering--;
 }
 
 /* ---- the end */
@@ -171,9 +172,11 @@ static size_t take_notices(environment *e, const char *text, size_t len)
 
     while ((size_t)(text + len - at) > sizeof mark && memcmp(at, mark, sizeof mark - 1) == 0 &&
            (end = memchr(at, '\n', (size_t)(text + len - at))) != NULL) {
+        int level = at[sizeof mark - 1] == 'w' ? LI_LOG_WARN : LI_LOG_INFO;
+
         snprintf(line, sizeof line, "%.*s", (int)(end - at), at);
         words = strchr(line + sizeof mark - 1, ' ');
-        machine_notice(e->all, line[sizeof mark - 1] == 'w' ? LI_LOG_WARN : LI_LOG_INFO, words ? words + 1 : "");
+        machine_notice(e->all, level, words ? words + 1 : "");
         at = end + 1;
     }
     return (size_t)(at - text);
@@ -183,16 +186,21 @@ static size_t take_notices(environment *e, const char *text, size_t len)
  * service's log. */
 static void log_output(environment *e, const char *text, size_t len)
 {
-    char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
+    char *lines = NULL;
     size_t i;
     size_t n = 0;
 
+    if (memchr(text, '\r', len))
+        lines = malloc(len);
     for (i = 0; lines && i < len; i++)
         if (text[i] != '\r')
             lines[n++] = text[i];
         else if (i + 1 == len || text[i + 1] != '\n')
             lines[n++] = '\n';
-    li_runtime_log(e->runtime, lines ? lines : text, lines ? n : len);
+    if (lines)
+        li_runtime_log(e->runtime, lines, n);
+    else
+        li_runtime_log(e->runtime, text, len);
     free(lines);
 }
 
@@ -200,10 +208,11 @@ static void on_output(void *user, const char *text, size_t len)
 {
     const child *c = user;
     environment *e = c->environment;
-    const char *advice = !c->name && e->wants_advice && memmem(text, len, "Error", 5) ? command_advice(text, len)
-                                                                                      : NULL;
+    const char *advice = NULL;
     const char *notice;
 
+    if (!c->name && e->wants_advice && memmem(text, len, "Error", 5))
+        advice = command_advice(text, len);
     while (len > 0) {
         size_t n = take_notices(e, text, len);
 
@@ -248,7 +257,8 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
     environment *e = c->environment;
 
     pthread_mutex_lock(&e->lock); /* waits until is_started is set */
-    e->is_ending |= !c->name;
+    if (!c->name)
+        e->is_ending = 1;
     pthread_mutex_unlock(&e->lock);
     if (is_out_of_memory)
         tell_memory(e);
@@ -285,11 +295,13 @@ static li_status start_child(child *c, li_process_options options, li_error *err
     options.on_output = on_output;
     options.on_end = on_end;
     options.user = c;
-    options.flags |= c->name ? LI_PROCESS_NO_SIGTERM : 0;
+    if (c->name)
+        options.flags |= LI_PROCESS_NO_SIGTERM;
     pthread_mutex_lock(&e->lock);
     if (!e->is_ending) {
         status = li_process_start(e->all->processes, &options, &c->process, err);
-        e->n_users += status == LI_OK;
+        if (status == LI_OK)
+            e->n_users++;
         c->is_started = status == LI_OK;
     }
     pthread_mutex_unlock(&e->lock);
@@ -390,7 +402,8 @@ static environment *environment_new(const process_spec *of, const process_code *
     for (i = 0; i <= n; i++)
         e->children[i] = (child){ e, i > 0 ? names[i - 1] : NULL, NULL, 0 };
     e->is_lingering = n > 0;
-    e->all->n_lingering += n > 0;
+    if (e->is_lingering)
+        e->all->n_lingering++;
     return e;
 }
 
@@ -427,13 +440,19 @@ static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, process_
     li_error err = LI_ERROR_INIT;
     process_code code = { .code = NULL };
     const char *why = process_open_code(all, of, &code, runtime, &err);
-    const char *type = why ? NULL : extensions_list(of, &names, text, sizeof text);
-    environment *e = why || type ? NULL : environment_new(of, &code, names, runtime, init);
+    const char *type = NULL;
+    environment *e = NULL;
 
+    if (!why)
+        type = extensions_list(of, &names, text, sizeof text);
+    if (!why && !type)
+        e = environment_new(of, &code, names, runtime, init);
     if (!e) {
         list_free(names);
         process_close_code(all, &code);
-        return refuse(init, type ? type : "Runtime.InvalidEntrypoint", why ? why : text);
+        if (!type)
+            type = "Runtime.InvalidEntrypoint";
+        return refuse(init, type, why ? why : text);
     }
     *out = e;
     if (environment_start(e, of, text) == 0)

@@ -93,6 +93,7 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
     static const char calls[] = "{\"Calls\"";
     struct stat of;
     ssize_t n = -1;
+    const char *message;
     cJSON *document;
 
     if (fstat(file, &of) == 0 && (r->answer = malloc((size_t)of.st_size + 1)) != NULL)
@@ -103,9 +104,8 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
     if ((size_t)n > sizeof calls && memcmp(r->answer, calls, sizeof calls - 1) == 0)
         return LI_OK;
     document = cJSON_ParseWithLength(r->answer, (size_t)n);
-    fail(err, LI_E_INVALID,
-         cJSON_IsString(cJSON_GetObjectItem(document, "Error")) ? cJSON_GetObjectItem(document, "Error")->valuestring
-                                                                : r->last);
+    message = cJSON_GetStringValue(cJSON_GetObjectItem(document, "Error"));
+    fail(err, LI_E_INVALID, message ? message : r->last);
     cJSON_Delete(document);
     return LI_E_INVALID;
 }

@@ -22,11 +22,13 @@
 
 typedef struct runtime_connection runtime_connection;
 
+enum { LINKS_UNCHECKED = -1 };
+
 /* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
 typedef struct local_code {
     const char *folder, *packages, *missing, *path; /* as in code_location of project/project.h */
     _Atomic unsigned epoch;                         /* of runtimes, when it was last added */
-    _Atomic int has_outside_link;                   /* a link in the folder leads out of it; -1: not known yet */
+    _Atomic int has_outside_link;                   /* a link in the folder leads out of it; or LINKS_UNCHECKED */
 } local_code;
 
 enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
@@ -239,6 +241,10 @@ void layer_tree_release(runtimes *all, layer_tree *tree); /* NULL is allowed */
 void layer_trees_free(runtimes *all);
 
 /* ---- machine.c: the programs of this machine */
+/* The value of PATH, or a default. */
+const char *machine_path(void);
+/* The rest of a colon-separated list, after its first folder. */
+const char *machine_next_folder(const char *list);
 /* The path of a program in one of the folders of PATH. Returns its length, or 0. */
 size_t machine_find(const char *name, char out[PATH_TEXT]);
 /* Run a program to its end. out receives the first line of its output. Returns 0 if it succeeded. */

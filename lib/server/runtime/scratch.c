@@ -83,8 +83,10 @@ static int write_hosts(const char *folder)
     size_t len;
     char *ours = lii_file_read("/etc/hosts", &len, &why);
     char **text = list_add(list_new(), "%s%s", ours ? ours : "", names);
-    int result = text ? write_file(folder, "hosts", text[0], strlen(text[0])) : -1;
+    int result = -1;
 
+    if (text)
+        result = write_file(folder, "hosts", text[0], strlen(text[0]));
     free(ours);
     list_free(text);
     return result;

@@ -93,6 +93,11 @@ static void write_message(lii_buf *out, const char *text, size_t len)
     lii_buf_add_z(out, "\\n\"");
 }
 
+static int is_json_object(const char *text, size_t len)
+{
+    return len > 0 && text[0] == '{' && lii_json_validate(text, len, NULL) == LI_OK;
+}
+
 static void offer_locked(subscriber *s, const telemetry_event *event, const char *text)
 {
     char time[LII_TIME_SIZE];
@@ -107,8 +112,7 @@ static void offer_locked(subscriber *s, const telemetry_event *event, const char
     }
     lii_time_ms(event->time_ms, time);
     lii_buf_addf(&s->pending, "{\"time\":\"%s\",\"type\":\"%s\",\"record\":", time, event->type);
-    if (event->kind == TELEMETRY_PLATFORM ||
-        (s->wants_objects && event->len > 0 && text[0] == '{' && lii_json_validate(text, event->len, NULL) == LI_OK))
+    if (event->kind == TELEMETRY_PLATFORM || (s->wants_objects && is_json_object(text, event->len)))
         lii_buf_add(&s->pending, text, event->len);
     else
         write_message(&s->pending, text, event->len);
@@ -195,7 +199,9 @@ static size_t copy_batch_locked(const subscriber *s, lii_buf *batch)
             break;
     }
     lii_buf_clear(batch);
-    return lii_buf_add(batch, s->pending.data, len) == LI_OK ? n : 0;
+    if (lii_buf_add(batch, s->pending.data, len) != LI_OK)
+        return 0;
+    return n;
 }
 
 static void remove_batch_locked(subscriber *s, size_t n, size_t len)
@@ -232,15 +238,19 @@ static void deliver_locked(subscriber *s, lii_buf *batch)
             end_ms = (retry_ms = now) + FLUSH_MS;
         if (t->is_closing && (s->n_pending == 0 || now > end_ms))
             return;
-        due = t->is_closing || s->n_pending >= s->max_items || s->pending.len >= s->max_bytes ? now : s->due_ms;
-        due = due > retry_ms ? due : retry_ms;
+        due = s->due_ms;
+        if (t->is_closing || s->n_pending >= s->max_items || s->pending.len >= s->max_bytes)
+            due = now;
+        if (due < retry_ms)
+            due = retry_ms;
         if (s->n_pending == 0 || due > now) {
             wait_until_locked(t, s->n_pending == 0 ? now + 3600000 : due);
             continue;
         }
         n = copy_batch_locked(s, batch);
         pthread_mutex_unlock(&t->lock);
-        n = n > 0 && telemetry_send(&s->destination, batch->data, batch->len) ? n : 0;
+        if (n > 0 && !telemetry_send(&s->destination, batch->data, batch->len))
+            n = 0;
         pthread_mutex_lock(&t->lock);
         if (n > 0)
             remove_batch_locked(s, n, batch->len);
@@ -299,16 +309,19 @@ static const char *read_types(subscriber *s, const cJSON *types)
     cJSON_ArrayForEach(type, types)
     {
         const char *name = cJSON_IsString(type) ? type->valuestring : "";
-        int kind = strcmp(name, "platform") == 0    ? TELEMETRY_PLATFORM
-                   : strcmp(name, "function") == 0  ? TELEMETRY_FUNCTION
-                   : strcmp(name, "extension") == 0 ? TELEMETRY_EXTENSION
-                                                    : 0;
 
-        if (!kind)
+        if (strcmp(name, "platform") == 0)
+            s->kinds |= TELEMETRY_PLATFORM;
+        else if (strcmp(name, "function") == 0)
+            s->kinds |= TELEMETRY_FUNCTION;
+        else if (strcmp(name, "extension") == 0)
+            s->kinds |= TELEMETRY_EXTENSION;
+        else
             return "each of types must be platform, function or extension";
-        s->kinds |= kind;
     }
-    return s->kinds ? NULL : "types must list platform, function or extension";
+    if (!s->kinds)
+        return "types must list platform, function or extension";
+    return NULL;
 }
 
 /* Returns 0 if the member is out of range. */
@@ -333,11 +346,14 @@ static const char *read_subscription(subscriber *s, const cJSON *given)
     if (s->api == LI_SUBSCRIBE_TELEMETRY && strcmp(schema, "2022-07-01") != 0 && strcmp(schema, "2022-12-13") != 0 &&
         strcmp(schema, "2025-01-29") != 0)
         return "schemaVersion must be 2022-07-01, 2022-12-13 or 2025-01-29";
-    if ((s->max_items = read_limit(buffering, "maxItems", 1000, 10000, 10000)) == 0)
+    s->max_items = read_limit(buffering, "maxItems", 1000, 10000, 10000);
+    if (s->max_items == 0)
         return "buffering.maxItems must be between 1000 and 10000";
-    if ((s->max_bytes = read_limit(buffering, "maxBytes", 262144, 1048576, 262144)) == 0)
+    s->max_bytes = read_limit(buffering, "maxBytes", 262144, 1048576, 262144);
+    if (s->max_bytes == 0)
         return "buffering.maxBytes must be between 262144 and 1048576";
-    if ((s->timeout_ms = read_limit(buffering, "timeoutMs", 25, 30000, 1000)) == 0)
+    s->timeout_ms = read_limit(buffering, "timeoutMs", 25, 30000, 1000);
+    if (s->timeout_ms == 0)
         return "buffering.timeoutMs must be between 25 and 30000";
     if (why)
         return why;
@@ -353,10 +369,11 @@ static void announce_locked(telemetry *t, const subscriber *s, const cJSON *give
     lii_doc_add_string(record, "state", "Subscribed");
     lii_doc_add_copy(record, "types", cJSON_GetObjectItem(given, "types"));
     text = cJSON_PrintUnformatted(record);
-    if (text)
-        add_locked(t, TELEMETRY_PLATFORM,
-                   s->api == LI_SUBSCRIBE_LOGS ? "platform.logsSubscription" : "platform.telemetrySubscription", text,
-                   strlen(text));
+    if (text) {
+        const char *type = s->api == LI_SUBSCRIBE_LOGS ? "platform.logsSubscription" : "platform.telemetrySubscription";
+
+        add_locked(t, TELEMETRY_PLATFORM, type, text, strlen(text));
+    }
     cJSON_free(text);
     cJSON_Delete(record);
 }
@@ -371,8 +388,10 @@ static const char *start_subscriber_locked(telemetry *t, subscriber *s, const cJ
 
     while (other && strcmp(other->name, s->name) != 0)
         other = other->next;
-    if (other || t->is_closing)
-        return other ? "this extension has subscribed already" : "the execution environment is shutting down";
+    if (other)
+        return "this extension has subscribed already";
+    if (t->is_closing)
+        return "the execution environment is shutting down";
     if (pthread_create(&thread, NULL, run_subscriber, s) != 0)
         return "the server cannot start another thread";
     pthread_detach(thread);

@@ -20,13 +20,15 @@ static const char *read_uri(const char *uri, telemetry_destination *to)
     const char *const *host = hosts;
     unsigned long port = 0;
     char *path = NULL;
+    int has_port;
     size_t i;
 
     while (*host && strncasecmp(uri, *host, strlen(*host)) != 0)
         host++;
     if (*host)
         port = strtoul(uri + strlen(*host), &path, 10);
-    if (port == 0 || port > UINT16_MAX || (path[0] && path[0] != '/') || strlen(path) >= sizeof to->path)
+    has_port = port > 0 && port <= UINT16_MAX;
+    if (!has_port || (path[0] && path[0] != '/') || strlen(path) >= sizeof to->path)
         return "destination.URI must be http://sandbox.localdomain:PORT, with an optional path";
     for (i = 0; path[i]; i++)
         if ((unsigned char)path[i] <= ' ')
@@ -50,7 +52,9 @@ const char *telemetry_read_destination(const cJSON *given, telemetry_destination
             to->port = (uint16_t)port->valuedouble;
         else
             to->port = 0;
-        return to->port ? NULL : "destination.port must be between 1 and 65535";
+        if (!to->port)
+            return "destination.port must be between 1 and 65535";
+        return NULL;
     }
     if (strcmp(protocol, "HTTP") != 0)
         return "destination.protocol must be HTTP or TCP";

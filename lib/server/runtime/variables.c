@@ -51,8 +51,10 @@ static char **set(char **variables, const char *name, const char *value)
 
 static char **unset(char **variables, const char *name)
 {
-    size_t n = variables ? find(variables, name) : 0;
+    size_t n = 0;
 
+    if (variables)
+        n = find(variables, name);
     if (variables && variables[n]) {
         free(variables[n]);
         for (; variables[n]; n++)
@@ -103,8 +105,10 @@ static char **set_paths(const process_spec *of, char **variables)
 
     lii_buf_clear(&path);
     snprintf(versioned, sizeof versioned, "/python/lib/%.60s/site-packages", of->runtime);
-    add_folder(&path, is_python ? of->packages : "", "");
-    add_folder(&path, is_python ? opt : "", versioned);
+    if (is_python) {
+        add_folder(&path, of->packages, "");
+        add_folder(&path, opt, versioned);
+    }
     add_folder(&path, opt, "/python");
     if (is_python && !command_given(&of->context->options, of->runtime))
         /* scripts/bootstrap.py reads their .pth files */
@@ -113,15 +117,18 @@ static char **set_paths(const process_spec *of, char **variables)
     variables = set_path(variables, "PYTHONPATH", &path);
 
     lii_buf_clear(&path);
-    snprintf(versioned, sizeof versioned, "/nodejs/node%d/node_modules", is_node ? atoi(of->runtime + 6) : 0);
-    add_folder(&path, is_node ? of->packages : "", "");
-    add_folder(&path, is_node ? opt : "", versioned);
+    if (is_node) {
+        snprintf(versioned, sizeof versioned, "/nodejs/node%d/node_modules", atoi(of->runtime + 6));
+        add_folder(&path, of->packages, "");
+        add_folder(&path, opt, versioned);
+    }
     add_folder(&path, opt, "/nodejs/node_modules");
     if (is_node)
         command_node_packages(of, packages);
     add_folder(&path, getenv("NODE_PATH"), "");
     add_folder(&path, packages, "");
-    add_folder(&path, is_node ? of->task_root : "", "");
+    if (is_node)
+        add_folder(&path, of->task_root, "");
     variables = set_path(variables, "NODE_PATH", &path);
     lii_buf_fini(&path);
     return variables;
@@ -187,9 +194,11 @@ static char **set_defaults(const process_spec *of, char **variables)
  * ours. */
 static char **set_own_folders(char **variables, const char *name, const char *own)
 {
-    const char *ours = variables ? variables[find(variables, name)] : NULL;
+    const char *ours = NULL;
     char *both;
 
+    if (variables)
+        ours = variables[find(variables, name)];
     if (!ours || !own[0])
         return ours ? variables : set(variables, name, own);
     ours += strlen(name) + 1;
@@ -209,9 +218,9 @@ static char **set_with_own_url(const process_spec *of, char **variables, const c
     lii_buf text;
 
     lii_buf_init(&text, &lii_malloc_allocator);
-    variables =
-        set(variables, name,
-            of->context->is_shared && cluster_url_replace(&text, value, of->context->url) == LI_OK ? text.data : value);
+    if (of->context->is_shared && cluster_url_replace(&text, value, of->context->url) == LI_OK)
+        value = text.data;
+    variables = set(variables, name, value);
     lii_buf_fini(&text);
     return variables;
 }
@@ -272,18 +281,20 @@ static char **inherit(char **variables, const char *name)
 /* The keys open this server alone: those of whoever runs it stay with him, unless he says otherwise. */
 static char **set_keys(const process_spec *of, char **variables)
 {
-    static const char *const names[] = { "AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN", "AWS_SECRET_ACCESS_KEY" };
-    static const char *const files[] = { "HOME", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE" };
-    int is_real = of->context->options.has_aws_credentials;
+    static const char *const inherited[] = {
+        "AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN", "AWS_SECRET_ACCESS_KEY",      "HOME",
+        "AWS_PROFILE",       "AWS_CONFIG_FILE",   "AWS_SHARED_CREDENTIALS_FILE"
+    };
     size_t i;
 
-    for (i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (!is_real)
-            variables = set(variables, names[i], i < 2 ? KEY_OF_FUNCTIONS : credentials_of_functions());
-        else
-            variables = inherit(variables, names[i]);
-    for (i = 0; is_real && i < sizeof files / sizeof files[0]; i++)
-        variables = inherit(variables, files[i]);
+    if (of->context->options.has_aws_credentials) {
+        for (i = 0; i < sizeof inherited / sizeof inherited[0]; i++)
+            variables = inherit(variables, inherited[i]);
+    } else {
+        variables = set(variables, "AWS_ACCESS_KEY_ID", KEY_OF_FUNCTIONS);
+        variables = set(variables, "AWS_SESSION_TOKEN", KEY_OF_FUNCTIONS);
+        variables = set(variables, "AWS_SECRET_ACCESS_KEY", credentials_of_functions());
+    }
     return variables;
 }
 

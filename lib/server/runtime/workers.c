@@ -114,7 +114,10 @@ static void take(void *user, const li_function_info *info)
         is_known(s->all, symbol, s->file))
         return;
     kind = find(s->all, s->file, symbol, s->err);
-    s->status = kind ? li_handler_register(s->engine, symbol, LI_Z, handle, init, end, kind) : LI_E_NOMEM;
+    if (kind)
+        s->status = li_handler_register(s->engine, symbol, LI_Z, handle, init, end, kind);
+    else
+        s->status = LI_E_NOMEM;
 }
 
 li_status workers_take(runtimes *all, li_engine *engine, const char *file, li_error *err)

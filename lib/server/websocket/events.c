@@ -25,8 +25,12 @@ void socket_name(char id[20], uint32_t slot)
         bytes[7 + i] ^= bytes[i];
     base64_encode_raw(id, sizeof bytes, bytes);
     id[BASE64_ENCODE_RAW_LENGTH(sizeof bytes)] = '\0';
-    for (c = id; *c; c++)
-        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+    for (c = id; *c; c++) {
+        if (*c == '+')
+            *c = '-';
+        else if (*c == '/')
+            *c = '_';
+    }
 }
 
 /* What all events have. */
@@ -144,14 +148,16 @@ static void choose_route(const websocket *w, const char *text, size_t len, char 
              port && port->route_selection[0] ? port->route_selection : "$request.body.action");
     rest += strspn(rest, "${");
     rest[strcspn(rest, "}")] = '\0';
-    if (strncmp(rest, "request.body.", 13) != 0)
+    if (strncmp(rest, "request.body.", 13) == 0)
+        rest += 13;
+    else
         at = NULL;
-    rest += at ? 13 : 0;
     while (at && (name = strsep(&rest, ".")) != NULL)
         at = cJSON_GetObjectItemCaseSensitive(at, name);
     found = cJSON_GetStringValue(at);
-    snprintf(out, ROUTE_MAX + 1, "%s",
-             found && found[0] && found[0] != '$' && strlen(found) <= ROUTE_MAX ? found : "$default");
+    if (!found || !found[0] || found[0] == '$' || strlen(found) > ROUTE_MAX)
+        found = "$default";
+    snprintf(out, ROUTE_MAX + 1, "%s", found);
     cJSON_Delete(body);
 }
 

@@ -42,7 +42,8 @@ static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len
 
     (void)flags;
     if (early > 0) {
-        early = early < len ? early : len;
+        if (early > len)
+            early = len;
         memcpy(out, w->early + w->n_taken, early);
         w->n_taken += early;
         return (ssize_t)early;
@@ -50,10 +51,13 @@ static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len
     errno = EAGAIN;
     if (may_read(w))
         n = recv(w->fd, out, len, 0);
-    if (n <= 0)
-        wslay_event_set_error(link, n < 0 && (errno == EAGAIN || errno == EINTR) ? WSLAY_ERR_WOULDBLOCK
-                                                                                 : WSLAY_ERR_CALLBACK_FAILURE);
-    return n > 0 ? n : -1;
+    if (n > 0)
+        return n;
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        wslay_event_set_error(link, WSLAY_ERR_WOULDBLOCK);
+    else
+        wslay_event_set_error(link, WSLAY_ERR_CALLBACK_FAILURE);
+    return -1;
 }
 
 static ssize_t give_bytes(wslay_event_context_ptr link, const uint8_t *data, size_t len, int flags, void *user)
@@ -61,9 +65,10 @@ static ssize_t give_bytes(wslay_event_context_ptr link, const uint8_t *data, siz
     const websocket *w = user;
     ssize_t n = send(w->fd, data, len, MSG_NOSIGNAL | (flags & WSLAY_MSG_MORE ? MSG_MORE : 0));
 
-    if (n < 0)
-        wslay_event_set_error(link,
-                              errno == EAGAIN || errno == EINTR ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        wslay_event_set_error(link, WSLAY_ERR_WOULDBLOCK);
+    else if (n < 0)
+        wslay_event_set_error(link, WSLAY_ERR_CALLBACK_FAILURE);
     return n;
 }
 
@@ -113,9 +118,13 @@ static void take_message(wslay_event_context_ptr link, const struct wslay_event_
         close_link(w, WSLAY_CODE_UNSUPPORTED_DATA, "Binary messages are not supported");
     else if (message->opcode == WSLAY_CONNECTION_CLOSE && w->code == 0) {
         w->ends_since = time(NULL);
-        w->code = message->status_code ? message->status_code : WSLAY_CODE_NO_STATUS_RCVD;
-        snprintf(w->reason, sizeof w->reason, "%.*s", message->msg_length > 2 ? (int)message->msg_length - 2 : 0,
-                 message->msg_length > 2 ? (const char *)message->msg + 2 : "");
+        if (message->status_code)
+            w->code = message->status_code;
+        else
+            w->code = WSLAY_CODE_NO_STATUS_RCVD;
+        w->reason[0] = '\0';
+        if (message->msg_length > 2) /* the status code comes first */
+            snprintf(w->reason, sizeof w->reason, "%.*s", (int)message->msg_length - 2, (const char *)message->msg + 2);
     }
 }
 
@@ -175,11 +184,16 @@ void link_watch(websocket *w)
         w->state = SOCKET_OVER;
     if (w->state == SOCKET_OPEN && !wslay_event_want_read(w->link) && !wslay_event_want_write(w->link))
         end_politely(w);
-    if (w->state == SOCKET_OPEN)
-        event.events = (may_read(w) ? EPOLLIN : 0) |
-                       (wslay_event_want_write(w->link) || w->n_early > w->n_taken ? EPOLLOUT : 0);
-    else
-        event.events = w->state == SOCKET_ENDS ? EPOLLIN : EPOLLOUT; /* which tells the loop at once that it is over */
+    if (w->state == SOCKET_OPEN) {
+        if (may_read(w))
+            event.events |= EPOLLIN;
+        if (wslay_event_want_write(w->link) || w->n_early > w->n_taken)
+            event.events |= EPOLLOUT;
+    } else if (w->state == SOCKET_ENDS) {
+        event.events = EPOLLIN;
+    } else {
+        event.events = EPOLLOUT; /* which tells the loop at once that it is over */
+    }
     if (w->fd >= 0 && event.events != w->events && epoll_ctl(w->all->epoll_fd, EPOLL_CTL_MOD, w->fd, &event) != 0)
         epoll_ctl(w->all->epoll_fd, EPOLL_CTL_ADD, w->fd, &event); /* it is new */
     w->events = event.events;
@@ -222,7 +236,8 @@ static void finish(websocket *w)
     }
     if (w->is_connected) {
         w->is_connected = 0;
-        w->code = w->code ? w->code : w->link ? wslay_event_get_status_code_sent(w->link) : WSLAY_CODE_ABNORMAL_CLOSURE;
+        if (w->code == 0)
+            w->code = w->link ? wslay_event_get_status_code_sent(w->link) : WSLAY_CODE_ABNORMAL_CLOSURE;
         add_event(w, 1, NULL, 0);
     }
     if (w->n_running > 0)

@@ -56,12 +56,17 @@ static const char *find_fault(const request *r, const char *method)
         return "A WebSocket handshake must be a GET request with the headers Connection: Upgrade and Upgrade: websocket.";
     if (strcmp(header(r, "Sec-WebSocket-Version"), "13") != 0)
         return "Unsupported WebSocket version. Send Sec-WebSocket-Version: 13.";
-    return strlen(header(r, "Sec-WebSocket-Key")) == 24 ? NULL : "Sec-WebSocket-Key must be 16 bytes, base64-encoded.";
+    if (strlen(header(r, "Sec-WebSocket-Key")) != 24)
+        return "Sec-WebSocket-Key must be 16 bytes, base64-encoded.";
+    return NULL;
 }
 
 static void find_kind(void *user, const li_trigger_info *info)
 {
-    *(int *)user |= strcmp(info->kind, "apigw-ws") == 0;
+    int *is_found = user;
+
+    if (strcmp(info->kind, "apigw-ws") == 0)
+        *is_found = 1;
 }
 
 /* ---- the place of a client */
@@ -145,8 +150,10 @@ static websocket *make_socket(request *r)
     snprintf(w->about.source_ip, sizeof w->about.source_ip, "%s", r->peer->address);
     snprintf(w->about.user_agent, sizeof w->about.user_agent, "%s", header(r, "User-Agent"));
     snprintf(w->api, sizeof w->api, "%.*s", (int)strcspn(name, "/?"), name);
-    snprintf(w->domain, sizeof w->domain, "%s",
-             port && all->management ? all->management_domain : strstr(url, "//") + 2);
+    if (port && all->management)
+        snprintf(w->domain, sizeof w->domain, "%s", all->management_domain);
+    else
+        snprintf(w->domain, sizeof w->domain, "%s", strstr(url, "//") + 2);
     if (take_slot(all, w) == 0)
         return w;
     free(w);
@@ -189,9 +196,14 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     w->fd = fd;
     w->handle = handle;
     w->early = n_early > 0 ? malloc(n_early) : NULL;
-    if (w->early)
-        memcpy(w->early, early, w->n_early = n_early);
-    w->state = link_open(w) == 0 && (n_early == 0 || w->early) ? SOCKET_OPEN : SOCKET_OVER;
+    if (w->early) {
+        memcpy(w->early, early, n_early);
+        w->n_early = n_early;
+    }
+    if (link_open(w) == 0 && (n_early == 0 || w->early))
+        w->state = SOCKET_OPEN;
+    else
+        w->state = SOCKET_OVER;
     link_watch(w);
     pthread_mutex_unlock(&w->all->lock);
     eventfd_write(r->http->context->wake_fd, 1); /* the loop did not wait for any, perhaps */

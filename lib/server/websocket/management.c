@@ -67,10 +67,12 @@ static void publish(websockets *all, const gnutls_datum_t *cert)
                                          "/etc/ssl/cert.pem" };
     FILE *system = NULL;
     int fd = memfd_create("certificates", 0);
-    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
+    FILE *file = NULL;
     char piece[4096];
     size_t n;
 
+    if (fd >= 0)
+        file = fdopen(fd, "w");
     for (n = 0; n < sizeof usual / sizeof *usual && !system; n++)
         system = fopen(usual[n], "re");
     while (file && system && (n = fread(piece, 1, sizeof piece, system)) > 0)
@@ -205,8 +207,10 @@ static void start(websockets *all)
     gnutls_datum_t secret = { NULL, 0 };
     struct MHD_Daemon *daemon = NULL;
     uint16_t port = 0;
-    int fd = make_pair(&cert, &secret) == 0 ? listen_at("127.0.0.1", &port) : -1;
+    int fd = -1;
 
+    if (make_pair(&cert, &secret) == 0)
+        fd = listen_at("127.0.0.1", &port);
     if (fd >= 0)
         daemon = MHD_start_daemon(MHD_USE_TLS | MHD_USE_EPOLL_INTERNAL_THREAD, 0, NULL, NULL, go_on, all->http->context,
                                   MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_HTTPS_MEM_CERT, cert.data,
@@ -231,7 +235,9 @@ const char *management_open(websockets *all)
 {
     if (!all->management && MHD_is_feature_supported(MHD_FEATURE_TLS) == MHD_YES)
         start(all);
-    return all->ca_bundle[0] ? all->ca_bundle : NULL;
+    if (!all->ca_bundle[0])
+        return NULL;
+    return all->ca_bundle;
 }
 
 void management_close(websockets *all)
