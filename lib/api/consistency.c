@@ -69,8 +69,10 @@ void lii_route_run(lii_request *request, const lii_route *route)
 {
     li_engine *engine = request->engine;
     li_error err = LI_ERROR_INIT;
-    int use = li_settings_is_shared(engine) ? use_of(route) : LII_USES_NOTHING;
+    int use = LII_USES_NOTHING;
 
+    if (li_settings_is_shared(engine))
+        use = use_of(route);
     if (lii_request_enter(request, use, &err) != LI_OK) {
         lii_reply_error(request, 503, "ServiceException", "Service", LII_NO_SETTINGS, err.text);
         return;

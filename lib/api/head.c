@@ -33,19 +33,23 @@ const char *lii_head_refusal(const lii_request *request, int32_t *status)
             hosts++;
         } else if (len == 14 && strncasecmp(h->name.ptr, "Content-Length", 14) == 0) {
             lengths++;
-            is_good &= is_number(lii_measured(h->value));
+            if (!is_number(lii_measured(h->value)))
+                is_good = 0;
         } else if (len == 17 && strncasecmp(h->name.ptr, "Transfer-Encoding", 17) == 0) {
             li_slice coding = lii_measured(h->value);
 
             codings++;
-            is_good &= coding.len == 7 && strncasecmp(coding.ptr, "chunked", 7) == 0;
+            if (coding.len != 7 || strncasecmp(coding.ptr, "chunked", 7) != 0)
+                is_good = 0;
         }
     }
     if (hosts > 1)
         return "A request must have exactly one Host header.";
     if (lengths + codings > 1)
         return "A request must not have more than one Content-Length or Transfer-Encoding header.";
-    return is_good ? NULL : "Content-Length must be a number, and Transfer-Encoding must be chunked.";
+    if (!is_good)
+        return "Content-Length must be a number, and Transfer-Encoding must be chunked.";
+    return NULL;
 }
 
 void lii_reply_refusal(lii_request *request, int32_t status, const char *why)

@@ -17,22 +17,35 @@ typedef struct waiting {
 
 /* ---- XML of the query protocol as JSON */
 
-static void write_xml_text(lii_buf *out, const char *p, const char *end)
+/* Writes the character for the entity at p, or the ampersand itself if the entity is unknown. Returns the position
+ * after it. */
+static const char *write_xml_entity(lii_buf *out, const char *p, const char *end)
 {
-    static const char *const entities[][2] = {
-        { "&lt;", "<" }, { "&gt;", ">" }, { "&amp;", "&" }, { "&quot;", "\"" }, { "&apos;", "'" }
-    };
-    const char *mark;
+    static const struct {
+        const char *name, *character;
+    } entities[] = { { "&lt;", "<" }, { "&gt;", ">" }, { "&amp;", "&" }, { "&quot;", "\"" }, { "&apos;", "'" } };
     size_t i;
 
+    for (i = 0; i < sizeof entities / sizeof entities[0]; i++) {
+        size_t len = strlen(entities[i].name);
+
+        if ((size_t)(end - p) >= len && memcmp(p, entities[i].name, len) == 0) {
+            lii_json_escape(out, entities[i].character, 1);
+            return p + len;
+        }
+    }
+    lii_json_escape(out, "&", 1);
+    return p + 1;
+}
+
+static void write_xml_text(lii_buf *out, const char *p, const char *end)
+{
+    const char *mark;
+
     lii_buf_add_byte(out, '"');
-    for (; (mark = memchr(p, '&', (size_t)(end - p))) != NULL; p = mark + (i < 5 ? strlen(entities[i][0]) : 1)) {
+    while ((mark = memchr(p, '&', (size_t)(end - p))) != NULL) {
         lii_json_escape(out, p, (size_t)(mark - p));
-        for (i = 0; i < 5 && ((size_t)(end - mark) < strlen(entities[i][0]) ||
-                              memcmp(mark, entities[i][0], strlen(entities[i][0])) != 0);
-             i++)
-            ;
-        lii_json_escape(out, i < 5 ? entities[i][1] : "&", 1);
+        p = write_xml_entity(out, mark, end);
     }
     lii_json_escape(out, p, (size_t)(end - p));
     lii_buf_add_byte(out, '"');
@@ -57,8 +70,10 @@ static const char *list_of(li_slice name)
 
 static const char *skip_to(const char *p, const char *end, char c)
 {
-    const char *found = p < end ? memchr(p, c, (size_t)(end - p)) : NULL;
+    const char *found = NULL;
 
+    if (p < end)
+        found = memchr(p, c, (size_t)(end - p));
     return found ? found : end;
 }
 
@@ -74,15 +89,26 @@ static const char *write_elements(lii_buf *out, const char *p, const char *end, 
 {
     const char *open_list = NULL;
     const char *list, *close, *name_end;
-    int n = 0;
+    int is_first = 1;
 
     lii_buf_add_byte(out, '{');
-    while (depth < XML_DEPTH_MAX && has_children(p, end) &&
-           (close = skip_to(p = skip_to(p, end, '<'), end, '>')) < end) {
-        for (name_end = ++p; name_end < close && *name_end != ' ' && *name_end != '/'; name_end++)
-            ;
-        list = close[-1] != '/' && has_children(close, end) ? list_of(lii_piece(p, (size_t)(name_end - p))) : NULL;
-        lii_buf_add_z(out, open_list && list != open_list ? "]," : n++ ? "," : "");
+    while (depth < XML_DEPTH_MAX && has_children(p, end)) {
+        p = skip_to(p, end, '<');
+        close = skip_to(p, end, '>');
+        if (close >= end)
+            break;
+        p++;
+        name_end = p;
+        while (name_end < close && *name_end != ' ' && *name_end != '/')
+            name_end++;
+        list = NULL;
+        if (close[-1] != '/' && has_children(close, end))
+            list = list_of(lii_piece(p, (size_t)(name_end - p)));
+        if (open_list && list != open_list)
+            lii_buf_add_byte(out, ']');
+        if (!is_first)
+            lii_buf_add_byte(out, ',');
+        is_first = 0;
         if (list && list != open_list) {
             lii_buf_addf(out, "\"%s\":[", list);
         } else if (!list) {
@@ -180,15 +206,27 @@ static void write_form(const lii_request *client, const li_http_occurrence *requ
     while (body.len > 0 && (unsigned char)body.ptr[0] <= ' ')
         body = lii_piece(body.ptr + 1, body.len - 1);
     if (body.len > 0 && type.len >= 33 && strncasecmp(type.ptr, "application/x-www-form-urlencoded", 33) == 0) {
-        lii_buf_add(form, "&", form->len > 0);
+        if (form->len > 0)
+            lii_buf_add_byte(form, '&');
         lii_buf_add(form, body.ptr, body.len);
     }
     if (mark - request->target.ptr > 1 && form->len > 0 && !lii_memmem(form->data, form->len, "&QueueUrl=", 10)) {
+        li_slice path = lii_piece(request->target.ptr, (size_t)(mark - request->target.ptr));
+
+        if (path.ptr[path.len - 1] == '/')
+            path.len--;
         lii_buf_addf(form, "&QueueUrl=https%%3A%%2F%%2Fsqs.%s.amazonaws.com", li_engine_get_region(client->engine));
-        lii_percent_encode(form,
-                           lii_piece(request->target.ptr, (size_t)(mark - request->target.ptr) - (mark[-1] == '/')),
-                           LII_UNRESERVED);
+        lii_percent_encode(form, path, LII_UNRESERVED);
     }
+}
+
+/* Whether the integration sets this header itself. */
+static int is_replaced_header(const char *name, int is_form)
+{
+    if (strcasecmp(name, "Content-Type") == 0)
+        return is_form;
+    return strcasecmp(name, "Authorization") == 0 || strcasecmp(name, "Host") == 0 ||
+           strcasecmp(name, "Content-Length") == 0;
 }
 
 static size_t list_headers(const li_http_occurrence *request, int is_form, const char *authorization,
@@ -204,8 +242,7 @@ static size_t list_headers(const li_http_occurrence *request, int is_form, const
     for (i = 0; i < request->n_headers && n < HEADERS_MAX; i++) {
         const char *name = request->headers[i].name.ptr;
 
-        if (lii_is_token(name) && strcasecmp(name, "Authorization") != 0 && strcasecmp(name, "Host") != 0 &&
-            strcasecmp(name, "Content-Length") != 0 && (!is_form || strcasecmp(name, "Content-Type") != 0))
+        if (lii_is_token(name) && !is_replaced_header(name, is_form))
             headers[n++] = (li_api_header){ request->headers[i].name, request->headers[i].value };
     }
     return n;

@@ -33,12 +33,17 @@ static void write_place(checker *c, const place *at)
         return;
     write_place(c, at->in);
     end = strlen(c->at);
-    if (at->item > 0)
+    if (at->item > 0) {
         snprintf(c->at + end, sizeof c->at - end, ".%d.member", at->item);
-    else if (at->item < 0)
+    } else if (at->item < 0) {
         snprintf(c->at + end, sizeof c->at - end, ".%.60s.member", at->name);
-    else
-        snprintf(c->at + end, sizeof c->at - end, "%s%c%s", end ? "." : "", at->name[0] | 0x20, at->name + 1);
+    } else {
+        char initial = at->name[0];
+
+        if (initial >= 'A' && initial <= 'Z')
+            initial = (char)(initial - 'A' + 'a');
+        snprintf(c->at + end, sizeof c->at - end, "%s%c%s", end ? "." : "", initial, at->name + 1);
+    }
 }
 
 /* As the service shows it: [a, b] for a list, {key=value} for a map. */
@@ -58,14 +63,19 @@ static void show(lii_buf *out, const cJSON *item)
         lii_buf_add_byte(out, cJSON_IsArray(item) ? '[' : '{');
         cJSON_ArrayForEach(one, item)
         {
-            lii_buf_add_z(out, one == item->child ? "" : ", ");
-            lii_buf_add_z(out, one->string ? one->string : "");
-            lii_buf_add_z(out, one->string ? "=" : "");
+            if (one != item->child)
+                lii_buf_add_z(out, ", ");
+            if (one->string) {
+                lii_buf_add_z(out, one->string);
+                lii_buf_add_byte(out, '=');
+            }
             show(out, one);
         }
         lii_buf_add_byte(out, cJSON_IsArray(item) ? ']' : '}');
+    } else if (cJSON_IsBool(item)) {
+        lii_buf_add_z(out, cJSON_IsTrue(item) ? "true" : "false");
     } else {
-        lii_buf_add_z(out, cJSON_IsTrue(item) ? "true" : cJSON_IsFalse(item) ? "false" : "null");
+        lii_buf_add_z(out, "null");
     }
 }
 
@@ -77,7 +87,10 @@ static void violate(checker *c, const place *at, const cJSON *item, const char *
         c->n++;
         return;
     }
-    lii_buf_add_z(&c->found, c->n++ ? "; Value " : "Value ");
+    if (c->n > 0)
+        lii_buf_add_z(&c->found, "; ");
+    c->n++;
+    lii_buf_add_z(&c->found, "Value ");
     if (item)
         lii_buf_add_byte(&c->found, '\'');
     before = c->found.len;
@@ -98,8 +111,10 @@ static void check_range(checker *c, const place *at, const cJSON *item, const ch
 
     if ((low == 0 && high == 0) || (value >= low && value <= high))
         return;
-    snprintf(what, sizeof what, "Member must have %s %s than or equal to %lld", of, value < low ? "greater" : "less",
-             (long long)(value < low ? low : high));
+    if (value < low)
+        snprintf(what, sizeof what, "Member must have %s greater than or equal to %lld", of, (long long)low);
+    else
+        snprintf(what, sizeof what, "Member must have %s less than or equal to %lld", of, (long long)high);
     violate(c, at, item, what);
 }
 
@@ -108,7 +123,8 @@ static int64_t characters(const char *text)
     int64_t n = 0;
 
     for (; *text; text++)
-        n += (*text & 0xc0) != 0x80;
+        if ((*text & 0xc0) != 0x80) /* not a continuation byte */
+            n++;
     return n;
 }
 
@@ -139,10 +155,10 @@ static int has_form(const checker *c, const lii_member *m, const char *text)
 
 static void write_form(const lii_member *m, char *out, size_t size)
 {
-    snprintf(out, size,
-             m->type == LII_WORD_MEMBER ? "Member must satisfy enum value set: [%s]"
-                                        : "Member must satisfy regular expression pattern: %s",
-             m->of);
+    if (m->type == LII_WORD_MEMBER)
+        snprintf(out, size, "Member must satisfy enum value set: [%s]", m->of);
+    else
+        snprintf(out, size, "Member must satisfy regular expression pattern: %s", m->of);
 }
 
 static void check_text(checker *c, const place *at, const cJSON *item, const lii_member *m)
@@ -188,21 +204,37 @@ static int check_texts(checker *c, const place *at, const cJSON *list, const lii
 
 static void check_object(checker *c, const place *at, const cJSON *object, const lii_member *members);
 
+static int has_member_type(const cJSON *item, const lii_member *m)
+{
+    switch (m->type) {
+    case LII_TEXT_MEMBER:
+    case LII_WORD_MEMBER:
+        return cJSON_IsString(item);
+    case LII_WHOLE_MEMBER:
+        return cJSON_IsNumber(item) && item->valuedouble == floor(item->valuedouble);
+    case LII_NUMBER_MEMBER:
+        return cJSON_IsNumber(item);
+    case LII_BOOL_MEMBER:
+        return cJSON_IsBool(item);
+    case LII_LIST_MEMBER:
+        return cJSON_IsArray(item);
+    default:
+        return cJSON_IsObject(item);
+    }
+}
+
 static void check_one(checker *c, const place *at, const cJSON *item, const lii_member *m)
 {
-    static const char *const right[] = { NULL,        "a string", "a string",  "a whole number", "true or false",
-                                         "an object", "a list",   "an object", "a number" };
-    int is_right = m->type <= LII_WORD_MEMBER    ? cJSON_IsString(item)
-                   : m->type == LII_WHOLE_MEMBER ? cJSON_IsNumber(item) && item->valuedouble == floor(item->valuedouble)
-                   : m->type == LII_NUMBER_MEMBER ? cJSON_IsNumber(item)
-                   : m->type == LII_BOOL_MEMBER   ? cJSON_IsBool(item)
-                   : m->type == LII_LIST_MEMBER   ? cJSON_IsArray(item)
-                                                  : cJSON_IsObject(item);
+    static const char *const right[] = {
+        [LII_TEXT_MEMBER] = "a string",      [LII_WORD_MEMBER] = "a string",    [LII_WHOLE_MEMBER] = "a whole number",
+        [LII_BOOL_MEMBER] = "true or false", [LII_OBJECT_MEMBER] = "an object", [LII_LIST_MEMBER] = "a list",
+        [LII_MAP_MEMBER] = "an object",      [LII_NUMBER_MEMBER] = "a number",
+    };
     place inner = { at, NULL, 0 };
     const cJSON *one, *few;
     int size;
 
-    if (!is_right) {
+    if (!has_member_type(item, m)) {
         write_place(c, at);
         c->wrong_type = right[m->type];
         c->wrong_name = m->name[0] ? m->name : c->at;
@@ -213,11 +245,11 @@ static void check_one(checker *c, const place *at, const cJSON *item, const lii_
     if (m->type <= LII_WORD_MEMBER) {
         check_text(c, at, item, m);
     } else if (m->type == LII_WHOLE_MEMBER || m->type == LII_NUMBER_MEMBER) {
-        check_range(c, at, item, "value",
-                    item->valuedouble > (double)m->high  ? INT64_MAX
-                    : item->valuedouble < (double)m->low ? INT64_MIN
-                                                         : m->low,
-                    m->low, m->high);
+        /* The number is compared as a double, because it may not fit an integer. */
+        if (item->valuedouble > (double)m->high)
+            check_range(c, at, item, "value", INT64_MAX, m->low, m->high);
+        else if (item->valuedouble < (double)m->low)
+            check_range(c, at, item, "value", INT64_MIN, m->low, m->high);
     } else if (m->type == LII_OBJECT_MEMBER) {
         check_object(c, at, item, m->inner);
     } else if (m->type == LII_LIST_MEMBER) {
@@ -284,12 +316,14 @@ int lii_members_check(lii_request *request, const cJSON *object, const lii_membe
     check_object(&c, NULL, object, members);
     check_object(&c, NULL, object, more);
     lii_buf_add_byte(&c.found, '\0');
-    if (c.wrong_type)
+    if (c.wrong_type) {
         lii_reply_error(request, 400, "SerializationException", "User", "%s must be %s", c.wrong_name, c.wrong_type);
-    else if (c.n > 0)
+    } else if (c.n > 0) {
+        const char *list = c.found.status == LI_OK ? c.found.data : "out of memory while listing them";
+
         lii_reply_error(request, 400, "ValidationException", NULL, "%d validation error%s detected: %s", c.n,
-                        c.n > 1 ? "s" : "",
-                        c.found.status == LI_OK ? c.found.data : "out of memory while listing them");
+                        c.n > 1 ? "s" : "", list);
+    }
     lii_buf_fini(&c.found);
     if (c.wrong_type || c.n > 0)
         return -1;

@@ -69,9 +69,11 @@ li_status lii_packages_put(const li_store *store, const char *name, const char *
 
     snprintf(info.name, sizeof info.name, "%s", name);
     status = write_package_info(store, &info, err);
-    for (at = 0; status == LI_OK && at < len; at += PACKAGE_CHUNK)
-        status = write_package_row(store, chunk_table, chunk_key(name, at, key),
-                                   lii_slice(data + at, len - at < PACKAGE_CHUNK ? len - at : PACKAGE_CHUNK), err);
+    for (at = 0; status == LI_OK && at < len; at += PACKAGE_CHUNK) {
+        size_t chunk_len = len - at < PACKAGE_CHUNK ? len - at : PACKAGE_CHUNK;
+
+        status = write_package_row(store, chunk_table, chunk_key(name, at, key), lii_slice(data + at, chunk_len), err);
+    }
     info.is_complete = 1;
     if (status != LI_OK)
         return status;
@@ -95,7 +97,9 @@ li_status lii_packages_get(const li_store *store, const char *name, lii_buf *out
         status = store->ops->get(store->self, lii_slice(chunk_table, LI_Z), lii_slice(chunk_key(name, at, key), LI_Z),
                                  add_chunk, out);
     if (status == LI_OK)
-        status = out->status != LI_OK ? out->status : out->len - before == info.size ? LI_OK : LI_E_CORRUPT;
+        status = out->status;
+    if (status == LI_OK && out->len - before != info.size)
+        status = LI_E_CORRUPT;
     if (status != LI_OK)
         out->len = before;
     return status;
@@ -172,7 +176,8 @@ static int32_t count_package(void *user, li_slice key, li_slice value)
 
     (void)key;
     read_package_info(&info, value.ptr, value.len);
-    *(uint64_t *)user += info.is_complete && info.unused_since_ms == 0 ? info.size : 0;
+    if (info.is_complete && info.unused_since_ms == 0)
+        *(uint64_t *)user += info.size;
     return 0;
 }
 

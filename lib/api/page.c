@@ -8,6 +8,14 @@ int lii_page_begin(lii_request *request, lii_page *page, const char *name, const
     return lii_page_of(request, page, name, list, lii_request_max_items(request, highest));
 }
 
+/* A marker is the name of its list, a slash, and the last item of the previous page. */
+static int is_marker_of(const lii_page *page, const char *marker)
+{
+    size_t len = strlen(page->list);
+
+    return strncmp(marker, page->list, len) == 0 && marker[len] == '/' && strlen(marker + len + 1) < sizeof page->after;
+}
+
 int lii_page_of(lii_request *request, lii_page *page, const char *name, const char *list, long max)
 {
     size_t len = strlen(list);
@@ -18,9 +26,7 @@ int lii_page_of(lii_request *request, lii_page *page, const char *name, const ch
     page->max = max;
     if (max < 0)
         return -1;
-    if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 ||
-        (marker[0] &&
-         (strncmp(marker, list, len) != 0 || marker[len] != '/' || strlen(marker + len + 1) >= sizeof page->after))) {
+    if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 || (marker[0] && !is_marker_of(page, marker))) {
         lii_reply_error(request, 400, "InvalidParameterValueException", "User",
                         "The Marker is not valid for this list.");
         return -1;

@@ -51,8 +51,9 @@ static int is_ours(const char *name, size_t len)
 {
     static const char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-    return (len == 47 && strspn(name, signs) == 43 && memcmp(name + 43, ".zip", 4) == 0) ||
-           (len == 11 && memcmp(name, "layers.json", 11) == 0);
+    if (lii_slice_is(lii_piece(name, len), "layers.json"))
+        return 1;
+    return len == 47 && strspn(name, signs) == 43 && memcmp(name + 43, ".zip", 4) == 0;
 }
 
 typedef struct takeover {
@@ -175,7 +176,8 @@ static li_status put_shared(lii_shelf *shelf, const char *name, const char *data
 
     pthread_mutex_lock(&shelf->locked.lock);
     fits = shelf->locked.bytes + len <= shelf->limit;
-    shelf->locked.bytes += fits ? len : 0;
+    if (fits)
+        shelf->locked.bytes += len;
     pthread_mutex_unlock(&shelf->locked.lock);
     if (!fits)
         return refuse_full(shelf, name, err);
@@ -361,7 +363,13 @@ void lii_code_name(const char *hash, char out[LII_SHELF_NAME])
 {
     size_t i;
 
-    for (i = 0; hash && i < LII_SHELF_NAME - 5 && hash[i] && hash[i] != '='; i++)
-        out[i] = (char)(hash[i] == '/' ? '_' : hash[i] == '+' ? '-' : hash[i]);
+    for (i = 0; hash && i < LII_SHELF_NAME - 5 && hash[i] && hash[i] != '='; i++) {
+        if (hash[i] == '/')
+            out[i] = '_';
+        else if (hash[i] == '+')
+            out[i] = '-';
+        else
+            out[i] = hash[i];
+    }
     memcpy(out + i, ".zip", 5);
 }

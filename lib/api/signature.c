@@ -44,9 +44,12 @@ static int read_header(const lii_request *request, li_slice given, lii_signature
 {
     li_slice date = lii_request_header(request, "X-Amz-Date");
 
-    snprintf(s->time, sizeof s->time, "%.*s", (int)(date.len < 20 ? date.len : 0), date.ptr ? date.ptr : "");
-    return given.len > 17 && memcmp(given.ptr, "AWS4-HMAC-SHA256 ", 17) == 0 &&
-           read_part(given, "Credential=", s->credential, sizeof s->credential) &&
+    s->time[0] = '\0';
+    if (date.ptr && date.len < sizeof s->time)
+        snprintf(s->time, sizeof s->time, "%.*s", (int)date.len, date.ptr);
+    if (given.len <= 17 || memcmp(given.ptr, "AWS4-HMAC-SHA256 ", 17) != 0)
+        return 0;
+    return read_part(given, "Credential=", s->credential, sizeof s->credential) &&
            read_part(given, "SignedHeaders=", s->headers, sizeof s->headers) &&
            read_part(given, "Signature=", s->hex, sizeof s->hex);
 }
@@ -60,8 +63,9 @@ static int read_query(const lii_request *request, lii_signature *s)
     lii_request_query(request, "X-Amz-Algorithm", algorithm, sizeof algorithm);
     lii_request_query(request, "X-Amz-Expires", expires, sizeof expires);
     s->expires_s = (uint32_t)strtoul(expires, NULL, 10);
-    return strcmp(algorithm, "AWS4-HMAC-SHA256") == 0 && s->expires_s >= 1 && s->expires_s <= LONGEST_S &&
-           lii_request_query(request, "X-Amz-Credential", s->credential, sizeof s->credential) == 1 &&
+    if (strcmp(algorithm, "AWS4-HMAC-SHA256") != 0 || s->expires_s < 1 || s->expires_s > LONGEST_S)
+        return 0;
+    return lii_request_query(request, "X-Amz-Credential", s->credential, sizeof s->credential) == 1 &&
            lii_request_query(request, "X-Amz-SignedHeaders", s->headers, sizeof s->headers) == 1 &&
            lii_request_query(request, "X-Amz-Signature", s->hex, sizeof s->hex) == 1 &&
            lii_request_query(request, "X-Amz-Date", s->time, sizeof s->time) == 1;
@@ -85,7 +89,7 @@ static int is_signed(const lii_signature *s, li_slice name)
 {
     const char *p = s->headers;
 
-    for (; *p; p += strcspn(p, ";"), p += *p == ';')
+    for (; *p; p = lii_signature_next_header(p))
         if (strcspn(p, ";") == name.len && strncasecmp(p, name.ptr, name.len) == 0)
             return 1;
     return 0;
@@ -116,6 +120,7 @@ const char *lii_signature_refusal(lii_request *request, const char *service, con
     const char *slash;
     lii_signature s;
     li_slice given;
+    int is_read;
 
     if (!o->secret || (request->given.flags & LI_API_OF_HOST))
         return NULL;
@@ -124,8 +129,11 @@ const char *lii_signature_refusal(lii_request *request, const char *service, con
     memset(&s, 0, sizeof s);
     if (!given.ptr && !has_query)
         return refuse(code, "MissingAuthenticationTokenException", "Missing Authentication Token");
-    if ((given.ptr && has_query) || !(has_query ? read_query(request, &s) : read_header(request, given, &s)) ||
-        !strchr(s.credential, '/'))
+    if (has_query)
+        is_read = !given.ptr && read_query(request, &s);
+    else
+        is_read = read_header(request, given, &s);
+    if (!is_read || !strchr(s.credential, '/'))
         return refuse(
             code, "IncompleteSignatureException",
             "The request signature does not conform to AWS standards. It must use AWS4-HMAC-SHA256 with Credential, "

@@ -16,6 +16,15 @@ typedef struct lii_signature {
     uint32_t expires_s; /* of one in the query */
 } lii_signature;
 
+/* The rest of a list of signed headers, after its first name. */
+static inline const char *lii_signature_next_header(const char *list)
+{
+    list += strcspn(list, ";");
+    if (*list == ';')
+        list++;
+    return list;
+}
+
 /* Whether a request was signed so with this secret; in constant time. */
 int lii_signature_matches(const lii_request *request, const lii_signature *s, const char *secret);
 /* Check the signature of a whole request to this service ("lambda"), where the host has given li_api_options.secret.

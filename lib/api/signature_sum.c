@@ -52,12 +52,15 @@ enum { BETWEEN = 1 };
 static char *canonical_pair(li_slice pair)
 {
     const char *equals = memchr(pair.ptr, '=', pair.len);
-    li_slice halves[2] = { { pair.ptr, equals ? (size_t)(equals - pair.ptr) : pair.len },
-                           { equals ? equals + 1 : "", equals ? (size_t)(pair.ptr + pair.len - equals) - 1 : 0 } };
+    li_slice halves[2] = { pair, LII_S("") };
     char *room = lii_alloc(&lii_malloc_allocator, pair.len + 1);
     lii_buf out;
     int i;
 
+    if (equals) {
+        halves[0].len = (size_t)(equals - pair.ptr);
+        halves[1] = lii_piece(equals + 1, pair.len - halves[0].len - 1);
+    }
     lii_buf_init(&out, &lii_malloc_allocator);
     for (i = 0; room && i < 2; i++) {
         long n = lii_percent_decode(halves[i], 0, room, pair.len + 1);
@@ -80,7 +83,8 @@ static void add_query(lii_buf *out, li_slice query)
     if (!query.ptr)
         return;
     for (i = 0; i < query.len; i++)
-        n += query.ptr[i] == '&';
+        if (query.ptr[i] == '&')
+            n++;
     pairs = lii_alloc(&lii_malloc_allocator, n * sizeof *pairs);
     if (!pairs) {
         out->status = LI_E_NOMEM;
@@ -97,13 +101,15 @@ static void add_query(lii_buf *out, li_slice query)
             else
                 out->status = LI_E_NOMEM;
         }
-        len += end != NULL;
+        if (end)
+            len++;
         query = lii_slice(query.ptr + len, query.len - len);
     }
     qsort(pairs, n, sizeof *pairs, by_text);
     for (i = 0; i < n; i++) {
         *strchr(pairs[i], BETWEEN) = '=';
-        lii_buf_add_z(out, i ? "&" : "");
+        if (i > 0)
+            lii_buf_add_byte(out, '&');
         lii_buf_add_z(out, pairs[i]);
         lii_free(&lii_malloc_allocator, pairs[i]);
     }
@@ -127,7 +133,7 @@ static void add_headers(lii_buf *out, const lii_request *request, const lii_sign
 {
     const char *p = s->headers;
 
-    for (; *p; p += strcspn(p, ";"), p += *p == ';') {
+    for (; *p; p = lii_signature_next_header(p)) {
         size_t len = strcspn(p, ";");
         size_t i;
         size_t n = 0;
@@ -139,7 +145,9 @@ static void add_headers(lii_buf *out, const lii_request *request, const lii_sign
 
             if (name.len != len || strncasecmp(name.ptr, p, len) != 0)
                 continue;
-            lii_buf_add_z(out, n++ ? "," : "");
+            if (n > 0)
+                lii_buf_add_byte(out, ',');
+            n++;
             add_trimmed(out, lii_measured(request->given.headers[i].value));
         }
         lii_buf_add_byte(out, '\n');

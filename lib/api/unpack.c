@@ -27,7 +27,9 @@ typedef struct writer {
 
 static int set_path(writer *w, const char *name)
 {
-    return snprintf(w->path, sizeof w->path, "%s/%s", w->root, name) < (int)sizeof w->path ? 0 : ENAMETOOLONG;
+    if (snprintf(w->path, sizeof w->path, "%s/%s", w->root, name) >= (int)sizeof w->path)
+        return ENAMETOOLONG;
+    return 0;
 }
 
 static int make_folder(const char *path)
@@ -65,18 +67,25 @@ static int open_file(writer *w, mode_t mode)
 
 static int close_file(writer *w)
 {
-    int failed = w->file >= 0 ? -lii_os_close(w->file) : 0;
+    int failed = 0;
 
+    if (w->file >= 0)
+        failed = -lii_os_close(w->file);
     w->file = -1;
     return failed;
 }
 
 static int put_piece(writer *w, const char *path, mode_t mode, const char *data, size_t len, uint64_t at)
 {
-    int failed = at == 0 ? close_file(w) : 0;
+    int failed = 0;
     lii_io io;
 
-    if (failed || (at == 0 && (failed = set_path(w, path)) != 0))
+    if (at == 0) {
+        failed = close_file(w);
+        if (!failed)
+            failed = set_path(w, path);
+    }
+    if (failed)
         return failed;
     if (S_ISDIR(mode)) {
         failed = make_parents(w);
@@ -87,7 +96,9 @@ static int put_piece(writer *w, const char *path, mode_t mode, const char *data,
     if (S_ISLNK(mode)) {
         lii_buf_add(&w->links, path, strlen(path) + 1);
         lii_buf_add(&w->links, data, len);
-        return lii_buf_add_byte(&w->links, '\0') == LI_OK ? 0 : ENOMEM;
+        if (lii_buf_add_byte(&w->links, '\0') != LI_OK)
+            return ENOMEM;
+        return 0;
     }
     if (at == 0)
         failed = open_file(w, mode);
@@ -116,7 +127,9 @@ static int make_links(writer *w)
         path = w->links.data + at;
         target = path + strlen(path) + 1;
         failed = set_path(w, path);
-        if (!failed && (failed = make_parents(w)) == 0)
+        if (!failed)
+            failed = make_parents(w);
+        if (!failed)
             failed = -lii_os_symlink(target, w->path);
     }
     return failed;
@@ -156,11 +169,15 @@ li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *er
     int got;
 
     snprintf(beside, sizeof beside, "%s.part", path);
-    if ((got = lii_os_mkdir(beside, 0755)) < 0)
+    got = lii_os_mkdir(beside, 0755);
+    if (got < 0)
         return lii_unpack_failed(-got, err);
     status = fill(beside, zip, len, err);
-    if (status == LI_OK && (got = lii_os_rename(beside, path)) < 0)
-        status = lii_unpack_failed(-got, err);
+    if (status == LI_OK) {
+        got = lii_os_rename(beside, path);
+        if (got < 0)
+            status = lii_unpack_failed(-got, err);
+    }
     if (status != LI_OK)
         lii_unpack_remove(beside);
     return status;

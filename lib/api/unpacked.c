@@ -64,22 +64,25 @@ static void remove_if_left(void *directory, const char *name)
 static li_status make_place_locked(lii_unpacked *all, li_error *err)
 {
     char *temporary, directory[PLACE - sizeof prefix - 7];
+    const char *parent = "/tmp";
     int i, got;
 
     if (!LII_OS_CAN_UNPACK)
         return lii_os_lacks(err, "unpacking a code package", "run the function from its source folder");
     temporary = lii_os_variable("TMPDIR");
-    got = lii_os_resolve(all->directory[0]           ? all->directory
-                         : temporary && temporary[0] ? temporary
-                                                     : "/tmp",
-                         directory, sizeof directory);
+    if (all->directory[0])
+        parent = all->directory;
+    else if (temporary && temporary[0])
+        parent = temporary;
+    got = lii_os_resolve(parent, directory, sizeof directory);
     free(temporary);
     if (got < 0)
         return lii_unpack_failed(-got, err);
     lii_os_list(directory, remove_if_left, directory);
     for (i = 0; i < 10 && all->locked.fd < 0; i++) {
         snprintf(all->locked.place, PLACE, "%s/%sXXXXXX", directory, prefix);
-        if ((got = lii_os_temporary_folder(all->locked.place)) < 0)
+        got = lii_os_temporary_folder(all->locked.place);
+        if (got < 0)
             return lii_unpack_failed(-got, err);
         all->locked.fd = lii_os_lock_folder(all->locked.place);
     }
@@ -166,8 +169,10 @@ void lii_unpacked_sweep(lii_unpacked *all, lii_shelf *shelf)
 static li_status take_locked(lii_unpacked *all, const char *name, li_api_code **out, li_error *err)
 {
     li_api_code *code = lii_table_get(&all->locked.codes, name, strlen(name));
-    li_status status = all->locked.fd >= 0 ? LI_OK : make_place_locked(all, err);
+    li_status status = LI_OK;
 
+    if (all->locked.fd < 0)
+        status = make_place_locked(all, err);
     if (status != LI_OK)
         return status;
     if (!code) {
@@ -232,13 +237,18 @@ li_status li_api_code_open(li_api *api, const char *sha256, size_t len, li_api_c
         return lii_is_null(err, "api, sha256 or code");
     snprintf(arn, sizeof arn, "%.*s", (int)(hash.len < sizeof arn ? hash.len : 0), hash.ptr);
     snprintf(text, sizeof text, "%.47s", strlen(arn) < sizeof text ? arn : "");
-    status = lii_looks_like_arn(arn, LI_Z) ? lii_layer_hash(api, arn, text) : LI_OK;
+    if (lii_looks_like_arn(arn, LI_Z))
+        status = lii_layer_hash(api, arn, text);
+    else
+        status = LI_OK;
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "The layer %s cannot be read: %s", arn,
                         li_strerror(status));
     lii_code_name(text, name);
     /* a folder that is there needs no database */
-    if (api->shelf.shared.ops ? !text[0] : !lii_shelf_has(&api->shelf, name, NULL))
+    if (api->shelf.shared.ops && !text[0])
+        return refuse_unknown(hash, err);
+    if (!api->shelf.shared.ops && !lii_shelf_has(&api->shelf, name, NULL))
         return refuse_unknown(hash, err);
     pthread_mutex_lock(&api->unpacked->locked.lock);
     status = take_locked(api->unpacked, name, &code, err);

@@ -14,7 +14,8 @@ static inline li_slice lii_trace_field(const char *trace, const char *key)
 
     while (*trace && strncmp(trace, key, n) != 0) {
         trace += strcspn(trace, ";");
-        trace += *trace == ';';
+        if (*trace == ';')
+            trace++;
     }
     if (*trace)
         return lii_piece(trace + n, strcspn(trace + n, ";"));

@@ -40,7 +40,12 @@ static int compare_ids(const void *a, const void *b)
 /* Also compares rows, whose first member is a sequence. */
 static int compare_sequences(const void *a, const void *b)
 {
-    return (*(const uint64_t *)a > *(const uint64_t *)b) - (*(const uint64_t *)a < *(const uint64_t *)b);
+    uint64_t left = *(const uint64_t *)a;
+    uint64_t right = *(const uint64_t *)b;
+
+    if (left < right)
+        return -1;
+    return left > right;
 }
 
 static void write_field(lii_json_writer *w, const char *name, li_slice value)
@@ -84,14 +89,15 @@ static int is_of_trace(const history_search *s, const li_history_entry *e)
 static int32_t choose_invocation(void *user, const li_history_entry *e)
 {
     history_search *s = user;
+    int32_t kind = s->status[0] ? LI_HISTORY_RESULT : LI_HISTORY_INVOKE;
     int is_chosen;
 
-    if (e->kind != (s->status[0] ? LI_HISTORY_RESULT : LI_HISTORY_INVOKE) ||
-        (s->function[0] && strcmp(s->function, e->function) != 0))
+    if (e->kind != kind || (s->function[0] && strcmp(s->function, e->function) != 0))
         return 0;
-    if (s->status[0])
-        is_chosen = strcmp(s->status, "failed") == 0 ? strcmp(e->what, "success") != 0
-                                                     : strcmp(e->what, s->status) == 0;
+    if (strcmp(s->status, "failed") == 0)
+        is_chosen = strcmp(e->what, "success") != 0;
+    else if (s->status[0])
+        is_chosen = strcmp(e->what, s->status) == 0;
     else
         is_chosen = (!s->trace[0] || is_of_trace(s, e)) && strncmp(e->what, s->request_id, strlen(s->request_id)) == 0;
     if (is_chosen)
@@ -210,8 +216,10 @@ static li_status make_rows(li_engine *engine, history_search *s, size_t max)
     n = s->chosen.len / sizeof *chosen;
     if (n < max)
         max = n;
-    if (s->chosen.status != LI_OK || s->batches.status != LI_OK || lii_table_reserve(&s->by_id, max) != LI_OK ||
-        (s->rows = lii_calloc(&lii_malloc_allocator, max + 1, sizeof *s->rows)) == NULL)
+    if (s->chosen.status != LI_OK || s->batches.status != LI_OK || lii_table_reserve(&s->by_id, max) != LI_OK)
+        return LI_E_NOMEM;
+    s->rows = lii_calloc(&lii_malloc_allocator, max + 1, sizeof *s->rows);
+    if (!s->rows)
         return LI_E_NOMEM;
     if (n == 0)
         return LI_OK;
@@ -275,9 +283,13 @@ static const char *read_filters(const lii_request *request, history_search *s, s
         return "The parameter status must be success, error, timeout or failed";
     if (s->status[0] && (s->trace[0] || s->request_id[0]))
         return "The parameter status cannot be combined with trace or request";
-    if (lii_request_query(request, "max", number, sizeof number) < 0 ||
-        strspn(number, "0123456789") != strlen(number) ||
-        (*max = number[0] ? strtoul(number, NULL, 10) : ROWS_DEFAULT) < 1 || *max > ROWS_MAX)
+    if (lii_request_query(request, "max", number, sizeof number) < 0 || strspn(number, "0123456789") != strlen(number))
+        *max = 0;
+    else if (number[0])
+        *max = strtoul(number, NULL, 10);
+    else
+        *max = ROWS_DEFAULT;
+    if (*max < 1 || *max > ROWS_MAX)
         return "The parameter max must be between 1 and 1000";
     return NULL;
 }

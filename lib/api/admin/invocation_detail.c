@@ -22,7 +22,10 @@ static int read_invocation(history_detail *d, int32_t (*each)(void *user, const 
     li_slice id = d->request->parts[0];
 
     lii_buf_init(&d->text, &lii_malloc_allocator);
-    d->sequence = strspn(id.ptr, "0123456789") == id.len ? strtoull(id.ptr, NULL, 10) : 0;
+    if (strspn(id.ptr, "0123456789") == id.len)
+        d->sequence = strtoull(id.ptr, NULL, 10);
+    else
+        d->sequence = 0;
     if (d->sequence > 0)
         li_history_each(d->request->engine, d->sequence - 1, each, d);
     if (d->is_found && d->text.status == LI_OK)

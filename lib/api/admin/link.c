@@ -56,7 +56,10 @@ static void add_link(link_search *s, const char *kind, li_slice from, const char
     link_item *item;
 
     snprintf(key, sizeof key, "%s\n%.*s\n%s", kind, LII_TEXT_OF(from), to);
-    if (to[0] && (item = item_at(s, &s->links, key, strlen(key))) != NULL)
+    if (!to[0])
+        return;
+    item = item_at(s, &s->links, key, strlen(key));
+    if (item)
         item->count += count;
 }
 
@@ -112,9 +115,11 @@ static int32_t link_entry(void *user, const li_history_entry *e)
     link_search *s = user;
     li_slice parent = lii_trace_field(e->parent_trace, "Parent=");
     li_slice own = lii_trace_field(e->trace, "Parent=");
-    const link_item *sender = parent.len > 0 ? lii_table_get(&s->senders, parent.ptr, parent.len) : NULL;
+    const link_item *sender = NULL;
     link_item *item;
 
+    if (parent.len > 0)
+        sender = lii_table_get(&s->senders, parent.ptr, parent.len);
     if (e->kind == LI_HISTORY_SEND && sender)
         add_link(s, "send", lii_slice(sender->function, LI_Z), e->resource, 1);
     if (e->kind == LI_HISTORY_STEP)
@@ -123,7 +128,8 @@ static int32_t link_entry(void *user, const li_history_entry *e)
         return 0;
     if (sender && e->attempt == 1 && !lii_table_get(&s->caused, (const char *)&e->id, sizeof e->id))
         add_link(s, "invoke", lii_slice(sender->function, LI_Z), e->function, 1);
-    if ((item = item_at(s, &s->senders, own.ptr, own.len)) != NULL)
+    item = item_at(s, &s->senders, own.ptr, own.len);
+    if (item)
         snprintf(item->function, sizeof item->function, "%s", e->function);
     return s->status != LI_OK;
 }

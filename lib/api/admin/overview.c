@@ -41,8 +41,7 @@ static void list_functions(lii_request *request)
         return;
     }
     lii_reply_list(request, &o.w, "Functions");
-    li_function_each(request->engine, after[0] ? after : NULL, after[0] ? LI_Z : 0, FUNCTIONS_SHOWN, write_function,
-                     &o);
+    li_function_each(request->engine, after[0] ? after : NULL, strlen(after), FUNCTIONS_SHOWN, write_function, &o);
     lii_json_close(&o.w, ']');
     lii_json_member_string(&o.w, "Partition", li_engine_get_partition(request->engine), LI_Z);
     lii_json_member_string(&o.w, "Region", li_engine_get_region(request->engine), LI_Z);

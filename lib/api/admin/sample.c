@@ -35,6 +35,19 @@ static void list_samples(lii_request *request)
 
 enum { VALUES = 64 };
 
+/* Percent-decodes raw into the reserved space of texts. Returns 0, or -1. */
+static int decode_into(lii_buf *texts, li_slice raw, li_slice *decoded)
+{
+    char *text = texts->data + texts->len;
+    long len = lii_percent_decode(raw, 1, text, raw.len + 1);
+
+    if (len < 0)
+        return -1;
+    *decoded = lii_slice(text, (size_t)len);
+    texts->len += (size_t)len + 1;
+    return 0;
+}
+
 /* The parameters of a sample, which are those of the query: NAME=VALUE&… Their texts are put into *texts. How many, or
  * -1. */
 static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
@@ -50,25 +63,16 @@ static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
     while (at < end) {
         const char *stop = memchr(at, '&', (size_t)(end - at));
         const char *equals;
-        li_slice *part = &values[n].name;
-        int i;
 
         if (!stop)
             stop = end;
         equals = memchr(at, '=', (size_t)(stop - at));
         if (n == VALUES || !equals)
             return -1;
-        for (i = 0; i < 2; i++, part = &values[n].value) {
-            li_slice raw = i == 0 ? lii_slice(at, (size_t)(equals - at))
-                                  : lii_slice(equals + 1, (size_t)(stop - equals) - 1);
-            char *text = texts->data + texts->len;
-            long len = lii_percent_decode(raw, 1, text, raw.len + 1);
-
-            if (len < 0)
-                return -1;
-            *part = lii_slice(text, (size_t)len);
-            texts->len += (size_t)len + 1;
-        }
+        if (decode_into(texts, lii_piece(at, (size_t)(equals - at)), &values[n].name) != 0)
+            return -1;
+        if (decode_into(texts, lii_piece(equals + 1, (size_t)(stop - equals) - 1), &values[n].value) != 0)
+            return -1;
         n++;
         at = stop + 1;
     }

@@ -75,7 +75,10 @@ static li_local_stream *make(lii_request *request, int is_log, uint32_t shards, 
 
     options.name = request->parts[0];
     options.n_shards = shards;
-    status = (is_log ? li_local_log_new : li_local_stream_new)(request->engine, &options, &stream, &err);
+    if (is_log)
+        status = li_local_log_new(request->engine, &options, &stream, &err);
+    else
+        status = li_local_stream_new(request->engine, &options, &stream, &err);
     *is_new = status == LI_OK;
     if (stream && is_log_of(stream) == is_log)
         return stream;
@@ -103,7 +106,9 @@ static void put(lii_request *request, const char *member, int is_log)
         return;
     is_given = lii_body_number(request, body, member, 1, SHARDS_MOST, &shards);
     cJSON_Delete(body);
-    stream = is_given < 0 ? NULL : make(request, is_log, (uint32_t)shards, &is_new);
+    if (is_given < 0)
+        return;
+    stream = make(request, is_log, (uint32_t)shards, &is_new);
     if (!stream)
         return;
     lii_json_begin(&w, &request->out);
@@ -256,10 +261,13 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
             lii_json_member_string(w, "SequenceNumber", sequence, LI_Z);
         } else {
             n_failed++;
-            lii_json_member_string(w, "ErrorCode",
-                                   status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure",
-                                   LI_Z);
-            lii_json_member_string(w, "ErrorMessage", status == LI_E_FULL ? full : li_strerror(status), LI_Z);
+            if (status == LI_E_FULL) {
+                lii_json_member_string(w, "ErrorCode", "ProvisionedThroughputExceededException", LI_Z);
+                lii_json_member_string(w, "ErrorMessage", full, LI_Z);
+            } else {
+                lii_json_member_string(w, "ErrorCode", "InternalFailure", LI_Z);
+                lii_json_member_string(w, "ErrorMessage", li_strerror(status), LI_Z);
+            }
         }
         lii_json_close(w, '}');
     }
@@ -275,8 +283,10 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
 
 static cJSON *object_of(li_slice body)
 {
-    cJSON *document = body.len > 0 && body.ptr[0] == '{' ? cJSON_ParseWithLength(body.ptr, body.len) : NULL;
+    cJSON *document = NULL;
 
+    if (body.len > 0 && body.ptr[0] == '{')
+        document = cJSON_ParseWithLength(body.ptr, body.len);
     if (cJSON_HasObjectItem(document, "Data") || cJSON_HasObjectItem(document, "Records") ||
         cJSON_HasObjectItem(document, "Value"))
         return document;
@@ -314,9 +324,10 @@ static int is_log_record(lii_request *request, const cJSON *body)
     const cJSON *key = cJSON_GetObjectItemCaseSensitive(body, "Key");
     const cJSON *value = cJSON_GetObjectItemCaseSensitive(body, "Value");
     const cJSON *partition = cJSON_GetObjectItemCaseSensitive(body, "Partition");
+    int is_key_valid = !key || cJSON_IsNull(key) || cJSON_IsString(key);
+    int is_value_valid = cJSON_IsNull(value) || cJSON_IsString(value);
 
-    if ((!key || cJSON_IsNull(key) || cJSON_IsString(key)) && (cJSON_IsNull(value) || cJSON_IsString(value)) &&
-        (!partition || cJSON_IsNumber(partition)))
+    if (is_key_valid && is_value_valid && (!partition || cJSON_IsNumber(partition)))
         return 1;
     wrong(request, "The Key and Value of a record must be strings or null, and its Partition must be a number.");
     return 0;
@@ -363,12 +374,14 @@ static void put_log_record(lii_request *request)
 static void reshard(lii_request *request, int is_merge)
 {
     li_local_stream *stream = find(request, 0);
-    cJSON *body = stream ? lii_body_of(request, "Shard:w Neighbour:w") : NULL;
+    cJSON *body = NULL;
     int64_t shard = 0;
     int64_t neighbour = 0;
     li_status status;
     int got;
 
+    if (stream)
+        body = lii_body_of(request, "Shard:w Neighbour:w");
     if (!body)
         return;
     got = lii_body_number(request, body, "Shard", 0, SHARDS_MOST - 1, &shard);
@@ -383,11 +396,11 @@ static void reshard(lii_request *request, int is_merge)
         status = li_local_stream_split(stream, (uint32_t)shard);
     if (status == LI_OK)
         lii_reply_empty(request, 204);
-    else if (status == LI_E_NOT_FOUND || status == LI_E_INVALID)
+    else if (status == LI_E_INVALID)
         wrong(request,
-              status == LI_E_INVALID
-                  ? "Only adjacent shards can be merged, and only a shard with more than one hash key can be split."
-                  : "The shard does not exist or is closed.");
+              "Only adjacent shards can be merged, and only a shard with more than one hash key can be split.");
+    else if (status == LI_E_NOT_FOUND)
+        wrong(request, "The shard does not exist or is closed.");
     else
         lii_reply_plain(request, status, NULL);
 }

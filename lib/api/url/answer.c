@@ -24,10 +24,13 @@ static void fail_as_gateway(lii_request *request, int32_t status)
 void lii_url_refuse(lii_request *request, const char *malformed)
 {
     /* The request ID is the first header of the response. */
-    if (malformed)
+    if (malformed) {
+        const char *id = request->n_headers > 0 ? request->texts.data + request->headers[0].at : "";
+        const char *caller = request->is_gateway_stream ? "REST API" : "function URL";
+
         lii_log(failure_logger(request), LI_LOG_ERROR, "%s %s: invocation failed: malformed response to the %s: %s",
-                request->url_function, request->n_headers > 0 ? request->texts.data + request->headers[0].at : "",
-                request->is_gateway_stream ? "REST API" : "function URL", malformed);
+                request->url_function, id, caller, malformed);
+    }
     if (request->is_gateway_stream)
         fail_as_gateway(request, malformed ? 500 : 502);
     else
@@ -77,7 +80,9 @@ static void add_loose(lii_buf *out, lii_json_value value, int depth)
     }
     lii_buf_add_byte(out, is_list ? '[' : '{');
     while (lii_json_next(value, &at, is_list ? NULL : &key, &one)) {
-        lii_buf_add_z(out, n++ ? ", " : "");
+        if (n > 0)
+            lii_buf_add_z(out, ", ");
+        n++;
         if (!is_list) {
             add_text(out, key);
             lii_buf_add_byte(out, '=');
@@ -284,12 +289,15 @@ static void answer_streamed(lii_request *request, const li_invoke_result *result
     size_t len = mark ? (size_t)(mark - result->payload) : 0;
     int32_t status = 200;
 
-    if (!mark || lii_json_check(result->payload, len, LII_JSON_DEPTH, NULL) != 0)
+    if (!mark || lii_json_check(result->payload, len, LII_JSON_DEPTH, NULL) != 0) {
         lii_reply_raw(request, 200, "application/octet-stream", result->payload, result->payload_len);
-    else if ((wrong = lii_url_head(request, lii_url_document(result->payload, len), &status, &type)) == NULL)
-        lii_reply_raw(request, status, type, "", 0);
-    else
+        return;
+    }
+    wrong = lii_url_head(request, lii_url_document(result->payload, len), &status, &type);
+    if (wrong)
         lii_url_refuse(request, wrong);
+    else
+        lii_reply_raw(request, status, type, "", 0);
 }
 
 void lii_url_answer(lii_request *request, const li_invoke_result *result)
@@ -315,10 +323,12 @@ void lii_url_answer(lii_request *request, const li_invoke_result *result)
             add_text(&request->out, document);
         else
             add_compact(&request->out, result->payload, result->payload_len);
-    } else if ((wrong = take_head(request, of, &status, &type)) != NULL) {
-        lii_url_refuse(request, wrong);
-        return;
     } else {
+        wrong = take_head(request, of, &status, &type);
+        if (wrong) {
+            lii_url_refuse(request, wrong);
+            return;
+        }
         write_body(&request->out, of[BODY], of[FLAG].type == LII_JSON_TRUE);
     }
     if (request->is_head || status == 204 || status == 304)

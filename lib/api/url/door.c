@@ -91,12 +91,13 @@ static void look(void *user, const char *json, size_t len, const char *warning)
     lii_json_value action = lii_json_get(statement, "Action", LI_Z);
     lii_json_value equals = lii_json_get(lii_json_get(statement, "Condition", LI_Z), "StringEquals", LI_Z);
     lii_json_value auth = lii_json_get(equals, "lambda:FunctionUrlAuthType", LI_Z);
+    int is_for_everyone = lii_json_text_is(lii_json_get(statement, "Principal", LI_Z), "*", 1);
+    int allows_unsigned = auth.type == LII_JSON_NONE || lii_json_text_is(auth, "NONE", 4);
+    int allows_url = lii_json_text_is(action, "lambda:InvokeFunctionUrl", LI_Z) ||
+                     lii_json_text_is(action, "lambda:*", LI_Z) || lii_json_text_is(action, "*", 1);
 
     (void)warning;
-    if (lii_json_text_is(lii_json_get(statement, "Principal", LI_Z), "*", 1) &&
-        (auth.type == LII_JSON_NONE || lii_json_text_is(auth, "NONE", 4)) &&
-        (lii_json_text_is(action, "lambda:InvokeFunctionUrl", LI_Z) || lii_json_text_is(action, "lambda:*", LI_Z) ||
-         lii_json_text_is(action, "*", 1)))
+    if (is_for_everyone && allows_unsigned && allows_url)
         *(int *)user = 1;
 }
 
@@ -148,5 +149,7 @@ const lii_route *lii_url_route(const lii_request *request)
     static const lii_route route = { "", "", "InvokeFunctionUrl", serve, LII_PAYLOAD_SYNC, LII_OPEN };
     li_slice id, rest;
 
-    return read_door(request, &id, &rest) ? &route : NULL;
+    if (!read_door(request, &id, &rest))
+        return NULL;
+    return &route;
 }

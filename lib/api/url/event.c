@@ -11,7 +11,7 @@
 static int is_one_of(li_slice name, const char *const *names)
 {
     for (; name.len > 0 && *names; names++)
-        if ((name.ptr[0] | 32) == (*names)[0] && name.len == strlen(*names) &&
+        if (lii_url_lower(name.ptr[0]) == (*names)[0] && name.len == strlen(*names) &&
             strncasecmp(name.ptr, *names, name.len) == 0)
             return 1;
     return 0;
@@ -44,8 +44,9 @@ static int is_dropped(const lii_url *url, li_slice name)
                                            NULL };
     static const char *const signature[] = { "authorization", NULL };
 
-    return is_one_of(name, dropped) || (url->is_iam && is_one_of(name, signature)) ||
-           (name.len > 7 && strncasecmp(name.ptr, "x-amzn-", 7) == 0);
+    if (is_one_of(name, dropped) || (url->is_iam && is_one_of(name, signature)))
+        return 1;
+    return name.len > 7 && strncasecmp(name.ptr, "x-amzn-", 7) == 0;
 }
 
 /* ---- names with their values, joined by commas */
@@ -57,8 +58,7 @@ static void write_lower(lii_buf *out, li_slice name)
 
     lii_json_escape(out, name.ptr, name.len);
     for (i = from; i < out->len; i++)
-        if (out->data[i] >= 'A' && out->data[i] <= 'Z')
-            out->data[i] = (char)(out->data[i] | 32);
+        out->data[i] = lii_url_lower(out->data[i]);
 }
 
 static int same_header(const li_api_header *a, const li_api_header *b)
@@ -85,7 +85,8 @@ static int write_header(const lii_request *request, size_t i, lii_json_writer *w
         if (same_header(&h[k], &h[i])) {
             li_slice value = lii_measured(h[k].value);
 
-            lii_buf_add_z(w->out, k > i ? "," : "");
+            if (k > i)
+                lii_buf_add_byte(w->out, ',');
             lii_json_escape(w->out, value.ptr, value.len);
         }
     lii_buf_add_byte(w->out, '"');
@@ -93,9 +94,16 @@ static int write_header(const lii_request *request, size_t i, lii_json_writer *w
     return 1;
 }
 
+static li_slice source_ip_of(const lii_request *request)
+{
+    if (!request->given.peer.ptr)
+        return LII_S("127.0.0.1");
+    return lii_measured(request->given.peer);
+}
+
 static void write_headers(const lii_request *request, const lii_url *url, const char *trace, lii_json_writer *w)
 {
-    li_slice peer = lii_measured(request->given.peer);
+    li_slice peer = source_ip_of(request);
     li_slice host = request->host;
     li_slice tls = request->given.tls_version;
     const char *port = port_of(host);
@@ -111,12 +119,11 @@ static void write_headers(const lii_request *request, const lii_url *url, const 
         lii_buf_addf(w->out, "\"%zu\"", request->given.body.len);
         w->needs_comma = 1;
     }
-    lii_json_member_string(w, "x-forwarded-for", peer.ptr ? peer.ptr : "127.0.0.1", peer.ptr ? peer.len : LI_Z);
-    lii_json_member_string(w, "x-forwarded-port",
-                           port      ? port + 1
-                           : tls.ptr ? "443"
-                                     : "80",
-                           port ? (size_t)(host.ptr + host.len - port) - 1 : LI_Z);
+    lii_json_member_string(w, "x-forwarded-for", peer.ptr, peer.len);
+    if (port)
+        lii_json_member_string(w, "x-forwarded-port", port + 1, (size_t)(host.ptr + host.len - port) - 1);
+    else
+        lii_json_member_string(w, "x-forwarded-port", tls.ptr ? "443" : "80", LI_Z);
     lii_json_member_string(w, "x-forwarded-proto", lii_request_scheme(request), LI_Z);
     if (request->given.tls_cipher.ptr)
         lii_json_member_string(w, "x-amzn-tls-cipher-suite", request->given.tls_cipher.ptr,
@@ -224,7 +231,8 @@ static void write_pairs(const pair *pairs, size_t n, lii_json_writer *w)
         lii_json_key_text(w, pairs[i].name.ptr, pairs[i].name.len);
         lii_buf_add_byte(w->out, '"');
         for (one = &pairs[i]; one; one = one->next) {
-            lii_buf_add_z(w->out, one == &pairs[i] ? "" : ",");
+            if (one != &pairs[i])
+                lii_buf_add_byte(w->out, ',');
             lii_json_escape(w->out, one->value.ptr, one->value.len);
         }
         lii_buf_add_byte(w->out, '"');
@@ -244,7 +252,8 @@ static void write_query(li_slice query, lii_json_writer *w)
     if (!query.ptr || query.len == 0)
         return;
     for (i = 0; i < query.len; i++)
-        n += query.ptr[i] == '&';
+        if (query.ptr[i] == '&')
+            n++;
     lii_table_init(&last_of, &lii_malloc_allocator);
     lii_buf_init(&room, &lii_malloc_allocator);
     pairs = lii_calloc(&lii_malloc_allocator, n, sizeof *pairs);
@@ -265,14 +274,16 @@ static int is_text(li_slice type, li_slice body)
 {
     static const char *const texts[] = { "application/json", "application/xml", "application/javascript", NULL };
     size_t n = 0;
+    int has_text_suffix;
 
     while (n < type.len && type.ptr[n] != ';' && type.ptr[n] != ' ')
         n++;
     type.len = n;
-    return ((n > 5 && strncasecmp(type.ptr, "text/", 5) == 0) || is_one_of(type, texts) ||
-            (n > 5 && strncasecmp(type.ptr + n - 5, "+json", 5) == 0) ||
-            (n > 4 && strncasecmp(type.ptr + n - 4, "+xml", 4) == 0)) &&
-           lii_utf8_end(body.ptr, body.len) == body.len;
+    has_text_suffix = (n > 5 && strncasecmp(type.ptr + n - 5, "+json", 5) == 0) ||
+                      (n > 4 && strncasecmp(type.ptr + n - 4, "+xml", 4) == 0);
+    if (has_text_suffix || (n > 5 && strncasecmp(type.ptr, "text/", 5) == 0) || is_one_of(type, texts))
+        return lii_utf8_end(body.ptr, body.len) == body.len;
+    return 0;
 }
 
 static void write_body(const lii_request *request, lii_json_writer *w)
@@ -381,7 +392,7 @@ static void write_context(const lii_request *request, const lii_url *url, li_sli
 {
     li_slice agent = lii_request_header(request, "User-Agent");
     li_slice host = request->host;
-    li_slice peer = lii_measured(request->given.peer);
+    li_slice peer = source_ip_of(request);
     const char *colon = port_of(host);
     char text[LI_ID_TEXT_SIZE];
 
@@ -392,14 +403,16 @@ static void write_context(const lii_request *request, const lii_url *url, li_sli
     lii_json_member_string(w, "apiId", url->id, LI_Z);
     if (url->is_iam)
         write_authorizer(request, w);
-    lii_json_member_string(w, "domainName", host.ptr ? host.ptr : "", colon ? (size_t)(colon - host.ptr) : host.len);
+    if (colon)
+        host.len = (size_t)(colon - host.ptr);
+    lii_json_member_string(w, "domainName", host.ptr ? host.ptr : "", host.len);
     lii_json_member_string(w, "domainPrefix", url->id, LI_Z);
     lii_json_key(w, "http");
     lii_json_open(w, '{');
     lii_json_member_string(w, "method", request->given.method.ptr, request->given.method.len);
     write_decoded(w, path);
     lii_json_member_string(w, "protocol", "HTTP/1.1", LI_Z);
-    lii_json_member_string(w, "sourceIp", peer.ptr ? peer.ptr : "127.0.0.1", peer.ptr ? peer.len : LI_Z);
+    lii_json_member_string(w, "sourceIp", peer.ptr, peer.len);
     lii_json_member_string(w, "userAgent", agent.ptr ? agent.ptr : "", agent.len);
     lii_json_close(w, '}');
     lii_json_member_string(w, "requestId", text, LI_Z);

@@ -66,11 +66,12 @@ static size_t find_mark(const lii_buf *prelude)
 static int begin_with(answer *a, lii_json_value metadata)
 {
     const char *type = "application/json";
-    const char *wrong;
+    const char *wrong = NULL;
     int32_t status = 200;
 
-    if (metadata.type != LII_JSON_NONE &&
-        (wrong = lii_url_head(a->stream->request, metadata, &status, &type)) != NULL) {
+    if (metadata.type != LII_JSON_NONE)
+        wrong = lii_url_head(a->stream->request, metadata, &status, &type);
+    if (wrong) {
         refuse(a, wrong);
         return 0;
     }
@@ -109,7 +110,10 @@ static int32_t on_chunk(void *user, const char *data, size_t len)
     if (a->state != IN_PRELUDE)
         return a->state == IN_BODY ? add(a, data, len) : LI_STREAM_GONE;
     lii_buf_add(&a->prelude, data, len);
-    end = a->prelude.status == LI_OK ? find_mark(&a->prelude) : 0;
+    if (a->prelude.status == LI_OK)
+        end = find_mark(&a->prelude);
+    else
+        end = 0;
     if (end == 0 && a->prelude.len <= PRELUDE_MAX && a->prelude.status == LI_OK)
         return LI_STREAM_MORE;
     if (end == 0 || end > PRELUDE_MAX + MARK || lii_json_check(a->prelude.data, end - MARK, LII_JSON_DEPTH, NULL) != 0)
