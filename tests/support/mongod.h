@@ -4,7 +4,6 @@
 #ifndef TESTS_SUPPORT_MONGOD_H
 #define TESTS_SUPPORT_MONGOD_H
 
-#include <arpa/inet.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -12,6 +11,7 @@
 
 #include "certificate.h"
 #include "connector/mongo/mongo.h"
+#include "port.h"
 
 enum { MONGOD_LOG_MB = 16, MONGOD_TRIES = 1200 };
 
@@ -55,23 +55,6 @@ static inline void mongod_leave(mongod *m)
 {
     mongoc_client_destroy(m->client);
     m->client = NULL;
-}
-
-/* Below the range that the kernel gives to others. */
-static inline int mongod_free_port(void)
-{
-    struct sockaddr_in address = { .sin_family = AF_INET };
-    int port, fd, is_free;
-
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    for (port = 20000 + getpid() % 10000;; port++) {
-        address.sin_port = htons((uint16_t)port);
-        fd = socket(AF_INET, SOCK_STREAM, 0);
-        is_free = bind(fd, (struct sockaddr *)&address, sizeof address) == 0;
-        close(fd);
-        if (is_free)
-            return port;
-    }
 }
 
 static inline pid_t mongod_spawn(const mongod *m)
@@ -145,7 +128,9 @@ static inline int mongod_start(mongod *m)
     if (!mkdtemp(m->dir) || !make_certificate(m->dir, "localhost", m->certificate, key))
         return -1;
     snprintf(command, sizeof command, "cat %s %s > %s/pem", key, m->certificate, m->dir);
-    m->port = mongod_free_port();
+    m->port = reserve_port();
+    if (m->port < 0)
+        return -1;
     snprintf(m->uri, sizeof m->uri, "mongodb://127.0.0.1:%d", m->port);
     if (system(command) != 0 || (m->pid = mongod_spawn(m)) < 0)
         return -1;
