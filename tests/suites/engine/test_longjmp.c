@@ -361,6 +361,14 @@ START_TEST(test_many_failed_tests_without_a_teardown_do_no_harm)
 }
 END_TEST
 
+/* The interrupted call can never unlock its mutex, so li_engine_discard does, on whichever thread it runs.
+ * ThreadSanitizer calls this function to learn that this one unlock is intended. */
+__attribute__((visibility("default"))) const char *__tsan_default_suppressions(void);
+const char *__tsan_default_suppressions(void)
+{
+    return "mutex:lii_lock_reset\n";
+}
+
 static void *discard_elsewhere(void *status)
 {
     *(li_status *)status = li_engine_discard(engine);
