@@ -1,4 +1,5 @@
 # The programs, symbols, data folders, server and Python binding of release 0.1 work with today's libraries.
+. "$(dirname "$0")/../support/wait.sh"
 release=0.1
 . "$(dirname "$0")/tools/release.sh"
 
@@ -26,8 +27,7 @@ ask() # a server: it has the settings of the data folder
     "$1" --listen 127.0.0.1:0 --port-file "$tmp/port" --clock virtual --admin --data "$tmp/data/killed" \
         --handlers "$cache/linked/handlers.so" --handlers "$cache/linked/demo.so" >"$tmp/log" 2>&1 &
     server=$!
-    i=0
-    while [ ! -s "$tmp/port" ] && [ $i -lt 600 ]; do i=$((i + 1)); sleep 0.05; done
+    wait_for_port_file "$tmp/port" "$server"
     [ -s "$tmp/port" ] || { cat "$tmp/log"; note "bad $1 does not start"; return; }
     while IFS='	' read -r path answer; do
         if curl -s "http://$(cat "$tmp/port")/$path" >"$tmp/answer" && grep -qF -e "$answer" "$tmp/answer"; then note "ok $path"

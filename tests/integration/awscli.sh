@@ -1,4 +1,5 @@
 # the AWS CLI, unmodified, against lambdainvoked
+. "$(dirname "$0")/../support/wait.sh"
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 case $BUILD in /*) ;; *) BUILD=$root/$BUILD ;; esac
@@ -13,8 +14,7 @@ printf '[default]\naws_access_key_id=x\naws_secret_access_key=y\n' >"$tmp/keys"
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --auth sigv4 --credentials "$tmp/keys" --handlers "$BUILD/examples/handlers.so" >"$tmp/log" 2>&1 &
 host=$!
 trap 'kill $host 2>/dev/null; wait $host 2>/dev/null; rm -rf "$tmp"' EXIT
-i=0
-while [ ! -s "$tmp/port" ] && [ $i -lt 200 ]; do i=$((i + 1)); sleep 0.05; done
+wait_for_port_file "$tmp/port" "$host"
 [ -s "$tmp/port" ] || { cat "$tmp/log"; exit 1; }
 export AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=y AWS_DEFAULT_REGION=us-east-1 AWS_MAX_ATTEMPTS=1 AWS_PAGER=
 url=http://$(cat "$tmp/port")

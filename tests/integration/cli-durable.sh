@@ -1,4 +1,5 @@
 # cli-durable.sh - lambdainvoke durable: an execution of a year's length listed, shown, answered, stopped, exported, replayed
+. "$(dirname "$0")/../support/wait.sh"
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
@@ -8,8 +9,7 @@ ${CC:-cc} -shared -fPIC -I "$root/include" -o "$tmp/orders.so" "$root/tests/inte
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --handlers "$tmp/orders.so" --admin --allow-code --clock virtual >"$tmp/log" 2>&1 &
 host=$!
 trap 'kill $host 2>/dev/null; wait $host 2>/dev/null; rm -rf "$tmp"' EXIT
-i=0
-while [ ! -s "$tmp/port" ] && [ $i -lt 200 ]; do i=$((i + 1)); sleep 0.05; done
+wait_for_port_file "$tmp/port" "$host"
 [ -s "$tmp/port" ] || { cat "$tmp/log"; exit 1; }
 export LAMBDAINVOKE_ENDPOINT=http://$(cat "$tmp/port")
 cli=$BUILD/lambdainvoke
@@ -32,13 +32,10 @@ fails() # what, status, text on stderr, command …
     [ $status = "$wanted" ] && grep -qF -- "$text" "$tmp/err" || { echo "$what: status $status, $(cat "$tmp/err")"; exit 1; }
     checks=$((checks + 1))
 }
-until_shown() # text: what is to come by itself is waited for
+is_shown() { "$cli" durable show "$arn" >"$tmp/out" 2>&1 && grep -qF -- "$1" "$tmp/out"; }
+until_shown() # text
 {
-    i=0
-    while [ $i -lt 200 ]; do
-        "$cli" durable show "$arn" >"$tmp/out" 2>&1 && grep -qF -- "$1" "$tmp/out" && break
-        i=$((i + 1)); sleep 0.02
-    done
+    wait_until is_shown "$1"
     has "until $1" "$1" "$cli" durable show "$arn"
 }
 newest() { "$cli" durable list "$1" | head -n 1 | cut -f 3; }

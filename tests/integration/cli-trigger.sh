@@ -1,4 +1,5 @@
 # cli-trigger.sh - lambdainvoke invoke and trigger, and the front doors, against lambdainvoked
+. "$(dirname "$0")/../support/wait.sh"
 set -u
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 case ${LEFT_OUT:-} in *libcurl*) echo 'lambdainvoke is built without libcurl'; exit 77 ;; esac
@@ -6,8 +7,7 @@ tmp=$(mktemp -d)
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --handlers "$BUILD/examples/handlers.so" --admin >"$tmp/log" 2>&1 &
 host=$!
 trap 'kill $host 2>/dev/null; wait $host 2>/dev/null; rm -rf "$tmp"' EXIT
-i=0
-while [ ! -s "$tmp/port" ] && [ $i -lt 200 ]; do i=$((i + 1)); sleep 0.05; done
+wait_for_port_file "$tmp/port" "$host"
 [ -s "$tmp/port" ] || { cat "$tmp/log"; exit 1; }
 export LAMBDAINVOKE_ENDPOINT=http://$(cat "$tmp/port")
 cli=$BUILD/lambdainvoke

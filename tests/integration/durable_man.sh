@@ -1,4 +1,5 @@
 # the durable function of lambdainvoked(8), as it is typed there, on another port
+. "$(dirname "$0")/../support/wait.sh"
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 case $BUILD in /*) ;; *) BUILD=$root/$BUILD ;; esac
@@ -12,11 +13,11 @@ sed -n '/^\.Ss Skip the two-week wait/,/^\.Ed/p' "$root/man/lambdainvoked.8" | s
     sed 's/^\(lambdainvoked .*\) &$/start \1/; s/^sleep .*/wait_for_port/; s/^at=.*/at=http:\/\/$(cat port); export LAMBDAINVOKE_ENDPOINT=$at/' >"$tmp/commands"
 grep -q '^start lambdainvoked .*--clock virtual' "$tmp/commands" || { echo 'lambdainvoked(8) has no such commands'; exit 1; }
 start() { "$BUILD/$@" --listen 127.0.0.1:0 --port-file port >log 2>&1 & host=$!; }
-wait_for_port() { i=0; while [ ! -s port ] && [ $i -lt 400 ]; do i=$((i + 1)); sleep 0.05; done; }
+wait_for_port() { wait_for_port_file port "$host"; }
 lambdainvoke() { "$BUILD/lambdainvoke" "$@"; }
 cd "$tmp" || exit 1
 . ./commands >said 2>err
-i=0       # its last turn
-while [ $i -lt 400 ] && lambdainvoke durable list | grep -q RUNNING; do i=$((i + 1)); sleep 0.05; done
+has_ended() { ! lambdainvoke durable list | grep -q RUNNING; }
+wait_until has_ended
 lambdainvoke durable list | grep -q '^SUCCEEDED' || { cat said err log; exit 1; }
 echo 'two weeks pass at once for a function of a template'

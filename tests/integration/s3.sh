@@ -1,4 +1,5 @@
 # s3.sh - a real S3 server (MinIO) tells lambdainvoked of its objects, and the function gets the events of S3
+. "$(dirname "$0")/../support/wait.sh"
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 minio=$(command -v minio) || minio=$VENV/s3/bin/minio
@@ -9,15 +10,8 @@ tmp=$(mktemp -d)
 host='' server=''
 trap 'kill $server $host 2>/dev/null; wait; rm -rf "$tmp"' EXIT
 
-until_true() # command …
-{
-    i=0
-    until "$@" >"$tmp/said" 2>&1; do
-        i=$((i + 1))
-        [ $i -lt 400 ] || { echo "in vain: $*"; cat "$tmp/said" "$tmp"/*.log; exit 1; }
-        sleep 0.05
-    done
-}
+quietly() { "$@" >"$tmp/said" 2>&1; }
+until_true() { wait_until quietly "$@" || { cat "$tmp/said" "$tmp"/*.log; exit 1; }; }
 
 # A function that writes each event into a file, whole before it has its name.
 cat >"$tmp/keep.c" <<'END'

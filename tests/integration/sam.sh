@@ -1,4 +1,5 @@
 # the SAM CLI, unmodified, against lambdainvoked: `sam remote invoke ARN` with the endpoint in the environment.
+. "$(dirname "$0")/../support/wait.sh"
 cd "$(dirname "$0")/../.." || exit 1
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
 tmp=$(mktemp -d) || exit 1
@@ -11,8 +12,7 @@ sam --version >/dev/null 2>&1 || { echo 'the SAM CLI is missing: make all-deps';
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --handlers "$BUILD/examples/handlers.so" >"$tmp/log" 2>&1 &
 host=$!
-i=0
-while [ ! -s "$tmp/port" ] && [ $i -lt 200 ]; do i=$((i + 1)); sleep 0.05; done
+wait_for_port_file "$tmp/port" "$host"
 AWS_ENDPOINT_URL=http://$(cat "$tmp/port") || exit 1
 export AWS_ENDPOINT_URL
 arn=arn:aws:lambda:us-east-1:000000000000:function

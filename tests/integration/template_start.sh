@@ -1,4 +1,5 @@
 # lambdainvoked --template FILE: a project as it lies there is started, without --allow-code; its functions answer, and what is wrong starts nothing.
+. "$(dirname "$0")/../support/wait.sh"
 cd "$(dirname "$0")/../.." || exit 1
 case $BUILD in /*) ;; *) BUILD=$PWD/$BUILD ;; esac
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
@@ -47,15 +48,14 @@ Resources:
 END
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --api-listen 127.0.0.1:0 --port-file "$tmp/port" --admin --template "$tmp/template.yaml" >"$tmp/out" 2>&1 &
 host=$!
-i=0
-while [ ! -s "$tmp/port" ] && [ $i -lt 200 ]; do i=$((i + 1)); sleep 0.05; done
+wait_for_port_file "$tmp/port" "$host"
 at=http://$(cat "$tmp/port") || fail 'it does not start'
 answer() { curl -sS -d "$2" "$at/2015-03-31/functions/$1/invocations"; }
 [ "$(answer Hello '{"name":"me"}')" = '"me Orders"' ] || fail 'the function of a folder has another answer'
 [ "$(answer Hello:live '{}')" = '"you Orders"' ] || fail 'its alias has another answer'
 [ "$(answer Inline '{}')" = '"inline"' ] || fail 'the function within the template has another answer'
 answer Hello '[]' >"$tmp/answer"
-shows() { i=0; until grep -qx "$1" "$tmp/out"; do i=$((i + 1)); [ $i -lt 200 ] || fail "it does not show: $1"; sleep 0.05; done; }
+shows() { wait_until grep -qx "$1" "$tmp/out" || fail "it does not show: $1"; }
 shows 'Hello | for me'
 shows "Hello | .WARNING.$(printf '\t')20[^ ]*Z$(printf '\t')[^ ]*$(printf '\t')of a logger"
 shows 'Hello | .*print(f"for .*"[)]'      # the runtime client indents with no-break spaces
