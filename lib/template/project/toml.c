@@ -14,6 +14,7 @@ typedef struct reader {
     char *text;      /* the last string or key; it has room for the whole document */
     const char *why; /* the first error */
     unsigned n_keys;
+    lii_table members; /* of all tables, by member_key; cJSON would search each table linearly */
 } reader;
 
 static void *fail(reader *r, const char *why)
@@ -120,20 +121,91 @@ static const char *read_word(reader *r, const char *punctuation)
     return r->text[0] ? r->text : NULL;
 }
 
+/* The key of a member in r->members is the address of its table and its name. The caller frees it. NULL: out of memory. */
+static char *member_key(reader *r, const cJSON *table, const char *name, size_t *len)
+{
+    uintptr_t address = (uintptr_t)table;
+    size_t name_size = strlen(name) + 1;
+    char *key;
+
+    *len = sizeof address + name_size;
+    key = malloc(*len);
+    if (!key)
+        return fail(r, "out of memory");
+    memcpy(key, &address, sizeof address);
+    memcpy(key + sizeof address, name, name_size);
+    return key;
+}
+
+static cJSON *find_in_table(reader *r, const cJSON *table, const char *name)
+{
+    size_t len;
+    char *key = member_key(r, table, name, &len);
+    cJSON *member;
+
+    if (!key)
+        return NULL;
+    member = lii_table_get(&r->members, key, len);
+    free(key);
+    return member;
+}
+
+/* Takes value. Returns it, or NULL after an error. */
+static cJSON *add_to_table(reader *r, cJSON *table, const char *name, cJSON *value)
+{
+    size_t len;
+    char *key;
+
+    if (find_in_table(r, table, name))
+        fail(r, "a key is defined twice");
+    if (r->why) {
+        cJSON_Delete(value);
+        return NULL;
+    }
+    if (!lii_doc_add(table, name, value))
+        return fail(r, "out of memory");
+    key = member_key(r, table, name, &len);
+    if (!key || lii_table_put(&r->members, key, len, value, NULL) != LI_OK) {
+        free(key);
+        return fail(r, "out of memory");
+    }
+    return value;
+}
+
+static void free_member_index(lii_table *members)
+{
+    const lii_table_slot *slot;
+    size_t i;
+
+    for (i = 0; (slot = lii_table_next(members, &i)) != NULL; i++)
+        free((void *)(uintptr_t)slot->key);
+    lii_table_fini(members);
+}
+
 /* The table under the key in r->text, which is created if necessary. Of an array of tables, it is the last one. */
 static cJSON *enter(reader *r, cJSON *table)
 {
-    cJSON *inner = cJSON_GetObjectItemCaseSensitive(table, r->text);
+    cJSON *inner = find_in_table(r, table, r->text);
 
     if (!inner)
-        inner = lii_doc_add_object(table, r->text);
+        inner = add_to_table(r, table, r->text, cJSON_CreateObject());
     else if (cJSON_IsArray(inner) && inner->child)
         inner = inner->child->prev;
-    if (!inner || cJSON_IsInvalid(inner))
-        return fail(r, "out of memory");
     if (!cJSON_IsObject(inner))
         return fail(r, "a key is used both for a value and for a table");
     return inner;
+}
+
+static int is_at_quote(const reader *r)
+{
+    return *r->at == '"' || *r->at == '\'';
+}
+
+static const char *read_key_part(reader *r)
+{
+    if (is_at_quote(r))
+        return read_string(r);
+    return read_word(r, "-_");
 }
 
 /* Reads a key such as a.b.c. Returns the table a.b, and leaves c in r->text. */
@@ -143,7 +215,7 @@ static cJSON *read_key(reader *r, cJSON *table)
 
     for (depth = 0; table; depth++) {
         skip_spaces(r);
-        if (!(*r->at == '"' || *r->at == '\'' ? read_string(r) : read_word(r, "-_")))
+        if (!read_key_part(r))
             return fail(r, "expected a key");
         if (depth > DEPTH_MAX || ++r->n_keys > KEYS_MAX)
             return fail(r, "the file has too many keys, or nests them too deeply");
@@ -179,41 +251,79 @@ static cJSON *read_scalar(reader *r)
     return cJSON_CreateString(word);
 }
 
-/* Read a value and add it to a table under the key in r->text, or to an array. */
-static void read_value(reader *r, cJSON *to, int depth)
+static void read_value(reader *r, cJSON *to, int depth);
+
+static void read_assignment(reader *r, cJSON *table, int depth)
 {
-    int is_array = take(r, "[");
-    int is_table = !is_array && take(r, "{");
-    char *key = cJSON_IsObject(to) ? strdup(r->text) : NULL;
-    cJSON *value = depth > DEPTH_MAX                 ? fail(r, "values are nested too deeply")
-                   : is_array                        ? cJSON_CreateArray()
-                   : is_table                        ? cJSON_CreateObject()
-                   : *r->at != '"' && *r->at != '\'' ? read_scalar(r)
-                                                     : cJSON_CreateString(read_string(r) ? r->text : "");
+    cJSON *inner = read_key(r, table);
 
-    if (key && cJSON_GetObjectItemCaseSensitive(to, key))
-        fail(r, "a key is defined twice");
-    value = cJSON_IsArray(to) ? lii_doc_append(to, value) : lii_doc_add(to, key, value);
-    if (!value)
-        fail(r, "out of memory");
-    free(key);
-    while ((is_array || is_table) && !r->why) {
-        cJSON *inner = value;
+    if (!inner || !take(r, "=")) {
+        fail(r, "expected \"=\" after a key");
+        return;
+    }
+    skip_spaces(r);
+    read_value(r, inner, depth);
+}
 
+/* The items of an array or an inline table, after its opening bracket. */
+static void read_items(reader *r, cJSON *container, int depth)
+{
+    int is_array = cJSON_IsArray(container);
+    const char *closing = is_array ? "]" : "}";
+
+    while (!r->why) {
         skip_blank(r);
-        if (take(r, is_array ? "]" : "}"))
+        if (take(r, closing))
             return;
-        if (is_table && (inner = read_key(r, value)) != NULL && !take(r, "="))
-            fail(r, "expected \"=\" after a key");
-        skip_spaces(r);
-        if (!r->why)
-            read_value(r, inner, depth + 1);
+        if (is_array)
+            read_value(r, container, depth);
+        else
+            read_assignment(r, container, depth);
         if (r->why)
             return;
         skip_blank(r);
-        if (!take(r, ",") && *r->at != (is_array ? ']' : '}'))
-            fail(r, is_array ? "expected \",\" or \"]\" in an array" : "expected \",\" or \"}\" in a table");
+        if (take(r, ",") || *r->at == closing[0])
+            continue;
+        if (is_array)
+            fail(r, "expected \",\" or \"]\" in an array");
+        else
+            fail(r, "expected \",\" or \"}\" in a table");
     }
+}
+
+/* Reads a scalar, or only the opening bracket of an array or an inline table. NULL: an error, or out of memory. */
+static cJSON *begin_value(reader *r)
+{
+    if (take(r, "["))
+        return cJSON_CreateArray();
+    if (take(r, "{"))
+        return cJSON_CreateObject();
+    if (is_at_quote(r))
+        return cJSON_CreateString(read_string(r));
+    return read_scalar(r);
+}
+
+/* Read a value and add it to a table under the key in r->text, or to an array. */
+static void read_value(reader *r, cJSON *to, int depth)
+{
+    cJSON *value;
+
+    if (depth > DEPTH_MAX) {
+        fail(r, "values are nested too deeply");
+        return;
+    }
+    if (cJSON_IsArray(to)) {
+        value = lii_doc_append(to, begin_value(r));
+    } else {
+        char *key = strdup(r->text); /* the value overwrites r->text */
+
+        value = key ? add_to_table(r, to, key, begin_value(r)) : NULL;
+        free(key);
+    }
+    if (!value)
+        fail(r, "out of memory");
+    else if (cJSON_IsArray(value) || cJSON_IsObject(value))
+        read_items(r, value, depth + 1);
 }
 
 /* [a.b] or [[a.b]], after its first bracket. */
@@ -221,47 +331,56 @@ static cJSON *read_header(reader *r, cJSON *root)
 {
     int is_array = take(r, "[");
     cJSON *table = read_key(r, root);
-    cJSON *array = table && is_array ? cJSON_GetObjectItemCaseSensitive(table, r->text) : NULL;
 
     if (!table || !take(r, is_array ? "]]" : "]"))
         return fail(r, "the name of a table has no closing bracket");
-    if (is_array && !array)
-        array = lii_doc_add_array(table, r->text);
-    if (cJSON_IsArray(array))
-        lii_doc_append(array, cJSON_CreateObject());
+    if (is_array) {
+        cJSON *array = find_in_table(r, table, r->text);
+
+        if (!array)
+            array = add_to_table(r, table, r->text, cJSON_CreateArray());
+        if (cJSON_IsArray(array) && !lii_doc_append(array, cJSON_CreateObject()))
+            return fail(r, "out of memory");
+    }
     return enter(r, table);
+}
+
+static void read_lines(reader *r, cJSON *root)
+{
+    cJSON *table = root;
+
+    while (!r->why) {
+        skip_blank(r);
+        if (*r->at == '\0')
+            return;
+        if (take(r, "["))
+            table = read_header(r, root);
+        else
+            read_assignment(r, table, 0);
+        skip_spaces(r);
+        if (*r->at && !strchr("#\r\n", *r->at))
+            fail(r, "unexpected text at the end of a line");
+    }
 }
 
 cJSON *lii_toml_read(const char *text, char *why, size_t size)
 {
     reader r = { .at = text, .text = malloc(strlen(text) + 1) };
     cJSON *root = cJSON_CreateObject();
-    cJSON *table = root;
-    cJSON *inner;
     unsigned line = 1;
 
-    if (!r.text || !root)
+    lii_table_init(&r.members, &lii_malloc_allocator);
+    if (r.text && root)
+        read_lines(&r, root);
+    else
         fail(&r, "out of memory");
-    for (skip_blank(&r); *r.at && !r.why; r.why ? (void)0 : skip_blank(&r)) {
-        if (take(&r, "[")) {
-            table = read_header(&r, root);
-        } else if ((inner = read_key(&r, table)) != NULL && take(&r, "=")) {
-            skip_spaces(&r);
-            read_value(&r, inner, 0);
-        } else {
-            fail(&r, "expected \"=\" after a key");
-        }
-        skip_spaces(&r);
-        if (*r.at && !strchr("#\r\n", *r.at))
-            fail(&r, "unexpected text at the end of a line");
-    }
+    free_member_index(&r.members);
     free(r.text);
-    if (!lii_doc_is_complete(root))
-        fail(&r, "out of memory");
     if (!r.why)
         return root;
     for (; text < r.at; text++)
-        line += *text == '\n';
+        if (*text == '\n')
+            line++;
     snprintf(why, size, "line %u: %s", line, r.why);
     cJSON_Delete(root);
     return NULL;
