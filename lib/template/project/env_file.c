@@ -9,103 +9,195 @@
 #include "base/os.h"
 #include "template/project/project.h"
 
-enum { VARIABLES_MAX = 2000, VALUE_MAX = 65536 };
+/* TOTAL_MAX is the size limit of a file, so only values that references have expanded can exceed it. */
+enum { VARIABLES_MAX = 2000, VALUE_MAX = 65536, TOTAL_MAX = 16 << 20, VARIABLE_NAME_SIZE = 200 };
 
-/* ${NAME} or ${NAME:-DEFAULT} stands for an earlier variable of the file, or else for one of the process. Returns the
- * text after it. */
-static const char *add_reference(lii_buf *out, const char *c, const cJSON *variables)
+typedef struct dotenv_reader {
+    cJSON *variables;
+    lii_table index; /* of the variables, by name */
+    size_t total;    /* bytes of all values */
+    /* The last results of find_ahead, for the end of a reference's name and for the end of the reference. */
+    const char *name_end, *reference_end;
+} dotenv_reader;
+
+/* Returns the first of these characters at or after from, or the end of the text. *last is the previous result, which is reused so that a line with many "${" is scanned only once. */
+static const char *find_ahead(const char *from, const char *characters, const char **last)
 {
-    size_t len = strcspn(c + 2, ":}\n");
-    size_t whole = strcspn(c + 2, "}\n");
-    const char *value;
-    char name[200], *inherited;
+    if (!*last || *last < from)
+        *last = from + strcspn(from, characters);
+    return *last;
+}
 
-    if (c[2 + whole] != '}' || (len < whole && c[3 + len] != '-')) {
-        lii_buf_add_byte(out, *c);
+/* Adds the value of an earlier variable of the file, or else of one of the process. Returns 0 if there is neither. */
+static int add_variable_value(const dotenv_reader *r, lii_buf *out, const char *name)
+{
+    const cJSON *variable = lii_table_get(&r->index, name, strlen(name));
+    char *inherited;
+
+    if (variable) {
+        lii_buf_add_z(out, variable->valuestring);
+        return 1;
+    }
+    inherited = lii_os_variable(name);
+    if (!inherited)
+        return 0;
+    lii_buf_add_z(out, inherited);
+    free(inherited);
+    return 1;
+}
+
+/* Expands the ${NAME} or ${NAME:-DEFAULT} at c, and returns the text after it. If it is malformed, only "$" is read. */
+static const char *add_reference(dotenv_reader *r, lii_buf *out, const char *c)
+{
+    const char *start = c + strlen("${");
+    const char *name_end = find_ahead(start, ":}\n", &r->name_end);
+    const char *end = find_ahead(start, "}\n", &r->reference_end);
+    int has_default = name_end < end;
+    char name[VARIABLE_NAME_SIZE];
+
+    if (*end != '}' || (has_default && name_end[1] != '-')) {
+        lii_buf_add_byte(out, '$');
         return c + 1;
     }
-    snprintf(name, sizeof name, "%.*s", (int)len, c + 2);
-    value = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(variables, name));
-    inherited = value ? NULL : lii_os_variable(name);
-    if (!value)
-        value = inherited;
-    if (value)
-        lii_buf_add_z(out, value);
-    else if (len < whole)
-        lii_buf_add(out, c + 4 + len, whole - len - 2);
-    free(inherited);
-    return c + 3 + whole;
+    snprintf(name, sizeof name, "%.*s", (int)(name_end - start), start);
+    if (!add_variable_value(r, out, name) && has_default) {
+        const char *fallback = name_end + strlen(":-");
+
+        lii_buf_add(out, fallback, (size_t)(end - fallback));
+    }
+    return end + 1;
+}
+
+/* The character that the escape at c stands for, or NUL if there is none. quote is NUL for an unquoted value. */
+static char read_dotenv_escape(const char *c, char quote)
+{
+    static const char names[] = "\"abfnrtv";
+    static const char values[] = "\"\a\b\f\n\r\t\v";
+    const char *name;
+
+    if (!quote || c[0] != '\\' || c[1] == '\0')
+        return '\0';
+    if (c[1] == '\\' || c[1] == '\'')
+        return c[1];
+    name = strchr(names, c[1]);
+    if (!name || quote != '"')
+        return '\0';
+    return values[name - names];
+}
+
+static int is_end_of_value(const char *c, char quote)
+{
+    if (*c == '\0')
+        return 1;
+    if (quote)
+        return *c == quote;
+    return *c == '\n' || (*c == '#' && isblank((unsigned char)c[-1]));
 }
 
 /* Returns the text after the value, or NULL if its closing quote is missing. */
-static const char *read_value(lii_buf *out, const char *c, const cJSON *variables)
+static const char *read_value(dotenv_reader *r, lii_buf *out, const char *c)
 {
-    static const char names[] = "\\'\"abfnrtv", values[] = "\\'\"\a\b\f\n\r\t\v";
-    char quote = *c == '"' || *c == '\'' ? *c++ : '\0';
-    const char *escape;
+    char quote = '\0';
 
-    while (*c && out->status == LI_OK &&
-           (quote ? *c != quote : *c != '\n' && !(*c == '#' && isblank((unsigned char)c[-1])))) {
-        escape = quote && c[0] == '\\' && c[1] ? memchr(names, c[1], quote == '"' ? sizeof names - 1 : 2) : NULL;
-        if (c[0] == '$' && c[1] == '{') {
-            c = add_reference(out, c, variables);
+    if (*c == '"' || *c == '\'')
+        quote = *c++;
+    while (out->status == LI_OK && !is_end_of_value(c, quote)) {
+        char escaped = read_dotenv_escape(c, quote);
+
+        if (escaped) {
+            lii_buf_add_byte(out, escaped);
+            c += 2;
+        } else if (c[0] == '$' && c[1] == '{') {
+            c = add_reference(r, out, c);
+        } else if (c[0] == '\r' && c[1] == '\n') {
+            c++;
         } else {
-            lii_buf_add(out, escape ? values + (escape - names) : c, !(c[0] == '\r' && c[1] == '\n'));
-            c += escape ? 2 : 1;
+            lii_buf_add_byte(out, *c++);
         }
     }
-    while (!quote && out->len > 0 && isspace((unsigned char)out->data[out->len - 1]))
+    if (quote)
+        return *c == quote ? c + 1 : NULL;
+    while (out->len > 0 && isspace((unsigned char)out->data[out->len - 1]))
         out->len--;
-    if (!quote)
-        return c;
-    if (*c == quote)
-        return c + 1;
+    return c;
+}
+
+/* Replaces an earlier variable of this name. Returns NULL, or why it failed. */
+static const char *define_variable(dotenv_reader *r, const char *name, lii_buf *value)
+{
+    cJSON *variable;
+
+    r->total += value->len;
+    if (lii_buf_add_byte(value, '\0') == LI_E_NOMEM)
+        return "out of memory";
+    if (value->status != LI_OK)
+        return "the value is longer than 64 KB";
+    if (r->total > TOTAL_MAX)
+        return "the expanded values are larger than the limit of 16 MB";
+    variable = lii_table_remove(&r->index, name, strlen(name));
+    cJSON_Delete(cJSON_DetachItemViaPointer(r->variables, variable));
+    variable = lii_doc_add_string(r->variables, name, value->data);
+    if (!variable || lii_table_put(&r->index, variable->string, strlen(name), variable, NULL) != LI_OK)
+        return "out of memory";
     return NULL;
 }
 
 /* Read the line at *at. Returns NULL, or what is wrong with it. */
-static const char *read_line(const char **at, cJSON *variables)
+static const char *read_line(dotenv_reader *r, const char **at)
 {
-    const char *c = strncmp(*at, "export ", 7) == 0 ? *at + 6 + strspn(*at + 6, " \t") : *at;
-    const char *why = NULL;
-    size_t len = strcspn(c, "= \t\r\n#");
-    char name[200];
+    static const char prefix[] = "export ";
+    const char *c = *at;
+    const char *why;
+    char name[VARIABLE_NAME_SIZE];
     lii_buf value;
+    size_t len;
 
+    if (strncmp(c, prefix, strlen(prefix)) == 0) {
+        c += strlen(prefix);
+        c += strspn(c, " \t");
+    }
+    len = strcspn(c, "= \t\r\n#");
     snprintf(name, sizeof name, "%.*s", (int)len, c);
     c += len + strspn(c + len, " \t");
     if (*c != '=' || len == 0 || len >= sizeof name)
         return "expected NAME=VALUE";
     lii_buf_init(&value, &lii_malloc_allocator);
     value.limit = VALUE_MAX;
-    c = read_value(&value, c + 1 + strspn(c + 1, " \t"), variables);
-    cJSON_DeleteItemFromObjectCaseSensitive(variables, name);
-    if (lii_buf_add_byte(&value, '\0') != LI_OK)
-        why = "the value is longer than 64 KB";
-    else if (!lii_doc_add_string(variables, name, value.data))
-        why = "out of memory";
-    else if (!c)
-        why = "the value has no closing quote";
-    else if (!strchr("#\r\n", c[strspn(c, " \t")]))
-        why = "unexpected text after the closing quote";
-    else
-        *at = c + strcspn(c, "\n");
+    c = read_value(r, &value, c + 1 + strspn(c + 1, " \t"));
+    why = define_variable(r, name, &value);
     lii_buf_fini(&value);
-    return why;
+    if (why)
+        return why;
+    if (!c)
+        return "the value has no closing quote";
+    if (!strchr("#\r\n", c[strspn(c, " \t")]))
+        return "unexpected text after the closing quote";
+    *at = c + strcspn(c, "\n");
+    return NULL;
 }
 
 /* Both return NULL, or what is wrong at *at. */
 static const char *read_dotenv(const char **at, cJSON **all)
 {
-    cJSON *variables = lii_doc_add_object(*all = cJSON_CreateObject(), "Parameters");
+    dotenv_reader r = { .total = 0 };
     const char *why = NULL;
     int n = 0;
 
-    while (!why && *(*at += strspn(*at, " \t\r\n")))
+    *all = cJSON_CreateObject();
+    r.variables = lii_doc_add_object(*all, "Parameters");
+    lii_table_init(&r.index, &lii_malloc_allocator);
+    while (!why) {
+        *at += strspn(*at, " \t\r\n");
+        if (**at == '\0')
+            break;
         if (**at == '#')
             *at += strcspn(*at, "\n");
+        else if (++n > VARIABLES_MAX)
+            why = "the file has too many variables";
         else
-            why = ++n > VARIABLES_MAX ? "the file has too many variables" : read_line(at, variables);
+            why = read_line(&r, at);
+    }
+    lii_table_fini(&r.index);
     return why;
 }
 
