@@ -71,30 +71,53 @@ static cJSON *parse_with_local_urls(const lii_apply *a, const char *text)
 
 /* ---- overrides of environment variables, in SAM's form: {"Parameters":{…},"FUNCTION":{…}} */
 
-static void add_variables(cJSON *variables, const cJSON *given)
+/* The environment variables of a function. The index keeps a file with very many overrides from taking quadratic time. */
+typedef struct variable_set {
+    cJSON *object;
+    lii_table index;
+} variable_set;
+
+static void index_variable(variable_set *set, cJSON *variable)
+{
+    if (!variable || !variable->string)
+        return;
+    if (lii_table_put(&set->index, variable->string, strlen(variable->string), variable, NULL) != LI_OK)
+        lii_doc_fail(set->object, NULL);
+}
+
+/* null removes the variable. Any other value that is not a string becomes its JSON text. */
+static void override_variable(variable_set *set, const cJSON *value)
+{
+    cJSON *old = lii_table_remove(&set->index, value->string, strlen(value->string));
+    char *text;
+
+    cJSON_Delete(cJSON_DetachItemViaPointer(set->object, old));
+    if (cJSON_IsString(value)) {
+        index_variable(set, lii_doc_add_string(set->object, value->string, value->valuestring));
+    } else if (!cJSON_IsNull(value)) {
+        text = cJSON_PrintUnformatted(value);
+        index_variable(set, lii_doc_add_string(set->object, value->string, text));
+        cJSON_free(text);
+    }
+}
+
+static void add_variables(variable_set *set, const cJSON *given)
 {
     const cJSON *each;
-    char *text;
 
     if (!cJSON_IsObject(given))
         return;
     cJSON_ArrayForEach(each, given)
     {
-        cJSON_DeleteItemFromObjectCaseSensitive(variables, each->string);
-        if (cJSON_IsString(each)) {
-            lii_doc_add_string(variables, each->string, lii_member_text(given, each->string));
-        } else if (!cJSON_IsNull(each)) {
-            text = cJSON_PrintUnformatted(each);
-            lii_doc_add_string(variables, each->string, text);
-            cJSON_free(text);
-        }
+        override_variable(set, each);
     }
 }
 
 static void give_variables(const lii_apply *a, const char *id, cJSON *input)
 {
     const char *keys[] = { "Parameters", lii_member_text(input, "FunctionName"), id };
-    cJSON *environment, *variables;
+    cJSON *environment, *each;
+    variable_set set;
     size_t i;
 
     if (!a->variables && !a->project->variables)
@@ -102,13 +125,19 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
     environment = lii_member(input, "Environment");
     if (!environment)
         environment = lii_doc_add_object(input, "Environment");
-    variables = lii_member(environment, "Variables");
-    if (!variables)
-        variables = lii_doc_add_object(environment, "Variables");
+    set.object = lii_member(environment, "Variables");
+    if (!set.object)
+        set.object = lii_doc_add_object(environment, "Variables");
+    lii_table_init(&set.index, &lii_malloc_allocator);
+    cJSON_ArrayForEach(each, set.object)
+    {
+        index_variable(&set, each);
+    }
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        add_variables(variables, lii_member(a->project->variables, keys[i]));
+        add_variables(&set, lii_member(a->project->variables, keys[i]));
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        add_variables(variables, lii_member(a->variables, keys[i]));
+        add_variables(&set, lii_member(a->variables, keys[i]));
+    lii_table_fini(&set.index);
 }
 
 /* ---- names that only the stack knows */

@@ -492,6 +492,87 @@ START_TEST(test_a_resource_that_the_service_refuses_is_not_created)
 }
 END_TEST
 
+/* A file with n lines or parts. `each` is followed by the number of the part and by `after`, unless after is NULL. */
+typedef struct huge_file {
+    const char *name, *head, *each, *after, *tail;
+    int n;
+    const char *error; /* NULL: the project can be read */
+} huge_file;
+
+#define X40 "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
+#define X160 X40 X40 X40 X40
+#define X800 X160 X160 X160 X160 X160
+
+static const huge_file huge_files[] = {
+    { ".env", "A=", "${", NULL, "", 8000000, "longer than 64 KB" },
+    { ".env", "A=\"", "${B:x", NULL, "}\"", 3000000, "longer than 64 KB" },
+    { ".env", "A=\"", "\\\"", NULL, "", 8000000, "longer than 64 KB" },
+    { ".env", "", X160, "=1\n", "", 90000, "too many variables" },
+    { ".env", "A=" X800 "\n", "A=${A}${A}\n", NULL, "", 100, "longer than 64 KB" },
+    { ".env", "A=" X800 "\nA=${A}${A}${A}${A}${A}${A}${A}${A}\nA=${A}${A}${A}${A}${A}${A}${A}${A}\n", "B", "=${A}\n",
+      "", 1900, "limit of 16 MB" },
+    { "samconfig.toml", "", X800, "=1\n", "", 19000, NULL },
+    { "samconfig.toml", "", "[" X800, "]\n", "", 19000, NULL },
+    { "samconfig.toml", "", "[[" X800, "]]\n", "", 19000, NULL },
+    { "samconfig.toml", "a={", X800, "=1,", "}", 19000, NULL },
+    { "samconfig.toml", "", "[[a]]\n", NULL, "", 2000000, "too many keys" },
+    { "samconfig.toml", "a=", "[", NULL, "", 8000000, "nested too deeply" },
+    { "samconfig.toml", "a=\"\"\"", "\"\"\\u0041", NULL, "", 1000000, "no closing quote" },
+    { "samconfig.toml", "default.global.parameters.parameter_overrides='''", "A=\" B=\\\" ", NULL, "'''", 300000,
+      "more than 1000 entries" },
+};
+
+static void save_huge(const huge_file *huge, const char *mode)
+{
+    char path[2 * PATH_MAX];
+    FILE *file;
+    int i;
+
+    snprintf(path, sizeof path, "%s/%s", t.folder, huge->name);
+    file = fopen(path, mode);
+    ck_assert(file != NULL);
+    fputs(huge->head, file);
+    for (i = 0; i < huge->n; i++) {
+        fputs(huge->each, file);
+        if (huge->after)
+            fprintf(file, "%d%s", i, huge->after);
+    }
+    fputs(huge->tail, file);
+    ck_assert_int_eq(fclose(file), 0);
+    if (strcmp(huge->name, ".env") == 0)
+        save("samconfig.toml", "default.global.parameters.env_vars = '.env'");
+    save("template.yaml", HEAD FUNCTION("F", "InlineCode: x"));
+}
+
+/* The files of this test and the next two are so large that quadratic work would look like a hang. */
+START_TEST(test_a_huge_file_is_read_or_refused)
+{
+    const huge_file *huge = &huge_files[_i];
+
+    save_huge(huge, "w");
+    ck_assert_int_eq(read_at("template.yaml"), huge->error ? LI_E_INVALID : LI_OK);
+    if (huge->error)
+        HAS(t.err.text, huge->error);
+}
+END_TEST
+
+START_TEST(test_millions_of_references_are_looked_up_among_many_variables)
+{
+    save_huge(&(huge_file){ ".env", "", "V", "=\n", "V=\n", 1990, NULL }, "w");
+    save_huge(&(huge_file){ ".env", "A=", "${V}", NULL, "\n", 4000000, NULL }, "a");
+    ck_assert_int_eq(read_at("template.yaml"), LI_OK);
+}
+END_TEST
+
+START_TEST(test_very_many_overrides_are_refused_for_their_size)
+{
+    save_huge(&(huge_file){ ".env", "{\"Parameters\":{", "\"V", "\":\"\",", "\"LAST\":\"\"}}", 300000, NULL }, "w");
+    ck_assert_int_eq(read_at("template.yaml"), LI_OK);
+    ck_assert_int_eq(li_project_apply(t.project, t.stack, &t.apply, &t.err), LI_E_INVALID);
+    HAS(problems(), "at 'environment.variables' failed to satisfy constraint");
+}
+END_TEST
+
 Suite *suite_project(void);
 Suite *suite_project(void)
 {
@@ -513,6 +594,9 @@ Suite *suite_project(void)
     tcase_add_loop_test(all, test_an_upload_fires_every_kind_of_notification, 0, 2);
     tcase_add_loop_test(all, test_a_dynamic_reference_goes_to_the_service_or_causes_a_warning, 0, 2);
     tcase_add_test(all, test_a_resource_that_the_service_refuses_is_not_created);
+    tcase_add_loop_test(all, test_a_huge_file_is_read_or_refused, 0, sizeof huge_files / sizeof huge_files[0]);
+    tcase_add_test(all, test_millions_of_references_are_looked_up_among_many_variables);
+    tcase_add_test(all, test_very_many_overrides_are_refused_for_their_size);
     suite_add_tcase(suite, all);
     return suite;
 }
