@@ -1,5 +1,7 @@
 /* fuzz_api.c - any request to the API: "METHOD TARGET", headers, an empty line, the body. First its head alone, then
  * all of it. */
+#include <lambdainvoke/services.h>
+
 #include "ask.h"
 
 static int32_t echo(li_invocation *invocation, void *environment, void *user)
@@ -9,6 +11,19 @@ static int32_t echo(li_invocation *invocation, void *environment, void *user)
 
     (void)environment, (void)user;
     return li_invocation_respond(invocation, payload, len) == LI_OK ? LI_DONE : LI_FAILED;
+}
+
+/* Requests to SQS and SNS get further if the queue q and the topic t exist. */
+static void add_queue_and_topic(li_engine *engine)
+{
+    li_local_queue_options queue = LI_LOCAL_QUEUE_OPTIONS_INIT;
+    li_local_topic_options topic = LI_LOCAL_TOPIC_OPTIONS_INIT;
+
+    queue.name = li_z("q");
+    topic.name = li_z("t");
+    MUST(li_services_add(engine, NULL) == LI_OK);
+    MUST(li_local_queue_new(engine, &queue, NULL, NULL) == LI_OK);
+    MUST(li_local_topic_new(engine, &topic, NULL) == LI_OK);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -26,6 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (ask_read(copy, size, headers, 32, &request)) {
         options.flags = LI_API_ADMIN;
         ask_begin(&a, &options, "echo", echo, NULL);
+        add_queue_and_topic(a.engine);
         if (li_api_check(a.api, &request, request.body.len, &most, ask_answered, &a) == LI_OK)
             MUST(a.n_answers == 0 && request.body.len <= most);
         else
