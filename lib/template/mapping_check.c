@@ -104,11 +104,14 @@ static void look_at_members(li_template *t, const lii_node *pattern, const char 
         return;
     if (lii_doc_parse(pattern->text, strlen(pattern->text), &json) == LI_E_NOMEM)
         lii_tree_end(&t->tree, LI_E_NOMEM);
-    cJSON_ArrayForEach(each, json) if (each->string && each->string[0] != '$' &&
-                                       !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
-        lii_warn_at(t, pattern,
-                    "records of this event source have no field \"%.100s\" to filter on; their payload is in \"%.*s\"",
-                    each->string, (int)strcspn(members + 1, " "), members + 1);
+    cJSON_ArrayForEach(each, json)
+    {
+        if (each->string && each->string[0] != '$' && !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
+            lii_warn_at(
+                t, pattern,
+                "records of this event source have no field \"%.100s\" to filter on; their payload is in \"%.*s\"",
+                each->string, (int)strcspn(members + 1, " "), members + 1);
+    }
     cJSON_Delete(json);
 }
 

@@ -71,8 +71,11 @@ static cJSON *take_lowest(cJSON *numbered)
     cJSON *lowest = numbered->child;
     cJSON *each;
 
-    cJSON_ArrayForEach(each, numbered) if (strtol(each->string, NULL, 10) < strtol(lowest->string, NULL, 10))
-        lowest = each;
+    cJSON_ArrayForEach(each, numbered)
+    {
+        if (strtol(each->string, NULL, 10) < strtol(lowest->string, NULL, 10))
+            lowest = each;
+    }
     return cJSON_DetachItemViaPointer(numbered, lowest);
 }
 
@@ -240,7 +243,10 @@ static void write_element(const lii_aws_call *call, const char *name, const cJSO
         lii_buf_addf(out, "%.0f", value->valuedouble);
     else if (cJSON_IsBool(value))
         lii_buf_add_z(out, cJSON_IsTrue(value) ? "true" : "false");
-    cJSON_ArrayForEach(each, value) write_member(call, each);
+    cJSON_ArrayForEach(each, value)
+    {
+        write_member(call, each);
+    }
     lii_buf_addf(out, "</%s>", name);
 }
 
@@ -271,13 +277,15 @@ static void write_member(const lii_aws_call *call, const cJSON *member)
     snprintf(item, sizeof item, "%sResultEntry", call->operation);
     if (!is_flat)
         lii_buf_addf(&call->request->out, "<%s>", member->string);
-    cJSON_ArrayForEach(each, member) if (cJSON_IsArray(member)) write_element(call,
-                                                                              !is_flat ? "member"
-                                                                              : f      ? f->singular
-                                                                                       : item,
-                                                                              each);
-    else if (is_flat && f && f->key) write_entry(call, f->singular, f->key, "Value", each);
-    else write_entry(call, "entry", "key", "value", each);
+    cJSON_ArrayForEach(each, member)
+    {
+        if (cJSON_IsArray(member))
+            write_element(call, !is_flat ? "member" : f ? f->singular : item, each);
+        else if (is_flat && f && f->key)
+            write_entry(call, f->singular, f->key, "Value", each);
+        else
+            write_entry(call, "entry", "key", "value", each);
+    }
     if (!is_flat)
         lii_buf_addf(&call->request->out, "</%s>", member->string);
 }

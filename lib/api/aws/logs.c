@@ -40,7 +40,11 @@ static const char *expected_type(const cJSON *value, char type)
         return cJSON_IsNumber(value) && lii_aws_integer(value, 0, INT64_C(1) << 53, &number)
                    ? NULL
                    : "an integer that is not negative";
-    cJSON_ArrayForEach(each, value) if (!cJSON_IsString(each)) return "a list of strings";
+    cJSON_ArrayForEach(each, value)
+    {
+        if (!cJSON_IsString(each))
+            return "a list of strings";
+    }
     return cJSON_IsArray(value) ? NULL : "a list of strings";
 }
 
@@ -100,7 +104,11 @@ static int is_in_streams(const log_query *q, const char *stream)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, q->streams) if (strcmp(each->valuestring, stream) == 0) return 1;
+    cJSON_ArrayForEach(each, q->streams)
+    {
+        if (strcmp(each->valuestring, stream) == 0)
+            return 1;
+    }
     return !q->streams && (!q->stream[0] || strcmp(q->stream, stream) == 0) &&
            strncmp(stream, q->stream_prefix, strlen(q->stream_prefix)) == 0;
 }

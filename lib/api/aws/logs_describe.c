@@ -169,7 +169,11 @@ static int is_listed_name(const log_listing *l, const log_name *n)
     if (strncmp(n->name, l->prefix, strlen(l->prefix)) != 0 || !strstr(n->name, l->part) ||
         (l->token[0] && (l->is_descending ? order >= 0 : order <= 0)))
         return 0;
-    cJSON_ArrayForEach(each, l->identifiers) if (lii_slice_is(lii_logs_name_in(each->valuestring), n->name)) return 1;
+    cJSON_ArrayForEach(each, l->identifiers)
+    {
+        if (lii_slice_is(lii_logs_name_in(each->valuestring), n->name))
+            return 1;
+    }
     return !l->identifiers;
 }
 

@@ -233,7 +233,10 @@ size_t lii_aws_message_size(const cJSON *message, const char *body)
     size_t size = strlen(lii_aws_text(message, body));
     const cJSON *attribute;
 
-    cJSON_ArrayForEach(attribute, lii_aws_map(message, "MessageAttributes")) lii_aws_check_attribute(attribute, &size);
+    cJSON_ArrayForEach(attribute, lii_aws_map(message, "MessageAttributes"))
+    {
+        lii_aws_check_attribute(attribute, &size);
+    }
     return size;
 }
 

@@ -59,7 +59,11 @@ static void copy_attributes(void *user, const char *arn, const li_local_topic_op
     if (lii_doc_parse(o->annotations.ptr, o->annotations.len, &stored) == LI_E_NOMEM)
         lii_doc_fail(map, NULL);
 
-    cJSON_ArrayForEach(each, stored) if (each->string) lii_aws_set(map, each->string, cJSON_GetStringValue(each));
+    cJSON_ArrayForEach(each, stored)
+    {
+        if (each->string)
+            lii_aws_set(map, each->string, cJSON_GetStringValue(each));
+    }
     cJSON_Delete(stored);
     if (!is_fifo(arn))
         return;
@@ -140,7 +144,11 @@ static li_status create(li_engine *engine, const char *name, const cJSON *given,
         status =
             lii_aws_fail(error, "InvalidParameter",
                          "Invalid parameter: Topic Name: a name that ends in .fifo requires the attribute FifoTopic");
-    cJSON_ArrayForEach(each, given) if (status == LI_OK) status = set_attribute(map, name, each->string, each, error);
+    cJSON_ArrayForEach(each, given)
+    {
+        if (status == LI_OK)
+            status = set_attribute(map, name, each->string, each, error);
+    }
     if (!before || !lii_doc_is_complete(map))
         status = LI_E_NOMEM;
     if (status == LI_OK && exists && !cJSON_Compare(before, map, 1))

@@ -76,12 +76,12 @@ static li_status check(const cJSON *entry, lii_aws_error *error)
             return lii_aws_fail(
                 error, "InvalidParameter",
                 "Invalid parameter: %s Reason: it must be 1 to 128 alphanumeric and punctuation characters", ids[i]);
-    cJSON_ArrayForEach(
-        each,
-        lii_aws_map(entry, "MessageAttributes")) if ((why = lii_aws_check_attribute(each, &size)) !=
-                                                     NULL) return lii_aws_fail(error, "ParameterValueInvalid",
-                                                                               "The message attribute '%.100s' %s.",
-                                                                               each->string, why);
+    cJSON_ArrayForEach(each, lii_aws_map(entry, "MessageAttributes"))
+    {
+        if ((why = lii_aws_check_attribute(each, &size)) != NULL)
+            return lii_aws_fail(error, "ParameterValueInvalid", "The message attribute '%.100s' %s.", each->string,
+                                why);
+    }
     if (size > MESSAGE_MAX)
         return invalid(error, "Message too long");
     if (!lii_aws_text(entry, "MessageStructure")[0])
@@ -266,7 +266,10 @@ void lii_sns_publish_batch(const lii_aws_call *call, const cJSON *body)
     li_status status = lii_aws_check_batch(entries, &error);
     size_t size = 0;
 
-    cJSON_ArrayForEach(each, entries) size += lii_aws_message_size(each, "Message");
+    cJSON_ArrayForEach(each, entries)
+    {
+        size += lii_aws_message_size(each, "Message");
+    }
     if (status == LI_OK && size > MESSAGE_MAX)
         status = lii_aws_fail(&error, "BatchRequestTooLong",
                               "The length of all the messages put together is more than the limit.");

@@ -185,8 +185,11 @@ static li_status read_options(const lii_aws_call *call, const cJSON *body, cJSON
                             protocol[0] == 's' ? "SQS" : "Lambda");
     lii_aws_set(options, "topic", lii_aws_text(body, "TopicArn"));
     lii_aws_set(options, "targetArn", protocol[0] == 's' ? endpoint : NULL);
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK)
-        status = set_attribute(options, each->string, each, error);
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
+    {
+        if (status == LI_OK)
+            status = set_attribute(options, each->string, each, error);
+    }
     return status;
 }
 

@@ -137,7 +137,10 @@ static cJSON *attributes_of(const li_engine *engine, lii_sqs_settings *s)
         lii_aws_set(map, "FifoThroughputLimit", "perQueue");
     }
     cJSON_ArrayForEach(each, lii_aws_map(s->notes, "Attributes"))
+    {
+
         lii_aws_set(map, each->string, cJSON_GetStringValue(each));
+    }
     return map;
 }
 
@@ -228,8 +231,11 @@ static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJ
     li_status status = LI_OK;
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK)
-        status = set_attribute(engine, s, each, error);
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
+    {
+        if (status == LI_OK)
+            status = set_attribute(engine, s, each, error);
+    }
     set_number(part_of(s->notes, "Attributes"), "LastModifiedTimestamp", li_engine_now_ms(engine) / 1000);
     return status;
 }
@@ -242,7 +248,10 @@ static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *b
 
     (void)engine;
     cJSON_ArrayForEach(each, lii_aws_member(body, "TagKeys"))
+    {
+
         cJSON_DeleteItemFromObjectCaseSensitive(tags, cJSON_GetStringValue(each));
+    }
     cJSON_ArrayForEach(each, given)
     {
         lii_aws_set(tags, each->string, cJSON_IsString(each) ? each->valuestring : "");
@@ -269,12 +278,13 @@ static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_setti
     mine = attributes_of(engine, &s);
     if (!lii_doc_is_complete(mine) || !lii_doc_is_complete(theirs))
         status = LI_E_NOMEM;
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK &&
-                                                                  strcmp(lii_aws_text(mine, each->string),
-                                                                         lii_aws_text(theirs, each->string)) != 0)
-        status = lii_aws_fail(error, "QueueNameExists",
-                              "A queue already exists with the same name and a different value for attribute %s",
-                              each->string);
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
+    {
+        if (status == LI_OK && strcmp(lii_aws_text(mine, each->string), lii_aws_text(theirs, each->string)) != 0)
+            status = lii_aws_fail(error, "QueueNameExists",
+                                  "A queue already exists with the same name and a different value for attribute %s",
+                                  each->string);
+    }
     cJSON_Delete(mine);
     cJSON_Delete(theirs);
     cJSON_Delete(s.notes);

@@ -234,7 +234,10 @@ void lii_sqs_send_batch(const lii_aws_call *call, const cJSON *body)
     lii_aws_error error;
     size_t size = 0;
 
-    cJSON_ArrayForEach(each, lii_aws_member(body, "Entries")) size += lii_aws_message_size(each, "MessageBody");
+    cJSON_ArrayForEach(each, lii_aws_member(body, "Entries"))
+    {
+        size += lii_aws_message_size(each, "MessageBody");
+    }
     if (size <= LII_SQS_MESSAGE_MAX) {
         lii_sqs_run_batch(call, body, lii_aws_message_send);
         return;

@@ -362,10 +362,12 @@ static void complete(cJSON *config, const cJSON *was)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, was) if (!has(config, one->string))
+    cJSON_ArrayForEach(one, was)
     {
-        cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
-        lii_doc_add_copy(config, one->string, one);
+        if (!has(config, one->string)) {
+            cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
+            lii_doc_add_copy(config, one->string, one);
+        }
     }
     if (!has(config, "RetentionPeriodInDays")) {
         cJSON_DeleteItemFromObjectCaseSensitive(config, "RetentionPeriodInDays");

@@ -184,8 +184,14 @@ void lii_layers_mark(li_api *api)
     const cJSON *layer, *version;
 
     lii_shelf_mark(&api->shelf, file);
-    cJSON_ArrayForEach(layer, api->layers) cJSON_ArrayForEach(version, member(layer, "Versions"))
-        lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
+    cJSON_ArrayForEach(layer, api->layers)
+    {
+        cJSON_ArrayForEach(version, member(layer, "Versions"))
+        {
+
+            lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
+        }
+    }
 }
 
 /* ---- names: NAME, the ARN of a layer, or that of a version, whose number stands behind a colon */

@@ -133,10 +133,12 @@ static int check_layer_members(lii_request *request, const cJSON *body)
     lii_member runtimes[] = { { "CompatibleRuntimes", LII_LIST_MEMBER, 0, 0, 0, NULL, &runtime }, LII_MEMBERS_END };
     const cJSON *one;
 
-    cJSON_ArrayForEach(
-        one, member(body, "CompatibleRuntimes")) if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) &&
-                                                     !lii_model_is_runtime(request->api, one->valuestring)) runtimes[0]
-        .inner = &aws_runtime;
+    cJSON_ArrayForEach(one, member(body, "CompatibleRuntimes"))
+    {
+        if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) &&
+            !lii_model_is_runtime(request->api, one->valuestring))
+            runtimes[0].inner = &aws_runtime;
+    }
     return lii_members_check(request, body, runtimes, members);
 }
 
@@ -248,7 +250,11 @@ static int is_compatible(const cJSON *list, const char *wanted)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, list) if (cJSON_IsString(one) && strcmp(one->valuestring, wanted) == 0) return 1;
+    cJSON_ArrayForEach(one, list)
+    {
+        if (cJSON_IsString(one) && strcmp(one->valuestring, wanted) == 0)
+            return 1;
+    }
     return !wanted[0];
 }
 

@@ -67,8 +67,11 @@ int lii_form_names(lii_request *request, const cJSON *list, const char *key, con
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, list) if (lii_form_name(request, key ? cJSON_GetObjectItemCaseSensitive(one, key) : one,
-                                                    shown, names) != 0) return -1;
+    cJSON_ArrayForEach(one, list)
+    {
+        if (lii_form_name(request, key ? cJSON_GetObjectItemCaseSensitive(one, key) : one, shown, names) != 0)
+            return -1;
+    }
     return 0;
 }
 

@@ -245,14 +245,16 @@ static int check_metrics(lii_request *request, const cJSON *kept, char kind)
     int has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
     const cJSON *metric;
 
-    cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics")) if (
-        cJSON_IsString(metric) &&
-        (strcmp(metric->valuestring, "EventCount") == 0
-             ? is_kafka && !has_pollers
-             : !is_kafka)) return lii_reply_invalid(request,
-                                                    is_kafka
-                                                        ? "For this type of event source, the EventCount metric requires ProvisionedPollerConfig."
-                                                        : "For this type of event source, MetricsConfig supports only EventCount.");
+    cJSON_ArrayForEach(
+        metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics"))
+    {
+        if (cJSON_IsString(metric) &&
+            (strcmp(metric->valuestring, "EventCount") == 0 ? is_kafka && !has_pollers : !is_kafka))
+            return lii_reply_invalid(
+                request, is_kafka
+                             ? "For this type of event source, the EventCount metric requires ProvisionedPollerConfig."
+                             : "For this type of event source, MetricsConfig supports only EventCount.");
+    }
     return 0;
 }
 

@@ -57,9 +57,12 @@ li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, given) if (strncasecmp(one->string, "aws:", 4) == 0) return lii_fail(
-        err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
-        "aws: prefixed tag key names are not allowed for external use.");
+    cJSON_ArrayForEach(one, given)
+    {
+        if (strncasecmp(one->string, "aws:", 4) == 0)
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
+                            "aws: prefixed tag key names are not allowed for external use.");
+    }
     if (cJSON_GetArraySize(tags) <= TAGS_MAX)
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z, "Number of tags exceeds resource tag limit.");

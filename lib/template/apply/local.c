@@ -187,9 +187,11 @@ static li_status make_table_stream(lii_apply *a, const cJSON *input, li_error *e
     const char *view = lii_member_text(lii_member(input, "StreamSpecification"), "StreamViewType");
     const cJSON *key;
 
-    cJSON_ArrayForEach(key, lii_member(input, "KeySchema")) *
-        (strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0 ? &o.sort_key : &o.partition_key) =
-        li_z(lii_member_text(key, "AttributeName"));
+    cJSON_ArrayForEach(key, lii_member(input, "KeySchema"))
+    {
+        *(strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0 ? &o.sort_key : &o.partition_key) =
+            li_z(lii_member_text(key, "AttributeName"));
+    }
     o.name = li_z(name);
     if (view[0])
         o.view_type = lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', lii_slice(view, LI_Z));

@@ -22,7 +22,10 @@ lii_json_map *lii_json_map_new(cJSON *object)
         return NULL;
     }
     cJSON_ArrayForEach(member, map->object)
+    {
+
         lii_table_put(&map->index, member->string, strlen(member->string), member, NULL);
+    }
     return map;
 }
 

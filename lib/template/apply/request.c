@@ -103,15 +103,14 @@ static void leave_virtual_host(const cJSON *before, cJSON *input)
     cJSON *each, *next;
     const cJSON *was;
 
-    cJSON_ArrayForEach(
-        was, lii_member(before, member)) for (each = strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") == 0 && list
-                                                         ? list->child
-                                                         : NULL;
-                                              each; each = next)
+    cJSON_ArrayForEach(was, lii_member(before, member))
     {
-        next = each->next;
-        if (cJSON_Compare(was, each, 1))
-            cJSON_Delete(cJSON_DetachItemViaPointer(list, each));
+        for (each = strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") == 0 && list ? list->child : NULL; each;
+             each = next) {
+            next = each->next;
+            if (cJSON_Compare(was, each, 1))
+                cJSON_Delete(cJSON_DetachItemViaPointer(list, each));
+        }
     }
     if (list && !list->child)
         cJSON_DeleteItemFromObjectCaseSensitive(input, member);
@@ -132,8 +131,11 @@ void lii_apply_add_defaults(const cJSON *before, cJSON *input)
 
     if (!defaults)
         lii_doc_fail(input, NULL);
-    cJSON_ArrayForEach(each, before) if (!lii_member(input, each->string) && lii_member(defaults, each->string))
-        lii_doc_add(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
+    cJSON_ArrayForEach(each, before)
+    {
+        if (!lii_member(input, each->string) && lii_member(defaults, each->string))
+            lii_doc_add(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
+    }
     if (lii_member(lii_member(before, "LoggingConfig"), "LogFormat") && !lii_member(input, "LoggingConfig"))
         lii_doc_add_string(lii_doc_add_object(input, "LoggingConfig"), "LogFormat", "Text");
     if (lii_member(before, "BatchSize") && !lii_member(input, "BatchSize"))

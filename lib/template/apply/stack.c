@@ -14,7 +14,11 @@ static int is_saved_stack(const cJSON *entries)
 {
     const cJSON *entry;
 
-    cJSON_ArrayForEach(entry, entries) if (!lii_member_text(entry, "Call")[0]) return 0;
+    cJSON_ArrayForEach(entry, entries)
+    {
+        if (!lii_member_text(entry, "Call")[0])
+            return 0;
+    }
     return cJSON_IsObject(entries);
 }
 

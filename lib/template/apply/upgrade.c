@@ -92,11 +92,13 @@ static li_status send_notification(const feed *f, const char *name, cJSON *sns)
     char *text;
 
     if (f->is_raw) {
-        cJSON_ArrayForEach(each, lii_member(sns, "MessageAttributes")) if (n < MOST)
+        cJSON_ArrayForEach(each, lii_member(sns, "MessageAttributes"))
         {
-            attributes[n].name = li_z(each->string);
-            attributes[n].type = li_z(lii_member_text(each, "Type"));
-            attributes[n++].value = li_z(lii_member_text(each, "Value"));
+            if (n < MOST) {
+                attributes[n].name = li_z(each->string);
+                attributes[n].type = li_z(lii_member_text(each, "Type"));
+                attributes[n++].value = li_z(lii_member_text(each, "Value"));
+            }
         }
         return send_message(f, name, "topic", lii_member_text(sns, "Message"), attributes, n);
     }

@@ -261,7 +261,10 @@ static void describe_into(description *d, cJSON *root)
     d->resources = add_item(d, root, "Resources", cJSON_CreateArray());
     outputs = add_item(d, root, "Outputs", cJSON_CreateObject());
     parameters = add_item(d, root, "Parameters", cJSON_CreateArray());
-    cJSON_ArrayForEach(each, d->project->parameters->object) add_string(d, parameters, NULL, each->string);
+    cJSON_ArrayForEach(each, d->project->parameters->object)
+    {
+        add_string(d, parameters, NULL, each->string);
+    }
     index_project(d);
     add_calls(d, outputs, add_item(d, root, "Skipped", cJSON_CreateArray()));
     add_problems(d, add_item(d, root, "Problems", cJSON_CreateArray()));

@@ -211,8 +211,11 @@ static const char *read_json(const char **at, cJSON **all)
     if (!*all)
         return errno == ENOMEM ? "out of memory" : "invalid JSON";
     *at = start;
-    cJSON_ArrayForEach(
-        each, *all) if (!cJSON_IsObject(each)) return "each top-level value must be an object of environment variables";
+    cJSON_ArrayForEach(each, *all)
+    {
+        if (!cJSON_IsObject(each))
+            return "each top-level value must be an object of environment variables";
+    }
     return cJSON_IsObject(*all) ? NULL : "the JSON is not an object";
 }
 
