@@ -51,6 +51,10 @@ struct cJSON *lii_aws_parameters(const lii_aws_call *call);                    /
 const struct cJSON *lii_aws_member(const struct cJSON *map, const char *name); /* NULL: it is absent or null */
 const struct cJSON *lii_aws_map(const struct cJSON *map, const char *name);    /* NULL: it is not an object */
 const char *lii_aws_text(const struct cJSON *map, const char *name);           /* "": it is not a string */
+const char *lii_aws_string(const struct cJSON *value);                         /* "": it is not a string */
+/* The text of the member `name`, or of `other` if that one is absent. */
+const char *lii_aws_either_text(const struct cJSON *map, const char *name, const char *other);
+void lii_aws_copy_text(char *out, size_t size, li_slice text); /* out is "" if the text does not fit */
 /* Returns 0 if value is not an integer in the range. If value is NULL, *out keeps its default. */
 int lii_aws_integer(const struct cJSON *value, int64_t lowest, int64_t highest, int64_t *out);
 int lii_aws_boolean(const struct cJSON *value);                                 /* 1, 0, or -1 if it is neither */
@@ -67,7 +71,8 @@ li_status lii_aws_check_batch(const struct cJSON *entries, lii_aws_error *error)
 /* Write the BatchResultErrorEntry of an entry. */
 void lii_aws_write_failure(const lii_aws_call *call, const struct cJSON *entry, li_status status,
                            const lii_aws_error *error, lii_json_writer *w);
-void lii_aws_set(struct cJSON *map, const char *name, const char *text); /* NULL removes the member */
+void lii_aws_set(struct cJSON *map, const char *name, const char *text);  /* NULL removes the member */
+void lii_aws_set_boolean(struct cJSON *map, const char *name, int value); /* as a string */
 
 /* ---- sqs_send.c, sqs_receive.c */
 /* Send a message that has the members of SendMessage, and write the members of the response. Without a call, as for the

@@ -35,8 +35,9 @@ static int read_id(const lii_request *request, char *out, size_t size)
 
     mark += sizeof PLACE - 1;
     end = memchr(mark, '?', (size_t)(target.ptr + target.len - mark));
-    return lii_percent_decode(lii_slice(mark, (size_t)((end ? end : target.ptr + target.len) - mark)), 0, out, size) >
-           0;
+    if (!end)
+        end = target.ptr + target.len;
+    return lii_percent_decode(lii_slice(mark, (size_t)(end - mark)), 0, out, size) > 0;
 }
 
 static void write_found(lii_request *request, const li_api_connection *c)
@@ -64,30 +65,40 @@ static void answer(const lii_aws_call *call, int32_t what, const char *id)
     lii_request *request = call->request;
     const li_api_options *o = &request->api->options;
     li_api_connection found = { .size = sizeof found };
-    li_status status = o->connection ? o->connection(o->user, what, id, request->given.body, &found) : LI_E_NOT_FOUND;
+    li_status status = LI_E_NOT_FOUND;
 
+    if (o->connection)
+        status = o->connection(o->user, what, id, request->given.body, &found);
     if (status == LI_OK && what == LI_API_CONNECTION_GET)
         write_found(request, &found);
     else if (status == LI_OK)
         lii_reply_raw(request, what == LI_API_CONNECTION_END ? 204 : 200, NULL, "", 0);
     else if (status == LI_E_NOT_FOUND)
         lii_aws_refuse(call, 410, "GoneException", "No WebSocket client has the connection ID %.100s", id);
+    else if (status == LI_E_FULL)
+        lii_aws_refuse(call, 429, "LimitExceededException", "The WebSocket client is not reading its messages");
     else
-        lii_aws_refuse(call, status == LI_E_FULL ? 429 : 500,
-                       status == LI_E_FULL ? "LimitExceededException" : "InternalServerError", "%s",
-                       status == LI_E_FULL ? "The WebSocket client is not reading its messages" : li_strerror(status));
+        lii_aws_refuse(call, 500, "InternalServerError", "%s", li_strerror(status));
+}
+
+/* Returns LI_API_CONNECTION_*, or -1. */
+static int32_t connection_operation(li_slice method)
+{
+    if (lii_slice_is(method, "POST"))
+        return LI_API_CONNECTION_SEND;
+    if (lii_slice_is(method, "GET"))
+        return LI_API_CONNECTION_GET;
+    if (lii_slice_is(method, "DELETE"))
+        return LI_API_CONNECTION_END;
+    return -1;
 }
 
 static void run(lii_request *request)
 {
     lii_aws_call call = { .request = request, .service = "execute-api", .protocol = LII_AWS_REST };
-    li_slice method = request->given.method;
     const char *why = lii_access_refusal(request, 0);
     const char *code = "ForbiddenException";
-    int32_t what = lii_slice_is(method, "POST")     ? LI_API_CONNECTION_SEND
-                   : lii_slice_is(method, "GET")    ? LI_API_CONNECTION_GET
-                   : lii_slice_is(method, "DELETE") ? LI_API_CONNECTION_END
-                                                    : -1;
+    int32_t what = connection_operation(request->given.method);
     char id[200];
 
     if (!why)

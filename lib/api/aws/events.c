@@ -15,7 +15,10 @@ static void answered(void *user, const li_trigger_answer *a)
         lii_aws_refuse_unstored(&call, a->refusal);
         return;
     }
-    lii_buf_add(&call.request->out, a->body ? a->body : "{}", a->body ? a->body_len : 2);
+    if (a->body)
+        lii_buf_add(&call.request->out, a->body, a->body_len);
+    else
+        lii_buf_add_z(&call.request->out, "{}");
     lii_aws_reply(&call);
 }
 
@@ -82,9 +85,10 @@ static void put_events(const lii_aws_call *call, const struct cJSON *parameters)
     status =
         li_trigger_publish(call->request->engine, "events", LI_Z, body.ptr, body.len, answered, call->request, &err);
     lii_buf_fini(&traced);
-    if (status != LI_OK)
-        lii_aws_refuse(call, status == LI_E_NOMEM ? 500 : 400,
-                       status == LI_E_NOMEM ? "InternalException" : "ValidationException", "%s", err.text);
+    if (status == LI_E_NOMEM)
+        lii_aws_refuse(call, 500, "InternalException", "%s", err.text);
+    else if (status != LI_OK)
+        lii_aws_refuse(call, 400, "ValidationException", "%s", err.text);
 }
 
 const lii_aws_operation lii_events_operations[] = { { "events", "PutEvents", put_events }, { NULL, NULL, NULL } };

@@ -58,7 +58,9 @@ static void put(cJSON *to, char *name, const char *value)
     for (n = 1; n < PARTS_MAX && (dot = strchr(name, '.')) != NULL; name = dot + 1, n++) {
         *dot = '\0';
         inside = cJSON_GetObjectItemCaseSensitive(to, name);
-        to = inside ? inside : lii_doc_add_object(to, name);
+        if (!inside)
+            inside = lii_doc_add_object(to, name);
+        to = inside;
         if (!cJSON_IsObject(to))
             return;
     }
@@ -86,7 +88,7 @@ static cJSON *collect(cJSON *numbered, int is_map)
 {
     cJSON *to = is_map ? cJSON_CreateObject() : cJSON_CreateArray();
     cJSON *each, *value;
-    const char *key;
+    const cJSON *key;
 
     while (to && (each = take_lowest(numbered)) != NULL) {
         collect_all(each);
@@ -97,12 +99,14 @@ static cJSON *collect(cJSON *numbered, int is_map)
             continue;
         }
         /* of any case */
-        key = cJSON_GetStringValue(cJSON_GetObjectItem(each, cJSON_HasObjectItem(each, "Name") ? "Name" : "Key"));
+        key = cJSON_GetObjectItem(each, "Name");
+        if (!key)
+            key = cJSON_GetObjectItem(each, "Key");
         if (cJSON_HasObjectItem(each, "Value"))
             value = cJSON_DetachItemFromObject(each, "Value");
         else
             value = cJSON_CreateNull();
-        lii_doc_add(to, key ? key : "", value);
+        lii_doc_add(to, lii_aws_string(key), value);
         cJSON_Delete(each);
     }
     return to;
@@ -119,7 +123,10 @@ static void collect_all(cJSON *object)
         if (!cJSON_IsObject(each) || !each->child || each->valueint)
             continue;
         f = find_flattened(each->string, 0);
-        is_map = f ? f->key != NULL : strcmp(each->child->string, "entry") == 0;
+        if (f)
+            is_map = f->key != NULL;
+        else
+            is_map = strcmp(each->child->string, "entry") == 0;
         if (f)
             numbered = each;
         else if (is_map || strcmp(each->child->string, "member") == 0)
@@ -145,8 +152,9 @@ static int decode(li_slice text, lii_buf *room)
         return 0;
     do {
         nul = lii_memmem(text.ptr, text.len, "%00", 3);
-        len = lii_percent_decode_in(lii_piece(text.ptr, nul ? (size_t)(nul - text.ptr) : text.len),
-                                    LII_PERCENT_PLUS | LII_PERCENT_STRICT, room->data + room->len);
+        len = nul ? (size_t)(nul - text.ptr) : text.len;
+        len = lii_percent_decode_in(lii_piece(text.ptr, len), LII_PERCENT_PLUS | LII_PERCENT_STRICT,
+                                    room->data + room->len);
         if (len == SIZE_MAX)
             return 0;
         room->len += len;
@@ -179,7 +187,8 @@ static int read_members(li_slice form, cJSON *body)
             if (is_right)
                 put(body, name.data, value.data);
         }
-        len += end != NULL;
+        if (end)
+            len++;
     }
     if (name.status != LI_OK || value.status != LI_OK)
         lii_doc_fail(body, NULL);
@@ -217,7 +226,7 @@ void lii_aws_xml(lii_buf *out, const char *text, size_t len)
     size_t i, n, good;
     const char *at;
 
-    for (i = 0; i < len; i += n > 0 ? n : 1) {
+    for (i = 0; i < len; i += n) {
         n = lii_utf8_length((const unsigned char *)text + i, len - i, &good);
         at = memchr(special, text[i], sizeof special - 1);
         if (at)
@@ -226,6 +235,8 @@ void lii_aws_xml(lii_buf *out, const char *text, size_t len)
             lii_buf_add_z(out, "\xef\xbf\xbd");
         else
             lii_buf_add(out, text + i, n);
+        if (n == 0) /* not UTF-8 */
+            n = 1;
     }
 }
 
@@ -269,18 +280,23 @@ static void write_member(const lii_aws_call *call, const cJSON *member)
     int is_flat = strcmp(call->service, "sqs") == 0;
     char item[sizeof call->operation + 20];
     const cJSON *each;
+    const char *item_name = item;
 
     if (!cJSON_IsArray(member) && !cJSON_IsObject(member)) {
         write_element(call, member->string, member);
         return;
     }
     snprintf(item, sizeof item, "%sResultEntry", call->operation);
-    if (!is_flat)
+    if (!is_flat) {
+        item_name = "member";
         lii_buf_addf(&call->request->out, "<%s>", member->string);
+    } else if (f) {
+        item_name = f->singular;
+    }
     cJSON_ArrayForEach(each, member)
     {
         if (cJSON_IsArray(member))
-            write_element(call, !is_flat ? "member" : f ? f->singular : item, each);
+            write_element(call, item_name, each);
         else if (is_flat && f && f->key)
             write_entry(call, f->singular, f->key, "Value", each);
         else
@@ -295,9 +311,12 @@ static void replace_nul(lii_buf *json)
 {
     size_t i;
 
-    for (i = 0; i + 6 <= json->len; i += json->data[i] == '\\' ? 2 : 1)
+    for (i = 0; i + 6 <= json->len; i++) {
         if (memcmp(json->data + i, "\\u0000", 6) == 0)
             json->data[i + 5] = '1';
+        if (json->data[i] == '\\')
+            i++;
+    }
 }
 
 /* API Gateway's direct integrations ask for JSON, which has the same nesting as the XML. */
@@ -318,10 +337,12 @@ void lii_aws_form_reply(const lii_aws_call *call)
 {
     lii_buf *out = &call->request->out;
     char name[sizeof call->operation + 10];
-    cJSON *result;
+    const char *xmlns = "http://sns.amazonaws.com/doc/2010-03-31/";
+    cJSON *result = NULL;
 
     replace_nul(out);
-    result = out->status == LI_OK ? cJSON_ParseWithLength(out->data, out->len) : NULL;
+    if (out->status == LI_OK)
+        result = cJSON_ParseWithLength(out->data, out->len);
     if (!result) {
         lii_aws_refuse_unstored(call, LI_E_NOMEM);
         return;
@@ -332,9 +353,9 @@ void lii_aws_form_reply(const lii_aws_call *call)
         reply_json(call, name, result);
         return;
     }
-    lii_buf_addf(out, "<%sResponse xmlns=\"%s\">", call->operation,
-                 strcmp(call->service, "sqs") == 0 ? "http://queue.amazonaws.com/doc/2012-11-05/"
-                                                   : "http://sns.amazonaws.com/doc/2010-03-31/");
+    if (strcmp(call->service, "sqs") == 0)
+        xmlns = "http://queue.amazonaws.com/doc/2012-11-05/";
+    lii_buf_addf(out, "<%sResponse xmlns=\"%s\">", call->operation, xmlns);
     write_element(call, name, result);
     lii_buf_addf(out, "<ResponseMetadata><RequestId>" LII_AWS_REQUEST_ID "</RequestId></ResponseMetadata></%sResponse>",
                  call->operation);

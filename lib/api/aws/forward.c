@@ -13,7 +13,8 @@ static void pass_on(void *user, const li_api_response *response)
 
     for (i = 0; i < response->n_headers; i++) {
         name = response->headers[i].name.ptr;
-        request->has_id |= strcasecmp(name, "x-amzn-RequestId") == 0;
+        if (strcasecmp(name, "x-amzn-RequestId") == 0)
+            request->has_id = 1;
         if (strcasecmp(name, "Content-Type") == 0)
             type = response->headers[i].value.ptr;
         else if (lii_is_token(name) && (request->is_head || strcasecmp(name, "Content-Length") != 0))

@@ -97,10 +97,11 @@ static li_status read_record(const cJSON *given, li_local_record *r, lii_aws_err
 
     *r = (li_local_record)LI_LOCAL_RECORD_INIT;
     r->key = lii_slice(lii_aws_text(given, "PartitionKey"), LI_Z);
-    r->data = lii_piece(data, data ? lii_base64_read(data, strlen(data), data) : SIZE_MAX);
+    if (!data)
+        return lii_aws_fail(error, "ValidationException", "Data must be a base64-encoded string.");
+    r->data = lii_piece(data, lii_base64_read(data, strlen(data), data));
     if (r->data.len == SIZE_MAX)
-        return lii_aws_fail(error, data ? "SerializationException" : "ValidationException",
-                            "Data must be a base64-encoded string.");
+        return lii_aws_fail(error, "SerializationException", "Data must be a base64-encoded string.");
     if (r->key.len == 0 || r->key.len > KEY_MAX)
         return lii_aws_fail(error, "ValidationException",
                             "1 validation error detected: Value at 'partitionKey' failed to satisfy constraint: "
@@ -177,6 +178,7 @@ static void put_record(const lii_aws_call *call, const cJSON *body)
 static li_status put_all(const lii_aws_call *call, li_local_stream *stream, li_local_record *records, size_t n)
 {
     li_status status = LI_OK;
+    const char *code = "InternalFailure";
     size_t n_put = 0;
     size_t i;
     lii_json_writer w;
@@ -185,14 +187,15 @@ static li_status put_all(const lii_aws_call *call, li_local_stream *stream, li_l
         note_sent_record(call, stream, &records[n_put++]);
     if (n_put == 0)
         return status;
+    if (status == LI_E_FULL)
+        code = "ProvisionedThroughputExceededException";
     lii_buf_addf(&call->request->out, "{\"FailedRecordCount\":%zu,\"Records\":[", n - n_put);
     lii_json_begin(&w, &call->request->out);
     for (i = 0; i < n_put; i++)
         write_result(&w, &records[i]);
     for (; i < n; i++) {
         lii_json_open(&w, '{');
-        lii_json_member_string(
-            &w, "ErrorCode", status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure", LI_Z);
+        lii_json_member_string(&w, "ErrorCode", code, LI_Z);
         lii_json_member_string(&w, "ErrorMessage", li_strerror(status), LI_Z);
         lii_json_close(&w, '}');
     }
@@ -244,12 +247,12 @@ static void create_stream(const lii_aws_call *call, const cJSON *body)
     status = li_local_stream_new(call->request->engine, &o, NULL, &err);
     if (status == LI_OK)
         lii_aws_reply_document(call, cJSON_CreateObject());
-    else if (status == LI_E_CONFLICT || status == LI_E_VALIDATION || status == LI_E_FULL)
-        lii_aws_refuse(call, 400,
-                       status == LI_E_CONFLICT ? "ResourceInUseException"
-                       : status == LI_E_FULL   ? "LimitExceededException"
-                                               : "ValidationException",
-                       "%s", err.text);
+    else if (status == LI_E_CONFLICT)
+        lii_aws_refuse(call, 400, "ResourceInUseException", "%s", err.text);
+    else if (status == LI_E_FULL)
+        lii_aws_refuse(call, 400, "LimitExceededException", "%s", err.text);
+    else if (status == LI_E_VALIDATION)
+        lii_aws_refuse(call, 400, "ValidationException", "%s", err.text);
     else
         lii_aws_refuse_unstored(call, status);
 }
@@ -268,8 +271,7 @@ static int by_name(const void *a, const void *b)
 /* A NextToken is the name of the last stream of the page before. */
 static void list_streams(const lii_aws_call *call, const cJSON *body)
 {
-    const char *after =
-        lii_aws_text(body, lii_aws_member(body, "NextToken") ? "NextToken" : "ExclusiveStartStreamName");
+    const char *after = lii_aws_either_text(body, "NextToken", "ExclusiveStartStreamName");
     const char **names;
     int64_t left = LIST_MAX;
     lii_json_writer w;

@@ -36,10 +36,11 @@ static const char *expected_type(const cJSON *value, char type)
         return cJSON_IsString(value) ? NULL : "a string";
     if (type == 'b')
         return cJSON_IsBool(value) ? NULL : "true or false";
-    if (type == 'w')
-        return cJSON_IsNumber(value) && lii_aws_integer(value, 0, INT64_C(1) << 53, &number)
-                   ? NULL
-                   : "an integer that is not negative";
+    if (type == 'w') {
+        if (cJSON_IsNumber(value) && lii_aws_integer(value, 0, INT64_C(1) << 53, &number))
+            return NULL;
+        return "an integer that is not negative";
+    }
     cJSON_ArrayForEach(each, value)
     {
         if (!cJSON_IsString(each))
@@ -55,7 +56,7 @@ int lii_logs_check(const lii_aws_call *call, const cJSON *body, const char *memb
     char name[40];
     size_t n;
 
-    for (; *members; members += n + 2 + (members[n + 2] == ' ')) {
+    while (*members) {
         n = strcspn(members, ":");
         snprintf(name, sizeof name, "%.*s", (int)n, members);
         value = lii_aws_member(body, name);
@@ -64,6 +65,9 @@ int lii_logs_check(const lii_aws_call *call, const cJSON *body, const char *memb
             lii_aws_refuse(call, 400, "InvalidParameterException", "%s must be %s", name, expected);
             return -1;
         }
+        members += n + strlen(":s");
+        if (*members == ' ')
+            members++;
     }
     return 0;
 }
@@ -141,12 +145,20 @@ static void choose_range(log_query *q)
     size_t n = q->places.len / sizeof *places;
     size_t taken = 0;
     size_t bytes = 0;
-    size_t most = q->pattern[0] ? n : (size_t)q->limit;
-    size_t most_bytes = q->pattern[0] ? MATCHED_BYTES_MAX : PAGE_BYTES;
+    size_t most = (size_t)q->limit;
+    size_t most_bytes = PAGE_BYTES;
 
-    while (taken < n && taken < most &&
-           ((bytes += places[q->is_backward ? n - 1 - taken : taken].size) <= most_bytes || taken == 0))
-        taken++;
+    if (q->pattern[0]) {
+        most = n;
+        most_bytes = MATCHED_BYTES_MAX;
+    }
+    for (; taken < n && taken < most; taken++) {
+        size_t next = q->is_backward ? n - 1 - taken : taken;
+
+        bytes += places[next].size;
+        if (bytes > most_bytes && taken > 0)
+            break;
+    }
     q->has_more = taken < n;
     if (q->has_more && q->is_backward)
         q->after = places[n - 1 - taken].sequence;
@@ -188,19 +200,25 @@ static void write_events(log_query *q, lii_json_writer *w)
     size_t n = q->places.len / sizeof *places;
     size_t taken = n < (size_t)q->limit ? n : (size_t)q->limit;
     size_t first = q->is_backward ? n - taken : 0;
+    int is_newest_first = q->is_backward && q->is_filter;
     size_t i;
 
     for (i = 0; i < taken; i++) {
-        const char *event = q->events.data + places[q->is_backward && q->is_filter ? n - 1 - i : first + i].size;
+        size_t next = is_newest_first ? n - 1 - i : first + i;
+        const char *event = q->events.data + places[next].size;
 
         lii_json_raw(w, event, strlen(event));
     }
-    q->has_more |= taken < n;
+    if (taken < n)
+        q->has_more = 1;
     if (taken > 0 && (taken < n || !q->is_filter)) {
         q->after = places[first].sequence - 1;
         q->until = places[first + taken - 1].sequence;
     } else if (!q->is_filter) { /* a client has reached the end when it gets its own token back */
-        q->after = q->until = q->is_backward ? q->until : q->after;
+        if (q->is_backward)
+            q->after = q->until;
+        else
+            q->until = q->after;
     }
 }
 
@@ -225,8 +243,10 @@ static void reply_page(const lii_aws_call *call, log_query *q)
     } else {
         lii_json_key(&w, "searchedLogStreams");
         lii_json_raw(&w, "[]", 2);
-        if (q->has_more)
-            write_token(&w, "nextToken", q->is_backward ? 'b' : 'f', q->is_backward ? q->after : q->until);
+        if (q->has_more && q->is_backward)
+            write_token(&w, "nextToken", 'b', q->after);
+        else if (q->has_more)
+            write_token(&w, "nextToken", 'f', q->until);
     }
     lii_json_close(&w, '}');
     lii_aws_reply(call);
@@ -237,7 +257,8 @@ static void search_logs(const lii_aws_call *call, log_query *q)
     li_engine *engine = call->request->engine;
     uint64_t newest = li_history_each(engine, 0, NULL, NULL);
 
-    q->until = q->until < newest ? q->until : newest;
+    if (q->until > newest)
+        q->until = newest;
     lii_buf_init(&q->places, &lii_malloc_allocator);
     lii_buf_init(&q->events, &lii_malloc_allocator);
     li_history_each(engine, q->is_filter ? q->after : 0, note_place, q);
@@ -256,12 +277,21 @@ static void search_logs(const lii_aws_call *call, log_query *q)
     lii_buf_fini(&q->events);
 }
 
+/* A token is f/NUMBER for forward, or b/NUMBER for backward. */
+static int is_log_token(const char *token)
+{
+    size_t len = strlen(token);
+
+    if (len < 3 || !strchr("fb", token[0]) || token[1] != '/')
+        return 0;
+    return strspn(token + 2, "0123456789") == len - 2;
+}
+
 /* Read the parameters that both operations have. Returns 0, or -1 after an error response. */
 static int read_log_query(const lii_aws_call *call, const cJSON *body, log_query *q)
 {
     const char *token = lii_aws_text(body, "nextToken");
     const cJSON *from_head = lii_aws_member(body, "startFromHead");
-    size_t len = strlen(token);
 
     if (lii_logs_check(call, body, "startTime:w endTime:w nextToken:s startFromHead:b unmask:b") != 0 ||
         lii_logs_limit(call, body, EVENTS_MAX, &q->limit) != 0)
@@ -269,15 +299,18 @@ static int read_log_query(const lii_aws_call *call, const cJSON *body, log_query
     q->before_ms = INT64_MAX - 1;
     lii_aws_integer(lii_aws_member(body, "startTime"), 0, INT64_MAX, &q->from_ms);
     lii_aws_integer(lii_aws_member(body, "endTime"), 0, INT64_MAX, &q->before_ms);
-    q->before_ms += q->is_filter; /* only GetLogEvents excludes the end time */
+    if (q->is_filter) /* only GetLogEvents excludes the end time */
+        q->before_ms++;
     q->is_backward = from_head ? cJSON_IsFalse(from_head) : !q->is_filter;
     q->until = UINT64_MAX;
-    if (len > 0 &&
-        (len < 3 || !strchr("fb", token[0]) || token[1] != '/' || strspn(token + 2, "0123456789") != len - 2))
-        return lii_logs_refuse(call, "The specified nextToken is invalid.");
-    if (len > 0) {
+    if (token[0]) {
+        if (!is_log_token(token))
+            return lii_logs_refuse(call, "The specified nextToken is invalid.");
         q->is_backward = token[0] == 'b';
-        *(q->is_backward ? &q->until : &q->after) = strtoull(token + 2, NULL, 10);
+        if (q->is_backward)
+            q->until = strtoull(token + 2, NULL, 10);
+        else
+            q->after = strtoull(token + 2, NULL, 10);
     }
     return lii_logs_group(call, body, q->group);
 }

@@ -28,24 +28,35 @@ typedef struct log_names {
     li_status status;
 } log_names;
 
-static void note_name(log_names *all, const char *name, uint64_t time_ms, size_t bytes)
+/* NULL: out of memory. */
+static log_name *add_log_name(log_names *all, const char *name, uint64_t time_ms)
 {
     size_t len = strlen(name);
+    log_name *added = lii_zalloc(&lii_malloc_allocator, sizeof *added + TIME_DIGITS + len + 1);
+
+    if (!added)
+        return NULL;
+    added->name = memcpy(added->key + TIME_DIGITS, name, len);
+    added->first_ms = time_ms;
+    if (lii_table_put(&all->table, added->name, len, added, NULL) != LI_OK) {
+        lii_free(&lii_malloc_allocator, added);
+        return NULL;
+    }
+    return added;
+}
+
+static void note_name(log_names *all, const char *name, uint64_t time_ms, size_t bytes)
+{
     log_name *found;
 
     if (all->wanted) {
-        all->is_found |= strcmp(name, all->wanted) == 0;
+        if (strcmp(name, all->wanted) == 0)
+            all->is_found = 1;
         return;
     }
-    found = lii_table_get(&all->table, name, len);
-    if (!found && (found = lii_zalloc(&lii_malloc_allocator, sizeof *found + TIME_DIGITS + len + 1)) != NULL) {
-        found->name = memcpy(found->key + TIME_DIGITS, name, len);
-        found->first_ms = time_ms;
-        if (lii_table_put(&all->table, found->name, len, found, NULL) != LI_OK) {
-            lii_free(&lii_malloc_allocator, found);
-            found = NULL;
-        }
-    }
+    found = lii_table_get(&all->table, name, strlen(name));
+    if (!found)
+        found = add_log_name(all, name, time_ms);
     if (!found) {
         all->status = LI_E_NOMEM;
         return;
@@ -72,7 +83,9 @@ static void read_custom_group(void *user, const char *json, size_t len)
 
     if (group.type == LII_JSON_STRING) {
         len = lii_json_text(group, name, LII_LOGS_NAME - 1);
-        name[len < LII_LOGS_NAME ? len : 0] = '\0';
+        if (len >= LII_LOGS_NAME)
+            len = 0;
+        name[len] = '\0';
     }
 }
 
@@ -108,11 +121,10 @@ li_slice lii_logs_name_in(const char *identifier)
 
 static int has_group(li_engine *engine, const cJSON *body, char group[LII_LOGS_NAME])
 {
-    li_slice name = lii_logs_name_in(
-        lii_aws_text(body, lii_aws_member(body, "logGroupName") ? "logGroupName" : "logGroupIdentifier"));
+    li_slice name = lii_logs_name_in(lii_aws_either_text(body, "logGroupName", "logGroupIdentifier"));
     log_names all = { .engine = engine, .wanted = group };
 
-    snprintf(group, LII_LOGS_NAME, "%.*s", name.len < LII_LOGS_NAME ? (int)name.len : 0, name.ptr);
+    lii_aws_copy_text(group, LII_LOGS_NAME, name);
     if (group[0])
         collect_names(&all);
     return all.is_found;
@@ -165,9 +177,11 @@ static int is_listed_name(const log_listing *l, const log_name *n)
 {
     const cJSON *each;
     int order = strcmp(n->key, l->token);
+    int is_after_token = l->is_descending ? order < 0 : order > 0;
 
-    if (strncmp(n->name, l->prefix, strlen(l->prefix)) != 0 || !strstr(n->name, l->part) ||
-        (l->token[0] && (l->is_descending ? order >= 0 : order <= 0)))
+    if (strncmp(n->name, l->prefix, strlen(l->prefix)) != 0 || !strstr(n->name, l->part))
+        return 0;
+    if (l->token[0] && !is_after_token)
         return 0;
     cJSON_ArrayForEach(each, l->identifiers)
     {
@@ -186,11 +200,15 @@ static void write_log_name(const log_listing *l, const log_name *n, lii_json_wri
 {
     li_engine *engine = l->all.engine;
     char arn[3 * LII_LOGS_NAME];
-    int len = snprintf(arn, sizeof arn, "arn:%s:logs:%s:%s:log-group:%s:%s%s", li_engine_get_partition(engine),
-                       li_engine_get_region(engine), li_engine_get_account(engine),
-                       l->all.group ? l->all.group : n->name, l->all.group ? "log-stream:" : "*",
-                       l->all.group ? n->name : "");
+    const char *partition = li_engine_get_partition(engine);
+    const char *region = li_engine_get_region(engine);
+    const char *account = li_engine_get_account(engine);
 
+    if (l->all.group)
+        snprintf(arn, sizeof arn, "arn:%s:logs:%s:%s:log-group:%s:log-stream:%s", partition, region, account,
+                 l->all.group, n->name);
+    else
+        snprintf(arn, sizeof arn, "arn:%s:logs:%s:%s:log-group:%s:*", partition, region, account, n->name);
     lii_json_open(w, '{');
     lii_json_member_string(w, l->all.group ? "logStreamName" : "logGroupName", n->name, LI_Z);
     lii_json_member_u64(w, "creationTime", n->first_ms);
@@ -204,7 +222,7 @@ static void write_log_name(const log_listing *l, const log_name *n, lii_json_wri
         lii_json_member_u64(w, "metricFilterCount", 0);
         lii_json_member_u64(w, "storedBytes", n->bytes);
         lii_json_member_string(w, "logGroupClass", "STANDARD", LI_Z);
-        lii_json_member_string(w, "logGroupArn", arn, (size_t)len - 2);
+        lii_json_member_string(w, "logGroupArn", arn, strlen(arn) - strlen(":*"));
     }
     lii_json_close(w, '}');
 }
@@ -228,8 +246,10 @@ static void write_log_names(const lii_aws_call *call, const log_listing *l, log_
     }
     qsort(sorted, n, sizeof(log_name *), compare_keys);
     lii_reply_list(call->request, &w, l->all.group ? "logStreams" : "logGroups");
-    for (i = 0; i < n && i < (size_t)l->limit; i++)
-        write_log_name(l, last = sorted[l->is_descending ? n - 1 - i : i], &w);
+    for (i = 0; i < n && i < (size_t)l->limit; i++) {
+        last = l->is_descending ? sorted[n - 1 - i] : sorted[i];
+        write_log_name(l, last, &w);
+    }
     lii_json_close(&w, ']');
     if (last && i < n)
         lii_json_member_string(&w, "nextToken", last->key, LI_Z);

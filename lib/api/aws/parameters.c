@@ -56,12 +56,16 @@ static li_status parse_with_nul(li_slice json, cJSON **body)
 cJSON *lii_aws_parameters(const lii_aws_call *call)
 {
     li_slice given = call->request->given.body;
+    const char *code = "com.amazon.coral.service#SerializationException";
     const char *why = "The request body must be a JSON object";
     li_status status = LI_E_JSON;
     cJSON *body = NULL;
 
     if (call->protocol == LII_AWS_QUERY) {
-        status = lii_aws_form_read(call->request->query, call->has_form ? given : lii_piece(NULL, 0), &body);
+        if (!call->has_form)
+            given = lii_piece(NULL, 0);
+        status = lii_aws_form_read(call->request->query, given, &body);
+        code = "MalformedQueryString";
         why = "The request has too many parameters, or one that cannot be URL-decoded";
     } else if (given.len == 0) {
         status = lii_doc_parse("{}", 2, &body);
@@ -78,10 +82,7 @@ cJSON *lii_aws_parameters(const lii_aws_call *call)
     if (cJSON_IsObject(body))
         return body;
     cJSON_Delete(body);
-    lii_aws_refuse(call, 400,
-                   call->protocol == LII_AWS_QUERY ? "MalformedQueryString"
-                                                   : "com.amazon.coral.service#SerializationException",
-                   "%s", why);
+    lii_aws_refuse(call, 400, code, "%s", why);
     return NULL;
 }
 
@@ -99,23 +100,50 @@ const cJSON *lii_aws_map(const cJSON *map, const char *name)
     return lii_aws_member(map, name);
 }
 
+const char *lii_aws_string(const cJSON *value)
+{
+    if (!cJSON_IsString(value))
+        return "";
+    return value->valuestring;
+}
+
 const char *lii_aws_text(const cJSON *map, const char *name)
 {
-    const char *text = cJSON_GetStringValue(lii_aws_member(map, name));
+    return lii_aws_string(lii_aws_member(map, name));
+}
 
-    return text ? text : "";
+const char *lii_aws_either_text(const cJSON *map, const char *name, const char *other)
+{
+    if (lii_aws_member(map, name))
+        return lii_aws_text(map, name);
+    return lii_aws_text(map, other);
+}
+
+void lii_aws_copy_text(char *out, size_t size, li_slice text)
+{
+    if (text.ptr && text.len < size)
+        snprintf(out, size, "%.*s", (int)text.len, text.ptr);
+    else
+        out[0] = '\0';
 }
 
 int lii_aws_integer(const cJSON *value, int64_t lowest, int64_t highest, int64_t *out)
 {
-    char *end = NULL;
+    char *end;
     double number;
 
     if (!value)
         return 1;
-    number = cJSON_IsString(value) ? strtod(value->valuestring, &end) : value->valuedouble;
-    if ((end ? *end || end == value->valuestring : !cJSON_IsNumber(value)) ||
-        !(number >= (double)lowest && number <= (double)highest) || number != (double)(int64_t)number)
+    if (cJSON_IsString(value)) {
+        number = strtod(value->valuestring, &end);
+        if (*end || end == value->valuestring)
+            return 0;
+    } else if (cJSON_IsNumber(value)) {
+        number = value->valuedouble;
+    } else {
+        return 0;
+    }
+    if (!(number >= (double)lowest && number <= (double)highest) || number != (double)(int64_t)number)
         return 0;
     *out = (int64_t)number;
     return 1;
@@ -123,7 +151,7 @@ int lii_aws_integer(const cJSON *value, int64_t lowest, int64_t highest, int64_t
 
 int lii_aws_boolean(const cJSON *value)
 {
-    const char *text = cJSON_IsString(value) ? value->valuestring : "";
+    const char *text = lii_aws_string(value);
 
     if (cJSON_IsTrue(value) || strcasecmp(text, "true") == 0)
         return 1;
@@ -143,10 +171,9 @@ const char *lii_aws_shown(const cJSON *value, char room[LII_AWS_SHOWN])
 
 const char *lii_aws_trace(const lii_aws_call *call, char trace[LII_AWS_TRACE])
 {
-    li_slice header = call ? lii_request_header(call->request, "X-Amzn-Trace-Id") : lii_piece(NULL, 0);
-
-    snprintf(trace, LII_AWS_TRACE, "%.*s", header.len < LII_AWS_TRACE ? (int)header.len : 0,
-             header.ptr ? header.ptr : "");
+    trace[0] = '\0';
+    if (call)
+        lii_aws_copy_text(trace, LII_AWS_TRACE, lii_request_header(call->request, "X-Amzn-Trace-Id"));
     return trace;
 }
 
@@ -196,36 +223,55 @@ static int is_number(const char *text)
 {
     char *end;
 
-    return strspn(text, "0123456789+-.eE") == strlen(text) && (strtod(text, &end), !*end);
+    if (strspn(text, "0123456789+-.eE") != strlen(text))
+        return 0;
+    strtod(text, &end);
+    return *end == '\0';
+}
+
+/* Returns the number of bytes in a base64 text, or SIZE_MAX if it is invalid. Out of memory, the text is not checked. */
+static size_t binary_attribute_size(const char *text)
+{
+    size_t len = strlen(text);
+    char *bytes = lii_alloc(&lii_malloc_allocator, len);
+
+    if (bytes)
+        len = lii_base64_read(text, len, bytes);
+    lii_free(&lii_malloc_allocator, bytes);
+    return len;
 }
 
 const char *lii_aws_check_attribute(const cJSON *attribute, size_t *size)
 {
     const char *type = lii_aws_text(attribute, "DataType");
     const char *why = check_attribute_name(attribute->string);
-    int kind = lii_word_place("Binary Number String", ' ', lii_piece(type, strcspn(type, ".")));
-    const char *value = lii_aws_text(attribute, kind == 0 ? "BinaryValue" : "StringValue");
+    li_slice base_type = lii_piece(type, strcspn(type, "."));
+    int is_binary = lii_slice_is(base_type, "Binary");
+    int is_numeric = lii_slice_is(base_type, "Number");
+    int is_known = is_binary || is_numeric || lii_slice_is(base_type, "String");
+    const char *value = lii_aws_text(attribute, is_binary ? "BinaryValue" : "StringValue");
     size_t len = strlen(value);
-    char *bytes;
 
     if (why)
         return why;
-    if (kind < 0 || strlen(type) > ATTRIBUTE_NAME_MAX || lii_aws_bad_character(type) >= 0)
+    if (!is_known || strlen(type) > ATTRIBUTE_NAME_MAX || lii_aws_bad_character(type) >= 0)
         return "has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String";
+    if (len == 0 && is_binary)
+        return "must contain a non-empty value of type 'Binary'";
+    if (len == 0 && is_numeric)
+        return "must contain a non-empty value of type 'Number'";
     if (len == 0)
-        return kind == 0   ? "must contain a non-empty value of type 'Binary'"
-               : kind == 1 ? "must contain a non-empty value of type 'Number'"
-                           : "must contain a non-empty value of type 'String'";
-    if (kind == 0 && (bytes = lii_alloc(&lii_malloc_allocator, len)) != NULL) {
-        len = lii_base64_read(value, len, bytes);
-        lii_free(&lii_malloc_allocator, bytes);
-    }
+        return "must contain a non-empty value of type 'String'";
+    if (is_binary)
+        len = binary_attribute_size(value);
     if (len == SIZE_MAX)
         return "must have a base64-encoded BinaryValue";
-    if (kind == 1 && !is_number(value))
+    if (is_numeric && !is_number(value))
         return "must have a value that is a number";
     *size += strlen(attribute->string) + strlen(type) + len;
-    return lii_aws_bad_character(value) >= 0 ? "contains a character that is not allowed" : NULL;
+    if (lii_aws_bad_character(value) >= 0)
+        return "contains a character that is not allowed";
+    return NULL;
 }
 
 size_t lii_aws_message_size(const cJSON *message, const char *body)
@@ -273,8 +319,13 @@ void lii_aws_write_failure(const lii_aws_call *call, const cJSON *entry, li_stat
     lii_json_member_string(w, "Id", lii_aws_text(entry, "Id"), LI_Z);
     lii_json_key(w, "SenderFault");
     lii_json_bool(w, is_invalid);
-    lii_json_member_string(w, "Code", is_invalid ? error->code : lii_aws_unstored_code(call->service, status), LI_Z);
-    lii_json_member_string(w, "Message", is_invalid ? error->text : lii_aws_unstored_text(status), LI_Z);
+    if (is_invalid) {
+        lii_json_member_string(w, "Code", error->code, LI_Z);
+        lii_json_member_string(w, "Message", error->text, LI_Z);
+    } else {
+        lii_json_member_string(w, "Code", lii_aws_unstored_code(call->service, status), LI_Z);
+        lii_json_member_string(w, "Message", lii_aws_unstored_text(status), LI_Z);
+    }
     lii_json_close(w, '}');
 }
 
@@ -283,4 +334,9 @@ void lii_aws_set(cJSON *map, const char *name, const char *text)
     cJSON_DeleteItemFromObjectCaseSensitive(map, name);
     if (text)
         lii_doc_add_string(map, name, text);
+}
+
+void lii_aws_set_boolean(cJSON *map, const char *name, int value)
+{
+    lii_aws_set(map, name, value ? "true" : "false");
 }

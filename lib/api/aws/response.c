@@ -8,6 +8,7 @@
 void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, const char *format, ...)
 {
     lii_request *request = call->request;
+    const char *fault = status < 500 ? "Sender" : "Receiver";
     char text[600];
     va_list args;
 
@@ -28,15 +29,13 @@ void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, 
     if (call->protocol == LII_AWS_QUERY && call->accepts_json) {
         lii_buf_addf(&request->out, "{\"Error\":{\"Code\":\"%s\",\"Message\":\"", code);
         lii_json_escape(&request->out, text, strlen(text));
-        lii_buf_addf(&request->out, "\",\"Type\":\"%s\"},\"RequestId\":\"" LII_AWS_REQUEST_ID "\"}",
-                     status < 500 ? "Sender" : "Receiver");
+        lii_buf_addf(&request->out, "\",\"Type\":\"%s\"},\"RequestId\":\"" LII_AWS_REQUEST_ID "\"}", fault);
         lii_reply_raw(request, status, "application/json", request->out.data, request->out.len);
         return;
     }
     if (call->protocol == LII_AWS_QUERY)
         lii_buf_add_z(&request->out, "<ErrorResponse>");
-    lii_buf_addf(&request->out, "<Error><Type>%s</Type><Code>%s</Code><Message>", status < 500 ? "Sender" : "Receiver",
-                 code);
+    lii_buf_addf(&request->out, "<Error><Type>%s</Type><Code>%s</Code><Message>", fault, code);
     lii_aws_xml(&request->out, text, strlen(text));
     lii_buf_add_z(&request->out, "</Message></Error>");
     if (call->protocol == LII_AWS_QUERY)
@@ -68,9 +67,10 @@ const char *lii_aws_unstored_text(li_status status)
 
 void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status)
 {
-    /* as in botocore's _retry.json */
-    int32_t http = status != LI_E_FULL ? 500 : strcmp(call->service, "sqs") == 0 ? 403 : 400;
+    int32_t http = 500;
 
+    if (status == LI_E_FULL) /* as in botocore's _retry.json */
+        http = strcmp(call->service, "sqs") == 0 ? 403 : 400;
     lii_aws_refuse(call, http, lii_aws_unstored_code(call->service, status), "The message was not stored: %s",
                    lii_aws_unstored_text(status));
 }
@@ -79,13 +79,12 @@ void lii_aws_reply(const lii_aws_call *call)
 {
     lii_buf *out = &call->request->out;
 
-    if (call->protocol == LII_AWS_QUERY) {
+    if (call->protocol == LII_AWS_QUERY)
         lii_aws_form_reply(call);
-        return;
-    }
-    lii_reply_raw(call->request, 200,
-                  strcmp(call->service, "sqs") == 0 ? "application/x-amz-json-1.0" : "application/x-amz-json-1.1",
-                  out->data, out->len);
+    else if (strcmp(call->service, "sqs") == 0)
+        lii_reply_raw(call->request, 200, "application/x-amz-json-1.0", out->data, out->len);
+    else
+        lii_reply_raw(call->request, 200, "application/x-amz-json-1.1", out->data, out->len);
 }
 
 void lii_aws_reply_document(const lii_aws_call *call, cJSON *document)

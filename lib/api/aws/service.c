@@ -26,11 +26,6 @@ static li_slice scope_part(li_slice text, int number)
     return lii_slice(NULL, 0);
 }
 
-static void copy(char *out, size_t size, li_slice text)
-{
-    snprintf(out, size, "%.*s", text.len < size ? (int)text.len : 0, text.ptr ? text.ptr : "");
-}
-
 /* Whom the client has signed for, in a header or in the query; "": it does not say. */
 static void read_service(const lii_request *request, char *out, size_t size)
 {
@@ -39,24 +34,33 @@ static void read_service(const lii_request *request, char *out, size_t size)
     char credential[300] = "";
 
     if (mark)
-        copy(out, size, scope_part(lii_slice(mark + 11, header.len - (size_t)(mark + 11 - header.ptr)), 3));
+        lii_aws_copy_text(out, size,
+                          scope_part(lii_slice(mark + 11, header.len - (size_t)(mark + 11 - header.ptr)), 3));
     else if (lii_request_query(request, "X-Amz-Credential", credential, sizeof credential) == 1)
-        copy(out, size, scope_part(lii_slice(credential, strlen(credential)), 3));
+        lii_aws_copy_text(out, size, scope_part(lii_slice(credential, strlen(credential)), 3));
     else if (lii_request_query(request, "AWSAccessKeyId", credential, sizeof credential) == 1)
-        copy(out, size, LII_S("s3")); /* a URL with signature version 2, which boto3 still presigns by default */
+        lii_aws_copy_text(out, size,
+                          LII_S("s3")); /* a URL with signature version 2, which boto3 still presigns by default */
 }
 
 /* Action=SendMessage in a form. */
 static li_slice read_action(li_slice body)
 {
-    const char *mark = body.ptr ? lii_memmem(body.ptr, body.len, "Action=", 7) : NULL;
+    static const char later[] = "&Action=";
+    const char *mark;
     size_t n = 0;
 
-    if (mark && mark != body.ptr && (mark = lii_memmem(body.ptr, body.len, "&Action=", 8)) != NULL)
-        mark++;
-    if (!mark)
+    if (!body.ptr)
         return lii_slice(NULL, 0);
-    mark += 7;
+    mark = lii_memmem(body.ptr, body.len, "Action=", strlen("Action="));
+    if (mark == body.ptr) {
+        mark += strlen("Action=");
+    } else {
+        mark = lii_memmem(body.ptr, body.len, later, strlen(later));
+        if (!mark)
+            return lii_slice(NULL, 0);
+        mark += strlen(later);
+    }
     while (mark + n < body.ptr + body.len && mark[n] != '&')
         n++;
     return lii_slice(mark, n);
@@ -77,11 +81,15 @@ static int read_call(lii_request *request, lii_aws_call *call)
     call->accepts_json = lii_slice_is(lii_request_header(request, "Accept"), "application/json");
     if (dot) {
         call->protocol = LII_AWS_JSON;
-        copy(call->operation, sizeof call->operation, lii_slice(dot + 1, (size_t)(target.ptr + target.len - dot) - 1));
+        lii_aws_copy_text(call->operation, sizeof call->operation,
+                          lii_slice(dot + 1, (size_t)(target.ptr + target.len - dot) - 1));
     } else if (call->has_form || read_action(request->query).ptr) {
+        li_slice action = read_action(request->query);
+
+        if (!action.ptr)
+            action = read_action(request->given.body);
         call->protocol = LII_AWS_QUERY;
-        copy(call->operation, sizeof call->operation,
-             read_action(read_action(request->query).ptr ? request->query : request->given.body));
+        lii_aws_copy_text(call->operation, sizeof call->operation, action);
     }
     return call->service[0] && strcmp(call->service, "lambda") != 0;
 }
@@ -133,15 +141,30 @@ static void run_operation(const lii_aws_operation *operation, const lii_aws_call
     cJSON_Delete(body);
 }
 
+static void refuse_unimplemented(const lii_aws_call *call)
+{
+    const char *space = call->operation[0] ? " " : "";
+    const char *emulator = "--emulator URL or ";
+
+    if (find(call, NULL) && strcmp(call->service, "logs") != 0) /* an emulator does not take over a local service */
+        emulator = "";
+    lii_aws_refuse(call, 501, "NotImplemented",
+                   "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start "
+                   "lambdainvoked with %s--endpoint %s=URL",
+                   call->service, space, call->operation, emulator, call->service);
+}
+
 static void run(lii_request *request)
 {
     const lii_aws_operation *operation;
-    const char *why, *code;
+    const char *why = NULL;
+    const char *code;
     lii_aws_call call;
 
     read_call(request, &call);
     operation = find(&call, call.operation);
-    why = operation || lii_aws_is_forwarded(&call) ? lii_signature_refusal(request, call.service, &code) : NULL;
+    if (operation || lii_aws_is_forwarded(&call))
+        why = lii_signature_refusal(request, call.service, &code);
     if (why) {
         lii_aws_refuse(&call, 403, code, "%s", why);
         return;
@@ -150,28 +173,23 @@ static void run(lii_request *request)
         lii_aws_forward(&call);
         return;
     }
-    if (operation) {
+    if (operation)
         run_operation(operation, &call);
-        return;
-    }
-    lii_aws_refuse(
-        &call, 501, "NotImplemented",
-        "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start lambdainvoked with "
-        "%s--endpoint %s=URL",
-        call.service, call.operation[0] ? " " : "", call.operation,
-        find(&call, NULL) && strcmp(call.service, "logs") != 0 ? "" : "--emulator URL or ", call.service);
+    else
+        refuse_unimplemented(&call);
 }
 
 const lii_route *lii_aws_route(lii_request *request)
 {
     static const lii_route route = { "", "", "OtherService", run, 16 * LII_DOCUMENT, LII_OPEN };
     static const lii_route forwarded = { "", "", "OtherService", run, LII_FORWARD_BYTES, LII_OPEN };
-    const lii_route *connections;
+    const lii_route *connections = NULL;
     lii_aws_call call;
 
     if (!read_call(request, &call))
         return NULL;
-    connections = strcmp(call.service, "execute-api") == 0 ? lii_connections_route(request->given.target) : NULL;
+    if (strcmp(call.service, "execute-api") == 0)
+        connections = lii_connections_route(request->given.target);
     if (connections)
         return connections;
     if (lii_aws_is_forwarded(&call))

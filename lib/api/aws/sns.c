@@ -10,11 +10,13 @@
 
 void lii_sns_refuse(const lii_aws_call *call, const lii_aws_error *error)
 {
-    lii_aws_refuse(call,
-                   strcmp(error->code, "NotFound") == 0   ? 404
-                   : strstr(error->code, "LimitExceeded") ? 403
-                                                          : 400,
-                   error->code, "%s", error->text);
+    int32_t status = 400;
+
+    if (strcmp(error->code, "NotFound") == 0)
+        status = 404;
+    else if (strstr(error->code, "LimitExceeded"))
+        status = 403;
+    lii_aws_refuse(call, status, error->code, "%s", error->text);
 }
 
 void lii_sns_end(const lii_aws_call *call, li_status status, const lii_aws_error *error)
@@ -68,19 +70,19 @@ static void copy_attributes(void *user, const char *arn, const li_local_topic_op
     if (!is_fifo(arn))
         return;
     lii_aws_set(map, "FifoTopic", "true");
-    lii_aws_set(map, "ContentBasedDeduplication", o->is_content_based ? "true" : "false");
+    lii_aws_set_boolean(map, "ContentBasedDeduplication", o->is_content_based != 0);
     lii_aws_set(map, "FifoThroughputScope", o->is_group_scoped ? "MessageGroup" : "Topic");
 }
 
 static li_status set_attribute(cJSON *map, const char *topic, const char *name, const cJSON *value,
                                lii_aws_error *error)
 {
-    const char *text = cJSON_IsString(value) ? value->valuestring : "";
+    const char *text = lii_aws_string(value);
     int choice = lii_aws_boolean(value);
     int is_valid;
 
     if (strcmp(name, "FifoTopic") == 0 || strcmp(name, "ContentBasedDeduplication") == 0) {
-        if (name[0] == 'F')
+        if (strcmp(name, "FifoTopic") == 0)
             is_valid = choice == is_fifo(topic);
         else
             is_valid = choice == 0 || (choice == 1 && is_fifo(topic));
@@ -190,10 +192,15 @@ static void delete_topic(const lii_aws_call *call, const cJSON *body)
 {
     const char *arn = lii_aws_text(body, "TopicArn");
     lii_aws_error error = { "InvalidParameter", "Invalid parameter: TopicArn" };
-    li_status status = lii_arn_is_of(arn, LI_Z, "sns") ? li_local_topic_remove(call->request->engine, arn, LI_Z, NULL)
-                                                       : lii_sns_find_topic(call, arn, NULL, NULL, &error);
+    li_status status;
 
-    lii_sns_end(call, status == LI_E_NOT_FOUND ? LI_OK : status, &error);
+    if (lii_arn_is_of(arn, LI_Z, "sns"))
+        status = li_local_topic_remove(call->request->engine, arn, LI_Z, NULL);
+    else
+        status = lii_sns_find_topic(call, arn, NULL, NULL, &error);
+    if (status == LI_E_NOT_FOUND)
+        status = LI_OK;
+    lii_sns_end(call, status, &error);
 }
 
 typedef struct counting {
@@ -205,7 +212,8 @@ static void count_subscription(void *user, const li_trigger_info *info)
 {
     counting *c = user;
 
-    c->n += strcmp(info->kind, "sns") == 0 && strcmp(info->source_arn, c->arn) == 0;
+    if (strcmp(info->kind, "sns") == 0 && strcmp(info->source_arn, c->arn) == 0)
+        c->n++;
 }
 
 static void get_attributes(const lii_aws_call *call, const cJSON *body)

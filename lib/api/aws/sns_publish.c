@@ -51,7 +51,8 @@ static int is_subject(const char *text)
     for (; *text; text++) {
         if ((unsigned char)*text < ' ')
             return 0;
-        n += ((unsigned char)*text & 0xc0) != 0x80;
+        if (((unsigned char)*text & 0xc0) != 0x80) /* not a continuation byte of UTF-8 */
+            n++;
     }
     return n > 0 && n <= SUBJECT_MAX;
 }
@@ -78,7 +79,8 @@ static li_status check(const cJSON *entry, lii_aws_error *error)
                 "Invalid parameter: %s Reason: it must be 1 to 128 alphanumeric and punctuation characters", ids[i]);
     cJSON_ArrayForEach(each, lii_aws_map(entry, "MessageAttributes"))
     {
-        if ((why = lii_aws_check_attribute(each, &size)) != NULL)
+        why = lii_aws_check_attribute(each, &size);
+        if (why)
             return lii_aws_fail(error, "ParameterValueInvalid", "The message attribute '%.100s' %s.", each->string,
                                 why);
     }
@@ -93,11 +95,13 @@ static li_status check(const cJSON *entry, lii_aws_error *error)
 
 static void write_occurrence(const publishing *p, lii_json_writer *w)
 {
-    static const char *const names[][2] = { { "Message", "message" },
-                                            { "Subject", "subject" },
-                                            { "MessageStructure", "messageStructure" },
-                                            { "MessageGroupId", "messageGroupId" },
-                                            { "MessageDeduplicationId", "messageDeduplicationId" } };
+    static const struct {
+        const char *parameter, *member;
+    } names[] = { { "Message", "message" },
+                  { "Subject", "subject" },
+                  { "MessageStructure", "messageStructure" },
+                  { "MessageGroupId", "messageGroupId" },
+                  { "MessageDeduplicationId", "messageDeduplicationId" } };
     const char *text;
     const cJSON *each;
     size_t i;
@@ -107,18 +111,23 @@ static void write_occurrence(const publishing *p, lii_json_writer *w)
     lii_json_member_string(w, "messageId", p->id, LI_Z);
     if (p->trace[0])
         lii_json_member_string(w, "traceHeader", p->trace, LI_Z);
-    for (i = 0; i < sizeof names / sizeof names[0]; i++)
-        if ((text = lii_aws_text(p->entry, names[i][0]))[0])
-            lii_json_member_string(w, names[i][1], text, LI_Z);
+    for (i = 0; i < sizeof names / sizeof names[0]; i++) {
+        text = lii_aws_text(p->entry, names[i].parameter);
+        if (text[0])
+            lii_json_member_string(w, names[i].member, text, LI_Z);
+    }
     lii_json_key(w, "messageAttributes");
     lii_json_open(w, '{');
     cJSON_ArrayForEach(each, lii_aws_map(p->entry, "MessageAttributes"))
     {
-        text = lii_aws_text(each, "DataType");
+        const char *type = lii_aws_text(each, "DataType");
+        int is_binary = strncmp(type, "Binary", strlen("Binary")) == 0;
+
+        text = lii_aws_text(each, is_binary ? "BinaryValue" : "StringValue");
         lii_json_key_text(w, each->string, strlen(each->string));
         lii_json_open(w, '{');
-        lii_json_member_string(w, "Type", text, LI_Z);
-        lii_json_member_string(w, "Value", lii_aws_text(each, text[0] == 'B' ? "BinaryValue" : "StringValue"), LI_Z);
+        lii_json_member_string(w, "Type", type, LI_Z);
+        lii_json_member_string(w, "Value", text, LI_Z);
         lii_json_close(w, '}');
     }
     lii_json_close(w, '}');
@@ -129,8 +138,11 @@ static void write_occurrence(const publishing *p, lii_json_writer *w)
 static void finish(publishing *p)
 {
     lii_buf *out = &p->call.request->out;
+    int has_failed = p->status != LI_OK;
 
-    if (p->is_batch ? p->n_unstored == cJSON_GetArraySize(p->entries) : p->status != LI_OK) {
+    if (p->is_batch)
+        has_failed = p->n_unstored == cJSON_GetArraySize(p->entries);
+    if (has_failed) {
         lii_sns_end(&p->call, p->status, &p->error);
     } else {
         if (p->is_batch) {
@@ -150,7 +162,8 @@ static void finish(publishing *p)
 static void note_failure(publishing *p, li_status status)
 {
     p->status = status;
-    p->n_unstored += status != LI_E_VALIDATION;
+    if (status != LI_E_VALIDATION)
+        p->n_unstored++;
     lii_aws_write_failure(&p->call, p->entry, status, &p->error, &p->failed);
 }
 
@@ -223,7 +236,9 @@ static void begin(const lii_aws_call *call, const char *topic, cJSON *entries, i
     lii_aws_error error;
     li_status status = lii_sns_find_topic(call, topic, NULL, NULL, &error);
 
-    if (status == LI_OK && (cJSON_GetArraySize(entries) == 0 || !(p = lii_zalloc(&lii_malloc_allocator, sizeof *p))))
+    if (status == LI_OK && cJSON_GetArraySize(entries) > 0)
+        p = lii_zalloc(&lii_malloc_allocator, sizeof *p);
+    if (status == LI_OK && !p)
         status = LI_E_NOMEM;
     if (!p) {
         cJSON_Delete(entries);
@@ -255,7 +270,7 @@ void lii_sns_publish(const lii_aws_call *call, const cJSON *body)
     }
     entries = cJSON_CreateArray();
     lii_doc_append(entries, cJSON_Duplicate(body, 1));
-    begin(call, lii_aws_text(body, lii_aws_member(body, "TopicArn") ? "TopicArn" : "TargetArn"), entries, 0);
+    begin(call, lii_aws_either_text(body, "TopicArn", "TargetArn"), entries, 0);
 }
 
 void lii_sns_publish_batch(const lii_aws_call *call, const cJSON *body)

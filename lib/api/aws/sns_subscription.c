@@ -43,9 +43,10 @@ static li_status read_subscription(const li_engine *engine, const li_trigger_inf
     memcpy(s->id, info->id, sizeof s->id);
     snprintf(s->arn, sizeof s->arn, "%s:%s", info->source_arn, info->id);
     s->protocol = info->function[0] ? "lambda" : "sqs";
-    if (!info->function[0] || lii_looks_like_arn(info->function, LI_Z))
-        snprintf(s->endpoint, sizeof s->endpoint, "%s",
-                 info->function[0] ? info->function : lii_aws_text(s->options, "targetArn"));
+    if (!info->function[0])
+        snprintf(s->endpoint, sizeof s->endpoint, "%s", lii_aws_text(s->options, "targetArn"));
+    else if (lii_looks_like_arn(info->function, LI_Z))
+        snprintf(s->endpoint, sizeof s->endpoint, "%s", info->function);
     else
         snprintf(s->endpoint, sizeof s->endpoint, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(engine),
                  li_engine_get_region(engine), li_engine_get_account(engine), info->function);
@@ -105,7 +106,7 @@ static li_status find(const lii_aws_call *call, const cJSON *body, subscription 
 /* A default value removes its option, so that equal subscriptions have equal options. */
 static li_status set_attribute(cJSON *options, const char *name, const cJSON *value, lii_aws_error *error)
 {
-    const char *text = cJSON_IsString(value) ? value->valuestring : "";
+    const char *text = lii_aws_string(value);
     cJSON *policy;
 
     if (strcmp(name, "RawMessageDelivery") == 0) {
@@ -117,7 +118,9 @@ static li_status set_attribute(cJSON *options, const char *name, const cJSON *va
         if (lii_aws_boolean(value))
             lii_doc_add_bool(options, "rawMessageDelivery", 1);
     } else if (strcmp(name, "FilterPolicy") == 0) {
-        lii_aws_set(options, "filterPolicy", text[0] && strcmp(text, "{}") != 0 ? text : NULL);
+        int is_empty = !text[0] || strcmp(text, "{}") == 0;
+
+        lii_aws_set(options, "filterPolicy", is_empty ? NULL : text);
     } else if (strcmp(name, "FilterPolicyScope") == 0) {
         lii_aws_set(options, "filterScope", strcmp(text, "MessageAttributes") != 0 ? text : NULL);
     } else if (strcmp(name, "RedrivePolicy") == 0) {
@@ -171,20 +174,22 @@ static li_status read_options(const lii_aws_call *call, const cJSON *body, cJSON
 {
     const char *protocol = lii_aws_text(body, "Protocol");
     const char *endpoint = lii_aws_text(body, "Endpoint");
+    int is_queue = strcmp(protocol, "sqs") == 0;
     li_status status = lii_sns_find_topic(call, lii_aws_text(body, "TopicArn"), NULL, NULL, error);
     const cJSON *each;
 
     if (status != LI_OK)
         return status;
-    if (strcmp(protocol, "sqs") != 0 && strcmp(protocol, "lambda") != 0)
+    if (!is_queue && strcmp(protocol, "lambda") != 0)
         return lii_aws_fail(error, "InvalidParameter",
                             "Invalid parameter: Protocol Reason: this server supports sqs and lambda, but not %.50s",
                             protocol);
     if (!lii_arn_is_of(endpoint, LI_Z, protocol))
         return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: %s endpoint ARN",
-                            protocol[0] == 's' ? "SQS" : "Lambda");
+                            is_queue ? "SQS" : "Lambda");
     lii_aws_set(options, "topic", lii_aws_text(body, "TopicArn"));
-    lii_aws_set(options, "targetArn", protocol[0] == 's' ? endpoint : NULL);
+    if (is_queue)
+        lii_aws_set(options, "targetArn", endpoint);
     cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
     {
         if (status == LI_OK)
@@ -197,13 +202,13 @@ static li_status read_options(const lii_aws_call *call, const cJSON *body, cJSON
 static li_status subscribe(search *s, const cJSON *body, const cJSON *options, lii_aws_error *error)
 {
     li_engine *engine = s->call->request->engine;
+    const char *function = lii_aws_member(options, "targetArn") ? "" : s->endpoint;
 
     li_trigger_each(engine, NULL, 0, find_one, s);
     if (s->status != LI_OK || !lii_doc_is_complete(options))
         return LI_E_NOMEM;
     if (!s->found.options)
-        return write_trigger(engine, lii_aws_new_id(s->call, s->found.id),
-                             lii_aws_member(options, "targetArn") ? "" : s->endpoint, options, error);
+        return write_trigger(engine, lii_aws_new_id(s->call, s->found.id), function, options, error);
     if (cJSON_GetArraySize(lii_aws_map(body, "Attributes")) > 0 && !cJSON_Compare(s->found.options, options, 1))
         return lii_aws_fail(
             error, "InvalidParameter",
@@ -244,7 +249,9 @@ void lii_sns_unsubscribe(const lii_aws_call *call, const cJSON *body)
     else if (status == LI_E_VALIDATION && strcmp(error.code, "NotFound") == 0)
         status = LI_OK;
     cJSON_Delete(s.options);
-    lii_sns_end(call, status == LI_E_NOT_FOUND ? LI_OK : status, &error);
+    if (status == LI_E_NOT_FOUND)
+        status = LI_OK;
+    lii_sns_end(call, status, &error);
 }
 
 static void describe(const lii_aws_call *call, const subscription *s, cJSON *map)
@@ -276,13 +283,17 @@ static void list_one(void *user, const li_trigger_info *info)
 
 void lii_sns_list_subscriptions(const lii_aws_call *call, const cJSON *body)
 {
-    search s = { .call = call, .topic = strstr(call->operation, "ByTopic") ? lii_aws_text(body, "TopicArn") : NULL };
+    search s = { .call = call };
     lii_aws_error error;
-    li_status status = s.topic ? lii_sns_find_topic(call, s.topic, NULL, NULL, &error) : LI_OK;
+    li_status status = LI_OK;
     int64_t skipped = 0;
     cJSON *response;
     char token[24];
 
+    if (strcmp(call->operation, "ListSubscriptionsByTopic") == 0) {
+        s.topic = lii_aws_text(body, "TopicArn");
+        status = lii_sns_find_topic(call, s.topic, NULL, NULL, &error);
+    }
     if (status == LI_OK && lii_aws_text(body, "NextToken")[0] &&
         !lii_aws_integer(lii_aws_member(body, "NextToken"), 0, INT32_MAX / 2, &skipped))
         status = lii_aws_fail(&error, "InvalidParameter", "Invalid parameter: NextToken");
@@ -295,7 +306,8 @@ void lii_sns_list_subscriptions(const lii_aws_call *call, const cJSON *body)
     s.skipped = (long)skipped;
     li_trigger_each(call->request->engine, NULL, 0, list_one, &s);
     snprintf(token, sizeof token, "%ld", s.skipped + LII_SNS_PAGE);
-    lii_aws_set(response, "NextToken", s.n - s.skipped > LII_SNS_PAGE ? token : NULL);
+    if (s.n - s.skipped > LII_SNS_PAGE)
+        lii_aws_set(response, "NextToken", token);
     lii_aws_reply_document(call, response);
 }
 
@@ -317,16 +329,18 @@ void lii_sns_get_subscription(const lii_aws_call *call, const cJSON *body)
     describe(call, &s, map);
     lii_aws_set(map, "ConfirmationWasAuthenticated", "true");
     lii_aws_set(map, "PendingConfirmation", "false");
-    lii_aws_set(map, "RawMessageDelivery",
-                cJSON_IsTrue(lii_aws_member(s.options, "rawMessageDelivery")) ? "true" : "false");
+    lii_aws_set_boolean(map, "RawMessageDelivery", cJSON_IsTrue(lii_aws_member(s.options, "rawMessageDelivery")));
     if (lii_aws_member(s.options, "filterPolicy")) {
         lii_aws_set(map, "FilterPolicy", lii_aws_text(s.options, "filterPolicy"));
-        lii_aws_set(map, "FilterPolicyScope",
-                    lii_aws_member(s.options, "filterScope") ? lii_aws_text(s.options, "filterScope")
-                                                             : "MessageAttributes");
+        if (lii_aws_member(s.options, "filterScope"))
+            lii_aws_set(map, "FilterPolicyScope", lii_aws_text(s.options, "filterScope"));
+        else
+            lii_aws_set(map, "FilterPolicyScope", "MessageAttributes");
     }
-    snprintf(policy, sizeof policy, "{\"deadLetterTargetArn\":\"%s\"}", lii_aws_text(s.options, "deadLetterArn"));
-    lii_aws_set(map, "RedrivePolicy", lii_aws_member(s.options, "deadLetterArn") ? policy : NULL);
+    if (lii_aws_member(s.options, "deadLetterArn")) {
+        snprintf(policy, sizeof policy, "{\"deadLetterTargetArn\":\"%s\"}", lii_aws_text(s.options, "deadLetterArn"));
+        lii_aws_set(map, "RedrivePolicy", policy);
+    }
     cJSON_Delete(s.options);
     lii_aws_reply_document(call, response);
 }

@@ -35,11 +35,15 @@ void lii_sqs_refuse(const lii_aws_call *call, const lii_aws_error *error)
     for (i = 0; i < sizeof errors / sizeof errors[0]; i++)
         if (strcmp(errors[i].name, error->code) == 0)
             e = errors[i];
-    lii_reply_header(call->request, "x-amzn-query-error", text,
-                     (size_t)snprintf(text, sizeof text, "%s;Sender", e.query_code));
-    snprintf(text, sizeof text, "%s#%s", e.type ? "com.amazon.coral.service" : "com.amazonaws.sqs",
-             e.type ? e.type : e.name);
-    lii_aws_refuse(call, e.status, call->protocol == LII_AWS_QUERY ? e.query_code : text, "%s", error->text);
+    snprintf(text, sizeof text, "%s;Sender", e.query_code);
+    lii_reply_header(call->request, "x-amzn-query-error", text, strlen(text));
+    if (call->protocol == LII_AWS_QUERY)
+        snprintf(text, sizeof text, "%s", e.query_code);
+    else if (e.type)
+        snprintf(text, sizeof text, "com.amazon.coral.service#%s", e.type);
+    else
+        snprintf(text, sizeof text, "com.amazonaws.sqs#%s", e.name);
+    lii_aws_refuse(call, e.status, text, "%s", error->text);
 }
 
 /* ---- finding queues */
@@ -59,7 +63,9 @@ li_local_queue *lii_sqs_queue_of_arn(li_engine *engine, const char *arn)
 
     if (!colon || strcmp(arn, lii_sqs_arn(engine, lii_slice(colon + 1, LI_Z), own)) != 0)
         return NULL;
-    return li_local_queue_find(engine, colon + 1, LI_Z, &queue) == LI_OK ? queue : NULL;
+    if (li_local_queue_find(engine, colon + 1, LI_Z, &queue) != LI_OK)
+        return NULL;
+    return queue;
 }
 
 /* The name is the last part of a URL or an ARN. A client of the query protocol may send the request to the queue's URL
@@ -67,16 +73,18 @@ li_local_queue *lii_sqs_queue_of_arn(li_engine *engine, const char *arn)
 li_local_queue *lii_sqs_queue(const lii_aws_call *call, const cJSON *body)
 {
     const lii_request *request = call->request;
-    li_slice name = lii_slice(lii_aws_text(body, lii_aws_member(body, "QueueUrl") ? "QueueUrl" : "QueueName"), LI_Z);
+    li_slice name = lii_slice(lii_aws_either_text(body, "QueueUrl", "QueueName"), LI_Z);
     li_local_queue *queue;
     lii_aws_error error;
     size_t at;
 
-    if (name.len == 0)
-        name = lii_piece(request->given.target.ptr, request->query.ptr
-                                                        ? (size_t)(request->query.ptr - 1 - request->given.target.ptr)
-                                                        : request->given.target.len);
-    name.len -= name.len > 0 && name.ptr[name.len - 1] == '/';
+    if (name.len == 0) { /* the request's own path is the queue's URL */
+        name = request->given.target;
+        if (request->query.ptr)
+            name.len = (size_t)(request->query.ptr - 1 - name.ptr);
+    }
+    if (name.len > 0 && name.ptr[name.len - 1] == '/')
+        name.len--;
     for (at = name.len; at > 0 && name.ptr[at - 1] != '/' && name.ptr[at - 1] != ':'; at--)
         continue;
     name = lii_piece(name.ptr + at, name.len - at);
@@ -145,11 +153,13 @@ static void run_each(const lii_aws_call *call, li_local_queue *queue, const cJSO
         lii_json_member_string(&w, "Id", lii_aws_text(each, "Id"), LI_Z);
         results[i] = action(call, queue, each, &w, &failures[i]);
         lii_json_close(&w, '}');
-        n_unstored += results[i] != LI_OK && results[i] != LI_E_VALIDATION;
-        if (results[i++] != LI_OK) { /* it is listed under Failed instead */
+        if (results[i] != LI_OK && results[i] != LI_E_VALIDATION)
+            n_unstored++;
+        if (results[i] != LI_OK) { /* it is listed under Failed instead */
             call->request->out.len = len;
             w = before;
         }
+        i++;
     }
     if (n_unstored == i) { /* the SDKs retry a failed request, but not the failed entries of a successful one */
         lii_aws_refuse_unstored(call, results[0]);
@@ -244,12 +254,15 @@ static void list_one(void *user, li_local_queue *queue, const char *name)
 {
     listing *l = user;
 
-    if (l->has_more || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || strcmp(name, l->after) <= 0 ||
-        (l->dead_letter_queue && !lii_sqs_is_source_of(queue, l->dead_letter_queue)))
+    if (l->has_more || strncmp(name, l->prefix, strlen(l->prefix)) != 0 || strcmp(name, l->after) <= 0)
         return;
-    l->has_more = l->left-- == 0;
-    if (l->has_more)
+    if (l->dead_letter_queue && !lii_sqs_is_source_of(queue, l->dead_letter_queue))
         return;
+    if (l->left == 0) {
+        l->has_more = 1;
+        return;
+    }
+    l->left--;
     lii_sqs_write_url(l->call, name, &l->w);
     l->last = name;
 }

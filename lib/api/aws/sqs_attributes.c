@@ -90,8 +90,10 @@ li_status lii_sqs_settings_write(li_engine *engine, lii_sqs_settings *s, lii_aws
     s->options.annotations = li_z(text);
     status = text ? li_local_queue_new(engine, &s->options, NULL, &err) : LI_E_NOMEM;
     cJSON_free(text);
-    if (status == LI_E_VALIDATION || status == LI_E_INVALID || status == LI_E_NOT_FOUND || status == LI_E_FULL)
-        return lii_aws_fail(error, status == LI_E_FULL ? "OverLimit" : "InvalidParameterValue", "%s", err.text);
+    if (status == LI_E_FULL)
+        return lii_aws_fail(error, "OverLimit", "%s", err.text);
+    if (status == LI_E_VALIDATION || status == LI_E_INVALID || status == LI_E_NOT_FOUND)
+        return lii_aws_fail(error, "InvalidParameterValue", "%s", err.text);
     return status;
 }
 
@@ -132,7 +134,7 @@ static cJSON *attributes_of(const li_engine *engine, lii_sqs_settings *s)
     }
     if (o->is_fifo) {
         lii_aws_set(map, "FifoQueue", "true");
-        lii_aws_set(map, "ContentBasedDeduplication", o->is_content_based ? "true" : "false");
+        lii_aws_set_boolean(map, "ContentBasedDeduplication", o->is_content_based != 0);
         lii_aws_set(map, "DeduplicationScope", o->is_group_scoped ? "messageGroup" : "queue");
         lii_aws_set(map, "FifoThroughputLimit", "perQueue");
     }
@@ -175,8 +177,13 @@ static li_status set_redrive(li_engine *engine, lii_sqs_settings *s, const char 
     if (why)
         return lii_aws_fail(error, "InvalidParameterValue",
                             "Value %.200s for parameter RedrivePolicy is invalid. Reason: %s", text, why);
-    snprintf(s->dead_letter_queue, sizeof s->dead_letter_queue, "%s", dead ? li_local_queue_get_name(dead) : "");
-    s->options.max_receive_count = dead ? (uint64_t)count : 0;
+    if (dead) {
+        snprintf(s->dead_letter_queue, sizeof s->dead_letter_queue, "%s", li_local_queue_get_name(dead));
+        s->options.max_receive_count = (uint64_t)count;
+    } else {
+        s->dead_letter_queue[0] = '\0';
+        s->options.max_receive_count = 0;
+    }
     return LI_OK;
 }
 
@@ -191,7 +198,7 @@ static int set_fifo_attribute(lii_sqs_settings *s, const cJSON *a, const char *t
         s->options.is_content_based = choice == 1;
     } else if (strcmp(a->string, "DeduplicationScope") == 0) {
         choice = lii_word_place("queue messageGroup", ' ', lii_slice(text, LI_Z));
-        s->options.is_group_scoped = choice == 1;
+        s->options.is_group_scoped = strcmp(text, "messageGroup") == 0;
     } else {
         choice = lii_word_place("perQueue perMessageGroupId", ' ', lii_slice(text, LI_Z));
         lii_aws_set(part_of(s->notes, "Attributes"), a->string, text);
@@ -201,7 +208,7 @@ static int set_fifo_attribute(lii_sqs_settings *s, const cJSON *a, const char *t
 
 static li_status set_attribute(li_engine *engine, lii_sqs_settings *s, const cJSON *a, lii_aws_error *error)
 {
-    const char *text = cJSON_IsString(a) ? a->valuestring : "";
+    const char *text = lii_aws_string(a);
     li_slice name = lii_slice(a->string, LI_Z);
     int64_t value = 0;
     int is_valid = 1;
@@ -240,13 +247,12 @@ static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJ
     return status;
 }
 
-static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
+static li_status set_tags(lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
 {
     const cJSON *given = lii_aws_map(body, lii_aws_member(body, "tags") ? "tags" : "Tags");
     const cJSON *each;
     cJSON *tags = part_of(s->notes, "Tags");
 
-    (void)engine;
     cJSON_ArrayForEach(each, lii_aws_member(body, "TagKeys"))
     {
 
@@ -254,7 +260,7 @@ static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *b
     }
     cJSON_ArrayForEach(each, given)
     {
-        lii_aws_set(tags, each->string, cJSON_IsString(each) ? each->valuestring : "");
+        lii_aws_set(tags, each->string, lii_aws_string(each));
         if (cJSON_GetArraySize(tags) > TAGS_MAX)
             return lii_aws_fail(error, "InvalidParameterValue", "Too many tags added for queue %s.",
                                 s->options.name.ptr);
@@ -291,26 +297,41 @@ static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_setti
     return status;
 }
 
+/* The name of a queue ends in .fifo exactly if it is a FIFO queue. */
+static int is_valid_sqs_name(li_slice name, int is_fifo)
+{
+    static const char suffix[] = ".fifo";
+    size_t len = strlen(suffix);
+    int has_suffix = name.len > len && strcmp(name.ptr + name.len - len, suffix) == 0;
+
+    if (name.len > QUEUE_NAME_MAX || has_suffix != is_fifo)
+        return 0;
+    if (has_suffix)
+        name.len -= len;
+    return lii_is_plain(name, QUEUE_NAME_MAX);
+}
+
 static li_status create(li_engine *engine, lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
 {
     li_slice name = s->options.name;
-    int has_suffix = name.len > 5 && strcmp(name.ptr + name.len - 5, ".fifo") == 0;
     li_local_queue *queue;
     li_status status;
 
     s->options.is_fifo = lii_aws_boolean(lii_aws_member(lii_aws_map(body, "Attributes"), "FifoQueue")) == 1;
-    if (name.len > QUEUE_NAME_MAX || has_suffix != (int)s->options.is_fifo ||
-        !lii_is_plain(lii_piece(name.ptr, name.len - (has_suffix ? 5 : 0)), QUEUE_NAME_MAX))
+    if (!is_valid_sqs_name(name, (int)s->options.is_fifo)) {
+        if (s->options.is_fifo)
+            return lii_aws_fail(error, "InvalidParameterValue",
+                                "The name of a FIFO queue can only include alphanumeric characters, hyphens, or "
+                                "underscores, must end with .fifo suffix and be 1 to 80 in length");
         return lii_aws_fail(error, "InvalidParameterValue",
-                            "%s only include alphanumeric characters, hyphens, or underscores%s 1 to 80 in length",
-                            s->options.is_fifo ? "The name of a FIFO queue can" : "Can",
-                            s->options.is_fifo ? ", must end with .fifo suffix and be" : ".");
+                            "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length");
+    }
     s->options.is_strict = 1;
     s->options.retention_ms = RETENTION_S * UINT64_C(1000);
     set_number(part_of(s->notes, "Attributes"), "CreatedTimestamp", li_engine_now_ms(engine) / 1000);
     status = set_attributes(engine, s, body, error);
     if (status == LI_OK)
-        status = set_tags(engine, s, body, error);
+        status = set_tags(s, body, error);
     if (status != LI_OK)
         return status;
     if (li_local_queue_find(engine, name.ptr, name.len, &queue) == LI_OK)
@@ -357,7 +378,10 @@ static li_status update(const lii_aws_call *call, li_local_queue *queue, const c
     (void)w;
     pthread_mutex_lock(&call->request->api->changing);
     lii_sqs_settings_read(queue, &s);
-    status = (strcmp(call->operation, "SetQueueAttributes") == 0 ? set_attributes : set_tags)(engine, &s, body, error);
+    if (strcmp(call->operation, "SetQueueAttributes") == 0)
+        status = set_attributes(engine, &s, body, error);
+    else
+        status = set_tags(&s, body, error);
     if (status == LI_OK)
         status = lii_sqs_settings_write(engine, &s, error);
     pthread_mutex_unlock(&call->request->api->changing);
@@ -370,17 +394,27 @@ void lii_sqs_update(const lii_aws_call *call, const cJSON *body)
     lii_sqs_run_one(call, body, update);
 }
 
+static int is_asked_for(const cJSON *names, const char *attribute)
+{
+    const cJSON *name;
+
+    cJSON_ArrayForEach(name, names)
+    {
+        if (cJSON_IsString(name) &&
+            (strcmp(name->valuestring, "All") == 0 || strcmp(name->valuestring, attribute) == 0))
+            return 1;
+    }
+    return 0;
+}
+
+/* names NULL: all members. */
 static void write_map(lii_json_writer *w, const cJSON *map, const cJSON *names)
 {
-    const cJSON *each, *name;
+    const cJSON *each;
 
     cJSON_ArrayForEach(each, map)
     {
-        for (name = names ? names->child : NULL; name; name = name->next)
-            if (cJSON_IsString(name) &&
-                (strcmp(name->valuestring, "All") == 0 || strcmp(name->valuestring, each->string) == 0))
-                break;
-        if ((name || !names) && cJSON_IsString(each)) {
+        if (cJSON_IsString(each) && (!names || is_asked_for(names, each->string))) {
             lii_json_key_text(w, each->string, strlen(each->string));
             lii_json_string(w, each->valuestring, LI_Z);
         }
@@ -393,6 +427,7 @@ static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue,
     uint64_t n_all = li_local_queue_count(queue);
     uint64_t n_visible = li_local_queue_visible(queue);
     uint64_t n_delayed = li_local_queue_delayed(queue);
+    uint64_t n_in_flight = 0;
     const cJSON *names = lii_aws_member(body, "AttributeNames");
     const cJSON *name;
     cJSON *state = cJSON_CreateObject();
@@ -405,12 +440,13 @@ static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue,
     map = attributes_of(call->request->engine, &s);
     lii_aws_set(state, "QueueArn", lii_sqs_arn(call->request->engine, s.options.name, arn));
     set_number(state, "ApproximateNumberOfMessages", n_visible);
-    set_number(state, "ApproximateNumberOfMessagesNotVisible",
-               n_all > n_visible + n_delayed ? n_all - n_visible - n_delayed : 0);
+    if (n_all > n_visible + n_delayed)
+        n_in_flight = n_all - n_visible - n_delayed;
+    set_number(state, "ApproximateNumberOfMessagesNotVisible", n_in_flight);
     set_number(state, "ApproximateNumberOfMessagesDelayed", n_delayed);
     cJSON_ArrayForEach(name, names)
     {
-        const char *text = cJSON_IsString(name) ? name->valuestring : "";
+        const char *text = lii_aws_string(name);
 
         if (!lii_aws_member(map, text) && !lii_aws_member(state, text) &&
             lii_word_place("All RedrivePolicy CreatedTimestamp LastModifiedTimestamp " STORED, ' ',

@@ -70,15 +70,17 @@ static li_status check(const lii_aws_call *call, const cJSON *body, task *t, con
 /* Stores the result of a task for ListMessageMoveTasks. */
 static li_status remember(const lii_aws_call *call, const cJSON *body, const task *t, uint64_t n_to_move)
 {
-    const char *failure = t->status != LI_OK       ? li_strerror(t->status)
-                          : t->n_moved < n_to_move ? "CouldNotDetermineMessageSource"
-                                                   : NULL;
+    const char *failure = NULL;
     lii_request *request = call->request;
     lii_aws_error error;
     lii_sqs_settings s;
     li_status status;
     cJSON *result;
 
+    if (t->status != LI_OK)
+        failure = li_strerror(t->status);
+    else if (t->n_moved < n_to_move)
+        failure = "CouldNotDetermineMessageSource";
     pthread_mutex_lock(&request->api->changing);
     lii_sqs_settings_read(t->source, &s);
     cJSON_DeleteItemFromObjectCaseSensitive(s.notes, "MoveTask");
@@ -104,8 +106,13 @@ void lii_sqs_start_move(const lii_aws_call *call, const cJSON *body)
     lii_aws_error error;
     uint64_t n_to_move;
 
-    if (!t.source || (lii_aws_text(body, "DestinationArn")[0] && !(destination = find(call, body, "DestinationArn"))))
+    if (!t.source)
         return;
+    if (lii_aws_text(body, "DestinationArn")[0]) {
+        destination = find(call, body, "DestinationArn");
+        if (!destination)
+            return;
+    }
     if (check(call, body, &t, destination, &error) != LI_OK) {
         lii_sqs_refuse(call, &error);
         return;

@@ -21,11 +21,12 @@ static int is_wanted(const cJSON *names, const char *name)
 
     cJSON_ArrayForEach(each, names)
     {
-        const char *text = cJSON_IsString(each) ? each->valuestring : "";
+        const char *text = lii_aws_string(each);
         size_t len = strlen(text);
 
-        if (strcmp(text, "All") == 0 || strcmp(text, "*") == 0 || strcmp(text, name) == 0 ||
-            (len >= 2 && strcmp(text + len - 2, ".*") == 0 && strncmp(text, name, len - 2) == 0))
+        if (strcmp(text, "All") == 0 || strcmp(text, "*") == 0 || strcmp(text, name) == 0)
+            return 1;
+        if (len >= 2 && strcmp(text + len - 2, ".*") == 0 && strncmp(text, name, len - 2) == 0)
             return 1;
     }
     return 0;
@@ -171,11 +172,14 @@ static li_status read_number(const cJSON *body, const char *name, int lowest, in
 
     if (lii_aws_integer(lii_aws_member(body, name), lowest, highest, value))
         return LI_OK;
+    lii_aws_shown(lii_aws_member(body, name), shown);
+    if (lowest > 0)
+        return lii_aws_fail(error, "InvalidParameterValue",
+                            "Value %s for parameter %s is invalid. Reason: Must be between %d and %d, if provided.",
+                            shown, name, lowest, highest);
     return lii_aws_fail(error, "InvalidParameterValue",
-                        lowest > 0
-                            ? "Value %s for parameter %s is invalid. Reason: Must be between %d and %d, if provided."
-                            : "Value %s for parameter %s is invalid. Reason: Must be >= %d and <= %d, if provided.",
-                        lii_aws_shown(lii_aws_member(body, name), shown), name, lowest, highest);
+                        "Value %s for parameter %s is invalid. Reason: Must be >= %d and <= %d, if provided.", shown,
+                        name, lowest, highest);
 }
 
 static void copy_wait(void *wait_ms, const li_local_queue_options *options)

@@ -10,6 +10,7 @@
 #include "base/md5.h"
 
 enum { ATTRIBUTES_MAX = 10 };
+enum { TRANSPORT_STRING = 1, TRANSPORT_BINARY = 2 }; /* the type of a value in the digest of message attributes */
 
 /* ---- MD5 digests */
 
@@ -48,7 +49,10 @@ void lii_sqs_write_attributes_md5(lii_json_writer *w, const char *name, li_recor
     for (i = 0; i < n; i++) {
         add_part(&text, attributes[i].name);
         add_part(&text, attributes[i].type);
-        lii_buf_add_byte(&text, strncmp(attributes[i].type.ptr, "Binary", 6) == 0 ? 2 : 1);
+        if (strncmp(attributes[i].type.ptr, "Binary", 6) == 0)
+            lii_buf_add_byte(&text, TRANSPORT_BINARY);
+        else
+            lii_buf_add_byte(&text, TRANSPORT_STRING);
         add_part(&text, attributes[i].value);
     }
     if (text.status == LI_OK)
@@ -82,8 +86,11 @@ static li_status read_attributes(const cJSON *message, li_record_attribute *out,
                                 why);
         out[*n].name = lii_slice(each->string, LI_Z);
         out[*n].type = lii_slice(type, LI_Z);
-        out[(*n)++].value = type[0] == 'B' ? lii_piece(binary, lii_base64_read(binary, strlen(binary), binary))
-                                           : lii_slice(lii_aws_text(each, "StringValue"), LI_Z);
+        if (strncmp(type, "Binary", strlen("Binary")) == 0)
+            out[*n].value = lii_piece(binary, lii_base64_read(binary, strlen(binary), binary));
+        else
+            out[*n].value = lii_slice(lii_aws_text(each, "StringValue"), LI_Z);
+        (*n)++;
     }
     return LI_OK;
 }
@@ -134,10 +141,11 @@ static li_status read_fifo(const li_local_queue_options *queue, int is_admin, co
     if (read_id(message, "MessageGroupId", is_admin, &send->group, error) != LI_OK ||
         read_id(message, "MessageDeduplicationId", is_admin, &send->deduplication_id, error) != LI_OK)
         return LI_E_VALIDATION;
-    if (!queue->is_fifo)
-        return send->deduplication_id.len > 0 && !is_admin
-                   ? not_for_this_type("MessageDeduplicationId", send->deduplication_id.ptr, error)
-                   : LI_OK;
+    if (!queue->is_fifo) {
+        if (send->deduplication_id.len > 0 && !is_admin)
+            return not_for_this_type("MessageDeduplicationId", send->deduplication_id.ptr, error);
+        return LI_OK;
+    }
     if (send->group.len == 0)
         return lii_aws_fail(error, "MissingParameter", "The request must contain the parameter MessageGroupId.");
     if (send->delay_ms != 0 && send->delay_ms != LI_LOCAL_QUEUE_DELAY)
@@ -204,7 +212,9 @@ li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, 
                             "One or more parameters are invalid. Reason: Message must be shorter than %llu bytes.",
                             (unsigned long long)options.max_message_bytes);
     send.attributes = attributes;
-    send.trace = trace.value.ptr ? trace.value : li_z(lii_aws_trace(call, header));
+    send.trace = trace.value;
+    if (!send.trace.ptr)
+        send.trace = li_z(lii_aws_trace(call, header));
     if (call) /* before the send, which can start a consumer at once */
         lii_aws_record_send(call, lii_aws_trace(call, header),
                             lii_sqs_arn(call->request->engine, lii_slice(li_local_queue_get_name(queue), LI_Z), arn),
