@@ -104,10 +104,11 @@ static li_status describe_changed(lii_request *request, li_slice name, const cJS
         return status;
     if (is_numbered && !version.is_latest_published)
         return li_version_publish(request->engine, name.ptr, name.len, NULL, info, err);
-    if (!(request->given.flags & LI_API_OF_HOST))
-        return version.is_latest_published
-                   ? LI_OK
-                   : li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, err);
+    if (!(request->given.flags & LI_API_OF_HOST)) {
+        if (version.is_latest_published)
+            return LI_OK;
+        return li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, err);
+    }
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "CodeSha256", hash.ptr ? hash.ptr : "", LI_Z);
@@ -121,12 +122,16 @@ static void reply_changed(lii_request *request, int32_t http, int how, li_status
                           const li_error *err)
 {
     int is_version = strcmp(info->full_version, "$LATEST") != 0;
+    const char *qualifier = "";
     lii_json_writer w;
 
+    if (is_version && how != LII_CREATED)
+        qualifier = info->full_version;
+    if (is_version)
+        how = LII_CREATED;
     lii_json_begin(&w, &request->out);
     if (status == LI_OK && request->out.len == 0) /* a trial, and what the host gets, is written already */
-        lii_configuration_write(request->engine, &w, info, is_version && how != LII_CREATED ? info->full_version : "",
-                                is_version ? LII_CREATED : how);
+        lii_configuration_write(request->engine, &w, info, qualifier, how);
     lii_code_reply(request, http, status, err);
 }
 
@@ -164,10 +169,12 @@ static li_status check_program(li_engine *engine, li_slice name, const cJSON *at
 {
     li_function_info info = { .size = sizeof info };
 
-    /* it is there: that is said first */
-    if (!lii_slice_is(binding, "proc:") || lii_slice_is(lii_body_text(attributes, "PackageType"), "Image") ||
-        (lii_body_text(attributes, "Handler").len > 0 && lii_body_text(attributes, "Runtime").len > 0) ||
-        li_function_describe(engine, name.ptr, name.len, NULL, 0, &info, NULL) == LI_OK)
+    if (!lii_slice_is(binding, "proc:") || lii_slice_is(lii_body_text(attributes, "PackageType"), "Image"))
+        return LI_OK;
+    if (lii_body_text(attributes, "Handler").len > 0 && lii_body_text(attributes, "Runtime").len > 0)
+        return LI_OK;
+    /* If the function exists, the conflict is reported instead. */
+    if (li_function_describe(engine, name.ptr, name.len, NULL, 0, &info, NULL) == LI_OK)
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "handler", LI_Z,
                     "Runtime and Handler are mandatory parameters for functions created with deployment packages.");
@@ -271,9 +278,11 @@ static li_status check_kind(const cJSON *body, const cJSON *attributes, li_error
 
     if (is_image == gives_image)
         return LI_OK;
+    if (is_image)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
+                        "Please provide ImageUri when updating a function with packageType Image.");
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
-                    is_image ? "Please provide ImageUri when updating a function with packageType Image."
-                             : "Please don't provide ImageUri when updating a function with packageType Zip.");
+                    "Please don't provide ImageUri when updating a function with packageType Zip.");
 }
 
 static li_status update(lii_request *request, cJSON *body, li_slice zip, li_function_info *info, li_error *err)

@@ -88,6 +88,7 @@ li_status lii_upload_read(li_engine *engine, cJSON *code, lii_upload *source, li
 {
     cJSON *zip = cJSON_GetObjectItemCaseSensitive(code, "ZipFile");
     int is_in_s3 = lii_body_text(code, "S3Bucket").ptr || lii_body_text(code, "S3Key").ptr;
+    const char *other = cJSON_IsString(zip) ? "a ZipFile" : "an ImageUri";
     li_status status;
     size_t len;
 
@@ -95,8 +96,7 @@ li_status lii_upload_read(li_engine *engine, cJSON *code, lii_upload *source, li
     source->zip = lii_slice(NULL, 0);
     if (is_in_s3 && (cJSON_IsString(zip) || lii_body_text(code, "ImageUri").ptr))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
-                        "Please do not provide other FunctionCode parameters when providing %s.",
-                        cJSON_IsString(zip) ? "a ZipFile" : "an ImageUri");
+                        "Please do not provide other FunctionCode parameters when providing %s.", other);
     if (is_in_s3) {
         status = read_from_s3(engine, code, &source->download, err);
         source->zip = lii_slice(source->download.len ? source->download.data : "", source->download.len);

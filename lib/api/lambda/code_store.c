@@ -178,10 +178,10 @@ li_status lii_code_keep(const lii_request *request, li_slice zip, int is_dry, ch
 
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err)
 {
-    if (status == LI_E_CORRUPT || status == LI_E_FULL || status == LI_E_NOTSUP)
-        lii_reply_error(request, 400,
-                        status == LI_E_FULL ? "CodeStorageExceededException" : "InvalidParameterValueException", "User",
-                        "%s", err->text);
+    if (status == LI_E_FULL)
+        lii_reply_error(request, 400, "CodeStorageExceededException", "User", "%s", err->text);
+    else if (status == LI_E_CORRUPT || status == LI_E_NOTSUP)
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s", err->text);
     else
         lii_reply_result(request, http, status, err);
 }

@@ -139,23 +139,30 @@ static int check_variables(lii_request *request, const cJSON *variables)
     return n > MOST ? -1 : 0;
 }
 
+/* Whether two ARNs differ at most in their version. */
+static int is_same_layer(const char *arn, const char *other)
+{
+    if (!strstr(arn, ":layer:"))
+        return strcmp(arn, other) == 0;
+    return strncmp(arn, other, (size_t)(strrchr(arn, ':') + 1 - arn)) == 0;
+}
+
 /* A list of more than five layers is refused later. */
 static int check_distinct_layers(lii_request *request, const cJSON *layers)
 {
     const cJSON *one, *other;
 
-    for (one = cJSON_IsArray(layers) && cJSON_GetArraySize(layers) <= 5 ? layers->child : NULL; one; one = one->next)
+    if (!cJSON_IsArray(layers) || cJSON_GetArraySize(layers) > 5)
+        return 0;
+    for (one = layers->child; one; one = one->next)
         for (other = one->next; other; other = other->next) {
-            const char *arn = one->valuestring;
-
-            if (strncmp(arn, other->valuestring,
-                        strstr(arn, ":layer:") ? (size_t)(strrchr(arn, ':') + 1 - arn) : strlen(arn) + 1) != 0)
+            if (!is_same_layer(one->valuestring, other->valuestring))
                 continue;
             lii_reply_error(
                 request, 400, "InvalidParameterValueException", "User",
                 "Two different versions of the same layer are not allowed to be referenced in the same function. %s and %s are "
                 "versions of the same layer.",
-                arn, other->valuestring);
+                one->valuestring, other->valuestring);
             return -1;
         }
     return 0;
@@ -205,29 +212,37 @@ static int32_t level(const cJSON *logging_config, const char *name, int32_t stan
 static void read_logging(const cJSON *config, const li_function_info *was, int is_managed, lii_draft *s)
 {
     li_slice format = lii_body_text(config, "LogFormat");
-    int is_same;
 
     s->mask |= LI_FUNCTION_SET_LOGGING;
-    s->spec.log_format = was->name[0] || !is_managed ? was->log_format : LI_LOG_FORMAT_JSON;
+    s->spec.log_format = was->log_format;
+    if (is_managed && !was->name[0]) /* a new function */
+        s->spec.log_format = LI_LOG_FORMAT_JSON;
     if (format.ptr)
         s->spec.log_format = lii_slice_is(format, "JSON") ? LI_LOG_FORMAT_JSON : LI_LOG_FORMAT_TEXT;
-    is_same = s->spec.log_format == was->log_format;
-    s->spec.application_log_level = level(config, "ApplicationLogLevel", is_same ? was->application_log_level : 0);
-    s->spec.system_log_level = level(config, "SystemLogLevel", is_same ? was->system_log_level : 0);
+    if (s->spec.log_format == was->log_format) {
+        s->spec.application_log_level = was->application_log_level;
+        s->spec.system_log_level = was->system_log_level;
+    } else {
+        s->spec.application_log_level = 0;
+        s->spec.system_log_level = 0;
+    }
+    s->spec.application_log_level = level(config, "ApplicationLogLevel", s->spec.application_log_level);
+    s->spec.system_log_level = level(config, "SystemLogLevel", s->spec.system_log_level);
 }
 
 static void read_engine_settings(const cJSON *body, const li_function_info *was, lii_draft *s)
 {
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "LoggingConfig");
     li_slice target = lii_body_text(cJSON_GetObjectItemCaseSensitive(body, "DeadLetterConfig"), "TargetArn");
-    int64_t value;
+    int64_t timeout_s = number(body, "Timeout");
+    int64_t memory_mb = number(body, "MemorySize");
 
-    if ((value = number(body, "Timeout")) > 0) {
-        s->spec.timeout_ms = (uint32_t)value * 1000;
+    if (timeout_s > 0) {
+        s->spec.timeout_ms = (uint32_t)timeout_s * 1000;
         s->mask |= LI_FUNCTION_SET_TIMEOUT;
     }
-    if ((value = number(body, "MemorySize")) > 0) {
-        s->spec.memory_mb = (uint32_t)value;
+    if (memory_mb > 0) {
+        s->spec.memory_mb = (uint32_t)memory_mb;
         s->mask |= LI_FUNCTION_SET_MEMORY;
     }
     s->spec.description = lii_body_text(body, "Description");

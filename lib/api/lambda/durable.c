@@ -79,14 +79,25 @@ int lii_query_bool(lii_request *request, const char *name, int standard, int *va
 
 long lii_durable_max(lii_request *request)
 {
+    enum { ITEMS_DEFAULT = 100, ITEMS_MAX = 1000 };
     char text[16];
     int found = lii_request_query(request, "MaxItems", text, sizeof text);
-    long n = found == 1 ? strtol(text, NULL, 10) : 0;
+    int is_digits;
+    long n;
 
-    if (found >= 0 && n >= 0 && n <= 1000 && (found == 0 || (text[0] && strspn(text, "0123456789") == strlen(text))))
-        return n ? n : 100;
-    lii_reply_range(request, "maxItems", found == 1 ? text : NULL, n, 0, 1000);
-    return -1;
+    if (found == 0)
+        return ITEMS_DEFAULT;
+    if (found < 0) {
+        lii_reply_range(request, "maxItems", NULL, 0, 0, ITEMS_MAX);
+        return -1;
+    }
+    n = strtol(text, NULL, 10);
+    is_digits = text[0] && strspn(text, "0123456789") == strlen(text);
+    if (!is_digits || n > ITEMS_MAX) {
+        lii_reply_range(request, "maxItems", text, n, 0, ITEMS_MAX);
+        return -1;
+    }
+    return n > 0 ? n : ITEMS_DEFAULT;
 }
 
 /* ---- functions while they run */
@@ -102,6 +113,7 @@ static void checkpoint(lii_request *request)
     li_slice arn = lii_durable_arn(request, room);
     cJSON *body = lii_body_with(request, "CheckpointToken:s Updates:* ClientToken:s");
     li_error err = LI_ERROR_INIT;
+    li_slice list = lii_slice(NULL, 0);
     lii_json_value updates;
     li_status status;
 
@@ -114,10 +126,10 @@ static void checkpoint(lii_request *request)
         lii_reply_error(request, 400, "SerializationException", "User", "Updates must be a list");
         return;
     }
-    status = li_durable_checkpoint(
-        request->engine, arn.ptr, arn.len, lii_body_text(body, "CheckpointToken"), lii_body_text(body, "ClientToken"),
-        updates.type == LII_JSON_ARRAY ? lii_slice(updates.ptr, updates.len) : lii_slice(NULL, 0), take_answer, request,
-        &err);
+    if (updates.type == LII_JSON_ARRAY)
+        list = lii_slice(updates.ptr, updates.len);
+    status = li_durable_checkpoint(request->engine, arn.ptr, arn.len, lii_body_text(body, "CheckpointToken"),
+                                   lii_body_text(body, "ClientToken"), list, take_answer, request, &err);
     cJSON_Delete(body);
     if (status == LI_OK)
         lii_reply(request, 200);
@@ -160,8 +172,10 @@ static void answer(lii_request *request, int32_t what, li_slice data)
     int n;
 
     if (request->n_parts > 1) {
-        n = snprintf(whole, sizeof whole, "%s/%s%s%s", id.ptr, request->parts[1].ptr, request->n_parts > 2 ? "/" : "",
-                     request->n_parts > 2 ? request->parts[2].ptr : "");
+        if (request->n_parts > 2)
+            n = snprintf(whole, sizeof whole, "%s/%s/%s", id.ptr, request->parts[1].ptr, request->parts[2].ptr);
+        else
+            n = snprintf(whole, sizeof whole, "%s/%s", id.ptr, request->parts[1].ptr);
         id = lii_slice(whole, n < (int)sizeof whole ? (size_t)n : 0);
     }
     status = li_durable_answer(request->engine, id.ptr, id.len, what, data.ptr, data.len, &err);
@@ -177,12 +191,20 @@ static void answer(lii_request *request, int32_t what, li_slice data)
 static void succeed(lii_request *request)
 {
     /* no text is no result: AWS's SDK for Java cannot read "" */
-    answer(request, LI_DURABLE_SUCCEED, request->given.body.len > 0 ? request->given.body : lii_slice(NULL, 0));
+    li_slice result = request->given.body;
+
+    if (result.len == 0)
+        result = lii_slice(NULL, 0);
+    answer(request, LI_DURABLE_SUCCEED, result);
 }
 
 static void fail(lii_request *request)
 {
-    answer(request, LI_DURABLE_FAIL, request->given.body.len > 0 ? request->given.body : LII_S("{}"));
+    li_slice error = request->given.body;
+
+    if (error.len == 0)
+        error = LII_S("{}");
+    answer(request, LI_DURABLE_FAIL, error);
 }
 
 static void heartbeat(lii_request *request)

@@ -79,15 +79,16 @@ static void write_details(const history *h, lii_json_writer *w, const li_durable
         write_text(w, "DurableExecutionArn", e->arn);
         return;
     case LI_DURABLE_EXECUTION_PAUSED:
-    case LI_DURABLE_EXECUTION_RESUMED:
-        lii_write_time(w, e->kind == LI_DURABLE_EXECUTION_PAUSED ? "PauseRequestTimestamp" : "ResumeRequestTimestamp",
-                       e->start_ms);
+        lii_write_time(w, "PauseRequestTimestamp", e->start_ms);
         if (e->payload.ptr)
             write_data(h, w, "Reason", e->payload, 0);
-        if (e->kind == LI_DURABLE_EXECUTION_PAUSED) {
-            lii_json_key(w, "ExecutionTimeoutPaused");
-            lii_json_bool(w, !(e->flags & LI_DURABLE_TIMEOUT_RUNS));
-        }
+        lii_json_key(w, "ExecutionTimeoutPaused");
+        lii_json_bool(w, !(e->flags & LI_DURABLE_TIMEOUT_RUNS));
+        return;
+    case LI_DURABLE_EXECUTION_RESUMED:
+        lii_write_time(w, "ResumeRequestTimestamp", e->start_ms);
+        if (e->payload.ptr)
+            write_data(h, w, "Reason", e->payload, 0);
         return;
     case LI_DURABLE_STEP_STARTED:
     case LI_DURABLE_CONTEXT_STARTED:

@@ -91,6 +91,16 @@ static int read_statuses(lii_request *request, const cJSON *body, uint32_t *flag
     return -1;
 }
 
+/* The result is at least 1, because 0 means that there is no limit. */
+static uint64_t time_limit_ms(double seconds)
+{
+    if (seconds < 0.001)
+        return 1;
+    if (seconds > 1e13)
+        return UINT64_MAX;
+    return (uint64_t)(seconds * 1000);
+}
+
 static void stop_all(lii_request *request)
 {
     cJSON *body = lii_body_with(request, "ExecutionStatuses:* StartedBefore:n StopReason:s DryRun:b");
@@ -111,9 +121,7 @@ static void stop_all(lii_request *request)
         job.flags |= LI_DURABLE_JOB_DRY_RUN;
     before = cJSON_GetObjectItemCaseSensitive(body, "StartedBefore");
     if (cJSON_IsNumber(before))
-        job.started_before_ms = before->valuedouble < 0.001  ? 1
-                                : before->valuedouble > 1e13 ? UINT64_MAX
-                                                             : (uint64_t)(before->valuedouble * 1000);
+        job.started_before_ms = time_limit_ms(before->valuedouble);
     job.function = lii_slice(info.name, LI_Z);
     job.reason = lii_body_text(body, "StopReason");
     if (lii_request_qualifier(request)[0])
@@ -131,9 +139,15 @@ static void stop_all(lii_request *request)
 
 static int is_wanted(const jobs *l, const li_durable_job *job)
 {
-    return (!l->id[0] || lii_slice_is(job->id, l->id)) && (!l->version[0] || lii_slice_is(job->version, l->version)) &&
-           (!l->statuses[0] || strstr(l->statuses, li_durable_job_status_name(job->status))) &&
-           (l->is_dry < 0 || l->is_dry == ((job->flags & LI_DURABLE_JOB_DRY_RUN) != 0));
+    int is_dry = (job->flags & LI_DURABLE_JOB_DRY_RUN) != 0;
+
+    if (l->id[0] && !lii_slice_is(job->id, l->id))
+        return 0;
+    if (l->version[0] && !lii_slice_is(job->version, l->version))
+        return 0;
+    if (l->statuses[0] && !strstr(l->statuses, li_durable_job_status_name(job->status)))
+        return 0;
+    return l->is_dry < 0 || l->is_dry == is_dry;
 }
 
 static void write_one(void *user, const li_durable_job *job)

@@ -14,10 +14,13 @@ typedef struct list {
 
 static int is_wanted(const list *l, const li_durable_info *info)
 {
-    return (!l->version[0] || lii_slice_is(info->version, l->version)) &&
-           (!l->name[0] || lii_slice_is(info->name, l->name)) &&
-           (!l->statuses[0] || strstr(l->statuses, li_durable_status_name(info->status))) &&
-           (int64_t)info->start_ms > l->started_after_ms && (int64_t)info->start_ms < l->started_before_ms;
+    if (l->version[0] && !lii_slice_is(info->version, l->version))
+        return 0;
+    if (l->name[0] && !lii_slice_is(info->name, l->name))
+        return 0;
+    if (l->statuses[0] && !strstr(l->statuses, li_durable_status_name(info->status)))
+        return 0;
+    return (int64_t)info->start_ms > l->started_after_ms && (int64_t)info->start_ms < l->started_before_ms;
 }
 
 static void list_one(void *user, const li_durable_info *info)
@@ -39,9 +42,14 @@ void lii_query_all(const lii_request *request, const char *name, char out[100])
     size_t len = 0;
     size_t n = strlen(name);
 
-    for (out[0] = '\0'; at && at < end; at = memchr(at, '&', (size_t)(end - at)), at = at ? at + 1 : NULL)
+    out[0] = '\0';
+    while (at && at < end) {
         if ((size_t)(end - at) > n && memcmp(at, name, n) == 0 && at[n] == '=' && len < 100)
             len += (size_t)snprintf(out + len, 100 - len, "%.*s ", (int)strcspn(at + n + 1, "& "), at + n + 1);
+        at = memchr(at, '&', (size_t)(end - at));
+        if (at)
+            at++;
+    }
 }
 
 /* Z, +05, +0530 or +05:30 as seconds east of UTC. Returns 0, or -1 for any other text. */
@@ -49,18 +57,25 @@ static int read_offset(const char *text, int64_t *seconds)
 {
     char digits[5] = "0000";
     size_t len = strlen(text);
+    int has_sign = *text == '+' || *text == '-';
+    int has_colon = len == strlen("+hh:mm") && text[3] == ':';
+    int hours, minutes;
 
     *seconds = 0;
     if (strcmp(text, "Z") == 0)
         return 0;
-    if ((*text != '+' && *text != '-') || !(len == 3 || len == 5 || (len == 6 && text[3] == ':')))
+    if (!has_sign || !(len == strlen("+hh") || len == strlen("+hhmm") || has_colon))
         return -1;
     memcpy(digits, text + 1, 2);
     if (len > 3)
         memcpy(digits + 2, text + len - 2, 2);
     if (strspn(digits, "0123456789") != 4 || digits[2] > '5')
         return -1;
-    *seconds = (*text == '-' ? -60 : 60) * (atoi(digits) / 100 * 60 + atoi(digits) % 100);
+    hours = atoi(digits) / 100;
+    minutes = atoi(digits) % 100;
+    *seconds = hours * 3600 + minutes * 60;
+    if (*text == '-')
+        *seconds = -*seconds;
     return 0;
 }
 
@@ -89,24 +104,34 @@ static int read_date(const char *text, int64_t *ms)
     return 0;
 }
 
+/* Reads seconds since 1970, or a timestamp, which it may change. Returns 0 or -1. */
+static int parse_time_parameter(char *text, int64_t *ms)
+{
+    enum { SECONDS_MOST = 1000000000 };
+    char *blank = strrchr(text, ' ');
+    char *end;
+    double seconds = strtod(text, &end);
+    int is_number = end > text && *end == '\0';
+
+    if (is_number && seconds > -100.0 * SECONDS_MOST && seconds < 1000.0 * SECONDS_MOST) {
+        *ms = (int64_t)(seconds * 1000);
+        return 0;
+    }
+    if (blank)
+        *blank = '+'; /* the client did not escape the sign of the offset */
+    return read_date(text, ms);
+}
+
 /* A time of the query: seconds, or a date as the SDKs write it; standard without one. 0, or -1 when it is answered. */
 static int read_time(lii_request *request, const char *name, int64_t standard, int64_t *ms)
 {
-    enum { SECONDS_MOST = 1000000000 };
-    char text[64], *end, *blank;
+    char text[64];
     int found = lii_request_query(request, name, text, sizeof text);
-    double seconds = found == 1 ? strtod(text, &end) : 0;
 
     *ms = standard;
     if (found == 0)
         return 0;
-    if (found == 1 && end > text && !*end && seconds > -100.0 * SECONDS_MOST && seconds < 1000.0 * SECONDS_MOST) {
-        *ms = (int64_t)(seconds * 1000);
-        return 0;
-    }
-    if (found == 1 && (blank = strrchr(text, ' ')) != NULL)
-        *blank = '+'; /* as it stood there, when its client did not escape it */
-    if (found == 1 && read_date(text, ms) == 0)
+    if (found == 1 && parse_time_parameter(text, ms) == 0)
         return 0;
     lii_reply_error(request, 400, "ValidationException", NULL,
                     "%s must be seconds since 1970, or a timestamp such as 2026-12-24T12:00:00Z", name);

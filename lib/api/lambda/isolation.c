@@ -59,7 +59,9 @@ static void add_capacity_defaults(cJSON *config, li_slice runtime, uint32_t memo
     int vcpus = (int)(memory_mb / 1024.0 / number_or_add(instances, GIB_PER_VCPU, 2));
     int concurrency = concurrency_per_vcpu(runtime) * (vcpus > 1 ? vcpus : 1);
 
-    number_or_add(instances, MAX_CONCURRENCY, concurrency < CONCURRENCY_LIMIT ? concurrency : CONCURRENCY_LIMIT);
+    if (concurrency > CONCURRENCY_LIMIT)
+        concurrency = CONCURRENCY_LIMIT;
+    number_or_add(instances, MAX_CONCURRENCY, concurrency);
 }
 
 /* Memory size and log format have other defaults on Managed Instances. */
@@ -84,29 +86,37 @@ li_status lii_isolation_read(const lii_request *request, cJSON *body, const li_f
 {
     cJSON *capacity = cJSON_GetObjectItemCaseSensitive(body, "CapacityProviderConfig");
     const cJSON *snap_start = cJSON_GetObjectItemCaseSensitive(body, "SnapStart");
-    li_slice runtime = lii_body_text(lii_body_text(body, "Runtime").ptr ? body : s->attributes, "Runtime");
+    li_slice runtime = lii_body_text(body, "Runtime");
     uint32_t before = was ? was->flags & (LI_FUNCTION_PER_TENANT | LI_FUNCTION_MANAGED) : 0;
     uint32_t after =
         flag_after(request, cJSON_GetObjectItemCaseSensitive(body, "TenancyConfig"), LI_FUNCTION_PER_TENANT, before) |
         flag_after(request, capacity, LI_FUNCTION_MANAGED, before);
     int changes_compute = ((before ^ after) & LI_FUNCTION_MANAGED) != 0;
+    int is_change_by_client = was && after != before && !(request->given.flags & LI_API_OF_HOST);
+    const char *isolation = after & LI_FUNCTION_MANAGED ? "a CapacityProviderConfig" : "tenant isolation";
+    uint32_t memory_mb;
 
-    if (was && after != before && !(request->given.flags & LI_API_OF_HOST))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, was->arn, LI_Z, "%s",
-                        changes_compute ? "CapacityProviderConfig isn't supported for Lambda Default functions."
-                                        : "TenancyConfig can only be set when a function is created.");
+    if (is_change_by_client && changes_compute)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, was->arn, LI_Z,
+                        "CapacityProviderConfig isn't supported for Lambda Default functions.");
+    if (is_change_by_client)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, was->arn, LI_Z,
+                        "TenancyConfig can only be set when a function is created.");
     if (after != 0 && lii_slice_is(lii_body_text(snap_start, "ApplyOn"), "PublishedVersions"))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "SnapStart", LI_Z,
-                        "SnapStart is not supported for functions with %s.",
-                        after & LI_FUNCTION_MANAGED ? "a CapacityProviderConfig" : "tenant isolation");
+                        "SnapStart is not supported for functions with %s.", isolation);
     s->spec.flags |= after;
     s->mask |= LI_FUNCTION_SET_ISOLATION;
     if (changes_compute)
         set_compute_defaults(s, (after & LI_FUNCTION_MANAGED) != 0);
+    if (!runtime.ptr)
+        runtime = lii_body_text(s->attributes, "Runtime");
+    memory_mb = s->spec.memory_mb;
+    if (was && !(s->mask & LI_FUNCTION_SET_MEMORY))
+        memory_mb = was->memory_mb;
     if (!(after & LI_FUNCTION_MANAGED))
         cJSON_DeleteItemFromObjectCaseSensitive(s->attributes, "CapacityProviderConfig");
     else if (cJSON_IsObject(capacity))
-        add_capacity_defaults(capacity, runtime,
-                              was && !(s->mask & LI_FUNCTION_SET_MEMORY) ? was->memory_mb : s->spec.memory_mb);
+        add_capacity_defaults(capacity, runtime, memory_mb);
     return LI_OK;
 }

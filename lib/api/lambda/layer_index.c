@@ -113,17 +113,20 @@ static li_status save_layer_row(const li_store *store, const char *name, const c
                                 int is_new, li_error *err)
 {
     char key[200];
-    char *text = version ? cJSON_PrintUnformatted(version) : NULL;
+    char *text = NULL;
     li_store_change change = {
-        lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice(text ? text : "{}", LI_Z), 0, is_new ? LII_ROW_IS_NEW : 0
+        lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice("{}", LI_Z), 0, is_new ? LII_ROW_IS_NEW : 0
     };
     li_status status;
 
     change.key.len = (size_t)snprintf(key, sizeof key, "%.160s:%010lu", name, strtoul(number, NULL, 10));
-    if (version && !text)
-        status = lii_no_memory(err, "layers");
-    else
-        status = store->ops->write(store->self, &change, 1, err);
+    if (version) {
+        text = cJSON_PrintUnformatted(version);
+        if (!text)
+            return lii_no_memory(err, "layers");
+        change.value = lii_slice(text, LI_Z);
+    }
+    status = store->ops->write(store->self, &change, 1, err);
     cJSON_free(text);
     return status;
 }
@@ -152,13 +155,15 @@ li_status lii_layers_open(li_api *api)
 static li_status save_layer_file(li_api *api, li_error *err)
 {
     char *text = cJSON_PrintUnformatted(api->layers);
-    size_t len = text ? strlen(text) : 0;
-    li_status status = !text ? lii_no_memory(err, "layers")
-                       : len > DOCUMENT_MAX
-                           ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z,
-                                      "the descriptions of the layer versions exceed their storage limit")
-                           : lii_shelf_replace(&api->shelf, file, text, len, err);
+    li_status status;
 
+    if (!text)
+        return lii_no_memory(err, "layers");
+    if (strlen(text) > DOCUMENT_MAX)
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z,
+                          "the descriptions of the layer versions exceed their storage limit");
+    else
+        status = lii_shelf_replace(&api->shelf, file, text, strlen(text), err);
     cJSON_free(text);
     return status;
 }
@@ -211,8 +216,10 @@ const char *lii_layer_name_in(const char *arn, char name[160])
 /* Before the colon of ":layer:". */
 void lii_layer_arn(li_engine *engine, const char *name, const char *version, char out[340])
 {
+    const char *colon = version[0] ? ":" : "";
+
     snprintf(out, 340, "arn:%s:lambda:%s:%s:layer:%s%s%s", li_engine_get_partition(engine),
-             li_engine_get_region(engine), li_engine_get_account(engine), name, version[0] ? ":" : "", version);
+             li_engine_get_region(engine), li_engine_get_account(engine), name, colon, version);
 }
 
 cJSON *lii_layer_version(const li_api *api, const char *name, const char *number)
@@ -235,6 +242,15 @@ static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
 
 /* ---- the layers of a function */
 
+static int is_of_other_region(const char *arn, const char *region)
+{
+    lii_arn parts;
+
+    if (lii_arn_parse(arn, strlen(arn), &parts) != 0)
+        return 0;
+    return parts.region.len > 0 && !lii_slice_is(parts.region, region);
+}
+
 /* A function keeps a layer that was deleted after it was added. A template may name another region's layer, which
  * --layer then supplies. */
 static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t *unzipped, li_error *err)
@@ -243,7 +259,6 @@ static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t 
     const char *region = li_engine_get_region(request->engine);
     cJSON *size = member(layer, "CodeSize");
     const cJSON *version;
-    lii_arn parts;
     int is_own;
 
     if (!arn || !cJSON_IsNumber(size))
@@ -255,8 +270,7 @@ static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t 
         cJSON_SetNumberHelper(size, cJSON_GetNumberValue(member(version, "CodeSize")));
     if (is_own && !version && size->valuedouble <= 0)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Layer version %.300s does not exist.", arn);
-    if (size->valuedouble < 0 && !(request->given.flags & LI_API_OF_HOST) &&
-        lii_arn_parse(arn, strlen(arn), &parts) == 0 && parts.region.len > 0 && !lii_slice_is(parts.region, region))
+    if (size->valuedouble < 0 && !(request->given.flags & LI_API_OF_HOST) && is_of_other_region(arn, region))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z,
                         "Layers are not in the same region as the function. Layers are expected to be in region %s.",
                         region);
@@ -277,7 +291,9 @@ li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_err
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Cannot reference more than 5 layers.");
     if (layers && lii_layers_refresh(request->api) == LI_E_NOMEM)
         return lii_no_memory(err, "layers");
-    for (layer = layers && cJSON_IsArray(layers) ? layers->child : NULL; layer && status == LI_OK; layer = layer->next)
+    if (!layers || !cJSON_IsArray(layers))
+        return LI_OK;
+    for (layer = layers->child; layer && status == LI_OK; layer = layer->next)
         status = check_layer(request, layer, &unzipped, err);
     if (status == LI_OK && unzipped > 0 && hash)
         unzipped += lii_code_unzipped_size(request->api, hash);

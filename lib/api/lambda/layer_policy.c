@@ -112,8 +112,10 @@ static cJSON *new_statement(const layer_policy *p)
     char text[1000];
 
     snprintf(account, sizeof account, "arn:%s:iam::%.12s:root", li_engine_get_partition(p->request->engine), principal);
-    if (principal[0] != '*')
-        snprintf(who, sizeof who, "{\"AWS\":\"%.120s\"}", principal[0] == 'a' ? principal : account);
+    if (strncmp(principal, "arn:", 4) == 0)
+        snprintf(who, sizeof who, "{\"AWS\":\"%.120s\"}", principal);
+    else if (strcmp(principal, "*") != 0)
+        snprintf(who, sizeof who, "{\"AWS\":\"%.120s\"}", account);
     if (organization)
         snprintf(condition, sizeof condition, ",\"Condition\":{\"StringEquals\":{\"aws:PrincipalOrgID\":\"%s\"}}",
                  organization);
@@ -214,8 +216,10 @@ static void run_on_policy(lii_request *request, const cJSON *body, int32_t http,
         p.statements = cJSON_CreateArray();
     if (!p.version)
         status = lii_fail(&err, LI_E_NOT_FOUND, LI_DETAIL_NONE, p.arn, LI_Z, "Layer version %s does not exist.", p.arn);
+    else if (!p.statements || !p.revision)
+        status = lii_no_memory(&err, "a policy");
     else
-        status = p.statements && p.revision ? run(&p, &err) : lii_no_memory(&err, "a policy");
+        status = run(&p, &err);
     pthread_mutex_unlock(&request->api->changing);
     cJSON_Delete(p.statements);
     lii_reply_result(request, http, status, &err);

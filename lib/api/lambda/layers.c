@@ -240,7 +240,9 @@ static int read_filter(lii_request *request, layer_filter *filter)
     found = lii_request_query(request, "CompatibleRuntime", filter->runtime, sizeof filter->runtime);
     if (found == 0 || (found == 1 && (!filter->runtime[0] || lii_model_is_runtime(request->api, filter->runtime))))
         return 0;
-    lii_reply_validation(request, "compatibleRuntime", found == 1 ? filter->runtime : "",
+    if (found < 0)
+        filter->runtime[0] = '\0';
+    lii_reply_validation(request, "compatibleRuntime", filter->runtime,
                          "Member must satisfy enum value set: [" LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES
                          "]");
     return -1;

@@ -48,6 +48,7 @@ static void reply_exists(lii_request *request, const li_mapping_info *there, con
     const char *inside = strchr(source, '#');
     const char *name = strstr(there->function, "function:");
     int len = (int)strcspn(source, "#");
+    char kind = lii_source_kind(li_z(source));
 
     if (lii_is_queue_arn(li_z(source))) {
         lii_reply_error(
@@ -57,7 +58,7 @@ static void reply_exists(lii_request *request, const li_mapping_info *there, con
             len, source, there->function, there->uuid);
         return;
     }
-    if (!inside || !strchr("MS", lii_source_kind(li_z(source)))) {
+    if (!inside || !(kind == LII_KIND_UNKNOWN || lii_is_kafka_kind(kind))) {
         lii_reply_error(
             request, 409, "ResourceConflictException", "User",
             "The event source arn (\" %.*s \") and function (\" %s \") provided mapping already exists. Please update or delete the "
@@ -69,12 +70,16 @@ static void reply_exists(lii_request *request, const li_mapping_info *there, con
         source += 8;
         len -= 8;
     }
+    if (name)
+        name += strlen("function:");
+    else
+        name = there->function;
     lii_reply_error(
         request, 409, "ResourceConflictException", "User",
         "An event source mapping with event source (\"%.*s\"), function (\"arn:%s:lambda:%s:%s:function:%s\"), topics (\"%s\") already "
         "exists. Please update or delete the existing mapping with UUID %s",
         len, source, li_engine_get_partition(request->engine), li_engine_get_region(request->engine),
-        li_engine_get_account(request->engine), name ? name + 9 : there->function, inside + 1, there->uuid);
+        li_engine_get_account(request->engine), name, inside + 1, there->uuid);
 }
 
 /* Clusters without an ARN are the same when they share a server: for the same topic and function that is a conflict,
@@ -84,14 +89,22 @@ typedef struct overlap {
     li_mapping_info there; /* uuid "": there is none */
 } overlap;
 
+/* The servers of a list are separated by commas, and end at "#". */
+static const char *next_server(const char *list)
+{
+    list += strcspn(list, ",#");
+    return *list == ',' ? list + 1 : list;
+}
+
 static int share_server(const char *one, const char *other)
 {
-    size_t len, at;
+    const char *each;
 
-    for (; *one && *one != '#'; one += len + (one[len] == ',')) {
-        len = strcspn(one, ",#");
-        for (at = 0; other[at] && other[at] != '#'; at += strcspn(other + at, ",#"), at += other[at] == ',')
-            if (strcspn(other + at, ",#") == len && strncmp(one, other + at, len) == 0)
+    for (; *one && *one != '#'; one = next_server(one)) {
+        size_t len = strcspn(one, ",#");
+
+        for (each = other; *each && *each != '#'; each = next_server(each))
+            if (strcspn(each, ",#") == len && strncmp(one, each, len) == 0)
                 return 1;
     }
     return 0;
@@ -102,9 +115,11 @@ static void see_overlap(void *user, const li_mapping_info *info)
     overlap *o = user;
     const char *topic = strchr(info->source_arn, '#');
 
-    if (!o->there.uuid[0] && topic && strncmp(info->source_arn, "kafka://", 8) == 0 &&
-        strcmp(topic, strchr(o->source, '#')) == 0 && is_function(info->function, o->function) &&
-        share_server(info->source_arn + 8, o->source + 8))
+    if (o->there.uuid[0] || !topic || strncmp(info->source_arn, "kafka://", 8) != 0)
+        return;
+    if (strcmp(topic, strchr(o->source, '#')) != 0 || !is_function(info->function, o->function))
+        return;
+    if (share_server(info->source_arn + 8, o->source + 8))
         o->there = *info;
 }
 
@@ -149,10 +164,13 @@ static int read_new(lii_request *request, const cJSON *body, lii_properties *x)
     x->spec.source_arn = lii_body_text(body, "EventSourceArn");
     x->spec.function = lii_body_text(body, "FunctionName");
     x->spec.batch_size = lii_is_queue_arn(x->spec.source_arn) ? 10 : 100;
-    if (x->spec.function.ptr)
-        return lii_mapping_tags_check(request, body) == 0 ? lii_properties_read(request, body, x) : -1;
-    lii_reply_validation(request, "functionName", NULL, "Member must not be null");
-    return -1;
+    if (!x->spec.function.ptr) {
+        lii_reply_validation(request, "functionName", NULL, "Member must not be null");
+        return -1;
+    }
+    if (lii_mapping_tags_check(request, body) != 0)
+        return -1;
+    return lii_properties_read(request, body, x);
 }
 
 int lii_mapping_check(lii_request *request)
@@ -176,7 +194,7 @@ static int runs_too_long(lii_request *request, const li_mapping_spec *s)
     char kind = lii_source_kind(s->source_arn);
     li_function_info info = { .size = sizeof info };
 
-    if (!kind || !strchr("AMS", kind) ||
+    if (!(lii_is_kafka_kind(kind) || kind == LII_KIND_MQ) ||
         li_function_describe(request->engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK ||
         info.timeout_ms <= TIMEOUT_MOST_MS)
         return 0;
@@ -333,14 +351,23 @@ typedef struct listing {
     int32_t has_more, reserved;
 } listing;
 
+/* The engine's name of a source may have "#" and a topic, a queue or a database after the ARN. */
+static int is_source_with_arn(const char *source, const char *arn)
+{
+    size_t len = strlen(arn);
+
+    return strncmp(source, arn, len) == 0 && (source[len] == '\0' || source[len] == '#');
+}
+
 static void list_one(void *user, const li_mapping_info *info)
 {
     listing *l = user;
 
-    if (info->sequence <= l->behind ||
-        (l->source[0] && (strncmp(info->source_arn, l->source, strlen(l->source)) != 0 ||
-                          !memchr("#", info->source_arn[strlen(l->source)], 2))) ||
-        (l->function[0] && !is_function(info->function, l->function)))
+    if (info->sequence <= l->behind)
+        return;
+    if (l->source[0] && !is_source_with_arn(info->source_arn, l->source))
+        return;
+    if (l->function[0] && !is_function(info->function, l->function))
         return;
     if (l->n == l->max) {
         l->has_more = 1;

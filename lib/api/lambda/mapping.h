@@ -39,7 +39,23 @@ li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char
 
 /* ---- mapping_source.c */
 enum { LII_WINDOW_UNSET_MS = 500 }; /* the window of brokers and clusters that nobody has set (ESM-32) */
-char lii_source_kind(li_slice arn); /* its letter; 0: unknown */
+/* The kinds of event sources are letters, so that a table can list several in a string. */
+enum {
+    LII_KIND_UNKNOWN = 0,
+    LII_KIND_SQS = 'Q',
+    LII_KIND_KINESIS = 'K',
+    LII_KIND_DYNAMODB = 'D',
+    LII_KIND_MQ = 'A',
+    LII_KIND_MSK = 'M',
+    LII_KIND_SELF_MANAGED = 'S', /* Kafka */
+    LII_KIND_DOCUMENTDB = 'B'
+};
+char lii_source_kind(li_slice arn);
+
+static inline int lii_is_kafka_kind(char kind)
+{
+    return kind == LII_KIND_MSK || kind == LII_KIND_SELF_MANAGED;
+}
 /* Read what differs between sources, before the rest; a spec that replaces a mapping is an update. 0, or -1:
  * answered. */
 int lii_source_read(lii_request *request, const struct cJSON *body, lii_properties *x);

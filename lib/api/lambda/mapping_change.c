@@ -55,11 +55,17 @@ static void add_locked(li_api *api, lii_mapping_change *c)
 {
     struct lii_mapping_changes *all = api->mapping_changes;
 
-    if (!all && (all = api->mapping_changes = lii_zalloc(&lii_malloc_allocator, sizeof *all)) != NULL)
+    if (!all) {
+        all = lii_zalloc(&lii_malloc_allocator, sizeof *all);
+        if (!all) {
+            lii_free(&lii_malloc_allocator, c);
+            return;
+        }
         lii_table_init(&all->by_uuid, &lii_malloc_allocator);
-    if (all)
-        forget_locked(all, li_engine_now_ms(api->engine));
-    if (all && lii_table_put(&all->by_uuid, c->uuid, strlen(c->uuid), c, NULL) == LI_OK)
+        api->mapping_changes = all;
+    }
+    forget_locked(all, li_engine_now_ms(api->engine));
+    if (lii_table_put(&all->by_uuid, c->uuid, strlen(c->uuid), c, NULL) == LI_OK)
         LII_LIST_ADD(all->first, all->last, c);
     else
         lii_free(&lii_malloc_allocator, c);

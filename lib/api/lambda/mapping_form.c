@@ -26,36 +26,37 @@ static const char *const responses[] = { "ReportBatchItemFailures", NULL },
                                                "IAM_OAUTHBEARER_AUTH",
                                                NULL };
 
+enum { ONE_STRING = 0, ONE_OBJECT = -1 };
+
 /* A member of the body, or of one of its objects. */
 static const struct form {
     const char *outer, *name; /* outer NULL: the body has it */
     const char *key;          /* of a list of objects: the member that has the name; NULL: the element is it */
     const char *shown;        /* in errors of the service */
     const char *const *names; /* NULL: any */
-    int most;                 /* elements; 0: it is a text, -1: an object */
+    int most;                 /* elements of a list, or ONE_STRING or ONE_OBJECT */
 } forms[] = {
     { NULL, "FunctionResponseTypes", NULL, "functionResponseTypes", responses, 1 },
     { "FilterCriteria", "Filters", NULL, "filterCriteria.filters", NULL, 1000 },
     { "MetricsConfig", "Metrics", NULL, "metricsConfig.metrics", metrics, 3 },
-    { "LoggingConfig", "SystemLogLevel", NULL, "loggingConfig.systemLogLevel", levels, 0 },
+    { "LoggingConfig", "SystemLogLevel", NULL, "loggingConfig.systemLogLevel", levels, ONE_STRING },
     { NULL, "SourceAccessConfigurations", "Type", "sourceAccessConfigurations.type", accesses, 23 },
     { NULL, "Topics", NULL, "topics", NULL, 1 },
     { NULL, "Queues", NULL, "queues", NULL, 1 },
-    { "DestinationConfig", "OnFailure", NULL, "destinationConfig.onFailure", NULL, -1 },
+    { "DestinationConfig", "OnFailure", NULL, "destinationConfig.onFailure", NULL, ONE_OBJECT },
 };
 
 int lii_form_name(lii_request *request, const cJSON *value, const char *shown, const char *const *names)
 {
     const char *text = cJSON_GetStringValue(value);
-    char all[500] = "";
+    char all[500] = "Member must satisfy enum value set: [";
     size_t i;
-    size_t len = 0;
+    size_t len = strlen(all);
 
     for (i = 0; names[i]; i++) {
         if (text && strcmp(text, names[i]) == 0)
             return 0;
-        len += (size_t)snprintf(all + len, sizeof all - len, "%s%s",
-                                i > 0 ? ", " : "Member must satisfy enum value set: [", names[i]);
+        len += (size_t)snprintf(all + len, sizeof all - len, "%s%s", i > 0 ? ", " : "", names[i]);
     }
     snprintf(all + len, sizeof all - len, "]");
     lii_reply_validation(request, shown, text, all);
@@ -75,25 +76,36 @@ int lii_form_names(lii_request *request, const cJSON *list, const char *key, con
     return 0;
 }
 
+/* Returns the type that the value should have, or NULL if it has it. */
+static const char *missed_type(const struct form *f, const cJSON *value)
+{
+    if (f->most > 0)
+        return cJSON_IsArray(value) ? NULL : "a list";
+    if (f->most == ONE_OBJECT)
+        return cJSON_IsObject(value) ? NULL : "an object";
+    return cJSON_IsString(value) ? NULL : "a string";
+}
+
 static int check(lii_request *request, const cJSON *body, const struct form *f)
 {
-    const cJSON *value =
-        cJSON_GetObjectItemCaseSensitive(f->outer ? cJSON_GetObjectItemCaseSensitive(body, f->outer) : body, f->name);
+    const cJSON *outer = f->outer ? cJSON_GetObjectItemCaseSensitive(body, f->outer) : body;
+    const cJSON *value = cJSON_GetObjectItemCaseSensitive(outer, f->name);
+    int is_list = f->most > 0;
+    const char *type;
     char text[80];
 
     if (!value || cJSON_IsNull(value))
         return 0;
-    if (!(f->most > 0 ? cJSON_IsArray(value) : f->most < 0 ? cJSON_IsObject(value) : cJSON_IsString(value))) {
-        snprintf(text, sizeof text, "%s must be %s", f->name,
-                 f->most > 0   ? "a list"
-                 : f->most < 0 ? "an object"
-                               : "a string");
+    type = missed_type(f, value);
+    if (type) {
+        snprintf(text, sizeof text, "%s must be %s", f->name, type);
         return lii_reply_invalid(request, text);
     }
-    if (f->names && (f->most > 0 ? lii_form_names(request, value, f->key, f->shown, f->names)
-                                 : lii_form_name(request, value, f->shown, f->names)) != 0)
+    if (f->names && is_list && lii_form_names(request, value, f->key, f->shown, f->names) != 0)
         return -1;
-    if (f->most <= 0 || cJSON_GetArraySize(value) <= f->most)
+    if (f->names && !is_list && lii_form_name(request, value, f->shown, f->names) != 0)
+        return -1;
+    if (!is_list || cJSON_GetArraySize(value) <= f->most)
         return 0;
     snprintf(text, sizeof text, "the length of %s must be at most %d, but is %d", f->name, f->most,
              cJSON_GetArraySize(value));

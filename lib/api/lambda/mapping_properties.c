@@ -29,14 +29,16 @@ static int64_t number_of(lii_json_value object, const char *name)
 static void write_function(lii_json_writer *w, const li_engine *engine, const char *given)
 {
     char arn[500];
+    const char *colon;
     lii_name name;
 
     lii_name_parse(given, strlen(given), lii_slice(NULL, 0), &name, NULL);
     if (name.is_arn && lii_slice_is(name.qualifier, "$LATEST"))
         name.qualifier.len = 0;
+    colon = name.qualifier.len > 0 ? ":" : "";
     snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%.*s%s%.*s", li_engine_get_partition(engine),
-             li_engine_get_region(engine), li_engine_get_account(engine), LII_TEXT_OF(name.function),
-             name.qualifier.len > 0 ? ":" : "", LII_TEXT_OF(name.qualifier));
+             li_engine_get_region(engine), li_engine_get_account(engine), LII_TEXT_OF(name.function), colon,
+             LII_TEXT_OF(name.qualifier));
     lii_json_member_string(w, "FunctionArn", arn, LI_Z);
 }
 
@@ -153,6 +155,15 @@ static lii_json_value properties_of(lii_json_value all)
     return lii_json_get(lii_json_get(all, "more", LI_Z), "properties", LI_Z);
 }
 
+static const char *transition_reason(const li_mapping_info *m, char kind)
+{
+    if (has_reason(m))
+        return m->reason;
+    if (kind == LII_KIND_UNKNOWN || kind == LII_KIND_KINESIS || kind == LII_KIND_DYNAMODB)
+        return "User action";
+    return "USER_INITIATED";
+}
+
 static void write_mapping(void *user, const char *settings, size_t len)
 {
     const writing *x = user;
@@ -162,7 +173,7 @@ static void write_mapping(void *user, const char *settings, size_t len)
     lii_json_value filters = lii_json_get(all, "filters", LI_Z);
     int is_stream = more.type == LII_JSON_OBJECT && !lii_is_queue_arn(li_z(m->source_arn));
     char kind = lii_source_kind(li_z(m->source_arn));
-    int has_all = kind && strchr("QKD", kind) != NULL;
+    int has_all = kind == LII_KIND_SQS || kind == LII_KIND_KINESIS || kind == LII_KIND_DYNAMODB;
     lii_json_writer *w = x->w;
     char text[300];
 
@@ -181,14 +192,13 @@ static void write_mapping(void *user, const char *settings, size_t len)
     lii_json_key(w, "LastModified");
     lii_json_raw(w, text, strlen(text));
     lii_json_member_string(w, "State", x->state ? x->state : m->state, LI_Z);
-    lii_json_member_string(w, "StateTransitionReason",
-                           has_reason(m)        ? m->reason
-                           : strchr("KD", kind) ? "User action"
-                                                : "USER_INITIATED",
-                           LI_Z);
+    lii_json_member_string(w, "StateTransitionReason", transition_reason(m, kind), LI_Z);
     if (has_all || m->response_types) {
         lii_json_key(w, "FunctionResponseTypes");
-        lii_json_raw(w, m->response_types ? "[\"ReportBatchItemFailures\"]" : "[]", m->response_types ? 27 : 2);
+        lii_json_open(w, '[');
+        if (m->response_types)
+            lii_json_string(w, "ReportBatchItemFailures", LI_Z);
+        lii_json_close(w, ']');
     }
     if (filters.type == LII_JSON_ARRAY &&
         !(x->is_listed && lii_json_get(properties_of(all), "KMSKeyArn", LI_Z).type == LII_JSON_STRING))
@@ -279,7 +289,7 @@ static int read_position(lii_request *request, const cJSON *body, li_mapping_spe
         s->position = LI_POSITION_TIME;
     else
         s->position = 0;
-    if (s->position == LI_POSITION_TIME && s->position_ms == 0 && lii_source_kind(s->source_arn) != 'D')
+    if (s->position == LI_POSITION_TIME && s->position_ms == 0 && lii_source_kind(s->source_arn) != LII_KIND_DYNAMODB)
         return lii_reply_invalid(
             request, "When the starting position is 'AT_TIMESTAMP', a starting position timestamp must be provided.");
     if (s->position != 0)
@@ -310,35 +320,51 @@ static int read_destination(lii_request *request, const cJSON *body, lii_propert
     return 0;
 }
 
+/* In the API -1 means no limit, and in the engine 0 does. */
+static uint64_t record_age_ms(int64_t seconds)
+{
+    if (seconds < 0)
+        return 0;
+    if (seconds == 0)
+        return 1;
+    return (uint64_t)seconds * 1000;
+}
+
 static int read_numbers(lii_request *request, const cJSON *body, li_mapping_spec *s)
 {
     const cJSON *scaling = cJSON_GetObjectItemCaseSensitive(body, "ScalingConfig");
     int64_t n = 0;
     int got;
 
-    if ((got = lii_body_number(request, body, "BatchSize", 1, 10000, &n)) < 0)
+    got = lii_body_number(request, body, "BatchSize", 1, 10000, &n);
+    if (got < 0)
         return -1;
     if (got)
         s->batch_size = (uint32_t)n;
-    if ((got = lii_body_number(request, body, "MaximumBatchingWindowInSeconds", 0, 300, &n)) < 0)
+    got = lii_body_number(request, body, "MaximumBatchingWindowInSeconds", 0, 300, &n);
+    if (got < 0)
         return -1;
     if (got)
         s->window_ms = (uint64_t)n * 1000;
-    if ((got = lii_body_number(request, body, "ParallelizationFactor", 1, 10, &n)) < 0)
+    got = lii_body_number(request, body, "ParallelizationFactor", 1, 10, &n);
+    if (got < 0)
         return -1;
     if (got)
         s->parallel = (uint32_t)n;
-    if ((got = lii_body_number(request, body, "MaximumRetryAttempts", -1, 10000, &n)) < 0)
+    got = lii_body_number(request, body, "MaximumRetryAttempts", -1, 10000, &n);
+    if (got < 0)
         return -1;
     if (got)
         s->max_attempts = (uint32_t)(n + 1);
-    if ((got = lii_body_number(request, body, "MaximumRecordAgeInSeconds", -1, 604800, &n)) < 0)
+    got = lii_body_number(request, body, "MaximumRecordAgeInSeconds", -1, 604800, &n);
+    if (got < 0)
         return -1;
     if (got)
-        s->max_age_ms = (n < 0 ? 0 : n == 0 ? 1 : (uint64_t)n * 1000);
+        s->max_age_ms = record_age_ms(n);
     if (!cJSON_IsObject(scaling))
         return 0;
-    if ((got = lii_body_number(request, scaling, "MaximumConcurrency", 2, 1000, &n)) < 0)
+    got = lii_body_number(request, scaling, "MaximumConcurrency", 2, 1000, &n);
+    if (got < 0)
         return -1;
     s->max_concurrency = got ? (uint32_t)n : 0;
     return 0;
@@ -377,9 +403,11 @@ int lii_properties_read(lii_request *request, const cJSON *body, lii_properties 
         return -1;
     if (cJSON_IsNumber(cJSON_GetObjectItemCaseSensitive(body, "TumblingWindowInSeconds")))
         x->spec.tumbling_ms = (uint64_t)tumbling * 1000;
-    if (read_destination(request, body, x) != 0 || lii_source_read(request, body, x) != 0 ||
-        read_numbers(request, body, &x->spec) != 0 || read_filters(request, body, x) != 0 ||
-        read_position(request, body, &x->spec) != 0 || check_scaling(request, &x->spec) != 0)
+    if (read_destination(request, body, x) != 0 || lii_source_read(request, body, x) != 0)
+        return -1;
+    if (read_numbers(request, body, &x->spec) != 0 || read_filters(request, body, x) != 0)
+        return -1;
+    if (read_position(request, body, &x->spec) != 0 || check_scaling(request, &x->spec) != 0)
         return -1;
     return 0;
 }

@@ -7,36 +7,39 @@
 #include "json/document.h"
 
 #include <cjson/cJSON.h>
+#include <ctype.h>
 #include <stdio.h>
 
-/* Letters of kinds: Q SQS, K Kinesis, D DynamoDB, A MQ, M MSK, S Kafka managed by its user, B DocumentDB. */
+/* What an update does with a member. A fixed member is never changed. FIXED_CHECKED must still suit the source. */
+enum { CHANGEABLE, FIXED_IGNORED, FIXED_CHECKED };
+
+/* kinds has the letter (LII_KIND_*) of each kind of source that takes the member. */
 static const struct {
     const char *name, *kinds;
     int is_kept; /* for the source alone: as it was given, in li_mapping_spec.properties */
-    /* no update changes it. 1: nor has it, and it is ignored there; 2: it has to fit the source there, too */
-    int is_fixed;
+    int in_update;
 } members[] = {
-    { "StartingPosition", "KDMSB", 0, 1 },
-    { "StartingPositionTimestamp", "KDMSB", 0, 1 },
-    { "ParallelizationFactor", "KD", 0, 0 },
-    { "MaximumRetryAttempts", "KDMS", 0, 0 },
-    { "MaximumRecordAgeInSeconds", "KDMS", 0, 0 },
-    { "BisectBatchOnFunctionError", "KDMS", 0, 0 },
-    { "TumblingWindowInSeconds", "KD", 0, 0 },
-    { "FunctionResponseTypes", "QKDMS", 0, 0 },
-    { "FilterCriteria", "QKDAMS", 0, 0 },
-    { "ScalingConfig", "Q", 0, 0 },
-    { "Topics", "MS", 1, 1 },
-    { "Queues", "A", 1, 1 },
-    { "SelfManagedEventSource", "S", 1, 1 },
-    { "SourceAccessConfigurations", "AMSB", 1, 0 },
-    { "ProvisionedPollerConfig", "QMS", 1, 0 },
-    { "AmazonManagedKafkaEventSourceConfig", "M", 1, 2 },
-    { "SelfManagedKafkaEventSourceConfig", "S", 1, 2 },
-    { "DocumentDBEventSourceConfig", "B", 1, 2 },
-    { "MetricsConfig", "QKDAMSB", 1, 0 },
-    { "LoggingConfig", "MS", 1, 0 },
-    { "KMSKeyArn", "QKDAMSB", 1, 0 },
+    { "StartingPosition", "KDMSB", 0, FIXED_IGNORED },
+    { "StartingPositionTimestamp", "KDMSB", 0, FIXED_IGNORED },
+    { "ParallelizationFactor", "KD", 0, CHANGEABLE },
+    { "MaximumRetryAttempts", "KDMS", 0, CHANGEABLE },
+    { "MaximumRecordAgeInSeconds", "KDMS", 0, CHANGEABLE },
+    { "BisectBatchOnFunctionError", "KDMS", 0, CHANGEABLE },
+    { "TumblingWindowInSeconds", "KD", 0, CHANGEABLE },
+    { "FunctionResponseTypes", "QKDMS", 0, CHANGEABLE },
+    { "FilterCriteria", "QKDAMS", 0, CHANGEABLE },
+    { "ScalingConfig", "Q", 0, CHANGEABLE },
+    { "Topics", "MS", 1, FIXED_IGNORED },
+    { "Queues", "A", 1, FIXED_IGNORED },
+    { "SelfManagedEventSource", "S", 1, FIXED_IGNORED },
+    { "SourceAccessConfigurations", "AMSB", 1, CHANGEABLE },
+    { "ProvisionedPollerConfig", "QMS", 1, CHANGEABLE },
+    { "AmazonManagedKafkaEventSourceConfig", "M", 1, FIXED_CHECKED },
+    { "SelfManagedKafkaEventSourceConfig", "S", 1, FIXED_CHECKED },
+    { "DocumentDBEventSourceConfig", "B", 1, FIXED_CHECKED },
+    { "MetricsConfig", "QKDAMSB", 1, CHANGEABLE },
+    { "LoggingConfig", "MS", 1, CHANGEABLE },
+    { "KMSKeyArn", "QKDAMSB", 1, CHANGEABLE },
 };
 
 char lii_source_kind(li_slice arn)
@@ -44,26 +47,33 @@ char lii_source_kind(li_slice arn)
     static const struct {
         const char *service;
         char kind;
-    } services[] = { { ":sqs:", 'Q' }, { ":kinesis:", 'K' }, { ":dynamodb:", 'D' },
-                     { ":mq:", 'A' },  { ":kafka:", 'M' },   { ":rds:", 'B' } };
+    } services[] = { { ":sqs:", LII_KIND_SQS }, { ":kinesis:", LII_KIND_KINESIS }, { ":dynamodb:", LII_KIND_DYNAMODB },
+                     { ":mq:", LII_KIND_MQ },   { ":kafka:", LII_KIND_MSK },       { ":rds:", LII_KIND_DOCUMENTDB } };
     size_t i;
 
     if (!arn.ptr)
         return 0;
     if (strncmp(arn.ptr, "kafka://", 8) == 0)
-        return 'S';
+        return LII_KIND_SELF_MANAGED;
     for (i = 0; i < sizeof services / sizeof services[0]; i++)
         if (strstr(arn.ptr, services[i].service))
             return services[i].kind;
     return 0;
 }
 
+static int is_broker_kind(char kind)
+{
+    return lii_is_kafka_kind(kind) || kind == LII_KIND_MQ || kind == LII_KIND_DOCUMENTDB;
+}
+
 /* Nothing is asked for by it: tools write what a mapping has by default, too. */
 static int is_neutral(const cJSON *value)
 {
-    return !value || cJSON_IsNull(value) || cJSON_IsFalse(value) ||
-           ((cJSON_IsObject(value) || cJSON_IsArray(value)) && !value->child) ||
-           (cJSON_IsString(value) && !value->valuestring[0]);
+    if (cJSON_IsObject(value) || cJSON_IsArray(value))
+        return !value->child;
+    if (cJSON_IsString(value))
+        return !value->valuestring[0];
+    return !value || cJSON_IsNull(value) || cJSON_IsFalse(value);
 }
 
 /* By default there are no tumbling windows; of other numbers 0 asks for something. */
@@ -81,12 +91,14 @@ static int check_members(lii_request *request, const cJSON *body, char kind, int
     for (i = 0; kind && i < sizeof members / sizeof members[0]; i++) {
         const cJSON *value = cJSON_GetObjectItemCaseSensitive(body, members[i].name);
 
-        if (strchr(members[i].kinds, kind) || (is_update && members[i].is_fixed == 1) || is_neutral(value) ||
-            is_no_window(value))
+        if (strchr(members[i].kinds, kind) || (is_update && members[i].in_update == FIXED_IGNORED))
             continue;
-        if (kind == 'B')
-            snprintf(text, sizeof text, "Invalid parameters: %c%s", members[i].name[0] | 0x20, members[i].name + 1);
-        else if (kind == 'Q' && strcmp(members[i].name, "StartingPosition") == 0)
+        if (is_neutral(value) || is_no_window(value))
+            continue;
+        if (kind == LII_KIND_DOCUMENTDB)
+            snprintf(text, sizeof text, "Invalid parameters: %c%s", tolower((unsigned char)members[i].name[0]),
+                     members[i].name + 1);
+        else if (kind == LII_KIND_SQS && strcmp(members[i].name, "StartingPosition") == 0)
             snprintf(text, sizeof text, "StartingPosition is not valid for SQS event sources.");
         else
             snprintf(text, sizeof text, "Unsupported %s parameter for given event source mapping type.",
@@ -123,8 +135,9 @@ static int check_access(lii_request *request, const cJSON *body, char kind, int 
 
         if (lii_check_length(request, "sourceAccessConfigurations.uRI", lii_body_text(each, "URI"), 200) != 0)
             return -1;
-        if (kind == 'S' || strcmp(type, "BASIC_AUTH") == 0 ||
-            (kind == 'A' && !is_update && strcmp(type, "VIRTUAL_HOST") == 0))
+        if (kind == LII_KIND_SELF_MANAGED || strcmp(type, "BASIC_AUTH") == 0)
+            continue;
+        if (kind == LII_KIND_MQ && !is_update && strcmp(type, "VIRTUAL_HOST") == 0)
             continue;
         snprintf(text, sizeof text, "Invalid parameters: %s", type);
         return lii_reply_invalid(request, text);
@@ -142,7 +155,7 @@ static int add_servers(lii_request *request, const cJSON *body, lii_buf *name)
     if (cJSON_GetArraySize(servers) == 0)
         return lii_reply_invalid(
             request, "SelfManagedEventSource must have Endpoints with KAFKA_BOOTSTRAP_SERVERS, a list of HOST:PORT.");
-    if (check_access(request, body, 'S', 0) != 0)
+    if (check_access(request, body, LII_KIND_SELF_MANAGED, 0) != 0)
         return -1;
     lii_buf_add_z(name, "kafka://");
     cJSON_ArrayForEach(server, servers)
@@ -154,46 +167,65 @@ static int add_servers(lii_request *request, const cJSON *body, lii_buf *name)
     return 0;
 }
 
-static int name_source(lii_request *request, const cJSON *body, lii_properties *x)
+/* Adds "#" and the topic, queue or database to the name of the source. Returns 0, or -1 after a response. */
+static int add_source_part(lii_request *request, const cJSON *body, char kind, lii_properties *x)
 {
     const cJSON *database = cJSON_GetObjectItemCaseSensitive(body, "DocumentDBEventSourceConfig");
-    const char *collection = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(database, "CollectionName"));
-    const char *inside = NULL;
+    const char *collection = lii_body_text(database, "CollectionName").ptr;
+    const char *part, *shown, *if_missing;
+    size_t max_len;
+
+    if (kind == LII_KIND_MQ) {
+        part = only(cJSON_GetObjectItemCaseSensitive(body, "Queues"));
+        shown = "queues";
+        max_len = 255;
+        if_missing = "Queues must have exactly one queue.";
+    } else if (kind == LII_KIND_DOCUMENTDB) {
+        part = lii_body_text(database, "DatabaseName").ptr;
+        shown = "databaseName";
+        max_len = 63;
+        if (database)
+            if_missing = "Invalid parameters: databaseName";
+        else
+            if_missing = "Invalid parameters: documentDBEventSourceConfig, databaseName";
+    } else {
+        part = only(cJSON_GetObjectItemCaseSensitive(body, "Topics"));
+        shown = "topics";
+        max_len = 249;
+        if_missing = "Topics must have exactly one topic.";
+    }
+    if (!part && kind != LII_KIND_SELF_MANAGED && strstr(x->spec.source_arn.ptr, ":topic/"))
+        return 0;
+    if (!part)
+        return lii_reply_invalid(request, if_missing);
+    if (lii_check_length(request, shown, li_z(part), max_len) != 0)
+        return -1;
+    lii_buf_addf(&x->name, "#%s", part);
+    if (collection)
+        lii_buf_addf(&x->name, ".%s", collection);
+    return 0;
+}
+
+static int name_source(lii_request *request, const cJSON *body, lii_properties *x)
+{
     char kind = lii_source_kind(x->spec.source_arn);
 
     if (!x->spec.source_arn.ptr && !is_neutral(cJSON_GetObjectItemCaseSensitive(body, "SelfManagedEventSource")))
-        kind = 'S';
-    if (kind == 'S' ? add_servers(request, body, &x->name) != 0 : !kind || kind == 'Q' || kind == 'K' || kind == 'D')
-        return kind == 'S' ? -1 : 0;
-    if (kind != 'S')
+        kind = LII_KIND_SELF_MANAGED;
+    if (!is_broker_kind(kind))
+        return 0;
+    if (kind != LII_KIND_SELF_MANAGED)
         lii_buf_add_z(&x->name, x->spec.source_arn.ptr);
-    if (kind == 'M' || kind == 'S')
-        inside = only(cJSON_GetObjectItemCaseSensitive(body, "Topics"));
-    else if (kind == 'A')
-        inside = only(cJSON_GetObjectItemCaseSensitive(body, "Queues"));
-    else
-        inside = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(database, "DatabaseName"));
-    if (!inside && (kind == 'S' || !strstr(x->spec.source_arn.ptr, ":topic/")))
-        return lii_reply_invalid(request, kind == 'A'   ? "Queues must have exactly one queue."
-                                          : kind != 'B' ? "Topics must have exactly one topic."
-                                          : database ? "Invalid parameters: databaseName"
-                                                     : "Invalid parameters: documentDBEventSourceConfig, databaseName");
-    if (inside && lii_check_length(request,
-                                   kind == 'A'   ? "queues"
-                                   : kind == 'B' ? "databaseName"
-                                                 : "topics",
-                                   li_z(inside),
-                                   kind == 'A'   ? 255
-                                   : kind == 'B' ? 63
-                                                 : 249) != 0)
+    else if (add_servers(request, body, &x->name) != 0)
         return -1;
-    if (inside)
-        lii_buf_addf(&x->name, "#%s%s%s", inside, collection ? "." : "", collection ? collection : "");
+    if (add_source_part(request, body, kind, x) != 0)
+        return -1;
     lii_buf_add_byte(&x->name, '\0');
     x->spec.source_arn = lii_slice(x->name.data, x->name.len - 1);
     if (x->name.status == LI_OK)
         return 0;
-    return (lii_reply_status(request, LI_E_NOMEM, NULL), -1);
+    lii_reply_status(request, LI_E_NOMEM, NULL);
+    return -1;
 }
 
 /* ---- what is the source's own */
@@ -202,6 +234,7 @@ static int check_pollers(lii_request *request, const cJSON *body, int is_queue)
 {
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "ProvisionedPollerConfig");
     int64_t fewest = is_queue ? 2 : 1;
+    int64_t limit = is_queue ? 10000 : 2000;
     int64_t least = fewest;
     int64_t most = 200;
 
@@ -212,7 +245,7 @@ static int check_pollers(lii_request *request, const cJSON *body, int is_queue)
     if (is_queue && cJSON_GetObjectItemCaseSensitive(config, "PollerGroupName"))
         return lii_reply_invalid(request, "PollerGroupName is only supported for Kafka event sources.");
     if (lii_body_number(request, config, "MinimumPollers", fewest, 200, &least) < 0 ||
-        lii_body_number(request, config, "MaximumPollers", fewest, is_queue ? 10000 : 2000, &most) < 0)
+        lii_body_number(request, config, "MaximumPollers", fewest, limit, &most) < 0)
         return -1;
     if (least <= most)
         return 0;
@@ -241,19 +274,23 @@ static int change_document(lii_request *request, const cJSON *body, cJSON *kept)
  * alone (ESM-243). */
 static int check_metrics(lii_request *request, const cJSON *kept, char kind)
 {
-    int is_kafka = kind == 'M' || kind == 'S';
+    int is_kafka = lii_is_kafka_kind(kind);
     int has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
+    const cJSON *config = cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig");
     const cJSON *metric;
 
-    cJSON_ArrayForEach(
-        metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics"))
+    cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(config, "Metrics"))
     {
-        if (cJSON_IsString(metric) &&
-            (strcmp(metric->valuestring, "EventCount") == 0 ? is_kafka && !has_pollers : !is_kafka))
+        int is_event_count;
+
+        if (!cJSON_IsString(metric))
+            continue;
+        is_event_count = strcmp(metric->valuestring, "EventCount") == 0;
+        if (is_event_count && is_kafka && !has_pollers)
             return lii_reply_invalid(
-                request, is_kafka
-                             ? "For this type of event source, the EventCount metric requires ProvisionedPollerConfig."
-                             : "For this type of event source, MetricsConfig supports only EventCount.");
+                request, "For this type of event source, the EventCount metric requires ProvisionedPollerConfig.");
+        if (!is_event_count && !is_kafka)
+            return lii_reply_invalid(request, "For this type of event source, MetricsConfig supports only EventCount.");
     }
     return 0;
 }
@@ -267,12 +304,12 @@ static int check_destination(lii_request *request, const li_mapping_spec *s, cha
 
     if (!target)
         return 0;
-    if (strchr("QAB", kind))
+    if (kind == LII_KIND_SQS || kind == LII_KIND_MQ || kind == LII_KIND_DOCUMENTDB)
         return lii_reply_invalid(request,
                                  "Unsupported DestinationConfig parameter for given event source mapping type.");
     if (strncmp(target, "kafka://", 8) != 0)
         return 0;
-    if (kind != 'M' && kind != 'S')
+    if (!lii_is_kafka_kind(kind))
         return lii_reply_invalid(request, "A Kafka topic can only be the Destination of a Kafka event source.");
     if (topic && strcmp(target + 8, topic + 1) == 0)
         return lii_reply_invalid(request, "The Destination must not be the source topic.");
@@ -293,14 +330,24 @@ static void keep_virtual_host(cJSON *now, const cJSON *before)
     }
 }
 
+static int will_be_enabled(const lii_properties *x, int is_update)
+{
+    if (x->enabled >= 0)
+        return x->enabled > 0;
+    return !is_update || x->was_enabled;
+}
+
 /* Those of the mapping, and over them those of the body. */
 static int keep_members(lii_request *request, const cJSON *body, lii_properties *x, int is_update)
 {
-    cJSON *kept = x->spec.properties.len > 0 ? cJSON_ParseWithLength(x->spec.properties.ptr, x->spec.properties.len)
-                                             : cJSON_CreateObject();
+    cJSON *kept;
     int is_empty;
     size_t i;
 
+    if (x->spec.properties.len > 0)
+        kept = cJSON_ParseWithLength(x->spec.properties.ptr, x->spec.properties.len);
+    else
+        kept = cJSON_CreateObject();
     if (is_update && change_document(request, body, kept) != 0) {
         cJSON_Delete(kept);
         return -1;
@@ -309,7 +356,9 @@ static int keep_members(lii_request *request, const cJSON *body, lii_properties 
         const cJSON *value = cJSON_GetObjectItemCaseSensitive(body, members[i].name);
         cJSON *before;
 
-        if (!members[i].is_kept || !value || cJSON_IsNull(value) || (is_update && members[i].is_fixed))
+        if (!value || cJSON_IsNull(value))
+            continue;
+        if (!members[i].is_kept || (is_update && members[i].in_update != CHANGEABLE))
             continue;
         before = cJSON_DetachItemFromObjectCaseSensitive(kept, members[i].name);
         if (!is_neutral(value))
@@ -325,7 +374,7 @@ static int keep_members(lii_request *request, const cJSON *body, lii_properties 
         return -1;
     }
     if (check_metrics(request, kept, lii_source_kind(x->spec.source_arn)) != 0 ||
-        lii_schema_check(request, kept, x->enabled > 0 || (x->enabled < 0 && (!is_update || x->was_enabled))) != 0) {
+        lii_schema_check(request, kept, will_be_enabled(x, is_update)) != 0) {
         cJSON_Delete(kept);
         return -1;
     }
@@ -345,25 +394,29 @@ int lii_source_read(lii_request *request, const cJSON *body, lii_properties *x)
     const cJSON *kafka = cJSON_GetObjectItemCaseSensitive(body, "SelfManagedKafkaEventSourceConfig");
     const cJSON *managed = cJSON_GetObjectItemCaseSensitive(body, "AmazonManagedKafkaEventSourceConfig");
     const char *mode = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(kafka, "ConsumptionMode"));
+    li_slice group = lii_body_text(kafka ? kafka : managed, "ConsumerGroupId");
     char kind;
 
     if (!is_update && name_source(request, body, x) != 0)
         return -1;
     kind = lii_source_kind(x->spec.source_arn);
-    if (lii_check_length(request, "consumerGroupId", lii_body_text(kafka ? kafka : managed, "ConsumerGroupId"), 200) !=
-            0 ||
-        check_members(request, body, kind, is_update) != 0 || check_pollers(request, body, kind == 'Q') != 0 ||
-        (kind && check_destination(request, &x->spec, kind) != 0))
+    if (lii_check_length(request, "consumerGroupId", group, 200) != 0)
+        return -1;
+    if (check_members(request, body, kind, is_update) != 0 || check_pollers(request, body, kind == LII_KIND_SQS) != 0)
+        return -1;
+    if (kind != LII_KIND_UNKNOWN && check_destination(request, &x->spec, kind) != 0)
         return -1;
     if (mode && strcmp(mode, "Stream") != 0)
         return lii_reply_invalid(request,
                                  "ConsumptionMode Queue is not supported, because it requires Kafka share groups.");
-    if ((kind == 'A' || kind == 'B') && check_access(request, body, kind, is_update) != 0)
+    if ((kind == LII_KIND_MQ || kind == LII_KIND_DOCUMENTDB) && check_access(request, body, kind, is_update) != 0)
         return -1;
-    if (!is_update && strchr("AMSB", kind))
+    if (!is_update && (kind == LII_KIND_UNKNOWN || is_broker_kind(kind)))
         x->spec.window_ms = LII_WINDOW_UNSET_MS;
-    if (!is_update && (kind == 'M' || kind == 'S' || kind == 'B'))
-        x->spec.position = kind == 'B' ? LI_POSITION_LATEST : LI_POSITION_TRIM_HORIZON;
+    if (!is_update && lii_is_kafka_kind(kind))
+        x->spec.position = LI_POSITION_TRIM_HORIZON;
+    if (!is_update && kind == LII_KIND_DOCUMENTDB)
+        x->spec.position = LI_POSITION_LATEST;
     return keep_members(request, body, x, is_update);
 }
 
@@ -372,7 +425,8 @@ int lii_source_read(lii_request *request, const cJSON *body, lii_properties *x)
 /* A consumer group that nobody named has the name of its mapping (ESM-143). */
 static void write_group(lii_json_writer *w, const char *uuid, char kind, lii_json_value properties)
 {
-    const char *name = kind == 'M' ? "AmazonManagedKafkaEventSourceConfig" : "SelfManagedKafkaEventSourceConfig";
+    const char *name = kind == LII_KIND_MSK ? "AmazonManagedKafkaEventSourceConfig"
+                                            : "SelfManagedKafkaEventSourceConfig";
     lii_json_value config = lii_json_get(properties, name, LI_Z);
     lii_json_value key, value;
     int has_group = lii_json_get(config, "ConsumerGroupId", LI_Z).type == LII_JSON_STRING;
@@ -397,7 +451,7 @@ void lii_source_write(lii_json_writer *w, const li_mapping_info *mapping, lii_js
     lii_json_value key, value;
     size_t at = 0;
 
-    if (kind != 'S')
+    if (kind != LII_KIND_SELF_MANAGED)
         lii_json_member_string(w, "EventSourceArn", name, inside ? (size_t)(inside - name) : LI_Z);
     while (properties.type == LII_JSON_OBJECT && lii_json_next(properties, &at, &key, &value)) {
         if (lii_json_text_is(key, "AmazonManagedKafkaEventSourceConfig", LI_Z) ||
@@ -406,6 +460,6 @@ void lii_source_write(lii_json_writer *w, const li_mapping_info *mapping, lii_js
         lii_json_key_text(w, key.ptr + 1, key.len - 2);
         lii_json_raw(w, value.ptr, value.len);
     }
-    if (kind == 'M' || kind == 'S')
+    if (lii_is_kafka_kind(kind))
         write_group(w, mapping->uuid, kind, properties);
 }

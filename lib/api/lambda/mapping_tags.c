@@ -104,13 +104,16 @@ void lii_mapping_untag(lii_request *request, const char *uuid)
 {
     li_error err = LI_ERROR_INIT;
     cJSON *tags = tags_of(request->engine, uuid);
-    li_status status = LI_OK;
 
-    if (lii_tags_remove(request, tags) <= 0)
+    if (lii_tags_remove(request, tags) > 0) {
+        li_status status = keep(request->engine, uuid, tags, NULL, &err);
+
+        if (status == LI_OK)
+            lii_reply_empty(request, 204);
+        else
+            lii_reply_status(request, status, &err);
+    } else {
         lii_reply_validation(request, "tagKeys", NULL, "Member must not be null");
-    else if ((status = keep(request->engine, uuid, tags, NULL, &err)) == LI_OK)
-        lii_reply_empty(request, 204);
-    else
-        lii_reply_status(request, status, &err);
+    }
     cJSON_Delete(tags);
 }

@@ -68,6 +68,21 @@ static int is_parameter_of(const struct parameter *p, const lii_route *route)
     return lii_word_place(p->operations, ' ', lii_slice(route->operation, LI_Z)) >= 0;
 }
 
+/* Returns the value of a parameter, which may be in text, or NULL if the request has none. */
+static const char *parameter_value(const lii_request *request, const struct parameter *p, char *text, size_t size)
+{
+    int found;
+
+    if (p->part != IN_QUERY)
+        return request->parts[p->part].ptr;
+    found = lii_request_query(request, p->member.name, text, size);
+    if (found < 0)
+        return "(invalid)";
+    if (found == 0 || !text[0]) /* some SDKs send an empty value for one that is not set */
+        return NULL;
+    return text;
+}
+
 int lii_model_check_parameters(lii_request *request, const lii_route *route)
 {
     lii_member members[PARAMETERS_MAX + 1] = { LII_MEMBERS_END };
@@ -78,20 +93,20 @@ int lii_model_check_parameters(lii_request *request, const lii_route *route)
     int n = 0;
 
     /* Invocations and durable executions check their own, without allocating. */
-    if (route->path[1] != '2' || strncmp(route->operation, "Invoke", 6) == 0 || strstr(route->operation, "Durable"))
+    if (strncmp(route->path, "/2", 2) != 0 || strncmp(route->operation, "Invoke", 6) == 0 ||
+        strstr(route->operation, "Durable"))
         return 0;
     given = cJSON_CreateObject();
     for (p = parameters; given && p < parameters + sizeof parameters / sizeof parameters[0] && n < PARAMETERS_MAX;
          p++) {
-        int found = 1;
+        const char *value;
 
         if (!is_parameter_of(p, route) || cJSON_GetObjectItemCaseSensitive(given, p->member.name))
             continue;
-        if (p->part == IN_QUERY && (found = lii_request_query(request, p->member.name, text, sizeof text)) < 0)
-            memcpy(text, "(invalid)", sizeof "(invalid)");
-        if (found == 0 || (p->part == IN_QUERY && !text[0])) /* some SDKs send an empty value for one that is not set */
+        value = parameter_value(request, p, text, sizeof text);
+        if (!value)
             continue;
-        lii_doc_add_string(given, p->member.name, p->part == IN_QUERY ? text : request->parts[p->part].ptr);
+        lii_doc_add_string(given, p->member.name, value);
         members[n++] = p->member;
     }
     if (lii_doc_is_complete(given)) {

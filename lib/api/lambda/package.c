@@ -36,7 +36,8 @@ static voidpf open_source(voidpf user, const void *name, int mode)
 static uLong read_source(voidpf user, voidpf stream, void *out, uLong size)
 {
     source *s = user;
-    uLong n = s->at < s->len && size > s->len - s->at ? (uLong)(s->len - s->at) : s->at < s->len ? size : 0;
+    ZPOS64_T left = s->at < s->len ? s->len - s->at : 0;
+    uLong n = size > left ? (uLong)left : size;
 
     (void)stream;
     memcpy(out, s->data + s->at, n);
@@ -53,9 +54,13 @@ static ZPOS64_T tell_source(voidpf user, voidpf stream)
 static long seek_source(voidpf user, voidpf stream, ZPOS64_T offset, int origin)
 {
     source *s = user;
-    ZPOS64_T from = origin == ZLIB_FILEFUNC_SEEK_CUR ? s->at : origin == ZLIB_FILEFUNC_SEEK_END ? s->len : 0;
+    ZPOS64_T from = 0;
 
     (void)stream;
+    if (origin == ZLIB_FILEFUNC_SEEK_CUR)
+        from = s->at;
+    else if (origin == ZLIB_FILEFUNC_SEEK_END)
+        from = s->len;
     if (offset > s->len - from)
         return -1;
     s->at = from + offset;
@@ -71,9 +76,11 @@ static int end_source(voidpf user, voidpf stream)
 
 static li_status bad(li_error *err, const char *name, const char *why)
 {
+    const char *colon = name[0] ? ": " : "";
+
     return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, name, LI_Z,
                     "Could not unzip uploaded file. Please check your file, then try to upload again. (%.200s%s%s)",
-                    name, name[0] ? ": " : "", why);
+                    name, colon, why);
 }
 
 /* ---- names */
@@ -98,7 +105,7 @@ static const char *read_name(const char *name, const unz_file_info64 *info, char
         return "the entry name contains a NUL character";
     if (name[0] == '/')
         return "the entry has an absolute path";
-    for (; *name; name += n + (name[n] == '/')) {
+    for (; *name; name += n + strspn(name + n, "/")) {
         n = strcspn(name, "/");
         if (n == 2 && memcmp(name, "..", 2) == 0)
             return "the entry's path contains ..";
@@ -148,10 +155,16 @@ static int leads_out(const char *path, const char *target)
     int depth = 0;
 
     for (; *path; path++)
-        depth += *path == '/';
-    for (; strncmp(target, "../", 3) == 0 || strcmp(target, "..") == 0; target += target[2] == '/' ? 3 : 2)
-        if (depth-- == 0)
+        if (*path == '/')
+            depth++;
+    while (strncmp(target, "../", 3) == 0 || strcmp(target, "..") == 0) {
+        if (depth == 0)
             return 1;
+        depth--;
+        target += strlen("..");
+        if (*target == '/')
+            target++;
+    }
     return target[0] == '/' || strstr(target, "/../") ||
            (strlen(target) > 2 && strcmp(target + strlen(target) - 3, "/..") == 0);
 }
@@ -178,6 +191,14 @@ static const char *why_not(int failed)
     return strerror(failed);
 }
 
+/* target has len bytes and a NUL. */
+static int is_safe_link(const char *path, const char *target, int len)
+{
+    if (len == 0 || len >= NAME || strlen(target) != (size_t)len)
+        return 0;
+    return !leads_out(path, target);
+}
+
 /* Unpack a file. Its checksum is looked at when as many bytes have come as its head promises (size): whether they do is
  * seen here. */
 static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_t size, const lii_package_sink *sink,
@@ -190,10 +211,15 @@ static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_
 
     if (n != UNZ_OK)
         return "the entry is damaged or uses an unsupported compression method";
-    while (!failed && (n = unzReadCurrentFile(zip, piece, sizeof piece - 1)) >= 0 && (n > 0 || at == 0) &&
-           *total <= UNZIPPED_MAX) {
+    while (!failed) {
+        int is_end;
+
+        n = unzReadCurrentFile(zip, piece, sizeof piece - 1);
+        is_end = n == 0 && at > 0; /* an empty file is passed on as one empty piece */
+        if (n < 0 || is_end || *total > UNZIPPED_MAX)
+            break;
         piece[n] = '\0';
-        if (S_ISLNK(mode) && (at > 0 || n == 0 || n >= NAME || strlen(piece) != (size_t)n || leads_out(path, piece)))
+        if (S_ISLNK(mode) && (at > 0 || !is_safe_link(path, piece, n)))
             return "the symbolic link points outside the archive";
         if (sink)
             failed = sink->put(sink->user, path, mode, piece, (size_t)n, at);
@@ -227,7 +253,10 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
         if (unzGetCurrentFileInfo64(zip, &info, name, sizeof name, NULL, 0, NULL, 0) != UNZ_OK)
             return bad(err, "", "damaged");
         mode = mode_of(&info, name);
-        why = ++n > FILES_MAX ? "the archive has more than 100000 files" : read_name(name, &info, path);
+        if (++n > FILES_MAX)
+            why = "the archive has more than 100000 files";
+        else
+            why = read_name(name, &info, path);
         if (!why && path[0])
             why = list(seen, path, mode);
         if (!why && path[0])

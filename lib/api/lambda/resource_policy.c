@@ -51,7 +51,10 @@ static void put_resource_policy(lii_request *request)
     li_status status;
     cJSON *body;
 
-    if (check_resource(request) != 0 || !(body = lii_body(request)))
+    if (check_resource(request) != 0)
+        return;
+    body = lii_body(request);
+    if (!body)
         return;
     if (lii_members_check(request, body, policy_members, NULL) == 0) {
         policy = lii_body_text(body, "Policy");
@@ -80,13 +83,14 @@ static void delete_resource_policy(lii_request *request)
     li_slice arn = request->parts[0];
     li_error err = LI_ERROR_INIT;
     char revision[40] = "";
+    li_status status;
 
     lii_request_query(request, "RevisionId", revision, sizeof revision);
-    if (check_resource(request) == 0)
-        reply_policy(request, 204,
-                     li_permission_put(request->engine, arn.ptr, arn.len, NULL, 0, revision[0] ? revision : NULL, LI_Z,
-                                       NULL, NULL, &err),
-                     &err);
+    if (check_resource(request) != 0)
+        return;
+    status = li_permission_put(request->engine, arn.ptr, arn.len, NULL, 0, revision[0] ? revision : NULL, LI_Z, NULL,
+                               NULL, &err);
+    reply_policy(request, 204, status, &err);
 }
 
 const lii_route lii_resource_policy_routes[] = {

@@ -16,9 +16,11 @@ static int read_resource(lii_request *request, li_function_info *info)
         if (strstr(arn.ptr, ":layer:"))
             lii_reply_error(request, 501, "NotImplementedException", "Service",
                             "Layers cannot be tagged on this server: %.*s", LII_TEXT_OF(arn));
+        else if (strstr(arn.ptr, ":capacity-provider:"))
+            lii_reply_error(request, 404, "ResourceNotFoundException", "User", "Capacity provider not found: %.*s",
+                            LII_TEXT_OF(arn));
         else
-            lii_reply_error(request, 404, "ResourceNotFoundException", "User", "%s not found: %.*s",
-                            strstr(arn.ptr, ":capacity-provider:") ? "Capacity provider" : "Resource",
+            lii_reply_error(request, 404, "ResourceNotFoundException", "User", "Resource not found: %.*s",
                             LII_TEXT_OF(arn));
         return -1;
     }
@@ -67,7 +69,10 @@ static void tag_resource(lii_request *request)
     int is_answered;
     const char *uuid = lii_mapping_of_arn(request, &is_answered);
 
-    if (is_answered || (!uuid && read_resource(request, &info) != 0) || !(body = lii_body(request)))
+    if (is_answered || (!uuid && read_resource(request, &info) != 0))
+        return;
+    body = lii_body(request);
+    if (!body)
         return;
     tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
     if (lii_members_check(request, body, members, NULL) != 0) {

@@ -34,9 +34,12 @@ cJSON *lii_annotations_get(li_engine *engine, li_slice function, li_error *err)
 li_status lii_annotations_set(li_engine *engine, li_slice function, cJSON *annotations, li_error *err)
 {
     char *text = cJSON_PrintUnformatted(annotations);
-    li_status status = text ? li_function_annotate(engine, function.ptr, function.len, lii_slice(text, LI_Z), err)
-                            : lii_no_memory(err, "annotations");
+    li_status status;
 
+    if (text)
+        status = li_function_annotate(engine, function.ptr, function.len, lii_slice(text, LI_Z), err);
+    else
+        status = lii_no_memory(err, "annotations");
     cJSON_Delete(annotations);
     cJSON_free(text);
     return status;
@@ -118,7 +121,8 @@ int lii_tags_remove(const lii_request *request, cJSON *tags)
             cJSON_DeleteItemFromObjectCaseSensitive(tags, key);
             n++;
         }
-        len += end != NULL;
+        if (end)
+            len++;
         rest = lii_slice(rest.ptr + len, rest.len - len);
     }
     return n;

@@ -95,7 +95,10 @@ static void put_management(lii_request *request)
     li_status status;
     cJSON *body;
 
-    if (lii_request_function(request, &info) != 0 || !(body = lii_body(request)))
+    if (lii_request_function(request, &info) != 0)
+        return;
+    body = lii_body(request);
+    if (!body)
         return;
     if (lii_members_check(request, body, management_members, NULL) == 0) {
         pthread_mutex_lock(&request->api->changing);

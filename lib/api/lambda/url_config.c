@@ -175,11 +175,12 @@ static cJSON *config_to_change(lii_request *request, cJSON *annotations, const l
     if (!is_new && !config)
         lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, qualifier, LI_Z, "The resource you requested does not exist.");
     if (is_new && config) {
+        const char *colon = qualifier[0] ? ":" : "";
         lii_fail(
             err, LI_E_CONFLICT, LI_DETAIL_NONE, qualifier, LI_Z,
             "Failed to create function url config for [functionArn = %s%s%s]. Error message:  FunctionUrlConfig exists for this Lambda "
             "function",
-            f->arn, qualifier[0] ? ":" : "", qualifier);
+            f->arn, colon, qualifier);
         return NULL;
     }
     if (!is_new)
@@ -226,7 +227,10 @@ static void put_config(lii_request *request, int is_new)
     li_status status;
     cJSON *body;
 
-    if (read_function(request, &info, qualifier) != 0 || !(body = lii_body(request)))
+    if (read_function(request, &info, qualifier) != 0)
+        return;
+    body = lii_body(request);
+    if (!body)
         return;
     if (lii_members_check(request, body, is_new ? create_members : update_members, NULL) == 0) {
         pthread_mutex_lock(&request->api->changing);
