@@ -189,10 +189,12 @@ static char *choose_key(lii_apply *a, const cJSON *input, char *key)
     static const char *const members[] = { "apiId", "routeKey", "method", "path" };
     const cJSON *options = lii_member(input, "Options");
     char *route;
+    int has_route = lii_member(options, "routeKey") || lii_member(options, "path");
     size_t i;
 
-    if (!key || a->op->keys || !lii_member(options, "apiId") ||
-        !(lii_member(options, "routeKey") || lii_member(options, "path")) || lii_json_map_get(a->stack->entries, key))
+    if (!key || a->op->keys || !lii_member(options, "apiId") || !has_route)
+        return key;
+    if (lii_json_map_get(a->stack->entries, key))
         return key;
     route = add_word(strdup("Route"), lii_member_text(input, "Kind"));
     for (i = 0; i < sizeof members / sizeof members[0]; i++)
@@ -223,10 +225,25 @@ static void forget_version(lii_apply *a, cJSON *entry, const cJSON *input)
     lii_entry_set(entry, "Older", lii_member_text(entry, "Id"));
 }
 
+static void note_response(cJSON *entry, const cJSON *response)
+{
+    const char *id = lii_member_text(response, "UUID");
+    /* Only the path is stored, because the host and the port can change with a restart. */
+    const char *path = strstr(lii_member_text(response, "FunctionUrl"), "/_aws/");
+
+    if (!id[0])
+        id = lii_member_text(response, "Version");
+    if (id[0])
+        lii_entry_set(entry, "Id", id);
+    if (path)
+        lii_entry_set(entry, "Url", path);
+}
+
 /* 0, or -1 with the reason. */
 static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
 {
     const cJSON *before = lii_member(entry, "Input");
+    const char *route = a->op->create;
     cJSON *sent;
     int result;
     lii_apply_response r;
@@ -255,26 +272,25 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
     sent = cJSON_Duplicate(input, 1);
     if (before)
         lii_apply_add_defaults(before, sent);
-    result = lii_apply_request(a, before && a->op->update ? a->op->update : a->op->create, sent,
-                               lii_member_text(entry, "Id"), &r);
+    if (before && a->op->update)
+        route = a->op->update;
+    result = lii_apply_request(a, route, sent, lii_member_text(entry, "Id"), &r);
     /* a previous run created it, and ended before it saved the stack */
-    if (r.status == 409 && a->op->update && !before)
-        result = strcmp(a->op->name, "CreateEventSourceMapping") == 0
-                     ? 0
-                     : (cJSON_Delete(r.body), lii_apply_request(a, a->op->update, sent, "", &r));
+    if (r.status == 409 && a->op->update && !before) {
+        if (strcmp(a->op->name, "CreateEventSourceMapping") == 0) {
+            result = 0;
+        } else {
+            cJSON_Delete(r.body);
+            result = lii_apply_request(a, a->op->update, sent, "", &r);
+        }
+    }
     if (result == 0 && strcmp(a->op->name, "PublishVersion") == 0) {
         lii_json_map_remove(a->updated, lii_member_text(input, "FunctionName"));
         if (before)
             forget_version(a, entry, input);
     }
-    if (result == 0) {
-        if (lii_member_text(r.body, "UUID")[0] || lii_member_text(r.body, "Version")[0])
-            lii_entry_set(entry, "Id",
-                          lii_member_text(r.body, lii_member_text(r.body, "UUID")[0] ? "UUID" : "Version"));
-        if (strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"))
-            /* the rest can be another one after a restart */
-            lii_entry_set(entry, "Url", strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"));
-    }
+    if (result == 0)
+        note_response(entry, r.body);
     cJSON_Delete(r.body);
     cJSON_Delete(sent);
     return result;
@@ -295,14 +311,17 @@ static int needs_missing(const lii_apply *a, const cJSON *input)
 static int is_for_aws(const lii_apply *a, const cJSON *input)
 {
     const char *arn = lii_member_text(input, "EventSourceArn");
-    const char *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
+    const char *slash = strrchr(arn, '/');
     char key[300];
 
     if (strcmp(a->call->name, "AddTrigger") == 0)
         return strncmp(a->why, "sql: ", 5) == 0;
     if (strcmp(a->call->name, "CreateEventSourceMapping") != 0)
         return 0;
-    snprintf(key, sizeof key, "%s %.200s", strstr(arn, ":sqs:") ? "CreateQueue" : "CreateStream", name ? name + 1 : "");
+    if (strstr(arn, ":sqs:"))
+        snprintf(key, sizeof key, "CreateQueue %.200s", strrchr(arn, ':') + 1);
+    else
+        snprintf(key, sizeof key, "CreateStream %.200s", slash ? slash + 1 : "");
     return !lii_json_map_get(a->stack->entries, key);
 }
 
@@ -483,9 +502,14 @@ static int begin(lii_apply *a)
     a->apis = lii_json_map_new(NULL);
     a->updated = lii_json_map_new(NULL);
     a->failed = lii_json_map_new(NULL);
-    a->wanted = stack->entries->object->child ? lii_json_map_new(NULL) : NULL;
-    return stack->changed && stack->outputs && stack->remote && stack->resolved && a->apis && a->updated && a->failed &&
-           (a->wanted || !stack->entries->object->child);
+    if (stack->entries->object->child) {
+        a->wanted = lii_json_map_new(NULL);
+        if (!a->wanted)
+            return 0;
+    }
+    if (!stack->changed || !stack->outputs || !stack->remote || !stack->resolved)
+        return 0;
+    return a->apis && a->updated && a->failed;
 }
 
 li_status lii_apply_templates(li_stack *stack, const li_template *const *templates, size_t n,

@@ -14,20 +14,19 @@ static const char *find_sent(const lii_apply *a, const char *text)
 /* After an update, $LATEST.PUBLISHED follows it, or is deleted if the template no longer asks for it. */
 static int publish_latest(lii_apply *a, const cJSON *before, const cJSON *input)
 {
+    static const char publish[] = "POST /2015-03-31/functions/{FunctionName}/versions";
+    static const char unpublish[] = "DELETE /2015-03-31/functions/{FunctionName}?Qualifier=%24LATEST.PUBLISHED";
     cJSON *request = cJSON_CreateObject();
-    int publishes = lii_member(input, "PublishTo") != NULL;
     int result = 0;
     char hash[LII_HASH_SIZE];
     int32_t status;
 
     lii_doc_add_string(request, "FunctionName", lii_member_text(input, "FunctionName"));
     lii_doc_add_string(request, "PublishTo", "LATEST_PUBLISHED");
-    if (publishes || lii_member(before, "PublishTo"))
-        result = lii_apply_request_hash(
-            a,
-            publishes ? "POST /2015-03-31/functions/{FunctionName}/versions"
-                      : "DELETE /2015-03-31/functions/{FunctionName}?Qualifier=%24LATEST.PUBLISHED",
-            request, hash, &status);
+    if (lii_member(input, "PublishTo"))
+        result = lii_apply_request_hash(a, publish, request, hash, &status);
+    else if (lii_member(before, "PublishTo"))
+        result = lii_apply_request_hash(a, unpublish, request, hash, &status);
     cJSON_Delete(request);
     return result;
 }
@@ -42,7 +41,10 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
     char hash[LII_HASH_SIZE] = "";
     int32_t status;
 
-    lii_doc_add_string(code, known[0] ? "CodeSha256" : "ZipFile", packed ? packed : known);
+    if (known[0])
+        lii_doc_add_string(code, "CodeSha256", known);
+    else
+        lii_doc_add_string(code, "ZipFile", packed ? packed : "");
     if (is_new) {
         if (!lii_doc_add_static(input, "Code", code))
             return lii_apply_no_memory(a);

@@ -57,12 +57,15 @@ static li_status refuse_record(void *user, const li_record *record)
 void lii_apply_destinations(lii_apply *a, const cJSON *input)
 {
     const char *arn = lii_member_text(lii_member(lii_member(input, "DestinationConfig"), "OnFailure"), "Destination");
+    const char *advice = "; start the server with --emulator URL or --endpoint s3=URI";
     li_destination nowhere;
 
     if (!lii_arn_is_of(arn, LI_Z, "s3") || has_destination(a, arn) || a->is_out_of_memory)
         return;
+    if (a->project->is_embedded)
+        advice = "";
     lii_apply_report(a, LI_LOG_WARN, "the on-failure destination %s gets no records, because S3 has no endpoint%s", arn,
-                     a->project->is_embedded ? "" : "; start the server with --emulator URL or --endpoint s3=URI");
+                     advice);
     if (li_destination_callback_new(refuse_record, NULL, &nowhere) == LI_OK)
         li_destination_add(a->stack->engine, arn, LI_Z, &nowhere, NULL);
 }
@@ -83,13 +86,16 @@ static int is_true(const cJSON *map, const char *name)
 static uint64_t number_in(const cJSON *map, const char *name, int standard, int lowest, int highest, li_error *err)
 {
     const cJSON *given = lii_member(map, name);
-    char *end = NULL;
-    double number = cJSON_IsNumber(given)   ? given->valuedouble
-                    : cJSON_IsString(given) ? strtod(given->valuestring, &end)
-                                            : standard;
+    double number = standard;
+    char *end;
 
-    if (end && (*end || end == given->valuestring)) /* only AWS knows the value, which the reader has reported */
-        return (uint64_t)standard;
+    if (cJSON_IsNumber(given)) {
+        number = given->valuedouble;
+    } else if (cJSON_IsString(given)) {
+        number = strtod(given->valuestring, &end);
+        if (*end || end == given->valuestring) /* only AWS knows the value, which the reader has reported */
+            return (uint64_t)standard;
+    }
     if (number >= lowest && number <= highest)
         return (uint64_t)number;
     lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, name, "%s must be between %d and %d, but is %.0f", name,
@@ -122,13 +128,18 @@ static li_status make_queue(lii_apply *a, const cJSON *input, li_error *err)
     o.wait_ms = number_in(input, "ReceiveMessageWaitTimeSeconds", 0, 0, 20, err) * 1000;
     o.max_message_bytes = number_in(input, "MaximumMessageSize", 1048576, 1024, 1048576, err);
     o.dead_letter_queue = (li_slice){ dead[0] ? dead : NULL, strlen(dead) };
-    o.max_receive_count = dead[0] ? number_in(redrive, "maxReceiveCount", 10, 1, 1000, err) : 0;
+    if (dead[0])
+        o.max_receive_count = number_in(redrive, "maxReceiveCount", 10, 1, 1000, err);
+    else
+        o.max_receive_count = 0;
     o.is_fifo = (uint32_t)is_fifo(name);
     o.is_content_based = o.is_fifo && is_true(input, "ContentBasedDeduplication");
     o.is_group_scoped = o.is_fifo && strcmp(lii_member_text(input, "DeduplicationScope"), "messageGroup") == 0;
     if (o.is_fifo && strcmp(lii_member_text(input, "FifoThroughputLimit"), "perMessageGroupId") == 0)
         o.annotations = li_z("{\"Attributes\":{\"FifoThroughputLimit\":\"perMessageGroupId\"}}");
-    status = err->status != LI_OK ? err->status : li_local_queue_new(a->stack->engine, &o, NULL, err);
+    status = err->status;
+    if (status == LI_OK)
+        status = li_local_queue_new(a->stack->engine, &o, NULL, err);
     cJSON_Delete(parsed);
     return status;
 }
@@ -185,12 +196,17 @@ static li_status make_table_stream(lii_apply *a, const cJSON *input, li_error *e
     li_local_table_options o = LI_LOCAL_TABLE_OPTIONS_INIT;
     const char *name = lii_member_text(input, "TableName");
     const char *view = lii_member_text(lii_member(input, "StreamSpecification"), "StreamViewType");
+    const char *advice = " (--admin), or start the server with --emulator URL or --endpoint dynamodb=URI";
     const cJSON *key;
 
     cJSON_ArrayForEach(key, lii_member(input, "KeySchema"))
     {
-        *(strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0 ? &o.sort_key : &o.partition_key) =
-            li_z(lii_member_text(key, "AttributeName"));
+        li_slice attribute = li_z(lii_member_text(key, "AttributeName"));
+
+        if (strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0)
+            o.sort_key = attribute;
+        else
+            o.partition_key = attribute;
     }
     o.name = li_z(name);
     if (view[0])
@@ -198,13 +214,13 @@ static li_status make_table_stream(lii_apply *a, const cJSON *input, li_error *e
     else
         o.view_type = LI_VIEW_NEW_AND_OLD_IMAGES;
     o.is_change = 1;
+    if (a->project->is_embedded)
+        advice = "";
     if (!(a->options->flags & LI_APPLY_LOCAL_EVENTS))
         lii_apply_report(
             a, LI_LOG_WARN,
             "DynamoDB has no endpoint, so only the table's stream exists. Add records with POST /_lambdainvoke/tables/%s/records%s",
-            name,
-            a->project->is_embedded ? ""
-                                    : " (--admin), or start the server with --emulator URL or --endpoint dynamodb=URI");
+            name, advice);
     return li_local_table_new(a->stack->engine, &o, NULL, err);
 }
 
@@ -262,8 +278,8 @@ static void check_target(lii_apply *a, const char *arn)
 static char *write_options(lii_apply *a, const cJSON *input)
 {
     const char *target = lii_member_text(input, "TargetArn");
-    cJSON *options = lii_member(input, "Options") ? cJSON_Duplicate(lii_member(input, "Options"), 1)
-                                                  : cJSON_CreateObject();
+    const cJSON *given = lii_member(input, "Options");
+    cJSON *options = given ? cJSON_Duplicate(given, 1) : cJSON_CreateObject();
     char *text;
 
     if (target[0]) {

@@ -13,7 +13,7 @@ static const char *take_field(char **fields, int n_colons_inside)
 
     while (n_colons_inside-- > 0 && *end)
         end += 1 + strcspn(end + 1, ":");
-    *fields = end + (*end != '\0');
+    *fields = *end ? end + 1 : end;
     *end = '\0';
     return field;
 }
@@ -56,12 +56,16 @@ static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
     char *printed = NULL;
     li_status status;
 
-    lii_doc_add_string(input, "SecretId", name && find_secret(a, name + 1, strlen(name + 1))[0] ? name + 1 : id);
+    if (name && find_secret(a, name + 1, strlen(name + 1))[0])
+        id = name + 1;
+    lii_doc_add_string(input, "SecretId", id);
     take_field(&fields, 0);
     key = take_field(&fields, 0);
-    if ((text = take_field(&fields, 0))[0])
+    text = take_field(&fields, 0);
+    if (text[0])
         lii_doc_add_string(input, "VersionStage", text);
-    if ((text = take_field(&fields, 0))[0])
+    text = take_field(&fields, 0);
+    if (text[0])
         lii_doc_add_string(input, "VersionId", text);
     status = lii_apply_call_service(a, "secretsmanager", "GetSecretValue", input, &output);
     text = lii_member_text(output, "SecretString");
@@ -88,6 +92,15 @@ static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
     return status;
 }
 
+static const char *why_unresolved(const lii_apply *a, li_status status)
+{
+    if (status != LI_E_NOTSUP)
+        return a->why;
+    if (a->project->is_embedded)
+        return "its service is not available";
+    return "its service has no endpoint (--emulator)";
+}
+
 /* The value of the reference between "{{resolve:" and "}}", or NULL. Values are remembered, so that a saved file needs
  * no request. */
 static const char *look_up(lii_apply *a, const char *reference, size_t len)
@@ -100,8 +113,10 @@ static const char *look_up(lii_apply *a, const char *reference, size_t len)
 
     snprintf(key, sizeof key, "%.*s", (int)len, reference);
     known = lii_json_map_get(a->stack->resolved, key);
-    if (known || a->is_listing || (!a->options->service && !a->project->is_embedded))
-        return known ? lii_member_text(known, "Value") : NULL;
+    if (known)
+        return lii_member_text(known, "Value");
+    if (a->is_listing || (!a->options->service && !a->project->is_embedded))
+        return NULL;
     known = lii_json_map_add(a->stack->resolved, key);
     memcpy(copy, key, sizeof key);
     service = take_field(&fields, 0);
@@ -117,28 +132,43 @@ static const char *look_up(lii_apply *a, const char *reference, size_t len)
     lii_json_map_remove(a->stack->resolved, key);
     if (!a->is_out_of_memory && status != LI_E_IO && status != LI_E_TIMEOUT)
         lii_apply_report(a, LI_LOG_WARN, "the dynamic reference " REFERENCE "%.200s}} is left unchanged: %s", key,
-                         status != LI_E_NOTSUP     ? a->why
-                         : a->project->is_embedded ? "its service is not available"
-                                                   : "its service has no endpoint (--emulator)");
+                         why_unresolved(a, status));
     return NULL;
+}
+
+/* If the text begins with the ARN of a template's secret, adds its real ARN. Returns the rest of the text. */
+static const char *replace_secret_arn(const lii_apply *a, const char *text, lii_buf *out)
+{
+    static const char name_characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_+=.@-";
+    const char *name = strstr(text, ":secret:");
+    const char *arn;
+    size_t len;
+
+    if (!name || strncmp(text, "arn:", 4) != 0)
+        return text;
+    name += strlen(":secret:");
+    len = strspn(name, name_characters);
+    arn = find_secret(a, name, len);
+    if (!arn[0])
+        return text;
+    lii_buf_add_z(out, arn);
+    return name + len;
 }
 
 /* Add the text with its references and ARNs replaced. */
 static void replace(lii_apply *a, const char *text, lii_buf *out)
 {
-    static const char name_characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_+=.@-";
     const char *mark, *end, *value;
-    const char *name = strncmp(text, "arn:", 4) == 0 ? strstr(text, ":secret:") : NULL;
-    size_t len = name ? strspn(name + 8, name_characters) : 0;
 
-    if (name && (value = find_secret(a, name + 8, len))[0]) {
-        lii_buf_add_z(out, value);
-        text = name + 8 + len;
-    }
+    text = replace_secret_arn(a, text, out);
     while ((mark = strstr(text, REFERENCE)) != NULL && (end = strstr(mark, "}}")) != NULL) {
         value = look_up(a, mark + strlen(REFERENCE), (size_t)(end - mark) - strlen(REFERENCE));
-        lii_buf_add(out, text, (size_t)((value ? mark : end + 2) - text));
-        lii_buf_add_z(out, value ? value : "");
+        if (value) {
+            lii_buf_add(out, text, (size_t)(mark - text));
+            lii_buf_add_z(out, value);
+        } else {
+            lii_buf_add(out, text, (size_t)(end + 2 - text));
+        }
         text = end + 2;
     }
     lii_buf_add(out, text, strlen(text) + 1);

@@ -100,10 +100,13 @@ static li_status create_table(lii_apply *a, cJSON *entry, const cJSON *input)
         status = lii_apply_call_service(a, "dynamodb", "DescribeTable", which, &output);
         cJSON_Delete(which);
     }
-    if (output && !is_local)
-        lii_entry_set(entry, "Id",
-                      lii_member_text(lii_member(output, lii_member(output, "Table") ? "Table" : "TableDescription"),
-                                      "LatestStreamArn"));
+    if (output && !is_local) {
+        const cJSON *table = lii_member(output, "Table");
+
+        if (!table)
+            table = lii_member(output, "TableDescription");
+        lii_entry_set(entry, "Id", lii_member_text(table, "LatestStreamArn"));
+    }
     cJSON_Delete(output);
     return status;
 }
@@ -202,9 +205,10 @@ static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
         output = NULL;
         status = generate_secret(a, request);
         lii_entry_set(which, "SecretString", lii_member_text(request, "SecretString"));
-        if (status == LI_OK)
-            status = lii_apply_call_service(a, "secretsmanager", exists ? "UpdateSecret" : "CreateSecret",
-                                            exists ? which : request, &output);
+        if (status == LI_OK && exists)
+            status = lii_apply_call_service(a, "secretsmanager", "UpdateSecret", which, &output);
+        else if (status == LI_OK)
+            status = lii_apply_call_service(a, "secretsmanager", "CreateSecret", request, &output);
     }
     if (output)
         lii_entry_set(entry, "Id", lii_member_text(output, "ARN"));
@@ -263,15 +267,18 @@ int lii_stack_has_remote(const li_stack *stack, const char *key)
 int lii_apply_is_postponed(const lii_apply *a, const cJSON *input)
 {
     const char *arn = lii_member_text(input, "EventSourceArn");
-    const char *name = strstr(arn, ":sqs:") ? strrchr(arn, ':') : strchr(arn, '/');
+    const char *name = strchr(arn, '/');
+    const char *call = "CreateTable";
     char key[400];
 
+    if (strstr(arn, ":sqs:")) {
+        name = strrchr(arn, ':');
+        call = "CreateQueue";
+    } else if (strstr(arn, ":kinesis:")) {
+        call = "CreateStream";
+    }
     if (!name || a->options->flags & LI_APPLY_LOCAL_EVENTS)
         return 0;
-    snprintf(key, sizeof key, "%s %.*s",
-             strstr(arn, ":sqs:")       ? "CreateQueue"
-             : strstr(arn, ":kinesis:") ? "CreateStream"
-                                        : "CreateTable",
-             (int)strcspn(name + 1, "/"), name + 1);
+    snprintf(key, sizeof key, "%s %.*s", call, (int)strcspn(name + 1, "/"), name + 1);
     return lii_member(lii_json_map_get(a->stack->entries, key), "Pending") != NULL;
 }

@@ -38,15 +38,18 @@ static void expand(const char *path, const cJSON *input, const char *id, char *o
             out[len++] = *path++;
             continue;
         }
-        path += 1 + is_query;
+        path += strspn(path, "{?");
         snprintf(name, sizeof name, "%.*s", (int)strcspn(path, "}"), path);
         path += strcspn(path, "}") + 1;
         value = strcmp(name, "Id") == 0 ? id : lii_member_text(input, name);
-        if (value[0])
-            len += (size_t)snprintf(out + len, size - len, "%s%s%s%s", is_query ? "?" : "", is_query ? name : "",
-                                    is_query ? "=" : "", value);
+        if (value[0] && is_query)
+            len += (size_t)snprintf(out + len, size - len, "?%s=%s", name, value);
+        else
+            len += (size_t)snprintf(out + len, size - len, "%s", value);
     }
-    out[len < size ? len : size - 1] = '\0';
+    if (len >= size)
+        len = size - 1;
+    out[len] = '\0';
 }
 
 static int ask(lii_apply *a, const char *route, const cJSON *input, const char *id, lii_apply_response *r)
@@ -57,6 +60,7 @@ static int ask(lii_apply *a, const char *route, const cJSON *input, const char *
         .size = sizeof asked, .flags = LI_API_OF_HOST, .headers = headers, .n_headers = 2, .document = input
     };
     size_t method = strcspn(route, " ");
+    const char *message;
 
     r->status = NO_RESPONSE;
     r->body = NULL;
@@ -70,8 +74,10 @@ static int ask(lii_apply *a, const char *route, const cJSON *input, const char *
     li_api_handle(a->stack->api, &asked, take_response, r);
     if (r->status / 100 == 2)
         return 0;
-    snprintf(a->why, sizeof a->why, "%s",
-             lii_member_text(r->body, lii_member_text(r->body, "Message")[0] ? "Message" : "message"));
+    message = lii_member_text(r->body, "Message");
+    if (!message[0])
+        message = lii_member_text(r->body, "message");
+    snprintf(a->why, sizeof a->why, "%s", message);
     if (r->status == NO_RESPONSE || (r->status == 500 && strstr(a->why, "out of memory")))
         return lii_apply_no_memory(a);
     return -1;
@@ -103,16 +109,19 @@ static void leave_virtual_host(const cJSON *before, cJSON *input)
     cJSON *each, *next;
     const cJSON *was;
 
+    if (!list)
+        return;
     cJSON_ArrayForEach(was, lii_member(before, member))
     {
-        for (each = strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") == 0 && list ? list->child : NULL; each;
-             each = next) {
+        if (strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") != 0)
+            continue;
+        for (each = list->child; each; each = next) {
             next = each->next;
             if (cJSON_Compare(was, each, 1))
                 cJSON_Delete(cJSON_DetachItemViaPointer(list, each));
         }
     }
-    if (list && !list->child)
+    if (!list->child)
         cJSON_DeleteItemFromObjectCaseSensitive(input, member);
 }
 

@@ -10,15 +10,21 @@
 static int is_stage_at(const char *path, const char *stage)
 {
     size_t len = strlen(stage);
+    char next;
 
-    return path[0] == '/' && strncmp(path + 1, stage, len) == 0 && !isalnum((unsigned char)path[len + 1]) &&
-           path[len + 1] != '-' && path[len + 1] != '_';
+    if (path[0] != '/' || strncmp(path + 1, stage, len) != 0)
+        return 0;
+    next = path[1 + len];
+    return !isalnum((unsigned char)next) && next != '-' && next != '_';
 }
 
 /* For a WebSocket, "ws" replaces the "http" of the URL. */
 static void add_base(lii_buf *out, const char *url, int is_socket)
 {
-    lii_buf_addf(out, "%s%s", is_socket ? "ws" : "", url + (is_socket ? 4 : 0));
+    if (is_socket)
+        lii_buf_addf(out, "ws%s", url + strlen("http"));
+    else
+        lii_buf_add_z(out, url);
 }
 
 /* Add the local URL for a host name of AWS, and return the text after it. NULL: the host is not one of this stack. */
@@ -26,22 +32,31 @@ static const char *add_local_url(const lii_apply *a, const char *host, int is_so
 {
     size_t len = strcspn(host, ".");
     const char *rest = host + len + strspn(host + len, "abcdefghijklmnopqrstuvwxyz0123456789.-");
-    const char *url, *stage;
+    const char *url = NULL;
+    const char *stage;
     char api[300];
 
-    if (strncmp(host + len, ".lambda-url.", 12) == 0 && (url = lii_entry_find_url(a->stack, host, len))[0]) {
+    if (strncmp(host + len, ".lambda-url.", 12) == 0) {
+        const char *path = lii_entry_find_url(a->stack, host, len);
+
+        if (!path[0])
+            return NULL;
         add_base(out, a->options->url, is_socket);
-        lii_buf_add_z(out, url);
-        return rest + (*rest == '/');
+        lii_buf_add_z(out, path);
+        return *rest == '/' ? rest + 1 : rest;
     }
     snprintf(api, sizeof api, "%.*s", (int)len, host);
     stage = lii_member_text(lii_json_map_get(a->apis, api), "Stage");
     if (strncmp(host + len, ".execute-api.", 13) != 0 || !stage[0])
         return NULL;
-    url = a->options->api_url ? a->options->api_url(a->options->user, api) : NULL;
-    add_base(out, url ? url : a->options->url, is_socket);
-    if (!url)
+    if (a->options->api_url)
+        url = a->options->api_url(a->options->user, api);
+    if (url) {
+        add_base(out, url, is_socket);
+    } else {
+        add_base(out, a->options->url, is_socket);
         lii_buf_addf(out, "/_aws/execute-api/%s/%s", api, stage);
+    }
     if (!is_stage_at(rest, stage))
         return rest;
     return rest + 1 + strlen(stage);
@@ -50,21 +65,29 @@ static const char *add_local_url(const lii_apply *a, const char *host, int is_so
 static cJSON *parse_with_local_urls(const lii_apply *a, const char *text)
 {
     const char *mark, *rest, *start;
-    cJSON *parsed;
+    cJSON *parsed = NULL;
     lii_buf out;
 
     lii_buf_init(&out, &lii_malloc_allocator);
     while ((mark = strstr(text, "s://")) != NULL) {
+        const char *host = mark + strlen("s://");
         int is_socket = mark - text >= 2 && memcmp(mark - 2, "ws", 2) == 0;
 
-        start = mark - (is_socket ? 2 : mark - text >= 4 ? 4 : 0);
+        start = mark;
+        if (is_socket)
+            start -= strlen("ws");
+        else if (mark - text >= 4)
+            start -= strlen("http");
         lii_buf_add(&out, text, (size_t)(start - text));
-        rest = add_local_url(a, mark + 4, is_socket, &out);
-        if (!rest)
-            lii_buf_add(&out, start, (size_t)(mark + 4 - start));
-        text = rest ? rest : mark + 4;
+        rest = add_local_url(a, host, is_socket, &out);
+        if (!rest) {
+            lii_buf_add(&out, start, (size_t)(host - start));
+            rest = host;
+        }
+        text = rest;
     }
-    parsed = lii_buf_add_z(&out, text) == LI_OK ? cJSON_ParseWithLength(out.data, out.len) : NULL;
+    if (lii_buf_add_z(&out, text) == LI_OK)
+        parsed = cJSON_ParseWithLength(out.data, out.len);
     lii_buf_fini(&out);
     return parsed;
 }
@@ -142,23 +165,35 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
 
 /* ---- names that only the stack knows */
 
+static void warn_of_missing_layer(lii_apply *a, const char *arn, const cJSON *input)
+{
+    const cJSON *variables = lii_member(lii_member(input, "Environment"), "Variables");
+    const char *effect = "runs";
+    const char *advice = "install the layer's packages beside the function, or add a LayerVersion with a local copy";
+
+    if (strncmp(lii_member_text(variables, "AWS_LAMBDA_EXEC_WRAPPER"), "/opt/", 5) == 0)
+        effect = "may not find its AWS_LAMBDA_EXEC_WRAPPER";
+    if (a->options->has_layer)
+        advice = "give a local copy with --layer ARN=PATH";
+    lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
+                     effect, advice);
+}
+
 /* A template refers to version 1 of its layer, but means the newest one. */
 static void choose_layers(lii_apply *a, cJSON *input)
 {
     cJSON *layers = lii_member(input, "Layers");
     cJSON *layer;
-    const char *wrapper =
-        lii_member_text(lii_member(lii_member(input, "Environment"), "Variables"), "AWS_LAMBDA_EXEC_WRAPPER");
     int i = 0;
 
     while ((layer = cJSON_GetArrayItem(layers, i)) != NULL) {
         const char *arn = cJSON_IsString(layer) ? layer->valuestring : "";
         const char *mark = strstr(arn, ":layer:");
+        const char *name = mark ? mark + strlen(":layer:") : "";
         char key[300];
         const cJSON *entry;
 
-        snprintf(key, sizeof key, "PublishLayerVersion %.*s", mark ? (int)strcspn(mark + 7, ":") : 0,
-                 mark ? mark + 7 : "");
+        snprintf(key, sizeof key, "PublishLayerVersion %.*s", (int)strcspn(name, ":"), name);
         entry = lii_json_map_get(a->stack->entries, key);
         if (entry) {
             lii_doc_replace(layers, layer, cJSON_CreateString(lii_member_text(entry, "Id")));
@@ -170,12 +205,7 @@ static void choose_layers(lii_apply *a, cJSON *input)
             continue;
         }
         if (!a->is_listing && a->n_errors == 0)
-            lii_apply_report(
-                a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
-                strncmp(wrapper, "/opt/", 5) == 0 ? "may not find its AWS_LAMBDA_EXEC_WRAPPER" : "runs",
-                a->options->has_layer
-                    ? "give a local copy with --layer ARN=PATH"
-                    : "install the layer's packages beside the function, or add a LayerVersion with a local copy");
+            warn_of_missing_layer(a, arn, input);
         cJSON_DeleteItemFromArray(layers, i);
     }
 }

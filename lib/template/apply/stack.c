@@ -138,8 +138,11 @@ static li_status visit(const li_stack *stack, const cJSON *entries,
 
 li_status li_stack_each(const li_stack *stack, void (*each)(void *user, const li_stack_resource *resource), void *user)
 {
-    li_status status = stack && each ? visit(stack, stack->entries->object, each, user) : LI_E_INVALID;
+    li_status status;
 
+    if (!stack || !each)
+        return LI_E_INVALID;
+    status = visit(stack, stack->entries->object, each, user);
     if (status != LI_OK)
         return status;
     return visit(stack, stack->outputs, each, user);
@@ -147,9 +150,15 @@ li_status li_stack_each(const li_stack *stack, void (*each)(void *user, const li
 
 li_status li_stack_save(const li_stack *stack, const li_writer *to)
 {
-    char *text = stack && to ? cJSON_PrintUnformatted(stack->entries->object) : NULL;
-    li_status status = text ? to->write(to->self, text, strlen(text)) : stack && to ? LI_E_NOMEM : LI_E_INVALID;
+    li_status status;
+    char *text;
 
+    if (!stack || !to)
+        return LI_E_INVALID;
+    text = cJSON_PrintUnformatted(stack->entries->object);
+    if (!text)
+        return LI_E_NOMEM;
+    status = to->write(to->self, text, strlen(text));
     cJSON_free(text);
     return status;
 }

@@ -34,7 +34,7 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
     const li_writer output = { discard, NULL };
     li_error err = LI_ERROR_INIT;
     char url[600], *sent;
-    li_status status;
+    li_status status = LI_E_NOMEM;
     size_t i;
 
     snprintf(url, sizeof url, "http://localhost/%s/%s", li_engine_get_account(f->engine), name);
@@ -45,11 +45,14 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
     for (i = 0; i < n; i++) {
         one = lii_doc_add_object(list, attributes[i].name.ptr);
         lii_doc_add_string(one, "DataType", attributes[i].type.ptr);
-        lii_doc_add_string(one, strcmp(attributes[i].type.ptr, "Binary") == 0 ? "BinaryValue" : "StringValue",
-                           attributes[i].value.ptr);
+        if (strcmp(attributes[i].type.ptr, "Binary") == 0)
+            lii_doc_add_string(one, "BinaryValue", attributes[i].value.ptr);
+        else
+            lii_doc_add_string(one, "StringValue", attributes[i].value.ptr);
     }
     sent = cJSON_PrintUnformatted(body);
-    status = sent ? f->options->service(f->options->user, "sqs", "SendMessage", sent, &output, &err) : LI_E_NOMEM;
+    if (sent)
+        status = f->options->service(f->options->user, "sqs", "SendMessage", sent, &output, &err);
     cJSON_free(sent);
     cJSON_Delete(body);
     return status;
@@ -171,12 +174,14 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
 /* The name that release 0.2 gave the function. */
 static void name_function(const char *target, int is_raw, char name[NAME_SIZE])
 {
+    const char *suffix = "";
     char *dot;
 
-    snprintf(name, NAME_SIZE, "to-%.50s%s", strrchr(target, ':') + 1,
-             is_raw                    ? "-raw"
-             : strstr(target, ":sns:") ? "-topic"
-                                       : "");
+    if (is_raw)
+        suffix = "-raw";
+    else if (strstr(target, ":sns:"))
+        suffix = "-topic";
+    snprintf(name, NAME_SIZE, "to-%.50s%s", strrchr(target, ':') + 1, suffix);
     while ((dot = strchr(name, '.')) != NULL)
         *dot = '-';
 }
