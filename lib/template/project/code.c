@@ -22,9 +22,10 @@ static void put_text(char *out, size_t size, const char *text)
 /* A path in a template is relative to the template's folder. */
 static const char *make_absolute(const li_project *p, const char *path, char out[2 * LII_PATH_SIZE])
 {
-    int is_absolute = lii_path_is_absolute(path);
-
-    snprintf(out, 2 * LII_PATH_SIZE, "%s%s%.4000s", is_absolute ? "" : p->folder, is_absolute ? "" : "/", path);
+    if (lii_path_is_absolute(path))
+        snprintf(out, 2 * LII_PATH_SIZE, "%.4000s", path);
+    else
+        snprintf(out, 2 * LII_PATH_SIZE, "%s/%.4000s", p->folder, path);
     return out;
 }
 
@@ -104,6 +105,7 @@ static void choose_folder(const code_search *search)
     /* a runtime as the method only installs packages */
     int is_compiled = !is_script(search->runtime) || (method[0] && !is_script(method));
     char build[2 * LII_PATH_SIZE], bootstrap[LII_PATH_SIZE + 20];
+    const char *packages = search->runtime[0] == 'n' ? "/node_modules" : "";
     const char *shown;
     int has_build;
 
@@ -112,14 +114,14 @@ static void choose_folder(const code_search *search)
     has_build = uri[0] && lii_file_exists(build, NULL);
     location->code.source = p->source.real;
     put_text(location->folder, sizeof location->folder, is_compiled && has_build ? build : p->source.real);
-    if ((shown = strstr(location->folder, "/.aws-sam/build/")) != NULL)
+    shown = strstr(location->folder, "/.aws-sam/build/");
+    if (shown)
         put_text(location->name, sizeof location->name, shown + 1);
     if (is_compiled)
         location->code.is_unbuilt = !has_build && search->runtime[0] && !lii_file_exists(bootstrap, NULL) &&
                                     !strstr(p->folder, "/.aws-sam/");
     else if (has_build)
-        snprintf(location->packages, sizeof location->packages, "%.*s%s", LII_PATH_SIZE - 20, build,
-                 search->runtime[0] == 'n' ? "/node_modules" : "");
+        snprintf(location->packages, sizeof location->packages, "%.*s%s", LII_PATH_SIZE - 20, build, packages);
     else if (has_packages(&p->source, search->runtime[0]))
         location->code.note = "run `sam build` to install its dependencies";
     if (location->code.is_unbuilt)
@@ -136,8 +138,10 @@ static const char *find_source(lii_code_source *s, const char *path)
 
     if (strcmp(s->path, path) == 0)
         return NULL;
-    s->path[0] = s->asked = '\0';
-    if ((why = lii_path_resolve(path, s->real)) != NULL)
+    s->path[0] = '\0';
+    s->asked = '\0';
+    why = lii_path_resolve(path, s->real);
+    if (why)
         return why;
     if (!lii_file_exists(s->real, &s->info))
         return "it cannot be read";
@@ -149,8 +153,9 @@ static int is_source_file(const char *path)
 {
     const char *dot = strrchr(path, '.');
 
-    return dot &&
-           (strcmp(dot, ".py") == 0 || strcmp(dot, ".js") == 0 || strcmp(dot, ".mjs") == 0 || strcmp(dot, ".cjs") == 0);
+    if (!dot)
+        return 0;
+    return strcmp(dot, ".py") == 0 || strcmp(dot, ".js") == 0 || strcmp(dot, ".mjs") == 0 || strcmp(dot, ".cjs") == 0;
 }
 
 static li_status locate_path(const code_search *search, const char *uri)
@@ -244,10 +249,14 @@ li_status li_project_locate_code(li_project *p, const li_template_call *call, co
     code = cJSON_Parse(call->code);
     search = (code_search){ p, call->logical_id, lii_member_text(members, "Runtime"), code, err };
     clear_location(&p->location);
+    if (path && !lii_path_resolve(path, real)) /* the caller's path is relative to the current directory */
+        path = real;
     if (!members || (call->code && !code))
         status = lii_no_memory(err, "the location of code");
-    else /* the caller's path is relative to the current directory */
-        status = path ? locate_path(&search, lii_path_resolve(path, real) ? path : real) : locate(&search);
+    else if (path)
+        status = locate_path(&search, path);
+    else
+        status = locate(&search);
     cJSON_Delete(members);
     cJSON_Delete(code);
     if (status == LI_OK)

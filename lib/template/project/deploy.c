@@ -13,18 +13,28 @@ static li_status name_code(void *user, const li_template_call *call, const char 
     if (p->is_out_of_memory)
         return lii_no_memory(err, "the location of code");
     code->description = found->name;
-    if (!found->is_inline)
-        code->version = found->folder[0] ? found->folder : found->zip[0] ? found->zip : found->missing;
+    if (found->is_inline)
+        return LI_OK;
+    if (found->folder[0])
+        code->version = found->folder;
+    else if (found->zip[0])
+        code->version = found->zip;
+    else
+        code->version = found->missing;
     return LI_OK;
 }
 
 static void add_report(void *user, int32_t level, size_t index, const li_template_call *call, const char *text)
 {
     li_project *p = user;
+    int is_error = level == LI_LOG_ERROR;
 
-    if (level != LI_LOG_INFO)
-        lii_project_add_problem(p, level == LI_LOG_ERROR, p->paths.items[call ? index : 0], call ? call->line : 0, 0,
-                                "%s", text);
+    if (level == LI_LOG_INFO)
+        return;
+    if (call)
+        lii_project_add_problem(p, is_error, p->paths.items[index], call->line, 0, "%s", text);
+    else
+        lii_project_add_problem(p, is_error, p->paths.items[0], 0, 0, "%s", text);
 }
 
 li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_options *options, li_error *err)
@@ -34,10 +44,12 @@ li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_option
 
     if (!p)
         return lii_is_null(err, "project");
-    if (p->templates.n == 0)
+    if (p->templates.n == 0) {
+        const char *reason = p->flags & LI_PROJECT_CONFIG_ONLY ? "LI_PROJECT_CONFIG_ONLY" : "errors";
+
         return lii_error(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL,
-                         "the project cannot be applied, because it was read with %s",
-                         p->flags & LI_PROJECT_CONFIG_ONLY ? "LI_PROJECT_CONFIG_ONLY" : "errors");
+                         "the project cannot be applied, because it was read with %s", reason);
+    }
     hooks.variables = p->variables;
     hooks.is_embedded = !(p->flags & LI_PROJECT_COMMAND_LINE);
     lii_project_drop_problems(p, p->n_read_problems);

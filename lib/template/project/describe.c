@@ -60,15 +60,16 @@ static void note_route(description *d, const cJSON *input)
     const char *key = lii_member_text(options, "routeKey");
     const char *path = lii_member_text(options, "path");
     char route[2100];
-    cJSON *api;
+    cJSON *api, *routes;
 
     if (!lii_member_text(options, "apiId")[0] || (!key[0] && !path[0]))
         return;
     api = lii_json_map_add(d->routes, lii_member_text(options, "apiId"));
     snprintf(route, sizeof route, "%s %s", lii_member_text(options, "method"), path);
-    add_string(d,
-               lii_member(api, "Routes") ? lii_member(api, "Routes") : add_item(d, api, "Routes", cJSON_CreateArray()),
-               NULL, key[0] ? key : route);
+    routes = lii_member(api, "Routes");
+    if (!routes)
+        routes = add_item(d, api, "Routes", cJSON_CreateArray());
+    add_string(d, routes, NULL, key[0] ? key : route);
 }
 
 static void index_project(description *d)
@@ -79,16 +80,19 @@ static void index_project(description *d)
     cJSON *input;
 
     while ((call = lii_project_next_call(d->project, &at)) != NULL) {
-        if (strcmp(call->name, "CreateFunction") == 0)
-            d->is_failed |= !lii_json_map_add(d->function_ids, call->logical_id);
+        if (strcmp(call->name, "CreateFunction") == 0 && !lii_json_map_add(d->function_ids, call->logical_id))
+            d->is_failed = 1;
         if (strcmp(call->name, "AddTrigger") != 0 && strcmp(call->name, "AddRoute") != 0)
             continue;
         input = cJSON_Parse(call->input);
-        d->is_failed |= !input;
+        if (!input)
+            d->is_failed = 1;
         note_route(d, input);
         cJSON_Delete(input);
     }
-    for (entry = d->stack ? d->stack->entries->object->child : NULL; entry; entry = entry->next)
+    if (!d->stack)
+        return;
+    for (entry = d->stack->entries->object->child; entry; entry = entry->next)
         if (lii_member(entry, "Url"))
             add_string(d, lii_json_map_add(d->urls, lii_member_text(lii_member(entry, "Input"), "FunctionName")), "Url",
                        lii_member_text(entry, "Url"));
@@ -121,17 +125,24 @@ static void add_arn(description *d, cJSON *resource, const struct resource_kind 
                     const cJSON *entry)
 {
     int is_layer = strcmp(kind->type, "layer") == 0;
-    int is_global = strcmp(kind->type, "bucket") == 0;
+    int is_secret = strcmp(kind->type, "secret") == 0;
+    const char *version = is_layer ? ":1" : "";
     char arn[2400];
 
     if (!kind->service)
         return;
-    snprintf(arn, sizeof arn, "arn:aws:%s:%s:%s:%s%s%s", kind->service, is_global ? "" : d->project->region,
-             is_global ? "" : d->project->account, kind->prefix,
-             name + (name[0] == '/' && strcmp(kind->type, "parameter") == 0), is_layer ? ":1" : "");
-    add_string(d, resource, "Arn",
-               (is_layer || strcmp(kind->type, "secret") == 0) && lii_member(entry, "Id") ? lii_member_text(entry, "Id")
-                                                                                          : arn);
+    if ((is_layer || is_secret) && lii_member(entry, "Id")) {
+        add_string(d, resource, "Arn", lii_member_text(entry, "Id"));
+        return;
+    }
+    if (name[0] == '/' && strcmp(kind->type, "parameter") == 0)
+        name++;
+    if (strcmp(kind->type, "bucket") == 0)
+        snprintf(arn, sizeof arn, "arn:aws:%s:::%s%s", kind->service, kind->prefix, name);
+    else
+        snprintf(arn, sizeof arn, "arn:aws:%s:%s:%s:%s%s%s", kind->service, d->project->region, d->project->account,
+                 kind->prefix, name, version);
+    add_string(d, resource, "Arn", arn);
 }
 
 /* The entry has the ARN of a stream that another service has. */
@@ -157,7 +168,8 @@ static void add_url(description *d, cJSON *resource, const char *type, const cha
         snprintf(url, sizeof url, "/_aws/execute-api/%s/%s", name, stage[0] ? stage : "$default");
     else if (strcmp(type, "function") == 0)
         snprintf(url, sizeof url, "%s", lii_member_text(lii_json_map_get(d->urls, name), "Url"));
-    if ((len = strlen(url)) > 0 && url[len - 1] == '/')
+    len = strlen(url);
+    if (len > 0 && url[len - 1] == '/')
         url[len - 1] = '\0';
     add_string(d, resource, "Url", url);
 }
@@ -172,6 +184,8 @@ static void add_resource(description *d, const struct resource_kind *kind, const
     int is_function = strcmp(kind->type, "function") == 0;
     int is_api = strcmp(kind->type, "api") == 0;
     const cJSON *entry, *input;
+    const char *id = call->logical_id;
+    int is_created;
     char key[2100];
 
     if (!written)
@@ -179,19 +193,24 @@ static void add_resource(description *d, const struct resource_kind *kind, const
     snprintf(key, sizeof key, "%s %s", call->name, name);
     entry = d->stack ? lii_json_map_get(d->stack->entries, key) : NULL;
     input = entry ? lii_entry_input(entry, &own) : written;
-    add_string(d, resource, "LogicalId",
-               !is_function && lii_json_map_get(d->function_ids, call->logical_id) ? name : call->logical_id);
+    if (!is_function && lii_json_map_get(d->function_ids, id))
+        id = name;
+    if (is_api)
+        is_created = d->stack != NULL;
+    else
+        is_created = entry && (!kind->is_remote || lii_stack_has_remote(d->stack, key));
+    add_string(d, resource, "LogicalId", id);
     add_string(d, resource, "Type", kind->type);
     add_string(d, resource, "Name", name);
     add_arn(d, resource, kind, name, entry);
     add_item(d, resource, "Input", cJSON_Duplicate(input, 1));
-    add_item(d, resource, "IsCreated",
-             cJSON_CreateBool(is_api ? d->stack != NULL
-                                     : entry && (!kind->is_remote || lii_stack_has_remote(d->stack, key))));
+    add_item(d, resource, "IsCreated", cJSON_CreateBool(is_created));
     add_url(d, resource, kind->type, name, input);
     if (is_api) {
         routes = cJSON_DetachItemFromObjectCaseSensitive(lii_json_map_get(d->routes, name), "Routes");
-        add_item(d, resource, "Routes", routes ? routes : cJSON_CreateArray());
+        if (!routes)
+            routes = cJSON_CreateArray();
+        add_item(d, resource, "Routes", routes);
     }
     if (strcmp(kind->type, "table") == 0 && lii_member(input, "StreamSpecification"))
         add_stream_arn(d, resource, name, entry);

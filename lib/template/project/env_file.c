@@ -235,7 +235,8 @@ void lii_env_file_read(li_project *p, const char *path)
     if (!why && !lii_doc_is_complete(p->variables))
         p->is_out_of_memory = 1;
     for (c = text; c < at; c++)
-        line += *c == '\n';
+        if (*c == '\n')
+            line++;
     if (why)
         lii_project_add_problem(p, 1, path, line, 0,
                                 "%s; %s expects lines of NAME=VALUE, or a JSON object such as "

@@ -66,17 +66,22 @@ static int add_output(li_project *p, const char *folder)
 static void search_folder(li_project *p, const char *folder)
 {
     char path[2 * LII_PATH_SIZE];
+    const char *advice;
 
-    if (add_output(p, folder) || add_file(p, folder, "template.yaml") || add_file(p, folder, "template.yml") ||
-        add_file(p, folder, "template.json") || add_output(p, join_path(path, folder, "cdk.out")) ||
-        add_output(p, join_path(path, folder, ".serverless")))
+    if (add_output(p, folder))
         return;
-    lii_project_add_problem(
-        p, 1, "", 0, 0, "%s: no template found in this directory; %s", folder,
-        lii_file_exists(join_path(path, folder, "cdk.json"), NULL) ? "run `cdk synth` first"
-        : lii_file_exists(join_path(path, folder, "serverless.yml"), NULL)
-            ? "run `serverless package` first"
-            : lii_project_option_name(p, "give --template the path of the file", "give the path of the file"));
+    if (add_file(p, folder, "template.yaml") || add_file(p, folder, "template.yml") ||
+        add_file(p, folder, "template.json"))
+        return;
+    if (add_output(p, join_path(path, folder, "cdk.out")) || add_output(p, join_path(path, folder, ".serverless")))
+        return;
+    if (lii_file_exists(join_path(path, folder, "cdk.json"), NULL))
+        advice = "run `cdk synth` first";
+    else if (lii_file_exists(join_path(path, folder, "serverless.yml"), NULL))
+        advice = "run `serverless package` first";
+    else
+        advice = lii_project_option_name(p, "give --template the path of the file", "give the path of the file");
+    lii_project_add_problem(p, 1, "", 0, 0, "%s: no template found in this directory; %s", folder, advice);
 }
 
 void lii_project_find(li_project *p, const char *path)
@@ -91,6 +96,11 @@ void lii_project_find(li_project *p, const char *path)
     if (p->paths.n > STACKS_MAX)
         lii_project_add_problem(p, 1, "", 0, 0, "%s has more than %d stacks; give the path of one template", path,
                                 STACKS_MAX);
-    if (p->paths.n > 0 && !lii_path_resolve(p->paths.items[0], p->folder) && (slash = strrchr(p->folder, '/')) != NULL)
-        slash[slash == p->folder] = '\0';
+    if (p->paths.n == 0 || lii_path_resolve(p->paths.items[0], p->folder))
+        return;
+    slash = strrchr(p->folder, '/');
+    if (slash == p->folder) /* the root folder keeps its slash */
+        slash++;
+    if (slash)
+        *slash = '\0';
 }

@@ -12,10 +12,13 @@ enum { PROBLEMS_MAX = 10000, PROBLEM_SIZE = 2 * LII_PATH_SIZE };
 
 int lii_project_append(li_project *p, lii_pointers *list, void *item)
 {
-    size_t capacity = list->n < list->capacity ? list->capacity : 2 * list->capacity + 8;
-    void **items = item && capacity > list->capacity ? (void **)realloc((void *)list->items, capacity * sizeof *items)
-                                                     : list->items;
+    size_t capacity = list->capacity;
+    void **items = list->items;
 
+    if (item && list->n == capacity) {
+        capacity = 2 * capacity + 8;
+        items = (void **)realloc((void *)items, capacity * sizeof *items);
+    }
     if (!item || !items) {
         p->is_out_of_memory = 1;
         return 0;
@@ -31,10 +34,14 @@ void lii_project_add_problem(li_project *p, int is_error, const char *file, uint
 {
     char text[PROBLEM_SIZE], *strings;
     li_project_problem *problem;
+    size_t n_counted = p->problems.n;
     va_list args;
 
-    p->n_errors += is_error != 0;
-    if ((is_error ? p->n_errors : p->problems.n) > PROBLEMS_MAX)
+    if (is_error) {
+        p->n_errors++;
+        n_counted = p->n_errors;
+    }
+    if (n_counted > PROBLEMS_MAX)
         return;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
@@ -77,8 +84,9 @@ char *lii_project_read_text(li_project *p, const char *path)
 
     lii_project_note_file(p, path);
     if (!text || strlen(text) != len) {
-        lii_project_add_problem(p, 1, path, 0, 0, "%s",
-                                text ? "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8" : why);
+        if (text)
+            why = "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8";
+        lii_project_add_problem(p, 1, path, 0, 0, "%s", why);
         free(text);
         return NULL;
     }
@@ -125,7 +133,10 @@ static li_project *new_project(const li_project_options *o)
     p->file_set = lii_json_map_new(NULL);
     p->parameters = lii_json_map_new(NULL);
     p->builds = lii_json_map_new(NULL);
-    p->is_out_of_memory = !p->account || !p->region || !p->endpoint || !p->file_set || !p->parameters || !p->builds;
+    if (!p->account || !p->region || !p->endpoint)
+        p->is_out_of_memory = 1;
+    if (!p->file_set || !p->parameters || !p->builds)
+        p->is_out_of_memory = 1;
     return p;
 }
 
@@ -157,10 +168,13 @@ static li_status fail_with_first_error(const li_project *p, li_error *err)
     while (!(problem = p->problems.items[i])->is_error)
         i++;
     /* err has little space */
-    name = lii_os_last_separator(problem->file) ? lii_os_last_separator(problem->file) + 1 : problem->file;
+    name = lii_os_last_separator(problem->file);
+    name = name ? name + 1 : problem->file;
     if (problem->line > 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s:%u: %s", name, problem->line, problem->text);
-    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s%s%s", name, name[0] ? ": " : "", problem->text);
+    if (name[0])
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s: %s", name, problem->text);
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s", problem->text);
 }
 
 li_status li_project_read(const char *path, const li_project_options *options, li_project **out, li_error *err)

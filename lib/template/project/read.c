@@ -21,15 +21,23 @@ typedef struct project_reader {
 static li_status include_file(void *user, const char *location, li_slice *text, li_error *err)
 {
     project_reader *r = user;
-    const char *asset = strspn(location, "0123456789abcdef") == 64 ? lii_project_find_asset(r->project, location) : "";
+    enum { ASSET_HASH_LEN = 64 };
     const char *why;
     char path[2 * LII_PATH_SIZE], real[LII_PATH_SIZE];
     size_t len = strlen(r->folder);
 
-    location = asset[0] ? asset : location; /* a nested stack of CDK */
-    snprintf(path, sizeof path, "%s%s%s", lii_path_is_absolute(location) ? "" : r->folder,
-             lii_path_is_absolute(location) ? "" : "/", location);
-    if ((why = lii_path_resolve(path, real)) != NULL)
+    if (strspn(location, "0123456789abcdef") == ASSET_HASH_LEN) { /* a nested stack of CDK */
+        const char *asset = lii_project_find_asset(r->project, location);
+
+        if (asset[0])
+            location = asset;
+    }
+    if (lii_path_is_absolute(location))
+        snprintf(path, sizeof path, "%s", location);
+    else
+        snprintf(path, sizeof path, "%s/%s", r->folder, location);
+    why = lii_path_resolve(path, real);
+    if (why)
         return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, "%s", why);
     if (strncmp(real, r->folder, len) != 0 || (real[len] != '/' && len > 1))
         return lii_error(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, "the file must be inside the template's directory");
@@ -72,7 +80,7 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
 {
     li_template_options options = LI_TEMPLATE_OPTIONS_INIT;
     const char **parameters = list_parameters(r, &options.n_parameters);
-    li_status status;
+    li_status status = LI_E_NOMEM;
 
     options.account = r->project->account;
     options.region = r->project->region;
@@ -83,8 +91,10 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
         options.flags |= LI_TEMPLATE_OTHER_SERVICES | LII_TEMPLATE_EMBEDDED;
     options.include = include_file;
     options.user = r;
-    status = parameters ? li_template_read(text, len, &options, read, err) : LI_E_NOMEM;
-    r->project->is_out_of_memory |= status == LI_E_NOMEM;
+    if (parameters)
+        status = li_template_read(text, len, &options, read, err);
+    if (status == LI_E_NOMEM)
+        r->project->is_out_of_memory = 1;
     free((void *)parameters);
     free(r->included);
     r->included = NULL;
@@ -108,8 +118,8 @@ static void take_results(project_reader *r, const char *path, const li_template 
         r->are_parameters_known = 0;
     cJSON_ArrayForEach(each, names)
     {
-
-        r->project->is_out_of_memory |= !lii_json_map_add(r->project->parameters, each->valuestring);
+        if (!lii_json_map_add(r->project->parameters, each->valuestring))
+            r->project->is_out_of_memory = 1;
     }
     cJSON_Delete(names);
 }
@@ -212,18 +222,19 @@ static void read_exports(project_reader *r)
 static void check_parameter(li_project *p, const char *pair, const char *file, int is_error)
 {
     char name[256];
-    char declared[2000] = "";
+    char declared[2000] = "none";
     const cJSON *each;
     size_t len = 0;
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(pair, "="), pair);
-    if (!name[0] || !strchr(pair, '=') || strncmp(name, "AWS::", 5) == 0 || strncmp(name, "Fn::", 4) == 0 ||
-        lii_json_map_get(p->parameters, name))
+    if (!name[0] || !strchr(pair, '=') || lii_json_map_get(p->parameters, name))
+        return;
+    if (strncmp(name, "AWS::", 5) == 0 || strncmp(name, "Fn::", 4) == 0)
         return;
     for (each = p->parameters->object->child; each && len < sizeof declared; each = each->next)
         len += (size_t)snprintf(declared + len, sizeof declared - len, "%s%s", len > 0 ? ", " : "", each->string);
     lii_project_add_problem(p, is_error, file, 0, 0, "the template has no parameter \"%s\"; it has: %s", name,
-                            len > 0 ? declared : "none");
+                            declared);
 }
 
 /* The SAM CLI ignores an unknown name in samconfig, so that is only a warning. */

@@ -40,13 +40,22 @@ static cJSON *read_document(config_reader *r)
     const char *end = strrchr(r->path, '.');
     int is_toml = end && strcmp(end, ".toml") == 0;
     int is_yaml = end && (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
-    char *text = is_toml || is_yaml ? lii_project_read_text(r->project, r->path) : NULL;
+    cJSON *document;
     char why[400];
-    cJSON *document = !text ? NULL : is_toml ? lii_toml_read(text, why, sizeof why) : read_yaml(text, why, sizeof why);
+    char *text;
 
-    if (!is_toml && !is_yaml)
+    if (!is_toml && !is_yaml) {
         complain(r, "the name must end in .toml, .yaml or .yml");
-    else if (text && !document)
+        return NULL;
+    }
+    text = lii_project_read_text(r->project, r->path);
+    if (!text)
+        return NULL;
+    if (is_toml)
+        document = lii_toml_read(text, why, sizeof why);
+    else
+        document = read_yaml(text, why, sizeof why);
+    if (!document)
         complain(r, "%s", why);
     free(text);
     return document;
@@ -65,12 +74,18 @@ static void resolve_path(const config_reader *r, const char *path, char out[LII_
 /* Add text without the quotes around it, and without the backslashes before spaces and quotes. */
 static void add_unquoted(lii_buf *out, const char *text, size_t len)
 {
-    size_t is_quoted = len >= 2 && strchr("\"'", text[0]) && text[len - 1] == text[0];
     size_t i;
 
-    for (i = is_quoted; i < len - is_quoted; i++)
-        if (text[i] != '\\' || i + 1 == len - is_quoted || !strchr(" \"'", text[i + 1]))
+    if (len >= 2 && strchr("\"'", text[0]) && text[len - 1] == text[0]) {
+        text++;
+        len -= 2;
+    }
+    for (i = 0; i < len; i++) {
+        int is_escape = text[i] == '\\' && i + 1 < len && strchr(" \"'", text[i + 1]);
+
+        if (!is_escape)
             lii_buf_add_byte(out, text[i]);
+    }
 }
 
 static void add_parameter(config_reader *r, li_slice name, li_slice value)
@@ -240,8 +255,10 @@ static void complain_of_environment(config_reader *r, const cJSON *config, const
     for (each = cJSON_IsObject(config) ? config->child : NULL; each; each = each->next)
         if (cJSON_IsObject(each))
             snprintf(known + strlen(known), sizeof known - strlen(known), "%s%s", known[0] ? ", " : "", each->string);
+    if (!known[0])
+        snprintf(known, sizeof known, "none");
     complain(r, "%s %s: the file has no such environment; it has: %s",
-             lii_project_option_name(r->project, "--config-env", "config_env"), name, known[0] ? known : "none");
+             lii_project_option_name(r->project, "--config-env", "config_env"), name, known);
 }
 
 void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out)

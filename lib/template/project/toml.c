@@ -61,7 +61,14 @@ static char *put_code_point(reader *r, char *out, size_t n_digits)
     if (c == 0 || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
         return fail(r, "\\u and \\U must be followed by the 4 or 8 hexadecimal digits of a Unicode character");
     r->at += n_digits;
-    more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+    if (c < 0x80)
+        more = 0;
+    else if (c < 0x800)
+        more = 1;
+    else if (c < 0x10000)
+        more = 2;
+    else
+        more = 3;
     *out++ = (char)(first[more] | c >> 6 * more);
     while (more-- > 0)
         *out++ = (char)(0x80 | (c >> 6 * more & 0x3f));
@@ -86,6 +93,21 @@ static char *put_escape(reader *r, char *out, int is_multiline)
     return out;
 }
 
+/* quotes is the opening quote three times. Of more than three quotes in a row, the last three close the string. */
+static int take_closing_quote(reader *r, const char *quotes, int is_multiline)
+{
+    if (*r->at != quotes[0])
+        return 0;
+    if (!is_multiline) {
+        r->at++;
+        return 1;
+    }
+    if (strncmp(r->at, quotes, 3) != 0 || r->at[3] == quotes[0])
+        return 0;
+    r->at += 3;
+    return 1;
+}
+
 static const char *read_string(reader *r)
 {
     const char quote[] = { *r->at, *r->at, *r->at, '\0' };
@@ -96,15 +118,16 @@ static const char *read_string(reader *r)
         r->at++;
     else if (!take(r, "\n"))
         take(r, "\r\n");
-    while (is_multiline ? strncmp(r->at, quote, 3) != 0 || r->at[3] == quote[0] : *r->at != quote[0]) {
+    while (!take_closing_quote(r, quote, is_multiline)) {
         if (*r->at == '\0' || (*r->at == '\n' && !is_multiline))
             return fail(r, "a string has no closing quote");
-        if (quote[0] != '"' || !take(r, "\\"))
+        if (quote[0] == '"' && take(r, "\\"))
+            out = put_escape(r, out, is_multiline);
+        else
             *out++ = *r->at++;
-        else if ((out = put_escape(r, out, is_multiline)) == NULL)
+        if (!out)
             return NULL;
     }
-    r->at += is_multiline ? 3 : 1;
     *out = '\0';
     return r->text;
 }
@@ -231,13 +254,19 @@ static cJSON *read_key(reader *r, cJSON *table)
 
 static cJSON *read_scalar(reader *r)
 {
-    char *word = read_word(r, "+-_.:") ? r->text : NULL;
+    char *word = r->text;
+    const char *digits = word;
     char *from, *to, *end;
     double number;
 
-    if (word && (strcmp(word, "true") == 0 || strcmp(word, "false") == 0))
-        return cJSON_CreateBool(word[0] == 't');
-    if (!word || !isdigit((unsigned char)word[word[0] == '+' || word[0] == '-']))
+    read_word(r, "+-_.:");
+    if (strcmp(word, "true") == 0)
+        return cJSON_CreateTrue();
+    if (strcmp(word, "false") == 0)
+        return cJSON_CreateFalse();
+    if (*digits == '+' || *digits == '-')
+        digits++;
+    if (!isdigit((unsigned char)*digits))
         return fail(r, "expected a value; put text in quotes");
     for (from = to = word; *from; from++)
         if (*from != '_')
