@@ -44,22 +44,18 @@ typedef struct lii_api_route {
     struct lii_api_route *next; /* in li_template.preflights */
 } lii_api_route;
 
-static inline const lii_node *lii_api_first(const lii_node *map_or_list)
+static inline int lii_has_only_digits(const char *text)
 {
-    if (map_or_list && !lii_tree_is_scalar(map_or_list))
-        return map_or_list->first;
-    return NULL;
-}
-
-static inline const lii_node *lii_api_members(const lii_node *map)
-{
-    return lii_tree_is_map(map) ? map->first : NULL;
+    return text[strspn(text, "0123456789")] == '\0';
 }
 
 static inline int lii_api_is_given(const lii_node *node)
 {
-    return node && node->kind != LII_NULL &&
-           (lii_tree_is_scalar(node) ? node->text[0] != '\0' || node->is_unknown : node->n > 0);
+    if (!node || node->kind == LII_NULL)
+        return 0;
+    if (lii_tree_is_scalar(node))
+        return node->text[0] != '\0' || node->is_unknown;
+    return node->n > 0;
 }
 
 /* Compares without regard to case. */
@@ -108,6 +104,8 @@ const char *lii_api_event_key(li_template *t, const char *method, const char *pa
  * and "". */
 const lii_node *lii_api_get(const lii_node *map, const char *name);
 const char *lii_api_text(const lii_node *map, const char *name);
+const lii_node *lii_api_get_either(const lii_node *map, const char *name,
+                                   const char *other);                                  /* name takes precedence */
 lii_node *lii_api_child(li_template *t, lii_node *map, const char *key, lii_kind kind); /* created if it is not there */
 void lii_api_add_text(li_template *t, lii_node *list, const char *text);
 /* Copies a map with each value as a string, unless it is empty. prefix goes before each name. */

@@ -39,8 +39,10 @@ static const char *with_variables(li_template *t, const lii_api_route *route, co
 
     while ((begin = strstr(text, "${")) != NULL && (end = strchr(begin, '}')) != NULL) {
         value = variable(route, lii_tree_copy(&t->tree, begin + 2, (size_t)(end - begin) - 2));
-        done = lii_tree_format(&t->tree, "%s%.*s%s", done, (int)((value ? begin : end + 1) - text), text,
-                               value ? value : "");
+        if (value)
+            done = lii_tree_format(&t->tree, "%s%.*s%s", done, (int)(begin - text), text, value);
+        else
+            done = lii_tree_format(&t->tree, "%s%.*s", done, (int)(end + 1 - text), text);
         text = end + 1;
     }
     if (!done[0])
@@ -50,8 +52,9 @@ static const char *with_variables(li_template *t, const lii_api_route *route, co
 
 lii_target lii_api_target(li_template *t, const lii_api_route *route, const lii_node *uri)
 {
-    return lii_target_read(
-        t, lii_tree_is_scalar(uri) ? lii_tree_new(&t->tree, LII_TEXT, with_variables(t, route, uri->text), uri) : NULL);
+    if (!lii_tree_is_scalar(uri))
+        return lii_target_read(t, NULL);
+    return lii_target_read(t, lii_tree_new(&t->tree, LII_TEXT, with_variables(t, route, uri->text), uri));
 }
 
 int lii_api_is_pattern(const char *pattern)
@@ -88,7 +91,7 @@ static void put_templates(li_template *t, lii_api_route *route, lii_node *to, co
 {
     const lii_node *each;
 
-    for (each = lii_api_members(templates); each; each = each->next)
+    for (each = lii_tree_first_member(templates); each; each = each->next)
         check_template(t, route, each);
     lii_api_put_texts(t, to, key, "", templates);
 }
@@ -110,7 +113,7 @@ static void put_responses(li_template *t, lii_api_route *route, lii_node *option
     lii_node *response;
     const char *pattern, *status;
 
-    for (each = lii_api_first(all); each; each = each->next) {
+    for (each = lii_tree_first_child(all); each; each = each->next) {
         if (lii_tree_is_list(all))
             pattern = lii_api_text(each, "SelectionPattern");
         else if (strcmp(each->key, "default") == 0)
@@ -165,6 +168,12 @@ static void put_non_proxy(li_template *t, lii_api_route *route, lii_node *option
 
 /* ---- non-proxy integrations of WebSocket APIs */
 
+static int depends_on_message(const char *expression)
+{
+    return strstr(expression, "request.") || strstr(expression, "context.") || strstr(expression, "stageVariables.") ||
+           strstr(expression, "integration.");
+}
+
 /* Chooses the template that a constant selection expression names. Without an expression, a message counts as
  * application/json. */
 static void put_selected_template(li_template *t, lii_api_route *route, lii_node *options, const char *option,
@@ -173,21 +182,19 @@ static void put_selected_template(li_template *t, lii_api_route *route, lii_node
     const lii_node *expression = lii_api_get(owner, "TemplateSelectionExpression");
     const lii_node *templates = lii_api_get(owner, key);
     const lii_node *template;
-    const char *name = lii_tree_is_scalar(expression) ? expression->text : "application/json";
+    const char *name = lii_tree_text_or(expression, "application/json");
 
-    template = lii_tree_get(templates, name + (name[0] == '\\'));
+    if (name[0] == '\\')
+        name++;
+    template = lii_tree_get(templates, name);
     if (!template)
         template = lii_tree_get(templates, "$default");
-    if (templates &&
-        (strstr(name, "request.") || strstr(name, "context.") || strstr(name, "stageVariables.") ||
-         strstr(name, "integration.")) &&
-        (templates->n > 1 || !template))
+    if (templates && depends_on_message(name) && (templates->n > 1 || !template))
         unsupported(t, route, expression, "a template selection expression that depends on the message");
     if (!lii_api_is_given(template))
         return;
     check_template(t, route, template);
-    lii_tree_put_text(&t->tree, options, option,
-                      lii_tree_is_scalar(template) ? template->text : lii_tree_json(&t->tree, template));
+    lii_tree_put_text(&t->tree, options, option, lii_tree_text_or_json(&t->tree, template));
 }
 
 static void put_websocket_non_proxy(li_template *t, lii_api_route *route, lii_node *options, int is_mock)
@@ -195,7 +202,7 @@ static void put_websocket_non_proxy(li_template *t, lii_api_route *route, lii_no
     lii_tree_put(&t->tree, options, is_mock ? "mock" : "nonProxy", lii_tree_new(&t->tree, LII_BOOL, "true", options));
     if (!is_mock)
         put_selected_template(t, route, options, "requestTemplate", route->integration, "RequestTemplates");
-    if (!route->has_route_response || !lii_api_first(route->responses) || strcmp(route->path, "$connect") == 0)
+    if (!route->has_route_response || !lii_tree_first_child(route->responses) || strcmp(route->path, "$connect") == 0)
         return;
     if (route->responses->n > 1)
         unsupported(t, route, route->responses->last, "more than one integration response in a WebSocket API");
@@ -208,7 +215,7 @@ static void put_subtype(li_template *t, lii_api_route *route, lii_node *options,
 {
     static const char known[] =
         " SQS-SendMessage SQS-ReceiveMessage SQS-DeleteMessage SQS-PurgeQueue EventBridge-PutEvents Kinesis-PutRecord ";
-    const char *name = lii_tree_is_scalar(subtype) ? subtype->text : "";
+    const char *name = lii_tree_text_or(subtype, "");
 
     if (strchr(name, ' ') || !strstr(known, lii_tree_format(&t->tree, " %s ", name)))
         unsupported(t, route, subtype, lii_tree_format(&t->tree, "an integration of the subtype \"%.100s\"", name));
@@ -235,34 +242,53 @@ static void put_response_parameters(li_template *t, const lii_api_route *route, 
 {
     const lii_node *code, *list, *each;
 
-    for (code = lii_api_members(get(t, route, "ResponseParameters")); code; code = code->next) {
+    for (code = lii_tree_first_member(get(t, route, "ResponseParameters")); code; code = code->next) {
         lii_node *all = lii_api_child(t, options, "responseParameters", LII_MAP);
 
         list = lii_tree_is_list(code) ? code : lii_tree_get(code, "ResponseParameters");
         if (!list)
             lii_api_put_texts(t, all, code->key, "", code);
-        for (each = lii_api_first(list); each; each = each->next)
+        for (each = lii_tree_first_child(list); each; each = each->next)
             if (lii_api_text(each, "Destination"))
                 lii_tree_put_text(&t->tree, lii_api_child(t, all, code->key, LII_MAP),
-                                  lii_api_text(each, "Destination"),
-                                  lii_api_text(each, "Source") ? lii_api_text(each, "Source") : "");
+                                  lii_api_text(each, "Destination"), lii_tree_text_or(lii_api_get(each, "Source"), ""));
     }
 }
 
 static void put_timeout(li_template *t, const lii_api_route *route, lii_node *options)
 {
     const lii_node *timeout = get(t, route, "TimeoutInMillis");
+    lii_kind kind;
 
     if (!lii_tree_is_scalar(timeout) || timeout->is_unknown)
         return;
-    if (lii_tree_get(options, "responseTransferMode"))
+    if (lii_tree_get(options, "responseTransferMode")) {
         lii_api_warn(
             t, route, timeout,
             "the integration timeout is not enforced for a streamed response; only the function's timeout applies");
-    else
-        lii_tree_put(&t->tree, options, "timeout",
-                     lii_tree_new(&t->tree, timeout->text[strspn(timeout->text, "0123456789")] ? LII_TEXT : LII_NUMBER,
-                                  timeout->text, timeout));
+        return;
+    }
+    kind = lii_has_only_digits(timeout->text) ? LII_NUMBER : LII_TEXT;
+    lii_tree_put(&t->tree, options, "timeout", lii_tree_new(&t->tree, kind, timeout->text, timeout));
+}
+
+/* Whether an integration of the type AWS calls a function of the template, or a service that is supported. */
+static int has_known_backend(li_template *t, const lii_api_route *route, const lii_node *uri)
+{
+    if (route->target.function)
+        return 1;
+    return lii_tree_is_scalar(uri) && is_service_uri(with_variables(t, route, uri->text));
+}
+
+static void refuse_integration_type(li_template *t, lii_api_route *route, const lii_node *type)
+{
+    const char *detail = "";
+
+    if (lii_api_is_websocket(route) && lii_api_is(type, "AWS"))
+        detail = " with a service in a WebSocket API";
+    unsupported(
+        t, route, type,
+        lii_tree_format(&t->tree, "an integration of the type \"%.100s\"%s", lii_tree_text_or(type, ""), detail));
 }
 
 void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options)
@@ -275,10 +301,13 @@ void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options
     int is_mock = lii_api_is(type, "MOCK");
     int is_proxy = !type || lii_api_is(type, "AWS_PROXY");
     int is_aws = is_rest && lii_api_is(type, "AWS");
+    const lii_node *backend = uri ? uri : route->integration;
+    int is_non_proxy_function;
 
     if (!route->target.function && !is_mock)
         route->target = lii_api_target(t, route, uri);
-    if (is_websocket && (is_mock || !route->integration || (lii_api_is(type, "AWS") && route->target.function)))
+    is_non_proxy_function = lii_api_is(type, "AWS") && route->target.function;
+    if (is_websocket && (is_mock || !route->integration || is_non_proxy_function))
         put_websocket_non_proxy(t, route, options, !route->target.function);
     else if (!route->integration)
         lii_api_problem(route, route->at, "the route has no integration in this template");
@@ -286,18 +315,12 @@ void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options
         put_subtype(t, route, options, subtype);
     else if (is_proxy && route->target.function)
         put_proxy(t, route, options);
-    else if ((is_rest && is_mock) ||
-             (is_aws && (route->target.function ||
-                         (lii_tree_is_scalar(uri) && is_service_uri(with_variables(t, route, uri->text))))))
+    else if ((is_rest && is_mock) || (is_aws && has_known_backend(t, route, uri)))
         put_non_proxy(t, route, options, is_mock, uri);
     else if (is_proxy || is_aws)
-        lii_api_problem(route, uri ? uri : route->integration,
-                        "the integration's backend is not a function of this template");
+        lii_api_problem(route, backend, "the integration's backend is not a function of this template");
     else
-        unsupported(t, route, type,
-                    lii_tree_format(
-                        &t->tree, "an integration of the type \"%.100s\"%s", lii_tree_is_scalar(type) ? type->text : "",
-                        is_websocket && lii_api_is(type, "AWS") ? " with a service in a WebSocket API" : ""));
+        refuse_integration_type(t, route, type);
     if (!is_rest && !is_websocket)
         put_response_parameters(t, route, options);
     if (route->has_route_response)

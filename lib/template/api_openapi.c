@@ -31,7 +31,10 @@ const lii_node *lii_openapi_resolve(li_template *t, const lii_node *body, const 
     int n;
 
     for (n = 0; (ref = lii_tree_text(node, "$ref")) != NULL; n++)
-        node = n < REFERENCES_MAX && ref[0] == '#' && ref[1] == '/' ? follow_pointer(t, body, ref + 1) : NULL;
+        if (n < REFERENCES_MAX && strncmp(ref, "#/", 2) == 0)
+            node = follow_pointer(t, body, ref + 1);
+        else
+            node = NULL;
     return node;
 }
 
@@ -61,7 +64,7 @@ static const lii_node *read_authorizer(li_template *t, const lii_node *scheme, c
 
     copy->key_line = scheme->key_line;
     copy->key_column = scheme->key_column;
-    for (each = lii_api_members(authorizer); each; each = each->next)
+    for (each = lii_tree_first_member(authorizer); each; each = each->next)
         lii_tree_put(&t->tree, copy, each->key, each);
     if (header && (lii_api_is(type, "token") || lii_api_is(type, "cognito_user_pools")))
         lii_tree_put_text(&t->tree, copy, "identitySource",
@@ -74,6 +77,15 @@ static const lii_node *read_authorizer(li_template *t, const lii_node *scheme, c
                           lii_tree_copy(&t->tree, discovery, (size_t)(strstr(discovery, "/.well-known/") - discovery)));
     }
     return copy;
+}
+
+/* scheme is NULL if the document does not define the name. */
+static int is_api_key_scheme(const char *name, const lii_node *scheme)
+{
+    if (!scheme)
+        return strcmp(name, "api_key") == 0;
+    return lii_tree_is(lii_tree_get(scheme, "type"), "apiKey") &&
+           lii_api_is(lii_tree_get(scheme, "name"), "x-api-key") && !lii_tree_get(scheme, EXTENSION "authorizer");
 }
 
 static void read_requirement(li_template *t, lii_api_route *route, const lii_node *body, const lii_node *requirement)
@@ -102,32 +114,32 @@ static void read_requirement(li_template *t, lii_api_route *route, const lii_nod
         route->authorizer_name = requirement->key;
         if (lii_api_is_given(requirement))
             route->scopes = requirement;
-    } else if (scheme ? lii_tree_is(lii_tree_get(scheme, "type"), "apiKey") &&
-                            lii_api_is(lii_tree_get(scheme, "name"), "x-api-key") &&
-                            !lii_tree_get(scheme, EXTENSION "authorizer")
-                      : strcmp(requirement->key, "api_key") == 0) {
+    } else if (is_api_key_scheme(requirement->key, scheme)) {
         route->needs_key = 1;
     } else {
-        lii_api_unsupported_protection(route, requirement,
-                                       lii_tree_format(&t->tree, "the security scheme \"%.100s\", which %s,",
-                                                       requirement->key,
-                                                       scheme ? "has no " EXTENSION "authorizer" : "is not defined"));
+        const char *fault = scheme ? "has no " EXTENSION "authorizer" : "is not defined";
+
+        lii_api_unsupported_protection(
+            route, requirement,
+            lii_tree_format(&t->tree, "the security scheme \"%.100s\", which %s,", requirement->key, fault));
     }
 }
 
+enum { OWNER_OPERATION, OWNER_PATH, OWNER_BODY, N_OWNERS }; /* the levels of a document that can have a setting */
+
 /* The nearest of the operation, its path and the body. */
-static const lii_node *inherited(const lii_node *const owners[3], const char *key)
+static const lii_node *inherited(const lii_node *const owners[N_OWNERS], const char *key)
 {
     int i;
 
-    for (i = 0; i < 3; i++)
+    for (i = 0; i < N_OWNERS; i++)
         if (lii_tree_get(owners[i], key))
             return lii_tree_get(owners[i], key);
     return NULL;
 }
 
 /* API Gateway requires all schemes that are listed, although OpenAPI calls them alternatives. */
-static void read_security(li_template *t, lii_api_route *route, const lii_node *const owners[3])
+static void read_security(li_template *t, lii_api_route *route, const lii_node *const owners[N_OWNERS])
 {
     const lii_node *security = inherited(owners, "security");
     const lii_node *auth = lii_tree_get(inherited(owners, EXTENSION "auth"), "type");
@@ -135,11 +147,11 @@ static void read_security(li_template *t, lii_api_route *route, const lii_node *
 
     if (lii_api_is_given(security) && !lii_tree_is_list(security))
         lii_api_unsupported_protection(route, security, "a security requirement that is not a list");
-    for (entry = lii_tree_is_list(security) ? security->first : NULL; entry; entry = entry->next) {
+    for (entry = lii_tree_first_item(security); entry; entry = entry->next) {
         if (lii_tree_is_scalar(entry) && !lii_tree_is(entry, "NONE"))
             lii_api_unsupported_protection(route, entry, "a security requirement that is not a map");
-        for (requirement = lii_api_members(entry); requirement; requirement = requirement->next)
-            read_requirement(t, route, owners[2], requirement);
+        for (requirement = lii_tree_first_member(entry); requirement; requirement = requirement->next)
+            read_requirement(t, route, owners[OWNER_BODY], requirement);
     }
     if (lii_api_is_given(auth) && !lii_api_is(auth, "NONE"))
         lii_api_unsupported_protection(route, auth, "IAM authorization");
@@ -147,46 +159,46 @@ static void read_security(li_template *t, lii_api_route *route, const lii_node *
 
 /* ---- validation */
 
-static void read_parameters(li_template *t, lii_api_route *route, const lii_node *const owners[3], const lii_node *list)
+static void read_parameters(li_template *t, lii_api_route *route, const lii_node *const owners[N_OWNERS],
+                            const lii_node *list)
 {
     const lii_node *each, *parameter, *type;
     const lii_node *types = inherited(owners, "consumes");
     const char *location, *name;
 
-    for (each = lii_api_first(list); each; each = each->next) {
+    for (each = lii_tree_first_child(list); each; each = each->next) {
         parameter = resolve(t, route, each);
         location = lii_tree_text(parameter, "in");
         name = lii_tree_text(parameter, "name");
         if (location && strcmp(location, "body") == 0) {
-            for (type = lii_api_first(types); type; type = type->next)
-                lii_api_use_schema(t, route, lii_tree_is_scalar(type) ? type->text : "",
-                                   lii_tree_get(parameter, "schema"));
-            if (!lii_api_first(types))
+            for (type = lii_tree_first_child(types); type; type = type->next)
+                lii_api_use_schema(t, route, lii_tree_text_or(type, ""), lii_tree_get(parameter, "schema"));
+            if (!lii_tree_first_child(types))
                 lii_api_use_schema(t, route, "application/json", lii_tree_get(parameter, "schema"));
         } else if (location && name && lii_api_is(lii_tree_get(parameter, "required"), "true")) {
-            lii_api_require(t, route,
-                            lii_tree_format(&t->tree, "method.request.%s.%s",
-                                            strcmp(location, "query") == 0 ? "querystring" : location, name));
+            if (strcmp(location, "query") == 0)
+                location = "querystring";
+            lii_api_require(t, route, lii_tree_format(&t->tree, "method.request.%s.%s", location, name));
         }
     }
 }
 
-static void read_validation(li_template *t, lii_api_route *route, const lii_node *const owners[3])
+static void read_validation(li_template *t, lii_api_route *route, const lii_node *const owners[N_OWNERS])
 {
     const lii_node *name = inherited(owners, EXTENSION "request-validator");
     const lii_node *each;
-    const lii_node *validator = lii_tree_is_scalar(name)
-                                    ? lii_tree_get(lii_tree_get(owners[2], EXTENSION "request-validators"), name->text)
-                                    : NULL;
+    const lii_node *validator =
+        lii_tree_get_named(lii_tree_get(owners[OWNER_BODY], EXTENSION "request-validators"), name);
 
     if (lii_tree_is_scalar(name) && !validator)
         lii_api_problem(route, name,
                         lii_tree_format(&t->tree, "the request validator \"%.100s\" is not defined", name->text));
     route->validates_body = lii_api_is_on(lii_tree_get(validator, "validateRequestBody"));
     route->validates_parameters = lii_api_is_on(lii_tree_get(validator, "validateRequestParameters"));
-    read_parameters(t, route, owners, lii_tree_get(owners[1], "parameters"));
-    read_parameters(t, route, owners, lii_tree_get(owners[0], "parameters"));
-    for (each = lii_api_members(lii_tree_get(resolve(t, route, lii_tree_get(owners[0], "requestBody")), "content"));
+    read_parameters(t, route, owners, lii_tree_get(owners[OWNER_PATH], "parameters"));
+    read_parameters(t, route, owners, lii_tree_get(owners[OWNER_OPERATION], "parameters"));
+    for (each = lii_tree_first_member(
+             lii_tree_get(resolve(t, route, lii_tree_get(owners[OWNER_OPERATION], "requestBody")), "content"));
          each; each = each->next)
         lii_api_use_schema(t, route, each->key, lii_tree_get(each, "schema"));
 }
@@ -206,16 +218,20 @@ void lii_openapi_operation(li_template *t, lii_api_route *route)
 {
     const lii_node *body = lii_tree_get(route->settings, "body");
     const lii_node *paths = lii_tree_get(body, "paths");
-    const lii_node *owners[3] = { NULL, lii_tree_get(paths, route->path), body };
+    const lii_node *owners[N_OWNERS] = { NULL, lii_tree_get(paths, route->path), body };
     const lii_node *each;
     const char *method;
 
     if (!body)
         return;
-    owners[1] = lii_openapi_resolve(t, body, owners[1] || route->method ? owners[1] : lii_tree_get(paths, "/$default"));
-    for (each = lii_api_members(owners[1]); each; each = each->next)
-        if ((method = method_of(t, each->key)) != NULL && (!route->method || strcmp(method, route->method) == 0))
-            owners[0] = each;
+    if (!owners[OWNER_PATH] && !route->method)
+        owners[OWNER_PATH] = lii_tree_get(paths, "/$default");
+    owners[OWNER_PATH] = lii_openapi_resolve(t, body, owners[OWNER_PATH]);
+    for (each = lii_tree_first_member(owners[OWNER_PATH]); each; each = each->next) {
+        method = method_of(t, each->key);
+        if (method && (!route->method || strcmp(method, route->method) == 0))
+            owners[OWNER_OPERATION] = each;
+    }
     read_security(t, route, owners);
     if (lii_api_is_rest(route))
         read_validation(t, route, owners);
@@ -231,8 +247,10 @@ static void add_operation(li_template *t, lii_resource *api, const char *kind, c
 
     if (!method || !lii_api_is_given(integration))
         return;
-    route = lii_api_route_new(t, api, operation, kind, lii_api_id(t, api), is_default ? NULL : method,
-                              is_default ? "$default" : path);
+    if (is_default)
+        route = lii_api_route_new(t, api, operation, kind, lii_api_id(t, api), NULL, "$default");
+    else
+        route = lii_api_route_new(t, api, operation, kind, lii_api_id(t, api), method, path);
     lii_first(t, "operation %s %s", route.api, lii_api_event_key(t, method, path));
     route.file = lii_tree_get(route.settings, "file");
     route.integration = resolve(t, &route, integration);
@@ -251,7 +269,7 @@ static void check_events(li_template *t, const char *api)
 
     if (lii_tree_is_true(lii_tree_get(lii_tree_get(settings, "properties"), "MergeDefinitions")))
         return;
-    for (event = lii_api_members(lii_tree_get(settings, "events")); event; event = event->next)
+    for (event = lii_tree_first_member(lii_tree_get(settings, "events")); event; event = event->next)
         if (lii_api_get(event, "Auth") && lii_first(t, "operation %s %s", api, event->key))
             lii_api_warn(
                 t, NULL, lii_api_get(event, "Auth"),
@@ -265,7 +283,7 @@ void lii_openapi_routes(li_template *t, lii_resource *api, const char *kind)
     const lii_node *body = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "body");
     const lii_node *path, *item, *operation;
 
-    for (path = lii_api_members(lii_tree_get(body, "paths")); path; path = path->next) {
+    for (path = lii_tree_first_member(lii_tree_get(body, "paths")); path; path = path->next) {
         item = lii_openapi_resolve(t, body, path);
         if (!item)
             lii_api_warn(t, NULL, api->at,
@@ -273,7 +291,7 @@ void lii_openapi_routes(li_template *t, lii_resource *api, const char *kind)
                                          "the $ref of the path %.200s is not in the API's definition, so that path is "
                                          "not served",
                                          path->key));
-        for (operation = lii_api_members(item); operation; operation = operation->next)
+        for (operation = lii_tree_first_member(item); operation; operation = operation->next)
             add_operation(t, api, kind, path->key, operation);
     }
     if (strcmp(kind, "apigw-rest") == 0)

@@ -28,10 +28,12 @@ static const lii_node *referred_properties(li_template *t, const char *id, const
  * in its name. */
 static const lii_node *imported(li_template *t, const char *id)
 {
-    const char *json = id ? lii_tree_text(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id))
-                          : NULL;
+    const char *json;
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
 
+    if (!id)
+        return NULL;
+    json = lii_tree_text(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id));
     if (!json)
         return NULL;
     return lii_tree_read_text(t, json, strlen(json), &wrong);
@@ -83,10 +85,15 @@ void lii_api_import(li_template *t, const lii_api_route *route)
 
     if (lii_api_find(t, route->api) || !lii_first(t, "settings of %s", route->api))
         return;
-    for (each = lii_api_members(imported(t, route->api)); each; each = each->next)
-        if (!lii_tree_get(route->settings, each->key)) /* a warning about a text names the route's line */
-            lii_tree_put(&t->tree, route->settings, each->key,
-                         lii_tree_is_scalar(each) ? lii_tree_new(&t->tree, LII_TEXT, each->text, route->at) : each);
+    for (each = lii_tree_first_member(imported(t, route->api)); each; each = each->next) {
+        const lii_node *value = each;
+
+        if (lii_tree_get(route->settings, each->key))
+            continue;
+        if (lii_tree_is_scalar(each)) /* a warning about a text names the route's line */
+            value = lii_tree_new(&t->tree, LII_TEXT, each->text, route->at);
+        lii_tree_put(&t->tree, route->settings, each->key, value);
+    }
 }
 
 static void read_protection(li_template *t, lii_api_route *route, const lii_node *p)
@@ -123,10 +130,10 @@ static void read_validation(li_template *t, lii_api_route *route, const lii_node
         lii_api_problem(route, id, "the request validator is not in this template");
     route->validates_body = lii_api_is_on(lii_api_get(validator, "ValidateRequestBody"));
     route->validates_parameters = lii_api_is_on(lii_api_get(validator, "ValidateRequestParameters"));
-    for (each = lii_api_members(lii_api_get(p, "RequestParameters")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_api_get(p, "RequestParameters")); each; each = each->next)
         if (lii_api_is_on(each))
             lii_api_require(t, route, each->key);
-    for (each = lii_api_members(lii_api_get(p, "RequestModels")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_api_get(p, "RequestModels")); each; each = each->next)
         lii_api_use_model(t, route, each->key, each);
 }
 
@@ -138,8 +145,9 @@ static void add_method(li_template *t, lii_resource *r, const lii_node *p)
 
     if (!api)
         return;
-    route = lii_api_route_new(t, r, r->at, "apigw-rest", api, method ? method : "ANY",
-                              path_of(t, lii_tree_text(p, "ResourceId")));
+    if (!method)
+        method = "ANY";
+    route = lii_api_route_new(t, r, r->at, "apigw-rest", api, method, path_of(t, lii_tree_text(p, "ResourceId")));
     route.integration = lii_api_get(p, "Integration");
     read_protection(t, &route, p);
     read_validation(t, &route, p);
@@ -194,7 +202,7 @@ static void add_quick_route(li_template *t, lii_resource *r, const lii_node *p)
     const lii_node *each;
     lii_node *integration = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
 
-    for (each = lii_api_members(lii_api_get(overrides, "Integration")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_api_get(overrides, "Integration")); each; each = each->next)
         lii_tree_put(&t->tree, integration, each->key, each);
     if (lii_api_get(lii_api_get(overrides, "Route"), "Target"))
         lii_api_problem(&route, lii_api_get(lii_api_get(overrides, "Route"), "Target"),

@@ -42,8 +42,14 @@ int lii_api_is_protected(const li_template *t, const lii_api_route *route)
 /* A block of YAML begins on the line after its key, but users look for the key. */
 void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *node, const char *text)
 {
-    lii_node at = *(route && route->file ? route->file : route && (!node || !node->line) ? route->at : node);
+    lii_node at;
 
+    if (route && route->file)
+        at = *route->file;
+    else if (route && (!node || !node->line))
+        at = *route->at;
+    else
+        at = *node;
     if (at.key_line) {
         at.line = at.key_line;
         at.column = at.key_column;
@@ -67,10 +73,10 @@ static void put_list(li_template *t, lii_node *to, const char *key, const lii_no
     const char *p;
     size_t n;
 
-    for (each = lii_api_first(given); each; each = each->next)
+    for (each = lii_tree_first_child(given); each; each = each->next)
         if (lii_tree_is_scalar(each))
             lii_api_add_text(t, lii_api_child(t, to, key, LII_LIST), each->text);
-    for (p = lii_tree_is_scalar(given) ? given->text : ""; *(p += strspn(p, ", ")); p += n) {
+    for (p = lii_tree_text_or(given, ""); *(p += strspn(p, ", ")); p += n) {
         n = strcspn(p, ", ");
         lii_api_add_text(t, lii_api_child(t, to, key, LII_LIST), lii_tree_copy(&t->tree, p, n));
     }
@@ -114,7 +120,7 @@ static lii_node *read_identity(li_template *t, lii_api_route *route, int has_tok
     if (has_token && !options->n)
         lii_api_add_text(t, lii_api_child(t, options, "identitySources", LII_LIST),
                          "method.request.header.Authorization");
-    for (each = lii_api_first(lii_tree_get(options, "identitySources")); each; each = each->next)
+    for (each = lii_tree_first_child(lii_tree_get(options, "identitySources")); each; each = each->next)
         if (!is_identity_source(each->text))
             refuse_authorizer(t, route,
                               lii_tree_format(&t->tree, "which has the identity source \"%.100s\"", each->text));
@@ -149,7 +155,7 @@ static void put_jwt(li_template *t, lii_api_route *route, lii_node *options)
     lii_tree_put_text(&t->tree, jwt, "identitySource", lii_tree_get(identity, "identitySources")->first->text);
     if (lii_api_text(configuration, "Issuer"))
         lii_api_add_text(t, lii_api_child(t, jwt, "issuers", LII_LIST), lii_api_text(configuration, "Issuer"));
-    for (each = lii_api_first(lii_api_get(route->authorizer, "ProviderARNs")); each; each = each->next)
+    for (each = lii_tree_first_child(lii_api_get(route->authorizer, "ProviderARNs")); each; each = each->next)
         if (lii_tree_is_scalar(each))
             lii_api_add_text(t, lii_api_child(t, jwt, "issuers", LII_LIST), issuer_of_pool(t, each->text));
     put_list(t, jwt, "audience", lii_api_get(configuration, "Audience"));
@@ -165,8 +171,9 @@ static void put_jwt(li_template *t, lii_api_route *route, lii_node *options)
 static const char *add_authorizer(li_template *t, const lii_api_route *route, const lii_target *target,
                                   const lii_node *given)
 {
-    const char *key = lii_tree_format(&t->tree, "%s %s:%s %s", route->authorizer_name, target->name,
-                                      target->qualifier ? target->qualifier : "", lii_tree_json(&t->tree, given));
+    const char *qualifier = target->qualifier ? target->qualifier : "";
+    const char *key = lii_tree_format(&t->tree, "%s %s:%s %s", route->authorizer_name, target->name, qualifier,
+                                      lii_tree_json(&t->tree, given));
     lii_node *known = lii_api_child(t, route->settings, "authorizers", LII_MAP);
     lii_node *options;
     const char *id = lii_tree_text(known, key);
@@ -194,14 +201,21 @@ static void put_lambda_authorizer(li_template *t, lii_api_route *route, int is_t
     lii_target target = lii_api_target(t, route, lii_api_get(route->authorizer, "AuthorizerUri"));
     int is_http = !lii_api_is_rest(route) && !lii_api_is_websocket(route);
     lii_node *given = read_identity(t, route, is_token);
+    const char *format;
 
-    if (!ttl || lii_api_is_websocket(route) || ttl[strspn(ttl, "0123456789")])
-        ttl = !ttl && lii_api_is_rest(route) ? "300" : "0";
-    lii_tree_put_text(&t->tree, given, "format",
-                      is_token                       ? "TOKEN"
-                      : !is_http                     ? "REQUEST"
-                      : version && version[0] == '1' ? "1.0"
-                                                     : "2.0");
+    if (!ttl && lii_api_is_rest(route))
+        ttl = "300";
+    else if (!ttl || lii_api_is_websocket(route) || !lii_has_only_digits(ttl))
+        ttl = "0";
+    if (is_token)
+        format = "TOKEN";
+    else if (!is_http)
+        format = "REQUEST";
+    else if (version && version[0] == '1')
+        format = "1.0";
+    else
+        format = "2.0";
+    lii_tree_put_text(&t->tree, given, "format", format);
     lii_tree_put(&t->tree, given, "ttl", lii_tree_new(&t->tree, LII_NUMBER, ttl, given));
     if (is_http && lii_api_is(lii_api_get(route->authorizer, "EnableSimpleResponses"), "true"))
         lii_tree_put(&t->tree, given, "simpleResponses", lii_tree_new(&t->tree, LII_BOOL, "true", given));
@@ -221,17 +235,15 @@ static void put_keys(li_template *t, const lii_api_route *route, lii_node *optio
     if (keys->n == 0)
         lii_api_add_text(t, keys, lii_tree_format(&t->tree, "local-api-key-for-%s", route->api));
     lii_tree_put(&t->tree, options, "apiKeys", keys);
-    if (lii_api_is_rest(route) &&
-        lii_api_is(source ? source
-                          : lii_tree_get(lii_tree_get(route->settings, "body"), "x-amazon-apigateway-api-key-source"),
-                   "AUTHORIZER"))
+    if (!source)
+        source = lii_tree_get(lii_tree_get(route->settings, "body"), "x-amazon-apigateway-api-key-source");
+    if (lii_api_is_rest(route) && lii_api_is(source, "AUTHORIZER"))
         lii_tree_put_text(&t->tree, options, "apiKeySource", "AUTHORIZER");
 }
 
 static void put_protection(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *type =
-        lii_api_get(route->authorizer, lii_api_get(route->authorizer, "Type") ? "Type" : "AuthorizerType");
+    const lii_node *type = lii_api_get_either(route->authorizer, "Type", "AuthorizerType");
     int is_rest = lii_api_is_rest(route);
     int is_http = !is_rest && !lii_api_is_websocket(route);
 
@@ -254,12 +266,14 @@ static void put_protection(li_template *t, lii_api_route *route, lii_node *optio
 void lii_api_require(li_template *t, lii_api_route *route, const char *name)
 {
     static const char prefix[] = "method.request.";
-    const char *location = name + sizeof prefix - 1;
-    const char *dot;
+    const char *location, *dot;
 
-    if (strncmp(name, prefix, sizeof prefix - 1) != 0 || (dot = strchr(location, '.')) == NULL ||
-        (strncmp(location, "header.", 7) != 0 && strncmp(location, "querystring.", 12) != 0))
+    if (strncmp(name, prefix, strlen(prefix)) != 0)
+        return;
+    location = name + strlen(prefix);
+    if (strncmp(location, "header.", 7) != 0 && strncmp(location, "querystring.", 12) != 0)
         return; /* a route matches only if it has its path parameters */
+    dot = strchr(location, '.');
     if (!route->required)
         route->required = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
     lii_api_add_text(
@@ -277,8 +291,7 @@ void lii_api_use_schema(li_template *t, lii_api_route *route, const char *conten
 
 void lii_api_use_model(li_template *t, lii_api_route *route, const char *content_type, const lii_node *name)
 {
-    const lii_node *schema =
-        lii_tree_is_scalar(name) ? lii_tree_get(lii_tree_get(route->settings, "models"), name->text) : NULL;
+    const lii_node *schema = lii_tree_get_named(lii_tree_get(route->settings, "models"), name);
 
     if (schema)
         lii_api_use_schema(t, route, content_type, schema);
@@ -303,7 +316,7 @@ static void find_references(li_template *t, const lii_node *schema, const lii_no
         if (name && lii_tree_get(all, name) && !lii_tree_get(used, name))
             lii_tree_put(&t->tree, used, name, lii_tree_get(all, name));
     }
-    for (each = lii_api_first(schema); each; each = each->next)
+    for (each = lii_tree_first_child(schema); each; each = each->next)
         find_references(t, each, all, used);
 }
 
@@ -356,12 +369,21 @@ static void put_setting(li_template *t, const lii_api_route *route, lii_node *op
 /* Warns if the route cannot be served, and returns the message of its 501 response. */
 static const char *report(li_template *t, const lii_api_route *route)
 {
-    const lii_node *of_api = lii_api_is_opened(t) ? NULL : lii_tree_get(route->settings, "unsupported");
-    const char *protection = of_api ? of_api->text : lii_api_is_opened(t) ? NULL : route->unsupported_protection;
-    const char *reason = protection ? lii_tree_format(&t->tree, "%s is not supported", protection) : route->problem;
-    const char *advice = protection && lii_is_for_server(t) ? ". To serve it without protection, use --no-authorizers"
-                                                            : "";
+    const lii_node *of_api = NULL;
+    const lii_node *at = route->problem_at;
+    const char *protection = NULL;
+    const char *reason = route->problem;
+    const char *advice = "";
 
+    if (!lii_api_is_opened(t)) {
+        of_api = lii_tree_get(route->settings, "unsupported");
+        protection = of_api ? of_api->text : route->unsupported_protection;
+    }
+    if (protection) {
+        at = route->unsupported_at;
+        reason = lii_tree_format(&t->tree, "%s is not supported", protection);
+        advice = lii_server_advice(t, ". To serve it without protection, use --no-authorizers");
+    }
     if (!reason)
         return NULL;
     reason = lii_tree_format(&t->tree, "%.*s", REASON_MAX, reason);
@@ -370,7 +392,7 @@ static const char *report(li_template *t, const lii_api_route *route)
                      lii_tree_format(&t->tree, "%s, so every route of the API responds with 501%s", reason, advice));
     else
         lii_api_warn(
-            t, route, protection ? route->unsupported_at : route->problem_at,
+            t, route, at,
             lii_tree_format(&t->tree, "%s, so %.200s responds with 501%s", reason, route_name(t, route), advice));
     return lii_tree_format(&t->tree, "This route is not served: %s%s.", reason, advice);
 }

@@ -10,18 +10,33 @@ static void copy(li_template *t, lii_node *to, const char *as, const lii_node *f
 
 static void put_sources(li_template *t, lii_node *authorizer, const lii_node *identity, int is_rest)
 {
-    static const char *const forms[][3] = { { "Headers", "$request.header.", "method.request.header." },
-                                            { "QueryStrings", "$request.querystring.", "method.request.querystring." },
-                                            { "StageVariables", "$stageVariables.", "stageVariables." },
-                                            { "Context", "$context.", "context." } };
+    static const struct {
+        const char *member, *http_prefix, *rest_prefix;
+    } forms[] = { { "Headers", "$request.header.", "method.request.header." },
+                  { "QueryStrings", "$request.querystring.", "method.request.querystring." },
+                  { "StageVariables", "$stageVariables.", "stageVariables." },
+                  { "Context", "$context.", "context." } };
     const lii_node *each;
     size_t i;
 
-    for (i = 0; i < sizeof forms / sizeof *forms; i++)
-        for (each = lii_api_first(lii_api_get(identity, forms[i][0])); each; each = each->next)
-            lii_api_add_text(
-                t, lii_api_child(t, authorizer, "IdentitySource", LII_LIST),
-                lii_tree_format(&t->tree, "%s%s", forms[i][1 + is_rest], lii_tree_is_scalar(each) ? each->text : ""));
+    for (i = 0; i < sizeof forms / sizeof *forms; i++) {
+        const char *prefix = is_rest ? forms[i].rest_prefix : forms[i].http_prefix;
+
+        for (each = lii_tree_first_child(lii_api_get(identity, forms[i].member)); each; each = each->next)
+            lii_api_add_text(t, lii_api_child(t, authorizer, "IdentitySource", LII_LIST),
+                             lii_tree_format(&t->tree, "%s%s", prefix, lii_tree_text_or(each, "")));
+    }
+}
+
+static const char *sam_authorizer_type(const lii_node *given, int is_rest)
+{
+    if (!is_rest)
+        return lii_api_get(given, "FunctionArn") ? "REQUEST" : "JWT";
+    if (lii_api_get(given, "UserPoolArn"))
+        return "COGNITO_USER_POOLS";
+    if (lii_api_is(lii_api_get(given, "FunctionPayloadType"), "REQUEST"))
+        return "REQUEST";
+    return "TOKEN";
 }
 
 const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const lii_node *given)
@@ -30,17 +45,12 @@ const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const l
     const lii_node *pools = lii_api_get(given, "UserPoolArn");
     lii_node *authorizer = lii_tree_new(&t->tree, LII_MAP, NULL, given);
     int is_rest = lii_api_is_rest(route);
-    int is_request = is_rest ? !pools && lii_api_is(lii_api_get(given, "FunctionPayloadType"), "REQUEST")
-                             : lii_api_get(given, "FunctionArn") != NULL;
+    const char *type = sam_authorizer_type(given, is_rest);
 
     authorizer->key_line = given->key_line;
     authorizer->key_column = given->key_column;
-    lii_tree_put_text(&t->tree, authorizer, "Type",
-                      is_request ? "REQUEST"
-                      : !is_rest ? "JWT"
-                      : pools    ? "COGNITO_USER_POOLS"
-                                 : "TOKEN");
-    if (is_request)
+    lii_tree_put_text(&t->tree, authorizer, "Type", type);
+    if (strcmp(type, "REQUEST") == 0)
         put_sources(t, authorizer, identity, is_rest);
     else if (lii_api_text(identity, "Header"))
         lii_tree_put_text(&t->tree, authorizer, "IdentitySource",
@@ -63,8 +73,7 @@ const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const l
 
 static void use_authorizer(li_template *t, lii_api_route *route, const lii_node *auth, const lii_node *name)
 {
-    const lii_node *given = lii_tree_is_scalar(name) ? lii_tree_get(lii_api_get(auth, "Authorizers"), name->text)
-                                                     : NULL;
+    const lii_node *given = lii_tree_get_named(lii_api_get(auth, "Authorizers"), name);
 
     if (lii_tree_is(name, "AWS_IAM") && !lii_tree_is_map(given)) {
         lii_api_unsupported_protection(route, name, "IAM authorization");
@@ -75,7 +84,7 @@ static void use_authorizer(li_template *t, lii_api_route *route, const lii_node 
         lii_api_unsupported_protection(
             route, name,
             lii_tree_format(&t->tree, "the authorizer \"%.100s\", which the API's Auth does not define,",
-                            lii_tree_is_scalar(name) ? name->text : ""));
+                            lii_tree_text_or(name, "")));
     }
 }
 
@@ -89,8 +98,8 @@ static void read_validation(li_template *t, lii_api_route *route, const lii_node
         route->validates_parameters = lii_api_is_on(lii_tree_get(model, "ValidateParameters"));
     }
     lii_api_use_model(t, route, "application/json", lii_api_get(model, "Model"));
-    for (each = lii_api_first(lii_api_get(event, "RequestParameters")); each; each = each->next)
-        if (lii_api_members(each) && lii_api_is_on(lii_tree_get(each->first, "Required")))
+    for (each = lii_tree_first_child(lii_api_get(event, "RequestParameters")); each; each = each->next)
+        if (lii_tree_first_member(each) && lii_api_is_on(lii_tree_get(each->first, "Required")))
             lii_api_require(t, route, each->first->key);
 }
 
@@ -119,8 +128,10 @@ void lii_sam_route_settings(li_template *t, lii_api_route *route, const lii_node
         lii_api_unsupported_protection(route, own, "an Auth whose value is known only to AWS");
     if (lii_tree_get(own, "AuthorizationScopes"))
         route->scopes = lii_tree_get(own, "AuthorizationScopes");
-    route->needs_key |=
-        lii_api_is_on(key ? key : default_of(route, auth, "ApiKeyRequired", "AddApiKeyRequiredToCorsPreflight"));
+    if (!key)
+        key = default_of(route, auth, "ApiKeyRequired", "AddApiKeyRequiredToCorsPreflight");
+    if (lii_api_is_on(key))
+        route->needs_key = 1;
     if (lii_api_is_rest(route))
         read_validation(t, route, event);
 }
@@ -150,13 +161,16 @@ static void protect_connect(li_template *t, lii_api_route *route, const lii_node
 
     if (!lii_api_is_given(auth) || lii_api_is(type, "NONE"))
         return;
+    if (lii_api_is(type, "AWS_IAM")) {
+        lii_api_unsupported_protection(route, type, "IAM authorization");
+        return;
+    }
     if (!lii_api_is(type, "CUSTOM")) {
-        lii_api_unsupported_protection(route, type ? type : auth,
-                                       lii_api_is(type, "AWS_IAM") ? "IAM authorization" : "this AuthType");
+        lii_api_unsupported_protection(route, type ? type : auth, "this AuthType");
         return;
     }
     route->authorizer = authorizer = lii_tree_new(&t->tree, LII_MAP, NULL, auth);
-    route->authorizer_name = lii_api_text(auth, "Name") ? lii_api_text(auth, "Name") : "ConnectAuthorizer";
+    route->authorizer_name = lii_tree_text_or(lii_api_get(auth, "Name"), "ConnectAuthorizer");
     lii_tree_put_text(&t->tree, authorizer, "Type", "REQUEST");
     copy(t, authorizer, "AuthorizerUri", auth, "AuthArn");
     copy(t, authorizer, "IdentitySource", auth, "IdentitySource");
@@ -185,7 +199,7 @@ static void add_websocket_routes(li_template *t, lii_resource *api)
     const lii_node *auth = lii_api_get(p, "Auth");
     const lii_node *each;
 
-    for (each = lii_api_members(lii_api_get(p, "Routes")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_api_get(p, "Routes")); each; each = each->next)
         add_websocket_route(t, api, auth, each->key, each);
     /* AWS refuses this; without a route, everybody could connect */
     if (auth && !lii_tree_get(lii_api_get(p, "Routes"), "$connect"))

@@ -16,7 +16,7 @@ static const lii_node *resolved(li_template *t, const lii_node *node)
 
 static void check_usage_plan(li_template *t, const lii_node *plan)
 {
-    const lii_node *limit = lii_api_get(plan, lii_api_get(plan, "Quota") ? "Quota" : "Throttle");
+    const lii_node *limit = lii_api_get_either(plan, "Quota", "Throttle");
 
     if (limit)
         lii_api_warn(
@@ -28,7 +28,7 @@ static void check_state_machine(li_template *t, const lii_node *events)
 {
     const lii_node *each;
 
-    for (each = lii_api_members(events); each; each = each->next)
+    for (each = lii_tree_first_member(events); each; each = each->next)
         if (lii_tree_is(lii_tree_get(each, "Type"), "Api"))
             lii_api_warn(t, NULL, each,
                          "an integration with a state machine is not supported: this route is not served");
@@ -41,20 +41,21 @@ static void check_actions(li_template *t, const lii_node *actions, lii_node *clo
     const char *type;
     const char *reason = NULL;
 
-    for (each = lii_api_first(actions); each; each = each->next) {
+    for (each = lii_tree_first_child(actions); each; each = each->next) {
         type = lii_tree_text(each, "Type");
         if (!type || (strncmp(type, "authenticate-", 13) != 0 && strcmp(type, "jwt-validation") != 0))
             continue;
         reason = lii_tree_format(&t->tree, "the load balancer action \"%.100s\" is not supported", type);
-        lii_api_warn(
-            t, NULL, lii_tree_get(each, "Type"),
-            lii_tree_format(&t->tree, "%s, so its target groups respond with 501%s", reason,
-                            lii_is_for_server(t) ? ". To serve them without protection, use --no-authorizers" : ""));
+        lii_api_warn(t, NULL, lii_tree_get(each, "Type"),
+                     lii_tree_format(&t->tree, "%s, so its target groups respond with 501%s", reason,
+                                     lii_server_advice(t, ". To serve them without protection, use --no-authorizers")));
     }
-    for (each = reason ? lii_api_first(actions) : NULL; each; each = each->next) {
+    if (!reason)
+        return;
+    for (each = lii_tree_first_child(actions); each; each = each->next) {
         if (lii_tree_text(each, "TargetGroupArn"))
             lii_tree_put_text(&t->tree, closed, lii_tree_text(each, "TargetGroupArn"), reason);
-        for (group = lii_api_first(lii_tree_get(lii_tree_get(each, "ForwardConfig"), "TargetGroups")); group;
+        for (group = lii_tree_first_child(lii_tree_get(lii_tree_get(each, "ForwardConfig"), "TargetGroups")); group;
              group = group->next)
             if (lii_tree_text(group, "TargetGroupArn"))
                 lii_tree_put_text(&t->tree, closed, lii_tree_text(group, "TargetGroupArn"), reason);
@@ -66,7 +67,9 @@ static void close_target_groups(li_template *t, const lii_node *closed)
     const char *group, *reason;
     const lii_call *c;
 
-    for (c = closed->n > 0 ? t->calls : NULL; c; c = c->next) {
+    if (closed->n == 0)
+        return;
+    for (c = t->calls; c; c = c->next) {
         lii_node *options = lii_tree_get(c->input, "Options");
 
         group = lii_tree_text(options, "targetGroup");
@@ -75,7 +78,7 @@ static void close_target_groups(li_template *t, const lii_node *closed)
             lii_tree_put_text(
                 &t->tree, options, "unsupported",
                 lii_tree_format(&t->tree, "This route is not served: %s.%s", reason,
-                                lii_is_for_server(t) ? " To serve it without protection, use --no-authorizers." : ""));
+                                lii_server_advice(t, " To serve it without protection, use --no-authorizers.")));
     }
 }
 

@@ -29,6 +29,17 @@ lii_node *lii_call_last(li_template *t)
     return last_call(t)->input;
 }
 
+/* Whether the code has any member other than those that say how it is built. */
+static int has_code_location(const lii_node *code)
+{
+    const lii_node *each;
+
+    for (each = code->first; each; each = each->next)
+        if (strcmp(each->key, "BuildMethod") != 0 && strcmp(each->key, "EntryPoints") != 0)
+            return 1;
+    return 0;
+}
+
 /* A path in Code or Content means the same as one in CodeUri. Without any, a function's code is in the folder of its
  * template. */
 void lii_call_set_code(li_template *t, const lii_node *code)
@@ -38,15 +49,16 @@ void lii_call_set_code(li_template *t, const lii_node *code)
     const lii_node *each;
 
     for (each = code->first; each; each = each->next) {
-        const char *key = lii_tree_is_scalar(each) && strcmp(each->key, "Code") == 0 ? "CodeUri" : each->key;
+        const char *key = each->key;
 
+        if (lii_tree_is_scalar(each) && strcmp(key, "Code") == 0)
+            key = "CodeUri";
         if (lii_tree_is_scalar(each) && (strcmp(key, "CodeUri") == 0 || strcmp(key, "AssetPath") == 0))
             lii_tree_put_text(&t->tree, out, key, lii_nested_path(t, file, each->text));
         else
             lii_tree_put(&t->tree, out, key, each);
     }
-    if (file &&
-        out->n == (unsigned)((lii_tree_get(out, "BuildMethod") != NULL) + (lii_tree_get(out, "EntryPoints") != NULL)))
+    if (file && !has_code_location(out))
         lii_tree_put_text(&t->tree, out, "CodeUri", lii_nested_path(t, file, "."));
     last_call(t)->out.code = out->n > 0 ? lii_tree_json(&t->tree, out) : NULL;
 }
@@ -211,8 +223,7 @@ static void put_variables(li_template *t, lii_node *input, const lii_node *prope
     }
     to = lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, input, "Environment"), "Variables");
     for (each = variables->first; each; each = each->next)
-        lii_tree_put_text(&t->tree, to, each->key,
-                          lii_tree_is_scalar(each) ? each->text : lii_tree_json(&t->tree, each));
+        lii_tree_put_text(&t->tree, to, each->key, lii_tree_text_or_json(&t->tree, each));
 }
 
 /* How `sam build` makes it, and where CDK has put it. */
@@ -280,7 +291,7 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
         lii_copy(t, input, NULL, properties, same[i]);
     if (lii_tree_is(lii_tree_get(input, "PackageType"), "Image"))
         lii_warn_at(t, r->at, "container images are not run%s",
-                    lii_is_for_server(t) ? "; start the runtime yourself and connect it with --attach" : "");
+                    lii_server_advice(t, "; start the runtime yourself and connect it with --attach"));
     if (dead)
         lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, input, "DeadLetterConfig"), "TargetArn", dead);
     put_variables(t, input, properties);
@@ -364,7 +375,7 @@ static void put_tags(li_template *t, lii_node *input, const lii_node *list)
     for (each = list->first; each; each = each->next)
         if (lii_tree_text(each, "Key"))
             lii_tree_put_text(&t->tree, tags, lii_tree_text(each, "Key"),
-                              lii_tree_text(each, "Value") ? lii_tree_text(each, "Value") : "");
+                              lii_tree_text_or(lii_tree_get(each, "Value"), ""));
 }
 
 /* AWS has one mapping of a source for a function: of a cluster or broker, of each of its topics, queues and
@@ -377,12 +388,21 @@ static void check_first(li_template *t, const lii_node *at, const lii_node *inpu
     const lii_node *node;
     size_t i;
 
-    for (i = 0; i < sizeof inside / sizeof inside[0]; i++)
-        if ((node = lii_tree_get(input, inside[i])) != NULL)
+    for (i = 0; i < sizeof inside / sizeof inside[0]; i++) {
+        node = lii_tree_get(input, inside[i]);
+        if (node)
             within = lii_tree_json(&t->tree, node);
+    }
     if (source && !lii_tree_get(input, "EventSourceArn")->is_unknown &&
         !lii_first(t, "mapping %s %s %s", lii_tree_text(input, "FunctionName"), source, within))
         lii_wrong_at(t, at, "another event source mapping already has the same event source and function");
+}
+
+static const char *qualified_target_name(li_template *t, const lii_target *target)
+{
+    if (!target->qualifier)
+        return target->name;
+    return lii_tree_format(&t->tree, "%s:%s", target->name, target->qualifier);
 }
 
 void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target,
@@ -396,9 +416,7 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
         return;
     }
     input = lii_call_add(t, r, at, "CreateEventSourceMapping");
-    lii_tree_put_text(&t->tree, input, "FunctionName",
-                      target->qualifier ? lii_tree_format(&t->tree, "%s:%s", target->name, target->qualifier)
-                                        : target->name);
+    lii_tree_put_text(&t->tree, input, "FunctionName", qualified_target_name(t, target));
     for (each = properties->first; each; each = each->next)
         if (strcmp(each->key, "FunctionName") != 0 && strcmp(each->key, "Tags") != 0)
             lii_copy(t, input, strcmp(each->key, "KmsKeyArn") == 0 ? "KMSKeyArn" : NULL, properties, each->key);

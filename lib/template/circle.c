@@ -62,7 +62,7 @@ void lii_references_note(li_template *t, lii_resource *r)
 
     t->asking = r;
     t->need = lii_section_is_known(t, r->type) ? LII_REQUIRED : LII_OPTIONAL;
-    for (each = lii_tree_is_list(on) ? on->first : on; each; each = lii_tree_is_list(on) ? each->next : NULL)
+    for (each = lii_tree_first_of(on); each; each = lii_tree_next_of(on, each))
         lii_depend(t, each);
     t->need = LII_REQUIRED;
     if (!is_sam)
@@ -70,12 +70,16 @@ void lii_references_note(li_template *t, lii_resource *r)
     for (each = is_sam ? r->properties->first : NULL; each; each = each->next) {
         if (!each->is_open)
             continue;
-        t->asking = is_apart(each->key) || strcmp(r->type, "AWS::Serverless::GraphQLApi") == 0 ? NULL : r;
+        if (is_apart(each->key) || strcmp(r->type, "AWS::Serverless::GraphQLApi") == 0)
+            t->asking = NULL;
+        else
+            t->asking = r;
         lii_value(t, each);
     }
     t->asking = NULL;
-    on = strcmp(r->type, "AWS::Serverless::Function") == 0 ? lii_tree_get(r->properties, "Events") : NULL;
-    for (each = lii_tree_is_map(on) ? on->first : NULL; each; each = each->next)
+    if (strcmp(r->type, "AWS::Serverless::Function") != 0)
+        return;
+    for (each = lii_tree_first_member(lii_tree_get(r->properties, "Events")); each; each = each->next)
         note_event(t, r, each);
 }
 
@@ -88,7 +92,8 @@ static void say_circle(li_template *t, const lii_resource *last, const lii_resou
 
     for (r = last; r && r != first; r = r->before) {
         path = lii_tree_format(&t->tree, "%s → %.200s", r->id, path);
-        is_made |= r->is_made;
+        if (r->is_made)
+            is_made = 1;
     }
     t->where = first->id;
     t->is_quiet = 0;
@@ -107,23 +112,23 @@ static void follow(li_template *t, lii_resource *r)
     int is_made;
 
     r->before = NULL;
-    r->turn = 1;
+    r->turn = LII_ON_PATH;
     while (r) {
         if (!r->edges) {
-            r->turn = 2;
+            r->turn = LII_VISITED;
             r = r->before;
             continue;
         }
         to = r->edges->to;
         is_made = r->edges->is_made;
         r->edges = r->edges->next;
-        if (to->turn == 1)
+        if (to->turn == LII_ON_PATH)
             say_circle(t, r, to, is_made);
-        if (to->turn != 0)
+        if (to->turn != LII_UNVISITED)
             continue;
         to->before = r;
         to->is_made = is_made;
-        to->turn = 1;
+        to->turn = LII_ON_PATH;
         r = to;
     }
 }
@@ -133,6 +138,6 @@ void lii_circles_check(li_template *t)
     lii_resource *r;
 
     for (r = t->resources; r; r = r->next)
-        if (r->turn == 0)
+        if (r->turn == LII_UNVISITED)
             follow(t, r);
 }

@@ -1,6 +1,8 @@
 /* condition.c - Conditions, and the functions that they are made of. */
 #include "template/sheet.h"
 
+enum { CONDITION_NEW, CONDITION_EVALUATING, CONDITION_FALSE, CONDITION_TRUE }; /* lii_node.state */
+
 int lii_is_condition(const char *function)
 {
     static const char *const known[] = { "Fn::Equals", "Fn::And", "Fn::Or", "Fn::Not", "Condition" };
@@ -91,20 +93,21 @@ int lii_condition_named(li_template *t, const char *name, const lii_node *at)
         lii_wrong_at(t, at, "the condition \"%.100s\" is not defined%s", name, lii_mean(t, name, NULL, t->conditions));
         return 0;
     }
-    if (condition->state < 0) {
+    if (condition->state == CONDITION_EVALUATING) {
         lii_wrong_at(t, condition, "the condition depends on itself");
         return 0;
     }
     /* now the missing value is an error */
-    if (condition->state == 0 || (condition->is_unknown && t->need == LII_REQUIRED)) {
+    if (condition->state == CONDITION_NEW || (condition->is_unknown && t->need == LII_REQUIRED)) {
         unsigned n_missing = t->n_missing;
 
-        condition->state = -1;
+        condition->state = CONDITION_EVALUATING;
         t->where = lii_tree_format(&t->tree, "condition %.100s", name);
-        condition->state = lii_condition(t, condition) ? 2 : 1;
+        condition->state = lii_condition(t, condition) ? CONDITION_TRUE : CONDITION_FALSE;
         condition->is_unknown = t->n_missing != n_missing && t->need != LII_REQUIRED;
         t->where = where;
     }
-    t->n_missing += (unsigned)condition->is_unknown;
-    return condition->state == 2;
+    if (condition->is_unknown)
+        t->n_missing++;
+    return condition->state == CONDITION_TRUE;
 }

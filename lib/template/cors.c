@@ -31,7 +31,7 @@ static void read_members(li_template *t, lii_node *cors, const lii_node *from, i
     size_t len;
     char *name, *key;
 
-    for (; *word; word += len + (word[len] == ' ')) {
+    for (; *word; word = lii_word_after(word)) {
         len = strcspn(word, " ");
         name = lii_tree_copy(&t->tree, word, len);
         key = lii_tree_copy(&t->tree, word, len);
@@ -43,8 +43,11 @@ static void read_members(li_template *t, lii_node *cors, const lii_node *from, i
 
 static int is_any(const lii_node *origins)
 {
-    return !origins || lii_tree_is(lii_tree_is_list(origins) ? origins->first : origins, "*") ||
-           lii_tree_is(origins, "'*'");
+    if (!origins || lii_tree_is(origins, "'*'"))
+        return 1;
+    if (lii_tree_is_list(origins))
+        return lii_tree_is(origins->first, "*");
+    return lii_tree_is(origins, "*");
 }
 
 static void check_credentials(li_template *t, const lii_node *at, const lii_node *credentials, const lii_node *origins)
@@ -150,16 +153,13 @@ int lii_cors_mock(li_template *t, const lii_api_route *route)
     t->preflights = copy;
     if (!list)
         list = lii_tree_get(integration, "responses");
-    response = list && !lii_tree_is_scalar(list) ? list->first : NULL;
-    each = lii_tree_get(response,
-                        lii_tree_get(response, "ResponseParameters") ? "ResponseParameters" : "responseParameters");
+    response = lii_tree_first_child(list);
+    each = lii_tree_get_either(response, "ResponseParameters", "responseParameters");
     headers = lii_tree_new(&t->tree, LII_MAP, NULL, integration);
-    for (each = lii_tree_is_map(each) ? each->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_member(each); each; each = each->next)
         if (strncmp(each->key, prefix, sizeof prefix - 1) == 0)
             put_header(t, headers, each->key + sizeof prefix - 1, each);
-    read_origins(t, headers,
-                 lii_tree_get(response,
-                              lii_tree_get(response, "ResponseTemplates") ? "ResponseTemplates" : "responseTemplates"));
+    read_origins(t, headers, lii_tree_get_either(response, "ResponseTemplates", "responseTemplates"));
     if (!t->mocks)
         t->mocks = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     lii_tree_put(&t->tree, t->mocks, lii_tree_format(&t->tree, "%s %s", route->api, route->path), headers);
@@ -277,15 +277,19 @@ void lii_cors_give(li_template *t)
         if (o && lii_tree_text(o, "apiId")) {
             path = lii_tree_format(&t->tree, "%s %s", lii_tree_text(o, "apiId"), lii_tree_text(o, "path"));
             has = lii_tree_text(paths, path);
+            if (!has)
+                has = "";
             lii_tree_put_text(&t->tree, paths, path,
-                              lii_tree_format(&t->tree, "%s %s", has ? has : "", lii_tree_text(o, "method")));
+                              lii_tree_format(&t->tree, "%s %s", has, lii_tree_text(o, "method")));
         }
     }
     for (c = t->calls; c; c = c->next) {
         o = route_of(c, "apigw-http");
-        said = o && lii_tree_text(o, "apiId") ? read_api(t, apis, lii_tree_text(o, "apiId"), 1) : NULL;
-        if (said && said->n > 0)
-            lii_tree_put(&t->tree, o, "cors", said);
+        if (o && lii_tree_text(o, "apiId")) {
+            said = read_api(t, apis, lii_tree_text(o, "apiId"), 1);
+            if (said && said->n > 0)
+                lii_tree_put(&t->tree, o, "cors", said);
+        }
         o = route_of(c, "apigw-rest");
         if (o && lii_tree_text(o, "apiId"))
             give_preflight(t, c, o, read_api(t, apis, lii_tree_text(o, "apiId"), 0), paths,

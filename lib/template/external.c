@@ -20,8 +20,7 @@ static void copy_text(li_template *t, lii_node *input, const lii_resource *r, co
     const lii_node *value = lii_value_get(t, r->properties, key);
 
     if (value && value->kind != LII_NULL)
-        lii_tree_put_text(&t->tree, input, key,
-                          lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
+        lii_tree_put_text(&t->tree, input, key, lii_tree_text_or_json(&t->tree, value));
 }
 
 static lii_node *add_named(li_template *t, lii_resource *r, const char *call)

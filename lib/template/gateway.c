@@ -31,11 +31,18 @@ const lii_node *lii_api_get(const lii_node *map, const char *name)
     return lii_api_is_given(node) ? node : NULL;
 }
 
+const lii_node *lii_api_get_either(const lii_node *map, const char *name, const char *other)
+{
+    const lii_node *node = lii_api_get(map, name);
+
+    return node ? node : lii_api_get(map, other);
+}
+
 const char *lii_api_text(const lii_node *map, const char *name)
 {
     const lii_node *node = lii_api_get(map, name);
 
-    return lii_tree_is_scalar(node) ? node->text : NULL;
+    return lii_tree_text_or(node, NULL);
 }
 
 lii_node *lii_api_child(li_template *t, lii_node *map, const char *key, lii_kind kind)
@@ -56,12 +63,16 @@ void lii_api_put_texts(li_template *t, lii_node *to, const char *key, const char
 {
     const lii_node *each;
 
-    for (each = lii_api_members(map); each; each = each->next)
-        lii_tree_put_text(&t->tree, lii_api_child(t, to, key, LII_MAP),
-                          prefix[0] ? lii_tree_format(&t->tree, "%s%s", prefix, each->key) : each->key,
-                          each->kind == LII_NULL     ? ""
-                          : lii_tree_is_scalar(each) ? each->text
-                                                     : lii_tree_json(&t->tree, each));
+    for (each = lii_tree_first_member(map); each; each = each->next) {
+        const char *name = each->key;
+        const char *text = "";
+
+        if (prefix[0])
+            name = lii_tree_format(&t->tree, "%s%s", prefix, name);
+        if (each->kind != LII_NULL)
+            text = lii_tree_text_or_json(&t->tree, each);
+        lii_tree_put_text(&t->tree, lii_api_child(t, to, key, LII_MAP), name, text);
+    }
 }
 
 /* ---- APIs */
@@ -153,14 +164,20 @@ static int is_one_of(const lii_node *node, const char *one, const char *other)
 /* The one resource policy that is understood allows everybody to call everything. */
 static int allows_all(const lii_node *statements)
 {
-    const lii_node *s = lii_tree_is_list(statements) && statements->n == 1 ? statements->first : statements;
-    const lii_node *principal = lii_tree_get(s, "Principal");
+    const lii_node *s = statements;
+    const lii_node *principal, *resource;
 
-    return lii_tree_is(lii_tree_get(s, "Effect"), "Allow") && !lii_tree_get(s, "Condition") &&
-           is_one_of(lii_tree_is_map(principal) ? lii_tree_get(principal, "AWS") : principal, "*", "*") &&
-           is_one_of(lii_tree_get(s, "Action"), "execute-api:Invoke", "execute-api:*") &&
-           (is_one_of(lii_tree_get(s, "Resource"), "execute-api:/*", "execute-api:/*/*/*") ||
-            is_one_of(lii_tree_get(s, "Resource"), "*", "*"));
+    if (lii_tree_is_list(statements) && statements->n == 1)
+        s = statements->first;
+    if (!lii_tree_is(lii_tree_get(s, "Effect"), "Allow") || lii_tree_get(s, "Condition"))
+        return 0;
+    principal = lii_tree_get(s, "Principal");
+    if (lii_tree_is_map(principal))
+        principal = lii_tree_get(principal, "AWS");
+    if (!is_one_of(principal, "*", "*") || !is_one_of(lii_tree_get(s, "Action"), "execute-api:Invoke", "execute-api:*"))
+        return 0;
+    resource = lii_tree_get(s, "Resource");
+    return is_one_of(resource, "execute-api:/*", "execute-api:/*/*/*") || is_one_of(resource, "*", "*");
 }
 
 static void read_policy(li_template *t, lii_node *settings, const lii_node *policy, const lii_node *at)
@@ -174,15 +191,16 @@ static void read_policy(li_template *t, lii_node *settings, const lii_node *poli
 static void read_media_types(li_template *t, lii_node *settings, const lii_node *list)
 {
     const lii_node *each;
-    const char *mark;
+    const char *type, *mark;
 
-    for (each = lii_api_first(list); each; each = each->next) {
+    for (each = lii_tree_first_child(list); each; each = each->next) {
         if (!lii_tree_is_scalar(each) || !each->text[0])
             continue;
-        mark = strstr(each->text, "~1");
-        lii_api_add_text(t, lii_api_child(t, settings, "binaryMediaTypes", LII_LIST),
-                         mark ? lii_tree_format(&t->tree, "%.*s/%s", (int)(mark - each->text), each->text, mark + 2)
-                              : each->text);
+        type = each->text;
+        mark = strstr(type, "~1");
+        if (mark)
+            type = lii_tree_format(&t->tree, "%.*s/%s", (int)(mark - type), type, mark + 2);
+        lii_api_add_text(t, lii_api_child(t, settings, "binaryMediaTypes", LII_LIST), type);
     }
 }
 
@@ -275,7 +293,7 @@ static const lii_node *read_body(li_template *t, lii_node *settings, const lii_n
 {
     const char *key = lii_api_get(p, "DefinitionBody") ? "DefinitionBody" : "Body";
     const lii_node *body = lii_api_get(p, key);
-    const lii_node *uri = lii_api_get(p, lii_api_get(p, "DefinitionUri") ? "DefinitionUri" : "BodyS3Location");
+    const lii_node *uri = lii_api_get_either(p, "DefinitionUri", "BodyS3Location");
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
     const lii_node *file = NULL;
 
@@ -300,7 +318,7 @@ static void read_models(li_template *t, lii_node *settings, const lii_node *mode
 {
     const lii_node *each;
 
-    for (each = lii_api_members(models); each; each = each->next) {
+    for (each = lii_tree_first_member(models); each; each = each->next) {
         add_model(t, settings, each->key, each);
         if (is_sam) /* SAM writes the names in lower case, and $ref uses that spelling */
             add_model(t, settings, lii_resource_arn(t, "%l", each->key), each);
@@ -318,15 +336,15 @@ static void read_api(li_template *t, lii_node *settings, const lii_node *raw)
         return;
     lii_tree_put(&t->tree, settings, "properties", p);
     body = read_body(t, settings, raw, p);
-    lii_tree_put_text(&t->tree, settings, "stage",
-                      lii_tree_get(settings, "stage") ? NULL : lii_api_text(p, "StageName"));
-    lii_api_put_texts(t, settings, "stageVariables", "",
-                      lii_api_get(p, lii_api_get(p, "Variables") ? "Variables" : "StageVariables"));
+    if (!lii_tree_get(settings, "stage"))
+        lii_tree_put_text(&t->tree, settings, "stage", lii_api_text(p, "StageName"));
+    lii_api_put_texts(t, settings, "stageVariables", "", lii_api_get_either(p, "Variables", "StageVariables"));
     read_media_types(t, settings, lii_api_get(p, "BinaryMediaTypes"));
     read_media_types(t, settings, lii_tree_get(body, "x-amazon-apigateway-binary-media-types"));
-    for (each = lii_api_members(lii_tree_get(body, "x-amazon-apigateway-gateway-responses")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_tree_get(body, "x-amazon-apigateway-gateway-responses")); each;
+         each = each->next)
         read_gateway_response(t, settings, each->key, each);
-    for (each = lii_api_members(lii_api_get(p, "GatewayResponses")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_api_get(p, "GatewayResponses")); each; each = each->next)
         read_gateway_response(t, settings, each->key, each);
     read_models(t, settings, lii_tree_get(body, "definitions"), 0);
     read_models(t, settings, lii_tree_get(lii_tree_get(body, "components"), "schemas"), 0);
@@ -364,11 +382,13 @@ static void read_plan_key(li_template *t, const lii_node *p)
         lii_api_get(key, "Value")->is_unknown)
         return;
     value = lii_api_text(key, "Value");
-    for (stage = lii_api_first(lii_api_get(referred_properties(t, lii_api_text(p, "UsagePlanId")), "ApiStages")); stage;
-         stage = stage->next)
-        if (value && (api = lii_api_text(stage, "ApiId")) != NULL)
+    for (stage = lii_tree_first_child(lii_api_get(referred_properties(t, lii_api_text(p, "UsagePlanId")), "ApiStages"));
+         stage; stage = stage->next) {
+        api = lii_api_text(stage, "ApiId");
+        if (value && api)
             lii_api_add_text(t, lii_api_child(t, lii_api_child(t, t->api_settings, api, LII_MAP), "apiKeys", LII_LIST),
                              value);
+    }
 }
 
 /* Only the first stage of an API is served. */
@@ -383,8 +403,7 @@ static void read_stage(li_template *t, lii_node *settings, const lii_node *p)
     if (!name || (served && strcmp(name, served) != 0))
         return;
     lii_tree_put_text(&t->tree, settings, "stage", name);
-    lii_api_put_texts(t, settings, "stageVariables", "",
-                      lii_api_get(p, lii_api_get(p, "Variables") ? "Variables" : "StageVariables"));
+    lii_api_put_texts(t, settings, "stageVariables", "", lii_api_get_either(p, "Variables", "StageVariables"));
     lii_api_put_texts(t, settings, "stageVariables", "", lii_api_get(lii_api_get(p, "StageDescription"), "Variables"));
 }
 
@@ -448,13 +467,16 @@ static void read_part(li_template *t, const lii_resource *r, const lii_node *dom
 
 const char *lii_api_event_key(li_template *t, const char *method, const char *path)
 {
-    size_t len = path ? strlen(path) : 0;
+    size_t len;
 
     if (!method || !path || strstr(path, "$default"))
         return "$default";
-    return lii_tree_format(&t->tree, "%s %.*s",
-                           strcasecmp(method, "x-amazon-apigateway-any-method") == 0 ? "ANY" : lii_upper(t, method),
-                           (int)(len - (len > 1 && path[len - 1] == '/')), path);
+    len = strlen(path);
+    if (len > 1 && path[len - 1] == '/')
+        len--;
+    if (strcasecmp(method, "x-amazon-apigateway-any-method") == 0)
+        method = "ANY";
+    return lii_tree_format(&t->tree, "%s %.*s", lii_upper(t, method), (int)len, path);
 }
 
 /* SAM applies an event's Auth and RequestModel also to a route that the API's body defines. */
@@ -466,7 +488,7 @@ static void read_events(li_template *t, const lii_resource *function)
     lii_node *settings;
     int is_rest;
 
-    for (event = lii_api_members(lii_tree_get(function->properties, "Events")); event; event = event->next) {
+    for (event = lii_tree_first_member(lii_tree_get(function->properties, "Events")); event; event = event->next) {
         is_rest = lii_tree_is(lii_tree_get(event, "Type"), "Api");
         if (!is_rest && !lii_tree_is(lii_tree_get(event, "Type"), "HttpApi"))
             continue;

@@ -55,7 +55,7 @@ static const char *find_function(li_template *t, const lii_node *value)
     const lii_node *each;
 
     if (!lii_tree_is_scalar(value)) {
-        for (each = value ? value->first : NULL; each && !name; each = each->next)
+        for (each = lii_tree_first_child(value); each && !name; each = each->next)
             name = find_function(t, each);
         return name;
     }

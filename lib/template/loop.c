@@ -47,7 +47,7 @@ static const char *put_values(li_template *t, const char *text, const bound *b)
 /* Fn::ForEach::ANY: [NAME, [VALUE, …], { KEY: … }] */
 static void write_out(li_template *t, lii_node *to, const lii_node *loop, const bound *outer)
 {
-    const lii_node *name = lii_tree_is_list(loop) ? loop->first : NULL;
+    const lii_node *name = lii_tree_first_item(loop);
     const lii_node *values = name ? name->next : NULL;
     const lii_node *body = values ? values->next : NULL;
     const lii_node *each;
@@ -65,28 +65,37 @@ static void write_out(li_template *t, lii_node *to, const lii_node *loop, const 
     }
     b.name = name->text;
     for (each = values->first; each; each = each->next) {
-        b.value = lii_tree_is_scalar(each) ? each->text : lii_tree_json(&t->tree, each);
+        b.value = lii_tree_text_or_json(&t->tree, each);
         made = unroll(t, body, &b);
         for (part = made->first; part; part = part->next)
             lii_tree_put(&t->tree, to, part->key, part);
     }
 }
 
+/* The value of the loop variable that a node refers to with Ref, or NULL. */
+static const char *referred_loop_value(const lii_node *node, const bound *b)
+{
+    const lii_node *ref = lii_tree_first_member(node);
+
+    if (!ref || node->n != 1 || strcmp(ref->key, "Ref") != 0 || !ref->text)
+        return NULL;
+    return value_of(b, ref->text, strlen(ref->text));
+}
+
 static lii_node *unroll(li_template *t, const lii_node *node, const bound *b)
 {
-    const char *value = lii_tree_is_map(node) && node->n == 1 && strcmp(node->first->key, "Ref") == 0 &&
-                                node->first->text
-                            ? value_of(b, node->first->text, strlen(node->first->text))
-                            : NULL;
+    const char *value = referred_loop_value(node, b);
+    const char *text = node->text;
     const lii_node *each;
     lii_node *out;
 
     if (value)
         return lii_tree_new(&t->tree, LII_TEXT, value, node);
-    out = lii_tree_new(&t->tree, node->kind,
-                       node->text && node->kind == LII_TEXT ? put_values(t, node->text, b) : node->text, node);
+    if (text && node->kind == LII_TEXT)
+        text = put_values(t, text, b);
+    out = lii_tree_new(&t->tree, node->kind, text, node);
     out->is_unknown = node->is_unknown;
-    for (each = lii_tree_is_scalar(node) ? NULL : node->first; each; each = each->next)
+    for (each = lii_tree_first_child(node); each; each = each->next)
         if (node->kind == LII_LIST)
             lii_tree_add(&t->tree, out, unroll(t, each, b));
         else if (strncmp(each->key, "Fn::ForEach::", 13) == 0)

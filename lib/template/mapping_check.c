@@ -26,7 +26,7 @@ static int has_unknown(const lii_node *node)
 
     if (node->is_unknown)
         return 1;
-    for (each = lii_tree_is_scalar(node) ? NULL : node->first; each; each = each->next)
+    for (each = lii_tree_first_child(node); each; each = each->next)
         if (has_unknown(each))
             return 1;
     return 0;
@@ -61,7 +61,7 @@ static const lii_node *find_named(const lii_node *node, const char *message)
     const lii_node *found = NULL;
     const lii_node *each, *inside;
 
-    for (each = lii_tree_is_scalar(node) ? NULL : node->first; each; each = each->next) {
+    for (each = lii_tree_first_child(node); each; each = each->next) {
         inside = find_named(each, message);
         if (!inside && each->key && lii_strcasestr(message, each->key))
             inside = each;
@@ -129,7 +129,7 @@ static int look_at_patterns(li_template *t, const lii_node *input)
     void *filter;
     int n_wrong = 0;
 
-    for (each = lii_tree_is_list(filters) ? filters->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(filters); each; each = each->next) {
         pattern = lii_tree_get(each, "Pattern");
         if (!pattern || has_unknown(pattern))
             continue;
@@ -163,6 +163,13 @@ static long long number_at(const lii_node *input, const char *key)
     return atoll(text);
 }
 
+static int lacks_batching_window(const char *arn, const lii_node *input)
+{
+    if (!lii_arn_is_of(arn, LI_Z, "sqs") || strstr(arn, ".fifo") || has_unknown(input))
+        return 0;
+    return number_at(input, "BatchSize") > 10 && number_at(input, "MaximumBatchingWindowInSeconds") == 0;
+}
+
 static void look_at_source(li_template *t, const lii_node *at, const lii_node *input)
 {
     const lii_node *source = lii_tree_get(input, "EventSourceArn");
@@ -179,8 +186,7 @@ static void look_at_source(li_template *t, const lii_node *at, const lii_node *i
             arn);
     else if (arn && lii_arn_is_of(arn, LI_Z, "dynamodb") && !strstr(arn, "/stream/"))
         lii_say(t, !source->is_given, source, "this is the ARN of a table; use !GetAtt NAME.StreamArn for its stream");
-    else if (arn && lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 &&
-             !has_unknown(input) && number_at(input, "MaximumBatchingWindowInSeconds") == 0)
+    else if (arn && lacks_batching_window(arn, input))
         lii_say(t, !size->is_given, size,
                 "a BatchSize over 10 requires a MaximumBatchingWindowInSeconds of at least 1");
     if (lii_tree_is_scalar(time) && time->kind == LII_NUMBER &&

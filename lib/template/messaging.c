@@ -30,11 +30,14 @@ static int is_of_type(const lii_resource *r, const char *type)
 static const char *dead_letter_name(li_template *t, const lii_resource *queue)
 {
     const lii_node *policy = lii_value_get(t, queue->properties, "RedrivePolicy");
-    const char *arn = lii_tree_is_scalar(policy) ? strstr(policy->text, "arn:")
-                                                 : lii_tree_text(policy, "deadLetterTargetArn");
+    const char *arn = lii_tree_text(policy, "deadLetterTargetArn");
 
-    arn = arn ? lii_tree_copy(&t->tree, arn, strcspn(arn, "\"")) : NULL;
-    if (arn && strrchr(arn, ':'))
+    if (lii_tree_is_scalar(policy))
+        arn = strstr(policy->text, "arn:");
+    if (!arn)
+        return NULL;
+    arn = lii_tree_copy(&t->tree, arn, strcspn(arn, "\""));
+    if (strrchr(arn, ':'))
         return strrchr(arn, ':') + 1;
     return NULL;
 }
@@ -131,7 +134,7 @@ static void put_option(li_template *t, const char *as, const lii_node *target, c
 static int read_target(li_template *t, const lii_node *given, lii_target *target)
 {
     const lii_node *arn = lii_value_get(t, given, "Arn");
-    const char *text = lii_tree_is_scalar(arn) ? arn->text : "";
+    const char *text = lii_tree_text_or(arn, "");
 
     *target = lii_target_read(t, arn);
     if ((lii_arn_is_of(text, LI_Z, "events") && strstr(text, ":event-bus/")) || lii_arn_is_of(text, LI_Z, "kinesis"))
@@ -156,7 +159,7 @@ void lii_make_rule(li_template *t, lii_resource *r)
     const lii_node *each;
     lii_target target;
 
-    for (each = lii_tree_is_list(targets) ? targets->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(targets); each; each = each->next) {
         if (!read_target(t, each, &target))
             continue;
         lii_rule(t, r, each, lii_resource_name(t, r), r->properties, &target, each);
@@ -215,7 +218,7 @@ void lii_make_topic_subscriptions(li_template *t, lii_resource *r)
     const lii_node *each;
     lii_node *with;
 
-    for (each = lii_tree_is_list(list) ? list->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(list); each; each = each->next) {
         with = lii_tree_new(&t->tree, LII_MAP, NULL, each);
         lii_copy(t, with, NULL, each, "Protocol");
         lii_copy(t, with, NULL, each, "Endpoint");

@@ -15,9 +15,10 @@ static const char *fill(li_template *t, const char *format, size_t len, const ch
     char *out, *to, *from;
 
     for (c = format; c < end; c++)
-        need += *c == '%' ? strlen(name) + strlen(t->options.region) + strlen(t->options.account) +
-                                strlen(t->options.endpoint)
-                          : 1;
+        if (*c == '%')
+            need += strlen(name) + strlen(t->options.region) + strlen(t->options.account) + strlen(t->options.endpoint);
+        else
+            need++;
     out = to = lii_tree_alloc(&t->tree, need);
     for (c = format; c < end; c++) {
         if (*c != '%') {
@@ -87,8 +88,10 @@ static size_t longest_name(const lii_resource *r, int is_fifo)
 static const char *name_of_function(li_template *t, lii_resource *r, const char *own)
 {
     lii_target target = lii_target_read(t, lii_value_get(t, r->properties, "FunctionName"));
+    const char *function = target.name ? target.name : r->id;
+    const char *qualifier = r->of->name ? own : "1";
 
-    return lii_tree_format(&t->tree, "%s:%s", target.name ? target.name : r->id, r->of->name ? own : "1");
+    return lii_tree_format(&t->tree, "%s:%s", function, qualifier);
 }
 
 static const char *find_name(li_template *t, lii_resource *r)
@@ -162,7 +165,7 @@ static int has_member(const lii_node *map, const char *text)
 {
     const lii_node *each;
 
-    for (each = lii_tree_is_map(map) ? map->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_member(map); each; each = each->next)
         if (strncmp(text, each->key, strlen(each->key)) == 0)
             return 1;
     return 0;
@@ -221,10 +224,12 @@ static int is_made(const lii_resource *maker, const char *rest)
     for (; *known; known++)
         if (strncmp(rest, *known, strlen(*known)) == 0)
             return 1;
-    return has_member(lii_tree_get(maker->properties, "Events"), rest) ||
-           has_member(lii_tree_get(maker->at, "Connectors"), rest) || ends_in(rest, "Stage") ||
-           (lii_is_api(maker->type) && ends_in(rest, "Mapping")) ||
-           strcmp(maker->type, "AWS::Serverless::Connector") == 0 ||
+    if (has_member(lii_tree_get(maker->properties, "Events"), rest) ||
+        has_member(lii_tree_get(maker->at, "Connectors"), rest))
+        return 1;
+    if (ends_in(rest, "Stage") || (lii_is_api(maker->type) && ends_in(rest, "Mapping")))
+        return 1;
+    return strcmp(maker->type, "AWS::Serverless::Connector") == 0 ||
            strcmp(maker->type, "AWS::Serverless::GraphQLApi") == 0;
 }
 
@@ -255,6 +260,7 @@ static void set_type(lii_resource *made, const char *type)
 static int made_for_template(li_template *t, const char *id, lii_resource *made)
 {
     int is_rest = strncmp(id, "ServerlessRestApi", 17) == 0;
+    const char *rest;
 
     if (!is_rest && strncmp(id, "ServerlessHttpApi", 17) != 0) {
         set_type(made, strcmp(id, "CodeDeployServiceRole") == 0 ? "AWS::IAM::Role" : "");
@@ -263,9 +269,12 @@ static int made_for_template(li_template *t, const char *id, lii_resource *made)
                    "ServerlessDeploymentApplication ServerlessApiKey ServerlessUsagePlan ServerlessUsagePlanKey", ' ',
                    lii_slice(id, LI_Z)) >= 0;
     }
-    if (ends_in(id + 17, "Stage"))
-        name_stage(t, NULL, id[17] != '.' ? id + 17 : is_rest ? "ProdStage" : "Stage", made);
-    else if (!id[17])
+    rest = id + strlen("ServerlessRestApi");
+    if (ends_in(rest, "Stage") && rest[0] == '.')
+        name_stage(t, NULL, is_rest ? "ProdStage" : "Stage", made);
+    else if (ends_in(rest, "Stage"))
+        name_stage(t, NULL, rest, made);
+    else if (!rest[0])
         set_type(made, is_rest ? "AWS::ApiGateway::RestApi" : "AWS::ApiGatewayV2::Api");
     return 1;
 }
@@ -291,11 +300,13 @@ static const char *destination_id(li_template *t, const lii_resource *function, 
 {
     const lii_node *config = lii_tree_get(lii_tree_get(function->properties, "EventInvokeConfig"), "DestinationConfig");
     const lii_node *failure = lii_tree_get(config, "OnFailure");
-    int is_failure = lii_tree_is(lii_tree_get(failure, "Type"), is_queue ? "SQS" : "SNS") &&
-                     !lii_tree_get(failure, "Destination");
+    const char *type = is_queue ? "SQS" : "SNS";
+    const char *suffix = is_queue ? "Queue" : "Topic";
+    const char *outcome = "Success";
 
-    return lii_tree_format(&t->tree, "%sEventInvokeConfigOn%s%s", function->id, is_failure ? "Failure" : "Success",
-                           is_queue ? "Queue" : "Topic");
+    if (lii_tree_is(lii_tree_get(failure, "Type"), type) && !lii_tree_get(failure, "Destination"))
+        outcome = "Failure";
+    return lii_tree_format(&t->tree, "%sEventInvokeConfigOn%s%s", function->id, outcome, suffix);
 }
 
 /* rest is EVENTQueue. The queue of an SNS event is FIFO if its topic is. */
@@ -311,9 +322,10 @@ static const char *queue_name(li_template *t, const lii_resource *maker, const c
 static void made_for_resource(li_template *t, lii_resource *maker, const char *rest, lii_resource *made)
 {
     const lii_node *event = lii_tree_get(lii_tree_get(maker->properties, "Events"), rest);
-    const char *id = strncmp(rest, ".Destination", 12) == 0 ? destination_id(t, maker, ends_in(rest, "Queue"))
-                                                            : made->id;
+    const char *id = made->id;
 
+    if (strncmp(rest, ".Destination", 12) == 0)
+        id = destination_id(t, maker, ends_in(rest, "Queue"));
     if (event) {
         name_event(t, event, made);
     } else if (ends_in(id, "Stage") && lii_is_api(maker->type)) {
@@ -328,10 +340,14 @@ static void made_for_resource(li_template *t, lii_resource *maker, const char *r
         set_type(made, "AWS::SQS::Queue");
         made->name = queue_name(t, maker, id, rest);
     } else {
-        set_type(made, ends_in(id, "Topic")       ? "AWS::SNS::Topic"
-                       : ends_in(id, "Role")      ? "AWS::IAM::Role"
-                       : strcmp(rest, "Url") == 0 ? "AWS::Lambda::Url"
-                                                  : "");
+        if (ends_in(id, "Topic"))
+            set_type(made, "AWS::SNS::Topic");
+        else if (ends_in(id, "Role"))
+            set_type(made, "AWS::IAM::Role");
+        else if (strcmp(rest, "Url") == 0)
+            set_type(made, "AWS::Lambda::Url");
+        else
+            set_type(made, "");
         made->name = id;
     }
 }
@@ -346,12 +362,14 @@ static const lii_node *named_queues(li_template *t)
     if (t->named_queues || !t->resources)
         return t->named_queues;
     t->named_queues = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    for (r = t->resources; r; r = r->next)
-        for (events = lii_tree_get(r->properties, "Events"), each = events ? events->first : NULL; each;
-             each = each->next)
-            if ((id = lii_tree_text(lii_tree_get(lii_tree_get(each, "Properties"), "DeadLetterConfig"),
-                                    "QueueLogicalId")) != NULL)
+    for (r = t->resources; r; r = r->next) {
+        events = lii_tree_get(r->properties, "Events");
+        for (each = lii_tree_first_child(events); each; each = each->next) {
+            id = lii_tree_text(lii_tree_get(lii_tree_get(each, "Properties"), "DeadLetterConfig"), "QueueLogicalId");
+            if (id)
                 lii_tree_put_text(&t->tree, t->named_queues, id, "");
+        }
+    }
     return t->named_queues;
 }
 
@@ -379,6 +397,7 @@ static int made_by_sam(li_template *t, const char *id, lii_resource *made)
 static lii_resource *find_any(li_template *t, const char *id, const lii_node *at, lii_resource *made)
 {
     lii_resource *r = lii_resource_find(t, id);
+    const char *suggestion = "";
 
     if (r) {
         lii_note_reference(t, r);
@@ -386,8 +405,9 @@ static lii_resource *find_any(li_template *t, const char *id, const lii_node *at
     }
     if (made_by_sam(t, id, made))
         return made;
-    lii_missing_at(t, at, "the parameter or resource \"%.100s\" is not defined%s", id,
-                   strchr(id, '/') ? "" : lii_mean(t, id, NULL, t->ids));
+    if (!strchr(id, '/'))
+        suggestion = lii_mean(t, id, NULL, t->ids);
+    lii_missing_at(t, at, "the parameter or resource \"%.100s\" is not defined%s", id, suggestion);
     return NULL;
 }
 
@@ -404,8 +424,7 @@ static const char *consumer_arn(li_template *t, lii_resource *r)
 {
     const lii_node *stream = lii_value_get(t, r->properties, "StreamARN");
 
-    return lii_tree_format(&t->tree, "%s/consumer/%s:1", lii_tree_is_scalar(stream) ? stream->text : r->id,
-                           lii_resource_name(t, r));
+    return lii_tree_format(&t->tree, "%s/consumer/%s:1", lii_tree_text_or(stream, r->id), lii_resource_name(t, r));
 }
 
 /* A URL that SAM generates has no properties, and the ID FUNCTIONUrl. */
@@ -484,11 +503,14 @@ lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, c
 {
     lii_resource made;
     lii_resource *r = lii_resource_find(t, id);
-    int is_sam = r ? strncmp(r->type, "AWS::Serverless::", 17) == 0
-                   : strcmp(id, "ServerlessRestApi") == 0 || strcmp(id, "ServerlessHttpApi") == 0;
-    const char *text;
+    const char *text = NULL;
     lii_node *output;
+    int is_sam;
 
+    if (r)
+        is_sam = strncmp(r->type, "AWS::Serverless::", 17) == 0;
+    else
+        is_sam = strcmp(id, "ServerlessRestApi") == 0 || strcmp(id, "ServerlessHttpApi") == 0;
     if (is_sam && made_by_sam(t, lii_tree_format(&t->tree, "%s.%s", id, attribute), &made) && made.type[0])
         return text_at(t, lii_resource_arn(t, made.of->ref, made.name), at); /* FUNCTION.Alias */
     if (is_sam && strchr(attribute, '.') &&
@@ -501,9 +523,11 @@ lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, c
     r = find_any(t, id, at, &made);
     if (!r)
         return lii_unknown(t, at, lii_tree_format(&t->tree, "%s.%s", id, attribute));
-    if ((output = lii_nested_output(t, r, attribute, at)) != NULL)
+    output = lii_nested_output(t, r, attribute, at);
+    if (output)
         return output;
-    text = r->of ? find_attribute(t, r->of, attribute, lii_resource_name(t, r)) : NULL;
+    if (r->of)
+        text = find_attribute(t, r->of, attribute, lii_resource_name(t, r));
     if (text && strcmp(attribute, "ConsumerARN") == 0)
         text = consumer_arn(t, r);
     if (text && strcmp(r->type, "AWS::Lambda::Url") == 0 && strcmp(attribute, "FunctionArn") == 0)

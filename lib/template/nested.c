@@ -7,6 +7,7 @@
 
 /* the root template has fewer than 2^25 bytes */
 enum { DEPTH_MAX = 10, STACKS_MAX = 500, FIRST_LINE = 1 << 25, LINES_MAX = 1 << 27 };
+enum { OUTPUT_IDLE, OUTPUT_EVALUATING }; /* lii_node.state of an output */
 
 typedef struct merger {
     lii_node *resources; /* of the root template */
@@ -38,19 +39,15 @@ const char *lii_nested_path(li_template *t, const lii_nested *file, const char *
 
     if (!slash || path[0] == '/' || strstr(path, "://"))
         return path;
-    return lii_tree_format(&t->tree, "%.*s/%s", (int)(slash - file->path), file->path,
-                           path + (strncmp(path, "./", 2) == 0 ? 2 : 0));
+    if (strncmp(path, "./", 2) == 0)
+        path += 2;
+    return lii_tree_format(&t->tree, "%.*s/%s", (int)(slash - file->path), file->path, path);
 }
 
 int lii_is_stack(const char *type)
 {
     return type &&
            (strcmp(type, "AWS::Serverless::Application") == 0 || strcmp(type, "AWS::CloudFormation::Stack") == 0);
-}
-
-static lii_node *first_member(const lii_node *map)
-{
-    return lii_tree_is_map(map) ? map->first : NULL;
 }
 
 /* ---- finding and reading the file */
@@ -112,9 +109,11 @@ static lii_node *read_file(li_template *t, merger *m, const lii_nested *file)
     m->next_line += (unsigned)text.len + 1;
     t->included = &self;
     root = lii_tree_read_text(t, text.len ? text.ptr : "", text.len, &wrong);
-    if (!first_member(lii_tree_get(root, "Resources"))) {
-        lii_wrong_at(t, (&(lii_node){ .line = wrong.why ? wrong.line : 1, .column = wrong.why ? wrong.column : 1 }),
-                     "%s", wrong.why ? wrong.why : "the template has no Resources");
+    if (!lii_tree_first_member(lii_tree_get(root, "Resources"))) {
+        if (wrong.why)
+            lii_wrong_at(t, (&(lii_node){ .line = wrong.line, .column = wrong.column }), "%s", wrong.why);
+        else
+            lii_wrong_at(t, (&(lii_node){ .line = 1, .column = 1 }), "the template has no Resources");
         root = NULL;
     }
     t->included = NULL;
@@ -142,9 +141,12 @@ static const char *name_resource(li_template *t, merger *m, lii_nested *file, co
     const char *name = id;
     unsigned n;
 
-    for (n = 1; !take_id(t, m, name); n++)
-        name = n == 1 ? lii_tree_format(&t->tree, "%s%s", file->id, id)
-                      : lii_tree_format(&t->tree, "%s%s%u", file->id, id, n);
+    for (n = 1; !take_id(t, m, name); n++) {
+        if (n == 1)
+            name = lii_tree_format(&t->tree, "%s%s", file->id, id);
+        else
+            name = lii_tree_format(&t->tree, "%s%s%u", file->id, id, n);
+    }
     return lii_tree_put_text(&t->tree, file->names, id, name)->text;
 }
 
@@ -154,12 +156,12 @@ static void define_parameters(li_template *t, lii_nested *file, const lii_node *
     lii_node *rules;
 
     lii_tree_put_text(&t->tree, t->values, scoped(t, file, "AWS::StackName"), file->stack_name);
-    for (each = first_member(declared); each; each = each->next) {
+    for (each = lii_tree_first_member(declared); each; each = each->next) {
         rules = lii_nested_rename(t, file, each, file->first_line);
         rules->key = lii_tree_put_text(&t->tree, file->names, each->key, scoped(t, file, each->key))->text;
         lii_parameter_define(t, rules, lii_tree_get(passed, each->key));
     }
-    for (each = lii_is_intrinsic(passed) ? NULL : first_member(passed); each; each = each->next)
+    for (each = lii_is_intrinsic(passed) ? NULL : lii_tree_first_member(passed); each; each = each->next)
         if (!lii_tree_get(declared, each->key))
             lii_wrong_at(t, each, "%.200s has no parameter \"%.100s\"%s", file->path, each->key,
                          lii_mean(t, each->key, NULL, declared));
@@ -240,11 +242,13 @@ static void add_resource(li_template *t, merger *m, lii_nested *file, lii_node *
     lii_node *each;
 
     rename_condition(t, file, resource, 0);
-    for (each = lii_tree_is_list(on) ? on->first : on; each; each = each == on ? NULL : each->next)
+    if (lii_tree_is_scalar(on))
+        on->text = lii_nested_name(t, file, on->text);
+    for (each = lii_tree_first_item(on); each; each = each->next)
         if (lii_tree_is_scalar(each))
             each->text = lii_nested_name(t, file, each->text);
     if (lii_tree_is(lii_tree_get(resource, "Type"), "AWS::Serverless::Function"))
-        for (each = first_member(lii_tree_get(properties, "Events")); each; each = each->next)
+        for (each = lii_tree_first_member(lii_tree_get(properties, "Events")); each; each = each->next)
             attach_event(t, m, file, each);
     lii_tree_put(&t->tree, m->resources, lii_tree_text(file->names, resource->key), resource);
 }
@@ -255,13 +259,13 @@ static void merge_sections(li_template *t, merger *m, lii_nested *file, lii_node
     lii_node *outputs = lii_tree_get(root, "Outputs");
 
     file->globals = lii_tree_is_map(lii_tree_get(root, "Globals")) ? lii_tree_get(root, "Globals") : NULL;
-    for (each = first_member(lii_tree_get(root, "Mappings")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_tree_get(root, "Mappings")); each; each = each->next)
         lii_tree_put(&t->tree, t->mappings, scoped(t, file, each->key), each);
-    for (each = first_member(lii_tree_get(root, "Conditions")); each; each = each->next) {
+    for (each = lii_tree_first_member(lii_tree_get(root, "Conditions")); each; each = each->next) {
         rename_condition(t, file, each, 1);
         lii_tree_put(&t->tree, t->conditions, scoped(t, file, each->key), each);
     }
-    for (each = first_member(lii_tree_get(root, "Resources")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_tree_get(root, "Resources")); each; each = each->next)
         add_resource(t, m, file, each);
     lii_tree_put(&t->tree, t->nested_outputs, file->id, outputs ? outputs : &(lii_node){ .kind = LII_MAP });
 }
@@ -270,28 +274,32 @@ static void merge_stack(li_template *t, merger *m, const lii_node *stack, const 
 {
     const lii_nested *outer = lii_nested_find(t, stack->line);
     lii_nested *file = lii_tree_alloc(&t->tree, sizeof *file);
+    const char *parent = outer ? outer->stack_name : lii_ref(t, "AWS::StackName", stack)->text;
     const lii_node *each;
     lii_node *root;
 
     file->id = stack->key;
     file->path = lii_nested_path(t, outer, location);
-    file->stack_name = lii_tree_format(&t->tree, "%s-%s",
-                                       outer ? outer->stack_name : lii_ref(t, "AWS::StackName", stack)->text, file->id);
+    file->stack_name = lii_tree_format(&t->tree, "%s-%s", parent, file->id);
     file->at = (lii_node){ .line = stack->key_line ? stack->key_line : stack->line, .column = stack->key_column };
     file->first_line = m->next_line;
     file->depth = outer ? outer->depth + 1 : 1;
     file->names = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    if (!is_within_limits(t, m, file) || (root = read_file(t, m, file)) == NULL)
+    if (!is_within_limits(t, m, file))
+        return;
+    root = read_file(t, m, file);
+    if (!root)
         return;
     file->next = t->nested;
     t->nested = file;
-    t->is_sam |= lii_tree_get(root, "Transform") != NULL;
+    if (lii_tree_get(root, "Transform"))
+        t->is_sam = 1;
     define_parameters(t, file, lii_tree_get(root, "Parameters"),
                       lii_tree_get(lii_tree_get(stack, "Properties"), "Parameters"));
     write_out_loops(t, file, root);
     name_resource(t, m, file, "ServerlessRestApi");
     name_resource(t, m, file, "ServerlessHttpApi");
-    for (each = first_member(lii_tree_get(root, "Resources")); each; each = each->next)
+    for (each = lii_tree_first_member(lii_tree_get(root, "Resources")); each; each = each->next)
         if (strncmp(each->key, "Fn::", 4) == 0)
             lii_tree_put_text(&t->tree, file->names, each->key, each->key);
         else
@@ -350,9 +358,10 @@ void lii_nested_skip(li_template *t, lii_resource *stack)
             "nested templates are read only through the include callback; set it, or run this one separately with "
             "--template ./%.200s",
             location);
-    lii_skip(t, stack,
-             is_merged ? "the resources of this nested stack are created as part of the root stack"
-                       : "its template was not read");
+    if (is_merged)
+        lii_skip(t, stack, "the resources of this nested stack are created as part of the root stack");
+    else
+        lii_skip(t, stack, "its template was not read");
 }
 
 lii_node *lii_nested_output(li_template *t, const lii_resource *stack, const char *attribute, const lii_node *at)
@@ -368,13 +377,13 @@ lii_node *lii_nested_output(li_template *t, const lii_resource *stack, const cha
                        lii_mean(t, attribute + 8, NULL, outputs));
         return lii_unknown(t, at, attribute);
     }
-    if (output->state) {
+    if (output->state == OUTPUT_EVALUATING) {
         lii_wrong_at(t, at, "the output %s.%.100s depends on itself", stack->id, attribute);
         return lii_unknown(t, at, attribute);
     }
-    output->state = -1;
+    output->state = OUTPUT_EVALUATING;
     value = lii_value_get(t, output, "Value");
-    output->state = 0;
+    output->state = OUTPUT_IDLE;
     if (value)
         return value;
     return lii_tree_new(&t->tree, LII_TEXT, "", at);

@@ -27,6 +27,12 @@ static void read_given(li_template *t)
     }
 }
 
+/* The limit as a problem shows it. */
+static const char *shown_limit(const char *limit)
+{
+    return limit ? limit : "none";
+}
+
 static void check_length(li_template *t, const lii_node *rules, const lii_node *value)
 {
     const char *least = lii_tree_text(rules, "MinLength");
@@ -37,15 +43,18 @@ static void check_length(li_template *t, const lii_node *rules, const lii_node *
     const char *c;
 
     for (c = value->text; *c; c++)
-        len += ((unsigned char)*c & 0xc0) != 0x80;
-    if ((least && len < strtoul(least, NULL, 10)) || (most && len > strtoul(most, NULL, 10)))
+        if (((unsigned char)*c & 0xc0) != 0x80) /* not a continuation byte of UTF-8 */
+            len++;
+    if (!least)
+        least = "0";
+    if (len < strtoul(least, NULL, 10) || (most && len > strtoul(most, NULL, 10)))
         lii_wrong_at(t, value,
                      "\"%.100s\" has %zu characters, which is outside the allowed range (MinLength: %s, MaxLength: %s)",
-                     value->text, len, least ? least : "0", most ? most : "none");
+                     value->text, len, least, shown_limit(most));
     if ((lowest && strtod(value->text, NULL) < strtod(lowest, NULL)) ||
         (highest && strtod(value->text, NULL) > strtod(highest, NULL)))
         lii_wrong_at(t, value, "%.100s is outside the allowed range (MinValue: %s, MaxValue: %s)", value->text,
-                     lowest ? lowest : "none", highest ? highest : "none");
+                     shown_limit(lowest), shown_limit(highest));
 }
 
 /* Whether the whole text matches, or -1 if the pattern cannot be compiled. */
@@ -66,13 +75,26 @@ static void check_pattern(li_template *t, const lii_node *rules, const lii_node 
 {
     const char *pattern = lii_tree_text(rules, "AllowedPattern");
     const char *more = lii_tree_text(rules, "ConstraintDescription");
-    int fits = pattern ? matches(pattern, value->text) : 1;
+    int fits;
 
+    if (!pattern)
+        return;
+    fits = matches(pattern, value->text);
     if (fits < 0)
         lii_warn_at(t, lii_tree_get(rules, "AllowedPattern"), "the AllowedPattern %.200s is not checked here", pattern);
-    if (fits == 0)
-        lii_wrong_at(t, value, "\"%.100s\" does not match the AllowedPattern %.200s%s%.200s", value->text, pattern,
-                     more ? ": " : "", more ? more : "");
+    else if (!fits && more)
+        lii_wrong_at(t, value, "\"%.100s\" does not match the AllowedPattern %.200s: %.200s", value->text, pattern,
+                     more);
+    else if (!fits)
+        lii_wrong_at(t, value, "\"%.100s\" does not match the AllowedPattern %.200s", value->text, pattern);
+}
+
+static int is_numeric_value(const char *text)
+{
+    char *end;
+
+    strtod(text, &end);
+    return end != text && *end == '\0';
 }
 
 static void check(li_template *t, const lii_node *rules, const lii_node *value)
@@ -80,10 +102,8 @@ static void check(li_template *t, const lii_node *rules, const lii_node *value)
     const lii_node *allowed = lii_tree_get(rules, "AllowedValues");
     const lii_node *type = lii_tree_get(rules, "Type");
     const lii_node *each;
-    char *end;
 
-    if ((lii_tree_is(type, "Number") || lii_tree_is(type, "List<Number>")) &&
-        (strtod(value->text, &end), end == value->text || *end != '\0'))
+    if ((lii_tree_is(type, "Number") || lii_tree_is(type, "List<Number>")) && !is_numeric_value(value->text))
         lii_wrong_at(t, value, "\"%.100s\" is not a number", value->text);
     check_length(t, rules, value);
     if (!lii_tree_is_list(allowed))
@@ -122,7 +142,10 @@ static lii_node *text_of(li_template *t, const lii_node *rules, const char *type
 
     if (lii_tree_is_scalar(source)) {
         value = lii_tree_new(&t->tree, LII_TEXT, source->text, source);
-        value->is_unknown = given ? given->is_unknown : strncmp(type, "AWS::SSM::Parameter::Value", 26) == 0;
+        if (given)
+            value->is_unknown = given->is_unknown;
+        else
+            value->is_unknown = strncmp(type, "AWS::SSM::Parameter::Value", 26) == 0;
         value->is_given = 1;
         return value;
     }
@@ -143,7 +166,14 @@ static lii_node *read_value(li_template *t, const lii_node *rules, const lii_nod
 
     value->is_unknown = text->is_unknown;
     value->state = text->state;
-    for (each = is_list ? value->first : value; each && !value->is_unknown; each = is_list ? each->next : NULL) {
+    if (value->is_unknown)
+        return value;
+    if (!is_list) {
+        check(t, rules, value);
+        check_pattern(t, rules, value);
+        return value;
+    }
+    for (each = value->first; each; each = each->next) {
         check(t, rules, each);
         check_pattern(t, rules, each);
     }
@@ -183,11 +213,12 @@ static void report_missing(li_template *t, const lii_node *parameter, const char
 {
     const lii_included *included = t->included;
     const char *where = t->where;
+    const char *excuse = is_error ? "" : ", but nothing that runs here needs one";
 
     t->where = lii_tree_format(&t->tree, "parameter %.100s", name);
     t->included = NULL;
-    lii_say(t, is_error, parameter, "it has no Default and no value%s; pass %s %.100s=VALUE",
-            is_error ? "" : ", but nothing that runs here needs one", lii_parameter_option(t), name);
+    lii_say(t, is_error, parameter, "it has no Default and no value%s; pass %s %.100s=VALUE", excuse,
+            lii_parameter_option(t), name);
     t->included = included;
     t->where = where;
 }
@@ -221,7 +252,7 @@ void lii_parameters_read(li_template *t)
 
     t->values = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     read_given(t);
-    for (each = lii_tree_is_map(t->parameters) ? t->parameters->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_member(t->parameters); each; each = each->next)
         lii_parameter_define(t, each, NULL);
 }
 

@@ -12,7 +12,9 @@ static char *next_word(li_template *t, const char **words)
     size_t len = strcspn(*words, " ");
     char *word = len ? lii_tree_copy(&t->tree, *words, len) : NULL;
 
-    *words += len + ((*words)[len] != '\0');
+    *words += len;
+    if (**words == ' ')
+        (*words)++;
     return word;
 }
 
@@ -22,28 +24,40 @@ static void index_names(li_template *t, lii_node *index, const char *names, int 
     char *name, *kind;
 
     while ((name = next_word(t, &names)) != NULL) {
-        if ((kind = strchr(name, '/')) != NULL)
+        kind = strchr(name, '/');
+        if (kind)
             *kind++ = '\0';
         lii_tree_put_text(&t->tree, index, name, kind ? kind : "")->state = row;
+    }
+}
+
+/* Lists for each section the numbers of the rows of the property table that it has. */
+static void list_section_rows(li_template *t)
+{
+    lii_node row = { .kind = LII_NULL };
+
+    t->sections = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    for (; lii_property_rows[row.state].sections; row.state++) {
+        const char *sections = lii_property_rows[row.state].sections;
+        const char *name;
+
+        while ((name = next_word(t, &sections)) != NULL) {
+            lii_node *rows = lii_tree_get(t->sections, name);
+
+            if (!rows)
+                rows = lii_tree_put(&t->tree, t->sections, name, &(lii_node){ .kind = LII_LIST });
+            lii_tree_add(&t->tree, rows, &row);
+        }
     }
 }
 
 /* t->sections maps a section to the list of its rows, and after its first use to its index. */
 static const lii_node *find_section(li_template *t, const char *section)
 {
-    const char *sections, *name;
     lii_node *rows, *index, *each;
-    lii_node row = { .kind = LII_NULL };
 
     if (!t->sections)
-        for (t->sections = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-             (sections = lii_property_rows[row.state].sections) != NULL; row.state++)
-            while ((name = next_word(t, &sections)) != NULL) {
-                rows = lii_tree_get(t->sections, name);
-                lii_tree_add(&t->tree,
-                             rows ? rows : lii_tree_put(&t->tree, t->sections, name, &(lii_node){ .kind = LII_LIST }),
-                             &row);
-            }
+        list_section_rows(t);
     rows = lii_tree_get(t->sections, section);
     if (!lii_tree_is_list(rows))
         return rows;
@@ -62,17 +76,19 @@ int lii_property_is_needed(li_template *t, const char *section, const char *name
 {
     const lii_node *index = find_section(t, section);
     const lii_node *property = lii_tree_get(index, name);
-    lii_property_class class = property ? lii_property_rows[property->state].class
-                               : index  ? LII_APPLIED
-                                        : LII_IRRELEVANT;
+    lii_property_class class;
 
+    if (!property) /* an unknown property of a known section */
+        return index != NULL;
+    class = lii_property_rows[property->state].class;
     return class == LII_APPLIED || (class == LII_EMULATED && t->options.flags & LI_TEMPLATE_OTHER_SERVICES);
 }
 
 static lii_node key_of(const lii_node *member)
 {
-    return (lii_node){ .line = member->key_line ? member->key_line : member->line,
-                       .column = member->key_line ? member->key_column : member->column };
+    if (member->key_line)
+        return (lii_node){ .line = member->key_line, .column = member->key_column };
+    return (lii_node){ .line = member->line, .column = member->column };
 }
 
 static int are_texts(const lii_node *node)
@@ -110,11 +126,13 @@ int lii_properties_check_names(li_template *t, const char *section, const lii_no
     const lii_node *each, *property;
     size_t n_errors = t->n_errors;
 
-    for (each = lii_tree_is_map(properties) && !lii_is_intrinsic(properties) ? properties->first : NULL; each;
-         each = each->next) {
+    if (!lii_tree_is_map(properties) || lii_is_intrinsic(properties))
+        return 1;
+    for (each = properties->first; each; each = each->next) {
         lii_node at = key_of(each);
 
-        if ((property = lii_tree_get(index, each->key)) != NULL) {
+        property = lii_tree_get(index, each->key);
+        if (property) {
             check_kind(t, each, property->text[0]);
         } else if (strncmp(each->key, "Fn::", 4) != 0) {
             /* an error is not repeated as a warning */
@@ -152,8 +170,7 @@ static void warn_inside(li_template *t, const char *section, const lii_node *val
 {
     const lii_node *each;
 
-    for (each = lii_tree_is_list(value) ? value->first : value; each;
-         each = lii_tree_is_list(value) ? each->next : NULL) {
+    for (each = lii_tree_first_of(value); each; each = lii_tree_next_of(value, each)) {
         lii_properties_check_names(t, section, each, NULL);
         lii_properties_warn(t, section, each);
     }
@@ -164,15 +181,18 @@ void lii_properties_warn(li_template *t, const char *section, const lii_node *pr
     const lii_node *index = find_section(t, section);
     const lii_node *each, *property;
 
-    for (each = lii_tree_is_map(properties) ? properties->first : NULL; each; each = each->next) {
-        const lii_property_row *row =
-            (property = lii_tree_get(index, each->key)) != NULL ? &lii_property_rows[property->state] : NULL;
+    for (each = lii_tree_first_member(properties); each; each = each->next) {
+        const lii_property_row *row;
         lii_node at = key_of(each);
         const char *inner;
 
-        if (row && row->class == LII_UNSUPPORTED && !is_off(quiet_value(t, each)))
+        property = lii_tree_get(index, each->key);
+        if (!property)
+            continue;
+        row = &lii_property_rows[property->state];
+        if (row->class == LII_UNSUPPORTED && !is_off(quiet_value(t, each)))
             lii_warn_at(t, &at, "%s is not supported: %s", each->key, row->advice);
-        if (!row || row->class != LII_APPLIED || lii_tree_is_scalar(each))
+        if (row->class != LII_APPLIED || lii_tree_is_scalar(each))
             continue;
         inner = lii_tree_format(&t->tree, "%s.%s", section, each->key);
         if (find_section(t, inner))

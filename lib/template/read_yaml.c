@@ -138,7 +138,8 @@ static const char *look_at_line(const char *line, size_t len, int is_before, con
     static const char *const quotes[] = { "\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c", "\xe2\x80\x9d" };
     size_t i;
 
-    if ((*at = find(line, len, no_break, " \t:-")) != NULL)
+    *at = find(line, len, no_break, " \t:-");
+    if (*at)
         return no_break_why;
     if (is_before)
         return NULL;
@@ -147,10 +148,13 @@ static const char *look_at_line(const char *line, size_t len, int is_before, con
     *at = line + i;
     if (i < len && line[i] == '\t')
         return "this line is indented with a tab, but YAML allows only spaces";
-    for (i = 0; i < sizeof quotes / sizeof quotes[0]; i++)
-        if ((*at = find(line, len, quotes[i], " \t[{,")) != NULL)
+    for (i = 0; i < sizeof quotes / sizeof quotes[0]; i++) {
+        *at = find(line, len, quotes[i], " \t[{,");
+        if (*at)
             return "found a typographic quote; replace it with ' or \"";
-    if ((*at = find(line, len, "```", "")) != NULL)
+    }
+    *at = find(line, len, "```", "");
+    if (*at)
         return "found a Markdown code fence (```); remove it from the template";
     return NULL;
 }
@@ -171,16 +175,19 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
 {
     const char *problem = parser->problem ? parser->problem : "?";
     const char *context = parser->context ? parser->context : "";
+    const char *comma = context[0] ? ", " : "";
+    const char *advice = "";
     const char *line, *at, *why;
     size_t number = parser->problem_mark.line;
     size_t column = parser->problem_mark.column;
     size_t len, i;
 
     if (parser->error == YAML_MEMORY_ERROR)
-        lii_tree_alloc(r->tree, (size_t)-1);
+        lii_tree_end(r->tree, LI_E_NOMEM);
     for (i = 0; i < 2 && i <= number; i++) {
         line = line_of(r, number - i, &len);
-        if ((why = look_at_line(line, len, i > 0, &at)) != NULL)
+        why = look_at_line(line, len, i > 0, &at);
+        if (why)
             return fail(r, (unsigned)(number - i) + 1, (unsigned)(at - line) + 1, why);
     }
     if (strstr(problem, "could not find expected ':'")) {
@@ -193,11 +200,10 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
     if (strstr(context, "quoted scalar"))
         return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)parser->context_mark.column + 1,
                     "the string that begins here has no closing quote");
+    if (strstr(problem, "mapping values are not allowed"))
+        advice = "; check the indentation, and quote strings that contain \": \"";
     return fail(r, (unsigned)number + 1, (unsigned)column + 1,
-                lii_tree_format(r->tree, "invalid YAML: %s%s%s%s", context, context[0] ? ", " : "", problem,
-                                strstr(problem, "mapping values are not allowed")
-                                    ? "; check the indentation, and quote strings that contain \": \""
-                                    : ""));
+                lii_tree_format(r->tree, "invalid YAML: %s%s%s%s", context, comma, problem, advice));
 }
 
 /* ---- nodes */
@@ -304,7 +310,7 @@ static int close_level(reader *r)
 /* Text that JSON would have as a number is one; 0123, 1_000 and 12:30 are text. */
 static int is_number(const char *text)
 {
-    const char *c = text + (*text == '-');
+    const char *c = *text == '-' ? text + 1 : text;
     size_t n = strspn(c, "0123456789");
 
     if (n == 0 || (n > 1 && *c == '0'))
@@ -350,6 +356,7 @@ static int take_scalar(reader *r, const yaml_event_t *event, lii_node *at)
 {
     const char *text = (const char *)event->data.scalar.value;
     const char *tag = (const char *)event->data.scalar.tag;
+    const char *anchor = (const char *)event->data.scalar.anchor;
     int is_plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && !(tag && strcmp(tag, YAML_STR_TAG) == 0);
     lii_kind kind = is_plain ? kind_of(text) : LII_TEXT;
     int is_key = r->depth > 0 && r->levels[r->depth - 1].node->kind == LII_MAP && !r->levels[r->depth - 1].key;
@@ -360,18 +367,20 @@ static int take_scalar(reader *r, const yaml_event_t *event, lii_node *at)
         return fail(r, at->line, at->column, "a template must not contain a NUL character");
     if (is_key || (kind == LII_BOOL && tag && tag[0] == '!')) /* !Ref On names a parameter */
         kind = LII_TEXT;
-    node = lii_tree_node(
-        kind, kind == LII_BOOL ? boolean_of(text) : lii_tree_copy(r->tree, text, kind == LII_NULL ? 0 : strlen(text)),
-        at);
-    node.word = kind == LII_BOOL ? lii_tree_copy(r->tree, text, strlen(text)) : NULL;
+    if (kind == LII_BOOL) {
+        node = lii_tree_node(kind, boolean_of(text), at);
+        node.word = lii_tree_copy(r->tree, text, strlen(text));
+    } else {
+        if (kind == LII_NULL)
+            text = "";
+        node = lii_tree_node(kind, lii_tree_copy(r->tree, text, strlen(text)), at);
+    }
     value = apply_tag(r, tag, &node);
     if (!value)
         return -1;
-    return place(r, value,
-                 event->data.scalar.anchor ? lii_tree_copy(r->tree, (const char *)event->data.scalar.anchor,
-                                                           strlen((const char *)event->data.scalar.anchor))
-                                           : NULL,
-                 is_plain);
+    if (anchor)
+        anchor = lii_tree_copy(r->tree, anchor, strlen(anchor));
+    return place(r, value, anchor, is_plain);
 }
 
 static int take_alias(reader *r, const char *name, const lii_node *at)

@@ -16,9 +16,12 @@ const char *lii_nested_name(li_template *t, const lii_nested *file, const char *
 
     if (strncmp(name, "AWS::", 5) == 0 && strcmp(name, "AWS::StackName") != 0)
         return name;
-    for (; len > 0; begin[--len] = '\0')
-        if ((found = lii_tree_text(file->names, begin)) != NULL && (len == whole || !strchr(found, '/')))
+    for (; len > 0; len--) {
+        begin[len] = '\0';
+        found = lii_tree_text(file->names, begin);
+        if (found && (len == whole || !strchr(found, '/')))
             return lii_tree_format(&t->tree, "%s%s", found, name + len);
+    }
     return lii_tree_format(&t->tree, "%s/%s", file->id, name);
 }
 

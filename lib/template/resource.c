@@ -14,10 +14,12 @@ static void make_alias(li_template *t, lii_resource *r)
     lii_target target = target_at(t, r->properties, "FunctionName");
     const char *name = lii_tree_text(lii_value(t, r->properties), "Name");
     const lii_node *version = lii_value_get(t, r->properties, "FunctionVersion");
+    const char *number = "1";
 
+    if (lii_tree_is_scalar(version) && !version->is_unknown)
+        number = version->text;
     if (target.function && name)
-        lii_alias(t, r, r->at, target.name, name,
-                  lii_tree_is_scalar(version) && !version->is_unknown ? version->text : "1");
+        lii_alias(t, r, r->at, target.name, name, number);
 }
 
 static void make_version(li_template *t, lii_resource *r)
@@ -69,7 +71,7 @@ static void notify(li_template *t, lii_resource *r, const char *bucket, const li
     const char *const *to;
     lii_target target;
 
-    for (each = lii_tree_is_list(list) ? list->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(list); each; each = each->next) {
         filter = lii_tree_get(each, "Filter");
         rules = lii_tree_get(lii_tree_get(filter, "S3Key"), "Rules");
         if (!rules)
@@ -176,7 +178,7 @@ static void make_topic_rule(li_template *t, lii_resource *r)
     const lii_node *each;
     lii_target target;
 
-    for (each = lii_tree_is_list(actions) ? actions->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(actions); each; each = each->next) {
         target = target_at(t, lii_tree_get(each, "Lambda"), "FunctionArn");
         lii_topic_rule(t, r, each, lii_resource_name(t, r), payload, &target);
     }
@@ -188,7 +190,7 @@ static void make_user_pool(li_template *t, lii_resource *r)
     const lii_node *each;
     lii_target target;
 
-    for (each = lii_tree_is_map(triggers) ? triggers->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_member(triggers); each; each = each->next) {
         if (strcmp(each->key, "KMSKeyID") == 0 ||
             (strcmp(each->key, "PreTokenGeneration") == 0 && lii_tree_get(triggers, "PreTokenGenerationConfig")))
             continue; /* the one says where, the other where and which version */
@@ -205,7 +207,7 @@ static void put_target_group(li_template *t, lii_resource *r, lii_node *options)
     lii_node on = lii_tree_node(LII_BOOL, "true", options);
 
     lii_tree_put_text(&t->tree, options, "targetGroup", lii_resource_arn(t, r->of->ref, lii_resource_name(t, r)));
-    for (each = lii_tree_is_list(attributes) ? attributes->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_item(attributes); each; each = each->next)
         if (lii_tree_is(lii_tree_get(each, "Key"), "lambda.multi_value_headers.enabled") &&
             lii_tree_is_true(lii_tree_get(each, "Value")))
             lii_tree_put(&t->tree, options, "multiValueHeaders", &on);
@@ -225,7 +227,7 @@ static void make_target_group(li_template *t, lii_resource *r)
     lii_target target;
     lii_node *o;
 
-    for (each = lii_tree_is_list(targets) ? targets->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(targets); each; each = each->next) {
         target = target_at(t, each, "Id");
         o = lii_trigger(t, r, each, "alb", &target);
         if (o)
@@ -237,13 +239,16 @@ static void make_target_group(li_template *t, lii_resource *r)
 static void make_permission(li_template *t, lii_resource *r)
 {
     lii_target target = target_at(t, r->properties, "FunctionName");
-    lii_node *o = lii_tree_is(lii_value_get(t, r->properties, "Principal"), "alexa-appkit.amazon.com")
-                      ? lii_trigger(t, r, r->at, "alexa", &target)
-                      : NULL;
+    lii_node *o;
 
-    if (o && lii_tree_get(r->properties, "EventSourceToken"))
+    if (!lii_tree_is(lii_value_get(t, r->properties, "Principal"), "alexa-appkit.amazon.com"))
+        return;
+    o = lii_trigger(t, r, r->at, "alexa", &target);
+    if (!o)
+        return;
+    if (lii_tree_get(r->properties, "EventSourceToken"))
         lii_copy(t, o, "skillId", r->properties, "EventSourceToken");
-    else if (o)
+    else
         lii_tree_put_text(&t->tree, o, "skillIdVerification", "disable");
 }
 

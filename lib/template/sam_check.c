@@ -63,8 +63,9 @@ static void check_alias(li_template *t, const lii_resource *r, const lii_node *p
 
     for (i = 0; i < sizeof with / sizeof with[0] && !r->alias; i++) {
         node = lii_tree_get(p, with[i]);
-        if (node && node->kind != LII_NULL && node->n + (node->kind != LII_MAP) > 0 &&
-            !is_off(lii_tree_get(node, "Enabled")))
+        if (!node || node->kind == LII_NULL || (node->kind == LII_MAP && node->n == 0))
+            continue;
+        if (!is_off(lii_tree_get(node, "Enabled")))
             lii_wrong_at(t, node, "%s needs AutoPublishAlias", with[i]);
     }
     node = lii_tree_get(p, "VersionDeletionPolicy");
@@ -90,7 +91,7 @@ static void check_destinations(li_template *t, const lii_node *config)
 
     if (all && all->kind != LII_MAP && all->kind != LII_NULL)
         lii_wrong_at(t, all, "DestinationConfig must be a map of OnSuccess and OnFailure");
-    for (each = lii_tree_is_map(all) ? all->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_member(all); each; each = each->next) {
         type = lii_tree_text(each, "Type");
         if (each->kind != LII_MAP) {
             if (each->kind != LII_NULL)
@@ -116,17 +117,31 @@ static void check_tenancy(li_template *t, const lii_node *p)
     for (i = 0; i < sizeof without / sizeof without[0]; i++)
         if (lii_tree_get(p, without[i]))
             lii_wrong_at(t, lii_tree_get(p, without[i]), "a function with TenancyConfig cannot have %s", without[i]);
-    for (each = lii_tree_is_map(events) ? events->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_member(events); each; each = each->next)
         if (lii_tree_text(each, "Type") && !lii_tree_is(lii_tree_get(each, "Type"), "Api") &&
             !lii_tree_is(lii_tree_get(each, "Type"), "HttpApi"))
             lii_wrong_at(t, each, "a function with TenancyConfig supports only Api and HttpApi events");
 }
 
+static void check_handler_and_runtime(li_template *t, const lii_resource *r, const lii_node *p)
+{
+    int has_handler = lii_tree_get(p, "Handler") != NULL;
+    int has_runtime = lii_tree_get(p, "Runtime") != NULL;
+
+    if (!has_handler && !has_runtime)
+        lii_wrong_at(t, r->at, "it requires Handler and Runtime");
+    else if (!has_handler)
+        lii_wrong_at(t, r->at, "it requires Handler");
+    else if (!has_runtime)
+        lii_wrong_at(t, r->at, "it requires Runtime");
+}
+
 void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_node *p)
 {
-    const lii_resource *role =
-        lii_tree_get(p, "Role") ? NULL : lii_resource_find(t, lii_tree_format(&t->tree, "%sRole", r->id));
+    const lii_resource *role = NULL;
 
+    if (!lii_tree_get(p, "Role"))
+        role = lii_resource_find(t, lii_tree_format(&t->tree, "%sRole", r->id));
     if (role && !role->is_left_out)
         lii_wrong_at(
             t, r->at,
@@ -141,10 +156,6 @@ void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_nod
     lii_sam_check_policies(t, lii_tree_get(r->properties, "Policies"));
     if (lii_tree_is_map(lii_tree_get(r->properties, "FunctionUrlConfig")))
         check_url(t, lii_tree_get(r->properties, "FunctionUrlConfig"));
-    if (!lii_tree_is(lii_tree_get(p, "PackageType"), "Image") &&
-        (!lii_tree_get(p, "Handler") || !lii_tree_get(p, "Runtime")))
-        lii_wrong_at(t, r->at, "it requires %s",
-                     lii_tree_get(p, "Handler")   ? "Runtime"
-                     : lii_tree_get(p, "Runtime") ? "Handler"
-                                                  : "Handler and Runtime");
+    if (!lii_tree_is(lii_tree_get(p, "PackageType"), "Image"))
+        check_handler_and_runtime(t, r, p);
 }

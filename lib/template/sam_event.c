@@ -48,10 +48,11 @@ static void make_dead_letter_queue(li_template *t, const lii_sam_event *e, lii_n
     lii_node *dead = lii_tree_get(with, "DeadLetterConfig");
     const char *id = lii_tree_text(dead, "QueueLogicalId");
 
-    if (lii_tree_get(dead, "Type"))
-        lii_tree_put_text(
-            &t->tree, dead, "Arn",
-            lii_sam_queue(t, e->function, e->at, id ? id : lii_tree_format(&t->tree, "%sQueue", e->name), 0));
+    if (!lii_tree_get(dead, "Type"))
+        return;
+    if (!id)
+        id = lii_tree_format(&t->tree, "%sQueue", e->name);
+    lii_tree_put_text(&t->tree, dead, "Arn", lii_sam_queue(t, e->function, e->at, id, 0));
 }
 
 static void make_rule(li_template *t, const lii_sam_event *e)
@@ -59,19 +60,19 @@ static void make_rule(li_template *t, const lii_sam_event *e)
     lii_node *rule =
         renamed(t, e, "EventPattern=Pattern EventBusName ScheduleExpression=Schedule Description State Enabled");
     const char *name = lii_tree_text(e->p, "Name");
-    const char *rule_name = lii_tree_text(e->p, "RuleName");
     lii_node *with = renamed(t, e, "Input InputPath InputTransformer RetryPolicy DeadLetterConfig");
     const char *id = lii_tree_text(lii_tree_get(e->p, "Target"), "Id");
 
     check_rule(t, e);
-    lii_tree_put_text(&t->tree, with, "Id",
-                      id ? id : lii_shorten(t, lii_tree_format(&t->tree, "%sLambdaTarget", e->name), 64));
+    if (!id)
+        id = lii_shorten(t, lii_tree_format(&t->tree, "%sLambdaTarget", e->name), 64);
+    lii_tree_put_text(&t->tree, with, "Id", id);
     make_dead_letter_queue(t, e, with);
-    lii_rule(t, e->function, e->at,
-             name        ? name
-             : rule_name ? rule_name
-                         : lii_shorten(t, e->name, 64),
-             rule, &e->target, with);
+    if (!name)
+        name = lii_tree_text(e->p, "RuleName");
+    if (!name)
+        name = lii_shorten(t, e->name, 64);
+    lii_rule(t, e->function, e->at, name, rule, &e->target, with);
 }
 
 static void make_schedule(li_template *t, const lii_sam_event *e)
@@ -114,8 +115,9 @@ static void make_user_pool(li_template *t, const lii_sam_event *e)
     const lii_node *triggers = lii_tree_get(e->p, "Trigger");
     const lii_node *each;
 
-    for (each = lii_tree_is_list(triggers) ? triggers->first : triggers; pool && each;
-         each = lii_tree_is_list(triggers) ? each->next : NULL) {
+    if (!pool)
+        return;
+    for (each = lii_tree_first_of(triggers); each; each = lii_tree_next_of(triggers, each)) {
         if (!lii_tree_is_scalar(each))
             continue;
         if (!lii_first(t, "trigger %s of %s", each->text, pool->id))
@@ -132,6 +134,7 @@ static void make_topic(li_template *t, const lii_sam_event *e)
     lii_node *mapping;
     const char *queue = lii_tree_text(by, "QueueArn");
     const char *topic = lii_tree_text(e->p, "Topic");
+    const char *batch_size = lii_tree_text(by, "BatchSize");
     lii_target feed = { NULL, NULL, NULL, NULL };
     int is_fifo = topic && strlen(topic) > 5 && strcmp(topic + strlen(topic) - 5, ".fifo") == 0;
 
@@ -146,12 +149,12 @@ static void make_topic(li_template *t, const lii_sam_event *e)
         return;
     }
     mapping = lii_tree_new(&t->tree, LII_MAP, NULL, e->at);
-    lii_tree_put_text(
-        &t->tree, mapping, "EventSourceArn",
-        queue ? queue : lii_sam_queue(t, e->function, e->at, lii_tree_format(&t->tree, "%sQueue", e->name), is_fifo));
-    lii_tree_put(
-        &t->tree, mapping, "BatchSize",
-        lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(by, "BatchSize") ? lii_tree_text(by, "BatchSize") : "10", by));
+    if (!queue)
+        queue = lii_sam_queue(t, e->function, e->at, lii_tree_format(&t->tree, "%sQueue", e->name), is_fifo);
+    lii_tree_put_text(&t->tree, mapping, "EventSourceArn", queue);
+    if (!batch_size)
+        batch_size = "10";
+    lii_tree_put(&t->tree, mapping, "BatchSize", lii_tree_new(&t->tree, LII_NUMBER, batch_size, by));
     if (lii_tree_is(lii_tree_get(by, "Enabled"), "false"))
         lii_warn_at(t, lii_tree_get(by, "Enabled"), "AWS ignores Enabled here, so the event source is enabled");
     lii_tree_put(&t->tree, mapping, "Enabled", lii_tree_new(&t->tree, LII_BOOL, "true", by));
@@ -223,8 +226,10 @@ static void make_event(li_template *t, lii_resource *r, const lii_node *at)
     size_t i;
 
     if (!type) {
-        lii_wrong_at(t, at,
-                     at->kind == LII_MAP ? "Type is required" : "an event must be a map with Type and Properties");
+        if (at->kind == LII_MAP)
+            lii_wrong_at(t, at, "Type is required");
+        else
+            lii_wrong_at(t, at, "an event must be a map with Type and Properties");
         return;
     }
     for (i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
@@ -260,7 +265,7 @@ void lii_sam_events(li_template *t, lii_resource *r)
         lii_sam_event_config(t, r, config);
     if (events && events->kind != LII_MAP && events->kind != LII_NULL)
         lii_wrong_at(t, events, "Events must be a map from event names to their definitions");
-    for (each = lii_tree_is_map(events) ? events->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_member(events); each; each = each->next) {
         t->where = lii_tree_format(&t->tree, "%s: event %s", r->id, each->key);
         make_event(t, r, each);
     }

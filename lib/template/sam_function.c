@@ -16,11 +16,10 @@ int lii_is_intrinsic(const lii_node *node)
 int lii_needs(li_template *t, const lii_node *map, const lii_node *at, const char *words)
 {
     const char *word;
-    size_t len;
     int is_right = 1;
 
-    for (word = words; *word; word += strcspn(word, " ") + (word[strcspn(word, " ")] != '\0')) {
-        len = strcspn(word, " /");
+    for (word = words; *word; word = lii_word_after(word)) {
+        size_t len = strcspn(word, " /");
         const lii_node *found = lii_tree_get(map, lii_tree_copy(&t->tree, word, len));
 
         if (!found || found->kind == LII_NULL) {
@@ -78,7 +77,7 @@ static void check_ignored(li_template *t, const lii_node *ignored, const lii_nod
 {
     const lii_node *each;
 
-    for (each = lii_tree_is_list(ignored) ? ignored->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_item(ignored); each; each = each->next)
         if (!lii_tree_is_scalar(each) || !lii_tree_get(global, each->text))
             lii_wrong_at(t, each, "IgnoreGlobals names a property that is not in Globals");
 }
@@ -89,7 +88,7 @@ static void check_globals(li_template *t, const lii_node *globals)
 
     t->where = "Globals";
     lii_properties_check_names(t, "Globals", globals, "Globals");
-    for (each = globals ? globals->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_child(globals); each; each = each->next)
         if (each->kind != LII_MAP && each->kind != LII_NULL)
             lii_wrong_at(t, each, "%.100s must be a map of properties", each->key);
     t->where = "Globals: Function";
@@ -183,7 +182,7 @@ void lii_sam_event_config(li_template *t, lii_resource *r, const lii_node *confi
     lii_node *to = lii_tree_new(&t->tree, LII_MAP, NULL, config);
     lii_node *input;
 
-    for (each = lii_tree_is_map(destinations) ? destinations->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_member(destinations); each; each = each->next)
         lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, to, each->key), "Destination",
                           find_destination(t, r, each));
     input = lii_call_add(t, r, config, "PutFunctionEventInvokeConfig");

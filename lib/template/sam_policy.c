@@ -62,7 +62,7 @@ void lii_sam_check_policies(li_template *t, const lii_node *list)
 {
     const lii_node *each;
 
-    for (each = lii_tree_is_list(list) ? list->first : list; each; each = lii_tree_is_list(list) ? each->next : NULL) {
+    for (each = lii_tree_first_of(list); each; each = lii_tree_next_of(list, each)) {
         if (!lii_tree_is_map(each) || lii_is_intrinsic(each) || lii_tree_get(each, "Statement"))
             continue;
         if (each->n == 1)

@@ -10,7 +10,7 @@ static int is_in(const lii_node *paths, const char *path, const char *method)
     const lii_node *at = lii_tree_get(paths, path);
     const lii_node *each;
 
-    for (each = lii_tree_is_map(at) ? at->first : NULL; each; each = each->next)
+    for (each = lii_tree_first_member(at); each; each = each->next)
         if (strcasecmp(each->key, method) == 0 && lii_tree_get(each, "x-amazon-apigateway-integration"))
             return 1;
     return 0;
@@ -32,8 +32,9 @@ static int has_route(li_template *t, const lii_resource *api, const char *id, co
     paths = lii_value_get(t, body, "paths");
     if (!is_http && !lii_tree_is_map(paths))
         return 1;
-    return lii_is_intrinsic(body) ||
-           is_in(paths, path, method && strcasecmp(method, "any") != 0 ? method : "x-amazon-apigateway-any-method");
+    if (!method || strcasecmp(method, "any") == 0)
+        method = "x-amazon-apigateway-any-method";
+    return lii_is_intrinsic(body) || is_in(paths, path, method);
 }
 
 /* Who may call: what the event says has to be there at its API, or in Globals. */
@@ -67,7 +68,7 @@ static void check_parameters(li_template *t, const lii_node *list)
     const char *name;
     size_t i;
 
-    for (each = lii_tree_is_list(list) ? list->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(list); each; each = each->next) {
         if (lii_tree_is_map(each) && each->n == 1)
             name = each->first->key;
         else if (lii_tree_is_scalar(each))
@@ -103,31 +104,42 @@ static int find_api(li_template *t, const lii_sam_event *e, const char *key, con
 {
     const lii_node *raw = lii_tree_get(e->raw, key);
     const lii_node *ref = lii_tree_get(raw, "Ref");
-    const char *name = lii_tree_is_scalar(ref)                            ? ref->text
-                       : lii_tree_is_scalar(raw) && raw->kind != LII_NULL ? raw->text
-                                                                          : NULL;
+    const char *name = lii_tree_text_or(ref, lii_tree_text_or(raw, NULL));
 
-    *api = name ? lii_resource_find(t, name) : NULL;
-    *id = *api ? lii_api_id(t, *api) : NULL;
-    if (!raw || raw->kind == LII_NULL || (*api && strcmp((*api)->type, type) == 0) ||
-        (name && (strcmp(name, "ServerlessRestApi") == 0 || strcmp(name, "ServerlessHttpApi") == 0)))
+    *api = NULL;
+    *id = NULL;
+    if (!raw || raw->kind == LII_NULL)
+        return 1;
+    if (name)
+        *api = lii_resource_find(t, name);
+    if (*api)
+        *id = lii_api_id(t, *api);
+    if (*api && strcmp((*api)->type, type) == 0)
+        return 1;
+    if (name && (strcmp(name, "ServerlessRestApi") == 0 || strcmp(name, "ServerlessHttpApi") == 0))
         return 1;
     if (*api && strcmp((*api)->type, "AWS::Serverless::HttpApi") == 0)
         lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template, but %s is an %s", key, type, name,
                      (*api)->type);
-    else if (!*api)
+    else if (!*api && name)
         lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template%s", key, type,
-                     name ? lii_mean(t, name, NULL, t->ids) : "");
+                     lii_mean(t, name, NULL, t->ids));
+    else if (!*api)
+        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template", key, type);
     return 0;
 }
 
 static void make_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method,
                        const char *path)
 {
-    method = method ? lii_upper(t, method) : NULL;
+    const char *route = path;
+
+    if (method) {
+        method = lii_upper(t, method);
+        route = lii_tree_format(&t->tree, "%s %s", method, path);
+    }
     if (!lii_first(t, "route %s %s %s", api, method ? method : "", path))
-        lii_wrong_at(t, e->at, "another event already uses the route %s%s%s", method ? method : "", method ? " " : "",
-                     path);
+        lii_wrong_at(t, e->at, "another event already uses the route %s", route);
     lii_sam_event_route(t, e, kind, api, method, path);
 }
 
@@ -157,18 +169,23 @@ void lii_sam_http_event(li_template *t, const lii_sam_event *e)
 
     if (settings && settings->kind == LII_NULL)
         lii_wrong_at(t, settings, "RouteSettings must be a map");
-    if (!method != !path) {
-        lii_wrong_at(t, e->at, "an event with a %s also needs a %s", path ? "Path" : "Method",
-                     path ? "Method" : "Path");
+    if (path && !method) {
+        lii_wrong_at(t, e->at, "an event with a Path also needs a Method");
+        return;
+    }
+    if (method && !path) {
+        lii_wrong_at(t, e->at, "an event with a Method also needs a Path");
         return;
     }
     if (!find_api(t, e, "ApiId", "AWS::Serverless::HttpApi", &api, &id))
         return;
     check_auth(t, e, api, "HttpApi");
-    if (path && strcmp(path, "/$default") == 0)
-        method = path = NULL;
-    if (!has_route(t, api, id, method, path ? path : "$default"))
-        make_route(t, e, "apigw-http", id ? id : "serverlesshttpapi", method, path ? path : "$default");
+    if (!path || strcmp(path, "/$default") == 0) {
+        method = NULL;
+        path = "$default";
+    }
+    if (!has_route(t, api, id, method, path))
+        make_route(t, e, "apigw-http", id ? id : "serverlesshttpapi", method, path);
 }
 
 /* ---- polled sources */
@@ -180,9 +197,10 @@ static int count(li_template *t, const lii_node *accesses, const char *types)
     const char *type;
     int n = 0;
 
-    for (each = lii_tree_is_list(accesses) ? accesses->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(accesses); each; each = each->next) {
         type = lii_tree_text(each, "Type");
-        n += type && strstr(types, lii_tree_format(&t->tree, " %s ", type)) != NULL;
+        if (type && strstr(types, lii_tree_format(&t->tree, " %s ", type)))
+            n++;
     }
     return n;
 }

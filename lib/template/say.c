@@ -33,39 +33,43 @@ int lii_first(li_template *t, const char *format, ...)
 
 void lii_say(li_template *t, int is_error, const lii_node *at, const char *format, ...)
 {
+    static const lii_node nowhere = { .line = 0 };
     lii_problem *p;
     va_list args;
     const char *text, *mark;
     const lii_included *in;
     const lii_nested *file;
+    size_t n_counted = is_error ? t->n_errors : t->n_problems;
 
-    if ((t->is_quiet && !is_error) || (is_error ? t->n_errors : t->n_problems) >= PROBLEMS_MAX)
+    if ((t->is_quiet && !is_error) || n_counted >= PROBLEMS_MAX)
         return;
     va_start(args, format);
     text = format_all(t, format, args);
     va_end(args);
+    if (!at)
+        at = &nowhere;
     for (in = t->included; in; in = in->outer) { /* it has the place of what includes it */
-        text =
-            lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", in->place, at ? at->line : 0, at ? at->column : 0, text);
+        text = lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", in->place, at->line, at->column, text);
         at = in->at;
     }
-    for (; at && (file = lii_nested_find(t, at->line)) != NULL; at = &file->at)
+    for (; (file = lii_nested_find(t, at->line)) != NULL; at = &file->at)
         text = lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", file->path, at->line - file->first_line, at->column,
                                text);
-    mark = lii_tree_format(&t->tree, "said %d %u:%u %s", is_error, at ? at->line : 0, at ? at->column : 0, text);
+    mark = lii_tree_format(&t->tree, "said %d %u:%u %s", is_error, at->line, at->column, text);
     if (lii_tree_get(t->seen, mark)) /* one value can be asked for again */
         return;
     lii_tree_put_text(&t->tree, t->seen, mark, "");
     p = lii_tree_alloc(&t->tree, sizeof *p);
     p->out.size = sizeof p->out;
     p->out.text = t->where ? lii_tree_format(&t->tree, "%s: %s", t->where, text) : text;
-    p->out.line = at ? at->line : 0;
-    p->out.column = at ? at->column : 0;
+    p->out.line = at->line;
+    p->out.column = at->column;
     p->out.is_error = is_error;
     *t->last_problem = p;
     t->last_problem = &p->next;
     t->n_problems++;
-    t->n_errors += is_error != 0;
+    if (is_error)
+        t->n_errors++;
 }
 
 void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...)
@@ -84,39 +88,53 @@ void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...)
     t->is_quiet = is_quiet;
 }
 
+typedef struct suggestion {
+    li_slice word;   /* that was written */
+    li_slice best;   /* {NULL, 0}: nothing is close enough yet */
+    size_t distance; /* a better candidate has a smaller edit distance */
+} suggestion;
+
+/* A longer word may have more typing errors. The result is one more than the number allowed. */
+static size_t distance_limit(size_t len)
+{
+    if (len < 2)
+        return len;
+    if (len < 4)
+        return 2;
+    if (len < 8)
+        return 3;
+    return 4;
+}
+
+static void consider_candidate(suggestion *s, li_slice candidate)
+{
+    size_t distance;
+
+    if (candidate.len > s->word.len + 4 || s->word.len > candidate.len + 4)
+        return;
+    distance = lii_edit_distance(s->word, candidate);
+    if (distance < s->distance) {
+        s->distance = distance;
+        s->best = candidate;
+    }
+}
+
 const char *lii_mean(li_template *t, const char *word, const char *words, const lii_node *map)
 {
-    const lii_node *each = lii_tree_is_map(map) ? map->first : NULL;
-    size_t len = strlen(word);
-    size_t best_len = 0;
-    size_t n;
-    size_t best = len < 2 ? len : len < 4 ? 2 : len < 8 ? 3 : 4;
-    size_t far;
-    const char *found = NULL;
-    const char *next;
+    suggestion s = { .word = lii_piece(word, strlen(word)), .distance = distance_limit(strlen(word)) };
+    const lii_node *each;
 
     /* suggestions are slow, and no help among so many problems */
     if (t->n_errors > 20 || t->n_problems > 200 || t->n_missing > 200)
         return "";
-    for (next = words  ? words
-                : each ? each->key
-                       : "";
-         *next; next = words  ? next + strcspn(next, " ") + strspn(next + strcspn(next, " "), " ")
-                       : each ? each->key
-                              : "") {
-        if (words)
-            n = strcspn(next, " /");
-        else
-            n = strlen(next);
-        far = n > len + 4 || len > n + 4 ? SIZE_MAX : lii_edit_distance(lii_piece(word, len), lii_piece(next, n));
-        if (far < best) {
-            best = far;
-            found = next;
-            best_len = n;
-        }
-        each = words ? NULL : each->next;
+    if (words) {
+        for (; *words; words = lii_word_after(words))
+            consider_candidate(&s, lii_piece(words, strcspn(words, " /")));
+    } else {
+        for (each = lii_tree_first_member(map); each && each->key[0]; each = each->next)
+            consider_candidate(&s, lii_piece(each->key, strlen(each->key)));
     }
-    if (!found)
+    if (!s.best.ptr)
         return "";
-    return lii_tree_format(&t->tree, "; did you mean \"%.*s\"?", (int)best_len, found);
+    return lii_tree_format(&t->tree, "; did you mean \"%.*s\"?", (int)s.best.len, s.best.ptr);
 }

@@ -35,9 +35,9 @@ typedef struct lii_resource {
     int is_left_out; /* its condition is false */
     int n_calls;
     lii_edge *edges;
-    struct lii_resource *before; /* on the way that is looked at, */
-    int is_made;                 /* and that step of it */
-    int turn;                    /* 0 not looked at, 1 on that way, 2 done */
+    struct lii_resource *before;                           /* on the way that is looked at, */
+    int is_made;                                           /* and that step of it */
+    enum { LII_UNVISITED, LII_ON_PATH, LII_VISITED } turn; /* in the search for circular dependencies */
     struct lii_resource *next;
 } lii_resource;
 
@@ -103,6 +103,17 @@ struct li_template {
 static inline int lii_is_for_server(const li_template *t)
 {
     return !(t->options.flags & LII_TEMPLATE_EMBEDDED);
+}
+/* Returns advice that names options of lambdainvoked, or "" for other callers. */
+static inline const char *lii_server_advice(const li_template *t, const char *advice)
+{
+    return lii_is_for_server(t) ? advice : "";
+}
+/* The next word of a list that is separated by spaces, or its end. */
+static inline const char *lii_word_after(const char *word)
+{
+    word += strcspn(word, " ");
+    return word + strspn(word, " ");
 }
 void lii_say(li_template *t, int is_error, const lii_node *at, const char *format, ...)
     __attribute__((format(printf, 4, 5)));

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/error.h"
 #include "base/options.h"
+#include "base/slice.h"
 
 enum { TEXT_MAX = 16 << 20, MEMORY_MAX = 256 << 20 };
 
@@ -44,7 +45,8 @@ lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_w
     char first = next_visible(text, len, &at);
     char second = first == '{' ? next_visible(text, len, &at) : first;
     int is_comment = second == '/' && at < len && (text[at] == '/' || text[at] == '*');
-    int is_json = is_comment || (first == '{' && (second == '"' || second == '}' || second == '\0'));
+    int is_object = first == '{' && (second == '"' || second == '}' || second == '\0');
+    int is_json = is_comment || is_object;
     lii_node *root;
 
     wrong->warn = warn;
@@ -88,14 +90,11 @@ static void check_sections(li_template *t)
         "Resources Parameters Outputs Conditions Mappings Globals Transform Description Metadata Rules Hooks "
         "AWSTemplateFormatVersion";
     const lii_node *each;
-    size_t len;
-    const char *found;
 
     for (each = t->root->first; each; each = each->next) {
-        len = strlen(each->key);
-        found = strstr(known, each->key);
-        if (strncmp(each->key, "x-", 2) != 0 && strncmp(each->key, "Fn::", 4) != 0 &&
-            (!found || len == 0 || (found != known && found[-1] != ' ') || (found[len] != ' ' && found[len] != '\0')))
+        if (strncmp(each->key, "x-", 2) == 0 || strncmp(each->key, "Fn::", 4) == 0)
+            continue;
+        if (lii_word_place(known, ' ', lii_slice(each->key, LI_Z)) < 0)
             lii_warn_at(t, each, "unknown template section \"%.100s\"%s", each->key,
                         lii_mean(t, each->key, known, NULL));
     }
@@ -136,8 +135,10 @@ static void read_resource(li_template *t, lii_node *at)
 
     t->where = at->key;
     if (at->kind != LII_MAP || !type || !type[0]) {
-        lii_wrong_at(t, at,
-                     at->kind == LII_MAP ? "Type is required" : "a resource must be a map with Type and Properties");
+        if (at->kind == LII_MAP)
+            lii_wrong_at(t, at, "Type is required");
+        else
+            lii_wrong_at(t, at, "a resource must be a map with Type and Properties");
         return;
     }
     if (!t->is_sam && strncmp(type, "AWS::Serverless::", 17) == 0 && lii_first(t, "no transform"))
@@ -166,10 +167,14 @@ static void read_resource(li_template *t, lii_node *at)
 static void check_function_name(li_template *t, lii_resource *r)
 {
     const lii_node *given = lii_value_get(t, r->properties, "FunctionName");
-    size_t len = lii_tree_is_scalar(given) && !given->is_unknown ? strlen(given->text) : 0;
+    size_t len;
 
-    if (len > 0 && !lii_looks_like_arn(given->text, LI_Z) && !strstr(given->text, "{{") &&
-        (len > 64 || strspn(given->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len))
+    if (!lii_tree_is_scalar(given) || given->is_unknown)
+        return;
+    if (lii_looks_like_arn(given->text, LI_Z) || strstr(given->text, "{{"))
+        return;
+    len = strlen(given->text);
+    if (len > 64 || strspn(given->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len)
         lii_wrong_at(t, lii_tree_get(r->properties, "FunctionName"),
                      "a function name must have 1 to 64 letters, digits, \"-\" or \"_\", but is \"%.100s\"",
                      given->text);
@@ -278,7 +283,7 @@ static void make_outputs(li_template *t)
     lii_node *input;
 
     t->need = LII_OPTIONAL;
-    for (each = outputs ? outputs->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_child(outputs); each; each = each->next) {
         t->where = lii_tree_format(&t->tree, "output %.100s", each->key);
         /* a placeholder does no harm in an output that is only displayed */
         t->is_quiet = !lii_tree_get(each, "Export");
@@ -292,8 +297,7 @@ static void make_outputs(li_template *t)
         r = lii_tree_alloc(&t->tree, sizeof *r);
         r->id = each->key;
         input = lii_call_add(t, r, each, "Output");
-        lii_tree_put_text(&t->tree, input, "Value",
-                          lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
+        lii_tree_put_text(&t->tree, input, "Value", lii_tree_text_or_json(&t->tree, value));
         lii_tree_put_text(&t->tree, input, "Export", lii_tree_text(lii_value_get(t, each, "Export"), "Name"));
         if (lii_tree_get(input, "Export"))
             lii_tree_put_text(&t->tree, input, "ApiGateway", lii_gateway_export(t, lii_tree_text(input, "Value")));
@@ -305,43 +309,51 @@ static void make_outputs(li_template *t)
 
 /* Resources are created before those that refer to them: layers; then functions, streams and tables; then everything
  * that invokes a function. lii_messaging_calls has created the queues, topics and event buses. */
-static int turn_of(const lii_resource *r, int is_function)
+enum { TURN_LAYERS, TURN_FUNCTIONS, TURN_OTHERS, N_TURNS };
+
+static int turn_of(const lii_resource *r)
 {
-    if (is_function)
-        return 0;
     if (strcmp(r->type, "AWS::Lambda::LayerVersion") == 0 || strcmp(r->type, "AWS::Serverless::LayerVersion") == 0)
-        return -1;
+        return TURN_LAYERS;
     if (strcmp(r->type, "AWS::Kinesis::Stream") == 0 || (r->of && r->of->name && strcmp(r->of->name, "TableName") == 0))
-        return 0;
-    return 1;
+        return TURN_FUNCTIONS;
+    return TURN_OTHERS;
+}
+
+static void make_calls_in_turn(li_template *t, lii_resource *r, int turn)
+{
+    int is_function = r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0;
+    int is_sam_function = strcmp(r->type, "AWS::Serverless::Function") == 0;
+
+    if (r->is_left_out) {
+        if (turn == TURN_FUNCTIONS)
+            lii_skip(
+                t, r,
+                lii_tree_format(&t->tree, "condition %s is false", lii_tree_word(lii_tree_get(r->at, "Condition"))));
+    } else if (is_function && turn == TURN_FUNCTIONS) {
+        if (is_sam_function)
+            lii_sam_function(t, r);
+        else
+            lii_function(t, r, r->properties);
+    } else if (lii_is_stack(r->type)) {
+        if (turn == TURN_OTHERS)
+            lii_nested_skip(t, r);
+    } else if (!is_function && turn == turn_of(r)) {
+        lii_resource_calls(t, r);
+    } else if (is_sam_function && turn == TURN_OTHERS) {
+        lii_sam_events(t, r);
+    }
 }
 
 static void make_calls(li_template *t)
 {
     lii_resource *r;
-    int turn, is_function;
+    int turn;
 
-    for (turn = -1; turn < 2; turn++)
+    for (turn = 0; turn < N_TURNS; turn++)
         for (r = t->resources; r; r = r->next) {
-            is_function = r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0;
             t->where = r->id;
-            if (r->is_left_out) {
-                if (turn == 0)
-                    lii_skip(t, r,
-                             lii_tree_format(&t->tree, "condition %s is false",
-                                             lii_tree_word(lii_tree_get(r->at, "Condition"))));
-            } else if (is_function && turn == turn_of(r, 1)) {
-                if (strcmp(r->type, "AWS::Serverless::Function") == 0)
-                    lii_sam_function(t, r);
-                else
-                    lii_function(t, r, r->properties);
-            } else if (lii_is_stack(r->type)) {
-                if (turn == 1)
-                    lii_nested_skip(t, r);
-            } else if (!is_function && turn == turn_of(r, 0))
-                lii_resource_calls(t, r);
-            else if (turn == 1 && strcmp(r->type, "AWS::Serverless::Function") == 0)
-                lii_sam_events(t, r);
+            make_calls_in_turn(t, r, turn);
         }
     t->where = NULL;
 }
@@ -358,11 +370,12 @@ static void read_all(li_template *t, const char *text, size_t len)
     at.line = wrong.line ? wrong.line : 1;
     at.column = wrong.column ? wrong.column : 1;
     if (!t->root || t->root->kind != LII_MAP) {
-        lii_wrong_at(t, &at, "%s",
-                     wrong.why                               ? wrong.why
-                     : !t->root || t->root->kind == LII_NULL ? "the template is empty"
-                                                             : "a template must be a map with a "
-                                                               "Resources section");
+        if (wrong.why)
+            lii_wrong_at(t, &at, "%s", wrong.why);
+        else if (!t->root || t->root->kind == LII_NULL)
+            lii_wrong_at(t, &at, "the template is empty");
+        else
+            lii_wrong_at(t, &at, "a template must be a map with a Resources section");
         return;
     }
     check_sections(t);

@@ -147,7 +147,8 @@ static void index_grown(lii_tree *tree, lii_node *map, lii_node *node)
  * be. */
 static void take_in(lii_tree *tree, lii_node *node, const lii_node *child)
 {
-    node->is_open |= child->is_open;
+    if (child->is_open)
+        node->is_open = 1;
     node->whole += 1 + child->whole;
     if (node->whole > tree->most / sizeof *node)
         lii_tree_end(tree, LI_E_TOO_LARGE);
@@ -191,7 +192,8 @@ lii_node *lii_tree_put(lii_tree *tree, lii_node *map, const char *key, const lii
     lii_node *node = find(map, key);
     lii_node *next;
 
-    map->is_open |= strcmp(key, "Ref") == 0 || strncmp(key, "Fn::", 4) == 0;
+    if (strcmp(key, "Ref") == 0 || strncmp(key, "Fn::", 4) == 0)
+        map->is_open = 1;
     if (node) {
         take_in(tree, map, value);
         next = node->next;

@@ -26,7 +26,7 @@ typedef struct lii_node {
     int is_open;    /* something in it may stand for another value: a function, or {{resolve:…}} */
     int is_unknown; /* only AWS knows it, or it was wrong and has been said: no more is said about it */
     int is_given;   /* of a parameter: another value can be given */
-    int state;      /* of a condition: 0 not looked at, -1 being looked at, 1 false, 2 true */
+    int state;      /* 0 at first; its meaning is up to the file that owns the node, such as condition.c */
 } lii_node;
 
 typedef struct lii_tree {
@@ -73,7 +73,62 @@ static inline int lii_tree_is_list(const lii_node *node)
     return node && node->kind == LII_LIST;
 }
 
+/* These return the first child, or NULL if node is NULL, is of another kind or is empty. */
+static inline lii_node *lii_tree_first_item(const lii_node *list)
+{
+    return lii_tree_is_list(list) ? list->first : NULL;
+}
+static inline lii_node *lii_tree_first_member(const lii_node *map)
+{
+    return lii_tree_is_map(map) ? map->first : NULL;
+}
+static inline lii_node *lii_tree_first_child(const lii_node *map_or_list)
+{
+    if (!map_or_list || lii_tree_is_scalar(map_or_list))
+        return NULL;
+    return map_or_list->first;
+}
+
+/* These two iterate over a property that takes either one value or a list of values. */
+static inline const lii_node *lii_tree_first_of(const lii_node *values)
+{
+    return lii_tree_is_list(values) ? values->first : values;
+}
+static inline const lii_node *lii_tree_next_of(const lii_node *values, const lii_node *each)
+{
+    return lii_tree_is_list(values) ? each->next : NULL;
+}
+
+/* The member that a scalar names. NULL: there is none, or name is not a scalar. */
+static inline lii_node *lii_tree_get_named(const lii_node *map, const lii_node *name)
+{
+    if (!lii_tree_is_scalar(name))
+        return NULL;
+    return lii_tree_get(map, name->text);
+}
+
+/* The member `key`, or else the member `other`. */
+static inline lii_node *lii_tree_get_either(const lii_node *map, const char *key, const char *other)
+{
+    lii_node *member = lii_tree_get(map, key);
+
+    return member ? member : lii_tree_get(map, other);
+}
+
+/* The text of a scalar, or fallback for NULL, a list or a map. */
+static inline const char *lii_tree_text_or(const lii_node *node, const char *fallback)
+{
+    return lii_tree_is_scalar(node) ? node->text : fallback;
+}
+
 const char *lii_tree_json(lii_tree *tree, const lii_node *node); /* on one line */
+
+static inline const char *lii_tree_text_or_json(lii_tree *tree, const lii_node *node)
+{
+    if (lii_tree_is_scalar(node))
+        return node->text;
+    return lii_tree_json(tree, node);
+}
 
 /* What is wrong where; *why lives as long as the tree. NULL: the whole tree. warn is told of what is odd but counts. */
 typedef struct lii_wrong {

@@ -9,8 +9,7 @@ static void put_text(li_template *t, lii_node *options, const char *as, const li
     const lii_node *value = lii_value_get(t, from, key);
 
     if (value && value->kind != LII_NULL)
-        lii_tree_put_text(&t->tree, options, as,
-                          lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
+        lii_tree_put_text(&t->tree, options, as, lii_tree_text_or_json(&t->tree, value));
 }
 
 /* Of the trigger whose options were made last: State: DISABLED, or Enabled: false. */
@@ -92,10 +91,9 @@ void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char 
         return;
     lii_tree_put_text(&t->tree, o, "bucket", bucket);
     list = lii_tree_put(&t->tree, o, "events", lii_tree_new(&t->tree, LII_LIST, NULL, o));
-    for (each = lii_tree_is_list(events) ? events->first : events; each;
-         each = lii_tree_is_list(events) ? each->next : NULL)
+    for (each = lii_tree_first_of(events); each; each = lii_tree_next_of(events, each))
         lii_tree_add(&t->tree, list, each);
-    for (each = lii_tree_is_list(rules) ? rules->first : NULL; each; each = each->next) {
+    for (each = lii_tree_first_item(rules); each; each = each->next) {
         const char *name = lii_tree_text(each, "Name");
 
         if (name && strcasecmp(name, "prefix") == 0)

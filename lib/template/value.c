@@ -35,7 +35,7 @@ lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at
 
 static const lii_node *child(const lii_node *list, unsigned i)
 {
-    const lii_node *node = lii_tree_is_list(list) ? list->first : NULL;
+    const lii_node *node = lii_tree_first_item(list);
 
     while (node && i-- > 0)
         node = node->next;
@@ -52,11 +52,12 @@ static lii_node *take_ref(li_template *t, const lii_node *args, const lii_node *
 static lii_node *take_get_att(li_template *t, const lii_node *args, const lii_node *at)
 {
     const lii_node *attribute = child(args, 1);
-    const char *dot;
+    const char *dot = args->kind == LII_TEXT ? strchr(args->text, '.') : NULL;
 
-    if (args->kind == LII_TEXT && (dot = strchr(args->text, '.')) != NULL)
+    if (dot)
         return lii_attribute(t, lii_tree_copy(&t->tree, args->text, (size_t)(dot - args->text)), dot + 1, at);
-    attribute = attribute ? lii_value(t, attribute) : NULL;
+    if (attribute)
+        attribute = lii_value(t, attribute);
     if (!lii_tree_is_scalar(child(args, 0)) || !lii_tree_is_scalar(attribute) || args->n != 2)
         return REFUSE(t, at, "Fn::GetAtt requires RESOURCE.ATTRIBUTE");
     return lii_attribute(t, child(args, 0)->text, attribute->text, at);
@@ -106,6 +107,7 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
 {
     const lii_node *pattern = args->kind == LII_LIST ? child(args, 0) : args;
     const lii_node *map = child(args, 1);
+    int is_wrong_list = args->kind == LII_LIST && (args->n > 2 || (map && map->kind != LII_MAP));
     const lii_node *value;
     growing out = { NULL, 0, 0 };
     const char *c, *begin, *end, *name;
@@ -114,7 +116,7 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
 
     if (pattern && pattern->kind == LII_MAP)
         pattern = lii_value(t, pattern);
-    if (!lii_tree_is_scalar(pattern) || (args->kind == LII_LIST && (args->n > 2 || (map && map->kind != LII_MAP))))
+    if (!lii_tree_is_scalar(pattern) || is_wrong_list)
         return REFUSE(t, at, "Fn::Sub requires a string, or a list of a string and a map of variables");
     add(t, &out, "", 0);
     for (c = pattern->text; (begin = strstr(c, "${")) != NULL; c = end + 1) {
@@ -134,7 +136,8 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
         value = variable(t, name, map, at);
         if (!value)
             continue;
-        is_unknown |= value->is_unknown;
+        if (value->is_unknown)
+            is_unknown = 1;
         add(t, &out, as_text(t, value), strlen(as_text(t, value)));
     }
     add(t, &out, c, strlen(c));
@@ -167,7 +170,8 @@ static lii_node *take_join(li_template *t, const lii_node *args, const lii_node 
         add(t, &out, piece, strlen(piece));
         if (item->next)
             add(t, &out, between, strlen(between));
-        is_unknown |= item->is_unknown;
+        if (item->is_unknown)
+            is_unknown = 1;
     }
     result = text_node(t, at, out.data);
     result->is_unknown = is_unknown;
@@ -181,8 +185,10 @@ static lii_node *take_split(li_template *t, const lii_node *args, const lii_node
     lii_node *out = lii_tree_new(&t->tree, LII_LIST, NULL, at);
     size_t len;
 
-    if (!list || !lii_tree_is_scalar(list->first) || !lii_tree_is_scalar(list->first->next) || !list->first->text[0])
-        return list ? REFUSE(t, at, "Fn::Split requires a delimiter and a string") : lii_unknown(t, at, "");
+    if (!list)
+        return lii_unknown(t, at, "");
+    if (!lii_tree_is_scalar(list->first) || !lii_tree_is_scalar(list->first->next) || !list->first->text[0])
+        return REFUSE(t, at, "Fn::Split requires a delimiter and a string");
     out->is_unknown = list->first->next->is_unknown;
     len = strlen(list->first->text);
     for (c = list->first->next->text; (end = strstr(c, list->first->text)) != NULL; c = end + len)
@@ -196,6 +202,7 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
     static const char form[] = "Fn::Select requires an index (0 or greater) and a list";
     const lii_node *list = lii_arguments(t, args, at, 2, 2, form);
     const lii_node *from, *found;
+    lii_node *copy;
     unsigned long i;
     char *end;
 
@@ -208,51 +215,81 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
         return REFUSE(t, at, "%s", form);
     i = strtoul(list->first->text, &end, 10);
     found = *end == '\0' && i < from->n ? child(from, (unsigned)i) : NULL;
-    if (!found && from->is_unknown) /* of a text that only AWS knows */
-        return lii_unknown(t, at,
-                           lii_tree_format(&t->tree, "%s-%lu", from->first ? as_text(t, from->first) : "unknown", i));
+    if (!found && from->is_unknown) { /* of a text that only AWS knows */
+        const char *text = from->first ? as_text(t, from->first) : "unknown";
+
+        return lii_unknown(t, at, lii_tree_format(&t->tree, "%s-%lu", text, i));
+    }
     if (!found)
         return REFUSE(t, at, "Fn::Select: index %s is out of range for a list of %u", list->first->text, from->n);
-    lii_node *copy = lii_tree_new(&t->tree, found->kind, found->text, at);
-
+    copy = lii_tree_new(&t->tree, found->kind, found->text, at);
     *copy = *found;
-    copy->is_unknown |= from->is_unknown;
+    if (from->is_unknown)
+        copy->is_unknown = 1;
     return copy;
+}
+
+enum { MAPPING_NAME, TOP_LEVEL_KEY, SECOND_LEVEL_KEY, MAPPING_OPTIONS }; /* the arguments of Fn::FindInMap */
+
+/* The argument with this index is not in map. */
+static lii_node *refuse_mapping_key(li_template *t, const lii_node *list, unsigned index, const lii_node *map,
+                                    const lii_node *at)
+{
+    const char *name = child(list, MAPPING_NAME)->text;
+    const char *key = child(list, index)->text;
+    const char *suggested = lii_mean(t, key, NULL, map);
+
+    if (index == MAPPING_NAME)
+        return REFUSE(t, at, "the mapping \"%.100s\" is not defined%s", name, suggested);
+    if (index == TOP_LEVEL_KEY)
+        return REFUSE(t, at, "mapping %.100s has no key \"%.100s\"%s", name, key, suggested);
+    return REFUSE(t, at, "mapping %.100s has no key \"%.100s\" below %s%s", name, key, child(list, TOP_LEVEL_KEY)->text,
+                  suggested);
 }
 
 static lii_node *take_find_in_map(li_template *t, const lii_node *args, const lii_node *at)
 {
     const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap requires a mapping name and two keys");
-    const lii_node *map, *key[3], *standard;
-    int i;
+    const lii_node *map, *standard;
+    unsigned i;
 
     if (!list)
         return lii_unknown(t, at, "");
     map = t->mappings;
-    standard = lii_tree_get(child(list, 3), "DefaultValue");
-    for (i = 0; i < 3; i++) {
-        key[i] = child(list, (unsigned)i);
-        if (!lii_tree_is_scalar(key[i]))
+    standard = lii_tree_get(child(list, MAPPING_OPTIONS), "DefaultValue");
+    for (i = MAPPING_NAME; i <= SECOND_LEVEL_KEY; i++) {
+        const lii_node *key = child(list, i);
+        const lii_node *found;
+
+        if (!lii_tree_is_scalar(key))
             return REFUSE(t, at, "Fn::FindInMap requires a mapping name and two keys");
-        if (!lii_tree_get(map, key[i]->text) && (standard || key[i]->is_unknown))
-            return standard ? lii_value(t, standard) : lii_unknown(t, at, "");
-        if (!lii_tree_get(map, key[i]->text))
-            return i == 0 ? REFUSE(t, at, "the mapping \"%.100s\" is not defined%s", key[0]->text,
-                                   lii_mean(t, key[0]->text, NULL, map))
-                          : REFUSE(t, at, "mapping %.100s has no key \"%.100s\"%s%s%s", key[0]->text, key[i]->text,
-                                   i == 2 ? " below " : "", i == 2 ? key[1]->text : "",
-                                   lii_mean(t, key[i]->text, NULL, map));
-        map = lii_tree_get(map, key[i]->text);
+        found = lii_tree_get(map, key->text);
+        if (!found && standard)
+            return lii_value(t, standard);
+        if (!found && key->is_unknown)
+            return lii_unknown(t, at, "");
+        if (!found)
+            return refuse_mapping_key(t, list, i, map, at);
+        map = found;
     }
     return lii_value(t, map);
 }
 
 static lii_node *take_if(li_template *t, const lii_node *args, const lii_node *at)
 {
-    if (!lii_tree_is_list(args) || args->n != 3 || !lii_tree_is_scalar(args->first) ||
-        (args->first->kind == LII_BOOL && !lii_tree_get(t->conditions, lii_tree_word(args->first))))
-        return REFUSE(t, at, "Fn::If requires a condition name, a value if true and a value if false");
-    return lii_value(t, child(args, lii_condition_named(t, args->first->text, args->first) ? 1 : 2));
+    static const char form[] = "Fn::If requires a condition name, a value if true and a value if false";
+    const lii_node *condition, *if_true, *if_false;
+
+    if (!lii_tree_is_list(args) || args->n != 3 || !lii_tree_is_scalar(args->first))
+        return REFUSE(t, at, "%s", form);
+    condition = args->first;
+    if_true = condition->next;
+    if_false = if_true->next;
+    if (condition->kind == LII_BOOL && !lii_tree_get(t->conditions, lii_tree_word(condition)))
+        return REFUSE(t, at, "%s", form);
+    if (lii_condition_named(t, condition->text, condition))
+        return lii_value(t, if_true);
+    return lii_value(t, if_false);
 }
 
 static lii_node *take_length(li_template *t, const lii_node *args, const lii_node *at)
@@ -360,7 +397,7 @@ lii_node *lii_value(li_template *t, const lii_node *node)
         if (node->kind == LII_LIST)
             value = lii_tree_add(&t->tree, out, value);
         else if (strcmp(each->key, "Fn::Transform") == 0) { /* what is included stands beside the rest */
-            for (value = lii_tree_is_map(value) ? value->first : NULL; value; value = value->next)
+            for (value = lii_tree_first_member(value); value; value = value->next)
                 lii_tree_put(&t->tree, out, value->key, value);
             continue;
         } else

@@ -5,7 +5,13 @@
 #include "template/sheet.h"
 
 /* An error, and what is used in its place. */
-#define REFUSE(t, at, ...) (lii_wrong_at(t, at, __VA_ARGS__), lii_unknown(t, at, ""))
+#define REFUSE(t, at, ...) lii_refuse_value(t, at, lii_tree_format(&(t)->tree, __VA_ARGS__))
+
+static inline lii_node *lii_refuse_value(li_template *t, const lii_node *at, const char *why)
+{
+    lii_wrong_at(t, at, "%s", why);
+    return lii_unknown(t, at, "");
+}
 
 /* Arguments as a plain list of least to most; NULL: it was said what would be right. */
 lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at, unsigned least, unsigned most,

@@ -32,18 +32,18 @@ lii_node *lii_take_zones(li_template *t, const lii_node *args, const lii_node *a
     const lii_node *region = lii_value(t, args);
     const char *name = lii_tree_is_scalar(region) && region->text[0] ? region->text : t->options.region;
     lii_node *list = lii_tree_new(&t->tree, LII_LIST, NULL, at);
-    int i;
+    char zone;
 
-    for (i = 0; i < 3; i++)
+    for (zone = 'a'; zone <= 'c'; zone++)
         lii_tree_add(&t->tree, list,
-                     lii_tree_new(&t->tree, LII_TEXT, lii_tree_format(&t->tree, "%s%c", name, "abc"[i]), at));
+                     lii_tree_new(&t->tree, LII_TEXT, lii_tree_format(&t->tree, "%s%c", name, zone), at));
     return list;
 }
 
 lii_node *lii_take_import(li_template *t, const lii_node *args, const lii_node *at)
 {
     const lii_node *name = lii_value(t, args);
-    const char *text = lii_tree_is_scalar(name) ? name->text : "";
+    const char *text = lii_tree_text_or(name, "");
     lii_node *given = lii_tree_get(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:%s", text));
 
     if (given)
@@ -115,7 +115,7 @@ lii_node *lii_take_transform(li_template *t, const lii_node *args, const lii_nod
 
     if (!lii_tree_is(name, "AWS::Include") || !lii_tree_is_scalar(place)) {
         lii_warn_at(t, at, "macros are not supported, so the macro %.100s is not run and produces no value",
-                    lii_tree_is_scalar(name) ? name->text : "without a name");
+                    lii_tree_text_or(name, "without a name"));
         return lii_unknown(t, at, "");
     }
     if (strncmp(place->text, "s3://", 5) == 0 || !t->options.include) {
@@ -137,7 +137,9 @@ lii_node *lii_take_transform(li_template *t, const lii_node *args, const lii_nod
     if (!tree)
         return REFUSE(t, at, "%.200s:%u:%u: %s", place->text, wrong.line, wrong.column, wrong.why);
     t->included = &self;
-    tree = lii_value(t, file ? lii_nested_rename(t, file, tree, 0) : tree);
+    if (file)
+        tree = lii_nested_rename(t, file, tree, 0);
+    tree = lii_value(t, tree);
     t->included = self.outer;
     return tree;
 }

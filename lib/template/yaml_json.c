@@ -22,9 +22,10 @@ static char *convert(lii_tree *tree, const char *text, char *why, size_t size)
     const lii_node *root;
 
     if (setjmp(tree->end) != 0) {
-        snprintf(why, size, "%s",
-                 tree->status == LI_E_NOMEM ? "out of memory"
-                                            : "the expanded document is larger than the limit of 64 MB");
+        if (tree->status == LI_E_NOMEM)
+            snprintf(why, size, "out of memory");
+        else
+            snprintf(why, size, "the expanded document is larger than the limit of 64 MB");
         return NULL;
     }
     root = lii_tree_read_yaml(tree, text, strlen(text), &wrong);
