@@ -1,4 +1,5 @@
-/* fuzz_toml.c - reads any text as TOML. The result is a complete document in which no table has a key twice, or an error with a line. */
+/* fuzz_toml.c - reads any text as TOML. The result is a complete document in which no table has a key twice, or an
+ * error with a line. */
 #include "ask.h"
 #include "template/project/project.h"
 

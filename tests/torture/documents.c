@@ -1,5 +1,5 @@
-/* documents.c - runs each scenario again and again, with the k-th allocation of cJSON failing, and then with all from the
- * k-th on. torture.c does the same with the engine's allocator, which cJSON does not use.
+/* documents.c - runs each scenario again and again, with the k-th allocation of cJSON failing, and then with all from
+ * the k-th on. torture.c does the same with the engine's allocator, which cJSON does not use.
  *
  *   documents             a short form: every k, but only some of the longest scenarios
  *   documents all         every k

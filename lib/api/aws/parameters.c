@@ -229,7 +229,8 @@ static int is_number(const char *text)
     return *end == '\0';
 }
 
-/* Returns the number of bytes in a base64 text, or SIZE_MAX if it is invalid. Out of memory, the text is not checked. */
+/* Returns the number of bytes in a base64 text, or SIZE_MAX if it is invalid. Out of memory, the text is not
+ * checked. */
 static size_t binary_attribute_size(const char *text)
 {
     size_t len = strlen(text);

@@ -318,7 +318,8 @@ static void keep_layers(cJSON *attributes, const cJSON *arns)
     }
 }
 
-/* Adds a member of the body to the attributes. Some have more fields in a response than in a request. The others are moved out of the body. */
+/* Adds a member of the body to the attributes. Some have more fields in a response than in a request. The others are
+ * moved out of the body. */
 static void keep_member(cJSON *attributes, cJSON *body, cJSON *item)
 {
     const char *name = item->string;

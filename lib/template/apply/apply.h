@@ -193,7 +193,8 @@ li_status lii_apply_call_service(lii_apply *a, const char *service, const char *
  * memory */
 cJSON *lii_apply_resolve(lii_apply *a);
 
-/* ---- reference.c: replaces within all strings of an object or array, which is marked as incomplete if memory runs out */
+/* ---- reference.c: replaces within all strings of an object or array, which is marked as incomplete if memory runs
+ * out */
 void lii_apply_resolve_references(lii_apply *a, cJSON *container);
 
 /* ---- zip.c: a package in base64, for the caller to free; NULL: out of memory */

@@ -94,7 +94,8 @@ static cJSON *parse_with_local_urls(const lii_apply *a, const char *text)
 
 /* ---- overrides of environment variables, in SAM's form: {"Parameters":{…},"FUNCTION":{…}} */
 
-/* The environment variables of a function. The index keeps a file with very many overrides from taking quadratic time. */
+/* The environment variables of a function. The index keeps a file with very many overrides from taking quadratic
+ * time. */
 typedef struct variable_set {
     cJSON *object;
     lii_table index;

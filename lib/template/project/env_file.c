@@ -20,7 +20,8 @@ typedef struct dotenv_reader {
     const char *name_end, *reference_end;
 } dotenv_reader;
 
-/* Returns the first of these characters at or after from, or the end of the text. *last is the previous result, which is reused so that a line with many "${" is scanned only once. */
+/* Returns the first of these characters at or after from, or the end of the text. *last is the previous result, which
+ * is reused so that a line with many "${" is scanned only once. */
 static const char *find_ahead(const char *from, const char *characters, const char **last)
 {
     if (!*last || *last < from)

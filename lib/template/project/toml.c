@@ -144,7 +144,8 @@ static const char *read_word(reader *r, const char *punctuation)
     return r->text[0] ? r->text : NULL;
 }
 
-/* The key of a member in r->members is the address of its table and its name. The caller frees it. NULL: out of memory. */
+/* The key of a member in r->members is the address of its table and its name. The caller frees it. NULL: out of
+ * memory. */
 static char *member_key(reader *r, const cJSON *table, const char *name, size_t *len)
 {
     uintptr_t address = (uintptr_t)table;
