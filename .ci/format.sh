@@ -18,16 +18,6 @@ python=$(matching '^examples/python/.*\.pyi?$')
 node=$(matching '^examples/node/.*\.m?[jt]s$')
 go=$(matching '\.go$')
 
-unformatted() # prints the names of the files, and fails if a formatter does
-{
-    echo "$c" | xargs -P "$(nproc)" -n 50 "$VENV/bin/clang-format" --dry-run --ferror-limit=1 2>"$tmp" || return
-    sed -n 's/:[0-9]*:[0-9]*: warning: .*//p' "$tmp"
-    echo "$python" | xargs "$VENV/bin/ruff" format --no-cache --diff 2>"$tmp" | sed -n 's/^--- \(examples\/\)/\1/p'
-    ! grep -q '^error' "$tmp" || return
-    echo "$node" | xargs "$prettier" --list-different 2>"$tmp" || [ ! -s "$tmp" ] || return
-    echo "$go" | xargs gofmt -l 2>"$tmp"
-}
-
 if [ "${1:-}" != --check ]; then
     echo "$c" | xargs -P "$(nproc)" -n 50 "$VENV/bin/clang-format" -i
     echo "$python" | xargs "$VENV/bin/ruff" format --no-cache --quiet
@@ -35,8 +25,21 @@ if [ "${1:-}" != --check ]; then
     echo "$go" | xargs gofmt -w
     exit
 fi
-tmp=$(mktemp)
-trap 'rm -f "$tmp"' EXIT
-found=$(unformatted) || { cat "$tmp"; exit 1; }
-[ -z "$found" ] || { echo "$found" | sed 's/.*/FAILED: & is not formatted; run make format/'; exit 1; }
+
+status=0
+check() # the formatter's name, files, a command that fails if one of the files is not formatted
+{
+    name=$1 list=$2
+    shift 2
+    said=$(echo "$list" | xargs -P "$(nproc)" -n 50 "$@" 2>&1) && return
+    echo "$said"
+    echo "FAILED: $name; run make format"
+    status=1
+}
+check clang-format "$c" "$VENV/bin/clang-format" --dry-run --Werror --ferror-limit=1
+check ruff "$python" "$VENV/bin/ruff" format --no-cache --check --output-format=concise
+check Prettier "$node" "$prettier" --list-different
+# shellcheck disable=SC2016  # the inner shell expands it
+check gofmt "$go" sh -c 'names=$(gofmt -l "$@") && echo "$names" && [ -z "$names" ]' gofmt
+[ $status = 0 ] || exit 1
 echo "$(echo "$c" "$python" "$node" "$go" | wc -w) files are formatted"

@@ -21,6 +21,7 @@ ended() # name, status
     echo "== $1: $outcome, after $(($(date +%s) - began)) s of the run"
     case $outcome in done | skipped) return ;; esac
     echo "$1: $outcome" >>"$logs/failures"
+    grep -aqE '^[0-9]+ passed, [1-9][0-9]* failed' "$logs/$1.log" || echo '0 passed, 1 failed, 0 skipped' >"$logs/$1.failed.log"
     failures_in "$logs/$1.log" | sed 's/^/    /' >>"$logs/failures"
 }
 
@@ -69,7 +70,8 @@ wait_for_the_rest()
     background=
 }
 
-# Ends the run with the list of all failures, and the totals of all steps that printed some. Fails if a step failed.
+# Ends the run with the list of all failures, and the totals of all steps that printed some. A failed step that reported no
+# failed test counts as one. Fails if a step failed.
 finish()
 {
     wait_for_the_rest

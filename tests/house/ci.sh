@@ -22,7 +22,7 @@ first: FAILED (status 2)
 hanging: FAILED (stopped after 1 s)
 linter: FAILED (status 1)
     a.c:1:2: error: unused
-5 passed, 1 failed, 1 skipped
+5 passed, 3 failed, 1 skipped
 END
 ! sh "$tmp/bad" >"$tmp/output" 2>&1 || fail 'a run with failed steps succeeds'
 sed -n '/^== These steps failed/,$p' "$tmp/output" | diff "$tmp/wanted" - || fail 'the list of failures is wrong'
