@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/members.h"
+#include "base/ascii.h"
 
 /* No object or list that the model has is longer; and no message shows more, though all that is wrong is counted. */
 enum { ITEMS_MAX = 2048, SHOWN_MAX = 4096 };
@@ -38,10 +39,8 @@ static void write_place(checker *c, const place *at)
     } else if (at->item < 0) {
         snprintf(c->at + end, sizeof c->at - end, ".%.60s.member", at->name);
     } else {
-        char initial = at->name[0];
+        char initial = lii_ascii_to_lower(at->name[0]);
 
-        if (initial >= 'A' && initial <= 'Z')
-            initial = (char)(initial - 'A' + 'a');
         snprintf(c->at + end, sizeof c->at - end, "%s%c%s", end ? "." : "", initial, at->name + 1);
     }
 }

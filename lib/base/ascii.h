@@ -22,4 +22,11 @@ static inline int lii_ascii_is_alnum(int c)
     return lii_ascii_is_letter(c) || lii_ascii_is_digit(c);
 }
 
+static inline char lii_ascii_to_lower(char c)
+{
+    if (c >= 'A' && c <= 'Z')
+        return (char)(c - 'A' + 'a');
+    return c;
+}
+
 #endif

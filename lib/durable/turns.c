@@ -164,8 +164,8 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
     }
     l->is_out = 1;
     pthread_mutex_unlock(&l->lock); /* its reference is the event's: until it leaves the queue, or sleeps */
-    if (verdict !=
-        RUN_HANDLER) /* its time was over; or the host that wrote its end may have died before it told anybody */
+    /* its time was over; or the host that wrote its end may have died before it told anybody */
+    if (verdict != RUN_HANDLER)
         lii_live_ended(l);
     return verdict;
 }

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "api/url/url.h"
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "base/os.h"
 #include "base/time.h"
@@ -11,7 +12,7 @@
 static int is_one_of(li_slice name, const char *const *names)
 {
     for (; name.len > 0 && *names; names++)
-        if (lii_url_lower(name.ptr[0]) == (*names)[0] && name.len == strlen(*names) &&
+        if (lii_ascii_to_lower(name.ptr[0]) == (*names)[0] && name.len == strlen(*names) &&
             strncasecmp(name.ptr, *names, name.len) == 0)
             return 1;
     return 0;
@@ -58,7 +59,7 @@ static void write_lower(lii_buf *out, li_slice name)
 
     lii_json_escape(out, name.ptr, name.len);
     for (i = from; i < out->len; i++)
-        out->data[i] = lii_url_lower(out->data[i]);
+        out->data[i] = lii_ascii_to_lower(out->data[i]);
 }
 
 static int same_header(const li_api_header *a, const li_api_header *b)

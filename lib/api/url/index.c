@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/url/url.h"
+#include "base/ascii.h"
 
 /* One id. */
 typedef struct entry {
@@ -194,7 +195,7 @@ int lii_url_find(lii_request *request, li_slice id, lii_url *url)
     if (id.len != LII_URL_ID)
         return 0;
     for (i = 0; i < id.len; i++)
-        url->id[i] = lii_url_lower(id.ptr[i]);
+        url->id[i] = lii_ascii_to_lower(id.ptr[i]);
     pthread_mutex_lock(&api->urls.lock);
     e = lii_table_get(&api->urls.by_id, url->id, LII_URL_ID);
     if (e)

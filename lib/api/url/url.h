@@ -76,12 +76,4 @@ void lii_url_cors(lii_request *request, const lii_url *url);
  * was answered. */
 li_status lii_url_stream(lii_request *request, li_slice function, li_slice event, const li_invoke_options *options);
 
-/* Unlike tolower, this does not depend on the locale. */
-static inline char lii_url_lower(char c)
-{
-    if (c >= 'A' && c <= 'Z')
-        return (char)(c - 'A' + 'a');
-    return c;
-}
-
 #endif

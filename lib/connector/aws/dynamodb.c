@@ -1,5 +1,6 @@
 /* dynamodb.c - the same for the stream of a table (ESM-110..113, 280, 281). */
 #include "connector/aws/stream.h"
+#include "base/ascii.h"
 
 #include <stdlib.h>
 
@@ -92,10 +93,8 @@ static void write_identity(lii_buf *out, lii_json_value identity)
     size_t begin = out->len;
 
     while (lii_json_next(identity, &at, &name, &value)) {
-        char initial = name.ptr[1];
+        char initial = lii_ascii_to_lower(name.ptr[1]);
 
-        if (initial >= 'A' && initial <= 'Z')
-            initial = (char)(initial - 'A' + 'a');
         lii_buf_add_z(out, out->len == begin ? "{\"" : ",\"");
         lii_buf_add_byte(out, initial);
         lii_buf_add(out, name.ptr + 2, name.len - 2);

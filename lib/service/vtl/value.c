@@ -156,10 +156,12 @@ static int equal_items(lii_vtl *v, lii_vtl_value a, lii_vtl_value b, unsigned de
     if (a.items == b.items)
         return 1;
     for (i = lii_vtl_first_value(a); i < a.items->n; i += lii_vtl_stride(a)) {
-        const lii_vtl_value *other = &b.items->at[i];
+        const lii_vtl_value *other;
 
         if (a.type == LII_VTL_MAP)
             other = lii_vtl_find(v, b, a.items->at[i - 1]);
+        else
+            other = &b.items->at[i];
         if (!other || !lii_vtl_equals(v, a.items->at[i], *other, depth + 1))
             return 0;
     }
