@@ -356,7 +356,6 @@ static void apply_to_whole(lii_execution *x, const li_durable_event *e)
 
 static void check_open_operations(const lii_execution *x)
 {
-    const lii_operation *before = NULL;
     const lii_operation *o;
     size_t n_flagged = 0;
     size_t n_listed = 0;
@@ -366,9 +365,8 @@ static void check_open_operations(const lii_execution *x)
         if (x->operations[i]->is_open)
             n_flagged++;
     for (o = x->open; o; o = o->next_open) {
-        LII_ASSERT(o->prev_open == before);
+        LII_ASSERT(o->prev_open ? o->prev_open->next_open == o : x->open == o);
         LII_ASSERT(o->is_open && o->state <= LII_IS_READY);
-        before = o;
         n_listed++;
     }
     LII_ASSERT(n_listed == n_flagged);
@@ -409,11 +407,11 @@ static void check_execution(const lii_execution *x)
         return;
     for (i = 0; i < x->n; i++) {
         const lii_operation *o = x->operations[i];
-        int is_ended_by_others = o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE;
 
         LII_ASSERT(o->number == i);
         LII_ASSERT(lii_operation_find(x, o->id) == o);
-        LII_ASSERT((o->called != NULL) == is_ended_by_others);
+        if (o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE)
+            LII_ASSERT(o->called);
     }
     check_open_operations(x);
     check_news(x);

@@ -57,7 +57,7 @@ static void check_partition_records(const lii_plan_partition *partition)
     LII_ASSERT(bytes == partition->bytes);
 }
 
-/* Returns how many of its slots run a batch. The running slots of a scaled queue are in no list, and are not counted. */
+/* Returns how many of its slots run a batch. That is 0 for a scaled queue, whose running slots are in no list. */
 static uint32_t check_partition(const lii_plan *p, const lii_plan_partition *partition)
 {
     uint32_t n_busy = 0;

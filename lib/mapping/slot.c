@@ -204,7 +204,7 @@ int lii_slot_expire(lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
     size_t n = 0;
     size_t most = slot->n_parts ? part_of(slot)->n : slot->n;
 
-    if (most == 0 || !lii_is_due(r->until_ms, now_ms, a))
+    if (!r || most == 0 || !lii_is_due(r->until_ms, now_ms, a))
         return 0;
     if (r->until_ms == 0)
         return lii_slot_discard(slot, 1, LII_DISCARD_UNDELIVERABLE, a);

@@ -158,9 +158,10 @@ static li_status topics_get(li_engine *engine, topics **all, li_error *err)
     li_status status;
 
     *all = NULL;
-    if (!engine)
-        return lii_is_null(err, "engine");
-    status = lii_engine_check_fork(engine, err);
+    if (engine)
+        status = lii_engine_check_fork(engine, err);
+    else
+        status = lii_is_null(err, "engine");
     if (status != LI_OK)
         return status;
     *all = lii_engine_registry(engine, LII_REGISTRY_TOPICS, topics_new, topics_free);

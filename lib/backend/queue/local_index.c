@@ -69,17 +69,14 @@ static void check_messages_locked(const li_local_queue *q)
 
 static void check_queue_locked(const li_local_queue *q)
 {
-    uint64_t n_visible = q->locked.n_attached[LII_LOCAL_VISIBLE];
-    uint64_t n_hidden = q->locked.n_attached[LII_LOCAL_DELAYED] + q->locked.n_attached[LII_LOCAL_IN_FLIGHT];
-
-    LII_ASSERT(n_visible + n_hidden <= q->locked.count);
-    LII_ASSERT(q->locked.hidden.count == n_hidden);
+    LII_ASSERT(q->locked.hidden.count == q->locked.n_attached[LII_LOCAL_DELAYED] + q->locked.n_attached[LII_LOCAL_IN_FLIGHT]);
+    LII_ASSERT(q->locked.hidden.count + q->locked.n_attached[LII_LOCAL_VISIBLE] <= q->locked.count);
     LII_ASSERT(q->locked.receipts.count <= q->locked.count);
     LII_ASSERT(q->locked.n_pins > 0 || !q->locked.retired);
     if (q->is_fifo)
         LII_ASSERT(q->locked.ready.count <= q->locked.groups.count);
     else
-        LII_ASSERT(q->locked.ready.count == n_visible);
+        LII_ASSERT(q->locked.ready.count == q->locked.n_attached[LII_LOCAL_VISIBLE]);
     if (q->locked.count <= MESSAGES_WALKED)
         check_messages_locked(q);
 }
