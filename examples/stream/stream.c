@@ -32,8 +32,7 @@ static int32_t send_orders(li_invocation *invocation, void *environment, void *u
 
     (void)environment;
     s->n_batches++;
-    cJSON_ArrayForEach(record, cJSON_GetObjectItem(event, "Records"))
-    {
+    cJSON_ArrayForEach(record, cJSON_GetObjectItem(event, "Records")) {
         const cJSON *order = cJSON_GetObjectItem(record, "kinesis");
 
         if (can_send(s, cJSON_GetStringValue(cJSON_GetObjectItem(order, "partitionKey")))) {

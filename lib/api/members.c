@@ -60,8 +60,7 @@ static void show(lii_buf *out, const cJSON *item)
         lii_buf_add_z(out, number);
     } else if (cJSON_IsArray(item) || cJSON_IsObject(item)) {
         lii_buf_add_byte(out, cJSON_IsArray(item) ? '[' : '{');
-        cJSON_ArrayForEach(one, item)
-        {
+        cJSON_ArrayForEach(one, item) {
             if (one != item->child)
                 lii_buf_add_z(out, ", ");
             if (one->string) {
@@ -180,8 +179,7 @@ static int check_texts(checker *c, const place *at, const cJSON *list, const lii
     const cJSON *one;
     int is_valid = 1;
 
-    cJSON_ArrayForEach(one, list)
-    {
+    cJSON_ArrayForEach(one, list) {
         if (!cJSON_IsString(one))
             return 0;
         is_valid = is_valid && has_length(m, one->valuestring) && has_form(c, m, one->valuestring);
@@ -255,8 +253,7 @@ static void check_one(checker *c, const place *at, const cJSON *item, const lii_
         check_range(c, at, item, "length", size, m->low, m->high ? m->high : ITEMS_MAX);
         if (m->inner->type <= LII_WORD_MEMBER && check_texts(c, at, few, m->inner))
             return;
-        cJSON_ArrayForEach(one, few)
-        {
+        cJSON_ArrayForEach(one, few) {
             inner.item++;
             if (!c->wrong_type)
                 check_one(c, &inner, one, m->inner);
@@ -264,8 +261,7 @@ static void check_one(checker *c, const place *at, const cJSON *item, const lii_
     } else if (m->type == LII_MAP_MEMBER) {
         check_range(c, at, item, "length", size, 0, ITEMS_MAX);
         inner.item = -1;
-        cJSON_ArrayForEach(one, few)
-        {
+        cJSON_ArrayForEach(one, few) {
             cJSON key = { .type = cJSON_String, .valuestring = one->string };
 
             inner.name = one->string;

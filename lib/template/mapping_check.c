@@ -104,8 +104,7 @@ static void look_at_members(li_template *t, const lii_node *pattern, const char 
         return;
     if (lii_doc_parse(pattern->text, strlen(pattern->text), &json) == LI_E_NOMEM)
         lii_tree_end(&t->tree, LI_E_NOMEM);
-    cJSON_ArrayForEach(each, json)
-    {
+    cJSON_ArrayForEach(each, json) {
         if (each->string && each->string[0] != '$' && !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
             lii_warn_at(
                 t, pattern,

@@ -217,8 +217,7 @@ static int check_all(lii_request *request, const cJSON *records)
     cJSON *data;
     size_t n;
 
-    cJSON_ArrayForEach(record, records)
-    {
+    cJSON_ArrayForEach(record, records) {
         n = lii_measured(lii_body_text(record, "PartitionKey")).len;
         data = cJSON_GetObjectItemCaseSensitive(record, "Data");
         if (n < 1 || n > KEY_MOST)
@@ -246,8 +245,7 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
         return -1;
     lii_buf_init(&results, &lii_malloc_allocator);
     lii_json_begin(w, &results);
-    cJSON_ArrayForEach(record, records)
-    {
+    cJSON_ArrayForEach(record, records) {
         const cJSON *data = cJSON_GetObjectItemCaseSensitive(record, "Data");
         li_slice key = lii_body_text(record, "PartitionKey");
 

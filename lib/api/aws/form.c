@@ -73,8 +73,7 @@ static cJSON *take_lowest(cJSON *numbered)
     cJSON *lowest = numbered->child;
     cJSON *each;
 
-    cJSON_ArrayForEach(each, numbered)
-    {
+    cJSON_ArrayForEach(each, numbered) {
         if (strtol(each->string, NULL, 10) < strtol(lowest->string, NULL, 10))
             lowest = each;
     }
@@ -254,8 +253,7 @@ static void write_element(const lii_aws_call *call, const char *name, const cJSO
         lii_buf_addf(out, "%.0f", value->valuedouble);
     else if (cJSON_IsBool(value))
         lii_buf_add_z(out, cJSON_IsTrue(value) ? "true" : "false");
-    cJSON_ArrayForEach(each, value)
-    {
+    cJSON_ArrayForEach(each, value) {
         write_member(call, each);
     }
     lii_buf_addf(out, "</%s>", name);
@@ -293,8 +291,7 @@ static void write_member(const lii_aws_call *call, const cJSON *member)
     } else if (f) {
         item_name = f->singular;
     }
-    cJSON_ArrayForEach(each, member)
-    {
+    cJSON_ArrayForEach(each, member) {
         if (cJSON_IsArray(member))
             write_element(call, item_name, each);
         else if (is_flat && f && f->key)

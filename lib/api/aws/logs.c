@@ -41,8 +41,7 @@ static const char *expected_type(const cJSON *value, char type)
             return NULL;
         return "an integer that is not negative";
     }
-    cJSON_ArrayForEach(each, value)
-    {
+    cJSON_ArrayForEach(each, value) {
         if (!cJSON_IsString(each))
             return "a list of strings";
     }
@@ -108,8 +107,7 @@ static int is_in_streams(const log_query *q, const char *stream)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, q->streams)
-    {
+    cJSON_ArrayForEach(each, q->streams) {
         if (strcmp(each->valuestring, stream) == 0)
             return 1;
     }

@@ -183,8 +183,7 @@ static int is_listed_name(const log_listing *l, const log_name *n)
         return 0;
     if (l->token[0] && !is_after_token)
         return 0;
-    cJSON_ArrayForEach(each, l->identifiers)
-    {
+    cJSON_ArrayForEach(each, l->identifiers) {
         if (lii_slice_is(lii_logs_name_in(each->valuestring), n->name))
             return 1;
     }

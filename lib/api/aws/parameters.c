@@ -280,8 +280,7 @@ size_t lii_aws_message_size(const cJSON *message, const char *body)
     size_t size = strlen(lii_aws_text(message, body));
     const cJSON *attribute;
 
-    cJSON_ArrayForEach(attribute, lii_aws_map(message, "MessageAttributes"))
-    {
+    cJSON_ArrayForEach(attribute, lii_aws_map(message, "MessageAttributes")) {
         lii_aws_check_attribute(attribute, &size);
     }
     return size;
@@ -297,8 +296,7 @@ li_status lii_aws_check_batch(const cJSON *entries, lii_aws_error *error)
     if (n > LII_AWS_BATCH_MAX)
         return lii_aws_fail(error, "TooManyEntriesInBatchRequest",
                             "Maximum number of entries per request are 10. You have sent %d.", n);
-    cJSON_ArrayForEach(each, entries)
-    {
+    cJSON_ArrayForEach(each, entries) {
         if (!lii_is_plain(lii_slice(lii_aws_text(each, "Id"), LI_Z), BATCH_ID_MAX))
             return lii_aws_fail(
                 error, "InvalidBatchEntryId",

@@ -61,8 +61,7 @@ static void copy_attributes(void *user, const char *arn, const li_local_topic_op
     if (lii_doc_parse(o->annotations.ptr, o->annotations.len, &stored) == LI_E_NOMEM)
         lii_doc_fail(map, NULL);
 
-    cJSON_ArrayForEach(each, stored)
-    {
+    cJSON_ArrayForEach(each, stored) {
         if (each->string)
             lii_aws_set(map, each->string, cJSON_GetStringValue(each));
     }
@@ -146,8 +145,7 @@ static li_status create(li_engine *engine, const char *name, const cJSON *given,
         status =
             lii_aws_fail(error, "InvalidParameter",
                          "Invalid parameter: Topic Name: a name that ends in .fifo requires the attribute FifoTopic");
-    cJSON_ArrayForEach(each, given)
-    {
+    cJSON_ArrayForEach(each, given) {
         if (status == LI_OK)
             status = set_attribute(map, name, each->string, each, error);
     }

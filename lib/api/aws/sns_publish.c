@@ -77,8 +77,7 @@ static li_status check(const cJSON *entry, lii_aws_error *error)
             return lii_aws_fail(
                 error, "InvalidParameter",
                 "Invalid parameter: %s Reason: it must be 1 to 128 alphanumeric and punctuation characters", ids[i]);
-    cJSON_ArrayForEach(each, lii_aws_map(entry, "MessageAttributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(entry, "MessageAttributes")) {
         why = lii_aws_check_attribute(each, &size);
         if (why)
             return lii_aws_fail(error, "ParameterValueInvalid", "The message attribute '%.100s' %s.", each->string,
@@ -118,8 +117,7 @@ static void write_occurrence(const publishing *p, lii_json_writer *w)
     }
     lii_json_key(w, "messageAttributes");
     lii_json_open(w, '{');
-    cJSON_ArrayForEach(each, lii_aws_map(p->entry, "MessageAttributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(p->entry, "MessageAttributes")) {
         const char *type = lii_aws_text(each, "DataType");
         int is_binary = strncmp(type, "Binary", strlen("Binary")) == 0;
 
@@ -281,8 +279,7 @@ void lii_sns_publish_batch(const lii_aws_call *call, const cJSON *body)
     li_status status = lii_aws_check_batch(entries, &error);
     size_t size = 0;
 
-    cJSON_ArrayForEach(each, entries)
-    {
+    cJSON_ArrayForEach(each, entries) {
         size += lii_aws_message_size(each, "Message");
     }
     if (status == LI_OK && size > MESSAGE_MAX)

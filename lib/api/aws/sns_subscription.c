@@ -190,8 +190,7 @@ static li_status read_options(const lii_aws_call *call, const cJSON *body, cJSON
     lii_aws_set(options, "topic", lii_aws_text(body, "TopicArn"));
     if (is_queue)
         lii_aws_set(options, "targetArn", endpoint);
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) {
         if (status == LI_OK)
             status = set_attribute(options, each->string, each, error);
     }

@@ -144,8 +144,7 @@ static void run_each(const lii_aws_call *call, li_local_queue *queue, const cJSO
     int n_unstored = 0;
 
     lii_reply_list(call->request, &w, "Successful");
-    cJSON_ArrayForEach(each, entries)
-    {
+    cJSON_ArrayForEach(each, entries) {
         size_t len = call->request->out.len;
         lii_json_writer before = w;
 

@@ -138,8 +138,7 @@ static cJSON *attributes_of(const li_engine *engine, lii_sqs_settings *s)
         lii_aws_set(map, "DeduplicationScope", o->is_group_scoped ? "messageGroup" : "queue");
         lii_aws_set(map, "FifoThroughputLimit", "perQueue");
     }
-    cJSON_ArrayForEach(each, lii_aws_map(s->notes, "Attributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(s->notes, "Attributes")) {
 
         lii_aws_set(map, each->string, cJSON_GetStringValue(each));
     }
@@ -238,8 +237,7 @@ static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJ
     li_status status = LI_OK;
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) {
         if (status == LI_OK)
             status = set_attribute(engine, s, each, error);
     }
@@ -253,13 +251,11 @@ static li_status set_tags(lii_sqs_settings *s, const cJSON *body, lii_aws_error 
     const cJSON *each;
     cJSON *tags = part_of(s->notes, "Tags");
 
-    cJSON_ArrayForEach(each, lii_aws_member(body, "TagKeys"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_member(body, "TagKeys")) {
 
         cJSON_DeleteItemFromObjectCaseSensitive(tags, cJSON_GetStringValue(each));
     }
-    cJSON_ArrayForEach(each, given)
-    {
+    cJSON_ArrayForEach(each, given) {
         lii_aws_set(tags, each->string, lii_aws_string(each));
         if (cJSON_GetArraySize(tags) > TAGS_MAX)
             return lii_aws_fail(error, "InvalidParameterValue", "Too many tags added for queue %s.",
@@ -284,8 +280,7 @@ static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_setti
     mine = attributes_of(engine, &s);
     if (!lii_doc_is_complete(mine) || !lii_doc_is_complete(theirs))
         status = LI_E_NOMEM;
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) {
         if (status == LI_OK && strcmp(lii_aws_text(mine, each->string), lii_aws_text(theirs, each->string)) != 0)
             status = lii_aws_fail(error, "QueueNameExists",
                                   "A queue already exists with the same name and a different value for attribute %s",
@@ -398,8 +393,7 @@ static int is_asked_for(const cJSON *names, const char *attribute)
 {
     const cJSON *name;
 
-    cJSON_ArrayForEach(name, names)
-    {
+    cJSON_ArrayForEach(name, names) {
         if (cJSON_IsString(name) &&
             (strcmp(name->valuestring, "All") == 0 || strcmp(name->valuestring, attribute) == 0))
             return 1;
@@ -412,8 +406,7 @@ static void write_map(lii_json_writer *w, const cJSON *map, const cJSON *names)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, map)
-    {
+    cJSON_ArrayForEach(each, map) {
         if (cJSON_IsString(each) && (!names || is_asked_for(names, each->string))) {
             lii_json_key_text(w, each->string, strlen(each->string));
             lii_json_string(w, each->valuestring, LI_Z);
@@ -444,8 +437,7 @@ static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue,
         n_in_flight = n_all - n_visible - n_delayed;
     set_number(state, "ApproximateNumberOfMessagesNotVisible", n_in_flight);
     set_number(state, "ApproximateNumberOfMessagesDelayed", n_delayed);
-    cJSON_ArrayForEach(name, names)
-    {
+    cJSON_ArrayForEach(name, names) {
         const char *text = lii_aws_string(name);
 
         if (!lii_aws_member(map, text) && !lii_aws_member(state, text) &&

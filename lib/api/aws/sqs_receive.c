@@ -19,8 +19,7 @@ static int is_wanted(const cJSON *names, const char *name)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, names)
-    {
+    cJSON_ArrayForEach(each, names) {
         const char *text = lii_aws_string(each);
         size_t len = strlen(text);
 

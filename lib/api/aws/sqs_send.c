@@ -73,8 +73,7 @@ static li_status read_attributes(const cJSON *message, li_record_attribute *out,
 
     if (cJSON_GetArraySize(map) > ATTRIBUTES_MAX)
         return lii_aws_fail(error, "InvalidParameterValue", "A message can have at most 10 attributes.");
-    cJSON_ArrayForEach(each, map)
-    {
+    cJSON_ArrayForEach(each, map) {
         const char *why = lii_aws_check_attribute(each, size);
         const char *type = lii_aws_text(each, "DataType");
         char *binary = cJSON_GetStringValue(lii_aws_member(each, "BinaryValue"));
@@ -99,8 +98,7 @@ static li_status read_trace(const cJSON *message, li_record_attribute *trace, li
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, lii_aws_map(message, "MessageSystemAttributes"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_map(message, "MessageSystemAttributes")) {
         trace->value = lii_slice(lii_aws_text(each, "StringValue"), LI_Z);
         if (strcmp(each->string, "AWSTraceHeader") != 0)
             return lii_aws_fail(error, "InvalidParameterValue", "Message system attribute name '%.100s' is invalid.",
@@ -244,8 +242,7 @@ void lii_sqs_send_batch(const lii_aws_call *call, const cJSON *body)
     lii_aws_error error;
     size_t size = 0;
 
-    cJSON_ArrayForEach(each, lii_aws_member(body, "Entries"))
-    {
+    cJSON_ArrayForEach(each, lii_aws_member(body, "Entries")) {
         size += lii_aws_message_size(each, "MessageBody");
     }
     if (size <= LII_SQS_MESSAGE_MAX) {

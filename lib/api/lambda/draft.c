@@ -309,8 +309,7 @@ static void keep_layers(cJSON *attributes, const cJSON *arns)
     cJSON *layers = lii_doc_add_array(attributes, "Layers");
     const cJSON *arn;
 
-    cJSON_ArrayForEach(arn, arns)
-    {
+    cJSON_ArrayForEach(arn, arns) {
         cJSON *kept = lii_doc_append(layers, cJSON_CreateObject());
 
         lii_doc_add_string(kept, "Arn", arn->valuestring);
@@ -378,8 +377,7 @@ static void complete(cJSON *config, const cJSON *was)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, was)
-    {
+    cJSON_ArrayForEach(one, was) {
         if (!has(config, one->string)) {
             cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
             lii_doc_add_copy(config, one->string, one);

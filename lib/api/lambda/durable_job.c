@@ -70,8 +70,7 @@ static int read_statuses(lii_request *request, const cJSON *body, uint32_t *flag
     uint32_t state;
 
     *flags = 0;
-    cJSON_ArrayForEach(item, list)
-    {
+    cJSON_ArrayForEach(item, list) {
         const char *text = cJSON_IsString(item) ? item->valuestring : "";
 
         if (strcmp(text, "RUNNING") == 0)

@@ -189,10 +189,8 @@ void lii_layers_mark(li_api *api)
     const cJSON *layer, *version;
 
     lii_shelf_mark(&api->shelf, file);
-    cJSON_ArrayForEach(layer, api->layers)
-    {
-        cJSON_ArrayForEach(version, member(layer, "Versions"))
-        {
+    cJSON_ArrayForEach(layer, api->layers) {
+        cJSON_ArrayForEach(version, member(layer, "Versions")) {
 
             lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
         }

@@ -45,8 +45,7 @@ static cJSON *statement_named(const layer_policy *p, const char *id)
 {
     cJSON *statement;
 
-    cJSON_ArrayForEach(statement, p->statements)
-    {
+    cJSON_ArrayForEach(statement, p->statements) {
         if (lii_slice_is(lii_body_text(statement, "Sid"), id))
             return statement;
     }

@@ -40,8 +40,7 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
     lii_json_member_u64(w, "Version", strtoull(version->string, NULL, 10));
     if (with_content && !member(version, "Description"))
         lii_json_member_string(w, "Description", "", 0);
-    cJSON_ArrayForEach(item, version)
-    {
+    cJSON_ArrayForEach(item, version) {
         if (strncmp(item->string, "Code", 4) != 0 && strcmp(item->string, "Policy") != 0)
             lii_doc_write(w, item->string, item);
     }
@@ -133,8 +132,7 @@ static int check_layer_members(lii_request *request, const cJSON *body)
     lii_member runtimes[] = { { "CompatibleRuntimes", LII_LIST_MEMBER, 0, 0, 0, NULL, &runtime }, LII_MEMBERS_END };
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, member(body, "CompatibleRuntimes"))
-    {
+    cJSON_ArrayForEach(one, member(body, "CompatibleRuntimes")) {
         if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) &&
             !lii_model_is_runtime(request->api, one->valuestring))
             runtimes[0].inner = &aws_runtime;
@@ -252,8 +250,7 @@ static int is_compatible(const cJSON *list, const char *wanted)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, list)
-    {
+    cJSON_ArrayForEach(one, list) {
         if (cJSON_IsString(one) && strcmp(one->valuestring, wanted) == 0)
             return 1;
     }
@@ -311,8 +308,7 @@ static void list_all(lii_request *request)
     if (lii_page_begin(request, &page, "Layers", "layers", 50) != 0)
         return;
     pthread_mutex_lock(&request->api->changing);
-    cJSON_ArrayForEach(layer, request->api->layers)
-    {
+    cJSON_ArrayForEach(layer, request->api->layers) {
         newest = before(member(layer, "Versions"), NULL, &filter);
         if (!newest || !lii_page_takes(&page, layer->string))
             continue;

@@ -279,8 +279,7 @@ static int has_settings(const cJSON *body)
 {
     const cJSON *member;
 
-    cJSON_ArrayForEach(member, body)
-    {
+    cJSON_ArrayForEach(member, body) {
         if (strcmp(member->string, "Enabled") != 0 && strcmp(member->string, "UUID") != 0 && !cJSON_IsNull(member))
             return 1;
     }

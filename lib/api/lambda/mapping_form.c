@@ -68,8 +68,7 @@ int lii_form_names(lii_request *request, const cJSON *list, const char *key, con
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, list)
-    {
+    cJSON_ArrayForEach(one, list) {
         if (lii_form_name(request, key ? cJSON_GetObjectItemCaseSensitive(one, key) : one, shown, names) != 0)
             return -1;
     }

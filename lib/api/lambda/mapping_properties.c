@@ -245,8 +245,7 @@ static int read_filters(lii_request *request, const cJSON *body, lii_properties 
     lii_buf_clear(&x->filters);
     lii_json_begin(&w, &x->filters);
     lii_json_open(&w, '[');
-    cJSON_ArrayForEach(filter, cJSON_GetObjectItemCaseSensitive(criteria, "Filters"))
-    {
+    cJSON_ArrayForEach(filter, cJSON_GetObjectItemCaseSensitive(criteria, "Filters")) {
         const char *pattern = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(filter, "Pattern"));
 
         if (!pattern)

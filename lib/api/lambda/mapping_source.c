@@ -129,8 +129,7 @@ static int check_access(lii_request *request, const cJSON *body, char kind, int 
         return 0;
     if (cJSON_GetArraySize(list) == 0)
         return lii_reply_invalid(request, "Required 'sourceAccessConfigurations' parameter is missing.");
-    cJSON_ArrayForEach(each, list)
-    {
+    cJSON_ArrayForEach(each, list) {
         const char *type = lii_body_text(each, "Type").ptr;
 
         if (lii_check_length(request, "sourceAccessConfigurations.uRI", lii_body_text(each, "URI"), 200) != 0)
@@ -158,8 +157,7 @@ static int add_servers(lii_request *request, const cJSON *body, lii_buf *name)
     if (check_access(request, body, LII_KIND_SELF_MANAGED, 0) != 0)
         return -1;
     lii_buf_add_z(name, "kafka://");
-    cJSON_ArrayForEach(server, servers)
-    {
+    cJSON_ArrayForEach(server, servers) {
         if (!cJSON_IsString(server))
             return lii_reply_invalid(request, "KAFKA_BOOTSTRAP_SERVERS must be a list of HOST:PORT.");
         lii_buf_addf(name, "%s%s", server == servers->child ? "" : ",", server->valuestring);
@@ -279,8 +277,7 @@ static int check_metrics(lii_request *request, const cJSON *kept, char kind)
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig");
     const cJSON *metric;
 
-    cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(config, "Metrics"))
-    {
+    cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(config, "Metrics")) {
         int is_event_count;
 
         if (!cJSON_IsString(metric))
@@ -321,8 +318,7 @@ static void keep_virtual_host(cJSON *now, const cJSON *before)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, before)
-    {
+    cJSON_ArrayForEach(each, before) {
         const char *type = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(each, "Type"));
 
         if (now && type && strcmp(type, "VIRTUAL_HOST") == 0)

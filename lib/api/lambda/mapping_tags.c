@@ -59,8 +59,7 @@ li_status lii_mapping_tag(li_engine *engine, const char *uuid, const cJSON *give
     const cJSON *one;
     li_status status;
 
-    cJSON_ArrayForEach(one, given)
-    {
+    cJSON_ArrayForEach(one, given) {
         cJSON_DeleteItemFromObjectCaseSensitive(tags, one->string);
         lii_doc_add_copy(tags, one->string, one);
     }

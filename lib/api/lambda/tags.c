@@ -60,8 +60,7 @@ li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, given)
-    {
+    cJSON_ArrayForEach(one, given) {
         if (strncasecmp(one->string, "aws:", 4) == 0)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
                             "aws: prefixed tag key names are not allowed for external use.");
@@ -79,8 +78,7 @@ li_status lii_tags_set(li_engine *engine, li_slice function, const cJSON *given,
 
     if (!annotations)
         return err->status;
-    cJSON_ArrayForEach(one, given)
-    {
+    cJSON_ArrayForEach(one, given) {
         cJSON_DeleteItemFromObjectCaseSensitive(tags, one->string);
         if (cJSON_IsString(one))
             lii_doc_add_string(tags, one->string, one->valuestring);

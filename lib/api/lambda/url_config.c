@@ -323,8 +323,7 @@ static void list_urls(lii_request *request)
     annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), &err);
     if (err.status == LI_E_NOMEM)
         request->out.status = LI_E_NOMEM;
-    cJSON_ArrayForEach(config, urls_in(annotations))
-    {
+    cJSON_ArrayForEach(config, urls_in(annotations)) {
         if (lii_page_takes(&page, config->string))
             write_config(request, &page.w, &info, config, 1, 0);
     }

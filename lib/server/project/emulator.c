@@ -235,8 +235,9 @@ static void publish_batch(emulator *e)
     e->batch = cJSON_Parse(e->body);
     e->state = PUBLISHING;
     e->n_open = 1;
-    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages")) if (n < BATCH)
-        publish(e, &e->publications[n++], member_text(message, "Body"));
+    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
+        if (n < BATCH)
+            publish(e, &e->publications[n++], member_text(message, "Body"));
     if (n == 0) /* in case the emulator has no long polling */
         e->due_ms = clock_ms(CLOCK_MONOTONIC) + EMPTY_MS;
     close_one(e);
@@ -252,8 +253,7 @@ static void delete_finished(emulator *e)
     char *text;
 
     lii_doc_add_string(input, "QueueUrl", e->queue_url);
-    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
-    {
+    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages")) {
         if (id[0] == '0' + BATCH)
             break;
         if (e->publications[id[0] - '0'].is_finished) {

@@ -12,8 +12,7 @@ static void print_list(const char *label, const cJSON *list)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, list)
-    {
+    cJSON_ArrayForEach(each, list) {
         fputs(each == list->child ? label : " or ", stdout);
         if (cJSON_IsString(each))
             fputs(each->valuestring, stdout);
@@ -267,7 +266,8 @@ void project_print_summary(const project *proj, int is_reload)
 
     lii_table_init(&all.by_name, &lii_malloc_allocator);
     li_stack_each(proj->context->current->stack, list_resource, &all);
-    cJSON_ArrayForEach(item, all.functions) print_function(proj, proj->context->url, item);
+    cJSON_ArrayForEach(item, all.functions)
+        print_function(proj, proj->context->url, item);
     if (all.routes && all.routes->child)
         printf("Routes without a function:\n");
     cJSON_ArrayForEach(item, all.routes)
@@ -275,7 +275,8 @@ void project_print_summary(const project *proj, int is_reload)
     if (all.has_jwt)
         printf(
             "Note: JWT and Cognito authorizers check a token's form, expiry, issuer, audience and scopes, but signatures are not verified.\n");
-    cJSON_ArrayForEach(item, all.outputs) print_output(proj, item);
+    cJSON_ArrayForEach(item, all.outputs)
+        print_output(proj, item);
     fflush(stdout);
     lii_table_fini(&all.by_name);
     cJSON_Delete(all.functions);

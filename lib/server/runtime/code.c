@@ -118,8 +118,7 @@ static li_status open_layers(runtimes *all, process_code *code, process_spec *of
     const cJSON *layer;
     li_status status;
 
-    cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers"))
-    {
+    cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers")) {
         const char *arn = member_text(layer, "Arn");
         const char *path = layer_given(&all->context->options, arn);
 

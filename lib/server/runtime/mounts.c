@@ -234,8 +234,7 @@ static char **add_shared_folders(const process_spec *of, char **arguments)
     struct stat info;
 
     cJSON_ArrayForEach(variable, cJSON_GetObjectItemCaseSensitive(
-                                     cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"))
-    {
+                                     cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables")) {
         if (!cJSON_IsString(variable) || strncmp(variable->valuestring, "/tmp/", 5) != 0 ||
             strstr(variable->valuestring, "/.."))
             continue;

@@ -306,8 +306,7 @@ static const char *read_types(subscriber *s, const cJSON *types)
 {
     const cJSON *type;
 
-    cJSON_ArrayForEach(type, types)
-    {
+    cJSON_ArrayForEach(type, types) {
         const char *name = cJSON_IsString(type) ? type->valuestring : "";
 
         if (strcmp(name, "platform") == 0)

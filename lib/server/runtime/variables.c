@@ -239,16 +239,14 @@ static char **set_given(const process_spec *of, char **variables)
     const cJSON *given;
     char word[20];
 
-    cJSON_ArrayForEach(given, cJSON_GetObjectItemCaseSensitive(
-                                  environment, "Variables")) if (cJSON_IsString(given) && given->string[0] &&
-                                                                 !strchr(given->string, '='))
-    {
-        snprintf(word, sizeof word, " %.17s ", given->string);
-        if (strstr(folders, word))
-            variables = set_own_folders(variables, given->string, given->valuestring);
-        else
-            variables = set_with_own_url(of, variables, given->string, given->valuestring);
-    }
+    cJSON_ArrayForEach(given, cJSON_GetObjectItemCaseSensitive(environment, "Variables"))
+        if (cJSON_IsString(given) && given->string[0] && !strchr(given->string, '=')) {
+            snprintf(word, sizeof word, " %.17s ", given->string);
+            if (strstr(folders, word))
+                variables = set_own_folders(variables, given->string, given->valuestring);
+            else
+                variables = set_with_own_url(of, variables, given->string, given->valuestring);
+        }
     return variables;
 }
 

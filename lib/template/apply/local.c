@@ -199,8 +199,7 @@ static li_status make_table_stream(lii_apply *a, const cJSON *input, li_error *e
     const char *advice = " (--admin), or start the server with --emulator URL or --endpoint dynamodb=URI";
     const cJSON *key;
 
-    cJSON_ArrayForEach(key, lii_member(input, "KeySchema"))
-    {
+    cJSON_ArrayForEach(key, lii_member(input, "KeySchema")) {
         li_slice attribute = li_z(lii_member_text(key, "AttributeName"));
 
         if (strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0)

@@ -21,8 +21,7 @@ lii_json_map *lii_json_map_new(cJSON *object)
         lii_json_map_free(map);
         return NULL;
     }
-    cJSON_ArrayForEach(member, map->object)
-    {
+    cJSON_ArrayForEach(member, map->object) {
 
         lii_table_put(&map->index, member->string, strlen(member->string), member, NULL);
     }

@@ -59,8 +59,7 @@ static li_status create_queue(lii_apply *a, cJSON *entry, const cJSON *input)
 
     (void)entry;
     lii_doc_add_string(request, "QueueName", name);
-    cJSON_ArrayForEach(each, input)
-    {
+    cJSON_ArrayForEach(each, input) {
         if (strcmp(each->string, "QueueName") == 0 || strcmp(each->string, "FifoQueue") == 0)
             continue;
         if (cJSON_IsString(each)) {

@@ -111,8 +111,7 @@ static void leave_virtual_host(const cJSON *before, cJSON *input)
 
     if (!list)
         return;
-    cJSON_ArrayForEach(was, lii_member(before, member))
-    {
+    cJSON_ArrayForEach(was, lii_member(before, member)) {
         if (strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") != 0)
             continue;
         for (each = list->child; each; each = next) {
@@ -140,8 +139,7 @@ void lii_apply_add_defaults(const cJSON *before, cJSON *input)
 
     if (!defaults)
         lii_doc_fail(input, NULL);
-    cJSON_ArrayForEach(each, before)
-    {
+    cJSON_ArrayForEach(each, before) {
         if (!lii_member(input, each->string) && lii_member(defaults, each->string))
             lii_doc_add(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
     }

@@ -131,8 +131,7 @@ static void add_variables(variable_set *set, const cJSON *given)
 
     if (!cJSON_IsObject(given))
         return;
-    cJSON_ArrayForEach(each, given)
-    {
+    cJSON_ArrayForEach(each, given) {
         override_variable(set, each);
     }
 }
@@ -153,8 +152,7 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
     if (!set.object)
         set.object = lii_doc_add_object(environment, "Variables");
     lii_table_init(&set.index, &lii_malloc_allocator);
-    cJSON_ArrayForEach(each, set.object)
-    {
+    cJSON_ArrayForEach(each, set.object) {
         index_variable(&set, each);
     }
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)

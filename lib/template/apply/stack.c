@@ -14,8 +14,7 @@ static int is_saved_stack(const cJSON *entries)
 {
     const cJSON *entry;
 
-    cJSON_ArrayForEach(entry, entries)
-    {
+    cJSON_ArrayForEach(entry, entries) {
         if (!lii_member_text(entry, "Call")[0])
             return 0;
     }
@@ -27,8 +26,7 @@ static int index_urls(const lii_json_map *entries, lii_json_map *urls)
 {
     const cJSON *entry;
 
-    cJSON_ArrayForEach(entry, entries->object)
-    {
+    cJSON_ArrayForEach(entry, entries->object) {
         if (!lii_entry_note_url(urls, entry))
             return 0;
     }
@@ -123,8 +121,7 @@ static li_status visit(const li_stack *stack, const cJSON *entries,
     const cJSON *entry;
     char *input;
 
-    cJSON_ArrayForEach(entry, entries)
-    {
+    cJSON_ArrayForEach(entry, entries) {
         input = cJSON_PrintUnformatted(lii_member(entry, "Input"));
         if (!input)
             return LI_E_NOMEM;

@@ -95,8 +95,7 @@ static li_status send_notification(const feed *f, const char *name, cJSON *sns)
     char *text;
 
     if (f->is_raw) {
-        cJSON_ArrayForEach(each, lii_member(sns, "MessageAttributes"))
-        {
+        cJSON_ArrayForEach(each, lii_member(sns, "MessageAttributes")) {
             if (n < MOST) {
                 attributes[n].name = li_z(each->string);
                 attributes[n].type = li_z(lii_member_text(each, "Type"));
@@ -231,8 +230,7 @@ void lii_feeds_upgrade(lii_apply *a)
 {
     const cJSON *entry, *input;
 
-    cJSON_ArrayForEach(entry, a->stack->entries->object)
-    {
+    cJSON_ArrayForEach(entry, a->stack->entries->object) {
         input = lii_member(entry, "Input");
         if (strcmp(lii_member_text(entry, "Call"), "AddFeed") == 0 && strchr(lii_member_text(input, "TargetArn"), ':'))
             upgrade(a, lii_member_text(input, "TargetArn"), lii_member(input, "Raw") != NULL);

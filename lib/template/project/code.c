@@ -45,8 +45,7 @@ static void read_assets(void *user, const char *name)
         p->is_out_of_memory = 1;
     files = lii_member(assets, "files");
     if (cJSON_IsObject(files)) {
-        cJSON_ArrayForEach(file, files)
-        {
+        cJSON_ArrayForEach(file, files) {
             if (!lii_json_map_set(p->assets, file->string, "Path", lii_member_text(lii_member(file, "source"), "path")))
                 p->is_out_of_memory = 1;
         }

@@ -280,8 +280,7 @@ static void describe_into(description *d, cJSON *root)
     d->resources = add_item(d, root, "Resources", cJSON_CreateArray());
     outputs = add_item(d, root, "Outputs", cJSON_CreateObject());
     parameters = add_item(d, root, "Parameters", cJSON_CreateArray());
-    cJSON_ArrayForEach(each, d->project->parameters->object)
-    {
+    cJSON_ArrayForEach(each, d->project->parameters->object) {
         add_string(d, parameters, NULL, each->string);
     }
     index_project(d);

@@ -212,8 +212,7 @@ static const char *read_json(const char **at, cJSON **all)
     if (!*all)
         return errno == ENOMEM ? "out of memory" : "invalid JSON";
     *at = start;
-    cJSON_ArrayForEach(each, *all)
-    {
+    cJSON_ArrayForEach(each, *all) {
         if (!cJSON_IsObject(each))
             return "each top-level value must be an object of environment variables";
     }

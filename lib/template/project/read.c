@@ -63,14 +63,12 @@ static const char **list_parameters(const project_reader *r, size_t *n)
         return NULL;
     if (r->config->stack_name[0])
         list[(*n)++] = r->config->stack_name;
-    cJSON_ArrayForEach(each, r->config->parameters)
-    {
+    cJSON_ArrayForEach(each, r->config->parameters) {
         list[(*n)++] = each->valuestring;
     }
     for (i = 0; i < r->options->n_parameters; i++)
         list[(*n)++] = r->options->parameters[i];
-    cJSON_ArrayForEach(each, r->exports)
-    {
+    cJSON_ArrayForEach(each, r->exports) {
         list[(*n)++] = each->valuestring;
     }
     return list;
@@ -116,8 +114,7 @@ static void take_results(project_reader *r, const char *path, const li_template 
         r->project->is_out_of_memory = 1;
     if (!names)
         r->are_parameters_known = 0;
-    cJSON_ArrayForEach(each, names)
-    {
+    cJSON_ArrayForEach(each, names) {
         if (!lii_json_map_add(r->project->parameters, each->valuestring))
             r->project->is_out_of_memory = 1;
     }
@@ -243,8 +240,7 @@ static void check_parameters(const project_reader *r)
     const cJSON *each;
     size_t i;
 
-    cJSON_ArrayForEach(each, r->config->parameters)
-    {
+    cJSON_ArrayForEach(each, r->config->parameters) {
         check_parameter(r->project, each->valuestring, r->config->path, 0);
     }
     for (i = 0; i < r->options->n_parameters; i++)

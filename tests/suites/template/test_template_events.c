@@ -95,7 +95,8 @@ static void list_triggers(li_engine *of, char *out, size_t size)
     ck_assert_int_eq(li_api_new(of, &options, &api), LI_OK);
     ask("GET", "/_lambdainvoke/triggers", "");
     list = cJSON_Parse(got.body);
-    cJSON_ArrayForEach(each, cJSON_GetObjectItem(list, "Triggers")) cJSON_DeleteItemFromObject(each, "Id");
+    cJSON_ArrayForEach(each, cJSON_GetObjectItem(list, "Triggers"))
+        cJSON_DeleteItemFromObject(each, "Id");
     text = cJSON_PrintUnformatted(list);
     snprintf(out, size, "%s", text);
     cJSON_free(text);
