@@ -156,6 +156,17 @@ static const step project_steps[] = {
     { NULL, NULL, NULL, NULL },
 };
 
+/* A body that is not understood as a list of records would be stored as one record. */
+static const step streams_steps[] = {
+    { new_api, NULL, NULL, NULL },
+    { lambda, "PUT", "/_lambdainvoke/streams/s", "{\"ShardCount\":1}" },
+    { lambda, "POST", "/_lambdainvoke/streams/s/records",
+      "{\"Records\":[{\"PartitionKey\":\"a\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"b\",\"Data\":\"Yg==\"}]}" },
+    { lambda, "PUT", "/_lambdainvoke/logs/l", "{\"PartitionCount\":2}" },
+    { lambda, "POST", "/_lambdainvoke/logs/l/records", "{\"Partition\":1,\"Value\":\"v\"}" },
+    { NULL, NULL, NULL, NULL },
+};
+
 typedef struct scenario {
     const char *name;
     const step *steps;
@@ -170,6 +181,7 @@ static const scenario scenarios[] = {
     { "sqs", sqs_steps, 5 },
     { "sns", sns_steps, 5 },
     { "events", events_steps, 1 },
+    { "streams", streams_steps, 1 },
     { "project", project_steps, 23 },
 };
 

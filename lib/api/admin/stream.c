@@ -7,6 +7,7 @@
 #include "api/request.h"
 #include "base/base64.h"
 #include "base/format/names.h"
+#include "json/document.h"
 
 enum { SHARDS_MOST = 1000, KEY_MOST = 256, DATA_MOST = 10485760 };
 
@@ -279,30 +280,40 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
     return 0;
 }
 
-static cJSON *object_of(li_slice body)
+/* Sets *object to the body if that describes records, and to NULL if the body is itself a record. Returns -1 after
+ * responding that memory ran out. */
+static int read_records(lii_request *request, cJSON **object)
 {
-    cJSON *document = NULL;
+    li_slice body = request->given.body;
+    cJSON *document;
 
-    if (body.len > 0 && body.ptr[0] == '{')
-        document = cJSON_ParseWithLength(body.ptr, body.len);
+    *object = NULL;
+    if (body.len == 0 || body.ptr[0] != '{')
+        return 0;
+    if (lii_doc_parse(body.ptr, body.len, &document) == LI_E_NOMEM) {
+        lii_reply_error(request, 500, "ServiceException", "Service", "out of memory");
+        return -1;
+    }
     if (cJSON_HasObjectItem(document, "Data") || cJSON_HasObjectItem(document, "Records") ||
         cJSON_HasObjectItem(document, "Value"))
-        return document;
-    cJSON_Delete(document);
-    return NULL;
+        *object = document;
+    else
+        cJSON_Delete(document);
+    return 0;
 }
 
 static void put_stream_records(lii_request *request)
 {
     li_local_stream *stream = find(request, 0);
-    cJSON *body = stream ? object_of(request->given.body) : NULL;
-    const cJSON *records = cJSON_GetObjectItemCaseSensitive(body, "Records");
+    cJSON *body;
+    const cJSON *records;
     lii_json_writer w;
     char key[257] = "";
     int failed;
 
-    if (!stream)
+    if (!stream || read_records(request, &body) != 0)
         return;
+    records = cJSON_GetObjectItemCaseSensitive(body, "Records");
     lii_json_begin(&w, &request->out);
     if (cJSON_IsArray(records))
         failed = put_all(request, stream, &w, records);
@@ -336,14 +347,14 @@ static int is_log_record(lii_request *request, const cJSON *body)
 static void put_log_record(lii_request *request)
 {
     li_local_stream *log = find(request, 1);
-    cJSON *body = log ? object_of(request->given.body) : NULL;
+    cJSON *body;
     li_slice key = { NULL, 0 };
     li_slice value = request->given.body;
     int64_t partition = 0;
     uint64_t offset = 0;
     li_status status;
 
-    if (!log)
+    if (!log || read_records(request, &body) != 0)
         return;
     if (cJSON_HasObjectItem(body, "Value")) {
         key = lii_measured(lii_body_text(body, "Key"));

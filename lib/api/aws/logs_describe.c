@@ -8,6 +8,7 @@
 
 #include "api/aws/logs.h"
 #include "base/table.h"
+#include "json/document.h"
 #include "json/scan.h"
 
 enum { NAMES_A_PAGE = 50, TIME_DIGITS = 20 };
@@ -151,11 +152,15 @@ int lii_logs_group(const lii_aws_call *call, const cJSON *body, char group[LII_L
 
 int lii_logs_is_local(const lii_aws_call *call)
 {
-    cJSON *body = cJSON_ParseWithLength(call->request->given.body.ptr, call->request->given.body.len);
+    li_slice text = call->request->given.body;
     char group[LII_LOGS_NAME];
     int64_t bytes = 0;
+    cJSON *body;
     int is_local;
 
+    /* The request may be for one of our log groups, so it must not be forwarded unread. */
+    if (lii_doc_parse(text.ptr, text.len, &body) == LI_E_NOMEM)
+        return 1;
     li_config_get(call->request->engine, "history.bytes", &bytes);
     is_local = bytes > 0 && cJSON_IsObject(body) && has_group(call->request->engine, body, group);
     cJSON_Delete(body);

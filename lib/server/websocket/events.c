@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <wslay/wslay.h>
 
+#include "json/document.h"
 #include "server/websocket/websocket.h"
 
 enum { COMMON = 7, ROUTE_MAX = 128 };
@@ -132,18 +133,21 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
 
 /* ---- messages, and the end */
 
-/* $request.body.a.b, also in braces: the text at that place of the message. $default: there is none, or the message is
- * no JSON. */
-static void choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
+/* Evaluates the route selection expression, such as $request.body.a.b or ${request.body.a.b}. The route is $default if
+ * the message is not JSON or has no string there. Fails only if memory runs out. */
+static li_status choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
 {
     const api_port *port = api_ports_find(w->all->http, w->api);
     char expression[sizeof port->route_selection];
     char *rest = expression;
     char *name;
-    cJSON *body = cJSON_ParseWithLength(text, len);
-    const cJSON *at = body;
+    cJSON *body;
+    const cJSON *at;
     const char *found;
 
+    if (lii_doc_parse(text, len, &body) == LI_E_NOMEM)
+        return LI_E_NOMEM;
+    at = body;
     snprintf(expression, sizeof expression, "%s",
              port && port->route_selection[0] ? port->route_selection : "$request.body.action");
     rest += strspn(rest, "${");
@@ -159,6 +163,7 @@ static void choose_route(const websocket *w, const char *text, size_t len, char 
         found = "$default";
     snprintf(out, ROUTE_MAX + 1, "%s", found);
     cJSON_Delete(body);
+    return LI_OK;
 }
 
 typedef struct asked {
@@ -213,7 +218,8 @@ static li_status begin(const client_event *d, asked *one)
         m[COMMON + 2] = li_member_text("disconnectReason", w->reason);
         m[COMMON + 3] = li_member_json("headers", text);
     } else {
-        choose_route(w, d->text, d->len, route);
+        if (choose_route(w, d->text, d->len, route) != LI_OK)
+            return LI_E_NOMEM;
         describe(w, route, "MESSAGE", m);
         m[COMMON + 1] = li_member_text("messageId", one->id);
         m[COMMON + 2] = li_member_text("body", "");
