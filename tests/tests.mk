@@ -97,8 +97,9 @@ sim-run: $(O)/tests/sim/sim $(O)/tests/sim/mappings
 	$(O)/tests/sim/sim $(SEEDS)
 	$(O)/tests/sim/mappings $(SEEDS)
 
-torture: $(O)/tests/torture/torture ## every allocation of every scenario fails in turn; SCENARIO=name runs one
+torture: $(O)/tests/torture/torture $(O)/tests/torture/documents ## every allocation of every scenario fails in turn; SCENARIO=name runs one
 	$(O)/tests/torture/torture $(or $(SCENARIO),all)
+	$(if $(SCENARIO),,$(O)/tests/torture/documents all)
 
 storm: $(O)/tests/torture/storm ## threads change and call the same four names at once; SECS=30 THREADS=16 SEED=1
 	$(O)/tests/torture/storm $(or $(SECS),30) $(or $(THREADS),16) $(or $(SEED),1)
