@@ -51,9 +51,7 @@ static void show(lii_buf *out, const cJSON *item)
     const cJSON *one;
     char number[32];
 
-    if (!item) {
-        lii_buf_add_z(out, "null");
-    } else if (cJSON_IsString(item)) {
+    if (cJSON_IsString(item)) {
         lii_buf_add_z(out, item->valuestring);
     } else if (cJSON_IsNumber(item)) {
         snprintf(number, sizeof number, "%.15g", item->valuedouble);

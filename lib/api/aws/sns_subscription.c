@@ -239,7 +239,7 @@ void lii_sns_subscribe(const lii_aws_call *call, const cJSON *body)
 /* As in SNS, it succeeds if the subscription does not exist. */
 void lii_sns_unsubscribe(const lii_aws_call *call, const cJSON *body)
 {
-    lii_aws_error error;
+    lii_aws_error error = { .code = "" };
     subscription s;
     li_status status = find(call, body, &s, &error);
 
