@@ -67,7 +67,7 @@ static void take_over_file(void *user, const char *name)
     size_t len = strlen(name);
     int is_part = len > 5 && strcmp(name + len - 5, ".part") == 0;
     char path[PATH_SIZE];
-    lii_os_info info;
+    lii_os_info info = { 0 };
 
     if (t->status != LI_OK || !is_ours(name, is_part ? len - 5 : len))
         return;

@@ -10,7 +10,8 @@ enum { STEP = 8 << 20, SMALL_STEP = 64 << 10 };
 /* Of what is reserved and not asked about: on a small disk no more than this part of it. */
 static uint64_t at_most(lii_sq *q, uint64_t bytes, uint64_t part)
 {
-    uint64_t total, available;
+    uint64_t total = 0;
+    uint64_t available = 0;
 
     if (q->disk_bytes == 0)
         q->disk_bytes = q->file_fd >= 0 && lii_os_disk_space(q->file_fd, &total, &available) == 0 ? total : UINT64_MAX;
@@ -55,7 +56,9 @@ static uint64_t pragma(sqlite3_stmt *st)
 void lii_sq_log_fill(lii_sq *q)
 {
     enum { PIECE = 1 << 20, SHARE = 4 };
-    uint64_t total, available, at;
+    uint64_t total = 0;
+    uint64_t available = 0;
+    uint64_t at;
     lii_os_info st;
     char *zeros;
 
