@@ -83,7 +83,7 @@ static void begin_answer_locked(li_runtime_request *request, li_slice id, int is
         runtime->state = LII_RUNTIME_RESPONSE;
     else
         runtime->state = LII_RUNTIME_ERROR;
-    LII_ASSERT(!runtime->answer);
+    LII_ASSERT(runtime->function || !runtime->answer); /* an attached runtime may restart in the middle of a response */
     runtime->answer = request;
     request->invocation = runtime->invocation;
     li_invocation_retain(request->invocation);

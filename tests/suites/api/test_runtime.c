@@ -751,6 +751,30 @@ START_TEST(test_an_attached_runtime_needs_no_program_beside_it)
 }
 END_TEST
 
+START_TEST(test_an_attached_runtime_may_restart_in_the_middle_of_a_response)
+{
+    li_runtime_request *unfinished;
+    li_runtime *debugger;
+    char target[200];
+    reply lost;
+
+    ck_assert_int_eq(li_runtimes_attach(runtimes, "f", LI_Z, &debugger, NULL), LI_OK);
+    asked.runtime = debugger;
+    next(&parked);
+    invoke("[3]");
+    snprintf(target, sizeof target, "/2018-06-01/runtime/invocation/%s/response", id_of(&parked));
+    unfinished = begin_ask(debugger, "POST", target, NULL, &lost);
+    next(&got);
+    ck_assert_str_eq(got.body, "[3]");
+    answer(id_of(&got), "response", "3", &got);
+    idle();
+    ck_assert_str_eq(called.payload, "3");
+    li_runtime_end(unfinished, NULL, 0, 0);
+    asked.runtime = NULL;
+    li_runtime_release(debugger);
+}
+END_TEST
+
 Suite *suite_runtime(void);
 Suite *suite_runtime(void)
 {
@@ -786,6 +810,7 @@ Suite *suite_runtime(void)
         test_the_next_invocation_goes_to_an_attached_runtime_that_waits,
         test_an_invocation_right_behind_another_waits_for_the_attached_runtime_too,
         test_an_attached_runtime_needs_no_program_beside_it,
+        test_an_attached_runtime_may_restart_in_the_middle_of_a_response,
     };
     Suite *suite = suite_of("runtime", runtimes_begin, runtimes_end, tests, sizeof tests / sizeof tests[0]);
     TCase *c = tcase_create("tables");
