@@ -128,6 +128,9 @@ static const char *define_variable(dotenv_reader *r, const char *name, lii_buf *
 {
     cJSON *variable;
 
+    variable = lii_table_get(&r->index, name, strlen(name));
+    if (variable)
+        r->total -= strlen(variable->valuestring);
     r->total += value->len;
     if (lii_buf_add_byte(value, '\0') == LI_E_NOMEM)
         return "out of memory";

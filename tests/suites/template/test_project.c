@@ -288,7 +288,7 @@ START_TEST(test_the_caller_takes_precedence_over_samconfig)
                  "AA=file\r\nBB=file\r\n");
     t.options.parameters = (const char *[]){ "Stage=test" };
     t.options.n_parameters = 1;
-    t.apply.variables = "{\"Parameters\":{\"BB\":\"caller\"}}";
+    t.apply.variables = "{\"Parameters\":{\"BB\":\"first\",\"BB\":\"caller\"}}"; /* the last one takes effect */
     load(STAGE HEAD FUNCTION("F", "Environment: {Variables: {STAGE: !Ref Stage, NOTE: !Ref Note, AA: template}}"));
     HAS(member("F", "Input"), "{\"STAGE\":\"test\",\"NOTE\":\"hello\",\"AA\":\"file\",\"BB\":\"caller\"}");
     while (li_project_get_file(t.project, n))
@@ -511,6 +511,7 @@ static const huge_file huge_files[] = {
     { ".env", "A=" X800 "\n", "A=${A}${A}\n", NULL, "", 100, "longer than 64 KB" },
     { ".env", "A=" X800 "\nA=${A}${A}${A}${A}${A}${A}${A}${A}\nA=${A}${A}${A}${A}${A}${A}${A}${A}\n", "B", "=${A}\n",
       "", 1900, "limit of 16 MB" },
+    { ".env", "", "A=${A}0123456789\n", NULL, "", 1999, NULL }, /* replaced values do not count */
     { "samconfig.toml", "", X800, "=1\n", "", 19000, NULL },
     { "samconfig.toml", "", "[" X800, "]\n", "", 19000, NULL },
     { "samconfig.toml", "", "[[" X800, "]]\n", "", 19000, NULL },
@@ -544,7 +545,7 @@ static void save_huge(const huge_file *huge, const char *mode)
     save("template.yaml", HEAD FUNCTION("F", "InlineCode: x"));
 }
 
-/* The files of this test and the next two are so large that quadratic work would look like a hang. */
+/* This test and the next two check only the results. Quadratic work shows in the time that the suite takes. */
 START_TEST(test_a_huge_file_is_read_or_refused)
 {
     const huge_file *huge = &huge_files[_i];
