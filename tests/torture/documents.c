@@ -356,10 +356,10 @@ static void print_difference(const char *wanted, const char *got)
 }
 
 /* A request that has failed may have taken effect, so that a repeated one is refused. A project must work. */
-static int has_recovered(const step *s, outcome result)
+static int has_recovered(const world *w, const step *s, outcome result)
 {
     if (s->run == lambda || s->run == json || s->run == form)
-        return result != OUT_OF_MEMORY;
+        return result == SUCCEEDED || w->status == 404 || w->status == 409;
     return result == SUCCEEDED;
 }
 
@@ -371,9 +371,11 @@ static const char *run_steps(const step *steps, world *w, size_t *at)
 
         if (run_step(w, s) == OUT_OF_MEMORY) {
             memory.fail_at = 0;
-            if (!has_recovered(s, run_step(w, s)))
+            if (!has_recovered(w, s, run_step(w, s)))
                 return "it still fails when there is memory again";
-            return NULL;
+            /* The failed attempt may have taken effect, and an apply is not atomic. Otherwise later steps must agree. */
+            if (s->run == apply_project || strcmp(w->result, expected[*at]) != 0)
+                return NULL;
         }
         if (strcmp(w->result, expected[*at]) != 0)
             return "it has a wrong result, and does not report that memory ran out";
