@@ -364,8 +364,9 @@ static void check_open_operations(const lii_execution *x)
     for (i = 0; i < x->n; i++)
         if (x->operations[i]->is_open)
             n_flagged++;
+    LII_ASSERT(!x->open || !x->open->prev_open);
     for (o = x->open; o; o = o->next_open) {
-        LII_ASSERT(o->prev_open ? o->prev_open->next_open == o : x->open == o);
+        LII_ASSERT(!o->next_open || o->next_open->prev_open == o);
         LII_ASSERT(o->is_open && o->state <= LII_IS_READY);
         n_listed++;
     }

@@ -41,9 +41,11 @@ static li_status take_place(lii_live *l, const li_durable_event *e)
         return LI_E_CORRUPT;
     if (parent) {
         place *outer = &r->places[parent->number];
+        char name[sizeof p->name]; /* gcc cannot tell that outer is not p */
 
         outer->n_children++;
-        snprintf(p->name, sizeof p->name, "%.50s-%u", outer->name, (unsigned)outer->n_children);
+        snprintf(name, sizeof name, "%.50s-%u", outer->name, (unsigned)outer->n_children);
+        memcpy(p->name, name, strlen(name) + 1);
     } else {
         r->n_top++;
         snprintf(p->name, sizeof p->name, "%u", (unsigned)r->n_top);
