@@ -322,7 +322,6 @@ static int read_identity(const li_trigger *authorizer, const li_trigger *t, cons
 
 void lii_gateway_authorize(li_trigger *t, lii_occasion *occasion)
 {
-    lii_gateway_error error = LII_GATEWAY_UNAUTHORIZED;
     int has_identity;
     li_trigger *authorizer =
         lii_authorizer_find(t->engine, lii_option_text(t, "apiId"), lii_option_text(t, "authorizer"));
@@ -340,9 +339,9 @@ void lii_gateway_authorize(li_trigger *t, lii_occasion *occasion)
     lii_buf_init(&cached, identity.allocator);
     has_identity = read_identity(authorizer, t, &occasion->occurrence, &identity);
     if (identity.status != LI_OK)
-        error = LII_GATEWAY_AUTHORIZER_FAILED;
-    if (identity.status != LI_OK || !has_identity)
-        refuse(t, occasion, error);
+        refuse(t, occasion, LII_GATEWAY_AUTHORIZER_FAILED); /* NOLINT(bugprone-branch-clone) */
+    else if (!has_identity)
+        refuse(t, occasion, LII_GATEWAY_UNAUTHORIZED);
     else if (identity.len > 0 && lii_authorizer_cached(authorizer, lii_buf_slice(&identity), &cached))
         apply(t, occasion, lii_buf_slice(&cached), 0);
     else if (invoke(authorizer, t, occasion, lii_buf_slice(&identity)) != LI_OK)

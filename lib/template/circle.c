@@ -29,13 +29,13 @@ static void note_event(li_template *t, lii_resource *function, const lii_node *e
     lii_resource *source;
 
     if (!type)
-        ref = NULL;
-    else if (strcmp(type, "S3") == 0)
+        return;
+    if (strcmp(type, "S3") == 0)
         ref = lii_tree_get(p, "Bucket");
     else if (strcmp(type, "Api") == 0)
         ref = lii_tree_get(p, "RestApiId");
     else
-        ref = NULL;
+        return;
     ref = lii_tree_get(ref, "Ref");
     source = lii_tree_is_scalar(ref) ? lii_resource_find(t, ref->text) : NULL;
     if (source)

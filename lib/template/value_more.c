@@ -32,7 +32,7 @@ lii_node *lii_take_zones(li_template *t, const lii_node *args, const lii_node *a
     const lii_node *region = lii_value(t, args);
     const char *name = lii_tree_is_scalar(region) && region->text[0] ? region->text : t->options.region;
     lii_node *list = lii_tree_new(&t->tree, LII_LIST, NULL, at);
-    char zone;
+    int zone;
 
     for (zone = 'a'; zone <= 'c'; zone++)
         lii_tree_add(&t->tree, list,
