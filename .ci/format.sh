@@ -33,6 +33,9 @@ check() # the formatter's name, files, a command that fails if one of the files 
     shift 2
     said=$(echo "$list" | xargs -P "$(nproc)" -n 50 "$@" 2>&1) && return
     echo "$said"
+    for file in $list; do
+        case $said in *"$file"*) echo "FAILED: $file" ;; esac
+    done
     echo "FAILED: $name; run make format"
     status=1
 }
