@@ -21,6 +21,8 @@
 #include <lambdainvoke/services.h>
 #include <lambdainvoke/sources.h>
 
+#include "documents.h"
+
 enum { STEPS_MAX = 24, RESULT_SIZE = 1 << 15, FAULTS_MAX = 8, UUID_LEN = 36 };
 
 #define MUST(condition) must(condition, #condition)
@@ -73,9 +75,7 @@ static void release(void *block)
 
 /* ---- the state of one run */
 
-typedef enum outcome { SUCCEEDED, REFUSED, OUT_OF_MEMORY } outcome;
-
-typedef struct world {
+struct world {
     li_clock *clock;
     li_engine *engine;
     li_api *api;
@@ -85,12 +85,7 @@ typedef struct world {
     char last_id[300];        /* of the last mapping or subscription; it replaces $ID in a request */
     char result[RESULT_SIZE]; /* all that the current step has returned, reported and sent */
     size_t len;
-} world;
-
-typedef struct step {
-    outcome (*run)(world *w, const struct step *s);
-    const char *what, *where, *body;
-} step;
+};
 
 __attribute__((format(printf, 2, 3))) static void record(world *w, const char *format, ...)
 {
@@ -297,8 +292,6 @@ static outcome save_and_load(world *w, const step *s)
         status = li_stack_load(w->stack, w->result, NULL);
     return outcome_of(w, status, NULL);
 }
-
-#include "documents.h"
 
 /* ---- running them */
 

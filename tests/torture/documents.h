@@ -2,6 +2,28 @@
 #ifndef TESTS_TORTURE_DOCUMENTS_H
 #define TESTS_TORTURE_DOCUMENTS_H
 
+#include <stddef.h>
+
+typedef enum outcome { SUCCEEDED, REFUSED, OUT_OF_MEMORY } outcome;
+
+typedef struct world world;
+
+typedef struct step {
+    outcome (*run)(world *w, const struct step *s);
+    const char *what, *where, *body;
+} step;
+
+/* The kinds of steps, which documents.c defines. */
+static outcome new_api(world *w, const step *s);
+static outcome lambda(world *w, const step *s);
+static outcome json(world *w, const step *s);
+static outcome form(world *w, const step *s);
+static outcome new_stack(world *w, const step *s);
+static outcome read_project(world *w, const step *s);
+static outcome apply_project(world *w, const step *s);
+static outcome describe(world *w, const step *s);
+static outcome save_and_load(world *w, const step *s);
+
 #define FUNCTION "/2015-03-31/functions/f"
 #define ARN "arn:aws:lambda:us-east-1:000000000000:"
 #define QUEUE "arn:aws:sqs:us-east-1:000000000000:"
