@@ -51,7 +51,9 @@ static void show(lii_buf *out, const cJSON *item)
     const cJSON *one;
     char number[32];
 
-    if (cJSON_IsString(item)) {
+    if (!item || cJSON_IsNull(item)) {
+        lii_buf_add_z(out, "null");
+    } else if (cJSON_IsString(item)) {
         lii_buf_add_z(out, item->valuestring);
     } else if (cJSON_IsNumber(item)) {
         snprintf(number, sizeof number, "%.15g", item->valuedouble);
@@ -68,10 +70,8 @@ static void show(lii_buf *out, const cJSON *item)
             show(out, one);
         }
         lii_buf_add_byte(out, cJSON_IsArray(item) ? ']' : '}');
-    } else if (cJSON_IsBool(item)) {
-        lii_buf_add_z(out, cJSON_IsTrue(item) ? "true" : "false");
     } else {
-        lii_buf_add_z(out, "null");
+        lii_buf_add_z(out, cJSON_IsTrue(item) ? "true" : "false");
     }
 }
 
