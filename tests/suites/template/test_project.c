@@ -4,6 +4,7 @@
 #include <ftw.h>
 #include <lambdainvoke/project.h>
 #include <lambdainvoke/services.h>
+#include <limits.h>
 #include <sys/stat.h>
 
 #include "support/fixture.h"
