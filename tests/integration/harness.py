@@ -13,6 +13,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 import weakref
 from collections.abc import Callable, Iterator, Sequence
@@ -42,8 +43,8 @@ def wait_until(
 ) -> T:
     """Call `condition` until its result is true, and return that result. An exception of a type in `ignore` counts as false.
 
-    Raises WaitError after `timeout_s`, when `server` has exited, or when any server has exited that the test did not signal. The message has
-    `what`, the last result and the end of each server's log. Pass a function as `what` to describe the state at the time of the failure."""
+    Raises WaitError after `timeout_s`, when `server` has exited, or when a server that this thread started has exited without a
+    signal from the test. The message has `what`, the last result and the end of each server's log. Pass a function as `what` to describe the state at the time of the failure."""
     deadline = time.monotonic() + timeout_s
     while True:
         # The condition is tried once more after the obstacle is found, because a server may fulfil it just before it exits.
@@ -65,6 +66,9 @@ def wait_until(
 
 def _find_obstacle(deadline: float, needed: ServerProcess | None) -> str | None:
     for server in _servers.copy():
+        is_of_another_test = server.thread is not threading.current_thread()
+        if server.may_exit or is_of_another_test:
+            continue
         if server.poll() is not None and not server.was_told_to_exit():
             return f"{server.name} exited with status {server.returncode}"
     if needed and needed.poll() is not None:
@@ -129,9 +133,13 @@ def read_port_file(path: str) -> int | None:
 class ServerProcess(subprocess.Popen):  # type: ignore[type-arg]
     """One run of a server. The constructor starts it, and the end of a `with` block stops it.
 
-    Its output is appended to the file `log`, or to a temporary file. Other keyword arguments go to subprocess.Popen."""
+    Its output is appended to the file `log`, or to a temporary file. With `may_exit`, it may end by itself without failing a wait.
+    Other keyword arguments go to subprocess.Popen."""
 
-    def __init__(self, command: Sequence[str], *, log: str | None = None, name: str | None = None, stop_signal: int = signal.SIGTERM, **options: Any) -> None:
+    def __init__(self, command: Sequence[str], *, log: str | None = None, name: str | None = None, stop_signal: int = signal.SIGTERM,
+                 may_exit: bool = False, **options: Any) -> None:
+        self.may_exit = may_exit
+        self.thread = threading.current_thread()
         self.name = name or os.path.basename(command[0])
         self._stop_signal = stop_signal
         self._signals_sent: set[int] = set()

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import ServerProcess, WaitError, reserve_port, wait_until
 
@@ -52,6 +53,14 @@ class Waits(unittest.TestCase):
     def test_a_crash_of_any_server_ends_a_wait(self):
         with ServerProcess(python("print('last words'); exit(3)")), self.assertRaisesRegex(WaitError, "(?s)exited with status 3.*last words"):
             wait_until("nothing", lambda: False)
+
+    def test_an_expected_exit_and_one_in_another_thread_end_no_wait(self):
+        with ThreadPoolExecutor(1) as pool:
+            foreign = pool.submit(ServerProcess, python("exit(3)")).result()
+        with foreign, ServerProcess(python("exit(3)"), may_exit=True) as expected:
+            self.assertEqual((foreign.wait(), expected.wait()), (3, 3))
+            results = iter([False, False, True])
+            wait_until("the third call", lambda: next(results))
 
     def test_a_server_that_the_test_killed_ends_only_its_own_waits(self):
         with ServerProcess(IDLE) as server:

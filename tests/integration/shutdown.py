@@ -217,7 +217,7 @@ def an_attached_runtime_finishes(folder):
         file.write(CODE)
     with server("--stop-time", "60", "--attach", f"mine={port}") as host:
         variables = {"AWS_LAMBDA_RUNTIME_API": f"127.0.0.1:{port}", "AWS_LAMBDA_FUNCTION_NAME": "mine", "FOLDER": folder}
-        with ServerProcess([sys.executable, "-m", "awslambdaric", "app.held"], stop_signal=signal.SIGKILL, cwd=folder, env=variables):
+        with ServerProcess([sys.executable, "-m", "awslambdaric", "app.held"], stop_signal=signal.SIGKILL, may_exit=True, cwd=folder, env=variables):
             # An event fails unless the runtime is already waiting for it.
             ok(host.call("PUT", "/2019-09-25/functions/mine/event-invoke-config", {"MaximumRetryAttempts": 0}))
             wait_until("the handler to begin", lambda: ledger(folder) or send_event(host, "mine"))
