@@ -230,7 +230,7 @@ static li_status furnish(server *s, generation *g, int is_rehearsal, li_error *e
 static li_status make_api(server *s, generation *g)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
-    char code[4096] = "", names[4096];
+    char code[4096] = "", names[4500];
 
     if (s->context.options.data)
         snprintf(code, sizeof code, "%s/code", s->context.options.data);
@@ -246,8 +246,8 @@ static li_status make_api(server *s, generation *g)
     options.is_forwarded = is_forwarded;
     options.forward = forward;
     options.has_runtime = has_runtime;
-    snprintf(names, sizeof names, strchr(s->context.options.address, ':') ? "[%s],%s,%s" : "%s,%s,%s", s->context.options.address, s->context.options.api_address,
-             s->context.options.names ? s->context.options.names : "");
+    snprintf(names, sizeof names, strchr(s->context.options.address, ':') ? "[%s],%s,%s,%s" : "%s,%s,%s,%s", s->context.options.address, s->context.options.api_address,
+             s->context.options.callback_host, s->context.options.names ? s->context.options.names : "");
     options.allowed_hosts = li_z(names);
     options.signature_skew_s = s->context.options.auth_skew;
     options.secret = s->context.options.is_signed ? credentials_secret : NULL;

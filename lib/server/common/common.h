@@ -49,6 +49,8 @@ typedef struct server_options {
     const char *endpoints[MAX_ENDPOINTS]; /* NAME=URI */
     int n_endpoints;
     const char *emulator;        /* the URL of all services that the server does not implement; NULL: none */
+    char callback[260];          /* the URL under which the emulator reaches the server; "": that of the listener */
+    char callback_host[260];
     int may_create_in_aws;
     int is_real_aws;             /* --aws */
     const char *endpoint_keys;   /* file; NULL: none */

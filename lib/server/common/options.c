@@ -63,6 +63,8 @@ static const char *const help[] = {
     "                           postgresql://[USER@]HOST[:PORT]/DATABASE to share them between servers\n"
     "  --emulator URL           emulator (such as ministack or moto) for S3, DynamoDB, SSM and all other services\n"
     "                           that this server does not implement; the template's resources are created there\n"
+    "  --emulator-callback URL  URL under which ministack reaches this server to invoke functions, such as\n"
+    "                           http://lambdainvoked:9001 (default: that of --listen)\n"
     "  --endpoint NAME=URI *    address of one external service, such as sqs=http://127.0.0.1:9324;\n"
     "                           without --aws, the server contacts only the services that these options name\n"
     "  --aws                    read from and send to real AWS, at the endpoints that ARNs imply, with the\n"
@@ -113,7 +115,7 @@ static const char *const help[] = {
     NULL
 };
 
-enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, LAYER, ATTACH, DEBUGGED, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, BUILD, ENDPOINT, EMULATOR, ENDPOINT_KEYS, HELP, VERSION, NUMBER };
+enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, LAYER, ATTACH, DEBUGGED, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, BUILD, ENDPOINT, EMULATOR, EMULATOR_CALLBACK, ENDPOINT_KEYS, HELP, VERSION, NUMBER };
 
 /* Options that are a number: NUMBER and its place here. */
 static const struct number {
@@ -310,6 +312,33 @@ static int take_template(server_options *o, const char *path)
     return take_repeated(o->templates, &o->n_templates, MAX_TEMPLATES, "--template", NULL, path);
 }
 
+/* The HOST[:PORT] of an HTTP or HTTPS URL that has nothing else. Its length is 0 for any other text. */
+static li_slice read_authority(const char *url)
+{
+    li_slice authority = { "", 0 };
+    const char *rest;
+
+    if (strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0)
+        authority.ptr = strstr(url, "://") + 3;
+    authority.len = strcspn(authority.ptr, "/?#@ ,");
+    rest = authority.ptr + authority.len;
+    if (authority.len > 250 || (rest[0] && strcmp(rest, "/") != 0))
+        authority.len = 0;
+    return authority;
+}
+
+static int take_callback(server_options *o, const char *url)
+{
+    li_slice authority = read_authority(url);
+    size_t host_len = authority.ptr[0] == '[' ? strcspn(authority.ptr, "]") + 1 : strcspn(authority.ptr, ":/");
+
+    if (host_len == 0 || host_len > authority.len)
+        return refuse("--emulator-callback must be a URL such as http://lambdainvoked:9001, but is", url);
+    snprintf(o->callback, sizeof o->callback, "%.*s", (int)(authority.ptr + authority.len - url), url);
+    snprintf(o->callback_host, sizeof o->callback_host, "%.*s", (int)host_len, authority.ptr);
+    return 0;
+}
+
 /* An option that has a value: 0, or the exit status. */
 static int take(server_options *o, int option, const char *value)
 {
@@ -356,6 +385,8 @@ static int take(server_options *o, int option, const char *value)
     case EMULATOR:
         o->emulator = value;
         return 0;
+    case EMULATOR_CALLBACK:
+        return take_callback(o, value);
     case ENDPOINT_KEYS:
         o->endpoint_keys = value;
         return 0;
@@ -479,10 +510,10 @@ static int take_emulator(server_options *o)
 {
     static const char *const services[] = { "s3", "dynamodb" };
     static char endpoints[2][300];
-    const char *url = o->emulator, *host = strncmp(url, "http://", 7) == 0 ? url + 7 : strncmp(url, "https://", 8) == 0 ? url + 8 : "";
-    size_t len = strcspn(host, "/?#@ "), i;
+    const char *url = o->emulator;
+    size_t i;
 
-    if (len == 0 || len > 250 || (host[len] && strcmp(host + len, "/") != 0))
+    if (read_authority(url).len == 0)
         return refuse("--emulator must be a URL such as http://127.0.0.1:4566, but is", url);
     if (endpoints_is_aws(url))
         return refuse("--emulator must not be real AWS; use --aws, --aws-credentials or --endpoint SERVICE=URL for that", url);
@@ -507,6 +538,8 @@ static int check(const server_options *o)
         return refuse("--auth sigv4 and --credentials FILE must be used together", NULL);
     if (!o->tls_cert != !o->tls_key)
         return refuse("--tls-cert FILE and --tls-key FILE must be used together", NULL);
+    if (o->callback[0] && !o->emulator)
+        return refuse("--emulator-callback needs --emulator URL", NULL);
     if (!o->template && o->no_authorizers)
         return refuse("--no-authorizers needs --template FILE", NULL);
     if (!o->template && o->n_builds > 0)
@@ -555,6 +588,7 @@ int options_read(server_options *o, int argc, char **argv)
         { "data", required_argument, NULL, DATA },
         { "endpoint", required_argument, NULL, ENDPOINT },
         { "emulator", required_argument, NULL, EMULATOR },
+        { "emulator-callback", required_argument, NULL, EMULATOR_CALLBACK },
         { "aws", no_argument, &o->is_real_aws, 1 },
         { "create-in-aws", no_argument, &o->may_create_in_aws, 1 },
         { "endpoint-keys", required_argument, NULL, ENDPOINT_KEYS },
