@@ -144,7 +144,7 @@ int emulator_is_down(project *proj, const char *url);
 int reload_templates(project *proj, generation *running);
 void reload_recreate(project *proj); /* applies the templates, and creates their resources in other services again */
 
-/* ---- watch.c */
+/* ---- watch.c, watch_paths.c */
 #define WATCH_BUILD "build"
 int watch_is_ignored(const char *name); /* a change of a file or folder with this name is not a change of code */
 void watch_renew(project *proj);        /* watches the current templates and code, including new folders */
