@@ -103,6 +103,8 @@ static void print_banner(const server_options *o)
                strchr(o->attached[i], '=') + 1);
     printf(o->is_signed ? "\nRequests must be signed with a key from --credentials.\n"
                         : "\nAny AWS credentials are accepted, so do not expose this server to a network.\n");
+    if (o->is_container)
+        printf("Publish the container's ports on 127.0.0.1 only, with the same numbers, as in -p 127.0.0.1:%u:%u.\n", o->port, o->port);
     if (!o->template && find_template())
         printf("This folder has %s, which is not running. To run it: lambdainvoked --template %s\n", find_template(), find_template());
     fflush(stdout);

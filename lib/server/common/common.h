@@ -62,6 +62,7 @@ typedef struct server_options {
     int no_mounts;               /* 1: functions run without bubblewrap */
     int is_lenient;              /* 1: functions may do some things that fail on AWS */
     int admin;                   /* 1: all of /_lambdainvoke/ is served */
+    int is_container;            /* 1: loopback addresses stand for the ports that a container publishes on its host's */
     int no_auth;                 /* 1: an address beyond loopback is allowed */
     int is_signed;               /* 1: signatures are checked, by the keys in the file */
     const char *credentials;
@@ -185,6 +186,7 @@ const li_logger *log_of_engine(void);
 int listen_at(const char *address, uint16_t *port);      /* a socket, or -1 with errno; port 0 is replaced by a free port */
 void listen_name(const server_options *o, const char *address, uint16_t port, char out[100]);    /* http://ADDRESS:PORT, for clients */
 int is_loopback(const char *address);
+const char *listen_address(const server_options *o, const char *address);    /* what to bind, so that clients reach it at address */
 
 /* ---- credentials.c */
 

@@ -56,6 +56,14 @@ void listen_name(const server_options *o, const char *address, uint16_t port, ch
     snprintf(out, 100, strchr(address, ':') ? "http%s://[%s]:%u" : "http%s://%s:%u", o->tls_cert ? "s" : "", address, port);
 }
 
+/* A published port is forwarded to the container's network interface, and not to its loopback. */
+const char *listen_address(const server_options *o, const char *address)
+{
+    if (!o->is_container || !is_loopback(address))
+        return address;
+    return strchr(address, ':') ? "::" : "0.0.0.0";
+}
+
 int is_loopback(const char *address)
 {
     return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;

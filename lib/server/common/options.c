@@ -82,6 +82,8 @@ static const char *const help[] = {
     "  --listen ADDR:PORT       address of the Lambda API (default: 127.0.0.1:9001); port 0 picks a free port\n"
     "  --port-file FILE         write ADDR:PORT to FILE when the server is ready\n"
     "  --admin                  enable the web console and the admin routes (loopback addresses only)\n"
+    "  --container              run in a container whose ports are published on its host's 127.0.0.1: listen on\n"
+    "                           all of the container's addresses, also for --admin, --debug and --attach\n"
     "  --auth sigv4             require requests to be signed with a key from --credentials\n"
     "  --credentials FILE       accepted access keys, in the format of ~/.aws/credentials\n"
     "  --auth-skew SECONDS      maximum clock skew of a signed request (default: 300)\n"
@@ -505,6 +507,12 @@ static int check_address(const server_options *o, const char *address)
     return -1;
 }
 
+/* Docker and Podman each leave a file. Other engines set a variable, as systemd asks them to. */
+static int is_in_container(void)
+{
+    return access("/.dockerenv", F_OK) == 0 || access("/run/.containerenv", F_OK) == 0 || getenv("container");
+}
+
 /* The connectors read tables and write to buckets by their endpoints, so the emulator gets these two unless they are given. */
 static int take_emulator(server_options *o)
 {
@@ -540,6 +548,9 @@ static int check(const server_options *o)
         return refuse("--tls-cert FILE and --tls-key FILE must be used together", NULL);
     if (o->callback[0] && !o->emulator)
         return refuse("--emulator-callback needs --emulator URL", NULL);
+    if (o->is_container && !is_in_container())
+        return refuse("--container would open this machine to the network, because it is not a container "
+                      "(there is no /.dockerenv, no /run/.containerenv and no environment variable `container`)", NULL);
     if (!o->template && o->no_authorizers)
         return refuse("--no-authorizers needs --template FILE", NULL);
     if (!o->template && o->n_builds > 0)
@@ -605,6 +616,7 @@ int options_read(server_options *o, int argc, char **argv)
         { "allow-code", no_argument, &o->allow_code, 1 },
         { "names", required_argument, NULL, NAMES },
         { "admin", no_argument, &o->admin, 1 },
+        { "container", no_argument, &o->is_container, 1 },
         { "no-auth", no_argument, &o->no_auth, 1 },
         { "help", no_argument, NULL, HELP },
         { "version", no_argument, NULL, VERSION },

@@ -36,7 +36,7 @@ int api_port_listen(http_server *h, api_port *d)
     d->fd = -1;
     for (i = 0; d->fd < 0 && i < (first ? TRIES : 1) && first + i <= UINT16_MAX; i++) {
         port = (uint16_t)(first + i);
-        d->fd = listen_at(o->api_address, &port);
+        d->fd = listen_at(listen_address(o, o->api_address), &port);
         if (d->fd < 0 && errno != EADDRINUSE)
             break;
     }

@@ -58,7 +58,7 @@ int http_listen(http_server *h)
 {
     server_options *o = &h->context->options;
 
-    h->listen_fd = listen_at(o->address, &o->port);
+    h->listen_fd = listen_at(listen_address(o, o->address), &o->port);
     if (h->listen_fd < 0) {
         log_line(LI_LOG_ERROR, "cannot listen on %s port %u: %s", o->address, o->port,
                  errno == EADDRINUSE ? "the port is in use; choose another with --listen" : strerror(errno));

@@ -150,7 +150,7 @@ enum MHD_Result peers_admit(void *user, const struct sockaddr *from, socklen_t s
 
     (void)size;
     read_address(from, address);
-    if (most == 0 && is_loopback(address))
+    if (most == 0 && (is_loopback(address) || h->context->options.is_container))     /* its host has one address for all clients */
         return MHD_YES;
     pthread_mutex_lock(&h->lock);
     for (p = h->peers; p < h->peers + h->n_used; p++)

@@ -139,17 +139,23 @@ static bundle *find_bundle(project *proj, const li_template_call *call, const ch
 
 /* ---- one build */
 
+/* In a container, the project's packages may have been installed for the platform of its host. */
 static int find_esbuild(const project *proj, const bundle *b, char path[PATH_TEXT])
 {
     static const char name[] = "node_modules/.bin/esbuild";
 
+    if (proj->context->options.is_container && machine_find("esbuild", path))
+        return 1;
     return esbuild_find_above(b->source, name, path) ||
            esbuild_find_above(li_project_get_folder(proj->templates), name, path) || machine_find("esbuild", path);
 }
 
-/* With a source root, the source map has the project's paths, wherever the bundle is mounted. */
+/* With a source root, the source map has the project's paths, wherever the bundle is mounted. A debugger outside the
+ * server's container cannot read the map from a file. */
 static void start_build(project *proj, bundle *b)
 {
+    const server_options *o = &proj->context->options;
+    const char *source_map = o->is_container && o->n_debugged > 0 ? "inline" : "linked";
     char esbuild[PATH_TEXT], next[PATH_TEXT + 10];
     char **arguments;
 
@@ -161,7 +167,7 @@ static void start_build(project *proj, bundle *b)
     scratch_remove(next);
     arguments = list_add_all(list_add(list_new(), "%s", esbuild), b->arguments);
     arguments = list_add(list_add(arguments, "--outdir=%s", next), "--metafile=%s.json", b->folder);
-    arguments = list_add(list_add(arguments, "--sourcemap=linked"), "--sources-content=false");
+    arguments = list_add(list_add(arguments, "--sourcemap=%s", source_map), "--sources-content=false");
     arguments = list_add(list_add(arguments, "--source-root=%s/", b->folder), "--log-level=error");
     build_job_start(proj, &b->job, arguments, b->source);
     list_free(arguments);

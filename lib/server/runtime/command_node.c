@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/runtime/runtime.h"
+#include "server/runtime/debug.h"
 
 #define NODE_CLIENT "aws-lambda-ric"
 
@@ -173,7 +173,7 @@ int command_node(const process_spec *of, char ***arguments, char *why, size_t si
     features = machine_probe_node(of->all, node);
     *arguments = add_node_options(of, list_add(*arguments, "%s", node));
     if (of->debug_port)
-        *arguments = list_add(*arguments, "--inspect=127.0.0.1:%u", of->debug_port);
+        *arguments = list_add(*arguments, "--inspect=%s:%u", debugger_address(of), of->debug_port);
     *arguments = add_restrictions(of, *arguments, features);
     if (of->is_bundle)
         *arguments = list_add(*arguments, "--enable-source-maps");

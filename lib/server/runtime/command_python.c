@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "server/runtime/runtime.h"
+#include "server/runtime/debug.h"
 
 static int is_program_at(char out[PATH_TEXT], const char *folder, size_t len, const char *below, const char *name)
 {
@@ -50,13 +50,13 @@ static int is_in_folder_of(const char *template, const char *path)
     return strncmp(path, folder, strlen(folder)) == 0 && strchr("/", path[strlen(folder)]);
 }
 
-/* The templates whose folders contain the function's come first. */
+/* The templates whose folders contain the function's come first. In a container, a .venv is that of its host. */
 static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
 {
     const server_options *o = &of->context->options;
     int i;
 
-    if (!of->is_of_template)
+    if (!of->is_of_template || o->is_container)
         return 0;
     for (i = 0; i < o->n_templates; i++)
         if (is_in_folder_of(o->templates[i], of->folder) && find_venv_of(of, o->templates[i], out))
@@ -153,7 +153,7 @@ int command_python(const process_spec *of, char ***arguments, char *why, size_t 
     *arguments = list_add(*arguments, "%s", python);
     if (of->debug_port) { /* debugpy cannot stop in frozen modules */
         *arguments = list_add(list_add(list_add(*arguments, "-Xfrozen_modules=off"), "-m"), "debugpy");
-        *arguments = list_add(list_add(*arguments, "--listen"), "127.0.0.1:%u", of->debug_port);
+        *arguments = list_add(list_add(*arguments, "--listen"), "%s:%u", debugger_address(of), of->debug_port);
     }
     *arguments = list_add(*arguments, "%s/bootstrap.py", of->runtime_dir);
     if (of->is_replay)

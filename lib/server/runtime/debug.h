@@ -55,6 +55,7 @@ typedef struct debugger {
 } debugger;
 
 const debugger *debugger_find(const server_options *o, const char *runtime); /* NULL: it has no debugger */
+const char *debugger_address(const process_spec *of);                        /* at which it listens */
 /* Appends Delve's command to the arguments, before that of a Go program. Returns 0, or -1 with the reason in why. */
 int debugger_add_delve(const process_spec *of, const char *program, char ***arguments, char *why, size_t size);
 void debugger_print_launch_entry(const debugger *d, const process_spec *of);

@@ -32,6 +32,11 @@ const debugger *debugger_find(const server_options *o, const char *runtime)
     return NULL;
 }
 
+const char *debugger_address(const process_spec *of)
+{
+    return listen_address(&of->context->options, "127.0.0.1");
+}
+
 /* ---- Delve */
 
 static int is_go_program(const char *path)
@@ -69,7 +74,8 @@ int debugger_add_delve(const process_spec *of, const char *program, char ***argu
         return -1;
     }
     *arguments = list_add(list_add(list_add(*arguments, "%s", delve), "exec"), "--headless");
-    *arguments = list_add(list_add(*arguments, "--listen=127.0.0.1:%u", of->debug_port), "--api-version=2");
+    *arguments =
+        list_add(list_add(*arguments, "--listen=%s:%u", debugger_address(of), of->debug_port), "--api-version=2");
     *arguments = list_add(list_add(*arguments, "--accept-multiclient"), "--continue");
     *arguments = list_add(*arguments, "--check-go-version=false");
     return 0;
@@ -107,21 +113,77 @@ int debugger_has_tracee(pid_t session)
 
 /* ---- VS Code */
 
-/* A Python layer runs from a copy of its source. */
-static void add_path_mappings(cJSON *entry, const process_spec *of)
+/* The functions below get the project's folder as `mounted` if the editor is outside the server's container, and
+ * otherwise NULL. */
+#define WORKSPACE "${workspaceFolder}"
+
+static void add_mapping(cJSON *entry, const char *local, const char *remote)
 {
-    char remote[PATH_TEXT + 20];
-    cJSON *mapping;
+    cJSON *mappings = cJSON_GetObjectItemCaseSensitive(entry, "pathMappings");
+    cJSON *mapping =
+        lii_doc_append(mappings ? mappings : lii_doc_add_array(entry, "pathMappings"), cJSON_CreateObject());
+
+    lii_doc_add_string(mapping, "localRoot", local);
+    lii_doc_add_string(mapping, "remoteRoot", remote);
+}
+
+static int is_inside(const char *folder, size_t len, const char *path)
+{
+    return strncmp(path, folder, len) == 0 && strchr("/", path[len]);
+}
+
+/* A layer runs from a copy of its source. debugpy takes the first mapping that fits. */
+static void add_python_paths(cJSON *entry, const process_spec *of, const char *mounted)
+{
+    char local[PATH_TEXT + 20], remote[PATH_TEXT + 20];
     int i = of->n_layers;
 
     while (i > 0 && !of->layer_sources[i - 1])
         i--;
-    if (i == 0)
+    if (i > 0) {
+        const char *source = of->layer_sources[i - 1]->folder;
+
+        if (mounted && is_inside(mounted, strlen(mounted), source))
+            snprintf(local, sizeof local, WORKSPACE "%s", source + strlen(mounted));
+        else
+            snprintf(local, sizeof local, "%s", source);
+        snprintf(remote, sizeof remote, "%s/python", of->opt);
+        add_mapping(entry, local, remote);
+    }
+    if (mounted)
+        add_mapping(entry, WORKSPACE, mounted);
+}
+
+/* A source map names its sources relative to the bundle's folder, and VS Code matches that text. */
+static void add_source_map_paths(cJSON *entry, const char *bundle, const char *mounted)
+{
+    size_t len = strlen(bundle);
+    lii_buf pattern;
+
+    lii_buf_init(&pattern, &lii_malloc_allocator);
+    while (len > 0 && !is_inside(bundle, len, mounted)) {
+        lii_buf_add_z(&pattern, "../");
+        do
+            len--;
+        while (len > 0 && bundle[len] != '/');
+    }
+    if (mounted[len])
+        lii_buf_addf(&pattern, "%s/", mounted + len + 1);
+    lii_buf_add_z(&pattern, "*");
+    if (lii_buf_add_byte(&pattern, '\0') == LI_OK)
+        lii_doc_add_string(lii_doc_add_object(entry, "sourceMapPathOverrides"), pattern.data, WORKSPACE "/*");
+    lii_buf_fini(&pattern);
+}
+
+static void add_node_paths(cJSON *entry, const process_spec *of, const char *mounted)
+{
+    lii_doc_add(entry, "resolveSourceMapLocations", cJSON_CreateNull()); /* also outside the workspace */
+    if (!mounted)
         return;
-    mapping = lii_doc_append(lii_doc_add_array(entry, "pathMappings"), cJSON_CreateObject());
-    snprintf(remote, sizeof remote, "%s/python", of->opt);
-    lii_doc_add_string(mapping, "localRoot", of->layer_sources[i - 1]->folder);
-    lii_doc_add_string(mapping, "remoteRoot", remote);
+    lii_doc_add_string(entry, "localRoot", WORKSPACE);
+    lii_doc_add_string(entry, "remoteRoot", mounted);
+    if (of->is_bundle)
+        add_source_map_paths(entry, of->folder, mounted);
 }
 
 void debugger_print_launch_entry(const debugger *d, const process_spec *of)
@@ -129,6 +191,8 @@ void debugger_print_launch_entry(const debugger *d, const process_spec *of)
     cJSON *entry = cJSON_CreateObject();
     cJSON *address = entry;
     const char *host = "host";
+    char folder[PATH_TEXT];
+    const char *mounted = of->context->options.is_container ? getcwd(folder, sizeof folder) : NULL;
     char *text;
 
     lii_doc_add_string(entry, "name", of->info.name);
@@ -137,10 +201,10 @@ void debugger_print_launch_entry(const debugger *d, const process_spec *of)
     if (strcmp(d->type, "node") == 0) {
         host = "address";
         lii_doc_add_bool(entry, "restart", 1);
-        lii_doc_add(entry, "resolveSourceMapLocations", cJSON_CreateNull()); /* also outside the workspace */
+        add_node_paths(entry, of, mounted);
     } else if (strcmp(d->type, "debugpy") == 0) {
         address = lii_doc_add_object(entry, "connect");
-        add_path_mappings(entry, of);
+        add_python_paths(entry, of, mounted);
     } else if (strcmp(d->type, "java") == 0) {
         host = "hostName";
     } else {

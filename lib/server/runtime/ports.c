@@ -38,12 +38,14 @@ typedef struct runtime_port {
     uint16_t number;
 } runtime_port;
 
-/* A socket on a port of loopback; number 0: any. -1 with errno. */
-static int open_port(uint16_t *number)
+/* A socket on a port of loopback; number 0: any. -1 with errno. Only --attach gives a number, and its runtime may be
+ * outside the server's container. */
+static int open_port(const server_options *o, uint16_t *number)
 {
+    int is_published = o->is_container && *number != 0;
     struct sockaddr_in address = { .sin_family = AF_INET,
                                    .sin_port = htons(*number),
-                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+                                   .sin_addr.s_addr = htonl(is_published ? INADDR_ANY : INADDR_LOOPBACK) };
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     int on = *number != 0;
     int failed;
@@ -73,7 +75,7 @@ static runtime_port *port_new(runtimes *all, li_runtime *runtime, uint16_t numbe
     if (!port)
         return NULL;
     port->all = all;
-    port->fd = open_port(&number);
+    port->fd = open_port(&all->context->options, &number);
     if (port->fd < 0) {
         free(port);
         return NULL;
