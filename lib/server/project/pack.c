@@ -1,6 +1,7 @@
 /* pack.c - packs the folder of a template's function or layer into a zip file, for deploy.c. A cluster stores that
  * package, so that every server can run the code. The package depends only on the files' names, contents and execute
- * bits, so equal checkouts on different machines give the same CodeSha256. Symbolic links are followed.
+ * bits, so equal checkouts on different machines give the same CodeSha256. Symbolic links are followed. A single
+ * server packs a folder only when a client downloads the code.
  *
  * The server that has the folder runs it in place, so the package must have every file that code could load. */
 #include <dirent.h>
@@ -27,6 +28,7 @@ typedef struct packer {
     char name[PATH_MAX + 20]; /* the result of name_in_package */
     size_t n_entries;
     int has_warned; /* of a virtual environment */
+    int is_bundle;  /* its node_modules only stands in for the SDK of AWS's runtime */
     struct stat parents[PACK_DEPTH_MAX];
     li_error *err;
 } packer;
@@ -112,10 +114,12 @@ static li_status add_link_to_parent(packer *p, int n_up)
 
 /* Tools change these by themselves, and no code loads them. Python ignores a file in __pycache__ whose source is
  * missing. */
-static int is_left_out(const char *name, int depth)
+static int is_left_out(const packer *p, const char *name, int depth)
 {
     size_t len = strlen(name);
 
+    if (p->is_bundle && strcmp(name, "node_modules") == 0)
+        return 1;
     if (strcmp(name, ".git") == 0 || strcmp(name, ".aws-sam") == 0)
         return 1;
     if (strcmp(name, "__pycache__") == 0 || strcmp(name, ".DS_Store") == 0)
@@ -184,7 +188,7 @@ static li_status add_folder(packer *p, int depth)
     if (n == 0 && depth > 0)
         status = add_empty_folder(p);
     for (i = 0; i < n; i++) {
-        if (status == LI_OK && !is_left_out(entries[i]->d_name, depth))
+        if (status == LI_OK && !is_left_out(p, entries[i]->d_name, depth))
             status = add_child(p, entries[i]->d_name, depth);
         free(entries[i]);
     }
@@ -240,10 +244,9 @@ static const char *name_in_project(const project *proj, const char *path)
     return path + start;
 }
 
-li_status pack_folder(const project *proj, const li_project_code *location, const char *subfolder, lii_zip *zip,
-                      li_error *err)
+static li_status add_code(const local_code *code, int is_quiet, lii_zip *zip, li_error *err)
 {
-    const char *const roots[] = { location->folder, location->packages };
+    const char *const roots[] = { code->folder, code->packages };
     packer *p = calloc(1, sizeof *p);
     li_status status = LI_OK;
     size_t i;
@@ -252,9 +255,11 @@ li_status pack_folder(const project *proj, const li_project_code *location, cons
         return LI_E_NOMEM;
     p->zip = zip;
     p->err = err;
+    p->has_warned = is_quiet;
+    p->is_bundle = code->is_bundle;
     lii_intern_init(&p->names, &lii_malloc_allocator);
     for (i = 0; i < 2 && roots[i][0] && status == LI_OK; i++) {
-        p->subfolder = i == 0 ? subfolder : "";
+        p->subfolder = i == 0 ? code->subfolder : "";
         p->root_len = (size_t)snprintf(p->path, sizeof p->path, "%s", roots[i]);
         status = add_path(p, 0);
     }
@@ -262,9 +267,31 @@ li_status pack_folder(const project *proj, const li_project_code *location, cons
         lii_zip_add(zip, ".empty", (li_slice){ "", 0 }, 0);
     lii_intern_fini(&p->names);
     free(p);
+    return status;
+}
+
+li_status pack_folder(const project *proj, const li_project_code *location, const char *subfolder, lii_zip *zip,
+                      li_error *err)
+{
+    const local_code code = { .folder = location->folder, .packages = location->packages, .subfolder = subfolder };
+    li_status status = add_code(&code, 0, zip, err);
+
     if (status != LI_OK)
         return status;
     return lii_zip_end(zip, name_in_project(proj, location->path));
+}
+
+li_status pack_for_download(runtimes *all, const char *sha256, lii_zip *zip, li_error *err)
+{
+    const local_code *code = local_code_find(all, sha256);
+    li_status status;
+
+    if (!code || !code->folder[0])
+        return LI_E_NOT_FOUND;
+    status = add_code(code, 1, zip, err);
+    if (status != LI_OK)
+        return status;
+    return lii_zip_end(zip, "");
 }
 
 void pack_hash(li_slice package, char hash[PACKAGE_HASH_SIZE])

@@ -121,6 +121,8 @@ enum { PACKAGE_HASH_SIZE = 48 };
 /* Write the package of a folder. subfolder is as in local_code. Errors: LI_E_TOO_LARGE, LI_E_IO, LI_E_NOMEM. */
 li_status pack_folder(const project *proj, const li_project_code *location, const char *subfolder, lii_zip *zip,
                       li_error *err);
+/* The same for the folder that the package with this hash names. Any thread. Errors: also LI_E_NOT_FOUND it names none. */
+li_status pack_for_download(runtimes *all, const char *sha256, lii_zip *zip, li_error *err);
 void pack_hash(li_slice package, char hash[PACKAGE_HASH_SIZE]); /* as CodeSha256 */
 
 /* ---- services.c */
