@@ -43,6 +43,7 @@ struct li_api {
     li_engine *engine;
     li_api_options options;
     char *allowed_hosts;
+    li_private_packer pack;      /* NULL: packages are downloaded as they are stored */
     atomic_int open_requests;
     struct lii_request *_Atomic spare; /* an ended one, its buffers empty and small; NULL: none */
     struct lii_pattern *_Atomic patterns;        /* compiled ones (members.c) */

@@ -374,3 +374,18 @@ void lii_code_name(const char *hash, char out[LII_SHELF_NAME])
     }
     memcpy(out + i, ".zip", 5);
 }
+
+void lii_code_hash_of(const char *name, char out[LII_SHELF_NAME])
+{
+    size_t i;
+
+    for (i = 0; i < LII_SHELF_NAME - 2 && name[i] && name[i] != '.'; i++) {
+        if (name[i] == '_')
+            out[i] = '/';
+        else if (name[i] == '-')
+            out[i] = '+';
+        else
+            out[i] = name[i];
+    }
+    memcpy(out + i, "=", 2);
+}

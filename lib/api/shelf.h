@@ -30,6 +30,7 @@ typedef struct lii_shelf {
 
 /* The file name of code with this hash. It is safe in a URL too. */
 void lii_code_name(const char *hash, char out[LII_SHELF_NAME]);
+void lii_code_hash_of(const char *name, char out[LII_SHELF_NAME]); /* the reverse */
 
 /* Make one, or take over what lies in a directory, which is made when it is not there. */
 li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, const li_store *shared, li_error *err);

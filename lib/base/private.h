@@ -63,6 +63,14 @@ LI_API li_status li_private_topic_deploy(struct li_api *api, const char *name, c
 LI_API li_status li_private_stream_deploy(struct li_api *api, const char *name, const struct cJSON *properties,
                                           li_error *err);
 
+/* The package of a template's function or layer may only name a folder. For a download of that package, pack gives the
+ * folder's files to write, as a zip file. It returns LI_E_NOT_FOUND for any other package, and is called from any thread
+ * with the user of li_api_options. Set it before the first request. */
+typedef li_status (*li_private_packer)(void *user, const char *sha256,
+                                       li_status (*write)(void *to, const char *bytes, size_t len), void *to,
+                                       li_error *err);
+LI_API void li_private_api_set_packer(struct li_api *api, li_private_packer pack);
+
 /* The stack name in the project's samconfig, or "". project may be NULL. */
 struct li_project;
 LI_API const char *li_private_project_get_stack_name(const struct li_project *project);

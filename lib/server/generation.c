@@ -227,9 +227,24 @@ static li_status furnish(server *s, generation *g, int is_rehearsal, li_error *e
     return status;
 }
 
+static li_status download_folder(void *user, const char *sha256, li_status (*write)(void *to, const char *bytes, size_t len), void *to, li_error *err)
+{
+    server *s = user;
+    li_status status;
+    lii_zip zip;
+
+    lii_zip_init(&zip, &lii_malloc_allocator);
+    status = pack_for_download(&s->runtimes, sha256, &zip, err);
+    if (status == LI_OK)
+        status = write(to, zip.out.data, zip.out.len);
+    lii_zip_fini(&zip);
+    return status;
+}
+
 static li_status make_api(server *s, generation *g)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
+    li_status status;
     char code[4096] = "", names[4500];
 
     if (s->context.options.data)
@@ -253,7 +268,11 @@ static li_status make_api(server *s, generation *g)
     options.secret = s->context.options.is_signed ? credentials_secret : NULL;
     options.user = s;
     options.flags = s->context.options.admin ? LI_API_ADMIN : 0;
-    return li_api_new(g->engine, &options, &g->api);
+    status = li_api_new(g->engine, &options, &g->api);
+    /* A download is not signed, and the hash of a package that only names a folder can be guessed. A cluster stores whole packages. */
+    if (status == LI_OK && !s->context.options.is_signed && !s->context.is_shared)
+        li_private_api_set_packer(g->api, download_folder);
+    return status;
 }
 
 static li_status refuse_template(const server *s, li_error *err)

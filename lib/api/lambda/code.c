@@ -22,11 +22,38 @@ static const lii_member code_members[] = { LII_MODEL_PACKAGE_MEMBERS,
                                              NULL },
                                            LII_MEMBERS_END };
 
+void li_private_api_set_packer(li_api *api, li_private_packer pack)
+{
+    api->pack = pack;
+}
+
+static li_status replace_bytes(void *buf, const char *bytes, size_t len)
+{
+    lii_buf_clear(buf);
+    return lii_buf_add(buf, bytes, len);
+}
+
+/* A package that only names a folder is replaced by the files of that folder. */
+static li_status pack_named_folder(lii_request *request, li_error *err)
+{
+    const li_api *api = request->api;
+    char hash[LII_SHELF_NAME];
+    li_status status;
+
+    lii_code_hash_of(request->parts[0].ptr, hash);
+    status = api->pack(api->options.user, hash, replace_bytes, &request->out, err);
+    return status == LI_E_NOT_FOUND ? LI_OK : status;
+}
+
 static void get_code(lii_request *request)
 {
     li_status status = lii_shelf_get(&request->api->shelf, request->parts[0].ptr, &request->out);
+    li_error err = LI_ERROR_INIT;
 
-    if (status == LI_OK)
+    if (status == LI_OK && request->api->pack && pack_named_folder(request, &err) != LI_OK)
+        lii_reply_error(request, 500, "ServiceException", "Service", "The code cannot be packed: %s",
+                        err.text[0] ? err.text : "out of memory");
+    else if (status == LI_OK)
         lii_reply_raw(request, 200, "application/zip", request->out.data, request->out.len);
     else if (status == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The code package was not found.");

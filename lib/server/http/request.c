@@ -265,10 +265,10 @@ static enum MHD_Result look(request *r)
     return is_open ? MHD_YES : answer_send(r);   /* without the lock: libmicrohttpd has one of its own around responses */
 }
 
-/* A package is looked through; a queue somewhere else is asked whether it is there. */
+/* A package is looked through or packed; a queue somewhere else is asked whether it is there. */
 static int may_take_long(const request *r)
 {
-    return r->len > LARGE_BODY || strstr(r->target, "/event-source-mappings");
+    return r->len > LARGE_BODY || strstr(r->target, "/event-source-mappings") || strstr(r->target, "/_lambdainvoke/code/");
 }
 
 static enum MHD_Result hand_over(request *r, const char *method, const char *version)
