@@ -93,6 +93,8 @@ wine64              test -x /usr/lib/wine/wine64
 clang               command -v clang
 cmake               command -v cmake
 patchelf            command -v patchelf
+buildah             command -v buildah
+mmdebstrap          command -v mmdebstrap
 debootstrap         test -x /usr/sbin/debootstrap
 iproute2            command -v ip
 python3-venv        python3 -c "import ensurepip"
@@ -110,6 +112,7 @@ delve=delve=1.26.0
 chalice=chalice==1.34.0
 xray='aws-xray-sdk==2.16.0 wrapt==2.5.2'
 node_sdks='aws-sdk@2.1693.0 aws-xray-sdk-core@3.12.0' # the first is only read, never run
+toolkit='@aws-sdk/client-sts@3.693.0 @aws-sdk/client-cloudwatch-logs@3.682.0 @aws-sdk/client-lambda@3.975.0 adm-zip@0.5.10' # as in the AWS Toolkit for VS Code
 sam_cli=aws-sam-cli==1.170.0 # 340 MB, a minute
 s3_server=minio-server=2025.01.20.14.49.07
 mongo_server=mongodb=8.0.23 # 130 MB, half a minute
@@ -354,6 +357,8 @@ case ${1:-} in
         node_packages node $node_needs
         # shellcheck disable=SC2086  # a list
         node_packages node-sdks $node_sdks
+        # shellcheck disable=SC2086  # a list
+        node_packages toolkit $toolkit
         # shellcheck disable=SC2086  # a list
         [ -d "$VENV/xray" ] || "$VENV/bin/pip" install -q --disable-pip-version-check --no-deps --target "$VENV/xray" $xray || echo "left out: $xray"
         # shellcheck disable=SC2086  # a list
