@@ -105,6 +105,21 @@ static CURLcode set_route(const lii_aws_request *r, const lii_aws_network *netwo
     return curl_easy_setopt(r->easy, CURLOPT_PROTOCOLS_STR, "http,https");
 }
 
+/* An S3 key may contain "/../", which libcurl removes without CURLOPT_PATH_AS_IS. Newer versions, such as 8.14, refuse to
+ * sign any request that has this option, so only those get it that need it. */
+static int has_dot_segment(const char *url)
+{
+    const char *slash;
+
+    for (slash = strchr(url, '/'); slash; slash = strchr(slash + 1, '/')) {
+        size_t len = strcspn(slash + 1, "/?");
+
+        if ((len == 1 || len == 2) && strspn(slash + 1, ".") == len)
+            return 1;
+    }
+    return 0;
+}
+
 int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii_aws_network *network,
                    const char *base_url)
 {
@@ -133,7 +148,7 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L); /* a long body waits for no 100, which may never come */
-    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);            /* an S3 key may contain "/../" */
+    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, (long)has_dot_segment(url));
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, keep);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, r);
