@@ -10,12 +10,12 @@ import json
 import os
 import posixpath
 import re
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import threading
-import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -121,11 +121,28 @@ def start_build(enter: list[str], p: Project, *options: str) -> ServerProcess:
     return ServerProcess([*enter, SERVER, "--no-mounts", *options], cwd=p.folder.name, env=variables, name="lambdainvoked")
 
 
-def start_image(enter: list[str], p: Project, name: str, *options: str) -> ServerProcess:
+def find_entry_point(pid: int) -> int | None:
+    """It is the first descendant of buildah that is not buildah."""
+    if not Path(f"/proc/{pid}/cmdline").read_text().startswith("buildah"):
+        return pid
+    children = [child for task in Path(f"/proc/{pid}/task").iterdir() for child in (task / "children").read_text().split()]
+    return find_entry_point(int(children[0])) if children else None
+
+
+@contextlib.contextmanager
+def run_image(enter: list[str], p: Project, name: str, *options: str) -> Iterator[ServerProcess]:
+    """A container engine sends its stop signal to the entry point, and buildah does not pass one on."""
     config = json.loads(subprocess.run(["buildah", "inspect", name], stdout=subprocess.PIPE, check=True).stdout)["OCIv1"]["config"]
     volume, = SERVICES["lambda"]["volumes"]
     run = ["buildah", "run", "--isolation", "chroot", "--volume", volume.replace(".", p.folder.name, 1), name, "--"]
-    return ServerProcess([*enter, *run, *config["Entrypoint"], *(options or config["Cmd"])], name="the image")
+    with ServerProcess([*enter, *run, *config["Entrypoint"], *(options or config["Cmd"])], name="the image") as server:
+        server.wait_for_log("Hot reload is on")
+        entry_point = wait_until("the entry point", lambda: find_entry_point(server.pid), ignore=OSError)
+        try:
+            yield server
+        finally:
+            os.kill(entry_point, signal.SIGTERM)
+        assert server.wait(TIMEOUT_S) == 0, server.log_tail()
 
 
 def start_ministack(enter: list[str], folder: str) -> ServerProcess:
@@ -216,7 +233,9 @@ def check_reload(p: Project, server: ServerProcess) -> None:
 
 def check_emulator(host: Host) -> None:
     url = json.loads(host.invoke("Sign")[2])
-    urllib.request.urlopen(urllib.request.Request(url, b"meow", {"Content-Type": "text/plain"}, method="PUT")).close()
+    assert str(url).startswith("http://127.0.0.1:4566/"), url
+    status, _, body = Host(4566, host.process).call("PUT", url.removeprefix("http://127.0.0.1:4566"), "meow")
+    assert status == 200, (url, body, host.read_log())
     host.process.wait_for_log("Read \\| uploaded meow")
 
 
@@ -262,14 +281,13 @@ def test_the_option_is_refused_outside_a_container() -> None:
 
 def test_image(enter: list[str], name: str) -> None:
     p = make_project(has_emulator=False)
-    with start_image(enter, p, name) as server:
-        server.wait_for_log("Hot reload is on")
+    with run_image(enter, p, name) as server:
         check_urls(server)
     p = make_project(has_emulator=True)
     with tempfile.TemporaryDirectory() as folder, start_ministack(enter, folder) as ministack:
         probe = [*enter, *SERVICES["ministack"]["healthcheck"]["test"][1:]]
         ministack.wait_until_ready(lambda: subprocess.run(probe, capture_output=True, check=False).returncode == 0)
-        with start_image(enter, p, name, *SERVICES["lambda"]["command"], "--set=limits.init_ms=60000", *DEBUG) as server:
+        with run_image(enter, p, name, *SERVICES["lambda"]["command"], "--set=limits.init_ms=60000", *DEBUG) as server:
             check_daily_loop(p, server)
             check_emulator(Host(9001, server))
 
