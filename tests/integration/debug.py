@@ -22,7 +22,7 @@ from serve import BUILD, skip
 
 PAST_TIMEOUTS_S = 1.5
 # Each function returns 41 plus its variable ONE, and has that result in `total` on its line 4.
-PYTHON = "import os, shared\ndef handler(event, context):\n    total = 41 + int(os.environ['ONE'])\n    return total\n"
+PYTHON = "import os\ndef handler(event, context):\n    total = 41 + int(os.environ['ONE'])\n    return total\n"
 NODE = "\nexports.handler = async () => {\n  const total = 41 + Number(process.env.ONE)\n  return total\n}\n"
 JAVA = """public class App {
     public int handle(Object event) {
@@ -57,6 +57,7 @@ def debug_twice(p: Project, client_type: Any, source: str) -> None:
         with contextlib.closing(client_type(entry, path, 4)) as client:
             response = threads.submit(result, p, "F")
             assert client.read_at_breakpoint("total") == "42"
+            assert client_type is not AdapterClient or client.stopped_in == path, client.stopped_in
             time.sleep(PAST_TIMEOUTS_S)
             client.resume()
             assert response.result() == 42, response.result()
@@ -99,19 +100,46 @@ def test_typescript() -> None:
 
 
 def test_python() -> None:
-    layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}, "Metadata": {"BuildMethod": "python3.13"}}
-    files = {"template.yaml": template(L=layer, F=debugged("python3.13", Layers=[{"Ref": "L"}])), "src/app.py": PYTHON,
-             "layer/shared.py": "def same(value):\n    return value\n"}
+    files = {"template.yaml": template(F=debugged("python3.13")), "src/app.py": PYTHON}
     with mock.patch.dict(os.environ, PYTHONPATH=str(VENV / "debugpy")), debug_project(files) as p:
         debug_twice(p, AdapterClient, "src/app.py")
-        p.change("src/app.py", "return total", "return shared.same(total)")
-        wait_until("the new process", lambda: p.process.read_log().count("ready to debug") == 3, server=p.process)
-        client = AdapterClient(wait_until_ready(p), os.path.realpath(p.path("layer/shared.py")), 2)
-        with concurrent.futures.ThreadPoolExecutor() as threads, contextlib.closing(client):
-            response = threads.submit(result, p, "F")
-            assert client.read_at_breakpoint("value") == "51"
-            client.resume()
-            assert response.result() == 51
+
+
+def debug_layers(runtime: str, client_type: Any, files: dict[str, str], *options: str) -> None:
+    """The layer `built` has a BuildMethod, and `plain` has the layout of /opt. Each file of them has `value` on its line 2."""
+    layers = {name: {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": name}} for name in ("built", "plain")}
+    resources = {"Built": {**layers["built"], "Metadata": {"BuildMethod": runtime}}, "Plain": layers["plain"],
+                 "F": debugged(runtime, Layers=[{"Ref": "Built"}, {"Ref": "Plain"}])}
+    for source in (name for name in files if not name.startswith("src/")):
+        with debug_project({"template.yaml": template(**resources), **files}, *options) as p, concurrent.futures.ThreadPoolExecutor() as threads:
+            entry = wait_until_ready(p)
+            p.change(source, "+ 1", "+ 2")  # the layers get another tree
+            wait_until("the new process", lambda: p.process.read_log().count("ready to debug") == 2, server=p.process)
+            with contextlib.closing(client_type(entry, os.path.realpath(p.path(source)), 2)) as client:
+                response = threads.submit(result, p, "F")
+                assert client.read_at_breakpoint("value") == "20"
+                assert client_type is not AdapterClient or client.stopped_in == os.path.realpath(p.path(source)), client.stopped_in
+                client.resume()
+                assert response.result() == 43, response.result()
+
+
+def test_python_layers() -> None:
+    module = "def add(value):\n    return value + 1\n"
+    files = {"src/app.py": "import one, two\ndef handler(event, context):\n    return one.add(20) + two.add(20)\n",
+             "built/one.py": module, "plain/python/two.py": module}
+    with mock.patch.dict(os.environ, PYTHONPATH=str(VENV / "debugpy")):
+        debug_layers("python3.13", AdapterClient, files)
+        debug_layers("python3.13", AdapterClient, files, "--no-mounts")
+
+
+def test_node_layers() -> None:
+    module = "module.exports = value => {\n  return value + 1\n}\n"
+    handler = """const opt = process.env.NODE_PATH.split('/nodejs/')[0].split(':').pop()
+const one = require(`${opt}/nodejs/one`), two = require(`${opt}/nodejs/two`)
+exports.handler = async () => one(20) + two(20)
+"""
+    files = {"src/app.js": handler, "built/one.js": module, "plain/nodejs/two.js": module}
+    debug_layers("nodejs22.x", InspectorClient, files)
 
 
 def test_java() -> None:
@@ -214,6 +242,7 @@ def main() -> None:
     has_delve = shutil.which("dlv", path=f"{os.environ['PATH']}:{VENV / 'delve/bin'}")
     tests = [(test_what_cannot_be_debugged_is_explained, True), (test_node, has_node), (test_failures_without_an_attached_debugger, has_node),
              (test_nothing_that_waits_for_a_breakpoint_expires, has_node), (test_python, (VENV / "debugpy").exists()),
+             (test_python_layers, (VENV / "debugpy").exists()), (test_node_layers, has_node),
              (test_typescript, has_node and os.path.exists(ESBUILD)),
              (test_java, shutil.which("jdb") and (VENV / "runtimes/java/lib").exists()),
              (test_go, has_delve and shutil.which("go") and (GODIR / "go.sum").exists())]

@@ -18,6 +18,7 @@ class AdapterClient:
         self.socket = socket.create_connection((address["host"], address["port"]), TIMEOUT_S)
         self.file = self.socket.makefile("rb")
         self.sequence, self.thread = 0, 0
+        self.stopped_in = ""  # the file that an editor would open
         self.unread: list[dict[str, Any]] = []
         self.call("initialize", adapterID=entry["type"], pathFormat="path", linesStartAt1=True, columnsStartAt1=True)
         attach = self.send("attach", **entry)
@@ -49,6 +50,7 @@ class AdapterClient:
     def read_at_breakpoint(self, variable: str) -> str:
         self.thread = self.receive(event="stopped")["body"]["threadId"]
         frame = self.call("stackTrace", threadId=self.thread)["stackFrames"][0]
+        self.stopped_in = frame["source"]["path"]
         return str(self.call("evaluate", expression=variable, frameId=frame["id"], context="watch")["result"])
 
     def resume(self) -> None:

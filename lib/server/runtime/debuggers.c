@@ -117,41 +117,20 @@ int debugger_has_tracee(pid_t session)
  * otherwise NULL. */
 #define WORKSPACE "${workspaceFolder}"
 
-static void add_mapping(cJSON *entry, const char *local, const char *remote)
+static void add_python_paths(cJSON *entry, const char *mounted)
 {
-    cJSON *mappings = cJSON_GetObjectItemCaseSensitive(entry, "pathMappings");
-    cJSON *mapping =
-        lii_doc_append(mappings ? mappings : lii_doc_add_array(entry, "pathMappings"), cJSON_CreateObject());
+    cJSON *mapping;
 
-    lii_doc_add_string(mapping, "localRoot", local);
-    lii_doc_add_string(mapping, "remoteRoot", remote);
+    if (!mounted)
+        return;
+    mapping = lii_doc_append(lii_doc_add_array(entry, "pathMappings"), cJSON_CreateObject());
+    lii_doc_add_string(mapping, "localRoot", WORKSPACE);
+    lii_doc_add_string(mapping, "remoteRoot", mounted);
 }
 
 static int is_inside(const char *folder, size_t len, const char *path)
 {
     return strncmp(path, folder, len) == 0 && strchr("/", path[len]);
-}
-
-/* A layer runs from a copy of its source. debugpy takes the first mapping that fits. */
-static void add_python_paths(cJSON *entry, const process_spec *of, const char *mounted)
-{
-    char local[PATH_TEXT + 20], remote[PATH_TEXT + 20];
-    int i = of->n_layers;
-
-    while (i > 0 && !of->layer_sources[i - 1])
-        i--;
-    if (i > 0) {
-        const char *source = of->layer_sources[i - 1]->folder;
-
-        if (mounted && is_inside(mounted, strlen(mounted), source))
-            snprintf(local, sizeof local, WORKSPACE "%s", source + strlen(mounted));
-        else
-            snprintf(local, sizeof local, "%s", source);
-        snprintf(remote, sizeof remote, "%s/python", of->opt);
-        add_mapping(entry, local, remote);
-    }
-    if (mounted)
-        add_mapping(entry, WORKSPACE, mounted);
 }
 
 /* A source map names its sources relative to the bundle's folder, and VS Code matches that text. */
@@ -204,7 +183,7 @@ void debugger_print_launch_entry(const debugger *d, const process_spec *of)
         add_node_paths(entry, of, mounted);
     } else if (strcmp(d->type, "debugpy") == 0) {
         address = lii_doc_add_object(entry, "connect");
-        add_python_paths(entry, of, mounted);
+        add_python_paths(entry, mounted);
     } else if (strcmp(d->type, "java") == 0) {
         host = "hostName";
     } else {

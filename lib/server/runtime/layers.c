@@ -3,7 +3,9 @@
  *
  * Files are hard links where possible if the tree is mounted read-only. Otherwise they are copies, because a function
  * that wrote to a hard link would change the layer's source. A layer version never changes, so all environments with
- * the same layers share a tree, and a few trees are kept while no environment uses them. */
+ * the same layers share a tree, and a few trees are kept while no environment uses them.
+ *
+ * Under a debugger, scripts are symbolic links instead, so that a breakpoint in the project's file is hit. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -65,6 +67,8 @@ typedef struct merge {
     char from[PATH_TEXT], to[PATH_TEXT];
     unsigned n_files;
     int may_link;
+    int is_debugged;
+    int links_scripts; /* of the current layer, to their source */
 } merge;
 
 /* The folders on the way to the current one. A link to one of them would be followed for ever. */
@@ -112,6 +116,11 @@ static size_t read_kept_link(const merge *m, char target[PATH_TEXT])
     return 0;
 }
 
+static int is_script(const char *path)
+{
+    return fnmatch("*.py", path, 0) == 0 || fnmatch("*.js", path, 0) == 0 || fnmatch("*.[cm]js", path, 0) == 0;
+}
+
 static int merge_folder(merge *m, const ancestor *parent, const struct stat *info);
 
 static int merge_entry(merge *m, const ancestor *parent)
@@ -135,6 +144,8 @@ static int merge_entry(merge *m, const ancestor *parent)
         return merge_folder(m, parent, &info);
     if (!S_ISREG(info.st_mode))
         return 0;
+    if (m->links_scripts && is_script(m->from))
+        return symlink(m->from, m->to);
     if (m->may_link && linkat(AT_FDCWD, m->from, AT_FDCWD, m->to, AT_SYMLINK_FOLLOW) == 0)
         return 0;
     return copy_file(m, &info);
@@ -198,6 +209,7 @@ static int merge_layer(merge *m, const char *layer, const char *tree, li_error *
 
     snprintf(m->from, sizeof m->from, "%s", layer);
     if (!failed && !S_ISDIR(info.st_mode)) {
+        m->links_scripts = 0;
         snprintf(unpacked, sizeof unpacked, "%s.zip", tree);
         failed = unpack_file(layer, (size_t)info.st_size, unpacked, &why) != LI_OK || stat(unpacked, &info) != 0;
     }
@@ -224,8 +236,10 @@ static int merge_source(merge *m, const local_code *code, const char *tree, li_e
 {
     char below[PATH_TEXT + 20];
 
+    m->links_scripts = 0;
     if (code->packages[0] && merge_layer(m, code->packages, tree, err) != 0)
         return -1;
+    m->links_scripts = m->is_debugged;
     snprintf(below, sizeof below, "%s/%s", tree, code->subfolder);
     return merge_layer(m, code->folder, below, err);
 }
@@ -234,6 +248,7 @@ static int merge_nth(merge *m, const process_spec *of, int i, const char *tree, 
 {
     if (of->layer_sources[i])
         return merge_source(m, of->layer_sources[i], tree, err);
+    m->links_scripts = m->is_debugged;
     return merge_layer(m, of->layers[i], tree, err);
 }
 
@@ -251,6 +266,7 @@ static void merge_layers(runtimes *all, const process_spec *of, layer_tree *tree
         return;
     }
     m->may_link = mounts_are_available(all);
+    m->is_debugged = of->debug_port != 0;
     while (i < of->n_layers && merge_nth(m, of, i, path, err) == 0)
         i++;
     if (i == of->n_layers)
@@ -302,6 +318,8 @@ layer_tree *layer_tree_take(runtimes *all, const process_spec *of, li_error *err
 
     lii_buf_init(&key, &lii_malloc_allocator);
     lii_buf_add_u64(&key, all->n_generations);
+    if (of->debug_port)
+        lii_buf_add_z(&key, " debugged");
     for (i = 0; i < of->n_layers; i++)
         lii_buf_addf(&key, "\n%s %s", of->layer_arns[i], of->layers[i]);
     if (lii_buf_add_byte(&key, '\0') == LI_OK)

@@ -178,6 +178,8 @@ static char **find_visible(const process_spec *of, const process_command *c)
         keep_real_path(&v, of->context->options.templates[i]);
     if (of->needs_surroundings)
         keep_real_path(&v, of->folder);
+    for (i = 0; of->debug_port && i < of->n_layers; i++) /* their scripts are links; see layers.c */
+        keep_real_path(&v, of->layers[i]);
     return v.paths;
 }
 

@@ -415,6 +415,8 @@ static char **set_defaults(const process_spec *of, char **variables)
         /* two changes within a second look alike in its cache */
         variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");
     }
+    if (of->debug_port && strncmp(of->runtime, "python", 6) == 0) /* so the editor opens the project's files */
+        variables = set(variables, "PYDEVD_RESOLVE_SYMLINKS", "1");
     if (of->context->options.is_lenient)
         variables = set(variables, "_LAMBDAINVOKE_LENIENT", "1"); /* for the files of scripts/ */
     if (of->context->options.has_aws_credentials)
