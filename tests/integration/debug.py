@@ -142,25 +142,94 @@ exports.handler = async () => one(20) + two(20)
     debug_layers("nodejs22.x", InspectorClient, files)
 
 
-def test_java() -> None:
+def java_project(source: str, *options: str) -> Project:
     client = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "client"}}
-    files = {"template.yaml": template(Client=client, F=debugged("java17", Handler="App::handle", Layers=[{"Ref": "Client"}])), "App.java": JAVA}
-    p = debug_project(files, "--build", "F=javac -g -d src App.java")
+    files = {"template.yaml": template(Client=client, F=debugged("java17", Handler="App::handle", Layers=[{"Ref": "Client"}])), "App.java": source}
+    p = debug_project(files, "--build", "F=javac -g -d src App.java", *options)
     shutil.copytree(VENV / "runtimes/java/lib", p.path("client/java/lib"))
-    with p:
+    return p
+
+
+def test_java() -> None:
+    with java_project(JAVA) as p:
         debug_twice(p, JavaClient, "App.java")
 
 
-def test_go() -> None:
-    files = {"template.yaml": template(F=debugged("provided.al2023")), "src/main.go": GO,
+def go_project(source: str, *options: str) -> Project:
+    files = {"template.yaml": template(F=debugged("provided.al2023")), "src/main.go": source,
              **{f"src/{name}": (GODIR / name).read_text() for name in ("go.mod", "go.sum")}}
-    p = debug_project(files, "--build", "F=cd src && CGO_ENABLED=0 go build -gcflags='-N -l' -tags lambda.norpc -o bootstrap")
-    with mock.patch.dict(os.environ, GOPROXY="off", PATH=f"{os.environ['PATH']}:{VENV / 'delve/bin'}"), p:
+    return debug_project(files, "--build", "F=cd src && CGO_ENABLED=0 go build -gcflags='-N -l' -tags lambda.norpc -o bootstrap", *options)
+
+
+def go_tools() -> Any:
+    return mock.patch.dict(os.environ, GOPROXY="off", PATH=f"{os.environ['PATH']}:{VENV / 'delve/bin'}")
+
+
+def test_go() -> None:
+    with go_tools(), go_project(GO) as p:
         debug_twice(p, AdapterClient, "src/main.go")
         p.save("template.yaml", template(F=debugged("provided.al2023", Timeout=60)))
         p.wait("^F: provided")
         assert b"Runtime.ExitError" in p.host.invoke("F", '"exit"')[2]  # Delve outlives the program
         assert result(p, "F") == 51
+
+
+def debug_initialization(p: Project, client_type: Any, source: str) -> None:
+    """Line 4 of the source runs once, before the handler, and has `total`."""
+    path = os.path.realpath(p.path(source))
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        for n, total in enumerate([42, 51], 1):
+            wait_until("the process to wait", lambda n=n: p.process.read_log().count("waiting for you to attach") == n, server=p.process)
+            entry = json.loads(p.process.wait_for_log(r'    (\{"name":.*)')[1])
+            response = threads.submit(result, p, "F")
+            with contextlib.closing(client_type(entry, path, 4)) as client:
+                assert client.read_at_breakpoint("total") == str(total)
+                client.resume()
+                assert response.result() == total, response.result()
+            if n == 1:
+                p.change(source, "41", "50")
+
+
+def test_node_initialization() -> None:
+    source = "\n\nlet total = 41 + 1\nconst kept = total\nexports.handler = async () => kept\n"
+    with debug_project({"template.yaml": template(F=debugged("nodejs22.x")), "src/app.js": source}, "--debug-wait") as p:
+        debug_initialization(p, InspectorClient, "src/app.js")
+
+
+def test_python_initialization() -> None:
+    source = "\n\ntotal = 41 + 1\nkept = total\ndef handler(event, context):\n    return kept\n"
+    files = {"template.yaml": template(F=debugged("python3.13")), "src/app.py": source}
+    with mock.patch.dict(os.environ, PYTHONPATH=str(VENV / "debugpy")), debug_project(files, "--debug-wait") as p:
+        debug_initialization(p, AdapterClient, "src/app.py")
+
+
+def test_java_initialization() -> None:
+    source = "public class App { int kept;\n public App() {\n int total = 41 + 1;\n kept = total;\n }\n public int handle(Object e) { return kept; } }\n"
+    with java_project(source, "--debug-wait") as p:
+        debug_initialization(p, JavaClient, "App.java")
+
+
+def test_go_initialization() -> None:
+    source = """package main; import "github.com/aws/aws-lambda-go/lambda"
+func main() {
+    total := 41 + 1
+    kept := total
+    lambda.Start(func() (int, error) { return kept, nil })
+}
+"""
+    with go_tools(), go_project(source, "--debug-wait") as p:
+        debug_initialization(p, AdapterClient, "src/main.go")
+
+
+def test_an_invocation_waits_for_the_debugger() -> None:
+    p = debug_project({"template.yaml": template(F=debugged("nodejs22.x")), "src/app.js": NODE}, "--debug-wait", "--set", "limits.init_ms=1000")
+    with p, concurrent.futures.ThreadPoolExecutor() as threads:
+        p.process.wait_for_log("waiting for you to attach")
+        response = threads.submit(result, p, "F")
+        wait_for_invocations(p, 1)
+        time.sleep(2 * PAST_TIMEOUTS_S)
+        with contextlib.closing(InspectorClient(json.loads(p.process.wait_for_log(r'    (\{"name":.*)')[1]))):
+            assert response.result() == 42, response.result()
 
 
 def test_nothing_that_waits_for_a_breakpoint_expires() -> None:
@@ -224,7 +293,7 @@ def test_failures_without_an_attached_debugger() -> None:
 
 def test_what_cannot_be_debugged_is_explained() -> None:
     for options, message in [(["--debug", "F"], "--debug needs --template"), (["--debug", "F=x"], "--debug must be ID or ID=PORT"),
-                             (["--debug", "F", "--debug", "F=1"], "only once for each function")]:
+                             (["--debug", "F", "--debug", "F=1"], "only once for each function"), (["--debug-wait"], "--debug-wait needs --debug")]:
         done = subprocess.run([os.path.join(BUILD, "lambdainvoked"), *options], capture_output=True, text=True, check=False)
         assert done.returncode == 2 and message in done.stderr, done
     files = {"template.yaml": template(F=debugged("nodejs22.x"), Ruby=debugged("ruby3.3"), Shell=debugged("provided.al2023")), "src/bootstrap": "#!/bin/sh\n"}
@@ -240,12 +309,14 @@ def test_what_cannot_be_debugged_is_explained() -> None:
 def main() -> None:
     has_node = shutil.which("node") and importlib.util.find_spec("websockets")
     has_delve = shutil.which("dlv", path=f"{os.environ['PATH']}:{VENV / 'delve/bin'}")
+    has_debugpy = (VENV / "debugpy").exists()
+    has_java = shutil.which("jdb") and (VENV / "runtimes/java/lib").exists()
+    has_go = has_delve and shutil.which("go") and (GODIR / "go.sum").exists()
     tests = [(test_what_cannot_be_debugged_is_explained, True), (test_node, has_node), (test_failures_without_an_attached_debugger, has_node),
-             (test_nothing_that_waits_for_a_breakpoint_expires, has_node), (test_python, (VENV / "debugpy").exists()),
-             (test_python_layers, (VENV / "debugpy").exists()), (test_node_layers, has_node),
-             (test_typescript, has_node and os.path.exists(ESBUILD)),
-             (test_java, shutil.which("jdb") and (VENV / "runtimes/java/lib").exists()),
-             (test_go, has_delve and shutil.which("go") and (GODIR / "go.sum").exists())]
+             (test_nothing_that_waits_for_a_breakpoint_expires, has_node), (test_node_layers, has_node), (test_node_initialization, has_node),
+             (test_an_invocation_waits_for_the_debugger, has_node), (test_typescript, has_node and os.path.exists(ESBUILD)),
+             (test_python, has_debugpy), (test_python_layers, has_debugpy), (test_python_initialization, has_debugpy),
+             (test_java, has_java), (test_java_initialization, has_java), (test_go, has_go), (test_go_initialization, has_go)]
     for test, can_run in tests:
         if can_run:
             test()

@@ -2,6 +2,7 @@
 import json
 import os
 import socket
+import subprocess
 from typing import Any
 
 from harness import ServerProcess, wait_until
@@ -74,6 +75,14 @@ class InspectorClient:
         self.call("Debugger.enable")
         if path:
             self.set_breakpoint(path, line)
+        self.call("Runtime.runIfWaitingForDebugger")
+        if entry.get("continueOnAttach") and self.stops_on_start():
+            self.receive(method="Debugger.paused")
+            self.resume()
+
+    def stops_on_start(self) -> bool:
+        """A Node.js without --inspect-wait is started with --inspect-brk."""
+        return subprocess.run(["node", "--inspect-wait", "--version"], capture_output=True, check=False).returncode != 0
 
     def find_script(self, end: str) -> Any:
         """Debugger.enable has reported all scripts."""
@@ -81,7 +90,7 @@ class InspectorClient:
         return script
 
     def set_breakpoint(self, path: str, line: int) -> None:
-        assert self.call("Debugger.setBreakpointByUrl", url="file://" + path, lineNumber=line - 1)["locations"]
+        self.call("Debugger.setBreakpointByUrl", url="file://" + path, lineNumber=line - 1)
 
     def receive(self, **wanted: Any) -> dict[str, Any]:
         while not (found := [message for message in self.unread if wanted.items() <= message.items()]):
@@ -116,7 +125,9 @@ class JavaClient:
         self.n_stops = 0
         self.jdb.wait_for_log("Initializing jdb")
         self.send(f"stop at {os.path.basename(path).removesuffix('.java')}:{line}")
-        self.jdb.wait_for_log("Set breakpoint")
+        if self.jdb.wait_for_log("(Set|Deferring) breakpoint")[1] == "Deferring":  # the JVM waits, and has not loaded the class
+            self.jdb.wait_for_log("VM Started")
+            self.resume()
 
     def send(self, command: str) -> None:
         os.write(self.input, command.encode() + b"\n")

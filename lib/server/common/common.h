@@ -61,6 +61,7 @@ typedef struct server_options {
     int n_layers;
     int no_mounts;               /* 1: functions run without bubblewrap */
     int is_lenient;              /* 1: functions may do some things that fail on AWS */
+    int waits_for_debugger;      /* 1: --debug-wait */
     int admin;                   /* 1: all of /_lambdainvoke/ is served */
     int is_container;            /* 1: loopback addresses stand for the ports that a container publishes on its host's */
     int no_auth;                 /* 1: an address beyond loopback is allowed */

@@ -47,6 +47,7 @@ static const char *const help[] = {
     "  --lenient                allow function code that fails on AWS, such as require() of an ES module,\n"
     "                           and do not freeze functions between invocations\n"
     "  --debug ID[=PORT] *      run a function of the template under its debugger (Node.js, Python, Java or Go)\n"
+    "  --debug-wait             with --debug, start the function's code only when a debugger has attached\n"
     "  --attach NAME=PORT *     let a runtime that you start, for example in a debugger, serve the function NAME;\n"
     "                           start it with AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT\n"
     "  --programs N             maximum number of concurrent runtime processes (default: 1000)\n"
@@ -555,6 +556,8 @@ static int check(const server_options *o)
         return refuse("--no-authorizers needs --template FILE", NULL);
     if (!o->template && o->n_builds > 0)
         return refuse("--build needs --template FILE", NULL);
+    if (o->waits_for_debugger && o->n_debugged == 0)
+        return refuse("--debug-wait needs --debug ID", NULL);
     if (!o->template && o->n_debugged > 0)
         return refuse("--debug needs --template FILE", NULL);
     if (o->n_debugged > 0 && o->queue && strncmp(o->queue, "postgres", 8) == 0)
@@ -582,6 +585,7 @@ int options_read(server_options *o, int argc, char **argv)
         { "lenient", no_argument, &o->is_lenient, 1 },
         { "no-mounts", no_argument, &o->no_mounts, 1 },
         { "attach", required_argument, NULL, ATTACH },
+        { "debug-wait", no_argument, &o->waits_for_debugger, 1 },
         { "debug", required_argument, NULL, DEBUGGED },
         { "template", required_argument, NULL, TEMPLATE },
         { "parameter", required_argument, NULL, PARAMETER },

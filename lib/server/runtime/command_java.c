@@ -203,8 +203,8 @@ static char **add_options(const process_spec *of, char **arguments, int wanted, 
 
     arguments = list_add(arguments, "-XX:MaxHeapSize=%luk", heap_kb(of));
     if (of->debug_port)
-        arguments = list_add(arguments, "-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=%s:%u",
-                             debugger_address(of), of->debug_port);
+        arguments = list_add(arguments, "-agentlib:jdwp=transport=dt_socket,server=y,suspend=%c,address=%s:%u",
+                             of->context->options.waits_for_debugger ? 'y' : 'n', debugger_address(of), of->debug_port);
     if (wanted < 17 || !selects_collector(options))
         arguments = list_add(arguments, "-XX:+UseSerialGC");
     if (stops_at_first_tier(of, wanted, options))

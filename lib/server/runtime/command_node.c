@@ -149,6 +149,14 @@ static char **add_restrictions(const process_spec *of, char **arguments, int fea
     return arguments;
 }
 
+/* --inspect-brk also stops at the first line of the runtime client. */
+static const char *choose_inspect_option(const process_spec *of, int features)
+{
+    if (!of->context->options.waits_for_debugger)
+        return "--inspect";
+    return features & NODE_CAN_WAIT_FOR_DEBUGGER ? "--inspect-wait" : "--inspect-brk";
+}
+
 int command_node(const process_spec *of, char ***arguments, char *why, size_t size)
 {
     char node[PATH_TEXT], client[PATH_TEXT];
@@ -173,7 +181,8 @@ int command_node(const process_spec *of, char ***arguments, char *why, size_t si
     features = machine_probe_node(of->all, node);
     *arguments = add_node_options(of, list_add(*arguments, "%s", node));
     if (of->debug_port)
-        *arguments = list_add(*arguments, "--inspect=%s:%u", debugger_address(of), of->debug_port);
+        *arguments =
+            list_add(*arguments, "%s=%s:%u", choose_inspect_option(of, features), debugger_address(of), of->debug_port);
     *arguments = add_restrictions(of, *arguments, features);
     if (of->is_bundle)
         *arguments = list_add(*arguments, "--enable-source-maps");

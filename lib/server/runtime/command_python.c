@@ -154,6 +154,8 @@ int command_python(const process_spec *of, char ***arguments, char *why, size_t 
     if (of->debug_port) { /* debugpy cannot stop in frozen modules */
         *arguments = list_add(list_add(list_add(*arguments, "-Xfrozen_modules=off"), "-m"), "debugpy");
         *arguments = list_add(list_add(*arguments, "--listen"), "%s:%u", debugger_address(of), of->debug_port);
+        if (of->context->options.waits_for_debugger)
+            *arguments = list_add(*arguments, "--wait-for-client");
     }
     *arguments = list_add(*arguments, "%s/bootstrap.py", of->runtime_dir);
     if (of->is_replay)

@@ -12,6 +12,9 @@
 enum { TICK_MS = 20, GRACE_MS = 300, PORT_WAIT_MS = 3000 };
 enum { IDLE_MS = 500 }; /* before the clock catches up, so that the messages of the last batch are deleted first */
 
+/* The stages of a process under --debug-wait. */
+typedef enum wait_stage { WAIT_OVER, WAIT_FOR_PORT, WAIT_FOR_CLIENT } wait_stage;
+
 struct debug_guest {
     debug_guest *next; /* in the line */
     debug_session *session;
@@ -46,6 +49,7 @@ struct debug_session {
     uint16_t port;
     uint64_t port_taken_ms; /* since when the port is in use; 0: it is not */
     int has_printed;        /* the entry for launch.json */
+    wait_stage wait;
 };
 
 typedef struct debug_sessions {
@@ -411,6 +415,7 @@ static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
         if (!s->has_printed)
             debugger_print_launch_entry(s->debugger, of);
         s->has_printed = 1;
+        s->wait = of->context->options.waits_for_debugger ? WAIT_FOR_PORT : WAIT_OVER;
         pthread_mutex_lock(&s->process_lock);
         if (li_process_start(of->all->processes, &options, &s->process, &err) != LI_OK) {
             snprintf(why, PATH_TEXT, "%s", err.text);
@@ -516,6 +521,22 @@ static int has_engine(server_context *context)
     return has;
 }
 
+/* A client can attach and leave between two ticks, but the process then becomes ready. */
+static void tend_wait(debug_session *s)
+{
+    if (!s->process || s->wait == WAIT_OVER)
+        return;
+    lock(s);
+    if (s->is_ready || debugger_is_attached(s->port)) {
+        s->wait = WAIT_OVER;
+    } else if (s->wait == WAIT_FOR_PORT && debugger_is_listening(s->port)) {
+        printf("%s: waiting for you to attach to %s at 127.0.0.1:%u\n", s->name, s->debugger->name, s->port);
+        fflush(stdout);
+        s->wait = WAIT_FOR_CLIENT;
+    }
+    unlock(s);
+}
+
 static void tend_process(debug_session *s)
 {
     server_context *context = s->sessions->all->context;
@@ -539,7 +560,7 @@ static void tend_process(debug_session *s)
     }
 }
 
-/* A guest may also wait while the process is at a breakpoint outside an invocation. */
+/* A guest may also wait while the process is at a breakpoint outside an invocation, or waits for its debugger. */
 static int may_be_at_breakpoint(debug_session *s)
 {
     int is_awaited;
@@ -547,7 +568,7 @@ static int may_be_at_breakpoint(debug_session *s)
     lock(s);
     is_awaited = s->current || s->line;
     unlock(s);
-    return is_awaited && s->process && debugger_is_attached(s->port);
+    return is_awaited && s->process && (s->wait != WAIT_OVER || debugger_is_attached(s->port));
 }
 
 static void tend_clock(debug_sessions *sessions)
@@ -579,8 +600,10 @@ static void *tend(void *user)
     int i;
 
     while (!sessions->is_over) {
-        for (i = 0; i < sessions->n; i++)
+        for (i = 0; i < sessions->n; i++) {
             tend_process(&sessions->each[i]);
+            tend_wait(&sessions->each[i]);
+        }
         tend_clock(sessions);
         nanosleep(&tick, NULL);
     }

@@ -60,6 +60,7 @@ const char *debugger_address(const process_spec *of);                        /* 
 int debugger_add_delve(const process_spec *of, const char *program, char ***arguments, char *why, size_t size);
 void debugger_print_launch_entry(const debugger *d, const process_spec *of);
 int debugger_is_port_free(uint16_t port);
+int debugger_is_listening(uint16_t port);
 int debugger_is_attached(uint16_t port);
 int debugger_has_tracee(pid_t session); /* a process of this session runs under a tracer */
 

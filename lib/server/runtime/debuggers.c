@@ -12,6 +12,9 @@
 #include "base/file.h"
 #include "server/runtime/debug.h"
 
+#define STATE_ESTABLISHED "01"
+#define STATE_LISTEN "0A"
+
 static const debugger debuggers[] = {
     { "nodejs*", "the inspector", 9229, "node", 0 },
     { "python3*", "debugpy", 5678, "debugpy", 0 },
@@ -76,8 +79,9 @@ int debugger_add_delve(const process_spec *of, const char *program, char ***argu
     *arguments = list_add(list_add(list_add(*arguments, "%s", delve), "exec"), "--headless");
     *arguments =
         list_add(list_add(*arguments, "--listen=%s:%u", debugger_address(of), of->debug_port), "--api-version=2");
-    *arguments = list_add(list_add(*arguments, "--accept-multiclient"), "--continue");
-    *arguments = list_add(*arguments, "--check-go-version=false");
+    *arguments = list_add(list_add(*arguments, "--accept-multiclient"), "--check-go-version=false");
+    if (!of->context->options.waits_for_debugger)
+        *arguments = list_add(*arguments, "--continue");
     return 0;
 }
 
@@ -180,6 +184,8 @@ void debugger_print_launch_entry(const debugger *d, const process_spec *of)
     if (strcmp(d->type, "node") == 0) {
         host = "address";
         lii_doc_add_bool(entry, "restart", 1);
+        if (of->context->options.waits_for_debugger)
+            lii_doc_add_bool(entry, "continueOnAttach", 1);
         add_node_paths(entry, of, mounted);
     } else if (strcmp(d->type, "debugpy") == 0) {
         address = lii_doc_add_object(entry, "connect");
@@ -219,8 +225,8 @@ int debugger_is_port_free(uint16_t port)
     return is_free;
 }
 
-/* A line is "N: LOCAL:PORT REMOTE:PORT STATE ...", in hexadecimal. The state 01 is ESTABLISHED. */
-static int has_connection(const char *table, uint16_t port)
+/* A line is "N: LOCAL:PORT REMOTE:PORT STATE ...", in hexadecimal. */
+static int has_socket_in(const char *table, uint16_t port, const char *wanted_state)
 {
     FILE *file = fopen(table, "re");
     char line[400], local[50], state[4], wanted[8];
@@ -230,13 +236,24 @@ static int has_connection(const char *table, uint16_t port)
         return 0;
     snprintf(wanted, sizeof wanted, ":%04X", port);
     while (!has && fgets(line, sizeof line, file))
-        has = sscanf(line, "%*s %49s %*s %3s", local, state) == 2 && strstr(local, wanted) && strcmp(state, "01") == 0;
+        has = sscanf(line, "%*s %49s %*s %3s", local, state) == 2 && strstr(local, wanted) &&
+              strcmp(state, wanted_state) == 0;
     fclose(file);
     return has;
 }
 
 /* Java may listen on an IPv6 socket, even at 127.0.0.1. */
+static int has_socket(uint16_t port, const char *state)
+{
+    return has_socket_in("/proc/net/tcp", port, state) || has_socket_in("/proc/net/tcp6", port, state);
+}
+
+int debugger_is_listening(uint16_t port)
+{
+    return has_socket(port, STATE_LISTEN);
+}
+
 int debugger_is_attached(uint16_t port)
 {
-    return has_connection("/proc/net/tcp", port) || has_connection("/proc/net/tcp6", port);
+    return has_socket(port, STATE_ESTABLISHED);
 }

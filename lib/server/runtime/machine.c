@@ -179,25 +179,26 @@ int machine_probe_node(runtimes *all, char path[PATH_TEXT])
     char shell[] = "/bin/sh";
     char option[] = "-c";
     char command[] = "unset NODE_OPTIONS; exec \"$0\" -p \"$1\" 2>/dev/null";
-    char program[] =
-        "['require', 'detect'].map(flag => +process.allowedNodeEnvironmentFlags.has(`--experimental-${flag}-module`))"
-        ".join('') + process.execPath";
+    char program[] = "['experimental-require-module', 'experimental-detect-module', 'inspect-wait']"
+                     ".map(flag => +process.allowedNodeEnvironmentFlags.has(`--${flag}`)).join('') + process.execPath";
     char *const arguments[] = { shell, option, command, path, program, NULL };
     char result[PATH_TEXT], real[PATH_TEXT];
     int is_shim = strstr(path, "/shims/") || (realpath(path, real) && strstr(real, "-shim"));
     int features = 0;
 
     if (!remember(all, path, NULL, result)) {
-        if (machine_run(arguments, result, sizeof result) != 0 || strspn(result, "01") != 2)
+        if (machine_run(arguments, result, sizeof result) != 0 || strspn(result, "01") != 3)
             return 0; /* the function's process will show the error */
         remember(all, path, result, NULL);
     }
     if (is_shim)
-        strcpy(path, result + 2);
+        strcpy(path, result + 3);
     if (result[0] == '1')
         features |= NODE_CAN_REQUIRE_MODULE;
     if (result[1] == '1')
         features |= NODE_CAN_DETECT_MODULE;
+    if (result[2] == '1')
+        features |= NODE_CAN_WAIT_FOR_DEBUGGER;
     return features;
 }
 

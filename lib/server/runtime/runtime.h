@@ -319,7 +319,7 @@ int machine_start(char *const *arguments, machine_program *program);
 int machine_wait(const machine_program *program, char *out, size_t size);
 /* Replace the path of a version manager's shim by that of the Python that it starts. Returns 0 if it starts none. */
 int machine_resolve_python(runtimes *all, char path[PATH_TEXT]);
-enum { NODE_CAN_REQUIRE_MODULE = 1, NODE_CAN_DETECT_MODULE = 2 };
+enum { NODE_CAN_REQUIRE_MODULE = 1, NODE_CAN_DETECT_MODULE = 2, NODE_CAN_WAIT_FOR_DEBUGGER = 4 };
 /* Replace the path of a version manager's shim by that of the Node.js that it starts. Returns its NODE_CAN_* flags. */
 int machine_probe_node(runtimes *all, char path[PATH_TEXT]);
 const char *machine_check_program(const char *path);             /* NULL, or why execve would refuse the file */
