@@ -118,13 +118,28 @@ def test_the_messages_of_a_later_stack_are_stored(project: Project) -> None:
 def test_conflicts_are_refused() -> None:
     named = "Resources:\n  %s: {Type: AWS::SQS::Queue, Properties: {QueueName: jobs}}\n"
     project = Project({"a.yaml": named % "One", "b.yaml": named % "Two"})
-    for second, message in ("b.yaml", 'b.yaml:2: error: Two: a.yaml already has the name "jobs"'), ("./a.yaml", "given twice"), ("c.yaml", "c.yaml"):
+    for second, message in ("b.yaml", 'b.yaml:2: error: Two: a.yaml already has the name "jobs"'), ("c.yaml", "c.yaml"):
         run = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--dry-run", "--template", "a.yaml", "--template", second],
                              cwd=project.folder.name, capture_output=True, text=True, check=False)
         assert run.returncode == 1 and message in run.stderr, run
-    run = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--dry-run", "--template", "a.yaml", "--template", "a.yaml"],
-                         cwd=project.folder.name, capture_output=True, text=True, check=False)
-    assert run.returncode == 0 and run.stdout.count("CreateQueue") == 1, run
+
+
+def test_a_repeated_template_runs_once() -> None:
+    queue = "Resources:\n  %s: {Type: AWS::SQS::Queue}\n"
+    project = Project({"template.yaml": queue % "One", "b.yaml": queue % "Two",
+                       **{f"out/{name}.template.json": '{"Resources": {"%s": {"Type": "AWS::SQS::Queue"}}}' % name for name in "AB"}})
+
+    def dry_run(*paths: str) -> subprocess.CompletedProcess[str]:
+        options = [word for path in paths for word in ("--template", path)]
+        return subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--dry-run", *options],
+                              cwd=project.folder.name, capture_output=True, text=True, check=False)
+
+    for again in "template.yaml", "./template.yaml", ".", project.template:
+        for paths, n_queues in ((again,), 1), ((again, "b.yaml"), 2), (("out", again, "./out"), 3):
+            run = dry_run("template.yaml", *paths)
+            assert run.returncode == 0 and run.stdout.count("CreateQueue") == n_queues and not run.stderr, run
+    run = dry_run("out/A.template.json", "out")
+    assert run.returncode == 1 and "given twice" in run.stderr, run
 
 
 def main() -> None:
@@ -133,6 +148,7 @@ def main() -> None:
     if subprocess.run([sys.executable, "-c", "import awslambdaric"], capture_output=True, check=False).returncode != 0:
         skip("awslambdaric is missing")
     test_conflicts_are_refused()
+    test_a_repeated_template_runs_once()
     project = two_stacks()
     with project:
         test_each_stack_has_its_own_resources(project)

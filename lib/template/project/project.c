@@ -203,12 +203,11 @@ static void read_serverless_region(li_project *p)
     free(text);
 }
 
-static void find_root(li_project *p, const char *path, const li_project_options *o)
+static void read_root(li_project *p, const li_project_options *o)
 {
     p->root->builds = lii_json_map_new(NULL);
     if (!p->root->builds)
         p->is_out_of_memory = 1;
-    lii_project_find(p, path);
     if (!p->root->folder[0]) /* the template is missing, which reading it reports */
         return;
     lii_samconfig_read(p, o->config_env ? o->config_env : "default", &p->root->config);
@@ -221,10 +220,16 @@ static void read_project(li_project *p, const li_private_project_input *input, c
     const char *env_file = o->env_file ? o->env_file : p->roots[0].config.env_vars;
     size_t i;
 
-    for (i = 0; i < p->n_roots; i++) {
-        p->root = &p->roots[i];
-        find_root(p, input->paths[i], o);
+    p->n_roots = 0;
+    for (i = 0; i < input->n_paths; i++) {
+        p->root = &p->roots[p->n_roots];
+        lii_project_find(p, input->paths[i]);
+        if (lii_roots_drop_repeated(p))
+            continue;
+        p->n_roots++;
+        read_root(p, o);
     }
+    p->root = &p->roots[p->n_roots - 1];
     lii_roots_check_configs(p, o->env_file != NULL);
     if (!(p->flags & LI_PROJECT_CONFIG_ONLY) && !p->is_out_of_memory) {
         if (p->n_errors == 0 && env_file[0])

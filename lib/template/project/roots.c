@@ -58,17 +58,28 @@ static void derive_name(const li_project *p, char *name, size_t size)
         snprintf(name, size, "stack");
 }
 
-static void check_repetition(li_project *p)
+int lii_roots_drop_repeated(li_project *p)
 {
     char own[LII_PATH_SIZE], other[LII_PATH_SIZE];
-    const char *path = p->paths.items[p->root->first];
+    lii_project_root *root = p->root;
     const lii_project_root *each;
 
-    if (lii_path_resolve(path, own))
-        return;
-    for (each = p->roots; each != p->root; each++)
+    if (!root->folder[0] || lii_path_resolve(p->paths.items[root->first], own))
+        return 0;
+    for (each = p->roots; each != root; each++)
         if (each->folder[0] && !lii_path_resolve(p->paths.items[each->first], other) && strcmp(own, other) == 0)
-            lii_project_add_problem(p, 1, "", 0, 0, "%s: this template is given twice; give it once", path);
+            break;
+    if (each == root)
+        return 0;
+    if (each->end - each->first != root->end - root->first) {
+        lii_project_add_problem(p, 1, "", 0, 0, "%s: this template is given twice; give either it or its directory",
+                                (const char *)p->paths.items[root->first]);
+        return 0;
+    }
+    while (p->paths.n > root->first)
+        free(p->paths.items[--p->paths.n]);
+    memset(root, 0, sizeof *root);
+    return 1;
 }
 
 void lii_roots_name_stack(li_project *p)
@@ -79,7 +90,6 @@ void lii_roots_name_stack(li_project *p)
 
     if (root == p->roots)
         return;
-    check_repetition(p);
     memcpy(root->stack_name, root->config.chosen_name, sizeof root->stack_name);
     if (root->stack_name[0] && !is_name_taken(p, root->stack_name))
         return;
