@@ -183,6 +183,17 @@ def test_wrong_options_are_refused() -> None:
         p.find('(the template has no resource "Typo")')
 
 
+def test_options_take_the_id_without_the_hash_of_cdk() -> None:
+    """An exact ID takes precedence, and an ambiguous one names nothing."""
+    names = ["Hello4A628BD4", "Exact", "Exact4A628BD4", "Twin4A628BD4", "Twin00000000"]
+    handler = "def handler(event, context):\n    return %r\n"
+    files = {"template.yaml": template(**{name: function("asset") for name in names}), "asset/app.py": handler % "asset", "src/app.py": handler % "src"}
+    with project(files, "--code", "Hello=src", "--code", "Exact=src", "--code", "Twin=src", "--build", "Hello=true") as p:
+        assert [result(p, name) for name in names] == ["src", "src", "asset", "asset", "asset"]
+        p.find("(Hello4A628BD4: built)")
+        assert p.find('--code (.*): the template has no resource') == "Twin=src"
+
+
 def test_code_takes_precedence_over_a_build() -> None:
     esbuild = {"BuildMethod": "esbuild", "BuildProperties": {"EntryPoints": ["app.ts"]}}
     files = {"template.yaml": template(Built=function("src", "nodejs22.x", esbuild), Unbuilt=function("src", "nodejs22.x", esbuild)),
@@ -294,6 +305,7 @@ def main() -> None:
     test_the_first_build_may_write_the_template_and_the_code()
     test_the_first_build_may_write_the_template_and_the_code("--data", "data")
     test_wrong_options_are_refused()
+    test_options_take_the_id_without_the_hash_of_cdk()
     test_an_old_build_is_reported_once()
     test_an_old_cdk_output_is_reported()
     test_polling_notices_what_sends_no_event()

@@ -77,6 +77,9 @@ def debug_project(files: dict[str, str], *options: str) -> Project:
 
 
 def test_node() -> None:
+    """--debug F also finds a logical ID that has CDK's hash."""
+    with debug_project({"template.yaml": template(F4A628BD4=debugged("nodejs22.x", FunctionName="named")), "src/app.js": NODE}) as p:
+        assert wait_until_ready(p)["name"] == "named"
     with debug_project({"template.yaml": template(F=debugged("nodejs22.x")), "src/app.js": NODE}) as p:
         debug_twice(p, InspectorClient, "src/app.js")
 

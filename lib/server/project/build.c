@@ -49,18 +49,6 @@ typedef struct builds {
 
 /* ---- the commands */
 
-static int has_resource(const li_project *p, const char *id)
-{
-    const li_template_call *call;
-    size_t i, k;
-
-    for (i = 0; li_project_get_template(p, i); i++)
-        for (k = 0; (call = li_template_get_call(li_project_get_template(p, i), k)) != NULL; k++)
-            if (strcmp(call->logical_id, id) == 0)
-                return 1;
-    return 0;
-}
-
 static int has_lower_case(const char *text)
 {
     while (*text && !islower((unsigned char)*text))
@@ -72,16 +60,19 @@ static int has_lower_case(const char *text)
 static void read_command(const project *proj, const char *given, command *c)
 {
     size_t len = strcspn(given, "= \t");
+    const char *id;
 
     c->text = given;
     c->is_wanted = 1;
     if (given[len] != '=')
         return;
-    snprintf(c->id, sizeof c->id, "%.*s", (int)len, given);
-    if (has_resource(proj->templates, c->id)) {
+    id = template_find_id(proj->templates, given);
+    if (id) {
+        snprintf(c->id, sizeof c->id, "%s", id);
         c->text = given + len + 1;
         return;
     }
+    snprintf(c->id, sizeof c->id, "%.*s", (int)len, given);
     if (has_lower_case(c->id) && !strchr(c->id, '_'))
         fprintf(stderr,
                 "%s: warning: --build: the template has no resource \"%s\", so the shell takes it for a variable\n",

@@ -104,7 +104,7 @@ static int is_for_esbuild(const project *proj, const li_template_call *call)
         return 0;
     if (!call->code || !strstr(call->code, "\"BuildMethod\":\"esbuild\""))
         return 0;
-    return !deploy_find_given_code(&context->options, call->logical_id) && !builds_have_id(proj, call->logical_id);
+    return !deploy_find_given_code(proj, call->logical_id) && !builds_have_id(proj, call->logical_id);
 }
 
 static int is_debugged(const server_options *o, const char *name)

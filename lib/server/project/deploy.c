@@ -92,15 +92,25 @@ static const char *find_subfolder(const li_template_call *call, const li_project
     return subfolder;
 }
 
-const char *deploy_find_given_code(const server_options *o, const char *id)
+const char *deploy_find_given_code(const project *proj, const char *id)
 {
-    size_t len = strlen(id);
+    const server_options *o = &proj->context->options;
     int i;
 
     for (i = o->n_codes - 1; i >= 0; i--)
-        if (strncmp(o->codes[i], id, len) == 0 && o->codes[i][len] == '=')
-            return o->codes[i] + len + 1;
+        if (template_is_named(proj->templates, id, o->codes[i]))
+            return strchr(o->codes[i], '=') + 1;
     return NULL;
+}
+
+static void name_debugged(const project *proj, const char *id, const char *name)
+{
+    const server_options *o = &proj->context->options;
+    int i;
+
+    for (i = 0; name[0] && i < o->n_debugged; i++)
+        if (template_is_named(proj->templates, id, o->debugged[i]))
+            debug_name_function(proj->runtimes, i, name);
 }
 
 /* --code replaces the template's location, and code that --runtime knows how to start needs no build. */
@@ -108,7 +118,7 @@ static li_status locate_code(deployment *d, const li_template_call *call, const 
 {
     const server_options *o = &d->proj->context->options;
     const li_project_code *found;
-    const char *given = deploy_find_given_code(o, call->logical_id);
+    const char *given = deploy_find_given_code(d->proj, call->logical_id);
     li_status status;
     cJSON *members;
 
@@ -124,7 +134,7 @@ static li_status locate_code(deployment *d, const li_template_call *call, const 
     if (!builds_cover_code(d->proj, call->logical_id, members, &d->location) && d->mode < DEPLOY_TRIAL)
         stale_add_code(d->proj, call->logical_id, members, &d->location);
     if (d->mode < DEPLOY_TRIAL)
-        debug_name_function(d->proj->runtimes, call->logical_id, member_text(members, "FunctionName"));
+        name_debugged(d->proj, call->logical_id, member_text(members, "FunctionName"));
     cJSON_Delete(members);
     return LI_OK;
 }

@@ -25,6 +25,49 @@ static const li_template_call *template_next(const li_project *p, call_cursor *a
     return NULL;
 }
 
+/* CDK appends eight hexadecimal digits to the ID of a construct. */
+static int is_hash(const char *text)
+{
+    return strlen(text) == 8 && strspn(text, "0123456789ABCDEF") == 8;
+}
+
+const char *template_find_id(const li_project *p, const char *given)
+{
+    size_t len = strcspn(given, "=");
+    const li_template_call *call;
+    call_cursor at = { 0, 0 };
+    const char *found = NULL;
+    int is_ambiguous = 0;
+
+    while ((call = template_next(p, &at)) != NULL) {
+        const char *id = call->logical_id;
+
+        if (strncmp(id, given, len) != 0)
+            continue;
+        if (!id[len])
+            return id;
+        if (!call->code || !is_hash(id + len))
+            continue;
+        if (found && strcmp(found, id) != 0)
+            is_ambiguous = 1;
+        found = id;
+    }
+    return is_ambiguous ? NULL : found;
+}
+
+int template_is_named(const li_project *p, const char *id, const char *given)
+{
+    size_t len = strcspn(given, "=");
+    const char *found;
+
+    if (strncmp(id, given, len) != 0)
+        return 0;
+    if (!is_hash(id + len))
+        return !id[len];
+    found = template_find_id(p, given);
+    return found && strcmp(found, id) == 0;
+}
+
 static int is_template(const li_project *p, const char *file)
 {
     const char *path;
@@ -229,14 +272,9 @@ static void check_codes(const project *proj, const li_project *p)
 
     for (i = 0; i < proj->context->options.n_codes; i++) {
         const char *given = proj->context->options.codes[i];
-        const li_template_call *call;
-        call_cursor at = { 0, 0 };
         size_t len = strcspn(given, "=");
 
-        while ((call = template_next(p, &at)) != NULL &&
-               (strncmp(call->logical_id, given, len) != 0 || call->logical_id[len]))
-            ;
-        if (!call)
+        if (!template_find_id(p, given))
             fprintf(stderr, "%s: warning: --code %s: the template has no resource \"%.*s\"\n",
                     proj->context->options.template, given, (int)len, given);
     }

@@ -101,18 +101,16 @@ static void admit_locked(debug_session *s)
 
 /* ---- the function */
 
-void debug_name_function(runtimes *all, const char *logical_id, const char *name)
+void debug_name_function(runtimes *all, int index, const char *name)
 {
-    int i;
+    debug_session *s;
 
-    for (i = 0; all->debug && name[0] && i < all->debug->n; i++) {
-        debug_session *s = &all->debug->each[i];
-
-        lock(s);
-        if (strcmp(s->id, logical_id) == 0)
-            snprintf(s->name, sizeof s->name, "%s", name);
-        unlock(s);
-    }
+    if (!all->debug)
+        return;
+    s = &all->debug->each[index];
+    lock(s);
+    snprintf(s->name, sizeof s->name, "%s", name);
+    unlock(s);
 }
 
 static void take_attributes(void *attributes, const char *json, size_t len)

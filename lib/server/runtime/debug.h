@@ -20,7 +20,7 @@ int debug_start(runtimes *all); /* before the first engine is created; 0, or -1 
 void debug_stop(runtimes *all); /* after the last engine is freed; it may be called again */
 
 /* For the main loop. */
-void debug_name_function(runtimes *all, const char *logical_id, const char *name); /* during a deployment */
+void debug_name_function(runtimes *all, int index, const char *name); /* of that --debug, during a deployment */
 void debug_update(runtimes *all, li_engine *engine); /* after it: restarts the processes of changed functions */
 void debug_catch_up(runtimes *all);                  /* whenever it is woken */
 
