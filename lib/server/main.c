@@ -62,7 +62,6 @@ static int start(server *s)
 
     if (o->template || o->allow_code)
         mounts_start_probe(&s->runtimes);
-    s->context.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     parts_open_relay(&s->context);
     if (http_listen(&s->http) != 0 || websockets_open(&s->websockets) != 0 || (o->template && template_load(&s->project) != 0))
         return -1;
@@ -122,18 +121,24 @@ int main(int argc, char **argv)
     };
     server_options *o = &s.context.options;
     int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(o, argc, argv);
-    int signal_fd;
+    int signal_fd = -1;
     uint64_t left_ms;
 
     if (exit_status >= 0)
         return exit_status;
     log_open(o->log_level, o->is_log_json);
     classify_storage(&s.context);
+    s.context.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (builds_are_needed_for_templates(&s.project)) {
+        signal_fd = take_signals();      /* before a build starts the first thread */
+        builds_make_templates(&s.project);
+    }
     if (identity_choose(&s.project) != 0)
         return 1;
     if (o->dry_run)
         return generation_dry_run(&s);
-    signal_fd = take_signals();
+    if (signal_fd < 0)
+        signal_fd = take_signals();
     if (start(&s) != 0)
         return 1;
     print_banner(o);

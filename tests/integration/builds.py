@@ -173,6 +173,27 @@ def test_the_first_build_may_write_the_template_and_the_code(*options: str) -> N
         assert p.host.invoke("Old")[0] == 404
 
 
+def test_the_first_build_may_create_the_template(path: str, output: str) -> None:
+    """Each command runs once, and one with an ID only when the template is there."""
+    source = json.dumps({"Resources": {"New": function("../a")}, "Transform": "AWS::Serverless-2016-10-31"})
+    synth = f"STAGE=dev sh -c 'echo s >> .runs; mkdir -p {os.path.dirname(output)}; cp source {output}'"
+    files = {"source": source, "compile": COMPILE, "a/app.py": READ, "a/main.go": "a1"}
+    p = project(files, "--build", "New=sh compile a", "--build", synth)
+    make_old(p, *files)
+    p.template = path
+    with p:
+        assert (result(p, "New"), runs(p)) == ("a1", "sa")
+        p.save("a/main.go", "a2")
+        wait_for_result(p, "New", "a2")
+
+
+def test_a_failed_build_without_a_template_stops_the_server() -> None:
+    p = project({"cdk.json": "{}"})
+    done = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--template", ".", "--build", "echo no app; false"],
+                          cwd=p.folder.name, capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and done.stderr.startswith("no app\n") and "no template found" in done.stderr, done
+
+
 def test_wrong_options_are_refused() -> None:
     for options, message in [(["--build", "make"], "--build needs --template"), (["--poll", "100"], "--poll needs --template"),
                              (["--template", ".", "--build", "A="], "--build must be COMMAND or ID=COMMAND"),
@@ -304,6 +325,10 @@ def main() -> None:
     test_sources_with_new_names_do_not_build_for_ever()
     test_the_first_build_may_write_the_template_and_the_code()
     test_the_first_build_may_write_the_template_and_the_code("--data", "data")
+    test_the_first_build_may_create_the_template(".", "cdk.out/App.template.json")
+    test_the_first_build_may_create_the_template(".serverless", ".serverless/cloudformation-template-update-stack.json")
+    test_the_first_build_may_create_the_template("out/sam.json", "out/sam.json")
+    test_a_failed_build_without_a_template_stops_the_server()
     test_wrong_options_are_refused()
     test_options_take_the_id_without_the_hash_of_cdk()
     test_an_old_build_is_reported_once()

@@ -3,7 +3,6 @@
  *
  * inotify does not say who wrote a file. A file that changes while a command runs is therefore taken for its output,
  * unless it looks like a source. A generated source is recognized by changing during several builds in a row. */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,6 +40,7 @@ typedef struct builds {
     unsigned round;     /* counts the passes through the commands */
     unsigned n_repeats; /* the rounds that have followed another without a pause */
     lii_table sources;  /* by path */
+    int has_run_first; /* builds_run_first has been called */
     int has_new_templates;
     uint64_t unwatched_ns; /* when the first build began; 0 once the saves since then have been looked for */
     int n;
@@ -49,21 +49,21 @@ typedef struct builds {
 
 /* ---- the commands */
 
-static int has_lower_case(const char *text)
+/* Whether a command begins with NAME=, and NAME does not look like a variable. */
+static int seems_to_have_id(const char *text)
 {
-    while (*text && !islower((unsigned char)*text))
-        text++;
-    return *text != '\0';
+    size_t len = strcspn(text, "= \t");
+
+    return text[len] == '=' && strcspn(text, "abcdefghijklmnopqrstuvwxyz") < len && !memchr(text, '_', len);
 }
 
 /* A command may begin with NAME=VALUE, so NAME is an ID only if the template has it. */
-static void read_command(const project *proj, const char *given, command *c)
+static void read_id(const project *proj, command *c)
 {
+    const char *given = c->text;
     size_t len = strcspn(given, "= \t");
     const char *id;
 
-    c->text = given;
-    c->is_wanted = 1;
     if (given[len] != '=')
         return;
     id = template_find_id(proj->templates, given);
@@ -72,12 +72,10 @@ static void read_command(const project *proj, const char *given, command *c)
         c->text = given + len + 1;
         return;
     }
-    snprintf(c->id, sizeof c->id, "%.*s", (int)len, given);
-    if (has_lower_case(c->id) && !strchr(c->id, '_'))
+    if (seems_to_have_id(given))
         fprintf(stderr,
-                "%s: warning: --build: the template has no resource \"%s\", so the shell takes it for a variable\n",
-                proj->context->options.template, c->id);
-    c->id[0] = '\0';
+                "%s: warning: --build: the template has no resource \"%.*s\", so the shell takes it for a variable\n",
+                proj->context->options.template, (int)len, given);
 }
 
 static const char *name_of(const command *c)
@@ -153,26 +151,59 @@ static builds *builds_new(const project *proj)
     }
     lii_table_init(&b->sources, &lii_malloc_allocator);
     for (b->n = 0; b->n < o->n_builds; b->n++)
-        read_command(proj, o->builds[b->n], &b->commands[b->n]);
+        b->commands[b->n] = (command){ .text = o->builds[b->n], .is_wanted = 1 };
     return b;
+}
+
+/* Runs a command that is wanted, and waits for it. */
+static void run_now(project *proj, command *c)
+{
+    builds *b = proj->builds;
+
+    start_next(proj, c);
+    if (b->unwatched_ns == 0)
+        b->unwatched_ns = b->job.started_ns;
+    build_job_wait(&b->job);
+    finish(proj);
+}
+
+int builds_are_needed_for_templates(const project *proj)
+{
+    const server_options *o = &proj->context->options;
+
+    return o->n_builds > 0 && !o->dry_run && template_is_missing(o);
+}
+
+void builds_make_templates(project *proj)
+{
+    builds *b = proj->builds = builds_new(proj);
+    int i;
+
+    for (i = 0; b && i < b->n && template_is_missing(&proj->context->options); i++)
+        if (!seems_to_have_id(b->commands[i].text))
+            run_now(proj, &b->commands[i]);
 }
 
 void builds_run_first(project *proj)
 {
     const server_options *o = &proj->context->options;
     builds *b;
-    command *next;
+    int i;
 
-    if (proj->builds || o->n_builds == 0 || o->dry_run)
+    if (o->n_builds == 0 || o->dry_run)
         return;
-    b = proj->builds = builds_new(proj);
-    if (!b)
+    if (!proj->builds)
+        proj->builds = builds_new(proj);
+    b = proj->builds;
+    if (!b || b->has_run_first)
         return;
-    for (next = b->commands; start_next(proj, next);) {
-        if (b->unwatched_ns == 0)
-            b->unwatched_ns = b->job.started_ns;
-        build_job_wait(&b->job);
-        next = finish(proj);
+    b->has_run_first = 1;
+    for (i = 0; i < b->n; i++)
+        read_id(proj, &b->commands[i]);
+    for (i = 0; i < b->n; i++) {
+        if (!b->commands[i].is_wanted)
+            continue;
+        run_now(proj, &b->commands[i]);
         if (b->job.status == 0 && has_template_since(proj, b->job.started_ns))
             b->has_new_templates = 1;
     }

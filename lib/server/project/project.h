@@ -67,6 +67,11 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
 /* after a reload, only the functions that have changed */
 void project_print_summary(const project *proj, int is_reload);
 
+/* ---- build.c */
+int builds_are_needed_for_templates(const project *proj); /* a template is missing, and --build may write it */
+/* Runs the commands without an ID until the templates exist. The signals are blocked, and wake_fd is open. */
+void builds_make_templates(project *proj);
+
 /* ---- identity.c */
 /* Sets stack_name, region and account in the options. It reads stored data, but changes nothing. Returns 0 or -1. */
 int identity_choose(project *proj);
@@ -102,6 +107,7 @@ void identity_warn_of_config(const server_context *context, const li_project *p)
 /* ---- stacks.c */
 li_project *template_read_config(project *proj);                     /* only samconfig; NULL: its errors are printed */
 li_project *template_read_quietly(const server_options *o);          /* prints nothing; NULL: the project has errors */
+int template_is_missing(const server_options *o); /* some --template leads to no file */
 /* given is ID or ID=VALUE, where ID is a logical ID, or that of a function or layer without CDK's hash. Returns the
  * logical ID, or NULL if no resource or more than one fits. */
 const char *template_find_id(const li_project *p, const char *given);

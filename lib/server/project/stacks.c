@@ -219,6 +219,19 @@ li_project *template_read_quietly(const server_options *o)
     return NULL;
 }
 
+int template_is_missing(const server_options *o)
+{
+    const char *folder;
+    li_project *p;
+    size_t i = 0;
+
+    read_with_options(o, NULL, NULL, LI_PROJECT_CONFIG_ONLY, &p, NULL);
+    while ((folder = li_private_project_get_root(p, i, NULL)) != NULL && folder[0])
+        i++;
+    li_project_free(p);
+    return folder != NULL;
+}
+
 static void print_text(const char *name, const char *text)
 {
     const unsigned char *c;
