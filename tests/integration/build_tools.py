@@ -3,7 +3,6 @@ import os
 import re
 import shlex
 import shutil
-import subprocess
 from pathlib import Path
 from unittest import mock
 
@@ -98,13 +97,11 @@ def test_chalice() -> None:
     p = project_of_guide("Chalice", files)
     variables = {"PATH": f"{VENV / 'chalice/bin'}:{os.environ['PATH']}", "AWS_DEFAULT_REGION": "us-east-1",
                  "AWS_ACCESS_KEY_ID": "none", "AWS_SECRET_ACCESS_KEY": "none", "AWS_EC2_METADATA_DISABLED": "true"}
-    with mock.patch.dict(os.environ, variables):
-        subprocess.run(["chalice", "package", "out"], cwd=p.folder.name, check=True)
-        with p:
-            url = p.find("GET (http.*/hello)$")
-            assert get(url) == (200, "one")
-            p.change("app.py", '"one"', '"two"')
-            wait_until("the new response", lambda: get(url) == (200, "two"), server=p.process)
+    with mock.patch.dict(os.environ, variables), p:
+        url = p.find("GET (http.*/hello)$")
+        assert get(url) == (200, "one")
+        p.change("app.py", '"one"', '"two"')
+        wait_until("the new response", lambda: get(url) == (200, "two"), server=p.process)
 
 
 def main() -> None:
