@@ -6,10 +6,11 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 from typing import Any
 
 from harness import read_lines, wait_until
-from project import Project
+from project import Project, get
 from serve import BUILD, skip
 
 READ = "def handler(event, context):\n    return open('built').read()\n"
@@ -194,6 +195,27 @@ def test_a_failed_build_without_a_template_stops_the_server() -> None:
     assert done.returncode == 1 and done.stderr.startswith("no app\n") and "no template found" in done.stderr, done
 
 
+def test_java_runs_from_the_newest_package(project_file: str, package: str) -> None:
+    """An earlier `sam build` does not hide it. Its size tells the packages apart."""
+    folder = os.path.dirname(package)
+    pack = f"mkdir -p {folder}; {sys.executable} -m zipfile -c {package} Main.java; cp {folder}/old.jar {folder}/app-sources.jar"
+    built = template(A=function("A", "java17"))
+    files = {"template.yaml": template(A=function(".", "java17"), B=function(".", "java17")), project_file: "", "Main.java": "",
+             f"{folder}/old.jar": "PK", ".aws-sam/build/template.yaml": built, ".aws-sam/build/A/Main.class": ""}
+    p = project(files, "--build", pack)
+    make_old(p, *files, ".aws-sam/build/A")
+
+    def runs_the_package() -> bool:
+        sizes = [json.loads(get(f"{p.host.url}/2015-03-31/functions/{name}/configuration")[1])["CodeSize"] for name in "AB"]
+        return sizes == [os.path.getsize(p.path(package))] * 2
+
+    with p:
+        assert runs_the_package(), p.seen
+        p.save("Main.java", "class Main {}")
+        p.wait("B: code reloaded")
+        assert runs_the_package(), p.seen
+
+
 def test_wrong_options_are_refused() -> None:
     for options, message in [(["--build", "make"], "--build needs --template"), (["--poll", "100"], "--poll needs --template"),
                              (["--template", ".", "--build", "A="], "--build must be COMMAND or ID=COMMAND"),
@@ -329,6 +351,8 @@ def main() -> None:
     test_the_first_build_may_create_the_template(".serverless", ".serverless/cloudformation-template-update-stack.json")
     test_the_first_build_may_create_the_template("out/sam.json", "out/sam.json")
     test_a_failed_build_without_a_template_stops_the_server()
+    test_java_runs_from_the_newest_package("pom.xml", "target/app-1.0.jar")
+    test_java_runs_from_the_newest_package("build.gradle", "build/distributions/app.zip")
     test_wrong_options_are_refused()
     test_options_take_the_id_without_the_hash_of_cdk()
     test_an_old_build_is_reported_once()

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/project/build.h"
@@ -254,6 +255,21 @@ int builds_cover_code(project *proj, const char *id, const cJSON *input, li_proj
     if (is_covered)
         prefer_newer_executable(input, location);
     return is_covered;
+}
+
+int builds_find_package(const cJSON *input, const li_project_code *location, char path[PATH_MAX])
+{
+    uint64_t of_sam_ns = 0;
+    struct stat info;
+
+    if (strncmp(member_text(input, "Runtime"), "java", 4) != 0 || !location->source[0])
+        return 0;
+    if (!location->is_unbuilt) {
+        if (strcmp(location->folder, location->source) == 0 || stat(location->folder, &info) != 0)
+            return 0;
+        of_sam_ns = sources_time_ns(&info.st_mtim);
+    }
+    return sources_find_package(location->source, path) > of_sam_ns;
 }
 
 int builds_have_id(const project *proj, const char *id)

@@ -10,6 +10,8 @@ void builds_run_first(project *proj);         /* runs the commands that have not
 int builds_take_new_templates(project *proj); /* 1, once, if the first build has written the templates */
 /* Returns whether a command builds this function or layer, and then points the location to the command's output. */
 int builds_cover_code(project *proj, const char *id, const cJSON *input, li_project_code *location);
+/* For code that a command builds: returns whether it is a Java project whose own package should run, and its path. */
+int builds_find_package(const cJSON *input, const li_project_code *location, char path[PATH_MAX]);
 int builds_have_id(const project *proj, const char *id);
 void builds_watch(project *proj);
 int builds_poll(project *proj); /* 1: builds_work is due, usually because a command has ended */
@@ -88,5 +90,8 @@ int sources_is_source(const char *path, const char *extensions);
 uint64_t sources_find_newest(const char *path, const char *extensions, char newest[PATH_MAX]);
 /* The path of the executable that a function with this CreateFunction input has in a folder. Returns 0 if it is missing. */
 int sources_find_executable(const cJSON *input, const char *folder, char path[PATH_MAX]);
+/* The jar or zip file that Maven or Gradle has last written for the project in a folder. Returns its modification time;
+ * 0: there is none. */
+uint64_t sources_find_package(const char *folder, char path[PATH_MAX]);
 
 #endif

@@ -113,6 +113,22 @@ static void name_debugged(const project *proj, const char *id, const char *name)
             debug_name_function(proj->runtimes, i, name);
 }
 
+/* A Java function runs from the package that a command of --build has written below its source. */
+static li_status use_built_package(deployment *d, const li_template_call *call, const char *input, const cJSON *members,
+                                   li_error *err)
+{
+    const li_project_code *found;
+    char package[PATH_MAX];
+    li_status status;
+
+    if (!builds_find_package(members, &d->location, package))
+        return LI_OK;
+    status = li_project_locate_code(d->proj->templates, call, input, package, &found, err);
+    if (status == LI_OK)
+        d->location = *found;
+    return status;
+}
+
 /* --code replaces the template's location, and code that --runtime knows how to start needs no build. */
 static li_status locate_code(deployment *d, const li_template_call *call, const char *input, li_error *err)
 {
@@ -131,12 +147,14 @@ static li_status locate_code(deployment *d, const li_template_call *call, const 
     if (found->is_unbuilt && command_given(o, member_text(members, "Runtime")))
         d->location.missing = "";
     d->is_bundle = d->mode < DEPLOY_TRIAL && bundles_cover_code(d->proj, call, &d->location);
-    if (!builds_cover_code(d->proj, call->logical_id, members, &d->location) && d->mode < DEPLOY_TRIAL)
+    if (builds_cover_code(d->proj, call->logical_id, members, &d->location))
+        status = use_built_package(d, call, input, members, err);
+    else if (d->mode < DEPLOY_TRIAL)
         stale_add_code(d->proj, call->logical_id, members, &d->location);
     if (d->mode < DEPLOY_TRIAL)
         name_debugged(d->proj, call->logical_id, member_text(members, "FunctionName"));
     cJSON_Delete(members);
-    return LI_OK;
+    return status;
 }
 
 static li_status read_zip(deployment *d, li_stack_code *code, li_error *err)

@@ -1,6 +1,7 @@
 /* sources.c - tells the sources of a build from its output, by the conventions of the usual build tools. build.c,
  * stale.c and watch.c call it. */
 #include <dirent.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -186,4 +187,49 @@ int sources_find_executable(const cJSON *input, const char *folder, char path[PA
     if (!folder[0] || !command_is_in_package(runtime))
         return 0;
     return snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX && access(path, F_OK) == 0;
+}
+
+/* ---- the package of a Java project */
+
+typedef struct package_search {
+    const char *project, *below;
+    char *newest;
+    uint64_t newest_ns;
+} package_search;
+
+static void consider_package(void *user, const char *name)
+{
+    static const char *const others[] = { "original-*", "*-sources.jar", "*-javadoc.jar", "*-tests.jar", "*-plain.jar" };
+    package_search *s = user;
+    char path[PATH_MAX];
+    struct stat info;
+    size_t i;
+
+    for (i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (fnmatch(others[i], name, 0) == 0)
+            return;
+    if (snprintf(path, sizeof path, "%s/%s/%s", s->project, s->below, name) >= PATH_MAX || stat(path, &info) != 0)
+        return;
+    if (!S_ISREG(info.st_mode) || sources_time_ns(&info.st_mtim) <= s->newest_ns)
+        return;
+    s->newest_ns = sources_time_ns(&info.st_mtim);
+    strcpy(s->newest, path);
+}
+
+/* The package with the dependencies is written after the one without, and those of earlier versions may remain. */
+uint64_t sources_find_package(const char *folder, char path[PATH_MAX])
+{
+    static const char *const outputs[][2] = {
+        { "target", ".jar" }, { "target", ".zip" }, { "build/libs", ".jar" }, { "build/distributions", ".zip" }
+    };
+    package_search s = { .project = folder, .newest = path };
+    char output[PATH_MAX + 40];
+    size_t i;
+
+    for (i = 0; i < sizeof outputs / sizeof outputs[0]; i++) {
+        s.below = outputs[i][0];
+        snprintf(output, sizeof output, "%s/%s", folder, s.below);
+        lii_folder_each(output, outputs[i][1], consider_package, &s);
+    }
+    return s.newest_ns;
 }

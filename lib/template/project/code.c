@@ -234,7 +234,8 @@ static void choose_folder(const code_search *search)
         location->code.note = "run `sam build` to install its dependencies";
     if (location->code.is_unbuilt)
         snprintf(location->missing, sizeof location->missing,
-                 "%.255s is not built: run `sam build` in the template's directory", search->id);
+                 "%.255s is not built: run `sam build` in the template's directory%s", search->id,
+                 lii_project_option_name(p, ", or give your own build command with --build", ""));
 }
 
 /* ---- a path */
