@@ -5,6 +5,7 @@ import concurrent.futures
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from typing import Any
@@ -147,6 +148,26 @@ def test_output_that_git_ignores_is_not_reported() -> None:
             p.save("a/main.go", text)
             p.wait("A: code reloaded")
         assert runs(p) == "aaaaa" and "output.js changes" not in p.process.read_log(), p.seen
+
+
+def test_git_is_asked_once_about_many_files() -> None:
+    """The files appear while the server is stopped, so it sees them together."""
+    p = compiled_project("--build", "A=sh compile a", "--build", "B=sh compile b")
+    subprocess.run(["git", "init", "-q", p.folder.name], check=True)
+    p.save(".gitignore", "*.gen\n")
+    p.save(".bin/git", f'#!/bin/sh\necho >> .asked\nexec {shutil.which("git")} "$@"\n')
+    os.chmod(p.path(".bin/git"), 0o755)
+    p.launcher += [f"PATH={p.path('.bin')}:{os.environ['PATH']}"]
+    with p:
+        os.kill(p.process.pid, signal.SIGSTOP)
+        for n in range(200):
+            p.save(f"b/\u00e9 {n}.gen", "")
+            if n == 100:
+                p.save("a/main.go", "a2")
+        os.kill(p.process.pid, signal.SIGCONT)
+        wait_for_result(p, "A", "a2")
+        assert runs(p) == "aba", runs(p)
+        assert len(read_lines(p.path(".asked"))) < 10
 
 
 def test_a_temporary_source_starts_no_build() -> None:
@@ -343,6 +364,7 @@ def main() -> None:
     test_a_generated_source_does_not_build_for_ever()
     if shutil.which("git"):
         test_output_that_git_ignores_is_not_reported()
+        test_git_is_asked_once_about_many_files()
     test_a_temporary_source_starts_no_build()
     test_sources_with_new_names_do_not_build_for_ever()
     test_the_first_build_may_write_the_template_and_the_code()

@@ -392,14 +392,8 @@ static int is_concerned(const command *c, const char *owner)
 static void want_commands(builds *b, const char *path)
 {
     const char *owner = find_owner(b, path);
-    int is_needed = 0;
     int i;
 
-    for (i = 0; i < b->n; i++)
-        if (!b->commands[i].is_wanted && is_concerned(&b->commands[i], owner))
-            is_needed = 1;
-    if (!is_needed || (path[0] && sources_is_ignored_by_git(path)))
-        return;
     for (i = 0; i < b->n; i++)
         if (is_concerned(&b->commands[i], owner))
             b->commands[i].is_wanted = 1;
@@ -411,7 +405,7 @@ static void find_unwatched_save(builds *b)
     char newest[PATH_MAX];
     uint64_t newest_ns = sources_find_newest(b->folder, SOURCES_ALL, newest);
 
-    if (newest_ns > b->unwatched_ns && newest_ns / 1000000 <= clock_ms(CLOCK_REALTIME))
+    if (newest_ns > b->unwatched_ns && newest_ns / 1000000 <= clock_ms(CLOCK_REALTIME) && !sources_is_ignored_by_git(newest))
         want_commands(b, newest);
     b->unwatched_ns = 0;
 }
@@ -446,18 +440,32 @@ static void start_round(project *proj, int is_repeat)
                  REPEATS_MAX);
 }
 
+static void want_commands_for_edits(builds *b, const cJSON *saved)
+{
+    cJSON *edits = cJSON_CreateArray();
+    const cJSON *each;
+
+    cJSON_ArrayForEach(each, saved) {
+        if (!is_edit(b, each->string))
+            continue;
+        if (!each->string[0] || !lii_doc_append(edits, cJSON_CreateString(each->string)))
+            want_commands(b, each->string);
+    }
+    sources_drop_ignored_by_git(edits);
+    cJSON_ArrayForEach(each, edits)
+        want_commands(b, each->valuestring);
+    cJSON_Delete(edits);
+}
+
 void builds_work(project *proj, const cJSON *saved)
 {
     builds *b = proj->builds;
-    const cJSON *each;
     int has_ended;
 
     if (!b)
         return;
     has_ended = b->has_ended;
-    cJSON_ArrayForEach(each, saved)
-        if (is_edit(b, each->string))
-            want_commands(b, each->string);
+    want_commands_for_edits(b, saved);
     if (has_ended)
         start_next(proj, finish(proj));
     if (!b->running)

@@ -83,6 +83,7 @@ int sources_is_output_folder(const char *path); /* such as target beside pom.xml
 int sources_is_ignored(const char *path);       /* output, a hidden file or a log, by its last component */
 int sources_is_ignored_below(const char *path, size_t root_len); /* the same, by all components after the root */
 int sources_is_ignored_by_git(const char *path);
+void sources_drop_ignored_by_git(cJSON *paths); /* from an array, which may be NULL; it runs git once */
 /* Whether people write such a file: it has one of the extensions, or is a build tool's project file. */
 int sources_is_source(const char *path, const char *extensions);
 /* The latest modification time of a file, or of the sources in a folder; 0: there are none. With extensions NULL, all

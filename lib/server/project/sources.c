@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -101,18 +102,62 @@ int sources_is_ignored_below(const char *path, size_t root_len)
     return 0;
 }
 
+/* git prints the ignored paths in the order given. One with a character that it has to quote is not recognized. */
+static void drop_listed(cJSON *paths, const char *lines)
+{
+    cJSON *each, *next;
+
+    for (each = paths->child; each; each = next) {
+        size_t len = strlen(each->valuestring);
+        const char *end = strchr(lines, '\n');
+
+        next = each->next;
+        while (end && lines[0] != '/') { /* a quoted path, or a warning */
+            lines = end + 1;
+            end = strchr(lines, '\n');
+        }
+        if (!end || (size_t)(end - lines) != len || memcmp(lines, each->valuestring, len) != 0)
+            continue;
+        lines = end + 1;
+        cJSON_Delete(cJSON_DetachItemViaPointer(paths, each));
+    }
+}
+
 /* Without git, or outside a repository, no file is ignored. */
+void sources_drop_ignored_by_git(cJSON *paths)
+{
+    char git[PATH_TEXT];
+    size_t size = PATH_TEXT; /* for warnings */
+    machine_program program;
+    const cJSON *each;
+    char **arguments;
+    char *lines;
+
+    if (!paths || !paths->child || !machine_find("git", git))
+        return;
+    arguments = list_add(list_add(list_add(list_new(), "%s", git), "-c"), "core.quotePath=false");
+    arguments = list_add(arguments, "check-ignore");
+    cJSON_ArrayForEach(each, paths) {
+        arguments = list_add(arguments, "%s", each->valuestring);
+        size += strlen(each->valuestring) + 1;
+    }
+    lines = malloc(size);
+    if (arguments && lines && machine_start(arguments, &program) == 0) {
+        machine_wait_for_lines(&program, lines, size);
+        drop_listed(paths, lines);
+    }
+    free(lines);
+    list_free(arguments);
+}
+
 int sources_is_ignored_by_git(const char *path)
 {
-    char git[PATH_TEXT], output[200];
-    char **arguments;
+    cJSON *paths = cJSON_CreateStringArray(&path, 1);
     int is_ignored;
 
-    if (!machine_find("git", git))
-        return 0;
-    arguments = list_add(list_add(list_add(list_add(list_new(), "%s", git), "check-ignore"), "-q"), "%s", path);
-    is_ignored = arguments && machine_run(arguments, output, sizeof output) == 0;
-    list_free(arguments);
+    sources_drop_ignored_by_git(paths);
+    is_ignored = paths && !paths->child;
+    cJSON_Delete(paths);
     return is_ignored;
 }
 

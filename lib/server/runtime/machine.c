@@ -82,7 +82,6 @@ static int read_output(int fd, char *out, size_t size)
             len += (size_t)n;
     }
     out[len] = '\0';
-    out[strcspn(out, "\n")] = '\0';
     return n <= 0;
 }
 
@@ -108,7 +107,7 @@ int machine_start(char *const *arguments, machine_program *program)
     return failed;
 }
 
-int machine_wait(const machine_program *program, char *out, size_t size)
+int machine_wait_for_lines(const machine_program *program, char *out, size_t size)
 {
     int status = -1;
 
@@ -118,6 +117,14 @@ int machine_wait(const machine_program *program, char *out, size_t size)
     while (waitpid(program->pid, &status, 0) < 0 && errno == EINTR)
         continue;
     return status == 0 ? 0 : -1;
+}
+
+int machine_wait(const machine_program *program, char *out, size_t size)
+{
+    int result = machine_wait_for_lines(program, out, size);
+
+    out[strcspn(out, "\n")] = '\0';
+    return result;
 }
 
 int machine_run(char *const *arguments, char *out, size_t size)

@@ -317,6 +317,7 @@ int machine_run(char *const *arguments, char *out, size_t size);
 /* The two halves of machine_run. machine_start returns 0 or an error number. */
 int machine_start(char *const *arguments, machine_program *program);
 int machine_wait(const machine_program *program, char *out, size_t size);
+int machine_wait_for_lines(const machine_program *program, char *out, size_t size); /* out gets all lines */
 /* Replace the path of a version manager's shim by that of the Python that it starts. Returns 0 if it starts none. */
 int machine_resolve_python(runtimes *all, char path[PATH_TEXT]);
 enum { NODE_CAN_REQUIRE_MODULE = 1, NODE_CAN_DETECT_MODULE = 2, NODE_CAN_WAIT_FOR_DEBUGGER = 4 };
