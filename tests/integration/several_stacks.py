@@ -124,6 +124,14 @@ def test_conflicts_are_refused() -> None:
         assert run.returncode == 1 and message in run.stderr, run
 
 
+def test_the_last_line_says_that_the_start_has_failed() -> None:
+    project = Project({"a.yaml": "Resources:\n  A: {Type: AWS::SQS::Queue, Properties: {QueueName: !Ref Missing}}\n",
+                       "b.yaml": "Parameters: {Unused: {Type: String}}\nResources:\n  B: {Type: AWS::SQS::Queue}\n"})
+    run = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--listen", "127.0.0.1:0", "--template", "a.yaml", "--template", "b.yaml"],
+                         cwd=project.folder.name, capture_output=True, text=True, check=False)
+    assert run.returncode == 1 and run.stderr.endswith("a template has errors, so the server did not start\n"), run
+
+
 def test_a_repeated_template_runs_once() -> None:
     queue = "Resources:\n  %s: {Type: AWS::SQS::Queue}\n"
     project = Project({"template.yaml": queue % "One", "b.yaml": queue % "Two",
@@ -148,6 +156,7 @@ def main() -> None:
     if subprocess.run([sys.executable, "-c", "import awslambdaric"], capture_output=True, check=False).returncode != 0:
         skip("awslambdaric is missing")
     test_conflicts_are_refused()
+    test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()
     project = two_stacks()
     with project:

@@ -361,6 +361,9 @@ int template_load(project *proj)
     if (queues && strncmp(queues, "http://", 7) == 0) /* a queue's URL leads to where SQS is answered */
         snprintf(endpoint, sizeof endpoint, "//%.*s", (int)strcspn(queues + 7, "/"), queues + 7);
     p = read_project(proj, strstr(endpoint, "//") + 2, 0);
+    if (!p && !proj->templates) /* warnings may have followed the errors */
+        log_line(LI_LOG_ERROR, "%s has errors, so the server did not start",
+                 proj->context->options.n_templates > 1 ? "a template" : proj->context->options.template);
     if (!p || template_open_ports(proj, p) != 0) {
         li_project_free(p);
         return -1;
