@@ -199,7 +199,8 @@ def test_the_first_build_may_create_the_template(path: str, output: str) -> None
     """Each command runs once, and one with an ID only when the template is there."""
     source = json.dumps({"Resources": {"New": function("../a")}, "Transform": "AWS::Serverless-2016-10-31"})
     synth = f"STAGE=dev sh -c 'echo s >> .runs; mkdir -p {os.path.dirname(output)}; cp source {output}'"
-    files = {"source": source, "compile": COMPILE, "a/app.py": READ, "a/main.go": "a1"}
+    files = {"cdk.json": json.dumps({"output": "synthesized"} if "synthesized" in output else {}), "source": source, "compile": COMPILE,
+             "a/app.py": READ, "a/main.go": "a1"}
     p = project(files, "--build", "New=sh compile a", "--build", synth)
     make_old(p, *files)
     p.template = path
@@ -370,6 +371,7 @@ def main() -> None:
     test_the_first_build_may_write_the_template_and_the_code()
     test_the_first_build_may_write_the_template_and_the_code("--data", "data")
     test_the_first_build_may_create_the_template(".", "cdk.out/App.template.json")
+    test_the_first_build_may_create_the_template(".", "synthesized/App.template.json")
     test_the_first_build_may_create_the_template(".serverless", ".serverless/cloudformation-template-update-stack.json")
     test_the_first_build_may_create_the_template("out/sam.json", "out/sam.json")
     test_a_failed_build_without_a_template_stops_the_server()

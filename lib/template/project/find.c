@@ -64,6 +64,27 @@ static int add_output(li_project *p, const char *folder)
     return p->paths.n > first;
 }
 
+/* cdk.json may name another output folder than cdk.out. */
+static int add_cdk_output(li_project *p, const char *folder)
+{
+    char path[2 * LII_PATH_SIZE];
+    const char *why, *output;
+    size_t len = 0;
+    char *text = lii_file_read(join_path(path, folder, "cdk.json"), &len, &why);
+    cJSON *settings = NULL;
+    int is_found;
+
+    if (text && lii_doc_parse(text, len, &settings) == LI_E_NOMEM)
+        p->is_out_of_memory = 1;
+    output = lii_member_text(settings, "output");
+    if (!output[0])
+        output = "cdk.out";
+    is_found = add_output(p, lii_path_is_absolute(output) ? output : join_path(path, folder, output));
+    cJSON_Delete(settings);
+    free(text);
+    return is_found;
+}
+
 static void search_folder(li_project *p, const char *folder)
 {
     char path[2 * LII_PATH_SIZE];
@@ -74,7 +95,7 @@ static void search_folder(li_project *p, const char *folder)
     if (add_file(p, folder, "template.yaml") || add_file(p, folder, "template.yml") ||
         add_file(p, folder, "template.json"))
         return;
-    if (add_output(p, join_path(path, folder, "cdk.out")) || add_output(p, join_path(path, folder, ".serverless")))
+    if (add_cdk_output(p, folder) || add_output(p, join_path(path, folder, ".serverless")))
         return;
     if (lii_file_exists(join_path(path, folder, "cdk.json"), NULL))
         advice = "run `cdk synth` first";
