@@ -41,7 +41,7 @@ typedef struct builds {
     unsigned round;     /* counts the passes through the commands */
     unsigned n_repeats; /* the rounds that have followed another without a pause */
     lii_table sources;  /* by path */
-    int has_run_first; /* builds_run_first has been called */
+    int has_run_first;  /* builds_run_first has been called */
     int has_new_templates;
     uint64_t unwatched_ns; /* when the first build began; 0 once the saves since then have been looked for */
     int n;
@@ -405,7 +405,8 @@ static void find_unwatched_save(builds *b)
     char newest[PATH_MAX];
     uint64_t newest_ns = sources_find_newest(b->folder, SOURCES_ALL, newest);
 
-    if (newest_ns > b->unwatched_ns && newest_ns / 1000000 <= clock_ms(CLOCK_REALTIME) && !sources_is_ignored_by_git(newest))
+    if (newest_ns > b->unwatched_ns && newest_ns / 1000000 <= clock_ms(CLOCK_REALTIME) &&
+        !sources_is_ignored_by_git(newest))
         want_commands(b, newest);
     b->unwatched_ns = 0;
 }

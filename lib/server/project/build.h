@@ -6,7 +6,7 @@
 #include "server/project/project.h"
 
 /* ---- build.c: the commands of --build. Without that option, these functions do nothing. */
-void builds_run_first(project *proj);         /* runs the commands that have not run, and waits; only the first call does so */
+void builds_run_first(project *proj); /* runs the commands that have not run, and waits; only the first call does so */
 int builds_take_new_templates(project *proj); /* 1, once, if the first build has written the templates */
 /* Returns whether a command builds this function or layer, and then points the location to the command's output. */
 int builds_cover_code(project *proj, const char *id, const cJSON *input, li_project_code *location);

@@ -105,18 +105,18 @@ void emulator_work(project *proj);
 void identity_warn_of_config(const server_context *context, const li_project *p); /* if samconfig has other values */
 
 /* ---- stacks.c */
-li_project *template_read_config(project *proj);                     /* only samconfig; NULL: its errors are printed */
-li_project *template_read_quietly(const server_options *o);          /* prints nothing; NULL: the project has errors */
-int template_is_missing(const server_options *o); /* some --template leads to no file */
+li_project *template_read_config(project *proj);            /* only samconfig; NULL: its errors are printed */
+li_project *template_read_quietly(const server_options *o); /* prints nothing; NULL: the project has errors */
+int template_is_missing(const server_options *o);           /* some --template leads to no file */
 /* given is ID or ID=VALUE, where ID is a logical ID, or that of a function or layer without CDK's hash. Returns the
  * logical ID, or NULL if no resource or more than one fits. */
 const char *template_find_id(const li_project *p, const char *given);
 int template_is_named(const li_project *p, const char *id, const char *given); /* template_find_id would return id */
-int template_open_ports(project *proj, const li_project *templates); /* 0 or -1 */
+int template_open_ports(project *proj, const li_project *templates);           /* 0 or -1 */
 void template_update_ports(project *proj); /* gives them the stages and route selections of the deployed APIs */
 
 /* ---- deploy.c */
-const char *deploy_find_given_code(const project *proj, const char *id);        /* the path of --code, or NULL */
+const char *deploy_find_given_code(const project *proj, const char *id);            /* the path of --code, or NULL */
 li_status deploy_to(project *proj, generation *g, deploy_mode mode, li_error *err); /* g needs only a stack */
 
 /* ---- record.c: what the template has created, in template.json with --data, or in the database of a cluster */

@@ -244,7 +244,8 @@ typedef struct package_search {
 
 static void consider_package(void *user, const char *name)
 {
-    static const char *const others[] = { "original-*", "*-sources.jar", "*-javadoc.jar", "*-tests.jar", "*-plain.jar" };
+    static const char *const others[] = { "original-*", "*-sources.jar", "*-javadoc.jar", "*-tests.jar",
+                                          "*-plain.jar" };
     package_search *s = user;
     char path[PATH_MAX];
     struct stat info;
