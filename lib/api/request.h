@@ -93,6 +93,7 @@ typedef struct lii_request {
     int is_refreshed;               /* in a cluster: it has asked for the latest settings (consistency.c) */
     int is_head;                    /* the method is HEAD */
     int is_described;               /* exchange and begun_ns are set */
+    int is_of_proxy;                /* an invocation by ministack, which sees a function error only in the status */
     int is_gateway_stream;          /* url/stream.c streams the response for a REST API, not for a function URL */
     size_t n_headers;
     li_api_stream *stream;          /* the body comes from here; NULL: it is out */
@@ -314,6 +315,11 @@ int lii_check_length(lii_request *request, const char *member, li_slice value, s
 
 /* Read what Invoke and its streaming form both have in the head: client context, log type, trace. 0, or -1. */
 int lii_invoke_head(lii_request *request, li_invoke_options *options);
+/* The HTTP status of a synchronous invocation that has ended with a function error. */
+static inline int32_t lii_invoke_error_status(const lii_request *request)
+{
+    return request->is_of_proxy ? 502 : 200;
+}
 /* Add messages of application/vnd.amazon.eventstream: PayloadChunk, several for a long piece; and InvokeComplete. */
 void lii_eventstream_chunk(lii_buf *out, const char *data, size_t len);
 void lii_eventstream_complete(lii_buf *out, const char *json, size_t len);

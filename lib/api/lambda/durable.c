@@ -357,7 +357,8 @@ static void ended(void *user, const li_durable_info *info)
         lii_reply_header(request, "X-Amz-Function-Error", "Unhandled", LI_Z);
     if (!body.ptr)
         body = LII_S("null");
-    lii_reply_raw(request, 200, "application/json", body.ptr, body.len);
+    lii_reply_raw(request, info->status == LI_DURABLE_SUCCEEDED ? 200 : lii_invoke_error_status(request),
+                  "application/json", body.ptr, body.len);
 }
 
 /* The service gives each request a trace that came without one: GetDurableExecution tells it, and all turns go on with

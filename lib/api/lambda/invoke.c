@@ -1,4 +1,4 @@
-/* invoke.c - Invoke and InvokeAsync. */
+/* invoke.c - Invoke, InvokeAsync, and the variant of Invoke for ministack's proxy functions. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -36,7 +36,8 @@ static void answer(void *user, li_status status, const li_invoke_result *result,
     }
     if (result->trace[0])
         lii_reply_header(request, "X-Amzn-Trace-Id", result->trace, LI_Z);
-    lii_reply_raw(request, 200, "application/json", result->payload, result->payload_len);
+    lii_reply_raw(request, result->function_error == LI_FUNCTION_ERROR_NONE ? 200 : lii_invoke_error_status(request), "application/json",
+                  result->payload, result->payload_len);
 }
 
 static int read_type(lii_request *request, int32_t *type)
@@ -192,6 +193,16 @@ static void invoke(lii_request *request)
     begin(request, &options);
 }
 
+/* ministack posts the invocations of a proxy function here. The proxy's $LATEST shares its URL with the version that was
+ * published last, so the qualifier is not meant for it. A durable function must have a qualifier. */
+static void invoke_for_proxy(lii_request *request)
+{
+    request->is_of_proxy = 1;
+    if (lii_slice_is(lii_request_header(request, "X-Amzn-Lambda-Function-Version"), "$LATEST"))
+        request->qualifier = may_be_durable(request) ? LII_S("$LATEST") : lii_slice(NULL, 0);
+    invoke(request);
+}
+
 static void invoke_async(lii_request *request)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -202,6 +213,7 @@ static void invoke_async(lii_request *request)
 
 const lii_route lii_invoke_routes[] = {
     { "POST", "/2015-03-31/functions/{}/invocations", "Invoke", invoke, LII_PAYLOAD, LII_OPEN },
+    { "POST", "/2015-03-31/functions/{}/invocations/proxy", "Invoke", invoke_for_proxy, LII_PAYLOAD, LII_OPEN },
     { "POST", "/2014-11-13/functions/{}/invoke-async", "InvokeAsync", invoke_async, LII_PAYLOAD_ASYNC, LII_OPEN },
     LII_ROUTES_END
 };
