@@ -203,6 +203,8 @@ typedef struct li_private_exchange {
 
 /* A flag of li_template_options: the engine has li_private_routes_open, so a protection needs no warning. */
 enum { LI_PRIVATE_TEMPLATE_OPEN_ENGINE = 1 << 16 };
+/* A flag of li_template_options: the calls include CreateStateMachine, for the service "states" of li_apply_options. */
+enum { LI_PRIVATE_TEMPLATE_STATE_MACHINES = 1 << 17 };
 /* A flag of li_apply_options: the engine stands in for a server of a cluster, and refuses what that would refuse. */
 enum { LI_PRIVATE_APPLY_CLUSTER = 1 << 16 };
 /* A flag of li_apply_options: the templates are those of the last apply, which succeeded. Resources whose calls and code

@@ -11,9 +11,9 @@ static const struct skipped {
     const char *advice; /* NULL: it invokes no function, or none that the application needs */
 } skipped[] = {
     { "AWS::Serverless::StateMachine", 1,
-      "state machines are not run; run it in an emulator such as ministack, which can invoke the functions here" },
+      "state machines are not run; run it in an emulator: lambdainvoked creates it in the ministack of --emulator" },
     { "AWS::StepFunctions::StateMachine", 0,
-      "state machines are not run; run it in an emulator such as ministack, which can invoke the functions here" },
+      "state machines are not run; run it in an emulator: lambdainvoked creates it in the ministack of --emulator" },
     { "AWS::Pipes::Pipe", 1,
       "pipes are not run; connect the source to the function with an event source mapping, or " INVOKE },
     { "AWS::KinesisFirehose::", 0,
@@ -99,7 +99,7 @@ void lii_ignored_warn(li_template *t)
         t->where = r->id;
         if (r->is_left_out)
             continue;
-        if (!lii_section_is_known(t, r->type)) {
+        if (!lii_section_is_known(t, r->type) || (lii_is_state_machine(r->type) && !lii_creates_state_machines(t))) {
             warn_about_skipped(t, r);
             continue;
         }

@@ -78,6 +78,8 @@ int lii_property_is_needed(li_template *t, const char *section, const char *name
     const lii_node *property = lii_tree_get(index, name);
     lii_property_class class;
 
+    if (lii_is_state_machine(section)) /* the template runs without them */
+        return 0;
     if (!property) /* an unknown property of a known section */
         return index != NULL;
     class = lii_property_rows[property->state].class;

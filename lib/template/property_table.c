@@ -169,6 +169,15 @@ const lii_property_row lii_property_rows[] = {
     { "AWS::SSM::Parameter", LII_IRRELEVANT, "AllowedPattern DataType Policies Tags Tier", NULL },
     { "AWS::SecretsManager::Secret", LII_EMULATED, "GenerateSecretString SecretString", NULL },
     { "AWS::SecretsManager::Secret", LII_IRRELEVANT, "KmsKeyId ReplicaRegions Tags Type", NULL },
+    { "AWS::Serverless::StateMachine AWS::StepFunctions::StateMachine", LII_EMULATED, "Definition DefinitionSubstitutions", NULL },
+    { "AWS::Serverless::StateMachine", LII_EMULATED, "DefinitionUri Name Type", NULL },
+    { "AWS::Serverless::StateMachine", LII_IRRELEVANT, "Logging PermissionsBoundary Policies PropagateTags Role RolePath Tags Tracing", NULL },
+    { "AWS::Serverless::StateMachine", LII_UNSUPPORTED, "Events",
+      "no event starts the state machine; start it with `aws stepfunctions start-execution`" },
+    { "AWS::Serverless::StateMachine", LII_UNSUPPORTED, "AutoPublishAlias DeploymentPreference UseAliasAsEventTarget",
+      "the state machine gets no versions and no aliases; start it by its own ARN" },
+    { "AWS::StepFunctions::StateMachine", LII_EMULATED, "DefinitionS3Location DefinitionString StateMachineName StateMachineType", NULL },
+    { "AWS::StepFunctions::StateMachine", LII_IRRELEVANT, "EncryptionConfiguration LoggingConfiguration RoleArn Tags TracingConfiguration", NULL },
 
     /* ---- other triggers */
     { "AWS::Logs::SubscriptionFilter", LII_APPLIED, "DestinationArn Distribution FilterName", NULL },

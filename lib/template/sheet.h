@@ -259,6 +259,11 @@ void lii_apis_warn(li_template *t); /* about features in front of a function tha
 /* ---- cors.c */
 void lii_cors_give(li_template *t); /* to all routes, when they are there */
 
+/* ---- state_machine.c */
+int lii_is_state_machine(const char *type);
+int lii_creates_state_machines(const li_template *t);
+void lii_make_state_machine(li_template *t, lii_resource *r);
+
 /* ---- what a resource comes to */
 void lii_sam_function(li_template *t, lii_resource *r);
 void lii_sam_events(li_template *t, lii_resource *r);

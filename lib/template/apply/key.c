@@ -21,6 +21,7 @@ static const lii_apply_operation operations[] = {
     { "CreateBucket", "Bucket", NULL, NULL, NULL },
     { "PutParameter", "Name", NULL, NULL, NULL },
     { "CreateSecret", "Name", NULL, NULL, NULL },
+    { "CreateStateMachine", "Name", NULL, NULL, NULL },
     { "PublishLayerVersion", "LayerName LogicalId", "POST /2018-10-31/layers/{LayerName}/versions", NULL, NULL },
     { "CreateFunction", "FunctionName", "POST /2015-03-31/functions", NULL, "DELETE /2015-03-31/" FUNCTION },
     { "PublishVersion", "FunctionName", "POST /2015-03-31/" FUNCTION "/versions", NULL, NULL },

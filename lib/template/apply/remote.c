@@ -217,6 +217,55 @@ static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
     return status;
 }
 
+/* Step Functions cannot change the type of a state machine, so one of another type is deleted. */
+static li_status make_way_for_state_machine(lii_apply *a, const char *arn, const char *type, int *exists)
+{
+    cJSON *which = object_with("stateMachineArn", arn);
+    cJSON *output;
+    li_status status = lii_apply_call_service(a, "states", "DescribeStateMachine", which, &output);
+
+    *exists = status == LI_OK && strcmp(lii_member_text(output, "type"), type) == 0;
+    if (lii_member(output, "type") && !*exists)
+        status = call_and_delete(a, "states", "DeleteStateMachine", object_with("stateMachineArn", arn));
+    cJSON_Delete(output);
+    cJSON_Delete(which);
+    return status;
+}
+
+/* A state machine is code, and not data, so one that exists gets the template's definition. */
+static li_status create_state_machine(lii_apply *a, cJSON *entry, const cJSON *input)
+{
+    const char *arn = lii_member_text(input, "Arn");
+    const char *actual;
+    cJSON *request, *output;
+    char role[100];
+    int exists;
+    li_status status = make_way_for_state_machine(a, arn, lii_member_text(input, "Type"), &exists);
+
+    (void)entry;
+    if (status == LI_E_IO || status == LI_E_TIMEOUT)
+        return status;
+    request = object_with("definition", lii_member_text(input, "Definition"));
+    if (exists) {
+        lii_doc_add_string(request, "stateMachineArn", arn);
+        return call_and_delete(a, "states", "UpdateStateMachine", request);
+    }
+    snprintf(role, sizeof role, "arn:aws:iam::%s:role/lambdainvoked", li_engine_get_account(a->stack->engine));
+    lii_doc_add_string(request, "name", lii_member_text(input, "Name"));
+    lii_doc_add_string(request, "type", lii_member_text(input, "Type"));
+    lii_doc_add_string(request, "roleArn", role);
+    status = lii_apply_call_service(a, "states", "CreateStateMachine", request, &output);
+    actual = lii_member_text(output, "stateMachineArn");
+    if (status == LI_E_CONFLICT || (actual[0] && strcmp(actual, arn) != 0))
+        lii_apply_report(a, LI_LOG_WARN,
+                         "the emulator does not have the state machine under the ARN %s; give the server the "
+                         "emulator's account ID with --account (123456789012 for moto)",
+                         arn);
+    cJSON_Delete(output);
+    cJSON_Delete(request);
+    return status;
+}
+
 static const struct creator {
     const char *call;
     li_status (*create)(lii_apply *a, cJSON *entry, const cJSON *input);
@@ -228,6 +277,7 @@ static const struct creator {
     { "CreateBucket", create_bucket, 0 },
     { "PutParameter", put_parameter, 0 },
     { "CreateSecret", create_secret, 0 },
+    { "CreateStateMachine", create_state_machine, 0 },
     { NULL, NULL, 0 },
 };
 
