@@ -70,7 +70,7 @@ static int start(server *s)
             return -1;
     if (clock_start(s) != 0 || runtimes_start(&s->runtimes) != 0)
         return -1;
-    if (!generation_new(s) || http_start(&s->http) != 0)
+    if (!generation_new(s) || http_start(&s->http) != 0 || proxies_start(&s->context) != 0)
         return -1;
     mounts_are_available(&s->runtimes);      /* the summary follows the port file without a pause */
     return o->port_file ? write_port_file(o) : 0;
@@ -151,6 +151,7 @@ int main(int argc, char **argv)
         _exit(0);                /* nobody will answer them any more; their connections end with the process */
     management_close(&s.websockets);
     http_stop(&s.http);
+    proxies_stop();
     if (s.context.relay.free)
         s.context.relay.free(s.context.relay.self);
     if (generation_free(&s, s.context.current, left_ms) && processes_wait_for_exit(&s.runtimes))

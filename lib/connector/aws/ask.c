@@ -59,8 +59,8 @@ static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li
     return lii_fail(err, status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
 }
 
-/* "METHOD /path", or a value of X-Amz-Target. Of the services that speak JSON, only SQS and DynamoDB use version
- * 1.0. */
+/* "METHOD /path", or a value of X-Amz-Target. Of the services that speak JSON, only SQS, DynamoDB and Step
+ * Functions use version 1.0. */
 static void set_action(lii_aws_request *r, char *action)
 {
     char *space = strchr(action, ' ');
@@ -69,11 +69,12 @@ static void set_action(lii_aws_request *r, char *action)
         *space = '\0';
         r->method = action;
         r->path = space + 1;
-        r->type = "application/xml";
+        r->type = strcmp(r->endpoint->service, "lambda") == 0 ? "application/json" : "application/xml";
         return;
     }
     r->action = action;
-    if (strncmp(action, "AmazonSQS", 9) != 0 && strncmp(action, "DynamoDB", 8) != 0)
+    if (strncmp(action, "AmazonSQS", 9) != 0 && strncmp(action, "DynamoDB", 8) != 0 &&
+        strncmp(action, "AWSStepFunctions", 16) != 0)
         r->type = "application/x-amz-json-1.1";
 }
 
@@ -83,7 +84,7 @@ li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice act
     waiting w = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0 };
     lii_aws *client = lii_aws_new(&lii_malloc_allocator);
     lii_aws_endpoint *endpoints = NULL;
-    char text[LII_AWS_REGION], name[200];
+    char text[LII_AWS_REGION], name[400];
     lii_aws_request r;
     li_status status;
 

@@ -235,11 +235,20 @@ int module_load(const char *file, li_module *module);
 /* ---- endpoints.c */
 li_status endpoints_connect(const server_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts, li_error *err);
 const char *endpoints_find(const server_options *o, const char *service);        /* the URI of a service; NULL: none is configured */
+int endpoints_is_emulator(const server_options *o, const char *uri);             /* it is the URL of --emulator; uri may be NULL */
 int endpoints_is_aws(const char *uri);           /* it is an endpoint of real AWS */
 /* Call a service at uri and wait. The caller frees *answer, unless answer is NULL. LI_E_NOTSUP: uri is NULL, or there is no client for it;
  * otherwise as li_part.ask. */
 li_status endpoints_ask(const server_options *o, const char *uri, const char *service, const char *action, const char *body, char **answer,
                         li_error *err);
+
+/* ---- proxies.c: without --emulator, these do nothing */
+int proxies_start(server_context *context);      /* needs the first generation; 0, or -1 after logging the error */
+void proxies_update(void);                       /* functions have changed, so the thread does not wait for its next round */
+void proxies_stop(void);                         /* before the relay and the last generation are freed */
+
+/* ---- triggers.c: warns, a little later, of the tasks that cannot work in the emulator. input is that of CreateStateMachine. */
+li_status triggers_check_state_machine(const server_context *context, const char *input);
 
 /* ---- forward.c: as li_api_options.is_forwarded and forward */
 int forward_is_wanted(const server_context *context, const char *service);

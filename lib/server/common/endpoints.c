@@ -149,6 +149,20 @@ const char *endpoints_find(const server_options *o, const char *service)
     return o->emulator;
 }
 
+static size_t length_without_slash(const char *url)
+{
+    size_t len = strlen(url);
+
+    return len > 0 && url[len - 1] == '/' ? len - 1 : len;
+}
+
+int endpoints_is_emulator(const server_options *o, const char *uri)
+{
+    if (!uri || !o->emulator || length_without_slash(uri) != length_without_slash(o->emulator))
+        return 0;
+    return strncmp(uri, o->emulator, length_without_slash(uri)) == 0;
+}
+
 int endpoints_is_aws(const char *uri)
 {
     static const char *const domains[] = {

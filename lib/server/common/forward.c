@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "base/slice.h"
-#include "server/common/common.h"
+#include "server/common/proxy.h"
 
 typedef struct forwarded {
     const char *url;
@@ -68,66 +68,108 @@ static int has_passed_here(const li_api_request *request)
     return 0;
 }
 
-/* ---- triggers that the emulator accepts, but cannot fire */
-
-static int contains(li_slice text, const char *part)
+static void send_now(const server_context *context, const char *url, const li_api_request *request,
+                     li_api_respond respond, void *user)
 {
-    text = lii_measured(text);
-    return text.len > 0 && memmem(text.ptr, text.len, part, strlen(part)) != NULL;
+    forwarded *f = malloc(sizeof *f);
+    li_error err = LI_ERROR_INIT;
+
+    snprintf(err.text, sizeof err.text, "out of memory");
+    if (f)
+        *f = (forwarded){ url, respond, user };
+    if (f && context->relay.send(context->relay.self, url, request, pass_on, f, &err) == LI_OK)
+        return;
+    free(f);
+    fail(url, (li_slice){ err.text, strlen(err.text) }, respond, user);
 }
 
-/* Whether the request may create a bucket notification, an API's integration or authorizer, a schedule or a pipe. The
- * body of any other request may be the user's data. */
-static int may_create_trigger(const char *service, const li_api_request *request)
+/* ---- requests that wait for the proxies of their functions */
+
+typedef struct held_request {
+    proxies_job job;
+    const server_context *context;
+    forwarded to;
+    char service[64];
+    li_api_request request;
+    li_api_header headers[]; /* the texts of the request follow them */
+} held_request;
+
+static void send_held(proxies_job *job)
 {
-    if (strcmp(service, "s3") == 0)
-        return contains(request->target, "?notification");
-    if (strcmp(service, "apigateway") == 0)
-        return contains(request->target, "/integration") || contains(request->target, "/authorizers") ||
-               contains(request->body, "\"target\"");
-    return strcmp(service, "scheduler") == 0 || strcmp(service, "pipes") == 0;
+    held_request *h = (held_request *)job;
+
+    triggers_check_request(h->context, h->service, &h->request, 1);
+    send_now(h->context, h->to.url, &h->request, h->to.respond, h->to.user);
+    free(h);
 }
 
-/* The call is still forwarded, because the emulator may have a resource of the same name, such as a proxy function. */
-static void warn_of_trigger(const server_context *context, const char *service, const li_api_request *request)
+static li_slice copy_text(char **to, li_slice text)
 {
-    static const char *const targets[][2] = { { "lambda", "a function" },
-                                              { "sqs", "a queue" },
-                                              { "sns", "a topic" },
-                                              { "events", "an event bus" },
-                                              { "kinesis", "a stream" } };
-    li_slice target = lii_measured(request->target);
-    char arn[100];
+    li_slice copy = { *to, lii_measured(text).len };
+
+    if (copy.len > 0)
+        memcpy(*to, text.ptr, copy.len);
+    *to += copy.len;
+    return copy;
+}
+
+/* Returns NULL if memory ran out. */
+static held_request *copy_request(const li_api_request *from)
+{
+    size_t size = lii_measured(from->method).len + lii_measured(from->target).len + lii_measured(from->body).len;
+    held_request *h;
+    char *texts;
     size_t i;
 
-    if (!may_create_trigger(service, request))
-        return;
-    for (i = 0; i < sizeof targets / sizeof targets[0]; i++) {
-        snprintf(arn, sizeof arn, ":%s:%s:", targets[i][0], context->options.region);
-        if (contains(request->body, arn) && !endpoints_find(&context->options, targets[i][0]))
-            log_line(
-                LI_LOG_WARN,
-                "the %s request %.*s creates a trigger for %s, but the emulator cannot reach those of this server; "
-                "declare the trigger in a template, and run that with --template",
-                service, target.len < 200 ? (int)target.len : 200, target.ptr, targets[i][1]);
+    for (i = 0; i < from->n_headers; i++)
+        size += sizeof *h->headers + lii_measured(from->headers[i].name).len + lii_measured(from->headers[i].value).len;
+    h = calloc(1, sizeof *h + size);
+    if (!h)
+        return NULL;
+    texts = (char *)(h->headers + from->n_headers);
+    h->request.size = sizeof h->request;
+    h->request.method = copy_text(&texts, from->method);
+    h->request.target = copy_text(&texts, from->target);
+    h->request.body = copy_text(&texts, from->body);
+    h->request.headers = h->headers;
+    h->request.n_headers = from->n_headers;
+    for (i = 0; i < from->n_headers; i++) {
+        h->headers[i].name = copy_text(&texts, from->headers[i].name);
+        h->headers[i].value = copy_text(&texts, from->headers[i].value);
     }
+    return h;
+}
+
+static void hold(const server_context *context, const char *service, const li_api_request *request, forwarded to)
+{
+    held_request *h = copy_request(request);
+
+    if (!h) {
+        fail(to.url, LII_S("out of memory"), to.respond, to.user);
+        return;
+    }
+    h->job.run = send_held;
+    h->context = context;
+    h->to = to;
+    snprintf(h->service, sizeof h->service, "%s", service);
+    proxies_post(&h->job);
 }
 
 void forward_send(const server_context *context, const char *service, const li_api_request *request,
                   li_api_respond respond, void *user)
 {
     const char *url = find_url(context, service);
-    forwarded *f = malloc(sizeof *f);
-    li_error err = LI_ERROR_INIT;
+    int has_triggers = triggers_are_in(service, request);
 
-    snprintf(err.text, sizeof err.text, "%s",
-             f ? "that address is lambdainvoked itself, and not an emulator" : "out of memory");
-    warn_of_trigger(context, service, request);
-    if (f)
-        *f = (forwarded){ url, respond, user };
-    if (f && !has_passed_here(request) &&
-        context->relay.send(context->relay.self, url, request, pass_on, f, &err) == LI_OK)
+    if (has_passed_here(request)) {
+        fail(url, LII_S("that address is lambdainvoked itself, and not an emulator"), respond, user);
         return;
-    free(f);
-    fail(url, (li_slice){ err.text, strlen(err.text) }, respond, user);
+    }
+    if (has_triggers && endpoints_is_emulator(&context->options, url)) {
+        hold(context, service, request, (forwarded){ url, respond, user });
+        return;
+    }
+    if (has_triggers)
+        triggers_check_request(context, service, request, 0);
+    send_now(context, url, request, respond, user);
 }

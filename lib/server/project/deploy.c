@@ -524,6 +524,7 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
     proj->is_complete = status == LI_OK;
     if (status == LI_OK)
         template_update_ports(proj);
+    proxies_update();
     stale_check_soon(proj);
     debug_update(proj->runtimes, g->engine);
     return status;

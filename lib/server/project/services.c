@@ -9,7 +9,8 @@
 /* The prefix of X-Amz-Target for each service that speaks JSON. */
 static const char *const targets[][2] = {
     { "sqs", "AmazonSQS" }, { "kinesis", "Kinesis_20131202" },      { "dynamodb", "DynamoDB_20120810" },
-    { "ssm", "AmazonSSM" }, { "secretsmanager", "secretsmanager" }, { NULL, NULL },
+    { "ssm", "AmazonSSM" }, { "secretsmanager", "secretsmanager" }, { "states", "AWSStepFunctions" },
+    { NULL, NULL },
 };
 
 static li_status call_json(const server_options *o, const char *service, const char *operation, const char *input,
@@ -105,6 +106,9 @@ li_status services_call(project *proj, const char *service, const char *operatio
         status = call_s3(proj, operation, input, err);
     else
         status = call_json(o, service, operation, input, output, err);
+    if (status == LI_OK &&
+        (strcmp(operation, "CreateStateMachine") == 0 || strcmp(operation, "UpdateStateMachine") == 0))
+        return triggers_check_state_machine(proj->context, input);
     if (status == LI_OK || status == LI_E_NOTSUP)
         return status;
     snprintf(reason, sizeof reason, "%s", err->text[0] ? err->text : li_strerror(status));

@@ -173,6 +173,8 @@ static li_status read_with_options(const server_options *o, project *proj, const
     options.template_flags = 0;
     if (o->n_endpoints > 0)
         options.template_flags |= LI_TEMPLATE_OTHER_SERVICES;
+    if (endpoints_is_emulator(o, endpoints_find(o, "states")))
+        options.template_flags |= LI_PRIVATE_TEMPLATE_STATE_MACHINES;
     if (o->no_authorizers)
         options.template_flags |= LI_PRIVATE_TEMPLATE_OPEN_ENGINE;
     options.flags = LI_PROJECT_COMMAND_LINE | flags;

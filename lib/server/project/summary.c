@@ -172,6 +172,7 @@ static void print_trigger(const project *proj, const char *address, const char *
 typedef struct listing {
     cJSON *functions; /* each has Input, Description and Invokers, which are its triggers, mappings and URLs */
     cJSON *routes;    /* that have no function */
+    cJSON *state_machines;
     cJSON *outputs;
     lii_table by_name; /* the Invokers of each function */
     int is_reload, has_jwt;
@@ -194,6 +195,8 @@ static void list_resource(void *user, const li_stack_resource *resource)
         list = all->is_reload ? NULL : all->outputs;
     } else if (strcmp(resource->call, "AddRoute") == 0) {
         list = all->is_reload ? NULL : all->routes;
+    } else if (strcmp(resource->call, "CreateStateMachine") == 0) {
+        list = all->state_machines;
     } else if (strcmp(resource->call, "CreateFunction") == 0) {
         lii_doc_add_string(item, "Description", resource->description);
         if (!all->is_reload || resource->is_changed)
@@ -252,6 +255,13 @@ static void print_function(const project *proj, const char *address, const cJSON
         printf("    curl -d '{}' %s/2015-03-31/functions/%s/invocations\n", address, name);
 }
 
+static void print_state_machine(const project *proj, const cJSON *input)
+{
+    printf("%s: state machine in the emulator\n", member_text(input, "Name"));
+    printf("    aws --endpoint-url %s stepfunctions start-execution --state-machine-arn %s\n", proj->context->url,
+           member_text(input, "Arn"));
+}
+
 static void print_output(const project *proj, const cJSON *item)
 {
     lii_buf value;
@@ -267,6 +277,7 @@ void project_print_summary(const project *proj, int is_reload)
 {
     listing all = { .functions = cJSON_CreateArray(),
                     .routes = cJSON_CreateArray(),
+                    .state_machines = cJSON_CreateArray(),
                     .outputs = cJSON_CreateArray(),
                     .is_reload = is_reload };
     const cJSON *item;
@@ -275,6 +286,8 @@ void project_print_summary(const project *proj, int is_reload)
     li_stack_each(proj->context->current->stack, list_resource, &all);
     cJSON_ArrayForEach(item, all.functions)
         print_function(proj, proj->context->url, item);
+    cJSON_ArrayForEach(item, all.state_machines)
+        print_state_machine(proj, cJSON_GetObjectItemCaseSensitive(item, "Input"));
     if (all.routes && all.routes->child)
         printf("Routes without a function:\n");
     cJSON_ArrayForEach(item, all.routes)
@@ -288,5 +301,6 @@ void project_print_summary(const project *proj, int is_reload)
     lii_table_fini(&all.by_name);
     cJSON_Delete(all.functions);
     cJSON_Delete(all.routes);
+    cJSON_Delete(all.state_machines);
     cJSON_Delete(all.outputs);
 }

@@ -1,0 +1,276 @@
+/* triggers.c - checks the triggers and state machines that are created in an emulator, by a request that forward.c
+ * passes on or by a template. It has the proxies of their functions updated, and warns of the targets that the emulator
+ * cannot reach. Nothing is refused, because the emulator may have a resource of the same name. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/percent.h"
+#include "base/slice.h"
+#include "server/common/proxy.h"
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+
+/* The services that the server implements itself unless they have an endpoint. */
+static const struct local_service {
+    const char *name, *in_sdk_task, *noun;
+} local_services[] = { { "sqs", "sqs", "a queue" },
+                       { "sns", "sns", "a topic" },
+                       { "events", "eventbridge", "an event bus" },
+                       { "kinesis", "kinesis", "a stream" } };
+
+enum { N_LOCAL_SERVICES = sizeof local_services / sizeof local_services[0] };
+
+typedef struct check {
+    const server_options *options;
+    const char *no_proxies; /* why no function can be invoked; NULL: the proxies decide that */
+    char subject[400];      /* the words before the target in a warning */
+    char last_function[72]; /* it is not checked twice in a row */
+    int is_warned[N_LOCAL_SERVICES];
+} check;
+
+static check check_of(const server_context *context, int has_proxies)
+{
+    check c = { .options = &context->options };
+
+    if (!has_proxies)
+        c.no_proxies = "only the ministack of --emulator can invoke the functions of this server";
+    return c;
+}
+
+/* text begins with the function's name. */
+static void check_function(check *c, const char *text)
+{
+    char name[sizeof c->last_function];
+    const char *why = c->no_proxies;
+
+    snprintf(name, sizeof name, "%.*s", (int)strspn(text, NAME_CHARACTERS), text);
+    if (!name[0] || strcmp(name, c->last_function) == 0)
+        return;
+    memcpy(c->last_function, name, sizeof name);
+    if (!why)
+        why = proxies_prepare(name);
+    if (why)
+        log_line(LI_LOG_WARN, "%s a function, %s, but the emulator cannot invoke it: %s", c->subject, name, why);
+}
+
+static void check_function_arns(check *c, const char *text)
+{
+    while ((text = strstr(text, ":function:")) != NULL) {
+        text += strlen(":function:");
+        check_function(c, text);
+    }
+}
+
+static void check_local_service(check *c, size_t i)
+{
+    if (c->is_warned[i] || endpoints_find(c->options, local_services[i].name))
+        return;
+    c->is_warned[i] = 1;
+    log_line(LI_LOG_WARN,
+             "%s %s, but the emulator cannot reach those of this server; to use the emulator's instead, add "
+             "--endpoint %s=%s",
+             c->subject, local_services[i].noun, local_services[i].name,
+             c->options->emulator ? c->options->emulator : "URL");
+}
+
+/* ---- state machines */
+
+static const cJSON *member(const cJSON *object, const char *name)
+{
+    return cJSON_GetObjectItemCaseSensitive(object, name);
+}
+
+/* The first name in a list of retriers or catchers that only a function's own error has, or NULL. */
+static const char *find_own_error(const cJSON *handlers)
+{
+    const cJSON *handler, *error;
+
+    cJSON_ArrayForEach(handler, handlers) {
+        cJSON_ArrayForEach(error, member(handler, "ErrorEquals")) {
+            const char *name = cJSON_IsString(error) ? error->valuestring : "States.";
+            int is_of_aws = strncmp(name, "States.", 7) == 0 || strncmp(name, "Lambda.", 7) == 0;
+
+            if (strcmp(name, "Runtime.HandlerError") == 0)
+                return NULL;
+            if (!is_of_aws)
+                return name;
+        }
+    }
+    return NULL;
+}
+
+static void check_lambda_task(check *c, const cJSON *state)
+{
+    const cJSON *arguments = member(state, "Parameters") ? member(state, "Parameters") : member(state, "Arguments");
+    const char *function = member_text(arguments, "FunctionName");
+    const char *error = find_own_error(member(state, "Retry"));
+
+    if (strstr(member_text(state, "Resource"), ":function:"))
+        function = member_text(state, "Resource");
+    if (strstr(function, ":function:"))
+        check_function_arns(c, function);
+    else
+        check_function(c, function);
+    if (!error)
+        error = find_own_error(member(state, "Catch"));
+    if (error)
+        log_line(LI_LOG_WARN,
+                 "%s a function in the state %.80s, whose ErrorEquals %.100s never matches, because ministack names "
+                 "each function error Runtime.HandlerError; add that name, or use States.TaskFailed",
+                 c->subject, state->string ? state->string : "", error);
+}
+
+static int is_task_of(const char *resource, const char *prefix, const char *service)
+{
+    char part[100];
+
+    snprintf(part, sizeof part, ":states:::%s%s:", prefix, service);
+    return strstr(resource, part) != NULL;
+}
+
+/* cJSON limits the depth of the definition, and so of this recursion. */
+static void check_states(check *c, const cJSON *machine)
+{
+    const cJSON *state, *branch;
+    size_t i;
+
+    cJSON_ArrayForEach(state, member(machine, "States")) {
+        const char *resource = member_text(state, "Resource");
+
+        if (strstr(resource, ":function:") || is_task_of(resource, "", "lambda"))
+            check_lambda_task(c, state);
+        for (i = 0; i < N_LOCAL_SERVICES; i++)
+            if (is_task_of(resource, "", local_services[i].name) ||
+                is_task_of(resource, "aws-sdk:", local_services[i].in_sdk_task))
+                check_local_service(c, i);
+        cJSON_ArrayForEach(branch, member(state, "Branches")) {
+            check_states(c, branch);
+        }
+        check_states(c, member(state, "ItemProcessor"));
+        check_states(c, member(state, "Iterator"));
+    }
+}
+
+/* text is the input of CreateStateMachine or UpdateStateMachine. */
+static void check_state_machine(check *c, const char *text)
+{
+    cJSON *input = cJSON_Parse(text);
+    cJSON *definition = cJSON_Parse(member_text(input, "definition"));
+    const char *name = strrchr(member_text(input, "stateMachineArn"), ':');
+
+    snprintf(c->subject, sizeof c->subject, "the state machine %.80s has a task for",
+             name ? name + 1 : member_text(input, "name"));
+    check_states(c, definition);
+    cJSON_Delete(definition);
+    cJSON_Delete(input);
+}
+
+typedef struct state_machine_job {
+    proxies_job job;
+    const server_context *context;
+    char input[];
+} state_machine_job;
+
+static void run_state_machine_job(proxies_job *job)
+{
+    state_machine_job *j = (state_machine_job *)job;
+    check c = check_of(j->context, 1);
+
+    check_state_machine(&c, j->input);
+    free(j);
+}
+
+li_status triggers_check_state_machine(const server_context *context, const char *input)
+{
+    size_t size = strlen(input) + 1;
+    state_machine_job *j = malloc(sizeof *j + size);
+
+    if (!j)
+        return LI_E_NOMEM;
+    j->job.run = run_state_machine_job;
+    j->context = context;
+    memcpy(j->input, input, size);
+    proxies_post(&j->job);
+    return LI_OK;
+}
+
+/* ---- forwarded requests */
+
+static int contains(li_slice text, const char *part)
+{
+    text = lii_measured(text);
+    return text.len > 0 && memmem(text.ptr, text.len, part, strlen(part)) != NULL;
+}
+
+static int is_operation(const li_api_request *request, const char *operations)
+{
+    size_t i;
+
+    for (i = 0; i < request->n_headers; i++) {
+        li_slice name = lii_measured(request->headers[i].name);
+        li_slice value = lii_measured(request->headers[i].value);
+        const char *dot = value.len > 0 ? memchr(value.ptr, '.', value.len) : NULL;
+
+        if (dot && name.len == 12 && strncasecmp(name.ptr, "X-Amz-Target", 12) == 0)
+            return lii_word_place(operations, ' ', lii_slice(dot + 1, (size_t)(value.ptr + value.len - dot) - 1)) >= 0;
+    }
+    return 0;
+}
+
+/* The body of any other request may be the user's data, in which an ARN means nothing. */
+int triggers_are_in(const char *service, const li_api_request *request)
+{
+    if (lii_measured(request->body).len == 0)
+        return 0;
+    if (strcmp(service, "s3") == 0)
+        return contains(request->target, "?notification");
+    if (strcmp(service, "sns") == 0)
+        return contains(request->body, "Action=Subscribe");
+    if (strcmp(service, "apigateway") == 0 || strcmp(service, "scheduler") == 0 || strcmp(service, "pipes") == 0)
+        return !contains(request->target, "/tags/");
+    return is_operation(request, "CreateStateMachine UpdateStateMachine StartExecution StartSyncExecution PutTargets "
+                                 "PutSubscriptionFilter CreateUserPool UpdateUserPool");
+}
+
+static void check_arns(check *c, const char *text)
+{
+    char part[100];
+    size_t i;
+
+    check_function_arns(c, text);
+    for (i = 0; i < N_LOCAL_SERVICES; i++) {
+        snprintf(part, sizeof part, ":%s:%s:", local_services[i].name, c->options->region);
+        if (strstr(text, part))
+            check_local_service(c, i);
+    }
+}
+
+void triggers_check_request(const server_context *context, const char *service, const li_api_request *request,
+                            int has_proxies)
+{
+    li_slice target = lii_measured(request->target);
+    li_slice body = lii_measured(request->body);
+    check c = check_of(context, has_proxies);
+    char *text;
+
+    if (is_operation(request, "StartExecution StartSyncExecution"))
+        return;
+    if (strcmp(service, "states") == 0 && !has_proxies) /* Step Functions Local can call the Lambda API */
+        return;
+    text = strndup(body.ptr, body.len);
+    if (!text)
+        return;
+    if (strcmp(service, "sns") == 0) /* a form */
+        text[lii_percent_decode_in(lii_slice(text, LI_Z), 0, text)] = '\0';
+    if (strcmp(service, "pipes") == 0)
+        c.no_proxies = "ministack's pipes invoke no functions; use an event source mapping";
+    snprintf(c.subject, sizeof c.subject, "the %s request %.*s creates a trigger for", service,
+             target.len < 200 ? (int)target.len : 200, target.ptr);
+    if (strcmp(service, "states") == 0)
+        check_state_machine(&c, text);
+    else
+        check_arns(&c, text);
+    free(text);
+}
