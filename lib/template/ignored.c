@@ -10,10 +10,8 @@ static const struct skipped {
     int is_always;      /* 0: only if it refers to a function of the template */
     const char *advice; /* NULL: it invokes no function, or none that the application needs */
 } skipped[] = {
-    { "AWS::Serverless::StateMachine", 1,
-      "state machines are not run; run it in an emulator: lambdainvoked creates it in the ministack of --emulator" },
-    { "AWS::StepFunctions::StateMachine", 0,
-      "state machines are not run; run it in an emulator: lambdainvoked creates it in the ministack of --emulator" },
+    { "AWS::Serverless::StateMachine", 1, "state machines are not run; run it in an emulator such as ministack" },
+    { "AWS::StepFunctions::StateMachine", 0, "state machines are not run; run it in an emulator such as ministack" },
     { "AWS::Pipes::Pipe", 1,
       "pipes are not run; connect the source to the function with an event source mapping, or " INVOKE },
     { "AWS::KinesisFirehose::", 0,
@@ -76,6 +74,7 @@ static void warn_about_skipped(li_template *t, const lii_resource *r)
 {
     const struct skipped *s = skipped;
     lii_node at = { .line = r->at->key_line, .column = r->at->key_column };
+    const char *option = lii_server_advice(t, lii_is_state_machine(r->type) ? ", with --emulator URL" : "");
     const char *function;
 
     while (strncmp(r->type, s->prefix, strlen(s->prefix)) != 0)
@@ -86,9 +85,10 @@ static void warn_about_skipped(li_template *t, const lii_resource *r)
     function = find_function(t, lii_value(t, r->properties));
     t->is_quiet--;
     if (function)
-        lii_warn_at(t, &at, "this %.100s refers to the function %.100s, but %s", r->type, function, s->advice);
+        lii_warn_at(t, &at, "this %.100s refers to the function %.100s, but %s%s", r->type, function, s->advice,
+                    option);
     else if (s->is_always)
-        lii_warn_at(t, &at, "%s", s->advice);
+        lii_warn_at(t, &at, "%s%s", s->advice, option);
 }
 
 void lii_ignored_warn(li_template *t)

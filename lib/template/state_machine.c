@@ -135,12 +135,16 @@ static const char *read_definition(li_template *t, const lii_resource *r)
 
 void lii_make_state_machine(li_template *t, lii_resource *r)
 {
-    const char *definition = lii_creates_state_machines(t) ? read_definition(t, r) : NULL;
-    const char *name;
+    const char *definition, *name;
     lii_node *input;
 
-    if (!definition)
+    if (!lii_creates_state_machines(t))
         return;
+    definition = read_definition(t, r);
+    if (!definition) {
+        lii_skip(t, r, "its definition cannot be read");
+        return;
+    }
     name = lii_resource_name(t, r);
     input = lii_call_add(t, r, r->at, "CreateStateMachine");
     lii_tree_put_text(&t->tree, input, "Name", name);

@@ -63,10 +63,19 @@ TEMPLATE = HEAD + """  Live: {Type: AWS::Serverless::Function, Properties: {Auto
     Properties:
       DefinitionS3Location: {Bucket: !Sub "cdk-assets-${AWS::AccountId}", Key: ASSET.yaml}
       DefinitionSubstitutions: {Function: !GetAtt Echo.Arn}
+  Inner: {Type: AWS::Serverless::Application, Properties: {Location: inner/template.yaml, Parameters: {Function: !GetAtt Echo.Arn}}}
 Outputs:
   ByRef: {Value: !Ref Inline}
   ByAttribute: {Value: !GetAtt FromString.Arn}
 """.replace("ASSET", ASSET)
+INNER = """Transform: AWS::Serverless-2016-10-31
+Parameters:
+  Function: {Type: String}
+Resources:
+  Nested:
+    Type: AWS::Serverless::StateMachine
+    Properties: {DefinitionUri: nested.yaml, DefinitionSubstitutions: {Function: !Ref Function}}
+"""
 FLOW = "StartAt: A\nStates:\n  A: {Type: Task, Resource: ${Function}, End: true}\n"
 RETRY = """{"StartAt": "A", "States": {
   "A": {"Type": "Task", "Resource": "${Function}", "End": true,
@@ -83,11 +92,14 @@ APP = """def handler(event, context):
     if "fail" in event:
         print("attempt")
         raise KeyError("no luck")
+    if "DurableExecutionArn" in event:
+        return {"Status": "FAILED", "Error": {"ErrorType": "Late", "ErrorMessage": "too late"}}
     if "requestContext" in event:
         return {"statusCode": 201, "body": name}
     return name
 """
 FILES = {"template.yaml": TEMPLATE, "src/app.py": APP, "flow.yaml": FLOW, "retry.json": RETRY, f"asset.{ASSET}.yaml": FLOW,
+         "inner/template.yaml": INNER, "inner/nested.yaml": FLOW,
          "Stack.assets.json": json.dumps({"files": {ASSET: {"source": {"path": f"asset.{ASSET}.yaml", "packaging": "file"}}}})}
 SMALL = {"template.yaml": HEAD, "src/app.py": APP}
 
@@ -176,6 +188,7 @@ def test_each_form_of_definition_runs(project: Project) -> None:
     assert execute(project, project.find("^ByRef = (.*)")) == "Live:live"
     assert execute(project, project.find("^ByAttribute = (.*)")) == "Echo"
     assert execute(project, MACHINE + "FromAsset") == "Echo"
+    assert execute(project, MACHINE + "Nested") == "Echo"
 
 
 def test_a_function_error_is_retried_and_caught(project: Project) -> None:
@@ -281,6 +294,14 @@ def test_proxies_follow_the_api_and_spare_other_functions(emulator: Emulator) ->
     assert [descriptions(emulator)[name] for name in ("taken", "replaced")] == ["mine", "mine"]
 
 
+def test_a_function_gets_its_proxy_when_the_name_is_free(emulator: Emulator) -> None:
+    create_function(emulator.url, "Late", Description="mine")
+    with Project({**SMALL, "template.yaml": HEAD.replace("Echo", "Late")}, "--emulator", emulator.url) as project:
+        expect(project, "cannot invoke Late")
+        emulator.client("lambda").delete_function(FunctionName="Late")
+        wait_until("the proxy", lambda: "Late" in descriptions(emulator))
+
+
 def test_many_functions_get_proxies_again_after_a_reset(emulator: Emulator) -> None:
     names = {f"F{n}" for n in range(120)}
     template = HEAD + "".join(f"  {name}: {{Type: AWS::Serverless::Function}}\n" for name in names)
@@ -292,10 +313,13 @@ def test_many_functions_get_proxies_again_after_a_reset(emulator: Emulator) -> N
 
 def test_the_route_has_the_rules_of_invoke(emulator: Emulator) -> None:
     route = "/2015-03-31/functions/Echo/invocations/proxy"
-    with Project(SMALL, "--emulator", emulator.url, "--emulator-callback", "http://server.test:9001/") as project:
+    with Project(SMALL, "--emulator", emulator.url, "--emulator-callback", "http://server.test:9001/", "--allow-code") as project:
         wait_until("the proxy", lambda: descriptions(emulator).get("Echo", "").endswith(" http://server.test:9001"))
         assert project.host.call("POST", route, {}, {"Host": "server.test:9001"})[0] == 200
         assert project.host.call("POST", route, {"fail": 1})[0] == 502
+        create_function(project.host.url, "durable", DurableConfig={"ExecutionTimeout": 60})
+        failed = project.host.call("POST", route.replace("Echo", "durable"), {}, {"X-Amzn-Lambda-Function-Version": "$LATEST"})
+        assert failed[0] == 502 and b"too late" in failed[2], failed
         assert project.host.call("POST", route, {}, {"Host": "other.test:9001"})[0] == 403
         assert project.host.call("POST", route, {}, {"Origin": "http://other.test"})[0] == 403
     project = Project({**SMALL, "template.yaml": HEAD.replace("Echo", "Signed"),
@@ -382,7 +406,7 @@ def main() -> None:
         skip("ministack or moto's server is missing: make all-deps")
     with_ministack = [test_a_template, test_triggers_of_api_calls_fire, test_proxies_follow_the_api_and_spare_other_functions,
                       test_the_route_has_the_rules_of_invoke, test_what_cannot_work_in_ministack_causes_a_warning,
-                      test_many_functions_get_proxies_again_after_a_reset]
+                      test_a_function_gets_its_proxy_when_the_name_is_free, test_many_functions_get_proxies_again_after_a_reset]
     for kind, tests in (Ministack, with_ministack), (Moto, [test_triggers_in_moto_cause_a_warning]):
         emulator = kind()
         try:

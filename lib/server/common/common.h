@@ -49,14 +49,14 @@ typedef struct server_options {
     const char *endpoints[MAX_ENDPOINTS]; /* NAME=URI */
     int n_endpoints;
     const char *emulator;        /* the URL of all services that the server does not implement; NULL: none */
-    char callback[260];          /* the URL under which the emulator reaches the server; "": that of the listener */
-    char callback_host[260];
+    char callback[264];          /* the URL under which the emulator reaches the server; "": that of the listener */
+    char callback_host[264];
     int may_create_in_aws;
     int is_real_aws;             /* --aws */
     const char *endpoint_keys;   /* file; NULL: none */
-    int allow_code;              /* 1: code that came over the API is run */
     const char *runtimes[MAX_RUNTIMES]; /* NAME=COMMAND */
     int n_runtimes;
+    int allow_code;              /* 1: code that came over the API is run */
     const char *layers[MAX_PARAMETERS];  /* ARN=PATH */
     int n_layers;
     int no_mounts;               /* 1: functions run without bubblewrap */

@@ -10,7 +10,7 @@
 
 #include "server/common/proxy.h"
 
-enum { INTERVAL_MS = 1000, NAME_SIZE = 72 };
+enum { INTERVAL_MS = 1000, RETRY_ROUNDS = 10, NAME_SIZE = 72 };
 
 typedef struct known_proxy {
     char name[NAME_SIZE];
@@ -158,6 +158,11 @@ static void send_function(known_proxy *k, cJSON *qualifiers)
     k->status = status;
 }
 
+static int is_retry_due(const known_proxy *k)
+{
+    return k->status != LI_OK && k->status != LI_E_VALIDATION && proxies.round % RETRY_ROUNDS == 0;
+}
+
 static void update_function(const char *name)
 {
     known_proxy *k = find_or_add(name);
@@ -167,7 +172,7 @@ static void update_function(const char *name)
         return;
     k->round = proxies.round;
     qualifiers = list_qualifiers(name);
-    if (qualifiers && !cJSON_Compare(qualifiers, k->qualifiers, 1))
+    if (qualifiers && (is_retry_due(k) || !cJSON_Compare(qualifiers, k->qualifiers, 1)))
         send_function(k, qualifiers);
     else
         cJSON_Delete(qualifiers);

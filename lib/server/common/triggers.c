@@ -263,7 +263,7 @@ void triggers_check_request(const server_context *context, const char *service, 
     if (!text)
         return;
     if (strcmp(service, "sns") == 0) /* a form */
-        text[lii_percent_decode_in(lii_slice(text, LI_Z), 0, text)] = '\0';
+        text[lii_percent_decode_in((li_slice){ text, strlen(text) }, 0, text)] = '\0';
     if (strcmp(service, "pipes") == 0)
         c.no_proxies = "ministack's pipes invoke no functions; use an event source mapping";
     snprintf(c.subject, sizeof c.subject, "the %s request %.*s creates a trigger for", service,
