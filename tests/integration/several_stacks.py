@@ -124,6 +124,25 @@ def test_conflicts_are_refused() -> None:
         assert run.returncode == 1 and message in run.stderr, run
 
 
+def test_a_template_does_not_run_the_build_of_its_neighbor() -> None:
+    """Both have a function Worker, and `sam build` has last built b.yaml. A copy of the project keeps its build."""
+    worker = ("Transform: AWS::Serverless-2016-10-31\nResources:\n  Worker:\n    Type: AWS::Serverless::Function\n    Metadata: {BuildMethod: makefile}\n"
+              "    Properties: {Runtime: python3.13, Handler: app.handler, Timeout: 60, CodeUri: %s}\n")
+    record = '[function_build_definitions.d7067b4a-8d60]\ncodeuri = "%s"\nfunctions = ["Worker"]\n\n[layer_build_definitions]\n'
+    files = {"template.yaml": worker % "a", "b.yaml": worker % "b", "a/Makefile": "", "b/Makefile": "",
+             ".aws-sam/build/template.yaml": worker % "Worker", ".aws-sam/build/Worker/app.py": "def handler(event, context):\n    return 'b'\n"}
+    project, copy = Project(files), Project(files)
+    project.more = ("--template", project.path("b.yaml"), "--set", "limits.init_ms=60000")
+    copy.template, copy.more = copy.path("b.yaml"), ("--set", "limits.init_ms=60000")
+    for each in project, copy:
+        each.save(".aws-sam/build.toml", record % project.path("b"))
+    with project:
+        assert b"Worker is not built" in project.host.invoke("Worker")[2]
+        assert project.host.invoke("b-Worker")[2] == b'"b"'
+    with copy:
+        assert copy.host.invoke("Worker")[2] == b'"b"'
+
+
 def test_the_last_line_says_that_the_start_has_failed() -> None:
     project = Project({"a.yaml": "Resources:\n  A: {Type: AWS::SQS::Queue, Properties: {QueueName: !Ref Missing}}\n",
                        "b.yaml": "Parameters: {Unused: {Type: String}}\nResources:\n  B: {Type: AWS::SQS::Queue}\n"})
@@ -156,6 +175,7 @@ def main() -> None:
     if subprocess.run([sys.executable, "-c", "import awslambdaric"], capture_output=True, check=False).returncode != 0:
         skip("awslambdaric is missing")
     test_conflicts_are_refused()
+    test_a_template_does_not_run_the_build_of_its_neighbor()
     test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()
     project = two_stacks()

@@ -217,6 +217,8 @@ static void choose_folder(const code_search *search)
 
     snprintf(build, sizeof build, "%s/.aws-sam/build/%.4000s", p->root->folder, uri);
     has_build = uri[0] && lii_file_exists(build, NULL);
+    if (has_build && !search->is_given && lii_build_is_of_other_source(p, uri, p->source.real))
+        has_build = 0;
     if (has_build && strncmp(search->runtime, "ruby", 4) == 0)
         is_compiled = 1;
     if (is_compiled && search->is_given)

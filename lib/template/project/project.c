@@ -315,6 +315,7 @@ void li_project_free(li_project *p)
 
         cJSON_Delete(root->config.parameters);
         lii_json_map_free(root->builds);
+        lii_json_map_free(root->origins);
         lii_json_map_free(root->assets);
     }
     free(p->roots);

@@ -50,6 +50,7 @@ typedef struct lii_project_root {
     char stack_name[150];       /* "" for the first root, whose name the caller chooses */
     lii_samconfig config;
     lii_json_map *builds; /* the CodeUri that `sam build` has given to each logical ID */
+    lii_json_map *origins; /* the CodeUri of the source of each build, by the build's folder; NULL: not read yet */
     lii_json_map *assets; /* the Path of each of CDK's assets, by its hash; NULL: not read yet */
 } lii_project_root;
 
@@ -125,6 +126,9 @@ size_t *lii_project_sort_stacks(li_project *p);
 const char *lii_project_find_asset(li_project *p, const char *name);
 /* As li_project_locate_code, but an error becomes the text of `missing`. */
 const li_project_code *lii_project_find_code(li_project *p, const li_template_call *call, const char *input);
+
+/* ---- build_origin.c. build is a folder in .aws-sam/build of the current root, and source is a real path. */
+int lii_build_is_of_other_source(li_project *p, const char *build, const char *source);
 
 /* ---- names.c. Returns the Aliases of li_project_describe for its Resources, or NULL if memory runs out. */
 cJSON *lii_project_aliases(const cJSON *resources);
