@@ -309,11 +309,12 @@ def test_an_old_build_is_reported_once() -> None:
     assert p.process.read_log().count("runs old code") == 4, p.process.read_log()
 
 
-def test_an_old_cdk_output_is_reported() -> None:
-    files = {"cdk.out/S.template.json": template(F=function("asset.1")), "cdk.out/asset.1/app.py": "", "lib/stack.ts": ""}
+def test_an_old_cdk_output_is_reported(output: str) -> None:
+    files = {f"{output}/S.template.json": template(F=function("asset.1")), f"{output}/asset.1/app.py": "", f"{output}/cdk.out": "",
+             "cdk.json": json.dumps({"output": output}), "lib/stack.ts": ""}
     p = project(files)
-    p.template = p.path("cdk.out")
-    make_old(p, "cdk.out/S.template.json")
+    p.template = p.path(".")
+    make_old(p, f"{output}/S.template.json", f"{output}/asset.1/app.py")
     with p:
         p.wait("F runs old code: .*/lib/stack.ts is newer than its build. Run `cdk synth`")
 
@@ -380,7 +381,8 @@ def main() -> None:
     test_wrong_options_are_refused()
     test_options_take_the_id_without_the_hash_of_cdk()
     test_an_old_build_is_reported_once()
-    test_an_old_cdk_output_is_reported()
+    test_an_old_cdk_output_is_reported("cdk.out")
+    test_an_old_cdk_output_is_reported("build/assembly")
     test_polling_notices_what_sends_no_event()
     test_polling_ignores_the_output_of_the_server()
     if not shutil.which("node"):

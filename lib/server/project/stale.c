@@ -59,6 +59,32 @@ static int has_chalice_beside(const char *folder)
     return lii_file_exists(path, NULL);
 }
 
+/* Whatever its name, the output folder of CDK has a file cdk.out. */
+static int is_of_cdk(const char *folder)
+{
+    char path[PATH_MAX + 20];
+
+    snprintf(path, sizeof path, "%s/cdk.out", folder);
+    return strcmp(strrchr(folder, '/'), "/cdk.out") == 0 || lii_file_exists(path, NULL);
+}
+
+/* The length of the nearest folder above that has a cdk.json, or else of the parent folder. */
+static size_t find_cdk_app(const char *folder)
+{
+    size_t parent = (size_t)(strrchr(folder, '/') - folder);
+    char path[PATH_MAX + 20];
+    size_t len;
+
+    for (len = parent; len > 0; len--) {
+        if (folder[len] != '/')
+            continue;
+        snprintf(path, sizeof path, "%.*s/cdk.json", (int)len, folder);
+        if (lii_file_exists(path, NULL))
+            return len;
+    }
+    return parent;
+}
+
 /* CDK, the Serverless Framework and Chalice copy the code into their output folder. */
 static int is_in_framework_output(const char *folder, const char *template, const char *code, origin *o)
 {
@@ -66,14 +92,16 @@ static int is_in_framework_output(const char *folder, const char *template, cons
 
     if (!name || strncmp(code, folder, strlen(folder)) != 0)
         return 0;
-    if (strcmp(name, "/cdk.out") == 0)
+    if (is_of_cdk(folder)) {
         o->advice = "Run `cdk synth`, or start lambdainvoked with --build 'npx cdk synth'";
-    else if (strcmp(name, "/.serverless") == 0)
+        name = folder + find_cdk_app(folder);
+    } else if (strcmp(name, "/.serverless") == 0) {
         o->advice = "Run `serverless package`, or start lambdainvoked with --build 'npx serverless package'";
-    else if (has_chalice_beside(folder))
+    } else if (has_chalice_beside(folder)) {
         o->advice = "Run `chalice package`, or start lambdainvoked with --build 'chalice package FOLDER'";
-    else
+    } else {
         return 0;
+    }
     snprintf(o->sources, sizeof o->sources, "%.*s", (int)(name - folder), folder);
     return lii_path_resolve(template, o->output) == NULL;
 }
