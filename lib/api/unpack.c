@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/io.h"
 #include "base/os.h"
+#include "base/private.h"
 
 enum { PATH = 4096 };
 
@@ -19,7 +20,8 @@ void lii_unpack_remove(const char *path)
 
 typedef struct writer {
     const char *root;
-    char path[PATH]; /* of the entry that is being written */
+    const li_private_file_filter *filter; /* NULL: all files are written */
+    char path[PATH];                      /* of the entry that is being written */
     int file;
     int failed;    /* a number of errno.h: the package is not to blame */
     lii_buf links; /* path and target, each ending in NUL: they are made when all files are there */
@@ -135,11 +137,19 @@ static int make_links(writer *w)
     return failed;
 }
 
-/* The files of a package, into an empty folder. */
-static li_status fill(const char *root, const char *zip, size_t len, li_error *err)
+static int wants(void *user, const char *path)
 {
-    writer w = { .root = root, .file = -1 };
-    lii_package_sink sink = { put, &w };
+    const li_private_file_filter *filter = ((writer *)user)->filter;
+
+    return !filter || filter->wants(filter->user, path);
+}
+
+/* The files of a package, into an empty folder. */
+static li_status fill(const char *root, const char *zip, size_t len, const li_private_file_filter *filter,
+                      li_error *err)
+{
+    writer w = { .root = root, .filter = filter, .file = -1 };
+    lii_package_sink sink = { put, &w, wants };
     li_status status;
     int failed;
 
@@ -162,7 +172,8 @@ li_status lii_unpack_failed(int error, li_error *err)
                     strerror(error));
 }
 
-li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *err)
+li_status li_private_code_unpack_some(const char *zip, size_t len, const li_private_file_filter *filter,
+                                      const char *path, li_error *err)
 {
     char beside[PATH + 8];
     li_status status;
@@ -172,7 +183,7 @@ li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *er
     got = lii_os_mkdir(beside, 0755);
     if (got < 0)
         return lii_unpack_failed(-got, err);
-    status = fill(beside, zip, len, err);
+    status = fill(beside, zip, len, filter, err);
     if (status == LI_OK) {
         got = lii_os_rename(beside, path);
         if (got < 0)
@@ -181,4 +192,9 @@ li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *er
     if (status != LI_OK)
         lii_unpack_remove(beside);
     return status;
+}
+
+li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *err)
+{
+    return li_private_code_unpack_some(zip, len, NULL, path, err);
 }

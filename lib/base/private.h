@@ -159,6 +159,17 @@ typedef struct li_private_api {
 /* Describe the API or load balancer with this name. One that does not exist is empty. Errors: LI_E_NOMEM. */
 LI_API li_status li_private_api_describe(li_engine *engine, li_slice name, li_private_api *info);
 
+/* ---- liblambdainvoke-api: zip files */
+
+typedef struct li_private_file_filter {
+    int (*wants)(const void *user, const char *path); /* path is that in the zip file */
+    const void *user;
+} li_private_file_filter;
+
+/* As li_code_unpack, but only the wanted files are decompressed. With filter NULL, all are. */
+LI_API li_status li_private_code_unpack_some(const char *zip, size_t len, const li_private_file_filter *filter,
+                                             const char *path, li_error *err);
+
 /* ---- liblambdainvoke-api: runtimes that are idle or shutting down */
 
 struct li_runtime;

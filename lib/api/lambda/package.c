@@ -237,6 +237,11 @@ static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_
     return NULL;
 }
 
+static int is_wanted(const lii_package_sink *sink, const char *path)
+{
+    return !sink || !sink->wants || sink->wants(sink->user, path);
+}
+
 static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *sink, li_error *err)
 {
     unz_file_info64 info;
@@ -259,7 +264,7 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
             why = read_name(name, &info, path);
         if (!why && path[0])
             why = list(seen, path, mode);
-        if (!why && path[0])
+        if (!why && path[0] && is_wanted(sink, path))
             why = read_file(zip, path, mode, info.uncompressed_size, sink, &total);
         if (why)
             return bad(err, name, why);

@@ -18,6 +18,7 @@ li_status lii_package_check(const char *zip, size_t len, li_error *err);
 typedef struct lii_package_sink {
     int (*put)(void *user, const char *path, mode_t mode, const char *data, size_t len, uint64_t at);
     void *user;
+    int (*wants)(void *user, const char *path); /* other files are neither read nor checked; NULL: all are wanted */
 } lii_package_sink;
 /* The same check, and what is unpacked goes to sink. What came before an error has to be thrown away. */
 li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *sink, li_error *err);

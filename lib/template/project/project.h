@@ -49,9 +49,9 @@ typedef struct lii_project_root {
     size_t first, end;          /* the range of its templates in the project's lists */
     char stack_name[150];       /* "" for the first root, whose name the caller chooses */
     lii_samconfig config;
-    lii_json_map *builds; /* the CodeUri that `sam build` has given to each logical ID */
+    lii_json_map *builds;  /* the CodeUri that `sam build` has given to each logical ID */
     lii_json_map *origins; /* the CodeUri of the source of each build, by the build's folder; NULL: not read yet */
-    lii_json_map *assets; /* the Path of each of CDK's assets, by its hash; NULL: not read yet */
+    lii_json_map *assets;  /* the Path of each of CDK's assets, by its hash; NULL: not read yet */
 } lii_project_root;
 
 struct li_project {
