@@ -78,6 +78,13 @@ def main():
     template += build_go(p, "GoOne", "github.com/aws/aws-sdk-go", "v1.55.5") + build_go(p, "OldGo", config, "v1.9.0") + build_go(p, "NewGo", config, "v1.21.0")
     expected += [("GoOne", "github.com/aws/aws-sdk-go v1.55.5 (bootstrap)"), ("OldGo", config + " v1.9.0 (bootstrap)")]
 
+    # Each folder gives the same result as a zip file.
+    runtimes = {**{name: case[0] for name, case in CASES.items()}, "Bundle": "nodejs22.x", "GoOne": "provided.al2023", "NewGo": "provided.al2023"}
+    for name, runtime in runtimes.items():
+        shutil.make_archive(p.path(name), "zip", p.path(name))
+        template += resource(name + "Zip", runtime, name + ".zip")
+    expected += [(name + "Zip", text) for name, text in expected if name in runtimes]
+
     p.save("template.yaml", template)
     with p:
         assert warnings_of(p) == sorted(expected), p.seen

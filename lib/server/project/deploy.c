@@ -321,7 +321,7 @@ static li_status allow_code(void *user, const li_stack_resource *resource)
 
     end_sending(d);
     if (d->mode < DEPLOY_CODE || (d->mode == DEPLOY_CODE && has_changed(d->proj->changes, &d->location)))
-        old_sdk_check(d->proj, d->generation->api, resource, &d->location, &d->checked_code);
+        old_sdk_check(d->proj, resource, &d->location, &d->checked_code);
     return status;
 }
 

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -354,6 +355,47 @@ static void check_folder(scan *s, const char *runtime, const char *executable, c
     }
 }
 
+typedef struct code_kind {
+    const char *runtime, *executable;
+} code_kind;
+
+/* Whether check_folder may read this file. Extracting the others would take most of the server's start. */
+static int is_evidence(const void *user, const char *path)
+{
+    const code_kind *kind = user;
+    int is_layer = !kind->runtime[0];
+
+    if (is_layer || strncmp(kind->runtime, "python", 6) == 0 || strncmp(kind->runtime, "java", 4) == 0)
+        return strstr(path, "botocore/__init__.py") || strstr(path, "sdk-core");
+    if (strncmp(kind->runtime, "nodejs", 6) == 0)
+        return is_script(path) && fnmatch("node_modules/*", path, 0) != 0 && !strstr(path, "/node_modules/");
+    return strcmp(path, kind->executable) == 0;
+}
+
+/* If the file cannot be extracted, the first invocation says why. */
+static void check_zip(scan *s, const char *zip, const code_kind *kind)
+{
+    const li_private_file_filter filter = { is_evidence, kind };
+    li_error err = LI_ERROR_INIT;
+    const char *scratch = scratch_get(s->runtimes, &err);
+    char folder[PATH_TEXT];
+    const char *why;
+    size_t len;
+    char *bytes;
+
+    if (!scratch)
+        return;
+    snprintf(folder, sizeof folder, "%.4000s/old-sdk", scratch);
+    bytes = lii_file_read_package(zip, &len, &why);
+    if (bytes && li_private_code_unpack_some(bytes, len, &filter, folder, NULL) == LI_OK) {
+        s->root = folder;
+        check_folder(s, kind->runtime, kind->executable, "");
+        s->root = "";
+        scratch_remove(folder);
+    }
+    free(bytes);
+}
+
 /* Functions often share their code, which is then read and reported once. */
 static int is_new_code(lii_table *seen, const char *code, const char *runtime, const char *executable)
 {
@@ -402,12 +444,10 @@ void old_sdk_check_inline(project *proj, const li_template_call *call)
     cJSON_Delete(input);
 }
 
-void old_sdk_check(project *proj, li_api *api, const li_stack_resource *resource, const li_project_code *location,
-                   lii_table *seen)
+void old_sdk_check(project *proj, const li_stack_resource *resource, const li_project_code *location, lii_table *seen)
 {
     scan s = { .runtimes = proj->runtimes, .name = resource->logical_id, .root = location->folder };
     const char *runtime, *executable;
-    li_api_code *unpacked = NULL;
     cJSON *input;
 
     if (!has_endpoint_url(proj) || location->missing[0] || (!location->folder[0] && !location->zip[0]))
@@ -416,12 +456,10 @@ void old_sdk_check(project *proj, li_api *api, const li_stack_resource *resource
     runtime = member_text(input, "Runtime");
     executable = strcmp(runtime, "go1.x") == 0 ? member_text(input, "Handler") : "bootstrap";
     if (is_new_code(seen, location->zip[0] ? location->zip : location->folder, runtime, executable)) {
-        /* The folder stays for the function's processes. If it cannot be unpacked, the first invocation says why. */
-        if (location->zip[0] && li_api_code_open(api, resource->id, LI_Z, &unpacked, NULL) == LI_OK)
-            s.root = li_api_code_get_path(unpacked);
-        if (s.root[0])
+        if (location->zip[0])
+            check_zip(&s, location->zip, &(code_kind){ runtime, executable });
+        else
             check_folder(&s, runtime, executable, location->packages);
     }
-    li_api_code_close(unpacked);
     cJSON_Delete(input);
 }
