@@ -143,6 +143,21 @@ def test_a_template_does_not_run_the_build_of_its_neighbor() -> None:
         assert copy.host.invoke("Worker")[2] == b'"b"'
 
 
+def test_the_stages_of_cdk_are_named() -> None:
+    stack = '{"Resources": {"Jobs": {"Type": "AWS::SQS::Queue"}}}'
+    manifest = '{"artifacts": {"assembly-Dev": {"type": "cdk:cloud-assembly", "properties": {"directoryName": "assembly-Dev"}}}}'
+    project = Project({"cdk.json": "{}", "cdk.out/manifest.json": manifest, "cdk.out/assembly-Dev/DevShop.template.json": stack})
+
+    def dry_run(path: str) -> tuple[int, bool]:
+        run = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--dry-run", "--template", path],
+                             cwd=project.folder.name, capture_output=True, text=True, check=False)
+        return run.returncode, run.stderr.count("cdk.out/assembly-Dev\n") == 1
+
+    assert [dry_run(path) for path in (".", "cdk.out", "cdk.out/assembly-Dev")] == [(1, True), (1, True), (0, False)]
+    project.save("cdk.out/Pipeline.template.json", stack)
+    assert dry_run(".") == (0, True)
+
+
 def test_the_last_line_says_that_the_start_has_failed() -> None:
     project = Project({"a.yaml": "Resources:\n  A: {Type: AWS::SQS::Queue, Properties: {QueueName: !Ref Missing}}\n",
                        "b.yaml": "Parameters: {Unused: {Type: String}}\nResources:\n  B: {Type: AWS::SQS::Queue}\n"})
@@ -175,6 +190,7 @@ def main() -> None:
     if subprocess.run([sys.executable, "-c", "import awslambdaric"], capture_output=True, check=False).returncode != 0:
         skip("awslambdaric is missing")
     test_conflicts_are_refused()
+    test_the_stages_of_cdk_are_named()
     test_a_template_does_not_run_the_build_of_its_neighbor()
     test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()

@@ -49,19 +49,50 @@ static int compare_paths(const void *a, const void *b)
     return strcmp(*(void *const *)a, *(void *const *)b);
 }
 
+/* The stacks of each Stage of a CDK app are in a folder of their own. Stages are usually copies of one application, so
+ * the user has to choose. Returns whether there are any. */
+static int report_stages(li_project *p, const char *folder, int is_error)
+{
+    char path[2 * LII_PATH_SIZE];
+    const char *why;
+    const char *stage = "";
+    size_t len = 0;
+    char *text = lii_file_read(join_path(path, folder, "manifest.json"), &len, &why);
+    cJSON *manifest = NULL;
+    const cJSON *artifact;
+    int has_stages;
+
+    if (text && lii_doc_parse(text, len, &manifest) == LI_E_NOMEM)
+        p->is_out_of_memory = 1;
+    cJSON_ArrayForEach(artifact, lii_member(manifest, "artifacts")) {
+        if (!stage[0] && strcmp(lii_member_text(artifact, "type"), "cdk:cloud-assembly") == 0)
+            stage = lii_member_text(lii_member(artifact, "properties"), "directoryName");
+    }
+    has_stages = stage[0] != '\0';
+    if (has_stages)
+        lii_project_add_problem(p, is_error, "", 0, 0,
+                                "%s%s: the stacks of a CDK Stage run only if you give its directory, such as %s",
+                                is_error ? "" : "warning: ", folder, join_path(path, folder, stage));
+    cJSON_Delete(manifest);
+    free(text);
+    return has_stages;
+}
+
 /* cdk.out has a template for each stack. .serverless has one for the deployment bucket, and one for everything. Returns
  * 0 if the folder is neither. */
 static int add_output(li_project *p, const char *folder)
 {
     folder_search search = { p, folder };
     size_t first = p->root->first;
+    int has_stacks;
 
     if (add_file(p, folder, "cloudformation-template-update-stack.json"))
         return 1;
     lii_folder_each(folder, ".template.json", add_cdk_stack, &search);
     if (p->paths.n > first + 1)
         qsort((void *)(p->paths.items + first), p->paths.n - first, sizeof *p->paths.items, compare_paths);
-    return p->paths.n > first;
+    has_stacks = p->paths.n > first;
+    return report_stages(p, folder, !has_stacks) || has_stacks;
 }
 
 /* cdk.json may name another output folder than cdk.out. */
