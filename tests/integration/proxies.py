@@ -300,6 +300,8 @@ def test_a_function_gets_its_proxy_when_the_name_is_free(emulator: Emulator) -> 
         expect(project, "cannot invoke Late")
         emulator.client("lambda").delete_function(FunctionName="Late")
         wait_until("the proxy", lambda: "Late" in descriptions(emulator))
+        emulator.client("lambda").delete_function(FunctionName="Late")
+        wait_until("the return of the proxy", lambda: "Late" in descriptions(emulator))
 
 
 def test_many_functions_get_proxies_again_after_a_reset(emulator: Emulator) -> None:

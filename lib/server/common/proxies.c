@@ -30,7 +30,8 @@ static struct {
     int is_due;
 
     /* only the thread uses these */
-    lii_table known; /* by name */
+    lii_table known;     /* by name */
+    size_t next_checked; /* an index into known */
     uint64_t round;
     int is_connected;
     int is_failing;     /* that was logged, and no round has succeeded since */
@@ -196,15 +197,19 @@ static void delete_unwanted(void)
     }
 }
 
+/* Asks for the proxies in turn, so that one that was deleted by hand comes back too. */
 static void check_connection(void)
 {
     const lii_table_slot *slot;
-    size_t i = 0;
+    size_t n;
 
-    for (; may_call() && (slot = lii_table_next(&proxies.known, &i)) != NULL; i++) {
-        const known_proxy *k = slot->value;
+    for (n = 0; may_call() && n <= proxies.known.count; n++) {
+        const known_proxy *k;
 
-        if (k->qualifiers && k->status == LI_OK) {
+        slot = lii_table_next(&proxies.known, &proxies.next_checked);
+        proxies.next_checked = slot ? proxies.next_checked + 1 : 0;
+        k = slot ? slot->value : NULL;
+        if (k && k->qualifiers && k->status == LI_OK) {
             proxies.is_connected = proxy_check(proxies.context, k->name, &proxies.err) == LI_OK;
             return;
         }
@@ -253,6 +258,7 @@ const char *proxies_prepare(const char *name)
     known_proxy *k;
     cJSON *qualifiers;
 
+    check_connection();
     connect_to_emulator();
     if (proxies.why_none[0])
         return proxies.why_none;
