@@ -35,7 +35,8 @@ static emulator *get(project *proj)
 {
     static emulator only;
 
-    only.context = proj->context;
+    if (!only.context) /* other threads read it */
+        only.context = proj->context;
     return &only;
 }
 
