@@ -4,6 +4,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "server/runtime/debug.h"
 #include "server/server.h"
 
 enum { FD_DAEMON, FD_WAKE, FD_ENGINE, FD_SIGNAL, FD_API_PORTS, FD_WATCH, FD_SOCKETS, N_FDS };
@@ -102,6 +103,8 @@ uint64_t loop_run(server *s, int signal_fd)
         websockets_work(&s->websockets, fds[FD_SOCKETS].revents);
         if (fds[FD_WATCH].revents)
             watch_read(&s->project);
+        if (!s->context.shutdown_phase)
+            debug_work(&s->runtimes);
         if (s->project.watch && !s->context.shutdown_phase)
             reload_work(&s->project);
         if (s->context.options.template)

@@ -1,13 +1,18 @@
 """--debug with real debuggers: attach, stop at a breakpoint, read a variable, wait past the timeouts, continue, and do it again after a save."""
+import base64
 import concurrent.futures
 import contextlib
 import importlib.util
+import io
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
 import time
+import zipfile
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -18,7 +23,7 @@ from bundles import ESBUILD, install_esbuild
 from debug_clients import AdapterClient, InspectorClient, JavaClient
 from harness import reserve_port, wait_until
 from project import Project, get
-from serve import BUILD, skip
+from serve import BUILD, serve, skip
 
 PAST_TIMEOUTS_S = 1.5
 # Each function returns 41 plus its variable ONE, and has that result in `total` on its line 4.
@@ -294,6 +299,47 @@ def test_failures_without_an_attached_debugger() -> None:
         wait_until("another process", lambda: isinstance(result(p, "F"), int))
 
 
+def zipped(name: str, text: str) -> str:
+    package = io.BytesIO()
+    with zipfile.ZipFile(package, "w") as archive:
+        archive.writestr(name, text)
+    return base64.b64encode(package.getvalue()).decode()
+
+
+def debug_uploads(runtime: str, name: str, text: str, attach: Callable[[dict[str, Any]], Any]) -> None:
+    """As Terraform does it: the function is created after the server's start, and then gets new code."""
+    options = ["--allow-code", "--debug", f"F={reserve_port()}"]
+    with serve(*options, clock="real", handlers=False) as host, concurrent.futures.ThreadPoolExecutor() as threads:
+        def stop_at_breakpoint(n_processes: int, total: int) -> None:
+            wait_until("the debugger", lambda: host.read_log().count("ready to debug") == n_processes, server=host.process)
+            with contextlib.closing(attach(json.loads(re.findall(r'    (\{"name":.*)', host.read_log())[-1]))) as client:
+                response = threads.submit(host.invoke, "F")
+                assert client.read_at_breakpoint("total") == str(total)
+                time.sleep(PAST_TIMEOUTS_S)
+                client.resume()
+                assert json.loads(response.result()[2]) == total, response.result()
+
+        host.process.wait_for_log("--debug F: waiting for a function")
+        created = {"FunctionName": "F", "Runtime": runtime, "Handler": "app.handler", "Role": "arn:aws:iam::000000000000:role/any",
+                   "Timeout": 1, "Environment": {"Variables": {"ONE": "1"}}, "Code": {"ZipFile": zipped(name, text)}}
+        assert host.call("POST", "/2015-03-31/functions", created)[0] == 201
+        stop_at_breakpoint(1, 42)
+        assert host.call("PUT", "/2015-03-31/functions/F/code", {"ZipFile": zipped(name, text.replace("41", "50"))})[0] == 200
+        stop_at_breakpoint(2, 51)
+
+
+def test_node_uploads() -> None:
+    debug_uploads("nodejs22.x", "app.js", NODE, lambda entry: InspectorClient(entry, entry["remoteRoot"] + "/app.js", 4))
+
+
+def test_python_uploads() -> None:
+    def attach(entry: dict[str, Any]) -> AdapterClient:
+        return AdapterClient(json.loads(json.dumps(entry).replace("${workspaceFolder}", "/editor")), "/editor/app.py", 4)
+
+    with mock.patch.dict(os.environ, PYTHONPATH=str(VENV / "debugpy")):
+        debug_uploads("python3.13", "app.py", PYTHON, attach)
+
+
 def test_what_cannot_be_debugged_is_explained() -> None:
     for options, message in [(["--debug", "F"], "--debug needs --template"), (["--debug", "F=x"], "--debug must be ID or ID=PORT"),
                              (["--debug", "F", "--debug", "F=1"], "only once for each function"), (["--debug-wait"], "--debug-wait needs --debug")]:
@@ -319,6 +365,7 @@ def main() -> None:
              (test_nothing_that_waits_for_a_breakpoint_expires, has_node), (test_node_layers, has_node), (test_node_initialization, has_node),
              (test_an_invocation_waits_for_the_debugger, has_node), (test_typescript, has_node and os.path.exists(ESBUILD)),
              (test_python, has_debugpy), (test_python_layers, has_debugpy), (test_python_initialization, has_debugpy),
+             (test_node_uploads, has_node), (test_python_uploads, has_debugpy),
              (test_java, has_java), (test_java_initialization, has_java), (test_go, has_go), (test_go_initialization, has_go)]
     for test, can_run in tests:
         if can_run:

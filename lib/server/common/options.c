@@ -46,7 +46,7 @@ static const char *const help[] = {
     "  --no-mounts              run functions in their own folders, without /var/task, /opt and a private /tmp\n"
     "  --lenient                allow function code that fails on AWS, such as require() of an ES module,\n"
     "                           and do not freeze functions between invocations\n"
-    "  --debug ID[=PORT] *      run a function of the template under its debugger (Node.js, Python, Java or Go)\n"
+    "  --debug ID[=PORT] *      run a function under its debugger (Node.js, Python, Java or Go)\n"
     "  --debug-wait             with --debug, start the function's code only when a debugger has attached\n"
     "  --attach NAME=PORT *     let a runtime that you start, for example in a debugger, serve the function NAME;\n"
     "                           start it with AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT\n"
@@ -558,8 +558,8 @@ static int check(const server_options *o)
         return refuse("--build needs --template FILE", NULL);
     if (o->waits_for_debugger && o->n_debugged == 0)
         return refuse("--debug-wait needs --debug ID", NULL);
-    if (!o->template && o->n_debugged > 0)
-        return refuse("--debug needs --template FILE", NULL);
+    if (!o->template && !o->allow_code && o->n_debugged > 0)
+        return refuse("--debug needs --template FILE or --allow-code", NULL);
     if (o->n_debugged > 0 && o->queue && strncmp(o->queue, "postgres", 8) == 0)
         return refuse("--debug cannot be used with PostgreSQL, because the server's leases would expire at a breakpoint", NULL);
     if (!o->template && o->poll_ms > 0)

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "server/project/build.h"
-#include "server/runtime/debug.h"
 
 int reload_templates(project *proj, generation *running)
 {
@@ -91,7 +90,6 @@ void reload_work(project *proj)
     cJSON *saved;
 
     stale_work(proj);
-    debug_catch_up(proj->runtimes);
     if (!watch_work(proj) && !is_build_due)
         return;
     saved = watch_take_changes(proj);

@@ -9,6 +9,7 @@
 #include "base/private.h"
 #include "server/runtime/debug.h"
 
+enum { UPLOAD_TICKS = 10 }; /* between two looks at functions that the Lambda API changes */
 enum { TICK_MS = 20, GRACE_MS = 300, PORT_WAIT_MS = 3000 };
 enum { IDLE_MS = 500 }; /* before the clock catches up, so that the messages of the last batch are deleted first */
 
@@ -47,8 +48,9 @@ struct debug_session {
     process_code code;
     const debugger *debugger;
     uint16_t port;
-    uint64_t port_taken_ms; /* since when the port is in use; 0: it is not */
-    int has_printed;        /* the entry for launch.json */
+    uint64_t port_taken_ms;       /* since when the port is in use; 0: it is not */
+    int has_printed;              /* the entry for launch.json */
+    char printed_root[PATH_TEXT]; /* the folder of uploaded code in that entry */
     wait_stage wait;
 };
 
@@ -118,6 +120,8 @@ static void take_attributes(void *attributes, const char *json, size_t len)
     *(cJSON **)attributes = cJSON_ParseWithLength(json, len);
 }
 
+static const char not_created[] = "waiting for a function of this name to be created";
+
 /* Returns NULL, or why the function is not debugged. */
 static const char *describe(const debug_session *s, li_engine *engine, li_function_info *info, cJSON **attributes)
 {
@@ -128,7 +132,8 @@ static const char *describe(const debug_session *s, li_engine *engine, li_functi
     unlock(s);
     if (li_function_describe(engine, name, LI_Z, NULL, 0, info, NULL) != LI_OK ||
         li_function_get_attributes(engine, name, LI_Z, NULL, 0, take_attributes, (void *)attributes, NULL) != LI_OK)
-        return "the template has no function with this logical ID or name";
+        return s->sessions->all->context->options.template ? "the template has no function with this logical ID or name"
+                                                           : not_created;
     if (info->flags & LI_FUNCTION_MANAGED)
         return "Managed Instances are not supported";
     if (!debugger_find(&s->sessions->all->context->options, member_text(*attributes, "Runtime")))
@@ -162,8 +167,8 @@ static int update_session(debug_session *s, li_engine *engine)
     cJSON_Delete(attributes);
     if (!why)
         return 1;
-    snprintf(text, sizeof text, "--debug %s has no effect: %s", s->id, why);
-    machine_notice(s->sessions->all, LI_LOG_WARN, text);
+    snprintf(text, sizeof text, "--debug %s%s: %s", s->id, why == not_created ? "" : " has no effect", why);
+    machine_notice(s->sessions->all, why == not_created ? LI_LOG_INFO : LI_LOG_WARN, text);
     return 0;
 }
 
@@ -388,6 +393,17 @@ static void warn_of_extensions(const debug_session *s, const process_spec *of)
     list_free(names);
 }
 
+/* Without mounts, each upload has another folder, which the entry names. */
+static void print_entry_if_new(debug_session *s, const process_spec *of)
+{
+    const char *root = of->is_of_template ? "" : of->task_root;
+
+    if (!s->has_printed || strcmp(root, s->printed_root) != 0)
+        debugger_print_launch_entry(s->debugger, of);
+    s->has_printed = 1;
+    snprintf(s->printed_root, sizeof s->printed_root, "%s", root);
+}
+
 /* A debugger needs memory of its own, so there is no limit. Returns 0, or -1 with the reason in why. */
 static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
 {
@@ -401,7 +417,8 @@ static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
         snprintf(why, PATH_TEXT, "%s", problem);
         return -1;
     }
-    of->needs_surroundings = 1; /* so the debugger sees the paths of the project */
+    if (of->is_of_template)
+        of->needs_surroundings = 1; /* so the debugger sees the paths of the project */
     warn_of_extensions(s, of);
     result = command_make(of, NULL, &command, why, PATH_TEXT);
     if (result == 0) {
@@ -410,9 +427,7 @@ static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
         options.on_output = on_output;
         options.on_end = on_end;
         options.user = s;
-        if (!s->has_printed)
-            debugger_print_launch_entry(s->debugger, of);
-        s->has_printed = 1;
+        print_entry_if_new(s, of);
         s->wait = of->context->options.waits_for_debugger ? WAIT_FOR_PORT : WAIT_OVER;
         pthread_mutex_lock(&s->process_lock);
         if (li_process_start(of->all->processes, &options, &s->process, &err) != LI_OK) {
@@ -588,16 +603,20 @@ static void tend_clock(debug_sessions *sessions)
         debug_clock_set_stopped(is_stopped);
     pthread_mutex_unlock(&sessions->lock);
     if (!is_stopped && debug_clock_get_lag_ms() > 0)
-        eventfd_write(context->wake_fd, 1); /* for debug_catch_up */
+        eventfd_write(context->wake_fd, 1); /* for debug_work */
 }
 
 static void *tend(void *user)
 {
     const struct timespec tick = { 0, TICK_MS * 1000000L };
     debug_sessions *sessions = user;
+    const server_context *context = sessions->all->context;
+    unsigned n_ticks = 0;
     int i;
 
     while (!sessions->is_over) {
+        if (!context->options.template && ++n_ticks % UPLOAD_TICKS == 0)
+            eventfd_write(context->wake_fd, 1); /* for debug_work */
         for (i = 0; i < sessions->n; i++) {
             tend_process(&sessions->each[i]);
             tend_wait(&sessions->each[i]);
@@ -609,14 +628,11 @@ static void *tend(void *user)
 }
 
 /* A jump of the clock would end every invocation that is running. */
-void debug_catch_up(runtimes *all)
+static void catch_up(runtimes *all)
 {
     li_metrics metrics = LI_METRICS_INIT;
-    uint64_t now_ms;
+    uint64_t now_ms = clock_ms(CLOCK_MONOTONIC);
 
-    if (!all->debug)
-        return;
-    now_ms = clock_ms(CLOCK_MONOTONIC);
     if (debug_clock_get_lag_ms() == 0 || li_metrics_get(all->context->current->engine, NULL, 0, &metrics) != LI_OK ||
         metrics.concurrent_executions > 0 || metrics.invocations != all->debug->n_invocations)
         all->debug->idle_since_ms = 0;
@@ -625,6 +641,15 @@ void debug_catch_up(runtimes *all)
     else if (now_ms - all->debug->idle_since_ms >= IDLE_MS)
         debug_clock_catch_up();
     all->debug->n_invocations = metrics.invocations;
+}
+
+void debug_work(runtimes *all)
+{
+    if (!all->debug)
+        return;
+    if (!all->context->options.template)
+        debug_update(all, all->context->current->engine);
+    catch_up(all);
 }
 
 /* given is ID or ID=PORT. Returns 0, or -1 with errno. */

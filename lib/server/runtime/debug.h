@@ -22,7 +22,7 @@ void debug_stop(runtimes *all); /* after the last engine is freed; it may be cal
 /* For the main loop. */
 void debug_name_function(runtimes *all, int index, const char *name); /* of that --debug, during a deployment */
 void debug_update(runtimes *all, li_engine *engine); /* after it: restarts the processes of changed functions */
-void debug_catch_up(runtimes *all);                  /* whenever it is woken */
+void debug_work(runtimes *all);                      /* whenever it is woken */
 
 /* For the callbacks of li_runtimes_options. NULL: the environment is not debugged, and needs a process of its own. */
 debug_guest *debug_guest_new(runtimes *all, li_runtime *runtime, li_init *init);

@@ -117,8 +117,8 @@ int debugger_has_tracee(pid_t session)
 
 /* ---- VS Code */
 
-/* The functions below get the project's folder as `mounted` if the editor is outside the server's container, and
- * otherwise NULL. */
+/* The functions below get the folder in which the process sees the editor's files as `mounted`, or NULL if both have
+ * the same paths. */
 #define WORKSPACE "${workspaceFolder}"
 
 static void add_python_paths(cJSON *entry, const char *mounted)
@@ -169,13 +169,21 @@ static void add_node_paths(cJSON *entry, const process_spec *of, const char *mou
         add_source_map_paths(entry, of->folder, mounted);
 }
 
+/* Uploaded code is a copy of the editor's files, and a container has the project's folder under another name. */
+static const char *find_mounted(const process_spec *of, char folder[PATH_TEXT])
+{
+    if (!of->is_of_template)
+        return of->task_root;
+    return of->context->options.is_container ? getcwd(folder, PATH_TEXT) : NULL;
+}
+
 void debugger_print_launch_entry(const debugger *d, const process_spec *of)
 {
     cJSON *entry = cJSON_CreateObject();
     cJSON *address = entry;
     const char *host = "host";
     char folder[PATH_TEXT];
-    const char *mounted = of->context->options.is_container ? getcwd(folder, sizeof folder) : NULL;
+    const char *mounted = find_mounted(of, folder);
     char *text;
 
     lii_doc_add_string(entry, "name", of->info.name);
