@@ -244,6 +244,7 @@ static li_status download_folder(void *user, const char *sha256, li_status (*wri
 static li_status make_api(server *s, generation *g)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
+    int is_private = !s->context.options.is_signed && is_loopback(s->context.options.address);
     li_status status;
     char code[4096] = "", names[4500];
 
@@ -270,7 +271,7 @@ static li_status make_api(server *s, generation *g)
     options.flags = s->context.options.admin ? LI_API_ADMIN : 0;
     status = li_api_new(g->engine, &options, &g->api);
     /* A download is not signed, and the hash of a package that only names a folder can be guessed. A cluster stores whole packages. */
-    if (status == LI_OK && !s->context.options.is_signed && !s->context.is_shared)
+    if (status == LI_OK && is_private && !s->context.is_shared)
         li_private_api_set_packer(g->api, download_folder);
     return status;
 }

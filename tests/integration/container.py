@@ -269,6 +269,16 @@ def test_nothing_is_reachable_without_the_option(enter: list[str]) -> None:
                 assert probe.connect_ex((CONTAINER_ADDRESS, port)) != 0, port
 
 
+def test_a_server_on_a_network_does_not_give_away_its_folders(enter: list[str]) -> None:
+    p = make_project(has_emulator=False)
+    with start_build(enter, p, "--template=.", f"--listen={CONTAINER_ADDRESS}:9001", "--no-auth") as server:
+        server.wait_for_log("Hot reload is on")
+        host = Host(9001, server)
+        location = json.loads(host.call("GET", "/2015-03-31/functions/Js")[2])["Code"]["Location"]
+        status, _, package = host.call("GET", location[location.index("/_lambdainvoke/"):])
+        assert status == 200 and b"README" in package and b"app.js" not in package, package
+
+
 def test_the_option_is_refused_outside_a_container() -> None:
     """This machine may be a container itself, so the server gets a root folder with nothing but itself and its libraries."""
     libraries = re.findall(r"(/\S+) \(0x", subprocess.run(["ldd", SERVER], stdout=subprocess.PIPE, text=True, check=True).stdout)
@@ -301,6 +311,7 @@ def main() -> None:
             return
         test_build(enter)
         test_nothing_is_reachable_without_the_option(enter)
+        test_a_server_on_a_network_does_not_give_away_its_folders(enter)
         test_the_option_is_refused_outside_a_container()
 
 

@@ -75,6 +75,17 @@ def test_download_follows_the_folder() -> None:
         assert status == 500 and "more than 50 MB" in body, body
 
 
+def test_a_download_has_no_private_files() -> None:
+    code = {"app.py": "code", "lib/.generated/client.py": "code"}
+    private = ".env", ".npmrc", ".aws/credentials", "lib/.env.local", "lib/prod.env"
+    p = project({"template.yaml": template(F=function("src")), "src-keys/key": "secret",
+                 **{f"src/{name}": code.get(name, "secret") for name in (*code, *private)}})
+    for name, target in ("file", "../src-keys/key"), ("folder", "../src-keys"), ("main.py", "app.py"):
+        os.symlink(target, p.path(f"src/{name}"))
+    with p:
+        assert download(find_location(p)) == {**code, "main.py": "code"}
+
+
 def test_a_folder_is_not_downloaded_where_requests_must_be_signed() -> None:
     import boto3
 
@@ -89,4 +100,5 @@ if __name__ == "__main__":
         skip("esbuild is missing: make all-deps")
     test_toolkit()
     test_download_follows_the_folder()
+    test_a_download_has_no_private_files()
     test_a_folder_is_not_downloaded_where_requests_must_be_signed()

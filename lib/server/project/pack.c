@@ -1,11 +1,12 @@
 /* pack.c - packs the folder of a template's function or layer into a zip file, for deploy.c. A cluster stores that
  * package, so that every server can run the code. The package depends only on the files' names, contents and execute
  * bits, so equal checkouts on different machines give the same CodeSha256. Symbolic links are followed. A single
- * server packs a folder only when a client downloads the code.
+ * server packs a folder only when a client downloads the code, and then leaves out what may be private.
  *
  * The server that has the folder runs it in place, so the package must have every file that code could load. */
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,9 +25,11 @@ typedef struct packer {
     lii_intern names;    /* of the files so far */
     char path[PATH_MAX]; /* of the current file or folder */
     size_t root_len;
+    char real_root[PATH_MAX];
     const char *subfolder;    /* in the package, of the files below the root; "": none */
     char name[PATH_MAX + 20]; /* the result of name_in_package */
     size_t n_entries;
+    int is_download;
     int has_warned; /* of a virtual environment */
     int is_bundle;  /* its node_modules only stands in for the SDK of AWS's runtime */
     struct stat parents[PACK_DEPTH_MAX];
@@ -129,6 +132,25 @@ static int is_left_out(const packer *p, const char *name, int depth)
     return name[0] == '.' && len > 4 && strcmp(name + len - 4, ".swp") == 0;
 }
 
+static int is_in_root(const packer *p, const char *real)
+{
+    size_t len = strlen(p->real_root);
+
+    return strncmp(real, p->real_root, len) == 0 && strchr("/", real[len]) != NULL;
+}
+
+/* The folder is often the whole project, whose hidden files and links may hold keys. Deeper hidden files, such as
+ * node_modules/.prisma, are code. */
+static int may_be_private(const packer *p, int depth)
+{
+    const char *name = strrchr(p->path, '/') + 1;
+    char real[PATH_MAX];
+
+    if ((depth == 1 && name[0] == '.') || fnmatch(".env*", name, 0) == 0 || fnmatch("*.env", name, 0) == 0)
+        return 1;
+    return !realpath(p->path, real) || !is_in_root(p, real);
+}
+
 /* A virtual environment belongs to the interpreter of one machine. Other folders of these names are ordinary code. */
 static int is_virtual_environment(const packer *p)
 {
@@ -143,7 +165,7 @@ static int is_virtual_environment(const packer *p)
 
 static void warn_of_virtual_environment(packer *p)
 {
-    if (!p->has_warned)
+    if (!p->has_warned && !p->is_download)
         log_line(
             LI_LOG_WARN,
             "the virtual environment %s is not stored in the database. If the function needs its packages, install "
@@ -207,6 +229,8 @@ static li_status add_path(packer *p, int depth)
         return fail(p, LI_E_TOO_LARGE, "the folders are nested too deeply");
     if (p->n_entries > ENTRIES_MAX)
         return fail(p, LI_E_TOO_LARGE, "the folder has more than 65,000 files");
+    if (p->is_download && depth > 0 && may_be_private(p, depth))
+        return LI_OK;
     if (stat(p->path, &info) != 0) {
         if (errno == ENOENT || errno == ELOOP)
             return LI_OK;
@@ -244,7 +268,7 @@ static const char *name_in_project(const project *proj, const char *path)
     return path + start;
 }
 
-static li_status add_code(const local_code *code, int is_quiet, lii_zip *zip, li_error *err)
+static li_status add_code(const local_code *code, int is_download, lii_zip *zip, li_error *err)
 {
     const char *const roots[] = { code->folder, code->packages };
     packer *p = calloc(1, sizeof *p);
@@ -255,13 +279,14 @@ static li_status add_code(const local_code *code, int is_quiet, lii_zip *zip, li
         return LI_E_NOMEM;
     p->zip = zip;
     p->err = err;
-    p->has_warned = is_quiet;
+    p->is_download = is_download;
     p->is_bundle = code->is_bundle;
     lii_intern_init(&p->names, &lii_malloc_allocator);
     for (i = 0; i < 2 && roots[i][0] && status == LI_OK; i++) {
         p->subfolder = i == 0 ? code->subfolder : "";
         p->root_len = (size_t)snprintf(p->path, sizeof p->path, "%s", roots[i]);
-        status = add_path(p, 0);
+        if (!is_download || realpath(roots[i], p->real_root))
+            status = add_path(p, 0);
     }
     if (zip->n_files == 0) /* the API refuses an empty package */
         lii_zip_add(zip, ".empty", (li_slice){ "", 0 }, 0);
