@@ -35,6 +35,17 @@ static void respond(void *user, const li_api_response *response)
     lii_free(&lii_malloc_allocator, call);
 }
 
+/* The emulator need not have the resource. If it cannot be reached, the server has logged that. */
+static void respond_with_success(void *user, const li_api_response *response)
+{
+    lii_aws_call *call = user;
+
+    (void)response;
+    lii_buf_add_z(&call->request->out, "{}");
+    lii_aws_reply(call);
+    lii_free(&lii_malloc_allocator, call);
+}
+
 int lii_aws_is_forwarded(const lii_aws_call *call)
 {
     const li_api_options *o = &call->request->api->options;
@@ -42,7 +53,7 @@ int lii_aws_is_forwarded(const lii_aws_call *call)
     return o->forward && o->is_forwarded && o->is_forwarded(o->user, call->service);
 }
 
-void lii_aws_forward(const lii_aws_call *call)
+static void forward(const lii_aws_call *call, li_api_respond take_response)
 {
     const li_api_options *o = &call->request->api->options;
     lii_aws_call *copy = lii_alloc(&lii_malloc_allocator, sizeof *copy);
@@ -52,5 +63,15 @@ void lii_aws_forward(const lii_aws_call *call)
         return;
     }
     *copy = *call;
-    o->forward(o->user, call->service, &call->request->given, respond, copy);
+    o->forward(o->user, call->service, &call->request->given, take_response, copy);
+}
+
+void lii_aws_forward(const lii_aws_call *call)
+{
+    forward(call, respond);
+}
+
+void lii_aws_forward_deletion(const lii_aws_call *call)
+{
+    forward(call, respond_with_success);
 }

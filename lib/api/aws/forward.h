@@ -9,5 +9,7 @@ enum { LII_FORWARD_BYTES = 64 << 20 }; /* the limit of a request's body */
 int lii_aws_is_forwarded(const lii_aws_call *call);
 /* Responds, now or later. The call is copied. */
 void lii_aws_forward(const lii_aws_call *call);
+/* The same for a deletion that has succeeded here. The response is empty, whatever the emulator says. */
+void lii_aws_forward_deletion(const lii_aws_call *call);
 
 #endif

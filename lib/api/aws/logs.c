@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/aws/forward.h"
 #include "api/aws/logs.h"
 #include "base/private.h"
 
@@ -347,7 +348,8 @@ static void get_log_events(const lii_aws_call *call, const cJSON *body)
         search_logs(call, &q);
 }
 
-/* The group of a function still exists afterwards, as it would on AWS after the next invocation. */
+/* The group of a function still exists afterwards, as it would on AWS after the next invocation. CreateLogGroup is
+ * forwarded, so an emulator may have a group of the same name. */
 static void delete_log_group(const lii_aws_call *call, const cJSON *body)
 {
     char group[LII_LOGS_NAME];
@@ -355,6 +357,10 @@ static void delete_log_group(const lii_aws_call *call, const cJSON *body)
     if (lii_logs_group(call, body, group) != 0)
         return;
     li_private_history_delete_logs(call->request->engine, group);
+    if (lii_aws_is_forwarded(call)) {
+        lii_aws_forward_deletion(call);
+        return;
+    }
     lii_buf_add_z(&call->request->out, "{}");
     lii_aws_reply(call);
 }
