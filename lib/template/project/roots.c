@@ -143,7 +143,8 @@ static const char *find_name_member(const li_template_call *call)
 {
     static const char *const members[][2] = {
         { "CreateFunction", "FunctionName" }, { "CreateQueue", "QueueName" },   { "CreateTopic", "Name" },
-        { "CreateEventBus", "Name" },         { "CreateStream", "StreamName" }, { "CreateTable", "TableName" }
+        { "CreateEventBus", "Name" },         { "CreateStream", "StreamName" }, { "CreateTable", "TableName" },
+        { "CreateStateMachine", "Name" }
     };
     size_t i;
 
