@@ -304,6 +304,40 @@ def test_a_function_gets_its_proxy_when_the_name_is_free(emulator: Emulator) -> 
         wait_until("the return of the proxy", lambda: "Late" in descriptions(emulator))
 
 
+def test_a_proxy_that_was_made_for_release_0_3_stays(emulator: Emulator) -> None:
+    address = f"127.0.0.1:{reserve_port()}"
+    variables = {"MINISTACK_LAMBDA_PROXY_URL": f"http://{address}/2015-03-31/functions/ByHand/invocations"}
+    arn = create_function(emulator.url, "ByHand", Environment={"Variables": variables})
+    files = {**SMALL, "template.yaml": HEAD.replace("Echo", "ByHand")}
+    with Project(files, "--emulator", emulator.url, "--listen", address) as project:
+        assert execute(project, create_machine(project, "by-hand", Resource=arn)) == "ByHand"
+        assert "emulator cannot" not in project.host.read_log(), project.host.read_log()
+    assert emulator.client("lambda").get_function_configuration(FunctionName="ByHand")["Environment"]["Variables"] == variables
+
+
+def test_a_log_group_is_deleted_in_the_emulator_too(emulator: Emulator) -> None:
+    """Terraform creates and deletes the log groups of its functions."""
+    group = "/aws/lambda/Echo"
+    with Project(SMALL, "--emulator", emulator.url) as project:
+        logs = client(project.host.url, "logs")
+        logs.create_log_group(logGroupName=group)
+        logs.delete_log_group(logGroupName=group)
+        assert not emulator.client("logs").describe_log_groups(logGroupNamePrefix=group)["logGroups"]
+        logs.delete_log_group(logGroupName=group)
+
+
+def test_two_templates_cannot_share_the_name_of_a_state_machine(emulator: Emulator) -> None:
+    template = """Resources:
+  Flow:
+    Type: AWS::StepFunctions::StateMachine
+    Properties: {StateMachineName: same, Definition: {StartAt: A, States: {A: {Type: Succeed}}}}
+"""
+    project = Project({"a.yaml": template, "b.yaml": template})
+    options = "--template", project.path("a.yaml"), "--template", project.path("b.yaml"), "--emulator", emulator.url, "--dry-run"
+    run = subprocess.run([os.path.join(BUILD, "lambdainvoked"), *options], capture_output=True, text=True, check=False)
+    assert run.returncode != 0 and 'already has the name "same"' in run.stderr, run
+
+
 def test_many_functions_get_proxies_again_after_a_reset(emulator: Emulator) -> None:
     names = {f"F{n}" for n in range(120)}
     template = HEAD + "".join(f"  {name}: {{Type: AWS::Serverless::Function}}\n" for name in names)
@@ -406,7 +440,9 @@ def test_functions_find_what_they_stored_with_the_key_of_release_0_3(emulator: E
 def main() -> None:
     if not os.path.exists(MINISTACK) or subprocess.run([sys.executable, "-c", "import flask_cors"], check=False).returncode:
         skip("ministack or moto's server is missing: make all-deps")
-    with_ministack = [test_a_template, test_triggers_of_api_calls_fire, test_proxies_follow_the_api_and_spare_other_functions,
+    with_ministack = [test_a_log_group_is_deleted_in_the_emulator_too, test_a_proxy_that_was_made_for_release_0_3_stays,
+                      test_two_templates_cannot_share_the_name_of_a_state_machine,
+                      test_a_template, test_triggers_of_api_calls_fire, test_proxies_follow_the_api_and_spare_other_functions,
                       test_the_route_has_the_rules_of_invoke, test_what_cannot_work_in_ministack_causes_a_warning,
                       test_a_function_gets_its_proxy_when_the_name_is_free, test_many_functions_get_proxies_again_after_a_reset]
     for kind, tests in (Ministack, with_ministack), (Moto, [test_triggers_in_moto_cause_a_warning]):

@@ -13,6 +13,7 @@
 
 #define FUNCTIONS "/2015-03-31/functions"
 #define MARK "Proxy of lambdainvoked at "
+#define URL_VARIABLE "MINISTACK_LAMBDA_PROXY_URL"
 
 enum { PAGE = 10000, MAX_PAGES = 100, TIMEOUT_S = 900, DEBUG_TIMEOUT_S = 86400 };
 
@@ -73,6 +74,17 @@ static int leads_here(const server_context *context, const cJSON *function)
     return find_server(function) && strcmp(find_server(function), callback_of(context)) == 0;
 }
 
+/* The guide of release 0.3 had users create proxies, without our description. They still work. */
+static int is_made_by_hand(const proxy *p, const cJSON *function)
+{
+    const cJSON *environment = cJSON_GetObjectItemCaseSensitive(function, "Environment");
+    const char *url = member_text(cJSON_GetObjectItemCaseSensitive(environment, "Variables"), URL_VARIABLE);
+    char path[200];
+
+    snprintf(path, sizeof path, FUNCTIONS "/%s/invocations", p->name);
+    return !find_server(function) && strstr(url, path) != NULL;
+}
+
 /* The members of a request that set the proxy's URL. */
 static cJSON *make_input(const proxy *p, const char *qualifier)
 {
@@ -82,7 +94,7 @@ static cJSON *make_input(const proxy *p, const char *qualifier)
 
     snprintf(url, sizeof url, "%s" FUNCTIONS "/%s/invocations/proxy%s%s", callback_of(p->context), p->name,
              qualifier[0] ? "?Qualifier=" : "", qualifier);
-    lii_doc_add_string(variables, "MINISTACK_LAMBDA_PROXY_URL", url);
+    lii_doc_add_string(variables, URL_VARIABLE, url);
     return input;
 }
 
@@ -204,6 +216,10 @@ li_status proxy_put(const server_context *context, const char *name, const cJSON
     cJSON *listed = NULL;
     li_status status = describe(&p, &function);
 
+    if (status == LI_OK && is_made_by_hand(&p, function)) {
+        cJSON_Delete(function);
+        return LI_OK;
+    }
     if (status == LI_OK)
         status = check_existing(&p, function);
     if (status == LI_OK)

@@ -13,6 +13,7 @@ li_status proxy_each(const server_context *context, void (*visit)(const char *na
 /* Errors: LI_E_NOT_FOUND ministack has no function of this name. */
 li_status proxy_check(const server_context *context, const char *name, li_error *err);
 /* Creates or updates a proxy. qualifiers is an array with the names of the function's versions and aliases.
+ * A proxy that the user has made stays as it is.
  * Errors: LI_E_CONFLICT ministack has another function of this name; LI_E_VALIDATION it has another account ID. */
 li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, li_error *err);
 /* Deletes the function of this name only if it is a proxy that leads to this server. */
