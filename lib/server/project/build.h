@@ -91,8 +91,8 @@ int sources_is_source(const char *path, const char *extensions);
 uint64_t sources_find_newest(const char *path, const char *extensions, char newest[PATH_MAX]);
 /* The path of the executable that a function with this CreateFunction input has in a folder. Returns 0 if it is missing. */
 int sources_find_executable(const cJSON *input, const char *folder, char path[PATH_MAX]);
-/* The jar or zip file that Maven or Gradle has last written for the project in a folder. Returns its modification time;
- * 0: there is none. */
+/* The jar or zip file that Maven or Gradle has last written for the project in a folder. Returns its modification time,
+ * or 0 if there is none. */
 uint64_t sources_find_package(const char *folder, char path[PATH_MAX]);
 
 #endif
