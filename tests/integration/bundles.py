@@ -81,6 +81,18 @@ def test_build_properties_mean_what_they_mean_to_sam() -> None:
         wait_for_result(p, "Defined", 2)
 
 
+def test_the_script_that_starts_esbuild_is_skipped() -> None:
+    """This is the layout after `yarn install`, but the script fails."""
+    files = {"template.yaml": template(App=bundled()), "src/app.ts": returning("'built'"), "node_modules/esbuild/bin/esbuild": "#!/bin/false\n"}
+    p = project(files)
+    programs = p.path("node_modules/@esbuild/linux-" + ("arm64" if os.uname().machine == "aarch64" else "x64") + "/bin")
+    for folder, target in (programs, ESBUILD), (p.path("node_modules/.bin"), "../esbuild/bin/esbuild"):
+        os.makedirs(folder)
+        os.symlink(target, os.path.join(folder, "esbuild"))
+    with p:
+        assert result(p, "App") == "built"
+
+
 def test_a_project_without_esbuild() -> None:
     files = {"template.yaml": template(Built=bundled(), Unbuilt=bundled()), "src/app.ts": returning("'source'"), "package.json": "{}",
              ".aws-sam/build/template.yaml": template(Built=function("Built", "nodejs22.x")),
@@ -112,6 +124,7 @@ def main() -> None:
     test_a_save_rebuilds_the_functions_that_import_the_file()
     test_a_save_rebuilds_the_functions_that_import_the_file("--no-mounts", "--poll", "20")
     test_build_properties_mean_what_they_mean_to_sam()
+    test_the_script_that_starts_esbuild_is_skipped()
     test_a_project_without_esbuild()
     test_a_version_still_runs_after_a_restart()
 

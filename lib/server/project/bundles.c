@@ -139,6 +139,27 @@ static bundle *find_bundle(project *proj, const li_template_call *call, const ch
 
 /* ---- one build */
 
+/* After `yarn install` or `npm install --ignore-scripts`, the package's command is a script that starts Node.js, which
+ * takes ten times as long as most builds. This finds the program that the script would run. */
+static void skip_node_wrapper(char path[PATH_TEXT])
+{
+#if defined __aarch64__
+    static const char name[] = "node_modules/@esbuild/linux-arm64/bin/esbuild";
+#else
+    static const char name[] = "node_modules/@esbuild/linux-x64/bin/esbuild";
+#endif
+    static const char script[] = "/node_modules/esbuild/bin/esbuild";
+    char real[PATH_MAX];
+    char program[PATH_TEXT];
+    const char *end;
+
+    if (getenv("ESBUILD_BINARY_PATH") || !realpath(path, real) || strlen(real) < strlen(script))
+        return;
+    end = real + strlen(real) - strlen(script);
+    if (strcmp(end, script) == 0 && esbuild_find_above(real, name, program) && access(program, X_OK) == 0)
+        memcpy(path, program, sizeof program);
+}
+
 /* In a container, the project's packages may have been installed for the platform of its host. */
 static int find_esbuild(const project *proj, const bundle *b, char path[PATH_TEXT])
 {
@@ -163,6 +184,7 @@ static void start_build(project *proj, bundle *b)
     b->has_esbuild = find_esbuild(proj, b, esbuild);
     if (!b->has_esbuild)
         return;
+    skip_node_wrapper(esbuild);
     snprintf(next, sizeof next, "%s.next", b->folder);
     scratch_remove(next);
     arguments = list_add_all(list_add(list_new(), "%s", esbuild), b->arguments);
