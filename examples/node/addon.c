@@ -9,6 +9,8 @@
 
 #include <math.h>
 
+#include "base/private.h"
+
 /* ---- calls from the library */
 
 static void done(void *user, li_status status, const li_invoke_result *result, const li_error *err)
@@ -227,7 +229,11 @@ CALL(configure_events, "configureEvents")
     config.on_failure = text(&c, 3);
     config.max_age_s = (int64_t)number(4);
     config.max_retries = (int64_t)number(5);
-    finish(&c, li_event_config_put(w->engine, name.ptr, name.len, NULL, 0, &config, NULL, &err), &err);
+    li_status status = li_private_event_config_check(&config, &err);
+
+    if (status == LI_OK)
+        status = li_event_config_put(w->engine, name.ptr, name.len, NULL, 0, &config, NULL, &err);
+    finish(&c, status, &err);
 }
 
 /* (engine, name, payload, callback, tenant) */

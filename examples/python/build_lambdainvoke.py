@@ -57,6 +57,7 @@ void lambdainvoke_redirect(int is_on);
 """
 # The functions of lib/base/private.h that the package calls. lambdainvoke.h does not declare them.
 PRIVATE = """
+li_status li_private_event_config_check(const li_event_config *config, li_error *err);
 void li_private_init_each_variable(li_init *init, li_variable_visitor each, void *user);
 """
 

@@ -80,16 +80,24 @@ LI_API li_status li_event_submit_batch(li_engine *engine, const li_event_request
 LI_API li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, const char *payload,
                                  size_t payload_len, const li_invoke_options *options, li_id *id, li_error *err);
 
-/* Event invoke config: what a function and qualifier want done with failed and finished events. -1 and {NULL, 0} mean
- * "not set": 2 retries, 21600 s, no destination. */
+#define LI_UNLIMITED INT64_MAX /* for max_retries and max_age_s. Since 0.4 */
+
+/* An event invoke config: how the events of a function and qualifier are retried, and where their results go. -1 and {NULL, 0} mean "not set".
+ *
+ * An event fails for good when it reaches either limit, so raise both for long retries. The Lambda API and templates accept only Lambda's
+ * ranges, which are 0 to 2 retries and 60 to 21600 seconds. */
 typedef struct li_event_config {
     size_t size;
-    li_slice on_success;       /* ARN or registered target; "" (with a pointer) clears in an update */
+    li_slice on_success;       /* an ARN or a registered destination; in an update, "" removes it */
     li_slice on_failure;
-    int64_t max_age_s;         /* 60..21600, or -1 */
-    int64_t max_retries;       /* 0..2, or -1 */
+    int64_t max_age_s;         /* 1 or more, counted from when the event was first due (default: 21600) */
+    int64_t max_retries;       /* 0 or more (default: 2). A number above 1,900,000 acts as LI_UNLIMITED */
+    int64_t backoff_ms;        /* the wait before the first retry, which doubles with each further one (default, or 0: Lambda's waits of 1, 2, 3 …
+                                * minutes). Since 0.4 */
+    int64_t backoff_max_ms;    /* the longest wait; it needs backoff_ms (default, or 0: no cap). Since 0.4 */
+    int64_t jitter_percent;    /* 0 to 100: each wait is shortened by a random part of up to this size (default: 0). Since 0.4 */
 } li_event_config;
-#define LI_EVENT_CONFIG_INIT { sizeof(li_event_config), { NULL, 0 }, { NULL, 0 }, -1, -1 }
+#define LI_EVENT_CONFIG_INIT { sizeof(li_event_config), { NULL, 0 }, { NULL, 0 }, -1, -1, -1, -1, -1 }
 LI_API li_status li_event_config_init(li_event_config *config, size_t size);
 
 /* A stored config, as get and each give it; texts are in the struct. */
@@ -101,6 +109,9 @@ typedef struct li_event_config_info {
     int64_t max_age_s;         /* -1: not set */
     int64_t max_retries;       /* -1: not set */
     uint64_t modified_ms;
+    int64_t backoff_ms;        /* these three are 0 if not set. Since 0.4 */
+    int64_t backoff_max_ms;
+    int64_t jitter_percent;
 } li_event_config_info;
 
 /* put replaces the whole config of (function, qualifier), update merges, get reads, remove ends it. It is read at each

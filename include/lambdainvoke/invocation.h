@@ -23,7 +23,7 @@ LI_API const char *li_invocation_get_version(const li_invocation *invocation);  
 LI_API const char *li_invocation_get_client_context(const li_invocation *invocation, size_t *len); /* decoded; NULL: none */
 LI_API const char *li_invocation_get_trace(li_invocation *invocation);            /* X-Amzn-Trace-Id of this attempt */
 LI_API uint32_t li_invocation_get_memory_mb(const li_invocation *invocation);
-LI_API uint32_t li_invocation_get_attempt(const li_invocation *invocation);       /* 1, 2, 3 for an event; 1 else */
+LI_API uint32_t li_invocation_get_attempt(const li_invocation *invocation);       /* from 1; only an event has several */
 LI_API const char *li_invocation_get_tenant(const li_invocation *invocation);     /* the tenant ID; NULL: none. Since 0.3 */
 /* The value of AWS_LAMBDA_INITIALIZATION_TYPE: "on-demand", "provisioned-concurrency" or "lambda-managed-instances". Static.
  * INV-327 */
@@ -77,6 +77,15 @@ LI_API li_status li_invocation_fail(li_invocation *invocation, const char *error
 LI_API li_status li_invocation_fail_document(li_invocation *invocation, const char *document, size_t len,
                                              int32_t handled);
 LI_API li_status li_invocation_exit(li_invocation *invocation, int32_t status);
+
+/* Say what becomes of the event if this attempt fails. Call either function before you fail; the last call counts.
+ *
+ * retry_after sets the wait before the next attempt, as for the Retry-After header of an HTTP 429 response. The attempt still uses up a retry,
+ * and the maximum age still applies. no_retry makes the failure final, with the condition RetriesExhausted.
+ * Errors: LI_E_STATE the invocation is not that of a queued event: it is synchronous, comes from an event source mapping, or is durable.
+ * Threads: any, until the invocation is complete. Since 0.4. */
+LI_API li_status li_invocation_retry_after(li_invocation *invocation, uint64_t delay_ms);
+LI_API li_status li_invocation_no_retry(li_invocation *invocation);
 
 /* Declare that this invocation takes so long: on a virtual clock it ends that much later, its concurrency is taken until
  * then, and past its time-out it times out. Adds up. On a real clock nothing happens: sleep if you must.

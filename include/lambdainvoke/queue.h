@@ -20,7 +20,7 @@ typedef struct li_event_header {
     uint64_t due_ms;             /* not before */
     uint32_t lane;               /* as li_queue_ops.lane gave it */
     uint8_t starts;              /* times the handler was entered; stops at 255 */
-    uint8_t function_failures;   /* attempts that ended in a function error: these spend retries */
+    uint8_t function_failures;   /* attempts that ended in a function error; from 224 on, the engine counts on in the next member */
     uint16_t system_failures;    /* throttles and system errors since the handler was last entered */
     uint32_t payload_len;        /* bytes */
     uint32_t tail_len;           /* bytes of tagged extras after the payload; 0 for none */
@@ -33,7 +33,14 @@ typedef struct li_queue_event {
     const char *tail;            /* header.tail_len bytes: { u16 tag, u16 reserved, u32 length, bytes } repeated */
 } li_queue_event;
 
-enum { LI_TAIL_TRACE = 1, LI_TAIL_CLIENT_CONTEXT = 2, LI_TAIL_IDEMPOTENCY_KEY = 3, LI_TAIL_TENANT = 4 }; /* tags */
+/* The tags of a tail. A queue stores the tail unchanged, including tags that it does not know. */
+enum {
+    LI_TAIL_TRACE = 1,
+    LI_TAIL_CLIENT_CONTEXT = 2,
+    LI_TAIL_IDEMPOTENCY_KEY = 3,
+    LI_TAIL_TENANT = 4,
+    LI_TAIL_DELAY = 5            /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
+};
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
 typedef struct li_lease {

@@ -14,32 +14,43 @@ enum {
 };
 enum { LI_VERDICT_RETRY = 1, LI_VERDICT_EXHAUSTED = 2, LI_VERDICT_EXPIRED = 3 };
 
+/* The retry settings of a function, from its event invoke config (event.h). Lambda allows at most 2 retries and 6 hours; the C API has no
+ * such limits. */
 typedef struct li_retry_limits {
     size_t size;
-    uint64_t max_age_ms;   /* since acceptance; 60000..21600000 */
-    uint32_t max_retries;  /* spent by function faults only; 0..2 */
-    uint32_t reserved;     /* 0 */
+    uint64_t max_age_ms;     /* counted from when the event was first due; at least 1 */
+    uint32_t max_retries;    /* only function faults use up retries */
+    uint32_t reserved;       /* 0 */
+    uint64_t backoff_ms;     /* the wait after the first function fault, which doubles with each further one; 0: Lambda's waits. Since 0.4 */
+    uint64_t backoff_max_ms; /* the longest such wait; 0: no cap. Since 0.4 */
 } li_retry_limits;
-#define LI_RETRY_LIMITS_INIT { sizeof(li_retry_limits), 21600000u, 2u, 0u }
+#define LI_RETRY_LIMITS_INIT { sizeof(li_retry_limits), 21600000u, 2u, 0u, 0u, 0u }
 LI_API li_status li_retry_limits_init(li_retry_limits *limits, size_t size);
 
-/* AWS's policy: 60 s before the second attempt and 120 s before the third; throttles and system errors 1 s, 2 s, 4 s …
- * up to 300 s until the event is too old. A retry that would start after the age limit is not made.
+/* Apply the default retry policy, which is Lambda's. After a function fault, the event waits 60 s, then 120 s, then 180 s and so on, or as
+ * backoff_ms says. After a throttle or a system error, it waits 1 s, 2 s, 4 s and so on, up to 300 s. A retry that would start after the
+ * maximum age is not made.
  *   limits   borrowed for the call; NULL means LI_RETRY_LIMITS_INIT
  *   fault    LI_FAULT_*
- *   failures attempts that ended in this fault, this one included; >= 1
- *   age_ms   clock time since the event was accepted
+ *   failures the number of attempts that ended in this fault, including this one; at least 1
+ *   age_ms   the time since the event was first due
  *   verdict  out: LI_VERDICT_*
- *   wait_ms  out: pause before the next attempt; 0 unless RETRY
- * Errors:  LI_E_INVALID no failure, unknown fault, limit out of range;
- *          LI_E_NOTSUP limits use a member this library does not know.
- * Threads: any; pure: no lock, no allocation, no callback.
+ *   wait_ms  out: the wait before the next attempt; 0 unless the verdict is LI_VERDICT_RETRY
+ * Errors:  LI_E_INVALID failures or max_age_ms is 0, or the fault is unknown;
+ *          LI_E_NOTSUP limits has a member that this library does not know.
+ * Threads: any; it takes no lock, allocates nothing and calls no callback.
  * Spec:    INV-203, INV-204, INV-206, INV-217.  Since 0.1. */
 LI_API li_status li_retry_next(const li_retry_limits *limits, int32_t fault, uint32_t failures, uint64_t age_ms,
                                int32_t *verdict, uint64_t *wait_ms);
 
-/* A policy of your own. next has the contract of li_retry_next and is called from any thread, many at once; random is
- * 64 bits of the engine's seeded generator, for jitter. */
+/* A retry policy of your own. next has the contract of li_retry_next, and may be called from several threads at once. random is 64 bits from
+ * the engine's seeded generator, for jitter.
+ *
+ * The engine then applies the function's jitter_percent to the wait. A handler's li_invocation_retry_after replaces the wait, and after
+ * li_invocation_no_retry the policy is not asked.
+ *
+ * For the sake of policies of earlier releases, limits->size covers the backoff members only if the function has a backoff. If you set them
+ * in a copy of the limits, set its size too. */
 typedef struct li_retry_policy_ops {
     size_t size;
     uint32_t version; /* 1 */

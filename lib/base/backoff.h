@@ -12,4 +12,12 @@ static inline uint64_t lii_backoff(uint64_t first, uint64_t cap, uint64_t earlie
     return first << (earlier & 63);
 }
 
+/* The delay, shortened by a random part of at most `percent` percent. */
+static inline uint64_t lii_jitter(uint64_t delay, uint32_t percent, uint64_t random)
+{
+    uint64_t part = delay / 100 * percent + delay % 100 * percent / 100;
+
+    return part == UINT64_MAX ? delay - random : delay - random % (part + 1);
+}
+
 #endif

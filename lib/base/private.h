@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include <lambdainvoke/api.h>
+#include <lambdainvoke/event.h>
 #include <lambdainvoke/function.h>
 #include <lambdainvoke/invocation.h>
 #include <lambdainvoke/log.h>
@@ -20,6 +21,10 @@
 
 /* Delete the history's log lines of one log group. Its other entries stay. */
 LI_API void li_private_history_delete_logs(li_engine *engine, const char *log_group);
+
+/* Check that Lambda would accept the config's retries and maximum age. The Lambda API and the packages call it before
+ * li_event_config_put, which accepts more. Errors: LI_E_VALIDATION. */
+LI_API li_status li_private_event_config_check(const li_event_config *config, li_error *err);
 
 /* The IDs of a template's triggers are this prefix and 16 hexadecimal digits. */
 #define LII_TEMPLATE_TRIGGER "template-"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/private.h"
 #include "stage.h"
 
 /* The codes of the library on the wire, and the details that have one of their own. */
@@ -280,6 +281,10 @@ static void config_put(const char *name, const char *qualifier, const settings *
     config.max_age_s = given->age_s;
     config.on_success = li_z(given->on_success);
     config.on_failure = li_z(given->on_failure);
+    if (li_private_event_config_check(&config, &err) != LI_OK) {     /* Lambda's ranges, as the packages apply them */
+        say(s, LI_E_VALIDATION, &err, 200);
+        return;
+    }
     say(s,
         (merge ? li_event_config_update : li_event_config_put)(the_stage.engine, name, LI_Z, qualifier, qualifier ? LI_Z : 0,
                                                                &config, NULL, &err),

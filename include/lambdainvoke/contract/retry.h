@@ -91,6 +91,23 @@ static inline void li_cr_rule_age(li_cr *t)
     LI_CONTRACT_CHECK(t->c, t->verdict == LI_VERDICT_EXPIRED);
 }
 
+static inline void li_cr_rule_long(li_cr *t)
+{
+    const uint64_t day_ms = 86400000;
+    li_retry_limits limits = LI_RETRY_LIMITS_INIT;
+    const li_retry_policy_ops *ops = t->policy.ops;
+
+    limits.max_retries = 300;
+    limits.max_age_ms = UINT64_MAX;
+    LI_CONTRACT_CHECK(t->c, ops->next(t->policy.self, &limits, LI_FAULT_FUNCTION, 4, 3 * day_ms, 0, &t->verdict, &t->wait_ms) == LI_OK);
+    LI_CONTRACT_CHECK(t->c, t->verdict == LI_VERDICT_RETRY);
+    LI_CONTRACT_CHECK(t->c, ops->next(t->policy.self, &limits, LI_FAULT_FUNCTION, 301, 3 * day_ms, 0, &t->verdict, &t->wait_ms) == LI_OK);
+    LI_CONTRACT_CHECK(t->c, t->verdict == LI_VERDICT_EXHAUSTED);
+    limits.max_age_ms = 2 * day_ms;
+    LI_CONTRACT_CHECK(t->c, ops->next(t->policy.self, &limits, LI_FAULT_FUNCTION, 4, 3 * day_ms, 0, &t->verdict, &t->wait_ms) == LI_OK);
+    LI_CONTRACT_CHECK(t->c, t->verdict == LI_VERDICT_EXPIRED);
+}
+
 static inline void li_cr_rule_same(li_cr *t)
 {
     uint64_t wait_ms, random;
@@ -136,6 +153,7 @@ static inline void li_contract_retry(li_contract *c, const li_contract_retry_env
         { "exhausted", li_cr_rule_exhausted }, /* a function fault is retried max_retries times, and no more */
         { "system", li_cr_rule_system }, /* a system fault spends no retry */
         { "age", li_cr_rule_age }, /* no retry is planned past the age limit */
+        { "long", li_cr_rule_long }, /* limits beyond Lambda's 2 retries and 6 hours are followed too */
         { "same", li_cr_rule_same }, /* the same question has the same answer */
         { "bounded", li_cr_rule_bounded }, /* no wait is longer than a life */
         { "invalid", li_cr_rule_invalid }, /* nonsense is LI_E_INVALID, outputs untouched */

@@ -4,6 +4,7 @@
 
 #include "api/lambda/model.h"
 #include "api/page.h"
+#include "base/private.h"
 
 static const lii_member destination[] = { { "Destination", LII_TEXT_MEMBER, 0, 0, 350, LII_MODEL_DESTINATION, NULL }, LII_MEMBERS_END };
 
@@ -123,7 +124,9 @@ static void put_event_config(lii_request *request)
 
     if (!body)
         return;
-    status = li_event_config_put(request->engine, name.ptr, name.len, q.ptr, q.len, &config, &info, &err);
+    status = li_private_event_config_check(&config, &err);
+    if (status == LI_OK)
+        status = li_event_config_put(request->engine, name.ptr, name.len, q.ptr, q.len, &config, &info, &err);
     cJSON_Delete(body);
     reply_config(request, status, &info, &err);
 }
@@ -140,7 +143,9 @@ static void update_event_config(lii_request *request)
 
     if (!body)
         return;
-    status = li_event_config_update(request->engine, name.ptr, name.len, q.ptr, q.len, &config, &info, &err);
+    status = li_private_event_config_check(&config, &err);
+    if (status == LI_OK)
+        status = li_event_config_update(request->engine, name.ptr, name.len, q.ptr, q.len, &config, &info, &err);
     if (status == LI_E_NOT_FOUND)                /* a missing function is reported before a missing config */
         li_function_describe(request->engine, name.ptr, name.len, q.ptr, q.len, &function, &err);
     cJSON_Delete(body);

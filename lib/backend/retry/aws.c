@@ -1,4 +1,4 @@
-/* aws.c - what becomes of a failed event, as AWS does it: two retries after 60 and 120 s, a ladder for throttles. */
+/* aws.c - the default retry policy: Lambda's waits, or the function's exponential backoff, within the function's limits. */
 #include <lambdainvoke/retry.h>
 
 #include "base/alloc.h"
@@ -6,8 +6,6 @@
 #include "base/error.h"
 #include "base/options.h"
 
-enum { RETRIES_MAX = 2 };
-static const uint64_t age_min_ms = 60000, age_max_ms = 21600000;
 static const li_retry_limits default_limits = LI_RETRY_LIMITS_INIT;
 static const li_retry_aws_options default_options = LI_RETRY_AWS_OPTIONS_INIT;
 
@@ -27,16 +25,12 @@ static uint64_t ladder(const li_retry_aws_options *o, uint32_t failures)
     return failures > 1 ? lii_backoff(o->system_wait_ms, o->system_cap_ms, failures - 1) : o->system_wait_ms;
 }
 
-static uint64_t step(const li_retry_aws_options *o, uint32_t failures)
+/* The wait after a function fault. */
+static uint64_t step(const li_retry_aws_options *o, const li_retry_limits *limits, uint32_t failures)
 {
+    if (limits->backoff_ms > 0)
+        return lii_backoff(limits->backoff_ms, limits->backoff_max_ms ? limits->backoff_max_ms : UINT64_MAX, failures - 1);
     return o->function_wait_ms > UINT64_MAX / failures ? UINT64_MAX : o->function_wait_ms * failures;
-}
-
-static uint64_t spread(const li_retry_aws_options *o, uint64_t wait, uint64_t random)
-{
-    uint64_t part = wait / 100 * o->jitter_percent + wait % 100 * o->jitter_percent / 100;
-
-    return part == UINT64_MAX ? wait - random : wait - random % (part + 1);
 }
 
 static li_status decide(const li_retry_aws_options *o, const li_retry_limits *limits, int32_t fault, uint32_t failures,
@@ -48,10 +42,9 @@ static li_status decide(const li_retry_aws_options *o, const li_retry_limits *li
 
     if (status != LI_OK)
         return status;
-    if (failures == 0 || (fault != LI_FAULT_FUNCTION && fault != LI_FAULT_SYSTEM) || l.max_retries > RETRIES_MAX ||
-        l.max_age_ms < age_min_ms || l.max_age_ms > age_max_ms || l.reserved != 0)
+    if (failures == 0 || (fault != LI_FAULT_FUNCTION && fault != LI_FAULT_SYSTEM) || l.max_age_ms == 0 || l.reserved != 0)
         return LI_E_INVALID;
-    wait = spread(o, fault == LI_FAULT_FUNCTION ? step(o, failures) : ladder(o, failures), random);
+    wait = lii_jitter(fault == LI_FAULT_FUNCTION ? step(o, &l, failures) : ladder(o, failures), o->jitter_percent, random);
     *wait_ms = 0;
     if (fault == LI_FAULT_FUNCTION && failures > l.max_retries) {
         *verdict = LI_VERDICT_EXHAUSTED;

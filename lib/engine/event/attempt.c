@@ -12,48 +12,11 @@ li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted)
     return lii_tail_seek(tail, len, wanted);
 }
 
-enum { AGE_MIN_MS = 60000 };
+enum { AGE_MIN_MS = 1000 };      /* no maximum age is shorter */
 
-static LII_COLD void rules_of(lii_lane *lane, li_retry_limits *limits)
+static uint64_t age_at(const li_lease *lease, uint64_t now_ms)
 {
-    li_engine *engine = lane->engine;
-    const lii_event_config *config;
-    li_retry_limits defaults = LI_RETRY_LIMITS_INIT;
-
-    *limits = defaults;
-    limits->max_retries = (uint32_t)LII_CONFIG(engine, async_retries);
-    limits->max_age_ms = (uint64_t)LII_CONFIG(engine, async_max_age_s) * 1000;
-    pthread_mutex_lock(&engine->lock);
-    config = lii_event_config_locked(lane);
-    if (config && config->max_retries >= 0)
-        limits->max_retries = (uint32_t)config->max_retries;
-    if (config && config->max_age_s >= 0)
-        limits->max_age_ms = (uint64_t)config->max_age_s * 1000;
-    pthread_mutex_unlock(&engine->lock);
-}
-
-/* A policy may say any number, and a time is added to it. */
-#define WAIT_MAX_MS (LII_CLOCK_END / LI_MS_NS)
-
-static LII_COLD int32_t decide(li_engine *engine, const li_retry_limits *limits, int32_t fault, uint32_t failures, uint64_t age_ms,
-                      uint64_t *wait_ms)
-{
-    int32_t verdict = LI_VERDICT_EXHAUSTED;
-    uint64_t random = lii_engine_random(engine);
-
-    *wait_ms = 0;
-    if (engine->retry_ops.next(engine->retry, limits, fault, failures, age_ms, random, &verdict, wait_ms) != LI_OK)
-        verdict = LI_VERDICT_EXHAUSTED;
-    if (*wait_ms > WAIT_MAX_MS)
-        *wait_ms = WAIT_MAX_MS;
-    return verdict;
-}
-
-static uint64_t age_at(const li_event_header *header, uint64_t now_ms)
-{
-    if (header->function_failures == LII_TURNS && header->starts > 0)
-        return 0;
-    return now_ms > header->accepted_ms ? now_ms - header->accepted_ms : 0;
+    return lii_event_age(lease->header, lease->tail, now_ms);
 }
 
 LII_COLD void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload)
@@ -144,7 +107,6 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
     lii_lane *lane = inv->lane;
     li_event_header *header = &inv->header;
     uint64_t end_ms = lii_ms_of_ns(engine, inv->end_ns), wait_ms;
-    li_retry_limits limits;
     int32_t verdict;
 
     lii_lane_ran(lane, inv->answer.duration_ns);
@@ -166,14 +128,13 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
         lii_attempt_end(inv);
         return;
     }
-    if (header->function_failures < 255)
-        header->function_failures++;
-    rules_of(lane, &limits);
-    verdict = decide(engine, &limits, LI_FAULT_FUNCTION, header->function_failures, age_at(header, end_ms), &wait_ms);
+    lii_event_count_failure(header);
+    verdict = lii_retry_function_fault(lane, lii_event_failures(header), lii_event_age(header, inv->lease_tail, end_ms),
+                                       atomic_load(&inv->retry_after_ms), &wait_ms);
     lii_outcome_attempt_end(engine, header, end_ms, 200, inv->answer.function_error,
                             verdict == LI_VERDICT_RETRY ? LI_EVENT_WAITING : LI_EVENT_RUNNING);
     if (verdict == LI_VERDICT_RETRY) {
-        lii_journal(engine, LI_STEP_RETRY, &header->id, lane->name, header->starts, "function-error");
+        lii_journal(engine, LI_STEP_RETRY, &header->id, lane->name, inv->attempt, "function-error");
         lii_attempt_later(lane, inv->lease_token, header, end_ms + wait_ms);
         return;
     }
@@ -187,16 +148,19 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
-    uint64_t now_ms = li_engine_now_ms(engine), wait_ms;
+    uint64_t now_ms = li_engine_now_ms(engine), wait_ms = 0;
     char message[400] = "Function not found: ";
-    li_retry_limits limits;
     lii_ending ending;
     int32_t verdict;
 
     header.starts = (uint8_t)(header.starts < 255 ? header.starts + 1 : 255);
-    header.function_failures = (uint8_t)(header.function_failures < 255 ? header.function_failures + 1 : 255);
-    rules_of(lane, &limits);
-    verdict = decide(engine, &limits, LI_FAULT_FUNCTION, header.function_failures, age_at(&header, now_ms), &wait_ms);
+    if (header.function_failures >= LII_TURNS) {
+        header.function_failures = LII_FAILED_FOR_GOOD;
+        verdict = LI_VERDICT_EXHAUSTED;
+    } else {
+        lii_event_count_failure(&header);
+        verdict = lii_retry_function_fault(lane, lii_event_failures(&header), age_at(lease, now_ms), LII_RETRY_BY_POLICY, &wait_ms);
+    }
     lii_outcome_attempt_end(engine, &header, now_ms, 404, LI_FUNCTION_ERROR_NONE,
                             verdict == LI_VERDICT_RETRY ? LI_EVENT_WAITING : LI_EVENT_RUNNING);
     if (verdict == LI_VERDICT_RETRY) {
@@ -293,13 +257,11 @@ static LII_COLD void attempt_system_error(lii_lane *lane, const li_lease *lease)
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
     uint64_t now_ms = li_engine_now_ms(engine), wait_ms;
-    li_retry_limits limits;
+    uint32_t failures = lii_event_count_system_failure(&header);
+    lii_retry_rules rules;
 
-    if (header.system_failures < UINT16_MAX)
-        header.system_failures++;
-    rules_of(lane, &limits);
-    if (decide(engine, &limits, LI_FAULT_SYSTEM, header.system_failures, age_at(&header, now_ms), &wait_ms) !=
-        LI_VERDICT_RETRY) {
+    lii_retry_rules_of(lane, &rules);
+    if (lii_retry_system_fault(engine, &rules, failures, age_at(lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
         end_too_old(lane, lease, 500);
         return;
     }
@@ -309,7 +271,7 @@ static LII_COLD void attempt_system_error(lii_lane *lane, const li_lease *lease)
 
 /* An event was throttled: it goes back, and its lane backs off. Returns 0 if the event has expired instead. The backoff does not grow
  * while the lane waits for a runtime process, because it is woken when it can have one. */
-static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const li_retry_limits *limits, int lacks_process)
+static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const lii_retry_rules *rules, int lacks_process)
 {
     li_engine *engine = lane->engine;
     uint32_t n_throttles = lacks_process ? 1 : atomic_load(&lane->throttles) + 1;
@@ -323,13 +285,11 @@ static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const li_ret
         lii_throttle_measured(lane->function, lane->qualifier);
     lii_outcome_throttled(engine, &header.id);
     lii_journal(engine, LI_STEP_THROTTLED, &header.id, lane->name, header.starts, "");
-    if (decide(engine, limits, LI_FAULT_SYSTEM, n_throttles, age_at(&header, now_ms), &wait_ms) !=
-        LI_VERDICT_RETRY) {
+    if (lii_retry_system_fault(engine, rules, n_throttles, age_at(lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
         end_too_old(lane, lease, 429);
         return 0;
     }
-    if (header.system_failures < UINT16_MAX)
-        header.system_failures++;
+    lii_event_count_system_failure(&header);
     if (engine->queue_ops.delay(engine->queue, lease->token, &header) != LI_OK)
         lii_lease_lost(lane, &header);
     lii_queue_changed(engine);
@@ -366,11 +326,11 @@ static LII_COLD li_status lend_input(li_invocation *inv, const li_lease *lease, 
 /* Some events end before they start. 1: this one has. */
 static LII_COLD int end_unstarted(lii_lane *lane, const li_lease *lease, uint64_t now_ms, li_slice trace)
 {
-    li_retry_limits limits;
+    lii_retry_rules rules;
 
-    if (age_at(lease->header, now_ms) > AGE_MIN_MS) {     /* no limit is shorter */
-        rules_of(lane, &limits);
-        if (age_at(lease->header, now_ms) > limits.max_age_ms) {
+    if (age_at(lease, now_ms) > AGE_MIN_MS) {
+        lii_retry_rules_of(lane, &rules);
+        if (age_at(lease, now_ms) > rules.limits.max_age_ms) {
             end_too_old(lane, lease, 0);
             return 1;
         }
@@ -390,13 +350,13 @@ static LII_COLD int end_unstarted(lii_lane *lane, const li_lease *lease, uint64_
 static LII_COLD int attempt_refused(lii_lane *lane, const li_lease *lease, li_status status, int32_t detail)
 {
     li_event_header header = *lease->header;
-    li_retry_limits limits;
+    lii_retry_rules rules;
 
     if (status == LI_E_NOT_FOUND) {       /* removed since the lane looked: it looks again */
         lii_attempt_later(lane, lease->token, &header, header.due_ms);
     } else if (status == LI_E_THROTTLED) { /* another took the slot since the lane looked */
-        rules_of(lane, &limits);
-        return !throttle(lane, lease, &limits, detail == LI_DETAIL_PROCESSES);
+        lii_retry_rules_of(lane, &rules);
+        return !throttle(lane, lease, &rules, detail == LI_DETAIL_PROCESSES);
     } else {
         attempt_system_error(lane, lease);
     }
@@ -422,10 +382,10 @@ static LII_COLD void attempt_start(lii_lane *lane, const li_lease *lease, lii_en
     lii_attempt_begin(inv, lane, lease);
     if (atomic_load_explicit(&lane->throttles, memory_order_relaxed) > 0)
         atomic_store_explicit(&lane->throttles, 0, memory_order_relaxed);
-    lii_env_add_age(env, age_at(&inv->header, now_ms));
+    lii_env_add_age(env, lii_event_age(&inv->header, lease->tail, now_ms));
     if (engine->metrics_ops.sample)
-        lii_measure(engine, "AsyncEventAge", lane->function->name, lane->name, NULL, age_at(&inv->header, now_ms), now_ms);
-    lii_outcome_started(engine, &inv->header, now_ms);
+        lii_measure(engine, "AsyncEventAge", lane->function->name, lane->name, NULL, lii_event_age(&inv->header, lease->tail, now_ms), now_ms);
+    lii_outcome_started(inv, now_ms);
     if (engine->queue_ops.start)
         engine->queue_ops.start(engine->queue, lease->token, inv->header.starts);
     lii_job_run(inv);
@@ -488,14 +448,14 @@ LII_COLD void lii_lane_throttled(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
     uint64_t now_ms = li_engine_now_ms(engine);
-    li_retry_limits limits;
+    lii_retry_rules rules;
     li_lease lease;
     li_status taken;
     size_t n = 0;
 
-    rules_of(lane, &limits);
+    lii_retry_rules_of(lane, &rules);
     while ((taken = engine->queue_ops.take(engine->queue, lane->number, now_ms, UINT64_MAX, 1, &lease, &n)) == LI_OK && n == 1)
-        if (throttle(lane, &lease, &limits, 0))
+        if (throttle(lane, &lease, &rules, 0))
             return;
     lii_lane_arm_again(lane, taken, engine->queue_ops.next_due(engine->queue, lane->number));
 }

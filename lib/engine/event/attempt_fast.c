@@ -79,7 +79,7 @@ static li_invocation *begin(fast *f, lii_env *env, const li_lease *lease)
     lii_attempt_begin(inv, f->lane, lease);
     lii_env_add_age(env, f->now_ms > header->accepted_ms ? f->now_ms - header->accepted_ms : 0);
     if (f->keeps_outcomes)
-        lii_outcome_started(f->engine, &inv->header, f->now_ms);
+        lii_outcome_started(inv, f->now_ms);
     if (f->engine->queue_ops.start)
         f->engine->queue_ops.start(f->engine->queue, lease->token, inv->header.starts);
     return inv;

@@ -335,7 +335,7 @@ static int find_targets(const lii_ending *e, char on_result[520], char dead_lett
 
 static uint32_t record_count(const lii_ending *e)
 {
-    return is_success(e) ? 1 : e->header.starts;     /* INV-218: a success record always says 1 */
+    return is_success(e) ? 1 : lii_event_starts(&e->header);     /* INV-218: a success record always says 1 */
 }
 
 /* Nothing takes it: its state is final at once. */

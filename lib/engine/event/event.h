@@ -5,7 +5,7 @@
  *
  *   accept.c     check, name and put; the caller is told when the queue has it
  *   lane.c       when slots are free, lease as many events as can start
- *   attempt.c    run one; lii_attempt_done asks the retry policy: lii_attempt_later puts it back, lii_attempt_end ends it
+ *   attempt.c    run one; lii_attempt_done asks retry.c: lii_attempt_later puts it back, lii_attempt_end ends it
  *   delivery.c   lii_delivery_begin hands the record to a destination or the dead-letter queue, and tries again if it must
  *   outcome.c    lii_outcome_final writes the last state, counts it, and lets the event leave the queue (lii_queue_ack)
  *
@@ -20,6 +20,7 @@ enum { LII_BATCH = 32 };             /* events that a lane takes at once, at mos
 enum { LII_LOST_STARTS = 3,          /* an event whose process died so often in a row is poison */
        LII_LOST_TURNS = 100 };       /* the same for a durable execution, which goes on where it was (DUR-111) */
 enum { LII_HELD = 0 };               /* of armed_ns: sooner than any time */
+enum { LII_MANY_FAILURES = 224 };    /* from this many function_failures on, retry.c counts them in system_failures too */
 enum { LII_FAILED_FOR_GOOD = 255 };  /* function_failures of an event that has no attempt left, only its end */
 
 struct lii_lane {                    /* engine.lock */
@@ -131,6 +132,27 @@ static inline void lii_lane_ran(lii_lane *lane, uint64_t took_ns)
                           (atomic_load_explicit(&lane->typical_ns, memory_order_relaxed) * 7 + took_ns) / 8, memory_order_relaxed);
 }
 
+/* ---- retry.c: an event's failures and age, and whether it is retried */
+
+#define LII_RETRY_BY_POLICY UINT64_MAX   /* of li_invocation.retry_after_ms */
+#define LII_RETRY_NEVER (UINT64_MAX - 1)
+
+typedef struct lii_retry_rules {
+    li_retry_limits limits;
+    uint32_t jitter_percent;
+} lii_retry_rules;
+
+uint32_t lii_event_failures(const li_event_header *header);       /* its function errors */
+void lii_event_count_failure(li_event_header *header);
+uint32_t lii_event_system_failures(const li_event_header *header);
+uint32_t lii_event_count_system_failure(li_event_header *header); /* returns the number that decides the wait */
+uint32_t lii_event_starts(const li_event_header *header);         /* header.starts stops at 255; this goes on */
+uint64_t lii_event_age(const li_event_header *header, const char *tail, uint64_t now_ms);
+void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules);
+/* These return LI_VERDICT_*. after_ms is what the handler asked for. */
+int32_t lii_retry_system_fault(li_engine *engine, const lii_retry_rules *rules, uint32_t failures, uint64_t age_ms, uint64_t *wait_ms);
+int32_t lii_retry_function_fault(lii_lane *lane, uint32_t failures, uint64_t age_ms, uint64_t after_ms, uint64_t *wait_ms);
+
 /* ---- attempt.c, attempt_fast.c */
 
 void lii_attempt_done(li_invocation *invocation);    /* on_settled of an event: again, or its end */
@@ -141,13 +163,16 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->header = *lease->header;
     if (inv->header.starts < 255)
         inv->header.starts++;
-    inv->header.system_failures = 0;
+    if (inv->header.function_failures < LII_MANY_FAILURES || inv->header.function_failures >= LII_TURNS)
+        inv->header.system_failures = 0;
     inv->id = inv->header.id;
-    inv->attempt = inv->header.starts;
+    inv->attempt = lease->header->starts < 255 ? inv->header.starts : lii_event_starts(lease->header) + 1;
     inv->qualifier = lane->qualifier;
     inv->lane = lane;
     inv->lease_token = lease->token;
     inv->lease_payload = lease->payload;
+    inv->lease_tail = lease->tail;
+    atomic_store_explicit(&inv->retry_after_ms, LII_RETRY_BY_POLICY, memory_order_relaxed);
     inv->on_settled = lii_attempt_done;
 }
 
@@ -213,7 +238,7 @@ void lii_resources_free(li_engine *engine);
 
 void lii_outcome_accepted(li_engine *engine, const li_id *ids, lii_lane *const *lanes, size_t n,
                           uint64_t accepted_ms); /* remembered before the put */
-void lii_outcome_started(li_engine *engine, const li_event_header *header, uint64_t start_ms);
+void lii_outcome_started(const li_invocation *invocation, uint64_t start_ms);
 void lii_outcome_throttled(li_engine *engine, const li_id *id);
 void lii_outcome_attempt_end(li_engine *engine, const li_event_header *header, uint64_t end_ms, int32_t status_code,
                              int32_t function_error, int32_t state);

@@ -56,9 +56,9 @@ static void describe(const lii_lane *lane, const li_event_header *header, int32_
     info->due_ms = header->due_ms;
     info->payload_len = header->payload_len;
     info->state = is_leased ? LI_EVENT_RUNNING : LI_EVENT_WAITING;
-    info->starts = header->starts;
-    info->function_failures = header->function_failures == LII_TURNS ? 0 : header->function_failures;
-    info->system_failures = header->system_failures;
+    info->starts = lii_event_starts(header);
+    info->function_failures = lii_event_failures(header);
+    info->system_failures = lii_event_system_failures(header);
 }
 
 /* A walk over the events of lanes: one by its id, or a page. */

@@ -219,19 +219,26 @@ void lii_outcome_forget(li_engine *engine, const li_id *id)
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
 
-LII_COLD void lii_outcome_started(li_engine *engine, const li_event_header *header, uint64_t start_ms)
+static void note_starts(li_outcome *outcome, uint32_t starts)
 {
+    if (starts > outcome->starts)
+        outcome->starts = starts;
+}
+
+LII_COLD void lii_outcome_started(const li_invocation *inv, uint64_t start_ms)
+{
+    li_engine *engine = inv->engine;
     lii_outcome_entry *entry;
 
     if (LII_CONFIG(engine, outcomes) == 0)
         return;
     pthread_mutex_lock(&engine->outcomes.lock);
-    entry = find_locked(engine, &header->id);
+    entry = find_locked(engine, &inv->header.id);
     if (entry) {
         li_outcome *o = &entry->outcome;
 
         o->state = LI_EVENT_RUNNING;
-        o->starts = header->starts;
+        note_starts(o, inv->attempt);
         if (o->n_attempts < LI_OUTCOME_ATTEMPTS)
             o->attempts[o->n_attempts].start_ms = start_ms;
     }
@@ -251,7 +258,7 @@ LII_COLD void lii_outcome_attempt_end(li_engine *engine, const li_event_header *
         li_outcome *o = &entry->outcome;
 
         o->state = state;
-        o->starts = header->starts;
+        note_starts(o, lii_event_starts(header));
         if (o->n_attempts < LI_OUTCOME_ATTEMPTS) {
             li_attempt *a = &o->attempts[o->n_attempts];
 
@@ -294,7 +301,7 @@ LII_COLD void lii_outcome_ended(li_engine *engine, const li_event_header *header
         o->state = state;
         o->condition = condition;
         o->drop_reason = drop_reason;
-        o->starts = header->starts;
+        note_starts(o, lii_event_starts(header));
         o->ended_ms = ended_ms;
         if (record && record_len > 0 && !o->record) {
             o->record = lii_copy_text(&engine->allocator, record, record_len);
@@ -327,7 +334,7 @@ LII_COLD int32_t lii_outcome_recover(void *lane, const li_event_header *header, 
     lii_outcome_accepted(of->engine, &header->id, &of, 1, header->accepted_ms);
     entry = find_locked(of->engine, &header->id);
     if (entry)
-        entry->outcome.starts = header->starts;
+        entry->outcome.starts = lii_event_starts(header);
     return 0;
 }
 
@@ -588,7 +595,7 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
                 state == LI_EVENT_SUCCEEDED   ? LI_STEP_SUCCEEDED
                 : state == LI_EVENT_DELIVERED ? LI_STEP_DELIVERED
                                               : LI_STEP_DROPPED,
-                &e->header.id, e->lane->name, e->header.starts, why);
+                &e->header.id, e->lane->name, lii_event_starts(&e->header), why);
 }
 
 li_status li_event_counts_init(li_event_counts *counts, size_t size)

@@ -85,6 +85,9 @@ typedef struct lii_event_config {
     char on_failure[520];
     int64_t max_age_s;
     int64_t max_retries;
+    int64_t backoff_ms;              /* these three are 0 if not set */
+    int64_t backoff_max_ms;
+    int64_t jitter_percent;
     uint64_t modified_ms;
     char dead_letter[264];           /* of a tombstone alone */
     int32_t is_tombstone;            /* of what is gone; its waiting events end by it */

@@ -1,6 +1,7 @@
 /* event_config.c - event invoke configs of (function, qualifier), and what may be a destination. */
 #include <stdio.h>
 
+#include "base/private.h"
 #include "engine/settings/rows.h"
 
 li_status li_event_config_init(li_event_config *config, size_t size)
@@ -79,6 +80,9 @@ static void fill_info(li_function *function, const lii_event_config *config, li_
     info->max_age_s = config->max_age_s;
     info->max_retries = config->max_retries;
     info->modified_ms = config->modified_ms;
+    info->backoff_ms = config->backoff_ms;
+    info->backoff_max_ms = config->backoff_max_ms;
+    info->jitter_percent = config->jitter_percent;
 }
 
 /* ---- destinations allowed */
@@ -170,7 +174,7 @@ static li_status copy_target(char *out, size_t out_size, li_slice given, const c
     return LI_OK;
 }
 
-static li_status check_ranges(const li_event_config *c, li_error *err)
+li_status li_private_event_config_check(const li_event_config *c, li_error *err)
 {
     if (c->max_retries < -1 || c->max_retries > 2)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RETRIES, "maximumRetryAttempts",
@@ -178,10 +182,46 @@ static li_status check_ranges(const li_event_config *c, li_error *err)
     if (c->max_age_s != -1 && (c->max_age_s < 60 || c->max_age_s > 21600))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_EVENT_AGE, "maximumEventAgeInSeconds",
                          "the maximum event age must be between 60 and 21600 seconds, but is %lld", (long long)c->max_age_s);
-    if (c->max_retries < 0 && c->max_age_s < 0 && !c->on_success.ptr && !c->on_failure.ptr)
+    return LI_OK;
+}
+
+static int is_empty(const li_event_config *c)
+{
+    int has_limit = c->max_retries >= 0 || c->max_age_s >= 0;
+    int has_wait = c->backoff_ms >= 0 || c->backoff_max_ms >= 0 || c->jitter_percent >= 0;
+
+    return !has_limit && !has_wait && !c->on_success.ptr && !c->on_failure.ptr;
+}
+
+/* The ranges of the C API, which are wider than Lambda's. */
+static li_status check_ranges(const li_event_config *c, li_error *err)
+{
+    if (c->max_retries < -1)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RETRIES, "maximumRetryAttempts",
+                         "max_retries must be 0 or more, or -1 for the default, but is %lld", (long long)c->max_retries);
+    if (c->max_age_s < -1 || c->max_age_s == 0)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_EVENT_AGE, "maximumEventAgeInSeconds",
+                         "max_age_s must be 1 or more, LI_UNLIMITED, or -1 for the default, but is %lld", (long long)c->max_age_s);
+    if (c->backoff_ms < -1 || c->backoff_max_ms < -1)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "backoff_ms",
+                         "backoff_ms and backoff_max_ms must be 0 or more, or -1 for the default, but are %lld and %lld",
+                         (long long)c->backoff_ms, (long long)c->backoff_max_ms);
+    if (c->jitter_percent < -1 || c->jitter_percent > 100)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "jitter_percent", "jitter_percent must be between 0 and 100, but is %lld",
+                         (long long)c->jitter_percent);
+    if (is_empty(c))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_EVENT_CONFIG_EMPTY, NULL,
                          "at least one of max_retries, max_age_s, on_success and on_failure is required");
     return LI_OK;
+}
+
+/* Checks a config after a merge, because an update may set the cap alone. */
+static li_status check_cap(const lii_event_config *config, li_error *err)
+{
+    if (config->backoff_max_ms == 0 || (config->backoff_ms > 0 && config->backoff_ms <= config->backoff_max_ms))
+        return LI_OK;
+    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "backoff_ms", "backoff_ms must be between 1 and backoff_max_ms (%lld), but is %lld",
+                     (long long)config->backoff_max_ms, (long long)config->backoff_ms);
 }
 
 static li_status missing(li_function *function, const char *qualifier, li_error *err)
@@ -219,6 +259,12 @@ static li_status merge(lii_event_config *next, const li_event_config *c, li_erro
         next->max_age_s = c->max_age_s;
     if (c->max_retries >= 0)
         next->max_retries = c->max_retries;
+    if (c->backoff_ms >= 0)
+        next->backoff_ms = c->backoff_ms;
+    if (c->backoff_max_ms >= 0)
+        next->backoff_max_ms = c->backoff_max_ms;
+    if (c->jitter_percent >= 0)
+        next->jitter_percent = c->jitter_percent;
     return status;
 }
 
@@ -249,6 +295,8 @@ static li_status store_locked(li_function *function, const char *qualifier, cons
     snprintf(fresh->qualifier, sizeof fresh->qualifier, "%s", lii_qualifier_or_latest(qualifier));
     fresh->modified_ms = li_engine_now_ms(function->engine);
     status = merge(fresh, c, err);
+    if (status == LI_OK)
+        status = check_cap(fresh, err);
     return status == LI_OK ? lii_settings_config_locked(function, fresh->qualifier, fresh, err) : status;
 }
 

@@ -255,6 +255,8 @@ static li_status bad_next(void *self, const li_retry_limits *limits, int32_t fau
         fault = LI_FAULT_FUNCTION;
     if (strcmp(retry_rule, "age") == 0)
         age_ms = 0;
+    if (strcmp(retry_rule, "long") == 0 && l.max_retries > 2)
+        l.max_retries = 2;
     if (strcmp(retry_rule, "invalid") == 0) {
         failures = failures ? failures : 1;
         fault = LI_FAULT_FUNCTION;
@@ -288,7 +290,7 @@ static void retry_close(void *user, li_retry_policy *policy)
     policy->ops->free(policy->self);
 }
 
-static const char *const retry_rules[] = { "exhausted", "system", "age", "same", "bounded", "invalid" };
+static const char *const retry_rules[] = { "exhausted", "system", "age", "long", "same", "bounded", "invalid" };
 
 START_TEST(test_inv_203_retry_contract_is_kept_and_broken_rules_are_found)
 {
@@ -297,12 +299,12 @@ START_TEST(test_inv_203_retry_contract_is_kept_and_broken_rules_are_found)
     size_t i;
 
     retry_rule = NULL;
-    EXPECT_KEPT(retry, &env, 6, "");
+    EXPECT_KEPT(retry, &env, 7, "");
     jitter.jitter_percent = 50;
     env.user = &jitter;
-    EXPECT_KEPT(retry, &env, 6, "");
+    EXPECT_KEPT(retry, &env, 7, "");
     env.user = NULL;
-    for (i = 0; i < 6; i++) {
+    for (i = 0; i < 7; i++) {
         retry_rule = retry_rules[i];
         EXPECT_BROKEN(retry, &env, retry_rules[i]);
     }

@@ -1,5 +1,6 @@
 /* test_event.c - asynchronous invocation: attempts in time, ends, records, dead letters. */
 #include "base/private.h"
+#include "base/private.h"
 #include "support/fixture.h"
 
 static world w;
@@ -975,9 +976,10 @@ START_TEST(test_inv_254_ranges_are_checked_at_both_edges)
 
     config.max_retries = cases[_i].retries;
     config.max_age_s = cases[_i].age_s;
-    ck_assert_int_eq(li_event_config_put(w.engine, "echo", LI_Z, NULL, 0, &config, NULL, &err), cases[_i].status);
+    ck_assert_int_eq(li_private_event_config_check(&config, &err), cases[_i].status);
     if (cases[_i].status != LI_OK)
         ck_assert_int_eq(err.detail, cases[_i].detail);
+    ck_assert_int_eq(li_event_config_put(w.engine, "echo", LI_Z, NULL, 0, &config, NULL, &err), LI_OK);    /* the C API allows more */
 }
 END_TEST
 

@@ -312,6 +312,7 @@ class Engine:
         check(lib.li_function_register(self._open(), spec, ffi.NULL, detail), detail)
         self._add_function(function, attributes.get("DurableConfig"))
         if on_success is not None or on_failure is not None or retries is not None or max_age is not None:
+            check(lib.li_private_event_config_check(config, detail), detail)
             check(
                 lib.li_event_config_put(
                     self._engine, function._name, len(function._name), ffi.NULL, 0, config, ffi.NULL, detail

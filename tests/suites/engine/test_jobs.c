@@ -1,0 +1,225 @@
+/* test_jobs.c - the engine as a job queue in memory: the cases of job_cases.h, and those that do not depend on the
+ * queue. */
+#include <stddef.h>
+
+#include "support/job_cases.h"
+
+START_TEST(test_without_a_limit_an_event_is_retried_until_it_succeeds)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+    li_id id;
+
+    config.max_retries = config.max_age_s = LI_UNLIMITED;
+    config.backoff_ms = 1;
+    config.backoff_max_ms = MINUTE_S * 1000;
+    put_config("scripted", &config);
+    w.script.fail_times = 66000; /* beyond the low digit of the count */
+    id = submit("scripted", "{}", NULL);
+    advance_s(&w, 50 * DAY_S);
+    ck_assert_int_eq(outcome_of(id).state, LI_EVENT_SUCCEEDED);
+    ck_assert_uint_eq(outcome_of(id).starts, 66001);
+}
+END_TEST
+
+START_TEST(test_the_maximum_age_ends_retries_before_their_number_does)
+{
+    li_id id;
+
+    configure(&w, "scripted", 1000, 2 * DAY_S, NULL, NULL);
+    w.script.fail_times = -1;
+    id = submit("scripted", "{}", NULL);
+    advance_s(&w, 3 * DAY_S);
+    ck_assert_int_eq(w.script.runs, 76); /* 1 + 2 + … + 75 minutes fit into two days */
+    ck_assert_int_eq(outcome_of(id).condition, LI_CONDITION_EVENT_AGE_EXCEEDED);
+}
+END_TEST
+
+START_TEST(test_a_maximum_age_may_be_shorter_than_a_minute)
+{
+    li_id id;
+
+    configure(&w, "scripted", -1, 5, NULL, NULL);
+    ck_assert_int_eq(li_function_pause(w.engine, "scripted", LI_Z, &err), LI_OK);
+    id = submit("scripted", "{}", NULL);
+    advance_s(&w, 6);
+    ck_assert_int_eq(li_function_resume(w.engine, "scripted", LI_Z, &err), LI_OK);
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 0);
+    ck_assert_int_eq(outcome_of(id).condition, LI_CONDITION_EVENT_AGE_EXCEEDED);
+}
+END_TEST
+
+START_TEST(test_jitter_spreads_the_retries_of_events_that_failed_together)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+
+    config.max_retries = 1;
+    config.backoff_ms = 100000;
+    config.jitter_percent = 40;
+    put_config("scripted", &config);
+    w.script.fail_times = -1;
+    for (int i = 0; i < 100; i++)
+        submit("scripted", "{}", NULL);
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(w.script.runs, 200);
+    ck_assert_uint_ge(w.script.starts_ms[100], 60000);
+    ck_assert_uint_lt(w.script.starts_ms[100], 70000);
+    ck_assert_uint_gt(w.script.starts_ms[199], 90000);
+    ck_assert_uint_le(w.script.starts_ms[199], 100000);
+}
+END_TEST
+
+START_TEST(test_a_wrong_backoff_is_refused_and_an_update_keeps_the_rest)
+{
+    li_event_config_info info = { .size = sizeof info };
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+    li_event_config update = LI_EVENT_CONFIG_INIT;
+
+    config.backoff_max_ms = 500;
+    ck_assert_int_eq(li_event_config_put(w.engine, "scripted", LI_Z, NULL, 0, &config, NULL, &err), LI_E_VALIDATION);
+    ck_assert_str_eq(err.text, "backoff_ms must be between 1 and backoff_max_ms (500), but is 0");
+    config.backoff_ms = 100;
+    config.jitter_percent = 101;
+    ck_assert_int_eq(li_event_config_put(w.engine, "scripted", LI_Z, NULL, 0, &config, NULL, &err), LI_E_VALIDATION);
+    config.jitter_percent = 10;
+    put_config("scripted", &config);
+    update.backoff_max_ms = 99;
+    ck_assert_int_eq(li_event_config_update(w.engine, "scripted", LI_Z, NULL, 0, &update, NULL, &err), LI_E_VALIDATION);
+    update.backoff_max_ms = 900;
+    ck_assert_int_eq(li_event_config_update(w.engine, "scripted", LI_Z, NULL, 0, &update, &info, &err), LI_OK);
+    ck_assert_int_eq(info.backoff_ms, 100);
+    ck_assert_int_eq(info.backoff_max_ms, 900);
+    ck_assert_int_eq(info.jitter_percent, 10);
+}
+END_TEST
+
+/* ---- a handler's wishes */
+
+static li_status wish_status;
+
+/* On its first attempt it asks for the wait in its payload, in seconds, or for no retry if that is negative. */
+static int32_t wishing(li_invocation *invocation, void *environment, void *user)
+{
+    char text[32] = "";
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+
+    memcpy(text, payload, len);
+    if (li_invocation_get_attempt(invocation) == 1 && text[0] == '-')
+        wish_status = li_invocation_no_retry(invocation);
+    else if (li_invocation_get_attempt(invocation) == 1)
+        wish_status = li_invocation_retry_after(invocation, strtoull(text, NULL, 10) * 1000);
+    return scripted(invocation, environment, user);
+}
+
+static li_id submit_wish(const char *payload)
+{
+    add_function(w.engine, "wishing", wishing, &w.script);
+    w.script.fail_times = -1;
+    return submit("wishing", payload, NULL);
+}
+
+START_TEST(test_retry_after_replaces_one_wait_and_uses_up_a_retry)
+{
+    submit_wish("7");
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(wish_status, LI_OK);
+    ck_assert_int_eq(w.script.runs, 3);
+    ck_assert_uint_eq(w.script.starts_ms[1], 7000);
+    ck_assert_uint_eq(w.script.starts_ms[2], 127000);
+}
+END_TEST
+
+START_TEST(test_the_maximum_age_is_compared_with_the_wait_that_the_handler_asked_for)
+{
+    li_id soon = submit_wish("7");
+    li_id late = submit("wishing", "31", NULL);
+
+    configure(&w, "wishing", -1, 30, NULL, NULL);
+    advance_s(&w, HOUR_S);
+    ck_assert_uint_eq(outcome_of(soon).starts, 2);
+    ck_assert_uint_eq(outcome_of(late).starts, 1);
+    ck_assert_int_eq(outcome_of(late).condition, LI_CONDITION_EVENT_AGE_EXCEEDED);
+}
+END_TEST
+
+START_TEST(test_no_retry_makes_only_that_events_failure_final)
+{
+    li_local_queue *dead = add_queue(w.engine, "dead");
+    li_id id = submit_wish("-1");
+    li_id other = submit("wishing", "1", NULL);
+
+    configure(&w, "wishing", 10, -1, NULL, QUEUE "dead");
+    advance_s(&w, 2 * HOUR_S);
+    ck_assert_uint_eq(outcome_of(id).starts, 1);
+    ck_assert_uint_eq(outcome_of(other).starts, 11);
+    check_contains(message(dead, 0), "\"condition\":\"RetriesExhausted\",\"approximateInvokeCount\":1}");
+}
+END_TEST
+
+START_TEST(test_a_synchronous_invocation_is_told_that_it_has_no_retries)
+{
+    li_invoke_result result = LI_INVOKE_RESULT_INIT;
+
+    submit_wish("-1");
+    advance_s(&w, 1);
+    ck_assert_int_eq(li_invoke(w.engine, "wishing", LI_Z, "5", LI_Z, NULL, &result, &err), LI_OK);
+    ck_assert_int_eq(wish_status, LI_E_STATE);
+    li_invoke_result_fini(&result);
+}
+END_TEST
+
+/* A policy that was compiled with release 0.3: it copies the limits into its shorter struct, and asks for 4 retries. */
+static li_status four_retries(void *self, const li_retry_limits *limits, int32_t fault, uint32_t failures,
+                              uint64_t age_ms, uint64_t random, int32_t *verdict, uint64_t *wait_ms)
+{
+    li_retry_limits copy;
+
+    (void)self;
+    (void)random;
+    memset(&copy, 0x55, sizeof copy);
+    memcpy(&copy, limits, offsetof(li_retry_limits, backoff_ms));
+    copy.max_retries = 4;
+    return li_retry_next(&copy, fault, failures, age_ms, verdict, wait_ms);
+}
+
+static void use_old_policy(li_engine_options *options)
+{
+    static const li_retry_policy_ops ops = { sizeof ops, 1, 0, "four", four_retries, NULL };
+
+    options->retry.ops = &ops;
+}
+
+START_TEST(test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait)
+{
+    open_storage = use_old_policy;
+    restart();
+    open_storage = NULL;
+    submit_wish("7");
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(w.script.runs, 5);
+    ck_assert_uint_eq(w.script.starts_ms[1], 7000);
+}
+END_TEST
+
+Suite *suite_jobs(void)
+{
+    Suite *suite = suite_create("jobs");
+    TCase *tcase = tcase_create("memory");
+
+    tcase_add_checked_fixture(tcase, set_up_jobs, tear_down_jobs);
+    tcase_set_timeout(tcase, 60);
+    add_job_cases(tcase);
+    tcase_add_test(tcase, test_without_a_limit_an_event_is_retried_until_it_succeeds);
+    tcase_add_test(tcase, test_the_maximum_age_ends_retries_before_their_number_does);
+    tcase_add_test(tcase, test_a_maximum_age_may_be_shorter_than_a_minute);
+    tcase_add_test(tcase, test_jitter_spreads_the_retries_of_events_that_failed_together);
+    tcase_add_test(tcase, test_a_wrong_backoff_is_refused_and_an_update_keeps_the_rest);
+    tcase_add_test(tcase, test_retry_after_replaces_one_wait_and_uses_up_a_retry);
+    tcase_add_test(tcase, test_the_maximum_age_is_compared_with_the_wait_that_the_handler_asked_for);
+    tcase_add_test(tcase, test_no_retry_makes_only_that_events_failure_final);
+    tcase_add_test(tcase, test_a_synchronous_invocation_is_told_that_it_has_no_retries);
+    tcase_add_test(tcase, test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}

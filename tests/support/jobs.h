@@ -1,0 +1,77 @@
+/* jobs.h - an engine on a virtual clock that is used as a job queue, and can be restarted on the same storage. The
+ * suites jobs, sqlite_jobs and postgres_jobs run the cases of job_cases.h on it. */
+#ifndef TESTS_SUPPORT_JOBS_H
+#define TESTS_SUPPORT_JOBS_H
+
+#include "support/fixture.h"
+
+#define MINUTE_S UINT64_C(60)
+#define HOUR_S (60 * MINUTE_S)
+#define DAY_S (24 * HOUR_S)
+
+static world w;
+static li_error err;
+
+/* Sets the queue and the store. NULL: the engine is in memory, and is never restarted. */
+static void (*open_storage)(li_engine_options *options);
+
+static inline void open_engine(void)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    options.clock = w.clock;
+    if (open_storage)
+        open_storage(&options);
+    ck_assert_msg(li_engine_new(&w.engine, &options, &err) == LI_OK, "%s", err.text);
+    add_function(w.engine, "scripted", scripted, &w.script);
+}
+
+static inline void set_up_jobs(void)
+{
+    const li_error fresh = LI_ERROR_INIT;
+
+    err = fresh;
+    memset(&w, 0, sizeof w);
+    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &w.clock), LI_OK);
+    open_engine();
+    w.script.base_ms = li_engine_now_ms(w.engine);
+}
+
+static inline void tear_down_jobs(void)
+{
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    ck_assert_int_eq(li_clock_free(w.clock), LI_OK);
+}
+
+static inline void restart(void)
+{
+    if (!open_storage)
+        return;
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    open_engine();
+}
+
+static inline void put_config(const char *name, const li_event_config *config)
+{
+    ck_assert_msg(li_event_config_put(w.engine, name, LI_Z, NULL, 0, config, NULL, &err) == LI_OK, "%s", err.text);
+}
+
+static inline li_id submit(const char *name, const char *payload, const li_invoke_options *options)
+{
+    li_id id;
+
+    ck_assert_msg(li_invoke_event(w.engine, name, LI_Z, payload, LI_Z, options, &id, &err) == LI_OK, "%s", err.text);
+    return id;
+}
+
+/* The outcome, without its record. */
+static inline li_outcome outcome_of(li_id id)
+{
+    li_outcome outcome = LI_OUTCOME_INIT;
+
+    ck_assert_int_eq(li_event_outcome(w.engine, &id, &outcome), LI_OK);
+    li_outcome_fini(&outcome);
+    return outcome;
+}
+
+#endif
