@@ -20,7 +20,7 @@ typedef struct li_invoke_options {
     li_slice qualifier;        /* version, alias or "$LATEST"; {NULL, 0}: none */
     li_slice client_context;   /* decoded JSON; synchronous calls only */
     li_slice trace;            /* X-Amzn-Trace-Id; {NULL, 0}: a new one */
-    uint64_t not_before_ms;    /* events: Unix milliseconds of the engine; 0: now */
+    uint64_t not_before_ms;    /* events: when it is due, in Unix milliseconds of the engine; 0: now. Its age counts from then */
     li_slice idempotency_key;  /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; {NULL, 0}: none */
     int32_t type;              /* LI_REQUEST_RESPONSE, LI_EVENT or LI_DRY_RUN */
     int32_t log_type;          /* LI_LOG_TYPE_* */
@@ -29,9 +29,11 @@ typedef struct li_invoke_options {
     li_id request_id;          /* with LI_INVOKE_WITH_ID */
     li_slice tenant;           /* X-Amz-Tenant-Id: 1 to LI_TENANT_MAX letters, digits, spaces and ._:/=+-@. It is required for a function with
                                 * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none. Since 0.3 */
+    uint64_t delay_ms;         /* events: it is due after this long, at most 100 years. It excludes not_before_ms. Since 0.4 */
 } li_invoke_options;
 #define LI_INVOKE_OPTIONS_INIT                                                                    \
-    { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 } }
+    { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 }, \
+      0u }
 LI_API li_status li_invoke_options_init(li_invoke_options *options, size_t size);
 
 /* The answer, in the caller's storage. Initialise once, use for any number of calls (its memory is used again), end with

@@ -128,36 +128,51 @@ LII_COLD void lii_accept_ended(lii_lane *lane, const li_id *id, uint64_t now_ns,
     put_done(&a, status);
 }
 
-/* One of an event's extras; an empty one is none. */
-static LII_COLD li_status add_tail(lii_buf *tails, uint16_t what, li_slice text, uint32_t *len)
+/* Adds one of an event's extras, unless it is empty. A failure stays in tails->status. */
+static LII_COLD void add_tail(lii_buf *tails, uint16_t what, li_slice text, uint32_t *len)
 {
     uint16_t tag[2] = { what, 0 };
     uint32_t n = (uint32_t)text.len;
 
     if (text.len == 0)
-        return LI_OK;
+        return;
     lii_buf_add(tails, tag, sizeof tag);
     lii_buf_add(tails, &n, sizeof n);
     *len += (uint32_t)(8 + text.len);
-    return lii_buf_add(tails, text.ptr, text.len);
+    lii_buf_add(tails, text.ptr, text.len);
 }
 
 enum { TRACE_MAX = 4096 };
 
-/* The trace of its caller, so that all attempts share its root, its tenant and its idempotency key. */
-static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, uint32_t *len)
+/* Adds what the header has no place for: the caller's trace, so that all attempts share its root, the tenant, the delay and the key. */
+static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, li_event_header *header)
 {
     li_slice trace = lii_measured(o->trace);
-    li_status status = add_tail(tails, LI_TAIL_TRACE, trace.len > TRACE_MAX ? lii_piece(NULL, 0) : trace, len);
+    uint64_t delay_ms = header->due_ms - header->accepted_ms;
 
-    if (status == LI_OK)
-        status = add_tail(tails, LI_TAIL_TENANT, lii_measured(o->tenant), len);
-    return status == LI_OK ? add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), len) : status;
+    add_tail(tails, LI_TAIL_TRACE, trace.len > TRACE_MAX ? lii_piece(NULL, 0) : trace, &header->tail_len);
+    add_tail(tails, LI_TAIL_TENANT, lii_measured(o->tenant), &header->tail_len);
+    if (delay_ms > 0)
+        add_tail(tails, LI_TAIL_DELAY, lii_piece((const char *)&delay_ms, sizeof delay_ms), &header->tail_len);
+    add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), &header->tail_len);
+    return tails->status;
 }
 
 static int has_tails(const li_invoke_options *o)
 {
-    return o->trace.ptr || o->idempotency_key.ptr || o->tenant.ptr;
+    return o->trace.ptr || o->idempotency_key.ptr || o->tenant.ptr || (o->not_before_ms | o->delay_ms) != 0;
+}
+
+#define MAX_DELAY_MS (UINT64_C(36525) * 24 * 60 * 60 * 1000)
+
+static LII_COLD li_status check_delay(const li_invoke_options *o, li_error *err)
+{
+    if (o->not_before_ms > 0)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "delay_ms", "set either delay_ms or not_before_ms, but not both");
+    if (o->delay_ms > MAX_DELAY_MS)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "delay_ms", "delay_ms must be at most %llu (100 years), but is %llu",
+                         (unsigned long long)MAX_DELAY_MS, (unsigned long long)o->delay_ms);
+    return LI_OK;
 }
 
 typedef struct submission {
@@ -250,6 +265,8 @@ static li_status read_options(submission *s, const li_invoke_options *given, li_
         s->has_keys = 1;
         status = lii_key_check(lii_measured(s->o->idempotency_key), err);
     }
+    if (status == LI_OK && s->o->delay_ms > 0)
+        status = check_delay(s->o, err);
     if (status == LI_OK && s->o->tenant.ptr)
         status = lii_tenant_check_text(s->o->tenant, err);
     s->last_options = status == LI_OK && !has_tails(s->o) ? given : NULL;
@@ -319,19 +336,19 @@ static li_status check_request(submission *s, const li_event_request *given, siz
         raw.active_ns = s->last_active_ns;
         status = lii_payload_check(engine, &raw, s->o->flags & LII_INVOKE_TURNS ? s->o->type : LI_EVENT, s->o->flags, &payload, &len, err);
     }
-    if (status == LI_OK && has_tails(s->o) && add_tails(&s->tails, s->o, &event->header.tail_len) != LI_OK)
-        status = lii_no_memory(err, "an event");
     if (status != LI_OK)
         return status;
     event->header.lane = s->a->lanes[i]->number;
     event->header.accepted_ms = s->now_ms;
-    event->header.due_ms = s->o->not_before_ms > s->now_ms ? s->o->not_before_ms : s->now_ms;
+    event->header.due_ms = s->o->not_before_ms > s->now_ms ? s->o->not_before_ms : s->now_ms + s->o->delay_ms;
     event->header.payload_len = (uint32_t)len;
     event->header.starts = event->header.function_failures = 0;
     event->header.system_failures = 0;
     event->payload = payload;
     if (i == 0 || event->header.due_ms < s->a->due_ms)
         s->a->due_ms = event->header.due_ms;
+    if (has_tails(s->o) && add_tails(&s->tails, s->o, &event->header) != LI_OK)
+        return lii_no_memory(err, "an event");
     return LI_OK;
 }
 

@@ -5,7 +5,7 @@
 
 #include "base/cold.h"
 
-enum { AGE_MIN_MS = 60000 };     /* no limit of age is shorter */
+enum { AGE_MIN_MS = 60000 };     /* without an event invoke config, no maximum age is shorter */
 
 typedef struct lii_fast {
     lii_lane *lane;
@@ -152,6 +152,16 @@ static void read_clock(fast *f)
     f->ms_ends_ns = engine->open_ns + (f->now_ms - engine->open_ms + 1) * LI_MS_NS;
 }
 
+/* Whether nothing in the event's tail needs the general path. */
+static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
+{
+    uint32_t len = lease->header->tail_len;
+
+    if (lii_tail_find(lease->tail, len, LI_TAIL_TENANT).len > 0 || lii_tail_find(lease->tail, len, LI_TAIL_DELAY).len > 0)
+        return 0;
+    return !lii_recursion_stops(lane->function, lii_tail_find(lease->tail, len, LI_TAIL_TRACE));
+}
+
 /* 0: this one needs the general way from its start. */
 static int run_one(fast *f, const li_lease *lease)
 {
@@ -162,9 +172,7 @@ static int run_one(fast *f, const li_lease *lease)
 
     if (f->now_ms > lease->header->accepted_ms + AGE_MIN_MS || !asks_little(f->lane) || lease->outcome != 0 ||
         lease->lost_starts >= LII_LOST_STARTS || lease->header->function_failures == LII_FAILED_FOR_GOOD ||
-        (lease->header->tail_len &&
-         (lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT).len > 0 ||
-          lii_recursion_stops(f->lane->function, lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE)))))
+        (lease->header->tail_len && !has_plain_tail(f->lane, lease)))
         return 0;
     if (f->n_done > 0 && f->now_ns - f->first_done_ns > LI_MS_NS)
         settle_done(f);          /* whoever waits for it has waited long enough */

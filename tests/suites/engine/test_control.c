@@ -72,7 +72,7 @@ START_TEST(test_inv_219_not_before_starts_an_event_at_its_time_and_not_a_millise
 }
 END_TEST
 
-START_TEST(test_inv_205_age_counts_from_acceptance_also_before_not_before)
+START_TEST(test_inv_205_the_wait_until_not_before_does_not_count_as_age)
 {
     li_id early, late;
 
@@ -80,10 +80,9 @@ START_TEST(test_inv_205_age_counts_from_acceptance_also_before_not_before)
     ck_assert_int_eq(send_with("scripted", NULL, 60000, &early), LI_OK);
     ck_assert_int_eq(send_with("scripted", NULL, 60001, &late), LI_OK);
     advance_s(&w, 100);
-    ck_assert_int_eq(w.script.runs, 1);
+    ck_assert_int_eq(w.script.runs, 2);
     ck_assert_int_eq(outcome_of(&early).state, LI_EVENT_SUCCEEDED);
-    ck_assert_int_eq(outcome_of(&late).condition, LI_CONDITION_EVENT_AGE_EXCEEDED);
-    ck_assert_uint_eq(outcome_of(&late).starts, 0);
+    ck_assert_int_eq(outcome_of(&late).state, LI_EVENT_SUCCEEDED);
 }
 END_TEST
 
@@ -659,7 +658,7 @@ Suite *suite_control(void)
 {
     const TTest *const tests[] = {
         test_inv_219_not_before_starts_an_event_at_its_time_and_not_a_millisecond_before,
-        test_inv_205_age_counts_from_acceptance_also_before_not_before,
+        test_inv_205_the_wait_until_not_before_does_not_count_as_age,
         test_rel_13_an_event_without_not_before_overtakes_one_that_waits_for_it,
         test_rel_18_a_second_accept_of_a_key_is_the_first_one,
         test_rel_18_a_key_is_of_one_function_and_qualifier,

@@ -202,6 +202,22 @@ START_TEST(test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handler
 }
 END_TEST
 
+START_TEST(test_a_delay_that_cannot_be_kept_is_refused)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    li_invoke_result result = LI_INVOKE_RESULT_INIT;
+
+    options.delay_ms = UINT64_MAX; /* a negative difference of two times */
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &err), LI_E_VALIDATION);
+    options.delay_ms = 1000;
+    ck_assert_int_eq(li_invoke(w.engine, "scripted", LI_Z, "1", 1, &options, &result, &err), LI_E_INVALID);
+    options.not_before_ms = w.script.base_ms + 1;
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &err), LI_E_INVALID);
+    ck_assert_int_eq(w.script.runs, 0);
+    li_invoke_result_fini(&result);
+}
+END_TEST
+
 Suite *suite_jobs(void)
 {
     Suite *suite = suite_create("jobs");
@@ -220,6 +236,7 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_no_retry_makes_only_that_events_failure_final);
     tcase_add_test(tcase, test_a_synchronous_invocation_is_told_that_it_has_no_retries);
     tcase_add_test(tcase, test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait);
+    tcase_add_test(tcase, test_a_delay_that_cannot_be_kept_is_refused);
     suite_add_tcase(suite, tcase);
     return suite;
 }
