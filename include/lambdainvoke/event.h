@@ -61,16 +61,22 @@ LI_API li_status li_event_request_init(li_event_request *request, size_t size); 
  * Errors: as li_invoke up to LI_E_JSON; LI_E_TOO_LARGE over limits.async_request_bytes; LI_E_FULL the queue is full (counted);
  *         LI_E_NOMEM, LI_E_NOSPC, LI_E_IO; LI_E_CLOSED. Nothing is queued then.
  *         Through on_accepted also LI_E_UNKNOWN: it may be in the queue, whole, or not at all (REL-19).
- * An idempotency key makes a second event of the same function, qualifier and key within async.idempotency_ms (setting) the
- * first one: the call succeeds with the first one's id and nothing is queued, whatever the payload. LI_E_BUSY: the first is
- * being accepted just now; LI_E_FULL: limits.idempotency_keys. A durable queue keeps keys over the process's end.
+ *
+ * Two kinds of key prevent duplicates among the events of one function and qualifier. A duplicate is not queued, whatever its payload, and the
+ * call succeeds with the first event's ID. A durable queue remembers both kinds across a restart.
+ *   idempotency_key  is taken for async.idempotency_ms (a setting) after the first event was accepted, even if that event has ended
+ *   unique_key       is taken as long as the first event waits or runs, and is free as soon as it has ended
+ * With a key: LI_E_BUSY the first event is being accepted just now (li_invoke_event waits for that with a unique key); LI_E_FULL
+ * limits.idempotency_keys; LI_E_NOTSUP a durable or shared queue lacks LI_QUEUE_UNIQUE_KEYS.
+ *
  * Threads: any, also inside a handler. Concurrency is not looked at (INV-201). Spec: REL-18. Since 0.1. */
 LI_API li_status li_event_submit(li_engine *engine, const char *name, size_t name_len, const char *payload,
                                  size_t payload_len, const li_invoke_options *options, li_event_accepted on_accepted,
                                  void *user, li_error *err);
 
 /* Put n events into their queues at once; all are checked first and all or none are queued. ids (may be NULL) gets n request ids.
- * on_accepted is called once for the batch, with the first id. Errors: as li_event_submit; err->subject names the one. */
+ * on_accepted is called once for the batch, with the first id. With a shared queue, ids are filled in before the queue has looked at the
+ * keys, so the entry of a duplicate may name no event. Errors: as li_event_submit; err->subject names the one. */
 LI_API li_status li_event_submit_batch(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids,
                                        li_event_accepted on_accepted, void *user, li_error *err);
 

@@ -30,10 +30,11 @@ typedef struct li_invoke_options {
     li_slice tenant;           /* X-Amz-Tenant-Id: 1 to LI_TENANT_MAX letters, digits, spaces and ._:/=+-@. It is required for a function with
                                 * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none. Since 0.3 */
     uint64_t delay_ms;         /* events: it is due after this long, at most 100 years. It excludes not_before_ms. Since 0.4 */
+    li_slice unique_key;       /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; see li_event_submit. It excludes idempotency_key. Since 0.4 */
 } li_invoke_options;
 #define LI_INVOKE_OPTIONS_INIT                                                                    \
     { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 }, \
-      0u }
+      0u, { NULL, 0 } }
 LI_API li_status li_invoke_options_init(li_invoke_options *options, size_t size);
 
 /* The answer, in the caller's storage. Initialise once, use for any number of calls (its memory is used again), end with

@@ -39,7 +39,8 @@ enum {
     LI_TAIL_CLIENT_CONTEXT = 2,
     LI_TAIL_IDEMPOTENCY_KEY = 3,
     LI_TAIL_TENANT = 4,
-    LI_TAIL_DELAY = 5            /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
+    LI_TAIL_DELAY = 5,           /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
+    LI_TAIL_UNIQUE_KEY = 6       /* since 0.4 */
 };
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
@@ -70,7 +71,8 @@ enum {
     LI_QUEUE_DURABLE = 1,        /* put is done only when a crash of the process or the machine cannot lose it */
     LI_QUEUE_ORDERED = 2,        /* take gives (due, acceptance) order exactly */
     LI_QUEUE_SHARED = 4,         /* several engines may use one store */
-    LI_QUEUE_AT_ONCE = 8         /* done of a put is called before the put returns, or not at all */
+    LI_QUEUE_AT_ONCE = 8,        /* done of a put is called before the put returns, or not at all */
+    LI_QUEUE_UNIQUE_KEYS = 16    /* it calls li_queue_host.unique_key; only durable and shared queues need to. Since 0.4 */
 };
 
 /* What a queue gets from its engine at open. Valid until close. */
@@ -100,6 +102,11 @@ typedef struct li_queue_host {
     /* Grants this engine n units of a function's reserved concurrency, and returns how many it is using now. Units above n are returned as
      * invocations end. Call it as you call found, or from inside borrow. Since 0.2. */
     uint64_t (*lend)(void *engine, const char *function, uint64_t n);
+    /* Reports that the event with this ID has this unique key (the tail LI_TAIL_UNIQUE_KEY). A durable queue calls it from inside open for each
+     * such event, and fails if it does not return LI_OK. A shared queue instead keeps the keys unique itself: it does not store an event whose
+     * key is taken, and reports the event that has the key before it calls done. It must not be called with a lock that the queue's methods take.
+     * May be NULL. Since 0.4. */
+    li_status (*unique_key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id);
 } li_queue_host;
 
 enum {

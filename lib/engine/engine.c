@@ -183,7 +183,7 @@ static void init_tables(li_engine *engine)
     lii_table_init(&engine->locked.known.handlers, &engine->allocator);
     lii_table_init(&engine->locked.targets.destinations, &engine->allocator);
     lii_table_init(&engine->locked.targets.local_queues, &engine->allocator);
-    lii_table_init(&engine->locked.keys.table, &engine->allocator);
+    lii_keys_init(engine);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator, 0);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator, 0);
     engine->wakeup.fd = -1;

@@ -2,6 +2,8 @@
 #ifndef TESTS_SUPPORT_JOB_CASES_H
 #define TESTS_SUPPORT_JOB_CASES_H
 
+#include <pthread.h>
+
 #include "support/jobs.h"
 
 START_TEST(test_the_backoff_doubles_up_to_its_cap_for_days_and_survives_a_restart)
@@ -40,7 +42,7 @@ START_TEST(test_more_failures_are_counted_than_fit_into_a_byte)
     id = submit("scripted", "{}", NULL);
     advance_s(&w, 269);
     restart();
-    ck_assert_int_eq(li_event_get(w.engine, &id, &info, &err), LI_OK);
+    ck_assert_int_eq(li_event_get(w.engine, &id, &info, &why), LI_OK);
     ck_assert_uint_eq(info.function_failures, 270);
     ck_assert_uint_eq(info.starts, 270);
     ck_assert_uint_eq(info.system_failures, 0);
@@ -91,12 +93,109 @@ START_TEST(test_a_delayed_event_still_expires)
 }
 END_TEST
 
+START_TEST(test_a_unique_key_is_taken_for_as_long_as_its_event_is_pending)
+{
+    li_id first;
+
+    configure(&w, "scripted", 100, LI_UNLIMITED, NULL, NULL);
+    add_function(w.engine, "echo", echo, NULL);
+    w.script.fail_times = 60; /* for 30.5 hours */
+    first = submit_unique("scripted", "order-7");
+    ck_assert(is_same(first, submit_unique("scripted", "order-7")));
+    ck_assert(!is_same(first, submit_unique("echo", "order-7")));
+    advance_s(&w, DAY_S);
+    restart();
+    ck_assert(is_same(first, submit_unique("scripted", "order-7")));
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(w.script.runs, 61);
+    ck_assert(!is_same(first, submit_unique("scripted", "order-7")));
+}
+END_TEST
+
+START_TEST(test_a_unique_key_is_free_however_its_event_ends)
+{
+    li_id id = submit_unique("scripted", "k");
+
+    ck_assert_int_eq(li_event_cancel(w.engine, &id, &why), LI_OK);
+    ck_assert(!is_same(id, submit_unique("scripted", "k")));
+    ck_assert_int_eq(li_function_purge(w.engine, "scripted", LI_Z, NULL, 0, NULL, &why), LI_OK);
+    configure(&w, "scripted", 0, -1, NULL, NULL);
+    w.script.fail_times = 1;
+    for (int runs = 1; runs <= 4; runs++) {
+        submit_unique("scripted", "k");
+        advance_s(&w, 1);
+        ck_assert_int_eq(w.script.runs, runs);
+    }
+}
+END_TEST
+
+START_TEST(test_a_batch_may_repeat_its_own_and_pending_unique_keys)
+{
+    static const char *const keys[] = { "new", "old", "new", "other" };
+    li_id old = submit_unique("scripted", "old");
+    li_invoke_options options[4];
+    li_event_request requests[4];
+    li_id ids[4];
+
+    for (int i = 0; i < 4; i++) {
+        li_invoke_options_init(&options[i], sizeof options[i]);
+        li_event_request_init(&requests[i], sizeof requests[i]);
+        options[i].unique_key = li_z(keys[i]);
+        requests[i].name = li_z("scripted");
+        requests[i].options = &options[i];
+    }
+    ck_assert_int_eq(li_event_submit_batch(w.engine, requests, 4, ids, NULL, NULL, &why), LI_OK);
+    ck_assert(is_same(ids[0], submit_unique("scripted", "new")));
+    ck_assert(is_same(old, submit_unique("scripted", "old")));
+    advance_s(&w, 1);
+    ck_assert(is_same(ids[0], ids[2]));
+    ck_assert_int_eq(w.script.runs, 3);
+}
+END_TEST
+
+enum { RACERS = 4, RACED_KEYS = 50 };
+
+static void *submit_all_keys(void *ids)
+{
+    for (int i = 0; i < RACED_KEYS; i++) {
+        li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+
+        options.unique_key.ptr = (const char *)&i;
+        options.unique_key.len = sizeof i;
+        if (li_invoke_event(w.engine, "scripted", LI_Z, "{}", LI_Z, &options, (li_id *)ids + i, NULL) != LI_OK)
+            return NULL;
+    }
+    return ids;
+}
+
+START_TEST(test_threads_that_race_for_a_unique_key_all_get_the_same_event)
+{
+    li_id ids[RACERS][RACED_KEYS];
+    pthread_t threads[RACERS];
+    void *result;
+
+    for (int i = 0; i < RACERS; i++)
+        ck_assert_int_eq(pthread_create(&threads[i], NULL, submit_all_keys, ids[i]), 0);
+    for (int i = 0; i < RACERS; i++) {
+        pthread_join(threads[i], &result);
+        ck_assert_ptr_nonnull(result);
+        ck_assert_mem_eq(ids[i], ids[0], sizeof ids[0]);
+    }
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, RACED_KEYS);
+}
+END_TEST
+
 static inline void add_job_cases(TCase *tcase)
 {
     tcase_add_test(tcase, test_the_backoff_doubles_up_to_its_cap_for_days_and_survives_a_restart);
     tcase_add_test(tcase, test_more_failures_are_counted_than_fit_into_a_byte);
     tcase_add_test(tcase, test_an_event_runs_years_later_and_its_age_counts_from_then);
     tcase_add_test(tcase, test_a_delayed_event_still_expires);
+    tcase_add_test(tcase, test_a_unique_key_is_taken_for_as_long_as_its_event_is_pending);
+    tcase_add_test(tcase, test_a_unique_key_is_free_however_its_event_ends);
+    tcase_add_test(tcase, test_a_batch_may_repeat_its_own_and_pending_unique_keys);
+    tcase_add_test(tcase, test_threads_that_race_for_a_unique_key_all_get_the_same_event);
 }
 
 #endif

@@ -10,7 +10,7 @@
 #define DAY_S (24 * HOUR_S)
 
 static world w;
-static li_error err;
+static li_error why;
 
 /* Sets the queue and the store. NULL: the engine is in memory, and is never restarted. */
 static void (*open_storage)(li_engine_options *options);
@@ -22,7 +22,7 @@ static inline void open_engine(void)
     options.clock = w.clock;
     if (open_storage)
         open_storage(&options);
-    ck_assert_msg(li_engine_new(&w.engine, &options, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_engine_new(&w.engine, &options, &why) == LI_OK, "%s", why.text);
     add_function(w.engine, "scripted", scripted, &w.script);
 }
 
@@ -30,7 +30,7 @@ static inline void set_up_jobs(void)
 {
     const li_error fresh = LI_ERROR_INIT;
 
-    err = fresh;
+    why = fresh;
     memset(&w, 0, sizeof w);
     ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &w.clock), LI_OK);
     open_engine();
@@ -53,15 +53,28 @@ static inline void restart(void)
 
 static inline void put_config(const char *name, const li_event_config *config)
 {
-    ck_assert_msg(li_event_config_put(w.engine, name, LI_Z, NULL, 0, config, NULL, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_event_config_put(w.engine, name, LI_Z, NULL, 0, config, NULL, &why) == LI_OK, "%s", why.text);
 }
 
 static inline li_id submit(const char *name, const char *payload, const li_invoke_options *options)
 {
     li_id id;
 
-    ck_assert_msg(li_invoke_event(w.engine, name, LI_Z, payload, LI_Z, options, &id, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_invoke_event(w.engine, name, LI_Z, payload, LI_Z, options, &id, &why) == LI_OK, "%s", why.text);
     return id;
+}
+
+static inline li_id submit_unique(const char *name, const char *key)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+
+    options.unique_key = li_z(key);
+    return submit(name, "{}", &options);
+}
+
+static inline int is_same(li_id one, li_id other)
+{
+    return memcmp(&one, &other, sizeof one) == 0;
 }
 
 /* The outcome, without its record. */

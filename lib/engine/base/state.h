@@ -216,6 +216,9 @@ struct li_engine {
             lii_table table;     /* lane and idempotency key -> lii_key */
             lii_key *first;      /* oldest first */
             lii_key *last;
+            lii_table unique;    /* lane and unique key -> lii_key */
+            lii_table holders;   /* request ID -> the unique key of that event; empty with a shared queue */
+            uint64_t n_settled;  /* submissions with keys that have been accepted or refused */
         } keys;
         struct {                 /* environment/workers.c, watch.c */
             li_invocation *jobs_first;   /* synchronous work for workers */

@@ -19,6 +19,9 @@ li_status lii_call_check(li_engine *engine, const li_invoke_options *o, li_error
     if (o->idempotency_key.ptr && o->type != LI_EVENT)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, "idempotency_key",
                          "an idempotency key is only supported for asynchronous invocations");
+    if (o->unique_key.ptr && o->type != LI_EVENT)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, "unique_key",
+                         "a unique key is only supported for asynchronous invocations");
     if (o->delay_ms > 0 && o->type != LI_EVENT)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "delay_ms", "a delay is only supported for asynchronous invocations");
     if ((lii_measured(o->client_context).len + 2) / 3 * 4 > (uint64_t)limit)
@@ -405,7 +408,7 @@ li_status lii_wait_by_handle(li_function *function, const char *payload, size_t 
         return status;
     o = lii_trace_inherit(function->engine, o, &storage);
     if (!o->qualifier.ptr && o->type == LI_REQUEST_RESPONSE && !o->client_context.ptr && !o->idempotency_key.ptr && !o->tenant.ptr &&
-        !o->delay_ms && !(o->flags & ~(uint32_t)LI_INVOKE_TRUSTED)) {
+        !o->delay_ms && !o->unique_key.ptr && !(o->flags & ~(uint32_t)LI_INVOKE_TRUSTED)) {
         if (!atomic_load_explicit(&function->exists, memory_order_relaxed))
             return lii_not_there(function, "", err);
         if (lii_stop_refuses(function->engine, o->type))

@@ -155,12 +155,18 @@ static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, 
     if (delay_ms > 0)
         add_tail(tails, LI_TAIL_DELAY, lii_piece((const char *)&delay_ms, sizeof delay_ms), &header->tail_len);
     add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), &header->tail_len);
+    add_tail(tails, LI_TAIL_UNIQUE_KEY, lii_measured(o->unique_key), &header->tail_len);
     return tails->status;
+}
+
+static int has_key(const li_invoke_options *o)
+{
+    return o->idempotency_key.ptr || o->unique_key.ptr;
 }
 
 static int has_tails(const li_invoke_options *o)
 {
-    return o->trace.ptr || o->idempotency_key.ptr || o->tenant.ptr || (o->not_before_ms | o->delay_ms) != 0;
+    return o->trace.ptr || has_key(o) || o->tenant.ptr || (o->not_before_ms | o->delay_ms) != 0;
 }
 
 #define MAX_DELAY_MS (UINT64_C(36525) * 24 * 60 * 60 * 1000)
@@ -261,9 +267,9 @@ static li_status read_options(submission *s, const li_invoke_options *given, li_
     }
     if (status == LI_OK)
         s->o = lii_trace_inherit(s->engine, s->o, &s->read);
-    if (status == LI_OK && s->o->idempotency_key.ptr) {
+    if (status == LI_OK && has_key(s->o)) {
         s->has_keys = 1;
-        status = lii_key_check(lii_measured(s->o->idempotency_key), err);
+        status = lii_key_check(s->engine, s->o, err);
     }
     if (status == LI_OK && s->o->delay_ms > 0)
         status = check_delay(s->o, err);
@@ -386,22 +392,20 @@ static LII_COLD li_status claim_keys(submission *s, li_id *ids, li_error *err)
     size_t i, n = 0;
 
     for (i = 0; i < a->n; i++) {
-        li_slice key = lii_tail_find(s->events[i].tail, s->events[i].header.tail_len, LI_TAIL_IDEMPOTENCY_KEY);
         li_id id = a->ids[i];
-        int is_known = 0;
+        int is_known;
+        li_status status = lii_key_claim(s->engine, &s->events[i], n, &id, &a->claims, &is_known, err);
 
-        if (key.len > 0) {
-            li_status status = lii_key_claim(s->engine, a->lanes[i], key, s->now_ms, n, &id, &a->claims, &is_known, err);
-
-            if (status != LI_OK)
-                return status;
-        }
+        if (status != LI_OK)
+            return status;
         if (ids)
             ids[i] = id;
         if (i == 0)
             a->first_id = id;
         if (is_known) {
-            lii_journal(s->engine, LI_STEP_DUPLICATE, &id, a->lanes[i]->name, 0, "idempotency-key");
+            int is_unique = lii_tail_find(s->events[i].tail, s->events[i].header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+
+            lii_journal(s->engine, LI_STEP_DUPLICATE, &id, a->lanes[i]->name, 0, is_unique ? "unique-key" : "idempotency-key");
             continue;
         }
         s->events[n] = s->events[i];
@@ -535,26 +539,6 @@ LII_COLD li_status li_event_submit(li_engine *engine, const char *name, size_t n
     return li_event_submit_batch(engine, &request, 1, NULL, on_accepted, user, err);
 }
 
-typedef struct accept_waiter {
-    li_engine *engine;
-    li_status status;
-    int is_done;
-    li_id id;                /* of the event that was accepted first, if its key was known */
-} accept_waiter;
-
-static LII_COLD void accept_told(void *user, li_status status, const li_id *id)
-{
-    accept_waiter *w = user;
-
-    pthread_mutex_lock(&w->engine->lock);
-    w->status = status;
-    w->id = *id;
-    w->is_done = 1;
-    pthread_cond_broadcast(&w->engine->changed);
-    pthread_cond_broadcast(&w->engine->work);
-    pthread_mutex_unlock(&w->engine->lock);
-}
-
 LII_COLD li_status lii_accept_refused(li_status status, li_error *err)
 {
     const char *text = status == LI_E_NOSPC     ? "the queue has no space left; events are rejected until space is freed"
@@ -562,40 +546,6 @@ LII_COLD li_status lii_accept_refused(li_status status, li_error *err)
                                                 : li_strerror(status);
 
     return lii_error(err, status, LI_DETAIL_NONE, "queue", "%s", text);
-}
-
-LII_COLD li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
-                          const li_invoke_options *options, li_id *id, li_error *err)
-{
-    li_event_request request = LI_EVENT_REQUEST_INIT;
-    accept_waiter w = { engine, LI_OK, 0, { { 0 } } };
-    li_status status;
-    int is_asked = 0;
-
-    request.name = lii_slice(name, name_len);
-    request.payload.ptr = payload;
-    request.payload.len = payload_len;
-    request.options = options;
-    status = li_event_submit_batch(engine, &request, 1, NULL, accept_told, &w, err);
-    if (status != LI_OK)
-        return status;
-    pthread_mutex_lock(&engine->lock);
-    while (!w.is_done) {         /* a queue that accepts later does so on a thread of its own, or when it is told to */
-        if (engine->queue_ops.flush && (!atomic_load(&engine->is_threaded) || !is_asked)) {
-            is_asked = 1;        /* with threads the queue may do it here at once, and need not: then we wait */
-            pthread_mutex_unlock(&engine->lock);
-            engine->queue_ops.flush(engine->queue);
-            pthread_mutex_lock(&engine->lock);
-        } else {
-            pthread_cond_wait(&engine->changed, &engine->lock);
-        }
-    }
-    pthread_mutex_unlock(&engine->lock);
-    if (w.status != LI_OK)
-        return lii_accept_refused(w.status, err);
-    if (id)
-        *id = w.id;
-    return LI_OK;
 }
 
 LII_COLD li_status lii_fault_accepts(lii_lane *const *lanes, size_t n, li_error *err)

@@ -159,6 +159,8 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
 
     if (lii_tail_find(lease->tail, len, LI_TAIL_TENANT).len > 0 || lii_tail_find(lease->tail, len, LI_TAIL_DELAY).len > 0)
         return 0;
+    if (lii_tail_find(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0)
+        return 0;
     return !lii_recursion_stops(lane->function, lii_tail_find(lease->tail, len, LI_TAIL_TRACE));
 }
 

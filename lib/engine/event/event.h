@@ -97,15 +97,17 @@ li_status lii_fault_accepts(lii_lane *const *lanes, size_t n, li_error *err); /*
 
 /* ---- idempotency.c */
 
-li_status lii_key_check(li_slice key, li_error *err);
-/* The event with *id wants this key of its lane. *is_known 1: another event has the key, and *id is now that one's. Otherwise the
- * claim is added to *claims, to be settled when the event, whose place in its submission this is, is in the queue or not. */
-li_status lii_key_claim(li_engine *engine, const lii_lane *lane, li_slice key, uint64_t now_ms, size_t place, li_id *id, lii_key **claims,
-                        int *is_known, li_error *err);
+void lii_keys_init(li_engine *engine);
+li_status lii_key_check(const li_engine *engine, const li_invoke_options *options, li_error *err);
+/* Claims the key of an event, if it has one. If another event has that key, *is_known becomes 1 and *id that event's ID. Otherwise the claim is
+ * added to *claims, for lii_keys_settle. place is the event's index in its submission. */
+li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t place, li_id *id, lii_key **claims, int *is_known, li_error *err);
 size_t lii_keys_known(li_engine *engine, const lii_key *claims, li_id *ids, lii_lane **lanes, size_t n, li_id *first_id);
 void lii_keys_settle(li_engine *engine, lii_key *claims, int is_accepted);
 li_status lii_key_restore(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id,
                           uint64_t accepted_ms); /* li_queue_host.key */
+li_status lii_unique_key_restore(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id); /* li_queue_host.unique_key */
+void lii_unique_key_release(li_engine *engine, const li_id *id);    /* that event has ended */
 void lii_keys_free(li_engine *engine);
 
 /* ---- lane.c */

@@ -1,23 +1,42 @@
-/* idempotency.c - keys of accepted events: within its window, a second event of a key is the first one (REL-18). */
+/* idempotency.c - the keys that make a second event a duplicate of the first.
+ *
+ * An idempotency key is remembered for a window after its event was accepted (REL-18). A unique key is remembered until its event ends. With a
+ * shared queue, another engine may end that event, so the engine remembers a unique key only while the event is being accepted, and leaves the
+ * rest to the queue. */
 #include <string.h>
 
 #include "base/cold.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
 
-/* Keys are remembered by the engine, oldest first, and found by lane and key. */
 struct lii_key {
-    lii_key *next, *prev;        /* in order of acceptance */
+    lii_key *next, *prev;        /* idempotency keys, in order of acceptance */
     lii_key *next_claim;         /* of one submission */
+    const lii_key *first_claim;  /* of that submission, while it is pending */
     li_id id;
     uint64_t until_ms;
     int32_t is_pending;          /* its event is on its way into the queue: its place in the submission, from 1 */
-    uint32_t len;
+    uint8_t is_unique;
+    uint8_t has_ended;           /* a unique key's event ended before its submission was settled */
+    uint16_t len;
     char text[];                 /* the lane's number, the key */
 };
 
+void lii_keys_init(li_engine *engine)
+{
+    lii_table_init(&engine->locked.keys.table, &engine->allocator);
+    lii_table_init(&engine->locked.keys.unique, &engine->allocator);
+    lii_table_init(&engine->locked.keys.holders, &engine->allocator);
+}
+
 static void forget_locked(li_engine *engine, lii_key *key)
 {
+    if (key->is_unique) {
+        lii_table_remove(&engine->locked.keys.unique, key->text, key->len);
+        lii_table_remove(&engine->locked.keys.holders, (const char *)key->id.bytes, sizeof key->id.bytes);
+        lii_free(&engine->allocator, key);
+        return;
+    }
     lii_table_remove(&engine->locked.keys.table, key->text, key->len);
     if (key->prev)
         key->prev->next = key->next;
@@ -38,6 +57,16 @@ static void forget_old_locked(li_engine *engine, uint64_t now_ms)
         forget_locked(engine, key);
 }
 
+static li_status remember_unique_locked(li_engine *engine, lii_key *key)
+{
+    if (lii_table_reserve(&engine->locked.keys.unique, 1) != LI_OK || lii_table_reserve(&engine->locked.keys.holders, 1) != LI_OK)
+        return LI_E_NOMEM;
+    lii_table_put(&engine->locked.keys.unique, key->text, key->len, key, NULL);
+    if (!lii_engine_is_shared(engine))
+        lii_table_put(&engine->locked.keys.holders, (const char *)key->id.bytes, sizeof key->id.bytes, key, NULL);
+    return LI_OK;
+}
+
 static li_status remember_locked(li_engine *engine, lii_key *key)
 {
     li_status status = lii_table_put(&engine->locked.keys.table, key->text, key->len, key, NULL);
@@ -53,18 +82,28 @@ static li_status remember_locked(li_engine *engine, lii_key *key)
     return LI_OK;
 }
 
+/* Whether a pending key belongs to the submission with these claims. All claims of a submission know its first one. */
 static int is_claimed(const lii_key *claims, const lii_key *key)
 {
-    while (claims && claims != key)
-        claims = claims->next_claim;
-    return claims != NULL;
+    return claims && claims->first_claim == key->first_claim;
 }
 
-li_status lii_key_check(li_slice key, li_error *err)
+li_status lii_key_check(const li_engine *engine, const li_invoke_options *o, li_error *err)
 {
-    if (key.len < 1 || key.len > LI_IDEMPOTENCY_KEY_MAX)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_IDEMPOTENCY_KEY, "idempotency_key",
-                         "an idempotency key must have 1 to %d bytes, but has %zu", LI_IDEMPOTENCY_KEY_MAX, key.len);
+    const char *member = o->unique_key.ptr ? "unique_key" : "idempotency_key";
+    size_t len = lii_measured(o->unique_key.ptr ? o->unique_key : o->idempotency_key).len;
+    uint32_t caps = engine->queue_ops.caps;
+
+    if (len < 1 || len > LI_IDEMPOTENCY_KEY_MAX)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_IDEMPOTENCY_KEY, member, "%s key must have 1 to %d bytes, but has %zu",
+                         o->unique_key.ptr ? "a unique" : "an idempotency", LI_IDEMPOTENCY_KEY_MAX, len);
+    if (!o->unique_key.ptr)
+        return LI_OK;
+    if (o->idempotency_key.ptr)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, member, "set either unique_key or idempotency_key, but not both");
+    if ((caps & (LI_QUEUE_DURABLE | LI_QUEUE_SHARED)) && !(caps & LI_QUEUE_UNIQUE_KEYS))
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, member,
+                         "the queue backend does not support unique keys (LI_QUEUE_UNIQUE_KEYS); use idempotency_key instead");
     return LI_OK;
 }
 
@@ -77,7 +116,7 @@ static lii_key *key_new(li_engine *engine, uint32_t lane, li_slice key, const li
     memset(made, 0, sizeof *made);
     made->id = *id;
     made->until_ms = accepted_ms + (uint64_t)LII_CONFIG(engine, idempotency_ms);
-    made->len = (uint32_t)(sizeof lane + key.len);
+    made->len = (uint16_t)(sizeof lane + key.len);
     memcpy(made->text, &lane, sizeof lane);
     memcpy(made->text + sizeof lane, key.ptr, key.len);
     return made;
@@ -103,6 +142,46 @@ li_status lii_key_restore(void *user, uint32_t lane, const char *key, size_t key
     return status == LI_E_CONFLICT ? LI_OK : status;
 }
 
+/* The queue reports a unique key: that of a stored event while it opens, or, if it is shared, one that was taken when we put an event. */
+li_status lii_unique_key_restore(void *user, uint32_t lane, const char *key, size_t key_len, const li_id *id)
+{
+    li_engine *engine = user;
+    lii_key *theirs = key_new(engine, lane, lii_slice(key, key_len), id, 0), *known;
+    li_status status = LI_OK;
+
+    if (!theirs)
+        return LI_E_NOMEM;
+    theirs->is_unique = 1;
+    pthread_mutex_lock(&engine->lock);
+    known = lii_table_get(&engine->locked.keys.unique, theirs->text, theirs->len);
+    if (lii_engine_is_shared(engine)) {
+        if (known)
+            known->id = *id;     /* lii_keys_known tells our submitter */
+    } else {
+        if (known)               /* a crash has undone the end of the earlier event */
+            forget_locked(engine, known);
+        status = remember_unique_locked(engine, theirs);
+        if (status == LI_OK)
+            theirs = NULL;
+    }
+    pthread_mutex_unlock(&engine->lock);
+    lii_free(&engine->allocator, theirs);
+    return status;
+}
+
+void lii_unique_key_release(li_engine *engine, const li_id *id)
+{
+    lii_key *key;
+
+    pthread_mutex_lock(&engine->lock);
+    key = lii_table_get(&engine->locked.keys.holders, (const char *)id->bytes, sizeof id->bytes);
+    if (key && key->is_pending)
+        key->has_ended = 1;
+    else if (key)
+        forget_locked(engine, key);
+    pthread_mutex_unlock(&engine->lock);
+}
+
 /* Of the events of a submission that is in the queue, those that another engine had accepted before are its own: they leave the arrays,
  * and their submitter gets the known id. How many are left. */
 LII_COLD size_t lii_keys_known(li_engine *engine, const lii_key *claims, li_id *ids, lii_lane **lanes, size_t n, li_id *first_id)
@@ -119,7 +198,7 @@ LII_COLD size_t lii_keys_known(li_engine *engine, const lii_key *claims, li_id *
         if (memcmp(first_id, &ids[place], sizeof *first_id) == 0)
             *first_id = known;
         lii_outcome_forget(engine, &ids[place]);
-        lii_journal(engine, LI_STEP_DUPLICATE, &known, lanes[place]->name, 0, "idempotency-key");
+        lii_journal(engine, LI_STEP_DUPLICATE, &known, lanes[place]->name, 0, claims->is_unique ? "unique-key" : "idempotency-key");
         n--;
         memmove(&ids[place], &ids[place + 1], (n - place) * sizeof *ids);
         memmove(&lanes[place], &lanes[place + 1], (n - place) * sizeof(lii_lane *));
@@ -127,37 +206,59 @@ LII_COLD size_t lii_keys_known(li_engine *engine, const lii_key *claims, li_id *
     return n;
 }
 
-li_status lii_key_claim(li_engine *engine, const lii_lane *lane, li_slice key, uint64_t now_ms, size_t place, li_id *id, lii_key **claims,
-                        int *is_known, li_error *err)
+/* The key that another event has taken, or NULL. */
+static lii_key *find_locked(li_engine *engine, const lii_key *wanted, uint64_t now_ms)
 {
-    lii_key *mine = key_new(engine, lane->number, key, id, now_ms), *known;
+    lii_key *known;
+
+    if (wanted->is_unique)
+        return lii_table_get(&engine->locked.keys.unique, wanted->text, wanted->len);
+    forget_old_locked(engine, now_ms);
+    known = lii_table_get(&engine->locked.keys.table, wanted->text, wanted->len);
+    if (!known || known->is_pending || known->until_ms > now_ms)
+        return known;
+    forget_locked(engine, known);        /* older ones with longer windows, or on their way, were before it */
+    return NULL;
+}
+
+static li_status take_locked(li_engine *engine, lii_key *key, li_error *err)
+{
+    li_status status;
+
+    if (!key->is_unique && (int64_t)engine->locked.keys.table.count >= LII_CONFIG(engine, idempotency_keys))
+        return lii_error(err, LI_E_FULL, LI_DETAIL_IDEMPOTENCY_FULL, "limits.idempotency_keys",
+                         "too many idempotency keys: limits.idempotency_keys is %lld", (long long)LII_CONFIG(engine, idempotency_keys));
+    status = key->is_unique ? remember_unique_locked(engine, key) : remember_locked(engine, key);
+    return status == LI_OK ? LI_OK : lii_no_memory(err, "an event's key");
+}
+
+li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t place, li_id *id, lii_key **claims, int *is_known, li_error *err)
+{
+    const li_event_header *header = &event->header;
+    li_slice unique = lii_tail_find(event->tail, header->tail_len, LI_TAIL_UNIQUE_KEY);
+    li_slice key = unique.len > 0 ? unique : lii_tail_find(event->tail, header->tail_len, LI_TAIL_IDEMPOTENCY_KEY);
     li_status status = LI_OK;
+    lii_key *mine, *known;
 
     *is_known = 0;
+    if (key.len == 0)
+        return LI_OK;
+    mine = key_new(engine, header->lane, key, id, header->accepted_ms);
     if (!mine)
-        return lii_no_memory(err, "an idempotency key");
+        return lii_no_memory(err, "an event's key");
+    mine->is_unique = unique.len > 0;
     mine->is_pending = (int32_t)place + 1;
+    mine->next_claim = *claims;
+    mine->first_claim = *claims ? (*claims)->first_claim : mine;
     pthread_mutex_lock(&engine->lock);
-    forget_old_locked(engine, now_ms);
-    known = lii_table_get(&engine->locked.keys.table, mine->text, mine->len);
-    if (known && !known->is_pending && known->until_ms <= now_ms) {
-        forget_locked(engine, known);        /* older ones with longer windows, or on their way, were before it */
-        known = NULL;
-    }
-    if (known && known->is_pending && !is_claimed(*claims, known))
-        status = lii_error(err, LI_E_BUSY, LI_DETAIL_IDEMPOTENCY_BUSY, "idempotency_key",
-                           "another event with this idempotency key is still being accepted");
-    else if (known)
+    known = find_locked(engine, mine, header->accepted_ms);
+    if (known && known->is_pending && !is_claimed(*claims, known)) {
+        status = lii_error(err, LI_E_BUSY, LI_DETAIL_IDEMPOTENCY_BUSY, mine->is_unique ? "unique_key" : "idempotency_key",
+                           "another event with this %s key is still being accepted", mine->is_unique ? "unique" : "idempotency");
+    } else if (known) {
         *is_known = 1;
-    else if ((int64_t)engine->locked.keys.table.count >= LII_CONFIG(engine, idempotency_keys))
-        status = lii_error(err, LI_E_FULL, LI_DETAIL_IDEMPOTENCY_FULL, "limits.idempotency_keys",
-                           "too many idempotency keys: limits.idempotency_keys is %lld", (long long)LII_CONFIG(engine, idempotency_keys));
-    else if ((status = remember_locked(engine, mine)) != LI_OK)
-        lii_no_memory(err, "an idempotency key");
-    if (*is_known) {
         *id = known->id;
-    } else if (status == LI_OK) {
-        mine->next_claim = *claims;
+    } else if ((status = take_locked(engine, mine, err)) == LI_OK) {
         *claims = mine;
         mine = NULL;
     }
@@ -166,6 +267,7 @@ li_status lii_key_claim(li_engine *engine, const lii_lane *lane, li_slice key, u
     return status;
 }
 
+/* The submission has been accepted or refused. If that is unknown, it counts as refused, because a second copy is better than none. */
 void lii_keys_settle(li_engine *engine, lii_key *claims, int is_accepted)
 {
     lii_key *next;
@@ -174,17 +276,28 @@ void lii_keys_settle(li_engine *engine, lii_key *claims, int is_accepted)
         return;
     pthread_mutex_lock(&engine->lock);
     for (; claims; claims = next) {
+        int is_left_to_queue = claims->is_unique && lii_engine_is_shared(engine);
+
         next = claims->next_claim;
         claims->is_pending = 0;
-        if (!is_accepted)        /* also when nobody knows: a second copy is better than none */
+        if (!is_accepted || claims->has_ended || is_left_to_queue)
             forget_locked(engine, claims);
     }
+    engine->locked.keys.n_settled++;
+    pthread_cond_broadcast(&engine->changed);
     pthread_mutex_unlock(&engine->lock);
 }
 
 void lii_keys_free(li_engine *engine)
 {
+    lii_table_slot *slot;
+    size_t i;
+
     while (engine->locked.keys.first)
         forget_locked(engine, engine->locked.keys.first);
+    for (i = 0; (slot = lii_table_next(&engine->locked.keys.unique, &i)) != NULL; i++)
+        lii_free(&engine->allocator, slot->value);
     lii_table_fini(&engine->locked.keys.table);
+    lii_table_fini(&engine->locked.keys.unique);
+    lii_table_fini(&engine->locked.keys.holders);
 }

@@ -571,6 +571,8 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
         lii_outcome_keep(engine, e);
     if (e->header.function_failures >= LII_TURNS && engine->turns)
         engine->turns->over(engine, &e->header.id, drop_reason);
+    if (e->header.tail_len > 0)      /* first, so that whoever sees the event's end can use its key again */
+        lii_unique_key_release(engine, &e->header.id);
     if (!lii_queue_ack(engine, e->token, state)) {
         lii_lease_lost(e->lane, &e->header);
         return;

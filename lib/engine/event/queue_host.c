@@ -33,6 +33,8 @@ static void queue_note(void *user, int32_t what, const li_id *id, const char *la
         lii_log(engine->logger, engine->is_open || what == LI_QUEUE_NOTE_WARNING ? LI_LOG_WARN : LI_LOG_INFO, "queue: %s", why);
         return;
     }
+    if (id)
+        lii_unique_key_release(engine, id);
     if (!engine->is_open)
         lii_outcome_counted(engine, LI_EVENT_WAITING, 1);
     lii_outcome_counted(engine, LI_EVENT_DROPPED, 1);
@@ -82,6 +84,7 @@ void lii_queue_host_init(li_engine *engine)
     host->is_virtual = engine->is_virtual;
     host->key = lii_key_restore;
     host->keys_since = queue_keys_since;
+    host->unique_key = lii_unique_key_restore;
     engine->flush.run = flush_run;
     engine->flush.user = engine;
 }

@@ -13,7 +13,8 @@ enum {
     OF_DELAY = 27,
     OF_ASIDE = 34,
     OF_SETTINGS = 36,
-    OF_APPEND = 41
+    OF_APPEND = 41,
+    OF_UNIQUE = 46
 };
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
@@ -112,58 +113,99 @@ static void add_event(lii_pg *q, lii_buf *a, const li_queue_event *e)
     lii_pg_array_add(&a[9], h->tail_len ? e->tail : NULL, h->tail_len);
 }
 
-/* Events with an idempotency key, or those without. */
-static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
+/* Which statement puts an event: LII_PG_PUT, LII_PG_PUT_KEYED or LII_PG_PUT_UNIQUE. The last two take *key. */
+static int statement_for(const lii_pg *q, const li_queue_event *e, li_slice *key)
 {
-    int is_keeping = q->host && q->host->key && q->host->keys_since;
-    int first = is_keyed ? OF_KEYED : OF_PUT;
-    int is_tried = 0;
-    int has_tail = 0;
+    int keeps_keys = q->host && q->host->key && q->host->keys_since;
+
+    *key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
+    if (key->len > 0)
+        return LII_PG_PUT_UNIQUE;
+    *key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY);
+    return keeps_keys && key->len > 0 ? LII_PG_PUT_KEYED : LII_PG_PUT;
+}
+
+/* What the events of one statement have. */
+typedef struct put_summary {
+    lii_buf *arrays; /* NULL: there are no such events */
+    int is_tried;
+    int has_tail;
+} put_summary;
+
+/* Adds a call of this statement with the events that it puts, if there are any. Its arrays begin at first. */
+static li_status add_events(lii_pg *q, lii_pg_batch *b, int sql, int first, put_summary *summary)
+{
+    const char *types = sql == LII_PG_PUT ? "nunnnnnnbb" : "nunnnnnnbbb";
     lii_pg_request *r;
-    lii_buf *a = NULL;
-    li_status status;
     li_slice key;
     size_t i;
-    int n;
 
+    memset(summary, 0, sizeof *summary);
     for (r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
         for (i = 0; i < r->n; i++) {
             const li_queue_event *e = &r->events[i];
 
-            if (is_keeping && e->header.tail_len)
-                key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY);
-            else
-                key = lii_slice(NULL, 0);
-            if ((key.len > 0) != is_keyed)
+            if (statement_for(q, e, &key) != sql)
                 continue;
-            if (!a && is_keyed)
-                a = begin_call(q, b, LII_PG_PUT_KEYED, first, "nunnnnnnbbb");
-            else if (!a)
-                a = begin_call(q, b, LII_PG_PUT, first, "nunnnnnnbb");
-            add_event(q, a, e);
+            if (!summary->arrays)
+                summary->arrays = begin_call(q, b, sql, first, types);
+            add_event(q, summary->arrays, e);
             if (e->header.starts > 0 || e->header.function_failures > 0 || e->header.system_failures > 0)
-                is_tried = 1;
+                summary->is_tried = 1;
             if (e->header.tail_len > 0)
-                has_tail = 1;
-            if (is_keyed)
-                lii_pg_array_add(&a[10], key.ptr, key.len);
+                summary->has_tail = 1;
+            if (sql != LII_PG_PUT)
+                lii_pg_array_add(&summary->arrays[10], key.ptr, key.len);
         }
-    if (!a)
-        return LI_OK;
-    status = end_call(q, b, first, is_keyed ? 11 : 10);
-    if (!is_keyed) {
-        for (n = 4; n < 7 && !is_tried; n++)
-            lii_pg_make_null(&b->calls[b->n_calls - 1], n);
-        if (!has_tail)
-            lii_pg_make_null(&b->calls[b->n_calls - 1], 9);
+    return summary->arrays ? end_call(q, b, first, (int)strlen(types)) : LI_OK;
+}
+
+static li_status add_plain_puts(lii_pg *q, lii_pg_batch *b)
+{
+    put_summary summary;
+    li_status status = add_events(q, b, LII_PG_PUT, OF_PUT, &summary);
+    int n;
+
+    if (!summary.arrays)
         return status;
-    }
+    for (n = 4; n < 7 && !summary.is_tried; n++)
+        lii_pg_make_null(&b->calls[b->n_calls - 1], n);
+    if (!summary.has_tail)
+        lii_pg_make_null(&b->calls[b->n_calls - 1], 9);
+    return status;
+}
+
+/* A call that asks which of the keys in these arrays belong to other events. */
+static void ask_for_keys(lii_pg_call *call, int sql, lii_buf *arrays)
+{
+    lii_pg_call_init(call, sql);
+    lii_pg_add_array(call, &arrays[0]);
+    lii_pg_add_array(call, &arrays[1]);
+    lii_pg_add_array(call, &arrays[10]);
+}
+
+static li_status add_keyed_puts(lii_pg *q, lii_pg_batch *b)
+{
+    put_summary summary;
+    li_status status = add_events(q, b, LII_PG_PUT_KEYED, OF_KEYED, &summary);
+
+    if (!summary.arrays)
+        return status;
     lii_pg_add_number(&b->calls[b->n_calls - 1], lii_pg_to_db(q, q->host->keys_since(q->host->engine)));
     b->keys = (int)b->n_calls;
-    lii_pg_call_init(&b->calls[b->n_calls], LII_PG_KNOWN_KEYS);
-    lii_pg_add_array(&b->calls[b->n_calls], &a[0]);
-    lii_pg_add_array(&b->calls[b->n_calls], &a[1]);
-    lii_pg_add_array(&b->calls[b->n_calls++], &a[10]);
+    ask_for_keys(&b->calls[b->n_calls++], LII_PG_KNOWN_KEYS, summary.arrays);
+    return status;
+}
+
+static li_status add_unique_puts(lii_pg *q, lii_pg_batch *b)
+{
+    put_summary summary;
+    li_status status = add_events(q, b, LII_PG_PUT_UNIQUE, OF_UNIQUE, &summary);
+
+    if (!summary.arrays)
+        return status;
+    b->uniques = (int)b->n_calls - 1;
+    ask_for_keys(&b->known_uniques, LII_PG_KNOWN_UNIQUE, summary.arrays);
     return status;
 }
 
@@ -342,13 +384,15 @@ li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
 
     b->n_calls = b->n_ends = 0;
     b->n_resolves = 0;
-    b->ends = b->keys = -1;
+    b->ends = b->keys = b->uniques = -1;
     lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_FENCE);
     lii_pg_add_number(&b->calls[0], q->batch.id);
     lii_pg_add_number(&b->calls[0], q->batch.number + 1);
-    status = add_puts(q, b, 0);
+    status = add_plain_puts(q, b);
     if (status == LI_OK)
-        status = add_puts(q, b, 1);
+        status = add_keyed_puts(q, b);
+    if (status == LI_OK)
+        status = add_unique_puts(q, b);
     if (status == LI_OK)
         status = add_outcomes(q, b);
     if (status == LI_OK)

@@ -79,27 +79,38 @@ li_status lii_pg_new_number(lii_pg *q)
     return status;
 }
 
-/* An event that another host had accepted before us is not stored again: its submitter learns the known id. */
-static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found)
+/* Tells the engine which event has the key of h. A row of found has the lane, the key, our ID, theirs, and when that
+ * was accepted. */
+static void tell_known(lii_pg *q, const li_event_header *h, const PGresult *found, int row, int is_unique)
 {
+    const li_queue_host *host = q->host;
+    li_slice key = lii_pg_bytes(found, row, 1);
     li_id id;
+
+    memcpy(id.bytes, lii_pg_bytes(found, row, 3).ptr, sizeof id.bytes);
+    if (!is_unique)
+        host->key(host->engine, h->lane, key.ptr, key.len, &id, lii_pg_from_db(q, lii_pg_number(found, row, 4)));
+    else if (host->size >= sizeof *host && host->unique_key)
+        host->unique_key(host->engine, h->lane, key.ptr, key.len, &id);
+}
+
+/* An event whose key was taken has not been stored, and its submitter learns the ID of the event that has the key. */
+static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found, int is_unique)
+{
     int i;
 
     for (i = 0; i < PQntuples(found); i++) {
-        li_slice key = lii_pg_bytes(found, i, 1);
         li_slice mine = lii_pg_bytes(found, i, 2);
         const lii_pg_request *r;
         size_t k;
 
-        memcpy(id.bytes, lii_pg_bytes(found, i, 3).ptr, sizeof id.bytes);
         for (r = b->requests; r; r = r->next)
             for (k = 0; r->kind == LII_PG_A_PUT && k < r->n; k++) {
                 const li_event_header *h = &r->events[k].header;
 
                 if (memcmp(h->id.bytes, mine.ptr, sizeof h->id.bytes) != 0)
                     continue;
-                q->host->key(q->host->engine, h->lane, key.ptr, key.len, &id,
-                             lii_pg_from_db(q, lii_pg_number(found, i, 4)));
+                tell_known(q, h, found, i, is_unique);
                 pthread_mutex_lock(&q->lock);
                 lii_pg_leave_locked(q, h);
                 pthread_mutex_unlock(&q->lock);
@@ -135,7 +146,12 @@ static void ask_for_known(lii_pg *q, const lii_pg_batch *b)
     }
     if (b->keys >= 0) {
         if (lii_pg_ask(q, &q->commit, &b->calls[b->keys], 1, &found, NULL) == LI_OK)
-            note_known(q, b, found);
+            note_known(q, b, found, 0);
+        lii_pg_clear(&found, 1);
+    }
+    if (b->uniques >= 0) {
+        if (lii_pg_ask(q, &q->commit, &b->known_uniques, 1, &found, NULL) == LI_OK)
+            note_known(q, b, found, 1);
         lii_pg_clear(&found, 1);
     }
 }
@@ -148,7 +164,9 @@ static void note_results(lii_pg *q, lii_pg_batch *b, PGresult **results)
 
     lii_pg_messages_committed(q, b, results);
     if (b->keys >= 0)
-        note_known(q, b, results[b->keys]);
+        note_known(q, b, results[b->keys], 0);
+    if (b->uniques >= 0)
+        note_known(q, b, results[b->uniques], 1);
     if (b->appends >= 0)
         note_appended(b, results[b->appends]);
     if (b->resolves >= 0 && PQntuples(results[b->resolves]) < b->n_resolves)

@@ -40,7 +40,7 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 3,      /* version of the tables */
+    LII_PG_SCHEMA = 4,      /* version of the tables */
     LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
     LII_PG_HOST_SHIFT = 40, /* of a lease: where the host's number begins */
     LII_PG_BATCH = 4096,    /* events, and changes, of one transaction */
@@ -52,13 +52,13 @@ enum {
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
-    LII_PG_ARRAYS = 46,                      /* arguments of a commit */
-    LII_PG_CALLS = 12 + LII_PG_MESSAGE_CALLS /* and its statements */
+    LII_PG_ARRAYS = 57,                      /* arguments of a commit */
+    LII_PG_CALLS = 13 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
 
 /* ---- statements: @ stands for the schema (schema.c) */
 #define LII_PG_SQL_MAP(X) \
-    X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
+    X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
     X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
@@ -401,6 +401,8 @@ typedef struct lii_pg_batch {
     lii_pg_call calls[LII_PG_CALLS];
     size_t n_calls;
     int keys; /* which call it is; -1: none */
+    int uniques;
+    lii_pg_call known_uniques; /* asks what that call did, if its answer is lost */
     int appends;
     int resolves;
     int n_resolves;

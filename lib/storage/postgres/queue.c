@@ -475,7 +475,7 @@ static void queue_free(void *self)
 
 const li_queue_ops lii_pg_queue_ops = { sizeof(li_queue_ops),
                                         1,
-                                        LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_SHARED,
+                                        LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_SHARED | LI_QUEUE_UNIQUE_KEYS,
                                         "postgresql",
                                         queue_open,
                                         queue_lane,

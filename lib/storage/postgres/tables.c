@@ -98,6 +98,57 @@ static const char host_versions[] =
     "    RETURN (SELECT oldest FROM @.meta);\n"
     "END $$;\n";
 
+/* Queues an event in the caller's transaction. A delayed event counts as accepted when it is due, so that its age
+ * begins then. */
+static const char submit[] =
+    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
+    "DECLARE\n"
+    "    number integer;\n"
+    "    made uuid := gen_random_uuid();\n"
+    "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
+    "    due_ms bigint := now_ms + extract(epoch FROM delay) * 1000;\n"
+    "BEGIN\n"
+    "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n"
+    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n"
+    "    END IF;\n"
+    "    IF octet_length(payload::text) > 1048576 THEN\n"
+    "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n"
+    "    END IF;\n"
+    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n"
+    "    IF number IS NULL THEN\n"
+    "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n"
+    "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n"
+    "    END IF;\n"
+    "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
+    "        VALUES (number, made, greatest(due_ms, now_ms), due_ms, convert_to(payload::text, 'UTF8'));\n"
+    "    RETURN made;\n"
+    "END $$;\n";
+
+/* The index keeps the unique keys of a lane's events unique, and an event's end frees its key, whichever release ends
+ * it. put_unique returns the events that it has not stored, each with the ID of the event that has its key. That event
+ * may end between the two statements, so it tries again. All hosts insert in one order, to avoid deadlocks.
+ * "lane + 0" keeps the planner from scanning event_due. */
+static const char unique_keys[] =
+    "ALTER TABLE @.event ADD COLUMN IF NOT EXISTS unique_key bytea;\n"
+    "CREATE UNIQUE INDEX IF NOT EXISTS event_unique ON @.event (unique_key, lane) WHERE unique_key IS NOT NULL;\n"
+    "CREATE OR REPLACE FUNCTION @.put_unique(bigint[], uuid[], bigint[], bigint[], bigint[], bigint[], bigint[], bigint[], bytea[],\n"
+    "    bytea[], bytea[]) RETURNS TABLE (of_lane bigint, taken bytea, refused uuid, holder uuid) LANGUAGE plpgsql AS $$\n"
+    "DECLARE\n"
+    "    e record;\n"
+    "BEGIN\n"
+    "    FOR e IN SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)\n"
+    "        AS u (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, key) ORDER BY u.lane, u.key LOOP\n"
+    "        LOOP\n"
+    "            INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, unique_key)\n"
+    "                VALUES (e.lane, e.id, e.accepted, e.due, e.starts, e.failures, e.throttles, e.sum, e.payload, e.tail, e.key)\n"
+    "                ON CONFLICT (unique_key, lane) WHERE unique_key IS NOT NULL DO NOTHING;\n"
+    "            EXIT WHEN FOUND;\n"
+    "            RETURN QUERY SELECT e.lane, e.key, e.id, o.id FROM @.event o WHERE o.unique_key = e.key AND o.lane + 0 = e.lane;\n"
+    "            EXIT WHEN FOUND;\n"
+    "        END LOOP;\n"
+    "    END LOOP;\n"
+    "END $$;\n";
+
 /* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a
  * default, nothing is taken away, and a later version locks one table alone, or it could wait for a host that waits for
  * it. An administrator may run all of it again.
@@ -140,28 +191,8 @@ static const struct {
       "    timeout_ms bigint NOT NULL DEFAULT 0, wanted timestamptz, wanted_by integer, PRIMARY KEY (function, number)) WITH (fillfactor = 50);\n" },
     { 1,
       "CREATE OR REPLACE VIEW @.cluster AS SELECT name, place, started, (SELECT count(*) FROM @.event e WHERE e.lease >> 40 = h.id) AS running\n"
-      "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n"
-      "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
-      "DECLARE\n"
-      "    number integer;\n"
-      "    made uuid := gen_random_uuid();\n"
-      "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
-      "BEGIN\n"
-      "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n"
-      "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n"
-      "    END IF;\n"
-      "    IF octet_length(payload::text) > 1048576 THEN\n"
-      "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n"
-      "    END IF;\n"
-      "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n"
-      "    IF number IS NULL THEN\n"
-      "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n"
-      "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n"
-      "    END IF;\n"
-      "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
-      "        VALUES (number, made, now_ms, now_ms + extract(epoch FROM delay) * 1000, convert_to(payload::text, 'UTF8'));\n"
-      "    RETURN made;\n"
-      "END $$;\n" },
+      "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n" },
+    { 1, submit },
     /* an older library may use newer tables as long as its version is not below oldest */
     { 2, "ALTER TABLE @.meta ADD COLUMN IF NOT EXISTS oldest integer NOT NULL DEFAULT 1;\n"
          "UPDATE @.meta SET version = 2 WHERE version < 2;\n" },
@@ -172,7 +203,10 @@ static const struct {
     { 3, change_log },
     { 3, change_lock },
     { 3, host_versions },
-    { 3, "UPDATE @.meta SET version = 3 WHERE version < 3;\n" }
+    { 3, "UPDATE @.meta SET version = 3 WHERE version < 3;\n" },
+    { 4, unique_keys },
+    { 4, submit },
+    { 4, "UPDATE @.meta SET version = 4 WHERE version < 4;\n" }
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
 

@@ -163,14 +163,16 @@ static li_status take_outcome(lii_sq *q, lii_sq_event *e, sqlite3_stmt *st)
     return LI_OK;
 }
 
-/* Files of schema 1 have idempotency keys only inside their events. */
+/* Reports the event's unique key. In a file of schema 1, its idempotency key is also only inside the event. */
 static li_status take_key(lii_sq *q, const lii_sq_event *e, sqlite3_stmt *st)
 {
     const char *data = sqlite3_column_blob(st, 2);
 
-    if (q->schema_before != 1 || e->header.tail_len == 0)
+    if (e->header.tail_len == 0)
         return LI_OK;
-    return lii_sq_status(lii_sq_key_write(q, &e->header, data + e->header.payload_len));
+    if (q->schema_before == 1)
+        return lii_sq_status(lii_sq_key_write(q, &e->header, data + e->header.payload_len));
+    return lii_sq_unique_key_tell(q, &e->header, data + e->header.payload_len);
 }
 
 /* Put the event into its lane, where it waits. */

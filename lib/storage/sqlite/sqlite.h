@@ -392,6 +392,7 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late);
 /* ---- keys.c: idempotency keys of accepted events; with db.lock */
 int lii_sq_key_write(lii_sq *q, const li_event_header *header, const char *tail); /* SQLite's status */
 li_status lii_sq_keys_tell(lii_sq *q);           /* to the host, oldest first */
+li_status lii_sq_unique_key_tell(lii_sq *q, const li_event_header *header, const char *tail); /* also with lock, which it opens */
 void lii_sq_keys_forget(lii_sq *q);              /* those that are over */
 
 /* ---- idle.c: somebody's turn ends */

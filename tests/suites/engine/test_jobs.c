@@ -39,10 +39,10 @@ START_TEST(test_a_maximum_age_may_be_shorter_than_a_minute)
     li_id id;
 
     configure(&w, "scripted", -1, 5, NULL, NULL);
-    ck_assert_int_eq(li_function_pause(w.engine, "scripted", LI_Z, &err), LI_OK);
+    ck_assert_int_eq(li_function_pause(w.engine, "scripted", LI_Z, &why), LI_OK);
     id = submit("scripted", "{}", NULL);
     advance_s(&w, 6);
-    ck_assert_int_eq(li_function_resume(w.engine, "scripted", LI_Z, &err), LI_OK);
+    ck_assert_int_eq(li_function_resume(w.engine, "scripted", LI_Z, &why), LI_OK);
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 0);
     ck_assert_int_eq(outcome_of(id).condition, LI_CONDITION_EVENT_AGE_EXCEEDED);
@@ -76,17 +76,17 @@ START_TEST(test_a_wrong_backoff_is_refused_and_an_update_keeps_the_rest)
     li_event_config update = LI_EVENT_CONFIG_INIT;
 
     config.backoff_max_ms = 500;
-    ck_assert_int_eq(li_event_config_put(w.engine, "scripted", LI_Z, NULL, 0, &config, NULL, &err), LI_E_VALIDATION);
-    ck_assert_str_eq(err.text, "backoff_ms must be between 1 and backoff_max_ms (500), but is 0");
+    ck_assert_int_eq(li_event_config_put(w.engine, "scripted", LI_Z, NULL, 0, &config, NULL, &why), LI_E_VALIDATION);
+    ck_assert_str_eq(why.text, "backoff_ms must be between 1 and backoff_max_ms (500), but is 0");
     config.backoff_ms = 100;
     config.jitter_percent = 101;
-    ck_assert_int_eq(li_event_config_put(w.engine, "scripted", LI_Z, NULL, 0, &config, NULL, &err), LI_E_VALIDATION);
+    ck_assert_int_eq(li_event_config_put(w.engine, "scripted", LI_Z, NULL, 0, &config, NULL, &why), LI_E_VALIDATION);
     config.jitter_percent = 10;
     put_config("scripted", &config);
     update.backoff_max_ms = 99;
-    ck_assert_int_eq(li_event_config_update(w.engine, "scripted", LI_Z, NULL, 0, &update, NULL, &err), LI_E_VALIDATION);
+    ck_assert_int_eq(li_event_config_update(w.engine, "scripted", LI_Z, NULL, 0, &update, NULL, &why), LI_E_VALIDATION);
     update.backoff_max_ms = 900;
-    ck_assert_int_eq(li_event_config_update(w.engine, "scripted", LI_Z, NULL, 0, &update, &info, &err), LI_OK);
+    ck_assert_int_eq(li_event_config_update(w.engine, "scripted", LI_Z, NULL, 0, &update, &info, &why), LI_OK);
     ck_assert_int_eq(info.backoff_ms, 100);
     ck_assert_int_eq(info.backoff_max_ms, 900);
     ck_assert_int_eq(info.jitter_percent, 10);
@@ -163,7 +163,7 @@ START_TEST(test_a_synchronous_invocation_is_told_that_it_has_no_retries)
 
     submit_wish("-1");
     advance_s(&w, 1);
-    ck_assert_int_eq(li_invoke(w.engine, "wishing", LI_Z, "5", LI_Z, NULL, &result, &err), LI_OK);
+    ck_assert_int_eq(li_invoke(w.engine, "wishing", LI_Z, "5", LI_Z, NULL, &result, &why), LI_OK);
     ck_assert_int_eq(wish_status, LI_E_STATE);
     li_invoke_result_fini(&result);
 }
@@ -208,13 +208,41 @@ START_TEST(test_a_delay_that_cannot_be_kept_is_refused)
     li_invoke_result result = LI_INVOKE_RESULT_INIT;
 
     options.delay_ms = UINT64_MAX; /* a negative difference of two times */
-    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &err), LI_E_VALIDATION);
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_VALIDATION);
     options.delay_ms = 1000;
-    ck_assert_int_eq(li_invoke(w.engine, "scripted", LI_Z, "1", 1, &options, &result, &err), LI_E_INVALID);
+    ck_assert_int_eq(li_invoke(w.engine, "scripted", LI_Z, "1", 1, &options, &result, &why), LI_E_INVALID);
     options.not_before_ms = w.script.base_ms + 1;
-    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &err), LI_E_INVALID);
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_INVALID);
     ck_assert_int_eq(w.script.runs, 0);
     li_invoke_result_fini(&result);
+}
+END_TEST
+
+/* A durable queue of an earlier release, which would not report its unique keys after a restart. */
+static void use_old_queue(li_engine_options *options)
+{
+    static li_queue_ops ops;
+
+    ck_assert_int_eq(li_queue_memory_new(NULL, &options->queue), LI_OK);
+    ops = *options->queue.ops;
+    ops.caps |= LI_QUEUE_DURABLE;
+    options->queue.ops = &ops;
+}
+
+START_TEST(test_a_unique_key_that_cannot_be_kept_is_refused)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+
+    options.unique_key = li_z("");
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_VALIDATION);
+    options.unique_key = options.idempotency_key = li_z("k");
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_INVALID);
+    open_storage = use_old_queue;
+    restart();
+    open_storage = NULL;
+    options.idempotency_key.ptr = NULL;
+    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_NOTSUP);
+    check_contains(why.text, "LI_QUEUE_UNIQUE_KEYS");
 }
 END_TEST
 
@@ -237,6 +265,7 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_a_synchronous_invocation_is_told_that_it_has_no_retries);
     tcase_add_test(tcase, test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait);
     tcase_add_test(tcase, test_a_delay_that_cannot_be_kept_is_refused);
+    tcase_add_test(tcase, test_a_unique_key_that_cannot_be_kept_is_refused);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -10,9 +10,9 @@ static pg_server server;
 static void open_postgres(li_engine_options *options)
 {
     const li_part *part = li_part_postgres();
-    li_status status = li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &options->queue, &options->store, &err);
+    li_status status = li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &options->queue, &options->store, &why);
 
-    ck_assert_msg(status == LI_OK, "%s", err.text);
+    ck_assert_msg(status == LI_OK, "%s", why.text);
 }
 
 static void set_up(void)
@@ -32,6 +32,33 @@ static void stop_server(void)
     pg_end(&server);
 }
 
+START_TEST(test_a_unique_key_is_shared_by_engines_and_freed_by_the_one_that_ends_its_event)
+{
+    li_engine *one = w.engine;
+    li_id first = submit_unique("scripted", "k");
+
+    ck_assert_int_eq(li_function_pause(one, "scripted", LI_Z, &why), LI_OK);
+    open_engine();
+    ck_assert(is_same(first, submit_unique("scripted", "k")));
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.event"), "1");
+    ck_assert_int_eq(li_event_cancel(w.engine, &first, &why), LI_OK);
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    w.engine = one;
+    ck_assert(!is_same(first, submit_unique("scripted", "k")));
+}
+END_TEST
+
+START_TEST(test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_time)
+{
+    pg_ask(&server, "SELECT lambdainvoke.submit('scripted', '{}', '2 days')");
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    open_engine();
+    w.script.fail_times = 1;
+    advance_s(&w, 36500 * DAY_S); /* the database has the real time */
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
 Suite *suite_postgres_jobs(void)
 {
     Suite *suite = suite_create("postgres_jobs");
@@ -45,6 +72,8 @@ Suite *suite_postgres_jobs(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down_jobs);
     tcase_set_timeout(tcase, 60);
     add_job_cases(tcase);
+    tcase_add_test(tcase, test_a_unique_key_is_shared_by_engines_and_freed_by_the_one_that_ends_its_event);
+    tcase_add_test(tcase, test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_time);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -5,7 +5,7 @@
 
 static void open_sqlite(li_engine_options *options)
 {
-    ck_assert_msg(open_file(0, &options->queue, &options->store, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(open_file(0, &options->queue, &options->store, &why) == LI_OK, "%s", why.text);
 }
 
 static void set_up(void)

@@ -1,0 +1,100 @@
+/* accept_wait.c - li_invoke_event: submits an event as accept.c does, and waits until the queue has it. */
+#include <stddef.h>
+
+#include "engine/event/event.h"
+
+typedef struct accept_waiter {
+    li_engine *engine;
+    li_status status;
+    uint64_t n_answers; /* engine.lock */
+    li_id id;           /* for a duplicate, that of the first event */
+} accept_waiter;
+
+static void accept_told(void *user, li_status status, const li_id *id)
+{
+    accept_waiter *w = user;
+
+    pthread_mutex_lock(&w->engine->lock);
+    w->status = status;
+    w->id = *id;
+    w->n_answers++;
+    pthread_cond_broadcast(&w->engine->changed);
+    pthread_cond_broadcast(&w->engine->work);
+    pthread_mutex_unlock(&w->engine->lock);
+}
+
+/* Waits until an answer of the queue has moved a counter that engine.lock guards. The queue of a driven engine answers
+ * only when it is flushed. With threads, it may answer during the flush, or later from a thread of its own. */
+static void wait_for_queue(li_engine *engine, const uint64_t *counter, uint64_t seen)
+{
+    int has_flushed = 0;
+
+    pthread_mutex_lock(&engine->lock);
+    while (*counter == seen) {
+        if (engine->queue_ops.flush && (!atomic_load(&engine->is_threaded) || !has_flushed)) {
+            has_flushed = 1;
+            pthread_mutex_unlock(&engine->lock);
+            engine->queue_ops.flush(engine->queue);
+            pthread_mutex_lock(&engine->lock);
+        } else {
+            pthread_cond_wait(&engine->changed, &engine->lock);
+        }
+    }
+    pthread_mutex_unlock(&engine->lock);
+}
+
+static int has_unique_key(const li_invoke_options *options)
+{
+    size_t needed = offsetof(li_invoke_options, unique_key) + sizeof options->unique_key;
+
+    return options && options->size >= needed && options->unique_key.ptr;
+}
+
+/* While another event with the same unique key is being accepted, it is not known yet whether ours is a duplicate. */
+static li_status submit_unique(const li_event_request *request, accept_waiter *w, li_error *err)
+{
+    li_engine *engine = w->engine;
+
+    for (;;) {
+        li_error why = LI_ERROR_INIT;
+        li_status status;
+        uint64_t seen;
+
+        pthread_mutex_lock(&engine->lock);
+        seen = engine->locked.keys.n_settled;
+        pthread_mutex_unlock(&engine->lock);
+        status = li_event_submit_batch(engine, request, 1, NULL, accept_told, w, &why);
+        if (status == LI_OK)
+            return LI_OK;
+        if (why.detail != LI_DETAIL_IDEMPOTENCY_BUSY) {
+            lii_options_write(err, &why, sizeof why);
+            return status;
+        }
+        wait_for_queue(engine, &engine->locked.keys.n_settled, seen);
+    }
+}
+
+li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
+                          const li_invoke_options *options, li_id *id, li_error *err)
+{
+    li_event_request request = LI_EVENT_REQUEST_INIT;
+    accept_waiter w = { engine, LI_OK, 0, { { 0 } } };
+    li_status status;
+
+    request.name = lii_slice(name, name_len);
+    request.payload.ptr = payload;
+    request.payload.len = payload_len;
+    request.options = options;
+    if (has_unique_key(options) && engine && !lii_is_shut(engine))
+        status = submit_unique(&request, &w, err);
+    else
+        status = li_event_submit_batch(engine, &request, 1, NULL, accept_told, &w, err);
+    if (status != LI_OK)
+        return status;
+    wait_for_queue(engine, &w.n_answers, 0);
+    if (w.status != LI_OK)
+        return lii_accept_refused(w.status, err);
+    if (id)
+        *id = w.id;
+    return LI_OK;
+}
