@@ -52,12 +52,49 @@ LI_API li_status li_event_each(li_engine *engine, const char *name, size_t name_
  * Threads: any, also inside a handler. Spec: REL-1, REL-2. Since 0.1. */
 LI_API li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err);
 
-/* Send a failed event again, as a new one with a request id, an age and retries of its own; the old one stays as it ended.
- * The engine keeps the payloads of the newest failed events up to outcomes.payload_bytes (setting), each for one redrive,
- * and as long as it remembers the outcome. Cancelled and purged events have not failed.
+/* An event that has failed for good. Its texts and payload are valid during the callback. Since 0.4. */
+typedef struct li_failed_event {
+    size_t size;
+    li_id id;
+    const char *function;
+    const char *qualifier;       /* as requested; "" for none */
+    const char *error_type;      /* of the last attempt; "" if the event ended without one */
+    const char *error_message;   /* its first 1024 bytes, or why the event ended without an attempt */
+    li_slice payload;
+    uint64_t accepted_ms;        /* Unix milliseconds of the engine */
+    uint64_t failed_ms;
+    uint32_t attempts;
+    int32_t condition;           /* LI_CONDITION_* */
+} li_failed_event;
+
+typedef int32_t (*li_failed_event_visitor)(void *user, const li_failed_event *event); /* returns 0 to go on */
+
+/* List the events that have failed for good, newest first.
+ *
+ * The engine stores them only while the setting failed.events is above 0 (default: 0), and then also if a destination or a dead-letter queue
+ * receives them. They stay in its store until they are redriven or discarded, so with SQLite or PostgreSQL they survive a restart. The oldest are
+ * discarded, with a warning in the log, when there are up to a tenth more than failed.events or failed.bytes allow. If the store cannot be
+ * written, the event stays in the queue and is tried again a minute later. Cancelled and purged events have not failed, and durable executions
+ * have a list of their own (durable.h).
+ *   name  a function's name without a qualifier; NULL: all functions
+ *   each  may call the engine, for example to redrive or discard the event
+ * Errors: LI_E_VALIDATION name; LI_E_NOMEM; those of the store. The events that can be read are listed even then.
+ * Threads: any, also inside a handler; it waits for the store. Since 0.4. */
+LI_API li_status li_event_each_failed(li_engine *engine, const char *name, size_t name_len, li_failed_event_visitor each, void *user,
+                                      li_error *err);
+
+/* Delete an event from the list of li_event_each_failed.
+ * Errors: LI_E_NOT_FOUND it is not there; those of the store. Threads: as li_event_each_failed. Since 0.4. */
+LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err);
+
+/* Send a failed event again, as a new event with its own request ID, age and retries. An event can be redriven once.
+ *
+ * An event that li_event_each_failed lists leaves that list, and keeps its unique key. Without failed.events, the engine keeps only the payloads
+ * of the newest failed events, in memory, up to the setting outcomes.payload_bytes and for as long as it remembers their outcomes.
  *   new_id  out, may be NULL
- * Errors: LI_E_NOT_FOUND unknown or forgotten, or the function is gone; LI_E_STATE it waits, runs, has succeeded, or its
- *         payload is not kept (detail says which); else as li_invoke_event. Nothing has changed then.
+ * Errors: LI_E_NOT_FOUND the event is unknown or forgotten, or the function is gone; LI_E_STATE the event waits, runs or has succeeded, or its
+ *         payload is not kept (detail says which); those of li_invoke_event. Nothing has changed then. After an error of the store, the event may
+ *         be both queued and listed; repeat the call.
  * Threads: any, also inside a handler. Spec: REL-3. Since 0.1. */
 LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err);
 

@@ -186,6 +186,70 @@ START_TEST(test_threads_that_race_for_a_unique_key_all_get_the_same_event)
 }
 END_TEST
 
+START_TEST(test_failed_events_are_listed_with_their_last_error_and_redriven_or_discarded_after_a_restart)
+{
+    li_id first;
+    li_id second;
+    li_id again;
+
+    w.script.fail_times = 6;
+    first = submit("scripted", "[1]", NULL);
+    advance_s(&w, 1);
+    second = submit("scripted", "[2]", NULL);
+    advance_s(&w, HOUR_S);
+    restart();
+    ck_assert_str_eq(failed_events(NULL), "scripted [2] 3 RetriesExhausted Boom: as scripted\n"
+                                          "scripted [1] 3 RetriesExhausted Boom: as scripted\n");
+    ck_assert_str_eq(failed_events("other"), "");
+    ck_assert_int_eq(li_event_redrive(w.engine, &first, &again, &why), LI_OK);
+    ck_assert_int_ne(li_event_redrive(w.engine, &first, NULL, &why), LI_OK);
+    ck_assert_str_eq(failed_events("scripted"), "scripted [2] 3 RetriesExhausted Boom: as scripted\n");
+    ck_assert_int_eq(li_event_discard(w.engine, &second, &why), LI_OK);
+    ck_assert_int_eq(li_event_discard(w.engine, &second, &why), LI_E_NOT_FOUND);
+    ck_assert_int_ne(li_event_redrive(w.engine, &second, NULL, &why), LI_OK);
+    restart();
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(w.script.runs, 7);
+    ck_assert_int_eq(outcome_of(again).state, LI_EVENT_SUCCEEDED);
+    ck_assert_str_eq(failed_events(NULL), "");
+}
+END_TEST
+
+START_TEST(test_a_redriven_event_keeps_its_unique_key)
+{
+    li_id failed;
+    li_id again;
+
+    w.script.fail_times = 3;
+    failed = submit_unique("scripted", "k");
+    advance_s(&w, HOUR_S);
+    restart();
+    ck_assert_int_eq(li_event_redrive(w.engine, &failed, &again, &why), LI_OK);
+    ck_assert(is_same(again, submit_unique("scripted", "k")));
+}
+END_TEST
+
+START_TEST(test_the_oldest_failed_events_are_discarded_at_either_limit)
+{
+    static const char *const payloads[] = { "1", "2", "3", "4" };
+
+    configure(&w, "scripted", 0, -1, NULL, NULL);
+    w.script.fail_times = -1;
+    ck_assert_int_eq(li_config_set(w.engine, "failed.events", 3, &why), LI_OK);
+    for (int i = 0; i < 4; i++) {
+        submit("scripted", payloads[i], NULL);
+        advance_s(&w, 1);
+    }
+    check_contains(failed_events(NULL), "scripted 2 ");
+    check_lacks(failed_events(NULL), "scripted 1 ");
+    ck_assert_int_eq(li_config_set(w.engine, "failed.bytes", 4, &why), LI_OK);
+    submit("scripted", "555", NULL);
+    advance_s(&w, 1);
+    ck_assert_str_eq(failed_events(NULL), "scripted 555 1 RetriesExhausted Boom: as scripted\n"
+                                          "scripted 4 1 RetriesExhausted Boom: as scripted\n");
+}
+END_TEST
+
 static inline void add_job_cases(TCase *tcase)
 {
     tcase_add_test(tcase, test_the_backoff_doubles_up_to_its_cap_for_days_and_survives_a_restart);
@@ -196,6 +260,10 @@ static inline void add_job_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_unique_key_is_free_however_its_event_ends);
     tcase_add_test(tcase, test_a_batch_may_repeat_its_own_and_pending_unique_keys);
     tcase_add_test(tcase, test_threads_that_race_for_a_unique_key_all_get_the_same_event);
+    tcase_add_test(tcase,
+                   test_failed_events_are_listed_with_their_last_error_and_redriven_or_discarded_after_a_restart);
+    tcase_add_test(tcase, test_a_redriven_event_keeps_its_unique_key);
+    tcase_add_test(tcase, test_the_oldest_failed_events_are_discarded_at_either_limit);
 }
 
 #endif

@@ -23,6 +23,7 @@ static inline void open_engine(void)
     if (open_storage)
         open_storage(&options);
     ck_assert_msg(li_engine_new(&w.engine, &options, &why) == LI_OK, "%s", why.text);
+    ck_assert_int_eq(li_config_set(w.engine, "failed.events", 1000, &why), LI_OK);
     add_function(w.engine, "scripted", scripted, &w.script);
 }
 
@@ -75,6 +76,25 @@ static inline li_id submit_unique(const char *name, const char *key)
 static inline int is_same(li_id one, li_id other)
 {
     return memcmp(&one, &other, sizeof one) == 0;
+}
+
+static inline int32_t describe_failed(void *text, const li_failed_event *e)
+{
+    size_t used = strlen(text);
+
+    snprintf((char *)text + used, 2000 - used, "%s %.*s %u %s %s: %s\n", e->function, (int)e->payload.len,
+             e->payload.ptr, e->attempts, li_condition_name(e->condition), e->error_type, e->error_message);
+    return 0;
+}
+
+/* The failed events of a function, or of all, with a line for each. */
+static inline const char *failed_events(const char *name)
+{
+    static char text[2000];
+
+    text[0] = '\0';
+    ck_assert_msg(li_event_each_failed(w.engine, name, LI_Z, describe_failed, text, &why) == LI_OK, "%s", why.text);
+    return text;
 }
 
 /* The outcome, without its record. */

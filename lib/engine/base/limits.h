@@ -83,6 +83,9 @@
     X(outcomes, "outcomes.events", 1024, 0, 10000000, "number of accepted events whose outcome is remembered")                            \
     X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX,                                                             \
       "maximum total size of the failed events' payloads that are stored for redrive")                                                    \
+    X(failed_events, "failed.events", 0, 0, 10000000,                                                                                     \
+      "number of failed events that are kept in the store, to be listed, redriven or discarded; the oldest go first; 0: none")            \
+    X(failed_bytes, "failed.bytes", 1073741824, 0, INT64_MAX / 2, "maximum total payload size of the failed events in the store")         \
     X(outcome_records, "outcomes.records", 0, 0, 1, "1: create an invocation record for every event, even without a destination")         \
     X(history_bytes, "history.bytes", 0, 0, INT64_C(17179869184),                                                                         \
       "memory for the history of invocations and their logs; the function that uses the most loses its oldest entries first; 0: no history (lambdainvoked: 16 MB)") \

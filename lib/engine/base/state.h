@@ -254,6 +254,11 @@ struct li_engine {
         lii_outcome_entry *kept_first;
         lii_outcome_entry *kept_last;
         uint64_t kept_bytes;
+        struct {                     /* event/failed.c: what was stored since the limits were last enforced */
+            int64_t events;
+            int64_t bytes;
+            int64_t was_checked;
+        } failed;
         /* relaxed: in driven mode one thread changes them; in threaded mode they are exact when nothing runs */
         atomic_ullong accepted;
         char apart[64];              /* those who accept from those who end */

@@ -34,6 +34,7 @@ LII_COLD void lii_ending_read_tail(lii_ending *ending, const li_lease *lease)
     li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
 
     ending->trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    ending->unique_key = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_UNIQUE_KEY);
     if (tenant.len > 0)
         snprintf(ending->tenant, sizeof ending->tenant, "%.*s", LII_TEXT(tenant));
 }
@@ -68,6 +69,7 @@ LII_COLD void lii_attempt_end(li_invocation *inv)
 
     lii_ending_init(&ending, inv->lane, &inv->header, inv->lease_token, inv->lease_payload);
     ending.invocation = inv;
+    ending.unique_key = lii_tail_find(inv->lease_tail, inv->header.tail_len, LI_TAIL_UNIQUE_KEY);
     if (inv->env->tenant[0])
         memcpy(ending.tenant, inv->env->tenant, sizeof ending.tenant);
     ending.status_code = 200;

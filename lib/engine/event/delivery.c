@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/backoff.h"
+#include "base/log.h"
 #include "engine/base/faults.h"
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
@@ -459,9 +460,30 @@ static void finish(li_engine *engine, const lii_ending *e, const li_lease *resol
         delivery_go(d);
 }
 
+/* Adds a failed event to those in the store. Returns 0 if it could not; the event then stays in the queue, so that it is not lost. */
+static int store_failed(li_engine *engine, const lii_ending *e)
+{
+    enum { AGAIN_MS = 60000 };
+    li_event_header header = e->leased ? *e->leased : e->header;
+    char id[LI_ID_TEXT_SIZE];
+    li_status status;
+
+    if (!keep_lease(e))
+        return 0;
+    status = lii_failed_keep(engine, e);
+    if (status == LI_OK)
+        return 1;
+    li_id_format(&header.id, id);
+    lii_log(engine->logger, LI_LOG_ERROR, "%s: cannot store the failed event %s, which stays in the queue: %s", e->lane->name, id,
+            li_strerror(status));
+    lii_attempt_later(e->lane, e->token, &header, li_engine_now_ms(engine) + AGAIN_MS);
+    return 0;
+}
+
 void lii_delivery_begin(li_engine *engine, const lii_ending *e)
 {
-    finish(engine, e, NULL);
+    if (!lii_failed_is_kept(engine, e) || store_failed(engine, e))
+        finish(engine, e, NULL);
 }
 
 /* What the record that was resolved says of the end: enough for the dead letter and the counts. */

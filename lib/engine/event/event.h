@@ -80,6 +80,7 @@ typedef struct lii_ending {
     li_slice trace;
     const li_event_header *leased; /* as it was taken, where header has counted on; NULL: header */
     char tenant[LI_TENANT_MAX + 1]; /* for a redrive; "": none */
+    li_slice unique_key;         /* for a redrive; it lives as long as the payload */
 } lii_ending;
 
 /* ---- accept.c, accept_fast.c */
@@ -194,7 +195,7 @@ void lii_lane_throttled(lii_lane *lane);             /* no slot is free for its 
 void lii_lease_lost(lii_lane *lane, const li_event_header *header); /* what was done under it came too late (REL-17) */
 li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one of an event's extras; length 0: it has none */
 void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload);
-void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace and its tenant */
+void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and unique key */
 /* 1: a fault delivers the event again after *delay_ms, so its success is not recorded. */
 int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms);
 
@@ -218,6 +219,13 @@ li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uin
 void lii_record_error_message(const lii_ending *ending, char *out, size_t out_size);
 /* A try of a target, as the fault plan has it: LI_OK, or its answer; *delay_ns says how much later it comes. */
 li_status lii_fault_delivers(const lii_lane *lane, const char *target, const li_id *id, uint64_t *delay_ns);
+
+/* ---- failed.c: events that have failed for good, in the store */
+
+int lii_failed_is_kept(const li_engine *engine, const lii_ending *ending);
+li_status lii_failed_keep(li_engine *engine, const lii_ending *ending);
+/* If the event is not stored, returns `otherwise` and leaves err alone. */
+li_status lii_failed_redrive(li_engine *engine, const li_id *id, li_status otherwise, li_id *new_id, li_error *err);
 
 /* ---- targets.c: destinations and local queues by target */
 

@@ -286,7 +286,7 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
         return lii_shut(engine, err);
     status = lii_outcome_payload_take(engine, id, &lane, &payload, &len, err);
     if (status != LI_OK)
-        return status;
+        return lii_failed_redrive(engine, id, status, new_id, err);
     if (lane->qualifier[0])
         o.qualifier = lii_slice(lane->qualifier, LI_Z);
     if (payload[len])

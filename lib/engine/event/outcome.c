@@ -408,7 +408,7 @@ LII_COLD void lii_outcome_keep(li_engine *engine, const lii_ending *e)
     lii_outcome_entry *entry;
     char *payload;
 
-    if (LII_CONFIG(engine, outcomes) == 0 || room < e->payload_len)
+    if (LII_CONFIG(engine, outcomes) == 0 || room < e->payload_len || lii_failed_is_kept(engine, e))
         return;
     pthread_mutex_lock(&engine->outcomes.lock);
     entry = find_locked(engine, &e->header.id);

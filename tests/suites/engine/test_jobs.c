@@ -246,6 +246,62 @@ START_TEST(test_a_unique_key_that_cannot_be_kept_is_refused)
 }
 END_TEST
 
+/* ---- failed events */
+
+START_TEST(test_expired_and_delivered_events_are_listed_but_not_cancelled_ones)
+{
+    li_local_queue *dead = add_queue(w.engine, "dead");
+    li_id cancelled = submit("scripted", "1", NULL);
+
+    ck_assert_int_eq(li_event_cancel(w.engine, &cancelled, &why), LI_OK);
+    configure(&w, "scripted", -1, 5, NULL, QUEUE "dead");
+    ck_assert_int_eq(li_function_pause(w.engine, "scripted", LI_Z, &why), LI_OK);
+    submit("scripted", "2", NULL);
+    advance_s(&w, 6);
+    ck_assert_int_eq(li_function_resume(w.engine, "scripted", LI_Z, &why), LI_OK);
+    submit("scripted", "3", NULL);
+    advance_s(&w, 1);
+    check_contains(message(dead, 0), "\"requestPayload\":2");
+    ck_assert_str_eq(failed_events(NULL),
+                     "scripted 2 0 EventAgeExceeded : the event reached its maximum age while it waited\n");
+}
+END_TEST
+
+static li_store_ops memory_store;
+static int is_disk_full;
+
+static li_status write_unless_full(void *self, const li_store_change *changes, size_t n, li_error *error)
+{
+    return is_disk_full ? LI_E_NOSPC : memory_store.write(self, changes, n, error);
+}
+
+static void use_small_disk(li_engine_options *options)
+{
+    static li_store_ops ops;
+
+    ck_assert_int_eq(li_store_memory_new(NULL, &options->store), LI_OK);
+    ops = memory_store = *options->store.ops;
+    ops.write = write_unless_full;
+    options->store.ops = &ops;
+}
+
+START_TEST(test_a_failed_event_that_cannot_be_stored_stays_in_the_queue)
+{
+    open_storage = use_small_disk;
+    restart();
+    open_storage = NULL;
+    is_disk_full = 1;
+    w.script.fail_times = -1;
+    submit("scripted", "1", NULL);
+    advance_s(&w, 200);
+    ck_assert_str_eq(failed_events(NULL), "");
+    is_disk_full = 0;
+    advance_s(&w, HOUR_S);
+    ck_assert_str_eq(failed_events(NULL), "scripted 1 4 RetriesExhausted Boom: as scripted\n");
+    check_conservation(w.engine);
+}
+END_TEST
+
 Suite *suite_jobs(void)
 {
     Suite *suite = suite_create("jobs");
@@ -266,6 +322,8 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait);
     tcase_add_test(tcase, test_a_delay_that_cannot_be_kept_is_refused);
     tcase_add_test(tcase, test_a_unique_key_that_cannot_be_kept_is_refused);
+    tcase_add_test(tcase, test_expired_and_delivered_events_are_listed_but_not_cancelled_ones);
+    tcase_add_test(tcase, test_a_failed_event_that_cannot_be_stored_stays_in_the_queue);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -1,0 +1,328 @@
+/* failed.c - keeps events that have failed for good in the engine's store, if the setting failed.events asks for it,
+ * and lists, redrives and discards them. delivery.c calls it before such an event leaves the queue.
+ *
+ * The engine has no copy of these rows, so engines that share a store all see the same list. To enforce the limits,
+ * it reads the list again each time it has added a tenth of either limit. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "engine/event/failed.h"
+
+enum { REMOVALS = 64 }; /* events that one write removes */
+
+/* ---- the list */
+
+typedef struct entry {
+    uint64_t failed_ms;
+    uint64_t accepted_ms;
+    uint64_t payload_len;
+    char key[LI_ID_TEXT_SIZE];
+} entry;
+
+typedef struct listing {
+    li_slice function; /* {NULL, 0}: all */
+    lii_buf entries;
+} listing;
+
+static int32_t add_entry(void *user, li_slice key, li_slice value)
+{
+    listing *l = user;
+    lii_failed_row row;
+    entry e;
+
+    lii_failed_row_read(value, &row);
+    if (l->function.ptr && !lii_slice_is(l->function, row.function))
+        return 0;
+    e.failed_ms = row.failed_ms;
+    e.accepted_ms = row.accepted_ms;
+    e.payload_len = row.payload_len;
+    snprintf(e.key, sizeof e.key, "%.*s", LII_TEXT(key));
+    return lii_buf_add(&l->entries, &e, sizeof e) != LI_OK;
+}
+
+static int newest_first(const void *one, const void *other)
+{
+    const entry *a = one;
+    const entry *b = other;
+
+    if (a->failed_ms != b->failed_ms)
+        return a->failed_ms > b->failed_ms ? -1 : 1;
+    if (a->accepted_ms != b->accepted_ms)
+        return a->accepted_ms > b->accepted_ms ? -1 : 1;
+    return strcmp(a->key, b->key);
+}
+
+/* The failed events of a function, or of all, newest first. The caller frees *entries, also after an error. */
+static li_status read_list(li_engine *engine, li_slice function, entry **entries, size_t *n)
+{
+    listing l;
+    li_status status;
+
+    l.function = function;
+    lii_buf_init(&l.entries, &engine->allocator);
+    status = lii_store_each(engine, LII_S(LII_FAILED_TABLE), add_entry, &l);
+    if (status == LI_OK)
+        status = l.entries.status;
+    *entries = (entry *)(void *)l.entries.data;
+    *n = status == LI_OK ? l.entries.len / sizeof(entry) : 0;
+    if (*n > 1)
+        qsort(*entries, *n, sizeof(entry), newest_first);
+    return status;
+}
+
+/* ---- storing and removing */
+
+static void set_removals(li_store_change changes[2], const char *key)
+{
+    memset(changes, 0, 2 * sizeof *changes);
+    changes[0].table = LII_S(LII_FAILED_TABLE);
+    changes[1].table = LII_S(LII_FAILED_PAYLOADS);
+    changes[0].key = changes[1].key = lii_slice(key, LI_Z);
+    changes[0].is_removal = changes[1].is_removal = 1;
+}
+
+static li_status remove_entries(li_engine *engine, const entry *entries, size_t n)
+{
+    li_store_change changes[2 * REMOVALS];
+    li_status status = LI_OK;
+
+    for (size_t first = 0; first < n && status == LI_OK; first += REMOVALS) {
+        size_t count = n - first < REMOVALS ? n - first : REMOVALS;
+
+        for (size_t i = 0; i < count; i++)
+            set_removals(&changes[2 * i], entries[first + i].key);
+        status = lii_store_write(engine, changes, 2 * count, NULL);
+    }
+    return status;
+}
+
+/* Discards the oldest events that exceed the limits. The newest one always stays. */
+static void enforce_limits(li_engine *engine)
+{
+    uint64_t bytes = 0;
+    size_t n_kept = 0;
+    entry *entries;
+    size_t n;
+    li_status status = read_list(engine, lii_piece(NULL, 0), &entries, &n);
+
+    for (; n_kept < n && (int64_t)n_kept < LII_CONFIG(engine, failed_events); n_kept++) {
+        bytes += entries[n_kept].payload_len;
+        if (n_kept > 0 && bytes > (uint64_t)LII_CONFIG(engine, failed_bytes))
+            break;
+    }
+    if (n_kept < n)
+        status = remove_entries(engine, entries + n_kept, n - n_kept);
+    if (status != LI_OK)
+        lii_log(engine->logger, LI_LOG_WARN, "cannot discard the oldest failed events: %s", li_strerror(status));
+    else if (n_kept < n)
+        lii_log(engine->logger, LI_LOG_WARN,
+                "discarded the %zu oldest failed events; to keep more, raise failed.events or failed.bytes",
+                n - n_kept);
+    lii_free(&engine->allocator, entries);
+}
+
+/* Counts an event that was stored, and returns 1 if the limits are to be enforced now. */
+static int is_check_due(li_engine *engine, size_t payload_len)
+{
+    int is_due;
+
+    pthread_mutex_lock(&engine->outcomes.lock);
+    engine->outcomes.failed.events++;
+    engine->outcomes.failed.bytes += (int64_t)payload_len;
+    is_due = !engine->outcomes.failed.was_checked ||
+             engine->outcomes.failed.events > LII_CONFIG(engine, failed_events) / 10 ||
+             engine->outcomes.failed.bytes > LII_CONFIG(engine, failed_bytes) / 10;
+    if (is_due) {
+        engine->outcomes.failed.was_checked = 1;
+        engine->outcomes.failed.events = 0;
+        engine->outcomes.failed.bytes = 0;
+    }
+    pthread_mutex_unlock(&engine->outcomes.lock);
+    return is_due;
+}
+
+/* A durable execution is stored with its history instead. */
+int lii_failed_is_kept(const li_engine *engine, const lii_ending *e)
+{
+    return LII_CONFIG(engine, failed_events) > 0 && e->condition != LI_CONDITION_SUCCESS &&
+           e->header.function_failures != LII_TURNS;
+}
+
+li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
+{
+    li_store_change changes[2];
+    char key[LI_ID_TEXT_SIZE];
+    lii_buf row;
+    lii_buf input;
+    li_status status;
+
+    li_id_format(&e->header.id, key);
+    lii_buf_init(&row, &engine->allocator);
+    lii_buf_init(&input, &engine->allocator);
+    status = lii_failed_row_write(e, li_engine_now_ms(engine), &row);
+    if (status == LI_OK)
+        status = lii_failed_input_write(e, &input);
+    if (status == LI_OK) {
+        set_removals(changes, key);
+        changes[0].value = lii_piece(row.data, row.len);
+        changes[1].value = lii_piece(input.data, input.len);
+        changes[0].is_removal = changes[1].is_removal = 0;
+        status = lii_store_write(engine, changes, 2, NULL);
+    }
+    lii_buf_fini(&row);
+    lii_buf_fini(&input);
+    if (status == LI_OK && is_check_due(engine, e->payload_len))
+        enforce_limits(engine);
+    return status;
+}
+
+/* ---- one event */
+
+typedef struct stored_event {
+    lii_failed_row row;
+    lii_failed_input input;
+    li_status input_status;
+} stored_event;
+
+static void take_row(void *user, const char *data, size_t len)
+{
+    lii_failed_row_read(lii_piece(data, len), &((stored_event *)user)->row);
+}
+
+static void take_input(void *user, const char *data, size_t len)
+{
+    stored_event *event = user;
+
+    event->input_status = lii_failed_input_read(lii_piece(data, len), &event->input);
+}
+
+/* event->input.bytes must be initialized. */
+static li_status read_event(li_engine *engine, const char *key, stored_event *event)
+{
+    li_status status = lii_store_get(engine, LII_S(LII_FAILED_TABLE), lii_slice(key, LI_Z), take_row, event);
+
+    if (status == LI_OK)
+        status = lii_store_get(engine, LII_S(LII_FAILED_PAYLOADS), lii_slice(key, LI_Z), take_input, event);
+    return status == LI_OK ? event->input_status : status;
+}
+
+static li_status cannot_read(li_status status, const char *key, li_error *err)
+{
+    return lii_error(err, status, LI_DETAIL_NONE, key, "cannot read the failed event %s: %s", key, li_strerror(status));
+}
+
+static int32_t tell(const char *key, const stored_event *stored, li_failed_event_visitor each, void *user)
+{
+    li_failed_event event = { .size = sizeof event };
+
+    li_id_parse(key, LI_Z, &event.id);
+    event.function = stored->row.function;
+    event.qualifier = stored->row.qualifier;
+    event.error_type = stored->row.error_type;
+    event.error_message = stored->row.error_message;
+    event.payload = lii_piece(stored->input.bytes.data, stored->input.payload.len);
+    event.accepted_ms = stored->row.accepted_ms;
+    event.failed_ms = stored->row.failed_ms;
+    event.attempts = stored->row.attempts;
+    event.condition = stored->row.condition;
+    return each(user, &event);
+}
+
+li_status li_event_each_failed(li_engine *engine, const char *name, size_t name_len, li_failed_event_visitor each,
+                               void *user, li_error *err)
+{
+    li_slice function = name ? lii_slice(name, name_len) : lii_piece(NULL, 0);
+    stored_event stored;
+    li_status status;
+    entry *entries;
+    size_t n;
+
+    if (!engine || !each)
+        return lii_is_null(err, "engine or each");
+    if (lii_is_shut(engine))
+        return lii_shut(engine, err);
+    if (name && !lii_name_is_plain(function))
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "name",
+                         "name must be a function's name without a qualifier, but is \"%.*s\"", LII_TEXT(function));
+    status = read_list(engine, function, &entries, &n);
+    if (status != LI_OK)
+        lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot read the failed events: %s", li_strerror(status));
+    lii_buf_init(&stored.input.bytes, &engine->allocator);
+    for (size_t i = 0; i < n; i++) {
+        li_status read = read_event(engine, entries[i].key, &stored);
+
+        if (read == LI_OK && tell(entries[i].key, &stored, each, user) != 0)
+            break;
+        if (read != LI_OK && read != LI_E_NOT_FOUND) /* not found: it was redriven or discarded meanwhile */
+            status = cannot_read(read, entries[i].key, err);
+    }
+    lii_buf_fini(&stored.input.bytes);
+    lii_free(&engine->allocator, entries);
+    return status;
+}
+
+static li_status remove_event(li_engine *engine, const char *key, li_error *err)
+{
+    li_store_change changes[2];
+
+    set_removals(changes, key);
+    return lii_store_write(engine, changes, 2, err);
+}
+
+/* The key makes one event of two redrives at once, and of one that is repeated after a crash. */
+static li_status submit_again(li_engine *engine, const char *key, const stored_event *stored, li_id *new_id,
+                              li_error *err)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    const lii_failed_input *input = &stored->input;
+    char redrive_key[LI_ID_TEXT_SIZE + 8];
+
+    snprintf(redrive_key, sizeof redrive_key, "redrive %s", key);
+    if (input->unique_key.ptr)
+        options.unique_key = input->unique_key;
+    else
+        options.idempotency_key = lii_slice(redrive_key, LI_Z);
+    if (stored->row.qualifier[0])
+        options.qualifier = lii_slice(stored->row.qualifier, LI_Z);
+    options.tenant = input->tenant;
+    options.flags = LI_INVOKE_TRUSTED;
+    return li_invoke_event(engine, stored->row.function, LI_Z, input->bytes.data, input->payload.len, &options, new_id,
+                           err);
+}
+
+li_status lii_failed_redrive(li_engine *engine, const li_id *id, li_status otherwise, li_id *new_id, li_error *err)
+{
+    char key[LI_ID_TEXT_SIZE];
+    stored_event stored;
+    li_status status;
+
+    li_id_format(id, key);
+    lii_buf_init(&stored.input.bytes, &engine->allocator);
+    status = read_event(engine, key, &stored);
+    if (status == LI_OK)
+        status = submit_again(engine, key, &stored, new_id, err);
+    else
+        status = status == LI_E_NOT_FOUND ? otherwise : cannot_read(status, key, err);
+    lii_buf_fini(&stored.input.bytes);
+    return status == LI_OK ? remove_event(engine, key, err) : status;
+}
+
+li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err)
+{
+    char key[LI_ID_TEXT_SIZE];
+    stored_event stored;
+    li_status status;
+
+    if (!engine || !id)
+        return lii_is_null(err, "engine or id");
+    if (lii_is_shut(engine))
+        return lii_shut(engine, err);
+    li_id_format(id, key);
+    status = lii_store_get(engine, LII_S(LII_FAILED_TABLE), lii_slice(key, LI_Z), take_row, &stored);
+    if (status == LI_E_NOT_FOUND)
+        return lii_error(err, status, LI_DETAIL_EVENT_NOT_FOUND, key, "event %s is not among the failed events", key);
+    if (status != LI_OK && status != LI_E_CORRUPT)
+        return cannot_read(status, key, err);
+    return remove_event(engine, key, err);
+}

@@ -1,0 +1,40 @@
+/* failed.h - how events that have failed for good are stored, between failed.c and failed_row.c.
+ *
+ * Each has two rows in the engine's store, under its request ID as text. The row in the table "failed" is small, so
+ * that the whole table can be read for a list. The row in "failed-payload" has what is needed to send it again. */
+#ifndef LII_ENGINE_EVENT_FAILED_H
+#define LII_ENGINE_EVENT_FAILED_H
+
+#include "engine/event/event.h"
+
+#define LII_FAILED_TABLE "failed"
+#define LII_FAILED_PAYLOADS "failed-payload"
+
+/* A row of the table "failed". What a damaged row lacks is empty or 0. */
+typedef struct lii_failed_row {
+    char function[72];
+    char qualifier[136];
+    char error_type[768];
+    char error_message[3200]; /* 1024 bytes, each of which may have become a replacement character */
+    uint64_t accepted_ms;
+    uint64_t failed_ms;
+    uint64_t payload_len;
+    uint32_t attempts;
+    int32_t condition;
+} lii_failed_row;
+
+/* A row of the table "failed-payload". The slices point into bytes, and are {NULL, 0} if the event has none. */
+typedef struct lii_failed_input {
+    lii_buf bytes;
+    li_slice payload;
+    li_slice tenant;
+    li_slice unique_key;
+} lii_failed_input;
+
+li_status lii_failed_row_write(const lii_ending *ending, uint64_t now_ms, lii_buf *out);
+void lii_failed_row_read(li_slice value, lii_failed_row *row);
+li_status lii_failed_input_write(const lii_ending *ending, lii_buf *out);
+/* input->bytes must be initialized. Errors: LI_E_NOMEM, LI_E_CORRUPT. */
+li_status lii_failed_input_read(li_slice value, lii_failed_input *input);
+
+#endif

@@ -1,0 +1,137 @@
+/* failed_row.c - writes and reads the rows of a failed event (failed.h). Both are JSON objects, as every store
+ * expects. */
+#include <stdio.h>
+
+#include "base/base64.h"
+#include "engine/event/failed.h"
+#include "json/scan.h"
+#include "json/write.h"
+
+static void read_text(lii_json_value object, const char *name, char *out, size_t out_size)
+{
+    lii_json_value value = lii_json_get(object, name, LI_Z);
+    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, out, out_size - 1) : 0;
+
+    out[len < out_size ? len : out_size - 1] = '\0';
+}
+
+static uint64_t read_number(lii_json_value object, const char *name)
+{
+    lii_json_value value = lii_json_get(object, name, LI_Z);
+    int64_t number = 0;
+
+    if (value.type != LII_JSON_NUMBER || lii_json_i64(value, &number) != 0 || number < 0)
+        return 0;
+    return (uint64_t)number;
+}
+
+/* The root of a text, or that of an empty object if the text is not JSON. */
+static lii_json_value root_of(li_slice text)
+{
+    if (lii_json_check(text.ptr, text.len, LII_JSON_DEPTH, NULL) != 0)
+        return lii_json_root("{}", 2);
+    return lii_json_root(text.ptr, text.len);
+}
+
+/* The handler's errorMessage, or else its whole error document, or else why no handler ran. */
+static void describe_error(const lii_ending *e, char *out, size_t out_size)
+{
+    lii_record_error_message(e, out, out_size);
+    if (out[0])
+        return;
+    if (e->has_response && e->response_len > 0)
+        snprintf(out, out_size, "%.*s", (int)(e->response_len < 1024 ? e->response_len : 1024), e->response);
+    else if (e->condition == LI_CONDITION_EVENT_AGE_EXCEEDED)
+        snprintf(out, out_size, "the event reached its maximum age while it waited");
+    else if (e->condition == LI_CONDITION_ZERO_CONCURRENCY)
+        snprintf(out, out_size, "the function's reserved concurrency is 0");
+}
+
+li_status lii_failed_row_write(const lii_ending *e, uint64_t now_ms, lii_buf *out)
+{
+    char type[256] = "";
+    char message[1040];
+    lii_json_writer w;
+
+    if (e->has_response && e->response_len > 0)
+        read_text(root_of(lii_piece(e->response, e->response_len)), "errorType", type, sizeof type);
+    describe_error(e, message, sizeof message);
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "function", e->lane->function->name, LI_Z);
+    lii_json_member_string(&w, "qualifier", e->lane->qualifier, LI_Z);
+    lii_json_member_string(&w, "errorType", type, LI_Z);
+    lii_json_member_string(&w, "errorMessage", message, LI_Z);
+    lii_json_member_u64(&w, "acceptedMs", e->header.accepted_ms);
+    lii_json_member_u64(&w, "failedMs", now_ms);
+    lii_json_member_u64(&w, "payloadBytes", e->payload_len);
+    lii_json_member_u64(&w, "attempts", lii_event_starts(&e->header));
+    lii_json_member_u64(&w, "condition", (uint64_t)e->condition);
+    lii_json_close(&w, '}');
+    return out->status;
+}
+
+void lii_failed_row_read(li_slice value, lii_failed_row *row)
+{
+    lii_json_value root = root_of(value);
+
+    read_text(root, "function", row->function, sizeof row->function);
+    read_text(root, "qualifier", row->qualifier, sizeof row->qualifier);
+    read_text(root, "errorType", row->error_type, sizeof row->error_type);
+    read_text(root, "errorMessage", row->error_message, sizeof row->error_message);
+    row->accepted_ms = read_number(root, "acceptedMs");
+    row->failed_ms = read_number(root, "failedMs");
+    row->payload_len = read_number(root, "payloadBytes");
+    row->attempts = (uint32_t)read_number(root, "attempts");
+    row->condition = (int32_t)read_number(root, "condition");
+}
+
+static void write_base64(lii_json_writer *w, const char *name, li_slice bytes)
+{
+    lii_json_key(w, name);
+    lii_buf_add_byte(w->out, '"');
+    lii_base64(w->out, bytes.ptr, bytes.len);
+    lii_buf_add_byte(w->out, '"');
+    w->needs_comma = 1;
+}
+
+li_status lii_failed_input_write(const lii_ending *e, lii_buf *out)
+{
+    lii_json_writer w;
+
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '{');
+    write_base64(&w, "payload", lii_piece(e->payload, e->payload_len));
+    write_base64(&w, "tenant", lii_slice(e->tenant, LI_Z));
+    write_base64(&w, "uniqueKey", e->unique_key);
+    lii_json_close(&w, '}');
+    return out->status;
+}
+
+/* Decodes a member to the end of bytes, which has room for it. Returns 0 if it is missing or damaged. */
+static int read_base64(lii_json_value object, const char *name, lii_buf *bytes, li_slice *out)
+{
+    lii_json_value digits = lii_json_get(object, name, LI_Z);
+    char *at = bytes->data + bytes->len;
+    size_t len = digits.type == LII_JSON_STRING ? lii_base64_read(digits.ptr + 1, digits.len - 2, at) : SIZE_MAX;
+
+    if (len == SIZE_MAX)
+        return 0;
+    *out = lii_piece(len > 0 ? at : NULL, len);
+    bytes->len += len;
+    return 1;
+}
+
+li_status lii_failed_input_read(li_slice value, lii_failed_input *input)
+{
+    lii_json_value root = root_of(value);
+    lii_buf *bytes = &input->bytes;
+
+    lii_buf_clear(bytes);
+    if (lii_buf_reserve(bytes, value.len + 1) != LI_OK)
+        return LI_E_NOMEM;
+    if (!read_base64(root, "payload", bytes, &input->payload) || !read_base64(root, "tenant", bytes, &input->tenant) ||
+        !read_base64(root, "uniqueKey", bytes, &input->unique_key))
+        return LI_E_CORRUPT;
+    return LI_OK;
+}
