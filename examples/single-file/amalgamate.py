@@ -427,6 +427,7 @@ def main():
     folder.mkdir(parents=True, exist_ok=True)
     write_header(root, folder / "lambdainvoke.h", said)
     wrapper = (root / "include/lambdainvoke/lambdainvoke.hpp").read_text("utf-8")
+    wrapper = re.sub(r"#if __has_include.*?#endif\n", "", wrapper, flags=re.S)  # lambdainvoke.h has all headers
     save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
     cmake, meson = [], []
     for part, uses, packages, lowest, files in libraries(root):
