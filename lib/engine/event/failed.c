@@ -6,8 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/format/failed.h"
 #include "base/log.h"
-#include "engine/event/failed.h"
+#include "engine/event/event.h"
 
 enum { REMOVALS = 64 }; /* events that one write removes */
 
@@ -149,6 +150,35 @@ int lii_failed_is_kept(const li_engine *engine, const lii_ending *e)
            e->header.function_failures != LII_TURNS;
 }
 
+/* The handler's errorMessage, or else its whole error document, or else why no handler ran. */
+static void describe_error(const lii_ending *e, char *out, size_t out_size)
+{
+    lii_record_error_message(e, out, out_size);
+    if (out[0])
+        return;
+    if (e->has_response && e->response_len > 0)
+        snprintf(out, out_size, "%.*s", (int)(e->response_len < 1024 ? e->response_len : 1024), e->response);
+    else if (e->condition == LI_CONDITION_EVENT_AGE_EXCEEDED)
+        snprintf(out, out_size, "the event reached its maximum age while it waited");
+    else if (e->condition == LI_CONDITION_ZERO_CONCURRENCY)
+        snprintf(out, out_size, "the function's reserved concurrency is 0");
+}
+
+static li_status write_row(const lii_ending *e, lii_buf *out)
+{
+    lii_failed_row row = { .accepted_ms = e->header.accepted_ms, .condition = e->condition };
+
+    snprintf(row.function, sizeof row.function, "%s", e->lane->function->name);
+    snprintf(row.qualifier, sizeof row.qualifier, "%s", e->lane->qualifier);
+    if (e->has_response && e->response_len > 0)
+        lii_failed_row_set_type(&row, lii_piece(e->response, e->response_len));
+    describe_error(e, row.error_message, sizeof row.error_message);
+    row.failed_ms = li_engine_now_ms(e->lane->engine);
+    row.payload_len = e->payload_len;
+    row.attempts = lii_event_starts(&e->header);
+    return lii_failed_row_write(&row, out);
+}
+
 li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
 {
     li_store_change changes[2];
@@ -160,9 +190,10 @@ li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
     li_id_format(&e->header.id, key);
     lii_buf_init(&row, &engine->allocator);
     lii_buf_init(&input, &engine->allocator);
-    status = lii_failed_row_write(e, li_engine_now_ms(engine), &row);
+    status = write_row(e, &row);
     if (status == LI_OK)
-        status = lii_failed_input_write(e, &input);
+        status = lii_failed_input_write(lii_piece(e->payload, e->payload_len), lii_slice(e->tenant, LI_Z),
+                                        e->unique_key, &input);
     if (status == LI_OK) {
         set_removals(changes, key);
         changes[0].value = lii_piece(row.data, row.len);

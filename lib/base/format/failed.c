@@ -1,9 +1,7 @@
-/* failed_row.c - writes and reads the rows of a failed event (failed.h). Both are JSON objects, as every store
- * expects. */
-#include <stdio.h>
+/* failed.c - writes and reads the rows of a failed event (failed.h). */
+#include "base/format/failed.h"
 
 #include "base/base64.h"
-#include "engine/event/failed.h"
 #include "json/scan.h"
 #include "json/write.h"
 
@@ -33,40 +31,26 @@ static lii_json_value root_of(li_slice text)
     return lii_json_root(text.ptr, text.len);
 }
 
-/* The handler's errorMessage, or else its whole error document, or else why no handler ran. */
-static void describe_error(const lii_ending *e, char *out, size_t out_size)
+void lii_failed_row_set_type(lii_failed_row *row, li_slice document)
 {
-    lii_record_error_message(e, out, out_size);
-    if (out[0])
-        return;
-    if (e->has_response && e->response_len > 0)
-        snprintf(out, out_size, "%.*s", (int)(e->response_len < 1024 ? e->response_len : 1024), e->response);
-    else if (e->condition == LI_CONDITION_EVENT_AGE_EXCEEDED)
-        snprintf(out, out_size, "the event reached its maximum age while it waited");
-    else if (e->condition == LI_CONDITION_ZERO_CONCURRENCY)
-        snprintf(out, out_size, "the function's reserved concurrency is 0");
+    read_text(root_of(document), "errorType", row->error_type, sizeof row->error_type);
 }
 
-li_status lii_failed_row_write(const lii_ending *e, uint64_t now_ms, lii_buf *out)
+li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out)
 {
-    char type[256] = "";
-    char message[1040];
     lii_json_writer w;
 
-    if (e->has_response && e->response_len > 0)
-        read_text(root_of(lii_piece(e->response, e->response_len)), "errorType", type, sizeof type);
-    describe_error(e, message, sizeof message);
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    lii_json_member_string(&w, "function", e->lane->function->name, LI_Z);
-    lii_json_member_string(&w, "qualifier", e->lane->qualifier, LI_Z);
-    lii_json_member_string(&w, "errorType", type, LI_Z);
-    lii_json_member_string(&w, "errorMessage", message, LI_Z);
-    lii_json_member_u64(&w, "acceptedMs", e->header.accepted_ms);
-    lii_json_member_u64(&w, "failedMs", now_ms);
-    lii_json_member_u64(&w, "payloadBytes", e->payload_len);
-    lii_json_member_u64(&w, "attempts", lii_event_starts(&e->header));
-    lii_json_member_u64(&w, "condition", (uint64_t)e->condition);
+    lii_json_member_string(&w, "function", row->function, LI_Z);
+    lii_json_member_string(&w, "qualifier", row->qualifier, LI_Z);
+    lii_json_member_string(&w, "errorType", row->error_type, LI_Z);
+    lii_json_member_string(&w, "errorMessage", row->error_message, LI_Z);
+    lii_json_member_u64(&w, "acceptedMs", row->accepted_ms);
+    lii_json_member_u64(&w, "failedMs", row->failed_ms);
+    lii_json_member_u64(&w, "payloadBytes", row->payload_len);
+    lii_json_member_u64(&w, "attempts", row->attempts);
+    lii_json_member_u64(&w, "condition", (uint64_t)row->condition);
     lii_json_close(&w, '}');
     return out->status;
 }
@@ -95,15 +79,15 @@ static void write_base64(lii_json_writer *w, const char *name, li_slice bytes)
     w->needs_comma = 1;
 }
 
-li_status lii_failed_input_write(const lii_ending *e, lii_buf *out)
+li_status lii_failed_input_write(li_slice payload, li_slice tenant, li_slice unique_key, lii_buf *out)
 {
     lii_json_writer w;
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    write_base64(&w, "payload", lii_piece(e->payload, e->payload_len));
-    write_base64(&w, "tenant", lii_slice(e->tenant, LI_Z));
-    write_base64(&w, "uniqueKey", e->unique_key);
+    write_base64(&w, "payload", payload);
+    write_base64(&w, "tenant", tenant);
+    write_base64(&w, "uniqueKey", unique_key);
     lii_json_close(&w, '}');
     return out->status;
 }

@@ -1,11 +1,14 @@
-/* failed.h - how events that have failed for good are stored, between failed.c and failed_row.c.
+/* failed.h - how events that have failed for good are stored. The engine writes these rows, and both it and
+ * `lambdainvoke failed` read them.
  *
  * Each has two rows in the engine's store, under its request ID as text. The row in the table "failed" is small, so
- * that the whole table can be read for a list. The row in "failed-payload" has what is needed to send it again. */
-#ifndef LII_ENGINE_EVENT_FAILED_H
-#define LII_ENGINE_EVENT_FAILED_H
+ * that the whole table can be read for a list. The row in "failed-payload" has what is needed to send it again.
+ * Both are JSON objects, as every store expects. */
+#ifndef LII_BASE_FORMAT_FAILED_H
+#define LII_BASE_FORMAT_FAILED_H
 
-#include "engine/event/event.h"
+#include "base/buf.h"
+#include "base/slice.h"
 
 #define LII_FAILED_TABLE "failed"
 #define LII_FAILED_PAYLOADS "failed-payload"
@@ -14,7 +17,7 @@
 typedef struct lii_failed_row {
     char function[72];
     char qualifier[136];
-    char error_type[768];
+    char error_type[256];
     char error_message[3200]; /* 1024 bytes, each of which may have become a replacement character */
     uint64_t accepted_ms;
     uint64_t failed_ms;
@@ -31,9 +34,11 @@ typedef struct lii_failed_input {
     li_slice unique_key;
 } lii_failed_input;
 
-li_status lii_failed_row_write(const lii_ending *ending, uint64_t now_ms, lii_buf *out);
+li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out);
 void lii_failed_row_read(li_slice value, lii_failed_row *row);
-li_status lii_failed_input_write(const lii_ending *ending, lii_buf *out);
+/* Sets the row's error_type from an error document. */
+void lii_failed_row_set_type(lii_failed_row *row, li_slice document);
+li_status lii_failed_input_write(li_slice payload, li_slice tenant, li_slice unique_key, lii_buf *out);
 /* input->bytes must be initialized. Errors: LI_E_NOMEM, LI_E_CORRUPT. */
 li_status lii_failed_input_read(li_slice value, lii_failed_input *input);
 
