@@ -21,6 +21,9 @@ LI_API int64_t li_unreserved_value(void);
 LI_API uint64_t li_local_queue_delay_value(void);
 LI_API uint64_t li_after_latest_value(void);
 
+/* Return LI_UNLIMITED. Threads: any; pure. Since 0.4. */
+LI_API int64_t li_unlimited_value(void);
+
 /* Return a unit of time in nanoseconds. Threads: any; pure. Since 0.3. */
 LI_API uint64_t li_us_ns_value(void);
 LI_API uint64_t li_ms_ns_value(void);

@@ -11,6 +11,11 @@ uint64_t li_never_value(void)
     return LI_NEVER;
 }
 
+int64_t li_unlimited_value(void)
+{
+    return LI_UNLIMITED;
+}
+
 int64_t li_unreserved_value(void)
 {
     return LI_UNRESERVED;

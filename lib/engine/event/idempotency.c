@@ -22,6 +22,11 @@ struct lii_key {
     char text[];                 /* the lane's number, the key */
 };
 
+static int is_queue_shared(const li_engine *engine)
+{
+    return (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
+}
+
 void lii_keys_init(li_engine *engine)
 {
     lii_table_init(&engine->locked.keys.table, &engine->allocator);
@@ -62,7 +67,7 @@ static li_status remember_unique_locked(li_engine *engine, lii_key *key)
     if (lii_table_reserve(&engine->locked.keys.unique, 1) != LI_OK || lii_table_reserve(&engine->locked.keys.holders, 1) != LI_OK)
         return LI_E_NOMEM;
     lii_table_put(&engine->locked.keys.unique, key->text, key->len, key, NULL);
-    if (!lii_engine_is_shared(engine))
+    if (!is_queue_shared(engine))
         lii_table_put(&engine->locked.keys.holders, (const char *)key->id.bytes, sizeof key->id.bytes, key, NULL);
     return LI_OK;
 }
@@ -154,7 +159,7 @@ li_status lii_unique_key_restore(void *user, uint32_t lane, const char *key, siz
     theirs->is_unique = 1;
     pthread_mutex_lock(&engine->lock);
     known = lii_table_get(&engine->locked.keys.unique, theirs->text, theirs->len);
-    if (lii_engine_is_shared(engine)) {
+    if (is_queue_shared(engine)) {
         if (known)
             known->id = *id;     /* lii_keys_known tells our submitter */
     } else {
@@ -276,7 +281,7 @@ void lii_keys_settle(li_engine *engine, lii_key *claims, int is_accepted)
         return;
     pthread_mutex_lock(&engine->lock);
     for (; claims; claims = next) {
-        int is_left_to_queue = claims->is_unique && lii_engine_is_shared(engine);
+        int is_left_to_queue = claims->is_unique && is_queue_shared(engine);
 
         next = claims->next_claim;
         claims->is_pending = 0;

@@ -217,13 +217,13 @@ END_TEST
 
 START_TEST(test_inv_205_the_age_counts_from_acceptance_and_inv_206_a_too_old_event_is_not_run)
 {
-    li_invoke_options at = LI_INVOKE_OPTIONS_INIT;
     li_local_queue *bad = add_queue(w.engine, "bad");
-    li_id id;
 
     configure(&w, "scripted", -1, 60, NULL, QUEUE "bad");
-    at.not_before_ms = li_engine_now_ms(w.engine) + 60001;
-    ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &at, &id, NULL), LI_OK);
+    ck_assert_int_eq(li_function_pause(w.engine, "scripted", LI_Z, NULL), LI_OK);
+    send_event(&w, "scripted", "1");
+    ck_assert_int_eq(li_clock_advance(w.clock, 60001 * LI_MS_NS, NULL), LI_OK);
+    ck_assert_int_eq(li_function_resume(w.engine, "scripted", LI_Z, NULL), LI_OK);
     advance_s(&w, 100);
     ck_assert_int_eq(w.script.runs, 0);
     check_contains(message(bad, 0), "\"condition\":\"EventAgeExceeded\",\"approximateInvokeCount\":0}");
