@@ -22,6 +22,7 @@ extern const cli_command cli_trigger;
 extern const cli_command cli_schedule;
 extern const cli_command cli_match;
 extern const cli_command cli_queue;
+extern const cli_command cli_failed;
 extern const cli_command cli_durable;
 
 /* --NAME VALUE, into *text; or --NAME alone, which counts *flag up. A table of them ends with a row without a name. */

@@ -1,6 +1,9 @@
 /* queue.c - lambdainvoke queue: what is in a file or a database of lambdainvoked --queue, looked over, read out, moved and copied. */
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/error.h"
 #include "cli/queue.h"
 
 #include <lambdainvoke/postgres.h>
@@ -50,13 +53,6 @@ static int check(const char *path)
     return end(status, &err);
 }
 
-static int export_file(const char *path)
-{
-    li_error err = LI_ERROR_INIT;
-
-    return end(li_sqlite_export(path, LI_Z, NULL, write_text, NULL, &err), &err);
-}
-
 static int backup(const char *path, const char *to)
 {
     li_error err = LI_ERROR_INIT;
@@ -70,11 +66,6 @@ static int check(const char *path)
     return cli_fail("queue", "this lambdainvoke was built without SQLite");
 }
 
-static int export_file(const char *path)
-{
-    return check(path);
-}
-
 static int backup(const char *path, const char *to)
 {
     (void)to;
@@ -83,13 +74,6 @@ static int backup(const char *path, const char *to)
 #endif
 
 #ifdef CLI_POSTGRES
-static int export_database(const char *uri)
-{
-    li_error err = LI_ERROR_INIT;
-
-    return end(li_postgres_export(uri, LI_Z, write_text, NULL, &err), &err);
-}
-
 static int schema(const char *name)
 {
     li_error err = LI_ERROR_INIT;
@@ -97,15 +81,10 @@ static int schema(const char *name)
     return end(li_postgres_schema(name, LI_Z, write_text, NULL, &err), &err);
 }
 #else
-static int export_database(const char *uri)
-{
-    (void)uri;
-    return cli_fail("queue", "this lambdainvoke was built without libpq");
-}
-
 static int schema(const char *name)
 {
-    return export_database(name);
+    (void)name;
+    return cli_fail("queue", "this lambdainvoke was built without libpq");
 }
 #endif
 
@@ -126,12 +105,41 @@ li_status queue_open(const char *uri, li_queue *queue, li_store *store, li_error
     return li_part_open(parts, sizeof parts / sizeof parts[0] - 1, is_database(uri) ? uri : file, LI_Z, NULL, queue, store, err);
 }
 
+li_status queue_open_existing(const char *uri, li_queue *queue, li_store *store, li_error *err)
+{
+    if (!is_database(uri) && access(file_of(uri), F_OK) != 0)
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, 0, "%s: %s", file_of(uri), strerror(errno));
+    return queue_open(uri, queue, store, err);
+}
+
+li_status queue_export(const char *uri, li_status (*write)(void *user, const char *line, size_t len), void *user, li_error *err)
+{
+    (void)write;
+    (void)user;
+#ifdef CLI_POSTGRES
+    if (is_database(uri))
+        return li_postgres_export(uri, LI_Z, write, user, err);
+#endif
+#ifdef CLI_SQLITE
+    if (!is_database(uri))
+        return li_sqlite_export(file_of(uri), LI_Z, NULL, write, user, err);
+#endif
+    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "this lambdainvoke was built without %s", is_database(uri) ? "libpq" : "SQLite");
+}
+
+static int export(const char *uri)
+{
+    li_error err = LI_ERROR_INIT;
+
+    return end(queue_export(uri, write_text, NULL, &err), &err);
+}
+
 static int run(int argc, char **argv)
 {
     if (argc == 3 && strcmp(argv[1], "check") == 0)
         return check(file_of(argv[2]));
     if (argc == 3 && strcmp(argv[1], "export") == 0)
-        return is_database(argv[2]) ? export_database(argv[2]) : export_file(file_of(argv[2]));
+        return export(argv[2]);
     if (argc >= 3 && strcmp(argv[1], "import") == 0)
         return queue_import(argv[2], argv + 3, argc - 3);
     if (argc == 4 && strcmp(argv[1], "backup") == 0)

@@ -1,4 +1,4 @@
-/* queue.h - declarations that queue.c and queue_import.c share for `lambdainvoke queue`. */
+/* queue.h - declarations that queue.c shares with queue_import.c and failed.c. */
 #ifndef CLI_QUEUE_H
 #define CLI_QUEUE_H
 
@@ -8,6 +8,13 @@
 
 /* A URI, or the name of a file of SQLite. */
 li_status queue_open(const char *uri, li_queue *queue, li_store *store, li_error *err);
+
+/* The same, but an SQLite file that does not exist is an error, and is not created. */
+li_status queue_open_existing(const char *uri, li_queue *queue, li_store *store, li_error *err);
+
+/* Calls write with each line of the export. */
+li_status queue_export(const char *uri, li_status (*write)(void *user, const char *line, size_t len), void *user,
+                       li_error *err);
 
 int queue_import(const char *uri, char **files, int n_files);
 
