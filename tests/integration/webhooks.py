@@ -80,11 +80,20 @@ class Webhooks(unittest.TestCase):
         self.assertEqual(said.count("dead {"), 1)
         self.assertIn(f"failed {GONE} lambdainvoke::no_retry\n", said)
 
-        listed = subprocess.check_output([BUILD / "lambdainvoke", "failed", "list", self.folder / "jobs.db"], text=True)
-        self.assertEqual(
-            listed.split("\t")[1:],
-            ["2026-01-01T01:03:00.000Z", "webhook", "1", "lambdainvoke::no_retry: HTTP 410 ?[2Jgone\n"],
+        self.check_command()
+
+    def failed(self, *arguments):
+        done = subprocess.run(
+            [BUILD / "lambdainvoke", "failed", *arguments], cwd=self.folder, capture_output=True, text=True
         )
+        return done.returncode, done.stdout + done.stderr
+
+    def check_command(self):
+        request_id, *rest = self.failed("list", "jobs.db")[1].split("\t")
+        error = "lambdainvoke::no_retry: HTTP 410 ?[2Jgone\n"
+        self.assertEqual(rest, ["2026-01-01T01:03:00.000Z", "webhook", "1", error])
+        self.assertEqual(self.failed("payload", "jobs.db", request_id), (0, str(GONE)))
+        self.assertIn("No failed events", self.failed("list", "jobs.db", "--function", "other")[1])
 
 
 unittest.main()
