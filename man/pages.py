@@ -296,23 +296,96 @@ def page_of(header, texts):
 
 
 # lambdainvoke(3) lists the pages in this order. Each row has a title, an introduction and the headers.
-READING = [
+FOR_APPLICATIONS = [
     ("Read first", "These four pages are enough to invoke functions synchronously and asynchronously.", "engine function invoke event"),
     ("Writing a handler", "", "invocation stream"),
-    ("Retries, destinations and dead-letter queues", "", "retry destination local_queue control"),
+    ("Retries, failed events and destinations", "", "control retry destination local_queue"),
+    ("Persistent storage", "", "sqlite postgres part"),
     ("Durable functions", "", "durable"),
     ("Triggers and event source mappings", "",
      "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
     ("Versions, aliases and provisioned concurrency", "", "version"),
     ("Testing", "", "clock testing explore"),
     ("Errors, metrics and logs", "", "status journal history metrics log"),
-    ("Persistent storage", "", "sqlite postgres part"),
-    ("Serving the Lambda API", "", "api runtime template stack project"),
     ("Running functions in child processes", "", "process"),
-    ("Bindings for other languages", "", "ffi"),
-    ("Custom backends", "Each backend is a table of function pointers that you fill in.", "queue store source executor allocator io contract"),
     ("Common types", "", "types"),
 ]
+FOR_SERVERS = [
+    ("Serving the Lambda API", "", "api runtime template stack project"),
+    ("Bindings for other languages", "", "ffi"),
+    ("Custom backends", "Each backend is a table of function pointers that you fill in.", "queue store source executor allocator io contract"),
+]
+
+# The functions on the pages of FOR_APPLICATIONS that only servers and bindings need.
+SERVER_FUNCTIONS = """
+    aws_relay_free aws_relay_new aws_relay_send durable_checkpoint durable_replay_program durable_state engine_external
+    engine_get_logger explore_sdk_faults function_annotate function_create function_get_annotations function_get_attributes function_get_flags
+    handler_is_there history_add http_caller_check http_choose_api init_complete init_describe init_exit init_fail_document init_get_attributes
+    init_get_initialization_type init_get_log_stream invocation_defer invocation_each_variable invocation_exit invocation_extend
+    invocation_hold_clock invocation_resume invocation_set_memory_used json_schema_check level_name level_parse local_queue_end_polls
+    local_queue_poll log_filter_check log_filter_matches mapping_annotate mapping_get_annotations metrics_continue next next_begin next_cancel
+    part_log part_open_data pattern_filter_ops postgres_cluster postgres_continue postgres_leave postgres_metrics process_end process_free
+    process_get_id process_get_memory process_read process_start processes_clean respond respond_error source_finder_add trigger_each_at
+    trigger_event_check trigger_kind_each trigger_kind_form trigger_preview uri_redact vtl_check
+"""
+
+# Functions that keep working, but that new programs do not need, and what to do instead.
+SUPERSEDED = [
+    ("mapping_kinds_add sources_kinds", "Every engine has all kinds of mappings, so remove the calls of:"),
+    ("trigger_kinds_add services_kinds", "Call li_services_add instead of:"),
+    ("local_fifo_new local_fifo_get local_fifo_send local_fifo_put local_fifo_peek local_fifo_each local_fifo_count local_fifo_get_delay_ms "
+     "local_fifo_get_visibility_timeout_ms", "Use lambdainvoke-local_queue(3), with the option is_fifo, instead of:"),
+    ("postgres_is_changed", "Call li_settings_refresh, which also applies the changes, instead of:"),
+]
+
+
+def prefixed(names: str) -> list[str]:
+    return ["li_" + name for name in names.split()]
+
+
+def function_list(names: list[str]) -> list[str]:
+    return [".Bd -ragged -compact", *[".Fn " + name + (" ," if name != names[-1] else "") for name in names], ".Ed"]
+
+
+def page_list(rows: list[tuple[str, str, str]], headers: dict[str, "Header"], listed_elsewhere: set[str]) -> list[str]:
+    """The pages of these rows, each with its functions. A struct's initializer is left out."""
+    lines = []
+    for title, opening, topics in rows:
+        lines += [".Ss " + title, *fill(opening), ".Bl -tag -width Ds"]
+        for topic in topics.split():
+            summary = headers[topic].summary()
+            names = [name for name in headers[topic].names() if name not in listed_elsewhere and not name.endswith("_init")]
+            lines += [".It Xr lambdainvoke-%s 3" % topic, escape(summary[0].upper() + summary[1:]) + "."]
+            if names:
+                lines += function_list(names)
+        lines += [".El"]
+    return lines
+
+
+def sorted_functions(headers: dict[str, "Header"]) -> list[str]:
+    """The three sections that name every function once."""
+    superseded = {name for names, _ in SUPERSEDED for name in prefixed(names)}
+    for_servers = set(prefixed(SERVER_FUNCTIONS))
+    application_topics = [topic for row in FOR_APPLICATIONS for topic in row[2].split()]
+    unplaced = set(headers) - set(application_topics) - {topic for row in FOR_SERVERS for topic in row[2].split()}
+    unknown = (superseded | for_servers) - {name for topic in application_topics for name in headers[topic].names()}
+    if unplaced or unknown:
+        sys.exit("man/pages.py: correct the lists of lambdainvoke(3) for %s" % ", ".join(sorted(unplaced | unknown)))
+    lines = [".Sh FUNCTIONS FOR APPLICATIONS", *fill("A job queue needs about twenty of these, which the guide job-queue.md shows.")]
+    lines += page_list(FOR_APPLICATIONS, headers, superseded | for_servers)
+    lines += [".Sh FUNCTIONS FOR SERVERS AND BINDINGS"]
+    lines += fill("These serve lambdainvoked, the packages for other languages, and your own backends. In addition, each struct that has an "
+                  "INIT macro has a function whose name ends in _init, for languages that cannot use macros.")
+    lines += page_list(FOR_SERVERS, headers, set())
+    lines += [".Ss On the pages for applications", ".Bl -tag -width Ds"]
+    for topic in application_topics:
+        names = [name for name in headers[topic].names() if name in for_servers]
+        if names:
+            lines += [".It Xr lambdainvoke-%s 3" % topic, *function_list(names)]
+    lines += [".El", ".Sh SUPERSEDED FUNCTIONS", *fill("These keep working, but new programs do not need them.")]
+    for names, advice in SUPERSEDED:
+        lines += [".Pp", *fill(advice), *function_list(prefixed(names))]
+    return lines
 
 
 def map_page(headers):
@@ -326,15 +399,6 @@ def map_page(headers):
                           "Every struct that a caller fills in begins with its size, and has an INIT macro that sets the defaults. "
                           "Strings and payloads are passed as a pointer and a length. Pass LI_Z as the length of a NUL-terminated string."),
              ".Pp", *fill("The task guides, beginning with embedding-c.md, are installed in share/doc/lambdainvoke/guide.")]
-    known = {header.topic: header for header in headers}
-    for title, opening, topics in READING:
-        page += [".Ss " + title, *fill(opening), ".Bl -tag -width Ds"]
-        for topic in topics.split():
-            summary = known.pop(topic).summary()
-            page += [".It Xr lambdainvoke-%s 3" % topic, escape(summary[0].upper() + summary[1:]) + "."]
-        page += [".El"]
-    if known:
-        sys.exit("lambdainvoke(3) has no place for %s: add it to READING in man/pages.py" % ", ".join(known))
     page += [".Ss Threads", *fill("Functions may be called from any thread unless their description says otherwise. "
              "Only one thread at a time may run an engine that has no worker threads. The library holds no lock while it calls your code."),
              ".Ss Guarantees", *fill("Every accepted event ends in exactly one of three ways: it succeeds, it is delivered to a destination "
@@ -346,6 +410,7 @@ def map_page(headers):
              *fill("Everything that can grow has a limit, which lambdainvoke-limits(7) lists. At a limit, new work is rejected with an "
              "error, and accepted work is kept."), ".Pp",
              *fill("Programs, stored files, server options and routes of every earlier release keep working."),
+             *sorted_functions({header.topic: header for header in headers}),
              ".Sh EXAMPLES", *literal(read("examples", "minimal", "minimal.c")), ".Sh SEE ALSO", ".Xr lambdainvoke 1 ,",
              ".Xr lambdainvoke-journal 5 ,", ".Xr lambdainvoke-errors 7 ,", ".Xr lambdainvoke-limits 7 ,", ".Xr lambdainvoke-semantics 7 ,",
              ".Xr lambdainvoke-triggers 7 ,", ".Xr lambdainvoked 8", ".Sh STANDARDS",
