@@ -65,7 +65,7 @@ static void run(const char *file, int port, int from, int until, li_clock *clock
 }
 
 int main(int argc, char **argv)
-{
+try {
     li_clock_virtual_options time = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     li_clock *clock = nullptr;
 
@@ -76,4 +76,7 @@ int main(int argc, char **argv)
     lambdainvoke::check(li_clock_virtual_new(nullptr, &time, &clock));
     run(argv[1], std::stoi(argv[2]), std::stoi(argv[3]), std::stoi(argv[4]), clock);
     return li_clock_free(clock) != LI_OK;
+} catch (const std::exception &failure) {
+    std::fprintf(stderr, "%s\n", failure.what());
+    return 1;
 }

@@ -81,11 +81,13 @@ li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, 
     accept_waiter w = { engine, LI_OK, 0, { { 0 } } };
     li_status status;
 
+    if (!engine)
+        return lii_is_null(err, "engine");
     request.name = lii_slice(name, name_len);
     request.payload.ptr = payload;
     request.payload.len = payload_len;
     request.options = options;
-    if (has_unique_key(options) && engine && !lii_is_shut(engine))
+    if (has_unique_key(options) && !lii_is_shut(engine))
         status = submit_unique(&request, &w, err);
     else
         status = li_event_submit_batch(engine, &request, 1, NULL, accept_told, &w, err);
