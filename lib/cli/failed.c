@@ -55,7 +55,9 @@ static int read_table(reader *r, const char *uri)
     lii_buf_init(&r->value, &lii_malloc_allocator);
     status = queue_export(uri, read_line, r, &err);
     lii_buf_fini(&r->value);
-    return status == LI_OK ? CLI_OK : cli_fail(command, "%s", err.text[0] ? err.text : li_strerror(status));
+    if (status == LI_OK)
+        return CLI_OK;
+    return cli_fail(command, "%s", err.text[0] ? err.text : li_strerror(status));
 }
 
 /* ---- list */
