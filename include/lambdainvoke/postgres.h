@@ -6,7 +6,12 @@
  * creates the tables. lambdainvoke-cluster(7) describes the setup.
  *
  * A queue uses four connections, and li_settings_refresh one more. An engine with worker threads sends heartbeats by
- * itself, and a driven engine sends them when it is stepped. */
+ * itself, and a driven engine sends them when it is stepped.
+ *
+ * Due events are found through an index, so events that are due later do not slow them down. Three things take time in
+ * proportion to all waiting events. li_engine_new reads the header of each. An engine with worker threads counts them
+ * on a separate connection, for at most 2 % of the time, and vacuums the table after every 100,000 events that it has
+ * added or removed. */
 #ifndef LAMBDAINVOKE_POSTGRES_H
 #define LAMBDAINVOKE_POSTGRES_H
 

@@ -64,7 +64,8 @@ typedef struct li_queue_stats {
     uint64_t pending;            /* waiting, ready or not */
     uint64_t leased;
     uint64_t bytes;              /* payloads and tails of both */
-    uint64_t oldest_accepted_ms; /* of one lane; 0 when it is empty, and for all lanes */
+    uint64_t oldest_accepted_ms; /* of one lane; 0 when it is empty, and for all lanes. Finding it may take a look at every event. A caller
+                                  * that does not need it sets it to UINT64_MAX first, and the queue may then leave it out (since 0.4) */
 } li_queue_stats;
 
 enum {
@@ -179,7 +180,7 @@ typedef struct li_queue_ops {
     li_status (*take_id)(void *self, uint32_t lane, const li_id *id, uint64_t lease_until_ms, li_lease *lease);
 
     /* Waiting and leased events of a lane, in order of (due, acceptance); each() returning non-zero ends the walk. It must
-     * not call the queue. NULL: events cannot be listed. */
+     * not call the queue. Most walks end early, so the first events should be found without reading all. NULL: events cannot be listed. */
     void (*each)(void *self, uint32_t lane, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased),
                  void *user);
 

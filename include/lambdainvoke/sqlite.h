@@ -3,7 +3,8 @@
  * What was accepted is on disk before it is reported (WAL, synchronous=FULL). One connection writes and checkpoints. In a
  * threaded engine a thread of the queue turns all that waits into one transaction, so that the cost of each falls as load
  * grows; in a driven one that happens once a step. Headers of all events are in memory (about 150 bytes each); payloads are as
- * far as cache_bytes goes and are read from the file beyond it.
+ * far as cache_bytes goes and are read from the file beyond it. Events that are due later use at most half of that cache. Opening
+ * the file reads every event in it.
  *
  * Beside FILE are FILE-wal and FILE-shm of SQLite and FILE-lock of ours: it names the owner, and it notes which handlers run,
  * so that a start is known after kill -9 although nothing was written to the disk for it. With threads FILE-wal is written

@@ -9,4 +9,10 @@
 li_status lii_room_for(const li_queue_host *host, uint64_t events, uint64_t bytes, uint64_t more, uint64_t more_bytes,
                        li_error *err);
 
+/* Whether the caller of li_queue_ops.stats needs oldest_accepted_ms. */
+static inline int lii_stats_want_oldest(const li_queue_stats *stats)
+{
+    return stats->size >= sizeof *stats && stats->oldest_accepted_ms != UINT64_MAX;
+}
+
 #endif

@@ -47,7 +47,6 @@ static void of_version_locked(const lii_version *version, li_metrics *out)
 
 static void of_function_locked(li_function *function, li_metrics *out)
 {
-    li_engine *engine = function->engine;
     const lii_version *version;
     const lii_lane *lane;
 
@@ -59,11 +58,8 @@ static void of_function_locked(li_function *function, li_metrics *out)
     out->concurrent_executions = lii_function_busy_locked(function);
     for (lane = function->locked.lanes; lane; lane = lane->next) {
         const lii_code *code = lii_code_locked(function, lane->qualifier);
-        li_queue_stats stats;
+        li_queue_stats stats = lii_lane_counts(lane);
 
-        memset(&stats, 0, sizeof stats);
-        stats.size = sizeof stats;
-        engine->queue_ops.stats(engine->queue, lane->number, &stats);
         out->pending += stats.pending;
         out->leased += stats.leased;
         if (lii_lane_is_parked_locked(lane, code) || (code && code->binding == LII_BIND_C && !code->handler.handler))

@@ -2,6 +2,7 @@
 #include "backend/queue/memory_inline.h"
 #include "base/cold.h"
 #include "base/lock.h"
+#include "base/room.h"
 
 enum { FIRST_LANES = 16 };
 
@@ -282,7 +283,8 @@ static LII_COLD void queue_stats(void *self, uint32_t number, li_queue_stats *st
         s.pending = l->pending;
         s.leased = l->leased;
         s.bytes = l->bytes;
-        s.oldest_accepted_ms = l->pending + l->leased > 0 ? oldest(q, l) : 0;
+        if (l->pending + l->leased > 0 && lii_stats_want_oldest(stats))
+            s.oldest_accepted_ms = oldest(q, l);
     }
     pthread_mutex_unlock(&q->lock);
     lii_options_write(stats, &s, sizeof s);

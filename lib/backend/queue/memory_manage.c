@@ -3,6 +3,8 @@
 
 #include "backend/queue/memory_inline.h"
 
+enum { FRONT = 1000 };           /* events that a walk visits before it sorts the whole lane: a page of li_event_each */
+
 static int is_leased(const lii_memory_queue *q, const lii_memory_lane *l, const li_id *id)
 {
     uint32_t number;
@@ -89,29 +91,96 @@ static size_t gather(const lii_memory_queue *q, const lii_memory_lane *l, const 
     return n;
 }
 
-/* In one order at once; without memory for that, by seeking each next one. */
+static void add_place(place **end, const lii_memory_event *e, int32_t is_leased)
+{
+    place p = { e, is_leased, 0 };
+
+    *(*end)++ = p;
+}
+
+static void add_node(void *end, lii_heap_node *node)
+{
+    add_place(end, lii_memory_event_of(node), 0);
+}
+
+/* The leased events, and the first FRONT of the list and of the heap. The lane's first FRONT events are among them. */
+static size_t gather_front(const lii_memory_queue *q, lii_memory_lane *l, place *out)
+{
+    const lii_memory_event *e;
+    place *end = out;
+    uint32_t number;
+
+    for (e = l->first; e != NULL && end - out < FRONT; e = e->next)
+        add_place(&end, e, 0);
+    lii_heap_each_first(&l->later, FRONT, add_node, &end);
+    for (number = l->first_lease; number != 0; number = q->locked.slots[number].next)
+        add_place(&end, q->locked.slots[number].event, 1);
+    return (size_t)(end - out);
+}
+
+typedef struct walk {
+    int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased);
+    void *user;
+    place last;                  /* the event that each() got last; NULL: none yet */
+} walk;
+
+/* Returns 1 if each() has ended the walk. */
+static int visit(walk *w, const place *places, size_t n)
+{
+    size_t i;
+
+    for (i = 0; i < n; i++) {
+        w->last = places[i];
+        if (w->each(w->user, &places[i].event->header, places[i].is_leased) != 0)
+            return 1;
+    }
+    return 0;
+}
+
+/* Visits the first FRONT events of a long lane without a look at the others. Returns 1 if each() has ended the walk. */
+static int visit_front(lii_memory_queue *q, lii_memory_lane *l, walk *w)
+{
+    place *front = lii_calloc(&q->allocator, 2 * FRONT + (size_t)l->leased, sizeof *front);
+    int is_over;
+
+    if (front == NULL)
+        return 0;
+    qsort(front, gather_front(q, l, front), sizeof *front, compare_places);
+    is_over = visit(w, front, FRONT);
+    lii_free(&q->allocator, front);
+    return is_over;
+}
+
+/* Sorts the events that the walk has not seen yet. Without memory for that, it searches for each next one. */
+static void visit_rest(lii_memory_queue *q, const lii_memory_lane *l, walk *w)
+{
+    size_t n = (size_t)(l->pending + l->leased);
+    place one, *all = n > 0 ? lii_calloc(&q->allocator, n, sizeof *all) : NULL;
+
+    if (all == NULL) {
+        while (gather(q, l, w->last.event ? &w->last : NULL, &one, 1) == 1 && !visit(w, &one, 1))
+            continue;
+        return;
+    }
+    n = gather(q, l, w->last.event ? &w->last : NULL, all, n);
+    qsort(all, n, sizeof *all, compare_places);
+    visit(w, all, n);
+    lii_free(&q->allocator, all);
+}
+
 void lii_memory_each(void *self, uint32_t number, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased),
                        void *user)
 {
     lii_memory_queue *q = self;
-    place one, last = { NULL, 0, 0 }, *all = NULL;
-    const lii_memory_lane *l;
-    size_t n = 0, i;
+    walk w = { each, user, { NULL, 0, 0 } };
 
     pthread_mutex_lock(&q->lock);
     lii_memory_gather(q);
-    l = number < q->locked.n_lanes ? &q->locked.lanes[number] : NULL;
-    if (l != NULL && l->pending + l->leased > 0)
-        all = lii_calloc(&q->allocator, (size_t)(l->pending + l->leased), sizeof *all);
-    if (all != NULL) {
-        n = gather(q, l, NULL, all, (size_t)(l->pending + l->leased));
-        qsort(all, n, sizeof *all, compare_places);
-        for (i = 0; i < n && each(user, &all[i].event->header, all[i].is_leased) == 0; i++) {
-        }
-    } else if (l != NULL) {
-        while (gather(q, l, last.event ? &last : NULL, &one, 1) == 1 && each(user, &one.event->header, one.is_leased) == 0)
-            last = one;
+    if (number < q->locked.n_lanes) {
+        lii_memory_lane *l = &q->locked.lanes[number];
+
+        if (l->pending <= FRONT || !visit_front(q, l, &w))
+            visit_rest(q, l, &w);
     }
     pthread_mutex_unlock(&q->lock);
-    lii_free(&q->allocator, all);
 }

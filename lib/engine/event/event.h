@@ -49,6 +49,15 @@ struct lii_lane {                    /* engine.lock */
     char name[216];                  /* NAME or NAME:QUALIFIER */
 };
 
+/* The counts of a lane, without oldest_accepted_ms, for which the queue might have to look at every event. */
+static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
+{
+    li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
+
+    lane->engine->queue_ops.stats(lane->engine->queue, lane->number, &stats);
+    return stats;
+}
+
 /* What a worker took from its lane and has in hand. While a run that the timekeeper abandoned is told, it is the timekeeper's,
  * who gives back what comes after: nothing waits behind a handler that hangs. */
 struct lii_batch {

@@ -306,12 +306,10 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
 static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
 {
     li_engine *engine = lane->engine;
-    li_queue_stats stats = { sizeof stats, 0, 0, 0, 0 };
     li_status status = LI_OK;
     uint64_t left;
 
-    engine->queue_ops.stats(engine->queue, lane->number, &stats);
-    for (left = stats.pending; left > 0 && status == LI_OK;) {
+    for (left = lii_lane_counts(lane).pending; left > 0 && status == LI_OK;) {
         li_lease leases[LII_BATCH];
         size_t n = 0, i;
 

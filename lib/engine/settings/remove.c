@@ -21,7 +21,7 @@ int lii_function_is_used_locked(const li_function *function)
     const lii_lane *lane = lii_function_exists_locked(function) ? NULL : function->locked.lanes;
 
     for (; lane && stats.pending + stats.leased == 0; lane = lane->next)
-        function->engine->queue_ops.stats(function->engine->queue, lane->number, &stats);
+        stats = lii_lane_counts(lane);
     return lii_function_exists_locked(function) || stats.pending + stats.leased > 0;
 }
 

@@ -104,15 +104,10 @@ static void changes_done_locked(lii_sq *q)
 /* Accepted: into its lane; its bytes stay in memory as far as the cache goes. */
 static void enter_locked(lii_sq *q, lii_sq_event *e)
 {
-    size_t len = lii_sq_bytes(e);
     lii_sq_lane *lane = &q->locked.lanes[e->header.lane];
 
-    if (q->locked.cached + len > q->options.cache_bytes) {
-        lii_free(&q->allocator, e->data);
-        e->data = NULL;
-    } else {
-        q->locked.cached += len;
-    }
+    q->locked.cached += lii_sq_bytes(e);
+    lii_sq_unload_locked(q, e, e->header.accepted_ms);
     lane->is_stored = 1;
     lane->promised--;
     lii_sq_wait_locked(q, e);

@@ -45,6 +45,18 @@ void lii_sq_wait_locked(lii_sq *q, lii_sq_event *e)
     lii_heap_set(&q->locked.lanes[e->header.lane].waiting, &e->node, e->header.due_ms, e->seq);
 }
 
+/* Events that are due later get only half of the cache, so that a backlog of them leaves room for those that run now. */
+void lii_sq_unload_locked(lii_sq *q, lii_sq_event *e, uint64_t now_ms)
+{
+    uint64_t limit = e->header.due_ms > now_ms ? q->options.cache_bytes / 2 : q->options.cache_bytes;
+
+    if (!e->data || q->locked.cached <= limit)
+        return;
+    q->locked.cached -= lii_sq_bytes(e);
+    lii_free(&q->allocator, e->data);
+    e->data = NULL;
+}
+
 static li_status lane_room_locked(lii_sq *q)
 {
     size_t cap = q->locked.cap_lanes ? q->locked.cap_lanes * 2 : FIRST_LANES, i;

@@ -203,6 +203,7 @@ static li_status take_row(loader *l, sqlite3_stmt *st)
         return status;
     take_state(q, e, st, &more);
     keep_to_clock(l->now_ms, &e->header, more >> 8);
+    lii_sq_unload_locked(q, e, l->now_ms);
     status = take_outcome(q, e, st);
     if (status == LI_OK)
         status = take_key(q, e, st);

@@ -80,16 +80,6 @@ static void lease_end_locked(lii_sq *q, lii_sq_event *e, int is_change)
     lane->promised--;
 }
 
-/* Bytes beyond what the cache may have go with the lease. */
-static void unload_locked(lii_sq *q, lii_sq_event *e)
-{
-    if (!e->data || q->locked.cached <= q->options.cache_bytes)
-        return;
-    q->locked.cached -= lii_sq_bytes(e);
-    lii_free(&q->allocator, e->data);
-    e->data = NULL;
-}
-
 /* Leases that nobody ended: their events wait again, due as before. */
 static void expire_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms)
 {
@@ -472,6 +462,7 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
 static li_status queue_delay(void *self, uint64_t token, const li_event_header *header)
 {
     lii_sq *q = self;
+    uint64_t now_ms = q->host->now_ms(q->host->engine);
     lii_sq_event *e;
 
     pthread_mutex_lock(&q->lock);
@@ -485,7 +476,7 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
         e->header.function_failures = header->function_failures;
         e->header.system_failures = header->system_failures;
         lii_sq_wait_locked(q, e);
-        unload_locked(q, e);
+        lii_sq_unload_locked(q, e, now_ms);
         lii_sq_changed_locked(q, e);
     }
     pthread_mutex_unlock(&q->lock);

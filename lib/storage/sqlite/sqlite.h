@@ -417,6 +417,7 @@ lii_sq_event *lii_sq_event_new(lii_sq *q, const li_event_header *header, const c
 void lii_sq_event_free(lii_sq *q, lii_sq_event *event);
 size_t lii_sq_bytes(const lii_sq_event *event);
 void lii_sq_wait_locked(lii_sq *q, lii_sq_event *event);      /* into its lane, which has room */
+void lii_sq_unload_locked(lii_sq *q, lii_sq_event *event, uint64_t now_ms); /* frees its bytes if the cache is over its limit */
 li_status lii_sq_lane_locked(lii_sq *q, const char *name, size_t len, uint32_t *number);
 void lii_sq_slots_free_locked(lii_sq *q, uint32_t first);
 void lii_sq_events_end(lii_sq *q);                            /* all of them, and the lanes */

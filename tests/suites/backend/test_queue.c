@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "backend/queue/memory.h"
+#include "support/long_lane.h"
 
 Suite *suite_queue(void);
 
@@ -1057,6 +1058,16 @@ static void check_walk(bench *b, int stop, const int *expected, int n)
         ck_assert_int_eq(w.numbers[i], expected[i]);
 }
 
+START_TEST(test_each_keeps_the_order_of_a_long_lane)
+{
+    bench b;
+
+    bench_new(&b);
+    check_long_lane(&b.queue, b.lane, b.now_ms, (uint32_t)_i * 600);
+    bench_free(&b);
+}
+END_TEST
+
 START_TEST(test_each_goes_over_waiting_and_leased_events_in_order_with_and_without_memory)
 {
     static const int all[] = { -4, 2, 5, -1, 3 };
@@ -1159,6 +1170,7 @@ Suite *suite_queue(void)
     tcase_add_test(leases, test_rel_15_a_lease_that_ended_gives_its_event_back_at_its_due_time);
     tcase_add_test(leases, test_rel_16_an_extended_lease_ends_later);
     tcase_add_test(leases, test_close_ends_leases_and_the_events_are_there_for_the_next_engine);
+    tcase_add_loop_test(leases, test_each_keeps_the_order_of_a_long_lane, 0, 3);
     tcase_add_test(leases, test_each_goes_over_waiting_and_leased_events_in_order_with_and_without_memory);
     tcase_add_test(leases, test_take_id_leases_one_waiting_event_due_or_not);
     tcase_add_test(leases, test_take_of_all_that_wait_leaves_leases_alone);

@@ -6,6 +6,8 @@
 #include <sqlite3.h>
 #include <sys/wait.h>
 
+#include "storage/sqlite/sqlite.h"
+#include "support/long_lane.h"
 #include "support/place.h"
 
 static uint64_t clock_ms;
@@ -424,6 +426,56 @@ START_TEST(test_rel_60_payloads_beyond_the_cache_are_not_in_memory)
     ck_assert_uint_ge(held, CACHE - 1100);
     ck_assert_uint_le(held, CACHE + BESIDE);
     ck_assert_uint_le(left, BESIDE);
+}
+END_TEST
+
+static void put_for_next_week(const li_queue *q, uint32_t lane, int k)
+{
+    static const char payload[1000];
+    li_queue_event e = { .payload = payload };
+
+    memcpy(e.header.id.bytes, &k, sizeof k);
+    e.header.accepted_ms = clock_ms;
+    e.header.due_ms = clock_ms + UINT64_C(7) * 86400000;
+    e.header.lane = lane;
+    e.header.payload_len = sizeof payload;
+    ck_assert_int_eq(q->ops->put(q->self, &e, 1, told, NULL, NULL), LI_OK);
+    q->ops->flush(q->self);
+}
+
+/* The second time, the file is opened again after the delayed events were stored. */
+START_TEST(test_delayed_events_leave_room_in_the_cache_for_those_that_are_due)
+{
+    uint32_t lane;
+    uint64_t cached;
+    li_queue q;
+    int k;
+
+    here.cache_bytes = 16000;
+    ck_assert_int_eq(open_queue(1, &q, NULL), LI_OK);
+    ck_assert_int_eq(q.ops->lane(q.self, "fn", 2, &lane, NULL), LI_OK);
+    for (k = 0; k < 30; k++)
+        put_for_next_week(&q, lane, k);
+    if (_i == 1) {
+        close_queue(&q);
+        ck_assert_int_eq(open_queue(1, &q, NULL), LI_OK);
+    }
+    cached = ((lii_sq *)q.self)->locked.cached;
+    ck_assert_int_eq(put(&q, 900), LI_OK);
+    ck_assert_uint_eq(((lii_sq *)q.self)->locked.cached, cached + 1000);
+    close_queue(&q);
+}
+END_TEST
+
+START_TEST(test_each_keeps_the_order_of_a_long_lane)
+{
+    uint32_t lane;
+    li_queue q;
+
+    ck_assert_int_eq(open_queue(1, &q, NULL), LI_OK);
+    ck_assert_int_eq(q.ops->lane(q.self, "fn", 2, &lane, NULL), LI_OK);
+    check_long_lane(&q, lane, clock_ms, (uint32_t)_i * 600);
+    close_queue(&q);
 }
 END_TEST
 
@@ -969,6 +1021,8 @@ Suite *suite_sqlite_file(void)
     tcase_add_test(tcase, test_rel_22_bytes_that_cannot_be_read_later_are_set_aside_and_others_flow);
     tcase_add_test(tcase, test_rel_31_the_log_goes_into_the_file_when_nothing_happens);
     tcase_add_test(tcase, test_rel_60_payloads_beyond_the_cache_are_not_in_memory);
+    tcase_add_loop_test(tcase, test_delayed_events_leave_room_in_the_cache_for_those_that_are_due, 0, 2);
+    tcase_add_loop_test(tcase, test_each_keeps_the_order_of_a_long_lane, 0, 3);
     tcase_add_test(tcase, test_rel_23_what_is_not_ours_is_refused_and_untouched);
     tcase_add_test(tcase, test_rel_30_a_file_of_schema_1_is_brought_to_the_present_one);
     tcase_add_test(tcase, test_rel_30_a_file_of_a_newer_schema_is_refused_and_untouched);
