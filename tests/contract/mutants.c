@@ -38,6 +38,10 @@ static li_status bad_open(void *self, const li_queue_host *host, li_error *err)
         return q->in->open(q->self, &q->host, err);
     if (is(q, "keys-survive") || is(q, "known-key"))     /* nobody is told */
         q->host.key = NULL;
+    if (is(q, "unique-keys")) {  /* the engine never learns which keys are taken */
+        q->host.unique_key = NULL;
+        return q->in->open(q->self, &q->host, err);
+    }
     if (!is(q, "full"))
         return q->in->open(q->self, q->host.key ? host : &q->host, err);
     q->host.max_events = q->host.max_bytes = UINT64_MAX / 2;
@@ -102,6 +106,11 @@ static li_status bad_put(void *self, const li_queue_event *events, size_t n, li_
         if (status == LI_OK)
             done(user, LI_OK);
         return status;
+    }
+    if (is(q, "unique-key-of-others") && n == 1) {   /* stores the event without its key */
+        cut = events[0];
+        cut.header.tail_len = 0;
+        return q->in->put(q->self, &cut, 1, done, user, err);
     }
     if (is(q, "bytes") && n == 1 && events[0].payload) {
         cut = events[0];         /* takes it for a string */

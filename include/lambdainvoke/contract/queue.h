@@ -1,7 +1,7 @@
 /* queue.h - the contract of li_queue: order, at least once, leases, counters, limits, any bytes, and what a crash leaves.
  *
  * What the suite needs to get at a queue, li_contract_queue_env, is in queue_world.h; its rules are in queue_running.h,
- * queue_bounds.h, queue_crash.h and queue_threads.h. */
+ * queue_bounds.h, queue_crash.h, queue_threads.h and queue_unique.h. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_H
 
@@ -9,6 +9,7 @@
 #include <lambdainvoke/contract/queue_crash.h>
 #include <lambdainvoke/contract/queue_running.h>
 #include <lambdainvoke/contract/queue_threads.h>
+#include <lambdainvoke/contract/queue_unique.h>
 #include <lambdainvoke/contract/queue_world.h>
 
 #ifdef __cplusplus
@@ -50,6 +51,7 @@ static inline void li_contract_queue(li_contract *c, const li_contract_queue_env
         { "outcome-survives", li_cq_outcome_survives }, /* an outcome is there, so that its delivery is repeated */
         { "lost-starts", li_cq_lost_starts },      /* starts whose end nobody saw are counted */
         { "keys-survive", li_cq_keys_survive },    /* idempotency keys are told at open while their window lasts */
+        { "unique-keys", li_cq_unique_keys },      /* a key is taken until its event ends: LI_QUEUE_UNIQUE_KEYS */
     };
     size_t i;
     li_cq t;

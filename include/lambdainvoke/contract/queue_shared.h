@@ -16,7 +16,7 @@ extern "C"
 #define LI_CH_SLEEP_MS(ms) poll(NULL, 0, ms) /* strict C has no nanosleep */
 #endif
 
-#include <lambdainvoke/contract/queue_world.h>
+#include <lambdainvoke/contract/queue_unique.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -169,6 +169,15 @@ static inline void li_ch_known_key(li_ch *w)
                           li_cq_take(&w->one, w->one.lane, UINT64_MAX, 2, l) == 1 && li_cq_id(l[0].header) == id);
 }
 
+/* A unique key of one server's event is taken for all servers, until that event ends. */
+static inline void li_ch_unique_key(li_ch *w)
+{
+    if (li_cq_lacks_unique_keys(&w->one))
+        return;
+    w->two.next_id = 1000;
+    li_cq_unique_keys_are_taken(&w->one, &w->two);
+}
+
 static inline int li_ch_open(li_ch *w, li_contract *c, const li_contract_shared_env *env)
 {
     memset(w, 0, sizeof *w);
@@ -194,10 +203,9 @@ static inline void li_contract_queue_shared(li_contract *c, const li_contract_sh
         const char *name;
         void (*run)(li_ch *w);
     } rules[] = {
-        { "lanes-of-others", li_ch_lanes_of_others },
-        { "lease-of-the-gone", li_ch_lease_of_the_gone },
-        { "late-writes", li_ch_late_writes },
-        { "known-key", li_ch_known_key },
+        { "lanes-of-others", li_ch_lanes_of_others }, { "lease-of-the-gone", li_ch_lease_of_the_gone },
+        { "late-writes", li_ch_late_writes },         { "known-key", li_ch_known_key },
+        { "unique-key-of-others", li_ch_unique_key },
     };
     size_t i;
     li_ch w;

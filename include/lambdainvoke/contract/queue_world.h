@@ -40,6 +40,9 @@ typedef struct li_cq {
     pthread_mutex_t lock;      /* of threads, and of done */
     uint64_t n_notes;
     uint64_t n_lent;           /* of a function's reserved concurrency */
+    uint64_t unique_id;        /* the event that was last reported to have the unique key of li_cq_put_unique */
+    uint32_t unique_lane;      /* its lane */
+    uint32_t n_unique;         /* reports of any unique key since open */
 } li_cq;
 
 static inline uint64_t li_cq_now(void *user)
@@ -72,6 +75,20 @@ static inline li_status li_cq_key(void *user, uint32_t lane, const char *key, si
     return LI_OK;
 }
 
+static inline li_status li_cq_unique_key(void *user, uint32_t lane, const char *key, size_t key_len, const li_id *id)
+{
+    li_cq *t = (li_cq *)user;
+
+    pthread_mutex_lock(&t->lock);
+    if (key_len == 3 && memcmp(key, "u\0k", 3) == 0) {
+        memcpy(&t->unique_id, id->bytes, sizeof t->unique_id);
+        t->unique_lane = lane;
+    }
+    t->n_unique++;
+    pthread_mutex_unlock(&t->lock);
+    return LI_OK;
+}
+
 static inline uint64_t li_cq_lend(void *user, const char *function, uint64_t n)
 {
     if (strcmp(function, "fn") == 0)
@@ -95,6 +112,9 @@ static inline int li_cq_attach(li_cq *t)
     t->host.key = li_cq_key;
     t->host.keys_since = li_cq_keys_since;
     t->host.lend = li_cq_lend;
+    t->host.unique_key = li_cq_unique_key;
+    t->n_unique = 0;
+    t->unique_id = 0;
     t->n_keys = 0;
     t->key_id = 0;
     t->host.engine = t;
@@ -187,6 +207,34 @@ static inline uint64_t li_cq_put(li_cq *t, uint32_t lane, uint64_t due_ms, const
     li_cq_flush(t);
     LI_CONTRACT_CHECK(t->c, t->n_done == before + 1 && t->done_status == LI_OK);
     return t->next_id;
+}
+
+/* Puts an event that is due now, always with the same unique key, and returns its ID. */
+static inline uint64_t li_cq_put_unique(li_cq *t, uint32_t lane)
+{
+    char tail[11] = { 0, 0, 0, 0, 0, 0, 0, 0, 'u', 0, 'k' };
+    uint16_t tag = LI_TAIL_UNIQUE_KEY;
+    uint32_t len = 3;
+    uint32_t before = t->n_done;
+    li_queue_event e = li_cq_event(t, lane, t->now_ms, "x", 1);
+
+    memcpy(tail, &tag, sizeof tag);
+    memcpy(tail + 4, &len, sizeof len);
+    e.header.tail_len = sizeof tail;
+    e.tail = tail;
+    LI_CONTRACT_CHECK(t->c, t->queue.ops->put(t->queue.self, &e, 1, li_cq_done, t, NULL) == LI_OK);
+    li_cq_flush(t);
+    LI_CONTRACT_CHECK(t->c, t->n_done == before + 1 && t->done_status == LI_OK);
+    return t->next_id;
+}
+
+/* A rule about unique keys gives no verdict for a queue without LI_QUEUE_UNIQUE_KEYS, so that the report of an older queue stays the same. */
+static inline int li_cq_lacks_unique_keys(li_cq *t)
+{
+    if (t->queue.ops->caps & LI_QUEUE_UNIQUE_KEYS)
+        return 0;
+    t->c->has_failed = 1;
+    return 1;
 }
 
 static inline size_t li_cq_take(li_cq *t, uint32_t lane, uint64_t until_ms, size_t max, li_lease *leases)

@@ -79,7 +79,7 @@ START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once");
-    ck_assert_uint_eq(c.n_passed, 27);
+    ck_assert_uint_eq(c.n_passed, 28);
 }
 END_TEST
 
@@ -177,13 +177,14 @@ START_TEST(test_rel_15_hosts_that_share_a_queue_keep_the_contract)
     li_contract_init(&c, NULL, note_verdict, &v);
     li_contract_queue_shared(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_uint_eq(c.n_passed, 4);
+    ck_assert_uint_eq(c.n_passed, 5);
 }
 END_TEST
 
 START_TEST(test_rel_15_a_shared_queue_that_breaks_a_rule_is_found)
 {
-    static const char *const rules[] = { "lanes-of-others", "lease-of-the-gone", "late-writes", "known-key" };
+    static const char *const rules[] = { "lanes-of-others", "lease-of-the-gone", "late-writes", "known-key",
+                                         "unique-key-of-others" };
     pair p = { 0, rules[_i] };
     li_contract_shared_env env = {
         { open_first, NULL, end_host, &p, 0, 0 }, join_first, strcmp(rules[_i], "late-writes") == 0 ? 0 : 500, 0
@@ -517,7 +518,7 @@ Suite *suite_postgres(void)
     tcase_add_test(tcase, test_rel_4_postgres_queue_keeps_the_contract);
     tcase_add_test(tcase, test_rel_20_postgres_store_keeps_the_contract);
     tcase_add_test(tcase, test_rel_15_hosts_that_share_a_queue_keep_the_contract);
-    tcase_add_loop_test(tcase, test_rel_15_a_shared_queue_that_breaks_a_rule_is_found, 0, 4);
+    tcase_add_loop_test(tcase, test_rel_15_a_shared_queue_that_breaks_a_rule_is_found, 0, 5);
     tcase_add_test(tcase, test_rel_55_hosts_whose_clocks_are_an_hour_apart_run_each_others_events);
     tcase_add_loop_test(tcase, test_events_are_found_by_their_key_after_the_empty_table_was_vacuumed, 0, 2);
     tcase_add_test(tcase, test_rel_18_names_and_keys_of_any_bytes_are_kept);
