@@ -24,9 +24,11 @@ $(BENCH_SDK): bench/bench_sdk.py
 	$(call say,PY,$@)
 	$(Q)mkdir -p $(@D) && printf '#!/bin/sh\nexec %s %s %s\n' '$(PYTHON_NOW)' '$(abspath $<)' '$(abspath $(O))/lambdainvoked' > $@ && chmod +x $@
 
-# Functions in processes: the history of invocations, the runtime clients, the mounts, and a comparison with AWS's emulator.
-BENCH_PROCESSES := $(if $(HOST),$(O)/bench/bench_history $(O)/bench/bench_clients $(O)/bench/bench_emulator)
-$(O)/bench/bench_history $(O)/bench/bench_clients $(O)/bench/bench_emulator: $(O)/bench/%: bench/%.py
+# Functions in processes: the history of invocations, the runtime clients, the mounts, a comparison with AWS's emulator, and hot
+# reload of TypeScript.
+BENCH_SCRIPTS := $(addprefix $(O)/bench/,bench_history bench_clients bench_emulator bench_save)
+BENCH_PROCESSES := $(if $(HOST),$(BENCH_SCRIPTS))
+$(BENCH_SCRIPTS): $(O)/bench/%: bench/%.py
 	$(call say,PY,$@)
 	$(Q)mkdir -p $(@D) && printf '#!/bin/sh\nexec %s %s %s\n' '$(PYTHON_NOW)' '$(abspath $<)' '$(abspath $(O))' > $@ && chmod +x $@
 
@@ -44,6 +46,13 @@ $(O)/bench/aws-lambda-rie:
 	$(Q)$(PYTHON) -c "import glob, platform, sys, zipfile; kind = {'aarch64': 'arm64'}.get(platform.machine(), platform.machine()); \
 		sys.stdout.buffer.write(zipfile.ZipFile(glob.glob('$(@D)/sam/*.whl')[0]).read('samcli/local/rapid/aws-lambda-rie-' + kind))" > $@
 	$(Q)chmod +x $@ && rm -rf $(@D)/sam
+
+# The baseline of bench_save, which is installed only on request.
+$(O)/bench/serverless-offline:
+	$(call say,GET,$@)
+	$(Q)rm -rf $@.part && mkdir -p $@.part && npm install --silent --no-audit --no-fund --ignore-scripts --prefix $@.part \
+		serverless@3 serverless-offline@13 serverless-esbuild@1 esbuild
+	$(Q)mv $@.part $@
 
 # The servers of earlier releases, which bench_http compares with. They are built if the repository has their commits.
 RELEASE_0.1 := f471a69

@@ -1,8 +1,7 @@
 """bench_save.py BUILD [MODULES] - the time from saving a TypeScript file to the first response with the new code.
 
-The baseline is serverless-offline with serverless-esbuild. MODULES is a node_modules folder with both of them, esbuild and serverless:
-
-    npm install --prefix /tmp/offline serverless@3 serverless-offline@13 serverless-esbuild esbuild
+The baseline is serverless-offline with serverless-esbuild. `make build/bench/serverless-offline` installs them, with esbuild and
+serverless, under BUILD. MODULES names another node_modules folder that has all four.
 
 Each function has a file of its own, and imports a shared one. The request is sent as soon as the new bundle exists,
 because one that serverless-offline gets during a build can hang until the function's timeout. Rounds in which that still happens
@@ -10,6 +9,7 @@ are left out."""
 import contextlib
 import json
 import os
+import shutil
 import statistics
 import sys
 import time
@@ -21,9 +21,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import ServerProcess, reserve_port, wait_until
 from project import NODE, Project, get
 
-MODULES = os.path.abspath(sys.argv[2] if len(sys.argv) > 2 else NODE)
+MODULES = os.path.abspath(sys.argv[2] if len(sys.argv) > 2 else os.path.join(sys.argv[1], "bench", "serverless-offline", "node_modules"))
+HAS_BASELINE = os.path.exists(os.path.join(MODULES, "serverless-offline"))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS") or 9)
 HANG_S = 5
+TARGET = 0.5
 HANDLER = "import { shared } from './shared';\nexport const handler = async () => ({ statusCode: 200, body: `%s ${shared}` });\n"
 SHARED = "export const shared: string = '%s';\n"
 
@@ -40,7 +42,7 @@ def make_project(n: int) -> Project:
     p = Project({"template.yaml": json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}),
                  "serverless.json": json.dumps(service), "package.json": "{}", "src/shared.ts": SHARED % "first",
                  **{f"src/f{i}.ts": HANDLER % "first" for i in range(n)}})
-    os.symlink(MODULES, p.path("node_modules"))
+    os.symlink(MODULES if HAS_BASELINE else NODE, p.path("node_modules"))
     return p
 
 
@@ -81,7 +83,7 @@ def time_saves(p: Project, running: Running, name: str, text: str) -> float:
         times.append(time.monotonic() - start)
     usable = [each for each in times if each < HANG_S]
     if len(usable) < ROUNDS:
-        print(f"left out: {ROUNDS - len(usable)} of {ROUNDS} rounds, in which {url} hung after a save of {name}", flush=True)
+        print(f"left out: {ROUNDS - len(usable)} of {ROUNDS} rounds, in which {url} hung after a save of {name}", file=sys.stderr)
     return statistics.median(usable) * 1000 if usable else float("nan")
 
 
@@ -91,14 +93,24 @@ def measure(n: int, run: Callable[[Project], contextlib.AbstractContextManager[R
         return [time_saves(p, running, "src/f0.ts", HANDLER), time_saves(p, running, "src/shared.ts", SHARED)]
 
 
+def row(what: str, ours: float, theirs: float | None) -> None:
+    if theirs is None:
+        print(f"TS | {what} | serverless-offline: make build/bench/serverless-offline | {ours:.0f} ms | - | - | absent", flush=True)
+        return
+    verdict = "ok" if ours / theirs <= TARGET else "short"
+    print(f"TS | {what} | serverless-offline {theirs:.0f} ms | {ours:.0f} ms | {ours / theirs:.2f} | <= {TARGET} | {verdict}", flush=True)
+
+
 def main() -> None:
-    has_baseline = os.path.exists(os.path.join(MODULES, "serverless-offline"))
-    for n in 1, 30:
+    has_esbuild = HAS_BASELINE or os.path.exists(os.path.join(NODE, "esbuild"))
+    if not shutil.which("node") or not has_esbuild:
+        print("TS | saving a TypeScript file | Node.js and esbuild: make all-deps | - | - | - | absent")
+        return
+    for n, project in (1, "1 function"), (30, "30 functions"):
         ours = measure(n, run_server)
-        theirs = measure(n, run_offline) if has_baseline else None
-        for i, what in enumerate(["its own file", "the shared file"]):
-            baseline = f"serverless-offline {theirs[i]:.0f} ms, ratio {ours[i] / theirs[i]:.2f} (target <= 0.5)" if theirs else "no baseline"
-            print(f"{n} functions, saving {what}: {ours[i]:.0f} ms; {baseline}", flush=True)
+        theirs = measure(n, run_offline) if HAS_BASELINE else [None, None]
+        row(f"{project}, saving a handler's TypeScript file", ours[0], theirs[0])
+        row(f"{project}, saving the shared file", ours[1], theirs[1])
 
 
 if __name__ == "__main__":

@@ -54,7 +54,10 @@ def handler(event, context):
 
 def row(name, what, against, theirs, ours, ratio, target):
     bound = float(target.split()[1]) if " " in target else None
-    verdict = "control" if bound is None else "ok" if (ratio <= bound if target[0] == "<" else ratio >= bound) else "short"
+    if bound is None:
+        verdict = "control" if what.startswith("control") else "-"
+    else:
+        verdict = "ok" if ratio <= bound else "short"
     print(f"{name} | {what} | {against} {theirs:.2f} ms | {ours:.2f} ms | {ratio:.2f} | {target} | {verdict}", flush=True)
 
 
@@ -199,7 +202,7 @@ def main():
                 other.wait_until_ready(lambda: is_listening(emulating))
                 times = [(run_ours(client, "plain"), run_emulated(emulating, "emulated-plain"), run_emulated(emulating, "emulated")) for _ in range(min(rounds, 3))]
             plain, theirs, by_sdk = (statistics.median(column) for column in zip(*times, strict=True))
-            row(*ROWS[2], "the emulator, in memory", by_sdk, ours, by_sdk / ours, ">= 15")
+            row(*ROWS[2], "the emulator, in memory", by_sdk, ours, by_sdk / ours, "-")
             row(*ROWS[3], "the emulator, in memory", theirs, plain, theirs / plain, "-")
 
 

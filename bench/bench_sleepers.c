@@ -12,10 +12,8 @@
 #include <lambdainvoke/sqlite.h>
 
 #include "bench.h"
-#include "engine/extend.h"
 
-/* an event that is older than six hours does not run: theirs are due in four */
-enum { MONTHS = 12, MONTH_S = 30 * 86400, EVENTS_S = 1200 };
+enum { MONTHS = 12, MONTH_S = 30 * 86400 };
 
 static li_engine *engine;
 static li_clock *virtual_clock;
@@ -85,10 +83,10 @@ static void start_execution(void)
 
 static void start_event(uint64_t delay_s)
 {
-    li_id id;
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
 
-    check(li_invoke_event(engine, "event", LI_Z, "1", 1, NULL, &id, NULL), "an event");
-    check(lii_event_move(engine, &id, li_engine_now_ms(engine) + delay_s * 1000), "its time");
+    options.delay_ms = delay_s * 1000;
+    check(li_invoke_event(engine, "event", LI_Z, "1", 1, &options, NULL, NULL), "an event");
 }
 
 /* ---- a folder for files, which goes with the program, however it ends */
@@ -136,7 +134,7 @@ static void pass_a_year(void *with_executions, size_t n)
     open_engine(NULL, 1);
     for (i = 0; i < n; i++)
         if (!with_executions)
-            start_event((1 + i % MONTHS) * EVENTS_S);
+            start_event((1 + i % MONTHS) * MONTH_S);
         else if (i % MONTHS == 0)
             start_execution();
     check(li_clock_advance(virtual_clock, (MONTHS + 1) * MONTH_S * LI_SECOND_NS, NULL), "a year");

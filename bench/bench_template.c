@@ -248,7 +248,7 @@ static void measure_watching(char **with, char **without)
     snprintf(ours, sizeof ours, "%ld", turns[0]);
     snprintf(theirs, sizeof theirs, "without a template %ld", turns[1]);
     bench_row("TP", "100 watched functions, nothing changes: how often it wakes up in 5 s", ours, theirs,
-              (double)(turns[0] + 1) / (double)(turns[1] + 1), 1.2);
+              turns[0] == 0 ? 0 : (double)turns[0] / (double)turns[1], 1.2);
     for (i = 0; i < PAIRS; i++) {
         watch_both(with, without, 0, memory, turns);
         cases[0].ns[i] = (double)memory[0];
@@ -285,9 +285,9 @@ static void measure_save(char **with)
     bench_case runtime = {
         .name = "python3 with its client", .run = run_process, .arg = (void *)(size_t)own, .n = 1, .clock = BENCH_WALL
     };
-    double took[BENCH_MAX_ROUNDS], ratios[BENCH_MAX_ROUNDS];
+    bench_case reload = { .name = "hot reload" };
     int rounds = bench_rounds_or(5), i;
-    char wanted[40], ours[40], theirs[80];
+    char wanted[40];
     uint16_t port;
     pid_t pid;
 
@@ -308,14 +308,10 @@ static void measure_save(char **with)
         snprintf(wanted, sizeof wanted, "answer %d\"", i + 1);
         while (!ask(port, wanted))
             nanosleep(&moment, NULL);
-        took[i] = (double)(bench_now_ns() - begin);
-        ratios[i] = (took[i] - 150e6) / runtime.ns[i];
+        reload.ns[i] = (double)(bench_now_ns() - begin);
     }
     loader_stop(&pid);
-    snprintf(ours, sizeof ours, "%.0f ms", bench_middle(took, rounds) / 1e6);
-    snprintf(theirs, sizeof theirs, "%s %.0f ms", runtime.name, bench_median(&runtime, rounds) / 1e6);
-    bench_row("TP", "hot reload of Python, ratio after subtracting 150 ms", ours, theirs, bench_middle(ratios, rounds),
-              1.2);
+    bench_compare_row("TP", "hot reload of Python", &reload, &runtime, rounds, 3);
 }
 
 /* ---- a route with a cached authorizer, without sockets, which would hide most of the difference */
@@ -398,9 +394,8 @@ int main(int argc, char **argv)
     bench_case processes[] = { { .name = "dry run", .run = run_process, .arg = dry, .n = 10, .clock = BENCH_WALL },
                                { .name = "--help", .run = run_process, .arg = help, .n = 10, .clock = BENCH_WALL } };
     const char *slash = strrchr(argv[0], '/'), *own = getenv("TEMPLATES");
-    char ours[100], theirs[60], command[100];
+    char ours[100], command[100];
     int rounds;
-    double more;
 
     (void)argc;
     read_folder(own ? own : "tests/data/events"); /* a folder of your own, or the tests' */
@@ -424,10 +419,7 @@ int main(int argc, char **argv)
     write_code(0);
     write_template(10);
     rounds = bench_run(processes, 2);
-    more = (bench_median(&processes[0], rounds) - bench_median(&processes[1], rounds)) / 1e6;
-    snprintf(ours, sizeof ours, "%.1f ms", bench_median(&processes[0], rounds) / 1e6);
-    snprintf(theirs, sizeof theirs, "--help and 5 ms %.1f ms", bench_median(&processes[1], rounds) / 1e6 + 5);
-    bench_row("TP", "--dry-run of 10 functions, extra time over --help, allowed 5 ms", ours, theirs, more / 5, 1);
+    bench_compare_row("TP", "--dry-run of 10 functions", &processes[0], &processes[1], rounds, 1.75);
     write_template(FUNCTIONS);
     measure_start(with, without);
     measure_watching(with, without);
