@@ -1,6 +1,7 @@
-"""A rolling upgrade under load: three servers of release 0.2 are replaced one at a time, and nothing that they acknowledged is lost.
+"""rolling.py RELEASE - a rolling upgrade under load: three servers of release 0.2 or 0.3 are replaced one at a time, and nothing that they
+acknowledged is lost. Afterwards, release 0.2 is refused, and release 0.3 can take the cluster over again.
 
-It builds release 0.2 from the repository's history, or takes the folder of its build from RELEASE_BUILD."""
+It builds the release from the repository's history, or takes the folder of its build from RELEASE_BUILD."""
 import contextlib
 import itertools
 import json
@@ -20,15 +21,16 @@ from harness import ServerProcess, WaitError, reserve_port, wait_until
 from interchangeable import FUNCTIONS, Client, Ledger
 from serve import BUILD, skip
 
-RELEASE = "31459ab"
+COMMITS = {"0.2": "31459ab", "0.3": "680b9a8"}
+RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.2"
 
 
 def build_release():
-    source = os.path.join(BUILD, "tests", "release-0.2")
+    source = os.path.join(BUILD, "tests", f"release-{RELEASE}")
     if not os.path.exists(source):
-        archive = subprocess.run(["git", "archive", RELEASE], cwd=os.path.join(HERE, "..", ".."), check=False, capture_output=True)
+        archive = subprocess.run(["git", "archive", COMMITS[RELEASE]], cwd=os.path.join(HERE, "..", ".."), check=False, capture_output=True)
         if archive.returncode != 0:
-            skip("release 0.2 is built from the Git history, which is missing")
+            skip(f"release {RELEASE} is built from the Git history, which is missing")
         os.makedirs(source)
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
     subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "CFLAGS=-O1 -w"], check=True, stdout=subprocess.DEVNULL,
@@ -84,7 +86,14 @@ def send(server, acknowledged, is_over):
 
 def is_refused(old, *options):
     done = subprocess.run([os.path.join(old, "lambdainvoked"), "--listen", "127.0.0.1:0", *options], check=False, capture_output=True, text=True, timeout=60)
-    return done.returncode == 1 and re.search("(schema|version) 3", done.stderr)
+    return done.returncode == 1 and re.search("(schema|version) [34]", done.stderr)
+
+
+def check_refusals(db, folder, old):
+    assert is_refused(old, "--queue", db.uri()), "release 0.2 starts on the upgraded database"
+    path = os.path.join(folder, "new.db")
+    subprocess.run([os.path.join(BUILD, "lambdainvoke"), "queue", "import", path, os.devnull], check=True, stdout=subprocess.DEVNULL)
+    assert is_refused(old, "--queue", "sqlite:" + path), "release 0.2 opens today's file"
 
 
 def upgrade(db, folder, old, stack):
@@ -100,11 +109,13 @@ def upgrade(db, folder, old, stack):
     with ThreadPoolExecutor(3) as threads:
         senders = [threads.submit(send, server, acknowledged, is_over) for server in servers]
         try:
-            for server in servers:
-                go_on()
-                assert db.ask("SELECT oldest FROM lambdainvoke.meta") == "1"
-                server.close()
-                server.start(BUILD)
+            for build in [BUILD] if RELEASE == "0.2" else [BUILD, old]:
+                for server in servers:
+                    go_on()
+                    assert db.ask("SELECT oldest FROM lambdainvoke.meta") == ("1" if RELEASE == "0.2" else "3")
+                    server.close()
+                    server.start(build)
+                    assert int(db.ask("SELECT version FROM lambdainvoke.meta")) >= 4
             go_on()
         finally:
             is_over.set()
@@ -123,10 +134,8 @@ def main():
         write_template(folder)
         acknowledged = upgrade(db, folder, old, stack)
         lost = Ledger(os.path.join(folder, "ledger")).lost(acknowledged)
-        assert is_refused(old, "--queue", db.uri()), "release 0.2 starts on the upgraded database"
-        path = os.path.join(folder, "new.db")
-        subprocess.run([os.path.join(BUILD, "lambdainvoke"), "queue", "import", path, os.devnull], check=True, stdout=subprocess.DEVNULL)
-        assert is_refused(old, "--queue", "sqlite:" + path), "release 0.2 opens today's file"
+        if RELEASE == "0.2":
+            check_refusals(db, folder, old)
     print(f"{len(acknowledged)} items were acknowledged during the upgrade; lost: {len(lost)}", *lost[:10])
     return 1 if lost else 0
 
