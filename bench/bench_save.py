@@ -8,6 +8,7 @@ because one that serverless-offline gets during a build can hang until the funct
 are left out."""
 import contextlib
 import json
+import math
 import os
 import shutil
 import statistics
@@ -94,8 +95,9 @@ def measure(n: int, run: Callable[[Project], contextlib.AbstractContextManager[R
 
 
 def row(what: str, ours: float, theirs: float | None) -> None:
-    if theirs is None:
-        print(f"TS | {what} | serverless-offline: make build/bench/serverless-offline | {ours:.0f} ms | - | - | absent", flush=True)
+    if theirs is None or math.isnan(theirs):
+        why = "make build/bench/serverless-offline" if theirs is None else "it hung in every round"
+        print(f"TS | {what} | serverless-offline: {why} | {ours:.0f} ms | - | - | absent", flush=True)
         return
     verdict = "ok" if ours / theirs <= TARGET else "short"
     print(f"TS | {what} | serverless-offline {theirs:.0f} ms | {ours:.0f} ms | {ours / theirs:.2f} | <= {TARGET} | {verdict}", flush=True)
