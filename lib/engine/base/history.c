@@ -304,7 +304,9 @@ static uint64_t store_entry(li_engine *engine, stored_entry stored, const li_sli
 
 li_slice lii_history_string(const char *text)
 {
-    return text ? lii_piece(text, strnlen(text, HISTORY_STRING_MAX)) : LII_S("");
+    size_t len = text ? strlen(text) : 0;
+
+    return lii_piece(text ? text : "", len < HISTORY_STRING_MAX ? len : HISTORY_STRING_MAX);
 }
 
 uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
