@@ -17,10 +17,33 @@ enum {
     OF_UNIQUE = 46
 };
 
+static int has_unique_key(const li_event_header *header, const char *tail)
+{
+    return lii_tail_seek(tail, header->tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+}
+
+static int puts_unique_key(const lii_pg_batch *b)
+{
+    for (lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
+        for (size_t i = 0; i < r->n; i++)
+            if (has_unique_key(&r->events[i].header, r->events[i].tail))
+                return 1;
+    return 0;
+}
+
+int lii_pg_batch_may_reuse_key(const lii_pg_batch *b)
+{
+    for (const lii_pg_event *e = b->changes; e; e = e->next)
+        if (e->change != LII_PG_DELAYED && has_unique_key(&e->header, e->data + e->header.payload_len))
+            return puts_unique_key(b);
+    return 0;
+}
+
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
 {
     uint64_t bytes = 0;
     size_t n = 0;
+    size_t max_changes;
     lii_pg_request **link = &b->requests;
     lii_pg_event **end = &b->changes;
     int is_alone = q->locked.first && q->locked.first->guard.writer; /* its conditions may fail the transaction */
@@ -48,7 +71,8 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
     q->locked.again = NULL;
     while (*end)
         end = &(*end)->next;
-    for (n = 0; q->locked.changed_first && n < LII_PG_BATCH; n++) {
+    max_changes = puts_unique_key(b) ? SIZE_MAX : LII_PG_BATCH; /* any of them may free that key */
+    for (n = 0; q->locked.changed_first && n < max_changes; n++) {
         *end = q->locked.changed_first;
         q->locked.changed_first = (*end)->next;
         end = &(*end)->next;

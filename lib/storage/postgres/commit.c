@@ -352,6 +352,22 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
     }
 }
 
+/* An event that has ended must be deleted before another is put with its unique key. That takes a transaction of its
+ * own, because two hosts that each deleted one key and then inserted the other's would deadlock. */
+static li_status write_changes_first(lii_pg *q, lii_pg_batch *b)
+{
+    lii_pg_request *requests = b->requests;
+    li_status status;
+
+    b->requests = NULL;
+    status = write_batch(q, b);
+    settle_changes(q, b, status);
+    b->requests = requests;
+    b->changes = NULL;
+    b->n_calls = 0;
+    return status == LI_E_UNKNOWN ? LI_E_IO : status; /* the requests were not sent */
+}
+
 static _Thread_local int is_answering; /* this thread is in a callback: it cannot wait for that to end */
 
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
@@ -365,12 +381,15 @@ static void commit(lii_pg *q)
     pthread_mutex_lock(&q->lock);
     lii_pg_batch_take_locked(q, &b);
     pthread_mutex_unlock(&q->lock);
-    if (b.requests || b.changes)
+    if (lii_pg_batch_may_reuse_key(&b))
+        status = write_changes_first(q, &b);
+    if (status == LI_OK && (b.requests || b.changes))
         status = write_batch(q, &b);
     for (r = b.requests; r; r = r->next)
         if (status != LI_OK || (r->kind != LII_PG_A_RESOLVE && (r->kind != LII_PG_A_WRITE || r->first == r->n)))
             r->status = status;
-    settle_changes(q, &b, status);
+    if (b.changes)
+        settle_changes(q, &b, status);
     pthread_mutex_lock(&q->lock);
     for (r = b.requests; r; r = r->next)
         if (r->kind == LII_PG_A_PUT)

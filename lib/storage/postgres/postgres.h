@@ -41,6 +41,7 @@
 
 enum {
     LII_PG_SCHEMA = 4,      /* version of the tables */
+    LII_PG_EXPORTABLE = 3,  /* the lowest version that an export reads without an upgrade */
     LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
     LII_PG_HOST_SHIFT = 40, /* of a lease: where the host's number begins */
     LII_PG_BATCH = 4096,    /* events, and changes, of one transaction */
@@ -411,6 +412,7 @@ typedef struct lii_pg_batch {
 } lii_pg_batch;
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
+int lii_pg_batch_may_reuse_key(const lii_pg_batch *b); /* it ends an event with a unique key, and puts one */
 li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b);
 lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind); /* r, or the next of its kind */
 uint32_t lii_pg_lane_id(lii_pg *q, uint32_t number);

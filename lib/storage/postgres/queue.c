@@ -180,6 +180,14 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
     return status;
 }
 
+/* Whether the handler was entered during a lease. When starts has stopped counting, the other counters show it. */
+static int was_entered(const li_event_header *before, const li_event_header *after)
+{
+    if (before->starts < UINT8_MAX)
+        return after->starts != before->starts;
+    return after->function_failures != before->function_failures || after->system_failures != before->system_failures;
+}
+
 static li_status queue_delay(void *self, uint64_t token, const li_event_header *header)
 {
     lii_pg *q = self;
@@ -189,8 +197,8 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
     e = find_locked(q, token);
     if (e) {
         lii_pg_lease_end_locked(q, e);
-        if (header->starts != e->header.starts)
-            e->lost = 0; /* it was entered, and its end is known */
+        if (was_entered(&e->header, header))
+            e->lost = 0; /* the end of that attempt is known */
         e->header.due_ms = header->due_ms;
         e->header.starts = header->starts;
         e->header.function_failures = header->function_failures;

@@ -347,7 +347,7 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
                         "%s: the tables have schema version %d, but this library supports version %d", q->place,
                         version, LII_PG_SCHEMA);
-    while (version < LII_PG_SCHEMA && status == LI_OK)
+    while (version < (may_make ? LII_PG_SCHEMA : LII_PG_EXPORTABLE) && status == LI_OK)
         status = bring_up_to(q, ++version, err);
     if (may_make && version == LII_PG_SCHEMA && status == LI_OK)
         replace_index(q);

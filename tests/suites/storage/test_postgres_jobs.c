@@ -59,6 +59,45 @@ START_TEST(test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_tim
 }
 END_TEST
 
+START_TEST(test_an_attempt_that_ends_clears_the_lost_starts_also_after_255_starts)
+{
+    configure(&w, "scripted", LI_UNLIMITED, LI_UNLIMITED, NULL, NULL);
+    submit("scripted", "{}", NULL);
+    pg_ask(&server, "UPDATE lambdainvoke.event SET starts = 255, failures = 224, throttles = 100, lost = 2");
+    w.script.fail_times = 1;
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 1);
+    ck_assert_str_eq(pg_ask(&server, "SELECT lost FROM lambdainvoke.event"), "0");
+    advance_s(&w, DAY_S);
+}
+END_TEST
+
+static li_status count_line(void *n, const char *text, size_t text_len)
+{
+    (void)text;
+    (void)text_len;
+    ++*(int *)n;
+    return LI_OK;
+}
+
+START_TEST(test_the_tables_of_release_0_3_are_upgraded_by_an_engine_but_not_by_an_export)
+{
+    int n_lines = 0;
+
+    submit("scripted", "{}", NULL);
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key; "
+                    "UPDATE lambdainvoke.meta SET version = 3");
+    ck_assert_msg(li_postgres_export(pg_uri(&server, ""), LI_Z, count_line, &n_lines, &why) == LI_OK, "%s", why.text);
+    ck_assert_int_gt(n_lines, 0);
+    ck_assert_str_eq(pg_ask(&server, "SELECT version FROM lambdainvoke.meta"), "3");
+    open_engine();
+    ck_assert(is_same(submit_unique("scripted", "k"), submit_unique("scripted", "k")));
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
 Suite *suite_postgres_jobs(void)
 {
     Suite *suite = suite_create("postgres_jobs");
@@ -74,6 +113,8 @@ Suite *suite_postgres_jobs(void)
     add_job_cases(tcase);
     tcase_add_test(tcase, test_a_unique_key_is_shared_by_engines_and_freed_by_the_one_that_ends_its_event);
     tcase_add_test(tcase, test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_time);
+    tcase_add_test(tcase, test_an_attempt_that_ends_clears_the_lost_starts_also_after_255_starts);
+    tcase_add_test(tcase, test_the_tables_of_release_0_3_are_upgraded_by_an_engine_but_not_by_an_export);
     suite_add_tcase(suite, tcase);
     return suite;
 }
