@@ -66,8 +66,8 @@ LI_API li_status li_event_request_init(li_event_request *request, size_t size); 
  * call succeeds with the first event's ID. A durable queue remembers both kinds across a restart.
  *   idempotency_key  is taken for async.idempotency_ms (a setting) after the first event was accepted, even if that event has ended
  *   unique_key       is taken as long as the first event waits or runs, and is free as soon as it has ended
- * With a key: LI_E_BUSY the first event is being accepted just now (li_invoke_event waits for that with a unique key); LI_E_FULL
- * limits.idempotency_keys; LI_E_NOTSUP a durable or shared queue lacks LI_QUEUE_UNIQUE_KEYS.
+ * With a key: LI_E_BUSY the first event is being accepted just now (with a unique key, li_invoke_event waits for that, except inside
+ * on_accepted); LI_E_FULL limits.idempotency_keys; LI_E_NOTSUP a durable or shared queue lacks LI_QUEUE_UNIQUE_KEYS.
  *
  * Threads: any, also inside a handler. Concurrency is not looked at (INV-201). Spec: REL-18. Since 0.1. */
 LI_API li_status li_event_submit(li_engine *engine, const char *name, size_t name_len, const char *payload,
@@ -97,7 +97,7 @@ typedef struct li_event_config {
     li_slice on_success;       /* an ARN or a registered destination; in an update, "" removes it */
     li_slice on_failure;
     int64_t max_age_s;         /* 1 or more, counted from when the event was first due (default: 21600) */
-    int64_t max_retries;       /* 0 or more (default: 2). A number above 1,900,000 acts as LI_UNLIMITED */
+    int64_t max_retries;       /* 0 or more (default: 2). From 1,966,303 on, it acts as LI_UNLIMITED */
     int64_t backoff_ms;        /* the wait before the first retry, which doubles with each further one (default, or 0: Lambda's waits of 1, 2, 3 …
                                 * minutes). Since 0.4 */
     int64_t backoff_max_ms;    /* the longest wait; it needs backoff_ms (default, or 0: no cap). Since 0.4 */

@@ -153,6 +153,45 @@ START_TEST(test_a_batch_may_repeat_its_own_and_pending_unique_keys)
 }
 END_TEST
 
+START_TEST(test_a_unique_key_is_free_before_the_end_of_its_event_is_committed)
+{
+    li_id first = submit_unique("scripted", "k");
+
+    for (int i = 0; i < 100 && w.script.runs == 0; i++)
+        li_engine_step(w.engine, NULL);
+    ck_assert_int_eq(outcome_of(first).state, LI_EVENT_SUCCEEDED);
+    ck_assert(!is_same(first, submit_unique("scripted", "k")));
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
+static void submit_key_when_accepted(void *result, li_status status, const li_id *id)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+
+    (void)status;
+    (void)id;
+    options.unique_key = li_z("k");
+    *(li_status *)result = li_invoke_event(w.engine, "scripted", LI_Z, "{}", LI_Z, &options, NULL, NULL);
+}
+
+/* A durable queue commits both events together, and answers the second only when the first callback has returned. */
+START_TEST(test_on_accepted_does_not_wait_for_an_answer_that_its_own_thread_must_give)
+{
+    li_invoke_options keyed = LI_INVOKE_OPTIONS_INIT;
+    li_status result = LI_E_STATE;
+
+    keyed.unique_key = li_z("k");
+    ck_assert_int_eq(li_event_submit(w.engine, "scripted", LI_Z, "1", 1, NULL, submit_key_when_accepted, &result, &why),
+                     LI_OK);
+    ck_assert_int_eq(li_event_submit(w.engine, "scripted", LI_Z, "2", 1, &keyed, NULL, NULL, &why), LI_OK);
+    advance_s(&w, 1);
+    ck_assert_int_eq(result, open_storage ? LI_E_BUSY : LI_OK);
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
 enum { RACERS = 4, RACED_KEYS = 50 };
 
 static void *submit_all_keys(void *ids)
@@ -229,6 +268,41 @@ START_TEST(test_a_redriven_event_keeps_its_unique_key)
 }
 END_TEST
 
+static li_status refuse_record(void *self, const li_record *record, li_destination_done done, void *user,
+                               li_error *error)
+{
+    (void)self;
+    (void)record;
+    (void)done;
+    (void)user;
+    (void)error;
+    return LI_E_BUSY;
+}
+
+START_TEST(test_a_redrive_loses_no_event_that_still_has_its_unique_key)
+{
+    static const li_destination_ops ops = { sizeof ops, 1, 0, "busy", refuse_record, NULL };
+    const li_destination busy = { &ops, NULL };
+    li_id id;
+
+    ck_assert_int_eq(li_destination_add(w.engine, "app://busy", LI_Z, &busy, &why), LI_OK);
+    ck_assert_int_eq(li_config_set(w.engine, "delivery.attempts", 2, &why), LI_OK);
+    ck_assert_int_eq(li_config_set(w.engine, "delivery.wait_ms", 10000, &why), LI_OK);
+    configure(&w, "scripted", 0, -1, NULL, "app://busy");
+    w.script.fail_times = 1;
+    id = submit_unique("scripted", "k");
+    advance_s(&w, 1);
+    ck_assert_int_eq(li_event_redrive(w.engine, &id, NULL, &why), LI_E_STATE);
+    ck_assert_int_eq(why.detail, LI_DETAIL_EVENT_RUNS);
+    advance_s(&w, MINUTE_S);
+    why.text[0] = '\0';
+    ck_assert_int_eq(li_event_redrive(w.engine, &id, NULL, &why), LI_OK);
+    ck_assert_str_eq(why.text, "");
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
 START_TEST(test_the_oldest_failed_events_are_discarded_at_either_limit)
 {
     static const char *const payloads[] = { "1", "2", "3", "4" };
@@ -259,10 +333,13 @@ static inline void add_job_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_unique_key_is_taken_for_as_long_as_its_event_is_pending);
     tcase_add_test(tcase, test_a_unique_key_is_free_however_its_event_ends);
     tcase_add_test(tcase, test_a_batch_may_repeat_its_own_and_pending_unique_keys);
+    tcase_add_test(tcase, test_a_unique_key_is_free_before_the_end_of_its_event_is_committed);
+    tcase_add_test(tcase, test_on_accepted_does_not_wait_for_an_answer_that_its_own_thread_must_give);
     tcase_add_test(tcase, test_threads_that_race_for_a_unique_key_all_get_the_same_event);
     tcase_add_test(tcase,
                    test_failed_events_are_listed_with_their_last_error_and_redriven_or_discarded_after_a_restart);
     tcase_add_test(tcase, test_a_redriven_event_keeps_its_unique_key);
+    tcase_add_test(tcase, test_a_redrive_loses_no_event_that_still_has_its_unique_key);
     tcase_add_test(tcase, test_the_oldest_failed_events_are_discarded_at_either_limit);
 }
 

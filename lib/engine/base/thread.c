@@ -34,6 +34,8 @@ void lii_visit_forget(const li_engine *engine)
         visit->serial = 0;
     while (lii_entered.n > 0 && lii_entered.ring[(lii_entered.n - 1) % LII_VISITS].serial == 0)
         lii_entered.n--;
+    if (lii_entered.n == 0)
+        lii_entered.n_accepting = 0;
 }
 
 int lii_is_shut(const li_engine *engine)

@@ -112,7 +112,9 @@ static void put_done(void *user, li_status status)
         lii_frame frame;
 
         lii_frame_push(&frame, a->engine);
+        lii_entered.n_accepting++;
         a->on_accepted(a->user, status, &a->first_id);
+        lii_entered.n_accepting--;
         lii_frame_pop(&frame);
     }
     if (!a->is_borrowed)

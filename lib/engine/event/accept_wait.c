@@ -87,7 +87,8 @@ li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, 
     request.payload.ptr = payload;
     request.payload.len = payload_len;
     request.options = options;
-    if (has_unique_key(options) && !lii_is_shut(engine))
+    /* Inside on_accepted, the answer that submit_unique would wait for may be the next one that this thread gives. */
+    if (has_unique_key(options) && !lii_is_shut(engine) && lii_entered.n_accepting == 0)
         status = submit_unique(&request, &w, err);
     else
         status = li_event_submit_batch(engine, &request, 1, NULL, accept_told, &w, err);

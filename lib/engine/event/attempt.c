@@ -16,7 +16,7 @@ enum { AGE_MIN_MS = 1000 };      /* no maximum age is shorter */
 
 static uint64_t age_at(const li_lease *lease, uint64_t now_ms)
 {
-    return lii_event_age(lease->header, lease->tail, now_ms);
+    return lii_event_age(lease->header, lii_event_delay(lease), now_ms);
 }
 
 LII_COLD void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload)
@@ -34,7 +34,7 @@ LII_COLD void lii_ending_read_tail(lii_ending *ending, const li_lease *lease)
     li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
 
     ending->trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
-    ending->unique_key = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_UNIQUE_KEY);
+    ending->tail = lease->tail;
     if (tenant.len > 0)
         snprintf(ending->tenant, sizeof ending->tenant, "%.*s", LII_TEXT(tenant));
 }
@@ -69,7 +69,7 @@ LII_COLD void lii_attempt_end(li_invocation *inv)
 
     lii_ending_init(&ending, inv->lane, &inv->header, inv->lease_token, inv->lease_payload);
     ending.invocation = inv;
-    ending.unique_key = lii_tail_find(inv->lease_tail, inv->header.tail_len, LI_TAIL_UNIQUE_KEY);
+    ending.tail = inv->lease_tail;
     if (inv->env->tenant[0])
         memcpy(ending.tenant, inv->env->tenant, sizeof ending.tenant);
     ending.status_code = 200;
@@ -131,7 +131,7 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
         return;
     }
     lii_event_count_failure(header);
-    verdict = lii_retry_function_fault(lane, lii_event_failures(header), lii_event_age(header, inv->lease_tail, end_ms),
+    verdict = lii_retry_function_fault(lane, lii_event_failures(header), lii_event_age(header, inv->delay_ms, end_ms),
                                        atomic_load(&inv->retry_after_ms), &wait_ms);
     lii_outcome_attempt_end(engine, header, end_ms, 200, inv->answer.function_error,
                             verdict == LI_VERDICT_RETRY ? LI_EVENT_WAITING : LI_EVENT_RUNNING);
@@ -177,6 +177,7 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
     ending.status_code = 404;
     ending.error_message = message;
     ending.leased = lease->header;
+    ending.is_execution = lease->header->function_failures == LII_TURNS;
     ending.condition = verdict == LI_VERDICT_EXPIRED ? LI_CONDITION_EVENT_AGE_EXCEEDED : LI_CONDITION_RETRIES_EXHAUSTED;
     ending.drop_reason = verdict == LI_VERDICT_EXPIRED ? LI_DROP_EVENT_AGE : LI_DROP_FUNCTION_DELETED;
     lii_delivery_begin(engine, &ending);
@@ -384,9 +385,9 @@ static LII_COLD void attempt_start(lii_lane *lane, const li_lease *lease, lii_en
     lii_attempt_begin(inv, lane, lease);
     if (atomic_load_explicit(&lane->throttles, memory_order_relaxed) > 0)
         atomic_store_explicit(&lane->throttles, 0, memory_order_relaxed);
-    lii_env_add_age(env, lii_event_age(&inv->header, lease->tail, now_ms));
+    lii_env_add_age(env, lii_event_age(&inv->header, inv->delay_ms, now_ms));
     if (engine->metrics_ops.sample)
-        lii_measure(engine, "AsyncEventAge", lane->function->name, lane->name, NULL, lii_event_age(&inv->header, lease->tail, now_ms), now_ms);
+        lii_measure(engine, "AsyncEventAge", lane->function->name, lane->name, NULL, lii_event_age(&inv->header, inv->delay_ms, now_ms), now_ms);
     lii_outcome_started(inv, now_ms);
     if (engine->queue_ops.start)
         engine->queue_ops.start(engine->queue, lease->token, inv->header.starts);

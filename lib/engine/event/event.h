@@ -89,7 +89,8 @@ typedef struct lii_ending {
     li_slice trace;
     const li_event_header *leased; /* as it was taken, where header has counted on; NULL: header */
     char tenant[LI_TENANT_MAX + 1]; /* for a redrive; "": none */
-    li_slice unique_key;         /* for a redrive; it lives as long as the payload */
+    int is_execution;            /* a durable execution, although its header no longer says so */
+    const char *tail;            /* it lives as long as the payload */
 } lii_ending;
 
 /* ---- accept.c, accept_fast.c */
@@ -159,7 +160,8 @@ void lii_event_count_failure(li_event_header *header);
 uint32_t lii_event_system_failures(const li_event_header *header);
 uint32_t lii_event_count_system_failure(li_event_header *header); /* returns the number that decides the wait */
 uint32_t lii_event_starts(const li_event_header *header);         /* header.starts stops at 255; this goes on */
-uint64_t lii_event_age(const li_event_header *header, const char *tail, uint64_t now_ms);
+uint64_t lii_event_delay(const li_lease *lease);                  /* from its acceptance until it was first due, in milliseconds */
+uint64_t lii_event_age(const li_event_header *header, uint64_t delay_ms, uint64_t now_ms);
 void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules);
 /* These return LI_VERDICT_*. after_ms is what the handler asked for. */
 int32_t lii_retry_system_fault(li_engine *engine, const lii_retry_rules *rules, uint32_t failures, uint64_t age_ms, uint64_t *wait_ms);
@@ -184,6 +186,7 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->lease_token = lease->token;
     inv->lease_payload = lease->payload;
     inv->lease_tail = lease->tail;
+    inv->delay_ms = lease->header->tail_len > 0 ? lii_event_delay(lease) : 0;
     atomic_store_explicit(&inv->retry_after_ms, LII_RETRY_BY_POLICY, memory_order_relaxed);
     inv->on_settled = lii_attempt_done;
 }
@@ -204,7 +207,7 @@ void lii_lane_throttled(lii_lane *lane);             /* no slot is free for its 
 void lii_lease_lost(lii_lane *lane, const li_event_header *header); /* what was done under it came too late (REL-17) */
 li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one of an event's extras; length 0: it has none */
 void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload);
-void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and unique key */
+void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and tail */
 /* 1: a fault delivers the event again after *delay_ms, so its success is not recorded. */
 int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms);
 
@@ -233,8 +236,8 @@ li_status lii_fault_delivers(const lii_lane *lane, const char *target, const li_
 
 int lii_failed_is_kept(const li_engine *engine, const lii_ending *ending);
 li_status lii_failed_keep(li_engine *engine, const lii_ending *ending);
-/* If the event is not stored, returns `otherwise` and leaves err alone. */
-li_status lii_failed_redrive(li_engine *engine, const li_id *id, li_status otherwise, li_id *new_id, li_error *err);
+/* If the event is not stored, this fails with the error `otherwise`. */
+li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, li_error *err);
 
 /* ---- targets.c: destinations and local queues by target */
 

@@ -146,8 +146,9 @@ static int is_check_due(li_engine *engine, size_t payload_len)
 /* A durable execution is stored with its history instead. */
 int lii_failed_is_kept(const li_engine *engine, const lii_ending *e)
 {
-    return LII_CONFIG(engine, failed_events) > 0 && e->condition != LI_CONDITION_SUCCESS &&
-           e->header.function_failures != LII_TURNS;
+    if (LII_CONFIG(engine, failed_events) == 0 || e->condition == LI_CONDITION_SUCCESS)
+        return 0;
+    return e->header.function_failures != LII_TURNS && !e->is_execution;
 }
 
 /* The handler's errorMessage, or else its whole error document, or else why no handler ran. */
@@ -181,6 +182,7 @@ static li_status write_row(const lii_ending *e, lii_buf *out)
 
 li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
 {
+    li_slice unique_key = lii_tail_find(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
     li_store_change changes[2];
     char key[LI_ID_TEXT_SIZE];
     lii_buf row;
@@ -192,8 +194,8 @@ li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
     lii_buf_init(&input, &engine->allocator);
     status = write_row(e, &row);
     if (status == LI_OK)
-        status = lii_failed_input_write(lii_piece(e->payload, e->payload_len), lii_slice(e->tenant, LI_Z),
-                                        e->unique_key, &input);
+        status = lii_failed_input_write(lii_piece(e->payload, e->payload_len), lii_slice(e->tenant, LI_Z), unique_key,
+                                        &input);
     if (status == LI_OK) {
         set_removals(changes, key);
         changes[0].value = lii_piece(row.data, row.len);
@@ -324,21 +326,35 @@ static li_status submit_again(li_engine *engine, const char *key, const stored_e
                            err);
 }
 
-li_status lii_failed_redrive(li_engine *engine, const li_id *id, li_status otherwise, li_id *new_id, li_error *err)
+li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id,
+                             li_error *err)
 {
     char key[LI_ID_TEXT_SIZE];
     stored_event stored;
     li_status status;
+    li_id queued;
 
     li_id_format(id, key);
     lii_buf_init(&stored.input.bytes, &engine->allocator);
     status = read_event(engine, key, &stored);
-    if (status == LI_OK)
-        status = submit_again(engine, key, &stored, new_id, err);
-    else
-        status = status == LI_E_NOT_FOUND ? otherwise : cannot_read(status, key, err);
+    if (status == LI_OK) {
+        status = submit_again(engine, key, &stored, &queued, err);
+    } else if (status == LI_E_NOT_FOUND) {
+        lii_options_write(err, otherwise, sizeof *otherwise);
+        status = otherwise->status;
+    } else {
+        cannot_read(status, key, err);
+    }
     lii_buf_fini(&stored.input.bytes);
-    return status == LI_OK ? remove_event(engine, key, err) : status;
+    if (status != LI_OK)
+        return status;
+    /* An event is listed before it leaves the queue. Until then it has its unique key, so nothing was queued. */
+    if (memcmp(&queued, id, sizeof queued) == 0)
+        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_RUNS, key,
+                         "the event is still in the queue and holds its unique key; try again when it has ended");
+    if (new_id)
+        *new_id = queued;
+    return remove_event(engine, key, err);
 }
 
 li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err)

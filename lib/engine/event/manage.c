@@ -275,6 +275,7 @@ li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms)
 li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err)
 {
     li_invoke_options o = LI_INVOKE_OPTIONS_INIT;
+    li_error not_in_memory = LI_ERROR_INIT;
     lii_lane *lane = NULL;
     char *payload = NULL;
     li_status status;
@@ -284,9 +285,9 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
         return lii_is_null(err, "engine or id");
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
-    status = lii_outcome_payload_take(engine, id, &lane, &payload, &len, err);
+    status = lii_outcome_payload_take(engine, id, &lane, &payload, &len, &not_in_memory);
     if (status != LI_OK)
-        return lii_failed_redrive(engine, id, status, new_id, err);
+        return lii_failed_redrive(engine, id, &not_in_memory, new_id, err);
     if (lane->qualifier[0])
         o.qualifier = lii_slice(lane->qualifier, LI_Z);
     if (payload[len])

@@ -69,16 +69,22 @@ uint32_t lii_event_starts(const li_event_header *header)
     return failures > header->starts ? failures : header->starts;
 }
 
-uint64_t lii_event_age(const li_event_header *header, const char *tail, uint64_t now_ms)
+uint64_t lii_event_delay(const li_lease *lease)
 {
-    li_slice delay = lii_tail_seek(tail, header->tail_len, LI_TAIL_DELAY);
-    uint64_t age_ms = now_ms > header->accepted_ms ? now_ms - header->accepted_ms : 0;
+    li_slice delay = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_DELAY);
     uint64_t delay_ms = 0;
+
+    if (delay.len == sizeof delay_ms)
+        memcpy(&delay_ms, delay.ptr, sizeof delay_ms);
+    return delay_ms;
+}
+
+uint64_t lii_event_age(const li_event_header *header, uint64_t delay_ms, uint64_t now_ms)
+{
+    uint64_t age_ms = now_ms > header->accepted_ms ? now_ms - header->accepted_ms : 0;
 
     if (header->function_failures == LII_TURNS && header->starts > 0)
         return 0;
-    if (delay.len == sizeof delay_ms)
-        memcpy(&delay_ms, delay.ptr, sizeof delay_ms);
     return age_ms > delay_ms ? age_ms - delay_ms : 0;
 }
 

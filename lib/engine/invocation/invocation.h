@@ -148,7 +148,8 @@ struct li_invocation {
     lii_timer deadline;          /* time-out, simulated end, or completion */
     uint64_t lease_token;
     const char *lease_payload;
-    const char *lease_tail;
+    const char *lease_tail;      /* the queue may have freed it, if the lease was lost */
+    uint64_t delay_ms;           /* from the event's acceptance until it was first due */
     atomic_ullong retry_after_ms; /* as the handler asked, or LII_RETRY_* (event/event.h) */
     li_event_header header;
     _Atomic(void *) turn;        /* of engine->turns */

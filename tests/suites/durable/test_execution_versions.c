@@ -114,16 +114,26 @@ static void count_one(void *user, const li_durable_info *info)
     ck_assert_str_eq(li_durable_status_name(info->status), "STOPPED");
 }
 
+static int32_t count_failed(void *n, const li_failed_event *event)
+{
+    (void)event;
+    ++*(int *)n;
+    return 0;
+}
+
 START_TEST(test_dur_4_dur_98_an_execution_whose_version_is_removed_is_stopped)
 {
     int n = 0;
 
+    ck_assert_int_eq(li_config_set(w.engine, "failed.events", 10, &err), LI_OK);
     send_event(&w, "f:live", "1");
     li_engine_run_until_idle(w.engine, NULL);
     point_to("2");
     ck_assert_int_eq(li_version_remove(w.engine, "f", LI_Z, "1", LI_Z, &err), LI_OK);
     advance_s(&w, 100);
     ck_assert_str_eq(turns, "1 ");
+    ck_assert_int_eq(li_event_each_failed(w.engine, NULL, 0, count_failed, &n, &err), LI_OK);
+    ck_assert_int_eq(n, 0);
     ck_assert_int_eq(li_durable_each(w.engine, "f", LI_Z, 0, count_one, &n, &err), LI_OK);
     ck_assert_int_eq(n, 1);
     check_conservation(w.engine);

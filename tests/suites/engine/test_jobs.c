@@ -246,6 +246,60 @@ START_TEST(test_a_unique_key_that_cannot_be_kept_is_refused)
 }
 END_TEST
 
+/* ---- a lost lease, whose bytes the queue may free */
+
+static li_queue memory_queue;
+static li_lease last_lease;
+
+static li_status take_with_own_tail(void *self, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max,
+                                    li_lease *leases, size_t *n)
+{
+    li_status status = memory_queue.ops->take(self, lane, now_ms, until_ms, max, leases, n);
+
+    if (status != LI_OK || *n == 0)
+        return status;
+    leases->tail = memcpy(malloc(leases->header->tail_len), leases->tail, leases->header->tail_len);
+    last_lease = *leases;
+    return LI_OK;
+}
+
+static void use_queue_with_own_tails(li_engine_options *options)
+{
+    static li_queue_ops ops;
+
+    ck_assert_int_eq(li_queue_memory_new(NULL, &memory_queue), LI_OK);
+    ops = *memory_queue.ops;
+    ops.take = take_with_own_tail;
+    options->queue.ops = &ops;
+    options->queue.self = memory_queue.self;
+}
+
+static int32_t lose_lease(li_invocation *invocation, void *environment, void *user)
+{
+    memory_queue.ops->ack(memory_queue.self, &last_lease.token, 1);
+    free((void *)(uintptr_t)last_lease.tail);
+    return scripted(invocation, environment, user);
+}
+
+/* AddressSanitizer finds a read of the tail. */
+START_TEST(test_an_attempt_that_has_lost_its_lease_reads_no_tail_and_stores_no_failure)
+{
+    li_metrics metrics = LI_METRICS_INIT;
+
+    open_storage = use_queue_with_own_tails;
+    restart();
+    open_storage = NULL;
+    add_function(w.engine, "losing", lose_lease, &w.script);
+    configure(&w, "losing", 0, -1, NULL, NULL);
+    w.script.fail_times = -1;
+    submit_unique("losing", "k");
+    advance_s(&w, 1);
+    ck_assert_int_eq(li_metrics_get(w.engine, "losing", LI_Z, &metrics), LI_OK);
+    ck_assert_uint_eq(metrics.late_results, 1);
+    ck_assert_str_eq(failed_events(NULL), "");
+}
+END_TEST
+
 /* ---- failed events */
 
 START_TEST(test_expired_and_delivered_events_are_listed_but_not_cancelled_ones)
@@ -322,6 +376,7 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait);
     tcase_add_test(tcase, test_a_delay_that_cannot_be_kept_is_refused);
     tcase_add_test(tcase, test_a_unique_key_that_cannot_be_kept_is_refused);
+    tcase_add_test(tcase, test_an_attempt_that_has_lost_its_lease_reads_no_tail_and_stores_no_failure);
     tcase_add_test(tcase, test_expired_and_delivered_events_are_listed_but_not_cancelled_ones);
     tcase_add_test(tcase, test_a_failed_event_that_cannot_be_stored_stays_in_the_queue);
     suite_add_tcase(suite, tcase);
