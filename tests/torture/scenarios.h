@@ -718,6 +718,44 @@ static void faults(run *r)
     li_faults_clear(r->engine);
 }
 
+static int32_t note_failed(void *id, const li_failed_event *event)
+{
+    *(li_id *)id = event->id;
+    return 0;
+}
+
+/* Unique keys, a delay, and failed events that are trimmed, listed, redriven and discarded. */
+static void jobs(run *r)
+{
+    static const char *const keys[] = { "a", "a", "b", "c" };
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    li_id id = { { 0 } };
+    size_t i;
+
+    TRY(r, li_config_set(r->engine, "failed.events", 2, NULL));
+    add(r, "boom", boom, NULL);
+    configure(r, "boom", NULL, NULL);
+    options.delay_ms = 1000;
+    for (i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        options.unique_key = li_z(keys[i]);
+        TRY(r, li_invoke_event(r->engine, "boom", LI_Z, "{}", LI_Z, &options, NULL, NULL));
+    }
+    r->accepted += 3;
+    pass(r, 100);
+    if (r->memory.failed > 0)    /* ends that had no memory are repeated */
+        r->memory.fail_at = 0;
+    pass(r, 600);
+    TRY(r, li_event_each_failed(r->engine, NULL, 0, note_failed, &id, NULL));
+    r->at = "li_event_redrive";  /* it may have queued the event before it fails, so TRY does not apply */
+    if (li_event_redrive(r->engine, &id, NULL, NULL) != LI_OK) {
+        r->memory.fail_at = 0;
+        TRY(r, li_event_redrive(r->engine, &id, NULL, NULL));
+    }
+    r->accepted++;
+    TRY(r, li_event_each_failed(r->engine, NULL, 0, note_failed, &id, NULL));
+    TRY(r, li_event_discard(r->engine, &id, NULL));
+}
+
 #include "parts.h"
 
 typedef struct scenario {
@@ -739,9 +777,9 @@ static const scenario scenarios[] = {
     { "recursion", recursion, 1, 0 }, { "paced", paced, 1, 0 }, { "listed", listed, 1, 0 },
     { "kinds-1", kinds_1, 17, 0 }, { "kinds-2", kinds_2, 17, 0 }, { "kinds-3", kinds_3, 17, 0 },
     { "buses", buses, 1, 0 }, { "policies", policies, 1, 0 }, { "matching", matching, 1, 0 },
-    { "samples", samples, 1, 0 }, { "by-api", by_api, 7, 0 },
+    { "samples", samples, 1, 0 }, { "by-api", by_api, 7, 0 }, { "jobs", jobs, 1, 0 },
 #ifdef TORTURE_SQLITE
-    { "on-disk", on_disk, 5, 1 }, { "over-restart", over_restart, 3, 1 },
+    { "on-disk", on_disk, 5, 1 }, { "over-restart", over_restart, 3, 1 }, { "jobs-on-disk", jobs, 5, 1 },
     { "settings-on-disk", settings, 5, 1 }, { "aliases-on-disk", aliases, 5, 1 }, { "triggers-on-disk", triggers, 5, 1 },
     { "local-queues-on-disk", local_queues, 5, 1 }, { "destinations-on-disk", destinations, 5, 1 },
 #endif
