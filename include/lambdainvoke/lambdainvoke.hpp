@@ -304,7 +304,7 @@ inline storage postgres(const std::string &uri)
 
 /* For event_config::retries and event_config::max_age. */
 inline constexpr int64_t unlimited = LI_UNLIMITED;
-inline constexpr std::chrono::seconds forever{ LI_UNLIMITED };
+inline constexpr std::chrono::seconds unlimited_age{ LI_UNLIMITED };
 
 /* How a function's events are retried, and where their results go. li_event_config has the rules and the defaults,
  * which are Lambda's 2 retries within 6 hours. */
