@@ -55,6 +55,7 @@ $cc -Wall -Wextra -Werror -DLI_API=static -I"$tmp/include" -I. "$tmp/app.c" -pth
 
 # ---- the C++ header
 cat >"$tmp/app.cc" <<'EOT'
+#define forever for (;;) // as Qt does
 #include "lambdainvoke.hpp"
 
 int main()
