@@ -228,6 +228,7 @@ static int open_engine(const char *uri, li_engine **engine)
     /* Each retry takes an idempotency key, and the limits of the engine that owns the database are not known here. */
     li_config_set(*engine, "limits.idempotency_keys", 10000000, NULL);
     li_config_set(*engine, "limits.async_request_bytes", INT32_MAX, NULL);
+    li_config_set(*engine, "async.idempotency_ms", INT64_MAX / 1000000, NULL); /* so that it deletes none of theirs */
     return CLI_OK;
 }
 

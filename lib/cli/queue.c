@@ -105,8 +105,18 @@ li_status queue_open(const char *uri, li_queue *queue, li_store *store, li_error
     return li_part_open(parts, sizeof parts / sizeof parts[0] - 1, is_database(uri) ? uri : file, LI_Z, NULL, queue, store, err);
 }
 
+static li_status stop_export(void *user, const char *line, size_t len)
+{
+    (void)user;
+    (void)line;
+    (void)len;
+    return LI_E_CLOSED;
+}
+
 li_status queue_open_existing(const char *uri, li_queue *queue, li_store *store, li_error *err)
 {
+    if (is_database(uri) && queue_export(uri, stop_export, NULL, err) == LI_E_NOT_FOUND) /* an export creates no tables */
+        return LI_E_NOT_FOUND;
     if (!is_database(uri) && access(file_of(uri), F_OK) != 0)
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, 0, "%s: %s", file_of(uri), strerror(errno));
     return queue_open(uri, queue, store, err);

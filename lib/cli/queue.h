@@ -9,7 +9,7 @@
 /* A URI, or the name of a file of SQLite. */
 li_status queue_open(const char *uri, li_queue *queue, li_store *store, li_error *err);
 
-/* The same, but an SQLite file that does not exist is an error, and is not created. */
+/* The same, but an SQLite file or tables that do not exist are an error, and are not created. */
 li_status queue_open_existing(const char *uri, li_queue *queue, li_store *store, li_error *err);
 
 /* Calls write with each line of the export. */
