@@ -18,7 +18,7 @@ static LII_COLD const char *reason_of(const lii_json_cursor *c, lii_json_bytes t
         return c->reason;
     if (p == text && *p == 0xEF)
         return "JSON must not begin with a byte-order mark";
-    if (p <= text + 1 && (*p == 0 || *p >= 0xFE))
+    if ((p <= text + 1 && *p == 0) || (p == text && *p >= 0xFE))
         return "the text is UTF-16, but JSON must be UTF-8";
     if (*p == '/' && p + 1 < c->end && (p[1] == '/' || p[1] == '*'))
         return "JSON does not allow comments";

@@ -97,7 +97,7 @@ static const struct near_text {
     { "\xEF\xBB\xBF{}", 5, 0, "byte-order mark" }, { "\xFF\xFE{\0}\0", 6, 0, "UTF-16" }, { "\xFE\xFF\0{\0}", 6, 0, "UTF-16" },
     { "{\0}\0", 4, 1, "UTF-16" },                { "\0{\0}", 4, 0, "UTF-16" },          { "{\"a\":1,}", 8, 7, "comma" },
     { "[1, \n]", 6, 5, "comma" },               { "{,}", 3, 1, "expected a key in double quotes" },    { "[\"\xE9\"]", 5, 3, "UTF-8" },
-    { "{\"a\":\",\"]", 9, 8, "brace" },
+    { "{\"a\":\",\"]", 9, 8, "brace" },           { "\"\xFF\"", 3, 1, "not valid UTF-8" },
 };
 
 START_TEST(test_rel_95_what_is_nearly_json_is_told_why_it_is_none)
