@@ -15,6 +15,16 @@
 
 static const char command[] = "failed";
 
+static void say_none(const char *function)
+{
+    if (function)
+        fprintf(stderr,
+                "No failed events of the function %s. Without --function, `list` shows those of all functions.\n",
+                function);
+    else
+        fprintf(stderr, "No failed events. An engine stores them only if its setting failed.events is above 0.\n");
+}
+
 /* ---- reading the export */
 
 typedef struct reader {
@@ -130,7 +140,7 @@ static int list(const char *uri, const char *function)
     }
     lii_buf_fini(&r.lines);
     if (n == 0 && status == CLI_OK)
-        fprintf(stderr, "No failed events. An engine stores them only if its setting failed.events is above 0.\n");
+        say_none(function);
     return status == CLI_OK ? cli_flush(command) : status;
 }
 
@@ -180,6 +190,7 @@ typedef struct action {
     li_engine *engine;
     int is_retry;
     int status;
+    size_t n_events;
 } action;
 
 static void act_on(action *a, const li_id *id)
@@ -192,6 +203,7 @@ static void act_on(action *a, const li_id *id)
                                    : li_event_discard(a->engine, id, &err);
     int is_missing = err.detail == LI_DETAIL_EVENT_NOT_FOUND || err.detail == LI_DETAIL_PAYLOAD_NOT_KEPT;
 
+    a->n_events++;
     li_id_format(id, text);
     if (status != LI_OK && is_missing) {
         a->status = cli_fail(command, "event %s is not among the failed events", text);
@@ -220,9 +232,10 @@ static int open_engine(const char *uri, li_engine **engine)
     if (status == LI_OK)
         status = li_engine_new(engine, &options, &err);
     if (status == LI_E_BUSY)
-        return cli_fail(command,
-                        "%s. Stop that program first, or let it call li_event_redrive or li_event_discard itself",
-                        err.text);
+        return cli_fail(
+            command,
+            "%s. While it runs, only that process can retry or discard, with li_event_redrive or li_event_discard",
+            err.text);
     if (status != LI_OK)
         return cli_fail(command, "%s", err.text);
     /* Each retry takes an idempotency key, and the limits of the engine that owns the database are not known here. */
@@ -235,7 +248,7 @@ static int open_engine(const char *uri, li_engine **engine)
 /* Without IDs, it acts on all failed events of the function, or of all functions. */
 static int act(int is_retry, const char *uri, const char *function, char **ids, int n_ids)
 {
-    action a = { NULL, is_retry, CLI_OK };
+    action a = { NULL, is_retry, CLI_OK, 0 };
     li_error err = LI_ERROR_INIT;
     li_id id;
 
@@ -250,6 +263,8 @@ static int act(int is_retry, const char *uri, const char *function, char **ids, 
     }
     if (n_ids == 0 && li_event_each_failed(a.engine, function, LI_Z, act_on_event, &a, &err) != LI_OK)
         a.status = cli_fail(command, "%s", err.text);
+    if (a.n_events == 0 && a.status == CLI_OK)
+        say_none(function);
     li_engine_free(a.engine);
     return a.status == CLI_OK ? cli_flush(command) : a.status;
 }

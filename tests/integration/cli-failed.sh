@@ -28,7 +28,7 @@ done
 wait_until lists 4
 first=$("$cli" failed list "$db" | sed -n 1p | cut -f 1)
 second=$("$cli" failed list "$db" | sed -n 2p | cut -f 1)
-expect 1 'Stop that program first' discard "$db" "$first"
+expect 1 'only that process can retry or discard' discard "$db" "$first"
 kill $server
 wait $server
 
@@ -40,7 +40,10 @@ expect 0 "$first discarded" discard "$db" "$first"
 expect 1 "event $first is not among the failed events" retry "$db" "$first" "$second"
 grep -qF "$second queued again as" "$tmp/out" || { echo 'an unknown ID kept the next one from being retried'; exit 1; }
 lists 2 || exit 1
+expect 0 'No failed events of the function typo' list "$db" --function typo
+expect 0 'No failed events of the function typo' retry "$db" --all --function typo
 expect 0 'queued again as' retry "$db" --all --function fail
 expect 0 'No failed events' list "$db"
+expect 0 'No failed events' discard "$db" --all
 "$cli" queue check "$db" | grep -F ': 3 events' >/dev/null || { echo 'the retried events are not in the queue'; exit 1; }
 echo 'failed events are listed, retried and discarded'
