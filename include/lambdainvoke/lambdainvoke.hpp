@@ -56,6 +56,10 @@ class error : public std::runtime_error
           detail_(detail ? detail->detail : 0)
     {
     }
+    error(li_status status, const std::string &message, int32_t detail = 0)
+        : std::runtime_error(message), status_(status), detail_(detail)
+    {
+    }
     li_status status() const noexcept
     {
         return status_;
@@ -81,6 +85,23 @@ inline void check(li_status status, const li_error *detail = nullptr)
 {
     if (status != LI_OK)
         throw error(status, detail);
+}
+
+/* Returns an event's ID as context::request_id and `lambdainvoke failed` show it. */
+inline std::string to_string(const li_id &id)
+{
+    char text[LI_ID_TEXT_SIZE];
+    li_id_format(&id, text);
+    return text;
+}
+
+/* The reverse of to_string. */
+inline li_id parse_id(std::string_view text)
+{
+    li_id id;
+    if (li_id_parse(text.data(), text.size(), &id) != LI_OK)
+        throw error(LI_E_INVALID, "an event's ID must be a UUID, but is \"" + std::string(text) + "\"");
+    return id;
 }
 
 /* A handler throws this to fail, and to have its event retried after this delay (li_invocation_retry_after). */
@@ -297,6 +318,8 @@ inline storage postgres(const std::string &uri)
     li_error detail = LI_ERROR_INIT;
     li_queue queue;
     li_store store;
+    if (uri.rfind("postgres", 0) != 0) /* the message leaves the text out, because it may hold a password */
+        throw error(LI_E_INVALID, "the database must be given as a URI, such as postgresql://USER@HOST/DATABASE");
     check(li_part_open(&part, 1, uri.data(), uri.size(), nullptr, &queue, &store, &detail), &detail);
     return { queue, store };
 }
@@ -453,6 +476,16 @@ class engine
         set("failed.events", 10000);
     }
 
+    /* Waits for running handlers, which may still use this object. That is why it does not leave the engine to
+     * std::unique_ptr, which in libc++ is already null while its deleter runs. */
+    ~engine()
+    {
+        if (!engine_)
+            return;
+        engine_.get_deleter()(get());
+        static_cast<void>(engine_.release());
+    }
+
     engine(engine &&) = default;
     engine &operator=(engine &&other) noexcept
     {
@@ -492,6 +525,14 @@ class engine
         const li_event_config plain = config.get();
         li_error detail = LI_ERROR_INIT;
         check(li_event_config_put(get(), name.data(), name.size(), nullptr, 0, &plain, nullptr, &detail), &detail);
+    }
+
+    /* Turns off recursive loop detection for a function. Without this, a chain of events in which each handler sends
+     * the next one fails when it reaches the function for the 17th time. */
+    void allow_recursion(std::string_view name)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_function_set_recursion(get(), name.data(), name.size(), LI_RECURSION_ALLOW, &detail), &detail);
     }
 
     /* Registers a callable that takes an invocation record as JSON, under a name for on_success and on_failure. If it
@@ -543,7 +584,13 @@ class engine
     }
     void run()
     {
-        check(li_engine_run_until_idle(get(), nullptr));
+        const li_status status = li_engine_run_until_idle(get(), nullptr);
+        if (status == LI_E_STATE)
+            throw error(status,
+                        "run() cannot be used while worker threads run the events; use either start() or run()");
+        if (status == LI_E_MISUSE)
+            throw error(status, "run() must not be called from a handler or a callback, or by two threads at once");
+        check(status);
     }
 
     /* Invokes synchronously and returns the response. Throws function_error if the handler fails. */
@@ -575,8 +622,14 @@ class engine
         const li_invoke_options plain = options.get();
         li_error detail = LI_ERROR_INIT;
         li_id id;
-        check(li_invoke_event(get(), name.data(), name.size(), payload.data(), payload.size(), &plain, &id, &detail),
-              &detail);
+        const li_status status =
+            li_invoke_event(get(), name.data(), name.size(), payload.data(), payload.size(), &plain, &id, &detail);
+        if (status == LI_E_JSON)
+            throw error(status,
+                        std::string(detail.text) + "; to send other payloads, register \"" + std::string(name) +
+                            "\" with the flag LI_FUNCTION_RAW",
+                        detail.detail);
+        check(status, &detail);
         return id;
     }
 
@@ -634,7 +687,11 @@ class engine
     li_outcome outcome(const li_id &id) const
     {
         li_outcome outcome = LI_OUTCOME_INIT;
-        check(li_event_outcome(get(), &id, &outcome));
+        const li_status status = li_event_outcome(get(), &id, &outcome);
+        if (status == LI_E_NOT_FOUND)
+            throw error(status,
+                        "event " + lambdainvoke::to_string(id) + " is unknown, or its outcome is no longer stored");
+        check(status);
         li_outcome_fini(&outcome);
         return outcome;
     }
@@ -642,7 +699,10 @@ class engine
     /* Advances the virtual clock, and runs everything that becomes due on the way. */
     void advance(std::chrono::nanoseconds time)
     {
-        check(li_clock_advance(clock(), static_cast<uint64_t>(time.count()), nullptr));
+        const li_status status = li_clock_advance(clock(), static_cast<uint64_t>(time.count()), nullptr);
+        if (status == LI_E_NOTSUP)
+            throw error(status, "advance() needs a virtual clock; pass one in li_engine_options.clock, or call run()");
+        check(status);
     }
 
     li_engine *get() const noexcept

@@ -154,6 +154,12 @@ int lii_failed_is_kept(const li_engine *engine, const lii_ending *e)
 /* The handler's errorMessage, or else its whole error document, or else why no handler ran. */
 static void describe_error(const lii_ending *e, char *out, size_t out_size)
 {
+    if (e->drop_reason == LI_DROP_RECURSION) { /* AWS's message, which the record keeps, does not say what to do */
+        snprintf(out, out_size,
+                 "recursive loop detection stopped a chain of events; to allow it, call li_function_set_recursion, "
+                 "or allow_recursion in C++");
+        return;
+    }
     lii_record_error_message(e, out, out_size);
     if (out[0])
         return;
