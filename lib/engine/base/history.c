@@ -304,9 +304,12 @@ static uint64_t store_entry(li_engine *engine, stored_entry stored, const li_sli
 
 li_slice lii_history_string(const char *text)
 {
-    size_t len = text ? strlen(text) : 0;
+    size_t len;
 
-    return lii_piece(text ? text : "", len < HISTORY_STRING_MAX ? len : HISTORY_STRING_MAX);
+    if (!text)
+        return LII_S("");
+    len = strlen(text);
+    return lii_piece(text, len < HISTORY_STRING_MAX ? len : HISTORY_STRING_MAX);
 }
 
 uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
