@@ -1,7 +1,8 @@
 /* queue_import.c - implements `lambdainvoke queue import`, which loads the output of `queue export` into a SQLite file
  * or a PostgreSQL database. queue.c calls it. Events keep their IDs, times, counters and outcomes. The store remembers
  * imported events for two weeks, so a repeated import does nothing, even if they have run since. Existing settings are
- * not overwritten. */
+ * not overwritten, and an event is skipped while another has its key. */
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -11,6 +12,7 @@
 #include "base/base64.h"
 #include "base/slice.h"
 #include "base/table.h"
+#include "base/tail.h"
 #include "base/format/lines.h"
 #include "json/scan.h"
 
@@ -21,15 +23,18 @@ typedef struct importer {
     li_store store;
     li_queue_host queue_host;
     li_store_host store_host;
-    lii_table known; /* ids of events, and tables and keys of settings: value is the key */
+    lii_table known; /* IDs and unique keys of events: value is the key */
     lii_buf bytes;   /* of the events in hand */
     li_queue_event events[AT_ONCE];
     li_slice records[AT_ONCE];
     int32_t outcomes[AT_ONCE];
     size_t n;
-    li_status told; /* by the last put or resolve */
+    pthread_mutex_t lock;        /* guards the next two, because PostgreSQL also reports keys from its own thread */
+    size_t n_putting;            /* the events of the put that is running */
+    uint8_t is_refused[AT_ONCE]; /* the queue has not stored the event, because another has its key */
+    li_status told;              /* by the last put or resolve */
     li_status status;
-    uint64_t n_events, n_settings, n_known;
+    uint64_t n_events, n_settings, n_known, n_skipped;
     li_error err;
 } importer;
 
@@ -46,18 +51,6 @@ static void wake(void *engine, uint32_t lane)
 {
     (void)engine;
     (void)lane;
-}
-
-static li_status key_told(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id,
-                          uint64_t accepted_ms)
-{
-    (void)engine;
-    (void)lane;
-    (void)key;
-    (void)key_len;
-    (void)id;
-    (void)accepted_ms;
-    return LI_OK;
 }
 
 static uint64_t keys_since(void *engine) /* none is too old: only an engine knows its window */
@@ -101,6 +94,52 @@ static int is_known(importer *m, const char *table, li_slice key)
     is_there = lii_table_get(&m->known, name, len) != NULL;
     free(name);
     return is_there;
+}
+
+/* Returns 0 if another event of the lane has this unique key. */
+static int claim_unique_key(importer *m, uint32_t lane, li_slice key)
+{
+    char table[32];
+
+    snprintf(table, sizeof table, "unique %u", lane);
+    if (is_known(m, table, key))
+        return 0;
+    know(m, table, key);
+    return 1;
+}
+
+/* During a put, PostgreSQL reports the holder of each key that it has found taken. */
+static void mark_refused(importer *m, uint16_t tag, uint32_t lane, li_slice key, const li_id *holder)
+{
+    size_t i;
+
+    pthread_mutex_lock(&m->lock);
+    for (i = 0; i < m->n_putting; i++) {
+        const li_queue_event *e = &m->events[i];
+        int has_key = e->header.lane == lane && lii_slice_equal(lii_tail_seek(e->tail, e->header.tail_len, tag), key);
+
+        if (has_key && memcmp(&e->header.id, holder, sizeof *holder) != 0)
+            m->is_refused[i] = 1;
+    }
+    pthread_mutex_unlock(&m->lock);
+}
+
+static li_status key_told(void *user, uint32_t lane, const char *key, size_t key_len, const li_id *id,
+                          uint64_t accepted_ms)
+{
+    (void)accepted_ms;
+    mark_refused(user, LI_TAIL_IDEMPOTENCY_KEY, lane, lii_slice(key, key_len), id);
+    return LI_OK;
+}
+
+/* SQLite reports all unique keys while it opens, and leaves it to its host to keep them unique. */
+static li_status unique_key_told(void *user, uint32_t lane, const char *key, size_t key_len, const li_id *id)
+{
+    importer *m = user;
+
+    claim_unique_key(m, lane, lii_slice(key, key_len));
+    mark_refused(m, LI_TAIL_UNIQUE_KEY, lane, lii_slice(key, key_len), id);
+    return m->status;
 }
 
 static int32_t know_event(void *user, const li_event_header *header, int32_t is_leased)
@@ -176,16 +215,26 @@ static li_status note_events(importer *m)
 {
     li_store_change changes[AT_ONCE];
     char time[24];
+    size_t n = 0;
     size_t i;
 
     snprintf(time, sizeof time, "%llu", (unsigned long long)now_ms(NULL));
     memset(changes, 0, sizeof changes);
     for (i = 0; i < m->n; i++) {
-        changes[i].table = lii_slice(LII_LINES_IMPORTED, LI_Z);
-        changes[i].key = lii_slice((const char *)m->events[i].header.id.bytes, sizeof(li_id));
-        changes[i].value = lii_slice(time, LI_Z);
+        if (m->is_refused[i])
+            continue;
+        changes[n].table = lii_slice(LII_LINES_IMPORTED, LI_Z);
+        changes[n].key = lii_slice((const char *)m->events[i].header.id.bytes, sizeof(li_id));
+        changes[n++].value = lii_slice(time, LI_Z);
     }
-    return m->store.ops->write(m->store.self, changes, m->n, &m->err);
+    return n > 0 ? m->store.ops->write(m->store.self, changes, n, &m->err) : LI_OK;
+}
+
+static void set_putting(importer *m, size_t n)
+{
+    pthread_mutex_lock(&m->lock);
+    m->n_putting = n;
+    pthread_mutex_unlock(&m->lock);
 }
 
 /* Offsets in m->bytes become addresses only now: it may have moved. */
@@ -201,17 +250,25 @@ static li_status put_events(importer *m)
         m->events[i].tail = m->bytes.data + (uintptr_t)m->events[i].tail;
         m->records[i].ptr = m->bytes.data + (uintptr_t)m->records[i].ptr;
     }
+    memset(m->is_refused, 0, sizeof m->is_refused);
+    set_putting(m, m->n);
     status = m->queue.ops->put(m->queue.self, m->events, m->n, told, m, &m->err);
     if (status == LI_OK) {
         m->queue.ops->flush(m->queue.self);
         status = m->told;
     }
-    for (i = 0; i < m->n && status == LI_OK; i++)
+    set_putting(m, 0);
+    for (i = 0; i < m->n && status == LI_OK; i++) {
+        if (m->is_refused[i]) {
+            m->n_skipped++;
+            continue;
+        }
+        m->n_events++;
         if (m->outcomes[i])
             status = resolve(m, i);
+    }
     if (status == LI_OK)
         status = note_events(m);
-    m->n_events += m->n;
     m->n = 0;
     lii_buf_clear(&m->bytes);
     return status;
@@ -257,6 +314,7 @@ static int take_event(importer *m, lii_json_value event)
     li_queue_event *e = &m->events[m->n];
     size_t at, len, payload, tail, record;
     char id[LI_ID_TEXT_SIZE] = "";
+    li_slice key;
 
     memset(e, 0, sizeof *e);
     lii_json_text(lii_json_get(event, "requestId", 9), id, sizeof id - 1);
@@ -284,7 +342,11 @@ static int take_event(importer *m, lii_json_value event)
         return 0;
     }
     know_event(m, &e->header, 0);
-    m->n++;
+    key = lii_tail_seek(m->bytes.data + tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
+    if (key.len > 0 && !claim_unique_key(m, e->header.lane, key))
+        m->n_skipped++;
+    else
+        m->n++;
     return 0;
 }
 
@@ -361,7 +423,8 @@ static li_status attach(importer *m, const char *uri)
                                      .max_events = UINT64_MAX,
                                      .max_bytes = UINT64_MAX,
                                      .key = key_told,
-                                     .keys_since = keys_since };
+                                     .keys_since = keys_since,
+                                     .unique_key = unique_key_told };
     m->store_host = (li_store_host){
         .size = sizeof(li_store_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .engine = m
     };
@@ -383,9 +446,10 @@ int queue_import(const char *uri, char **files, int n_files)
     int exit_status;
 
     li_error_init(&m.err, sizeof m.err);
+    pthread_mutex_init(&m.lock, NULL);
+    lii_table_init(&m.known, &lii_malloc_allocator);
     if (attach(&m, uri) != LI_OK)
         return cli_fail("queue", "%s", m.err.text);
-    lii_table_init(&m.known, &lii_malloc_allocator);
     lii_buf_init(&m.bytes, &lii_malloc_allocator);
     m.queue.ops->lanes(m.queue.self, know_lane, &m);
     forget_old(&m);
@@ -404,5 +468,8 @@ int queue_import(const char *uri, char **files, int n_files)
     lii_buf_fini(&m.bytes);
     printf("%llu events and %llu settings imported, %llu already existed\n", (unsigned long long)m.n_events,
            (unsigned long long)m.n_settings, (unsigned long long)m.n_known);
+    if (m.n_skipped > 0)
+        printf("%llu events skipped, because other events have their unique or idempotency keys\n",
+               (unsigned long long)m.n_skipped);
     return exit_status;
 }

@@ -1,0 +1,58 @@
+"""`lambdainvoke queue import` skips an event whose key another event has, and does not count it as imported."""
+
+import base64
+import json
+import os
+import struct
+import subprocess
+import tempfile
+from typing import Any
+
+from database import database
+from serve import BUILD, skip
+
+IDEMPOTENCY_KEY, UNIQUE_KEY = 3, 6  # LI_TAIL_*
+SKIPPED = "%d events skipped, because other events have their unique or idempotency keys"
+
+
+def queue(*arguments: str, text: str = "") -> list[str]:
+    command = [os.path.join(BUILD, "lambdainvoke"), "queue", *arguments]
+    done = subprocess.run(command, input=text, check=False, capture_output=True, text=True)
+    assert done.returncode == 0, done
+    return done.stdout.splitlines()
+
+
+def event(number: int, key: str, tag: int = UNIQUE_KEY, **more: Any) -> str:
+    tail = base64.b64encode(struct.pack("=HHI", tag, 0, len(key)) + key.encode()).decode()
+    members = {"requestId": f"11111111-1111-4111-8111-{number:012}", "function": "mail", "payload": str(number)}
+    members |= {"acceptedMs": 1766000000000, "dueMs": 1766000000000, "tailBase64": tail}
+    return json.dumps({"event": members | more}) + "\n"
+
+
+def imported(n_events: int, n_known: int) -> str:
+    return f"{n_events} events and 0 settings imported, {n_known} already existed"
+
+
+def test_unique_keys(uri: str) -> None:
+    assert queue("import", uri, text=event(1, "a") + event(2, "b")) == [imported(2, 0)]
+    lines = event(3, "a") + event(4, "b", outcome=2, record="{}") + event(5, "c") + event(6, "c")
+    lines += event(7, "a", function="other")
+    assert queue("import", uri, text=lines) == [imported(2, 0), SKIPPED % 3]
+    assert queue("import", uri, text=lines) == [imported(0, 2), SKIPPED % 3]
+    assert sorted(json.loads(line)["event"]["payload"] for line in queue("export", uri)) == ["1", "2", "5", "7"]
+
+
+def test_idempotency_keys(uri: str) -> None:
+    assert queue("import", uri, text=event(8, "a", IDEMPOTENCY_KEY)) == [imported(1, 0)]
+    assert queue("import", uri, text=event(9, "a", IDEMPOTENCY_KEY)) == [imported(0, 0), SKIPPED % 1]
+
+
+for library in "sqlite", "postgres":
+    if not os.path.exists(os.path.join(BUILD, f"liblambdainvoke-{library}.so")):
+        skip(f"liblambdainvoke-{library} is not built")
+with tempfile.TemporaryDirectory() as folder:
+    test_unique_keys(os.path.join(folder, "queue.db"))
+with database("-c", "fsync=off") as db:
+    test_unique_keys(db.uri())
+    test_idempotency_keys(db.uri())
+print("an import skips and reports the events whose keys are taken")
