@@ -180,8 +180,9 @@ def test_a_repeated_template_runs_once() -> None:
         for paths, n_queues in ((again,), 1), ((again, "b.yaml"), 2), (("out", again, "./out"), 3):
             run = dry_run("template.yaml", *paths)
             assert run.returncode == 0 and run.stdout.count("CreateQueue") == n_queues and not run.stderr, run
-    run = dry_run("out/A.template.json", "out")
-    assert run.returncode == 1 and "given twice" in run.stderr, run
+    for stack in "out/A.template.json", "out/B.template.json":
+        for run in dry_run(stack, "out"), dry_run("out", stack):
+            assert run.returncode == 1 and stack + ": this template is given twice" in run.stderr, run
 
 
 def main() -> None:

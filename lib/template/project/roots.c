@@ -58,22 +58,38 @@ static void derive_name(const li_project *p, char *name, size_t size)
         snprintf(name, size, "stack");
 }
 
-int lii_roots_drop_repeated(li_project *p)
+/* Returns the earlier root that has the template with this index, or NULL. */
+static const lii_project_root *find_earlier_root(const li_project *p, size_t template)
 {
     char own[LII_PATH_SIZE], other[LII_PATH_SIZE];
-    lii_project_root *root = p->root;
     const lii_project_root *each;
+    size_t i;
 
-    if (!root->folder[0] || lii_path_resolve(p->paths.items[root->first], own))
+    if (lii_path_resolve(p->paths.items[template], own))
+        return NULL;
+    for (each = p->roots; each != p->root; each++) {
+        if (strcmp(each->folder, p->root->folder) != 0)
+            continue;
+        for (i = each->first; i < each->end; i++)
+            if (!lii_path_resolve(p->paths.items[i], other) && strcmp(own, other) == 0)
+                return each;
+    }
+    return NULL;
+}
+
+int lii_roots_drop_repeated(li_project *p)
+{
+    lii_project_root *root = p->root;
+    const lii_project_root *earlier = NULL;
+    size_t i;
+
+    for (i = root->first; i < root->end && !earlier; i++)
+        earlier = find_earlier_root(p, i);
+    if (!earlier)
         return 0;
-    for (each = p->roots; each != root; each++)
-        if (each->folder[0] && !lii_path_resolve(p->paths.items[each->first], other) && strcmp(own, other) == 0)
-            break;
-    if (each == root)
-        return 0;
-    if (each->end - each->first != root->end - root->first) {
+    if (earlier->end - earlier->first != root->end - root->first) {
         lii_project_add_problem(p, 1, "", 0, 0, "%s: this template is given twice; give either it or its directory",
-                                (const char *)p->paths.items[root->first]);
+                                (const char *)p->paths.items[i - 1]);
         return 0;
     }
     while (p->paths.n > root->first)
