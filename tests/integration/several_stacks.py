@@ -185,6 +185,21 @@ def test_a_repeated_template_runs_once() -> None:
             assert run.returncode == 1 and stack + ": this template is given twice" in run.stderr, run
 
 
+def run_once(project: Project, *options: str) -> subprocess.CompletedProcess[str]:
+    """Runs a server on a.yaml and b.yaml that is expected to exit by itself."""
+    command = [os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--template", "a.yaml", "--template", "b.yaml", *options]
+    return subprocess.run(command, cwd=project.folder.name, capture_output=True, text=True, check=False)
+
+
+def test_two_stacks_cannot_export_one_name() -> None:
+    stack = "Resources:\n  Jobs: {Type: AWS::SQS::Queue}\nOutputs:\n  Plain: {Value: x}\n  Url: {Value: !Ref Jobs, Export: {Name: %s}}\n"
+    project = Project({"a.yaml": stack % "jobs", "b.yaml": stack % "jobs"})
+    run = run_once(project, "--dry-run")
+    assert run.returncode == 1 and 'b.yaml:5: error: Url: a.yaml already has the name "jobs"; rename one of the two exports' in run.stderr, run
+    project.save("b.yaml", stack % "other")
+    assert run_once(project, "--dry-run").returncode == 0
+
+
 def main() -> None:
     if not os.path.exists(os.path.join(BUILD, "lambdainvoked")):
         skip("lambdainvoked is not built (libmicrohttpd is missing)")
@@ -195,6 +210,7 @@ def main() -> None:
     test_a_template_does_not_run_the_build_of_its_neighbor()
     test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()
+    test_two_stacks_cannot_export_one_name()
     project = two_stacks()
     with project:
         test_each_stack_has_its_own_resources(project)

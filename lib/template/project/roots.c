@@ -157,11 +157,14 @@ lii_project_root *lii_roots_find(const li_project *p, const li_template_call *ca
 /* The member that has the name of the call's resource. NULL: several stacks may have this call. */
 static const char *find_name_member(const li_template_call *call)
 {
-    static const char *const members[][2] = {
-        { "CreateFunction", "FunctionName" }, { "CreateQueue", "QueueName" },   { "CreateTopic", "Name" },
-        { "CreateEventBus", "Name" },         { "CreateStream", "StreamName" }, { "CreateTable", "TableName" },
-        { "CreateStateMachine", "Name" }
-    };
+    static const char *const members[][2] = { { "CreateFunction", "FunctionName" },
+                                              { "CreateQueue", "QueueName" },
+                                              { "CreateTopic", "Name" },
+                                              { "CreateEventBus", "Name" },
+                                              { "CreateStream", "StreamName" },
+                                              { "CreateTable", "TableName" },
+                                              { "CreateStateMachine", "Name" },
+                                              { "Output", "Export" } };
     size_t i;
 
     for (i = 0; i < sizeof members / sizeof members[0]; i++)
@@ -180,15 +183,19 @@ static void claim_name(li_project *p, lii_json_map *names, size_t template, cons
 
     if (!member)
         return;
+    if (input && !lii_member_text(input, member)[0]) { /* an output that is not exported */
+        cJSON_Delete(input);
+        return;
+    }
     snprintf(key, sizeof key, "%s %.300s", call->name, lii_member_text(input, member));
     owner = lii_member(lii_json_map_get(names, key), "Index");
     if (!input || (!owner && !lii_doc_add_number(lii_json_map_add(names, key), "Index", (double)template)))
         p->is_out_of_memory = 1;
     else if (owner && (size_t)owner->valueint < p->root->first)
         lii_project_add_problem(p, 1, p->paths.items[template], call->line, 0,
-                                "%s: %s already has the name \"%.300s\"; rename one of the two resources",
-                                call->logical_id, (const char *)p->paths.items[owner->valueint],
-                                lii_member_text(input, member));
+                                "%s: %s already has the name \"%.300s\"; rename one of the two %s", call->logical_id,
+                                (const char *)p->paths.items[owner->valueint], lii_member_text(input, member),
+                                strcmp(member, "Export") == 0 ? "exports" : "resources");
     cJSON_Delete(input);
 }
 
