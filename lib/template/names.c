@@ -111,6 +111,17 @@ const char *lii_implicit_api_id(li_template *t, int is_http)
     return fill(t, "%l", 2, lii_unique_id(t, is_http ? "ServerlessHttpApi" : "ServerlessRestApi"));
 }
 
+const char *lii_topic_rule_name(li_template *t, const char *id)
+{
+    char *name = lii_tree_alloc(&t->tree, strlen(id) + 1);
+    size_t i;
+
+    for (i = 0; id[i]; i++)
+        name[i] = id[i] == '-' ? '_' : id[i];
+    name[i] = '\0';
+    return name;
+}
+
 static const char *find_name(li_template *t, lii_resource *r)
 {
     const lii_node *given = r->of && r->of->name ? lii_value_get(t, r->properties, r->of->name) : NULL;
@@ -125,6 +136,8 @@ static const char *find_name(li_template *t, lii_resource *r)
         return name;
     if (!lii_is_api_part(r->type)) /* those are found again by their logical IDs */
         name = lii_unique_id(t, name);
+    if (strcmp(r->type, "AWS::IoT::TopicRule") == 0)
+        return lii_topic_rule_name(t, name);
     is_fifo = r->of->flags & LII_FIFO && (lii_tree_is_true(lii_value_get(t, r->properties, "FifoQueue")) ||
                                           lii_tree_is_true(lii_value_get(t, r->properties, "FifoTopic")));
     name = lii_shorten(t, name, longest_name(r, is_fifo));
@@ -311,9 +324,11 @@ static void name_event(li_template *t, const lii_node *event, const char *id, li
         set_type(made, "AWS::Events::Rule");
     else if (lii_tree_is(type, "ScheduleV2"))
         set_type(made, "AWS::Scheduler::Schedule");
-    else if (lii_tree_is(type, "IoTRule"))
-        set_type(made, "AWS::IoT::TopicRule");
     made->name = lii_tree_is_scalar(given) && given->text[0] ? given->text : lii_shorten(t, id, 64);
+    if (lii_tree_is(type, "IoTRule")) {
+        set_type(made, "AWS::IoT::TopicRule");
+        made->name = lii_topic_rule_name(t, id);
+    }
 }
 
 /* FUNCTION.DestinationQueue and FUNCTION.DestinationTopic are the destination that has this Type and no ARN. */

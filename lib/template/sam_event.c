@@ -172,7 +172,7 @@ static void make_logs(li_template *t, const lii_sam_event *e)
 
 static void make_topic_rule(li_template *t, const lii_sam_event *e)
 {
-    lii_topic_rule(t, e->function, e->at, e->name, e->p, &e->target);
+    lii_topic_rule(t, e->function, e->at, lii_topic_rule_name(t, e->name), e->p, &e->target);
 }
 
 static void make_skill(li_template *t, const lii_sam_event *e)

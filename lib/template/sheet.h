@@ -149,6 +149,8 @@ lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_w
 void lii_note_import(li_template *t, const char *name); /* for lii_template_get_imports */
 /* A logical ID as the engine knows it: with the stack's name before it, if an earlier stack has the same ID. */
 const char *lii_unique_id(li_template *t, const char *id);
+/* The name of an IoT rule that has this unique ID. Such a name must not contain a hyphen. */
+const char *lii_topic_rule_name(li_template *t, const char *id);
 /* The ID of the API that SAM creates for the events that name none. */
 const char *lii_implicit_api_id(li_template *t, int is_http);
 /* NULL: AWS::NoValue; may be the node itself: it is not changed */

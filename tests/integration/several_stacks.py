@@ -200,6 +200,27 @@ def test_two_stacks_cannot_export_one_name() -> None:
     assert run_once(project, "--dry-run").returncode == 0
 
 
+def test_iot_rules_of_a_later_stack_have_valid_names() -> None:
+    stack = """Transform: AWS::Serverless-2016-10-31
+Resources:
+  Worker:
+    Type: AWS::Serverless::Function
+    Properties:
+      Runtime: python3.13
+      Handler: index.handler
+      InlineCode: pass
+      Events: {Reading: {Type: IoTRule, Properties: {Sql: "SELECT * FROM 'a'"}}}
+  Rule:
+    Type: AWS::IoT::TopicRule
+    Properties: {TopicRulePayload: {Sql: "SELECT * FROM 'b'", Actions: [{Lambda: {FunctionArn: !GetAtt Worker.Arn}}]}}
+Outputs:
+  Names: {Value: !Sub "${WorkerReading} ${Rule}"}
+"""
+    run = run_once(Project({"a.yaml": stack, "b.yaml": stack}), "--dry-run")
+    assert run.returncode == 0 and '"b_WorkerReading b_Rule"' in run.stdout, run
+    assert sorted(re.findall(r'"ruleName":"(.*?)"', run.stdout)) == ["Rule", "WorkerReading", "b_Rule", "b_WorkerReading"], run
+
+
 def main() -> None:
     if not os.path.exists(os.path.join(BUILD, "lambdainvoked")):
         skip("lambdainvoked is not built (libmicrohttpd is missing)")
@@ -211,6 +232,7 @@ def main() -> None:
     test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()
     test_two_stacks_cannot_export_one_name()
+    test_iot_rules_of_a_later_stack_have_valid_names()
     project = two_stacks()
     with project:
         test_each_stack_has_its_own_resources(project)
