@@ -278,7 +278,7 @@ static li_status make_api(server *s, generation *g)
 
 static li_status refuse_template(const server *s, li_error *err)
 {
-    snprintf(err->text, sizeof err->text, "%s has errors, so the server did not start", s->context.options.template);
+    snprintf(err->text, sizeof err->text, "%s has errors, so the server did not start", template_name_any(&s->context.options));
     return LI_E_INVALID;
 }
 
@@ -299,7 +299,7 @@ static li_status deploy_template(server *s, generation *g, li_error *err)
     if (!is_tried)
         return refuse_template(s, err);
     snprintf(err->text, sizeof err->text, "the deployment of %s failed part way, so the server did not start. The previous routing stays, "
-             "and the next start deploys the rest", s->context.options.template);
+             "and the next start deploys the rest", template_name_any(&s->context.options));
     return status;
 }
 

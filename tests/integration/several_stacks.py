@@ -221,6 +221,13 @@ Outputs:
     assert sorted(re.findall(r'"ruleName":"(.*?)"', run.stdout)) == ["Rule", "WorkerReading", "b_Rule", "b_WorkerReading"], run
 
 
+def test_a_failed_deployment_does_not_blame_the_first_template() -> None:
+    function = "Resources:\n  B:\n    Type: AWS::Lambda::Function\n    Properties: {Runtime: python3.13, Handler: a.b, Role: r, Code: absent}\n"
+    project = Project({"a.yaml": "Resources:\n  A: {Type: AWS::SQS::Queue}\n", "b.yaml": function})
+    run = run_once(project, "--listen", "127.0.0.1:0")
+    assert run.returncode == 1 and run.stderr.endswith("a template has errors, so the server did not start\n"), run
+
+
 def main() -> None:
     if not os.path.exists(os.path.join(BUILD, "lambdainvoked")):
         skip("lambdainvoked is not built (libmicrohttpd is missing)")
@@ -233,6 +240,7 @@ def main() -> None:
     test_a_repeated_template_runs_once()
     test_two_stacks_cannot_export_one_name()
     test_iot_rules_of_a_later_stack_have_valid_names()
+    test_a_failed_deployment_does_not_blame_the_first_template()
     project = two_stacks()
     with project:
         test_each_stack_has_its_own_resources(project)

@@ -221,6 +221,11 @@ li_project *template_read_quietly(const server_options *o)
     return NULL;
 }
 
+const char *template_name_any(const server_options *o)
+{
+    return o->n_templates > 1 ? "a template" : o->template;
+}
+
 int template_is_missing(const server_options *o)
 {
     const char *folder;
@@ -365,7 +370,7 @@ int template_load(project *proj)
     p = read_project(proj, strstr(endpoint, "//") + 2, 0);
     if (!p && !proj->templates) /* warnings may have followed the errors */
         log_line(LI_LOG_ERROR, "%s has errors, so the server did not start",
-                 proj->context->options.n_templates > 1 ? "a template" : proj->context->options.template);
+                 template_name_any(&proj->context->options));
     if (!p || template_open_ports(proj, p) != 0) {
         li_project_free(p);
         return -1;
