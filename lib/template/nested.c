@@ -185,7 +185,7 @@ const char *lii_variable_keys(li_template *t, const lii_resource *function, cons
     const char *id = sam_cli_id(t, function->at);
 
     return lii_tree_format(&t->tree, "%s%s\n%s\n%s\n%s\n%s\n", file ? file->prefix : "", id, name, id,
-                           written_id(t, function->at), function->id);
+                           written_id(t, function->at), lii_unique_id(t, function->id));
 }
 
 static void define_parameters(li_template *t, lii_nested *file, const lii_node *declared, const lii_node *passed)

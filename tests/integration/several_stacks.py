@@ -228,6 +228,15 @@ def test_a_failed_deployment_does_not_blame_the_first_template() -> None:
     assert run.returncode == 1 and run.stderr.endswith("a template has errors, so the server did not start\n"), run
 
 
+def test_variables_for_a_later_stack_take_precedence() -> None:
+    overrides = {"Worker": {"ONE": "all", "TWO": "all"}, "back-Worker": {"TWO": "back"}}
+    project = Project({**FILES, "env.json": json.dumps(overrides)})
+    project.more = "--template", project.path("back"), "--parameter", "Given=plain", "--env-vars", project.path("env.json")
+    with project:
+        assert variables(project, "Worker", "ONE", "TWO") == ["all", "all"]
+        assert variables(project, "back-Worker", "ONE", "TWO") == ["all", "back"]
+
+
 def main() -> None:
     if not os.path.exists(os.path.join(BUILD, "lambdainvoked")):
         skip("lambdainvoked is not built (libmicrohttpd is missing)")
@@ -241,6 +250,7 @@ def main() -> None:
     test_two_stacks_cannot_export_one_name()
     test_iot_rules_of_a_later_stack_have_valid_names()
     test_a_failed_deployment_does_not_blame_the_first_template()
+    test_variables_for_a_later_stack_take_precedence()
     project = two_stacks()
     with project:
         test_each_stack_has_its_own_resources(project)
