@@ -340,6 +340,18 @@ def test_python_uploads() -> None:
         debug_uploads("python3.13", "app.py", PYTHON, attach)
 
 
+def test_ports_of_several_uploads() -> None:
+    """Terraform creates functions in any order. Another program may have the usual ports, so an error counts too."""
+    with serve("--allow-code", "--debug", "A", "--debug", "B", "--debug", "C=9230", clock="real", handlers=False) as host:
+        def upload(name: str) -> str:
+            created = {"FunctionName": name, "Runtime": "nodejs22.x", "Handler": "app.handler", "Role": "arn:aws:iam::000000000000:role/any",
+                       "Code": {"ZipFile": zipped("app.js", NODE)}}
+            assert host.call("POST", "/2015-03-31/functions", created)[0] == 201
+            return str(host.process.wait_for_log(rf"{name}: (?:ready to debug .*:|the port )(\d+)")[1])
+
+        assert [upload("B"), upload("A")] == ["9229", "9231"], host.read_log()
+
+
 def test_what_cannot_be_debugged_is_explained() -> None:
     for options, message in [(["--debug", "F"], "--debug needs --template"), (["--debug", "F=x"], "--debug must be ID or ID=PORT"),
                              (["--debug", "F", "--debug", "F=1"], "only once for each function"), (["--debug-wait"], "--debug-wait needs --debug")]:
@@ -366,6 +378,7 @@ def main() -> None:
              (test_an_invocation_waits_for_the_debugger, has_node), (test_typescript, has_node and os.path.exists(ESBUILD)),
              (test_python, has_debugpy), (test_python_layers, has_debugpy), (test_python_initialization, has_debugpy),
              (test_node_uploads, has_node), (test_python_uploads, has_debugpy),
+             (test_ports_of_several_uploads, has_node),
              (test_java, has_java), (test_java_initialization, has_java), (test_go, has_go), (test_go_initialization, has_go)]
     for test, can_run in tests:
         if can_run:

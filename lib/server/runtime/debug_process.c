@@ -138,16 +138,30 @@ void debug_process_finish(debug_session *s, int status)
     end_runtime(runtime, status);
 }
 
-/* Sessions that take the usual port of one debugger need different ones. */
+static int is_port_of_other(const debug_session *s, uint16_t port)
+{
+    int i;
+
+    for (i = 0; i < s->sessions->n; i++) {
+        const debug_session *other = &s->sessions->each[i];
+
+        if (other != s && (other->given_port == port || other->port == port))
+            return 1;
+    }
+    return 0;
+}
+
+/* Functions may be created in any order, so a session takes the first port that no other has, and then keeps it. */
 static void choose_port_locked(debug_session *s)
 {
-    const debug_session *other;
+    const debugger *previous = s->debugger;
 
     s->debugger = debugger_find(&s->sessions->all->context->options, member_text(s->attributes, "Runtime"));
+    if (s->debugger == previous)
+        return;
     s->port = s->given_port ? s->given_port : s->debugger->port;
-    for (other = s->sessions->each; other < s && !s->given_port; other++)
-        if (!other->given_port && other->debugger && other->debugger->port == s->debugger->port)
-            s->port++;
+    while (!s->given_port && is_port_of_other(s, s->port))
+        s->port++;
 }
 
 /* The debugger of the previous process may need a moment to close the port. */
