@@ -352,6 +352,16 @@ def test_ports_of_several_uploads() -> None:
         assert [upload("B"), upload("A")] == ["9229", "9231"], host.read_log()
 
 
+def test_another_runtime_gets_another_entry() -> None:
+    with debug_project({"template.yaml": template(F=debugged("python3.13")), "src/app.py": PYTHON, "src/app.js": NODE}) as p:
+        p.process.wait_for_log('"type":"debugpy"')
+        p.change("template.yaml", "python3.13", "nodejs22.x")
+        p.process.wait_for_log("ready to debug with the inspector")
+        p.change("src/app.js", "41", "50")
+        wait_until("the new process", lambda: p.process.read_log().count("with the inspector") == 2, server=p.process)
+        assert re.findall(r'"type":"(\w+)"', p.process.read_log()) == ["debugpy", "node"], p.process.read_log()
+
+
 def test_what_cannot_be_debugged_is_explained() -> None:
     for options, message in [(["--debug", "F"], "--debug needs --template"), (["--debug", "F=x"], "--debug must be ID or ID=PORT"),
                              (["--debug", "F", "--debug", "F=1"], "only once for each function"), (["--debug-wait"], "--debug-wait needs --debug")]:
@@ -379,6 +389,7 @@ def main() -> None:
              (test_python, has_debugpy), (test_python_layers, has_debugpy), (test_python_initialization, has_debugpy),
              (test_node_uploads, has_node), (test_python_uploads, has_debugpy),
              (test_ports_of_several_uploads, has_node),
+             (test_another_runtime_gets_another_entry, has_node),
              (test_java, has_java), (test_java_initialization, has_java), (test_go, has_go), (test_go_initialization, has_go)]
     for test, can_run in tests:
         if can_run:

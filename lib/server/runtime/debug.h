@@ -58,7 +58,8 @@ const debugger *debugger_find(const server_options *o, const char *runtime); /* 
 const char *debugger_address(const process_spec *of);                        /* at which it listens */
 /* Appends Delve's command to the arguments, before that of a Go program. Returns 0, or -1 with the reason in why. */
 int debugger_add_delve(const process_spec *of, const char *program, char ***arguments, char *why, size_t size);
-void debugger_print_launch_entry(const debugger *d, const process_spec *of);
+/* Returns the entry for launch.json, which the caller frees with cJSON_free, or NULL if memory runs out. */
+char *debugger_make_launch_entry(const debugger *d, const process_spec *of);
 int debugger_is_port_free(uint16_t port);
 int debugger_is_listening(uint16_t port);
 int debugger_is_attached(uint16_t port);

@@ -66,15 +66,20 @@ static void warn_of_extensions(const debug_session *s, const process_spec *of)
     list_free(names);
 }
 
-/* Without mounts, each upload has another folder, which the entry names. */
+/* The entry changes with the runtime, and without mounts with the folder of each upload. */
 static void print_entry_if_new(debug_session *s, const process_spec *of)
 {
-    const char *root = of->is_of_template ? "" : of->task_root;
+    char *entry = debugger_make_launch_entry(s->debugger, of);
 
-    if (!s->has_printed || strcmp(root, s->printed_root) != 0)
-        debugger_print_launch_entry(s->debugger, of);
-    s->has_printed = 1;
-    snprintf(s->printed_root, sizeof s->printed_root, "%s", root);
+    if (!entry)
+        return;
+    if (!s->entry || strcmp(entry, s->entry) != 0) {
+        printf("%s: to debug it in VS Code, add this to the configurations of .vscode/launch.json:\n    %s\n",
+               of->info.name, entry);
+        fflush(stdout);
+    }
+    cJSON_free(s->entry);
+    s->entry = entry;
 }
 
 /* A debugger needs memory of its own, so there is no limit. Returns 0, or -1 with the reason in why. */
@@ -175,7 +180,7 @@ static int waits_for_port(debug_session *s)
     }
     if (s->port_taken_ms == 0)
         s->port_taken_ms = now_ms;
-    return s->has_printed && now_ms - s->port_taken_ms < PORT_WAIT_MS;
+    return s->entry && now_ms - s->port_taken_ms < PORT_WAIT_MS;
 }
 
 static void start_process(debug_session *s)

@@ -39,9 +39,8 @@ struct debug_session {
     process_code code;
     const debugger *debugger;
     uint16_t port;
-    uint64_t port_taken_ms;       /* since when the port is in use; 0: it is not */
-    int has_printed;              /* the entry for launch.json */
-    char printed_root[PATH_TEXT]; /* the folder of uploaded code in that entry */
+    uint64_t port_taken_ms; /* since when the port is in use; 0: it is not */
+    char *entry;            /* for launch.json, as it was last printed; NULL: no process was started yet */
     wait_stage wait;
 };
 

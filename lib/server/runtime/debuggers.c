@@ -177,7 +177,7 @@ static const char *find_mounted(const process_spec *of, char folder[PATH_TEXT])
     return of->context->options.is_container ? getcwd(folder, PATH_TEXT) : NULL;
 }
 
-void debugger_print_launch_entry(const debugger *d, const process_spec *of)
+char *debugger_make_launch_entry(const debugger *d, const process_spec *of)
 {
     cJSON *entry = cJSON_CreateObject();
     cJSON *address = entry;
@@ -206,12 +206,8 @@ void debugger_print_launch_entry(const debugger *d, const process_spec *of)
     lii_doc_add_string(address, host, "127.0.0.1");
     lii_doc_add_number(address, "port", of->debug_port);
     text = cJSON_PrintUnformatted(entry);
-    if (text)
-        printf("%s: to debug it in VS Code, add this to the configurations of .vscode/launch.json:\n    %s\n",
-               of->info.name, text);
-    fflush(stdout);
-    cJSON_free(text);
     cJSON_Delete(entry);
+    return text;
 }
 
 /* ---- the debugger's port */
