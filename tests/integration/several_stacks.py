@@ -237,6 +237,12 @@ def test_variables_for_a_later_stack_take_precedence() -> None:
         assert variables(project, "back-Worker", "ONE", "TWO") == ["all", "back"]
 
 
+def test_a_later_stack_does_not_get_the_name_of_the_first() -> None:
+    stack = 'Resources:\n  Jobs: {Type: AWS::SQS::Queue, Properties: {QueueName: !Sub "${AWS::StackName}-jobs"}}\n'
+    run = run_once(Project({"a.yaml": stack, "b.yaml": stack}), "--dry-run", "--parameter", "AWS::StackName=b")
+    assert run.returncode == 0 and re.findall(r'"QueueName":"(.*?)"', run.stdout) == ["b-jobs", "b2-jobs"], run
+
+
 def main() -> None:
     if not os.path.exists(os.path.join(BUILD, "lambdainvoked")):
         skip("lambdainvoked is not built (libmicrohttpd is missing)")
@@ -251,6 +257,7 @@ def main() -> None:
     test_iot_rules_of_a_later_stack_have_valid_names()
     test_a_failed_deployment_does_not_blame_the_first_template()
     test_variables_for_a_later_stack_take_precedence()
+    test_a_later_stack_does_not_get_the_name_of_the_first()
     project = two_stacks()
     with project:
         test_each_stack_has_its_own_resources(project)

@@ -212,7 +212,7 @@ static void read_root(li_project *p, const li_project_options *o)
         return;
     lii_samconfig_read(p, o->config_env ? o->config_env : "default", &p->root->config);
     read_serverless_region(p);
-    lii_roots_name_stack(p);
+    lii_roots_name_stack(p, o);
 }
 
 static void read_project(li_project *p, const li_private_project_input *input, const li_project_options *o)

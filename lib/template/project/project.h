@@ -113,7 +113,8 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
 /* ---- roots.c: what keeps the stacks of several roots apart */
 /* Empties the current root and returns 1 if an earlier one has the same templates, under whatever path. */
 int lii_roots_drop_repeated(li_project *p);
-void lii_roots_name_stack(li_project *p);                      /* of the current root, after its samconfig is read */
+/* Names the stack of the current root, after its samconfig is read. */
+void lii_roots_name_stack(li_project *p, const li_project_options *o);
 void lii_roots_check_configs(li_project *p, int has_env_file); /* warns of settings that only the first root can have */
 void lii_roots_index_calls(li_project *p);                     /* sets owners, and refuses a name that two roots have */
 lii_project_root *lii_roots_find(const li_project *p, const li_template_call *call);

@@ -9,10 +9,17 @@ enum { KEY_SIZE = 400 };
 
 /* ---- stack names */
 
-static int is_name_taken(const li_project *p, const char *name)
+/* The caller names the first stack with a parameter. */
+static int is_name_taken(const li_project *p, const li_project_options *o, const char *name)
 {
+    static const char prefix[] = "AWS::StackName=";
     const lii_project_root *each;
+    size_t i;
 
+    for (i = 0; i < o->n_parameters; i++)
+        if (strncmp(o->parameters[i], prefix, strlen(prefix)) == 0 &&
+            strcmp(o->parameters[i] + strlen(prefix), name) == 0)
+            return 1;
     for (each = p->roots; each != p->root; each++)
         if (strcmp(each->stack_name[0] ? each->stack_name : each->config.chosen_name, name) == 0)
             return 1;
@@ -98,7 +105,7 @@ int lii_roots_drop_repeated(li_project *p)
     return 1;
 }
 
-void lii_roots_name_stack(li_project *p)
+void lii_roots_name_stack(li_project *p, const li_project_options *o)
 {
     lii_project_root *root = p->root;
     char derived[100];
@@ -107,11 +114,11 @@ void lii_roots_name_stack(li_project *p)
     if (root == p->roots)
         return;
     memcpy(root->stack_name, root->config.chosen_name, sizeof root->stack_name);
-    if (root->stack_name[0] && !is_name_taken(p, root->stack_name))
+    if (root->stack_name[0] && !is_name_taken(p, o, root->stack_name))
         return;
     derive_name(p, derived, sizeof derived);
     snprintf(root->stack_name, sizeof root->stack_name, "%s", derived);
-    for (n = 2; is_name_taken(p, root->stack_name); n++)
+    for (n = 2; is_name_taken(p, o, root->stack_name); n++)
         snprintf(root->stack_name, sizeof root->stack_name, "%s%u", derived, n);
 }
 
