@@ -197,6 +197,35 @@ def check_listed_differences():
     assert listed == [row["difference"]["text"] for row in ROWS if "difference" in row], listed
 
 
+HTTP2_CALL = """(http2) => new Promise((resolve, reject) => {
+  const session = http2.connect(process.env.AWS_ENDPOINT_URL_LAMBDA).on('error', reject)
+  session.request({':path': '/2015-03-31/functions'}).on('error', reject).end()
+    .on('response', headers => { session.destroy(); resolve(headers[':status']) })
+})"""
+HTTP2_FILES = {
+    "required.js": "exports.handler = async () => require('./library.cjs')()",
+    "library.cjs": f"module.exports = () => ({HTTP2_CALL})(require('http2'))",
+    "dynamic.js": "exports.handler = async () => (await import('./module.mjs')).handler()",
+    "module.mjs": f"import {{connect}} from 'node:http2'\nexport const handler = async () => ({HTTP2_CALL})({{connect}})",
+    "plain.js": "exports.handler = async () => process.moduleLoadList.includes('NativeModule http' + 2)",
+}
+
+
+def check_http2(runtime, client, **variables):
+    """However a function loads node:http2, it reaches the server. Otherwise the built-in client starts without that module."""
+    expected = {"required": 200, "dynamic": 200, "module": 200}
+    if client == "built-in":
+        expected["plain"] = False
+    resources = {name: {"Type": "AWS::Serverless::Function",
+                        "Properties": {"Runtime": runtime, "CodeUri": ".", "Handler": name + ".handler", "Timeout": 30, "MemorySize": 512}}
+                 for name in expected}
+    project = Project({"template.yaml": json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}), **HTTP2_FILES})
+    project.launcher = ["env", *(f"{name}={value}" for name, value in variables.items())]
+    with project:
+        results = {name: json.loads(project.host.invoke(name, {})[2]) for name in expected}
+    assert results == expected, (runtime, client, results)
+
+
 def main():
     check_listed_differences()
     if not shutil.which("node") or not all(os.path.isdir(os.path.join(INSTALLED, name)) for name in ("npm", "ric3")):
@@ -220,6 +249,9 @@ def main():
         failures = [failure for runtime, client, path, node_path in runs if runtime in sys.argv[1:] or not sys.argv[1:]
                     for failure in run_table(runtime, client, PATH=path, NODE_PATH=node_path)]
     assert not failures, "\n\n".join(failures)
+    for runtime, client, path, node_path in runs:
+        if runtime.startswith("nodejs"):
+            check_http2(runtime, client, PATH=path, NODE_PATH=node_path)
 
 
 if __name__ == "__main__":

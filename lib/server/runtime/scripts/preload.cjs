@@ -26,22 +26,30 @@ function checkVersion () {
 // The path of a handler's file without its extension: "src/app.handler" names "src/app".
 const handlerFile = handler => path.resolve(process.env.LAMBDA_TASK_ROOT ?? '.', path.dirname(handler), path.basename(handler).split('.')[0])
 
-// On AWS, `import` searches NODE_PATH as `require` does. Before Node.js 22.15, the hook for that needs a thread with about 15 MB of memory,
-// so it is registered only when the first code that can import is loaded.
-function searchNodePathOnImport () {
-  if (Module.registerHooks) return Module.registerHooks({ resolve: hooks.resolveNow })
-  let isRegistered = false
-  const register = () => {
-    if (!isRegistered) Module.register?.(pathToFileURL(require.resolve('./resolve.cjs')))
-    isRegistered = true
-  }
+function isHandlerModule () {
   const file = handlerFile(process.env._HANDLER ?? '')
-  if (fs.existsSync(file + '.mjs') || (!fs.existsSync(file + '.cjs') && isModuleFolder(path.dirname(file)))) return register()
+  return fs.existsSync(file + '.mjs') || (!fs.existsSync(file + '.cjs') && isModuleFolder(path.dirname(file)))
+}
+
+// Runs a costly action once, before the first code that may need it. That is a CommonJS file that matches the pattern, or an ES module,
+// because the files that it imports are not seen here.
+function runWhenNeeded (pattern, action) {
+  if (isHandlerModule()) return action()
   const compile = Module.prototype._compile
+  let hasRun = false
   Module.prototype._compile = function (source, name, ...more) {
-    if (!isRegistered && path.dirname(name) !== __dirname && /\bimport\s*\(\s*(?!["']node:)/.test(source)) register()
+    if (!hasRun && path.dirname(name) !== __dirname && pattern.test(source)) {
+      hasRun = true
+      action()
+    }
     return compile.call(this, source, name, ...more)
   }
+}
+
+// On AWS, `import` searches NODE_PATH as `require` does. Before Node.js 22.15, the hook for that needs a thread with about 15 MB of memory.
+function searchNodePathOnImport () {
+  if (Module.registerHooks) return Module.registerHooks({ resolve: hooks.resolveNow })
+  runWhenNeeded(/\bimport\s*\(\s*(?!["']node:)/, () => Module.register?.(pathToFileURL(require.resolve('./resolve.cjs'))))
 }
 
 function watchRequire () {
@@ -95,7 +103,7 @@ if (isMainThread || parentPort) {
   passHandlerToClient()
   searchNodePathOnImport()
   watchRequire()
-  proxyHttp2()
+  runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2) // loading node:http2 would be a fifth of a cold start
 }
 
 module.exports = { handlerFile }
