@@ -352,6 +352,17 @@ def test_ports_of_several_uploads() -> None:
         assert [upload("B"), upload("A")] == ["9229", "9231"], host.read_log()
 
 
+def test_an_upload_beside_a_template() -> None:
+    files = {"template.yaml": template(F=debugged("nodejs22.x")), "src/app.js": NODE}
+    with debug_project(files, "--allow-code", "--debug", f"Later={reserve_port()}") as p:
+        created = {"FunctionName": "Later", "Runtime": "nodejs22.x", "Handler": "app.handler", "Role": "arn:aws:iam::000000000000:role/any",
+                   "Code": {"ZipFile": zipped("app.js", NODE)}}
+        assert p.host.call("POST", "/2015-03-31/functions", created)[0] == 201
+        p.process.wait_for_log("Later: ready to debug")
+        p.process.wait_for_log("F: ready to debug")
+        assert "has no effect" not in p.process.read_log()
+
+
 def test_another_runtime_gets_another_entry() -> None:
     with debug_project({"template.yaml": template(F=debugged("python3.13")), "src/app.py": PYTHON, "src/app.js": NODE}) as p:
         p.process.wait_for_log('"type":"debugpy"')
@@ -388,7 +399,7 @@ def main() -> None:
              (test_an_invocation_waits_for_the_debugger, has_node), (test_typescript, has_node and os.path.exists(ESBUILD)),
              (test_python, has_debugpy), (test_python_layers, has_debugpy), (test_python_initialization, has_debugpy),
              (test_node_uploads, has_node), (test_python_uploads, has_debugpy),
-             (test_ports_of_several_uploads, has_node),
+             (test_ports_of_several_uploads, has_node), (test_an_upload_beside_a_template, has_node),
              (test_another_runtime_gets_another_entry, has_node),
              (test_java, has_java), (test_java_initialization, has_java), (test_go, has_go), (test_go_initialization, has_go)]
     for test, can_run in tests:

@@ -36,6 +36,7 @@ static const char not_created[] = "waiting for a function of this name to be cre
 /* Returns NULL, or why the function is not debugged. */
 static const char *describe(const debug_session *s, li_engine *engine, li_function_info *info, cJSON **attributes)
 {
+    const server_options *o = &s->sessions->all->context->options;
     char name[sizeof s->name];
 
     lock(s);
@@ -43,11 +44,10 @@ static const char *describe(const debug_session *s, li_engine *engine, li_functi
     unlock(s);
     if (li_function_describe(engine, name, LI_Z, NULL, 0, info, NULL) != LI_OK ||
         li_function_get_attributes(engine, name, LI_Z, NULL, 0, take_attributes, (void *)attributes, NULL) != LI_OK)
-        return s->sessions->all->context->options.template ? "the template has no function with this logical ID or name"
-                                                           : not_created;
+        return o->allow_code ? not_created : "the template has no function with this logical ID or name";
     if (info->flags & LI_FUNCTION_MANAGED)
         return "Managed Instances are not supported";
-    if (!debugger_find(&s->sessions->all->context->options, member_text(*attributes, "Runtime")))
+    if (!debugger_find(o, member_text(*attributes, "Runtime")))
         return "it supports only the built-in Node.js, Python, Java and Go runtimes; use --attach";
     return NULL;
 }
@@ -287,7 +287,7 @@ static void *tend(void *user)
     int i;
 
     while (!sessions->is_over) {
-        if (!context->options.template && ++n_ticks % UPLOAD_TICKS == 0)
+        if (context->options.allow_code && ++n_ticks % UPLOAD_TICKS == 0)
             eventfd_write(context->wake_fd, 1); /* for debug_work */
         for (i = 0; i < sessions->n; i++)
             debug_process_tend(&sessions->each[i]);
@@ -317,7 +317,7 @@ void debug_work(runtimes *all)
 {
     if (!all->debug)
         return;
-    if (!all->context->options.template)
+    if (all->context->options.allow_code)
         debug_update(all, all->context->current->engine);
     catch_up(all);
 }
