@@ -76,7 +76,7 @@ static void read_id(const project *proj, command *c)
     if (seems_to_have_id(given))
         fprintf(stderr,
                 "%s: warning: --build: the template has no resource \"%.*s\", so the shell takes it for a variable\n",
-                proj->context->options.template, (int)len, given);
+                template_label(&proj->context->options), (int)len, given);
 }
 
 static const char *name_of(const command *c)

@@ -288,8 +288,8 @@ static li_status excuse_missing_code(deployment *d, const li_template_call *call
 
     if (!o->dry_run || o->is_strict)
         return LI_E_NOT_FOUND;
-    fprintf(stderr, "%s: warning: %s: %s; the server does not start without this code\n", o->template, call->logical_id,
-            err->text);
+    fprintf(stderr, "%s: warning: %s: %s; the server does not start without this code\n", template_label(o),
+            call->logical_id, err->text);
     code->version = "missing";
     return LI_OK;
 }
@@ -387,7 +387,7 @@ static void report(void *user, int32_t level, size_t index, const li_template_ca
     else if (call)
         fprintf(stderr, "%s:%u: %s: %s\n", li_project_get_path(d->proj->templates, index), call->line, kind, text);
     else
-        fprintf(stderr, "%s: %s: %s\n", d->proj->context->options.template, kind, text);
+        fprintf(stderr, "%s: %s: %s\n", template_label(&d->proj->context->options), kind, text);
 }
 
 static li_status call_service(void *user, const char *service, const char *operation, const char *input,

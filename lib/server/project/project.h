@@ -108,6 +108,7 @@ void identity_warn_of_config(const server_context *context, const li_project *p)
 li_project *template_read_config(project *proj);            /* only samconfig; NULL: its errors are printed */
 li_project *template_read_quietly(const server_options *o); /* prints nothing; NULL: the project has errors */
 const char *template_name_any(const server_options *o);     /* for a message that may concern any template */
+const char *template_label(const server_options *o);        /* the same, for the prefix of a message */
 int template_is_missing(const server_options *o);           /* some --template leads to no file */
 /* given is ID or ID=VALUE, where ID is a logical ID, or that of a function or layer without CDK's hash. Returns the
  * logical ID, or NULL if no resource or more than one fits. */

@@ -10,14 +10,15 @@ int reload_templates(project *proj, generation *running)
     li_project *old = proj->templates;
 
     if (template_load(proj) != 0) {
-        fprintf(stderr, "%s: reload failed; the previous version keeps running\n", proj->context->options.template);
+        fprintf(stderr, "%s: reload failed; the previous version keeps running\n",
+                template_label(&proj->context->options));
         return -1;
     }
     if (template_try(proj, running) == 0) {
         li_project_free(old);
         return 0;
     }
-    fprintf(stderr, "%s: reload failed; the previous version keeps running\n", proj->context->options.template);
+    fprintf(stderr, "%s: reload failed; the previous version keeps running\n", template_label(&proj->context->options));
     li_project_free(proj->templates);
     proj->templates = old;
     template_open_ports(proj, old);
@@ -64,9 +65,10 @@ static void apply_pending(project *proj)
     } else if (status == LI_E_INVALID) { /* the resources that failed have been reported */
         tell(proj, 0);
         fprintf(stderr, "%s: reload failed part way, and the previous routing stays; save a file to try again\n",
-                proj->context->options.template);
+                template_label(&proj->context->options));
     } else {
-        fprintf(stderr, "%s: reload failed: %s; save a file to try again\n", proj->context->options.template, err.text);
+        fprintf(stderr, "%s: reload failed: %s; save a file to try again\n", template_label(&proj->context->options),
+                err.text);
     }
     cJSON_Delete(proj->changes);
     proj->changes = NULL;

@@ -195,7 +195,7 @@ static li_project *read_project(project *proj, const char *endpoint, uint32_t fl
     li_status status = read_with_options(o, proj, endpoint, flags, &p, &err);
 
     if (!p)
-        fprintf(stderr, "%s: error: %s\n", o->template, err.text);
+        fprintf(stderr, "%s: error: %s\n", template_label(o), err.text);
     if (status == LI_OK && flags & LI_PROJECT_CONFIG_ONLY) /* the next read prints the warnings */
         return p;
     if (!(flags & LI_PROJECT_CONFIG_ONLY))
@@ -224,6 +224,11 @@ li_project *template_read_quietly(const server_options *o)
 const char *template_name_any(const server_options *o)
 {
     return o->n_templates > 1 ? "a template" : o->template;
+}
+
+const char *template_label(const server_options *o)
+{
+    return o->n_templates > 1 ? "templates" : o->template;
 }
 
 int template_is_missing(const server_options *o)

@@ -120,7 +120,7 @@ static void refuse(trial *t, const char *what, const char *name, const char *why
     fprintf(stderr,
             "%s: error: the template conflicts with the %s %s, which was created through the API: %s. Change the "
             "template, or delete that resource\n",
-            t->proj->context->options.template, what, name, why);
+            template_label(&t->proj->context->options), what, name, why);
     t->n_errors++;
 }
 
@@ -320,7 +320,7 @@ static li_status run_trial(project *proj, const generation *running, deploy_mode
     if (status == LI_OK && mode == DEPLOY_TRIAL_WITH_SERVICES)
         status = endpoints_connect(o, t.g.engine, parts, parts_list(o, parts), &err);
     if (status != LI_OK)
-        fprintf(stderr, "%s: error: %s\n", o->template, err.text[0] ? err.text : li_strerror(status));
+        fprintf(stderr, "%s: error: %s\n", template_label(o), err.text[0] ? err.text : li_strerror(status));
     proj->tried_against = running;
     if (status == LI_OK)
         status = deploy_to(proj, &t.g, mode, &err);
@@ -328,7 +328,7 @@ static li_status run_trial(project *proj, const generation *running, deploy_mode
     if (status == LI_OK && running && mode == DEPLOY_TRIAL)
         status = check_conflicts(&t, running->stack);
     if (status == LI_E_NOMEM)
-        fprintf(stderr, "%s: error: out of memory\n", o->template);
+        fprintf(stderr, "%s: error: out of memory\n", template_label(o));
     close_trial(&t);
     return status;
 }
@@ -341,7 +341,7 @@ int template_try(project *proj, generation *running)
     li_status status = running ? record_load(proj, running, &err) : LI_OK;
 
     if (status != LI_OK) {
-        fprintf(stderr, "%s: error: %s\n", o->template, err.text);
+        fprintf(stderr, "%s: error: %s\n", template_label(o), err.text);
         return -1;
     }
     status = run_trial(proj, running, DEPLOY_TRIAL);
