@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 
+from harness import reserve_port
 from project import BUILD, Project, get
 from serve import skip
 
@@ -200,6 +201,28 @@ def test_two_stacks_cannot_export_one_name() -> None:
     assert run_once(project, "--dry-run").returncode == 0
 
 
+def test_two_stacks_cannot_name_one_parameter_or_secret() -> None:
+    options = "--dry-run", "--emulator", f"http://127.0.0.1:{reserve_port()}"
+    for kind, properties in ("SSM::Parameter", "Type: String, Value: x"), ("SecretsManager::Secret", "SecretString: x"):
+        stack = f"Resources:\n  Setting: {{Type: AWS::{kind}, Properties: {{%s{properties}}}}}\n"
+        project = Project({"a.yaml": stack % "", "b.yaml": stack % ""})
+        assert run_once(project, *options).returncode == 0
+        project = Project({"a.yaml": stack % "Name: one, ", "b.yaml": stack % "Name: one, "})
+        run = run_once(project, *options)
+        assert run.returncode == 1 and 'a.yaml already has the name "one"' in run.stderr, run
+
+
+def test_messages_do_not_blame_the_first_template() -> None:
+    queue = "Resources:\n  Jobs: {Type: AWS::SQS::Queue}\n"
+    project = Project({"template.yaml": queue, "a.yaml": queue, "b.yaml": WORKER % ""})
+    run = run_once(project, "--dry-run")
+    assert re.search("^templates: warning: Worker: .*does not start without this code", run.stderr, re.M), run
+    project.more = ("--template", project.path("a.yaml"))
+    with project:
+        project.save("a.yaml", "Resources: [")
+        project.wait("^templates: reload failed")
+
+
 def test_iot_rules_of_a_later_stack_have_valid_names() -> None:
     stack = """Transform: AWS::Serverless-2016-10-31
 Resources:
@@ -254,6 +277,8 @@ def main() -> None:
     test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()
     test_two_stacks_cannot_export_one_name()
+    test_two_stacks_cannot_name_one_parameter_or_secret()
+    test_messages_do_not_blame_the_first_template()
     test_iot_rules_of_a_later_stack_have_valid_names()
     test_a_failed_deployment_does_not_blame_the_first_template()
     test_variables_for_a_later_stack_take_precedence()

@@ -171,6 +171,8 @@ static const char *find_name_member(const li_template_call *call)
                                               { "CreateStream", "StreamName" },
                                               { "CreateTable", "TableName" },
                                               { "CreateStateMachine", "Name" },
+                                              { "PutParameter", "Name" },
+                                              { "CreateSecret", "Name" },
                                               { "Output", "Export" } };
     size_t i;
 
