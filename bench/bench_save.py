@@ -104,6 +104,8 @@ def row(what: str, ours: float, theirs: float | None) -> None:
 
 
 def main() -> None:
+    for name in "NODE_PATH", "NODE_EXTRA_CA_CERTS":  # they would select aws-lambda-ric, and make each new process read a file of certificates
+        os.environ.pop(name, None)
     has_esbuild = HAS_BASELINE or os.path.exists(os.path.join(NODE, "esbuild"))
     if not shutil.which("node") or not has_esbuild:
         print("TS | saving a TypeScript file | Node.js and esbuild: make all-deps | - | - | - | absent")
