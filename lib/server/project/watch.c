@@ -121,15 +121,17 @@ static void scan(watch *w)
 {
     lii_table_slot *slot;
     size_t index = 0;
-    int i;
 
     if (!w->snapshot)
         return;
     for (; (slot = lii_table_next(&w->places, &index)) != NULL; index++)
         snapshot_add_path(w->snapshot, ((const place *)slot->value)->path);
-    for (i = 0; i < w->n; i++)
-        if (w->folders[i].path && w->folders[i].walker)
-            snapshot_add_folder(w->snapshot, w->folders[i].path);
+    for (index = 0; (slot = lii_table_next(&w->folders, &index)) != NULL; index++) {
+        const watched *folder = slot->value;
+
+        if (folder->path && folder->walker)
+            snapshot_add_folder(w->snapshot, folder->path);
+    }
     snapshot_end(w->snapshot);
     w->scan_ms = clock_ms(CLOCK_MONOTONIC) + w->context->options.poll_ms;
 }
@@ -151,16 +153,16 @@ static int is_link(const char *path)
 
 static void note_event(watch *w, const struct inotify_event *event)
 {
-    const char *folder = event->wd >= 0 && event->wd < w->n ? w->folders[event->wd].path : NULL;
+    const watched *folder = watch_find_folder(w, event->wd);
     const subject *s;
     char path[2 * PATH_MAX];
 
     if (event->mask & IN_Q_OVERFLOW)
         for (s = w->first; s; s = s->next)
             note_change(w, s, "");
-    if (!folder || event->len == 0)
+    if (!folder || !folder->path || event->len == 0)
         return;
-    snprintf(path, sizeof path, "%s/%s", folder, event->name);
+    snprintf(path, sizeof path, "%s/%s", folder->path, event->name);
     /* The content of a new file is still to come. */
     if (!(event->mask & IN_CREATE) || event->mask & IN_ISDIR || is_link(path))
         note_path(w, path);
@@ -296,6 +298,7 @@ int watch_start(project *proj)
         return -1;
     }
     pthread_mutex_init(&w->lock, NULL);
+    lii_table_init(&w->folders, &lii_malloc_allocator);
     lii_table_init(&w->places, &lii_malloc_allocator);
     lii_table_init(&w->subjects, &lii_malloc_allocator);
     w->fd = fd;

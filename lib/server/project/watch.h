@@ -24,9 +24,9 @@ typedef struct place {
     char path[];
 } place;
 
-/* A watched folder. Its index is the number that the kernel gave it. */
 typedef struct watched {
-    char *path; /* NULL: not watched any more */
+    int number; /* the watch descriptor. The kernel does not reuse them, so they are no index */
+    char *path; /* NULL: out of memory */
     int is_wanted;
     const subject *walker; /* the last subject that has visited its content, which ends a cycle of links */
 } watched;
@@ -34,8 +34,8 @@ typedef struct watched {
 typedef struct watch {
     pthread_mutex_t lock; /* guards all of it */
     server_context *context;
-    int fd, n, n_wanted;
-    watched *folders;
+    int fd, n_wanted;
+    lii_table folders;          /* of watched, by number */
     lii_table subjects, places; /* by path */
     subject *first;
     char data[PATH_MAX]; /* the folder of --data, which may be inside the code */
@@ -49,6 +49,11 @@ typedef struct watch {
     uint64_t scan_ms;    /* when the next scan is due */
     int is_full;         /* the warning about too many folders was logged */
 } watch;
+
+static inline watched *watch_find_folder(const watch *w, int number)
+{
+    return lii_table_get(&w->folders, (const char *)&number, sizeof number);
+}
 
 /* Replaces the subjects, places and folders by those of the current templates. The caller holds the lock. */
 void watch_paths_renew(project *proj);

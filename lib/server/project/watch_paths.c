@@ -28,6 +28,20 @@ static void warn_too_many(watch *w, const char *path, const char *advice)
              path, advice);
 }
 
+static watched *find_or_add_folder(watch *w, int number)
+{
+    watched *folder = watch_find_folder(w, number);
+
+    if (folder || lii_table_reserve(&w->folders, 1) != LI_OK)
+        return folder;
+    folder = calloc(1, sizeof *folder);
+    if (!folder)
+        return NULL;
+    folder->number = number;
+    lii_table_put(&w->folders, (const char *)&folder->number, sizeof number, folder, NULL);
+    return folder;
+}
+
 static watched *watch_folder(watch *w, const char *path)
 {
     uint32_t events = w->snapshot ? IN_DELETE_SELF | IN_ONLYDIR : EVENTS;
@@ -43,15 +57,9 @@ static watched *watch_folder(watch *w, const char *path)
         warn_too_many(w, path, "raise fs.inotify.max_user_watches");
     if (number < 0)
         return NULL;
-    if (number >= w->n) {
-        folder = realloc(w->folders, (size_t)(number + 1) * 2 * sizeof *folder);
-        if (!folder)
-            return NULL;
-        memset(folder + w->n, 0, (size_t)((number + 1) * 2 - w->n) * sizeof *folder);
-        w->folders = folder;
-        w->n = (number + 1) * 2;
-    }
-    folder = &w->folders[number];
+    folder = find_or_add_folder(w, number);
+    if (!folder)
+        return NULL;
     if (!folder->path || strcmp(folder->path, path) != 0) {
         free(folder->path);
         folder->path = strdup(path);
@@ -271,7 +279,6 @@ static void forget(watch *w)
     lii_table_slot *slot;
     size_t index = 0;
     subject *s;
-    int i;
 
     for (; (slot = lii_table_next(&w->places, &index)) != NULL; index++) {
         free(((place *)slot->value)->interests);
@@ -287,14 +294,34 @@ static void forget(watch *w)
     lii_table_init(&w->places, &lii_malloc_allocator);
     lii_table_init(&w->subjects, &lii_malloc_allocator);
     w->n_wanted = 0;
-    for (i = 0; i < w->n; i++)
-        w->folders[i] = (watched){ .path = w->folders[i].path };
+    for (index = 0; (slot = lii_table_next(&w->folders, &index)) != NULL; index++) {
+        watched *folder = slot->value;
+
+        folder->is_wanted = 0;
+        folder->walker = NULL;
+    }
+}
+
+static void remove_unwanted_folders(watch *w)
+{
+    lii_table_slot *slot;
+    size_t index;
+
+    for (index = 0; (slot = lii_table_next(&w->folders, &index)) != NULL; index++) {
+        watched *folder = slot->value;
+
+        if (folder->is_wanted)
+            continue;
+        inotify_rm_watch(w->fd, folder->number);
+        lii_table_remove(&w->folders, slot->key, slot->key_len);
+        free(folder->path);
+        free(folder);
+    }
 }
 
 void watch_paths_renew(project *proj)
 {
     watch *w = proj->watch;
-    int i;
 
     forget(w);
     watch_project(proj);
@@ -302,10 +329,5 @@ void watch_paths_renew(project *proj)
     builds_watch(proj);
     bundles_watch(proj);
     stale_watch(proj);
-    for (i = 0; i < w->n; i++)
-        if (w->folders[i].path && !w->folders[i].is_wanted) {
-            inotify_rm_watch(w->fd, i);
-            free(w->folders[i].path);
-            w->folders[i].path = NULL;
-        }
+    remove_unwanted_folders(w);
 }
