@@ -207,18 +207,26 @@ HTTP2_FILES = {
     "library.cjs": f"module.exports = () => ({HTTP2_CALL})(require('http2'))",
     "dynamic.js": "exports.handler = async () => (await import('./module.mjs')).handler()",
     "module.mjs": f"import {{connect}} from 'node:http2'\nexport const handler = async () => ({HTTP2_CALL})({{connect}})",
+    "thread.js": "const {Worker} = require('worker_threads'), {once} = require('events')\n"
+                 "exports.handler = async () => (await once(new Worker(__dirname + '/worker.mjs'), 'message'))[0]",
+    "worker.mjs": "import {parentPort} from 'worker_threads'\nimport {handler} from './module.mjs'\nparentPort.postMessage(await handler())",
+    "forked.js": "const {fork} = require('child_process'), {once} = require('events')\n"
+                 "exports.handler = async () => (await once(fork(__dirname + '/child.mjs'), 'message'))[0]",
+    "child.mjs": "import {handler} from './module.mjs'\nprocess.send(await handler().catch(String))",
+    "preloaded.js": "exports.handler = async () => require('./library.cjs')()",
     "plain.js": "exports.handler = async () => process.moduleLoadList.includes('NativeModule http' + 2)",
 }
 
 
 def check_http2(runtime, client, **variables):
     """However a function loads node:http2, it reaches the server. Otherwise the built-in client starts without that module."""
-    expected = {"required": 200, "dynamic": 200, "module": 200}
+    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200}
     if client == "built-in":
         expected["plain"] = False
     resources = {name: {"Type": "AWS::Serverless::Function",
                         "Properties": {"Runtime": runtime, "CodeUri": ".", "Handler": name + ".handler", "Timeout": 30, "MemorySize": 512}}
                  for name in expected}
+    resources["preloaded"]["Properties"]["Environment"] = {"Variables": {"NODE_OPTIONS": "--require ./library.cjs"}}
     project = Project({"template.yaml": json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}), **HTTP2_FILES})
     project.launcher = ["env", *(f"{name}={value}" for name, value in variables.items())]
     with project:

@@ -89,6 +89,14 @@ function proxyHttp2 () {
   Module.syncBuiltinESMExports()
 }
 
+// Loading node:http2 would be a fifth of a cold start. But runWhenNeeded does not see the code that NODE_OPTIONS loads, or an ES module that
+// is the script of a worker thread, a child process or another runtime client.
+function proxyHttp2IfNeeded () {
+  const isBuiltInClient = isMainThread && path.basename(process.argv[1] ?? '') === 'client.cjs'
+  if (!isBuiltInClient || /(^|\s)-r\b|--require|--import/.test(process.env.NODE_OPTIONS ?? '')) return proxyHttp2()
+  runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2)
+}
+
 // The runtime's script is the last argument, because wrapper scripts insert options before that. Version 3 of aws-lambda-ric wants one more.
 function passHandlerToClient () {
   const isClient = process.argv.length === 2 && /\/aws-lambda-ric\//.test(process.argv[1])
@@ -103,7 +111,7 @@ if (isMainThread || parentPort) {
   passHandlerToClient()
   searchNodePathOnImport()
   watchRequire()
-  runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2) // loading node:http2 would be a fifth of a cold start
+  proxyHttp2IfNeeded()
 }
 
 module.exports = { handlerFile }
