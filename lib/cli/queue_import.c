@@ -395,7 +395,7 @@ static int take_line(void *user, const char *line, size_t len, size_t line_numbe
             failed = take_event(m, event);
         } else if (setting.type == LII_JSON_OBJECT) {
             m->status = put_events(m); /* they have the buffer */
-            failed = take_setting(m, setting);
+            failed = m->status == LI_OK ? take_setting(m, setting) : 0;
             lii_buf_clear(&m->bytes);
         }
     }

@@ -3,6 +3,8 @@
 import base64
 import json
 import os
+import resource
+import signal
 import struct
 import subprocess
 import tempfile
@@ -47,11 +49,23 @@ def test_idempotency_keys(uri: str) -> None:
     assert queue("import", uri, text=event(9, "a", IDEMPOTENCY_KEY)) == [imported(0, 0), SKIPPED % 1]
 
 
+def test_a_setting_does_not_hide_a_failure(path: str) -> None:
+    def limit_file_size() -> None:
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+
+    lines = event(1, "a", payload="1" * (3 << 20)) + json.dumps({"setting": {"table": "t", "key": "k", "value": "v"}}) + "\n"
+    command = [os.path.join(BUILD, "lambdainvoke"), "queue", "import", path]
+    done = subprocess.run(command, input=lines, preexec_fn=limit_file_size, check=False, capture_output=True, text=True)
+    assert done.returncode == 1 and done.stderr, done
+
+
 for library in "sqlite", "postgres":
     if not os.path.exists(os.path.join(BUILD, f"liblambdainvoke-{library}.so")):
         skip(f"liblambdainvoke-{library} is not built")
 with tempfile.TemporaryDirectory() as folder:
     test_unique_keys(os.path.join(folder, "queue.db"))
+    test_a_setting_does_not_hide_a_failure(os.path.join(folder, "full.db"))
 with database("-c", "fsync=off") as db:
     test_unique_keys(db.uri())
     test_idempotency_keys(db.uri())
