@@ -81,16 +81,28 @@ def test_build_properties_mean_what_they_mean_to_sam() -> None:
         wait_for_result(p, "Defined", 2)
 
 
-def test_the_script_that_starts_esbuild_is_skipped() -> None:
-    """This is the layout after `yarn install`, but the script fails."""
-    files = {"template.yaml": template(App=bundled()), "src/app.ts": returning("'built'"), "node_modules/esbuild/bin/esbuild": "#!/bin/false\n"}
+def build_with_wrapper(script: str, program: str, program_version: str) -> None:
+    """This is the layout after `yarn install`."""
+    platform = "node_modules/@esbuild/linux-" + ("arm64" if os.uname().machine == "aarch64" else "x64")
+    files = {"template.yaml": template(App=bundled()), "src/app.ts": returning("'built'")}
+    for package, command, version in ("node_modules/esbuild", script, "0.14.54"), (platform, program, program_version):
+        files[package + "/package.json"] = f'{{"version": "{version}"}}'
+        files[package + "/bin/esbuild"] = f'#!/bin/sh\nexec "{command}" "$@"\n'
     p = project(files)
-    programs = p.path("node_modules/@esbuild/linux-" + ("arm64" if os.uname().machine == "aarch64" else "x64") + "/bin")
-    for folder, target in (programs, ESBUILD), (p.path("node_modules/.bin"), "../esbuild/bin/esbuild"):
-        os.makedirs(folder)
-        os.symlink(target, os.path.join(folder, "esbuild"))
+    for package in "node_modules/esbuild", platform:
+        os.chmod(p.path(package + "/bin/esbuild"), 0o755)
+    os.makedirs(p.path("node_modules/.bin"))
+    os.symlink("../esbuild/bin/esbuild", p.path("node_modules/.bin/esbuild"))
     with p:
         assert result(p, "App") == "built"
+
+
+def test_the_script_that_starts_esbuild_is_skipped() -> None:
+    build_with_wrapper("false", ESBUILD, "0.14.54")
+
+
+def test_the_program_of_another_esbuild_version_is_not_used() -> None:
+    build_with_wrapper(ESBUILD, "false", "0.21.5")
 
 
 def test_a_project_without_esbuild() -> None:
@@ -125,6 +137,7 @@ def main() -> None:
     test_a_save_rebuilds_the_functions_that_import_the_file("--no-mounts", "--poll", "20")
     test_build_properties_mean_what_they_mean_to_sam()
     test_the_script_that_starts_esbuild_is_skipped()
+    test_the_program_of_another_esbuild_version_is_not_used()
     test_a_project_without_esbuild()
     test_a_version_still_runs_after_a_restart()
 

@@ -37,6 +37,8 @@ void bundles_work(project *proj);
 char **esbuild_make_arguments(const cJSON *code, const cJSON *input, const char *source);
 /* Finds a path such as node_modules/.bin/esbuild in a folder or above it. Returns 0 if it finds nothing. */
 int esbuild_find_above(const char *folder, const char *name, char out[PATH_TEXT]);
+/* Both paths are PACKAGE/bin/esbuild. Returns whether the two packages have the same version. */
+int esbuild_is_same_version(const char *script, const char *program);
 /* Add the paths of source files to an array: those that a metafile lists, or that error messages name. */
 void esbuild_add_inputs(cJSON *paths, const char *source, const char *metafile);
 void esbuild_add_error_files(cJSON *paths, const char *source, const lii_buf *output);

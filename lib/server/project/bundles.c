@@ -156,7 +156,9 @@ static void skip_node_wrapper(char path[PATH_TEXT])
     if (getenv("ESBUILD_BINARY_PATH") || !realpath(path, real) || strlen(real) < strlen(script))
         return;
     end = real + strlen(real) - strlen(script);
-    if (strcmp(end, script) == 0 && esbuild_find_above(real, name, program) && access(program, X_OK) == 0)
+    if (strcmp(end, script) != 0 || !esbuild_find_above(real, name, program))
+        return;
+    if (access(program, X_OK) == 0 && esbuild_is_same_version(real, program)) /* another package may have brought it */
         memcpy(path, program, sizeof program);
 }
 

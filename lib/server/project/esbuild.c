@@ -33,6 +33,26 @@ int esbuild_find_above(const char *folder, const char *name, char out[PATH_TEXT]
     return 0;
 }
 
+static cJSON *read_package_of(const char *command)
+{
+    char path[PATH_TEXT + 20];
+
+    snprintf(path, sizeof path, "%.*s/package.json", (int)(strlen(command) - strlen("/bin/esbuild")), command);
+    return read_json(path);
+}
+
+int esbuild_is_same_version(const char *script, const char *program)
+{
+    cJSON *of_script = read_package_of(script);
+    cJSON *of_program = read_package_of(program);
+    const char *version = member_text(of_script, "version");
+    int is_same = version[0] && strcmp(version, member_text(of_program, "version")) == 0;
+
+    cJSON_Delete(of_script);
+    cJSON_Delete(of_program);
+    return is_same;
+}
+
 /* ---- the arguments */
 
 /* The prefix keeps a name from being read as an option. A name without an extension means TypeScript first. */
