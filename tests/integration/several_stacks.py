@@ -217,8 +217,9 @@ def test_messages_do_not_blame_the_first_template() -> None:
     project = Project({"template.yaml": queue, "a.yaml": queue, "b.yaml": WORKER % ""})
     run = run_once(project, "--dry-run")
     assert re.search("^templates: warning: Worker: .*does not start without this code", run.stderr, re.M), run
-    project.more = ("--template", project.path("a.yaml"))
+    project.more = "--template", project.path("a.yaml"), "--code", "Absent=."
     with project:
+        assert "templates: warning: --code Absent" in project.process.read_log()
         project.save("a.yaml", "Resources: [")
         project.wait("^templates: reload failed")
 

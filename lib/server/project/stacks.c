@@ -301,7 +301,7 @@ static void check_codes(const project *proj, const li_project *p)
 
         if (!template_find_id(p, given))
             fprintf(stderr, "%s: warning: --code %s: the template has no resource \"%.*s\"\n",
-                    proj->context->options.template, given, (int)len, given);
+                    template_label(&proj->context->options), given, (int)len, given);
     }
 }
 
