@@ -396,6 +396,7 @@ def test_what_cannot_work_in_ministack_causes_a_warning(emulator: Emulator) -> N
         for service, noun in ("sns:publish", "a topic"), ("events:putEvents", "an event bus"), ("aws-sdk:kinesis:putRecord", "a stream"):
             create_machine(project, noun.split()[-1], Resource=f"arn:aws:states:::{service}")
             project.wait(f"has a task for {noun}, but the emulator cannot reach")
+        expect(project, "--endpoint sns=.* and create the topic and its subscriptions there")
         create_machine(project, "named", Resource=FUNCTION + "Echo", Retry=[{"ErrorEquals": ["Lambda.ServiceException", "KeyError"]}])
         project.wait("ErrorEquals KeyError never matches")
         notify_function(project, "nobody", FUNCTION + "Nobody")

@@ -15,10 +15,11 @@
 /* The services that the server implements itself unless they have an endpoint. */
 static const struct local_service {
     const char *name, *in_sdk_task, *noun;
-} local_services[] = { { "sqs", "sqs", "a queue" },
-                       { "sns", "sns", "a topic" },
-                       { "events", "eventbridge", "an event bus" },
-                       { "kinesis", "kinesis", "a stream" } };
+    const char *next_step; /* only a template's queues and streams are created at their endpoint */
+} local_services[] = { { "sqs", "sqs", "a queue", "" },
+                       { "sns", "sns", "a topic", " and create the topic and its subscriptions there" },
+                       { "events", "eventbridge", "an event bus", " and create the bus and its rules there" },
+                       { "kinesis", "kinesis", "a stream", "" } };
 
 enum { N_LOCAL_SERVICES = sizeof local_services / sizeof local_services[0] };
 
@@ -70,9 +71,9 @@ static void check_local_service(check *c, size_t i)
     c->is_warned[i] = 1;
     log_line(LI_LOG_WARN,
              "%s %s, but the emulator cannot reach those of this server; to use the emulator's instead, add "
-             "--endpoint %s=%s",
+             "--endpoint %s=%s%s",
              c->subject, local_services[i].noun, local_services[i].name,
-             c->options->emulator ? c->options->emulator : "URL");
+             c->options->emulator ? c->options->emulator : "URL", local_services[i].next_step);
 }
 
 /* ---- state machines */
