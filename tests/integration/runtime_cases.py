@@ -218,11 +218,9 @@ HTTP2_FILES = {
 }
 
 
-def check_http2(runtime, client, **variables):
-    """However a function loads node:http2, it reaches the server. Otherwise the built-in client starts without that module."""
-    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200}
-    if client == "built-in":
-        expected["plain"] = False
+def check_http2(runtime, **variables):
+    """However a function loads node:http2, it reaches the server. Otherwise it starts without that module."""
+    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200, "plain": False}
     resources = {name: {"Type": "AWS::Serverless::Function",
                         "Properties": {"Runtime": runtime, "CodeUri": ".", "Handler": name + ".handler", "Timeout": 30, "MemorySize": 512}}
                  for name in expected}
@@ -259,7 +257,7 @@ def main():
     assert not failures, "\n\n".join(failures)
     for runtime, client, path, node_path in runs:
         if runtime.startswith("nodejs"):
-            check_http2(runtime, client, PATH=path, NODE_PATH=node_path)
+            check_http2(runtime, PATH=path, NODE_PATH=node_path)
 
 
 if __name__ == "__main__":

@@ -90,10 +90,11 @@ function proxyHttp2 () {
 }
 
 // Loading node:http2 would be a fifth of a cold start. But runWhenNeeded does not see the code that NODE_OPTIONS loads, or an ES module that
-// is the script of a worker thread, a child process or another runtime client.
+// is the script of a worker thread or a child process.
 function proxyHttp2IfNeeded () {
-  const isBuiltInClient = isMainThread && path.basename(process.argv[1] ?? '') === 'client.cjs'
-  if (!isBuiltInClient || /(^|\s)-r\b|--require|--import/.test(process.env.NODE_OPTIONS ?? '')) return proxyHttp2()
+  const isClient = isMainThread && /\/client\.cjs$|\/aws-lambda-ric\//.test(process.argv[1])
+  const preloadsCode = /(^|\s)-r\b|--require|--import/.test(process.env.NODE_OPTIONS ?? '')
+  if (!isClient || preloadsCode) return proxyHttp2()
   runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2)
 }
 
