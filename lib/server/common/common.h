@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include <cjson/cJSON.h>
@@ -18,6 +19,7 @@
 #include <lambdainvoke/sources.h>
 #include <lambdainvoke/stack.h>
 
+#include "base/file.h"
 #include "base/table.h"
 #include "json/document.h"
 
@@ -158,6 +160,18 @@ static inline const char *member_text(const cJSON *object, const char *name)
     const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
 
     return text ? text : "";
+}
+
+/* The caller deletes the result. NULL: the file cannot be read, or is not JSON. */
+static inline cJSON *read_json_file(const char *path)
+{
+    const char *why;
+    size_t len = 0;
+    char *text = lii_file_read_package(path, &len, &why);
+    cJSON *document = text ? cJSON_ParseWithLength(text, len) : NULL;
+
+    free(text);
+    return document;
 }
 
 static inline uint64_t clock_ms(clockid_t clock)

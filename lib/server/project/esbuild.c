@@ -6,21 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/file.h"
 #include "server/project/build.h"
 
 enum { ERROR_FILES_MAX = 100 };
-
-static cJSON *read_json(const char *path)
-{
-    const char *why;
-    size_t len = 0;
-    char *text = lii_file_read_package(path, &len, &why);
-    cJSON *document = text ? cJSON_ParseWithLength(text, len) : NULL;
-
-    free(text);
-    return document;
-}
 
 int esbuild_find_above(const char *folder, const char *name, char out[PATH_TEXT])
 {
@@ -38,7 +26,7 @@ static cJSON *read_package_of(const char *command)
     char path[PATH_TEXT + 20];
 
     snprintf(path, sizeof path, "%.*s/package.json", (int)(strlen(command) - strlen("/bin/esbuild")), command);
-    return read_json(path);
+    return read_json_file(path);
 }
 
 int esbuild_is_same_version(const char *script, const char *program)
@@ -120,7 +108,7 @@ static int is_passed_on(const char *option)
 static char **add_dependencies(char **arguments, const char *source)
 {
     char path[PATH_TEXT];
-    cJSON *package = esbuild_find_above(source, "package.json", path) ? read_json(path) : NULL;
+    cJSON *package = esbuild_find_above(source, "package.json", path) ? read_json_file(path) : NULL;
     const cJSON *each;
 
     cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(package, "dependencies"))
@@ -199,7 +187,7 @@ static void add_file(cJSON *paths, const char *source, const char *name, size_t 
 
 void esbuild_add_inputs(cJSON *paths, const char *source, const char *metafile)
 {
-    cJSON *document = read_json(metafile);
+    cJSON *document = read_json_file(metafile);
     const cJSON *each;
 
     cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(document, "inputs"))

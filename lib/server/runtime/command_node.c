@@ -12,17 +12,10 @@
 /* The package.json of a folder; NULL if the file is missing or is not JSON. */
 static cJSON *read_package(const char *folder)
 {
-    char path[PATH_TEXT], text[65536];
-    FILE *file = NULL;
-    cJSON *package;
+    char path[PATH_TEXT + sizeof "/package.json"];
 
-    if (snprintf(path, sizeof path, "%s/package.json", folder) < PATH_TEXT)
-        file = fopen(path, "re");
-    if (!file)
-        return NULL;
-    package = cJSON_ParseWithLength(text, fread(text, 1, sizeof text, file));
-    fclose(file);
-    return package;
+    snprintf(path, sizeof path, "%s/package.json", folder);
+    return read_json_file(path);
 }
 
 /* out: the folder of the client's package. */
