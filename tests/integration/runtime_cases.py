@@ -218,7 +218,7 @@ HTTP2_FILES = {
 }
 
 
-def check_http2(runtime, **variables):
+def check_http2(runtime, client, **variables):
     """However a function loads node:http2, it reaches the server. Otherwise it starts without that module."""
     expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200, "plain": False}
     resources = {name: {"Type": "AWS::Serverless::Function",
@@ -257,7 +257,7 @@ def main():
     assert not failures, "\n\n".join(failures)
     for runtime, client, path, node_path in runs:
         if runtime.startswith("nodejs"):
-            check_http2(runtime, PATH=path, NODE_PATH=node_path)
+            check_http2(runtime, client, PATH=path, NODE_PATH=node_path)
 
 
 if __name__ == "__main__":
