@@ -225,12 +225,14 @@ def is_heard(host, runtime, client, wait):
 
 
 def busy_hosts():
-    """A process starts, and the package.json of its client is a pipe here; a queue is asked whether it is there, and says nothing."""
+    """The server waits for a Node.js that is slow to report its features, and for a queue that does not respond."""
     port = reserve_port()
     with tempfile.TemporaryDirectory() as folder, socket.create_server(("127.0.0.1", 0)) as queue:
-        pipe = os.path.join(folder, "node_modules", "aws-lambda-ric", "package.json")
-        os.makedirs(os.path.dirname(pipe))
-        os.mkfifo(pipe)
+        node = os.path.join(folder, "node22")
+        with open(node, "w", encoding="utf-8") as file:
+            file.write('#!/bin/sh\ntouch "$0.started"\nwhile [ -e "$0" ]; do sleep 0.05; done\n')
+        os.chmod(node, 0o755)
+        os.environ["PATH"] = folder + os.pathsep + os.environ["PATH"]
         template = os.path.join(folder, "template.json")
         with open(template, "w", encoding="utf-8") as file:
             json.dump({"Transform": "AWS::Serverless-2016-10-31", "Resources": {"Slow": {"Type": "AWS::Serverless::Function", "Properties": {
@@ -238,11 +240,12 @@ def busy_hosts():
 
         @contextlib.contextmanager
         def starts():
-            with open(pipe, "w", encoding="utf-8") as file:
-                yield lambda: (os.remove(pipe), file.write("{}"))
+            wait_until("the server to run Node.js", lambda: os.path.exists(node + ".started"))
+            yield lambda: os.remove(node)
 
         @contextlib.contextmanager
         def asks():
+            queue.settimeout(30)
             with queue.accept()[0]:
                 yield lambda: None
 
