@@ -214,16 +214,21 @@ HTTP2_FILES = {
                  "exports.handler = async () => (await once(fork(__dirname + '/child.mjs'), 'message'))[0]",
     "child.mjs": "import {handler} from './module.mjs'\nprocess.send(await handler().catch(String))",
     "preloaded.js": "exports.handler = async () => require('./library.cjs')()",
+    "dual/package.json": '{"type": "module"}',
+    "dual/index.js": "export {handler} from '../module.mjs'",
+    "dual/index.cjs": "",
     "plain.js": "exports.handler = async () => process.moduleLoadList.includes('NativeModule http' + 2)",
 }
 
 
 def check_http2(runtime, client, **variables):
     """However a function loads node:http2, it reaches the server. Otherwise it starts without that module."""
-    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200, "plain": False}
+    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200, "plain": False,
+                "dual": 200}
     resources = {name: {"Type": "AWS::Serverless::Function",
                         "Properties": {"Runtime": runtime, "CodeUri": ".", "Handler": name + ".handler", "Timeout": 30, "MemorySize": 512}}
                  for name in expected}
+    resources["dual"]["Properties"]["Handler"] = "dual/index.handler"
     resources["preloaded"]["Properties"]["Environment"] = {"Variables": {"NODE_OPTIONS": "--require ./library.cjs"}}
     project = Project({"template.yaml": json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}), **HTTP2_FILES})
     project.launcher = ["env", *(f"{name}={value}" for name, value in variables.items())]

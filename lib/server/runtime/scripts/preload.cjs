@@ -28,7 +28,8 @@ const handlerFile = handler => path.resolve(process.env.LAMBDA_TASK_ROOT ?? '.',
 
 function isHandlerModule () {
   const file = handlerFile(process.env._HANDLER ?? '')
-  return fs.existsSync(file + '.mjs') || (!fs.existsSync(file + '.cjs') && isModuleFolder(path.dirname(file)))
+  const isCjsFile = fs.existsSync(file + '.cjs') && !fs.existsSync(file + '.js') // the clients prefer .js
+  return fs.existsSync(file + '.mjs') || (!isCjsFile && isModuleFolder(path.dirname(file)))
 }
 
 // Runs a costly action once, before the first code that may need it. That is a CommonJS file that matches the pattern, or an ES module,
