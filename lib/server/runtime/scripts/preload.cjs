@@ -90,11 +90,12 @@ function proxyHttp2 () {
   Module.syncBuiltinESMExports()
 }
 
-// Loading node:http2 would be a fifth of a cold start. But runWhenNeeded does not see the code that NODE_OPTIONS loads, or an ES module that
-// is the script of a worker thread or a child process.
+// Loading node:http2 would be a fifth of a cold start. But runWhenNeeded does not see the code that options of Node.js load, or an ES module
+// that is the script of a worker thread or a child process.
 function proxyHttp2IfNeeded () {
   const isClient = isMainThread && /\/client\.cjs$|\/aws-lambda-ric\//.test(process.argv[1])
-  const preloadsCode = /(^|\s)-r\b|--require|--import/.test(process.env.NODE_OPTIONS ?? '')
+  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
+  const preloadsCode = options.match(/(^|\s)-r\b|--require|--import/g)?.length > 1 // one match is this file
   if (!isClient || preloadsCode) return proxyHttp2()
   runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2)
 }
