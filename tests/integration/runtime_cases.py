@@ -220,6 +220,7 @@ HTTP2_FILES = {
     "wrapped.js": "exports.handler = async () => globalThis.call()",
     "wrapper": '#!/bin/sh\nnode=$1\nshift\nexec "$node" --import ./setup.mjs "$@"\n',
     "setup.mjs": "import {handler} from './module.mjs'\nglobalThis.call = handler",
+    "detected.js": "export {handler} from './module.mjs'",
     "plain.js": "exports.handler = async () => process.moduleLoadList.includes('NativeModule http' + 2)",
 }
 
@@ -227,12 +228,14 @@ HTTP2_FILES = {
 def check_http2(runtime, client, **variables):
     """However a function loads node:http2, it reaches the server. Otherwise it starts without that module."""
     expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200, "plain": False,
-                "dual": 200, "wrapped": 200}
+                "dual": 200, "wrapped": 200, "detected": 200}
     resources = {name: {"Type": "AWS::Serverless::Function",
                         "Properties": {"Runtime": runtime, "CodeUri": ".", "Handler": name + ".handler", "Timeout": 30, "MemorySize": 512}}
                  for name in expected}
     resources["dual"]["Properties"]["Handler"] = "dual/index.handler"
     resources["wrapped"]["Properties"]["Environment"] = {"Variables": {"AWS_LAMBDA_EXEC_WRAPPER": "/var/task/wrapper"}}
+    resources["detected"]["Properties"]["Environment"] = {
+        "Variables": {"NODE_OPTIONS": "--experimental-detect-module --experimental-require-module"}}
     resources["preloaded"]["Properties"]["Environment"] = {"Variables": {"NODE_OPTIONS": "--require ./library.cjs"}}
     project = Project({"template.yaml": json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}), **HTTP2_FILES})
     os.chmod(project.path("wrapper"), 0o755)

@@ -96,7 +96,9 @@ function proxyHttp2IfNeeded () {
   const isClient = isMainThread && /\/client\.cjs$|\/aws-lambda-ric\//.test(process.argv[1])
   const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
   const preloadsCode = options.match(/(^|\s)-r\b|--require|--import/g)?.length > 1 // one match is this file
-  if (!isClient || preloadsCode) return proxyHttp2()
+  // Version 4 of aws-lambda-ric imports the handler, so its syntax alone can make it an ES module.
+  const mayDetectModule = /\/aws-lambda-ric\//.test(process.argv[1]) && !options.includes('--no-experimental-detect-module')
+  if (!isClient || preloadsCode || mayDetectModule) return proxyHttp2()
   runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2)
 }
 
