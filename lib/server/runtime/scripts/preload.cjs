@@ -99,7 +99,21 @@ function proxyHttp2IfNeeded () {
   // Version 4 of aws-lambda-ric imports the handler, so its syntax alone can make it an ES module.
   const mayDetectModule = /\/aws-lambda-ric\//.test(process.argv[1]) && !options.includes('--no-experimental-detect-module')
   if (!isClient || preloadsCode || mayDetectModule) return proxyHttp2()
-  runWhenNeeded(/http2|\bimport\b|\bfrom\s*["']/, proxyHttp2)
+  let isProxied = false
+  const proxyOnce = () => {
+    if (isProxied) return
+    isProxied = true
+    proxyHttp2()
+  }
+  runWhenNeeded(/\bimport\b|\bfrom\s*["']/, proxyOnce)
+  for (const [owner, method] of [[Module, '_load'], [process, 'getBuiltinModule']]) {
+    const load = owner[method]
+    if (!load) continue
+    owner[method] = function (name, ...more) {
+      if (name === 'http2' || name === 'node:http2') proxyOnce()
+      return load.call(this, name, ...more)
+    }
+  }
 }
 
 // The runtime's script is the last argument, because wrapper scripts insert options before that. Version 3 of aws-lambda-ric wants one more.
