@@ -3,6 +3,7 @@ import contextlib
 import http.client
 import json
 import os
+import pathlib
 import select
 import socket
 import struct
@@ -230,7 +231,7 @@ def busy_hosts():
     with tempfile.TemporaryDirectory() as folder, socket.create_server(("127.0.0.1", 0)) as queue:
         node = os.path.join(folder, "node22")
         with open(node, "w", encoding="utf-8") as file:
-            file.write('#!/bin/sh\ntouch "$0.started"\nwhile [ -e "$0" ]; do sleep 0.05; done\n')
+            file.write('#!/bin/sh\necho $$ >> "$0.pids"\nwhile [ -e "$0" ]; do sleep 0.05; done\n')
         os.chmod(node, 0o755)
         os.environ["PATH"] = folder + os.pathsep + os.environ["PATH"]
         template = os.path.join(folder, "template.json")
@@ -240,8 +241,13 @@ def busy_hosts():
 
         @contextlib.contextmanager
         def starts():
-            wait_until("the server to run Node.js", lambda: os.path.exists(node + ".started"))
-            yield lambda: os.remove(node)
+            pids = wait_until("the server to run Node.js", lambda: pathlib.Path(node + ".pids").read_text().split(), ignore=FileNotFoundError)
+
+            def go_on():
+                assert os.path.exists(f"/proc/{pids[0]}"), "the server took the response only after its wait for Node.js had timed out"
+                os.remove(node)
+
+            yield go_on
 
         @contextlib.contextmanager
         def asks():
