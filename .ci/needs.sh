@@ -57,7 +57,7 @@ pgbouncer           test -x /usr/sbin/pgbouncer
 valgrind            command -v valgrind
 musl-tools          command -v musl-gcc
 ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
-awscli              aws --version
+awscli              /usr/bin/aws --version
 libjna-java         test -f /usr/share/java/jna.jar
 libcmocka-dev       pkg-config --exists cmocka
 wrk                 command -v wrk
