@@ -223,13 +223,12 @@ HTTP2_FILES = {
     "detected.js": "export {handler} from './module.mjs'",
     "computed.js": f"exports.handler = async () => ({HTTP2_CALL.replace('http2', 'h2')})(require('node:http' + 2))",
     "builtin.js": f"exports.handler = async () => ({HTTP2_CALL.replace('http2', 'h2')})(process.getBuiltinModule('http' + 2))",
-    "plain.js": "exports.handler = async () => process.moduleLoadList.includes('NativeModule http' + 2)",
 }
 
 
 def check_http2(runtime, client, **variables):
-    """However a function loads node:http2, it reaches the server. Otherwise it starts without that module."""
-    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200, "plain": False,
+    """However a function loads node:http2, it reaches the server."""
+    expected = {"required": 200, "dynamic": 200, "module": 200, "thread": 200, "forked": 200, "preloaded": 200,
                 "dual": 200, "wrapped": 200, "detected": 200, "computed": 200, "builtin": 200}
     resources = {name: {"Type": "AWS::Serverless::Function",
                         "Properties": {"Runtime": runtime, "CodeUri": ".", "Handler": name + ".handler", "Timeout": 30, "MemorySize": 512}}

@@ -68,7 +68,8 @@ function watchRequire () {
 }
 
 // The Kinesis client of the JavaScript SDK speaks only HTTP/2, and the server only HTTP/1.1. A connection to the server therefore goes to a
-// small proxy inside the process, on an abstract socket.
+// small proxy inside the process, on an abstract socket. node:http2 is always loaded, although that is a fifth of a cold start, because
+// before Node.js 22.15 no hook in this thread sees an ES module import it.
 function proxyHttp2 () {
   const http2 = require('node:http2')
   const { connect } = http2
@@ -90,32 +91,6 @@ function proxyHttp2 () {
   Module.syncBuiltinESMExports()
 }
 
-// Loading node:http2 would be a fifth of a cold start. But runWhenNeeded does not see the code that options of Node.js load, or an ES module
-// that is the script of a worker thread or a child process.
-function proxyHttp2IfNeeded () {
-  const isClient = isMainThread && /\/client\.cjs$|\/aws-lambda-ric\//.test(process.argv[1])
-  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
-  const preloadsCode = options.match(/(^|\s)-r\b|--require|--import/g)?.length > 1 // one match is this file
-  // Version 4 of aws-lambda-ric imports the handler, so its syntax alone can make it an ES module.
-  const mayDetectModule = /\/aws-lambda-ric\//.test(process.argv[1]) && !options.includes('--no-experimental-detect-module')
-  if (!isClient || preloadsCode || mayDetectModule) return proxyHttp2()
-  let isProxied = false
-  const proxyOnce = () => {
-    if (isProxied) return
-    isProxied = true
-    proxyHttp2()
-  }
-  runWhenNeeded(/\bimport\b|\bfrom\s*["']/, proxyOnce)
-  for (const [owner, method] of [[Module, '_load'], [process, 'getBuiltinModule']]) {
-    const load = owner[method]
-    if (!load) continue
-    owner[method] = function (name, ...more) {
-      if (name === 'http2' || name === 'node:http2') proxyOnce()
-      return load.call(this, name, ...more)
-    }
-  }
-}
-
 // The runtime's script is the last argument, because wrapper scripts insert options before that. Version 3 of aws-lambda-ric wants one more.
 function passHandlerToClient () {
   const isClient = process.argv.length === 2 && /\/aws-lambda-ric\//.test(process.argv[1])
@@ -130,7 +105,7 @@ if (isMainThread || parentPort) {
   passHandlerToClient()
   searchNodePathOnImport()
   watchRequire()
-  proxyHttp2IfNeeded()
+  proxyHttp2()
 }
 
 module.exports = { handlerFile }
