@@ -6,9 +6,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <amqp_ssl_socket.h>
-#include <amqp_tcp_socket.h>
-
 #include "base/os.h"
 #include "connector/rabbitmq/rabbit.h"
 

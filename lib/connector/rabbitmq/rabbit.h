@@ -7,8 +7,18 @@
 #define LII_CONNECTOR_RABBITMQ_RABBIT_H
 
 #include <pthread.h>
-#include <amqp.h>
 #include <stdatomic.h>
+
+/* librabbitmq 0.12 moved its headers, and warns about the old names. */
+#if __has_include(<rabbitmq-c/amqp.h>)
+#include <rabbitmq-c/amqp.h>
+#include <rabbitmq-c/ssl_socket.h>
+#include <rabbitmq-c/tcp_socket.h>
+#else
+#include <amqp.h>
+#include <amqp_ssl_socket.h>
+#include <amqp_tcp_socket.h>
+#endif
 
 #include <lambdainvoke/amqp.h>
 
