@@ -9,6 +9,14 @@
 #
 # lib/parts.mk lists the sources of the libraries. The programs, packages, examples, tests and benchmarks each have a .mk file in their folder.
 
+ifneq ($(shell uname -s),Linux)
+$(error This Makefile is for Linux. Run the server in a container (man/guide/containers.md), build the library with CMake \
+(man/guide/embedding-c.md), or install the Python package with `pip install ./examples/python`)
+endif
+ifeq ($(filter undefine,$(.FEATURES)),)
+$(error GNU make $(MAKE_VERSION) is too old. Use 3.82 or later, or build the library with CMake (man/guide/embedding-c.md))
+endif
+
 BUILD ?= build
 # One folder has one name, in this run and the next: what depends on what is kept by name.
 override BUILD := $(patsubst $(CURDIR)/%,%,$(BUILD))
@@ -31,7 +39,7 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-DEPS := deps test-deps lint-deps all-deps platform-deps
+DEPS := deps test-deps lint-deps all-deps platform-deps release-deps
 .PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
@@ -48,6 +56,12 @@ all-deps: ## lint-deps, and the clients, servers and tools that check-all and th
 platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make wheels` and check-platforms need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh platforms
 
+release-deps: ## deps, and the compilers and Python headers that `make release` needs
+	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh release
+
+# The option for a second make that uses all processors, unless the user has given -j.
+PARALLEL = $(if $(filter -j%,$(MAKEFLAGS)),,-j$(shell nproc))
+
 # What is installed is looked at when make starts: goals that follow `deps` get a make of their own.
 FIRST := $(filter $(DEPS),$(MAKECMDGOALS))
 REST := $(filter-out $(DEPS),$(MAKECMDGOALS))
@@ -56,7 +70,7 @@ ifneq ($(and $(FIRST),$(REST)),)
 .NOTPARALLEL:
 .PHONY: $(REST)
 $(REST): $(FIRST)
-	+@$(MAKE) --no-print-directory $@
+	+@$(MAKE) --no-print-directory $(if $(filter all libs run install %wheel wheels,$@),$(PARALLEL)) $@
 
 else
 
@@ -204,6 +218,7 @@ include lib/packaging/packages.mk
 include lib/packaging/platforms.mk
 include lib/packaging/node.mk
 include lib/packaging/server-wheel/server-wheel.mk
+include lib/packaging/release.mk
 include tests/tests.mk
 include bench/bench.mk
 

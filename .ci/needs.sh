@@ -1,7 +1,7 @@
 #!/bin/sh
-# needs.sh build|test|lint|all|node|platforms|crates - install what `make`, `make check`, the linters, every other test, `make node` or the cross builds need.
-# Debian's packages are installed as root or through sudo; without either, the script prints the command. Anything that is already there is
-# left alone.
+# needs.sh build|test|lint|all|node|release|platforms|crates - install what `make`, `make check`, the linters, every other test, `make node`,
+# `make release` or the cross builds need. Debian's packages are installed as root or through sudo; without either, or without apt, the script
+# prints the command. Anything that is already there is left alone. `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
 #
 # `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
 # is installed) into $VENV, and Go modules into $GODIR.
@@ -26,17 +26,44 @@ librdkafka-dev      pkg-config --exists rdkafka
 librabbitmq-dev     pkg-config --exists librabbitmq
 libqpid-proton11-dev  pkg-config --exists libqpid-proton
 libmongoc-dev       pkg-config --exists mongoc2 || pkg-config --exists libmongoc-1.0
+curl                command -v curl
+'
+# Without apt, the build goes on if one of these is missing. It leaves out the feature in the second column.
+optional='
+nettle-dev          uploaded code and WebSocket APIs
+libminizip-dev      uploaded code
+libsqlite3-dev      storage in SQLite
+libyaml-dev         templates in YAML
+libwslay-dev        WebSocket APIs
+libcurl4-openssl-dev  the connectors for AWS, and the commands that talk to a server
+libpq-dev           storage in PostgreSQL
+librdkafka-dev      the connector for Kafka
+librabbitmq-dev     the connector for RabbitMQ
+libqpid-proton11-dev  the connector for ActiveMQ
+libmongoc-dev       the connector for DocumentDB and MongoDB
+curl                the example requests
+'
+# The names of required packages for dnf, apk and pacman. They have not been tested on those systems.
+other_names='
+build-essential     gcc-c++              build-base         base-devel
+pkg-config          pkgconf-pkg-config   pkgconf            pkgconf
+libcjson-dev        cjson-devel          cjson-dev          cjson
+libmicrohttpd-dev   libmicrohttpd-devel  libmicrohttpd-dev  libmicrohttpd
+check               check-devel          check-dev          check
+tzdata              tzdata               tzdata             tzdata
+openssl             openssl              openssl            openssl
+python3             python3              python3            python
+python3-venv        python3              python3            python
 '
 test_needs='
 check               pkg-config --exists check
 tzdata              test -f /usr/share/zoneinfo/Europe/Berlin
-mandoc              command -v mandoc
-groff               command -v groff
-curl                command -v curl
 openssl             command -v openssl
 python3             command -v python3
 '
 lint_needs='
+mandoc              command -v mandoc
+groff               command -v groff
 clang               command -v clang
 clang-tidy          command -v clang-tidy
 golang-go           command -v go
@@ -77,6 +104,12 @@ clang-format==23.1.5 ruff==0.17.7 mypy==2.4.1 awslambdaric==4.2.2 setuptools==84
 auditwheel==6.8.2 aws-durable-execution-sdk-python==3.0.1
 aws-durable-execution-sdk-python-testing==1.4.0 pyyaml==6.0.3 websockets==17.4 moto[dynamodb,s3]==5.2.7
 time-machine==3.6.0 greenlet==3.5.6 freezegun==1.5.5 mangum==0.22.0 pytest-xdist==3.9.0 pytest-cov==7.1.0 flask==3.1.3 flask-cors==6.0.5'
+release_needs='
+gcc-mingw-w64-x86-64-posix  command -v x86_64-w64-mingw32-gcc-posix
+patchelf            command -v patchelf
+npm                 command -v npm
+python3-venv        python3 -c "import ensurepip"
+'
 platform_needs='
 qemu-user           command -v qemu-aarch64
 musl-tools          command -v musl-gcc
@@ -86,18 +119,15 @@ gcc-s390x-linux-gnu    command -v s390x-linux-gnu-gcc
 libc6-dev-s390x-cross  test -f /usr/s390x-linux-gnu/include/stdio.h
 gcc-i686-linux-gnu     command -v i686-linux-gnu-gcc
 libc6-dev-i386-cross   test -f /usr/i686-linux-gnu/include/stdio.h
-gcc-mingw-w64-x86-64-posix  command -v x86_64-w64-mingw32-gcc-posix
-patchelf            command -v patchelf
 wine                command -v wine
 wine64              test -x /usr/lib/wine/wine64
 clang               command -v clang
 cmake               command -v cmake
-patchelf            command -v patchelf
+ninja-build         command -v ninja
 buildah             command -v buildah
 mmdebstrap          command -v mmdebstrap
 debootstrap         test -x /usr/sbin/debootstrap
 iproute2            command -v ip
-python3-venv        python3 -c "import ensurepip"
 '
 zig=ziglang==0.17.1
 oldest_glibc=sysroot_linux-64=2.34 # as SERVER_GLIBC
@@ -128,13 +158,37 @@ typescript@7.1.2 @types/node@26.6.12 kinesis-local@0.6.2
 go_module=github.com/aws/aws-lambda-go go_version=v1.55.1
 go_sdk='github.com/aws/aws-sdk-go-v2/service/lambda@v1.118.0 github.com/aws/aws-sdk-go-v2/credentials@v1.22.2'
 
+row() # a table, a package: prints the rest of its line
+{
+    printf '%s\n' "$1" | sed -n "s/^$2  *//p"
+}
+
+without_apt() # the missing packages: says what is left out, and fails if one of them is required
+{
+    if command -v dnf >/dev/null; then install='dnf install' column=1
+    elif command -v apk >/dev/null; then install='apk add' column=2
+    elif command -v pacman >/dev/null; then install='pacman -S' column=3
+    else install=; fi
+    known='' unknown=''
+    for package in $1; do
+        feature=$(row "$optional" "$package")
+        names=$(row "$other_names" "$package" | tr -s ' ')
+        if [ -n "$feature" ]; then echo "left out: $feature (Debian calls the missing package $package)"
+        elif [ -n "$install" ] && [ -n "$names" ]; then known="$known $(echo "$names" | cut -d ' ' -f $column)"
+        else unknown="$unknown $package"; fi
+    done
+    [ -z "$known" ] || echo "please run as root: $install$known" >&2
+    [ -z "$unknown" ] || echo "please install what Debian calls:$unknown" >&2
+    [ -z "$known$unknown" ] || exit 1
+}
+
 packages() # a list as above
 {
     missing=$(printf '%s\n' "$1" | while read -r package probe; do
         [ -z "$package" ] || sh -c "$probe" >/dev/null 2>&1 </dev/null || echo "$package"
     done | sort -u | tr '\n' ' ')
     [ -n "$missing" ] || return 0
-    command -v apt-get >/dev/null || { echo "please install what Debian calls: $missing" >&2; exit 1; }
+    command -v apt-get >/dev/null || { without_apt "$missing"; return; }
     install="apt-get install -y --no-install-recommends $missing"
     if [ "$(id -u)" = 0 ]; then as=
     elif sudo -n true 2>/dev/null || { [ -t 0 ] && command -v sudo >/dev/null; }; then as=sudo
@@ -143,6 +197,16 @@ packages() # a list as above
     $as apt-get update -q
     # shellcheck disable=SC2086  # a command and its arguments
     $as env DEBIAN_FRONTEND=noninteractive $install
+}
+
+python_pins() # names, separated by |: prints those entries of python_needs
+{
+    printf '%s\n' "$python_needs" | tr ' ' '\n' | grep -E "^($1)[=[]"
+}
+
+wheel_tests()
+{
+    python_pins 'boto3|pytest|pytest-cov|aws-lambda-powertools|cffi|moto|time-machine|greenlet|freezegun|mangum|pyyaml|aws-durable-execution-sdk-python'
 }
 
 python_packages()
@@ -263,7 +327,7 @@ sysroot() # a Debian architecture, packages: unpacked into $VENV, so that the ma
     sh lib/packaging/debian-packages.sh "$architecture" "$VENV/sysroot/$architecture" "$@"
 }
 
-cross_python() # the headers of Python for each wheel; for Windows all of it, with the packages that the tests need under Wine
+cross_python() # the headers of Python for each wheel; for Windows all of it
 {
     command -v micromamba >/dev/null || { echo 'left out: the Python headers for `make wheels`, because micromamba is missing'; return 0; }
     for platform in linux-64 linux-aarch64 osx-64 osx-arm64 win-64; do
@@ -277,12 +341,16 @@ cross_python() # the headers of Python for each wheel; for Windows all of it, wi
             find "$to" -mindepth 1 -maxdepth 1 ! -name include -exec rm -rf {} +
         fi
     done
+}
+
+windows_packages() # what the tests need under Wine
+{
+    [ -d "$VENV/cross-python/win-64" ] || return 0
     to=$VENV/cross-python/win-64/packages    # a newer cryptography needs a DLL that Wine 8 lacks
     [ ! -d "$to" ] || return 0
     # shellcheck disable=SC2046,SC2086  # lists
     "$VENV/bin/pip" install -q --disable-pip-version-check --no-compile --target "$to" --platform win_amd64 --python-version 3.11 --only-binary=:all: \
-        colorama==0.4.6 tzdata==2025.2 cryptography==42.0.5 \
-        $(printf '%s\n' $python_needs | grep -E '^(boto3|pytest|aws-lambda-powertools|cffi|moto|time-machine|greenlet|freezegun|mangum|pyyaml|aws-durable-execution-sdk-python)[=[]')
+        colorama==0.4.6 tzdata==2025.2 cryptography==42.0.5 $(wheel_tests)
 }
 
 real_extensions() # for `make check-extensions`: two Rust crates, which compile for two minutes, and the web frameworks behind one of them
@@ -310,27 +378,37 @@ debian_root() # a minimal Debian with Python, in which the server's wheel is tes
 
 webassembly_tools() # the compiler and the third-party sources of the npm package
 {
+    if [ ! -f "$VENV/third-party/libyaml.license" ] && [ -z "${CJSON_SOURCE:-}" ] && grep -qsx ID=debian /etc/os-release; then
+        packages 'dpkg-dev  command -v dpkg-source'
+    fi
+    sh lib/packaging/third-party.sh "$VENV/third-party" || return
     if ! "$VENV/bin/python" -c 'import ziglang' 2>/dev/null && ! "$VENV/zig/bin/python" -c 'import ziglang' 2>/dev/null; then
         packages "python3-venv  python3 -c 'import ensurepip'"
         echo "adding to $VENV: $zig"
         "${PYTHON:-python3}" -m venv "$VENV/zig" && "$VENV/zig/bin/pip" install -q --disable-pip-version-check --no-compile "$zig" ||
             { rm -rf "${VENV:?}/zig"; return 1; }
     fi
-    [ -f "$VENV/third-party/libyaml.license" ] || packages 'dpkg-dev  command -v dpkg-source'
-    sh lib/packaging/debian-packages.sh source "$VENV/third-party" cjson libyaml
 }
 
 case ${1:-} in
     node) : "${VENV:?}"; webassembly_tools ;;
     crates) : "${VENV:?}"; real_extensions ;;
-    platforms) : "${VENV:?}"; packages "$build_needs$test_needs$platform_needs"
+    wheel-tests) wheel_tests ;;
+    release) : "${VENV:?}"
+        command -v micromamba >/dev/null || { echo 'please install micromamba, which fetches the Python headers for the wheels' >&2; exit 1; }
+        packages "$build_needs$release_needs"
+        python_needs="$(python_pins 'setuptools|cffi') $zig"; python_packages
+        webassembly_tools
+        cross_python ;;
+    platforms) : "${VENV:?}"; packages "$build_needs$test_needs$release_needs$platform_needs"
         python_needs="$python_needs $zig"; python_packages
-        sh lib/packaging/debian-packages.sh source "$VENV/third-party" cjson libyaml
+        sh lib/packaging/third-party.sh "$VENV/third-party"
         # shellcheck disable=SC2086  # a list
         sysroot arm64 $arm64_libraries
         sysroot s390x libsqlite3-dev
         sysroot i386 libsqlite3-dev
         cross_python
+        windows_packages
         [ -d "$VENV/node-windows" ] || ! command -v micromamba >/dev/null ||
             micromamba create -q -y --no-deps -p "$VENV/node-windows" --platform win-64 -c conda-forge nodejs=20
         debian_root

@@ -2,9 +2,8 @@
 # debian-packages.sh source FOLDER NAME...      - unpack pinned Debian source packages, with Debian's patches, into FOLDER/NAME
 # debian-packages.sh ARCHITECTURE FOLDER NAME... - unpack the binary packages of an architecture, such as arm64, into FOLDER
 #
-# Cross builds compile cJSON and libyaml from these sources. FOLDER/NAME.license is the licence to ship with them. The script uses package
-# lists of its own and the machine's Debian mirror, so it needs no root and changes nothing outside FOLDER. apt verifies the signatures.
-# Sources that are already there are left alone, without using the network.
+# The script uses package lists of its own and the machine's Debian mirror, so it needs no root and changes nothing outside FOLDER. apt
+# verifies the signatures.
 set -eu
 [ $# -ge 3 ] || { sed -n '2,3s/^# //p' "$0" >&2; exit 2; }
 kind=$1
@@ -13,12 +12,12 @@ folder=$(cd "$2" && pwd)
 shift 2
 suite=bookworm architecture=amd64
 
-# The upstream version, and the file with the licence. Debian's revision is not pinned, because a mirror keeps only the newest security update.
+# The upstream version. Debian's revision is not pinned, because a mirror keeps only the newest security update.
 pin()
 {
     case $1 in
-        cjson) version=1.7.15 license=LICENSE ;;
-        libyaml) version=0.2.5 license=License ;;
+        cjson) version=1.7.15 ;;
+        libyaml) version=0.2.5 ;;
         *) echo "debian-packages.sh: no version of $1 is pinned" >&2; exit 2 ;;
     esac
 }
@@ -51,17 +50,11 @@ if [ "$kind" != source ]; then
     exit
 fi
 
+update 'deb-src ['
 for name; do
     pin "$name"
-    [ ! -f "$folder/$name.license" ] || continue
-    [ -n "${work:-}" ] || update 'deb-src ['
     own_apt source --only-source --download-only "$name"
     ls "$name"_"$version"-*.dsc >/dev/null 2>&1 || { echo "Debian $suite has $(ls "$name"_*.dsc), but $version is pinned in $0" >&2; exit 1; }
     rm -rf "${folder:?}/$name"
     dpkg-source -q --no-check --no-copy -x "$name"_*.dsc "$folder/$name"
-    case $name in
-        cjson) mkdir "$folder/cjson/cjson" && cp "$folder/cjson/cJSON.h" "$folder/cjson/cjson" ;;        # as <cjson/cJSON.h>
-        libyaml) printf '#define YAML_VERSION_%s\n' 'MAJOR 0' 'MINOR 2' 'PATCH 5' "STRING \"$version\"" >"$folder/libyaml/src/config.h" ;;
-    esac
-    cp "$folder/$name/$license" "$folder/$name.license"
 done

@@ -24,7 +24,7 @@ CROSS_TARGETS := native musl i686 s390x aarch64 freebsd wasi $(WHEELS)
 CROSS_OPTIMIZATION := $(or $(PACKAGE_OPTIMIZATION),-O2)
 CROSS := $(BUILD)/cross$(subst $(space),,$(CROSS_OPTIMIZATION))
 
-# ---- cJSON and libyaml, from Debian's source packages. They are fetched once, and `make clean` keeps them.
+# ---- cJSON and libyaml, from Debian's source packages or the user's folders. They are fetched once, and `make clean` keeps them.
 
 THIRD_PARTY := $(VENV)/third-party
 THIRD_PARTY_LICENSES := $(THIRD_PARTY)/cjson.license $(THIRD_PARTY)/libyaml.license
@@ -33,7 +33,7 @@ THIRD_PARTY_FLAGS := -I$(THIRD_PARTY)/cjson -I$(THIRD_PARTY)/libyaml/include -DC
 
 .PHONY: third-party
 third-party:
-	$(Q)sh lib/packaging/debian-packages.sh source $(THIRD_PARTY) cjson libyaml
+	$(Q)sh lib/packaging/third-party.sh $(THIRD_PARTY)
 $(addprefix $(THIRD_PARTY)/,$(THIRD_PARTY_SRC)) $(THIRD_PARTY_LICENSES): | third-party ;
 
 # ---- the objects of a target
@@ -42,7 +42,8 @@ CROSS_FLAGS := $(CROSS_OPTIMIZATION) -g0 -fPIC -fvisibility=hidden -ffunction-se
 cross_objects = $(patsubst %,$(CROSS)/$(1)/%.o,lambdainvoke lambdainvoke-api lambdainvoke-template $(basename $(THIRD_PARTY_SRC)))
 
 define cross_target
-$(CROSS)/$(1)/lambdainvok%.o: $(SINGLE)/lambdainvoke.c | third-party $(CROSS)/include/sqlite3.h
+$(CROSS)/$(1)/lambdainvoke-sqlite.o: | $(CROSS)/include/sqlite3.h
+$(CROSS)/$(1)/lambdainvok%.o: $(SINGLE)/lambdainvoke.c $(THIRD_PARTY_LICENSES)
 	$$(call say,CC,$$@)
 	$(Q)mkdir -p $$(@D) && $$(cc.$(1)) $(CROSS_FLAGS) -Wall -Wextra -I$(CROSS)/include -c -o $$@ $(SINGLE)/lambdainvok$$*.c
 $(patsubst %.c,$(CROSS)/$(1)/%.o,$(THIRD_PARTY_SRC)): $(CROSS)/$(1)/%.o: $(THIRD_PARTY)/%.c

@@ -9,7 +9,7 @@ from pathlib import Path
 
 documents = [Path(folder, name) for top in ("bench", "examples", "lib", "man", "tests") for folder, _, names in os.walk(top)
              for name in names if name.endswith(".md") and not re.search(r"tests/compat/0|node_modules", folder)]
-documents += [Path("README.md"), Path("CHANGELOG.md")]
+documents += sorted(Path().glob("*.md"))
 pages = sorted(Path("man").glob("*.[1-8]"))
 functions = set(re.findall(r"^\.Nm (li_\w+)", "".join(page.read_text() for page in pages), re.M))
 bad, n = [], 0
