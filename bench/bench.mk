@@ -54,19 +54,9 @@ $(O)/bench/serverless-offline:
 		serverless@3 serverless-offline@13 serverless-esbuild@1 esbuild
 	$(Q)mv $@.part $@
 
-# The servers of earlier releases, which bench_http compares with. They are built if the repository has their commits.
-RELEASE_0.1 := f471a69
-RELEASE_0.2 := 31459ab
-has_release = $(and $(HOST),$(filter bench,$(MAKECMDGOALS)),$(shell git cat-file -e $(RELEASE_$(1)) 2>/dev/null && echo yes))
-BENCH_BEFORE := $(foreach r,0.1 0.2,$(if $(call has_release,$(r)),$(O)/bench/$(r)/lambdainvoked))
-$(O)/bench/0.1/lambdainvoked $(O)/bench/0.2/lambdainvoked: $(O)/bench/%/lambdainvoked:
-	$(call say,MAKE,$@)
-	$(Q)mkdir -p $(@D)/source && git archive $(RELEASE_$*) | tar -x -C $(@D)/source
-	+$(Q)$(MAKE) --no-print-directory -C $(@D)/source BUILD='$(abspath $(@D))' '$(abspath $@)' '$(abspath $(@D))/examples/handlers.so' >/dev/null
-
 .PHONY: bench benches
 benches: $(BENCH_PROGS) ## the programs of the bench, which are not part of check
 
-bench: $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE) $(BENCH_GO) $(CORE_SO) $(HOST) $(MODULES) $(BENCH_BEFORE) ## our figures beside those of others, a row a line
+bench: $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE) $(BENCH_GO) $(CORE_SO) $(HOST) $(MODULES) ## our figures beside those of others, a row a line
 	@PATH='$(abspath $(VENV))/bin':"$$PATH" NODE_PATH='$(abspath $(VENV))/node/node_modules' sh bench/run.sh $(CORE_SO) $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE)
 	@for b in $(filter-out $(BENCH_MADE),$(BENCH_SRC)); do echo "left out: $$b (a library that it compares with is missing)"; done

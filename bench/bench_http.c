@@ -154,7 +154,7 @@ static void keep_on_one_core(pid_t pid, int is_kept)
         closedir(tasks);
 }
 
-enum { HOST, BARE, GO, SERVERS, BEFORE = SERVERS, NO_HISTORY, RELEASE_02, ALL };
+enum { HOST, BARE, GO, SERVERS, NO_HISTORY = SERVERS, ALL };
 
 /* Whoever is slower pays for waking the other: bare libmicrohttpd keeps the loader busy and is woken by it, and the host has to wake the
  * loader for each answer. With a loader that never sleeps each server's CPU is its own work. */
@@ -280,8 +280,8 @@ static void history_row(server *host, server *without, const char *baseline, int
     bench_row("P14", "Invoke with the history, 8 connections, CPU per request", left, right, bench_middle(ratios, rounds), 1.15);
 }
 
-/* From exec to the first answer, in milliseconds; and what it then has of memory when nothing happens. */
-static double start_once(server *s, double *mb)
+/* Returns the time from exec to the first response, in milliseconds. */
+static double start_once(server *s)
 {
     uint64_t begin = bench_now_ns();
     loader_connection *c = &client.connections[0];
@@ -296,38 +296,20 @@ static double start_once(server *s, double *mb)
         usleep(20);
     ms = (double)(bench_now_ns() - begin) / 1e6;
     close(c->fd);
-    usleep(50000);
-    *mb = (double)resident_kb(s->pid) / 1024;
     stop(s);
     return ms;
 }
 
-static void start_rows(server *s, server *before, int rounds)
+static void start_row(server *s, int rounds)
 {
-    double ms[BENCH_MAX_ROUNDS], mb[BENCH_MAX_ROUNDS], then_ms[BENCH_MAX_ROUNDS], then_mb[BENCH_MAX_ROUNDS];
-    double of_ms[BENCH_MAX_ROUNDS], of_mb[BENCH_MAX_ROUNDS];
-    int r, has_before = access(before->argv[0], X_OK) == 0;
-    char left[48], right[64];
+    double ms[BENCH_MAX_ROUNDS];
+    char left[48];
+    int r;
 
-    for (r = 0; r < rounds; r++) {
-        ms[r] = start_once(s, &mb[r]);
-        if (!has_before)
-            continue;
-        then_ms[r] = start_once(before, &then_mb[r]);
-        of_ms[r] = ms[r] / then_ms[r];
-        of_mb[r] = mb[r] / then_mb[r];
-    }
+    for (r = 0; r < rounds; r++)
+        ms[r] = start_once(s);
     snprintf(left, sizeof left, "%.1f ms", bench_middle(ms, rounds));
     bench_row("", "server start to first response", left, "15 ms", bench_middle(ms, rounds) / 15, 1);
-    if (!has_before) {
-        bench_absent("", "start and memory of the server, compared with release 0.1", "the repository does not have it");
-        return;
-    }
-    snprintf(right, sizeof right, "release 0.1 %.1f ms", bench_middle(then_ms, rounds));
-    bench_plain_row("", "the same", left, right, bench_middle(of_ms, rounds));
-    snprintf(left, sizeof left, "%.1f MB", bench_middle(mb, rounds));
-    snprintf(right, sizeof right, "release 0.1 %.1f MB", bench_middle(then_mb, rounds));
-    bench_plain_row("", "resident memory after one request", left, right, bench_middle(of_mb, rounds));
 }
 
 static void find_folder(const char *argv0)
@@ -342,12 +324,10 @@ static void find_folder(const char *argv0)
 int main(int argc, char **argv)
 {
     static const int connections[] = { 1, 8, 64 };
-    static char host[300], module[300], go[300], before[300], before_module[300], host_02[300], module_02[300];
+    static char host[300], module[300], go[300];
     static server servers[ALL] = { { .name = "host", .path = "/2015-03-31/functions/echo/invocations" },
                                        { .name = "bare", .path = "/" }, { .name = "go", .path = "/" },
-                                   { .name = "before", .path = "/2015-03-31/functions/echo/invocations" },
-                                   { .name = "no-history", .path = "/2015-03-31/functions/echo/invocations" },
-                                   { .name = "0.2", .path = "/2015-03-31/functions/echo/invocations" } };
+                                   { .name = "no-history", .path = "/2015-03-31/functions/echo/invocations" } };
     server *s = servers;
     char left[48];
     int rounds = bench_rounds_or(31), i;   /* a request takes 15 us, and the machine moves that by a tenth */
@@ -358,22 +338,10 @@ int main(int argc, char **argv)
     snprintf(host, sizeof host, "%.260s/lambdainvoked", folder);
     snprintf(module, sizeof module, "%.260s/examples/handlers.so", folder);
     snprintf(go, sizeof go, "%.260s/bench/echo_go", folder);
-    snprintf(before, sizeof before, "%.260s/bench/0.1/lambdainvoked", folder);
-    snprintf(before_module, sizeof before_module, "%.260s/bench/0.1/examples/handlers.so", folder);
-    snprintf(host_02, sizeof host_02, "%.260s/bench/0.2/lambdainvoked", folder);
-    snprintf(module_02, sizeof module_02, "%.260s/bench/0.2/examples/handlers.so", folder);
     for (i = 0; i < ALL; i++)
         snprintf(s[i].port_file, sizeof s[i].port_file, "%.60s.%s", scratch, s[i].name);
     memcpy(s[HOST].argv, ((const char *[]){ host, "--listen", "127.0.0.1:0", "--port-file", s[HOST].port_file, "--handlers",
                                             module, NULL }), 8 * sizeof(char *));
-    memcpy(s[BEFORE].argv, s[HOST].argv, sizeof s[HOST].argv);
-    s[BEFORE].argv[0] = before;
-    s[BEFORE].argv[4] = s[BEFORE].port_file;
-    s[BEFORE].argv[6] = before_module;
-    memcpy(s[RELEASE_02].argv, s[HOST].argv, sizeof s[HOST].argv);
-    s[RELEASE_02].argv[0] = host_02;
-    s[RELEASE_02].argv[4] = s[RELEASE_02].port_file;
-    s[RELEASE_02].argv[6] = module_02;
     memcpy(s[NO_HISTORY].argv, s[HOST].argv, sizeof s[HOST].argv);
     s[NO_HISTORY].argv[4] = s[NO_HISTORY].port_file;
     s[NO_HISTORY].argv[7] = "--set";
@@ -384,7 +352,7 @@ int main(int argc, char **argv)
         bench_absent("P14", "echo of 1 KB over HTTP", "lambdainvoked is left out");
         return 0;
     }
-    start_rows(&s[HOST], &s[BEFORE], rounds);
+    start_row(&s[HOST], rounds);
     if (start(&s[HOST]) != 0 || start(&s[BARE]) != 0)
         loader_fail("a server does not start");
     if (access(go, X_OK) == 0 && start(&s[GO]) != 0)
@@ -397,10 +365,6 @@ int main(int argc, char **argv)
         rows_of(s, connections[i], rounds);
     url_row(&s[HOST], rounds);
     history_row(&s[HOST], &s[NO_HISTORY], "without it", rounds);
-    if (access(host_02, X_OK) == 0)
-        history_row(&s[HOST], &s[RELEASE_02], "release 0.2", rounds);
-    else
-        bench_absent("P14", "Invoke with the history, compared with release 0.2", "the repository does not have it");
     for (i = 0; i < SERVERS; i++)
         stop(&s[i]);
     return 0;

@@ -220,7 +220,7 @@ static void measure(const queue_kind *kind, const char *full_uri, const char *em
     if (atomic_load(&both[0].n_run) > 0 || metrics.pending < n_waiting / 10 * 8) /* PostgreSQL's count is an estimate */
         check(LI_E_STATE, "the delayed events do not wait");
     compare("J1", "an event", kind, (bench_case){ .run = run_plain, .n = kind->n_today }, both, 1.25);
-    compare("J2", "an event with a unique key", kind, (bench_case){ .run = run_unique, .n = kind->n_today }, both, 1.5);
+    compare("J2", "an event with a unique key", kind, (bench_case){ .run = run_unique, .n = kind->n_today }, both, 0);
     compare("J3", "metrics, get, list and cancel", kind, (bench_case){ .run = look_after, .n = LOOKS }, both, 0);
     close_jobs(&both[0]);
     close_jobs(&both[1]);

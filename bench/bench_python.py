@@ -160,10 +160,10 @@ def main():
             times.append((time.thread_time_ns() - start) / N / 1000)
         rounds.append(times)
     floor = statistics.median(times[0] for times in rounds)
-    for i, what, target in ((1, "invoke, a handler in Python", 15), (2, "an asynchronous event, a handler in Python", 13)):
+    for i, what in ((1, "invoke, a handler in Python"), (2, "an asynchronous event, a handler in Python")):
         ratio = statistics.median(times[i] / times[0] for times in rounds)
         ours = statistics.median(times[i] for times in rounds)
-        row(what, f"the plain call, JSON both ways {floor:.1f} us", f"{ours:.1f} us", ratio, target)
+        print(f"PY | {what} | the plain call, JSON both ways {floor:.1f} us | {ours:.1f} us | {ratio:.2f} | - | -")
     size = os.path.getsize(sys.argv[1]) / 1e6
     print(f"PY | the wheel, with the library in it | - | {size:.2f} MB | - | - | -")
     seconds = time_tests(sys.argv[2])

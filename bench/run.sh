@@ -1,9 +1,10 @@
 #!/bin/sh
-# run.sh LIBRARY PROGRAM... - runs the benchmarks one after the other, prints their rows, and writes them into README.md.
+# run.sh LIBRARY PROGRAM... - runs the benchmarks one after the other, prints their rows, and writes them into results.md and README.md.
 # It ends with a list of the missed targets and failed programs. The last row is the size of the stripped shared library.
 #
-# In README.md, the rows of a program are between <!-- NAME --> and <!-- end -->. With BENCH_ROUNDS set, they are only printed.
-page=$(dirname "$0")/README.md
+# In results.md, the rows of a program are between <!-- NAME --> and <!-- end -->. With BENCH_ROUNDS set, they are only printed.
+here=$(dirname "$0")
+page=$here/results.md
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT INT TERM
 library=$1
@@ -12,34 +13,28 @@ model=$(sed -n 's/^model name[^:]*: *//p' /proc/cpuinfo 2>/dev/null | head -n 1)
 head='| row | measurement | baseline | liblambdainvoke | ratio | target | |
 | --- | --- | --- | --- | --- | --- | --- |'
 
-replace() # NAME: replace that section of the page with $dir/place
+replace() # NAME PAGE: replace that section of the page with $dir/place
 {
     awk -v name="$1" -v place="$dir/place" '
         $0 == "<!-- end -->" { if (inside) print ""; inside = 0 }
         !inside
-        $0 == "<!-- " name " -->" { inside = 1; while ((getline line < place) > 0) print line }' "$page" > "$dir/page" &&
-        cat "$dir/page" > "$page"
+        $0 == "<!-- " name " -->" { inside = 1; while ((getline line < place) > 0) print line }' "$2" > "$dir/page" &&
+        cat "$dir/page" > "$2"
 }
 
 report() # NAME: print $dir/rows, and write them into the page
 {
     tee -a "$dir/all" < "$dir/rows"
     [ -z "${BENCH_ROUNDS:-}" ] || return 0
-    grep -qxF "<!-- $1 -->" "$page" || { echo "bench/README.md has no section <!-- $1 -->" >&2; return 0; }
+    grep -qxF "<!-- $1 -->" "$page" || { echo "$page has no section <!-- $1 -->" >&2; return 0; }
     printf '\nMeasured on %s: %s, %s cores.\n\n%s\n' "$(date +%F)" "${model:-$(uname -m)}" "$(nproc)" "$head" |
         cat - "$dir/rows" > "$dir/place"
-    replace "$1"
+    replace "$1" "$page"
 }
 
-summarize() # copy the rows that summary.tsv names to the top of the page, under their titles
+summarize() # write the rows that summary.tsv names into README.md
 {
-    printf '\n%s\n' "$head" > "$dir/place"
-    sed '/^<!-- summary -->/,/^<!-- end -->/d' "$page" | awk -F'\t' '
-        NR == FNR { if (!/^#/) { title[++n] = $1; pattern[n] = $2 }; next }
-        { for (i = 1; i <= n; i++) if (!(i in row) && $0 ~ "^[|].*" pattern[i]) row[i] = $0 }
-        END { for (i = 1; i <= n; i++) if (split(row[i], cell, "|")) print "|" cell[2] "| " title[i] " " substr(row[i], length(cell[2] cell[3]) + 3) }
-    ' "${page%README.md}summary.tsv" - >> "$dir/place"
-    replace summary
+    awk -f "$here/summary.awk" "$here/summary.tsv" "$page" > "$dir/place" && replace summary "$here/README.md"
 }
 
 echo "$head"
@@ -54,7 +49,7 @@ if strip -o "$dir/library" "$library"; then
     echo "| | stripped core library | - | $(($(wc -c < "$dir/library") / 1024)) KB | - | - | - |" > "$dir/rows"
     report size
 fi
-[ -n "${BENCH_ROUNDS:-}" ] || summarize
+[ -n "${BENCH_ROUNDS:-}" ] || summarize || failed="$failed summary"
 awk -F' *[|] *' '
     { for (i = 1; i < 8; i++) $i = $(i + 1); what = $1 " " $2 }
     $7 == "short" { short = short "\n  " what " (" $5 ", target " $6 ")"; n++ }
