@@ -23,7 +23,21 @@ packed=$BUILD/lambdainvoke-$VERSION.tgz
 size=$(stat -c %s "$packed")
 
 mkdir "$tmp/bin" # npm installs it with this PATH, which has no compiler
-for tool in node npm tail grep; do ln -s "$(command -v $tool)" "$tmp/bin"; done
+for tool in node npm tail grep git basename sed uname; do ln -s "$(command -v $tool)" "$tmp/bin"; done
+
+install_from_tag() # as RELEASING.md describes it, from a repository of this test
+(
+    export GIT_AUTHOR_NAME=test GIT_COMMITTER_NAME=test EMAIL=test@localhost npm_config_cache="$tmp/npm-cache"
+    repository=$PWD
+    git init -q "$tmp/tagged" && cd "$tmp/tagged" && git commit -q --allow-empty -m sources || exit 1
+    quiet sh "$repository/lib/packaging/npm-tag.sh" "$packed" "npm-v$VERSION"
+    [ -z "$(git status --porcelain)" ] || fail 'npm-tag.sh has changed the work tree or the index'
+    cp -R "$repository/examples/node/tests" "$tmp/from-tag" && cd "$tmp/from-tag" || exit 1
+    echo '{"private": true}' >package.json
+    PATH=$tmp/bin quiet npm install --offline --no-audit --no-fund "git+file://$tmp/tagged#npm-v$VERSION"
+    quiet node --test orders.test.js orders.test.mjs
+)
+install_from_tag || exit 1
 
 if [ -x "$VENV/bin/moto_server" ]; then
     "$VENV/bin/moto_server" -H 127.0.0.1 -p 0 >"$tmp/moto.log" 2>&1 &
