@@ -20,7 +20,7 @@ GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws ka
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
 	cluster_settings convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_traffic \
 	durable_hosts emulator failed_postgres full_disk identity proxies queue_import s3 shutdown_postgres template_server) \
-	compat/database-0.2 compat/database-0.3, \
+	compat/database-%, \
 	$(SUITE_JOBS) $(SCRIPT_JOBS))
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 SMOKE_JOB := integration/host

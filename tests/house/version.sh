@@ -28,7 +28,8 @@ heading=$(sed -n 's/^## \([^ ]*\).*/\1/p' CHANGELOG.md | head -n 1)
 
 for source in tests/compat/*/source; do
     release=$(basename "${source%/source}")
-    symbols "$source" >"$tmp/released"
+    sh tests/compat/tools/source.sh "$release" "$tmp/$release"
+    symbols "$tmp/$release" >"$tmp/released"
     added=$(symbols . | awk -v release="$release" '$2 == release' | comm -23 - "$tmp/released")
     [ -z "$added" ] || fail "these symbols are not in release $release, and need the version ${text%.*}: $added"
 done

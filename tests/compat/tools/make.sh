@@ -2,9 +2,9 @@
 # make.sh COMMIT RELEASE [BUILT] - freeze a release in tests/compat/RELEASE, once. It needs what `make all-deps` installs. BUILT is a
 # checkout of the commit in which `make` has already run.
 #
-#   sh tests/compat/tools/make.sh 680b9a8 0.3
+#   sh tests/compat/tools/make.sh 0b745bf 0.4
 #
-# Write layout.c, data/module.c and data/stored.py first; ../README.md describes them and the files that this script adds.
+# Write layout.c, data/jobs.cc and data/stored.py first; ../README.md describes them and the files that this script adds.
 set -eu
 commit=$1
 cd "$(dirname "$0")/../../.."
@@ -21,25 +21,28 @@ fi
 
 rm -rf "$to/source" "$to/printed"
 mkdir "$to/source" "$to/printed"
-# Of the packages, only what users copy is frozen: the examples of the READMEs and guides, and the tests of the shops. The packages' own
-# tests also cover behaviour that differs from AWS, which a later release may correct.
+sh tests/compat/tools/source.sh "$2" "$tmp/earlier"
+# Of the packages, only the guides are frozen. Their own tests also cover behaviour that differs from AWS, which a later release may correct.
 git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples \
-    README.md man/guide/testing-python.md man/guide/testing-node.md man/guide/ffi.md \
-    examples/python/README.md examples/python/tests/app.py examples/python/shop ':!examples/python/shop/tests/test_server.py' \
-    examples/node/README.md examples/node/tests/app.js examples/node/tests/types.ts examples/node/tests/shop \
-    examples/node/tests/runners/cases.js examples/node/tests/runners/node.ts \
-    examples/go/README.md examples/go/example | tar -x -C "$to/source"
+    'man/guide/testing-*.md' ':!man/guide/testing-c.md' 'man/guide/exploring*.md' man/guide/ffi.md man/guide/job-queue.md | tar -x -C "$to/source"
 for example in "$built"/build/examples/*; do
     [ -f "$example" ] && [ "$example" = "${example%.so}" ] || continue
     [ "${example##*/}" != host ] || continue # it serves until it is stopped
+    ! diff -r "$built/examples/${example##*/}" "$tmp/earlier/examples/${example##*/}" >/dev/null 2>&1 || continue
     git archive "$commit" "examples/${example##*/}" | tar -x -C "$to/source"
     "$example" >"$to/printed/${example##*/}.out"
 done
 
-headers=$to/source/include
-grep -v layout.rows "$to/layout.c" | ${CC:-cc} -E -P -I"$headers" -x c - | awk -f tests/compat/tools/layout.awk >"$to/layout.rows"
+(cd "$to/source" && find . -type f -exec cmp -s {} "$tmp/earlier/{}" ';' -delete && find . -type d -empty -delete)
+
+headers=$built/include
+rm -f "$to/layout.rows"
+cat tests/compat/*/layout.rows >"$tmp/earlier.rows"
+grep -v layout.rows "$to/layout.c" | ${CC:-cc} -E -P -I"$headers" -x c - | awk -f tests/compat/tools/layout.awk |
+    grep -vxF -f "$tmp/earlier.rows" >"$to/layout.rows"
 ${CC:-cc} -std=c11 -D_GNU_SOURCE -I"$headers" "$to/layout.c" -o "$tmp/layout"
 "$tmp/layout" >"$to/layout.out"
 
-${CC:-cc} -std=c11 -Wall -Wextra -Werror -I"$headers" -shared -fPIC "$to/data/module.c" -o "$tmp/module.so"
-BUILD=$built/build python3 -B "$to/data/stored.py" write "$tmp/module.so"
+${CXX:-c++} -std=c++17 -Wall -Wextra -Werror -I"$headers" "$to/data/jobs.cc" -o "$tmp/jobs" -L"$built/build" -Wl,-rpath,"$built/build" \
+    -llambdainvoke-sqlite -llambdainvoke-postgres -llambdainvoke -pthread
+BUILD=$built/build python3 -B "$to/data/stored.py" write "$tmp/jobs"

@@ -6,11 +6,12 @@
 # release's sonames and symbol versions. Both run with today's libraries, and stay in $BUILD until a header or this script changes.
 cd "$(dirname "$0")/../.." || exit 1
 frozen=$(pwd)/tests/compat/$release
-source=$frozen/source
 cache=$BUILD/tests/compat/$(basename "$0" .sh)
 tmp=$(mktemp -d) || exit 1
 server=
 trap '[ -z "$server" ] || kill "$server" 2>/dev/null; rm -rf "$tmp"' EXIT
+source=$tmp/source
+sh tests/compat/tools/source.sh "$release" "$source" || exit 1
 ln -s "$source/man" "$tmp/man" # a program of the manual reads a file that is beside its source
 export LD_LIBRARY_PATH="$BUILD" LD_BIND_NOW=1 PYTHONDONTWRITEBYTECODE=1
 
@@ -107,6 +108,7 @@ program() # rebuilt or linked, name, cat or sort, the file with the right output
 programs() # rebuilt or linked
 {
     for file in "$source"/man/examples/*.c; do
+        [ -e "$frozen/source/${file#"$source"/}" ] || continue # an earlier release checks it
         program "$1" "$(basename "$file" .c)" cat "${file%.c}.out" "$file"
     done
     for file in "$frozen"/printed/*.out; do
