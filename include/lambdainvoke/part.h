@@ -54,6 +54,9 @@ typedef struct li_part {
      * Errors: LI_E_CONFLICT the resource exists; LI_E_NOT_FOUND; LI_E_DENIED; LI_E_TIMEOUT or LI_E_IO the server does not respond; LI_E_INVALID
      *         the request was refused, and err has the reason; LI_E_NOMEM. NULL: the library does not support this. */
     li_status (*ask)(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err);
+    /* Opens the storage of a job queue, with defaults that suit one. where is measured. For SQLite, it is a URI if it begins with "sqlite:", and
+     * otherwise a path. The other arguments are those of li_part_scheme.open. NULL: the schemes' defaults suit a job queue. Since 0.5. */
+    li_status (*open_jobs)(li_slice where, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
 } li_part;
 
 /* Open a queue, a store or both by a URI, from the parts given; "memory:" needs none.

@@ -178,25 +178,53 @@ static int read_pair(li_sqlite_options *o, li_slice pair)
     return 0;
 }
 
-static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err)
+static const char uri_prefix[] = "sqlite:";
+
+/* Sets the path, and the options that the URI names. */
+static li_status read_uri(li_slice uri, li_sqlite_options *o, li_error *err)
 {
-    li_sqlite_options o = LI_SQLITE_OPTIONS_INIT;
     const char *rest, *end = uri.ptr + uri.len;
 
-    o.allocator = allocator;
-    o.path.ptr = uri.ptr + 7;            /* behind "sqlite:" */
-    rest = memchr(o.path.ptr, '?', (size_t)(end - o.path.ptr));
-    o.path.len = (size_t)((rest ? rest : end) - o.path.ptr);
+    o->path.ptr = uri.ptr + strlen(uri_prefix);
+    rest = memchr(o->path.ptr, '?', (size_t)(end - o->path.ptr));
+    o->path.len = (size_t)((rest ? rest : end) - o->path.ptr);
     while (rest && rest < end) {
         const char *next = memchr(rest + 1, '&', (size_t)(end - rest - 1));
         li_slice pair = lii_slice(rest + 1, (size_t)((next ? next : end) - rest - 1));
 
-        if (read_pair(&o, pair) != 0)
+        if (read_pair(o, pair) != 0)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, pair.ptr, pair.len,
                             "invalid SQLite option \"%.*s\"; the valid options are sync=full|interval|none, quota=BYTES and cache=BYTES",
                             LII_TEXT(pair));
         rest = next;
     }
+    return LI_OK;
+}
+
+static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err)
+{
+    li_sqlite_options o = LI_SQLITE_OPTIONS_INIT;
+    li_status status = read_uri(uri, &o, err);
+
+    if (status != LI_OK)
+        return status;
+    o.allocator = allocator;
+    return li_sqlite_open(&o, queue, store, err);
+}
+
+static li_status open_jobs(li_slice where, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err)
+{
+    li_sqlite_options o = LI_SQLITE_OPTIONS_INIT;
+    size_t prefix_len = strlen(uri_prefix);
+    li_status status = LI_OK;
+
+    o.path = where;
+    o.allocator = allocator;
+    o.page_bytes = 4096;
+    if (where.len >= prefix_len && memcmp(where.ptr, uri_prefix, prefix_len) == 0)
+        status = read_uri(where, &o, err);
+    if (status != LI_OK)
+        return status;
     return li_sqlite_open(&o, queue, store, err);
 }
 
@@ -205,7 +233,7 @@ const li_part *li_part_sqlite(void)
     static const li_part_scheme schemes[] = {
         { sizeof(li_part_scheme), "sqlite", "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES]", open_uri },
     };
-    static const li_part part = { sizeof part, 1, 0, "sqlite", "SQLite " SQLITE_VERSION, schemes, 1, NULL, NULL, NULL };
+    static const li_part part = { sizeof part, 1, 0, "sqlite", "SQLite " SQLITE_VERSION, schemes, 1, NULL, NULL, NULL, open_jobs };
 
     return &part;
 }
