@@ -195,6 +195,9 @@ struct li_engine {
             uint32_t n_owed;     /* promised timers that are not in the heap */
             uint32_t n_idle;     /* workers that sleep until the next timer */
             uint32_t stepping;   /* steps under way */
+            uint64_t watched_ns; /* n_watching of the idle workers wake at this time by themselves */
+            uint32_t n_watching;
+            uint32_t watch;      /* counts the changes of watched_ns */
         } timers;
         struct {                 /* environment/run.c */
             li_invocation *first, *last;     /* settled pending ones, not yet used again */

@@ -207,6 +207,7 @@ static void run_first_locked(li_engine *engine, lii_heap *heap)
         timer->runner = pthread_self();
     }
     engine->locked.timers.n_running++;
+    lii_timers_hand_over_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     lii_frame_push(&frame, engine);
     timer->run(timer);
@@ -240,11 +241,39 @@ void lii_deadlines_run_locked(li_engine *engine)
     run_first_locked(engine, &engine->locked.timers.deadlines);
 }
 
+static int is_watched_locked(const li_engine *engine, uint64_t due_ns)
+{
+    return engine->locked.timers.n_watching > 0 && engine->locked.timers.watched_ns <= due_ns;
+}
+
 void lii_timers_sleep_locked(li_engine *engine)
 {
+    uint64_t due_ns = lii_timers_due_locked(engine);
+    uint32_t watch;
+    int is_watching;
+
+    if (!is_watched_locked(engine, due_ns)) {
+        engine->locked.timers.watched_ns = due_ns;
+        engine->locked.timers.n_watching = 0;
+        engine->locked.timers.watch++;
+    }
+    watch = engine->locked.timers.watch;
+    is_watching = due_ns == engine->locked.timers.watched_ns;
+    if (is_watching)
+        engine->locked.timers.n_watching++;
     engine->locked.timers.n_idle++;
-    lii_clock_wait(engine->clock, &engine->work, &engine->lock, lii_timers_due_locked(engine));
+    lii_clock_wait(engine->clock, &engine->work, &engine->lock, due_ns);
     engine->locked.timers.n_idle--;
+    if (is_watching && watch == engine->locked.timers.watch)
+        engine->locked.timers.n_watching--;
+}
+
+void lii_timers_hand_over_locked(li_engine *engine)
+{
+    uint64_t due_ns = lii_timers_due_locked(engine);
+
+    if (engine->locked.timers.n_idle > 0 && due_ns != LI_NEVER && !is_watched_locked(engine, due_ns))
+        pthread_cond_signal(&engine->work);
 }
 
 /* ---- driven */

@@ -25,6 +25,8 @@ void lii_deadlines_run_locked(li_engine *engine);
 
 /* Let this worker sleep until a timer is due or there is other work. */
 void lii_timers_sleep_locked(li_engine *engine);
+/* A worker calls this before it turns to other things. It wakes an idle worker, unless one will wake in time for the next timer. */
+void lii_timers_hand_over_locked(li_engine *engine);
 static inline int lii_timers_has_sleeper_locked(const li_engine *engine)
 {
     return engine->locked.timers.n_idle > 0;

@@ -71,6 +71,7 @@ static int work_locked(li_engine *engine)
     if (job && (!timer || (engine->locked.workers.turn++ & 1))) {
         li_invocation *inv = job_pop_locked(engine);
 
+        lii_timers_hand_over_locked(engine);
         pthread_mutex_unlock(&engine->lock);
         lii_job_run(inv);
         pthread_mutex_lock(&engine->lock);
@@ -115,6 +116,7 @@ static void *worker_main(void *argument)
         }
         lii_timers_sleep_locked(engine);
     }
+    lii_timers_hand_over_locked(engine);
     engine->locked.workers.n_alive--;
     self->state = LII_THREAD_ENDED;
     pthread_cond_broadcast(&engine->changed);
