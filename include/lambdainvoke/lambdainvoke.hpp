@@ -474,6 +474,7 @@ class engine
         options.store = std::exchange(events.store_, {});
         make(options);
         set("failed.events", 10000);
+        set("async.throttle_wake", 2);
     }
 
     /* Waits for running handlers, which may still use this object. That is why it does not leave the engine to

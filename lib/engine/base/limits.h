@@ -65,7 +65,8 @@
     X(idempotency_ms, "async.idempotency_ms", 300000, 1, INT64_MAX / 1000000, "how long an idempotency key is remembered")                \
     X(idempotency_keys, "limits.idempotency_keys", 100000, 0, 10000000,                                                                   \
       "maximum number of remembered idempotency keys; more fail with LI_E_FULL")                                                          \
-    X(throttle_wake, "async.throttle_wake", 0, 0, 1, "1: throttled events are also retried as soon as concurrency becomes available")     \
+    X(throttle_wake, "async.throttle_wake", 0, 0, 2,                                                                                      \
+      "1: throttled events are also retried as soon as concurrency becomes available; 2: they wait for that without a backoff, as in a job queue") \
     X(delivery_attempts, "delivery.attempts", 3, 1, 100, "maximum attempts to deliver a record to a destination")                         \
     X(delivery_wait_ms, "delivery.wait_ms", 1000, 0, 3600000,                                                                             \
       "delay before the second delivery attempt; it doubles with each further attempt")                                                   \

@@ -357,6 +357,10 @@ static LII_COLD int attempt_refused(lii_lane *lane, const li_lease *lease, li_st
 
     if (status == LI_E_NOT_FOUND) {       /* removed since the lane looked: it looks again */
         lii_attempt_later(lane, lease->token, &header, header.due_ms);
+    } else if (status == LI_E_THROTTLED && lii_lane_is_patient(lane)) {
+        lii_lane_await_slot(lane);
+        lii_attempt_later(lane, lease->token, &header, header.due_ms);
+        return 0;
     } else if (status == LI_E_THROTTLED) { /* another took the slot since the lane looked */
         lii_retry_rules_of(lane, &rules);
         return !throttle(lane, lease, &rules, detail == LI_DETAIL_PROCESSES);

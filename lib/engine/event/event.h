@@ -132,6 +132,8 @@ void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms);    /*
 void lii_lane_let_go_locked(lii_thread *worker);              /* of the lane that it holds, which is to be armed or looked at again */
 void lii_lane_block_locked(lii_lane *lane);                   /* async.throttle_wake: until a slot is released */
 void lii_lane_unblock_locked(lii_lane *lane);
+int lii_lane_is_patient(const lii_lane *lane);                /* its events wait for a slot, and are not throttled */
+void lii_lane_await_slot(lii_lane *lane);                     /* for such a lane, when no slot is free */
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
 const lii_event_config *lii_event_config_locked(const lii_lane *lane);
 void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */

@@ -294,6 +294,42 @@ static LII_COLD void wake_if_free(lii_lane *lane)
     pthread_mutex_unlock(&engine->lock);
 }
 
+int lii_lane_is_patient(const lii_lane *lane)
+{
+    return LII_CONFIG(lane->engine, throttle_wake) == 2;
+}
+
+/* The end of an invocation wakes the lane. It also looks regularly, because a slot can become free in other ways, such as a raised limit or
+ * the end of an invocation in another process. */
+LII_COLD void lii_lane_await_slot(lii_lane *lane)
+{
+    enum { LOOK_MS = 100 };
+    li_engine *engine = lane->engine;
+
+    pthread_mutex_lock(&engine->lock);
+    lane->blocked_until_ns = lii_now_ns(engine) + LOOK_MS * LI_MS_NS;
+    lii_lane_arm_locked(lane, lane->blocked_until_ns);
+    lii_lane_block_locked(lane);
+    pthread_mutex_unlock(&engine->lock);
+}
+
+static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
+{
+    li_engine *engine = lane->engine;
+    int is_patient = lii_lane_is_patient(lane);
+    uint64_t due_ms = is_patient ? engine->queue_ops.next_due(engine->queue, lane->number) : now_ms;
+
+    if (due_ms > now_ms || lii_credits_borrow(lane->function)) {
+        lii_lane_arm_again(lane, LI_OK, due_ms > now_ms ? due_ms : now_ms);
+        return;
+    }
+    if (is_patient)
+        lii_lane_await_slot(lane);
+    else
+        lii_lane_throttled(lane);
+    wake_if_free(lane);
+}
+
 /* One turn of a lane. 1: another is to follow at once, since its worker holds it. */
 static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
 {
@@ -318,12 +354,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
         return 0;
     }
     if (max == 0) {
-        if (lii_credits_borrow(lane->function)) {
-            lii_lane_arm_again(lane, LI_OK, now_ms);
-        } else {
-            lii_lane_throttled(lane);
-            wake_if_free(lane);
-        }
+        turn_without_slot(lane, now_ms);
         return 0;
     }
     if (is_held)
