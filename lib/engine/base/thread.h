@@ -99,7 +99,9 @@ typedef struct lii_watch {
     atomic_ullong state;
     atomic_ullong due_ns;
     _Atomic(li_invocation *) invocation;
-    char apart_too[40];
+    atomic_ullong share_ns;      /* when the rest of its latest batch goes back to the queue; 0: that needs no look */
+    atomic_int has_batch;        /* it is still running that batch */
+    char apart_too[28];
 } lii_watch;
 
 typedef struct lii_thread {

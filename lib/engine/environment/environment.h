@@ -157,9 +157,11 @@ int lii_watch_is_free(const li_invocation *invocation); /* this is a worker, and
 void lii_watch_begin(li_invocation *invocation, int is_first); /* is_first 0: right after one with an earlier deadline */
 int lii_watch_end(li_invocation *invocation, int goes_on);  /* goes_on: another follows. 0: it was abandoned, call lii_watch_late */
 void lii_watch_rest(void);                                  /* nothing follows on this worker */
+void lii_watch_batch_begin(lii_thread *worker, uint64_t now_ns); /* if a handler of this batch is slow, the events behind it go back */
+void lii_watch_batch_end(lii_thread *worker);
 void lii_watch_late(li_invocation *invocation, int32_t verdict); /* the handler of an abandoned invocation is back */
 uint64_t lii_watch_first_due(const li_engine *engine, uint64_t now_ns); /* LI_NEVER: nothing runs */
-int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns); /* abandon one that is overdue; the lock is open meanwhile */
+int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns); /* 1: it has abandoned a run or shared a batch, with the lock open */
 
 /* ---- environments in slots */
 

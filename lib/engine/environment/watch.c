@@ -9,8 +9,20 @@
 
 #include "base/cold.h"
 
-enum { RUN = 4 };                /* a state is run number * RUN + one of these */
+enum { RUN = 8 };                /* a state is run number * RUN + one of these */
 enum { IDLE = 0, RUNNING = 1, ABANDONED = 2, BETWEEN = 3 };    /* BETWEEN two runs of a turn */
+enum { SHARING = 4 };            /* it runs, and the timekeeper is giving back the rest of its batch */
+
+#define SHARE_NS (10 * LI_MS_NS) /* a batch is sized to take a small part of this */
+
+static void wake_keeper_by(li_engine *engine, uint64_t due_ns)
+{
+    if (!lii_keeper_sleeps_past(engine, due_ns))
+        return;
+    pthread_mutex_lock(&engine->lock);
+    pthread_cond_signal(&engine->deadline_work);
+    pthread_mutex_unlock(&engine->lock);
+}
 
 static lii_thread *worker_of(const li_invocation *inv)
 {
@@ -27,7 +39,6 @@ LII_COLD int lii_watch_is_free(const li_invocation *inv)
 void lii_watch_begin(li_invocation *inv, int is_first)
 {
     lii_thread *worker = worker_of(inv);
-    li_engine *engine = inv->engine;
     uint64_t state;
 
     if (!worker)
@@ -38,24 +49,39 @@ void lii_watch_begin(li_invocation *inv, int is_first)
     /* release pairs with the acquire of the timekeeper */
     atomic_store_explicit(&worker->watch.state, state, memory_order_release);
     inv->watched = 1;
-    if (!is_first)
-        return;                  /* the timekeeper knows of an earlier deadline of this worker */
-    if (lii_keeper_sleeps_past(engine, inv->deadline_ns)) {
-        pthread_mutex_lock(&engine->lock);
-        pthread_cond_signal(&engine->deadline_work);
-        pthread_mutex_unlock(&engine->lock);
-    }
+    if (is_first)                /* otherwise the timekeeper knows of an earlier deadline of this worker */
+        wake_keeper_by(inv->engine, inv->deadline_ns);
+}
+
+static int end_run(lii_thread *worker, int goes_on)
+{
+    unsigned long long running = atomic_load_explicit(&worker->watch.state, memory_order_relaxed);
+
+    return running % RUN == RUNNING &&
+           atomic_compare_exchange_strong_explicit(&worker->watch.state, &running, running - RUNNING + (goes_on ? BETWEEN : IDLE),
+                                                   memory_order_acq_rel, memory_order_acquire);
+}
+
+/* The timekeeper has changed the state, which it does only under the lock. */
+static LII_COLD int end_run_after_keeper(lii_thread *worker, int goes_on)
+{
+    li_engine *engine = worker->engine;
+    int has_ended;
+
+    pthread_mutex_lock(&engine->lock);
+    while (atomic_load(&worker->watch.state) % RUN == SHARING)
+        pthread_cond_wait(&engine->changed, &engine->lock);
+    has_ended = end_run(worker, goes_on);
+    pthread_mutex_unlock(&engine->lock);
+    return has_ended;
 }
 
 int lii_watch_end(li_invocation *inv, int goes_on)
 {
     lii_thread *worker = worker_of(inv);
-    unsigned long long running = atomic_load_explicit(&worker->watch.state, memory_order_relaxed);
 
     inv->watched = 0;
-    return running % RUN == RUNNING &&
-           atomic_compare_exchange_strong_explicit(&worker->watch.state, &running, running - RUNNING + (goes_on ? BETWEEN : IDLE),
-                                                   memory_order_acq_rel, memory_order_acquire);
+    return end_run(worker, goes_on) || end_run_after_keeper(worker, goes_on);
 }
 
 LII_COLD void lii_watch_late(li_invocation *inv, int32_t verdict)
@@ -94,6 +120,7 @@ static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
     lii_env_leave_locked(inv->env);
     inv->end_ns = inv->deadline_ns;
     inv->is_telling = 1;
+    lii_watch_batch_end(worker);
     lii_worker_away_locked(worker, LII_AWAY_STUCK, 1);
     lii_worker_replace_locked(engine);
     engine->slot_users->stuck_locked(worker);
@@ -129,13 +156,57 @@ LII_COLD uint64_t lii_watch_first_due(const li_engine *engine, uint64_t now_ns)
 
         unsigned what = (unsigned)(atomic_load_explicit(&watch->state, memory_order_acquire) % RUN);
         uint64_t due = atomic_load_explicit(&watch->due_ns, memory_order_relaxed);
+        uint64_t share = atomic_load_explicit(&watch->share_ns, memory_order_relaxed);
 
+        if (share != 0 && share < first)
+            first = share;
         if (what == BETWEEN && due <= now_ns)
             due = now_ns + LI_MS_NS;
         if (due < first && (what == RUNNING || what == BETWEEN))
             first = due;
     }
     return first;
+}
+
+/* share_ns stays set after the batch, so that the timekeeper need not be woken for each of many quick batches. */
+void lii_watch_batch_begin(lii_thread *worker, uint64_t now_ns)
+{
+    atomic_store_explicit(&worker->watch.has_batch, 1, memory_order_relaxed);
+    atomic_store_explicit(&worker->watch.share_ns, now_ns + SHARE_NS, memory_order_release);
+    wake_keeper_by(worker->engine, now_ns + SHARE_NS);
+}
+
+void lii_watch_batch_end(lii_thread *worker)
+{
+    atomic_store_explicit(&worker->watch.has_batch, 0, memory_order_relaxed);
+}
+
+/* Gives back the events that wait behind a slow handler. The batch may be touched only while its worker is inside a handler, so otherwise
+ * the timekeeper looks again later. Returns 1 if the lock has been open. */
+static LII_COLD int share_locked(li_engine *engine, lii_thread *worker, uint64_t now_ns)
+{
+    lii_watch *watch = &worker->watch;
+    unsigned long long share = atomic_load(&watch->share_ns);
+    unsigned long long state;
+
+    if (share == 0 || share > now_ns)
+        return 0;
+    if (!atomic_load(&watch->has_batch)) {
+        atomic_compare_exchange_strong(&watch->share_ns, &share, 0);
+        return 0;
+    }
+    state = atomic_load(&watch->state);
+    if (state % RUN != RUNNING || !atomic_compare_exchange_strong(&watch->state, &state, state - RUNNING + SHARING)) {
+        atomic_store(&watch->share_ns, now_ns + SHARE_NS);
+        return 0;
+    }
+    atomic_store(&watch->share_ns, 0);
+    pthread_mutex_unlock(&engine->lock);
+    engine->slot_users->stuck(worker);
+    pthread_mutex_lock(&engine->lock);
+    atomic_store(&watch->state, state);
+    pthread_cond_broadcast(&engine->changed);
+    return 1;
 }
 
 LII_COLD int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns)
@@ -147,6 +218,8 @@ LII_COLD int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns)
         unsigned long long state = atomic_load_explicit(&watch->state, memory_order_acquire);
         li_invocation *inv = atomic_load_explicit(&watch->invocation, memory_order_relaxed);
 
+        if (share_locked(engine, &engine->locked.workers.threads[i], now_ns))
+            return 1;
         if (state % RUN == RUNNING && atomic_load_explicit(&watch->due_ns, memory_order_relaxed) <= now_ns &&
             atomic_compare_exchange_strong_explicit(&watch->state, &state, state - RUNNING + ABANDONED, memory_order_acq_rel,
                                                     memory_order_relaxed)) {

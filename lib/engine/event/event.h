@@ -58,8 +58,7 @@ static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
     return stats;
 }
 
-/* What a worker took from its lane and has in hand. While a run that the timekeeper abandoned is told, it is the timekeeper's,
- * who gives back what comes after: nothing waits behind a handler that hangs. */
+/* The events that a worker has taken from a lane. If a handler is slow, the timekeeper gives back the events behind it (watch.c). */
 struct lii_batch {
     lii_lane *lane;
     const li_lease *leases;

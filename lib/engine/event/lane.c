@@ -100,13 +100,16 @@ void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* How many to take at once: long handlers one by one, so that other workers get the next; the first says how long they are. */
+/* How many events to take at once. Workers take those of a slow function one by one, so that other workers get the next. An engine without
+ * threads could give none back during a slow handler, so it takes only one from a queue that other processes share. */
 static size_t batch_size(const lii_lane *lane, uint64_t capacity)
 {
     uint64_t size = LII_BATCH, typical_ns = atomic_load_explicit(&lane->typical_ns, memory_order_relaxed);
 
     if (atomic_load_explicit(&lane->engine->is_threaded, memory_order_relaxed))
         size = typical_ns > 0 ? 200 * LI_US_NS / typical_ns : 1;
+    else if ((lane->engine->queue_ops.caps & LI_QUEUE_SHARED) && !lane->engine->is_virtual)
+        size = 1;
     if (size < 1 || lii_phase(lane->engine) != LII_PHASE_RUNNING)
         size = 1;
     if (size > LII_BATCH)
@@ -185,14 +188,17 @@ static uint64_t lease_end(const lii_lane *lane, uint64_t now_ms)
     return now_ms + 2 * longest_ms + 2 * (uint64_t)LII_CONFIG(engine, init_ms);
 }
 
-static void run_batch_of(lii_thread *worker, lii_batch *batch, int what)
+static void run_batch_of(lii_thread *worker, lii_batch *batch, int what, uint64_t now_ns)
 {
     if (!worker) {
         lii_batch_run(batch, what);
         return;
     }
     worker->batch = batch;
+    if (batch->n > 1)
+        lii_watch_batch_begin(worker, now_ns);
     lii_batch_run(batch, what);
+    lii_watch_batch_end(worker);
     worker->batch = NULL;
 }
 
@@ -368,7 +374,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
     else if (batch.n == 0)
         *may_hold = 0;           /* the next look is the last */
     if (what == LII_LANE_RUNS || batch.n == 0 || confirm_failure(&batch, what))
-        run_batch_of(worker, &batch, what);
+        run_batch_of(worker, &batch, what, is_held ? now_ns : lii_now_ns(engine));
     return is_held && (batch.n == 0 || worker->held == lane);
 }
 
