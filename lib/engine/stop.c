@@ -32,7 +32,7 @@ int lii_has_work_locked(li_engine *engine)
 
     if (engine->locked.timers.n_running > 0 || engine->locked.deliveries > 0 || engine->locked.postponed)
         return 1;
-    if (atomic_load(&engine->external) > 0)
+    if (atomic_load(&engine->external) > 0 || engine->locked.suspects.first)
         return 1;
     if (lii_timers_due_locked(engine) <= now_ns || lii_deadlines_due_locked(engine) <= now_ns)
         return 1;

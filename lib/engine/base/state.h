@@ -103,6 +103,7 @@ struct li_engine {
     atomic_uint n_blocked;       /* lanes that wait for a slot; changed by event/lane.c */
     atomic_int phase;            /* LII_PHASE_*; changed under lock */
     atomic_int is_threaded;
+    atomic_int is_isolating;     /* event/suspects.c: one event is to run alone, so no other starts; changed under lock */
     void *queue;
 
     /* What else it was made with. */
@@ -180,6 +181,12 @@ struct li_engine {
             lii_lane *blocked_first; /* waiting for a free slot, longest first */
             lii_lane *blocked_last;
         } lanes;
+        struct {                 /* event/suspects.c */
+            struct lii_suspect *first, *last;
+            uint64_t n_waiting;
+            int64_t is_running;
+            lii_timer timer;
+        } suspects;
         struct {                 /* environment/pool.c, rate.c, warm.c */
             uint64_t rate_ns;    /* throttle.request_rate, of functions without a reservation */
             uint64_t unreserved_credits;

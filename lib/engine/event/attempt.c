@@ -232,7 +232,7 @@ static LII_COLD void end_failed(lii_lane *lane, const li_lease *lease)
     end_unanswered(lane, lease, LI_DROP_RETRIES_EXHAUSTED, "{\"errorType\":\"Sandbox.Timedout\",\"errorMessage\":\"Task timed out\"}");
 }
 
-/* It was running each time that the process died: it is taken out of rotation (REL-11). */
+/* The process has died three times while the event ran, and the last time no other event was running (suspects.c, REL-11). */
 static LII_COLD void end_poison(lii_lane *lane, const li_lease *lease)
 {
     end_unanswered(lane, lease, LI_DROP_POISON,
@@ -370,8 +370,11 @@ static LII_COLD int attempt_refused(lii_lane *lane, const li_lease *lease, li_st
     return 1;
 }
 
-/* Run the handler in this environment. */
-static LII_COLD void attempt_start(lii_lane *lane, const li_lease *lease, lii_env *env, uint64_t now_ms, li_slice trace)
+typedef enum attempt_result { STARTED, NOT_STARTED, NO_SLOT } attempt_result;
+
+/* Runs the handler in this environment. If it has started, done is called at its end. */
+static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lease, lii_env *env, uint64_t now_ms, li_slice trace,
+                                             void (*done)(li_invocation *inv))
 {
     li_engine *engine = lane->engine;
     li_invocation *inv = env->invocation;
@@ -384,9 +387,10 @@ static LII_COLD void attempt_start(lii_lane *lane, const li_lease *lease, lii_en
         atomic_store(&inv->state, LII_INV_IDLE);
         lii_env_release(env);
         attempt_system_error(lane, lease);
-        return;
+        return NOT_STARTED;
     }
     lii_attempt_begin(inv, lane, lease);
+    inv->on_settled = done;
     if (atomic_load_explicit(&lane->throttles, memory_order_relaxed) > 0)
         atomic_store_explicit(&lane->throttles, 0, memory_order_relaxed);
     lii_env_add_age(env, lii_event_age(&inv->header, inv->delay_ms, now_ms));
@@ -396,6 +400,7 @@ static LII_COLD void attempt_start(lii_lane *lane, const li_lease *lease, lii_en
     if (engine->queue_ops.start)
         engine->queue_ops.start(engine->queue, lease->token, inv->header.starts);
     lii_job_run(inv);
+    return STARTED;
 }
 
 /* An execution stays on the version that it began with, wherever the alias of its lane leads by now (DUR-4). */
@@ -422,8 +427,8 @@ static LII_COLD int is_delayed(lii_lane *lane, const li_lease *lease, uint64_t n
     return 1;
 }
 
-/* 0: no slot was free, and the lane waits. */
-static LII_COLD int attempt(lii_lane *lane, const li_lease *lease)
+/* Starts an event, ends it or gives it back. After NO_SLOT, its lane waits. */
+static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, void (*done)(li_invocation *inv))
 {
     char version[24];
     li_slice trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
@@ -434,18 +439,22 @@ static LII_COLD int attempt(lii_lane *lane, const li_lease *lease)
     li_status status;
 
     if (end_unstarted(lane, lease, now_ms, trace))
-        return 1;
+        return NOT_STARTED;
     if (lii_fault_armed(lane->engine, LII_FAULTS_EXPLORE) && is_delayed(lane, lease, now_ms))
-        return 1;
+        return NOT_STARTED;
     status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), tenant, 1, &env, &detail);
     if (status == LI_E_NOT_FOUND && lease->header->function_failures == LII_TURNS) {
         attempt_gone(lane, lease);
-        return 1;
+        return NOT_STARTED;
     }
     if (status != LI_OK)
-        return attempt_refused(lane, lease, status, detail);
-    attempt_start(lane, lease, env, now_ms, trace);
-    return 1;
+        return attempt_refused(lane, lease, status, detail) ? NOT_STARTED : NO_SLOT;
+    return attempt_start(lane, lease, env, now_ms, trace, done);
+}
+
+LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease)
+{
+    return attempt(lane, lease, lii_suspect_done) == STARTED;
 }
 
 /* ---- all that a lane took at once */
@@ -498,7 +507,10 @@ void lii_batch_run(lii_batch *batch, int what)
         } else if (what == LII_LANE_ZERO) {
             end_zero(lane, lease);
         } else if (has_slots && lii_batch_goes_on(batch)) {
-            has_slots = attempt(lane, lease);
+            if (lii_is_suspect(lane, lease))
+                lii_suspect_add(lane, lease);
+            else
+                has_slots = attempt(lane, lease, lii_attempt_done) != NO_SLOT;
         } else {                 /* behind one that found none: as it was */
             li_event_header header = *lease->header;
 

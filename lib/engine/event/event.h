@@ -43,7 +43,7 @@ struct lii_lane {                    /* engine.lock */
         int64_t is_scheduled;        /* the timer is set or runs */
     } deleted;
     int32_t is_blocked;
-    int32_t is_stopped;              /* a shutdown has kept it from looking at the queue */
+    int32_t is_stopped;              /* a shutdown or a suspect has kept it from looking at the queue */
     int32_t is_recovered;        /* its events were there at open; until its function is known they are parked; 2: that was said */
     char qualifier[136];             /* as requested; "" for none */
     char name[216];                  /* NAME or NAME:QUALIFIER */
@@ -133,6 +133,7 @@ void lii_lane_block_locked(lii_lane *lane);                   /* async.throttle_
 void lii_lane_unblock_locked(lii_lane *lane);
 int lii_lane_is_patient(const lii_lane *lane);                /* its events wait for a slot, and are not throttled */
 void lii_lane_await_slot(lii_lane *lane);                     /* for such a lane, when no slot is free */
+int lii_lane_may_start_locked(const lii_lane *lane);          /* no pause and no shutdown keeps its events from starting */
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
 const lii_event_config *lii_event_config_locked(const lii_lane *lane);
 void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */
@@ -192,13 +193,16 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->on_settled = lii_attempt_done;
 }
 
-/* During a shutdown, events that were taken but not started go back, and their lane decides again. */
+/* During a shutdown, or while a suspect runs alone, events that were taken but not started go back, and their lane decides again. */
 static inline int lii_batch_goes_on(const lii_batch *batch)
 {
+    if (atomic_load_explicit(&batch->lane->engine->is_isolating, memory_order_relaxed))
+        return 0;
     return batch->at == 0 || lii_phase(batch->lane->engine) == LII_PHASE_RUNNING;
 }
 
 void lii_batch_run(lii_batch *batch, int what);      /* what: LII_LANE_RUNS, LII_LANE_GONE or LII_LANE_ZERO */
+int lii_attempt_suspect(lii_lane *lane, const li_lease *lease); /* 1: it has started, and lii_suspect_done follows */
 void lii_batch_give_back(lii_batch *batch);          /* what comes after the one that runs; any thread */
 void lii_attempt_fast(lii_batch *batch);             /* run them from the first on, as far as the fast path goes */
 void lii_attempt_fast_settle(lii_batch *batch);      /* tell what it has done and not told */
@@ -211,6 +215,13 @@ void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *
 void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and tail */
 /* 1: a fault delivers the event again after *delay_ms, so its success is not recorded. */
 int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms);
+
+/* ---- suspects.c: events that were running when a process died */
+
+int lii_is_suspect(lii_lane *lane, const li_lease *lease);
+void lii_suspect_add(lii_lane *lane, const li_lease *lease); /* runs it now or later, or gives it back */
+void lii_suspect_done(li_invocation *invocation);            /* its on_settled */
+void lii_suspects_free(li_engine *engine);
 
 /* ---- deleted.c: the events of a function, version or alias that was deleted */
 

@@ -77,6 +77,7 @@ LII_COLD void lii_lanes_free(li_engine *engine)
 {
     size_t i;
 
+    lii_suspects_free(engine);
     for (i = 0; i < engine->locked.lanes.n; i++)
         lii_free(&engine->allocator, engine->locked.lanes.by_number[i]);
     lii_free(&engine->allocator, engine->locked.lanes.by_number);
@@ -134,6 +135,11 @@ static int may_start_locked(const lii_lane *lane, const lii_code *code)
            (engine->locked.n_awaited > 0 && code && (code->flags & LI_FUNCTION_DURABLE));
 }
 
+LII_COLD int lii_lane_may_start_locked(const lii_lane *lane)
+{
+    return !lane->function->locked.is_paused && may_start_locked(lane, lii_code_locked(lane->function, lane->qualifier));
+}
+
 LII_COLD void lii_lanes_wake_locked(li_engine *engine)
 {
     size_t i;
@@ -159,7 +165,7 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     *max = LII_BATCH;
     if (lii_lane_is_parked_locked(lane, code))
         return LII_LANE_WAITS;
-    lane->is_stopped = !may_start_locked(lane, code);
+    lane->is_stopped = !may_start_locked(lane, code) || atomic_load_explicit(&lane->engine->is_isolating, memory_order_relaxed);
     if (lane->is_stopped)
         return LII_LANE_WAITS;
     if (!code)

@@ -1,0 +1,177 @@
+/* suspects.c - runs the events that were running when a process died, so that only the one that kills it fails.
+ *
+ * Suspects run one at a time, beside other events. A suspect for which one more crash would be the last runs alone: no
+ * other event starts, and it waits for those that run. The suspects that wait stay leased, so that they hold up nothing
+ * in their lanes. attempt.c calls this file. */
+#include "base/list.h"
+#include "engine/base/timers.h"
+#include "engine/event/event.h"
+
+enum { LOOK_MS = 10 }; /* how often a suspect checks whether it is alone */
+
+typedef struct lii_suspect {
+    struct lii_suspect *next;
+    lii_lane *lane;
+    li_lease lease;
+} lii_suspect;
+
+static int must_run_alone(const li_lease *lease)
+{
+    return lease->lost_starts + 1 >= LII_LOST_STARTS;
+}
+
+/* A durable execution survives many more crashes. An executor's handler has a process of its own, so one crash of ours
+ * is no reason to slow it down. */
+int lii_is_suspect(lii_lane *lane, const li_lease *lease)
+{
+    const lii_code *code;
+    int is_suspect;
+
+    if (lease->lost_starts == 0 || lease->header->function_failures == LII_TURNS)
+        return 0;
+    pthread_mutex_lock(&lane->engine->lock);
+    code = lii_code_locked(lane->function, lane->qualifier);
+    is_suspect = must_run_alone(lease) || (code && code->binding != LII_BIND_EXECUTOR);
+    pthread_mutex_unlock(&lane->engine->lock);
+    return is_suspect;
+}
+
+static void give_back(lii_lane *lane, const li_lease *lease, uint64_t due_ms)
+{
+    li_event_header header = *lease->header;
+
+    lii_attempt_later(lane, lease->token, &header, due_ms);
+}
+
+/* Until the end of an attempt is stored, a crash would still count against its event. */
+static void store_results(li_engine *engine)
+{
+    if (engine->queue_ops.flush)
+        engine->queue_ops.flush(engine->queue);
+}
+
+static void end_turn(li_engine *engine)
+{
+    pthread_mutex_lock(&engine->lock);
+    engine->locked.suspects.is_running = 0;
+    if (atomic_exchange(&engine->is_isolating, 0))
+        lii_lanes_wake_locked(engine);
+    if (engine->locked.suspects.first)
+        lii_timer_set_locked(engine, &engine->locked.suspects.timer, lii_now_ns(engine));
+    pthread_mutex_unlock(&engine->lock);
+}
+
+void lii_suspect_done(li_invocation *inv)
+{
+    li_engine *engine = inv->engine;
+
+    lii_attempt_done(inv);
+    store_results(engine);
+    end_turn(engine);
+}
+
+/* Keeps other events from starting. Returns 1 if none is running any more. */
+static int isolate_locked(li_engine *engine)
+{
+    li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
+
+    atomic_store(&engine->is_isolating, 1);
+    engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
+    return stats.leased <= engine->locked.suspects.n_waiting;
+}
+
+/* The first look comes at once, because the rest of the suspect's own batch is about to go back. */
+static void look_again_locked(li_engine *engine, int is_first)
+{
+    uint64_t wait_ns = is_first ? 0 : LOOK_MS * LI_MS_NS;
+
+    lii_timer_set_locked(engine, &engine->locked.suspects.timer, lii_now_ns(engine) + wait_ns);
+}
+
+/* Takes the first suspect off the list if its turn has come. It must go back to the queue unless *may_start is 1. */
+static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
+{
+    lii_suspect *s = engine->locked.suspects.first;
+    int was_isolating = atomic_load(&engine->is_isolating);
+
+    if (!s || engine->locked.suspects.is_running)
+        return NULL;
+    *may_start = lii_lane_may_start_locked(s->lane);
+    if (*may_start && must_run_alone(&s->lease) && !isolate_locked(engine)) {
+        look_again_locked(engine, !was_isolating);
+        return NULL;
+    }
+    engine->locked.suspects.first = s->next;
+    if (!s->next)
+        engine->locked.suspects.last = NULL;
+    engine->locked.suspects.n_waiting--;
+    engine->locked.suspects.is_running = 1;
+    return s;
+}
+
+static void run_next(lii_timer *timer)
+{
+    li_engine *engine = timer->user;
+    int may_start = 0;
+    lii_suspect *s;
+
+    pthread_mutex_lock(&engine->lock);
+    s = begin_turn_locked(engine, &may_start);
+    pthread_mutex_unlock(&engine->lock);
+    if (!s)
+        return;
+    if (may_start)
+        store_results(engine);
+    else
+        give_back(s->lane, &s->lease, s->lease.header->due_ms);
+    if (!may_start || !lii_attempt_suspect(s->lane, &s->lease))
+        end_turn(engine);
+    lii_free(&engine->allocator, s);
+}
+
+static li_status append(li_engine *engine, lii_suspect *s)
+{
+    lii_timer *timer = &engine->locked.suspects.timer;
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&engine->lock);
+    if (!timer->run)
+        status = lii_timer_promise_locked(engine, timer);
+    if (status == LI_OK && !timer->run) {
+        timer->run = run_next;
+        timer->user = engine;
+    }
+    if (status == LI_OK) {
+        LII_LIST_ADD(engine->locked.suspects.first, engine->locked.suspects.last, s);
+        engine->locked.suspects.n_waiting++;
+    }
+    pthread_mutex_unlock(&engine->lock);
+    return status;
+}
+
+void lii_suspect_add(lii_lane *lane, const li_lease *lease)
+{
+    li_engine *engine = lane->engine;
+    lii_suspect *s = lii_alloc(&engine->allocator, sizeof *s);
+
+    if (engine->queue_ops.extend)
+        engine->queue_ops.extend(engine->queue, lease->token, UINT64_MAX);
+    if (s)
+        *s = (lii_suspect){ NULL, lane, *lease };
+    if (!s || append(engine, s) != LI_OK) {
+        lii_free(&engine->allocator, s);
+        give_back(lane, lease, lii_ms_of_ns(engine, lii_now_ns(engine)) + LII_POSTPONED_MS);
+        return;
+    }
+    run_next(&engine->locked.suspects.timer);
+}
+
+void lii_suspects_free(li_engine *engine)
+{
+    lii_suspect *s;
+
+    while ((s = engine->locked.suspects.first) != NULL) {
+        engine->locked.suspects.first = s->next;
+        lii_free(&engine->allocator, s);
+    }
+}
