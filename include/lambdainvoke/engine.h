@@ -112,6 +112,9 @@ LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
  * Errors: LI_E_BUSY work is running or due. Threads: any. Spec: REL-65. Since 0.3. */
 LI_API li_status li_engine_drain(li_engine *engine);
 
+/* Returns 1 while the engine is being stopped or drained, and otherwise 0. A long handler can check it and end early. Threads: any. Since 0.5. */
+LI_API int32_t li_engine_is_stopping(const li_engine *engine);
+
 /* Driven mode. step runs the earliest thing that is due, if any; *n_done (may be NULL) is 1 if something ran, else 0.
  * run_until_idle steps until nothing is due now; *n_done is the count. Neither moves a virtual clock nor sleeps.
  * Errors: LI_E_MISUSE from inside a handler or callback; LI_E_STATE the engine has threads.

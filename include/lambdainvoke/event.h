@@ -86,9 +86,18 @@ LI_API li_status li_event_submit_batch(li_engine *engine, const li_event_request
 LI_API li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, const char *payload,
                                  size_t payload_len, const li_invoke_options *options, li_id *id, li_error *err);
 
+/* Queue n events, all or none, and wait until they are accepted. A durable queue stores them in one transaction.
+ *   requests  borrowed for the call
+ *   ids       out, may be NULL: as for li_event_submit_batch, but the first entry always names an event
+ *   n_queued  out, may be NULL: how many of the events are new; the others were duplicates
+ * Errors: as li_invoke_event. Threads: any, also inside a handler. Since 0.5. */
+LI_API li_status li_invoke_events(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
+                                  li_error *err);
+
 #define LI_UNLIMITED INT64_MAX /* for max_retries and max_age_s. Since 0.4 */
 
 /* An event invoke config: how the events of a function and qualifier are retried, and where their results go. -1 and {NULL, 0} mean "not set".
+ * The defaults below are those of the settings async.*, which a job queue changes (jobs.h).
  *
  * An event fails for good when it reaches either limit, so raise both for long retries. The Lambda API and templates accept only Lambda's
  * ranges, which are 0 to 2 retries and 60 to 21600 seconds. */

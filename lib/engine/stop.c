@@ -188,6 +188,11 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     return LI_OK;
 }
 
+int32_t li_engine_is_stopping(const li_engine *engine)
+{
+    return lii_phase(engine) != LII_PHASE_RUNNING;
+}
+
 /* ---- for the layers above (extend.h) */
 
 int lii_engine_starts_work(const li_engine *engine, int is_volatile)

@@ -18,6 +18,7 @@ typedef struct acceptance {
     lii_lane **lanes;        /* each event's */
     li_id *ids;              /* lanes and ids follow */
     int is_borrowed;         /* its memory is its submitter's, who waits */
+    size_t *n_queued;        /* receives the number of events that were no duplicates; may be NULL */
 } acceptance;
 
 /* Those of one lane together: counted, and the lane looks at its queue when they are due. */
@@ -108,6 +109,8 @@ static void put_done(void *user, li_status status)
         count_accepted(a);
     else
         count_refused(a, status);
+    if (a->n_queued)
+        *a->n_queued = a->n;
     if (a->on_accepted) {
         lii_frame frame;
 
@@ -125,7 +128,7 @@ LII_COLD void lii_accept_ended(lii_lane *lane, const li_id *id, uint64_t now_ns,
                       li_status status)
 {
     li_id ids[1] = { *id };
-    acceptance a = { lane->engine, on_accepted, user, now_ns, due_ms, 1, NULL, *id, &lane, ids, 1 };
+    acceptance a = { lane->engine, on_accepted, user, now_ns, due_ms, 1, NULL, *id, &lane, ids, 1, NULL };
 
     put_done(&a, status);
 }
@@ -494,8 +497,8 @@ static void close_batch(submission *s, const room *few)
         lii_free(&s->engine->allocator, s->a);
 }
 
-li_status li_event_submit_batch(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids,
-                                li_event_accepted on_accepted, void *user, li_error *err)
+li_status lii_accept_batch(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
+                           li_event_accepted on_accepted, void *user, li_error *err)
 {
     li_status status;
     submission s;
@@ -518,6 +521,7 @@ li_status li_event_submit_batch(li_engine *engine, const li_event_request *reque
     if (status == LI_OK) {
         s.a->on_accepted = on_accepted;
         s.a->user = user;
+        s.a->n_queued = n_queued;
         name_ids(&s, n, ids);
         if (s.o->flags & LII_INVOKE_TURNS)
             name_turns(&s, ids);
@@ -527,6 +531,12 @@ li_status li_event_submit_batch(li_engine *engine, const li_event_request *reque
     }
     close_batch(&s, &few);
     return status;
+}
+
+li_status li_event_submit_batch(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids,
+                                li_event_accepted on_accepted, void *user, li_error *err)
+{
+    return lii_accept_batch(engine, requests, n, ids, NULL, on_accepted, user, err);
 }
 
 LII_COLD li_status li_event_submit(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,

@@ -1,10 +1,14 @@
-/* accept_wait.c - li_invoke_event: submits an event as accept.c does, and waits until the queue has it. */
+/* accept_wait.c - li_invoke_event and li_invoke_events: submit events as accept.c does, and wait until the queue has them. */
 #include <stddef.h>
 
 #include "engine/event/event.h"
 
 typedef struct accept_waiter {
     li_engine *engine;
+    const li_event_request *requests;
+    size_t n;
+    li_id *ids;
+    size_t n_queued;
     li_status status;
     uint64_t n_answers; /* engine.lock */
     li_id id;           /* for a duplicate, that of the first event */
@@ -43,15 +47,26 @@ static void wait_for_queue(li_engine *engine, const uint64_t *counter, uint64_t 
     pthread_mutex_unlock(&engine->lock);
 }
 
-static int has_unique_key(const li_invoke_options *options)
+static int has_unique_key(const accept_waiter *w)
 {
-    size_t needed = offsetof(li_invoke_options, unique_key) + sizeof options->unique_key;
+    size_t needed = offsetof(li_invoke_options, unique_key) + sizeof(li_slice);
 
-    return options && options->size >= needed && options->unique_key.ptr;
+    for (size_t i = 0; w->requests && i < w->n; i++) {
+        const li_invoke_options *options = w->requests[i].options;
+
+        if (options && options->size >= needed && options->unique_key.ptr)
+            return 1;
+    }
+    return 0;
+}
+
+static li_status submit(accept_waiter *w, li_error *err)
+{
+    return lii_accept_batch(w->engine, w->requests, w->n, w->ids, &w->n_queued, accept_told, w, err);
 }
 
 /* While another event with the same unique key is being accepted, it is not known yet whether ours is a duplicate. */
-static li_status submit_unique(const li_event_request *request, accept_waiter *w, li_error *err)
+static li_status submit_unique(accept_waiter *w, li_error *err)
 {
     li_engine *engine = w->engine;
 
@@ -63,41 +78,52 @@ static li_status submit_unique(const li_event_request *request, accept_waiter *w
         pthread_mutex_lock(&engine->lock);
         seen = engine->locked.keys.n_settled;
         pthread_mutex_unlock(&engine->lock);
-        status = li_event_submit_batch(engine, request, 1, NULL, accept_told, w, &why);
+        status = submit(w, &why);
         if (status == LI_OK)
             return LI_OK;
         if (why.detail != LI_DETAIL_IDEMPOTENCY_BUSY) {
             lii_options_write(err, &why, sizeof why);
             return status;
         }
+        if (w->n > 1 && engine->queue_ops.flush) /* giving up its other keys has already moved the counter */
+            engine->queue_ops.flush(engine->queue);
         wait_for_queue(engine, &engine->locked.keys.n_settled, seen);
     }
+}
+
+li_status li_invoke_events(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
+                           li_error *err)
+{
+    accept_waiter w = { .engine = engine, .requests = requests, .n = n, .ids = n > 1 ? ids : NULL, .n_queued = n };
+    li_status status;
+
+    if (!engine)
+        return lii_is_null(err, "engine");
+    /* Inside on_accepted, the answer that submit_unique would wait for may be the next one that this thread gives. */
+    if (has_unique_key(&w) && !lii_is_shut(engine) && lii_entered.n_accepting == 0)
+        status = submit_unique(&w, err);
+    else
+        status = submit(&w, err);
+    if (status != LI_OK)
+        return status;
+    wait_for_queue(engine, &w.n_answers, 0);
+    if (w.status != LI_OK)
+        return lii_accept_refused(w.status, err);
+    if (ids)
+        ids[0] = w.id;
+    if (n_queued)
+        *n_queued = w.n_queued;
+    return LI_OK;
 }
 
 li_status li_invoke_event(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
                           const li_invoke_options *options, li_id *id, li_error *err)
 {
     li_event_request request = LI_EVENT_REQUEST_INIT;
-    accept_waiter w = { engine, LI_OK, 0, { { 0 } } };
-    li_status status;
 
-    if (!engine)
-        return lii_is_null(err, "engine");
     request.name = lii_slice(name, name_len);
     request.payload.ptr = payload;
     request.payload.len = payload_len;
     request.options = options;
-    /* Inside on_accepted, the answer that submit_unique would wait for may be the next one that this thread gives. */
-    if (has_unique_key(options) && !lii_is_shut(engine) && lii_entered.n_accepting == 0)
-        status = submit_unique(&request, &w, err);
-    else
-        status = li_event_submit_batch(engine, &request, 1, NULL, accept_told, &w, err);
-    if (status != LI_OK)
-        return status;
-    wait_for_queue(engine, &w.n_answers, 0);
-    if (w.status != LI_OK)
-        return lii_accept_refused(w.status, err);
-    if (id)
-        *id = w.id;
-    return LI_OK;
+    return li_invoke_events(engine, &request, 1, id, NULL, err);
 }
