@@ -184,6 +184,8 @@ def synopsis(prototype):
         else:
             current += c
     found.append(current.strip())
+    if len(name + found[0]) > 69:  # groff breaks a line only between arguments, and puts the commas back
+        found[:1] = found[0].split(", ")
     return ['.Ft "%s"' % kind.strip(), ".Fn %s %s" % (name, " ".join('"%s"' % a for a in found))]
 
 
