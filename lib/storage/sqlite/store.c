@@ -209,7 +209,10 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
             lii_sq_idle_wait(q, seen);
         }
     }
+    /* written ran under this lock. An application's ThreadSanitizer sees our locks, but not our atomics, and would report a race. */
+    pthread_mutex_lock(&q->lock);
     atomic_fetch_sub(&q->idle.n_writing, 1);
+    pthread_mutex_unlock(&q->lock);
     if (w.status == LI_OK)
         return LI_OK;
     return lii_fail(err, w.status, w.status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
