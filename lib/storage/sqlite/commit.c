@@ -230,9 +230,15 @@ static void checkpoint(lii_sq *q)
 
     if (atomic_load(&q->is_broken))
         return;
+    if (lii_sq_should_shrink(q) && lii_sq_shrink(q) == SQLITE_IOERR_FSYNC) {
+        break_off(q);
+        return;
+    }
     rc = lii_sq_log_turn(q, &is_over);
-    if (is_over)
+    if (is_over) {
         q->db.wal_frames = 0;    /* the next commit begins it anew */
+        q->db.is_shrinking = 0;
+    }
     lii_sq_reserve_again(q);
     if (rc == SQLITE_IOERR_FSYNC || rc == SQLITE_IOERR_DIR_FSYNC)
         break_off(q);
@@ -276,22 +282,29 @@ static uint64_t log_bytes(const lii_sq *q)
     return (uint64_t)q->db.wal_frames * q->db.page_bytes;
 }
 
-/* On a full disk sooner: what it holds may be what there is no room for. */
+/* The size at which the log is checkpointed. It is lower on a full disk, where the log may hold the space that is missing. */
 static uint64_t long_log(lii_sq *q)
 {
-    return atomic_load(&q->is_full) ? LII_SQ_CHECK_BYTES : LII_SQ_LOG_BYTES - LII_SQ_CHECK_BYTES;
+    if (atomic_load(&q->is_full))
+        return LII_SQ_CHECK_BYTES;
+    return (q->is_compact ? LII_SQ_COMPACT_LOG_BYTES : LII_SQ_LOG_BYTES) - LII_SQ_CHECK_BYTES;
 }
 
-/* What is not part of any answer: the log goes into the file when it has so many bytes, and to the disk when its time has come. */
+static int needs_checkpoint(lii_sq *q, uint64_t bytes)
+{
+    return log_bytes(q) >= bytes || q->db.is_shrinking || lii_sq_should_shrink(q);
+}
+
+/* Does the work that no request waits for: the periodic sync, and a checkpoint if the log has this many bytes or the file can shrink. */
 static void tidy(lii_sq *q, uint64_t bytes)
 {
-    int is_long, is_mine;
+    int is_needed, is_mine;
 
     pthread_mutex_lock(&q->db.lock);
-    is_long = log_bytes(q) >= bytes;
+    is_needed = needs_checkpoint(q, bytes);
     sync_log(q);
     pthread_mutex_unlock(&q->db.lock);
-    if (!is_long)
+    if (!is_needed)
         return;
     pthread_mutex_lock(&q->lock);
     is_mine = lii_sq_turn_locked(q);
@@ -300,7 +313,7 @@ static void tidy(lii_sq *q, uint64_t bytes)
     if (!is_mine)
         return;                  /* whoever is at it comes here next */
     pthread_mutex_lock(&q->db.lock);
-    if (log_bytes(q) >= bytes) {
+    if (needs_checkpoint(q, bytes)) {
         lii_sq_keys_forget(q);
         checkpoint(q);
     }
@@ -311,6 +324,11 @@ static void tidy(lii_sq *q, uint64_t bytes)
     pthread_mutex_unlock(&q->lock);
     call_committer(q);
     lii_sq_idle_tell(q);
+}
+
+void lii_sq_tidy(lii_sq *q)
+{
+    tidy(q, long_log(q));
 }
 
 static uint64_t now_us(void)
@@ -389,7 +407,7 @@ void lii_sq_commit(lii_sq *q)
     if (!answer(q, requests))
         lii_sq_idle_tell(q);
     call_committer(q);
-    tidy(q, long_log(q));
+    lii_sq_tidy(q);
 }
 
 void lii_sq_flush(lii_sq *q)
@@ -513,7 +531,7 @@ static li_status start(lii_sq *q)
     int failed;
 
     pthread_mutex_lock(&q->db.lock);
-    if (q->options.sync == LI_SYNC_FULL)
+    if (q->options.sync == LI_SYNC_FULL && !q->is_compact)
         lii_sq_log_fill(q);
     pthread_mutex_unlock(&q->db.lock);
     pthread_mutex_lock(&q->lock);

@@ -35,7 +35,8 @@ static li_status busy(lii_sq *q, li_error *err)
 
     if (lii_io_pread(&q->io, q->lock_fd, &page, sizeof page, 0) == (int64_t)sizeof page && memcmp(page.magic, magic, sizeof magic) == 0)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
-                        "%s is open in process %llu; stop that process first, or use another file", q->path,
+                        "%s is open in process %llu; stop that process first, or use another file. If it has ended, a child "
+                        "that it forked still has the file (see li_engine_abandon)", q->path,
                         (unsigned long long)page.pid);
     return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z, "%s is open in another process", q->path);
 }

@@ -19,6 +19,14 @@ static char *text_of(const lii_sq *q, li_slice folder, li_slice name)
     return text;
 }
 
+/* SQLite would take these names for a URI or for a database in memory. */
+const char *lii_sq_path_prefix(li_slice path)
+{
+    int is_uri = path.len >= 5 && memcmp(path.ptr, "file:", 5) == 0;
+
+    return is_uri || lii_slice_is(path, ":memory:") ? "./" : "";
+}
+
 /* Links are followed, as SQLite follows them: all that is beside the file has one name then, whichever the file is
  * called by. */
 li_status lii_sq_paths(lii_sq *q, li_slice path)
@@ -30,7 +38,7 @@ li_status lii_sq_paths(lii_sq *q, li_slice path)
     const char *slash;
     int n, len;
 
-    q->path = text_of(q, none, path);
+    q->path = text_of(q, lii_slice(lii_sq_path_prefix(path), LI_Z), path);
     for (n = 0;
          q->path && n < LINKS && (len = lii_os_readlink(q->path, link, sizeof link)) > 0 && len < (int)sizeof link;
          n++) {

@@ -98,7 +98,21 @@ static lii_sq *make(const li_allocator *allocator, const li_sqlite_options *o, c
     return NULL;
 }
 
-li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_store *store, li_error *err)
+/* The limit truncates a log that a large transaction has made longer. */
+static li_status make_compact(lii_sq *q, li_error *err)
+{
+    char sql[60];
+
+    q->is_compact = 1;
+    snprintf(sql, sizeof sql, "PRAGMA journal_size_limit = %d", LII_SQ_COMPACT_LOG_BYTES);
+    if (lii_sq_run(q->db.writer, sql) != LI_OK)
+        return lii_sq_error(q, q->db.writer, "opening it", err);
+    return LI_OK;
+}
+
+typedef enum { FOR_SERVER, FOR_JOBS } purpose;
+
+static li_status open_for(purpose use, const li_sqlite_options *options, li_queue *queue, li_store *store, li_error *err)
 {
     li_sqlite_options o = LI_SQLITE_OPTIONS_INIT;
     li_allocator allocator;
@@ -127,6 +141,8 @@ li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_s
     status = lii_sq_new_name_check(q->path, err);
     if (status == LI_OK)
         status = lii_sq_file_open(q, o.vfs, o.io != NULL, err);
+    if (status == LI_OK && use == FOR_JOBS)
+        status = make_compact(q, err);
     if (status != LI_OK) {
         lii_sq_lock_forget(q);
         destroy(q);
@@ -142,6 +158,11 @@ li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_s
         store->self = q;
     }
     return LI_OK;
+}
+
+li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_store *store, li_error *err)
+{
+    return open_for(FOR_SERVER, options, queue, store, err);
 }
 
 /* ---- sqlite:FILE[?name=value&…] */
@@ -225,7 +246,7 @@ static li_status open_jobs(li_slice where, const li_allocator *allocator, li_que
         status = read_uri(where, &o, err);
     if (status != LI_OK)
         return status;
-    return li_sqlite_open(&o, queue, store, err);
+    return open_for(FOR_JOBS, &o, queue, store, err);
 }
 
 const li_part *li_part_sqlite(void)

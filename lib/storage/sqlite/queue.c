@@ -112,6 +112,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     status = lii_sq_load(q, err);
     if (status != LI_OK)
         q->host = NULL;
+    else if (q->is_compact)
+        lii_sq_tidy(q);
     return status;
 }
 
@@ -192,6 +194,10 @@ static void put_locked(lii_sq *q, lii_sq_request *r)
     }
     q->locked.events += r->n;
     q->locked.bytes += r->bytes;
+    if (q->locked.receipt && pthread_equal(q->locked.receipt_thread, pthread_self())) {
+        r->receipt = q->locked.receipt;
+        q->locked.receipt = NULL;
+    }
     lii_sq_ask_locked(q, r);
 }
 

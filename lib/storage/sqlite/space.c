@@ -74,7 +74,7 @@ void lii_sq_log_fill(lii_sq *q)
     lii_io_sync(&q->io, q->wal_fd);
 }
 
-/* A checkpoint sets the file's size, which gives back what was reserved behind it. */
+/* A checkpoint sets the file's size, which frees the blocks that were reserved after its end. With is_compact, it may truncate the log too. */
 void lii_sq_reserve_again(lii_sq *q)
 {
     uint64_t until = q->file_reserved;
@@ -82,6 +82,50 @@ void lii_sq_reserve_again(lii_sq *q)
     q->file_reserved = 0;
     if (until > 0 && !reserve(q, q->file_fd, &q->file_reserved, until - 1))
         q->unchecked = LII_SQ_CHECK_BYTES;       /* somebody was faster: the next accept asks */
+    if (q->is_compact) {
+        q->wal_reserved = 0;
+        reserve(q, q->wal_fd, &q->wal_reserved, at_most(q, LII_SQ_RESERVE, 16));
+    }
+}
+
+/* VACUUM copies the pages that are in use through memory while commits wait, so they must be few. The ratio keeps its writes a small
+ * part of those that filled the file. Unlike auto_vacuum, it costs a commit nothing, and works on existing files. */
+int lii_sq_should_shrink(lii_sq *q)
+{
+    enum { MIN_UNUSED = 4 << 20, MAX_USED = 32 << 20, RATIO = 4 };
+    uint64_t unused, used;
+
+    if (!q->is_compact)
+        return 0;
+    unused = pragma(q->db.st.free_pages) * q->db.page_bytes;
+    if (unused < MIN_UNUSED)
+        return 0;
+    used = pragma(q->db.st.pages) * q->db.page_bytes - unused;
+    if (lii_os_now_ns() < q->db.shrink_after_ns && used > q->db.shrink_below)
+        return 0;
+    return used <= MAX_USED && used <= unused / RATIO;
+}
+
+/* VACUUM is one transaction in the log. It adds 1 to the file's number, which tie.c allows. */
+int lii_sq_shrink(lii_sq *q)
+{
+    enum { RETRY_MS = 60000 };
+    uint64_t used = (pragma(q->db.st.pages) - pragma(q->db.st.free_pages)) * q->db.page_bytes;
+    int rc = lii_sq_log_begin(q);
+
+    if (rc == SQLITE_OK)
+        rc = sqlite3_exec(q->db.writer, "VACUUM", NULL, NULL, NULL);
+    if (rc != SQLITE_OK) {
+        q->db.shrink_after_ns = lii_os_after_ms(RETRY_MS);
+        q->db.shrink_below = used / 2;
+        lii_sq_note(q, "the file could not be shrunk; this is tried again later");
+        return rc;
+    }
+    q->db.shrink_after_ns = 0;
+    q->db.is_shrinking = 1;
+    q->file_reserved = used + at_most(q, LII_SQ_RESERVE, 16);
+    q->unchecked = LII_SQ_CHECK_BYTES;
+    return SQLITE_OK;
 }
 
 static int file_has_room(lii_sq *q, uint64_t bytes)

@@ -45,6 +45,7 @@ enum {
     LII_SQ_BATCH = 4096,               /* changes of one transaction */
     LII_SQ_BATCH_BYTES = 8 << 20,
     LII_SQ_LOG_BYTES = 32 << 20,        /* of the log that are written over and over */
+    LII_SQ_COMPACT_LOG_BYTES = 4 << 20, /* the same with is_compact */
     LII_SQ_LOG_IDLE = 2 << 20,         /* of so many it goes into the file when nothing has happened for LII_SQ_IDLE_MS */
     LII_SQ_CACHE_KB = 16 << 10,        /* of pages of the connection that writes */
     LII_SQ_CACHE_ONCE_KB = 1 << 10,    /* while the whole file is read, and nothing twice: the processor's own cache can hold it */
@@ -139,6 +140,7 @@ typedef struct lii_sq_request {
     const char *record;          /* RESOLVE: behind; SET_ASIDE: why */
     size_t record_len;
     const li_store_change *changes; /* WRITE, SUBMIT: the caller's, who has them until the answer */
+    const li_store_change *receipt; /* PUT: a row of the store that is committed together with the events; may be NULL */
     size_t n;                    /* of changes, or events */
     lii_sq_event *events[];      /* PUT */
 } lii_sq_request;
@@ -196,6 +198,7 @@ typedef struct lii_sq {
     char *path;
     char *side;                  /* FILE-lock, FILE-wal: a buffer to make their names */
     li_sqlite_options options;   /* path, vfs and io are not kept */
+    int is_compact;              /* opened for a job queue: the log is short and not filled in advance, and the file shrinks */
     lii_io io;
     lii_sq_vfs *vfs;             /* what SQLite works through; NULL: the system's own */
     atomic_uint refs;            /* queue, store */
@@ -237,6 +240,9 @@ typedef struct lii_sq {
         size_t n_rows;
         uint32_t last_lane;      /* whose name this transaction has written, or found written */
         uint64_t uncertain;      /* accepts whose commit failed: unknown */
+        uint64_t shrink_after_ns; /* monotonic: when a failed VACUUM may be tried again */
+        uint64_t shrink_below;   /* or as soon as only this many bytes are in use, which may fit on a full disk */
+        int is_shrinking;        /* the log has a VACUUM that no checkpoint has applied yet */
     } db;
     struct {
         pthread_mutex_t lock;
@@ -289,7 +295,12 @@ typedef struct lii_sq {
         int is_tidying;          /* and copies the log into the file */
         int is_log_used;         /* there is something to copy, if nothing else happens */
         int is_failing;          /* the last commit failed: what is left is tried again after a while */
+        const li_store_change *receipt; /* the next put of receipt_thread takes it (outbox.c) */
+        pthread_t receipt_thread;
     } locked;
+    atomic_int has_outbox;
+    sqlite3 *outbox_db;          /* the connection to the application's database, which outbox.c owns; may be NULL */
+    atomic_int is_reading_outbox; /* a thread is using outbox_db */
     pthread_t committer;
 } lii_sq;
 
@@ -334,6 +345,7 @@ enum {
     LII_SQ_LOG_LOST              /* the file needs one, and that is not there */
 };
 
+const char *lii_sq_path_prefix(li_slice path);           /* "./" if SQLite needs that to see a file name, or "" */
 li_status lii_sq_paths(lii_sq *q, li_slice path);        /* makes path and side */
 li_status lii_sq_new_name_check(const char *path, li_error *err);
 li_status lii_sq_look(lii_sq *q, lii_sq_outside *file, li_error *err);
@@ -381,6 +393,11 @@ void lii_sq_refused(lii_sq *q, uint64_t bytes);  /* with db.lock; a put found no
 li_status lii_sq_check(void *self, li_error *err); /* the method check */
 void lii_sq_log_fill(lii_sq *q);                 /* with db.lock */
 void lii_sq_reserve_again(lii_sq *q);            /* with db.lock; after a checkpoint */
+int lii_sq_should_shrink(lii_sq *q);             /* with db.lock */
+int lii_sq_shrink(lii_sq *q);                    /* with db.lock, before a checkpoint; returns SQLite's status */
+
+/* ---- abandon.c */
+void lii_sq_abandon(void *self);
 
 /* ---- load.c */
 li_status lii_sq_load(lii_sq *q, li_error *err);
@@ -406,6 +423,7 @@ int lii_sq_turn_locked(lii_sq *q);             /* 1: the caller commits next, wi
 void lii_sq_gather_locked(lii_sq *q);          /* whose turn it is waits a moment for those who came to the last commit, too */
 void lii_sq_commit(lii_sq *q);                 /* with the turn, which it ends: what waits, in one transaction; calls back */
 void lii_sq_flush(lii_sq *q);                  /* until what waits now has been decided: by this thread, or one that is at it */
+void lii_sq_tidy(lii_sq *q);                   /* without a lock: checkpoints a long log, and shrinks a file that is mostly empty */
 void lii_sq_ask_locked(lii_sq *q, lii_sq_request *request);
 void lii_sq_changed_locked(lii_sq *q, lii_sq_event *event);
 li_status lii_sq_drive(lii_sq *q, int is_threaded);

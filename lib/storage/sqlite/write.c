@@ -59,6 +59,30 @@ static int write_rows(lii_sq *q)
     return rc;
 }
 
+static int write_settings(lii_sq *q, const li_store_change *changes, size_t n)
+{
+    int rc = SQLITE_OK;
+    size_t i;
+
+    for (i = 0; i < n && rc == SQLITE_OK; i++) {
+        const li_store_change *c = &changes[i];
+        sqlite3_stmt *st = c->is_removal ? q->db.st.unset : q->db.st.setting;
+        uint32_t sum;
+
+        sqlite3_bind_blob(st, 1, c->table.len ? c->table.ptr : "", (int)c->table.len, SQLITE_STATIC);
+        sqlite3_bind_blob(st, 2, c->key.len ? c->key.ptr : "", (int)c->key.len, SQLITE_STATIC);
+        if (!c->is_removal) {
+            sum = lii_crc(&q->crc, 0, c->table.ptr, c->table.len);
+            sum = lii_crc(&q->crc, sum, c->key.ptr, c->key.len);
+            sum = lii_crc(&q->crc, sum, c->value.ptr, c->value.len);
+            sqlite3_bind_blob(st, 3, c->value.len ? c->value.ptr : "", (int)c->value.len, SQLITE_STATIC);
+            sqlite3_bind_int64(st, 4, sum);
+        }
+        rc = run(st);
+    }
+    return rc;
+}
+
 static int write_put(lii_sq *q, lii_sq_request *r)
 {
     int rc = SQLITE_OK;
@@ -77,6 +101,8 @@ static int write_put(lii_sq *q, lii_sq_request *r)
         if (rc == SQLITE_OK && q->db.n_rows == LII_SQ_ROWS)
             rc = write_rows(q);
     }
+    if (rc == SQLITE_OK && r->receipt)
+        rc = write_settings(q, r->receipt, 1);
     return rc;
 }
 
@@ -89,30 +115,6 @@ static int write_outcome(lii_sq *q, const lii_sq_request *r)
     sqlite3_bind_int64(st, 3, lii_crc(&q->crc, (uint32_t)r->seq, r->record, r->record_len));
     sqlite3_bind_blob(st, 4, r->record ? r->record : "", (int)r->record_len, SQLITE_STATIC);
     return run(st);
-}
-
-static int write_settings(lii_sq *q, const lii_sq_request *r)
-{
-    int rc = SQLITE_OK;
-    size_t i;
-
-    for (i = 0; i < r->n && rc == SQLITE_OK; i++) {
-        const li_store_change *c = &r->changes[i];
-        sqlite3_stmt *st = c->is_removal ? q->db.st.unset : q->db.st.setting;
-        uint32_t sum;
-
-        sqlite3_bind_blob(st, 1, c->table.len ? c->table.ptr : "", (int)c->table.len, SQLITE_STATIC);
-        sqlite3_bind_blob(st, 2, c->key.len ? c->key.ptr : "", (int)c->key.len, SQLITE_STATIC);
-        if (!c->is_removal) {
-            sum = lii_crc(&q->crc, 0, c->table.ptr, c->table.len);
-            sum = lii_crc(&q->crc, sum, c->key.ptr, c->key.len);
-            sum = lii_crc(&q->crc, sum, c->value.ptr, c->value.len);
-            sqlite3_bind_blob(st, 3, c->value.len ? c->value.ptr : "", (int)c->value.len, SQLITE_STATIC);
-            sqlite3_bind_int64(st, 4, sum);
-        }
-        rc = run(st);
-    }
-    return rc;
 }
 
 static int drop(sqlite3_stmt *st, uint64_t first, uint64_t last)
@@ -201,7 +203,7 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late)
         rc = r->status != LI_OK            ? SQLITE_OK
              : r->kind == LII_SQ_PUT       ? write_put(q, r)
              : r->kind == LII_SQ_RESOLVE   ? write_outcome(q, r)
-             : r->kind != LII_SQ_SET_ASIDE ? write_settings(q, r)
+             : r->kind != LII_SQ_SET_ASIDE ? write_settings(q, r->changes, r->n)
                                            : set_aside(q, r);
     if (rc == SQLITE_OK)
         rc = write_rows(q);
