@@ -108,6 +108,7 @@ typedef struct li_queue_host {
      * key is taken, and reports the event that has the key before it calls done. It must not be called with a lock that the queue's methods take.
      * May be NULL. Since 0.4. */
     li_status (*unique_key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id);
+    void *internal; /* for this library's own queues. A host of your own sets it to NULL. Since 0.5 */
 } li_queue_host;
 
 enum {

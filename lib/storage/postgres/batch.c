@@ -14,7 +14,8 @@ enum {
     OF_ASIDE = 34,
     OF_SETTINGS = 36,
     OF_APPEND = 41,
-    OF_UNIQUE = 46
+    OF_UNIQUE = 46,
+    OF_FAILURES = 57
 };
 
 static int has_unique_key(const li_event_header *header, const char *tail)
@@ -215,7 +216,7 @@ static li_status add_keyed_puts(lii_pg *q, lii_pg_batch *b)
 
     if (!summary.arrays)
         return status;
-    lii_pg_add_number(&b->calls[b->n_calls - 1], lii_pg_to_db(q, q->host->keys_since(q->host->engine)));
+    lii_pg_add_number(&b->calls[b->n_calls - 1], lii_pg_keys_since(q));
     b->keys = (int)b->n_calls;
     ask_for_keys(&b->calls[b->n_calls++], LII_PG_KNOWN_KEYS, summary.arrays);
     return status;
@@ -307,10 +308,14 @@ static li_status add_appends(lii_pg *q, lii_pg_batch *b)
 /* It uses the tables and keys of the write, which must be complete. */
 static void fill_guard(lii_pg *q, lii_pg_call *call, const lii_pg_guard *guard)
 {
-    lii_pg_call_init(call, LII_PG_GUARD);
+    lii_pg_call_init(call, guard->may_overwrite ? LII_PG_WRITER : LII_PG_GUARD);
     lii_pg_add_array(call, &q->batch.arrays[OF_SETTINGS]);
     lii_pg_add_array(call, &q->batch.arrays[OF_SETTINGS + 1]);
     lii_pg_add_number(call, guard->applied.revision);
+    if (guard->may_overwrite) {
+        lii_pg_add_number(call, guard->writer);
+        return;
+    }
     lii_pg_add_number(call, guard->applied.stamp);
     lii_pg_add_number(call, guard->writer);
     lii_pg_add_number(call, guard->holder);
@@ -381,6 +386,26 @@ static li_status add_ends(lii_pg *q, lii_pg_batch *b, int change, int sql, int f
     return end_call(q, b, first, 2);
 }
 
+/* It reads the rows of the events, so it comes before their deletion. */
+static li_status add_failures(lii_pg *q, lii_pg_batch *b)
+{
+    lii_buf *a = NULL;
+
+    for (const lii_pg_event *e = b->changes; e; e = e->next) {
+        if (e->failure.state == 0)
+            continue;
+        if (!a)
+            a = begin_call(q, b, LII_PG_FAILURES, OF_FAILURES, "nnnnnn");
+        lii_pg_array_add_number(&a[0], e->key);
+        lii_pg_array_add_number(&a[1], e->lease);
+        lii_pg_array_add_number(&a[2], e->failure.state);
+        lii_pg_array_add_number(&a[3], e->failure.condition);
+        lii_pg_array_add_number(&a[4], e->failure.drop_reason);
+        lii_pg_array_add_number(&a[5], e->is_started ? e->header.starts + 1U : e->header.starts);
+    }
+    return a ? end_call(q, b, OF_FAILURES, 6) : LI_OK;
+}
+
 static li_status add_delays(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_event *e = next_change(b->changes, LII_PG_DELAYED);
@@ -401,6 +426,21 @@ static li_status add_delays(lii_pg *q, lii_pg_batch *b)
     return end_call(q, b, OF_DELAY, 7);
 }
 
+/* The first try of a batch must arrive at about the time that we expect. A later one may be as slow as it likes. */
+static void add_fence(lii_pg *q, lii_pg_batch *b)
+{
+    enum { TOLERANCE_MS = 1000 };
+    lii_pg_call *call = &b->calls[b->n_calls++];
+    int checks_clock = q->sharing && !b->has_compared_clocks;
+    uint64_t now_ms = lii_pg_to_db(q, lii_pg_host_ms(q));
+
+    lii_pg_call_init(call, LII_PG_FENCE);
+    lii_pg_add_number(call, q->batch.id);
+    lii_pg_add_number(call, q->batch.number + 1);
+    lii_pg_add_number(call, checks_clock ? now_ms - TOLERANCE_MS : 0);
+    lii_pg_add_number(call, checks_clock ? now_ms + TOLERANCE_MS : UINT64_MAX);
+}
+
 /* The first call names the commit: of two copies of it one changes nothing. */
 li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
 {
@@ -409,9 +449,7 @@ li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
     b->n_calls = b->n_ends = 0;
     b->n_resolves = 0;
     b->ends = b->keys = b->uniques = -1;
-    lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_FENCE);
-    lii_pg_add_number(&b->calls[0], q->batch.id);
-    lii_pg_add_number(&b->calls[0], q->batch.number + 1);
+    add_fence(q, b);
     status = add_plain_puts(q, b);
     if (status == LI_OK)
         status = add_keyed_puts(q, b);
@@ -423,6 +461,8 @@ li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
         status = add_settings(q, b);
     if (status == LI_OK)
         status = add_appends(q, b);
+    if (status == LI_OK)
+        status = add_failures(q, b);
     if (status == LI_OK)
         status = add_ends(q, b, LII_PG_ENDED, LII_PG_END, OF_END);
     if (status == LI_OK)

@@ -105,7 +105,7 @@ li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *us
         if (since_ms && since_ms < now_ms && now_ms - since_ms > oldest_ms)
             oldest_ms = now_ms - since_ms;
     }
-    silent_ms = atomic_load(&q->is_threaded) ? lii_pg_clock_ms() - q->locked.alive_ms : 0;
+    silent_ms = atomic_load(&q->has_keeper) ? lii_pg_clock_ms() - q->locked.alive_ms : 0;
     pthread_mutex_unlock(&q->lock);
     lii_buf_init(&out, &q->allocator);
     {

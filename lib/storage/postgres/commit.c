@@ -5,6 +5,7 @@
  * into a row of ours. When no answer comes, that row tells whether the commit is there; it is sent again only if it is
  * not. Ends and delays name their lease, so that writing them twice does nothing. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +29,7 @@ void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e)
 /* ---- written, or not */
 
 /* Lanes that have no row yet get one. */
-static li_status name_lanes(lii_pg *q, const lii_pg_batch *b)
+static li_status name_lanes(lii_pg *q, lii_pg_batch *b)
 {
     const lii_pg_request *r;
     PGresult *result;
@@ -46,10 +47,11 @@ static li_status name_lanes(lii_pg *q, const lii_pg_batch *b)
             lane = &q->locked.lanes[r->events[i].header.lane];
             lii_pg_add_bytes(&call, lane->name, lane->name_len); /* stays where it is */
             pthread_mutex_unlock(&q->lock);
-            status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
+            status = lii_pg_ask(q, &q->commit, &call, 1, &result, &b->error);
             if (status == LI_OK) {
                 pthread_mutex_lock(&q->lock);
-                q->locked.lanes[r->events[i].header.lane].id = (uint32_t)lii_pg_number(result, 0, 0);
+                lane = &q->locked.lanes[r->events[i].header.lane];
+                status = lii_pg_know_lane_locked(q, lii_pg_number(result, 0, 0), lii_piece(lane->name, lane->name_len));
                 pthread_mutex_unlock(&q->lock);
             }
             lii_pg_clear(&result, 1);
@@ -90,7 +92,7 @@ static void tell_known(lii_pg *q, const li_event_header *h, const PGresult *foun
     memcpy(id.bytes, lii_pg_bytes(found, row, 3).ptr, sizeof id.bytes);
     if (!is_unique)
         host->key(host->engine, h->lane, key.ptr, key.len, &id, lii_pg_from_db(q, lii_pg_number(found, row, 4)));
-    else if (host->size >= sizeof *host && host->unique_key)
+    else if (host->size > offsetof(li_queue_host, unique_key) && host->unique_key)
         host->unique_key(host->engine, h->lane, key.ptr, key.len, &id);
 }
 
@@ -202,7 +204,7 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
     if (b->n_calls == 1)
         return LI_OK;
     began_ms = lii_pg_clock_ms();
-    status = lii_pg_ask(q, &q->commit, b->calls, b->n_calls, results, NULL);
+    status = lii_pg_ask(q, &q->commit, b->calls, b->n_calls, results, &b->error);
     if (status == LI_OK) {
         q->batch.number++;
         atomic_fetch_add(&q->told.commits, 1);
@@ -218,7 +220,7 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
 }
 
 /* Is the commit there whose answer did not come? */
-static li_status look_up(lii_pg *q, int *is_there)
+static li_status look_up(lii_pg *q, int *is_there, li_error *err)
 {
     PGresult *result;
     lii_pg_call call;
@@ -229,7 +231,7 @@ static li_status look_up(lii_pg *q, int *is_there)
     atomic_fetch_add(&q->told.looked_up, 1);
     lii_pg_call_init(&call, LII_PG_LOOK_UP);
     lii_pg_add_number(&call, q->batch.id);
-    status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
+    status = lii_pg_ask(q, &q->commit, &call, 1, &result, err);
     if (status == LI_OK && PQntuples(result) == 0) {
         q->batch.id = 0; /* our row is gone: nobody has looked for days */
     } else if (status == LI_OK) {
@@ -269,7 +271,9 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
     for (;;) {
         status = LI_OK;
         if (q->batch.is_doubted) {
-            status = look_up(q, &is_there);
+            status = look_up(q, &is_there, &b->error);
+            if (status == LI_OK && q->sharing)
+                b->has_compared_clocks = lii_pg_ask_clock(q, &q->commit) == LI_OK;
             q->batch.is_doubted = status != LI_OK;
             if (status == LI_OK && is_there && b->n_calls > 0) {
                 ask_for_known(q, b);
@@ -368,6 +372,25 @@ static li_status write_changes_first(lii_pg *q, lii_pg_batch *b)
     return status == LI_E_UNKNOWN ? LI_E_IO : status; /* the requests were not sent */
 }
 
+/* The notification names the lane of the first due event. Its listeners find the others by polling soon after. */
+static void notify_others(lii_pg *q, const lii_pg_batch *b)
+{
+    for (lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
+        for (size_t i = 0; i < r->n; i++)
+            if (r->events[i].header.due_ms <= r->events[i].header.accepted_ms) {
+                lii_pg_notify(q, r->events[i].header.lane);
+                return;
+            }
+}
+
+/* Keeps the reason why the database could not be reached for lii_pg_check, where a sender finds it. */
+static void note_trouble_locked(lii_pg *q, const lii_pg_batch *b, li_status status)
+{
+    q->locked.commit_trouble[0] = '\0';
+    if (status != LI_OK && !q->commit.conn)
+        snprintf(q->locked.commit_trouble, sizeof q->locked.commit_trouble, "%.199s", b->error.text);
+}
+
 static _Thread_local int is_answering; /* this thread is in a callback: it cannot wait for that to end */
 
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
@@ -378,6 +401,7 @@ static void commit(lii_pg *q)
     lii_pg_batch b;
 
     memset(&b, 0, sizeof b);
+    b.error.size = sizeof b.error;
     pthread_mutex_lock(&q->lock);
     lii_pg_batch_take_locked(q, &b);
     pthread_mutex_unlock(&q->lock);
@@ -390,7 +414,10 @@ static void commit(lii_pg *q)
             r->status = status;
     if (b.changes)
         settle_changes(q, &b, status);
+    if (status == LI_OK)
+        notify_others(q, &b);
     pthread_mutex_lock(&q->lock);
+    note_trouble_locked(q, &b, status);
     for (r = b.requests; r; r = r->next)
         if (r->kind == LII_PG_A_PUT)
             settle_put_locked(q, r);
@@ -429,6 +456,8 @@ void lii_pg_flush(lii_pg *q)
 {
     uint64_t asked, changed;
 
+    if (lii_pg_is_keeper()) /* the callbacks of a driven engine must stay on the application's threads */
+        return;
     pthread_mutex_lock(&q->lock);
     asked = q->locked.asked;
     changed = q->locked.changed;

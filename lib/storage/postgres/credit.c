@@ -3,13 +3,12 @@
  * Whoever has none left asks for one, then for two, four and so on. A moment later it gives back what no handler uses;
  * and, when others wait, what its handlers use, as they end. A host that has given no sign of life for half a TTL has
  * no credits: its own end with their last handler, before anybody else gets them. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
 
-enum { MOMENT_MS = 100, REFUSED_MS = 30 };
+enum { MOMENT_MS = 100, REFUSED_MS = 30, YIELD_MS = 10 };
 
 static lii_pg_credit *credit_of(lii_pg *q, const char *function)
 {
@@ -41,7 +40,7 @@ static uint64_t living_host(lii_pg *q)
     size_t i;
 
     pthread_mutex_lock(&q->lock);
-    if (!atomic_load(&q->is_threaded) || lii_pg_clock_ms() - q->locked.alive_ms <= q->ttl_ms / 2)
+    if (!atomic_load(&q->has_keeper) || lii_pg_clock_ms() - q->locked.alive_ms <= q->ttl_ms / 2)
         host = q->locked.id;
     pthread_mutex_unlock(&q->lock);
     if (host != 0 && host != q->lending.host) {
@@ -112,6 +111,7 @@ void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t
             c->is_doubted = 1;
         if (n > 0) {
             c->held += n;
+            c->is_yielding = 0;
             c->next *= 2;
             q->host->lend(q->host->engine, c->name, c->held);
         } else {
@@ -137,7 +137,8 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     lii_pg_add_number(&call, q->lending.host);
     lii_pg_add_number(&call, c->held);
     c->is_doubted = lii_pg_ask(q, &q->lend, &call, 1, &result, NULL) != LI_OK;
-    if (!c->is_doubted && lii_pg_number(result, 0, 0) != 0)
+    c->is_yielding = !c->is_doubted && lii_pg_number(result, 0, 0) != 0;
+    if (c->is_yielding)
         c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS; /* it is their turn */
     else if (c->held > 0)
         q->host->lend(q->host->engine, c->name, c->held);
@@ -196,10 +197,34 @@ void lii_pg_lending_end(lii_pg *q)
     pthread_mutex_unlock(&q->lend.lock);
 }
 
+/* Returns the credits that other hosts wait for and whose handlers have ended. Returns 1 if more are to follow. */
+static int yield_unused(lii_pg *q)
+{
+    int has_more = 0;
+
+    for (size_t i = 0; i < q->lending.n; i++) {
+        lii_pg_credit *c = &q->lending.credits[i];
+
+        if (!c->is_yielding || c->held == 0)
+            continue;
+        if (q->host->lend(q->host->engine, c->name, 0) < c->held)
+            give_back(q, c);
+        has_more = 1;
+    }
+    return has_more;
+}
+
+static void wait_a_moment(lii_pg *q)
+{
+    uint64_t until_ns = lii_os_after_ms(MOMENT_MS);
+
+    while (!q->lending.is_stopping && lii_os_now_ns() < until_ns)
+        lii_os_cond_wait(&q->lending.work, &q->lend.lock, yield_unused(q) ? lii_os_after_ms(YIELD_MS) : until_ns);
+}
+
 void *lii_pg_lender(void *user)
 {
     lii_pg *q = user;
-    struct timespec until;
 
     pthread_mutex_lock(&q->lend.lock);
     while (!q->lending.is_stopping) {
@@ -207,12 +232,7 @@ void *lii_pg_lender(void *user)
             pthread_cond_wait(&q->lending.work, &q->lend.lock);
             continue;
         }
-        clock_gettime(CLOCK_MONOTONIC, &until);
-        until.tv_nsec += MOMENT_MS * 1000000;
-        until.tv_sec += until.tv_nsec / 1000000000;
-        until.tv_nsec %= 1000000000;
-        while (!q->lending.is_stopping && pthread_cond_timedwait(&q->lending.work, &q->lend.lock, &until) != ETIMEDOUT)
-            continue;
+        wait_a_moment(q);
         give_back_all(q);
     }
     pthread_mutex_unlock(&q->lend.lock);

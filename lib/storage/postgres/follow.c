@@ -106,7 +106,7 @@ void lii_pg_following_free(lii_pg *q)
 li_status lii_pg_guard_write(lii_pg *q, const li_store_change *changes, size_t n, lii_pg_guard *guard)
 {
     int has_followed = 0;
-    int is_holder;
+    int is_holder, is_checked;
     li_status status = LI_OK;
     size_t i;
 
@@ -117,8 +117,10 @@ li_status lii_pg_guard_write(lii_pg *q, const li_store_change *changes, size_t n
             status = changes[i].is_removal ? LI_OK : note_key_locked(q, changes[i].table, changes[i].key);
         }
     is_holder = n > 0 && q->following.is_holding && pthread_equal(q->following.holder, pthread_self());
-    if (is_holder || (has_followed && (q->following.is_active || changes[0].reserved == LII_ROWS_ARE_UNCHANGED)))
-        *guard = (lii_pg_guard){ q->following.applied, q->following.writer, is_holder ? q->owner : 0 };
+    is_checked = is_holder ||
+                 (has_followed && (q->following.is_active || changes[0].reserved == LII_ROWS_ARE_UNCHANGED));
+    if (is_checked || (has_followed && q->sharing))
+        *guard = (lii_pg_guard){ q->following.applied, q->following.writer, is_holder ? q->owner : 0, !is_checked };
     pthread_mutex_unlock(&q->following.lock);
     return status;
 }
@@ -193,7 +195,7 @@ li_status lii_pg_lock(void *self, li_error *err)
                 err, LI_E_TIMEOUT, LI_DETAIL_NONE, NULL, 0,
                 "%s: another server has been changing the configuration for more than %d seconds; try again", q->place,
                 LOCK_PATIENCE_MS / 1000);
-        if (q->host && !atomic_load(&q->is_threaded))
+        if (q->host && !atomic_load(&q->has_keeper))
             lii_pg_beat(q); /* a server that waits while it starts is not dead */
         n_tries++;
         if (!lii_pg_pause(q, n_tries / 4 < LOCK_POLL_MOST_MS ? 1 + n_tries / 4 : LOCK_POLL_MOST_MS))
@@ -302,7 +304,7 @@ li_status lii_pg_changes(void *self, li_store_apply apply, void *user, li_error 
     renew_lock(q);
     lii_pg_call_init(&call, LII_PG_NEW_CHANGES);
     pthread_mutex_lock(&q->following.lock);
-    q->following.is_active = 1;
+    q->following.is_active = !q->sharing || atomic_load(&q->sharing->has_caller_refreshed);
     lii_pg_add_number(&call, q->following.applied.revision);
     lii_pg_add_number(&call, q->following.applied.stamp);
     lii_pg_add_number(&call, q->following.writer);

@@ -1,5 +1,5 @@
-/* keeper.c - what a host does beside its events: it gives a sign of life, learns who is gone, and finds what others
- * put.
+/* keeper.c - heartbeats, the detection of dead hosts, and maintenance. The thread of watch.c calls it, or without that
+ * thread, the engine's own calls.
  *
  * A host counts up in its row. Only who saw a counter stand still for a whole TTL, on a connection without a gap, calls
  * its host gone: after a restart of the database everybody looks dead. Who finds itself gone takes nothing before it
@@ -12,7 +12,6 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    BEATS = 5,        /* signs of life in a TTL */
     COUNT_MS = 5000,  /* between two counts, and at least */
     COUNT_SHARE = 50, /* so many times as long as one takes */
     FORGET_MS = 600000,
@@ -66,7 +65,7 @@ static li_status inherit(lii_pg *q, li_error *err)
     li_status status = look_for_name(q, &first_id, &first, err);
 
     while (status == LI_OK && first_id != 0 && lii_pg_clock_ms() < until_ms) {
-        usleep((useconds_t)(q->ttl_ms * 1000 / BEATS / 4));
+        usleep((useconds_t)(q->ttl_ms * 1000 / LII_PG_BEATS / 4));
         status = look_for_name(q, &id, &beat, err);
         if (status == LI_OK && (id != first_id || beat != first || n_opened != q->keep.n_opened))
             return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, q->name, LI_Z,
@@ -78,22 +77,12 @@ static li_status inherit(lii_pg *q, li_error *err)
     return status;
 }
 
-/* Clocks of hosts may differ: a difference that matters is kept out of the rows. One of more than a day is a
- * simulation's own time. */
-static void compare_clocks(lii_pg *q, uint64_t database_ms)
-{
-    enum { LEAST_MS = 1000, MOST_MS = 86400000 };
-    int64_t ahead_ms = (int64_t)(q->host->now_ms(q->host->engine) - database_ms);
-
-    if ((ahead_ms > LEAST_MS || ahead_ms < -LEAST_MS) && ahead_ms < MOST_MS && ahead_ms > -MOST_MS)
-        q->ahead_ms = ahead_ms;
-}
-
 static li_status register_host(lii_pg *q, int *is_taken, li_error *err)
 {
     PGresult *result;
     lii_pg_call call;
     li_status status;
+    uint64_t asked_ms = lii_pg_host_ms(q);
     char place[100];
 
     memset(place, 0, sizeof place);
@@ -109,8 +98,7 @@ static li_status register_host(lii_pg *q, int *is_taken, li_error *err)
     if (status == LI_OK) {
         PGresult *done;
 
-        if (q->keeping.n_opened == 0) /* once: what we have in memory goes by it */
-            compare_clocks(q, lii_pg_number(result, 0, 1));
+        lii_pg_compare_clocks(q, asked_ms, lii_pg_number(result, 0, 1));
         lii_pg_call_init(&call, LII_PG_OWNER);
         lii_pg_add_number(&call, q->owner);
         lii_pg_add_number(&call, lii_pg_number(result, 0, 0));
@@ -157,6 +145,7 @@ li_status lii_pg_host_begin(lii_pg *q, li_error *err)
             break;
     }
     if (status == LI_OK) {
+        lii_pg_ask_clock(q, &q->keep); /* the registration was slow, so it gave only a rough difference */
         read_hosts(q);
         raise_oldest(q);
     }
@@ -211,11 +200,24 @@ static int has_stood_still(lii_pg *q, uint64_t id, uint64_t beat, uint64_t now_m
 
     if (!w)
         return 0;
+    w->seen_ms = now_ms;
     if (w->beat != beat) {
         w->beat = beat;
         w->since_ms = now_ms;
     }
     return now_ms - w->since_ms > q->ttl_ms;
+}
+
+/* Stops watching the hosts that were not listed as alive at now_ms. */
+static void unwatch_gone(lii_pg *q, uint64_t now_ms)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < q->keeping.n_hosts; i++)
+        if (q->keeping.hosts[i].seen_ms == now_ms)
+            q->keeping.hosts[n++] = q->keeping.hosts[i];
+    q->keeping.n_hosts = n;
+    atomic_store(&q->has_peers, n > 0);
 }
 
 /* Keep who is gone. A row that is not there any more had no leases left. */
@@ -240,8 +242,6 @@ static void keep_gone(lii_pg *q, const uint64_t *ids, size_t n)
     }
     pthread_mutex_unlock(&q->lock);
     lii_free(&q->allocator, old);
-    if (is_news)
-        q->keeping.looked_ms = 0;
 }
 
 static void read_hosts(lii_pg *q)
@@ -269,42 +269,13 @@ static void read_hosts(lii_pg *q)
         }
         if (gone)
             keep_gone(q, gone, n);
+        unwatch_gone(q, now_ms);
         lii_free(&q->allocator, gone);
     }
     lii_pg_clear(&result, 1);
 }
 
 /* ---- from time to time */
-
-/* Lanes with events that are due and free: the engine is told, whoever put them there. */
-static void wake_lanes(lii_pg *q)
-{
-    lii_buf arrays[2];
-    PGresult *results[2];
-    lii_pg_call calls[2];
-    uint32_t number;
-    int i;
-
-    lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
-    lii_pg_call_init(&calls[1], LII_PG_DUE_LANES);
-    lii_pg_add_number(&calls[1], lii_pg_to_db(q, q->host->now_ms(q->host->engine)));
-    lii_pg_add_free(q, &calls[1], arrays);
-    if (lii_pg_ask(q, &q->keep, calls, 2, results, NULL) == LI_OK)
-        for (i = 0; i < PQntuples(results[1]); i++) {
-            pthread_mutex_lock(&q->lock);
-            number = lii_pg_number_of_locked(q, lii_pg_number(results[1], i, 0));
-            if (number == UINT32_MAX &&
-                lii_pg_know_lane_locked(q, lii_pg_number(results[1], i, 0), lii_pg_bytes(results[1], i, 1)) == LI_OK)
-                number = lii_pg_number_of_locked(q, lii_pg_number(results[1], i, 0));
-            if (number != UINT32_MAX)
-                q->locked.lanes[number].from_start_ms = q->locked.lanes[number].next_due = 0;
-            pthread_mutex_unlock(&q->lock);
-            if (number != UINT32_MAX && !lii_pg_tell_lane(q, number))
-                q->host->wake(q->host->engine, number);
-        }
-    lii_pg_clear(results, 2);
-    lii_pg_end_free(arrays);
-}
 
 static void give_sign(lii_pg *q)
 {
@@ -327,11 +298,13 @@ static void give_sign(lii_pg *q)
     lii_pg_add_number(&call, (uint64_t)atomic_load(&q->is_leaving));
     status = lii_pg_ask_keep(q, &call, &result, &err);
     /* the connection was closed while it was idle */
-    if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / BEATS)
+    if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
         status = lii_pg_ask_keep(q, &call, &result, &err);
     is_gone = status == LI_OK && PQntuples(result) == 0;
     pthread_mutex_lock(&q->lock);
     snprintf(q->locked.trouble, sizeof q->locked.trouble, "%.199s", status == LI_OK ? "" : err.text);
+    if (status == LI_OK)
+        q->locked.commit_trouble[0] = '\0';
     if (is_gone)
         q->locked.id = 0;
     else if (status == LI_OK)
@@ -356,7 +329,10 @@ li_status lii_pg_check(void *self, li_error *err)
     pthread_mutex_lock(&q->lock);
     if (q->locked.trouble[0])
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s", q->locked.trouble);
-    else if (silent_ms > q->ttl_ms / BEATS * (BEATS - 2))
+    else if (q->locked.commit_trouble[0])
+        status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s",
+                          q->locked.commit_trouble);
+    else if (silent_ms > q->ttl_ms / LII_PG_BEATS * (LII_PG_BEATS - 2))
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database has not responded for %llu ms",
                           q->place, (unsigned long long)silent_ms);
     pthread_mutex_unlock(&q->lock);
@@ -409,11 +385,14 @@ static void forget(lii_pg *q)
 
     if (host->keys_since) {
         lii_pg_call_init(&call, LII_PG_OLD_KEYS);
-        lii_pg_add_number(&call, lii_pg_to_db(q, host->keys_since(host->engine)));
+        lii_pg_add_number(&call, lii_pg_keys_since(q));
         lii_pg_ask_keep(q, &call, &result, NULL);
         lii_pg_clear(&result, 1);
     }
     lii_pg_call_init(&call, LII_PG_FORGET_CHANGES);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
+    lii_pg_call_init(&call, LII_PG_FORGET_BATCHES);
     lii_pg_ask_keep(q, &call, &result, NULL);
     lii_pg_clear(&result, 1);
     lii_pg_call_init(&call, LII_PG_FORGET_HOSTS);
@@ -454,17 +433,22 @@ static void look_at_health(lii_pg *q)
 void lii_pg_beat(lii_pg *q)
 {
     uint64_t now_ms = lii_pg_clock_ms();
-    uint64_t wait_ms = q->ttl_ms / BEATS;
+    uint64_t wait_ms = q->ttl_ms / LII_PG_BEATS;
 
     if (now_ms - q->keeping.beat_ms < wait_ms)
         return;
     pthread_mutex_lock(&q->keep.lock);
     q->keeping.beat_ms = now_ms;
     give_sign(q);
+    if (!q->keep.conn && atomic_load(&q->has_keeper)) { /* each further statement would wait for the database again */
+        q->watching.look_ms = UINT64_MAX;
+        pthread_mutex_unlock(&q->keep.lock);
+        return;
+    }
     read_hosts(q);
     raise_oldest(q);
-    if (atomic_load(&q->is_threaded)) {
-        wake_lanes(q);
+    if (atomic_load(&q->has_keeper)) {
+        lii_pg_look(q, 1);
         vacuum(q);
         look_for_changes(q);
         lii_pg_tell_keys(q, NULL);
@@ -485,14 +469,4 @@ void lii_pg_beat(lii_pg *q)
         q->keeping.forgot_ms = now_ms;
     }
     pthread_mutex_unlock(&q->keep.lock);
-}
-
-void *lii_pg_keeper(void *user)
-{
-    lii_pg *q = user;
-
-    do {
-        lii_pg_beat(q);
-    } while (lii_pg_pause(q, (unsigned)(q->ttl_ms / BEATS)));
-    return NULL;
 }

@@ -150,7 +150,7 @@ static void tell_lanes(lii_pg *q, const PGresult *result)
     uint32_t number;
     int i;
 
-    for (i = 0; i < PQntuples(result) && atomic_load(&q->is_threaded); i++) {
+    for (i = 0; i < PQntuples(result) && atomic_load(&q->has_keeper); i++) {
         pthread_mutex_lock(&q->lock);
         number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
         pthread_mutex_unlock(&q->lock);
@@ -183,6 +183,7 @@ static void count_end(lii_pg *q, const PGresult *result)
         all += lii_pg_number(result, i, 1);
     pthread_mutex_lock(&q->lock);
     known = q->locked.events;
+    q->locked.n_counted = all;
     if ((q->keeping.count_is_quiet && q->keeping.count_moves == q->locked.moves) ||
         (known > all ? known - all : all - known) > 1000 + known / 10)
         take_counts_locked(q, result);
@@ -207,6 +208,38 @@ li_status lii_pg_count(lii_pg *q, li_error *err)
         count_end(q, result);
     lii_pg_clear(&result, 1);
     return status;
+}
+
+/* Our estimate does not know which events other hosts have finished since the last count. A large queue is left to the
+ * keeper, because its count takes too long for a sender. */
+void lii_pg_recount(lii_pg *q)
+{
+    enum { FEW = 1000, MANY = 100000, SHARE = 10 };
+    uint64_t began_ms = lii_pg_clock_ms();
+    PGresult *result;
+    lii_pg_call call;
+    int is_due;
+
+    pthread_mutex_lock(&q->lock);
+    is_due = q->locked.n_counted <= MANY && began_ms >= q->locked.recount_ms;
+    pthread_mutex_unlock(&q->lock);
+    if (!is_due || lii_pg_check(q, NULL) != LI_OK)
+        return;
+    lii_pg_call_init(&call, LII_PG_COUNTS);
+    pthread_mutex_lock(&q->take.lock);
+    if (lii_pg_ask(q, &q->take, &call, 1, &result, NULL) == LI_OK) {
+        pthread_mutex_lock(&q->lock);
+        take_counts_locked(q, result);
+        q->locked.n_counted = q->locked.events;
+        if (q->locked.n_counted > FEW)
+            q->locked.recount_ms = began_ms + SHARE * (lii_pg_clock_ms() - began_ms);
+        for (lii_pg_request *r = q->locked.first; r; r = r->next)
+            if (r->kind == LII_PG_A_PUT)
+                lii_pg_count_put_locked(q, r);
+        pthread_mutex_unlock(&q->lock);
+    }
+    pthread_mutex_unlock(&q->take.lock);
+    lii_pg_clear(&result, 1);
 }
 
 static void count_read(lii_pg *q)
@@ -258,7 +291,7 @@ li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
     if (!host->key || !host->keys_since)
         return LI_OK;
     lii_pg_call_init(&call, LII_PG_TELL_KEYS);
-    lii_pg_add_number(&call, lii_pg_to_db(q, q->keeping.told_ms ? q->keeping.told_ms : host->keys_since(host->engine)));
+    lii_pg_add_number(&call, q->keeping.told_ms ? lii_pg_to_db(q, q->keeping.told_ms) : lii_pg_keys_since(q));
     q->keeping.told_ms = now_ms > OVERLAP_MS ? now_ms - OVERLAP_MS : 0;
     status = lii_pg_ask_keep(q, &call, &result, err);
     for (i = 0; status == LI_OK && i < PQntuples(result); i++) {
@@ -268,7 +301,8 @@ li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
         key = lii_pg_bytes(result, i, 1);
         memcpy(id.bytes, lii_pg_bytes(result, i, 2).ptr, sizeof id.bytes);
         accepted_ms = lii_pg_from_db(q, lii_pg_number(result, i, 3));
-        if (number != UINT32_MAX)
+        /* A key from before the host's clock began would last too long there. The database still checks it. */
+        if (number != UINT32_MAX && (accepted_ms != LII_PG_LONG_AGO || !q->sharing))
             status =
                 host->key(host->engine, number, key.ptr, key.len, &id, accepted_ms < now_ms ? accepted_ms : now_ms);
     }

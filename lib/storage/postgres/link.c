@@ -143,7 +143,7 @@ uint64_t lii_pg_silent_ms(lii_pg *q)
 {
     uint64_t since_ms = atomic_load(&q->unanswered_ms);
 
-    if (since_ms && atomic_load(&q->is_threaded))
+    if (since_ms && atomic_load(&q->has_keeper))
         return lii_pg_clock_ms() - since_ms;
     return 0;
 }

@@ -9,7 +9,10 @@
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   lanes.c    lanes, and what is in them
- *   keeper.c   the sign of life, hosts that are gone, lanes that others put events into
+ *   keeper.c   heartbeats, dead hosts and maintenance
+ *   watch.c    the keeper's thread, which also notices the events and settings of other hosts
+ *   clock.c    converts between the host's clock and the database's
+ *   outcome.c  the state of an event that another host may have run
  *   credit.c   reserved concurrency, which hosts lend each other
  *   cluster.c  what is told of the hosts
  *   follow.c   the changes of settings that other hosts have made, and the lock for changes
@@ -35,12 +38,14 @@
 #include "base/crc.h"
 #include "base/error.h"
 #include "base/options.h"
+#include "base/os.h"
+#include "base/sharing.h"
 #include "base/slice.h"
 #include "base/table.h"
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 4,      /* version of the tables */
+    LII_PG_SCHEMA = 5,      /* version of the tables */
     LII_PG_EXPORTABLE = 3,  /* the lowest version that an export reads without an upgrade */
     LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
     LII_PG_HOST_SHIFT = 40, /* of a lease: where the host's number begins */
@@ -53,8 +58,8 @@ enum {
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
-    LII_PG_ARRAYS = 57,                      /* arguments of a commit */
-    LII_PG_CALLS = 13 + LII_PG_MESSAGE_CALLS /* and its statements */
+    LII_PG_ARRAYS = 63,                      /* arguments of a commit */
+    LII_PG_CALLS = 14 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
 
 /* ---- statements: @ stands for the schema (schema.c) */
@@ -62,6 +67,7 @@ enum {
     X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
     X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
+    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(WRITER) X(FORGET_BATCHES) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
@@ -141,13 +147,20 @@ struct lii_pg_event {
     uint64_t key;
     uint64_t lease;
     uint64_t until_ms;
+    uint64_t row_due;   /* by the database's clock */
     const char *record; /* in data */
     uint32_t record_len;
     uint32_t slot;
     uint8_t lost;
     uint8_t outcome;
-    uint8_t change; /* LII_PG_ENDED, …; 0: leased */
-    uint8_t reserved;
+    uint8_t change;     /* LII_PG_ENDED, …; 0: leased */
+    uint8_t is_marked;  /* the take has already counted its start in the row */
+    uint8_t is_started; /* its handler was entered during this lease */
+    struct {            /* as in li_outcome; state 0: it has not failed */
+        uint8_t state;
+        uint8_t condition;
+        uint8_t drop_reason;
+    } failure;
     char data[]; /* payload, tail, record */
 };
 
@@ -172,6 +185,7 @@ typedef struct lii_pg_lane {
     uint64_t from_start_ms; /* monotonic: when one last began at the start */
     uint64_t next_due;      /* what next_due says, if it is known */
     int is_due_known;
+    int is_woken;     /* the engine was told of due events, and has not come for them yet */
     int is_asked_for; /* the engine knows it */
 } lii_pg_lane;
 
@@ -191,6 +205,7 @@ typedef struct lii_pg_guard {
     lii_pg_cursor applied; /* no other writer has changed its rows after this */
     uint64_t writer;       /* 0: the write has no conditions */
     uint64_t holder;       /* this host still holds the lock; 0: it need not */
+    int may_overwrite;     /* the write succeeds even if another writer has changed its rows */
 } lii_pg_guard;
 
 typedef struct lii_pg_request {
@@ -219,6 +234,7 @@ typedef struct lii_pg_watched {
     uint64_t id;
     uint64_t beat;
     uint64_t since_ms;
+    uint64_t seen_ms; /* when it was last listed as alive */
 } lii_pg_watched;
 
 /* Reserved concurrency of a function. */
@@ -229,7 +245,7 @@ typedef struct lii_pg_credit {
     uint64_t next;     /* so many are asked for next time */
     uint64_t again_ms; /* monotonic: not before */
     int is_doubted;    /* more may be ours */
-    int reserved;
+    int is_yielding;   /* other hosts wait, so each credit goes back as soon as its handler ends */
 } lii_pg_credit;
 
 struct lii_pg {
@@ -243,8 +259,13 @@ struct lii_pg {
     lii_crc_words crc;
     char place[128]; /* for messages: server and database */
     uint64_t ttl_ms;
-    atomic_uint refs; /* queue, store */
-    atomic_int is_threaded;
+    atomic_uint refs;       /* queue, store */
+    atomic_int is_threaded; /* the engine has workers, and the committer runs */
+    atomic_int has_keeper;  /* the keeper and the lender run; otherwise the engine's calls do their work */
+    atomic_int has_taken;   /* the engine has asked for events, so it does not only send */
+    atomic_int has_peers;   /* other hosts were alive at the last heartbeat */
+    int is_watching;        /* lii_sharing_ops.watch is on */
+    lii_sharing *sharing;   /* NULL: the host is no engine, or has a virtual clock */
     /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */
     atomic_ullong unanswered_ms;
     atomic_int is_leaving; /* its process ends soon */
@@ -259,15 +280,21 @@ struct lii_pg {
     } told;
     atomic_int is_changed; /* another host has changed settings since we read them */
     uint64_t seen_change;  /* the last one of that time */
-    int64_t ahead_ms;      /* of the database's clock, by which rows have their times, is the engine's */
     uint64_t owner;        /* our row of batches when we opened: what is in our memory is under it */
+
+    struct {                   /* clock.c; changed under lock */
+        atomic_llong ahead_ms; /* the host's clock minus the database's */
+        int64_t least_ms;      /* the range of all values that it has had */
+        int64_t most_ms;
+        int is_known;
+    } clock;
 
     atomic_ullong n_demotions; /* how often the database was found to be read-only; older connections are replaced */
 
     lii_pg_link commit;   /* whoever has the turn */
     lii_pg_link take;     /* takes, questions */
     lii_pg_link keep;     /* the keeper */
-    lii_pg_link starts;   /* starts of handlers: sent, and not waited for */
+    lii_pg_link starts;   /* starts of handlers that their take has not counted */
     lii_pg_link care;     /* while the table is vacuumed; the keeper's */
     lii_pg_link lend;     /* credits */
     lii_pg_link follow;   /* changes of settings, and their lock */
@@ -277,16 +304,17 @@ struct lii_pg {
     const li_store_host *store_host;
     int is_closing; /* the engine is told nothing any more */
 
-    struct {                 /* of who has the turn */
-        uint64_t id;         /* of our row of batches; 0: none yet */
-        uint64_t number;     /* of the last commit that is known to be there */
-        int is_doubted;      /* the next one may be there, too */
-        uint64_t failing_ms; /* monotonic: when the first commit of a row failed; 0: they go well */
+    struct {                  /* of who has the turn */
+        uint64_t id;          /* of our row of batches; 0: none yet */
+        uint64_t number;      /* of the last commit that is known to be there */
+        int is_doubted;       /* the next one may be there, too */
+        uint64_t failing_ms;  /* monotonic: when the first commit of a row failed; 0: they go well */
+        uint64_t notified_ms; /* monotonic: when other hosts were last told of new events */
         lii_buf arrays[LII_PG_ARRAYS];
     } batch;
 
     pthread_mutex_t lock;
-    pthread_cond_t work; /* for the committer and the keeper */
+    pthread_cond_t work; /* for the committer */
     pthread_cond_t idle; /* a turn ended, or a write was answered */
     struct {
         lii_table names; /* lane name -> number + 1 */
@@ -320,8 +348,11 @@ struct lii_pg {
         size_t n_gone;
         uint64_t lost_takes[LII_PG_LOST_TAKES]; /* leases whose answer did not come */
         size_t n_lost_takes;
-        char trouble[200]; /* why the last heartbeat failed; "": it did not */
-        uint64_t late;     /* ends that came too late */
+        char trouble[200];        /* why the last heartbeat failed; "": it did not */
+        char commit_trouble[200]; /* the same for the last commit, until a heartbeat succeeds */
+        uint64_t n_counted;       /* events that the last count found */
+        uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
+        uint64_t late;            /* ends that came too late */
     } locked;
     struct {                   /* of who holds keep.lock */
         lii_pg_watched *hosts; /* the others, by number */
@@ -333,7 +364,6 @@ struct lii_pg {
         uint64_t count_took_ms;
         uint64_t count_moves; /* locked.moves when the count under way began */
         int count_is_quiet;   /* nothing was on its way then */
-        uint64_t looked_ms;
         uint64_t forgot_ms;
         int has_raised_oldest;   /* older releases are locked out */
         uint64_t last_lane;      /* the highest id that we know */
@@ -344,6 +374,11 @@ struct lii_pg {
         char *told[LII_PG_TOLD]; /* and the texts */
         size_t n_told;
     } keeping;
+    struct { /* watch.c: of the keeper's thread */
+        lii_os_wakeup stop;
+        uint64_t look_ms;    /* monotonic: when it next asks for due events and changed settings */
+        uint64_t n_listened; /* keep.n_opened of the connection that listens */
+    } watching;
     struct {                 /* of who holds lend.lock */
         pthread_cond_t work; /* for the lender */
         lii_pg_credit *credits;
@@ -362,7 +397,7 @@ struct lii_pg {
         uint64_t renewed_ms;   /* monotonic: when our lease on the lock was last extended */
         pthread_t holder;      /* while is_holding */
         int is_holding;
-        int is_active; /* the engine applies changes, so its writes have conditions */
+        int is_active; /* the application refreshes, so its writes have conditions */
     } following;
     struct lii_pg_messages *messages; /* message.h; NULL unless one engine has both the queue and the store */
     pthread_t committer;
@@ -370,17 +405,27 @@ struct lii_pg {
     pthread_t lender;
 };
 
-static inline uint64_t lii_pg_to_db(const lii_pg *q, uint64_t ms)
-{
-    if (ms == UINT64_MAX || (q->ahead_ms > 0 && ms < (uint64_t)q->ahead_ms))
-        return ms;
-    return ms - (uint64_t)q->ahead_ms;
-}
+/* ---- clock.c */
+enum { LII_PG_LONG_AGO = 1 }; /* the host's time for everything before its clock began; 0 means "none" */
+uint64_t lii_pg_to_db(const lii_pg *q, uint64_t ms);
+uint64_t lii_pg_from_db(const lii_pg *q, uint64_t ms);
+uint64_t lii_pg_host_ms(const lii_pg *q); /* 0 without a host */
+/* database_ms is the result of a statement that was sent at the host's time asked_ms, and has just returned. */
+void lii_pg_compare_clocks(lii_pg *q, uint64_t asked_ms, uint64_t database_ms);
+li_status lii_pg_ask_clock(lii_pg *q, lii_pg_link *link); /* and compare */
+void lii_pg_db_range(lii_pg *q, uint64_t ms, uint64_t *least,
+                     uint64_t *most);        /* all that lii_pg_to_db ever made of ms */
+uint64_t lii_pg_keys_since(const lii_pg *q); /* li_queue_host.keys_since, by the database's clock */
 
-static inline uint64_t lii_pg_from_db(const lii_pg *q, uint64_t ms)
-{
-    return ms == UINT64_MAX ? ms : ms + (uint64_t)q->ahead_ms;
-}
+/* ---- watch.c */
+li_status lii_pg_keeper_start(lii_pg *q); /* and the lender; both calls may be repeated */
+void lii_pg_keeper_stop(lii_pg *q);
+int lii_pg_is_keeper(void);                     /* whether this is the keeper's thread */
+void lii_pg_look(lii_pg *q, int is_beat);       /* with keep.lock */
+void lii_pg_notify(lii_pg *q, uint32_t number); /* with the turn, after a commit has put due events into this lane */
+
+/* ---- outcome.c */
+li_status lii_pg_find(void *self, uint32_t number, const li_id *id, uint64_t accepted_ms, li_outcome *outcome);
 
 /* ---- schema.c */
 char *lii_pg_sql_text(const lii_pg *q, const char *text); /* with the schema's name; NULL: no memory */
@@ -409,6 +454,8 @@ typedef struct lii_pg_batch {
     int n_resolves;
     int ends;
     size_t n_ends;
+    int has_compared_clocks; /* just before this try */
+    li_error error;          /* of the last try that failed */
 } lii_pg_batch;
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
@@ -452,6 +499,7 @@ size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms,
 
 /* ---- queue.c */
 li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number);
+void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r);
 void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* one event less, in what we count */
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why);
 extern const li_queue_ops lii_pg_queue_ops;
@@ -463,15 +511,16 @@ int lii_pg_tell_lane(lii_pg *q, uint32_t number);      /* 1: the engine did not 
 li_status lii_pg_know_lanes(lii_pg *q, li_error *err); /* those that were made since we asked last */
 li_status lii_pg_count(lii_pg *q, li_error *err);      /* also finds the lanes that others made */
 void lii_pg_count_beside(lii_pg *q);                   /* begins it, or reads it: signs of life do not wait for it */
+void lii_pg_recount(lii_pg *q);                        /* before events are refused; without any lock */
 li_status lii_pg_tell_keys(lii_pg *q, li_error *err);
 
 /* ---- keeper.c */
+enum { LII_PG_BEATS = 5 }; /* heartbeats in a TTL */
 li_status lii_pg_host_begin(lii_pg *q, li_error *err);
 void lii_pg_host_end(lii_pg *q);
 void lii_pg_beat(lii_pg *q); /* what is due now; by the keeper, or by whom drives the engine */
 li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* names, and what is in them; asks with keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
-void *lii_pg_keeper(void *user);
 li_status lii_pg_check(void *self, li_error *err);
 
 /* ---- credit.c */

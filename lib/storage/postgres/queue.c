@@ -97,7 +97,7 @@ static lii_pg_request *copy_events(lii_pg *q, const li_queue_event *events, size
     return r;
 }
 
-static void put_locked(lii_pg *q, lii_pg_request *r)
+void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r)
 {
     size_t i;
 
@@ -113,7 +113,6 @@ static void put_locked(lii_pg *q, lii_pg_request *r)
     q->locked.events += r->n;
     q->locked.bytes += r->bytes;
     q->locked.moves++;
-    lii_pg_ask_locked(q, r);
 }
 
 static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
@@ -137,9 +136,16 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
     r->done = done;
     r->user = user;
     pthread_mutex_lock(&q->lock);
+    if (q->sharing && check_room_locked(q, events, n, bytes, NULL) == LI_E_FULL) {
+        pthread_mutex_unlock(&q->lock);
+        lii_pg_recount(q);
+        pthread_mutex_lock(&q->lock);
+    }
     status = check_room_locked(q, events, n, bytes, err);
-    if (status == LI_OK)
-        put_locked(q, r);
+    if (status == LI_OK) {
+        lii_pg_count_put_locked(q, r);
+        lii_pg_ask_locked(q, r);
+    }
     pthread_mutex_unlock(&q->lock);
     if (status != LI_OK)
         lii_free(&q->allocator, r);
@@ -180,12 +186,19 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
     return status;
 }
 
-/* Whether the handler was entered during a lease. When starts has stopped counting, the other counters show it. */
-static int was_entered(const li_event_header *before, const li_event_header *after)
+static void note_failure(void *self, uint64_t token, int32_t state, int32_t condition, int32_t drop_reason)
 {
-    if (before->starts < UINT8_MAX)
-        return after->starts != before->starts;
-    return after->function_failures != before->function_failures || after->system_failures != before->system_failures;
+    lii_pg *q = self;
+    lii_pg_event *e;
+
+    pthread_mutex_lock(&q->lock);
+    e = find_locked(q, token);
+    if (e) {
+        e->failure.state = (uint8_t)state;
+        e->failure.condition = (uint8_t)condition;
+        e->failure.drop_reason = (uint8_t)drop_reason;
+    }
+    pthread_mutex_unlock(&q->lock);
 }
 
 static li_status queue_delay(void *self, uint64_t token, const li_event_header *header)
@@ -197,7 +210,7 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
     e = find_locked(q, token);
     if (e) {
         lii_pg_lease_end_locked(q, e);
-        if (was_entered(&e->header, header))
+        if (e->is_started || header->starts != e->header.starts)
             e->lost = 0; /* the end of that attempt is known */
         e->header.due_ms = header->due_ms;
         e->header.starts = header->starts;
@@ -264,59 +277,76 @@ static li_status queue_extend(void *self, uint64_t token, uint64_t lease_until_m
     return LI_OK;
 }
 
-/* Sent before the handler is entered, on a connection of its own: it arrives even if the process dies in the handler.
- * It need not wait for the disk either: the event's end would wait for it. */
+/* Most starts were counted by the take. The others wait for the database, because it may drop the statements of a
+ * process that has died. They need not wait for its disk. */
 static void queue_start(void *self, uint64_t token, uint32_t starts)
 {
     lii_pg *q = self;
     lii_pg_event *e;
     lii_pg_call calls[2];
+    PGresult *results[2];
+    int is_counted = 1;
+    int is_suspect = 0;
 
     lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
     lii_pg_call_init(&calls[1], LII_PG_START);
     pthread_mutex_lock(&q->lock);
     e = find_locked(q, token);
     if (e) {
+        is_counted = e->is_marked;
+        is_suspect = e->lost > 0;
+        e->is_marked = 0;
+        e->is_started = 1;
         lii_pg_add_number(&calls[1], e->key);
         lii_pg_add_number(&calls[1], e->lease);
         lii_pg_add_number(&calls[1], starts < 255 ? starts : 255);
     }
     pthread_mutex_unlock(&q->lock);
-    if (!e)
+    if (is_counted)
         return;
+    if (is_suspect) /* if it kills the process, the events that ended before it must not be blamed */
+        lii_pg_flush(q);
     pthread_mutex_lock(&q->starts.lock);
-    lii_pg_send(q, &q->starts, calls, 2);
+    if (lii_pg_ask(q, &q->starts, calls, 2, results, NULL) == LI_E_UNKNOWN) /* the idle connection was closed */
+        lii_pg_ask(q, &q->starts, calls, 2, results, NULL);
     pthread_mutex_unlock(&q->starts.lock);
+    lii_pg_clear(results, 2);
 }
 
-/* This uses the connection of queue_start, so that it cannot overtake the statement that it undoes. */
+/* The process may exit next, so this waits for the database, but only briefly. */
 static void queue_interrupt(void *self)
 {
+    enum { PATIENCE_MS = 1000 };
     lii_pg *q = self;
     lii_pg_call calls[2];
-    uint32_t i;
+    PGresult *results[2];
+    lii_buf arrays[2];
 
-    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
+    lii_buf_init(&arrays[0], &q->allocator);
+    lii_buf_init(&arrays[1], &q->allocator);
+    lii_pg_arrays_begin(arrays, "nn");
     pthread_mutex_lock(&q->lock);
-    for (i = 1; i < q->locked.n_slots; i++) {
-        const lii_pg_event *e = q->locked.slots[i].event;
-        int is_connected;
+    for (uint32_t i = 1; i < q->locked.n_slots; i++) {
+        lii_pg_event *e = q->locked.slots[i].event;
 
         if (!e)
             continue;
-        lii_pg_call_init(&calls[1], LII_PG_INTERRUPT);
-        lii_pg_add_number(&calls[1], e->key);
-        lii_pg_add_number(&calls[1], e->lease);
-        pthread_mutex_unlock(&q->lock);
-        pthread_mutex_lock(&q->starts.lock);
-        lii_pg_send(q, &q->starts, calls, 2);
-        is_connected = q->starts.conn != NULL;
-        pthread_mutex_unlock(&q->starts.lock);
-        if (!is_connected)
-            return; /* each further attempt to connect would delay the shutdown */
-        pthread_mutex_lock(&q->lock);
+        e->is_marked = 0;
+        lii_pg_array_add_number(&arrays[0], e->key);
+        lii_pg_array_add_number(&arrays[1], e->lease);
     }
     pthread_mutex_unlock(&q->lock);
+    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
+    lii_pg_call_init(&calls[1], LII_PG_INTERRUPT);
+    lii_pg_add_array(&calls[1], &arrays[0]);
+    lii_pg_add_array(&calls[1], &arrays[1]);
+    pthread_mutex_lock(&q->starts.lock);
+    q->starts.answer_ms = PATIENCE_MS;
+    lii_pg_ask(q, &q->starts, calls, 2, results, NULL);
+    q->starts.answer_ms = LII_PG_ANSWER_MS;
+    pthread_mutex_unlock(&q->starts.lock);
+    lii_pg_clear(results, 2);
+    lii_pg_end_free(arrays);
 }
 
 /* ---- counts */
@@ -367,6 +397,19 @@ static void tell_safety(lii_pg *q)
     pthread_mutex_unlock(&q->keep.lock);
 }
 
+static li_status watch(void *self, int is_on)
+{
+    lii_pg *q = self;
+
+    q->is_watching = is_on;
+    if (is_on)
+        return lii_pg_keeper_start(q);
+    lii_pg_keeper_stop(q);
+    return LI_OK;
+}
+
+static const lii_sharing_ops sharing_ops = { watch, note_failure, lii_pg_find };
+
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
     lii_pg *q = self;
@@ -376,68 +419,60 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this queue is already in use by another engine",
                         q->place);
     q->host = host;
+    q->sharing = host->size > offsetof(li_queue_host, internal) ? host->internal : NULL;
     pthread_mutex_lock(&q->keep.lock);
     status = lii_pg_host_begin(q, err);
     if (status == LI_OK)
         status = lii_pg_lanes_load(q, err);
     pthread_mutex_unlock(&q->keep.lock);
-    if (status == LI_OK)
-        tell_safety(q);
-    else
+    if (status != LI_OK) {
         q->host = NULL;
-    return status;
+        q->sharing = NULL;
+        return status;
+    }
+    tell_safety(q);
+    if (q->sharing) {
+        q->sharing->ops = &sharing_ops;
+        q->sharing->self = q;
+    }
+    return LI_OK;
 }
 
-static void stop(lii_pg *q, int n_threads)
+static void set_stopping(lii_pg *q, int is_stopping)
 {
-    const pthread_t threads[] = { q->committer, q->keeper, q->lender };
-
-    lii_pg_messages_drive(q, 0);
     pthread_mutex_lock(&q->lock);
-    q->locked.is_stopping = 1;
+    q->locked.is_stopping = is_stopping;
     pthread_cond_broadcast(&q->work);
     pthread_mutex_unlock(&q->lock);
-    pthread_mutex_lock(&q->lend.lock);
-    q->lending.is_stopping = 1;
-    pthread_cond_broadcast(&q->lending.work);
-    pthread_mutex_unlock(&q->lend.lock);
-    while (n_threads > 0)
-        pthread_join(threads[--n_threads], NULL);
-    atomic_store(&q->is_threaded, 0);
-    q->locked.is_stopping = q->lending.is_stopping = 0;
 }
 
-enum { N_THREADS = 3 };
-
-/* Returns how many of the threads have started, for stop(). */
-static int start_threads(lii_pg *q)
+static void stop_threads(lii_pg *q)
 {
-    if (lii_spawn(&q->committer, lii_pg_committer, q) != 0)
-        return 0;
-    if (lii_spawn(&q->keeper, lii_pg_keeper, q) != 0)
-        return 1;
-    if (lii_spawn(&q->lender, lii_pg_lender, q) != 0)
-        return 2;
-    return N_THREADS;
+    lii_pg_messages_drive(q, 0);
+    set_stopping(q, 1);
+    pthread_join(q->committer, NULL);
+    if (!q->is_watching)
+        lii_pg_keeper_stop(q);
+    atomic_store(&q->is_threaded, 0);
+    set_stopping(q, 0);
 }
 
 static li_status queue_drive(void *self, int32_t is_threaded)
 {
     lii_pg *q = self;
-    int n;
 
     if (is_threaded == atomic_load(&q->is_threaded))
         return LI_OK;
     if (!is_threaded) {
-        stop(q, N_THREADS);
+        stop_threads(q);
         return LI_OK;
     }
-    q->locked.alive_ms = lii_pg_clock_ms();
+    if (lii_spawn(&q->committer, lii_pg_committer, q) != 0)
+        return LI_E_NOMEM;
     atomic_store(&q->is_threaded, 1);
-    n = start_threads(q);
-    if (n == N_THREADS && lii_pg_messages_drive(q, 1) == LI_OK)
+    if (lii_pg_keeper_start(q) == LI_OK && lii_pg_messages_drive(q, 1) == LI_OK)
         return LI_OK;
-    stop(q, n);
+    stop_threads(q);
     return LI_E_NOMEM;
 }
 
@@ -473,6 +508,7 @@ static void queue_close(void *self)
     lii_pg_lending_end(q);
     lii_pg_host_end(q);
     q->is_closing = 0;
+    q->sharing = NULL;
     q->host = NULL;
 }
 

@@ -8,12 +8,12 @@ li_status lii_pg_reader_holds(void *self, uint64_t lease)
     lii_pg *q = self;
     li_status status;
 
-    if (!atomic_load(&q->is_threaded))
+    if (!atomic_load(&q->has_keeper))
         lii_pg_beat(q);
     pthread_mutex_lock(&q->lock);
     if (q->locked.id != lease)
         status = LI_E_NOT_FOUND;
-    else if (atomic_load(&q->is_threaded) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2)
+    else if (atomic_load(&q->has_keeper) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2)
         status = LI_E_BUSY;
     else
         status = LI_OK;
@@ -32,7 +32,7 @@ li_status lii_pg_reader_lease(void *self, const char *uuid, uint64_t *lease)
     uint64_t host;
     size_t i;
 
-    if (!atomic_load(&q->is_threaded))
+    if (!atomic_load(&q->has_keeper))
         lii_pg_beat(q);
     host = lii_pg_host_number(q);
     for (i = 0; i < 4; i++) {

@@ -4,8 +4,8 @@
 
 #include "storage/postgres/postgres.h"
 
-#define EVENT_COLUMNS "key, id, accepted, due, starts::bigint, failures::bigint, throttles::bigint, lost::bigint, outcome::bigint, sum, " \
-                      "payload, coalesce(tail, ''), coalesce(record, '')"
+#define EVENT_COLUMNS "key, id, accepted, due, (starts - is_entered::int)::bigint, failures::bigint, throttles::bigint, lost::bigint, outcome::bigint, sum, " \
+                      "payload, coalesce(tail, ''), coalesce(record, ''), is_entered::int::bigint"
 /* Of version 1: a newer one may have more. */
 #define ALL_COLUMNS "key, due, accepted, lease, lane, throttles, id, sum, starts, failures, lost, outcome, is_entered, payload, tail, record"
 /* Ask who is gone, never who is alive: a row that changed meanwhile is looked at again with the list that we had. */
@@ -20,6 +20,16 @@
 #define OLDEST_SNAPSHOT "FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND pid <> pg_backend_pid() " \
                         "AND coalesce(datname = current_database(), true) ORDER BY age(backend_xmin) DESC, xact_start LIMIT 1"
 
+/* A take counts the start of an event in advance, which saves a transaction for each event. After a crash, an event that
+ * was taken but not started has therefore lost one start too. From then on, only LII_PG_START counts its starts. */
+#define IS_MARKED "($9::bigint = 1 AND lost = 0 AND NOT is_entered AND outcome = 0 AND starts < 255)"
+/* The row was marked by a take whose response never arrived, so its handler was not entered. */
+#define WAS_UNSEEN(lost) "(is_entered AND lease = ANY(" lost "::bigint[]))"
+#define COUNT_LOST(lost) "lost = lost + (is_entered AND lost < 255 AND NOT " WAS_UNSEEN(lost) ")::int, " \
+                         "starts = starts - " WAS_UNSEEN(lost) "::int"
+
+#define NOW_MS "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
+#define MAX_FAILURES "100000"
 #define LAST_CHANGE "SELECT revision, stamp FROM @.change ORDER BY revision DESC LIMIT 1"
 #define LOCK_ENDS(ms) "expires = clock_timestamp() + " ms " * interval '1 millisecond'"
 
@@ -28,9 +38,11 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_OPTIONS] = "SELECT " PLANS,
     /* a lease that is lost repeats an event, no more: it need not wait for the disk */
     [LII_PG_QUICKLY] = "SELECT " PLANS ", set_config('synchronous_commit', 'off', true)",
-    /* Of two copies of a batch one finds its number taken, divides by zero and changes nothing. */
+    /* Of two copies of a batch one finds its number taken, divides by zero and changes nothing. So does a
+     * batch that arrives outside the times $3 and $4, because its host is wrong about our clock. */
     [LII_PG_FENCE] =
-        "WITH b AS (UPDATE @.batch SET number = $2::bigint, at = now() WHERE id = $1::bigint AND number = $2::bigint - 1 RETURNING 1) "
+        "WITH b AS (UPDATE @.batch SET number = $2::bigint, at = now() WHERE id = $1::bigint AND number = $2::bigint - 1 "
+        "AND " NOW_MS " BETWEEN $3::bigint AND $4::bigint RETURNING 1) "
         "SELECT 1 / count(*), " PLANS " FROM b",
     /* It waits for a commit that is under way; and when it is safe itself, so is what was there before. */
     [LII_PG_LOOK_UP] = "UPDATE @.batch SET looked_up = looked_up + 1 WHERE id = $1::bigint RETURNING number",
@@ -124,17 +136,17 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_OLD_KEYS] = "DELETE FROM @.idempotency WHERE accepted < $1::bigint",
     [LII_PG_TELL_KEYS] =
         "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
-    /* $1 the new lease, $2 lane, $3 now, $4 and $5 where to begin, $6 how many */
-    [LII_PG_TAKE] =
-        "UPDATE @.event SET lease = $1::bigint, lost = CASE WHEN is_entered AND lost < 255 THEN lost + 1 ELSE lost END, "
-        "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint "
-        "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE(
-            "$7", "$8") " ORDER BY due, key LIMIT $6::bigint "
-                        "FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
-    [LII_PG_TAKE_ID] =
-        "UPDATE @.event SET lease = $1::bigint, lost = CASE WHEN is_entered AND lost < 255 THEN lost + 1 ELSE lost END, "
-        "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND id = $3::uuid "
-        "AND " IS_FREE("$4", "$5") " LIMIT 1 FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
+    /* $1 the new lease, $2 lane, $3 now, $4 and $5 where to begin, $6 how many, $9 whether to count starts */
+    [LII_PG_TAKE] = "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST(
+        "$7") " + " IS_MARKED "::int, is_entered = " IS_MARKED
+              " WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint "
+              "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE(
+                  "$7", "$8") " ORDER BY due, key LIMIT $6::bigint "
+                              "FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
+    [LII_PG_TAKE_ID] = "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST(
+        "$4") ", "
+              "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND id = $3::uuid "
+              "AND " IS_FREE("$4", "$5") " LIMIT 1 FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
     [LII_PG_FIND_ID] = "SELECT 1 FROM @.event WHERE lane = $1::bigint AND id = $2::uuid LIMIT 1",
     [LII_PG_NEXT_DUE] =
         "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " IS_FREE(
@@ -145,7 +157,8 @@ static const char *const texts[LII_PG_N_SQL] = {
             "$4",
             "$5") ")::int::bigint, key FROM @.event "
                   "WHERE lane = $1::bigint AND (due, key) > ($2::bigint, $3::bigint) ORDER BY due, key LIMIT 1000",
-    [LII_PG_INTERRUPT] = "UPDATE @.event SET is_entered = false WHERE key = $1::bigint AND lease = $2::bigint",
+    [LII_PG_INTERRUPT] =
+        "UPDATE @.event SET is_entered = false WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[])",
     [LII_PG_START] =
         "UPDATE @.event SET starts = $3::bigint, is_entered = true WHERE key = $1::bigint AND lease = $2::bigint",
     [LII_PG_GET] =
@@ -156,7 +169,7 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_LIVES] = "SELECT 1 FROM @.batch b JOIN @.host h ON h.id = b.host WHERE b.id = $1::bigint AND NOT h.is_gone",
     [LII_PG_HOST] =
         "INSERT INTO @.host (name, place, version) VALUES (convert_from($1::bytea, 'UTF8'), convert_from($2::bytea, 'UTF8'), $3::bigint) "
-        "RETURNING id::bigint, (extract(epoch FROM clock_timestamp()) * 1000)::bigint",
+        "RETURNING id::bigint, " NOW_MS,
     [LII_PG_RAISE_OLDEST] = "SELECT @.raise_oldest($1::bigint::integer)::bigint",
     [LII_PG_HOST_OF_NAME] =
         "SELECT id::bigint, beat FROM @.host WHERE name = convert_from($1::bytea, 'UTF8') AND NOT is_gone",
@@ -167,9 +180,10 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_GONE] =
         "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",
     [LII_PG_LEAVE] = "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint",
+    /* With EXISTS, the planner may read all due events instead of the first of each lane. */
     [LII_PG_DUE_LANES] =
-        "SELECT l.id::bigint, l.name FROM @.lane l WHERE EXISTS (SELECT FROM @.event e WHERE e.lane = l.id AND e.due <= $1::bigint "
-        "AND " IS_FREE("$2", "$3") ")",
+        "SELECT l.id::bigint, l.name FROM @.lane l, LATERAL (SELECT FROM @.event e WHERE e.lane = l.id AND e.due <= $1::bigint "
+        "AND " IS_FREE("$2", "$3") " ORDER BY e.due DESC LIMIT 1) AS due",
     /* One host at a time: it walks over the whole table. */
     [LII_PG_FORGET_HOSTS] =
         "WITH old AS MATERIALIZED (SELECT id FROM @.host WHERE is_gone AND ended < now() - interval '1 hour' "
@@ -237,6 +251,39 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* The first waiter has $2 milliseconds to take it. */
     [LII_PG_UNLOCK] = "UPDATE @.change_lock SET holder = coalesce(waiters[1], 0), waiters = waiters[2:], " LOCK_ENDS(
         "$2::bigint") " WHERE id = 1 AND holder = $1::bigint",
+    [LII_PG_NEWS] = "SELECT " NOW_MS ", l.revision, l.stamp FROM (SELECT) AS one LEFT JOIN (" LAST_CHANGE
+                    ") AS l ON true",
+    /* The channel has the name of the schema. */
+    [LII_PG_LISTEN] = "LISTEN @",
+    [LII_PG_NOTIFY] = "SELECT pg_notify(btrim('@', '\"'), concat_ws(' ', $1::bigint, $2::bigint, revision, stamp)) "
+                      "FROM (" LAST_CHANGE ") AS l",
+    [LII_PG_WRITER] = "SELECT @.mark_writer($1::bytea[], $2::bytea[], $3::bigint, $4::bigint)",
+    [LII_PG_FAILURES] =
+        "WITH f AS (INSERT INTO @.failure (id, at, state, condition, reason, starts) SELECT e.id, " NOW_MS ", f.state, "
+        "f.condition, f.reason, f.starts FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], "
+        "$6::bigint[]) AS f (key, lease, state, condition, reason, starts), "
+        "LATERAL (SELECT id FROM @.event WHERE key = f.key AND lease = f.lease OFFSET 0) AS e RETURNING number) "
+        "DELETE FROM @.failure WHERE number = ANY(ARRAY(SELECT number FROM @.failure "
+        "WHERE number <= (SELECT max(number) FROM f) - " MAX_FAILURES " FOR UPDATE SKIP LOCKED))",
+    /* The state, condition, drop reason and starts of the event $1 of lane $2, which was accepted between $3 and $4. The
+     * numbers are those of event.h. An event is either still due when it was accepted, or in the index event_moved.
+     * Release 0.4 does not write the table failure, but may have kept the event among the failed ones. */
+    [LII_PG_OUTCOME] =
+        "SELECT state::bigint, condition::bigint, reason::bigint, starts::bigint FROM ("
+        "SELECT 1 AS rank, CASE WHEN " IS_FREE(
+            "$5",
+            "$6") " THEN 1 ELSE 2 END AS state, 0 AS condition, 0 AS reason, starts "
+                  "FROM (SELECT lease, starts FROM @.event WHERE id = $1::uuid AND due <> accepted UNION ALL SELECT lease, starts "
+                  "FROM @.event WHERE lane = $2::bigint AND due BETWEEN $3::bigint AND $4::bigint AND id = $1::uuid LIMIT 1) AS e "
+                  "UNION ALL SELECT 2, state, condition, reason, starts FROM @.failure WHERE id = $1::uuid "
+                  "UNION ALL SELECT 3, 5, 0, 0, 0 FROM @.setting WHERE tab = 'failed' AND key = convert_to($1::uuid::text, 'UTF8') "
+                  "UNION ALL SELECT 4, 3, 1, 0, 1 WHERE coalesce((SELECT max(number) FROM @.failure), 0) <= " MAX_FAILURES
+                  " OR (SELECT at FROM @.failure ORDER BY number LIMIT 1) < $3::bigint) AS known ORDER BY rank LIMIT 1",
+    /* Each start of a process adds a row. One whose host has been forgotten is kept for a week, in case it returns. */
+    [LII_PG_FORGET_BATCHES] =
+        "DELETE FROM @.batch WHERE id = ANY(ARRAY(SELECT id FROM @.batch b WHERE at < now() - interval '7 days' "
+        "AND host IS NOT NULL AND NOT EXISTS (SELECT FROM @.host WHERE id = b.host) "
+        "AND NOT EXISTS (SELECT FROM @.setting WHERE owner > 0 AND owner = b.id) LIMIT 10000 FOR UPDATE SKIP LOCKED))",
     [LII_PG_SAFETY] =
         "SELECT current_setting('fsync'), current_setting('synchronous_commit'), current_setting('synchronous_standby_names')",
 };

@@ -144,7 +144,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     lii_pg *q = self;
     waiter w = { q, LI_OK, 0 };
     lii_pg_request *r = request_new(q, changes, n, written, &w);
-    lii_pg_guard guard = { { 0, 0 }, 0, 0 };
+    lii_pg_guard guard = { { 0, 0 }, 0, 0, 0 };
 
     if (!r || (r->first == n && lii_pg_guard_write(q, changes, n, &guard) != LI_OK)) {
         lii_free(&q->allocator, r);

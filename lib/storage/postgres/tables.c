@@ -98,6 +98,20 @@ static const char host_versions[] =
     "    RETURN (SELECT oldest FROM @.meta);\n"
     "END $$;\n";
 
+/* The part of both submit functions that checks the function and the payload, and sets `number` to the lane's ID. */
+#define SUBMIT_FINDS_LANE \
+    "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n" \
+    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n" \
+    "    END IF;\n" \
+    "    IF octet_length(payload::text) > 1048576 THEN\n" \
+    "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n" \
+    "    END IF;\n" \
+    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n" \
+    "    IF number IS NULL THEN\n" \
+    "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n" \
+    "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n" \
+    "    END IF;\n"
+
 /* Queues an event in the caller's transaction. A delayed event counts as accepted when it is due, so that its age
  * begins then. */
 static const char submit[] =
@@ -107,19 +121,7 @@ static const char submit[] =
     "    made uuid := gen_random_uuid();\n"
     "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
     "    due_ms bigint := now_ms + extract(epoch FROM delay) * 1000;\n"
-    "BEGIN\n"
-    "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n"
-    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n"
-    "    END IF;\n"
-    "    IF octet_length(payload::text) > 1048576 THEN\n"
-    "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n"
-    "    END IF;\n"
-    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n"
-    "    IF number IS NULL THEN\n"
-    "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n"
-    "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n"
-    "    END IF;\n"
-    "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
+    "BEGIN\n" SUBMIT_FINDS_LANE "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
     "        VALUES (number, made, greatest(due_ms, now_ms), due_ms, convert_to(payload::text, 'UTF8'));\n"
     "    RETURN made;\n"
     "END $$;\n";
@@ -147,6 +149,50 @@ static const char unique_keys[] =
     "            EXIT WHEN FOUND;\n"
     "        END LOOP;\n"
     "    END LOOP;\n"
+    "END $$;\n";
+
+/* submit with a unique key. It is a second function, so that grants on the first, and views that use it, stay valid.
+ * The tail is LI_TAIL_UNIQUE_KEY, in little-endian order. */
+static const char submit_unique[] =
+    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval, unique_key text) RETURNS uuid\n"
+    "    LANGUAGE plpgsql AS $$\n"
+    "#variable_conflict use_column\n"
+    "DECLARE\n"
+    "    wanted bytea := convert_to(submit.unique_key, 'UTF8');\n"
+    "    number integer;\n"
+    "    made uuid;\n"
+    "    now_ms bigint := floor(extract(epoch FROM clock_timestamp()) * 1000);\n"
+    "    due_ms bigint := now_ms + extract(epoch FROM delay) * 1000;\n"
+    "BEGIN\n"
+    "    IF length(wanted) NOT BETWEEN 1 AND 256 THEN\n"
+    "        RAISE invalid_parameter_value USING MESSAGE = format('unique_key must have 1 to 256 bytes, but has %s', length(wanted));\n"
+    "    END IF;\n" SUBMIT_FINDS_LANE "    WHILE made IS NULL LOOP\n"
+    "        INSERT INTO @.event (lane, id, accepted, due, payload, unique_key, tail)\n"
+    "            VALUES (number, gen_random_uuid(), greatest(due_ms, now_ms), due_ms, convert_to(submit.payload::text, 'UTF8'), wanted,\n"
+    "                set_byte(set_byte(decode('0600000000000000', 'hex'), 4, length(wanted) % 256), 5, length(wanted) / 256) || wanted)\n"
+    "            ON CONFLICT (unique_key, lane) WHERE unique_key IS NOT NULL DO NOTHING RETURNING id INTO made;\n"
+    "        IF made IS NULL THEN\n"
+    "            SELECT id INTO made FROM @.event WHERE unique_key = wanted AND lane + 0 = number;\n"
+    "        END IF;\n"
+    "    END LOOP;\n"
+    "    RETURN made;\n"
+    "END $$;\n";
+
+/* For outcome.c. Only delayed and retried events are in event_moved, so the others cost nothing more. */
+static const char outcomes[] =
+    "CREATE INDEX IF NOT EXISTS event_moved ON @.event (id) WHERE due <> accepted;\n"
+    "CREATE TABLE IF NOT EXISTS @.failure (number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, at bigint NOT NULL, id uuid NOT NULL,\n"
+    "    state smallint NOT NULL, condition smallint NOT NULL, reason smallint NOT NULL, starts smallint NOT NULL);\n"
+    "CREATE INDEX IF NOT EXISTS failure_id ON @.failure (id);\n";
+
+/* Takes the place of guard_change() for a write that may overwrite. A host skips the changes that are marked as its own.
+ * If the write overwrites a change that the host may be applying at this moment, it stays unmarked and is read again. */
+static const char mark_writer[] =
+    "CREATE OR REPLACE FUNCTION @.mark_writer(tabs bytea[], keys bytea[], applied bigint, own_writer bigint) RETURNS void\n"
+    "    LANGUAGE plpgsql AS $$ BEGIN\n"
+    "    PERFORM FROM @.meta FOR UPDATE;\n"
+    "    PERFORM set_config('lambdainvoke.writer', own_writer::text, true) WHERE NOT EXISTS (SELECT FROM @.change c\n"
+    "        WHERE revision > applied AND writer <> own_writer AND (c.tab, c.key) IN (SELECT * FROM unnest(tabs, keys)));\n"
     "END $$;\n";
 
 /* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a
@@ -206,7 +252,11 @@ static const struct {
     { 3, "UPDATE @.meta SET version = 3 WHERE version < 3;\n" },
     { 4, unique_keys },
     { 4, submit },
-    { 4, "UPDATE @.meta SET version = 4 WHERE version < 4;\n" }
+    { 4, "UPDATE @.meta SET version = 4 WHERE version < 4;\n" },
+    { 5, outcomes },
+    { 5, submit_unique },
+    { 5, mark_writer },
+    { 5, "UPDATE @.meta SET version = 5 WHERE version < 5;\n" }
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
 

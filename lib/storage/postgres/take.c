@@ -33,7 +33,9 @@ static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint
     e->key = lii_pg_number(result, row, 0);
     memcpy(h->id.bytes, lii_pg_bytes(result, row, 1).ptr, sizeof h->id.bytes);
     h->accepted_ms = lii_pg_from_db(q, lii_pg_number(result, row, 2));
-    h->due_ms = lii_pg_from_db(q, lii_pg_number(result, row, 3));
+    e->row_due = lii_pg_number(result, row, 3);
+    e->is_marked = (uint8_t)lii_pg_number(result, row, 13);
+    h->due_ms = lii_pg_from_db(q, e->row_due);
     h->starts = (uint8_t)lii_pg_number(result, row, 4);
     h->function_failures = (uint8_t)lii_pg_number(result, row, 5);
     h->system_failures = (uint16_t)lii_pg_number(result, row, 6);
@@ -65,8 +67,8 @@ static int by_due(const void *a, const void *b)
     const lii_pg_event *x = *(lii_pg_event *const *)a;
     const lii_pg_event *y = *(lii_pg_event *const *)b;
 
-    if (x->header.due_ms != y->header.due_ms)
-        return x->header.due_ms < y->header.due_ms ? -1 : 1;
+    if (x->row_due != y->row_due)
+        return x->row_due < y->row_due ? -1 : 1;
     return x->key < y->key ? -1 : x->key > y->key;
 }
 
@@ -79,6 +81,8 @@ static void set_aside(lii_pg *q, lii_pg_event *e)
     pthread_mutex_lock(&q->lock);
     name = q->locked.lanes[e->header.lane].name;
     lii_pg_leave_locked(q, &e->header);
+    e->failure.state = LI_EVENT_DROPPED;
+    e->failure.drop_reason = LI_DROP_UNREADABLE;
     e->change = LII_PG_SET_ASIDE;
     lii_pg_changed_locked(q, e);
     pthread_mutex_unlock(&q->lock);
@@ -146,7 +150,7 @@ void lii_pg_end_free(lii_buf arrays[2])
 /* Who may have been taken for dead takes nothing until it knows better. */
 static uint64_t new_lease_locked(lii_pg *q)
 {
-    if (q->locked.id == 0 || (atomic_load(&q->is_threaded) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2))
+    if (q->locked.id == 0 || (atomic_load(&q->has_keeper) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2))
         return 0;
     return (uint64_t)q->locked.id << LII_PG_HOST_SHIFT | ++q->locked.next_lease;
 }
@@ -202,6 +206,7 @@ static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t
     lii_pg_call_init(&calls[2], LII_PG_NEXT_DUE);
     pthread_mutex_lock(&q->lock);
     lane = &q->locked.lanes[number];
+    lane->is_woken = 0;
     /* nobody has ever put anything into it, or nothing is due; what other hosts put the keeper finds */
     if (lane->id == 0 || (atomic_load(&q->is_threaded) && lane->is_due_known && now_ms < lane->next_due)) {
         pthread_mutex_unlock(&q->lock);
@@ -233,6 +238,7 @@ static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t
     lii_pg_add_number(&calls[2], from_due);
     lii_pg_add_number(&calls[2], from_key);
     lii_pg_add_free(q, &calls[1], taken);
+    lii_pg_add_number(&calls[1], q->sharing != NULL);
     lii_pg_add_free(q, &calls[2], waits);
     status = lii_pg_ask(q, &q->take, calls, 3, results, NULL);
     if (status == LI_OK)
@@ -245,7 +251,7 @@ static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t
         if (PQntuples(results[2]) > 0 && lii_pg_from_db(q, lii_pg_number(results[2], 0, 0)) < lane->next_due)
             lane->next_due = lii_pg_from_db(q, lii_pg_number(results[2], 0, 0));
         if (*n > 0 && lane->from_due == from_due && lane->from_key == from_key) {
-            lane->from_due = lii_pg_to_db(q, events[*n - 1]->header.due_ms);
+            lane->from_due = events[*n - 1]->row_due;
             lane->from_key = events[*n - 1]->key;
         }
         pthread_mutex_unlock(&q->lock);
@@ -271,10 +277,11 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
     size_t more = 0;
 
     *n = 0;
-    if (!atomic_load(&q->is_threaded)) {
+    atomic_store(&q->has_taken, 1);
+    if (!atomic_load(&q->is_threaded))
         lii_pg_flush(q); /* nobody else writes what was delayed */
+    if (!atomic_load(&q->has_keeper))
         lii_pg_beat(q);
-    }
     pthread_mutex_lock(&q->lock);
     if (number >= q->locked.n_lanes)
         status = LI_E_NOT_FOUND;

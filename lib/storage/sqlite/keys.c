@@ -81,7 +81,7 @@ li_status lii_sq_unique_key_tell(lii_sq *q, const li_event_header *h, const char
     li_slice key = lii_tail_seek(tail, h->tail_len, LI_TAIL_UNIQUE_KEY);
     li_status status;
 
-    if (key.len == 0 || q->host->size < sizeof *q->host || !q->host->unique_key)
+    if (key.len == 0 || q->host->size <= offsetof(li_queue_host, unique_key) || !q->host->unique_key)
         return LI_OK;
     pthread_mutex_unlock(&q->lock);      /* the host has a lock of its own, which is taken before ours */
     status = q->host->unique_key(q->host->engine, h->lane, key.ptr, key.len, &h->id);

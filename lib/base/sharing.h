@@ -1,0 +1,32 @@
+/* sharing.h - the private interface between an engine on a real clock and a queue that processes share, which is the one
+ * in PostgreSQL. The engine passes it as li_queue_host.internal, and the queue fills in its half when it opens. */
+#ifndef LII_BASE_SHARING_H
+#define LII_BASE_SHARING_H
+
+#include <stdatomic.h>
+
+#include <lambdainvoke/event.h>
+
+typedef struct lii_sharing_ops {
+    /* The engine is complete (1), or is about to be freed (0). In between, the queue sends heartbeats and reports what
+     * other processes do from threads of its own, however the engine is run. LI_E_NOMEM: they could not be started. */
+    li_status (*watch)(void *self, int is_on);
+    /* Called before the ack of an event that has not succeeded, so that find can tell other processes how it ended. */
+    void (*note_failure)(void *self, uint64_t token, int32_t state, int32_t condition, int32_t drop_reason);
+    /* Updates the state, condition, drop_reason and starts of an accepted event from the database. accepted_ms is that of
+     * its header. LI_E_NOT_FOUND: it has ended, and the result is forgotten. After an error, outcome is unchanged. */
+    li_status (*find)(void *self, uint32_t lane, const li_id *id, uint64_t accepted_ms, li_outcome *outcome);
+} lii_sharing_ops;
+
+typedef struct lii_sharing {
+    /* The engine's half. The functions take li_queue_host.engine, and any thread may call them. */
+    void (*settings_changed)(void *engine); /* the store has changes that the engine has not applied */
+    uint64_t (*idempotency_ms)(void *engine);
+    atomic_int has_caller_refreshed; /* the application has called li_settings_refresh, so it expects LI_E_CONFLICT */
+
+    /* The queue's half. */
+    const lii_sharing_ops *ops; /* NULL: the queue is not shared, or the clock is virtual */
+    void *self;
+} lii_sharing;
+
+#endif

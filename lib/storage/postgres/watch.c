@@ -1,0 +1,228 @@
+/* watch.c - the keeper's thread. It sends the heartbeats of keeper.c, and tells the engine of due events and changed
+ * settings. On a real clock it runs for the engine's whole life, because an engine without workers may be inside a long
+ * handler, or may never be stepped. It runs no handler.
+ *
+ * It polls, which finds everything. NOTIFY only shortens the wait for the events that another engine has sent. It is no
+ * part of the transaction that stores them, because PostgreSQL commits notifying transactions one at a time. */
+#include <poll.h>
+#include <stdlib.h>
+
+#include "storage/postgres/postgres.h"
+
+enum {
+    LOOK_MS = 100,   /* between two polls, plus ... */
+    LOOK_SHARE = 10, /* ... so many times as long as one takes */
+    NOTIFY_MS = 10   /* a host notifies at most this often, so a listener polls once more after this time */
+};
+
+static _Thread_local int is_keeper;
+
+int lii_pg_is_keeper(void)
+{
+    return is_keeper;
+}
+
+/* ---- polling */
+
+/* A lane whose events the engine does not take, for example because it is paused, is woken again only at a heartbeat. */
+static void wake_lane(lii_pg *q, uint64_t id, int is_beat)
+{
+    uint32_t number;
+    int is_news = 0;
+
+    pthread_mutex_lock(&q->lock);
+    number = lii_pg_number_of_locked(q, id);
+    if (number != UINT32_MAX) {
+        lii_pg_lane *lane = &q->locked.lanes[number];
+
+        is_news = is_beat || !lane->is_woken;
+        lane->is_woken = 1;
+        lane->from_start_ms = 0;
+        lane->next_due = 0;
+    }
+    pthread_mutex_unlock(&q->lock);
+    if (is_news && !lii_pg_tell_lane(q, number))
+        q->host->wake(q->host->engine, number);
+}
+
+static void wake_lanes(lii_pg *q, const PGresult *due, int is_beat)
+{
+    for (int i = 0; i < PQntuples(due); i++) {
+        pthread_mutex_lock(&q->lock);
+        lii_pg_know_lane_locked(q, lii_pg_number(due, i, 0), lii_pg_bytes(due, i, 1));
+        pthread_mutex_unlock(&q->lock);
+        wake_lane(q, lii_pg_number(due, i, 0), is_beat);
+    }
+}
+
+static void report_settings(lii_pg *q, uint64_t revision, uint64_t stamp)
+{
+    int is_applied;
+
+    pthread_mutex_lock(&q->following.lock);
+    is_applied = q->following.applied.revision == revision && q->following.applied.stamp == stamp;
+    pthread_mutex_unlock(&q->following.lock);
+    if (!is_applied && q->sharing)
+        q->sharing->settings_changed(q->host->engine);
+}
+
+/* Settings are read last and reported first, so that an event which was sent after a pause finds that pause. */
+void lii_pg_look(lii_pg *q, int is_beat)
+{
+    uint64_t began_ms = lii_pg_clock_ms();
+    uint64_t asked_ms = lii_pg_host_ms(q);
+    lii_buf arrays[2];
+    PGresult *results[3];
+    lii_pg_call calls[3];
+    li_status status;
+    uint64_t ended_ms;
+
+    lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
+    lii_pg_call_init(&calls[1], LII_PG_DUE_LANES);
+    lii_pg_add_number(&calls[1], lii_pg_to_db(q, asked_ms));
+    lii_pg_add_free(q, &calls[1], arrays);
+    lii_pg_call_init(&calls[2], LII_PG_NEWS);
+    status = lii_pg_ask(q, &q->keep, calls, 3, results, NULL);
+    ended_ms = lii_pg_clock_ms();
+    q->watching.look_ms = UINT64_MAX; /* after an error, the next heartbeat tries again */
+    if (status == LI_OK) {
+        q->watching.look_ms = ended_ms + LOOK_MS + LOOK_SHARE * (ended_ms - began_ms);
+        lii_pg_compare_clocks(q, asked_ms, lii_pg_number(results[2], 0, 0));
+        report_settings(q, lii_pg_number(results[2], 0, 1), lii_pg_number(results[2], 0, 2));
+        wake_lanes(q, results[1], is_beat);
+    }
+    lii_pg_clear(results, 3);
+    lii_pg_end_free(arrays);
+}
+
+/* ---- notifications, whose payload is "OWNER LANE REVISION STAMP": the sender, the lane's ID, and the last change of settings */
+
+void lii_pg_notify(lii_pg *q, uint32_t number)
+{
+    uint64_t now_ms = lii_pg_clock_ms();
+    lii_pg_call calls[2];
+
+    if (!q->sharing || !atomic_load(&q->has_peers) || now_ms - q->batch.notified_ms < NOTIFY_MS)
+        return;
+    q->batch.notified_ms = now_ms;
+    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
+    lii_pg_call_init(&calls[1], LII_PG_NOTIFY);
+    lii_pg_add_number(&calls[1], q->owner);
+    lii_pg_add_number(&calls[1], lii_pg_lane_id(q, number));
+    lii_pg_send(q, &q->commit, calls, 2);
+}
+
+/* LISTEN needs a session, which a pooler does not give. */
+static void listen_if_useful(lii_pg *q)
+{
+    int runs_events = atomic_load(&q->is_threaded) || atomic_load(&q->has_taken);
+    PGresult *result;
+    lii_pg_call call;
+
+    if (!runs_events || !atomic_load(&q->is_direct) || !q->keep.conn || q->watching.n_listened == q->keep.n_opened)
+        return;
+    lii_pg_call_init(&call, LII_PG_LISTEN);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
+    q->watching.n_listened = q->keep.n_opened;
+}
+
+static void read_notification(lii_pg *q, char *payload)
+{
+    uint64_t owner = strtoull(payload, &payload, 10);
+    uint64_t lane = strtoull(payload, &payload, 10);
+    uint64_t revision = strtoull(payload, &payload, 10);
+    uint64_t stamp = strtoull(payload, &payload, 10);
+    uint64_t soon_ms = lii_pg_clock_ms() + NOTIFY_MS + 1;
+
+    if (owner == q->owner)
+        return;
+    report_settings(q, revision, stamp);
+    wake_lane(q, lane, 0);
+    if (soon_ms < q->watching.look_ms)
+        q->watching.look_ms = soon_ms;
+}
+
+static void read_notifications(lii_pg *q)
+{
+    PGnotify *notification;
+
+    if (q->keep.conn && !PQconsumeInput(q->keep.conn))
+        lii_pg_disconnect(&q->keep);
+    while (q->keep.conn && (notification = PQnotifies(q->keep.conn)) != NULL) {
+        read_notification(q, notification->extra);
+        PQfreemem(notification);
+    }
+}
+
+/* ---- the thread */
+
+/* Waits until something is due or the database sends something. Returns 0 if the keeper is to stop. */
+static int wait_for_work(lii_pg *q)
+{
+    struct pollfd fds[2] = { { q->watching.stop.fd, POLLIN, 0 }, { PQsocket(q->keep.conn), POLLIN, 0 } };
+    uint64_t until_ms = q->keeping.beat_ms + q->ttl_ms / LII_PG_BEATS;
+    uint64_t now_ms = lii_pg_clock_ms();
+
+    if (q->watching.look_ms < until_ms)
+        until_ms = q->watching.look_ms;
+    poll(fds, 2, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
+    return fds[0].revents == 0;
+}
+
+static void *keeper_main(void *user)
+{
+    lii_pg *q = user;
+
+    is_keeper = 1;
+    while (wait_for_work(q)) {
+        lii_pg_beat(q);
+        pthread_mutex_lock(&q->keep.lock);
+        listen_if_useful(q);
+        if (lii_pg_clock_ms() >= q->watching.look_ms)
+            lii_pg_look(q, 0);
+        read_notifications(q);
+        pthread_mutex_unlock(&q->keep.lock);
+    }
+    return NULL;
+}
+
+static void stop_lender(lii_pg *q)
+{
+    pthread_mutex_lock(&q->lend.lock);
+    q->lending.is_stopping = 1;
+    pthread_cond_broadcast(&q->lending.work);
+    pthread_mutex_unlock(&q->lend.lock);
+    pthread_join(q->lender, NULL);
+    q->lending.is_stopping = 0;
+}
+
+li_status lii_pg_keeper_start(lii_pg *q)
+{
+    if (atomic_load(&q->has_keeper))
+        return LI_OK;
+    if (lii_os_wakeup_open(&q->watching.stop) < 0)
+        return LI_E_NOMEM;
+    lii_os_wakeup_drain(&q->watching.stop);
+    q->locked.alive_ms = lii_pg_clock_ms();
+    atomic_store(&q->has_keeper, 1);
+    if (lii_spawn(&q->lender, lii_pg_lender, q) == 0) {
+        if (lii_spawn(&q->keeper, keeper_main, q) == 0)
+            return LI_OK;
+        stop_lender(q);
+    }
+    atomic_store(&q->has_keeper, 0);
+    lii_os_wakeup_close(&q->watching.stop);
+    return LI_E_NOMEM;
+}
+
+void lii_pg_keeper_stop(lii_pg *q)
+{
+    if (!atomic_load(&q->has_keeper))
+        return;
+    lii_os_wakeup_signal(&q->watching.stop);
+    stop_lender(q);
+    pthread_join(q->keeper, NULL);
+    lii_os_wakeup_close(&q->watching.stop);
+    atomic_store(&q->has_keeper, 0);
+}
