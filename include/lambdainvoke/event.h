@@ -182,6 +182,8 @@ LI_API void li_outcome_fini(li_outcome *outcome);
 
 /* What has become of an event. The engine remembers the newest outcomes.events (setting) accepted ones. In the next process it knows
  * those that wait in a durable queue, and of those that had ended when the engine was freed the newest 1024, if its store has submit.
+ * With PostgreSQL on a real clock, it queries the database about an event that may be with another process. The attempts made there are not
+ * listed, starts is a lower bound, and ended_ms is the time of the call. If such an event has not ended, li_engine_fd is readable again in 100 ms.
  * Errors: LI_E_NOT_FOUND unknown or forgotten; LI_E_NOMEM. Threads: any. Since 0.1. */
 LI_API li_status li_event_outcome(li_engine *engine, const li_id *id, li_outcome *outcome);
 

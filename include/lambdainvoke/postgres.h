@@ -5,11 +5,14 @@
  * events. An accepted event is as durable as any row of that database. Handlers run at least once. The first server
  * creates the tables. lambdainvoke-cluster(7) describes the setup.
  *
- * A queue uses four connections, and li_settings_refresh one more. An engine with worker threads sends heartbeats by
- * itself, and a driven engine sends them when it is stepped.
+ * An engine that only sends uses up to four connections, and one that runs events up to six. Each opens up to two more
+ * for a moment. On a real clock, the queue has two threads of its own for the engine's whole life, even if the engine
+ * has no workers. They send heartbeats and notice the events and settings of other processes. They may call the
+ * allocator, the logger and the journal's listener, but run no handler. On a virtual clock there are no threads, and
+ * the engine sends heartbeats when it is stepped.
  *
  * Due events are found through an index, so events that are due later do not slow them down. Three things take time in
- * proportion to all waiting events. li_engine_new reads the header of each. An engine with worker threads counts them
+ * proportion to all waiting events. li_engine_new reads the header of each. An engine on a real clock counts them
  * on a separate connection, for at most 2 % of the time, and vacuums the table after every 100,000 events that it has
  * added or removed. */
 #ifndef LAMBDAINVOKE_POSTGRES_H

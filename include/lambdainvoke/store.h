@@ -110,8 +110,9 @@ LI_API li_status li_store_memory_new(const li_allocator *allocator, li_store *st
 LI_API int32_t li_settings_is_shared(const li_engine *engine);
 
 /* Apply the changes that other engines have made to a shared store. Only the changed functions, versions, aliases, triggers, mappings, queues and
- * topics are touched, and running invocations continue. Call it regularly (lambdainvoked does so every 50 ms), and before you read settings that
- * must be current. After the first call, a change fails with LI_E_CONFLICT instead of overwriting one that this engine has not seen. If the store
+ * topics are touched, and running invocations continue. An engine on a real clock whose queue and store are one PostgreSQL database does this by
+ * itself, except for a second after each call. Otherwise call it regularly. Also call it before you read settings that must be current.
+ * After the first call, a change fails with LI_E_CONFLICT instead of overwriting one that this engine has not seen. If the store
  * is not shared, it does nothing.
  * Errors: LI_E_IO the store cannot be reached; LI_E_NOMEM. Threads: any; it waits for the store. Since 0.3. */
 LI_API li_status li_settings_refresh(li_engine *engine, li_error *err);
@@ -128,7 +129,7 @@ LI_API void li_settings_unlock(li_engine *engine);
  * has never seen. It must not change settings or take the lock. If it returns LI_E_NOMEM, a later refresh reports the row again. */
 typedef li_status (*li_settings_changed)(void *user, const li_store_change *row);
 
-/* Keep a copy of a table up to date. changed is called for each existing row before this function returns. With a shared store, li_settings_refresh
+/* Keep a copy of a table up to date. changed is called for each existing row before this function returns. With a shared store, each refresh
  * then calls it for each row that another engine changes, after the engine has applied its own tables. The calls never overlap. Rows that this
  * engine writes are not reported.
  *   table  one of the engine's tables, "config", or a table of your own whose name begins with "shared-"; it must stay valid while it is watched

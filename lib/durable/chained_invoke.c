@@ -55,7 +55,7 @@ li_status lii_target_name(lii_durables *r, lii_update *u, char arn[LI_DURABLE_AR
     if (u->function.len == 0)
         return LI_OK; /* the rules say it */
     info.size = sizeof info;
-    status = li_function_describe(r->engine, u->function.ptr, u->function.len, NULL, 0, &info, &why);
+    status = lii_function_describe(r->engine, u->function.ptr, u->function.len, NULL, 0, &info, &why);
     if (why.detail == LI_DETAIL_OTHER_ACCOUNT || why.detail == LI_DETAIL_OTHER_REGION)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, u->function.ptr, u->function.len,
                         "Cannot start a CHAINED_INVOKE on a function in another %s.",
@@ -260,7 +260,7 @@ static li_status invoke_plain(call *c, const lii_operation *o, li_slice trace, l
     li_status status = LI_OK;
 
     /* it would have an execution by now, if its name had said more (DUR-81) */
-    if (li_function_describe(r->engine, o->called->target.ptr, o->called->target.len, NULL, 0, &info, NULL) == LI_OK &&
+    if (lii_function_describe(r->engine, o->called->target.ptr, o->called->target.len, NULL, 0, &info, NULL) == LI_OK &&
         (info.flags & LI_FUNCTION_DURABLE) && !has_qualifier(o->called->target))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                         "You cannot invoke a durable function using an unqualified ARN.");

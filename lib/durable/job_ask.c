@@ -64,8 +64,8 @@ static li_status check(lii_durables *r, li_durable_job *job, li_function_info *i
     li_status status;
 
     info->size = sizeof *info;
-    status = li_function_describe(r->engine, job->function.ptr, lii_measured(job->function).len, version.ptr,
-                                  version.len, info, err);
+    status = lii_function_describe(r->engine, job->function.ptr, lii_measured(job->function).len, version.ptr,
+                                   version.len, info, err);
     if (status != LI_OK)
         return status;
     if (!(info->flags & LI_FUNCTION_DURABLE))

@@ -82,12 +82,11 @@ static li_status forget(lii_live *l, li_error *err)
 static int has_event(const lii_live *l, int was_refused)
 {
     li_engine *engine = l->registry->engine;
-    li_outcome event = LI_OUTCOME_INIT;
-    li_status status = li_event_outcome(engine, &l->id, &event);
-    int is_known = status == LI_OK;
-    int waits = is_known && event.state < LI_EVENT_SUCCEEDED;
+    int32_t state = lii_event_state(engine, &l->id);
+    int is_known = state != 0;
+    int waits = is_known && state < LI_EVENT_SUCCEEDED;
+    li_status status;
 
-    li_outcome_fini(&event);
     if ((was_refused && !l->registry->host[0]) || (is_known && !waits))
         return waits;
     /* It is forgotten when many have come since, and its end may be known to another host, or its event be put by one:

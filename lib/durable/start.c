@@ -141,7 +141,7 @@ static li_status put_event(lii_live *l, li_slice payload, li_slice trace, int32_
     li_function_info info = { .size = sizeof info };
 
     if (l->x.tenant.len > 0 &&
-        li_function_describe(l->registry->engine, l->head.function, LI_Z, l->head.version, LI_Z, &info, NULL) ==
+        lii_function_describe(l->registry->engine, l->head.function, LI_Z, l->head.version, LI_Z, &info, NULL) ==
             LI_OK &&
         (info.flags & LI_FUNCTION_PER_TENANT))
         o.tenant = l->x.tenant;
@@ -262,7 +262,7 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
     lii_head head;
 
     info.size = sizeof info;
-    status = li_function_describe(r->engine, function.ptr, function.len, qualifier.ptr, qualifier.len, &info, err);
+    status = lii_function_describe(r->engine, function.ptr, function.len, qualifier.ptr, qualifier.len, &info, err);
     if (status == LI_OK && !(info.flags & LI_FUNCTION_DURABLE))
         status =
             lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not a durable function", info.name);

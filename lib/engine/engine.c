@@ -232,6 +232,32 @@ static void destroy(li_engine *engine)
     lii_free(&allocator, engine);
 }
 
+static uint64_t idempotency_window_ms(void *user)
+{
+    li_engine *engine = user;
+
+    return (uint64_t)LII_CONFIG(engine, idempotency_ms);
+}
+
+/* From here on, threads of a shared queue call the engine. */
+static li_status watch_other_processes(li_engine *engine, li_error *err)
+{
+    if (!engine->sharing.ops)
+        return LI_OK;
+    if (engine->store == engine->sharing.self)
+        lii_follower_automate(engine);
+    if (engine->sharing.ops->watch(engine->sharing.self, 1) != LI_OK)
+        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot create the threads of the shared queue");
+    return LI_OK;
+}
+
+static void stop_watching(li_engine *engine)
+{
+    if (engine->sharing.ops)
+        engine->sharing.ops->watch(engine->sharing.self, 0);
+    engine->catch_up = NULL;
+}
+
 /* Settings first: the queue's lanes are of functions that are known then. */
 static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *err)
 {
@@ -249,6 +275,9 @@ static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *er
     lii_queue_host_init(engine);
     engine->queue_host.found = lii_queue_found;
     engine->queue_host.lend = lii_credits_lend;
+    engine->queue_host.internal = engine->is_virtual ? NULL : &engine->sharing;
+    engine->sharing.settings_changed = lii_follower_wake;
+    engine->sharing.idempotency_ms = idempotency_window_ms;
     if (status == LI_OK)
         status = engine->queue_ops.open(engine->queue, &engine->queue_host, err);
     if (status == LI_OK) {
@@ -370,6 +399,8 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "open");
     status = await_first_step(engine, stored, err);
     if (status == LI_OK)
+        status = watch_other_processes(engine, err);
+    if (status == LI_OK)
         *out = engine;
     else
         li_engine_free(engine);
@@ -447,6 +478,7 @@ static void take_apart(li_engine *engine)
     void *queue_self, *retry_self, *metrics_self, *store_self;
     int i;
 
+    stop_watching(engine);
     engine->is_freeing = 1;
     lii_clock_detach(engine->clock, &engine->clock_user);
     if (engine->queue_ops.flush)

@@ -162,7 +162,15 @@ li_status lii_store_each(li_engine *engine, li_slice table, int32_t (*each)(void
 /* Whether this thread is applying the changes of other engines (settings/follow.c). Those are in the store already, so lii_store_write does
  * nothing meanwhile, and whatever else all engines share must be left alone. */
 int lii_settings_is_applying(const li_engine *engine);
-/* Whether the engine has been started, and applies the changes of other engines while it runs. */
+/* For the start of a public function, because an engine that is never stepped has no other occasion: applies the changes of other engines that are
+ * known to exist, or with is_forced, asks the store for them. The caller holds no lock. Returns 1 if it has refreshed. engine may be NULL. */
+int lii_settings_catch_up(li_engine *engine, int is_forced);
+/* li_function_describe without that step, for callers that hold a lock. */
+li_status lii_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
+                                li_function_info *info, li_error *err);
+/* The state of an event as this engine alone knows it (LI_EVENT_*), or 0. */
+int32_t lii_event_state(li_engine *engine, const li_id *id);
+/* Whether the engine has been started, and the application refreshes its settings while it runs. */
 int lii_settings_are_live(const li_engine *engine);
 
 /* What a registry keeps in the store lives from the engine's first step or start on, though nobody asks for it: functions, queues

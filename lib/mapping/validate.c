@@ -76,7 +76,7 @@ li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li
          lii_json_root(properties.ptr, properties.len).type != LII_JSON_OBJECT))
         return wrong(err, "properties", "must be a JSON object of at most 16 KiB");
     if (s->function.len == 0 || s->function.len >= sizeof((li_mapping_info *)0)->function ||
-        li_function_describe(engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK)
+        lii_function_describe(engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NOT_FOUND, s->function.ptr, s->function.len,
                         "Function does not exist");
     if (info.flags & LI_FUNCTION_PER_TENANT)

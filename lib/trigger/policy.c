@@ -135,7 +135,7 @@ static int is_usable_row(const policies *p, li_slice key, li_slice value)
     li_function_info info = { .size = sizeof info };
 
     return key.len < NAME_SIZE && lii_json_check(value.ptr, value.len, 128, NULL) == 0 &&
-           li_function_describe(p->engine, key.ptr, colon ? (size_t)(colon - key.ptr) : key.len, NULL, 0, &info, NULL) == LI_OK;
+           lii_function_describe(p->engine, key.ptr, colon ? (size_t)(colon - key.ptr) : key.len, NULL, 0, &info, NULL) == LI_OK;
 }
 
 static li_status read_row_locked(policies *p, li_slice key, li_slice value)
@@ -274,7 +274,7 @@ static li_status policy_name(li_engine *engine, const char *name, size_t name_le
     memset(&info, 0, sizeof info);
     info.size = sizeof info;
     if (must_exist)
-        status = li_function_describe(engine, name, name_len, qualifier, qualifier_len, &info, err);
+        status = lii_function_describe(engine, name, name_len, qualifier, qualifier_len, &info, err);
     if (status != LI_OK)
         return status;
     snprintf(out, NAME_SIZE, "%.*s%s%.*s", LII_TEXT(parsed.function), parsed.qualifier.len ? ":" : "",

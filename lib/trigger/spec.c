@@ -15,7 +15,7 @@ static li_status check_function(li_engine *engine, li_slice function, li_error *
     if (function.len == 0 || function.len > LII_FUNCTION_MAX)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NAME, function.ptr, function.len,
                         "a trigger requires a function name of 1 to %d bytes", LII_FUNCTION_MAX);
-    return li_function_describe(engine, function.ptr, function.len, NULL, 0, &info, err);
+    return lii_function_describe(engine, function.ptr, function.len, NULL, 0, &info, err);
 }
 
 li_status lii_trigger_check_named(li_engine *engine, const lii_trigger_kind *kind, li_slice function, li_error *err)

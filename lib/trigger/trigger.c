@@ -205,8 +205,10 @@ static li_status declare(li_engine *engine, const li_trigger_spec *spec, int is_
     lii_triggers *r;
     uint32_t declared;
     lii_buf room;
-    li_status status = lii_trigger_spec_read_new(engine, spec, is_put ? 0 : LI_TRIGGER_BY_FORM, &s, &kind, &room, err);
+    li_status status;
 
+    lii_settings_catch_up(engine, 1);
+    status = lii_trigger_spec_read_new(engine, spec, is_put ? 0 : LI_TRIGGER_BY_FORM, &s, &kind, &room, err);
     if (status != LI_OK)
         return status;
     declared = lii_trigger_declared(kind, &s);
@@ -264,6 +266,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
     r = lii_triggers_get(engine);
     if (!r)
         return no_memory(err);
+    lii_settings_catch_up(engine, 1);
     pthread_mutex_lock(&r->changing);
     old = lii_trigger_retain(r, s.id);
     if (!old)
@@ -300,6 +303,7 @@ li_status li_trigger_remove(li_engine *engine, const char *id, size_t id_len, li
 
     if (status != LI_OK)
         return status;
+    lii_settings_catch_up(engine, 1);
     pthread_mutex_lock(&r->changing);
     t = lii_trigger_retain(r, lii_slice(id, len));
     status = t ? lii_trigger_unstore(t, err) : lii_trigger_missing(id, len, err);
@@ -324,6 +328,7 @@ li_status li_trigger_set_enabled(li_engine *engine, const char *id, size_t id_le
 
     if (status != LI_OK)
         return status;
+    lii_settings_catch_up(engine, 1);
     pthread_mutex_lock(&r->changing);
     t = lii_trigger_retain(r, lii_slice(id, len));
     status = t ? lii_trigger_store(t, is_enabled, err) : lii_trigger_missing(id, len, err);

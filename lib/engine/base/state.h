@@ -25,6 +25,7 @@
 #include "base/options.h"
 #include "base/os.h"
 #include "base/random.h"
+#include "base/sharing.h"
 #include "base/slice.h"
 #include "base/table.h"
 #include "base/time.h"
@@ -158,7 +159,11 @@ struct li_engine {
     atomic_uint faults_armed;    /* LII_FAULTS_*: kinds that can still fire */
 
     struct lii_follower *follower;   /* settings/follow.c; NULL: the store is not shared */
-    li_status (*_Atomic refresh)(li_engine *engine, li_error *err);  /* settings/follow.c, event/lane.c; NULL until the first refresh */
+    li_status (*_Atomic refresh)(li_engine *engine, li_error *err);  /* settings/follow.c, event/lane.c; NULL: settings are not followed */
+    int (*catch_up)(li_engine *engine, int is_forced);   /* settings/follow.c; NULL: the engine does not follow by itself. 1: it has refreshed */
+    atomic_int has_watchers;         /* settings/follow.c: li_settings_watch was called */
+    lii_sharing sharing;             /* engine.c and the queue fill it */
+    lii_timer outcome_poll;          /* event/outcome.c */
 
     pthread_mutex_t settings_lock; /* settings/rows.c; before lock: an operation that changes settings, while there is a store */
     struct {                     /* lock */
@@ -325,6 +330,13 @@ static inline li_invocation *lii_current(const li_engine *engine)
     const lii_visit *visit = lii_visit_find(engine->serial);
 
     return visit ? visit->invocation : NULL;
+}
+
+/* Applies the changes of settings that the queue has reported, before the engine decides about an event. The caller holds no lock. */
+static inline void lii_catch_up(li_engine *engine)
+{
+    if (engine->catch_up)
+        engine->catch_up(engine, 0);
 }
 
 static inline int lii_phase(const li_engine *engine)

@@ -88,3 +88,13 @@ int lii_settings_is_applying(const li_engine *engine)
 {
     return lii_applying_engine == engine;
 }
+
+/* Callbacks other than handlers may run under the locks that a refresh takes, and an application may hold the lock that its watcher takes. */
+int lii_settings_catch_up(li_engine *engine, int is_forced)
+{
+    if (!engine || !engine->catch_up || lii_is_shut(engine) || lii_entered.n_accepting > 0)
+        return 0;
+    if (atomic_load(&engine->has_watchers) || (lii_inside(engine) && !lii_current(engine)))
+        return 0;
+    return engine->catch_up(engine, is_forced);
+}

@@ -1,6 +1,15 @@
 /* lend.c - reserved concurrency that several engines share: the queue lends each what it needs for a moment. */
 #include "engine/environment/environment.h"
 
+/* A process that counts as dead may only be cut off, so its slots normally stay taken for as long as a handler may run. A job queue has long
+ * timeouts and must make progress, so there they pass on together with its jobs. */
+static uint64_t held_after_death_ms(li_engine *engine)
+{
+    if (LII_CONFIG(engine, throttle_wake) == 2)
+        return 0;
+    return atomic_load_explicit(&engine->longest_ms, memory_order_relaxed);
+}
+
 LII_COLD int lii_credits_borrow(li_function *function)
 {
     li_engine *engine = function->engine;
@@ -14,8 +23,7 @@ LII_COLD int lii_credits_borrow(li_function *function)
     pthread_mutex_unlock(&engine->lock);
     if (lent >= reserved)
         return 0;
-    engine->queue_ops.borrow(engine->queue, function->name, reserved,
-                             atomic_load_explicit(&engine->longest_ms, memory_order_relaxed));
+    engine->queue_ops.borrow(engine->queue, function->name, reserved, held_after_death_ms(engine));
     pthread_mutex_lock(&engine->lock);
     now_lent = function->locked.lent;
     pthread_mutex_unlock(&engine->lock);

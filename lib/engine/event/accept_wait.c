@@ -23,7 +23,6 @@ static void accept_told(void *user, li_status status, const li_id *id)
     w->id = *id;
     w->n_answers++;
     pthread_cond_broadcast(&w->engine->changed);
-    pthread_cond_broadcast(&w->engine->work);
     pthread_mutex_unlock(&w->engine->lock);
 }
 
@@ -91,6 +90,19 @@ static li_status submit_unique(accept_waiter *w, li_error *err)
     }
 }
 
+/* A put reports only a status, so the queue is asked for the cause. */
+static li_status explain_refusal(li_engine *engine, li_status status, li_error *err)
+{
+    int is_outage = status == LI_E_IO || status == LI_E_UNKNOWN;
+    li_error cause = LI_ERROR_INIT;
+
+    if (!is_outage || !(engine->queue_ops.caps & LI_QUEUE_SHARED) || li_engine_check(engine, &cause) == LI_OK)
+        return lii_accept_refused(status, err);
+    if (status == LI_E_UNKNOWN)
+        return lii_error(err, status, LI_DETAIL_NONE, "queue", "the event is not confirmed, but may still run: %s", cause.text);
+    return lii_error(err, status, LI_DETAIL_NONE, "queue", "the event was not stored: %s", cause.text);
+}
+
 li_status li_invoke_events(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
                            li_error *err)
 {
@@ -108,7 +120,7 @@ li_status li_invoke_events(li_engine *engine, const li_event_request *requests, 
         return status;
     wait_for_queue(engine, &w.n_answers, 0);
     if (w.status != LI_OK)
-        return lii_accept_refused(w.status, err);
+        return explain_refusal(engine, w.status, err);
     if (ids)
         ids[0] = w.id;
     if (n_queued)

@@ -135,6 +135,7 @@ li_status lii_key_restore(void *user, uint32_t lane, const char *key, size_t key
     li_status status = LI_E_NOMEM;
 
     pthread_mutex_lock(&engine->lock);
+    forget_old_locked(engine, engine->queue_host.now_ms(engine));     /* an engine that sends no keys would keep those of others for ever */
     if (theirs)
         known = lii_table_get(&engine->locked.keys.table, theirs->text, theirs->len);
     if (known && known->is_pending && theirs->until_ms > li_engine_now_ms(engine))

@@ -390,6 +390,7 @@ void lii_lane_run(lii_timer *timer)
     lii_thread *worker = lii_self && lii_self->engine == lane->engine ? lii_self : NULL;
     int may_hold = worker && (lane->engine->queue_ops.caps & (LI_QUEUE_AT_ONCE | LI_QUEUE_SHARED)) == LI_QUEUE_AT_ONCE;
 
+    lii_catch_up(lane->engine);
     while (lane_turn(lane, worker, &may_hold))
         continue;
 }

@@ -164,7 +164,7 @@ li_status li_event_each(li_engine *engine, const char *name, size_t name_len, co
 
     if (!engine || !each)
         return lii_is_null(err, "engine or each");
-    status = lii_function_find(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
+    status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
     if (status == LI_OK && !engine->queue_ops.each)
         status = cannot("list events", err);
     if (status != LI_OK || w.max == 0)
@@ -340,7 +340,7 @@ li_status li_function_purge(li_engine *engine, const char *name, size_t name_len
 
     if (!engine)
         return lii_is_null(err, "engine");
-    status = lii_function_find(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
+    status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
     if (status != LI_OK)
         return status;
     for (lane = next_lane(target.function, NULL); lane && status == LI_OK; lane = next_lane(target.function, lane))

@@ -3,6 +3,7 @@
 
 #include "base/cold.h"
 #include "engine/base/journal.h"
+#include "engine/base/timers.h"
 #include "engine/event/event.h"
 
 /* What the engine remembers of an accepted event; outcomes.lock. */
@@ -10,6 +11,7 @@ struct lii_outcome_entry {
     li_outcome outcome;
     li_id id;
     lii_lane *lane;
+    uint64_t queued_ms;          /* accepted_ms of its header, by which a shared queue finds it */
     char *payload;               /* of a failed event, for a redrive, followed by its tenant ID as a string; NULL: not kept */
     size_t payload_len;
     lii_outcome_entry *next_kept, *prev_kept; /* oldest first */
@@ -194,6 +196,7 @@ void lii_outcome_accepted(li_engine *engine, const li_id *ids, lii_lane *const *
         if (!enter(engine, entry))
             continue;
         entry->lane = lanes[i];
+        entry->queued_ms = accepted_ms;
         entry->outcome.size = sizeof entry->outcome;
         entry->outcome.state = LI_EVENT_WAITING;
         entry->outcome.accepted_ms = accepted_ms;
@@ -331,10 +334,14 @@ LII_COLD int32_t lii_outcome_recover(void *lane, const li_event_header *header, 
         atomic_fetch_add(&of->engine->turns_found, 1);
         atomic_fetch_add(&of->engine->turns_sum, lii_id_number(&header->id));
     }
+    if (lii_event_state(of->engine, &header->id) == LI_EVENT_WAITING)     /* it was sent here while a shared queue listed the lane */
+        return 0;
     lii_outcome_accepted(of->engine, &header->id, &of, 1, header->accepted_ms);
+    pthread_mutex_lock(&of->engine->outcomes.lock);
     entry = find_locked(of->engine, &header->id);
     if (entry)
         entry->outcome.starts = lii_event_starts(header);
+    pthread_mutex_unlock(&of->engine->outcomes.lock);
     return 0;
 }
 
@@ -509,8 +516,48 @@ void lii_outcome_counted(li_engine *engine, int32_t state, uint64_t n)
     atomic_fetch_add_explicit(count_of(engine, state), n, memory_order_relaxed);
 }
 
+LII_COLD int32_t lii_event_state(li_engine *engine, const li_id *id)
+{
+    int32_t state;
+
+    lii_outcome_lane(engine, id, &state);
+    return state;
+}
+
+static void outcome_poll_run(lii_timer *timer)
+{
+    (void)timer;
+}
+
+/* Nothing happens in this engine when another process finishes an event, so a poll loop that waits for that is woken to ask again. */
+static void wake_loop_soon(li_engine *engine)
+{
+    enum { POLL_MS = 100 };
+
+    pthread_mutex_lock(&engine->lock);
+    if (!engine->outcome_poll.run)
+        engine->outcome_poll.run = outcome_poll_run;
+    if (!atomic_load(&engine->is_threaded) && engine->outcome_poll.node.place == 0)
+        lii_timer_set_locked(engine, &engine->outcome_poll, lii_now_ns(engine) + POLL_MS * LI_MS_NS);
+    pthread_mutex_unlock(&engine->lock);
+}
+
+/* Another process may have taken an event that waits as far as this one knows. While the database is down, it still counts as waiting. */
+static li_status ask_shared_queue(li_engine *engine, const lii_lane *lane, const li_id *id, uint64_t queued_ms, li_outcome *outcome)
+{
+    if (engine->sharing.ops->find(engine->sharing.self, lane->number, id, queued_ms, outcome) == LI_E_NOT_FOUND)
+        return LI_E_NOT_FOUND;
+    if (outcome->state < LI_EVENT_SUCCEEDED)
+        wake_loop_soon(engine);
+    else
+        outcome->ended_ms = li_engine_now_ms(engine);
+    return LI_OK;
+}
+
 LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outcome *outcome)
 {
+    const lii_lane *waits_in = NULL;
+    uint64_t queued_ms = 0;
     lii_outcome_entry *entry;
     li_outcome found;
     li_status status = LI_OK;
@@ -525,6 +572,9 @@ LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outco
         status = LI_E_NOT_FOUND;
     } else {
         found = entry->outcome;
+        queued_ms = entry->queued_ms;
+        if (found.state == LI_EVENT_WAITING)
+            waits_in = entry->lane;
         if (found.record) {
             found.record = lii_copy_text(&lii_malloc_allocator, entry->outcome.record, entry->outcome.record_len);
             if (!found.record)
@@ -532,6 +582,10 @@ LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outco
         }
     }
     pthread_mutex_unlock(&engine->outcomes.lock);
+    if (status == LI_OK && waits_in && engine->sharing.ops && !lii_is_telling(engine))
+        status = ask_shared_queue(engine, waits_in, id, queued_ms, &found);
+    if (status == LI_OK && waits_in && lii_event_state(engine, id) > LI_EVENT_WAITING)
+        return li_event_outcome(engine, id, outcome);    /* it has started here meanwhile, and this engine knows more */
     if (status == LI_OK) {
         li_outcome_fini(outcome);
         status = lii_options_write(outcome, &found, sizeof found);
@@ -573,6 +627,8 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
         engine->turns->over(engine, &e->header.id, drop_reason);
     if (e->header.tail_len > 0)      /* first, so that whoever sees the event's end can use its key again */
         lii_unique_key_release(engine, &e->header.id);
+    if (state != LI_EVENT_SUCCEEDED && engine->sharing.ops)
+        engine->sharing.ops->note_failure(engine->sharing.self, e->token, state, e->condition, drop_reason);
     if (!lii_queue_ack(engine, e->token, state)) {
         lii_lease_lost(e->lane, &e->header);
         return;

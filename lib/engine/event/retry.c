@@ -153,6 +153,7 @@ int32_t lii_retry_function_fault(lii_lane *lane, uint32_t failures, uint64_t age
 
     if (after_ms == LII_RETRY_NEVER)
         return LI_VERDICT_EXHAUSTED;
+    lii_catch_up(lane->engine); /* another process may have raised the limits during the attempt */
     lii_retry_rules_of(lane, &rules);
     verdict = ask_policy(lane->engine, &rules, LI_FAULT_FUNCTION, failures, age_ms, wait_ms);
     if (verdict != LI_VERDICT_EXHAUSTED && after_ms != LII_RETRY_BY_POLICY) {

@@ -164,6 +164,14 @@ li_status lii_function_find(li_engine *engine, const char *name, size_t name_len
     return LI_OK;
 }
 
+li_status lii_function_find_current(li_engine *engine, const char *name, size_t name_len, li_slice qualifier,
+                                    lii_target_ref *target, li_error *err)
+{
+    if (engine->catch_up)
+        lii_settings_catch_up(engine, lii_function_find(engine, name, name_len, qualifier, target, NULL) == LI_E_NOT_FOUND);
+    return lii_function_find(engine, name, name_len, qualifier, target, err);
+}
+
 void lii_describe_locked(const lii_version *version, const lii_code *code, li_function_info *info)
 {
     const li_function *function = version->function;
@@ -195,6 +203,13 @@ void lii_describe_locked(const lii_version *version, const lii_code *code, li_fu
 }
 
 li_status li_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
+                               size_t qualifier_len, li_function_info *info, li_error *err)
+{
+    lii_settings_catch_up(engine, 0);
+    return lii_function_describe(engine, name, name_len, qualifier, qualifier_len, info, err);
+}
+
+li_status lii_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                size_t qualifier_len, li_function_info *info, li_error *err)
 {
     const lii_version *version;

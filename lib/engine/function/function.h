@@ -219,6 +219,9 @@ typedef struct lii_target_ref {
  * service has for a missing function, version or alias (INV-127). */
 li_status lii_function_find(li_engine *engine, const char *name, size_t name_len, li_slice qualifier,
                             lii_target_ref *target, li_error *err);
+/* The same after lii_settings_catch_up, so it also finds a function that another process has just created. The caller holds no lock. */
+li_status lii_function_find_current(li_engine *engine, const char *name, size_t name_len, li_slice qualifier, lii_target_ref *target,
+                                    li_error *err);
 li_status lii_not_found(li_engine *engine, const char *name, size_t name_len, const char *qualifier, li_error *err);
 li_status lii_not_there(const li_function *function, const char *qualifier, li_error *err); /* the same of one that was there once */
 li_function *lii_function_lookup_locked(li_engine *engine, const char *name, size_t len); /* by its plain name; removed ones too */

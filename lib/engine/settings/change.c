@@ -85,7 +85,7 @@ li_status lii_find_unqualified(li_engine *engine, const char *name, size_t name_
     li_status status;
 
     target.qualifier[0] = '\0';
-    status = lii_function_find(engine, name, name_len, none, &target, err);
+    status = lii_function_find_current(engine, name, name_len, none, &target, err);
     if (status != LI_OK && !(status == LI_E_NOT_FOUND && target.qualifier[0]))
         return status;
     if (target.qualifier[0])     /* whether there is such a version or not (INV-304) */

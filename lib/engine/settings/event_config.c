@@ -236,7 +236,7 @@ static li_status find_target(li_engine *engine, const char *name, size_t name_le
                              size_t qualifier_len, int function_matters, lii_target_ref *target, li_error *err)
 {
     li_error inner = { .size = sizeof inner };
-    li_status status = lii_function_find(engine, name, name_len, lii_slice(qualifier, qualifier_len), target, &inner);
+    li_status status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), target, &inner);
 
     if (status == LI_E_NOT_FOUND && inner.detail == LI_DETAIL_FUNCTION_NOT_FOUND && !function_matters)
         return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_CONFIG_MISSING, inner.subject,
@@ -418,7 +418,7 @@ li_status li_event_config_each(li_engine *engine, const char *name, size_t name_
     char last[136] = "";
     li_status status;
 
-    status = lii_function_find(engine, name, name_len, lii_piece(NULL, 0), &target, err);
+    status = lii_function_find_current(engine, name, name_len, lii_piece(NULL, 0), &target, err);
     while (status == LI_OK) {
         pthread_mutex_lock(&engine->lock);
         for (config = target.function->locked.configs; config && strcmp(config->qualifier, last) <= 0;)

@@ -1,7 +1,11 @@
 /* follow.c - keeps the settings of an engine the same as those of the other engines that share its store (the
  * li_settings functions of lambdainvoke/store.h). The store reports the changed rows, and this file hands each to the
- * owner of its table: apply.c, a registry of lib/open.c, or a watcher. The engine has no thread for this, so the
- * application calls li_settings_refresh. */
+ * owner of its table: apply.c, a registry of lib/open.c, or a watcher.
+ *
+ * If the queue reports changes (base/sharing.h), the engine follows by itself: in a timer, before it decides about an
+ * event, and at the start of public functions. Callbacks therefore run only on workers and on the application's threads.
+ * It leaves this to an application that calls li_settings_refresh regularly, as the server does. */
+#include "engine/base/timers.h"
 #include "engine/settings/rows.h"
 
 typedef struct table_watcher {
@@ -14,9 +18,15 @@ typedef struct table_watcher {
 typedef struct lii_follower {
     /* recursive; its owner holds the store's lock, or waits for it. It is taken before `lock` */
     pthread_mutex_t writer;
-    unsigned depth;        /* writer: how often its owner has taken it */
-    atomic_ullong n_begun; /* refreshes */
-    pthread_mutex_t lock;  /* held during a refresh, and taken before the locks of all registries */
+    unsigned depth;           /* writer: how often its owner has taken it */
+    int is_locked_for_change; /* settings_lock: lii_follower_begin_change has taken the store's lock */
+    lii_timer timer;
+    atomic_ullong n_reported;      /* calls of lii_follower_wake */
+    atomic_ullong n_handled;       /* of them, those before the last refresh */
+    atomic_int n_callers;          /* threads inside li_settings_refresh */
+    atomic_ullong caller_until_ns; /* the application is expected to refresh again before this */
+    atomic_ullong n_begun;         /* refreshes */
+    pthread_mutex_t lock;          /* held during a refresh, and taken before the locks of all registries */
     struct {
         table_watcher *watchers;
         li_status status; /* of the last refresh */
@@ -74,7 +84,7 @@ int32_t li_settings_is_shared(const li_engine *engine)
 
 int lii_settings_are_live(const li_engine *engine)
 {
-    return atomic_load(&engine->refresh) && atomic_load(&engine->is_threaded);
+    return atomic_load(&engine->sharing.has_caller_refreshed) && atomic_load(&engine->is_threaded);
 }
 
 /* ---- applying changes */
@@ -163,21 +173,23 @@ static li_status apply_changes(void *engine, const li_store_change *changes, siz
 }
 
 /* Callers that have waited for the lock share the result of any refresh that began after their call. */
-li_status li_settings_refresh(li_engine *engine, li_error *err)
+static li_status refresh_settings(li_engine *engine, li_error *err)
 {
-    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
-    lii_follower *f = engine && status == LI_OK ? engine->follower : NULL;
+    lii_follower *f = engine->follower;
     unsigned long long n_before;
+    li_status status;
 
-    if (!f || lii_settings_is_applying(engine))
-        return status;
-    atomic_store(&engine->refresh, li_settings_refresh);
+    if (lii_settings_is_applying(engine))
+        return LI_OK;
     n_before = atomic_load(&f->n_begun);
     pthread_mutex_lock(&f->lock);
     if (atomic_load(&f->n_begun) == n_before) {
+        unsigned long long n_reported = atomic_load(&f->n_reported);
+
         atomic_fetch_add(&f->n_begun, 1);
         f->locked.error = (li_error)LI_ERROR_INIT;
         f->locked.status = engine->store_ops.changes(engine->store, apply_changes, engine, &f->locked.error);
+        atomic_store(&f->n_handled, n_reported); /* after an error, the queue reports the changes again */
     }
     status = f->locked.status;
     if (status != LI_OK)
@@ -187,7 +199,39 @@ li_status li_settings_refresh(li_engine *engine, li_error *err)
     return status;
 }
 
+li_status li_settings_refresh(li_engine *engine, li_error *err)
+{
+    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
+    lii_follower *f = engine && status == LI_OK ? engine->follower : NULL;
+
+    if (!f || lii_settings_is_applying(engine))
+        return status;
+    atomic_store(&engine->refresh, refresh_settings);
+    atomic_store(&engine->sharing.has_caller_refreshed, 1);
+    atomic_fetch_add(&f->n_callers, 1);
+    status = refresh_settings(engine, err);
+    atomic_store(&f->caller_until_ns, lii_now_ns(engine) + LI_SECOND_NS);
+    atomic_fetch_sub(&f->n_callers, 1);
+    return status;
+}
+
 /* ---- the lock */
+
+static li_status lock_store(li_engine *engine, li_status (*refresh)(li_engine *engine, li_error *err), li_error *err)
+{
+    lii_follower *f = engine->follower;
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&f->writer);
+    if (f->depth == 0 && (status = engine->store_ops.lock(engine->store, err)) == LI_OK &&
+        (status = refresh(engine, err)) != LI_OK)
+        engine->store_ops.unlock(engine->store);
+    if (status == LI_OK)
+        f->depth++;
+    else
+        pthread_mutex_unlock(&f->writer);
+    return status;
+}
 
 li_status li_settings_lock(li_engine *engine, li_error *err)
 {
@@ -199,15 +243,7 @@ li_status li_settings_lock(li_engine *engine, li_error *err)
     if (lii_settings_is_applying(engine))
         return lii_error(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL,
                          "li_settings_lock must not be called while changes are being applied");
-    pthread_mutex_lock(&f->writer);
-    if (f->depth == 0 && (status = engine->store_ops.lock(engine->store, err)) == LI_OK &&
-        (status = li_settings_refresh(engine, err)) != LI_OK)
-        engine->store_ops.unlock(engine->store);
-    if (status == LI_OK)
-        f->depth++;
-    else
-        pthread_mutex_unlock(&f->writer);
-    return status;
+    return lock_store(engine, li_settings_refresh, err);
 }
 
 void li_settings_unlock(li_engine *engine)
@@ -219,6 +255,79 @@ void li_settings_unlock(li_engine *engine)
     if (--f->depth == 0)
         engine->store_ops.unlock(engine->store);
     pthread_mutex_unlock(&f->writer);
+}
+
+/* ---- following without a call */
+
+static int is_left_to_caller(const li_engine *engine)
+{
+    lii_follower *f = engine->follower;
+
+    return atomic_load(&f->n_callers) > 0 || lii_now_ns(engine) < atomic_load(&f->caller_until_ns);
+}
+
+static int catch_up(li_engine *engine, int is_forced)
+{
+    lii_follower *f = engine->follower;
+    int is_behind = atomic_load(&f->n_handled) != atomic_load(&f->n_reported);
+    li_error why = LI_ERROR_INIT;
+
+    if ((!is_behind && !is_forced) || is_left_to_caller(engine))
+        return 0;
+    if (refresh_settings(engine, &why) == LI_OK)
+        return 1;
+    lii_log(engine->logger, LI_LOG_WARN, "cannot read the shared settings, so this process keeps those it has: %s",
+            why.text);
+    return 0;
+}
+
+static void catch_up_run(lii_timer *timer)
+{
+    catch_up(timer->user, 0);
+}
+
+void lii_follower_automate(li_engine *engine)
+{
+    engine->follower->timer.run = catch_up_run;
+    engine->follower->timer.user = engine;
+    engine->catch_up = catch_up;
+    atomic_store(&engine->refresh, refresh_settings);
+}
+
+void lii_follower_wake(void *user)
+{
+    li_engine *engine = user;
+    lii_follower *f = engine->follower;
+
+    if (!engine->catch_up || is_left_to_caller(engine))
+        return;
+    atomic_fetch_add(&f->n_reported, 1);
+    pthread_mutex_lock(&engine->lock);
+    if (f->timer.node.place == 0) /* out of memory: the queue calls again */
+        lii_timer_set_locked(engine, &f->timer, lii_now_ns(engine));
+    pthread_mutex_unlock(&engine->lock);
+}
+
+/* A change writes the function's whole row, so a stale copy would undo the pause or the limit of another process. An
+ * application that refreshes gets LI_E_CONFLICT instead. If the lock cannot be had, the write reports the outage. */
+void lii_follower_begin_change(li_engine *engine)
+{
+    int needs_lock = engine->catch_up && !atomic_load(&engine->sharing.has_caller_refreshed) &&
+                     !lii_settings_is_applying(engine);
+    int is_locked = needs_lock && lock_store(engine, refresh_settings, NULL) == LI_OK;
+
+    lii_settings_begin(engine);
+    if (engine->follower)
+        engine->follower->is_locked_for_change = is_locked;
+}
+
+void lii_follower_end_change(li_engine *engine)
+{
+    int is_locked = engine->follower && engine->follower->is_locked_for_change;
+
+    lii_settings_end(engine);
+    if (is_locked)
+        li_settings_unlock(engine);
 }
 
 /* ---- tables of the application */
@@ -277,6 +386,7 @@ li_status li_settings_watch(li_engine *engine, const char *table, li_settings_ch
     f = engine->follower;
     if (!f)
         return report_existing(engine, &given, err);
+    atomic_store(&engine->has_watchers, 1);
     pthread_mutex_lock(&f->lock);
     link = &f->locked.watchers;
     while (*link && ((*link)->changed != changed || (*link)->user != user || strcmp((*link)->table, table) != 0))

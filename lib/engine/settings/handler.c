@@ -192,13 +192,15 @@ static li_status put(li_engine *engine, const lii_handler *given, int only_new, 
     lii_env *retired = NULL;
     li_status status;
 
-    lii_settings_lock(engine);
+    lii_settings_begin(engine);      /* handlers are not stored, so other engines need not wait */
+    pthread_mutex_lock(&engine->lock);
     if (only_new && find_locked(engine, given->symbol))
         status = lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, given->symbol, "an executor is already registered for \"%s\"",
                            given->symbol);
     else
         status = register_locked(engine, given, &retired);
-    lii_settings_unlock(engine);
+    pthread_mutex_unlock(&engine->lock);
+    lii_settings_end(engine);
     lii_envs_retire_list(retired, LI_RETIRE_UPDATED);
     lii_closures_end(engine);
     return status;

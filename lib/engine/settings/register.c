@@ -279,6 +279,8 @@ static li_status bind_locked(registration *g, li_error *err)
     } else if (g->mode == MODE_REGISTER) {
         return lii_error(err, LI_E_INVALID, LI_DETAIL_HANDLER_MISSING, symbol.ptr,
                          "handler is NULL and no handler \"%s\" is registered", symbol.ptr);
+    } else if (g->engine->sharing.ops && !atomic_load(&g->engine->sharing.has_caller_refreshed)) {
+        g->code->is_parked = 1;      /* another process may have the handler; a server fails such events, as Lambda does */
     }
     return LI_OK;
 }

@@ -23,14 +23,14 @@ void lii_settings_end(li_engine *engine)
 
 void lii_settings_lock(li_engine *engine)
 {
-    lii_settings_begin(engine);
+    lii_follower_begin_change(engine);
     pthread_mutex_lock(&engine->lock);
 }
 
 void lii_settings_unlock(li_engine *engine)
 {
     pthread_mutex_unlock(&engine->lock);
-    lii_settings_end(engine);
+    lii_follower_end_change(engine);
 }
 
 /* ---- rows */

@@ -102,6 +102,11 @@ li_status lii_provisioned_restore_locked(lii_version *version, const char *quali
 
 li_status lii_follower_new(li_engine *engine, li_error *err);
 void lii_follower_free(li_engine *engine);
+void lii_follower_automate(li_engine *engine); /* the queue will call lii_follower_wake, so the engine follows by itself */
+void lii_follower_wake(void *engine);
+/* Around a change of functions. They take and release settings_lock, and the lock of all engines if this one follows by itself. */
+void lii_follower_begin_change(li_engine *engine);
+void lii_follower_end_change(li_engine *engine);
 
 /* ---- apply.c: each is a li_settings_changed for one table, whose user is the engine */
 

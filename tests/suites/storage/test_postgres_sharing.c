@@ -1,0 +1,613 @@
+/* test_postgres_sharing.c - engines on real clocks that share a database, in each way of running: with workers, in a poll
+ * loop, and only sending. A test waits for what it expects, so a lack of progress shows as its timeout. */
+#include "support/fixture.h"
+
+#include <lambdainvoke/postgres.h>
+#include <poll.h>
+#include <stdatomic.h>
+
+#include "support/postgres.h"
+
+enum { LOOP, WORKERS, WAYS };
+#define HOUR_MS INT64_C(3600000)
+
+typedef struct process {
+    li_engine *engine;
+    int way;
+    atomic_int runs;
+    atomic_int is_held; /* its handler waits */
+    atomic_int fails;
+    void (*inside)(void);
+} process;
+
+static pg_server server;
+static li_error why = LI_ERROR_INIT;
+static process one, two, sender;
+static const char *uri_options = "";
+
+#define OK(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
+#define WAIT_UNTIL(condition) while (!(condition)) usleep(5000)
+#define RUN_UNTIL(p, condition) for (run_due(p); !(condition); run_due(p)) await_work(p)
+
+static int32_t task(li_invocation *invocation, void *environment, void *user)
+{
+    process *p = user;
+
+    (void)invocation;
+    (void)environment;
+    p->runs++;
+    if (p->inside)
+        p->inside();
+    WAIT_UNTIL(!p->is_held);
+    return p->fails ? LI_FAILED : LI_DONE;
+}
+
+static void open_on(process *p, li_clock *clock)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    const li_part *part = li_part_postgres();
+
+    options.clock = clock;
+    OK(li_part_open(&part, 1, pg_uri(&server, uri_options), LI_Z, NULL, &options.queue, &options.store, &why));
+    OK(li_engine_new(&p->engine, &options, &why));
+    OK(li_config_set(p->engine, "async.throttle_wake", 2, &why));
+}
+
+static void register_task(process *p, uint32_t timeout_ms)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("task");
+    spec.handler = task;
+    spec.user = p;
+    spec.timeout_ms = timeout_ms;
+    OK(li_function_register(p->engine, &spec, NULL, &why));
+}
+
+static void open_worker(process *p, int way)
+{
+    open_on(p, NULL);
+    register_task(p, 600000);
+    p->way = way;
+    if (way == WORKERS)
+        OK(li_engine_start(p->engine, 2, &why));
+}
+
+static void run_due(process *p)
+{
+    if (p->way == LOOP)
+        OK(li_engine_run_until_idle(p->engine, NULL));
+}
+
+static void await_work(process *p)
+{
+    if (p->way == LOOP)
+        poll(&(struct pollfd){ li_engine_fd(p->engine), POLLIN, 0 }, 1, -1);
+    else
+        usleep(5000);
+}
+
+static li_id send_after(process *p, int64_t delay_ms)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    li_id id;
+
+    options.delay_ms = (uint64_t)delay_ms;
+    OK(li_invoke_event(p->engine, "task", LI_Z, "{}", LI_Z, &options, &id, &why));
+    return id;
+}
+
+static void set_retries(process *p, int64_t n)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+
+    config.max_retries = n;
+    config.backoff_ms = config.backoff_max_ms = 1;
+    OK(li_event_config_put(p->engine, "task", LI_Z, NULL, 0, &config, NULL, &why));
+}
+
+static li_outcome outcome_in(process *p, li_id id)
+{
+    li_outcome outcome = LI_OUTCOME_INIT;
+
+    OK(li_event_outcome(p->engine, &id, &outcome));
+    li_outcome_fini(&outcome);
+    return outcome;
+}
+
+static li_function_info task_in(process *p)
+{
+    li_function_info info = { .size = sizeof info };
+
+    OK(li_function_describe(p->engine, "task", LI_Z, NULL, 0, &info, &why));
+    return info;
+}
+
+static int64_t ask_number(const char *sql)
+{
+    const char *text = pg_ask(&server, sql);
+    char *end;
+    int64_t number = strtoll(text, &end, 10);
+
+    ck_assert_msg(end != text, "%s: %s", sql, text);
+    return number;
+}
+
+static int64_t database_ms(void)
+{
+    return ask_number("SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)");
+}
+
+/* ---- events */
+
+START_TEST(test_a_process_runs_the_jobs_of_a_sender_and_of_sql)
+{
+    open_on(&sender, NULL); /* before the function exists */
+    open_worker(&one, _i);
+    run_due(&one);
+    send_after(&sender, 0);
+    RUN_UNTIL(&one, one.runs == 1);
+    send_after(&sender, 200);
+    RUN_UNTIL(&one, one.runs == 2);
+    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}')");
+    RUN_UNTIL(&one, one.runs == 3);
+}
+END_TEST
+
+START_TEST(test_a_send_notifies_the_other_processes)
+{
+    PGconn *listener = PQconnectdb(pg_uri(&server, ""));
+    PGnotify *notification;
+
+    PQclear(PQexec(listener, "LISTEN lambdainvoke"));
+    open_worker(&one, WORKERS);
+    open_on(&sender, NULL);
+    send_after(&sender, 0);
+    WAIT_UNTIL(PQconsumeInput(listener) && (notification = PQnotifies(listener)) != NULL);
+    PQfreemem(notification);
+    PQfinish(listener);
+}
+END_TEST
+
+static void die(void)
+{
+    raise(SIGKILL);
+}
+
+/* A new process runs the next job, which kills it at once. */
+static void crash_in_job(int sends)
+{
+    pid_t pid = fork();
+    int status;
+
+    if (pid == 0) {
+        two.inside = die;
+        open_worker(&two, LOOP);
+        OK(li_function_set_concurrency(two.engine, "task", LI_Z, 1, &why));
+        if (sends)
+            send_after(&two, 0);
+        RUN_UNTIL(&two, 0);
+    }
+    ck_assert_int_eq(waitpid(pid, &status, 0), pid);
+    ck_assert(WIFSIGNALED(status));
+}
+
+START_TEST(test_the_job_and_the_slot_of_a_dead_process_are_taken_over)
+{
+    uri_options = "&ttl=500";
+    crash_in_job(1);
+    open_worker(&one, _i);
+    RUN_UNTIL(&one, one.runs >= 1);
+}
+END_TEST
+
+START_TEST(test_each_start_of_a_job_that_kills_its_process_at_once_is_counted)
+{
+    for (int i = 1; i <= 3; i++) {
+        crash_in_job(i == 1);
+        ck_assert_int_eq(ask_number("SELECT lost + is_entered::int FROM lambdainvoke.event"), i);
+        ck_assert_int_eq(ask_number("SELECT starts FROM lambdainvoke.event"), i);
+        pg_ask(&server, "UPDATE lambdainvoke.host SET is_gone = true, ended = now()");
+    }
+    open_worker(&one, LOOP);
+    RUN_UNTIL(&one, ask_number("SELECT count(*) FROM lambdainvoke.event") == 0);
+    ck_assert_int_eq(one.runs, 0);
+}
+END_TEST
+
+/* A throttle takes the job and gives it back. */
+START_TEST(test_a_lease_that_is_given_back_keeps_its_starts_and_lost_starts)
+{
+    one.is_held = 1;
+    open_worker(&one, WORKERS);
+    OK(li_function_set_concurrency(one.engine, "task", LI_Z, 1, &why));
+    OK(li_config_set(one.engine, "async.throttle_wake", 0, &why));
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1);
+    pg_ask(&server, _i == 0 ? "SELECT lambdainvoke.submit('task', '{}')"
+                            : "SELECT lambdainvoke.submit('task', '{}'); "
+                              "UPDATE lambdainvoke.event SET lost = 1, starts = 255 WHERE key = 2");
+    WAIT_UNTIL(ask_number("SELECT throttles FROM lambdainvoke.event WHERE key = 2") > 0);
+    ck_assert_int_eq(ask_number("SELECT lost FROM lambdainvoke.event WHERE key = 2"), _i);
+    ck_assert_int_eq(ask_number("SELECT starts - is_entered::int FROM lambdainvoke.event WHERE key = 2"),
+                     _i == 0 ? 0 : 255);
+}
+END_TEST
+
+static void wait_for_heartbeats(void)
+{
+    int64_t before = ask_number("SELECT beat FROM lambdainvoke.host");
+
+    WAIT_UNTIL(ask_number("SELECT beat FROM lambdainvoke.host") > before + 5);
+}
+
+START_TEST(test_heartbeats_go_on_without_steps_and_during_a_long_job)
+{
+    uri_options = "&ttl=500";
+    one.inside = wait_for_heartbeats;
+    open_worker(&one, LOOP);
+    wait_for_heartbeats();
+    send_after(&one, 0);
+    RUN_UNTIL(&one, one.runs == 1);
+}
+END_TEST
+
+START_TEST(test_a_sender_is_refused_only_when_the_queue_is_full)
+{
+    open_worker(&one, LOOP);
+    open_on(&sender, NULL);
+    OK(li_config_set(sender.engine, "limits.queued_events", 3, &why));
+    for (int round = 1; round <= 3; round++) {
+        for (int i = 0; i < 3; i++)
+            send_after(&sender, 0);
+        if (round == 1)
+            ck_assert_int_eq(li_invoke_event(sender.engine, "task", LI_Z, "{}", LI_Z, NULL, NULL, NULL), LI_E_FULL);
+        RUN_UNTIL(&one, one.runs == 3 * round);
+    }
+}
+END_TEST
+
+START_TEST(test_a_process_without_the_handler_leaves_the_jobs_alone)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("task");
+    open_on(&sender, NULL);
+    if (_i == 0)
+        OK(li_function_create(sender.engine, &spec, NULL, &why));
+    else
+        open_worker(&two, LOOP);
+    set_retries(&sender, 0);
+    send_after(&sender, 0);
+    run_due(&sender);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event WHERE starts = 0 AND lease = 0"), 1);
+    open_worker(&one, LOOP);
+    RUN_UNTIL(&one, one.runs == 1);
+}
+END_TEST
+
+START_TEST(test_a_loop_learns_the_outcome_of_a_job_that_another_process_has)
+{
+    li_id id;
+
+    one.is_held = 1;
+    open_worker(&one, WORKERS);
+    set_retries(&one, 1);
+    open_on(&sender, NULL);
+    id = send_after(&sender, 0);
+    RUN_UNTIL(&sender, outcome_in(&sender, id).state == LI_EVENT_RUNNING);
+    one.is_held = 0;
+    RUN_UNTIL(&sender, outcome_in(&sender, id).state == LI_EVENT_SUCCEEDED);
+
+    one.fails = 1;
+    id = send_after(&sender, 0);
+    RUN_UNTIL(&sender, outcome_in(&sender, id).state >= LI_EVENT_SUCCEEDED);
+    ck_assert_int_eq(outcome_in(&sender, id).drop_reason, LI_DROP_RETRIES_EXHAUSTED);
+    ck_assert_uint_eq(outcome_in(&sender, id).starts, 2);
+
+    id = send_after(&sender, HOUR_MS);
+    ck_assert_int_eq(outcome_in(&sender, id).state, LI_EVENT_WAITING);
+    OK(li_event_cancel(one.engine, &id, &why));
+    ck_assert_int_eq(outcome_in(&sender, id).drop_reason, LI_DROP_CANCELLED);
+}
+END_TEST
+
+START_TEST(test_a_failure_that_was_forgotten_is_not_reported_as_a_success)
+{
+    li_outcome outcome = LI_OUTCOME_INIT;
+    li_id id;
+
+    one.fails = 1;
+    open_worker(&one, LOOP);
+    set_retries(&one, 0);
+    open_on(&sender, NULL);
+    id = send_after(&sender, 0);
+    RUN_UNTIL(&one, one.runs == 1);
+    pg_ask(&server, "ALTER TABLE lambdainvoke.failure ALTER number RESTART 100001");
+    send_after(&sender, 0);
+    RUN_UNTIL(&one, one.runs == 2);
+    ck_assert_int_eq(li_event_outcome(sender.engine, &id, &outcome), LI_E_NOT_FOUND);
+}
+END_TEST
+
+/* ---- settings */
+
+static void raise_retries(void)
+{
+    if (one.runs > 1)
+        return;
+    set_retries(&sender, 3);
+    OK(li_function_set_concurrency(sender.engine, "task", LI_Z, 7, &why));
+    WAIT_UNTIL(task_in(&one).reserved_concurrency == 7);
+}
+
+START_TEST(test_settings_and_pauses_reach_a_running_process)
+{
+    li_id id;
+
+    one.fails = 1;
+    one.inside = raise_retries;
+    open_worker(&one, _i);
+    set_retries(&one, 0);
+    open_on(&sender, NULL);
+    OK(li_function_pause(sender.engine, "task", LI_Z, &why));
+    id = send_after(&sender, 0);
+    RUN_UNTIL(&one, task_in(&one).is_paused);
+    ck_assert_int_eq(one.runs, 0);
+    OK(li_function_resume(sender.engine, "task", LI_Z, &why));
+    RUN_UNTIL(&one, one.runs == 4);
+    WAIT_UNTIL(outcome_in(&sender, id).state == LI_EVENT_DROPPED);
+}
+END_TEST
+
+START_TEST(test_a_registration_undoes_no_pause_and_no_limit)
+{
+    open_on(&two, NULL); /* it has read the settings before they were made */
+    open_worker(&one, LOOP);
+    OK(li_function_pause(one.engine, "task", LI_Z, &why));
+    OK(li_function_set_concurrency(one.engine, "task", LI_Z, 3, &why));
+    register_task(&two, 5000);
+    OK(li_function_set_recursion(one.engine, "task", LI_Z, LI_RECURSION_ALLOW, &why));
+    open_on(&sender, NULL);
+    ck_assert(task_in(&sender).is_paused);
+    ck_assert_int_eq(task_in(&sender).reserved_concurrency, 3);
+    ck_assert_uint_eq(task_in(&sender).timeout_ms, 5000);
+}
+END_TEST
+
+/* Without a throttle there is no backoff, so the job starts when the slot is free. */
+START_TEST(test_a_job_waits_for_a_shared_slot_without_backoff)
+{
+    li_metrics metrics = LI_METRICS_INIT;
+
+    one.is_held = 1;
+    open_worker(&one, WORKERS);
+    OK(li_function_set_concurrency(one.engine, "task", LI_Z, 1, &why));
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1);
+    li_engine_drain(one.engine);
+    open_worker(&two, _i);
+    send_after(&two, 0);
+    RUN_UNTIL(&two, ask_number("SELECT count(*) FROM lambdainvoke.credit WHERE wanted_by <> host") == 1);
+    ck_assert_int_eq(two.runs, 0);
+    one.is_held = 0;
+    RUN_UNTIL(&two, two.runs == 1);
+    OK(li_metrics_get(two.engine, NULL, 0, &metrics));
+    ck_assert_uint_eq(metrics.throttles, 0);
+}
+END_TEST
+
+/* ---- clocks */
+
+static li_clock *real_clock, *odd_clock;
+static atomic_ullong skipped_ns;
+static uint64_t odd_wall_ms;
+static uint64_t odd_start_ns;
+
+static uint64_t odd_monotonic_ns(void *self)
+{
+    (void)self;
+    return li_clock_now_ns(real_clock) + skipped_ns;
+}
+
+static uint64_t odd_wall(void *self)
+{
+    return odd_wall_ms + (odd_monotonic_ns(self) - odd_start_ns) / 1000000;
+}
+
+static void open_at(process *p, int64_t wall_ms)
+{
+    static const li_clock_ops ops = { sizeof ops, 1, 0, "odd", odd_monotonic_ns, odd_wall, NULL, NULL };
+
+    OK(li_clock_real_new(NULL, &real_clock));
+    odd_wall_ms = (uint64_t)wall_ms;
+    odd_start_ns = li_clock_now_ns(real_clock);
+    OK(li_clock_new(NULL, &ops, NULL, &odd_clock));
+    open_on(p, odd_clock);
+    register_task(p, 600000);
+}
+
+START_TEST(test_a_schedule_of_a_sender_fires_in_a_running_process)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    open_on(&two, NULL);
+    open_at(&one, database_ms());
+    open_on(&sender, NULL);
+    spec.id = li_z("tick");
+    spec.kind = li_z("schedule");
+    spec.function = li_z("task");
+    spec.options = li_z("{\"expression\":\"rate(1 minute)\"}");
+    OK(li_trigger_put(sender.engine, &spec, NULL, &why));
+    while (one.runs == 0) {
+        skipped_ns += 500000000; /* so that the test need not wait for a minute */
+        usleep(5000);
+        run_due(&one);
+    }
+    OK(li_trigger_remove(two.engine, "tick", LI_Z, &why));
+}
+END_TEST
+
+/* The row of a job that is sent now must have the database's time. The error is at most a round trip. */
+static li_id send_by_database_clock(process *p, int64_t delay_ms)
+{
+    int64_t before_ms = database_ms();
+    li_id id = send_after(p, delay_ms);
+    int64_t sent_ms = ask_number("SELECT due FROM lambdainvoke.event ORDER BY key DESC LIMIT 1") - delay_ms;
+
+    ck_assert_int_gt(sent_ms, before_ms - 60000);
+    ck_assert_int_lt(sent_ms, database_ms() + 60000);
+    return id;
+}
+
+START_TEST(test_rows_go_by_the_database_clock_whatever_the_date_of_a_host)
+{
+    const int64_t dates[] = { 5000, database_ms() - 72 * HOUR_MS, database_ms() + 72 * HOUR_MS };
+    li_id id;
+
+    open_worker(&two, LOOP);
+    send_after(&two, 0);
+    pg_ask(&server, "UPDATE lambdainvoke.event SET accepted = accepted - 3600000, due = due - 3600000");
+    send_after(&two, HOUR_MS);
+    open_at(&one, dates[_i]);
+    RUN_UNTIL(&one, one.runs >= 1);
+    send_by_database_clock(&one, HOUR_MS);
+    id = send_by_database_clock(&one, 0);
+    ck_assert_int_eq(outcome_in(&one, id).state, LI_EVENT_WAITING);
+    RUN_UNTIL(&two, two.runs >= 1);
+    ck_assert_int_eq(outcome_in(&one, id).state, LI_EVENT_SUCCEEDED);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event"), 2);
+}
+END_TEST
+
+/* To the host, a suspend looks as if the database's clock had jumped ahead. A function hides PostgreSQL's own for that. */
+START_TEST(test_the_first_send_after_a_suspend_goes_by_the_database_clock)
+{
+    li_id before;
+
+    pg_ask(
+        &server,
+        "CREATE SCHEMA fake; CREATE TABLE fake.shift AS SELECT interval '0' AS ahead; "
+        "CREATE FUNCTION fake.clock_timestamp() RETURNS timestamptz LANGUAGE sql AS "
+        "'SELECT pg_catalog.clock_timestamp() + ahead FROM fake.shift'; ALTER ROLE test SET search_path = fake, pg_catalog");
+    open_worker(&one, LOOP);
+    before = send_by_database_clock(&one, 0);
+    pg_ask(&server, "UPDATE fake.shift SET ahead = '2 hours'");
+    ck_assert_int_gt(database_ms(), (int64_t)li_engine_now_ms(one.engine) + HOUR_MS);
+    send_after(&one, 0);
+    pg_ask(&server, "UPDATE fake.shift SET ahead = '4 hours'");
+    send_by_database_clock(&one, HOUR_MS);
+    ck_assert_int_eq(outcome_in(&one, before).state, LI_EVENT_WAITING);
+    RUN_UNTIL(&one, one.runs >= 2);
+    ck_assert_int_eq(one.runs, 2);
+    pg_ask(&server, "UPDATE fake.shift SET ahead = '6 hours'");
+    RUN_UNTIL(&one, one.runs == 3);
+    pg_ask(&server, "ALTER ROLE test RESET search_path");
+}
+END_TEST
+
+/* ---- SQL, and outages */
+
+START_TEST(test_sql_and_the_library_share_unique_keys)
+{
+    static const char submit[] = "SELECT lambdainvoke.submit('task', '{}', '0', 'it''s')";
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    char first[LI_ID_TEXT_SIZE], text[LI_ID_TEXT_SIZE];
+    li_id id, again;
+
+    one.fails = 1;
+    open_worker(&one, LOOP);
+    set_retries(&one, 0);
+    OK(li_config_set(one.engine, "failed.events", 10, &why));
+    snprintf(first, sizeof first, "%.36s", pg_ask(&server, submit));
+    ck_assert_str_eq(pg_ask(&server, submit), first);
+    options.unique_key = li_z("it's");
+    OK(li_invoke_event(one.engine, "task", LI_Z, "{}", LI_Z, &options, &id, &why));
+    li_id_format(&id, text);
+    ck_assert_str_eq(text, first);
+    RUN_UNTIL(&one, one.runs == 1);
+    OK(li_event_redrive(one.engine, &id, &again, &why)); /* the failed job has kept its key */
+    li_id_format(&again, text);
+    ck_assert_str_eq(pg_ask(&server, submit), text);
+    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}', '0', NULL) FROM generate_series(1, 2)");
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event"), 3);
+    ck_assert_ptr_nonnull(
+        strstr(pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}', '0', '')"), "1 to 256 bytes"));
+}
+END_TEST
+
+START_TEST(test_a_send_names_the_database_that_cannot_be_reached)
+{
+    pg_ask(&server, "CREATE ROLE shut SUPERUSER LOGIN");
+    uri_options = "&user=shut";
+    open_worker(&one, LOOP);
+    pg_ask(&server, "ALTER ROLE shut NOLOGIN");
+    pg_ask(&server, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'shut'");
+    ck_assert_int_eq(li_invoke_event(one.engine, "task", LI_Z, "{}", LI_Z, NULL, NULL, &why), LI_E_IO);
+    ck_assert_msg(strstr(why.text, "cannot write to the database: postgresql://"), "%s", why.text);
+    ck_assert_msg(strstr(why.text, "not permitted to log in"), "%s", why.text);
+}
+END_TEST
+
+static void set_up(void)
+{
+    pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
+}
+
+static void tear_down(void)
+{
+    process *const all[] = { &one, &two, &sender };
+
+    for (size_t i = 0; i < 3; i++) {
+        all[i]->is_held = 0;
+        if (all[i]->engine)
+            OK(li_engine_stop(all[i]->engine, 60000, NULL, NULL));
+        OK(li_engine_free(all[i]->engine));
+    }
+    li_clock_free(odd_clock);
+    li_clock_free(real_clock);
+}
+
+static void start_server(void)
+{
+    ck_assert_int_eq(pg_start(&server), 0);
+}
+
+static void stop_server(void)
+{
+    pg_end(&server);
+}
+
+Suite *suite_postgres_sharing(void)
+{
+    Suite *suite = suite_create("postgres_sharing");
+    TCase *tcase = tcase_create("real clocks");
+
+    if (!pg_find(&server)) {
+        printf("skipped: postgres_sharing: no PostgreSQL server is installed: make all-deps\n");
+        return suite;
+    }
+    tcase_add_unchecked_fixture(tcase, start_server, stop_server);
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_set_timeout(tcase, 50);
+    tcase_add_loop_test(tcase, test_a_process_runs_the_jobs_of_a_sender_and_of_sql, 0, WAYS);
+    tcase_add_test(tcase, test_a_send_notifies_the_other_processes);
+    tcase_add_loop_test(tcase, test_the_job_and_the_slot_of_a_dead_process_are_taken_over, 0, WAYS);
+    tcase_add_test(tcase, test_each_start_of_a_job_that_kills_its_process_at_once_is_counted);
+    tcase_add_loop_test(tcase, test_a_lease_that_is_given_back_keeps_its_starts_and_lost_starts, 0, 2);
+    tcase_add_test(tcase, test_heartbeats_go_on_without_steps_and_during_a_long_job);
+    tcase_add_test(tcase, test_a_sender_is_refused_only_when_the_queue_is_full);
+    tcase_add_loop_test(tcase, test_a_process_without_the_handler_leaves_the_jobs_alone, 0, 2);
+    tcase_add_test(tcase, test_a_loop_learns_the_outcome_of_a_job_that_another_process_has);
+    tcase_add_test(tcase, test_a_failure_that_was_forgotten_is_not_reported_as_a_success);
+    tcase_add_loop_test(tcase, test_settings_and_pauses_reach_a_running_process, 0, WAYS);
+    tcase_add_test(tcase, test_a_registration_undoes_no_pause_and_no_limit);
+    tcase_add_test(tcase, test_a_schedule_of_a_sender_fires_in_a_running_process);
+    tcase_add_loop_test(tcase, test_a_job_waits_for_a_shared_slot_without_backoff, 0, WAYS);
+    tcase_add_loop_test(tcase, test_rows_go_by_the_database_clock_whatever_the_date_of_a_host, 0, 3);
+    tcase_add_test(tcase, test_the_first_send_after_a_suspend_goes_by_the_database_clock);
+    tcase_add_test(tcase, test_sql_and_the_library_share_unique_keys);
+    tcase_add_test(tcase, test_a_send_names_the_database_that_cannot_be_reached);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
