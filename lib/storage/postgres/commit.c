@@ -16,14 +16,18 @@ void lii_pg_ask_locked(lii_pg *q, lii_pg_request *r)
 {
     LII_LIST_ADD(q->locked.first, q->locked.last, r);
     q->locked.asked++;
-    pthread_cond_broadcast(&q->work);
+    if (!q->locked.is_committing)
+        pthread_cond_broadcast(&q->work);
+    else if (q->locked.asked - q->locked.settled == q->locked.n_expected)
+        pthread_cond_signal(&q->gathered);
 }
 
 void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e)
 {
     LII_LIST_ADD(q->locked.changed_first, q->locked.changed_last, e);
     q->locked.changed++;
-    pthread_cond_broadcast(&q->work);
+    if (!q->locked.is_committing)
+        pthread_cond_broadcast(&q->work);
 }
 
 /* ---- written, or not */
@@ -393,18 +397,47 @@ static void note_trouble_locked(lii_pg *q, const lii_pg_batch *b, li_status stat
 
 static _Thread_local int is_answering; /* this thread is in a callback: it cannot wait for that to end */
 
+/* Threads that send in a loop return just after their commit. If the next one began without them, they would form two
+ * groups that take turns, and need twice the commits. A lone sender never waits here. */
+static void gather_locked(lii_pg *q)
+{
+    while (q->locked.n_expected > 1 && q->locked.asked - q->locked.settled < q->locked.n_expected &&
+           lii_os_now_ns() < q->locked.gather_ns)
+        lii_os_cond_wait(&q->gathered, &q->lock, q->locked.gather_ns);
+}
+
+/* Waiters are woken now only if they can do something before the callbacks have run. */
+static void end_turn_locked(lii_pg *q, uint64_t began_ns)
+{
+    enum { GATHER_MOST_NS = 1000000 };
+    int has_work = q->locked.first || q->locked.changed_first || q->locked.again;
+    uint64_t now_ns = lii_os_now_ns();
+    uint64_t took_ns = now_ns - began_ns;
+
+    q->locked.is_committing = 0;
+    q->locked.n_expected = q->locked.n_flushing;
+    q->locked.gather_ns = now_ns + (took_ns < GATHER_MOST_NS ? took_ns : GATHER_MOST_NS);
+    if (has_work)
+        pthread_cond_broadcast(&q->work);
+    if (has_work || q->locked.n_nested > 0)
+        pthread_cond_broadcast(&q->idle);
+}
+
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
 static void commit(lii_pg *q)
 {
     li_status status = LI_OK;
     lii_pg_request *r, *next;
+    uint64_t began_ns;
     lii_pg_batch b;
 
     memset(&b, 0, sizeof b);
     b.error.size = sizeof b.error;
     pthread_mutex_lock(&q->lock);
+    gather_locked(q);
     lii_pg_batch_take_locked(q, &b);
     pthread_mutex_unlock(&q->lock);
+    began_ns = lii_os_now_ns();
     if (lii_pg_batch_may_reuse_key(&b))
         status = write_changes_first(q, &b);
     if (status == LI_OK && (b.requests || b.changes))
@@ -421,10 +454,9 @@ static void commit(lii_pg *q)
     for (r = b.requests; r; r = r->next)
         if (r->kind == LII_PG_A_PUT)
             settle_put_locked(q, r);
-    q->locked.is_committing = 0;
     q->locked.settled += b.n_requests;
     q->locked.written += b.n_changes;
-    pthread_cond_broadcast(&q->idle);
+    end_turn_locked(q, began_ns);
     pthread_mutex_unlock(&q->lock);
     is_answering++;
     for (r = b.requests; r; r = next) {
@@ -461,10 +493,16 @@ void lii_pg_flush(lii_pg *q)
     pthread_mutex_lock(&q->lock);
     asked = q->locked.asked;
     changed = q->locked.changed;
+    q->locked.n_flushing++;
+    if (is_answering)
+        q->locked.n_nested++;
     while (q->locked.settled < asked || q->locked.written < changed)
         lii_pg_turn_locked(q);
     while (q->locked.answered < asked && !is_answering)
         pthread_cond_wait(&q->idle, &q->lock);
+    if (is_answering)
+        q->locked.n_nested--;
+    q->locked.n_flushing--;
     pthread_mutex_unlock(&q->lock);
 }
 
@@ -474,13 +512,17 @@ void *lii_pg_committer(void *user)
 
     pthread_mutex_lock(&q->lock);
     while (!q->locked.is_stopping) {
+        if (q->locked.is_committing) {
+            pthread_cond_wait(&q->work, &q->lock);
+            continue;
+        }
         if (q->locked.first || q->locked.changed_first) {
             lii_pg_turn_locked(q);
         } else if (q->locked.again) {
             pthread_mutex_unlock(&q->lock);
             lii_pg_pause(q, LII_PG_CHANGES_MS);
             pthread_mutex_lock(&q->lock);
-            if (q->locked.again)
+            if (q->locked.again && !q->locked.is_committing)
                 lii_pg_turn_locked(q);
         } else {
             pthread_cond_wait(&q->work, &q->lock);

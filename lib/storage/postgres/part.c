@@ -54,6 +54,7 @@ static void destroy(lii_pg *q)
     lii_pg_following_free(q);
     lii_pg_messages_free(q);
     pthread_cond_destroy(&q->work);
+    pthread_cond_destroy(&q->gathered);
     pthread_cond_destroy(&q->idle);
     pthread_cond_destroy(&q->lending.work);
     pthread_mutex_destroy(&q->lock);
@@ -98,6 +99,7 @@ static lii_pg *make(const li_allocator *allocator)
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&q->work, &monotonic);
+    pthread_cond_init(&q->gathered, &monotonic);
     pthread_cond_init(&q->idle, &monotonic);
     pthread_cond_init(&q->lending.work, &monotonic);
     pthread_condattr_destroy(&monotonic);

@@ -315,6 +315,7 @@ struct lii_pg {
 
     pthread_mutex_t lock;
     pthread_cond_t work; /* for the committer */
+    pthread_cond_t gathered; /* the requests that the next commit waits for have come */
     pthread_cond_t idle; /* a turn ended, or a write was answered */
     struct {
         lii_table names; /* lane name -> number + 1 */
@@ -337,6 +338,10 @@ struct lii_pg {
         uint64_t answered;   /* and those whose callers know */
         uint64_t changed;    /* changes ever */
         uint64_t written;    /* of them, those that a commit has tried */
+        uint64_t n_flushing; /* threads in lii_pg_flush */
+        uint64_t n_nested;   /* of them, those inside a callback of a commit */
+        uint64_t n_expected; /* the next commit waits for so many requests ... */
+        uint64_t gather_ns;  /* ... until this monotonic time */
         int is_committing;
         int is_stopping;
         uint32_t *by_id; /* number + 1 of the lane with this id in the database; 0: none */
