@@ -314,9 +314,9 @@ struct lii_pg {
     } batch;
 
     pthread_mutex_t lock;
-    pthread_cond_t work; /* for the committer */
+    pthread_cond_t work;     /* for the committer */
     pthread_cond_t gathered; /* the requests that the next commit waits for have come */
-    pthread_cond_t idle; /* a turn ended, or a write was answered */
+    pthread_cond_t idle;     /* a turn ended, or a write was answered */
     struct {
         lii_table names; /* lane name -> number + 1 */
         lii_pg_lane *lanes;
