@@ -42,14 +42,16 @@ static void add_trace(const lii_aws_call *call, li_slice body, lii_buf *out)
 {
     enum { ENTRIES_MAX = 10 };
     char trace[LII_AWS_TRACE];
-    char *lineage = strstr(lii_aws_trace(call, trace), ";Lineage=");
+    char *lineage;
     const char *copied = body.ptr;
     lii_json_value entries, entry;
     size_t at = 0;
     size_t n = 0;
 
+    lii_aws_trace(call, trace);
     if (!trace[0] || lii_json_check(body.ptr, body.len, LII_JSON_DEPTH, NULL) != 0)
         return;
+    lineage = strstr(trace, ";Lineage=");
     if (lineage)
         *lineage = '\0';
     entries = lii_json_get(lii_json_root(body.ptr, body.len), "Entries", LI_Z);
