@@ -26,6 +26,19 @@ LI_API void li_private_history_delete_logs(li_engine *engine, const char *log_gr
  * li_event_config_put, which accepts more. Errors: LI_E_VALIDATION. */
 LI_API li_status li_private_event_config_check(const li_event_config *config, li_error *err);
 
+/* The engine's queue, borrowed. Its ops are the engine's copy. Errors: LI_E_FORKED; LI_E_MISUSE in a listener. */
+LI_API li_status li_private_engine_get_queue(li_engine *engine, li_queue *queue, li_error *err);
+
+typedef struct li_private_feeder {
+    /* Runs on a worker or in a step, one call at a time, and not during a shutdown. Returns the milliseconds until the next call. */
+    uint64_t (*poll)(void *self);
+    void (*free)(void *self); /* called by li_engine_free, before the queue is closed */
+    void *self;
+} li_private_feeder;
+
+/* Poll a source of events from now on. An engine must get at most one feeder. Errors: LI_E_NOMEM, and free is not called. */
+LI_API li_status li_private_engine_feed(li_engine *engine, const li_private_feeder *feeder);
+
 /* The IDs of a template's triggers are this prefix and 16 hexadecimal digits. */
 #define LII_TEMPLATE_TRIGGER "template-"
 
