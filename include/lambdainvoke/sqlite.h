@@ -13,6 +13,9 @@
  * window. A file of an older release is brought to the present schema at open. SQLite's own memory comes from SQLite;
  * everything else from the allocator. Linux.
  *
+ * li_jobs_open suits a small disk instead. A new file has pages of 4 kB, and FILE-wal has up to 4 MB and is not written ahead. FILE shrinks
+ * when at least 4 MB and four fifths of it are unused, and the rest is at most 32 MB. Either call opens the files of the other.
+ *
  * Copies are made by li_sqlite_backup (lambdainvoke queue backup), at any time. cp copies a queue whose owner has ended, FILE-wal
  * with FILE if it is there. While a queue is in use, or after a crash, FILE alone lacks what is in FILE-wal: such a copy is refused.
  * A FILE-wal that is not FILE's is never played over it; it is called FILE-wal-old then.
@@ -71,6 +74,17 @@ LI_API li_status li_sqlite_options_init(li_sqlite_options *options, size_t size)
  *         LI_E_CLOCK: written under a virtual clock, and this one is real, or the other way round.
  * Threads: any. Spec: REL-4, REL-20..32, REL-102. Since 0.1. */
 LI_API li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_store *store, li_error *err);
+
+/* Turn each row that any process commits to the table lambdainvoke_outbox of another SQLite database into exactly one event, and delete the
+ * row. The table is created if it is missing. A row has a function, and optionally a payload, a run_at in Unix seconds and a unique_key. An
+ * invalid row stays, with the reason in its column error, so register the functions first. The engine reads the table every 50 ms while it
+ * runs, until it is freed. Failures after this call go to the logger and are retried. The guide outbox.md has the details.
+ *   engine  has its queue in SQLite, and the real clock
+ *   path    the application's database, which must exist; copied; path_len may be LI_Z
+ * Errors: LI_E_NOT_FOUND; LI_E_NOTSUP another queue, or a virtual clock; LI_E_CONFLICT the engine has an outbox; LI_E_INVALID path is the
+ *         queue's file, or the table lacks a column; LI_E_CORRUPT not a database; LI_E_DENIED, LI_E_IO, LI_E_NOMEM.
+ * Threads: any. Since 0.5. */
+LI_API li_status li_sqlite_outbox_attach(li_engine *engine, const char *path, size_t path_len, li_error *err);
 
 /* What an inspection found. */
 typedef struct li_sqlite_report {

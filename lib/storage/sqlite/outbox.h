@@ -1,0 +1,55 @@
+/* outbox.h - moves rows from a table in the application's database into the queue, each exactly once.
+ *
+ * No transaction spans both files, so a batch takes four, and a crash may come between any two:
+ *
+ *   1. claim   In the table, each row gets a claim: the queue's ID and a random number. A rowid would not do, because it is reused.
+ *   2. queue   In the queue's file, each job is committed together with a receipt, which is a row of the store named by the claim.
+ *   3. settle  In the table, the rows that have a receipt are deleted, and invalid rows get their error.
+ *   4. sweep   When no claimed row is left, the receipts are deleted.
+ *
+ * A claimed row is queued only if it has no receipt, and no receipt expires. outbox_table.c has steps 1 and 3, and outbox.c the rest.
+ * After the attachment, only one timer of the engine uses this state, so it has no lock. */
+#ifndef LII_STORAGE_SQLITE_OUTBOX_H
+#define LII_STORAGE_SQLITE_OUTBOX_H
+
+#include "storage/sqlite/sqlite.h"
+
+/* These limit a batch, and with it how long the application's write lock is held. */
+enum { LII_OUTBOX_ROWS = 256, LII_OUTBOX_BYTES = 1 << 20 };
+
+/* A claimed row. Its texts are copies, so that no lock of the database is held while it is queued. */
+typedef struct lii_outbox_row {
+    int64_t id;
+    li_slice claim;
+    li_slice function;
+    li_slice payload;
+    li_slice unique_key;
+    double run_at; /* Unix seconds; 0: now; negative: invalid */
+    li_store_change receipt;
+    int is_queued;
+    li_error error; /* its text is empty unless the row is invalid */
+} lii_outbox_row;
+
+typedef struct lii_outbox {
+    li_engine *engine;
+    lii_sq *q;       /* its member outbox_db is our connection */
+    char path[4096]; /* absolute */
+    char queue_id[33];
+    int has_table;
+    int may_have_receipts;
+    li_status warned;         /* the failure that was logged last */
+    uint64_t busy_warning_ns; /* when a lock has lasted long enough for a warning; 0: the last poll met no lock */
+    size_t n_rows;
+    lii_outbox_row rows[LII_OUTBOX_ROWS];
+} lii_outbox;
+
+/* outbox_table.c. These return LI_E_BUSY if the application holds a lock for more than a moment. */
+li_status lii_outbox_connect(lii_outbox *box,
+                             li_error *err); /* opens the database and creates the table, if that is still needed */
+void lii_outbox_disconnect(lii_outbox *box);
+li_status lii_outbox_claim(lii_outbox *box, li_error *err); /* claims a batch of new rows, and reads it */
+li_status lii_outbox_read(lii_outbox *box, li_error *err);  /* reads the rows that this queue has claimed */
+li_status lii_outbox_settle(lii_outbox *box, li_error *err);
+void lii_outbox_free_rows(lii_outbox *box);
+
+#endif

@@ -1,0 +1,250 @@
+/* outbox_table.c - all that the outbox reads and writes in the application's database. outbox.c calls it. */
+#include <stdio.h>
+
+#include "storage/sqlite/outbox.h"
+
+#define CLAIM_IS_OURS "claim BETWEEN ?1 AND ?1 || 'g'" /* the queue's ID, and then any hexadecimal digits */
+#define NEW_ROWS "FROM lambdainvoke_outbox WHERE error IS NULL AND claim IS NULL ORDER BY id LIMIT ?2"
+
+/* EXTRA makes a commit durable with a rollback journal too: a deleted row must not return after its receipt is gone. The index
+ * keeps invalid rows and a backlog from slowing each poll down. */
+static const char outbox_schema[] =
+    "PRAGMA synchronous = EXTRA; " LII_SQ_FULL_FSYNC ";"
+    "CREATE TABLE IF NOT EXISTS lambdainvoke_outbox("
+    "id INTEGER PRIMARY KEY, function TEXT NOT NULL, payload TEXT, run_at REAL, unique_key TEXT, error TEXT, claim TEXT);"
+    "SELECT id, function, payload, run_at, unique_key, error, claim FROM lambdainvoke_outbox LIMIT 0;"
+    "CREATE INDEX IF NOT EXISTS lambdainvoke_outbox_claim ON lambdainvoke_outbox(claim) WHERE error IS NULL";
+
+static li_status result_of(lii_outbox *box, int rc, li_error *err)
+{
+    li_status status = lii_sq_status(rc);
+
+    if (status == LI_OK)
+        return LI_OK;
+    if (status == LI_E_NOMEM)
+        return lii_no_memory(err, "the outbox");
+    if (rc != SQLITE_ERROR)
+        return lii_error(err, status, LI_DETAIL_SQLITE_FILE, box->path, "%s: %s", box->path, sqlite3_errstr(rc));
+    box->has_table = 0;
+    return lii_error(
+        err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, box->path,
+        "%s: %s; the table lambdainvoke_outbox needs the columns id, function, payload, run_at, unique_key, error and claim",
+        box->path, sqlite3_errmsg(box->q->outbox_db));
+}
+
+/* The wait is short, because it blocks a worker or the application's loop. Many tries find a gap between busy writers. */
+static int wait_for_lock(void *user, int n_waits)
+{
+    enum { MAX_WAITS = 10 };
+
+    (void)user;
+    if (n_waits >= MAX_WAITS)
+        return 0;
+    sqlite3_sleep(1);
+    return 1;
+}
+
+/* In the statement, ?1 is the queue's ID and ?2 is the number. */
+static int prepare_with(lii_outbox *box, const char *sql, int64_t number, sqlite3_stmt **st)
+{
+    int rc = sqlite3_prepare_v2(box->q->outbox_db, sql, -1, st, NULL);
+
+    if (rc != SQLITE_OK)
+        return rc;
+    sqlite3_bind_text(*st, 1, box->queue_id, -1, SQLITE_STATIC);
+    sqlite3_bind_int64(*st, 2, number);
+    return SQLITE_OK;
+}
+
+/* Only the queue that claimed a row knows whether it has become a job. */
+static int warn_of_other_claims(lii_outbox *box)
+{
+    static const char sql[] = "SELECT 1 FROM lambdainvoke_outbox WHERE error IS NULL AND NOT " CLAIM_IS_OURS
+                              " LIMIT ?2";
+    sqlite3_stmt *st;
+    int rc = prepare_with(box, sql, 1, &st);
+
+    if (rc != SQLITE_OK)
+        return rc;
+    if (sqlite3_step(st) == SQLITE_ROW)
+        li_part_log(
+            box->engine, LI_LOG_WARN,
+            "the outbox has rows that another queue file has claimed; if that file is gone, set their column claim to NULL");
+    return sqlite3_finalize(st);
+}
+
+void lii_outbox_disconnect(lii_outbox *box)
+{
+    sqlite3_close(box->q->outbox_db);
+    box->q->outbox_db = NULL;
+    box->has_table = 0;
+}
+
+static li_status open_database(lii_outbox *box, li_error *err)
+{
+    int rc = sqlite3_open_v2(box->path, &box->q->outbox_db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+    li_status status = result_of(box, rc, err);
+
+    if (status == LI_OK && sqlite3_db_readonly(box->q->outbox_db, "main"))
+        status = lii_error(err, LI_E_DENIED, LI_DETAIL_SQLITE_FILE, box->path, "%s must be writable by this user",
+                           box->path);
+    if (status != LI_OK) {
+        lii_outbox_disconnect(box);
+        return status;
+    }
+    sqlite3_busy_handler(box->q->outbox_db, wait_for_lock, NULL);
+    return LI_OK;
+}
+
+li_status lii_outbox_connect(lii_outbox *box, li_error *err)
+{
+    li_status status = LI_OK;
+    int is_replaced = 0;
+    int rc;
+
+    if (box->q->outbox_db)
+        sqlite3_file_control(box->q->outbox_db, "main", SQLITE_FCNTL_HAS_MOVED, &is_replaced);
+    if (is_replaced)
+        lii_outbox_disconnect(box);
+    if (!box->q->outbox_db)
+        status = open_database(box, err);
+    if (status != LI_OK || box->has_table)
+        return status;
+    rc = sqlite3_exec(box->q->outbox_db, outbox_schema, NULL, NULL, NULL);
+    if (rc == SQLITE_OK)
+        rc = warn_of_other_claims(box);
+    box->has_table = rc == SQLITE_OK;
+    return result_of(box, rc, err);
+}
+
+/* ---- reading */
+
+/* NULL leaves *out empty. Text is converted to UTF-8, and a blob is not. Returns 0 if memory has run out. */
+static int copy_column(lii_outbox *box, sqlite3_stmt *st, int i, li_slice *out)
+{
+    int type = sqlite3_column_type(st, i);
+    const void *bytes;
+
+    if (type == SQLITE_NULL)
+        return 1;
+    bytes = type == SQLITE_BLOB ? sqlite3_column_blob(st, i) : sqlite3_column_text(st, i);
+    if (!bytes && sqlite3_errcode(box->q->outbox_db) == SQLITE_NOMEM)
+        return 0;
+    out->len = (size_t)sqlite3_column_bytes(st, i);
+    out->ptr = lii_copy_text(&box->q->allocator, bytes ? bytes : "", out->len);
+    return out->ptr != NULL;
+}
+
+static int copy_row(lii_outbox *box, sqlite3_stmt *st, lii_outbox_row *row)
+{
+    int time_type = sqlite3_column_type(st, 1);
+
+    *row = (lii_outbox_row){ .id = sqlite3_column_int64(st, 0), .run_at = -1, .error = LI_ERROR_INIT };
+    if (time_type != SQLITE_TEXT && time_type != SQLITE_BLOB)
+        row->run_at = sqlite3_column_double(st, 1);
+    return copy_column(box, st, 2, &row->claim) && copy_column(box, st, 3, &row->function) &&
+           copy_column(box, st, 4, &row->payload) && copy_column(box, st, 5, &row->unique_key);
+}
+
+li_status lii_outbox_read(lii_outbox *box, li_error *err)
+{
+    static const char sql[] =
+        "SELECT id, run_at, claim, function, payload, unique_key FROM lambdainvoke_outbox WHERE id IN "
+        "(SELECT id FROM lambdainvoke_outbox WHERE error IS NULL AND " CLAIM_IS_OURS " LIMIT ?2) ORDER BY id LIMIT ?2";
+    sqlite3_stmt *st;
+    int rc = prepare_with(box, sql, LII_OUTBOX_ROWS, &st);
+    int has_memory = 1;
+
+    if (rc != SQLITE_OK)
+        return result_of(box, rc, err);
+    while (has_memory && sqlite3_step(st) == SQLITE_ROW)
+        has_memory = copy_row(box, st, &box->rows[box->n_rows++]);
+    rc = sqlite3_finalize(st);
+    return result_of(box, has_memory ? rc : SQLITE_NOMEM, err);
+}
+
+void lii_outbox_free_rows(lii_outbox *box)
+{
+    while (box->n_rows > 0) {
+        lii_outbox_row *row = &box->rows[--box->n_rows];
+
+        lii_free(&box->q->allocator, (void *)row->claim.ptr);
+        lii_free(&box->q->allocator, (void *)row->function.ptr);
+        lii_free(&box->q->allocator, (void *)row->payload.ptr);
+        lii_free(&box->q->allocator, (void *)row->unique_key.ptr);
+    }
+}
+
+/* ---- writing */
+
+/* Counts the new rows that fit into a batch. It only reads, so an idle outbox never takes the write lock. */
+static int measure_batch(lii_outbox *box, int64_t *n_rows)
+{
+    sqlite3_stmt *st;
+    int rc = prepare_with(box, "SELECT length(CAST(payload AS BLOB)) " NEW_ROWS, LII_OUTBOX_ROWS, &st);
+    int64_t bytes = 0;
+
+    if (rc != SQLITE_OK)
+        return rc;
+    while (bytes < LII_OUTBOX_BYTES && sqlite3_step(st) == SQLITE_ROW) {
+        bytes += sqlite3_column_int64(st, 0);
+        ++*n_rows;
+    }
+    return sqlite3_finalize(st);
+}
+
+li_status lii_outbox_claim(lii_outbox *box, li_error *err)
+{
+    static const char sql[] =
+        "UPDATE lambdainvoke_outbox SET claim = ?1 || lower(hex(randomblob(16))) WHERE id IN (SELECT id " NEW_ROWS ")";
+    sqlite3_stmt *st;
+    int64_t n_rows = 0;
+    int rc = measure_batch(box, &n_rows);
+
+    if (rc != SQLITE_OK || n_rows == 0)
+        return result_of(box, rc, err);
+    rc = prepare_with(box, sql, n_rows, &st);
+    if (rc == SQLITE_OK) {
+        sqlite3_step(st);
+        rc = sqlite3_finalize(st);
+    }
+    if (rc != SQLITE_OK)
+        return result_of(box, rc, err);
+    return lii_outbox_read(box, err);
+}
+
+/* The application may have replaced the row since it was read, so the claim must still match. */
+static int settle_row(lii_outbox *box, const lii_outbox_row *row)
+{
+    static const char delete_row[] = "DELETE FROM lambdainvoke_outbox WHERE id = ?2 AND claim = ?3";
+    static const char keep_row[] =
+        "UPDATE lambdainvoke_outbox SET error = ?4, claim = NULL WHERE id = ?2 AND claim = ?3";
+    sqlite3_stmt *st;
+    int rc = prepare_with(box, row->is_queued ? delete_row : keep_row, row->id, &st);
+
+    if (rc != SQLITE_OK)
+        return rc;
+    sqlite3_bind_text(st, 3, row->claim.ptr, (int)row->claim.len, SQLITE_STATIC);
+    if (!row->is_queued)
+        sqlite3_bind_text(st, 4, row->error.text, -1, SQLITE_STATIC);
+    sqlite3_step(st);
+    return sqlite3_finalize(st);
+}
+
+li_status lii_outbox_settle(lii_outbox *box, li_error *err)
+{
+    sqlite3 *db = box->q->outbox_db;
+    int rc = sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL);
+    li_status status;
+    size_t i;
+
+    for (i = 0; i < box->n_rows && rc == SQLITE_OK; i++)
+        if (box->rows[i].is_queued || box->rows[i].error.text[0])
+            rc = settle_row(box, &box->rows[i]);
+    if (rc == SQLITE_OK)
+        rc = sqlite3_exec(db, "COMMIT", NULL, NULL, NULL);
+    status = result_of(box, rc, err);
+    if (!sqlite3_get_autocommit(db) && lii_sq_run(db, "ROLLBACK") != LI_OK)
+        lii_outbox_disconnect(box);
+    return status;
+}
