@@ -218,6 +218,10 @@ typedef struct li_queue_ops {
      * that are held, so that they do not add to lost_starts. The leases stay valid. The engine calls flush next. NULL: the queue does
      * not count lost starts. Since 0.3. */
     void (*interrupt)(void *self);
+
+    /* Implements li_engine_abandon, in a child of fork, possibly more than once. Close what the child has inherited, without writing and
+     * without waiting for a lock. No other method is called afterwards. NULL: nothing is closed. Since 0.5. */
+    void (*abandon)(void *self);
 } li_queue_ops;
 
 typedef struct li_queue {

@@ -16,6 +16,8 @@ void li_engine_abandon(li_engine *engine)
     if (!engine || !lii_is_forked(engine))
         return;
     lii_fd_close(engine);
+    if (engine->queue_ops.abandon)
+        engine->queue_ops.abandon(engine->queue);
 }
 
 li_status li_engine_options_init(li_engine_options *options, size_t size)

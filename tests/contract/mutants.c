@@ -287,7 +287,7 @@ void mutate_queue(const char *rule, li_queue *queue)
 {
     static const li_queue_ops ops = { sizeof ops, 1, 0, "mutant", bad_open, bad_lane, bad_lanes, bad_put, bad_take, bad_next_due, bad_ack,
                                       bad_delay, bad_resolve, bad_extend, bad_stats, bad_close, bad_free, bad_take_id, bad_each,
-                                      bad_drive, bad_flush, bad_start, NULL, NULL, NULL, NULL, NULL };
+                                      bad_drive, bad_flush, bad_start, NULL, NULL, NULL, NULL, NULL, NULL };
     bad_queue *q = calloc(1, sizeof *q);
 
     if (!q)

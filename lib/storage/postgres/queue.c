@@ -543,4 +543,5 @@ const li_queue_ops lii_pg_queue_ops = { sizeof(li_queue_ops),
                                         NULL,
                                         lii_pg_check,
                                         lii_pg_borrow,
-                                        queue_interrupt };
+                                        queue_interrupt,
+                                        NULL };

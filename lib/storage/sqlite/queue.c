@@ -597,5 +597,5 @@ static void queue_free(void *self)
 const li_queue_ops lii_sq_queue_ops = {
     sizeof(li_queue_ops), 1, LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_UNIQUE_KEYS, "sqlite", queue_open, queue_lane, queue_lanes, queue_put,
     queue_take, queue_next_due, queue_ack, queue_delay, queue_resolve, queue_extend, lii_sq_stats, queue_close, queue_free,
-    queue_take_id, lii_sq_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_sq_check, NULL, queue_interrupt
+    queue_take_id, lii_sq_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_sq_check, NULL, queue_interrupt, lii_sq_abandon
 };
