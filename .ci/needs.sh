@@ -87,6 +87,7 @@ ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/nu
 awscli              /usr/bin/aws --version
 libjna-java         test -f /usr/share/java/jna.jar
 libcmocka-dev       pkg-config --exists cmocka
+sqlite3             command -v sqlite3
 wrk                 command -v wrk
 redis-tools         command -v redis-check-rdb
 chromium            command -v chromium
@@ -137,6 +138,7 @@ zlib1g-dev zlib1g libyaml-dev libyaml-0-2'
 durable_requirements=aws-durable-execution-conformance-tests==1.0.0 # wants Python 3.14 to install, and runs without that
 aws_server=ministack==1.5.33
 async_sdk=aioboto3==15.5.0 # needs an older botocore than the other tests
+cpp_runtime=aws-lambda-ric@3.3.0 # AWS's package that contains the source of aws-lambda-cpp 0.2.8
 debugpy=debugpy==1.8.23
 delve=delve=1.26.0
 chalice=chalice==1.34.0
@@ -310,12 +312,29 @@ compiled_functions() # in Java and Rust, with AWS's clients, and Apache Velocity
         mvn -q -B -f "$project" -Dmaven.repo.local="${to%/*}/maven" package -DskipTests || { rm -rf "${to%/*}/maven"; echo 'left out: the plugins of Maven'; }
         rm -rf "$project"
     fi
-    if [ ! -x "$to/rust/bootstrap" ] && command -v cargo >/dev/null; then
+    if [ ! -d "$to/rust-crates" ] && command -v cargo >/dev/null; then
         echo "adding to $VENV: a function in Rust"
         { cargo build -q --locked --manifest-path "$from/Cargo.toml" --target-dir "$to/target" && mkdir -p "$to/rust" &&
-            mv "$to/target/debug/bootstrap" "$to/rust"; } || echo 'left out: a function in Rust'
+            mv "$to/target/debug/bootstrap" "$to/rust" && mv "$to/target/debug/deps" "$to/rust-crates"; } || echo 'left out: a function in Rust'
         rm -rf "$to/target"
     fi
+}
+
+cpp_runtime_library() # aws-lambda-cpp without the package's patches, which change its API: a guide is skipped without it
+{
+    [ ! -d "$VENV/aws-lambda-cpp" ] || return 0
+    echo "adding to $VENV: aws-lambda-cpp"
+    work=$(mktemp -d)
+    (
+        cd "$work" && npm pack --silent "$cpp_runtime" && tar xzf ./*.tgz &&
+            tar xzf package/deps/aws-lambda-cpp-*.tar.gz --strip-components=1 &&
+            patch -R -p1 <package/deps/patches/aws-lambda-cpp-add-tenant-id.patch &&
+            patch -R -p1 <package/deps/patches/aws-lambda-cpp-add-xray-response.patch &&
+            sed 's/@[A-Za-z_]*@/0/g' src/version.cpp.in >src/version.cpp &&
+            c++ -c -w -Iinclude src/runtime.cpp src/logging.cpp src/version.cpp &&
+            mkdir -p out/lib && ar rcs out/lib/libaws-lambda-runtime.a ./*.o && mv include out
+    ) >/dev/null && mv "$work/out" "$VENV/aws-lambda-cpp" || echo 'left out: aws-lambda-cpp'
+    rm -rf "$work"
 }
 
 sysroot() # a Debian architecture, packages: unpacked into $VENV, so that the machine gets no second architecture
@@ -443,6 +462,7 @@ case ${1:-} in
         node_packages frameworks $frameworks &
         sh .ci/readme-install.sh &
         compiled_functions &
+        cpp_runtime_library
         go_packages
         wait ;;
     *) sed -n '2,7s/^# //p' "$0" >&2; exit 2 ;;
