@@ -208,7 +208,7 @@ python_pins() # names, separated by |: prints those entries of python_needs
 
 wheel_tests()
 {
-    python_pins 'boto3|pytest|pytest-cov|aws-lambda-powertools|cffi|moto|time-machine|greenlet|freezegun|mangum|pyyaml|aws-durable-execution-sdk-python'
+    python_pins 'boto3|pytest|pytest-cov|pytest-xdist|aws-lambda-powertools|cffi|moto|time-machine|greenlet|freezegun|mangum|pyyaml|aws-durable-execution-sdk-python'
 }
 
 python_packages()

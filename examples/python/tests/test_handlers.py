@@ -2,6 +2,7 @@
 Each row gives the same here, or is one of the differences that the package's README lists."""
 
 import base64
+import importlib.util
 import json
 import re
 import textwrap
@@ -78,6 +79,9 @@ def make_project(row):
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 @pytest.mark.parametrize("row", [row for row in ROWS if INSTEAD.get(row["name"], row)], ids=lambda row: row["name"])
 def test_row(lambda_engine, save, row):
+    for module in re.findall(r"(?:from|import) (awslambdaric|simplejson|snapshot_restore_py)", row.get("code", "")):
+        if not importlib.util.find_spec(module):
+            pytest.skip(f"{module} is missing; it comes with AWS's runtime client for Linux")
     expected = INSTEAD.get(row["name"], row)
     lambda_engine.load(save(make_project(row)))
     options = {"TenantId": row["tenant"]} if "tenant" in row else {}
