@@ -313,6 +313,13 @@ static void faulty_interrupt(void *self)
     q->ops.interrupt(q->inner);
 }
 
+static void faulty_abandon(void *self)
+{
+    faulty_queue *q = self;
+
+    q->ops.abandon(q->inner);
+}
+
 static void fill_table(faulty_queue *q)
 {
     li_queue_ops *own = &q->own;
@@ -341,6 +348,7 @@ static void fill_table(faulty_queue *q)
     own->check = q->ops.check ? faulty_check : NULL;
     own->borrow = q->ops.borrow ? faulty_borrow : NULL;
     own->interrupt = q->ops.interrupt ? faulty_interrupt : NULL;
+    own->abandon = q->ops.abandon ? faulty_abandon : NULL;
 }
 
 li_status li_faulty_queue(li_faulty *faulty, const li_queue *inner, li_queue *out)
