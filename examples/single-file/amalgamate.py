@@ -420,6 +420,14 @@ def libraries(root: Path) -> list[tuple[str, list[str], list[str], list[str], li
     return found
 
 
+def write_forwarding_headers(root: Path, folder: Path) -> None:
+    """Programs that were written for the installed library include <lambdainvoke/NAME.h>."""
+    folder.mkdir(parents=True, exist_ok=True)
+    for name in headers(root):
+        save(folder / f"{name}.h", '#include "../../lambdainvoke.h"\n')
+    save(folder / "lambdainvoke.hpp", '#include "../../lambdainvoke.hpp"\n')
+
+
 def main():
     folder, here, root = Path(sys.argv[1]), Path(__file__).parent, Path(__file__).resolve().parents[2]
     version = re.search(r'LI_VERSION_TEXT "(.*)"', (root / "include/lambdainvoke/types.h").read_text("utf-8"))[1]
@@ -429,6 +437,7 @@ def main():
     wrapper = (root / "include/lambdainvoke/lambdainvoke.hpp").read_text("utf-8")
     wrapper = re.sub(r"#if __has_include.*?#endif\n", "", wrapper, flags=re.S)  # lambdainvoke.h has all headers
     save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
+    write_forwarding_headers(root, folder / "include/lambdainvoke")
     cmake, meson = [], []
     for part, uses, packages, lowest, files in libraries(root):
         if part == "core":
@@ -441,7 +450,7 @@ def main():
             save(path, f'/* {path.name} - kept for builds that list it. Its code is in lambdainvoke.c. */\n#include "lambdainvoke.h"\n')
         cmake.append(f'lambdainvoke_part({part} "{";".join(uses)}" "{";".join(packages)}")')
         meson.append(f"  {[part, uses, packages]},")
-    write_build(here / "CMakeLists.txt.in", folder / "CMakeLists.txt", {"VERSION": version, "HEADERS": " ".join(headers(root)), "PARTS": "\n".join(cmake)})
+    write_build(here / "CMakeLists.txt.in", folder / "CMakeLists.txt", {"VERSION": version, "PARTS": "\n".join(cmake)})
     write_build(here / "meson.build.in", folder / "meson.build", {"VERSION": version, "PARTS": "\n".join(meson)})
     shutil.copy(root / "LICENSE", folder)
 

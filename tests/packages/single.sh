@@ -122,6 +122,7 @@ if ! command -v meson >/dev/null; then
     said="$said, no meson"
 else
     app "$tmp/meson"
+    printf '#include <lambdainvoke/%s>\n' lambdainvoke.hpp lambdainvoke.h sqlite.h >"$tmp/meson/headers.cc"
     mkdir "$tmp/meson/subprojects"
     cat >"$tmp/meson/subprojects/lambdainvoke.wrap" <<EOT
 [wrap-file]
@@ -134,8 +135,8 @@ source_hash = $(sha256sum <"$BUILD/lambdainvoke-single-$VERSION.tar.gz" | cut -d
 dependency_names = lambdainvoke, lambdainvoke-match
 EOT
     cat >"$tmp/meson/meson.build" <<'EOT'
-project('app', 'c')
-executable('app', 'app.c', dependencies: dependency('lambdainvoke-match'))
+project('app', 'c', 'cpp', default_options: ['cpp_std=c++17'])
+executable('app', 'app.c', 'headers.cc', dependencies: dependency('lambdainvoke-match'))
 EOT
     { meson setup "$tmp/meson/build" "$tmp/meson" && ninja -C "$tmp/meson/build"; } >"$tmp/log" 2>&1 || { cat "$tmp/log"; exit 1; }
     [ "$("$tmp/meson/build/app")" = "$VERSION 1" ] || fail 'the program of Meson'
