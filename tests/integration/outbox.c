@@ -1,0 +1,137 @@
+/* outbox.c - the worker process of outbox.py. It appends each job's request ID and payload to the file "runs", and ends with its input.
+ * Environment variables configure it. With KILL_AT=N, it kills itself before its Nth write, sync or unlink. */
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <lambdainvoke/lambdainvoke.h>
+#include <lambdainvoke/sqlite.h>
+
+static li_error why = LI_ERROR_INIT;
+static atomic_int steps_left;
+static int runs;
+
+static void step(void)
+{
+    if (atomic_fetch_sub(&steps_left, 1) == 1)
+        raise(SIGKILL);
+}
+
+/* These replace libc's functions, also for SQLite. A killed process loses nothing that it has not synced. */
+ssize_t pwrite64(int fd, const void *data, size_t len, off64_t at)
+{
+    struct iovec piece = { (void *)data, len };
+
+    step();
+    return pwritev64(fd, &piece, 1, at);
+}
+
+int fsync(int fd)
+{
+    (void)fd;
+    step();
+    return 0;
+}
+
+int fdatasync(int fd)
+{
+    return fsync(fd);
+}
+
+int unlink(const char *path)
+{
+    step();
+    return unlinkat(AT_FDCWD, path, 0);
+}
+
+static void must(li_status status)
+{
+    if (status == LI_OK)
+        return;
+    fprintf(stderr, "%s: %s\n", li_status_name(status), why.text);
+    exit(1);
+}
+
+static int setting(const char *name)
+{
+    const char *text = getenv(name);
+
+    return text ? atoi(text) : 0;
+}
+
+static int32_t record(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+
+    (void)environment;
+    (void)user;
+    dprintf(runs, "%s %.*s\n", li_invocation_get_request_id(invocation), (int)len, payload);
+    return LI_DONE;
+}
+
+static void print_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    if (level <= LI_LOG_WARN)
+        fprintf(stderr, "%.*s\n", (int)len, text);
+}
+
+static li_engine *open_engine(void)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_NO_HANDLERS, "stderr", print_warning };
+    static const li_logger logger = { &ops, NULL };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    const char *outbox = getenv("OUTBOX");
+    const char *queue = getenv("QUEUE");
+    li_engine *engine;
+
+    options.logger = &logger;
+    spec.name = li_z("job");
+    spec.handler = record;
+    spec.timeout_ms = 120000;
+    steps_left = setting("KILL_IN_OPEN_AT");
+    if (queue && queue[0])
+        must(li_part_sqlite()->open_jobs((li_slice){ queue, strlen(queue) }, NULL, &options.queue, &options.store,
+                                         &why));
+    must(li_engine_new(&engine, &options, &why));
+    must(li_function_register(engine, &spec, NULL, &why));
+    if (setting("MAX_JOBS"))
+        must(li_config_set(engine, "limits.queued_events", setting("MAX_JOBS"), &why));
+    if (outbox && outbox[0]) {
+        must(li_sqlite_outbox_attach(engine, outbox, LI_Z, &why));
+        if (li_sqlite_outbox_attach(engine, outbox, LI_Z, NULL) != LI_E_CONFLICT)
+            abort();
+    }
+    return engine;
+}
+
+int main(void)
+{
+    li_engine *engine = open_engine();
+    struct pollfd fds[2] = { { STDIN_FILENO, POLLIN, 0 }, { -1, POLLIN, 0 } };
+    int n_workers = setting("WORKERS");
+
+    runs = open("runs", O_WRONLY | O_APPEND | O_CREAT, 0600);
+    steps_left = setting("KILL_AT");
+    if (n_workers > 0)
+        must(li_engine_start(engine, (uint32_t)n_workers, &why));
+    else
+        fds[1].fd = li_engine_fd(engine);
+    do {
+        if (n_workers == 0)
+            must(li_engine_run_until_idle(engine, NULL));
+        poll(fds, 2, -1);
+    } while (!fds[0].revents);
+    steps_left = 0;
+    must(li_engine_stop(engine, 120000, NULL, NULL));
+    must(li_engine_free(engine));
+    return 0;
+}
