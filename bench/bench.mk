@@ -38,6 +38,15 @@ $(O)/bench/bench_cluster: bench/bench_cluster.py $(call part_so,postgres)
 	$(call say,PY,$@)
 	$(Q)mkdir -p $(@D) && printf '#!/bin/sh\nexec %s %s %s\n' '$(PYTHON_NOW)' '$(abspath $<)' '$(abspath $(O))' > $@ && chmod +x $@
 
+# The job queue beside River. Go downloads the modules that river/go.mod pins, with the newer SQLite that River needs.
+BENCH_RIVER := $(if $(and $(BENCH_GO),$(BENCH_CLUSTER),$(HAVE_SQLITE)),$(O)/bench/bench_river)
+$(O)/bench/river_go: $(wildcard bench/river/*)
+	$(call say,GO,$@)
+	$(Q)mkdir -p $(@D) && cd bench/river && go build -buildvcs=false -o $(abspath $@) . || echo 'cannot build River, which needs Go 1.26'
+$(O)/bench/bench_river: bench/bench_river.py $(O)/bench/river_ours $(O)/bench/river_go
+	$(call say,PY,$@)
+	$(Q)printf '#!/bin/sh\nexec %s %s %s\n' '$(PYTHON_NOW)' '$(abspath $<)' '$(abspath $(O))' > $@ && chmod +x $@
+
 # AWS's runtime interface emulator, for bench_relay and bench_emulator: made when somebody asks for it, out of the SAM CLI's package (8 MB), which is
 # not installed.
 $(O)/bench/aws-lambda-rie:
@@ -57,6 +66,6 @@ $(O)/bench/serverless-offline:
 .PHONY: bench benches
 benches: $(BENCH_PROGS) ## the programs of the bench, which are not part of check
 
-bench: $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE) $(BENCH_GO) $(CORE_SO) $(HOST) $(MODULES) ## our figures beside those of others, a row a line
-	@PATH='$(abspath $(VENV))/bin':"$$PATH" NODE_PATH='$(abspath $(VENV))/node/node_modules' sh bench/run.sh $(CORE_SO) $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE)
+bench: $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_RIVER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE) $(BENCH_GO) $(CORE_SO) $(HOST) $(MODULES) ## our figures beside those of others, a row a line
+	@PATH='$(abspath $(VENV))/bin':"$$PATH" NODE_PATH='$(abspath $(VENV))/node/node_modules' sh bench/run.sh $(CORE_SO) $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_RIVER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE)
 	@for b in $(filter-out $(BENCH_MADE),$(BENCH_SRC)); do echo "left out: $$b (a library that it compares with is missing)"; done
