@@ -53,10 +53,10 @@ lint-deps: ## test-deps, and the formatters and linters of `make precommit`
 all-deps: ## lint-deps, and the clients, servers and tools that check-all and the benchmarks need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' GODIR='$(GODIR)' sh .ci/needs.sh all
 
-platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make wheels` and check-platforms need
+platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make check-platforms` needs
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh platforms
 
-release-deps: ## deps, and the compilers and Python headers that `make release` needs
+release-deps: ## deps, and the compilers and Python headers that `make release` and `make wheels` need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh release
 
 # The option for a second make that uses all processors, unless the user has given -j.

@@ -1,4 +1,4 @@
-# platforms.mk - cross builds of the single source files: `make wheels` and `make check-platforms`. `make platform-deps` installs the toolchains.
+# platforms.mk - cross builds of the single source files: `make release-deps wheels` and `make platform-deps check-platforms`.
 #
 # Each target has a folder, $(CROSS)/TARGET, with an object for each library and for cJSON and libyaml.
 
@@ -91,7 +91,7 @@ $(WHEEL_SOURCE)/extension.c: $(WHEEL_SOURCE)/setup.py lib/packaging/pack_wheel.p
 	$(Q)$(PYTHON_NOW) lib/packaging/pack_wheel.py prepare $(WHEEL_SOURCE)
 
 $(CROSS)/%/extension.o: $(WHEEL_SOURCE)/extension.c
-	@[ -d $(call python_of,$*) ] || { echo 'the Python headers for $* are missing: make platform-deps'; exit 1; }
+	@[ -d $(call python_of,$*) ] || { echo 'the Python headers for $* are missing: make release-deps'; exit 1; }
 	$(call say,CC,$@)
 	$(Q)mkdir -p $(@D) && $(cc.$*) $(CROSS_FLAGS) -DPy_LIMITED_API=0x030b0000 $(if $(filter windows,$*),-DMS_WIN64) -I$(SINGLE) \
 	    -I$(call python_of,$*)/include -I$(call python_of,$*)/include/python3.11 -c -o $@ $<

@@ -25,7 +25,7 @@ def output_of(*command: str | Path) -> str:
     try:
         done = subprocess.run(command, capture_output=True, text=True, check=False, env=os.environ | {"LC_ALL": "C"})
     except FileNotFoundError:
-        sys.exit(f"{command[0]} is missing: install it, or run make platform-deps")
+        sys.exit(f"{command[0]} is missing: install it, or run make release-deps")
     if done.returncode != 0 and not done.stdout:
         sys.exit(f"{' '.join(map(str, command))} failed: {done.stderr}")
     return done.stdout
