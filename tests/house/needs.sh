@@ -40,6 +40,7 @@ for line in 'pacman -S cjson' 'apk add cjson-dev' 'dnf install cjson-devel'; do
     expect 2 "as root: $line\$" "$make" deps
 done
 
+unset CJSON_SOURCE LIBYAML_SOURCE
 export VENV="$tmp/venv"
 tool dpkg-source :
 expect 1 'only on Debian.*CJSON_SOURCE=' sh .ci/needs.sh node
