@@ -260,8 +260,8 @@ static void url_row(server *host, int rounds)
     bench_row("P14", "an event of 1 KB by function URL, 8 connections, CPU per request", left, right, bench_middle(ratios, rounds), 1.5);
 }
 
-/* `without` is a server that keeps no history. */
-static void history_row(server *host, server *without, const char *baseline, int rounds)
+/* Measures the cost of the history of invocations. The server `without` keeps none. */
+static void history_row(server *host, server *without, int rounds)
 {
     double rate, on_us[BENCH_MAX_ROUNDS], off_us[BENCH_MAX_ROUNDS], ratios[BENCH_MAX_ROUNDS];
     char left[48], right[64];
@@ -276,7 +276,7 @@ static void history_row(server *host, server *without, const char *baseline, int
     }
     stop(without);
     snprintf(left, sizeof left, "%.1f us", bench_middle(on_us, rounds));
-    snprintf(right, sizeof right, "%s %.1f us", baseline, bench_middle(off_us, rounds));
+    snprintf(right, sizeof right, "without it %.1f us", bench_middle(off_us, rounds));
     bench_row("P14", "Invoke with the history, 8 connections, CPU per request", left, right, bench_middle(ratios, rounds), 1.15);
 }
 
@@ -364,7 +364,7 @@ int main(int argc, char **argv)
     for (i = 0; i < 3; i++)
         rows_of(s, connections[i], rounds);
     url_row(&s[HOST], rounds);
-    history_row(&s[HOST], &s[NO_HISTORY], "without it", rounds);
+    history_row(&s[HOST], &s[NO_HISTORY], rounds);
     for (i = 0; i < SERVERS; i++)
         stop(&s[i]);
     return 0;
