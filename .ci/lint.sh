@@ -90,7 +90,7 @@ bad=0
     [ -z "$plain" ] || "$VENV/bin/python" .ci/plain_c.py $plain || bad=1
     [ -z "$c" ] || tidy $c | xargs -d '\n' -n 1 -P "$(nproc)" sh -c || bad=1
     [ -z "$python" ] || "$VENV/bin/ruff" check --output-format=concise --isolated --no-cache --quiet --select=E9,F,B,PLE $python || bad=1
-    [ -z "$packages" ] || "$VENV/bin/mypy" --cache-dir="$tmp/mypy" $packages || bad=1
+    [ -z "$packages" ] || MYPYPATH=lib/packaging "$VENV/bin/mypy" --cache-dir="$tmp/mypy" $packages || bad=1
     [ -n "$packages" ] || packages_said='no Python package for mypy'
     echo "lint: $(count $c) files of C and C++, $(count $python) of Python, ${packages_said:-$(count $packages) Python packages and scripts}"
 }
