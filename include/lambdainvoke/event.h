@@ -107,8 +107,8 @@ typedef struct li_event_config {
     li_slice on_failure;
     int64_t max_age_s;         /* 1 or more, counted from when the event was first due (default: 21600) */
     int64_t max_retries;       /* 0 or more (default: 2). From 1,966,303 on, it acts as LI_UNLIMITED */
-    int64_t backoff_ms;        /* the wait before the first retry, which doubles with each further one (default, or 0: Lambda's waits of 1, 2, 3 …
-                                * minutes). Since 0.4 */
+    int64_t backoff_ms;        /* the wait before the first retry, which doubles with each further one. 0: Lambda's waits of 1, 2, 3 …
+                                * minutes (default: 0). Since 0.4 */
     int64_t backoff_max_ms;    /* the longest wait; it needs backoff_ms (default, or 0: no cap). Since 0.4 */
     int64_t jitter_percent;    /* 0 to 100: each wait is shortened by a random part of up to this size (default: 0). Since 0.4 */
 } li_event_config;

@@ -37,8 +37,8 @@
     X(mapping_ahead, "limits.mapping_ahead", 0, 0, 10000000,                                                                              \
       "maximum records that a shard reads past its oldest unfinished record; 0: 10 batches plus 1000")                                    \
     X(depth, "limits.depth", 16, 1, 1000, "maximum nesting depth of synchronous invocations")                                             \
-    X(recursion, "recursion.limit", 16, 1, 999999,                                                                                        \
-      "maximum invocations of a function in one chain of requests before recursive loop detection stops it")                              \
+    X(recursion, "recursion.limit", 16, 0, 999999,                                                                                        \
+      "maximum invocations of a function in one chain of requests before recursive loop detection stops it; 0: no detection")             \
     X(max_threads, "limits.max_threads", 64, 1, 256, "maximum number of worker threads, including those stuck in a timed-out handler")    \
     X(timeout_max_ms, "limits.timeout_max_ms", 1800000, 1, INT64_C(86400000), "maximum timeout of a function")                            \
     X(init_ms, "limits.init_ms", 10000, 1, 900000, "timeout for the init phase of an execution environment")                              \
@@ -60,8 +60,13 @@
     X(stream_burst, "stream.burst", 6291456, 0, 1073741824, "bytes of a streamed response that are sent without a bandwidth limit")       \
     X(stream_strict_type, "stream.strict_type", 0, 0, 1, "1: InvokeWithResponseStream honors DryRun, unlike AWS")                         \
     X(timeout_text, "compat.timeout_text", 0, 0, 1, "1: use the timeout error message that AWS used before 2025")                         \
-    X(async_retries, "async.retries", 2, 0, 2, "default MaximumRetryAttempts of a function without an event invoke config")               \
-    X(async_max_age_s, "async.max_age_s", 21600, 60, 21600, "default maximum event age of a function without an event invoke config")     \
+    X(async_retries, "async.retries", 2, 0, INT64_MAX, "max_retries of a function whose event invoke config does not set it")             \
+    X(async_max_age_s, "async.max_age_s", 21600, 60, INT64_MAX, "max_age_s of a function whose event invoke config does not set it")      \
+    X(async_backoff_ms, "async.backoff_ms", 0, 0, INT64_MAX,                                                                              \
+      "backoff_ms of a function whose event invoke config does not set it; 0: Lambda's waits")                                            \
+    X(async_backoff_max_ms, "async.backoff_max_ms", 0, 0, INT64_MAX, "the longest wait of async.backoff_ms; 0: no cap")                   \
+    X(async_jitter_percent, "async.jitter_percent", 0, 0, 100, "jitter_percent of a function whose event invoke config does not set it")  \
+    X(missed_once, "schedule.missed_once", 0, 0, 1, "1: a schedule without the option missed runs once for all the times that it has missed") \
     X(idempotency_ms, "async.idempotency_ms", 300000, 1, INT64_MAX / 1000000, "how long an idempotency key is remembered")                \
     X(idempotency_keys, "limits.idempotency_keys", 100000, 0, 10000000,                                                                   \
       "maximum number of remembered idempotency keys; more fail with LI_E_FULL")                                                          \

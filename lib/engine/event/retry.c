@@ -88,17 +88,30 @@ uint64_t lii_event_age(const li_event_header *header, uint64_t delay_ms, uint64_
     return age_ms > delay_ms ? age_ms - delay_ms : 0;
 }
 
+static uint32_t retry_limit(int64_t max_retries)
+{
+    return max_retries < UINT32_MAX ? (uint32_t)max_retries : UINT32_MAX;
+}
+
+static uint64_t age_limit_ms(int64_t max_age_s)
+{
+    return max_age_s < INT64_MAX / 1000 ? (uint64_t)max_age_s * 1000 : UINT64_MAX;
+}
+
 static void apply_config(const lii_event_config *config, lii_retry_rules *rules)
 {
     li_retry_limits *limits = &rules->limits;
 
     if (config->max_retries >= 0)
-        limits->max_retries = config->max_retries < UINT32_MAX ? (uint32_t)config->max_retries : UINT32_MAX;
+        limits->max_retries = retry_limit(config->max_retries);
     if (config->max_age_s >= 0)
-        limits->max_age_ms = config->max_age_s < INT64_MAX / 1000 ? (uint64_t)config->max_age_s * 1000 : UINT64_MAX;
-    limits->backoff_ms = (uint64_t)config->backoff_ms;
-    limits->backoff_max_ms = (uint64_t)config->backoff_max_ms;
-    rules->jitter_percent = (uint32_t)config->jitter_percent;
+        limits->max_age_ms = age_limit_ms(config->max_age_s);
+    if (config->backoff_ms >= 0) {
+        limits->backoff_ms = (uint64_t)config->backoff_ms;
+        limits->backoff_max_ms = (uint64_t)config->backoff_max_ms;
+    }
+    if (config->jitter_percent >= 0)
+        rules->jitter_percent = (uint32_t)config->jitter_percent;
 }
 
 void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules)
@@ -108,8 +121,11 @@ void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules)
     const lii_event_config *config;
 
     *rules = defaults;
-    rules->limits.max_retries = (uint32_t)LII_CONFIG(engine, async_retries);
-    rules->limits.max_age_ms = (uint64_t)LII_CONFIG(engine, async_max_age_s) * 1000;
+    rules->limits.max_retries = retry_limit(LII_CONFIG(engine, async_retries));
+    rules->limits.max_age_ms = age_limit_ms(LII_CONFIG(engine, async_max_age_s));
+    rules->limits.backoff_ms = (uint64_t)LII_CONFIG(engine, async_backoff_ms);
+    rules->limits.backoff_max_ms = (uint64_t)LII_CONFIG(engine, async_backoff_max_ms);
+    rules->jitter_percent = (uint32_t)LII_CONFIG(engine, async_jitter_percent);
     pthread_mutex_lock(&engine->lock);
     config = lii_event_config_locked(lane);
     if (config)

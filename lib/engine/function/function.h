@@ -83,11 +83,11 @@ typedef struct lii_event_config {
     char qualifier[136];
     char on_success[520];
     char on_failure[520];
-    int64_t max_age_s;
+    int64_t max_age_s;               /* these four are -1 if not set */
     int64_t max_retries;
-    int64_t backoff_ms;              /* these three are 0 if not set */
-    int64_t backoff_max_ms;
+    int64_t backoff_ms;
     int64_t jitter_percent;
+    int64_t backoff_max_ms;          /* 0: no cap */
     uint64_t modified_ms;
     char dead_letter[264];           /* of a tombstone alone */
     int32_t is_tombstone;            /* of what is gone; its waiting events end by it */

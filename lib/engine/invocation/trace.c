@@ -134,8 +134,12 @@ static uint32_t appearances(li_slice trace, uint32_t hash)
 
 int lii_recursion_stops(const li_function *function, li_slice trace)
 {
-    return trace.len > 0 && !atomic_load_explicit(&function->allows_loop, memory_order_relaxed) &&
-           appearances(trace, function->lineage) >= (uint64_t)LII_CONFIG(function->engine, recursion);
+    uint64_t limit;
+
+    if (trace.len == 0 || atomic_load_explicit(&function->allows_loop, memory_order_relaxed))
+        return 0;
+    limit = (uint64_t)LII_CONFIG(function->engine, recursion);
+    return limit > 0 && appearances(trace, function->lineage) >= limit;
 }
 
 li_status lii_recursion_check(li_function *function, const li_invoke_options *o, li_error *err)

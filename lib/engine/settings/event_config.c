@@ -11,6 +11,20 @@ li_status li_event_config_init(li_event_config *config, size_t size)
     return lii_options_init(config, size, &defaults, sizeof defaults);
 }
 
+static void set_nothing(lii_event_config *config)
+{
+    memset(config, 0, sizeof *config);
+    config->max_age_s = -1;
+    config->max_retries = -1;
+    config->backoff_ms = -1;
+    config->jitter_percent = -1;
+}
+
+static int64_t or_zero(int64_t setting)
+{
+    return setting < 0 ? 0 : setting;
+}
+
 int lii_tombstone_locked(li_function *function, const char *qualifier, lii_event_config *out)
 {
     const char *stored = lii_qualifier_or_latest(qualifier);
@@ -26,8 +40,7 @@ int lii_tombstone_locked(li_function *function, const char *qualifier, lii_event
         memmove(out, &lane->tombstone, sizeof *out);
         return out->is_tombstone;
     }
-    memset(out, 0, sizeof *out);
-    out->max_age_s = out->max_retries = -1;
+    set_nothing(out);
     if (config)
         *out = *config;
     out->is_tombstone = config || code->dead_letter[0];  /* else there is nothing to remember */
@@ -80,9 +93,9 @@ static void fill_info(li_function *function, const lii_event_config *config, li_
     info->max_age_s = config->max_age_s;
     info->max_retries = config->max_retries;
     info->modified_ms = config->modified_ms;
-    info->backoff_ms = config->backoff_ms;
+    info->backoff_ms = or_zero(config->backoff_ms);
     info->backoff_max_ms = config->backoff_max_ms;
-    info->jitter_percent = config->jitter_percent;
+    info->jitter_percent = or_zero(config->jitter_percent);
 }
 
 /* ---- destinations allowed */
@@ -221,7 +234,7 @@ static li_status check_cap(const lii_event_config *config, li_error *err)
     if (config->backoff_max_ms == 0 || (config->backoff_ms > 0 && config->backoff_ms <= config->backoff_max_ms))
         return LI_OK;
     return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "backoff_ms", "backoff_ms must be between 1 and backoff_max_ms (%lld), but is %lld",
-                     (long long)config->backoff_max_ms, (long long)config->backoff_ms);
+                     (long long)config->backoff_max_ms, (long long)or_zero(config->backoff_ms));
 }
 
 static li_status missing(li_function *function, const char *qualifier, li_error *err)
@@ -344,7 +357,7 @@ static li_status put(li_engine *engine, const char *name, size_t name_len, const
     fresh = lii_zalloc(&engine->allocator, sizeof *fresh);
     if (!fresh)
         return lii_no_memory(err, "an event invoke config");
-    fresh->max_age_s = fresh->max_retries = -1;
+    set_nothing(fresh);
     status = merge(fresh, &c, err);
     if (status == LI_OK && fresh->on_success[0])
         status = lii_destination_check(engine, fresh->on_success, target.function, "onSuccess", err);

@@ -119,9 +119,9 @@ void lii_row_config(const lii_settings_row *row, lii_event_config *config)
     memcpy(config->qualifier, row->qualifier, sizeof config->qualifier);
     config->max_age_s = lii_row_integer(row, "maxAgeS", -1);
     config->max_retries = lii_row_integer(row, "maxRetries", -1);
-    config->backoff_ms = lii_row_integer(row, "backoffMs", 0);
+    config->backoff_ms = lii_row_integer(row, "backoffMs", -1);
     config->backoff_max_ms = lii_row_integer(row, "backoffMaxMs", 0);
-    config->jitter_percent = lii_row_integer(row, "jitterPercent", 0);
+    config->jitter_percent = lii_row_integer(row, "jitterPercent", -1);
     config->modified_ms = (uint64_t)lii_row_integer(row, "modifiedMs", 0);
     text_of(row, "onSuccess", config->on_success, sizeof config->on_success);
     text_of(row, "onFailure", config->on_failure, sizeof config->on_failure);

@@ -55,7 +55,8 @@ li_status lii_numbers_check(li_engine *engine, const li_function_spec *s, li_err
     uint32_t most_mb = s->flags & LI_FUNCTION_MANAGED ? 32768 : 10240;
 
     if (s->timeout_ms < 1 || s->timeout_ms > LII_CONFIG(engine, timeout_max_ms))
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms", "timeout_ms must be between 1 and %lld, but is %u",
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms",
+                         "timeout_ms must be between 1 and %lld, but is %u; the setting limits.timeout_max_ms allows up to 24 hours",
                          (long long)LII_CONFIG(engine, timeout_max_ms), s->timeout_ms);
     if (s->memory_mb < 128 || s->memory_mb > most_mb)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MEMORY, "memory_mb", "memory_mb must be between 128 and %u, but is %u",

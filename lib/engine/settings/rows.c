@@ -165,11 +165,11 @@ static void add_config(rows *r, const li_function *function, const char *qualifi
     lii_json_open(&w, '{');
     write_i64(&w, "maxAgeS", config->max_age_s);
     write_i64(&w, "maxRetries", config->max_retries);
-    if (config->backoff_ms > 0) {
+    if (config->backoff_ms >= 0) {
         write_i64(&w, "backoffMs", config->backoff_ms);
         write_i64(&w, "backoffMaxMs", config->backoff_max_ms);
     }
-    if (config->jitter_percent > 0)
+    if (config->jitter_percent >= 0)
         write_i64(&w, "jitterPercent", config->jitter_percent);
     lii_json_member_string(&w, "onSuccess", config->on_success, LI_Z);
     lii_json_member_string(&w, "onFailure", config->on_failure, LI_Z);
