@@ -302,7 +302,7 @@ FOR_APPLICATIONS = [
     ("Read first", "These four pages are enough to invoke functions synchronously and asynchronously.", "engine function invoke event"),
     ("Writing a handler", "", "invocation stream"),
     ("Retries, failed events and destinations", "", "control retry destination local_queue"),
-    ("Persistent storage", "", "sqlite postgres part"),
+    ("Persistent storage", "", "jobs sqlite postgres part"),
     ("Durable functions", "", "durable"),
     ("Triggers and event source mappings", "",
      "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),

@@ -18,6 +18,7 @@
 #include <lambdainvoke/invocation.h>
 #include <lambdainvoke/invoke.h>
 #include <lambdainvoke/io.h>
+#include <lambdainvoke/jobs.h>
 #include <lambdainvoke/journal.h>
 #include <lambdainvoke/local_queue.h>
 #include <lambdainvoke/log.h>

@@ -34,6 +34,9 @@ typedef struct li_logger {
     void *self;
 } li_logger;
 
+/* A logger that prints warnings, errors and the cause of each failed attempt to standard error. It is never freed. Threads: any. Since 0.5. */
+LI_API const li_logger *li_logger_stderr(void);
+
 /* The logger of the engine's options, for executors and other libraries that report through it; may be NULL. Threads: any. Since 0.3. */
 LI_API const li_logger *li_engine_get_logger(const li_engine *engine);
 

@@ -171,7 +171,7 @@ static li_status take_backends(li_engine *engine, li_engine_options *o, li_error
         (backend).ops->free)                                                                                       \
     (backend).ops->free((backend).self)
 
-static void free_backends(const li_engine_options *o)
+void lii_backends_free(const li_engine_options *o)
 {
     FREE_BACKEND(o->queue);
     FREE_BACKEND(o->store);
@@ -373,7 +373,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     status = lii_allocator_read(o.allocator, &allocator, err);
     engine = status == LI_OK ? lii_zalloc(&allocator, sizeof *engine) : NULL;
     if (!engine) {
-        free_backends(&o);
+        lii_backends_free(&o);
         return status != LI_OK ? status : lii_no_memory(err, "an engine");
     }
     engine->serial = lii_serial_next();
@@ -393,7 +393,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
         lii_functions_free(engine);
         lii_lanes_free(engine);
         lii_resources_free(engine);
-        free_backends(&o);
+        lii_backends_free(&o);
         destroy(engine);
         return status;
     }

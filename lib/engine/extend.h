@@ -182,6 +182,7 @@ typedef struct lii_stored {
     li_store_apply follow_together;        /* in place of follow: gets all rows of a refresh, also those of other tables */
 } lii_stored;
 li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
+void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
 
 /* One registry a topic, freed with the engine (before functions and queues go) in reverse order of this list. */
 enum { LII_REGISTRY_BUSES = 0, LII_REGISTRY_TRIGGERS = 1, LII_REGISTRY_MAPPINGS = 2, LII_REGISTRY_POLICIES = 3,

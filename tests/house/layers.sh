@@ -27,6 +27,7 @@ trigger base json schedule match
 mapping base json match
 mapping/local base json mapping
 open.c trigger mapping
+jobs.c base
 service base json schedule match trigger
 samples base json
 durable base json
@@ -53,6 +54,7 @@ cli base json
 # Single headers that a folder may include as well. Whoever may include json/ may include base/format/ too.
 more='
 engine engine/extend.h
+jobs.c engine/extend.h
 engine backend/queue/local_queue.h
 engine backend/destination/local_queue.h
 engine backend/destination/function.h

@@ -2,8 +2,9 @@
 # speaks of itself alone.
 so=$BUILD/liblambdainvoke.so
 if [ -f "$so" ] && [ -z "${SAN:-}${ASSERTIONS:-}" ]; then
-    # REL-41: no call that ends or prints. The executor signals its child processes, and its workers exit.
-    objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/' | sed "s|^|$BUILD/obj/|; s|c\$|o|")
+    # REL-41: no call that ends or prints. The executor signals its child processes, and its workers exit. os_stderr.c prints only if
+    # the application asks for it.
+    objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/|/os_stderr' | sed "s|^|$BUILD/obj/|; s|c\$|o|")
     bad=$(nm --undefined-only $objects | awk '{ print $2 }' | sort -u |
         grep -xE 'abort|exit|_exit|_Exit|quick_exit|raise|kill|puts|putchar|printf|vprintf|fprintf|vfprintf|perror|fputs|fwrite|stdout|stderr|__assert_fail|__printf_chk|__fprintf_chk')
     [ -z "$bad" ] || { echo "the library calls: $bad"; exit 1; }

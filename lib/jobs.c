@@ -1,0 +1,116 @@
+/* jobs.c - li_jobs_open and li_jobs_register: an ordinary engine with the defaults of a job queue. */
+#include <lambdainvoke/jobs.h>
+
+#include <stddef.h>
+
+#include "base/error.h"
+#include "base/options.h"
+#include "base/slice.h"
+#include "engine/extend.h"
+
+/* jobs.h explains these. */
+static const struct {
+    const char *name;
+    int64_t value;
+} job_defaults[] = {
+    { "async.retries", 24 },
+    { "async.backoff_ms", 5000 },
+    { "async.backoff_max_ms", 86400000 },
+    { "async.jitter_percent", 20 },
+    { "async.max_age_s", LI_UNLIMITED },
+    { "async.throttle_wake", 2 },
+    { "recursion.limit", 0 },
+    { "failed.events", 1000000 },
+    { "schedule.missed_once", 1 },
+    { "limits.timeout_max_ms", 86400000 },
+};
+
+static int has_scheme(const li_part *part, const char *where)
+{
+    for (size_t i = 0; i < part->n_schemes; i++) {
+        size_t len = strlen(part->schemes[i].scheme);
+
+        if (strncmp(where, part->schemes[i].scheme, len) == 0 && where[len] == ':')
+            return 1;
+    }
+    return 0;
+}
+
+/* The messages leave out where, because it may hold a password. */
+static li_status open_job_storage(const li_part *part, const char *where, li_engine_options *o, li_error *err)
+{
+    int takes_paths = part->size >= offsetof(li_part, open_jobs) + sizeof part->open_jobs && part->open_jobs;
+    int is_path = takes_paths && where && !strstr(where, "://");
+
+    if (part->n_schemes == 0)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "part",
+                         "the library \"%s\" cannot store jobs; pass li_part_sqlite() or li_part_postgres()",
+                         part->name);
+    if (o->queue.ops || o->store.ops)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "options",
+                         "options must have no queue and no store when a part is given");
+    if (!where || !(is_path || has_scheme(part, where)))
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "where",
+                         "with the library \"%s\", the location must be %s%s", part->name,
+                         takes_paths ? "a path or " : "", part->schemes[0].help);
+    if (takes_paths)
+        return part->open_jobs(lii_slice(where, LI_Z), o->allocator, &o->queue, &o->store, err);
+    return li_part_open(&part, 1, where, LI_Z, o->allocator, &o->queue, &o->store, err);
+}
+
+static li_status set_job_defaults(li_engine *engine, li_error *err)
+{
+    for (size_t i = 0; i < sizeof job_defaults / sizeof job_defaults[0]; i++) {
+        li_status status = li_config_set(engine, job_defaults[i].name, job_defaults[i].value, err);
+
+        if (status != LI_OK)
+            return status;
+    }
+    return LI_OK;
+}
+
+li_status li_jobs_open(li_engine **engine, const li_part *part, const char *where, const li_logger *logger,
+                       const li_engine_options *options, li_error *err)
+{
+    li_engine_options o = LI_ENGINE_OPTIONS_INIT;
+    li_status status = lii_options_read(&o, sizeof o, options, "li_engine_options", err);
+    li_engine *opened;
+
+    if (status != LI_OK)
+        return status;
+    if (!engine)
+        status = lii_is_null(err, "engine");
+    else if (part)
+        status = open_job_storage(part, where, &o, err);
+    else if (where && where[0])
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "part",
+                           "a location needs a part; pass li_part_sqlite() or li_part_postgres()");
+    if (status != LI_OK) {
+        lii_backends_free(&o);
+        return status;
+    }
+    o.size = sizeof o;
+    if (logger)
+        o.logger = logger;
+    status = li_engine_new(&opened, &o, err);
+    if (status != LI_OK)
+        return status;
+    status = set_job_defaults(opened, err);
+    if (status != LI_OK) {
+        li_engine_free(opened);
+        return status;
+    }
+    *engine = opened;
+    return LI_OK;
+}
+
+li_status li_jobs_register(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = lii_slice(name, LI_Z);
+    spec.handler = handler;
+    spec.user = user;
+    spec.timeout_ms = LI_JOBS_TIMEOUT_MS;
+    return li_function_register(engine, &spec, NULL, err);
+}
