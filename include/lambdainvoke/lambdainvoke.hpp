@@ -7,11 +7,10 @@
  *     auto event = engine.send("double", "21");       // asynchronous; it runs when the clock advances
  *     engine.advance(std::chrono::minutes(3));
  *
- * An engine on a storage is a durable job queue, which the guide job-queue.md describes:
+ * open_jobs returns an engine that is a durable job queue, which the guide job-queue.md describes:
  *
- *     lambdainvoke::engine jobs(lambdainvoke::sqlite("jobs.db"));
+ *     auto jobs = lambdainvoke::open_jobs(li_part_sqlite(), "jobs.db", li_logger_stderr());
  *     jobs.function("mail", send_mail);
- *     jobs.configure("mail", lambdainvoke::event_config().retries(25).max_age(72h).backoff(1s, 1h));
  *     jobs.start(4);
  *     jobs.send("mail", "{}", lambdainvoke::send_options().after(10min));
  *
@@ -32,6 +31,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <exception>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -146,6 +146,11 @@ class context
     {
         return std::chrono::milliseconds(li_invocation_remaining_ms(invocation_));
     }
+    /* Whether the engine is being stopped, so that a long handler should end early. */
+    bool is_stopping() const
+    {
+        return li_engine_is_stopping(li_invocation_get_engine(invocation_)) != 0;
+    }
     void log(std::string_view line) const
     {
         check(li_invocation_log(invocation_, line.data(), line.size()));
@@ -176,6 +181,26 @@ inline uint64_t milliseconds(std::chrono::milliseconds time) noexcept
 inline li_slice slice(const std::optional<std::string> &text) noexcept
 {
     return text ? li_slice{ text->data(), text->size() } : li_slice{ nullptr, 0 };
+}
+
+/* Returns the text as a JSON string. */
+inline std::string quoted(std::string_view text)
+{
+    static const char digits[] = "0123456789abcdef";
+    std::string json = "\"";
+    for (const char c : text) {
+        const auto byte = static_cast<unsigned char>(c);
+        if (byte < 0x20 || c == '"' || c == '\\')
+            json += { '\\', 'u', '0', '0', digits[byte / 16], digits[byte % 16] };
+        else
+            json += c;
+    }
+    return json + '"';
+}
+
+inline std::chrono::system_clock::time_point date(uint64_t unix_ms) noexcept
+{
+    return std::chrono::system_clock::time_point(std::chrono::milliseconds(static_cast<int64_t>(unix_ms)));
 }
 
 template <class Receiver>
@@ -219,12 +244,12 @@ template <class Handler> auto call(Handler &handler, std::string_view payload, c
         return handler(payload);
 }
 
-/* The exception's class becomes the error type. */
+/* The class of the exception that is being handled becomes the error type. typeid would not compile with -fno-rtti. */
 inline void fail(li_invocation *invocation, const std::exception &failure)
 {
     int status = 0;
     std::unique_ptr<char, decltype(&std::free)> name(
-        abi::__cxa_demangle(typeid(failure).name(), nullptr, nullptr, &status), &std::free);
+        abi::__cxa_demangle(abi::__cxa_current_exception_type()->name(), nullptr, nullptr, &status), &std::free);
     li_invocation_fail(invocation, name ? name.get() : "std::exception", failure.what());
 }
 
@@ -325,12 +350,57 @@ inline storage postgres(const std::string &uri)
 }
 #endif
 
-/* For event_config::retries and event_config::max_age. */
+/* Receives the warnings of a job queue. It is li_logger_stderr(), another li_logger that outlives the engine, or a
+ * callable that takes a line. The callable gets what li_logger_stderr would print. It may be called by several threads
+ * at once, and must not call the engine. An exception that it throws is ignored. */
+class warning_sink
+{
+  public:
+    warning_sink(const li_logger *borrowed = nullptr) noexcept : borrowed_(borrowed)
+    {
+    }
+    template <class Receiver, class = std::enable_if_t<std::is_invocable_v<Receiver &, std::string_view>>>
+    warning_sink(Receiver receiver) : owned_(new callable{ std::move(receiver), {} })
+    {
+        static const li_logger_ops ops = { sizeof(li_logger_ops), 1, LI_LOGGER_NO_HANDLERS | LI_LOGGER_FAILURES, "c++",
+                                           &forward };
+        owned_->plain = { &ops, owned_.get() };
+    }
+    const li_logger *get() const noexcept
+    {
+        return owned_ ? &owned_->plain : borrowed_;
+    }
+
+  private:
+    struct callable {
+        std::function<void(std::string_view)> receive;
+        li_logger plain;
+    };
+
+    static void forward(void *self, int32_t level, const char *text, size_t text_len)
+    {
+        try {
+            if (level <= LI_LOG_WARN)
+                static_cast<callable *>(self)->receive({ text, text_len });
+#ifdef __GLIBCXX__
+        } catch (abi::__forced_unwind &) {
+            throw;
+#endif
+        } catch (...) { /* it must not unwind through the library, and there is no other place to report it */
+            return;
+        }
+    }
+
+    const li_logger *borrowed_ = nullptr;
+    std::unique_ptr<callable> owned_;
+};
+
+/* For event_config::retries, engine::limit and event_config::max_age. */
 inline constexpr int64_t unlimited = LI_UNLIMITED;
 inline constexpr std::chrono::seconds unlimited_age{ LI_UNLIMITED };
 
-/* How a function's events are retried, and where their results go. li_event_config has the rules and the defaults,
- * which are Lambda's 2 retries within 6 hours. */
+/* How a function's events are retried, and where their results go. li_event_config has the rules. A value that is not
+ * set is the engine's default: that of jobs.h after open_jobs, and otherwise Lambda's 2 retries within 6 hours. */
 class event_config
 {
   public:
@@ -408,6 +478,12 @@ class send_options
         idempotency_key_ = std::move(key);
         return *this;
     }
+    /* Makes engine::send set this variable: true if a key was taken, so that nothing was queued. */
+    send_options &report_duplicate(bool &is_duplicate) noexcept
+    {
+        is_duplicate_ = &is_duplicate;
+        return *this;
+    }
 
     /* The result points into this object. */
     li_invoke_options get() const noexcept
@@ -419,9 +495,57 @@ class send_options
     }
 
   private:
+    friend class engine;
+    bool *is_duplicate_ = nullptr;
     li_invoke_options options_ = LI_INVOKE_OPTIONS_INIT;
     std::optional<std::string> unique_key_;
     std::optional<std::string> idempotency_key_;
+};
+
+/* One event of engine::send_batch. */
+struct batch_entry {
+    std::string function;
+    std::string payload = "{}";
+    send_options options = {};
+};
+
+/* The payload and the time zone of a recurring job, and the name by which it is changed or removed. */
+class schedule_options
+{
+  public:
+    /* JSON (default: {}). */
+    schedule_options &payload(std::string json)
+    {
+        payload_ = std::move(json);
+        return *this;
+    }
+    /* For cron(), such as "Europe/Berlin" (default: UTC). */
+    schedule_options &timezone(std::string name)
+    {
+        timezone_ = std::move(name);
+        return *this;
+    }
+    /* Needed only if a function has several schedules (default: the function's name). */
+    schedule_options &id(std::string name)
+    {
+        id_ = std::move(name);
+        return *this;
+    }
+
+  private:
+    friend class engine;
+    std::string payload_ = "{}";
+    std::optional<std::string> timezone_;
+    std::optional<std::string> id_;
+};
+
+/* With PostgreSQL, waiting includes the events that other processes run, and may be a few seconds old. The other
+ * numbers are those of this engine, since it was opened. */
+struct job_counts {
+    uint64_t waiting;
+    uint64_t running;
+    uint64_t succeeded;
+    uint64_t failed; /* for good; cancelled and purged events count too */
 };
 
 /* A copy of an li_failed_event. */
@@ -466,8 +590,9 @@ class engine
         start(workers);
     }
 
-    /* Creates a job queue on this storage. It keeps the last 10,000 failed events. It has the system clock, unless
-     * options.clock is set, and runs nothing until you call start() or run(). */
+    /* Creates an engine on this storage, with Lambda's retries and timeout. open_jobs has defaults that suit a job queue
+     * better. It keeps the last 10,000 failed events. It has the system clock, unless options.clock is set, and runs
+     * nothing until you call start() or run(). */
     explicit engine(storage events, li_engine_options options = LI_ENGINE_OPTIONS_INIT)
     {
         options.queue = std::exchange(events.queue_, {});
@@ -490,15 +615,30 @@ class engine
     engine(engine &&) = default;
     engine &operator=(engine &&other) noexcept
     {
-        engine_.swap(other.engine_); /* the engine must be freed before its clock */
+        engine_.swap(other.engine_); /* the engine must be freed before its clock and its logger */
         clock_.swap(other.clock_);
+        std::swap(logger_, other.logger_);
+        std::swap(timeout_ms_, other.timeout_ms_);
         return *this;
     }
 
     /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
-     * exception that it throws becomes a function error. spec has the function's other settings. */
-    template <class Handler>
-    void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
+     * exception that it throws becomes a function error. */
+    template <class Handler> void function(const std::string &name, Handler handler)
+    {
+        function(name, std::move(handler), function_spec());
+    }
+
+    /* The default settings of a function. The timeout is one hour after open_jobs, and otherwise 3 seconds. */
+    li_function_spec function_spec() const noexcept
+    {
+        li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+        spec.timeout_ms = timeout_ms_.value_or(spec.timeout_ms);
+        return spec;
+    }
+
+    /* Registers a callable with other settings. Begin with function_spec(). */
+    template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec)
     {
         static_assert(
             std::is_invocable_v<Handler &, std::string_view> ||
@@ -512,7 +652,7 @@ class engine
         check(li_function_register(get(), &spec, nullptr, &detail), &detail);
     }
 
-    /* The same with a timeout (default: 3 seconds). */
+    /* Registers a callable with a timeout. */
     template <class Handler> void function(const std::string &name, Handler handler, std::chrono::milliseconds timeout)
     {
         li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -527,6 +667,69 @@ class engine
         li_error detail = LI_ERROR_INIT;
         check(li_event_config_put(get(), name.data(), name.size(), nullptr, 0, &plain, nullptr, &detail), &detail);
     }
+
+    /* Limits how many of a function's events run at once, in all processes together. The limit is stored, and stays
+     * until you pass lambdainvoke::unlimited. */
+    void limit(std::string_view name, int64_t at_once)
+    {
+        li_error detail = LI_ERROR_INIT;
+        if (at_once < 1) /* a reserved concurrency of 0 would make the events fail */
+            throw error(LI_E_INVALID, "the limit must be at least 1, but is " + std::to_string(at_once) +
+                                          "; to start no events, call pause");
+        const int64_t reserved = at_once == unlimited ? LI_UNRESERVED : at_once;
+        check(li_function_set_concurrency(get(), name.data(), name.size(), reserved, &detail), &detail);
+    }
+
+    /* A paused function accepts events, but no process starts them. The pause is stored. */
+    void pause(std::string_view name)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_function_pause(get(), name.data(), name.size(), &detail), &detail);
+    }
+    void resume(std::string_view name)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_function_resume(get(), name.data(), name.size(), &detail), &detail);
+    }
+
+    /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". Call it at each start. The
+     * schedule is stored, and stays until you call unschedule. */
+    void schedule(std::string_view name, std::string_view expression, const schedule_options &options = {})
+    {
+        const std::string_view id = options.id_ ? std::string_view(*options.id_) : name;
+        std::string json = "{\"expression\":" + internal::quoted(expression);
+        json += ",\"input\":" + internal::quoted(options.payload_);
+        if (options.timezone_)
+            json += ",\"timezone\":" + internal::quoted(*options.timezone_);
+        json += "}";
+
+        li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+        li_error detail = LI_ERROR_INIT;
+        spec.kind = li_z("schedule");
+        spec.id = { id.data(), id.size() };
+        spec.function = { name.data(), name.size() };
+        spec.options = { json.data(), json.size() };
+        check(li_trigger_put(get(), &spec, nullptr, &detail), &detail);
+    }
+
+    /* Removes a recurring job by its ID. Returns false if there is none. */
+    bool unschedule(std::string_view id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        const li_status status = li_trigger_remove(get(), id.data(), id.size(), &detail);
+        if (status != LI_E_NOT_FOUND)
+            check(status, &detail);
+        return status == LI_OK;
+    }
+
+#ifdef LAMBDAINVOKE_SQLITE_H
+    /* Turns the rows of an outbox table in another SQLite database into events (li_sqlite_outbox_attach). */
+    void outbox(std::string_view path)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_sqlite_outbox_attach(get(), path.data(), path.size(), &detail), &detail);
+    }
+#endif
 
     /* Turns off recursive loop detection for a function. Without this, a chain of events in which each handler sends
      * the next one fails when it reaches the function for the 17th time. */
@@ -621,17 +824,49 @@ class engine
     li_id send(std::string_view name, std::string_view payload = "{}", const send_options &options = send_options())
     {
         const li_invoke_options plain = options.get();
+        const li_event_request request = request_of(name, payload, plain);
         li_error detail = LI_ERROR_INIT;
+        size_t n_queued = 0;
         li_id id;
-        const li_status status =
-            li_invoke_event(get(), name.data(), name.size(), payload.data(), payload.size(), &plain, &id, &detail);
+        const li_status status = li_invoke_events(get(), &request, 1, &id, &n_queued, &detail);
         if (status == LI_E_JSON)
             throw error(status,
                         std::string(detail.text) + "; to send other payloads, register \"" + std::string(name) +
                             "\" with the flag LI_FUNCTION_RAW",
                         detail.detail);
         check(status, &detail);
+        if (options.is_duplicate_)
+            *options.is_duplicate_ = n_queued == 0;
         return id;
+    }
+
+    /* Queues all these events or none, in one transaction. Returns how many are new; the others were duplicates. */
+    size_t send_batch(const std::vector<batch_entry> &jobs)
+    {
+        std::vector<li_invoke_options> options(jobs.size());
+        std::vector<li_event_request> requests(jobs.size());
+        for (size_t i = 0; i < jobs.size(); i++) {
+            if (jobs[i].options.is_duplicate_)
+                throw error(LI_E_INVALID, "report_duplicate works only with send; use the result of send_batch");
+            options[i] = jobs[i].options.get();
+            requests[i] = request_of(jobs[i].function, jobs[i].payload, options[i]);
+        }
+        li_error detail = LI_ERROR_INIT;
+        size_t n_queued = 0;
+        if (!jobs.empty())
+            check(li_invoke_events(get(), requests.data(), requests.size(), nullptr, &n_queued, &detail), &detail);
+        return n_queued;
+    }
+
+    /* Counts the events of one function, or of all. */
+    job_counts counts(std::string_view name = {}) const
+    {
+        li_metrics metrics = LI_METRICS_INIT;
+        const li_status status = li_metrics_get(get(), name.empty() ? nullptr : name.data(), name.size(), &metrics);
+        if (status == LI_E_NOT_FOUND)
+            throw error(status, "function \"" + std::string(name) + "\" not found");
+        check(status);
+        return { metrics.pending, metrics.leased, metrics.succeeded, metrics.delivered + metrics.dropped };
     }
 
     /* Removes an event that waits. */
@@ -641,31 +876,41 @@ class engine
         check(li_event_cancel(get(), &id, &detail), &detail);
     }
 
-    /* Returns the events that have failed for good, of one function or of all, newest first. */
-    std::vector<failed_event> failed(std::string_view name = {}) const
+    /* Calls visit with each event that has failed for good, of one function or of all, newest first. Only one payload is
+     * in memory at a time. visit takes a const failed_event &, may call the engine, and may return false to stop. */
+    template <class Visitor> void each_failed(Visitor visit, std::string_view name = {}) const
     {
         struct listing {
-            std::vector<failed_event> events;
+            Visitor &visit;
             std::exception_ptr failure;
-        } list;
-        const auto add = [](void *user, const li_failed_event *event) noexcept -> int32_t {
+        } list{ visit, nullptr };
+        const auto next = [](void *user, const li_failed_event *event) noexcept -> int32_t {
             auto &to = *static_cast<listing *>(user);
-            const std::chrono::milliseconds failed_ms(static_cast<int64_t>(event->failed_ms));
             try {
-                to.events.push_back({ event->id, event->function, std::string(event->payload.ptr, event->payload.len),
-                                      event->error_type, event->error_message,
-                                      std::chrono::system_clock::time_point(failed_ms), event->attempts });
+                if constexpr (std::is_void_v<std::invoke_result_t<Visitor &, failed_event>>) {
+                    to.visit(copy_of(*event));
+                    return 0;
+                } else {
+                    return !to.visit(copy_of(*event));
+                }
             } catch (...) {
                 to.failure = std::current_exception();
+                return 1;
             }
-            return to.failure != nullptr;
         };
         li_error detail = LI_ERROR_INIT;
-        check(li_event_each_failed(get(), name.empty() ? nullptr : name.data(), name.size(), add, &list, &detail),
+        check(li_event_each_failed(get(), name.empty() ? nullptr : name.data(), name.size(), next, &list, &detail),
               &detail);
         if (list.failure)
             std::rethrow_exception(list.failure);
-        return std::move(list.events);
+    }
+
+    /* Returns the same events with all their payloads, which can take up to failed.bytes of memory. */
+    std::vector<failed_event> failed(std::string_view name = {}) const
+    {
+        std::vector<failed_event> events;
+        each_failed([&](failed_event event) { events.push_back(std::move(event)); }, name);
+        return events;
     }
 
     /* Sends a failed event again, and returns the new event's ID. */
@@ -697,6 +942,12 @@ class engine
         return outcome;
     }
 
+    /* The engine's date. Use it for send_options::at in code that is also tested on a virtual clock. */
+    std::chrono::system_clock::time_point now() const
+    {
+        return internal::date(li_engine_now_ms(get()));
+    }
+
     /* Advances the virtual clock, and runs everything that becomes due on the way. */
     void advance(std::chrono::nanoseconds time)
     {
@@ -716,6 +967,33 @@ class engine
     }
 
   private:
+    friend engine open_jobs(const li_part *, const std::string &, warning_sink, const li_engine_options &);
+    friend engine test_jobs(warning_sink);
+
+    engine(const li_part *part, const std::string &where, warning_sink warnings, const li_engine_options &options)
+        : logger_(std::move(warnings)), timeout_ms_(LI_JOBS_TIMEOUT_MS)
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_engine *opened = nullptr;
+        if (where.find('\0') != where.npos)
+            throw error(LI_E_INVALID, "the location of a job queue must not contain NUL");
+        check(li_jobs_open(&opened, part, where.c_str(), logger_.get(), &options, &detail), &detail);
+        engine_.reset(opened);
+    }
+
+    static li_event_request request_of(std::string_view name, std::string_view payload,
+                                       const li_invoke_options &options) noexcept
+    {
+        return { sizeof(li_event_request), { name.data(), name.size() }, { payload.data(), payload.size() }, &options };
+    }
+
+    static failed_event copy_of(const li_failed_event &event)
+    {
+        return { event.id,         event.function,      std::string(event.payload.ptr, event.payload.len),
+                 event.error_type, event.error_message, internal::date(event.failed_ms),
+                 event.attempts };
+    }
+
     static li_engine_options default_options() noexcept
     {
         return LI_ENGINE_OPTIONS_INIT;
@@ -729,10 +1007,31 @@ class engine
         engine_.reset(made);
     }
 
-    /* the virtual clock, if this object created it; destroyed after the engine */
+    /* The logger, and the virtual clock if this object created it, are destroyed after the engine. */
+    warning_sink logger_;
+    std::optional<uint32_t> timeout_ms_;
     std::unique_ptr<li_clock, internal::clock_end> clock_;
     std::unique_ptr<li_engine, internal::engine_end> engine_;
 };
+
+/* Opens or creates a job queue with the defaults of jobs.h. It runs nothing until you call start() or run().
+ *   part   li_part_sqlite() with a path, li_part_postgres() with a URI, or nullptr with "" for jobs in memory */
+inline engine open_jobs(const li_part *part, const std::string &where, warning_sink warnings = {},
+                        const li_engine_options &options = LI_ENGINE_OPTIONS_INIT)
+{
+    return engine(part, where, std::move(warnings), options);
+}
+
+/* Creates a job queue for a test: it has the same defaults, is in memory, and has a virtual clock. */
+inline engine test_jobs(warning_sink warnings = {})
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    check(li_clock_virtual_new(nullptr, nullptr, &options.clock));
+    std::unique_ptr<li_clock, internal::clock_end> clock(options.clock);
+    engine jobs(nullptr, "", std::move(warnings), options);
+    jobs.clock_ = std::move(clock);
+    return jobs;
+}
 
 } // namespace lambdainvoke
 

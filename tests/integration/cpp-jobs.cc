@@ -1,5 +1,5 @@
-/* cpp-jobs.cc - checks the job queue of lambdainvoke.hpp: chains of events, IDs, error messages and the destructor.
- * cpp-jobs.sh builds and runs it. */
+/* cpp-jobs.cc - checks the job queue of lambdainvoke.hpp: its defaults and controls, IDs, error messages and the
+ * destructor. cpp-jobs.sh builds it without RTTI, and runs it. */
 #include <lambdainvoke/lambdainvoke.hpp>
 
 #include <cassert>
@@ -78,6 +78,7 @@ static void errors_say_what_to_do()
     expect_error("either start() or run()", [&] { jobs.run(); });
 #ifdef WITH_POSTGRES
     expect_error("postgresql://USER@HOST/DATABASE", [] { lambdainvoke::postgres("dbname=jobs"); });
+    expect_error("must be postgresql://", [] { lambdainvoke::open_jobs(li_part_postgres(), "jobs.db"); });
 #endif
 }
 
@@ -103,13 +104,133 @@ static void a_handler_can_send_while_the_destructor_waits()
     assert(has_sent);
 }
 
+static void a_job_queue_has_its_own_defaults()
+{
+    std::vector<std::string> warnings;
+    auto jobs = lambdainvoke::test_jobs([&](std::string_view line) { warnings.emplace_back(line); });
+    int n_runs = 0;
+    jobs.function("hook", [&](std::string_view, lambdainvoke::context &context) {
+        n_runs++;
+        context.simulate(59min);
+        throw std::range_error("HTTP 503");
+    });
+    jobs.send("hook", "{}", lambdainvoke::send_options().at(jobs.now() + 1h));
+    jobs.advance(59min);
+    assert(n_runs == 0);
+
+    lambdainvoke::engine moved;
+    moved = std::move(jobs);
+    moved.advance(30 * 24h);
+    assert(n_runs == 25);
+    assert(moved.failed().at(0).error_type == "std::range_error");
+    assert(moved.function_spec().timeout_ms == LI_JOBS_TIMEOUT_MS);
+    assert(lambdainvoke::engine().function_spec().timeout_ms == 3000);
+    assert(warnings.size() == 26); /* each attempt, and the job's end */
+    assert(warnings[0].find("HTTP 503") != std::string::npos);
+}
+
+static void duplicates_are_reported_and_batches_are_whole()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    bool is_duplicate = true;
+    const auto keyed = lambdainvoke::send_options().unique_key("7");
+    const auto reported = lambdainvoke::send_options(keyed).report_duplicate(is_duplicate);
+    jobs.function("mail", [](std::string_view) {});
+    jobs.send("mail", "{}", reported);
+    assert(!is_duplicate);
+    jobs.send("mail", "{}", reported);
+    assert(is_duplicate);
+
+    assert(jobs.send_batch({}) == 0);
+    assert(jobs.send_batch({ { "mail" }, { "mail", "1", keyed }, { "mail", "2" } }) == 2);
+    expect_error("not found", [&] { jobs.send_batch({ { "mail" }, { "typo" } }); });
+    expect_error("only with send", [&] { jobs.send_batch({ { "mail", "{}", reported } }); });
+    assert(jobs.counts().waiting == 3);
+    expect_error("\"typo\" not found", [&] { jobs.counts("typo"); });
+}
+
+static void a_pause_and_a_limit_hold_jobs_back()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    jobs.function("mail", [](std::string_view, lambdainvoke::context &context) { context.simulate(10s); });
+    jobs.limit("mail", 2);
+    jobs.pause("mail");
+    jobs.send_batch(std::vector<lambdainvoke::batch_entry>(9, { "mail" }));
+    jobs.advance(24h);
+    assert(jobs.counts("mail").waiting == 9);
+    jobs.resume("mail");
+    jobs.advance(15s);
+    assert(jobs.counts("mail").succeeded == 2);
+    assert(jobs.counts("mail").running == 2);
+    jobs.limit("mail", lambdainvoke::unlimited);
+    jobs.advance(11s);
+    assert(jobs.counts("mail").succeeded == 9);
+    expect_error("call pause", [&] { jobs.limit("mail", 0); });
+}
+
+static void a_schedule_sends_its_payload_until_it_is_removed()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    const std::string payload = "{\"say\":\n\"a \\\"quote\\\"\"}";
+    std::vector<std::string> seen;
+    jobs.function("report", [&](std::string_view body) { seen.emplace_back(body); });
+    jobs.schedule("report", "rate(10 hours)");
+    jobs.schedule("report", "cron(0 12 * * ? *)",
+                  lambdainvoke::schedule_options().id("noon").timezone("UTC").payload(payload));
+    jobs.advance(13h);
+    assert((seen == std::vector<std::string>{ "{}", payload }));
+    assert(jobs.unschedule("report"));
+    assert(!jobs.unschedule("report"));
+    jobs.advance(24h);
+    assert(seen.size() == 3);
+    expect_error("input",
+                 [&] { jobs.schedule("report", "rate(1 hour)", lambdainvoke::schedule_options().payload("1,")); });
+    expect_error("expression", [&] { jobs.schedule("report", "hourly"); });
+}
+
+static void failed_jobs_are_visited_one_at_a_time()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    int n_seen = 0;
+    jobs.function("hook", [](std::string_view) { throw lambdainvoke::no_retry("HTTP 410"); });
+    jobs.send_batch(std::vector<lambdainvoke::batch_entry>(5, { "hook" }));
+    jobs.advance(1s);
+    assert(jobs.counts().failed == 5);
+    jobs.each_failed([&](const lambdainvoke::failed_event &) { return ++n_seen < 2; });
+    assert(n_seen == 2);
+    jobs.each_failed([&](const lambdainvoke::failed_event &event) { jobs.discard(event.id); }, "hook");
+    assert(jobs.failed().empty());
+}
+
+static void a_handler_sees_that_the_engine_is_stopping()
+{
+    auto jobs = lambdainvoke::open_jobs(nullptr, "");
+    std::promise<bool> was_stopping;
+    std::future<bool> at_the_start = was_stopping.get_future();
+    jobs.function("long", [&](std::string_view, lambdainvoke::context &context) {
+        was_stopping.set_value(context.is_stopping());
+        while (!context.is_stopping())
+            std::this_thread::sleep_for(1ms);
+    });
+    jobs.start(1);
+    jobs.send("long");
+    assert(!at_the_start.get());
+    assert(jobs.stop(10min));
+}
+
 int main()
 try {
     long_chains_need_allow_recursion();
     ids_convert_to_text_and_back();
     errors_say_what_to_do();
     a_handler_can_send_while_the_destructor_waits();
-    std::cout << "the C++ job queue allows chains, converts IDs and explains its errors\n";
+    a_job_queue_has_its_own_defaults();
+    duplicates_are_reported_and_batches_are_whole();
+    a_pause_and_a_limit_hold_jobs_back();
+    a_schedule_sends_its_payload_until_it_is_removed();
+    failed_jobs_are_visited_one_at_a_time();
+    a_handler_sees_that_the_engine_is_stopping();
+    std::cout << "the C++ job queue has its defaults and controls, and explains its errors\n";
 } catch (const std::exception &failure) {
     std::cerr << failure.what() << "\n";
     return 1;

@@ -7,6 +7,6 @@ tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 postgres=
 [ ! -e "$build/liblambdainvoke-postgres.so" ] || postgres='-DWITH_POSTGRES -llambdainvoke-postgres'
-${CXX:-c++} -std=c++17 -Wall -Wextra -Wshadow -Werror -pthread -I"$here/../../include" "$here/cpp-jobs.cc" -o "$tmp/jobs" \
+${CXX:-c++} -std=c++17 -fno-rtti -Wall -Wextra -Wshadow -Werror -pthread -I"$here/../../include" "$here/cpp-jobs.cc" -o "$tmp/jobs" \
     -L"$build" -Wl,-rpath,"$build" $postgres -llambdainvoke
 "$tmp/jobs"
