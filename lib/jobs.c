@@ -78,9 +78,11 @@ li_status li_jobs_open(li_engine **engine, const li_part *part, const char *wher
 
     if (status != LI_OK)
         return status;
-    if (!engine)
-        status = lii_is_null(err, "engine");
-    else if (part)
+    if (!engine) {
+        lii_backends_free(&o);
+        return lii_is_null(err, "engine");
+    }
+    if (part)
         status = open_job_storage(part, where, &o, err);
     else if (where && where[0])
         status = lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "part",
