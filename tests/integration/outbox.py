@@ -232,6 +232,15 @@ class WalAndLoop(unittest.TestCase):
             self.assertEqual(self.start(**settings).wait(120), 1)
             self.assertIn(message, self.logged().splitlines()[-1])
 
+    def test_a_table_whose_id_is_not_the_rowid_is_refused(self) -> None:
+        for declaration in ("TEXT PRIMARY KEY", "BIGINT PRIMARY KEY", "INTEGER"):
+            self.app.executescript(f"""DROP TABLE lambdainvoke_outbox;
+                CREATE TABLE lambdainvoke_outbox(id {declaration}, function, payload, run_at, unique_key, error, claim)""")
+            worker = self.start()
+            worker.communicate()
+            self.assertEqual(worker.returncode, 1)
+            self.assertIn("INTEGER PRIMARY KEY", self.logged().splitlines()[-1])
+
 
 class WalAndWorkers(WalAndLoop):
     workers = 2

@@ -73,6 +73,25 @@ static int warn_of_other_claims(lii_outbox *box)
     return sqlite3_finalize(st);
 }
 
+/* The application may have created the table. Rows with another kind of ID would never be claimed, or never be deleted. */
+static li_status check_id_column(lii_outbox *box, li_error *err)
+{
+    static const char sql[] =
+        "SELECT 1 FROM pragma_table_info('lambdainvoke_outbox') WHERE lower(name) = 'id' AND upper(type) = 'INTEGER' AND pk = 1";
+    sqlite3_stmt *st;
+    int rc = sqlite3_prepare_v2(box->q->outbox_db, sql, -1, &st, NULL);
+    int is_rowid;
+
+    if (rc != SQLITE_OK)
+        return result_of(box, rc, err);
+    is_rowid = sqlite3_step(st) == SQLITE_ROW;
+    rc = sqlite3_finalize(st);
+    if (rc != SQLITE_OK || is_rowid)
+        return result_of(box, rc, err);
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, box->path,
+                     "%s: the column id of lambdainvoke_outbox must be declared as INTEGER PRIMARY KEY", box->path);
+}
+
 void lii_outbox_disconnect(lii_outbox *box)
 {
     sqlite3_close(box->q->outbox_db);
@@ -100,7 +119,6 @@ li_status lii_outbox_connect(lii_outbox *box, li_error *err)
 {
     li_status status = LI_OK;
     int is_replaced = 0;
-    int rc;
 
     if (box->q->outbox_db)
         sqlite3_file_control(box->q->outbox_db, "main", SQLITE_FCNTL_HAS_MOVED, &is_replaced);
@@ -110,11 +128,13 @@ li_status lii_outbox_connect(lii_outbox *box, li_error *err)
         status = open_database(box, err);
     if (status != LI_OK || box->has_table)
         return status;
-    rc = sqlite3_exec(box->q->outbox_db, outbox_schema, NULL, NULL, NULL);
-    if (rc == SQLITE_OK)
-        rc = warn_of_other_claims(box);
-    box->has_table = rc == SQLITE_OK;
-    return result_of(box, rc, err);
+    status = result_of(box, sqlite3_exec(box->q->outbox_db, outbox_schema, NULL, NULL, NULL), err);
+    if (status == LI_OK)
+        status = check_id_column(box, err);
+    if (status == LI_OK)
+        status = result_of(box, warn_of_other_claims(box), err);
+    box->has_table = status == LI_OK;
+    return status;
 }
 
 /* ---- reading */
