@@ -100,28 +100,41 @@ static void tell_known(lii_pg *q, const li_event_header *h, const PGresult *foun
         host->unique_key(host->engine, h->lane, key.ptr, key.len, &id);
 }
 
+/* Returns the row of found that has this ID of ours, or -1. The rows are sorted by it. */
+static int find_known(const PGresult *found, const li_id *id)
+{
+    int low = 0;
+    int high = PQntuples(found);
+
+    while (low < high) {
+        int middle = low + (high - low) / 2;
+        int order = memcmp(id->bytes, lii_pg_bytes(found, middle, 2).ptr, sizeof id->bytes);
+
+        if (order == 0)
+            return middle;
+        if (order < 0)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return -1;
+}
+
 /* An event whose key was taken has not been stored, and its submitter learns the ID of the event that has the key. */
 static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found, int is_unique)
 {
-    int i;
+    for (lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
+        for (size_t i = 0; i < r->n; i++) {
+            const li_event_header *h = &r->events[i].header;
+            int row = find_known(found, &h->id);
 
-    for (i = 0; i < PQntuples(found); i++) {
-        li_slice mine = lii_pg_bytes(found, i, 2);
-        const lii_pg_request *r;
-        size_t k;
-
-        for (r = b->requests; r; r = r->next)
-            for (k = 0; r->kind == LII_PG_A_PUT && k < r->n; k++) {
-                const li_event_header *h = &r->events[k].header;
-
-                if (memcmp(h->id.bytes, mine.ptr, sizeof h->id.bytes) != 0)
-                    continue;
-                tell_known(q, h, found, i, is_unique);
-                pthread_mutex_lock(&q->lock);
-                lii_pg_leave_locked(q, h);
-                pthread_mutex_unlock(&q->lock);
-            }
-    }
+            if (row < 0)
+                continue;
+            tell_known(q, h, found, row, is_unique);
+            pthread_mutex_lock(&q->lock);
+            lii_pg_leave_locked(q, h);
+            pthread_mutex_unlock(&q->lock);
+        }
 }
 
 /* What another host was first to add to is as it left it, and whoever asked decides again. */

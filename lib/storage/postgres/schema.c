@@ -66,17 +66,19 @@ static const char *const texts[LII_PG_N_SQL] = {
         "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
         "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail FROM e WHERE id IN (SELECT id FROM k)",
     /* Those of its keys that another host was first to put. A statement of its own: it sees what the one before waited
-     * for. */
+     * for. The rows are sorted by our IDs, which commit.c searches. */
     [LII_PG_KNOWN_KEYS] =
         "SELECT e.lane, e.key, e.id, i.id, i.accepted FROM unnest($1::bigint[], $2::uuid[], $3::bytea[]) AS e (lane, id, key), "
-        "LATERAL (SELECT id, accepted FROM @.idempotency WHERE lane = e.lane AND key = e.key OFFSET 0) AS i WHERE i.id <> e.id",
-    /* Both have the columns of LII_PG_KNOWN_KEYS. The second is asked if the answer to the first was lost. */
+        "LATERAL (SELECT id, accepted FROM @.idempotency WHERE lane = e.lane AND key = e.key OFFSET 0) AS i WHERE i.id <> e.id "
+        "ORDER BY 3",
+    /* Both have the rows of LII_PG_KNOWN_KEYS. The second is asked if the response to the first was lost. */
     [LII_PG_PUT_UNIQUE] =
         "SELECT *, 0::bigint FROM @.put_unique($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
-        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[])",
+        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) ORDER BY 3",
     [LII_PG_KNOWN_UNIQUE] =
         "SELECT e.lane, e.key, e.id, o.id, 0::bigint FROM unnest($1::bigint[], $2::uuid[], $3::bytea[]) AS e (lane, id, key), "
-        "LATERAL (SELECT id FROM @.event WHERE unique_key = e.key AND lane + 0 = e.lane OFFSET 0) AS o WHERE o.id <> e.id",
+        "LATERAL (SELECT id FROM @.event WHERE unique_key = e.key AND lane + 0 = e.lane OFFSET 0) AS o WHERE o.id <> e.id "
+        "ORDER BY 3",
     [LII_PG_RESOLVE] =
         "UPDATE @.event e SET outcome = r.outcome, record = r.record "
         "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "

@@ -536,6 +536,33 @@ START_TEST(test_sql_and_the_library_share_unique_keys)
 }
 END_TEST
 
+START_TEST(test_a_batch_with_many_known_keys_queues_only_the_others)
+{
+    enum { N = 200 };
+    li_invoke_options options[N];
+    li_event_request requests[N];
+    char keys[N][12];
+    size_t n_queued;
+
+    open_worker(&one, LOOP);
+    open_on(&sender, NULL);
+    for (int i = 0; i < N; i++) {
+        snprintf(keys[i], sizeof keys[i], "%d", i * 7 % N);
+        options[i] = (li_invoke_options)LI_INVOKE_OPTIONS_INIT;
+        if (_i == 0)
+            options[i].unique_key = li_z(keys[i]);
+        else
+            options[i].idempotency_key = li_z(keys[i]);
+        requests[i] = (li_event_request){ sizeof requests[i], li_z("task"), li_z("{}"), &options[i] };
+    }
+    OK(li_invoke_events(one.engine, requests + 50, 120, NULL, &n_queued, &why));
+    ck_assert_uint_eq(n_queued, 120);
+    OK(li_invoke_events(sender.engine, requests, N, NULL, &n_queued, &why));
+    ck_assert_uint_eq(n_queued, N - 120);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event"), N);
+}
+END_TEST
+
 START_TEST(test_a_send_names_the_database_that_cannot_be_reached)
 {
     pg_ask(&server, "CREATE ROLE shut SUPERUSER LOGIN");
@@ -607,6 +634,7 @@ Suite *suite_postgres_sharing(void)
     tcase_add_loop_test(tcase, test_rows_go_by_the_database_clock_whatever_the_date_of_a_host, 0, 3);
     tcase_add_test(tcase, test_the_first_send_after_a_suspend_goes_by_the_database_clock);
     tcase_add_test(tcase, test_sql_and_the_library_share_unique_keys);
+    tcase_add_loop_test(tcase, test_a_batch_with_many_known_keys_queues_only_the_others, 0, 2);
     tcase_add_test(tcase, test_a_send_names_the_database_that_cannot_be_reached);
     suite_add_tcase(suite, tcase);
     return suite;
