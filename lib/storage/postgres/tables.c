@@ -185,6 +185,17 @@ static const char outcomes[] =
     "    state smallint NOT NULL, condition smallint NOT NULL, reason smallint NOT NULL, starts smallint NOT NULL);\n"
     "CREATE INDEX IF NOT EXISTS failure_id ON @.failure (id);\n";
 
+/* The table failure is written in the same transaction as events. A role without access to it would start, and after
+ * its first failed event commit nothing more. */
+static const char failure_grants[] =
+    "DO $$ DECLARE g record; BEGIN\n"
+    "    FOR g IN SELECT a.* FROM pg_class c, aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) a\n"
+    "        WHERE c.oid = '@.event'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE') LOOP\n"
+    "        EXECUTE format('GRANT %s ON @.failure TO %s', g.privilege_type,\n"
+    "            CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE g.grantee::regrole::text END);\n"
+    "    END LOOP;\n"
+    "END $$;\n";
+
 /* Takes the place of guard_change() for a write that may overwrite. A host skips the changes that are marked as its own.
  * If the write overwrites a change that the host may be applying at this moment, it stays unmarked and is read again. */
 static const char mark_writer[] =
@@ -254,6 +265,7 @@ static const struct {
     { 4, submit },
     { 4, "UPDATE @.meta SET version = 4 WHERE version < 4;\n" },
     { 5, outcomes },
+    { 5, failure_grants },
     { 5, submit_unique },
     { 5, mark_writer },
     { 5, "UPDATE @.meta SET version = 5 WHERE version < 5;\n" }

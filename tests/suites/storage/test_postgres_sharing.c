@@ -563,6 +563,25 @@ START_TEST(test_a_batch_with_many_known_keys_queues_only_the_others)
 }
 END_TEST
 
+START_TEST(test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant)
+{
+    open_on(&sender, NULL);
+    pg_ask(&server,
+           "DROP TABLE lambdainvoke.failure; UPDATE lambdainvoke.meta SET version = 4; CREATE ROLE \"An app\" LOGIN; "
+           "GRANT USAGE ON SCHEMA lambdainvoke TO \"An app\"; "
+           "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA lambdainvoke TO \"An app\"");
+    open_on(&two, NULL); /* the owner upgrades the tables */
+    uri_options = "&user=An%20app";
+    one.fails = 1;
+    open_worker(&one, LOOP);
+    set_retries(&one, 0);
+    send_after(&one, 0);
+    RUN_UNTIL(&one, one.runs == 1);
+    send_after(&one, HOUR_MS);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.failure"), 1);
+}
+END_TEST
+
 START_TEST(test_a_send_names_the_database_that_cannot_be_reached)
 {
     pg_ask(&server, "CREATE ROLE shut SUPERUSER LOGIN");
@@ -635,6 +654,7 @@ Suite *suite_postgres_sharing(void)
     tcase_add_test(tcase, test_the_first_send_after_a_suspend_goes_by_the_database_clock);
     tcase_add_test(tcase, test_sql_and_the_library_share_unique_keys);
     tcase_add_loop_test(tcase, test_a_batch_with_many_known_keys_queues_only_the_others, 0, 2);
+    tcase_add_test(tcase, test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant);
     tcase_add_test(tcase, test_a_send_names_the_database_that_cannot_be_reached);
     suite_add_tcase(suite, tcase);
     return suite;
