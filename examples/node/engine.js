@@ -48,8 +48,10 @@ const OPTION_NAMES = {
   reserved_concurrency: 'concurrency'
 }
 // Only the first clause of a message about the timeout has milliseconds.
-const inSeconds = message => message.replace(/^timeout_ms[^;]*/, clause => `${clause.replace(/\d+/g, ms => ms / 1000)} seconds`)
-const inOptionTerms = message => inSeconds(message).replace(/\b[a-z]+_[a-z_]+\b/g, member => OPTION_NAMES[member] ?? member)
+const inSeconds = message =>
+  message.replace(/^timeout_ms[^;]*/, clause => `${clause.replace(/\d+/g, ms => ms / 1000)} seconds`)
+const inOptionTerms = message =>
+  inSeconds(message).replace(/\b[a-z]+_[a-z_]+\b/g, member => OPTION_NAMES[member] ?? member)
 
 // The first reading of the virtual clock in milliseconds, or 0 for the library's default. The variable is for the configuration of a test runner.
 function startOf(start) {
