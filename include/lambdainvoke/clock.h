@@ -2,8 +2,15 @@
  * clock and from nowhere else (REL-101).
  *
  * A clock has a monotonic reading in nanoseconds, which never goes back, and a wall reading in Unix milliseconds,
- * which may jump. Delays, time-outs and leases use the first; ages and time stamps are made from the second as it
- * was when the engine was made, plus the monotonic time since (REL-55). */
+ * which may jump.
+ *
+ * Durations use the monotonic reading: delays, timeouts, backoffs, leases, ages and retention periods (REL-55). Queues and
+ * event sources get them as the engine's steady time, which begins as Unix milliseconds and then never jumps. The system's
+ * monotonic clock stands still during a suspend on Linux, so durations do not count that time.
+ *
+ * Dates follow the wall reading: schedules, not_before_ms, handlers' deadlines, and the times in events, logs and records.
+ * The engine compares the two readings when it works, and every 5 seconds while it is idle. It ignores a difference of up to
+ * a second. On a virtual clock, dates are the wall reading when the engine was created, plus the monotonic time since. */
 #ifndef LAMBDAINVOKE_CLOCK_H
 #define LAMBDAINVOKE_CLOCK_H
 
@@ -81,7 +88,7 @@ LI_API int32_t li_clock_is_virtual(const li_clock *clock);
  * Threads: one at a time for one clock. Spec: REL-58, TRG-160, TRG-161. Since 0.1. */
 LI_API li_status li_clock_advance(li_clock *clock, uint64_t delta_ns, uint64_t *remaining_ns);
 
-/* Jump the wall reading of a virtual clock alone; the monotonic one is untouched (REL-55).
+/* Jump the wall reading of a virtual clock alone; the monotonic one is untouched (REL-55). Only engines that are created later see it.
  * Errors: LI_E_NOTSUP not a virtual clock; LI_E_INVALID over LI_NEVER / 2. Threads: any. Since 0.1. */
 LI_API li_status li_clock_set_wall(li_clock *clock, uint64_t wall_ms);
 

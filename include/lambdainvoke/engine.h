@@ -125,10 +125,13 @@ LI_API li_status li_engine_step(li_engine *engine, uint64_t *n_done);
 LI_API li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done);
 
 /* When the next thing is due, as the clock's monotonic reading; LI_NEVER: nothing. A past value: now.
+ * The engine notices a step of the wall clock, or a suspend, only when it runs. So a loop that sleeps until this time should
+ * limit its sleep to a few seconds. li_engine_fd does that by itself.
  * Threads: any. Since 0.1. */
 LI_API uint64_t li_engine_next_deadline(li_engine *engine);
 
 /* One descriptor for poll(): readable when something was put, completed or came due (real clock) since the last step.
+ * While anything waits, it also becomes readable every 5 seconds, so that the engine can compare its clocks.
  * It belongs to the engine; do not read it. On POSIX systems other than Linux, the first call starts a helper thread.
  * Errors: a negative li_status instead of a descriptor; LI_E_NOTSUP on Windows and WebAssembly, where li_engine_next_deadline
  *         tells when to step.
@@ -138,7 +141,8 @@ LI_API int32_t li_engine_fd(li_engine *engine);
 /* External invocations (poll mode, or held by li_invocation_hold_clock) that are under way now. Threads: any. */
 LI_API uint64_t li_engine_external(li_engine *engine);
 
-/* The engine's clock, and its Unix milliseconds (wall at open + monotonic since). Threads: any. */
+/* The engine's clock, and the date in Unix milliseconds. The date follows the wall reading, except on a virtual clock (see
+ * lambdainvoke/clock.h), so do not measure durations with it. Threads: any. */
 LI_API li_clock *li_engine_get_clock(const li_engine *engine);
 LI_API uint64_t li_engine_now_ms(const li_engine *engine);
 LI_API const char *li_engine_get_partition(const li_engine *engine);

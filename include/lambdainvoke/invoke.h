@@ -20,7 +20,7 @@ typedef struct li_invoke_options {
     li_slice qualifier;        /* version, alias or "$LATEST"; {NULL, 0}: none */
     li_slice client_context;   /* decoded JSON; synchronous calls only */
     li_slice trace;            /* X-Amzn-Trace-Id; {NULL, 0}: a new one */
-    uint64_t not_before_ms;    /* events: when it is due, in Unix milliseconds of the engine; 0: now. Its age counts from then */
+    uint64_t not_before_ms;    /* events: when it is due, in Unix milliseconds of the wall clock; 0: now. Its age counts from then */
     li_slice idempotency_key;  /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; {NULL, 0}: none */
     int32_t type;              /* LI_REQUEST_RESPONSE, LI_EVENT or LI_DRY_RUN */
     int32_t log_type;          /* LI_LOG_TYPE_* */

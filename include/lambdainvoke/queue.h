@@ -2,8 +2,8 @@
  *
  * A queue holds events in lanes. A lane is one (function, requested qualifier); the engine names it, the queue numbers
  * it. An event is ready when its due time has come; the engine takes ready events of a lane under a lease, and ends each
- * lease by ack, delay or (after the lease's end) loss. All times are Unix milliseconds of the engine's clock, which
- * never go back while the engine lives. Spec: INV-201..216, REL-1..19. */
+ * lease by ack, delay or (after the lease's end) loss. All times are in the engine's steady time (lambdainvoke/clock.h): milliseconds
+ * that begin as Unix time, and never jump or go back while the engine lives. Spec: INV-201..216, REL-1..19. */
 #ifndef LAMBDAINVOKE_QUEUE_H
 #define LAMBDAINVOKE_QUEUE_H
 
@@ -40,7 +40,8 @@ enum {
     LI_TAIL_IDEMPOTENCY_KEY = 3,
     LI_TAIL_TENANT = 4,
     LI_TAIL_DELAY = 5,           /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
-    LI_TAIL_UNIQUE_KEY = 6       /* since 0.4 */
+    LI_TAIL_UNIQUE_KEY = 6,      /* since 0.4 */
+    LI_TAIL_DATE = 7             /* a uint64_t: the not_before_ms of an event that follows the wall clock. Since 0.5 */
 };
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
@@ -80,7 +81,7 @@ enum {
 typedef struct li_queue_host {
     size_t size;
     const li_allocator *allocator;
-    uint64_t (*now_ms)(void *engine);           /* the engine's Unix milliseconds */
+    uint64_t (*now_ms)(void *engine);           /* the engine's steady time */
     void (*wake)(void *engine, uint32_t lane);  /* something became ready other than by put or delay; any thread */
     void *engine;
     uint64_t max_events;                        /* put beyond: LI_E_FULL */

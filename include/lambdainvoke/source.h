@@ -42,7 +42,7 @@ typedef struct li_source_position {
     li_slice stored;       /* for LI_POSITION_STORED, the checkpoint, possibly from a previous run. With traits, it is the sequence of the last
                               finished record, or a li_fetch.position. Without traits, it is the last value given to position_put */
     uint64_t time_ms;      /* the time of LI_POSITION_TIME. Since 0.3, with LI_POSITION_LATEST: if the mapping has been updated or restored, its
-                              creation time on the clock of host->now_ms, and otherwise 0. Start there, so that no record is skipped */
+                              creation time on the clock of host->date_ms, and otherwise 0. Start there, so that no record is skipped */
     int32_t kind;          /* LI_POSITION_* */
     uint32_t reserved;
 } li_source_position;
@@ -52,7 +52,7 @@ typedef struct li_item {   /* one record; memory belongs to the fetch until rele
     li_slice sequence;     /* printable position, by which start finds what comes behind it; empty for queues */
     li_slice group;        /* order key inside the lane; empty: none */
     li_slice identifier;   /* what batchItemFailures names it by; no two in a batch are the same */
-    uint64_t arrival_ms;   /* for age and windows: Unix milliseconds, as host->now_ms has them */
+    uint64_t arrival_ms;   /* for age and windows: Unix milliseconds, as host->date_ms has them */
     uint64_t lease_until_ms; /* when it comes back by itself; UINT64_MAX: never */
     const char *data;      /* payload bytes, unparsed */
     size_t data_len;
@@ -70,7 +70,7 @@ typedef struct li_fetch {
     int32_t reserved;
     void *internal;        /* the source's, until release */
     /* The following members apply to sources with traits. Since 0.2. */
-    uint64_t seen_ms;      /* out: all records that arrived before this time have been returned; 0: unknown */
+    uint64_t seen_ms;      /* out: all records that arrived before this time of host->now_ms have been returned; 0: unknown */
     li_slice position;     /* out: the checkpoint once this whole fetch is finished (default: the last item's sequence). Set it if the first fetch
                               at LI_POSITION_LATEST or _TIME returns no record. Otherwise a restart skips records until one is finished */
     /* The following members apply to all sources. Since 0.2. */
@@ -92,7 +92,7 @@ enum { LI_SOURCE_LANES = 1, LI_SOURCE_REVOKE = 2, LI_SOURCE_FATAL = 3, LI_SOURCE
 typedef struct li_source_host {
     size_t size;
     const li_allocator *allocator;
-    uint64_t (*now_ms)(void *host);
+    uint64_t (*now_ms)(void *host); /* the steady time (lambdainvoke/clock.h), for deadlines and leases */
     void (*post_event)(void *host, int32_t event, const li_source_lane *lane, uint64_t deadline_ms); /* any thread */
     /* Read and write a lane's checkpoint in the engine's store, for a source without traits. A checkpoint has up to 4096 bytes, and a lane ID up
      * to 512. start receives the checkpoint, and position_put may be called only after that. Checkpoints are deleted with the mapping. Both may
@@ -117,6 +117,7 @@ typedef struct li_source_host {
     /* The following member applies to all sources. Since 0.2. */
     /* Reports the queue's visibility timeout as soon as it is known. A function with a longer timeout is then refused (ESM-39). */
     void (*hides)(void *host, uint64_t hidden_ms);
+    uint64_t (*date_ms)(void *host); /* Unix milliseconds by the wall clock. It equals now_ms until that clock is set. Since 0.5 */
 } li_source_host;
 
 /* A piece of an event being written: append bytes; LI_E_NOMEM or LI_E_TOO_LARGE. */

@@ -29,7 +29,7 @@ typedef struct li_store_change {
 typedef struct li_store_host {
     size_t size;
     const li_allocator *allocator;
-    uint64_t (*now_ms)(void *engine); /* the engine's Unix milliseconds; any thread */
+    uint64_t (*now_ms)(void *engine); /* the engine's steady time (lambdainvoke/clock.h); any thread */
     void *engine;
     int32_t is_virtual;               /* 1: that is a virtual clock's time */
     uint32_t reserved;                /* 0 */

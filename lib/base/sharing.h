@@ -1,11 +1,15 @@
 /* sharing.h - the private interface between an engine on a real clock and a queue that processes share, which is the one
- * in PostgreSQL. The engine passes it as li_queue_host.internal, and the queue fills in its half when it opens. */
+ * in PostgreSQL. The engine passes it as li_queue_host.internal, and the queue fills in its half when it opens. The other
+ * queues use only its member dates. */
 #ifndef LII_BASE_SHARING_H
 #define LII_BASE_SHARING_H
 
 #include <stdatomic.h>
+#include <stddef.h>
 
 #include <lambdainvoke/event.h>
+
+#include "base/dates.h"
 
 typedef struct lii_sharing_ops {
     /* The engine is complete (1), or is about to be freed (0). In between, the queue sends heartbeats and reports what
@@ -27,6 +31,16 @@ typedef struct lii_sharing {
     /* The queue's half. */
     const lii_sharing_ops *ops; /* NULL: the queue is not shared, or the clock is virtual */
     void *self;
+
+    lii_dates dates;
 } lii_sharing;
+
+/* NULL: the clock is virtual, or the host is no engine. */
+static inline lii_dates *lii_dates_of(const li_queue_host *host)
+{
+    lii_sharing *sharing = host && host->size > offsetof(li_queue_host, internal) ? host->internal : NULL;
+
+    return sharing ? &sharing->dates : NULL;
+}
 
 #endif

@@ -69,7 +69,7 @@ static int accepts_answer(const lii_execution *x, const lii_operation *o, uint64
 li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int32_t kind, li_slice payload,
                             li_slice error, li_error *err)
 {
-    uint64_t now_ms = li_engine_now_ms(r->engine);
+    uint64_t now_ms = lii_durable_now_ms(r->engine);
     li_durable_event e;
     li_status status;
     lii_operation *o;

@@ -289,7 +289,7 @@ static void note_begun(lii_live *live, li_slice id)
     pthread_mutex_lock(&live->lock);
     o = lii_operation_find(&live->x, id);
     if (o && o->is_open && !o->called->host.len) {
-        e = lii_event_of(o, LII_EVENT_INVOKED, li_engine_now_ms(live->registry->engine));
+        e = lii_event_of(o, LII_EVENT_INVOKED, lii_durable_now_ms(live->registry->engine));
         e.version = lii_slice(live->registry->host, LI_Z);
         lii_live_add(live, &e, NULL); /* if not, it is looked after once more */
     }
@@ -316,7 +316,7 @@ static li_status invoke_durable(lii_live *live, const lii_operation *o, li_slice
         int is_refused = there->is_beginning || lii_was_refused(&there->x);
         /* whoever began it takes it back, unless that was in another life, or at a host that has died */
         int is_left = is_refused && !there->is_beginning &&
-                      (!r->host[0] || li_engine_now_ms(r->engine) >= there->x.end_ms + LII_YOUNG_MS);
+                      (!r->host[0] || lii_durable_now_ms(r->engine) >= there->x.end_ms + LII_YOUNG_MS);
 
         pthread_mutex_unlock(&there->lock);
         if (is_refused) { /* its event was, and its rows are still to be taken back: then it begins anew */
@@ -381,7 +381,7 @@ static int may_call(lii_live *live, const lii_operation *o)
     if (o->called->host.len > 0 &&
         lii_store_get(r->engine, LII_S(LII_HOSTS), o->called->host, ignore, NULL) != LI_E_NOT_FOUND)
         return 0;
-    e = lii_event_of(o, LII_EVENT_INVOKED, li_engine_now_ms(r->engine));
+    e = lii_event_of(o, LII_EVENT_INVOKED, lii_durable_now_ms(r->engine));
     e.version = lii_slice(r->host, LI_Z);
     return lii_live_add(live, &e, NULL) == LI_OK; /* another may have been first */
 }

@@ -131,7 +131,7 @@ static void look(lii_timer *timer)
     if (live) {
         is_waited_for = live->waiters != NULL;
         has_ended = live->x.status != LI_DURABLE_RUNNING;
-        age_ms = li_engine_now_ms(l->registry->engine) - live->x.start_ms;
+        age_ms = lii_durable_now_ms(l->registry->engine) - live->x.start_ms;
         pthread_mutex_unlock(&live->lock);
         if (is_waited_for && has_ended)
             lii_live_ended(live);
@@ -188,6 +188,6 @@ void lii_take_back_later(lii_live *live)
     uint64_t age_ms = 0;
 
     if (!live->head.parent[0]) /* otherwise whoever invokes it waits until it can begin anew */
-        age_ms = li_engine_now_ms(live->registry->engine) - live->x.start_ms;
+        age_ms = lii_durable_now_ms(live->registry->engine) - live->x.start_ms;
     lii_defer(live->registry, &live->id, clamp_delay(age_ms, LEAST_MS, MOST_MS), take_back);
 }

@@ -413,7 +413,7 @@ static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *res
     lii_live *l = c->d->live;
     lii_update updates[2] = { c->update, c->update };
     int starts = !c->o || c->o->state == LII_IS_READY; /* one that a crash cut off has started (DUR-102) */
-    uint64_t began_ms = c->o ? c->o->start_ms : li_engine_now_ms(l->registry->engine);
+    uint64_t began_ms = c->o ? c->o->start_ms : lii_durable_now_ms(l->registry->engine);
     li_durable step;
     int32_t verdict;
 
@@ -430,7 +430,7 @@ static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *res
         if (step.error.len == 0)
             li_durable_fail(&step, "Error", "");
         updates[1].error = lii_slice(step.error.data, step.error.len);
-        updates[1].seconds = ask_policy(c->d, step.attempt, li_engine_now_ms(l->registry->engine) - began_ms);
+        updates[1].seconds = ask_policy(c->d, step.attempt, lii_durable_now_ms(l->registry->engine) - began_ms);
         updates[1].has_options = 1;
         if (updates[1].seconds > 0)
             updates[1].action = LII_ACT_RETRY;

@@ -17,16 +17,18 @@ struct lii_job {
 typedef struct search {
     const li_durable_job *job;
     lii_buf ids;
+    const li_engine *engine;
 } search;
 
-static int is_wanted(const li_durable_job *job, const lii_head *head)
+static int is_wanted(const li_engine *engine, const li_durable_job *job, const lii_head *head)
 {
     int is_running = head->pause == 0 && (job->flags & LI_DURABLE_JOB_RUNNING);
     int is_paused = head->pause == LII_PAUSED && (job->flags & LI_DURABLE_JOB_PAUSED);
 
     if (head->status != LI_DURABLE_RUNNING || !(is_running || is_paused))
         return 0;
-    if (head->start_ms >= job->started_before_ms || !lii_slice_is(job->function, head->function))
+    if (lii_durable_date(engine, head->start_ms) >= job->started_before_ms ||
+        !lii_slice_is(job->function, head->function))
         return 0;
     return !job->version.ptr || lii_slice_is(job->version, head->version);
 }
@@ -35,7 +37,7 @@ static int32_t look(void *user, const li_id *id, const lii_head *head)
 {
     search *s = user;
 
-    return is_wanted(s->job, head) && lii_buf_add(&s->ids, id, sizeof *id) != LI_OK;
+    return is_wanted(s->engine, s->job, head) && lii_buf_add(&s->ids, id, sizeof *id) != LI_OK;
 }
 
 static int32_t look_at_row(void *user, li_slice key, li_slice row)
@@ -57,7 +59,7 @@ static int stop(lii_durables *r, const li_id *id, const li_durable_job *job)
     li_status status;
     lii_live *l = lii_live_open(r, id, &status);
 
-    if (l && is_wanted(job, &l->head))
+    if (l && is_wanted(l->registry->engine, job, &l->head))
         return lii_live_stop(l, lii_slice(NULL, 0), NULL) == LI_OK;
     if (l)
         lii_live_close(l);
@@ -119,7 +121,7 @@ static void run(lii_timer *timer)
 /* Locked: find the executions, write the job, and let it run. */
 li_status lii_job_begin(lii_durables *r, const li_id *id, li_durable_job *job, li_error *err)
 {
-    search s = { .job = job };
+    search s = { .job = job, .engine = r->engine };
     li_status status;
     lii_job *j;
     size_t n;

@@ -28,6 +28,7 @@
 #include "base/options.h"
 #include "base/shared.h"
 #include "durable/execution.h"
+#include "durable/now.h"
 #include "json/scan.h"
 #include "json/write.h"
 #include "base/error.h"

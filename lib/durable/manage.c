@@ -37,6 +37,8 @@ li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len,
         if (lii_event_row_read(lii_slice(past->bytes, past->len), &e) != 0 || e.kind >= LI_DURABLE_EVENT_END_)
             continue;
         e.number = ++number;
+        e.time_ms = lii_durable_date(engine, e.time_ms);
+        e.start_ms = lii_durable_date(engine, e.start_ms);
         if (e.kind == LI_DURABLE_INVOCATION_COMPLETED && !e.target.ptr)
             e.target = lii_slice(request_id, LI_Z);
         if (each(user, &e) != 0)
@@ -53,7 +55,7 @@ li_status lii_live_stop(lii_live *l, li_slice error, li_error *err)
     li_status status = LI_OK;
 
     e.kind = LI_DURABLE_EXECUTION_STOPPED;
-    e.time_ms = li_engine_now_ms(l->registry->engine);
+    e.time_ms = lii_durable_now_ms(l->registry->engine);
     e.error = error.ptr ? error : LII_S("{}");
     while (l->x.status == LI_DURABLE_RUNNING) {
         status = lii_live_add(l, &e, err);
@@ -150,7 +152,7 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
                         "durable functions are not enabled; call li_durable_add for this engine");
     lii_buf_init(&l.entries, r->allocator);
     l.function = lii_slice(function, function_len);
-    l.now_ms = li_engine_now_ms(engine);
+    l.now_ms = lii_durable_now_ms(engine);
     if (lii_store_is_given(engine))
         status = lii_heads_each(r, take, &l);
     else

@@ -32,7 +32,7 @@ li_status lii_pause_reached(lii_live *l, li_error *err)
     if (l->x.status != LI_DURABLE_RUNNING || l->x.pause.state != LII_PAUSING)
         return LI_OK;
     do {
-        e = lii_pause_event(l, li_engine_now_ms(l->registry->engine));
+        e = lii_pause_event(l, lii_durable_now_ms(l->registry->engine));
         if (l->has_turn)
             e.flags |= LII_PAUSE_OWES_TURN;
         status = lii_live_add(l, &e, err);
@@ -91,7 +91,7 @@ static lii_live *open_for(li_engine *engine, li_slice arn, const li_durable_paus
     *status = read_options(&o, given, err);
     if (*status == LI_OK)
         l = lii_live_open_arn(lii_durables_get(engine), arn, status, err);
-    e->time_ms = e->start_ms = li_engine_now_ms(engine);
+    e->time_ms = e->start_ms = lii_durable_now_ms(engine);
     e->payload = o.reason;
     e->tenant = o.client_token;
     e->flags = o.flags;

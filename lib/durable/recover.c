@@ -109,7 +109,7 @@ li_status lii_recover_one(lii_durables *r, const li_id *id, int may_be_there)
     is_alone = l->x.status == LI_DURABLE_RUNNING && !l->is_beginning;
     if (is_alone && (may_be_there || l->x.start_ms >= r->made_ms))
         is_alone = li_event_get(r->engine, id, &info, NULL) != LI_OK;
-    if (is_alone && r->host[0] && li_engine_now_ms(r->engine) < l->x.start_ms + LII_YOUNG_MS)
+    if (is_alone && r->host[0] && lii_durable_now_ms(r->engine) < l->x.start_ms + LII_YOUNG_MS)
         status = LI_E_BUSY;
     else
         status = LI_OK;

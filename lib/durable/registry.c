@@ -69,7 +69,7 @@ static void *make(li_engine *engine)
     r->measures.is_counted = !lii_store_is_given(engine);
     r->first.run = lii_recover;
     r->first.user = r;
-    r->made_ms = li_engine_now_ms(engine);
+    r->made_ms = lii_durable_now_ms(engine);
     atomic_init(&r->swept_ms, r->made_ms);
     lii_registry_removed(engine, LII_REGISTRY_DURABLE, lii_retention_removed);
     return r;
@@ -357,7 +357,7 @@ lii_live *lii_live_open_arn(lii_durables *r, li_slice arn, li_status *status, li
         l = lii_live_open(r, &id, status);
     if (l) {
         lii_live_write_arn(l, known);
-        if (lii_slice_is(arn, known) && !lii_retention_is_over(&l->head, li_engine_now_ms(r->engine)))
+        if (lii_slice_is(arn, known) && !lii_retention_is_over(&l->head, lii_durable_now_ms(r->engine)))
             return l;
         lii_live_close(l); /* the id alone is not its name: somebody means another function's, or another version's */
         *status = LI_E_NOT_FOUND;
@@ -382,8 +382,8 @@ void lii_live_describe(const lii_live *l, char arn[LI_DURABLE_ARN_SIZE], li_dura
     info->trace = l->x.trace;
     info->result = l->x.result;
     info->error = l->x.error;
-    info->start_ms = l->head.start_ms;
-    info->end_ms = l->head.end_ms;
+    info->start_ms = lii_durable_date(l->registry->engine, l->head.start_ms);
+    info->end_ms = lii_durable_date(l->registry->engine, l->head.end_ms);
     info->timeout_s = l->head.timeout_s;
     info->retention_days = l->head.retention_days;
     if (l->head.status != LI_DURABLE_RUNNING || !l->head.pause)
@@ -394,10 +394,10 @@ void lii_live_describe(const lii_live *l, char arn[LI_DURABLE_ARN_SIZE], li_dura
         info->status = LI_DURABLE_PAUSING;
     if (l->x.status != LI_DURABLE_RUNNING)
         return;
-    info->expires_ms = lii_execution_end(&l->x);
+    info->expires_ms = lii_durable_date(l->registry->engine, lii_execution_end(&l->x));
     if (!l->x.pause.state)
         return;
-    info->pause_ms = l->x.pause.asked_ms;
+    info->pause_ms = lii_durable_date(l->registry->engine, l->x.pause.asked_ms);
     info->pause_reason = l->x.pause.reason;
     info->flags = l->x.pause.flags & LI_DURABLE_TIMEOUT_RUNS;
 }

@@ -91,7 +91,7 @@ static int has_event(const lii_live *l, int was_refused)
         return waits;
     /* It is forgotten when many have come since, and its end may be known to another host, or its event be put by one:
      * the queue is asked. */
-    status = lii_event_move(engine, &l->id, li_engine_now_ms(engine));
+    status = lii_event_move(engine, &l->id, lii_engine_steady_ms(engine));
     if (status == LI_E_NOTSUP)
         return waits;
     return status != LI_E_NOT_FOUND;
@@ -239,7 +239,7 @@ static void end_all(lii_durables *r, sweep *s)
 
 void lii_retention_sweep(lii_durables *r)
 {
-    uint64_t now_ms = li_engine_now_ms(r->engine);
+    uint64_t now_ms = lii_durable_now_ms(r->engine);
     unsigned long long last = atomic_load(&r->swept_ms);
     sweep s = { .now_ms = now_ms };
 

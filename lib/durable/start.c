@@ -54,7 +54,7 @@ lii_live *lii_live_begin(lii_durables *r, const li_id *id, const char *parent, l
         return NULL;
     }
     e.kind = LI_DURABLE_EXECUTION_STARTED;
-    e.time_ms = li_engine_now_ms(r->engine);
+    e.time_ms = lii_durable_now_ms(r->engine);
     e.seconds = head.timeout_s;
     *status = lii_live_add(l, &e, err);
     if (*status == LI_OK)
@@ -104,7 +104,7 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
         return *status != LI_E_NOT_FOUND;
     /* nobody else begins a named one now; and after a crash its rows may be there */
     is_refused = l->is_beginning || lii_was_refused(&l->x);
-    if (is_refused || lii_retention_is_over(&l->head, li_engine_now_ms(r->engine))) {
+    if (is_refused || lii_retention_is_over(&l->head, lii_durable_now_ms(r->engine))) {
         pthread_mutex_unlock(&l->lock);
         if (is_refused)
             *status = lii_take_back(l);
@@ -167,7 +167,7 @@ li_status lii_take_back(lii_live *l)
 
     pthread_mutex_lock(&l->lock);
     e.kind = LI_DURABLE_EXECUTION_FAILED;
-    e.time_ms = li_engine_now_ms(l->registry->engine);
+    e.time_ms = lii_durable_now_ms(l->registry->engine);
     e.error = LII_S(NOT_ACCEPTED);
     while (l->x.status == LI_DURABLE_RUNNING && l->x.n_events == 1) {
         status = lii_live_add(l, &e, NULL);

@@ -46,7 +46,7 @@ li_status lii_live_run_timers(lii_live *l, li_error *err)
 
     do {
         lii_events_init(&events, l->registry->allocator);
-        status = lii_timers_run(&l->x, li_engine_now_ms(l->registry->engine), &events);
+        status = lii_timers_run(&l->x, lii_durable_now_ms(l->registry->engine), &events);
         if (status == LI_OK && events.n > 0) {
             if (l->has_turn || l->x.pause.state)
                 status = lii_live_commit(l, &events, err);
@@ -138,7 +138,7 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
         l->has_turn = 1;
         l->is_cut = l->is_lost = 0;
         l->invocation = inv;
-        l->turn_ms = li_engine_now_ms(l->registry->engine);
+        l->turn_ms = lii_durable_now_ms(l->registry->engine);
         /* no turn before had it, in this life or another */
         l->token = (uint64_t)l->x.n_events << 32 | (uint32_t)l->turn_ms;
         l->is_foreign = strncmp(binding, "c:", 2) != 0;
@@ -258,7 +258,7 @@ static lii_live *open_turn(li_invocation *inv, li_status *status)
 static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function_error)
 {
     li_engine *engine = li_invocation_get_engine(inv);
-    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t now_ms = lii_durable_now_ms(engine);
     uint64_t due_ms = 0;
     int is_over = 0;
     int has_turn, has_missed_turn, sleeps;
@@ -269,9 +269,9 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     lii_turn needs;
 
     if (!l && status == LI_E_CORRUPT) /* its rows are damaged: the others go on */
-        return now_ms + 3600000;
+        return lii_durable_steady(engine, now_ms + 3600000);
     if (!l) /* its rows cannot be read now */
-        return now_ms + 1000;
+        return lii_durable_steady(engine, now_ms + 1000);
     has_turn = l->has_turn && l->invocation == inv;
     lii_buf_init(&text, l->registry->allocator);
     memset(&o, 0, sizeof o);
@@ -332,7 +332,7 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     if (is_over)
         lii_live_ended(l);
     lii_live_end_turn(l, &needs, sleeps);
-    return due_ms;
+    return lii_durable_steady(engine, due_ms);
 }
 
 /* The event leaves the queue. An execution that still runs had no say in that: its function is gone, or somebody
@@ -359,7 +359,7 @@ static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
             e.kind = LI_DURABLE_EXECUTION_FAILED;
         else
             e.kind = LI_DURABLE_EXECUTION_STOPPED;
-        e.time_ms = li_engine_now_ms(engine);
+        e.time_ms = lii_durable_now_ms(engine);
         e.error = lii_slice(error, LI_Z);
         while (lii_live_add(l, &e, NULL) == LI_E_CONFLICT && l->x.status == LI_DURABLE_RUNNING)
             continue;
@@ -390,7 +390,7 @@ li_status lii_live_checkpoint(lii_live *l, lii_update *updates, size_t n, li_err
 
     while (status == LI_E_CONFLICT && l->x.status == LI_DURABLE_RUNNING && !l->is_lost) {
         lii_events_init(&events, l->registry->allocator);
-        status = lii_updates_check(&l->x, updates, n, li_engine_now_ms(l->registry->engine), &events, err);
+        status = lii_updates_check(&l->x, updates, n, lii_durable_now_ms(l->registry->engine), &events, err);
         if (status == LI_OK && events.n > 0) {
             if (begins_to_wait)
                 status = lii_live_note(l, &events, err);
@@ -466,7 +466,7 @@ static int has_reason(const lii_live *l)
 void lii_live_wake(lii_live *l)
 {
     li_engine *engine = l->registry->engine;
-    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t now_ms = lii_durable_now_ms(engine);
     uint64_t due_ms = now_ms;
     int has_turn;
     int is_shared = l->registry->host[0] != '\0';
@@ -484,7 +484,7 @@ void lii_live_wake(lii_live *l)
      * another host has the turn. Such hosts find each other's events after seconds. */
     status = LI_OK;
     if (!has_turn)
-        status = lii_event_move(engine, &l->id, due_ms);
+        status = lii_event_move(engine, &l->id, lii_durable_steady(engine, due_ms));
     if (status == LI_E_STATE || (status == LI_E_NOT_FOUND && is_shared && is_there))
         lii_wake_later(l->registry, &l->id, is_shared ? 500 : 1);
     else if (lii_will_pass(status))

@@ -6,20 +6,21 @@
 #include "base/random.h"
 #include "durable/live.h"
 
-/* The SDKs compare times with the clock of their machine (DUR-63): what they see is moved there. A real engine's clock
- * is the machine's. A test that gives its handlers the virtual clock turns this off. */
+/* The SDKs compare times with the clock of their machine (DUR-63), so the times that they get are converted to it. A test
+ * that gives its handlers the engine's clock turns this off, and they get the engine's dates. */
 static int64_t clock_difference_ms(li_engine *engine)
 {
+    int64_t to_date = lii_engine_is_shared(engine) ? 0 : lii_engine_offset_ms(engine);
     int64_t difference;
     int64_t is_shifted = 1;
 
     li_config_get(engine, "durable.shift_times", &is_shifted);
     if (!is_shifted)
-        return 0;
+        return to_date;
     difference = (int64_t)lii_os_wall_ms() - (int64_t)li_engine_now_ms(engine);
     if (difference > -1000 && difference < 1000)
-        return 0;
-    return difference;
+        return to_date;
+    return to_date + difference;
 }
 
 /* Milliseconds in the event, seconds in answers (DUR-21). */

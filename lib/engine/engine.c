@@ -101,7 +101,8 @@ static li_status read_identity(li_engine *engine, const li_engine_options *o, li
 static li_status init_conditions(li_engine *engine)
 {
     int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_os_cond_init(&engine->changed) ||
-                 lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL);
+                 lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL) ||
+                 pthread_mutex_init(&engine->dates.lock, NULL);
 
     return failed ? LI_E_NOMEM : LI_OK;
 }
@@ -231,6 +232,7 @@ static void destroy(li_engine *engine)
     pthread_mutex_destroy(&engine->lock);
     pthread_mutex_destroy(&engine->settings_lock);
     pthread_mutex_destroy(&engine->random.lock);
+    pthread_mutex_destroy(&engine->dates.lock);
     lii_free(&allocator, engine);
 }
 

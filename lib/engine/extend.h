@@ -14,7 +14,13 @@
 li_status lii_engine_check_fork(const li_engine *engine, li_error *err); /* LI_E_FORKED in a child; before any lock */
 const li_allocator *lii_engine_allocator(const li_engine *engine);
 uint64_t lii_engine_now_ns(const li_engine *engine);                     /* the clock's monotonic reading */
-uint64_t lii_engine_ns_of_ms(const li_engine *engine, uint64_t unix_ms); /* engine Unix ms as that reading; saturates */
+uint64_t lii_engine_ns_of_ms(const li_engine *engine, uint64_t steady_ms); /* a steady time as that reading; saturates */
+/* Durations are measured in steady time, and li_engine_now_ms is a date (base/dates.c). These may be called under any lock. */
+uint64_t lii_engine_steady_ms(const li_engine *engine);
+int64_t lii_engine_offset_ms(const li_engine *engine);                   /* the date minus the steady time; it compares the clocks */
+uint64_t lii_engine_date_of(const li_engine *engine, uint64_t steady_ms); /* these two use the last comparison, and keep 0 */
+uint64_t lii_engine_steady_of(const li_engine *engine, uint64_t date_ms);
+void lii_engine_on_step(li_engine *engine, void (*changed)(li_engine *engine)); /* called without a lock after the offset has changed */
 void lii_engine_new_id(li_engine *engine, li_id *id);                    /* from the seeded generator; any thread */
 const struct lii_cluster *lii_engine_cluster(const li_engine *engine);   /* base/cluster.h; never NULL */
 int lii_engine_is_shared(const li_engine *engine);                       /* other engines may have the same queue and settings */
@@ -154,6 +160,9 @@ void lii_timer_cancel(li_engine *engine, lii_timer *timer);
  * need. is_given: 0 when it is the engine's own in memory, which ends with the engine: what is in memory anyway need not go
  * there. */
 int lii_store_is_given(const li_engine *engine);
+/* Makes sure that the events submitted so far are stored no later than the next write to the store. May block. */
+void lii_engine_order_writes(li_engine *engine);
+int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
                         void (*value)(void *user, const char *data, size_t len), void *user);
 li_status lii_store_write(li_engine *engine, const li_store_change *changes, size_t n, li_error *err);

@@ -116,7 +116,7 @@ static li_status read_record(const lii_partition *partition, lii_polled_record *
     if (p->options.is_queue && ((m->ops.caps & LI_SOURCE_LEASED) || !m->ops.traits))
         r->plan.until_ms = item->lease_until_ms;
     else if (m->options.max_age_ms)
-        r->plan.until_ms = item->arrival_ms + m->options.max_age_ms + 1;
+        r->plan.until_ms = lii_engine_steady_of(m->engine, item->arrival_ms) + m->options.max_age_ms + 1;
     else
         r->plan.until_ms = UINT64_MAX;
     if (p->options.tumbling_ms)

@@ -30,9 +30,14 @@ static void host_measure(void *host, const char *metric, uint64_t value)
     lii_mapping_measure(host, metric, value);
 }
 
-static uint64_t host_now_ms(void *host)
+static uint64_t host_date_ms(void *host)
 {
     return li_engine_now_ms(((li_mapping *)host)->engine);
+}
+
+static uint64_t host_now_ms(void *host)
+{
+    return lii_engine_steady_ms(((li_mapping *)host)->engine);
 }
 
 static void revoke_locked(li_mapping *m, li_slice id, uint64_t deadline_ms)
@@ -124,6 +129,7 @@ void lii_mapping_host(li_mapping *m)
     h->size = sizeof *h;
     h->allocator = m->registry->allocator;
     h->now_ms = host_now_ms;
+    h->date_ms = host_date_ms;
     h->post_event = host_post_event;
     h->position_get = lii_position_get;
     h->position_put = lii_position_put;

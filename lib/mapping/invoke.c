@@ -89,7 +89,7 @@ static void record_causes(const lii_polled_batch *b)
 static int has_time_for(const lii_polled_batch *b, uint64_t extra_ms)
 {
     const lii_poller *p = b->poller;
-    uint64_t end_ms = li_engine_now_ms(p->engine) + extra_ms + p->timeout_ms;
+    uint64_t end_ms = lii_engine_steady_ms(p->engine) + extra_ms + p->timeout_ms;
 
     if (!p->options.is_queue || (b->slot.first && b->slot.first->until_ms >= end_ms))
         return 1;
@@ -141,7 +141,7 @@ static void invoke(lii_polled_batch *b)
     }
     b->started_ms = 0;
     if (b->poller->options.is_scaled)
-        b->started_ms = li_engine_now_ms(m->engine);
+        b->started_ms = lii_engine_steady_ms(m->engine);
     if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
         answered(b, LI_E_TIMEOUT, NULL, NULL);
     else if (lii_invoke_give(m->engine, m->info.function, &b->text, &options, answered, b) != LI_OK)

@@ -172,7 +172,7 @@ static void poller_free(lii_poller *p)
  * error. */
 static li_status start_now(lii_poller *p)
 {
-    uint64_t now_ms = li_engine_now_ms(p->engine);
+    uint64_t now_ms = lii_engine_steady_ms(p->engine);
     li_status status = lii_partitions_list(p);
     li_status last = status;
     lii_action action;
@@ -255,7 +255,7 @@ void lii_poller_close(li_mapping *m)
     lii_poller *p = m->poller;
     lii_plan_partition *each;
 
-    lii_poller_take_posted(p, li_engine_now_ms(p->engine));
+    lii_poller_take_posted(p, lii_engine_steady_ms(p->engine));
     lii_records_release(p, p->plan.finished);
     if (p->plan.n_passing > 0 && (!p->plan.options.needs_positions || p->plan.n_starting == 0))
         lii_checkpoints_save(p);

@@ -72,7 +72,7 @@ static li_status add(lii_poller *p, const li_source_lane *lane)
         status = lii_table_put(&p->partitions, partition->id, lane->id.len, partition, NULL);
     pthread_mutex_unlock(&p->mapping->registry->lock);
     if (status == LI_OK)
-        lii_plan_add(&p->plan, &partition->plan, li_engine_now_ms(p->engine));
+        lii_plan_add(&p->plan, &partition->plan, lii_engine_steady_ms(p->engine));
     else
         partition_free(partition);
     return status;

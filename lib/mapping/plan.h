@@ -125,6 +125,7 @@ typedef struct lii_plan_options {
 
 typedef struct lii_plan {
     lii_plan_options options;
+    int64_t offset_ms; /* the date minus now_ms, for tumbling windows; the caller sets it */
     lii_plan_partition *first, *last;
     lii_plan_partition *at;       /* the next one in the round robin */
     lii_plan_partition *starting; /* where the search for one without a position goes on */

@@ -225,7 +225,7 @@ static int can_invoke(lii_poller *p)
 static uint64_t take_turn(lii_poller *p, const turn *t)
 {
     li_mapping *m = p->mapping;
-    uint64_t now_ms = li_engine_now_ms(m->engine);
+    uint64_t now_ms = lii_engine_steady_ms(m->engine);
     uint64_t due_ms;
     uint64_t again_ms = UINT64_MAX;
     int is_early = t->has_before && !p->options.is_scaled;
@@ -235,6 +235,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
 
     if (t->is_wanted && is_early && !p->is_listed)
         return UINT64_MAX;
+    p->plan.offset_ms = lii_engine_offset_ms(m->engine);
     p->is_stopping = !lii_engine_starts_work(m->engine, m->is_volatile);
     lii_poller_take_posted(p, now_ms);
     can_run = t->is_wanted && can_invoke(p);
@@ -292,7 +293,7 @@ static uint64_t turn_locked(li_mapping *m)
     if (m->poller)
         due_ms = take_turn(m->poller, &t);
     else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
-        due_ms = li_engine_now_ms(m->engine) + AGAIN_MS; /* li_local_queue_new wakes nobody */
+        due_ms = lii_engine_steady_ms(m->engine) + AGAIN_MS; /* li_local_queue_new wakes nobody */
     pthread_mutex_lock(&m->registry->lock);
     if (m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before)
         return m->locked.list_ms;

@@ -136,7 +136,7 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
     b->function_error = result->function_error;
     b->status_code = result->status_code;
     b->is_late = p->options.is_scaled &&
-                 li_engine_now_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
+                 lii_engine_steady_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
     memcpy(b->version, result->executed_version, sizeof b->version);
     for (slot = b->first; slot && !is_failed; at += slot->n_joined, slot = slot->joined) {
         size_t n = slot->n_joined;
@@ -229,5 +229,5 @@ void lii_response_count(const lii_polled_batch *b, uint64_t now_ms)
     lii_poller_count(p, "InvokedEventCount", b->n);
     lii_poller_count(p, "FailedInvokeEventCount", b->n - n_done);
     if (!p->options.is_queue)
-        measure_age(b, now_ms);
+        measure_age(b, lii_engine_date_of(b->poller->engine, now_ms));
 }

@@ -145,7 +145,7 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
         if (!i)
             d->key_len = d->text.len;
     }
-    if (status != LI_OK && r->plan.until_ms > li_engine_now_ms(p->engine))
+    if (status != LI_OK && r->plan.until_ms > lii_engine_steady_ms(p->engine))
         return status;
     if (status != LI_OK) { /* it has expired, and is discarded without being decoded */
         lii_schema_end(p, r);

@@ -1,6 +1,7 @@
 /* tumble.c - the part of the plan that decides when a tumbling window opens and ends (ESM-190..196, 362). Each batch
  * belongs to one window, and after its last batch the function is invoked once more without records. slot.c calls it;
  * window.c writes the events. */
+#include "base/dates.h"
 #include "mapping/slot.h"
 
 enum { LOOK_MS = 1000, UNKNOWN_MS = 120000 };
@@ -23,7 +24,7 @@ static int is_over(const lii_plan_partition *partition, uint64_t end_ms, uint64_
 
 int lii_tumble_ends(const lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
 {
-    uint64_t end_ms = slot->tumbling_ms + p->options.tumbling_ms;
+    uint64_t end_ms = lii_shift_ms(slot->tumbling_ms + p->options.tumbling_ms, -p->offset_ms);
     lii_plan_partition *partition = slot->partition;
     uint64_t look_ms = slot->looked_ms + LOOK_MS;
 

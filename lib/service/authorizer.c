@@ -44,7 +44,7 @@ static void drop_old_locked(const li_trigger *t, authorizer *a, uint64_t now_ms)
 static void keep(const li_trigger *t, li_slice identity, const char *answer, size_t len)
 {
     const li_allocator *allocator = lii_engine_allocator(t->engine);
-    uint64_t now_ms = li_engine_now_ms(t->engine);
+    uint64_t now_ms = lii_engine_steady_ms(t->engine);
     authorizer *a = t->state;
     kept *k = lii_alloc(allocator, sizeof *k + identity.len + len);
     void *old = NULL;
@@ -74,7 +74,7 @@ int lii_authorizer_cached(const li_trigger *t, li_slice identity, lii_buf *answe
 
     pthread_mutex_lock(&a->locked.lock);
     k = lii_table_get(&a->locked.by_identity, identity.ptr, identity.len);
-    if (k && k->until_ms > li_engine_now_ms(t->engine))
+    if (k && k->until_ms > lii_engine_steady_ms(t->engine))
         lii_buf_add(answer, k->bytes + k->key_len, k->len);
     pthread_mutex_unlock(&a->locked.lock);
     return answer->len > 0 && answer->status == LI_OK;

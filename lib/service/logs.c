@@ -33,7 +33,7 @@ static void refused(li_trigger *t, li_status status)
     filter *f = t->state;
 
     if (status == LI_E_DENIED || status == LI_E_NOT_FOUND)
-        atomic_store(&f->off_until_ms, li_engine_now_ms(t->engine) + OFF_MS);
+        atomic_store(&f->off_until_ms, lii_engine_steady_ms(t->engine) + OFF_MS);
 }
 
 /* The texts of an occurrence's messages; their bytes lie behind. */
@@ -90,7 +90,7 @@ static int matches(const li_trigger *t, const lii_occurrence *o)
     size_t i;
     match m;
 
-    if (o->time_ms < atomic_load(&f->off_until_ms))
+    if (lii_engine_steady_of(t->engine, o->time_ms) < atomic_load(&f->off_until_ms))
         return 0;
     for (i = 0; i < all->n; i++)
         if (takes(t, o, i, &m))

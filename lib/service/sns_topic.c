@@ -458,7 +458,7 @@ static void key_of(const topic *t, const lii_fifo_message *m, uint8_t key[LII_SH
 li_status lii_topic_number(li_engine *engine, lii_fifo_message *m)
 {
     int has_id = m->deduplication_id.len > 0;
-    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t now_ms = lii_engine_steady_ms(engine);
     uint8_t key[LII_SHA256_SIZE];
     const dedup *d;
     const topic *t;
@@ -504,7 +504,7 @@ void lii_topic_remember(li_engine *engine, const lii_fifo_message *m)
     d = lii_zalloc(all->allocator, sizeof *d);
     if (!d)
         return;
-    d->expires_ms = li_engine_now_ms(engine) + DEDUP_INTERVAL_MS;
+    d->expires_ms = lii_engine_steady_ms(engine) + DEDUP_INTERVAL_MS;
     d->sequence = m->sequence;
     memcpy(d->id, m->id, sizeof d->id);
     pthread_mutex_lock(&all->lock);

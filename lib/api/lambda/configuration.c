@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/lambda/function.h"
+#include "api/ticks.h"
 #include "base/error.h"
 #include "base/sha256.h"
 #include "base/time.h"
@@ -81,7 +82,7 @@ static int is_changing(li_engine *engine, const li_function_info *f)
     int64_t pending_ms = 0;
 
     li_config_get(engine, "state.pending_ms", &pending_ms);
-    return strcmp(f->full_version, "$LATEST") == 0 && li_engine_now_ms(engine) < f->modified_ms + (uint64_t)pending_ms;
+    return strcmp(f->full_version, "$LATEST") == 0 && lii_api_is_recent(engine, f->modified_ms, (uint64_t)pending_ms);
 }
 
 /* While a function changes it has a revision of its own, which its next one ends. */

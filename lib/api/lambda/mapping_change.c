@@ -2,6 +2,7 @@
  * one is Creating, Updating, Enabling, Disabling or Deleting, and refuses what would change it again (ESM-22, 23). The
  * engine has the change at once. */
 #include "api/lambda/mapping.h"
+#include "api/ticks.h"
 
 #include <stdio.h>
 
@@ -38,7 +39,7 @@ static void forget_locked(struct lii_mapping_changes *all, uint64_t now_ms)
 
 static lii_mapping_change *find_locked(li_api *api, const char *uuid)
 {
-    uint64_t now_ms = li_engine_now_ms(api->engine);
+    uint64_t now_ms = lii_api_ticks_ms(api->engine);
     lii_mapping_change *c;
 
     if (!api->mapping_changes)
@@ -64,7 +65,7 @@ static void add_locked(li_api *api, lii_mapping_change *c)
         lii_table_init(&all->by_uuid, &lii_malloc_allocator);
         api->mapping_changes = all;
     }
-    forget_locked(all, li_engine_now_ms(api->engine));
+    forget_locked(all, lii_api_ticks_ms(api->engine));
     if (lii_table_put(&all->by_uuid, c->uuid, strlen(c->uuid), c, NULL) == LI_OK)
         LII_LIST_ADD(all->first, all->last, c);
     else
@@ -82,7 +83,7 @@ void lii_mapping_changed(lii_request *request, const char *uuid, const char *sta
     c = takes_ms > 0 ? lii_alloc(&lii_malloc_allocator, sizeof *c + len) : NULL;
     if (!c)
         return; /* without memory it is over at once */
-    c->end_ms = li_engine_now_ms(api->engine) + (uint64_t)takes_ms;
+    c->end_ms = lii_api_ticks_ms(api->engine) + (uint64_t)takes_ms;
     c->state = state;
     c->len = len;
     snprintf(c->uuid, sizeof c->uuid, "%s", uuid);

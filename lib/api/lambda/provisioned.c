@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/page.h"
+#include "api/ticks.h"
 #include "base/time.h"
 
 static const char *status_name(int32_t status)
@@ -18,7 +19,7 @@ static void write_members(li_engine *engine, lii_json_writer *w, const li_provis
     int is_pending;
 
     li_config_get(engine, "state.pending_ms", &pending_ms);
-    is_pending = li_engine_now_ms(engine) < p->modified_ms + (uint64_t)pending_ms;
+    is_pending = lii_api_is_recent(engine, p->modified_ms, (uint64_t)pending_ms);
     lii_time_offset(p->modified_ms, modified);
     lii_json_member_u64(w, "RequestedProvisionedConcurrentExecutions", p->requested);
     lii_json_member_u64(w, "AvailableProvisionedConcurrentExecutions", is_pending ? 0 : p->available);

@@ -1,6 +1,7 @@
 /* extension.c - the states of an execution environment's extensions, from the start of their processes to the SHUTDOWN
  * event. The server calls the public functions, and runtime.c and extension_request.c call the others. */
 #include "api/runtime/extension.h"
+#include "api/ticks.h"
 
 #include <stdio.h>
 
@@ -136,7 +137,7 @@ int lii_extensions_are_ready_locked(const li_runtime *runtime)
 int lii_extensions_are_late_locked(const li_runtime *runtime)
 {
     return !lii_extensions_are_ready_locked(runtime) &&
-           li_engine_now_ms(runtime->runtimes->engine) > runtime->extensions->report.deadline_ms;
+           lii_api_ticks_ms(runtime->runtimes->engine) > runtime->extensions->report.deadline_ms;
 }
 
 static void post_locked(lii_extensions *all, lii_extension *extension)

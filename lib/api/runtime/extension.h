@@ -32,8 +32,8 @@ typedef struct lii_extension {
 /* The invocation whose platform.report is not written yet. */
 typedef struct lii_open_report {
     uint64_t start_ns, memory_bytes;
-    uint64_t deadline_ms;
-    const char *status; /* NULL while the runtime works on it */
+    uint64_t deadline_ms; /* as lii_api_ticks_ms counts */
+    const char *status;   /* NULL while the runtime works on it */
     char error_type[128];
     char id[LI_ID_TEXT_SIZE];       /* "": no report is due */
     char tenant[LI_TENANT_MAX + 1]; /* "": none */

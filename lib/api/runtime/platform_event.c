@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/runtime/extension.h"
+#include "api/ticks.h"
 
 typedef struct platform_event {
     lii_buf text;
@@ -151,7 +152,8 @@ void lii_platform_start_locked(li_runtime *runtime, li_invocation *inv)
     platform_event event;
     lii_json_writer *w;
 
-    *report = (lii_open_report){ .start_ns = engine_ns(runtime), .deadline_ms = li_invocation_get_deadline_ms(inv) };
+    *report = (lii_open_report){ .start_ns = engine_ns(runtime) };
+    report->deadline_ms = lii_api_ticks_ms(runtime->runtimes->engine) + li_invocation_remaining_ms(inv);
     if (!is_observed(runtime))
         return;
     memcpy(report->id, li_invocation_get_request_id(inv), sizeof report->id);

@@ -3,6 +3,7 @@
 
 #include "api/request.h"
 #include "api/runtime/extension.h"
+#include "api/ticks.h"
 #include "base/base64.h"
 
 static void accept(li_runtime_request *request)
@@ -276,7 +277,7 @@ static li_invocation *take(li_runtime_request *request, const char *error_type)
     pthread_mutex_lock(&runtime->runtimes->lock);
     if (runtime->answer == request) {
         runtime->state = LII_RUNTIME_SENT;
-        runtime->sent_ms = li_engine_now_ms(runtime->runtimes->engine);
+        runtime->sent_ms = lii_api_ticks_ms(runtime->runtimes->engine);
         inv = lii_runtime_take_locked(runtime);
         lii_platform_runtime_done_locked(runtime, error_type ? "error" : "success", error_type, request->body.len);
     }

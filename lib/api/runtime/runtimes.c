@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "api/runtime/extension.h"
+#include "api/ticks.h"
 #include "base/error.h"
 #include "base/options.h"
 #include "base/private.h"
@@ -24,7 +25,7 @@ static int is_waiting_locked(const li_runtime *runtime)
     if (runtime->invocation)
         return 0;
     if (runtime->state == LII_RUNTIME_SENT)
-        return li_engine_now_ms(runtime->runtimes->engine) - runtime->sent_ms < MOMENT_MS;
+        return lii_api_ticks_ms(runtime->runtimes->engine) - runtime->sent_ms < MOMENT_MS;
     return runtime->parked && (!o->is_there || o->is_there(o->user, runtime->parked->user));
 }
 

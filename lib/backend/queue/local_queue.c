@@ -317,7 +317,7 @@ static li_status peek_shared(li_local_queue *queue, size_t index, li_local_messa
 
     if (!copy)
         return status == LI_OK ? LI_E_NOT_FOUND : status;
-    *found = copy->shown;
+    *found = lii_local_shown(copy, lii_local_offset(queue));
     *is_in_flight = copy->state == LII_LOCAL_IN_FLIGHT;
     lii_shared_keep(queue, copy, 0);
     return LI_OK;
@@ -328,8 +328,11 @@ static li_status peek_each_shared(li_local_queue *queue, size_t max, void (*each
     message *copies, *m;
     li_status status = lii_shared_peek(queue, 0, max, &copies);
 
-    for (m = copies; m; m = m->written)
-        each(user, &m->shown);
+    for (m = copies; m; m = m->written) {
+        li_local_message shown = lii_local_shown(m, lii_local_offset(queue));
+
+        each(user, &shown);
+    }
     lii_shared_free(queue, copies);
     return status;
 }
@@ -347,7 +350,7 @@ li_status lii_local_queue_peek(li_local_queue *queue, size_t index, li_local_mes
     pthread_mutex_lock(&queue->lock);
     m = message_at_locked(queue, index);
     if (m) {
-        *found = m->shown;
+        *found = lii_local_shown(m, lii_local_offset(queue));
         memset(&found->receipt, 0, sizeof found->receipt);
         *is_in_flight = m->state == LII_LOCAL_IN_FLIGHT && m->visible_ms > now_ms;
     }
@@ -375,7 +378,7 @@ li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*eac
     lii_local_expire(queue, lii_local_now(queue));
     pthread_mutex_lock(&queue->lock);
     for (m = queue->locked.first; m && max > 0; m = m->next, max--) {
-        li_local_message shown = m->shown;
+        li_local_message shown = lii_local_shown(m, lii_local_offset(queue));
 
         memset(&shown.receipt, 0, sizeof shown.receipt);
         each(user, &shown);

@@ -23,7 +23,8 @@ enum { LII_LOCAL_NAME = 80 + sizeof ".fifo" - 1 };       /* the longest name */
 /* What a local queue needs from its owner. The queue keeps a copy. */
 typedef struct lii_local_host {
     const li_allocator *allocator;
-    uint64_t (*now_ms)(void *owner);
+    uint64_t (*now_ms)(void *owner);          /* steady time */
+    int64_t (*offset_ms)(void *owner);        /* from that to the date; NULL: 0 */
     void (*new_id)(void *owner, li_id *id);   /* called from any thread */
     void *owner;
     uint64_t serial;                          /* identifies the owner, also after it is freed */

@@ -53,17 +53,19 @@ static size_t size_of(const li_local_message *given)
     return size >= SHORTEST_MESSAGE && size < sizeof *given && size % sizeof size == 0 ? size : sizeof *given;
 }
 
-static void show(const message *m, li_local_message *messages, size_t i)
+static void show(const message *m, int64_t offset_ms, li_local_message *messages, size_t i)
 {
+    li_local_message shown = lii_local_shown(m, offset_ms);
     size_t size = size_of(messages);
     char *out = (char *)messages + i * size;
 
-    memcpy(out, &m->shown, size);
+    memcpy(out, &shown, size);
     memcpy(out, &size, sizeof size);
 }
 
 static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max, li_local_message *messages)
 {
+    int64_t offset_ms = lii_local_offset(queue);
     uint64_t now_ms = lii_local_now(queue);
     li_local_queue *dead_letter;
     message *moved = NULL, *last = NULL, *next = NULL;
@@ -94,7 +96,7 @@ static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max
         remember_locked(queue, last);
         last = m;
         lii_local_rows_state(&rows, queue->name, m, now_ms);
-        show(m, messages, n++);
+        show(m, offset_ms, messages, n++);
     }
     remember_locked(queue, last);
     dead_letter = queue->locked.dead_letter;
@@ -113,7 +115,7 @@ static li_status receive_shared(li_local_queue *queue, lii_local_loan *loan, li_
     const message *m;
 
     for (m = loan->copies; m; m = m->written)
-        show(m, messages, loan->n++);
+        show(m, lii_local_offset(queue), messages, loan->n++);
     return status;
 }
 

@@ -15,6 +15,7 @@
 
 #include "base/table.h"
 #include "backend/queue/local_message.h"
+#include "base/dates.h"
 
 typedef struct lii_local_listener {
     struct lii_local_listener *next, *next_unused;
@@ -87,6 +88,21 @@ struct li_local_queue {
 static inline uint64_t lii_local_now(const li_local_queue *queue)
 {
     return queue->host.now_ms(queue->host.owner);
+}
+
+static inline int64_t lii_local_offset(const li_local_queue *queue)
+{
+    return queue->host.offset_ms ? queue->host.offset_ms(queue->host.owner) : 0;
+}
+
+/* A message as callers get it, with dates in place of steady times. */
+static inline li_local_message lii_local_shown(const lii_local_message *m, int64_t offset_ms)
+{
+    li_local_message shown = m->shown;
+
+    shown.sent_ms = lii_shift_ms(shown.sent_ms, offset_ms);
+    shown.first_received_ms = lii_shift_ms(shown.first_received_ms, offset_ms);
+    return shown;
 }
 
 static inline int lii_local_is_within_limit(const li_local_queue *queue, uint64_t bytes)

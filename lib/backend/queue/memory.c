@@ -22,6 +22,10 @@ static LII_COLD li_status queue_open(void *self, const li_queue_host *host, li_e
         q->in.last_due_ms = q->in.last_accepted_ms = 0;    /* of an engine whose clock may have been ahead of this one's */
     pthread_mutex_unlock(&q->in.lock);
     pthread_mutex_unlock(&q->lock);
+    if (lii_dates_of(host)) {
+        lii_dates_of(host)->follow = lii_memory_follow_dates;
+        lii_dates_of(host)->self = q;
+    }
     return LI_OK;
 }
 

@@ -23,6 +23,7 @@
 #include "base/error.h"
 #include "base/heap.h"
 #include "base/options.h"
+#include "base/sharing.h"
 #include "base/slice.h"
 #include "base/table.h"
 
@@ -206,5 +207,6 @@ void lii_memory_expire(lii_memory_queue *queue, lii_memory_lane *lane, uint64_t 
 li_status lii_memory_take_id(void *self, uint32_t number, const li_id *id, uint64_t lease_until_ms, li_lease *lease);
 void lii_memory_each(void *self, uint32_t number,
                      int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user);
+li_status lii_memory_follow_dates(void *self, int64_t offset_ms);             /* lii_dates.follow */
 
 #endif

@@ -184,3 +184,50 @@ void lii_memory_each(void *self, uint32_t number, int32_t (*each)(void *user, co
     }
     pthread_mutex_unlock(&q->lock);
 }
+
+static uint64_t due_by_its_date(lii_memory_event *e, int64_t offset_ms)
+{
+    uint64_t date_ms = lii_tail_date(lii_memory_payload(e) + e->header.payload_len, e->header.tail_len);
+
+    return lii_due_by_date(&e->header, date_ms, offset_ms);
+}
+
+/* Events with a date are never in the list, because they were not due when they were accepted. The heap must not change
+ * during a walk, so they are collected first. */
+static li_status follow_dates_locked(lii_memory_queue *q, lii_memory_lane *l, int64_t offset_ms)
+{
+    lii_memory_event **moved = lii_calloc(&q->allocator, l->later.count + 1, sizeof(lii_memory_event *));
+    lii_heap_cursor at = { 0, NULL };
+    lii_heap_node *node;
+    size_t i, n = 0;
+
+    if (moved == NULL)
+        return LI_E_NOMEM;
+    while ((node = lii_heap_next(&l->later, &at)) != NULL) {
+        lii_memory_event *e = lii_memory_event_of(node);
+
+        if (due_by_its_date(e, offset_ms) != e->header.due_ms)
+            moved[n++] = e;
+    }
+    for (i = 0; i < n; i++) {
+        lii_heap_remove(&l->later, &moved[i]->node);
+        moved[i]->header.due_ms = due_by_its_date(moved[i], offset_ms);
+        lii_memory_wait_later(l, moved[i]);
+    }
+    lii_free(&q->allocator, moved);
+    return LI_OK;
+}
+
+li_status lii_memory_follow_dates(void *self, int64_t offset_ms)
+{
+    lii_memory_queue *q = self;
+    li_status status = LI_OK;
+    size_t i;
+
+    pthread_mutex_lock(&q->lock);
+    lii_memory_gather(q);
+    for (i = 0; i < q->locked.n_lanes && status == LI_OK; i++)
+        status = follow_dates_locked(q, &q->locked.lanes[i], offset_ms);
+    pthread_mutex_unlock(&q->lock);
+    return status;
+}

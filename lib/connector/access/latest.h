@@ -15,6 +15,14 @@ static inline int lii_source_is_resumed(const li_source_host *host)
            host->from->kind == LI_POSITION_LATEST && host->from->time_ms > 0;
 }
 
+/* The date by the engine's clock. A host from before 0.5 has only one time. */
+static inline uint64_t lii_source_date_ms(const li_source_host *host)
+{
+    if (host->size > offsetof(li_source_host, date_ms) && host->date_ms)
+        return host->date_ms(host->host);
+    return host->now_ms(host->host);
+}
+
 /* The age of such a mapping, and 0 for any other. Subtract it from the real time, because the engine's clock may be
  * virtual. */
 static inline uint64_t lii_source_age_ms(const li_source_host *host)
@@ -22,7 +30,7 @@ static inline uint64_t lii_source_age_ms(const li_source_host *host)
     uint64_t now_ms = 0;
 
     if (lii_source_is_resumed(host))
-        now_ms = host->now_ms(host->host);
+        now_ms = lii_source_date_ms(host);
     if (now_ms > 0 && now_ms > host->from->time_ms)
         return now_ms - host->from->time_ms;
     return 0;

@@ -174,7 +174,7 @@ static int take_delivery(lii_activemq *a, pn_delivery_t *d)
     m->delivery = d;
     m->len = size;
     m->event.generation = a->broker.generation;
-    m->event.arrival_ms = lii_broker_now_ms(&a->broker);
+    m->event.arrival_ms = lii_broker_date_ms(&a->broker);
     if (size > a->largest)
         a->largest = size;
     a->has_news = 1;

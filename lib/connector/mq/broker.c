@@ -5,6 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/error.h"
+#include "connector/access/latest.h"
 
 enum {
     CONNECT_MS = 10000,
@@ -135,6 +136,11 @@ void lii_broker_close(lii_broker *b)
 uint64_t lii_broker_now_ms(const lii_broker *b)
 {
     return b->host->now_ms(b->host->host);
+}
+
+uint64_t lii_broker_date_ms(const lii_broker *b)
+{
+    return lii_source_date_ms(b->host);
 }
 
 /* ---- the queue is the one lane; none, while what a lost connection gave is still about */

@@ -50,6 +50,7 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
                      li_error *err);
 void lii_broker_free(lii_broker *b);
 uint64_t lii_broker_now_ms(const lii_broker *b);
+uint64_t lii_broker_date_ms(const lii_broker *b);
 int lii_broker_may_connect(lii_broker *b); /* fetches the login first, if it is not given */
 void lii_broker_close(lii_broker *b);      /* before the source is closed */
 void lii_broker_opened(lii_broker *b);

@@ -240,7 +240,7 @@ static lii_rabbit_message *message_new(lii_rabbit *r)
     if (m) {
         lii_message_init(&m->event, &r->broker.allocator);
         m->event.generation = r->broker.generation;
-        m->event.arrival_ms = lii_broker_now_ms(&r->broker);
+        m->event.arrival_ms = lii_broker_date_ms(&r->broker);
     }
     return m;
 }
@@ -261,7 +261,7 @@ static void whole(lii_rabbit *r)
         r->last = &m->next;
     if (r->n_back > 0 && m->is_again) {
         r->gap = &m->next;
-        r->back_ms = m->event.arrival_ms + LII_RABBIT_BACK_MS;
+        r->back_ms = lii_broker_now_ms(&r->broker) + LII_RABBIT_BACK_MS;
         r->n_back--;
     } else if (r->n_back > 0 && r->gap != &r->first) {
         r->n_back = 0;

@@ -284,8 +284,9 @@ static uint64_t store_entry(li_engine *engine, stored_entry stored, const li_sli
     if (block) {
         char *at = block->data + block->used + sizeof stored;
 
-        /* A client that follows a log asks for what is newer than the last time that it has seen. */
-        if (stored.time_ms < engine->history.time_ms)
+        /* A client that follows a log asks for what is newer than the last time that it has seen. So times go back only with the
+         * wall clock, whose steps are longer than a second. */
+        if (stored.time_ms < engine->history.time_ms && engine->history.time_ms - stored.time_ms < 1000)
             stored.time_ms = engine->history.time_ms;
         engine->history.time_ms = stored.time_ms;
         stored.sequence = ++engine->history.sequence;

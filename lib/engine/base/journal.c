@@ -81,7 +81,7 @@ void lii_journal_add_locked(li_engine *engine, int32_t step, const li_id *id, co
     line->size = sizeof *line;
     line->sequence = ++engine->journal.sequence;
     line->time_ns = time_ns;
-    line->time_ms = lii_ms_of_ns(engine, time_ns);
+    line->time_ms = lii_engine_date_of(engine, lii_ms_of_ns(engine, time_ns));
     line->id = id ? *id : no_id;
     line->function = function ? function : "";
     line->why = why ? why : "";

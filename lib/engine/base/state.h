@@ -3,7 +3,7 @@
  * struct li_engine holds a group of members for each room; the comment above a group names the file that owns it. Another file
  * asks the owner by a function.
  *
- * Lock order: the follower's locks, then settings_lock, then engine.lock, then a queue's or another backend's own lock, then journal.lock, then random.lock,
+ * Lock order: the follower's locks, then settings_lock, then dates.lock, then engine.lock, then a queue's or another backend's own lock, then journal.lock, then random.lock,
  * then faults.lock. outcomes.lock is a leaf; history.lock comes just before faults.lock. No handler, no callback and no backend method that may block is called with
  * engine.lock held. A function that expects engine.lock ends in _locked. A call on the fast path takes no lock at all.
  *
@@ -130,8 +130,19 @@ struct li_engine {
     li_metrics_sink_ops metrics_ops;
     void *metrics;
     uint64_t seed;
-    uint64_t open_ns;            /* monotonic and wall at open: engine time is open_ms + elapsed */
+    uint64_t open_ns;            /* the monotonic reading and the steady time at open */
     uint64_t open_ms;
+    struct {                     /* base/dates.c, event/dated.c */
+        atomic_llong offset_ms;  /* from the steady time to the date */
+        atomic_uint n_changes;   /* reasons to move what waits for a date */
+        atomic_uint n_followed;  /* n_changes when that was last done */
+        uint64_t next_look_ns;   /* engine.lock */
+        uint64_t wake_ns;        /* engine.lock */
+        uint64_t next_save_ns;   /* engine.lock; 0: never */
+        lii_timer timer;
+        pthread_mutex_t lock;    /* before engine.lock: held while events are moved */
+        void (*_Atomic changed)(li_engine *engine); /* of the schedules; may be NULL */
+    } dates;
     char partition[16];
     char region[40];
     char account[16];
@@ -364,7 +375,8 @@ static inline uint64_t lii_now_ns(const li_engine *engine)
     return engine->now.read(engine->now.self);
 }
 
-uint64_t lii_ms_of_ns(const li_engine *engine, uint64_t ns); /* a monotonic reading as Unix time */
+uint64_t lii_ms_of_ns(const li_engine *engine, uint64_t ns); /* a monotonic reading as steady time */
+uint64_t lii_date_of_ns(const li_engine *engine, uint64_t ns); /* the same as a date; it compares the clocks */
 uint64_t lii_engine_random(li_engine *engine);               /* from the seeded generator; any thread */
 
 #endif

@@ -12,18 +12,13 @@ uint64_t lii_engine_now_ns(const li_engine *engine)
     return lii_now_ns(engine);
 }
 
-uint64_t lii_engine_ns_of_ms(const li_engine *engine, uint64_t unix_ms)
+uint64_t lii_engine_ns_of_ms(const li_engine *engine, uint64_t steady_ms)
 {
-    uint64_t ms = unix_ms > engine->open_ms ? unix_ms - engine->open_ms : 0;
+    uint64_t ms = steady_ms > engine->open_ms ? steady_ms - engine->open_ms : 0;
 
     if (ms > (LI_NEVER - 1 - engine->open_ns) / LI_MS_NS)
         return LI_NEVER - 1;
     return engine->open_ns + ms * LI_MS_NS;
-}
-
-uint64_t li_engine_now_ms(const li_engine *engine)
-{
-    return lii_ms_of_ns(engine, lii_now_ns(engine));
 }
 
 const li_allocator *lii_engine_allocator(const li_engine *engine)

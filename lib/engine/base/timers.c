@@ -87,6 +87,16 @@ static uint64_t next_due_locked(li_engine *engine)
     return a < b ? a : b;
 }
 
+/* When a driven engine needs its next step. While anything waits, that includes a regular look at the wall clock. */
+static uint64_t next_step_locked(li_engine *engine, uint64_t now_ns)
+{
+    uint64_t due_ns = next_due_locked(engine);
+
+    if (engine->is_virtual || due_ns == LI_NEVER)
+        return due_ns;
+    return lii_dates_wake_by_locked(engine, due_ns, now_ns);
+}
+
 /* Places are kept for timers that were promised one and are not in the heap; one that leaves it is owed its place again. */
 li_status lii_timer_promise_locked(li_engine *engine, lii_timer *timer)
 {
@@ -289,6 +299,9 @@ int lii_step(li_engine *engine)
         return 0;
     now = lii_now_ns(engine);
     pthread_mutex_lock(&engine->lock);
+    engine->locked.timers.stepping++;
+    lii_dates_look_locked(engine, now);
+    engine->locked.timers.stepping--;
     a = lii_heap_first(&engine->locked.timers.heap);
     b = lii_heap_first(&engine->locked.timers.deadlines);
     heap = !b || (a && (a->due < b->due || (a->due == b->due && a->node->sequence < b->node->sequence))) ? &engine->locked.timers.heap
@@ -301,7 +314,7 @@ int lii_step(li_engine *engine)
     }
     if (next_due_locked(engine) > now) {
         fd_drain_locked(engine);
-        fd_arm_locked(engine, next_due_locked(engine), now);
+        fd_arm_locked(engine, next_step_locked(engine, now), now);
     }
     pthread_mutex_unlock(&engine->lock);
     return ran;
@@ -382,7 +395,7 @@ int lii_wait_until(li_engine *engine, const int *is_done)
             while (!*is_done && atomic_load(&engine->is_threaded))
                 pthread_cond_wait(&engine->changed, &engine->lock);
         } else if (!engine->is_virtual && !*is_done && next_due_locked(engine) > lii_now_ns(engine)) {
-            lii_clock_wait(engine->clock, &engine->work, &engine->lock, next_due_locked(engine));
+            lii_clock_wait(engine->clock, &engine->work, &engine->lock, next_step_locked(engine, lii_now_ns(engine)));
         }
         done = *is_done;
         pthread_mutex_unlock(&engine->lock);

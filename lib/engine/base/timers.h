@@ -44,6 +44,30 @@ static inline int lii_keeper_sleeps_past(li_engine *engine, uint64_t due_ns)
     return due_ns < atomic_fetch_add_explicit(&engine->keeper_wakes_ns, 0, memory_order_acq_rel);
 }
 
+/* ---- dates.c */
+
+/* Whoever is about to run timers calls this. It compares the clocks at most once a millisecond, and sets dates.timer after a step. */
+void lii_dates_look_locked(li_engine *engine, uint64_t now_ns);
+void lii_dates_resume(void *engine, uint64_t steady_ms, int64_t offset_ms);
+
+/* Limits a sleep to five seconds, so that an idle engine notices a step. The limit moves only when it is reached, which saves system calls. */
+static inline uint64_t lii_dates_wake_by_locked(li_engine *engine, uint64_t due_ns, uint64_t now_ns)
+{
+    if (now_ns >= engine->dates.wake_ns)
+        engine->dates.wake_ns = now_ns + 5 * LI_SECOND_NS;
+    return due_ns < engine->dates.wake_ns ? due_ns : engine->dates.wake_ns;
+}
+
+static inline void lii_dates_touch(li_engine *engine)
+{
+    atomic_fetch_add(&engine->dates.n_changes, 1);
+}
+
+static inline int lii_dates_are_stale(const li_engine *engine)
+{
+    return atomic_load(&engine->dates.n_changes) != atomic_load(&engine->dates.n_followed);
+}
+
 /* Run the next thing that is due in a driven engine. 1: something ran. */
 int lii_step(li_engine *engine);
 

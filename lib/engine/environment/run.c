@@ -365,7 +365,7 @@ static LII_COLD void measure_execution(const li_invocation *inv)
     li_engine *engine = inv->engine;
     const char *name = inv->function->name, *q = inv->qualifier ? inv->qualifier : "";
     const char *version = q[0] && strspn(q, "0123456789") < strlen(q) ? inv->code->version : NULL;
-    uint64_t at = lii_ms_of_ns(engine, inv->start_ns);
+    uint64_t at = lii_date_of_ns(engine, inv->start_ns);
     char resource[216];
 
     snprintf(resource, sizeof resource, "%s%s%s", name, q[0] ? ":" : "", q);

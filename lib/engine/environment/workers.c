@@ -63,9 +63,12 @@ static int has_surplus_locked(const li_engine *engine)
 /* One thing of the worker's two kinds, in turns; 0: nothing was due. */
 static int work_locked(li_engine *engine)
 {
-    int timer = lii_phase(engine) != LII_PHASE_JOINING && lii_timers_due_locked(engine) <= lii_now_ns(engine);
+    uint64_t now_ns = lii_now_ns(engine);
     int job = engine->locked.workers.jobs_first != NULL;
+    int timer;
 
+    lii_dates_look_locked(engine, now_ns);
+    timer = lii_phase(engine) != LII_PHASE_JOINING && lii_timers_due_locked(engine) <= now_ns;
     if (!timer && !job)
         return 0;
     if (job && (!timer || (engine->locked.workers.turn++ & 1))) {
@@ -141,7 +144,8 @@ static void *keeper_main(void *argument)
         if (lii_watch_expire_locked(engine, now))
             continue;
         runs_out = lii_watch_first_due(engine, now);
-        due = runs_out < due ? runs_out : due;
+        lii_dates_look_locked(engine, now);
+        due = lii_dates_wake_by_locked(engine, runs_out < due ? runs_out : due, now);
         lii_keeper_sleeps(engine, due);  /* before the look: lii_watch_begin */
         if (lii_watch_first_due(engine, now) >= due)
             lii_clock_wait(engine->clock, &engine->deadline_work, &engine->lock, due);

@@ -4,6 +4,7 @@
 #include "base/lock.h"
 #include "engine/base/faults.h"
 #include "engine/base/journal.h"
+#include "engine/base/timers.h"
 #include "engine/event/event.h"
 
 typedef struct acceptance {
@@ -19,6 +20,8 @@ typedef struct acceptance {
     li_id *ids;              /* lanes and ids follow */
     int is_borrowed;         /* its memory is its submitter's, who waits */
     size_t *n_queued;        /* receives the number of events that were no duplicates; may be NULL */
+    int has_dates;           /* an event waits for a date, which was converted with offset_ms */
+    int64_t offset_ms;
 } acceptance;
 
 /* Those of one lane together: counted, and the lane looks at its queue when they are due. */
@@ -42,6 +45,8 @@ static void count_accepted(acceptance *a)
     uint64_t now = a->now_ns, due = lii_engine_ns_of_ms(engine, a->due_ms);
     size_t i, n;
 
+    if (a->has_dates && a->offset_ms != lii_engine_offset_ms(engine))
+        lii_dates_touch(engine); /* the clock has stepped while the queue stored them */
     lii_outcome_counted(engine, LI_EVENT_WAITING, a->n);
     if (lii_journal_has_lines(engine))
         lii_journal_accepted(engine, a->ids, a->lanes, a->n, lii_now_ns(engine));
@@ -128,7 +133,7 @@ LII_COLD void lii_accept_ended(lii_lane *lane, const li_id *id, uint64_t now_ns,
                       li_status status)
 {
     li_id ids[1] = { *id };
-    acceptance a = { lane->engine, on_accepted, user, now_ns, due_ms, 1, NULL, *id, &lane, ids, 1, NULL };
+    acceptance a = { lane->engine, on_accepted, user, now_ns, due_ms, 1, NULL, *id, &lane, ids, 1, NULL, 0, 0 };
 
     put_done(&a, status);
 }
@@ -149,8 +154,9 @@ static LII_COLD void add_tail(lii_buf *tails, uint16_t what, li_slice text, uint
 
 enum { TRACE_MAX = 4096 };
 
-/* Adds what the header has no place for: the caller's trace, so that all attempts share its root, the tenant, the delay and the key. */
-static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, li_event_header *header)
+/* Adds what the header has no place for: the caller's trace, so that all attempts share its root, the tenant, the delay, the date and the
+ * keys. */
+static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, int has_date, li_event_header *header)
 {
     li_slice trace = lii_measured(o->trace);
     uint64_t delay_ms = header->due_ms - header->accepted_ms;
@@ -159,6 +165,8 @@ static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, 
     add_tail(tails, LI_TAIL_TENANT, lii_measured(o->tenant), &header->tail_len);
     if (delay_ms > 0)
         add_tail(tails, LI_TAIL_DELAY, lii_piece((const char *)&delay_ms, sizeof delay_ms), &header->tail_len);
+    if (has_date)
+        add_tail(tails, LI_TAIL_DATE, lii_piece((const char *)&o->not_before_ms, sizeof o->not_before_ms), &header->tail_len);
     add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), &header->tail_len);
     add_tail(tails, LI_TAIL_UNIQUE_KEY, lii_measured(o->unique_key), &header->tail_len);
     return tails->status;
@@ -331,6 +339,18 @@ static int is_copied(submission *s, const li_event_request *given, size_t i)
     return 1;
 }
 
+/* The request's not_before_ms in steady time. The clocks are compared once for a batch. */
+static LII_COLD uint64_t due_by_date(submission *s)
+{
+    uint64_t due_ms;
+
+    if (!s->a->has_dates)
+        s->a->offset_ms = lii_engine_offset_ms(s->engine);
+    s->a->has_dates = 1;
+    due_ms = lii_shift_ms(s->o->not_before_ms, -s->a->offset_ms);
+    return due_ms > s->now_ms ? due_ms : s->now_ms;
+}
+
 static li_status check_request(submission *s, const li_event_request *given, size_t i, li_error *err)
 {
     li_engine *engine = s->engine;
@@ -338,6 +358,7 @@ static li_status check_request(submission *s, const li_event_request *given, siz
     li_status status = read_request(s, given, i, err);
     const char *payload = given->payload.ptr;
     size_t len = given->payload.len;
+    int has_date;
 
     event->header.tail_len = 0;
     if (status == LI_OK && !is_payload_quick(s, payload, len)) {
@@ -351,14 +372,15 @@ static li_status check_request(submission *s, const li_event_request *given, siz
         return status;
     event->header.lane = s->a->lanes[i]->number;
     event->header.accepted_ms = s->now_ms;
-    event->header.due_ms = s->o->not_before_ms > s->now_ms ? s->o->not_before_ms : s->now_ms + s->o->delay_ms;
+    event->header.due_ms = s->o->not_before_ms ? due_by_date(s) : s->now_ms + s->o->delay_ms;
+    has_date = s->o->not_before_ms && event->header.due_ms > s->now_ms && !engine->is_virtual;
     event->header.payload_len = (uint32_t)len;
     event->header.starts = event->header.function_failures = 0;
     event->header.system_failures = 0;
     event->payload = payload;
     if (i == 0 || event->header.due_ms < s->a->due_ms)
         s->a->due_ms = event->header.due_ms;
-    if (has_tails(s->o) && add_tails(&s->tails, s->o, &event->header) != LI_OK)
+    if (has_tails(s->o) && add_tails(&s->tails, s->o, has_date, &event->header) != LI_OK)
         return lii_no_memory(err, "an event");
     return LI_OK;
 }
@@ -482,6 +504,7 @@ static li_status open_batch(submission *s, size_t n, uint64_t now_ns, room *few,
     a->now_ns = now_ns;
     a->n = n;
     a->claims = NULL;
+    a->has_dates = 0;
     a->is_borrowed = is_borrowed;
     a->ids = is_borrowed ? few->ids : (li_id *)(void *)((lii_lane **)(void *)(a + 1) + n);
     a->lanes = is_borrowed ? few->lanes : (lii_lane **)(void *)(a + 1);

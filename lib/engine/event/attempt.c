@@ -14,9 +14,9 @@ li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted)
 
 enum { AGE_MIN_MS = 1000 };      /* no maximum age is shorter */
 
-static uint64_t age_at(const li_lease *lease, uint64_t now_ms)
+static uint64_t age_at(const lii_lane *lane, const li_lease *lease, uint64_t now_ms)
 {
-    return lii_event_age(lease->header, lii_event_delay(lease), now_ms);
+    return lii_event_age(lease->header, lii_event_delay(lane->engine, lease), now_ms);
 }
 
 LII_COLD void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload)
@@ -150,7 +150,7 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
-    uint64_t now_ms = li_engine_now_ms(engine), wait_ms = 0;
+    uint64_t now_ms = lii_engine_steady_ms(engine), wait_ms = 0;
     char message[400] = "Function not found: ";
     lii_ending ending;
     int32_t verdict;
@@ -161,7 +161,7 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
         verdict = LI_VERDICT_EXHAUSTED;
     } else {
         lii_event_count_failure(&header);
-        verdict = lii_retry_function_fault(lane, lii_event_failures(&header), age_at(lease, now_ms), LII_RETRY_BY_POLICY, &wait_ms);
+        verdict = lii_retry_function_fault(lane, lii_event_failures(&header), age_at(lane, lease, now_ms), LII_RETRY_BY_POLICY, &wait_ms);
     }
     lii_outcome_attempt_end(engine, &header, now_ms, 404, LI_FUNCTION_ERROR_NONE,
                             verdict == LI_VERDICT_RETRY ? LI_EVENT_WAITING : LI_EVENT_RUNNING);
@@ -259,12 +259,12 @@ static LII_COLD void attempt_system_error(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
-    uint64_t now_ms = li_engine_now_ms(engine), wait_ms;
+    uint64_t now_ms = lii_engine_steady_ms(engine), wait_ms;
     uint32_t failures = lii_event_count_system_failure(&header);
     lii_retry_rules rules;
 
     lii_retry_rules_of(lane, &rules);
-    if (lii_retry_system_fault(engine, &rules, failures, age_at(lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
+    if (lii_retry_system_fault(engine, &rules, failures, age_at(lane, lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
         end_too_old(lane, lease, 500);
         return;
     }
@@ -278,7 +278,7 @@ static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const lii_re
 {
     li_engine *engine = lane->engine;
     uint32_t n_throttles = lacks_process ? 1 : atomic_load(&lane->throttles) + 1;
-    uint64_t now_ms = li_engine_now_ms(engine), wait_ms = 0;
+    uint64_t now_ms = lii_engine_steady_ms(engine), wait_ms = 0;
     li_event_header header = *lease->header;
 
     pthread_mutex_lock(&engine->lock);
@@ -288,7 +288,7 @@ static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const lii_re
         lii_throttle_measured(lane->function, lane->qualifier);
     lii_outcome_throttled(engine, &header.id);
     lii_journal(engine, LI_STEP_THROTTLED, &header.id, lane->name, header.starts, "");
-    if (lii_retry_system_fault(engine, rules, n_throttles, age_at(lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
+    if (lii_retry_system_fault(engine, rules, n_throttles, age_at(lane, lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
         end_too_old(lane, lease, 429);
         return 0;
     }
@@ -331,9 +331,9 @@ static LII_COLD int end_unstarted(lii_lane *lane, const li_lease *lease, uint64_
 {
     lii_retry_rules rules;
 
-    if (age_at(lease, now_ms) > AGE_MIN_MS) {
+    if (age_at(lane, lease, now_ms) > AGE_MIN_MS) {
         lii_retry_rules_of(lane, &rules);
-        if (age_at(lease, now_ms) > rules.limits.max_age_ms) {
+        if (age_at(lane, lease, now_ms) > rules.limits.max_age_ms) {
             end_too_old(lane, lease, 0);
             return 1;
         }
@@ -395,7 +395,8 @@ static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lea
         atomic_store_explicit(&lane->throttles, 0, memory_order_relaxed);
     lii_env_add_age(env, lii_event_age(&inv->header, inv->delay_ms, now_ms));
     if (engine->metrics_ops.sample)
-        lii_measure(engine, "AsyncEventAge", lane->function->name, lane->name, NULL, lii_event_age(&inv->header, inv->delay_ms, now_ms), now_ms);
+        lii_measure(engine, "AsyncEventAge", lane->function->name, lane->name, NULL, lii_event_age(&inv->header, inv->delay_ms, now_ms),
+                    lii_engine_date_of(engine, now_ms));
     lii_outcome_started(inv, now_ms);
     if (engine->queue_ops.start)
         engine->queue_ops.start(engine->queue, lease->token, inv->header.starts);
@@ -433,7 +434,7 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, vo
     char version[24];
     li_slice trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
     li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
-    uint64_t now_ms = li_engine_now_ms(lane->engine);
+    uint64_t now_ms = lii_engine_steady_ms(lane->engine);
     lii_env *env = NULL;
     int32_t detail = LI_DETAIL_NONE;
     li_status status;
@@ -463,7 +464,7 @@ LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease)
 LII_COLD void lii_lane_throttled(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
-    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t now_ms = lii_engine_steady_ms(engine);
     lii_retry_rules rules;
     li_lease lease;
     li_status taken;

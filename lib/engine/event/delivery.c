@@ -476,7 +476,7 @@ static int store_failed(li_engine *engine, const lii_ending *e)
     li_id_format(&header.id, id);
     lii_log(engine->logger, LI_LOG_ERROR, "%s: cannot store the failed event %s, which stays in the queue: %s", e->lane->name, id,
             li_strerror(status));
-    lii_attempt_later(e->lane, e->token, &header, li_engine_now_ms(engine) + AGAIN_MS);
+    lii_attempt_later(e->lane, e->token, &header, lii_engine_steady_ms(engine) + AGAIN_MS);
     return 0;
 }
 

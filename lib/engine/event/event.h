@@ -165,12 +165,18 @@ void lii_event_count_failure(li_event_header *header);
 uint32_t lii_event_system_failures(const li_event_header *header);
 uint32_t lii_event_count_system_failure(li_event_header *header); /* returns the number that decides the wait */
 uint32_t lii_event_starts(const li_event_header *header);         /* header.starts stops at 255; this goes on */
-uint64_t lii_event_delay(const li_lease *lease);                  /* from its acceptance until it was first due, in milliseconds */
+uint64_t lii_event_delay(const li_engine *engine, const li_lease *lease); /* from its acceptance until it was first due, in milliseconds */
 uint64_t lii_event_age(const li_event_header *header, uint64_t delay_ms, uint64_t now_ms);
 void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules);
 /* These return LI_VERDICT_*. after_ms is what the handler asked for. */
 int32_t lii_retry_system_fault(li_engine *engine, const lii_retry_rules *rules, uint32_t failures, uint64_t age_ms, uint64_t *wait_ms);
 int32_t lii_retry_function_fault(lii_lane *lane, uint32_t failures, uint64_t age_ms, uint64_t after_ms, uint64_t *wait_ms);
+
+/* ---- dated.c */
+
+void lii_dated_init(li_engine *engine);
+void lii_dated_refresh(li_engine *engine);           /* compares the clocks, and calls the next unless inside a callback */
+void lii_dated_follow(li_engine *engine);            /* does nothing unless lii_dates_are_stale. The caller holds no lock */
 
 /* ---- attempt.c, attempt_fast.c */
 
@@ -191,7 +197,7 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->lease_token = lease->token;
     inv->lease_payload = lease->payload;
     inv->lease_tail = lease->tail;
-    inv->delay_ms = lease->header->tail_len > 0 ? lii_event_delay(lease) : 0;
+    inv->delay_ms = lease->header->tail_len > 0 ? lii_event_delay(lane->engine, lease) : 0;
     atomic_store_explicit(&inv->retry_after_ms, LII_RETRY_BY_POLICY, memory_order_relaxed);
     inv->on_settled = lii_attempt_done;
 }

@@ -173,7 +173,7 @@ static void describe_error(const lii_ending *e, char *out, size_t out_size)
 
 static li_status write_row(const lii_ending *e, lii_buf *out)
 {
-    lii_failed_row row = { .accepted_ms = e->header.accepted_ms, .condition = e->condition };
+    lii_failed_row row = { .condition = e->condition };
 
     snprintf(row.function, sizeof row.function, "%s", e->lane->function->name);
     snprintf(row.qualifier, sizeof row.qualifier, "%s", e->lane->qualifier);
@@ -181,6 +181,7 @@ static li_status write_row(const lii_ending *e, lii_buf *out)
         lii_failed_row_set_type(&row, lii_piece(e->response, e->response_len));
     describe_error(e, row.error_message, sizeof row.error_message);
     row.failed_ms = li_engine_now_ms(e->lane->engine);
+    row.accepted_ms = lii_engine_date_of(e->lane->engine, e->header.accepted_ms);
     row.payload_len = e->payload_len;
     row.attempts = lii_event_starts(&e->header);
     return lii_failed_row_write(&row, out);

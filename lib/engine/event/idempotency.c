@@ -138,7 +138,7 @@ li_status lii_key_restore(void *user, uint32_t lane, const char *key, size_t key
     forget_old_locked(engine, engine->queue_host.now_ms(engine));     /* an engine that sends no keys would keep those of others for ever */
     if (theirs)
         known = lii_table_get(&engine->locked.keys.table, theirs->text, theirs->len);
-    if (known && known->is_pending && theirs->until_ms > li_engine_now_ms(engine))
+    if (known && known->is_pending && theirs->until_ms > lii_engine_steady_ms(engine))
         known->id = *id;         /* the other was first: lii_keys_known tells our submitter */
     if (theirs)
         status = known ? LI_E_CONFLICT : remember_locked(engine, theirs);

@@ -95,7 +95,7 @@ void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms)
     li_engine *engine = lane->engine;
 
     if (taken != LI_OK)
-        due_ms = li_engine_now_ms(engine) + QUEUE_ERROR_WAIT_MS;
+        due_ms = lii_engine_steady_ms(engine) + QUEUE_ERROR_WAIT_MS;
     pthread_mutex_lock(&engine->lock);
     lii_lane_arm_locked(lane, due_ms == UINT64_MAX ? LI_NEVER : lii_engine_ns_of_ms(engine, due_ms));
     pthread_mutex_unlock(&engine->lock);
@@ -391,6 +391,8 @@ void lii_lane_run(lii_timer *timer)
     int may_hold = worker && (lane->engine->queue_ops.caps & (LI_QUEUE_AT_ONCE | LI_QUEUE_SHARED)) == LI_QUEUE_AT_ONCE;
 
     lii_catch_up(lane->engine);
+    if (lii_dates_are_stale(lane->engine))
+        lii_dated_follow(lane->engine);
     while (lane_turn(lane, worker, &may_hold))
         continue;
 }

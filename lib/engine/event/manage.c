@@ -52,8 +52,8 @@ static void describe(const lii_lane *lane, const li_event_header *header, int32_
     info->id = header->id;
     memcpy(info->function, lane->function->name, sizeof info->function);
     memcpy(info->qualifier, lane->qualifier, sizeof info->qualifier);
-    info->accepted_ms = header->accepted_ms;
-    info->due_ms = header->due_ms;
+    info->accepted_ms = lii_engine_date_of(lane->engine, header->accepted_ms);
+    info->due_ms = lii_engine_date_of(lane->engine, header->due_ms);
     info->payload_len = header->payload_len;
     info->state = is_leased ? LI_EVENT_RUNNING : LI_EVENT_WAITING;
     info->starts = lii_event_starts(header);
@@ -110,6 +110,7 @@ li_status li_event_get(li_engine *engine, const li_id *id, li_event_info *info, 
         return lii_shut(engine, err);
     if (!engine->queue_ops.each)
         return cannot("list events", err);
+    lii_dated_refresh(engine);
     if (in_lanes(engine, id, find_in, &w, &state) != LI_OK) {
         li_id_format(id, text);
         return state < LI_EVENT_SUCCEEDED ? not_found(id, err)
@@ -169,6 +170,7 @@ li_status li_event_each(li_engine *engine, const char *name, size_t name_len, co
         status = cannot("list events", err);
     if (status != LI_OK || w.max == 0)
         return status;
+    lii_dated_refresh(engine);
     w.infos = lii_alloc(&engine->allocator, w.max * sizeof *w.infos);
     if (!w.infos)
         return lii_no_memory(err, "a list of events");

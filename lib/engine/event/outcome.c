@@ -199,7 +199,7 @@ void lii_outcome_accepted(li_engine *engine, const li_id *ids, lii_lane *const *
         entry->queued_ms = accepted_ms;
         entry->outcome.size = sizeof entry->outcome;
         entry->outcome.state = LI_EVENT_WAITING;
-        entry->outcome.accepted_ms = accepted_ms;
+        entry->outcome.accepted_ms = lii_engine_date_of(engine, accepted_ms);
     }
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
@@ -243,7 +243,7 @@ LII_COLD void lii_outcome_started(const li_invocation *inv, uint64_t start_ms)
         o->state = LI_EVENT_RUNNING;
         note_starts(o, inv->attempt);
         if (o->n_attempts < LI_OUTCOME_ATTEMPTS)
-            o->attempts[o->n_attempts].start_ms = start_ms;
+            o->attempts[o->n_attempts].start_ms = lii_engine_date_of(inv->engine, start_ms);
     }
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
@@ -266,8 +266,8 @@ LII_COLD void lii_outcome_attempt_end(li_engine *engine, const li_event_header *
             li_attempt *a = &o->attempts[o->n_attempts];
 
             if (a->start_ms == 0)
-                a->start_ms = end_ms;
-            a->end_ms = end_ms;
+                a->start_ms = lii_engine_date_of(engine, end_ms);
+            a->end_ms = lii_engine_date_of(engine, end_ms);
             a->status_code = (uint32_t)status_code;
             a->function_error = function_error;
             o->n_attempts++;
@@ -305,7 +305,7 @@ LII_COLD void lii_outcome_ended(li_engine *engine, const li_event_header *header
         o->condition = condition;
         o->drop_reason = drop_reason;
         note_starts(o, lii_event_starts(header));
-        o->ended_ms = ended_ms;
+        o->ended_ms = lii_engine_date_of(engine, ended_ms);
         if (record && record_len > 0 && !o->record) {
             o->record = lii_copy_text(&engine->allocator, record, record_len);
             o->record_len = o->record ? record_len : 0;
@@ -618,7 +618,7 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
                                 size_t record_len)
 {
     li_function *function = e->lane->function;
-    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t now_ms = lii_engine_steady_ms(engine);
     const char *why = state == LI_EVENT_DROPPED ? li_drop_name(drop_reason) : li_condition_name(e->condition);
 
     if (state != LI_EVENT_SUCCEEDED && drop_reason != LI_DROP_CANCELLED && drop_reason != LI_DROP_PURGED)
@@ -648,7 +648,8 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
             lii_explore_note_dead_letters(engine, 1);
     }
     if (engine->metrics_ops.sample)
-        lii_measure(engine, "AsyncEventsDropped", function->name, e->lane->name, NULL, state != LI_EVENT_SUCCEEDED, now_ms);
+        lii_measure(engine, "AsyncEventsDropped", function->name, e->lane->name, NULL, state != LI_EVENT_SUCCEEDED,
+                    lii_engine_date_of(engine, now_ms));
     lii_journal(engine,
                 state == LI_EVENT_SUCCEEDED   ? LI_STEP_SUCCEEDED
                 : state == LI_EVENT_DELIVERED ? LI_STEP_DELIVERED

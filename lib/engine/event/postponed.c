@@ -44,7 +44,7 @@ void lii_postponed_add(const lii_ending *e)
 
     if (!inv || atomic_load(&inv->state) != LII_INV_SETTLED) {
         header.function_failures = inv ? LII_FAILED_FOR_GOOD : header.function_failures;
-        lii_attempt_later(e->lane, e->token, &header, li_engine_now_ms(engine) + LII_POSTPONED_MS);
+        lii_attempt_later(e->lane, e->token, &header, lii_engine_steady_ms(engine) + LII_POSTPONED_MS);
         return;
     }
     pthread_mutex_lock(&engine->lock);

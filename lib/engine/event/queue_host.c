@@ -10,7 +10,7 @@
 
 static uint64_t queue_now_ms(void *engine)
 {
-    return li_engine_now_ms(engine);
+    return lii_engine_steady_ms(engine);
 }
 
 static void queue_wake(void *user, uint32_t number)
@@ -54,6 +54,20 @@ LII_COLD li_status li_engine_check(li_engine *engine, li_error *err)
     return engine->queue_ops.check ? engine->queue_ops.check(engine->queue, err) : LI_OK;
 }
 
+LII_COLD int lii_engine_is_durable(const li_engine *engine)
+{
+    return (engine->queue_ops.caps & LI_QUEUE_DURABLE) != 0;
+}
+
+/* A queue and a store in one SQLite file commit in the order of the requests, so the two can share a commit. */
+LII_COLD void lii_engine_order_writes(li_engine *engine)
+{
+    int is_one_file = engine->queue == engine->store && engine->sharing.dates.follow;
+
+    if (engine->queue_ops.flush && !is_one_file)
+        engine->queue_ops.flush(engine->queue);
+}
+
 static void flush_run(lii_timer *timer)
 {
     li_engine *engine = timer->user;
@@ -64,7 +78,7 @@ static void flush_run(lii_timer *timer)
 static uint64_t queue_keys_since(void *user)
 {
     li_engine *engine = user;
-    uint64_t now_ms = li_engine_now_ms(engine), window_ms = (uint64_t)LII_CONFIG(engine, idempotency_ms);
+    uint64_t now_ms = lii_engine_steady_ms(engine), window_ms = (uint64_t)LII_CONFIG(engine, idempotency_ms);
 
     return now_ms > window_ms ? now_ms - window_ms : 0;
 }
@@ -87,6 +101,7 @@ void lii_queue_host_init(li_engine *engine)
     host->unique_key = lii_unique_key_restore;
     engine->flush.run = flush_run;
     engine->flush.user = engine;
+    lii_dated_init(engine);
 }
 
 void lii_queue_changed(li_engine *engine)

@@ -69,13 +69,17 @@ uint32_t lii_event_starts(const li_event_header *header)
     return failures > header->starts ? failures : header->starts;
 }
 
-uint64_t lii_event_delay(const li_lease *lease)
+/* A step back of the wall clock makes an event wait longer for its date, which must not add to its age. */
+uint64_t lii_event_delay(const li_engine *engine, const li_lease *lease)
 {
+    uint64_t date_ms = lii_engine_steady_of(engine, lii_tail_date(lease->tail, lease->header->tail_len));
     li_slice delay = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_DELAY);
     uint64_t delay_ms = 0;
 
     if (delay.len == sizeof delay_ms)
         memcpy(&delay_ms, delay.ptr, sizeof delay_ms);
+    if (date_ms > lease->header->accepted_ms + delay_ms)
+        return date_ms - lease->header->accepted_ms;
     return delay_ms;
 }
 

@@ -10,9 +10,14 @@
 
 enum { TARGET_MAX = 1024, DELETED_QUEUES_MAX = 100000 };
 
+static int64_t owner_offset_ms(void *owner)
+{
+    return lii_engine_offset_ms(owner);
+}
+
 static uint64_t owner_now_ms(void *owner)
 {
-    return li_engine_now_ms(owner);
+    return lii_engine_steady_ms(owner);
 }
 
 static void owner_new_id(void *owner, li_id *id)
@@ -385,6 +390,7 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
 
     host->allocator = &engine->allocator;
     host->now_ms = owner_now_ms;
+    host->offset_ms = owner_offset_ms;
     host->new_id = owner_new_id;
     host->owner = engine;
     host->serial = engine->serial;

@@ -42,7 +42,7 @@ static LII_COLD void timeout_document(li_invocation *inv)
     unsigned hundredths = (inv->code->timeout_ms + 5) / 10;   /* of a second; no %f, whose point depends on the locale */
 
     if (LII_CONFIG(inv->engine, timeout_text)) {
-        lii_time_ms(lii_ms_of_ns(inv->engine, inv->end_ns), at);
+        lii_time_ms(lii_date_of_ns(inv->engine, inv->end_ns), at);
         snprintf(message, sizeof message, "%s %s Task timed out after %u.%02u seconds", at,
                  li_invocation_get_request_id(inv), hundredths / 100, hundredths % 100);
         own_document(inv, "Sandbox.Timedout", message, 0);

@@ -159,7 +159,7 @@ uint32_t li_invocation_get_attempt(const li_invocation *inv)
 
 uint64_t li_invocation_get_deadline_ms(const li_invocation *inv)
 {
-    return lii_ms_of_ns(inv->engine, inv->deadline_ns);
+    return lii_date_of_ns(inv->engine, inv->deadline_ns);
 }
 
 uint64_t li_invocation_remaining_ms(const li_invocation *inv)

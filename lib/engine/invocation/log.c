@@ -183,7 +183,7 @@ static void record_open(li_invocation *inv, lii_buf *log, lii_json_writer *w, co
 {
     char at[LII_TIME_SIZE];
 
-    lii_time_ms(lii_ms_of_ns(inv->engine, time_ns), at);
+    lii_time_ms(lii_date_of_ns(inv->engine, time_ns), at);
     lii_json_begin(w, log);
     lii_json_open(w, '{');
     lii_json_member_string(w, "time", at, LI_Z);
@@ -353,7 +353,7 @@ static void report_as_text(li_invocation *inv, lii_buf *log)
     if (inv->answer_kind == LII_ANSWER_TIMEOUT && LII_CONFIG(inv->engine, timeout_text)) {
         char at[LII_TIME_SIZE];
 
-        lii_time_ms(lii_ms_of_ns(inv->engine, inv->end_ns), at);
+        lii_time_ms(lii_date_of_ns(inv->engine, inv->end_ns), at);
         lii_buf_addf(log, "%s %s Task timed out after %u.%02u seconds\n\n", at, id, (inv->code->timeout_ms + 5) / 1000,
                      (inv->code->timeout_ms + 5) / 10 % 100);
     }

@@ -288,7 +288,7 @@ const char *li_invocation_get_trace(li_invocation *inv)
         return inv->trace;
     inv->has_trace = 1;
     memcpy(own, plain, sizeof own);
-    write_hex(own + AT_SECOND, lii_ms_of_ns(inv->engine, inv->engine->open_ns) / 1000, 8);
+    write_hex(own + AT_SECOND, lii_engine_date_of(inv->engine, inv->engine->open_ms) / 1000, 8);
     lii_id_hex(inv->id.bytes, 12, own + AT_ROOT);
     write_hex(own + AT_PARENT, lii_hash(inv->id.bytes, 16) ^ (inv->attempt * UINT64_C(0x9E3779B97F4A7C15)), PARENT_LEN);
     if (given.len == 0) {

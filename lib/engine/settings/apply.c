@@ -61,11 +61,13 @@ static void replace_code_locked(row_change *c, lii_code *code)
     lii_code *old = function->latest.locked.code;
     uint64_t pending_ms = (uint64_t)LII_CONFIG(c->engine, pending_ms);
 
-    if (old)
+    if (old) {
         code->active_ns = old->active_ns;
-    else if (pending_ms > 0)
-        code->active_ns =
-            lii_engine_ns_of_ms(c->engine, (uint64_t)lii_row_integer(&c->row, "modifiedMs", 0) + pending_ms);
+    } else if (pending_ms > 0) {
+        uint64_t modified_ms = lii_engine_steady_of(c->engine, (uint64_t)lii_row_integer(&c->row, "modifiedMs", 0));
+
+        code->active_ns = lii_engine_ns_of_ms(c->engine, modified_ms + pending_ms);
+    }
     if (!old)
         c->engine->locked.known.n_existing++;
     function->latest.locked.code = code;

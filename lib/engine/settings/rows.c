@@ -417,7 +417,7 @@ void lii_settings_forget_locked(li_function *function)
 
 static uint64_t store_now_ms(void *engine)
 {
-    return li_engine_now_ms(engine);
+    return lii_engine_steady_ms(engine);
 }
 
 li_status lii_store_take(li_engine *engine, li_store *given, li_error *err)

@@ -110,7 +110,7 @@ static void serve(lii_timer *timer)
     long_poll *next;
     long_poll *first = NULL;
     long_poll *last = NULL;
-    uint64_t now_ms = li_engine_now_ms(engine);
+    uint64_t now_ms = lii_engine_steady_ms(engine);
     uint64_t due_ms = UINT64_MAX;
     uint64_t ready_ms;
     size_t n_ended = 0;
@@ -267,7 +267,7 @@ li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t
         p.timeout_ms = li_local_queue_get_visibility_timeout_ms(queue);
     p.deadline_ms = UINT64_MAX;
     if (wait_ms < INT64_MAX)
-        p.deadline_ms = li_engine_now_ms(engine) + wait_ms;
+        p.deadline_ms = lii_engine_steady_ms(engine) + wait_ms;
     result = try_poll(queue, &p, wait_ms == 0);
     if (result > 0)
         return LI_OK;

@@ -2,6 +2,8 @@
  * the admin API call the li_local_stream functions. topic.c uses the same code for Kafka topics. */
 #include "mapping/local/stream.h"
 
+#include "base/dates.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -216,6 +218,7 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
     atomic_init(&head.refs, 1);
     head.sequence = sequence;
     head.arrival_ms = arrival_ms;
+    head.date_ms = lii_shift_ms(arrival_ms, lii_engine_offset_ms(s->engine));
     head.key_len = (uint32_t)key.len;
     head.shard = (uint32_t)(shard - s->shards);
     head.data_len = data.len;
@@ -303,7 +306,7 @@ static void trim_first(li_local_stream *s, lii_shard *shard)
 
 void lii_stream_trim_locked(li_local_stream *s)
 {
-    uint64_t now_ms = li_engine_now_ms(s->engine);
+    uint64_t now_ms = lii_engine_steady_ms(s->engine);
     size_t i;
 
     for (i = 0; i < s->n_shards; i++)
@@ -389,7 +392,7 @@ lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
 li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put)
 {
     uint64_t *last = s->kind->is_topic ? &shard->sequence : &s->sequence;
-    lii_stream_record *r = record_new(s, shard, key, data, *last + 1, li_engine_now_ms(s->engine));
+    lii_stream_record *r = record_new(s, shard, key, data, *last + 1, lii_engine_steady_ms(s->engine));
     li_status status;
 
     lii_stream_trim_locked(s);

@@ -17,8 +17,9 @@ typedef struct lii_stream_record {
     uint32_t key_len;
     uint32_t shard; /* the number of its shard */
     uint32_t reserved;
-    uint64_t sequence; /* in a topic: its offset + 1 */
-    uint64_t arrival_ms;
+    uint64_t sequence;   /* in a topic: its offset + 1 */
+    uint64_t arrival_ms; /* in steady time */
+    uint64_t date_ms;    /* the same as a date, which is in the JSON */
     size_t data_len, json_len;
     size_t data_at, data_end; /* the range of the JSON with the data members and the comma before them */
     size_t kinesis_end;       /* the offset of the brace that closes "kinesis" */

@@ -172,7 +172,7 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     } else if (from->kind == LI_POSITION_LATEST) {
         after = last;
     } else if (from->kind == LI_POSITION_TIME) {
-        after = before_time(shard, last, from->time_ms);
+        after = before_time(shard, last, lii_engine_steady_of(s->engine, from->time_ms));
     }
     status = reserve(r, s->n_shards);
     if (status == LI_OK && r->group)
@@ -196,14 +196,14 @@ static const lii_stream_record *record_of(const li_item *item)
     return item->internal;
 }
 
-static void fill_item(li_item *item, lii_stream_record *record)
+static void fill_item(const li_engine *engine, li_item *item, lii_stream_record *record)
 {
     atomic_fetch_add(&record->refs, 1);
     memset(item, 0, sizeof *item);
     item->tag = record->sequence;
     item->sequence = item->identifier = lii_slice(record->sequence_text, LI_Z);
     item->group = lii_slice(record->bytes, record->key_len);
-    item->arrival_ms = record->arrival_ms;
+    item->arrival_ms = lii_engine_date_of(engine, record->arrival_ms);
     item->lease_until_ms = UINT64_MAX;
     item->data = record->bytes + record->key_len;
     item->data_len = record->data_len;
@@ -242,16 +242,16 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     for (i = lii_shard_find(shard, at->after); i < shard->n && fetch->n < fetch->max && bytes < FETCH_BYTES; i++) {
         lii_stream_record *record = shard->records[shard->first + i];
 
-        fill_item(&fetch->items[fetch->n++], record);
+        fill_item(s->engine, &fetch->items[fetch->n++], record);
         bytes += record->data_len;
         at->after = record->sequence;
     }
     fetch->is_end = fetch->max > 0 && shard->is_closed && i == shard->n;
     if (i < shard->n) {
         fetch->seen_ms = shard->records[shard->first + i]->arrival_ms;
-        fetch->behind_ms = li_engine_now_ms(s->engine) - fetch->seen_ms;
+        fetch->behind_ms = lii_engine_steady_ms(s->engine) - fetch->seen_ms;
     } else {
-        fetch->seen_ms = li_engine_now_ms(s->engine);
+        fetch->seen_ms = lii_engine_steady_ms(s->engine);
         fetch->behind_ms = 0;
     }
     /* a checkpoint before the first record (ESM-352) */
@@ -431,13 +431,13 @@ static void write_record(const li_local_stream *s, const lii_shard *shard, lii_s
                          li_slice data, lii_buf *out)
 {
     char seconds[24];
-    char ms[5] = { '.', (char)('0' + r->arrival_ms / 100 % 10), (char)('0' + r->arrival_ms / 10 % 10),
-                   (char)('0' + r->arrival_ms % 10), 0 };
+    char ms[5] = { '.', (char)('0' + r->date_ms / 100 % 10), (char)('0' + r->date_ms / 10 % 10),
+                   (char)('0' + r->date_ms % 10), 0 };
     lii_json_writer w;
 
     if (lii_buf_reserve(out, ENVELOPE + strlen(s->end) + key.len + (data.len + 2) / 3 * 4) != LI_OK)
         return;
-    lii_write_digits(r->arrival_ms / 1000, seconds);
+    lii_write_digits(r->date_ms / 1000, seconds);
     lii_json_begin(&w, out);
     add(out, "{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":");
     lii_json_string(&w, key.ptr, key.len);

@@ -48,8 +48,8 @@ static void write_record(const li_local_stream *s, const lii_shard *shard, lii_s
     if (kind == EXPIRE)
         lii_buf_add_z(out, "\"userIdentity\":{\"type\":\"Service\",\"principalId\":\"dynamodb.amazonaws.com\"},");
     r->data_at = out->len;
-    lii_buf_addf(out, "\"dynamodb\":{\"ApproximateCreationDateTime\":%llu.0,\"Keys\":",
-                 (unsigned long long)(r->arrival_ms / 1000));
+    lii_buf_addf(
+        out, "\"dynamodb\":{\"ApproximateCreationDateTime\":%llu.0,\"Keys\":", (unsigned long long)(r->date_ms / 1000));
     lii_buf_add(out, key.ptr, key.len);
     lii_buf_addf(out, ",\"SequenceNumber\":\"%s\"", r->sequence_text);
     if (data.len > 0)

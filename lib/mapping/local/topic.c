@@ -38,7 +38,7 @@ static void write_record(const li_local_stream *s, const lii_shard *partition, l
     lii_json_member_string(&w, "topic", s->name, LI_Z);
     lii_json_member_u64(&w, "partition", (uint64_t)(partition - s->shards));
     lii_json_member_u64(&w, "offset", r->sequence - 1);
-    lii_json_member_u64(&w, "timestamp", r->arrival_ms);
+    lii_json_member_u64(&w, "timestamp", r->date_ms);
     lii_json_member_string(&w, "timestampType", "CREATE_TIME", LI_Z);
     r->data_at = out->len;
     member_bytes(&w, "key", key);
@@ -302,7 +302,7 @@ li_status li_local_log_revoke(li_local_stream *s, uint32_t partition, uint64_t g
     for (r = s->readers; r; r = r->next) {
         uint64_t deadline_ms = 0;
         if (grace_ms)
-            deadline_ms = li_engine_now_ms(s->engine) + grace_ms;
+            deadline_ms = lii_engine_steady_ms(s->engine) + grace_ms;
         r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane, deadline_ms);
     }
     pthread_mutex_unlock(&s->lock);

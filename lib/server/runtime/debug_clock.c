@@ -34,10 +34,11 @@ static uint64_t monotonic_ns(void *self)
     return ns;
 }
 
+/* It stops too, because the engine would take the difference for a step of the wall clock. */
 static uint64_t wall_ms(void *self)
 {
     (void)self;
-    return clock_ms(CLOCK_REALTIME);
+    return clock_ms(CLOCK_REALTIME) - debug_clock_get_lag_ms();
 }
 
 /* The clock may stop or jump meanwhile, so a wait with a deadline is short. Callers wait again. */

@@ -1,9 +1,9 @@
 /* clock.c - converts between the host's clock and the database's, by which all rows have their times.
  *
- * The clock of an engine is steady, so it may be in 1970, and it stands still during a suspend. The keeper measures the
- * difference several times a second. A commit may come first after a suspend, so the database refuses one that was built
- * with a wrong difference (LII_PG_FENCE). A take needs no check: a host that is behind finds fewer events due, and finds
- * them younger. */
+ * The engine gives its queue the steady time, which may be in 1970, and which stands still during a suspend. The keeper
+ * measures the difference several times a second. A commit may come first after a suspend, so the database refuses one
+ * that was built with a wrong difference (LII_PG_FENCE). A take needs no check: a host that is behind finds fewer events
+ * due, and finds them younger. */
 #include "storage/postgres/postgres.h"
 
 static uint64_t shifted(uint64_t ms, int64_t by_ms)

@@ -22,6 +22,7 @@ lii_sq_event *lii_sq_event_new(lii_sq *q, const li_event_header *header, const c
     }
     memset(e, 0, sizeof *e);
     e->header = *header;
+    e->date_ms = tail ? lii_tail_date(tail, header->tail_len) : 0;
     e->data = data;
     if (data && header->payload_len)
         memcpy(data, payload, header->payload_len);

@@ -23,6 +23,7 @@ typedef struct inspector {
     li_status (*write)(void *user, const char *text, size_t text_len);
     void *user;
     lii_buf line;
+    lii_sq_steady steady;        /* an export has dates */
     uint64_t n_bad;              /* what check or export found wrong */
 } inspector;
 
@@ -189,7 +190,7 @@ static void read_clock(inspector *in)
 {
     char kind[16] = "";
 
-    if (lii_sq_meta_get(in->db, "clock", kind, sizeof kind - 1) != LI_OK)
+    if (lii_sq_meta_get(in->db, "clock", kind, sizeof kind - 1) != LI_OK || lii_sq_steady_read(in->db, &in->steady) != LI_OK)
         say(in, "clock: %s", sqlite3_errmsg(in->db));
     in->report.is_virtual = strcmp(kind, "virtual") == 0;
 }
@@ -265,6 +266,8 @@ static li_status one_event(inspector *in, sqlite3_stmt *st)
         lii_sq_state_read(&in->q, sqlite3_column_blob(st, 3), (size_t)sqlite3_column_bytes(st, 3), seq, &header, &more) != 0)
         say(in, "event %llu: its attempt counters are damaged or belong to another event; the event itself is intact",
             (unsigned long long)seq);
+    header.accepted_ms = lii_shift_ms(header.accepted_ms, in->steady.offset_ms);
+    header.due_ms = lii_shift_ms(header.due_ms, in->steady.offset_ms);
     in->report.events++;
     in->report.bytes += header.payload_len;
     lane = lane_name(in, header.lane, &lane_len, &names);

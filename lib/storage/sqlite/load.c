@@ -18,6 +18,8 @@ typedef struct loader {
     lii_buf damaged;             /* uint64_t seq, one each */
     uint64_t max_seq;
     uint64_t now_ms;
+    const lii_dates *dates;      /* NULL: there are no steps of the clock to follow */
+    int64_t offset_ms;
 } loader;
 
 static int by_seq(const void *a, const void *b)
@@ -203,6 +205,8 @@ static li_status take_row(loader *l, sqlite3_stmt *st)
         return status;
     take_state(q, e, st, &more);
     keep_to_clock(l->now_ms, &e->header, more >> 8);
+    if (l->dates)
+        e->header.due_ms = lii_due_by_date(&e->header, e->date_ms, l->offset_ms);
     lii_sq_unload_locked(q, e, l->now_ms);
     status = take_outcome(q, e, st);
     if (status == LI_OK)
@@ -310,7 +314,13 @@ static li_status load(loader *l, li_error *err)
 
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for the events of %s", q->path);
-    if (lii_sq_run(q->db.writer, "BEGIN IMMEDIATE") != LI_OK || lii_sq_log_begin(q) != SQLITE_OK || forget_old(l) != LI_OK)
+    if (lii_sq_run(q->db.writer, "BEGIN IMMEDIATE") != LI_OK || lii_sq_log_begin(q) != SQLITE_OK || lii_sq_steady_resume(q) != LI_OK)
+        return lii_sq_error(q, q->db.writer, "opening it", err);
+    l->now_ms = q->host->now_ms(q->host->engine);
+    l->dates = lii_dates_of(q->host);
+    if (l->dates)
+        l->offset_ms = l->dates->offset_ms(q->host->engine);
+    if (forget_old(l) != LI_OK)
         return lii_sq_error(q, q->db.writer, "opening it", err);
     status = each_row(q, "SELECT id, name, sum FROM lane ORDER BY id", take_lane, l, err);
     if (status == LI_OK)
@@ -377,7 +387,6 @@ li_status lii_sq_load(lii_sq *q, li_error *err)
 
     memset(&l, 0, sizeof l);
     l.q = q;
-    l.now_ms = q->host->now_ms(q->host->engine);
     lii_buf_init(&l.damaged, &q->allocator);
     pthread_mutex_lock(&q->db.lock);
     pthread_mutex_lock(&q->lock);

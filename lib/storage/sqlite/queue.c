@@ -578,6 +578,7 @@ static void queue_close(void *self)
     lii_sq *q = self;
 
     lii_sq_drive(q, 0);
+    lii_sq_steady_save(q);
     pthread_mutex_lock(&q->db.lock);
     pthread_mutex_lock(&q->lock);
     for (; q->db.n_changes > 0; q->db.n_changes--)     /* of a disk that did not take them */

@@ -30,6 +30,7 @@
 #include "base/io.h"
 #include "base/options.h"
 #include "base/os.h"
+#include "base/sharing.h"
 #include "base/slice.h"
 #include "base/table.h"
 
@@ -79,6 +80,7 @@ struct lii_sq_event {
     lii_sq_event *next;          /* changes */
     lii_heap_node node;          /* of its lane's waiting, or leased */
     uint64_t seq;                /* of acceptance: the row's number */
+    uint64_t date_ms;            /* its tail LI_TAIL_DATE, which may be only on disk; 0: none */
     char *data;                  /* payload, tail: a block of its own, so that it can go; NULL: there are none, or only on disk */
     char *record;                /* of an outcome that was resolved before we opened; a block of its own */
     uint32_t record_len;
@@ -193,6 +195,12 @@ typedef struct lii_sq_log {
     uint64_t torn;               /* frames at its end that were never committed */
 } lii_sq_log;
 
+/* The row "steady" of the table meta (steady.c). */
+typedef struct lii_sq_steady {
+    uint64_t at_ms;              /* 0: there is no row */
+    int64_t offset_ms;
+} lii_sq_steady;
+
 typedef struct lii_sq {
     li_allocator allocator;
     char *path;
@@ -242,6 +250,7 @@ typedef struct lii_sq {
         uint64_t uncertain;      /* accepts whose commit failed: unknown */
         uint64_t shrink_after_ns; /* monotonic: when a failed VACUUM may be tried again */
         uint64_t shrink_below;   /* or as soon as only this many bytes are in use, which may fit on a full disk */
+        lii_sq_steady steady;    /* as last written; at_ms is 0 after a failed commit */
         int is_shrinking;        /* the log has a VACUUM that no checkpoint has applied yet */
     } db;
     struct {
@@ -395,6 +404,13 @@ void lii_sq_log_fill(lii_sq *q);                 /* with db.lock */
 void lii_sq_reserve_again(lii_sq *q);            /* with db.lock; after a checkpoint */
 int lii_sq_should_shrink(lii_sq *q);             /* with db.lock */
 int lii_sq_shrink(lii_sq *q);                    /* with db.lock, before a checkpoint; returns SQLite's status */
+
+/* ---- steady.c */
+li_status lii_sq_steady_read(sqlite3 *db, lii_sq_steady *steady);
+li_status lii_sq_steady_resume(lii_sq *q);       /* in the transaction that loads the file, before the time is read */
+int lii_sq_steady_write(lii_sq *q);              /* in a transaction, if the row is stale; returns SQLite's status */
+void lii_sq_steady_save(lii_sq *q);              /* without a lock: the same in a commit of its own */
+li_status lii_sq_follow_dates(void *self, int64_t offset_ms); /* lii_dates.follow */
 
 /* ---- abandon.c */
 void lii_sq_abandon(void *self);

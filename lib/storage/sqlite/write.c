@@ -209,6 +209,8 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late)
         rc = write_rows(q);
     if (rc == SQLITE_OK)
         rc = write_changes(q);
+    if (rc == SQLITE_OK)
+        rc = lii_sq_steady_write(q);
     if (rc == SQLITE_OK) {
         *is_late = 1;
         lii_sq_frames_gather(q);
@@ -216,7 +218,9 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late)
     }
     if (rc != SQLITE_OK && !sqlite3_get_autocommit(q->db.writer))
         run(q->db.st.rollback);
-    if (rc != SQLITE_OK)
+    if (rc != SQLITE_OK) {
         q->db.number = number;
+        q->db.steady.at_ms = 0;
+    }
     return rc;
 }
