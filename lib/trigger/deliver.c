@@ -132,7 +132,7 @@ static void refused(lii_trigger_delivery *d, li_status status)
         delivery_free(d);
         return;
     }
-    if (t->type == LI_EVENT && lii_service_wait(retry, status, d->attempts, li_engine_now_ms(t->engine) - d->first_ms,
+    if (t->type == LI_EVENT && lii_service_wait(retry, status, d->attempts, lii_engine_steady_ms(t->engine) - d->first_ms,
                                                 &wait_ms) &&
         wait_for_next(d, wait_ms))
         return;
@@ -451,6 +451,31 @@ static void count_attempt(lii_trigger_delivery *d)
     lii_build(d->trigger, &d->occasion->occurrence, &d->event);
 }
 
+/* The time in the idempotency key of a schedule's event, or 0 if it needs no key. The key drops the events of the other engines
+ * that share the queue, and one that is sent again after a crash. */
+static uint64_t key_time_ms(const lii_trigger_delivery *d)
+{
+    const li_trigger *t = d->trigger;
+
+    if (!d->occasion || !lii_firing_of(t))
+        return 0;
+    if (lii_engine_is_shared(t->engine))
+        return d->occasion->last_ms ? d->occasion->last_ms : d->occasion->occurrence.time_ms;
+    return lii_engine_is_durable(t->engine) && lii_last_run_is_kept(t) ? d->occasion->last_ms : 0;
+}
+
+/* An engine that has its queue to itself goes without the key if limits.idempotency_keys is reached. */
+static li_status submit_event(lii_trigger_delivery *d, li_invoke_options *options)
+{
+    li_trigger *t = d->trigger;
+    li_status status = li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, options, accepted, d, NULL);
+
+    if (status != LI_E_FULL || !options->idempotency_key.ptr || lii_engine_is_shared(t->engine))
+        return status;
+    options->idempotency_key = lii_piece(NULL, 0);
+    return li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, options, accepted, d, NULL);
+}
+
 static void start(lii_trigger_delivery *d)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -467,8 +492,8 @@ static void start(lii_trigger_delivery *d)
     status = d->event.status == LI_OK ? lii_trigger_allowed(t) : d->event.status;
     options.flags = t->is_foreign ? 0 : LI_INVOKE_TRUSTED;
     options.trace = lii_slice(d->trace, LI_Z);
-    if (d->occasion && lii_engine_is_shared(t->engine) && lii_firing_of(t)) {     /* each host fires, and the first has it */
-        snprintf(key, sizeof key, "%s %llu", t->id, (unsigned long long)d->occasion->occurrence.time_ms);
+    if (key_time_ms(d) != 0) {
+        snprintf(key, sizeof key, "%s %llu", t->id, (unsigned long long)key_time_ms(d));
         options.idempotency_key = lii_slice(key, LI_Z);
     }
     lii_buf_init(&tenant, lii_triggers_bare(t->engine)->allocator);
@@ -477,8 +502,7 @@ static void start(lii_trigger_delivery *d)
     if (tenant.len > 0)
         options.tenant = lii_piece(tenant.data, tenant.len);
     if (status == LI_OK && t->type == LI_EVENT)
-        status = li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, &options, accepted,
-                                 d, NULL);
+        status = submit_event(d, &options);
     else if (status == LI_OK)
         status = ask(d, &options);
     lii_buf_fini(&tenant);
@@ -548,7 +572,7 @@ li_status lii_deliver(li_trigger *t, lii_occasion *o, int is_first)
     d->trigger = t;
     d->occasion = o;
     d->is_first = is_first;
-    d->first_ms = li_engine_now_ms(t->engine);
+    d->first_ms = lii_engine_steady_ms(t->engine);
     lii_buf_init(&d->event, lii_engine_allocator(t->engine));
     d->event.limit = (size_t)limit;
     lii_build(t, &o->occurrence, &d->event);

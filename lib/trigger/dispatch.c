@@ -465,7 +465,7 @@ li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user
     return LI_OK;
 }
 
-void lii_fire(li_trigger *t, uint64_t time_ms)
+void lii_fire(li_trigger *t, uint64_t time_ms, uint64_t last_ms)
 {
     lii_occasion *o = NULL;
 
@@ -479,6 +479,7 @@ void lii_fire(li_trigger *t, uint64_t time_ms)
         return;
     }
     o->occurrence.time_ms = time_ms;
+    o->last_ms = last_ms;
     atomic_fetch_add(&o->refs, 1);
     atomic_fetch_add(&o->open, 1);
     if (lii_deliver(t, o, 1) != LI_OK) {

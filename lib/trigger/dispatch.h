@@ -12,6 +12,7 @@ struct lii_occasion {
     li_trigger_answered done;
     void *user;
     uint64_t n_matched;
+    uint64_t last_ms;            /* the latest scheduled time that this firing stands for; 0: it is no firing */
     li_trigger *guard;           /* see lii_kind_code.guard; NULL: none */
     atomic_ullong n_refused;
     lii_reaction answer;           /* of the first trigger */

@@ -3,12 +3,15 @@
 
 #include <stddef.h>
 
+#include "base/dates.h"
 #include "base/log.h"
 #include "schedule/next.h"
 #include "trigger/dispatch.h"
 
 /* A firing that is later than this was missed; the service too promises only the minute (TRG-133). */
-#define LATE_NS LI_MINUTE_NS
+#define LATE_MS UINT64_C(60000)
+/* If the wall clock goes back by less than this, a cron time does not run again. */
+#define REPEAT_MS UINT64_C(10800000)
 
 /* ---- the schedule of a trigger's options */
 
@@ -44,6 +47,7 @@ li_status lii_firing_prepare(const li_trigger *t, const char *name, int32_t kind
     f->has_start = options.start_s != INT64_MIN;
     f->keeps_base = kind == LI_SCHEDULE_SCHEDULER;
     f->makes_up_one = lii_slice_is(lii_option_text(t, "missed"), "one");
+    f->has_missed_option = lii_json_get(lii_json_root(t->options.ptr, t->options.len), "missed", LI_Z).type == LII_JSON_STRING;
     f->is_deleted_after = lii_slice_is(lii_option_text(t, "afterCompletion"), "DELETE");
     f->window_ms = (uint64_t)lii_option_number(t, "window") * (LI_MINUTE_NS / LI_MS_NS);
     return status;
@@ -71,6 +75,16 @@ lii_firing *lii_firing_of(const li_trigger *t)
     lii_firing *f = t->state && t->kind->code && t->kind->code->firing ? t->kind->code->firing(t) : NULL;
 
     return f && (f->schedule || f->period_ms || f->starts_now) ? f : NULL;
+}
+
+static int makes_up_one(const li_trigger *t, const lii_firing *f)
+{
+    int64_t is_default = 0;
+
+    if (f->has_missed_option)
+        return f->makes_up_one;
+    li_config_get(t->engine, "schedule.missed_once", &is_default);
+    return is_default != 0;
 }
 
 /* ---- the grid */
@@ -118,32 +132,116 @@ static li_trigger *trigger_of(lii_heap_node *node)
     return (li_trigger *)(void *)((char *)node - offsetof(li_trigger, due));
 }
 
+static uint64_t ns_of_date(const lii_triggers *r, uint64_t date_ms)
+{
+    return lii_engine_ns_of_ms(r->engine, lii_engine_steady_of(r->engine, date_ms));
+}
+
+static int is_on_real_clock(const lii_triggers *r)
+{
+    return !li_clock_is_virtual(li_engine_get_clock(r->engine));
+}
+
 static li_status set_timer_locked(lii_triggers *r)
 {
     const lii_heap_entry *first = lii_heap_first(&r->locked.due);
 
-    return first ? lii_timer_set(r->engine, &r->timer, first->due) : LI_OK;
+    return first ? lii_timer_set(r->engine, &r->timer, ns_of_date(r, first->due)) : LI_OK;
 }
 
 static li_status wait_locked(lii_triggers *r, li_trigger *t, const lii_firing *f)
 {
-    uint64_t due = lii_engine_ns_of_ms(r->engine, f->next_ms);
-
-    if (due >= LI_NEVER - 1) { /* beyond the end of the clock */
+    if (ns_of_date(r, f->next_ms) >= LI_NEVER - 1) { /* beyond the end of the clock */
         lii_heap_remove(&r->locked.due, &t->due);
         return LI_OK;
     }
-    return lii_heap_set(&r->locked.due, &t->due, due, t->sequence);
+    return lii_heap_set(&r->locked.due, &t->due, f->next_ms, t->sequence);
+}
+
+/* Moves a schedule that is in the heap to its first time after after_ms, which needs no memory. Returns 0 if it has none. */
+static int move_on_locked(lii_triggers *r, li_trigger *t, lii_firing *f, uint64_t after_ms)
+{
+    f->has_next = next_after(f, after_ms);
+    if (f->has_next)
+        wait_locked(r, t, f);
+    else
+        lii_heap_remove(&r->locked.due, &t->due);
+    return f->has_next;
+}
+
+static int is_rate(const lii_firing *f)
+{
+    return !f->schedule || li_schedule_get_form(f->schedule) == LI_SCHEDULE_RATE;
+}
+
+/* A rate has no times before its base. This moves the base before now by whole periods, which keeps the phase. */
+static void extend_rate_back(lii_firing *f, uint64_t now_ms)
+{
+    uint64_t first_ms, period_ms, back_ms;
+
+    if (f->has_start || f->base_ms <= now_ms || !next_after(f, f->base_ms))
+        return;
+    first_ms = f->next_ms;
+    if (!next_after(f, first_ms))
+        return;
+    period_ms = f->next_ms - first_ms;
+    back_ms = ((f->base_ms - now_ms) / period_ms + 1) * period_ms;
+    f->base_ms = back_ms <= f->base_ms ? f->base_ms - back_ms : now_ms;
+}
+
+/* The time after which a schedule goes on, if it has run until done_ms. That is done_ms, unless the wall clock has gone back
+ * so far that the schedule would be silent for long. A clock that has not been set since the boot is waited for. */
+static uint64_t go_on_after(lii_firing *f, uint64_t done_ms, uint64_t now_ms)
+{
+    int is_unset = now_ms < LII_CLOCK_IS_SET_MS && done_ms >= LII_CLOCK_IS_SET_MS;
+
+    if (is_unset || done_ms <= now_ms + LATE_MS)
+        return done_ms;
+    if (is_rate(f)) {
+        extend_rate_back(f, now_ms);
+        return now_ms;
+    }
+    if (li_schedule_get_form(f->schedule) == LI_SCHEDULE_CRON && done_ms > now_ms + REPEAT_MS)
+        return now_ms;
+    return done_ms;
+}
+
+void lii_firing_follow_step(li_engine *engine)
+{
+    lii_triggers *r = lii_engine_registry(engine, LII_REGISTRY_TRIGGERS, NULL, NULL);
+    uint64_t now_ms = li_engine_now_ms(engine);
+    size_t i;
+
+    if (!r)
+        return;
+    pthread_mutex_lock(&r->locked.lock);
+    for (i = 0; i < r->locked.count; i++) {
+        li_trigger *t = r->locked.list[i];
+        lii_firing *f = lii_firing_of(t);
+
+        if (!f || t->due.place == 0)
+            continue;
+        if (go_on_after(f, f->done_ms, now_ms) != f->done_ms) {
+            f->done_ms = now_ms;
+            move_on_locked(r, t, f, now_ms);
+        }
+        if (lii_engine_is_shared(engine) && lii_last_run_is_kept(t))
+            f->is_unchecked = 1; /* other engines have gone on during a suspend */
+    }
+    set_timer_locked(r);
+    pthread_mutex_unlock(&r->locked.lock);
 }
 
 static li_status start_locked(lii_triggers *r, li_trigger *t, lii_firing *f, uint64_t after_ms, int is_now)
 {
     li_status status;
 
+    f->done_ms = after_ms;
+    f->has_next = is_now || next_after(f, after_ms);
+    if (!f->has_next)
+        return LI_OK;
     if (is_now)
         f->next_ms = after_ms;
-    else if (!next_after(f, after_ms))
-        return LI_OK;
     status = wait_locked(r, t, f);
     if (status == LI_OK)
         status = set_timer_locked(r);
@@ -170,8 +268,15 @@ li_status lii_firing_start_locked(lii_triggers *r, li_trigger *t, const li_trigg
     if (!f)
         return LI_OK;
     is_new = !before || !is_same_schedule(t, old);
+    if (!is_new && before->has_next && is_on_real_clock(r)) { /* a run that is due is not lost */
+        f->base_ms = before->base_ms;
+        f->is_unchecked = before->is_unchecked;
+        return start_locked(r, t, f, before->done_ms, 0);
+    }
     if (!is_new)
         f->base_ms = before->base_ms;
+    else if (f->is_created && lii_last_run_is_kept(t)) /* the next start of the process counts from there too */
+        f->base_ms = t->created_ms;
     else if (!f->keeps_base || old)          /* a grid that other hosts have, too, begins with what they know */
         f->base_ms = lii_engine_is_shared(r->engine) ? t->created_ms : now_ms;
     else if (f->base_ms == 0)
@@ -185,20 +290,33 @@ li_status lii_firing_start_locked(lii_triggers *r, li_trigger *t, const li_trigg
 li_status lii_firing_resume_locked(lii_triggers *r, li_trigger *t)
 {
     lii_firing *f = lii_firing_of(t);
+    uint64_t now_ms = li_engine_now_ms(r->engine);
+    uint64_t done_ms = now_ms;
 
     if (!f)
         return LI_OK;
     f->base_ms = t->created_ms;
-    return start_locked(r, t, f, li_engine_now_ms(r->engine), 0);
+    f->is_unchecked = lii_last_run_is_kept(t);
+    if (f->is_unchecked && t->stored_ms != 0)
+        done_ms = t->stored_ms;
+    else if (f->is_unchecked && makes_up_one(t, f)) /* a row from before 0.5 */
+        done_ms = t->created_ms;
+    return start_locked(r, t, f, go_on_after(f, done_ms, now_ms), 0);
 }
 
 /* ---- firings that a flexible window puts off */
 
+/* One firing. A late one stands for all times of the grid from at_ms to last_ms. */
+typedef struct grid_run {
+    uint64_t at_ms; /* the time in the event; 0: it was missed, and is skipped */
+    uint64_t last_ms;
+    int is_last;    /* the schedule has no later time */
+} grid_run;
+
 struct lii_delayed {
     lii_timer timer;
     li_trigger *trigger;
-    uint64_t at_ms;           /* the grid's time */
-    int32_t is_last;
+    grid_run run;
     int32_t is_reported;      /* registry lock: the log says that it will be lost */
     lii_delayed *next, *prev; /* registry lock */
 };
@@ -238,21 +356,18 @@ void lii_delayed_free(lii_triggers *r)
     }
 }
 
-/* Deliver, and let a trigger go that has nothing more to do (TRG-66). Takes over a reference. */
-static void fire(li_trigger *t, uint64_t at_ms, int is_last)
+/* Delivers the event and stores the time of the run. It removes a trigger that has nothing more to do (TRG-66). It takes over
+ * a reference. */
+static void fire(li_trigger *t, grid_run run)
 {
-    const lii_firing *f = lii_firing_of(t);
-    li_engine *engine = t->engine;
-    int is_gone = is_last && f->is_deleted_after;
-    char id[sizeof t->id];
-
-    memcpy(id, t->id, sizeof id);
-    if (at_ms)
-        lii_fire(t, at_ms);
-    else
-        lii_trigger_release(t);
-    if (is_gone)
-        li_trigger_remove(engine, id, LI_Z, NULL);
+    if (run.at_ms) {
+        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
+        lii_fire(t, run.at_ms, run.last_ms);
+        lii_last_run_store(t, run.last_ms);
+    }
+    if (run.is_last && lii_firing_of(t)->is_deleted_after)
+        li_trigger_remove(t->engine, t->id, LI_Z, NULL);
+    lii_trigger_release(t);
 }
 
 static void delay_over(lii_timer *timer)
@@ -260,8 +375,8 @@ static void delay_over(lii_timer *timer)
     lii_delayed *d = timer->user;
     li_trigger *t = d->trigger;
     lii_triggers *r = lii_triggers_bare(t->engine);
-    uint64_t at_ms = d->at_ms;
-    int is_last = d->is_last, is_enabled;
+    grid_run run = d->run;
+    int is_enabled;
 
     pthread_mutex_lock(&r->locked.lock);
     unlink_delayed_locked(r, d);
@@ -269,7 +384,7 @@ static void delay_over(lii_timer *timer)
     pthread_mutex_unlock(&r->locked.lock);
     lii_free(r->allocator, d);
     if (is_enabled)
-        fire(t, at_ms, is_last);
+        fire(t, run);
     else
         lii_trigger_release(t);
 }
@@ -288,7 +403,7 @@ static uint64_t draw_ms(li_engine *engine, uint64_t window_ms)
 }
 
 /* 0: there is no memory to put it off; it fires at once, which is in its window too. */
-static int put_off(lii_triggers *r, li_trigger *t, uint64_t at_ms, uint64_t window_ms, int is_last)
+static int put_off(lii_triggers *r, li_trigger *t, grid_run run, uint64_t window_ms)
 {
     lii_delayed *d = lii_zalloc(r->allocator, sizeof *d);
     li_status status;
@@ -299,14 +414,13 @@ static int put_off(lii_triggers *r, li_trigger *t, uint64_t at_ms, uint64_t wind
     d->timer.user = d;
     d->timer.is_once = 1;
     d->trigger = t;
-    d->at_ms = at_ms;
-    d->is_last = is_last;
+    d->run = run;
     pthread_mutex_lock(&r->locked.lock);
     d->next = r->locked.delayed;
     if (d->next)
         d->next->prev = d;
     r->locked.delayed = d;
-    status = lii_timer_set(r->engine, &d->timer, lii_engine_ns_of_ms(r->engine, at_ms + draw_ms(r->engine, window_ms)));
+    status = lii_timer_set(r->engine, &d->timer, ns_of_date(r, run.at_ms + draw_ms(r->engine, window_ms)));
     if (status != LI_OK)
         unlink_delayed_locked(r, d);
     pthread_mutex_unlock(&r->locked.lock);
@@ -317,50 +431,95 @@ static int put_off(lii_triggers *r, li_trigger *t, uint64_t at_ms, uint64_t wind
 
 /* ---- coming due */
 
-/* The earliest schedule that is due, moved on to its next time; *at_ms is the time that it fires for, 0: it was missed. */
-static li_trigger *take_due_locked(lii_triggers *r, uint64_t now_ns, uint64_t *at_ms, int *is_last)
+/* The latest time of the grid that is not after now_ms. f->next_ms is such a time. Bisection bounds the work after 57 years. */
+static uint64_t last_due_ms(const lii_firing *f, uint64_t now_ms)
 {
-    const lii_heap_entry *first = lii_heap_first(&r->locked.due);
-    uint64_t after_ms;
-    lii_firing *f;
-    li_trigger *t;
+    lii_firing probe = *f;
+    uint64_t low_ms = f->next_ms;
+    uint64_t high_ms = now_ms;
 
-    if (!first || first->due > now_ns)
-        return NULL;
-    t = trigger_of(first->node);
-    f = lii_firing_of(t);
-    *at_ms = after_ms = f->next_ms;
-    if (now_ns - first->due > LATE_NS && !li_clock_is_virtual(li_engine_get_clock(r->engine))) {
-        after_ms = li_engine_now_ms(r->engine);
-        if (!f->makes_up_one)
-            *at_ms = 0;
+    while (low_ms < high_ms) {
+        uint64_t middle_ms = low_ms + (high_ms - low_ms) / 2;
+
+        if (next_after(&probe, middle_ms) && probe.next_ms <= now_ms)
+            low_ms = probe.next_ms;
+        else
+            high_ms = middle_ms;
     }
-    *is_last = !next_after(f, after_ms);
-    if (*is_last)
-        lii_heap_remove(&r->locked.due, &t->due);
-    else
-        wait_locked(r, t, f); /* it is in the heap: no memory is needed */
-    return t;
+    return low_ms;
 }
 
-/* One firing a run, so that other due things have their turn in between. */
+/* Takes the run that is due, and moves the schedule on. */
+static grid_run take_run_locked(lii_triggers *r, li_trigger *t, uint64_t now_ms)
+{
+    lii_firing *f = lii_firing_of(t);
+    grid_run run = { f->next_ms, f->next_ms, 0 };
+    int is_missed = now_ms - f->next_ms > LATE_MS && is_on_real_clock(r);
+
+    if (is_missed && makes_up_one(t, f)) {
+        run.last_ms = last_due_ms(f, now_ms);
+    } else if (is_missed) {
+        run.at_ms = 0;
+        run.last_ms = now_ms - LATE_MS - 1;
+    }
+    f->done_ms = run.last_ms;
+    run.is_last = !move_on_locked(r, t, f, run.last_ms);
+    return run;
+}
+
+static li_trigger *first_due_locked(lii_triggers *r, uint64_t now_ms)
+{
+    const lii_heap_entry *first = lii_heap_first(&r->locked.due);
+
+    return first && first->due <= now_ms ? trigger_of(first->node) : NULL;
+}
+
+/* Moves a schedule past the runs that the store knows of. It opens the lock while it reads. */
+static li_status check_last_run_locked(lii_triggers *r, li_trigger *t)
+{
+    lii_firing *f = lii_firing_of(t);
+    uint64_t last_ms = 0;
+    li_status status;
+
+    pthread_mutex_unlock(&r->locked.lock);
+    status = lii_last_run_read(t, &last_ms);
+    pthread_mutex_lock(&r->locked.lock);
+    if (status != LI_OK || !f->is_unchecked)
+        return status;
+    f->is_unchecked = 0;
+    if (t->due.place != 0 && last_ms > f->done_ms) {
+        f->done_ms = go_on_after(f, last_ms, li_engine_now_ms(r->engine));
+        move_on_locked(r, t, f, f->done_ms);
+    }
+    return LI_OK;
+}
+
+/* Each call handles one schedule, so that other timers get their turn in between. */
 void lii_firing_run(lii_timer *timer)
 {
     lii_triggers *r = timer->user;
-    uint64_t at_ms = 0, window_ms = 0;
-    int is_last = 0;
+    uint64_t now_ms = li_engine_now_ms(r->engine);
+    grid_run run = { 0, 0, 0 };
+    li_status status = LI_OK;
+    uint64_t window_ms;
     li_trigger *t;
 
     pthread_mutex_lock(&r->locked.lock);
-    do
-        t = take_due_locked(r, lii_engine_now_ns(r->engine), &at_ms, &is_last);
-    while (t && at_ms == 0 && !is_last);
-    if (t) {
+    t = first_due_locked(r, now_ms);
+    if (t)
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-        window_ms = lii_firing_of(t)->window_ms;
-    }
-    set_timer_locked(r);
+    if (t && lii_firing_of(t)->is_unchecked)
+        status = check_last_run_locked(r, t);
+    else if (t)
+        run = take_run_locked(r, t, now_ms);
+    if (status == LI_OK)
+        set_timer_locked(r);
+    else
+        lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + LI_SECOND_NS);
     pthread_mutex_unlock(&r->locked.lock);
-    if (t && !(at_ms && window_ms && put_off(r, t, at_ms, window_ms, is_last)))
-        fire(t, at_ms, is_last);
+    if (!t)
+        return;
+    window_ms = lii_firing_of(t)->window_ms;
+    if (!run.at_ms || !window_ms || !put_off(r, t, run, window_ms))
+        fire(t, run);
 }

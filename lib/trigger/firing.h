@@ -13,7 +13,11 @@ typedef struct lii_firing {
     li_schedule *schedule;    /* NULL: none */
     uint64_t period_ms;       /* without a schedule: it fires every so many ms; 0: it does not fire by the clock */
     uint64_t base_ms;         /* what a rate counts from */
-    uint64_t next_ms;         /* the grid's next time, as the engine's Unix ms */
+    uint64_t next_ms;         /* the grid's next time, as a date */
+    uint64_t done_ms;         /* the grid's times up to this date have run, or are skipped */
+    int32_t has_next;         /* 0: the grid has no more times */
+    int32_t is_unchecked;     /* 1: the store may know of a later run than done_ms */
+    int32_t has_missed_option; /* 0: the setting schedule.missed_once counts instead of makes_up_one */
     uint64_t window_ms;       /* a firing comes anywhere in it, from the grid's time on; 0: at the grid's time */
     int32_t keeps_base;       /* 1: counted from the trigger's creation (Scheduler); 0: from each enabling (rules) */
     int32_t makes_up_one;     /* 1: what was missed is made up for by one firing; 0: not at all */
@@ -39,9 +43,16 @@ li_status lii_firing_reserve_locked(struct lii_triggers *triggers, const li_trig
 /* Into the heap, with the next time from now on. old: the one that t takes the place of, whose grid it keeps if the
  * schedule is the same (TRG-163); NULL: none. LI_E_NOMEM: it is not in the heap. */
 li_status lii_firing_start_locked(struct lii_triggers *triggers, li_trigger *trigger, const li_trigger *old);
-/* The same for one that the store has kept: on the grid of its creation (TRG-152). */
+/* The same for a trigger from the store. It keeps the grid of its creation (TRG-152), and on a real clock it goes on after its last run. */
 li_status lii_firing_resume_locked(struct lii_triggers *triggers, li_trigger *trigger);
 void lii_firing_run(struct lii_timer *timer);
+void lii_firing_follow_step(li_engine *engine); /* the wall clock has stepped */
+
+/* ---- last_run.c: the time of a schedule's last run, in the store. Reading and storing may block */
+int lii_last_run_is_kept(const li_trigger *t);
+li_status lii_last_run_read(const li_trigger *t, uint64_t *last_ms); /* leaves last_ms unchanged if it has never run */
+void lii_last_run_store(li_trigger *t, uint64_t last_ms);
+li_store_change lii_last_run_removal(const li_trigger *t);
 
 /* ---- firings on their way through a flexible window */
 typedef struct lii_delayed lii_delayed;

@@ -244,6 +244,7 @@ static void *registry_make(li_engine *engine)
     lii_heap_init(&r->locked.due, allocator, 0);
     lii_registry_counts(engine, LII_REGISTRY_TRIGGERS, registry_count);
     lii_registry_stopped(engine, LII_REGISTRY_TRIGGERS, report_waiting);
+    lii_engine_on_step(engine, lii_firing_follow_step);
     lii_kinds_init(r);
     return r;
 }

@@ -1,5 +1,6 @@
 /* store.c - triggers in the store of settings: a row each, written before a change is seen, read when they are first asked
  * for. A row that cannot be read stays where it is. */
+#include "trigger/firing.h"
 #include "trigger/swap.h"
 
 static const char table[] = "trigger";
@@ -27,6 +28,8 @@ static void write_row(const li_trigger *t, int is_enabled, lii_buf *row)
     lii_json_member_u64(&w, "sequence", t->sequence);
     lii_json_member_u64(&w, "created_ms", t->created_ms);
     lii_json_member_u64(&w, "declared", t->declared);
+    if (lii_last_run_is_kept(t)) /* earlier times of its schedule were not missed */
+        lii_json_member_u64(&w, "stored_ms", li_engine_now_ms(t->engine));
     lii_json_key(&w, "options");
     lii_json_raw(&w, t->options.ptr, t->options.len);
     lii_json_close(&w, '}');
@@ -72,6 +75,8 @@ static size_t list_removals(const lii_swap *swap, li_store_change *changes)
             continue;
         changes[n] = change_of(t);
         changes[n++].is_removal = 1;
+        if (lii_last_run_is_kept(t))
+            changes[n++] = lii_last_run_removal(t);
     }
     return n;
 }
@@ -87,7 +92,7 @@ li_status lii_swap_store(const lii_swap *swap, li_error *err)
 
     if (!lii_store_is_given(engine) || n + swap->n_removed == 0)
         return LI_OK;
-    changes = lii_alloc(lii_engine_allocator(engine), (n + swap->n_removed) * sizeof *changes);
+    changes = lii_alloc(lii_engine_allocator(engine), (n + 2 * swap->n_removed) * sizeof *changes);
     if (!changes)
         return no_memory(err);
     lii_buf_init(&rows, lii_engine_allocator(engine));
@@ -109,12 +114,12 @@ li_status lii_swap_store(const lii_swap *swap, li_error *err)
 
 li_status lii_trigger_unstore(const li_trigger *t, li_error *err)
 {
-    li_store_change change = change_of(t);
+    li_store_change changes[2] = { change_of(t), lii_last_run_removal(t) };
 
     if (!lii_store_is_given(t->engine))
         return LI_OK;
-    change.is_removal = 1;
-    return lii_store_write(t->engine, &change, 1, err);
+    changes[0].is_removal = 1;
+    return lii_store_write(t->engine, changes, lii_last_run_is_kept(t) ? 2 : 1, err);
 }
 
 typedef struct loading {
@@ -132,7 +137,7 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     const lii_trigger_kind *k = NULL;
     char name[300], kind_name[40];
     size_t len = lii_json_text(function, name, sizeof name), kind_len = lii_json_text(kind, kind_name, sizeof kind_name);
-    int64_t sequence = 0, created = 0, declared = 0;
+    int64_t sequence = 0, created = 0, declared = 0, stored = 0;
     li_status status = LI_E_INVALID;
     li_trigger *t;
 
@@ -153,6 +158,8 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     t->created_ms = (uint64_t)created;
     lii_json_i64(lii_json_get(row, "declared", LI_Z), &declared);        /* 0.1 does not write it */
     t->declared = (uint32_t)declared;
+    lii_json_i64(lii_json_get(row, "stored_ms", LI_Z), &stored);
+    t->stored_ms = (uint64_t)stored;
     t->is_restored = 1;
     *out = t;
     return LI_OK;

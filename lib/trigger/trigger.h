@@ -64,6 +64,7 @@ struct li_trigger {
     const char *journal_name;    /* NAME or NAME:QUALIFIER; lives as long as the registry's engine */
     uint64_t sequence;           /* of creation */
     uint64_t created_ms;
+    uint64_t stored_ms;          /* of a schedule from the store: when its row was written; 0: not known */
     atomic_ullong deliveries;
     atomic_ullong failures;
     _Atomic(const char *) last_result; /* a word about the newest delivery; NULL: there was none */
@@ -112,7 +113,7 @@ struct lii_triggers {
         struct lii_kind_table *tables;
         uint64_t sequence;
         uint64_t occurrences;    /* sequence numbers of occurrences (S3's sequencer) */
-        lii_heap due;            /* schedules by (next_ns, sequence) */
+        lii_heap due;            /* schedules by (next_ms, sequence) */
         struct lii_delayed *delayed; /* firings in their flexible windows */
         lii_trigger_delivery *waiting; /* refused ones that their service tries again */
         lii_try *tries;          /* of services that wait for the answer */
@@ -312,7 +313,7 @@ void lii_choice_offer(lii_choice *choice, li_trigger *t);
 li_status lii_occurrence_taker(const lii_occurrence *o, li_trigger **taker);
 li_status lii_trigger_allowed(const li_trigger *t);  /* LI_E_DENIED: the policy is enforced and says nothing of it */
 /* One trigger that is due by the clock; takes over a reference to it. */
-void lii_fire(li_trigger *trigger, uint64_t time_ms);
+void lii_fire(li_trigger *trigger, uint64_t time_ms, uint64_t last_ms); /* last_ms: see lii_occasion */
 void lii_deliveries_free(lii_triggers *triggers);    /* those that wait */
 
 /* ---- react.c */
