@@ -1,0 +1,78 @@
+/* test_postgres_steps.c - steps of the wall clock, and missed schedules, with the queue and the store in PostgreSQL. */
+#include "support/step_restart_cases.h"
+
+#include <lambdainvoke/postgres.h>
+
+#include "support/missed_cases.h"
+#include "support/postgres.h"
+
+static pg_server server;
+
+static void open_postgres(li_engine_options *options)
+{
+    const li_part *part = li_part_postgres();
+    li_status status =
+        li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &options->queue, &options->store, &rig.err);
+
+    ck_assert_msg(status == LI_OK, "%s", rig.err.text);
+}
+
+static void set_up(void)
+{
+    pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
+    rig_set_up(open_postgres);
+}
+
+static void start_server(void)
+{
+    ck_assert_int_eq(pg_start(&server), 0);
+}
+
+static void stop_server(void)
+{
+    pg_end(&server);
+}
+
+/* Without the stored time, only the idempotency key is left, as when both engines read before either has written. */
+START_TEST(test_two_engines_make_up_for_a_missed_run_once)
+{
+    li_engine *first;
+
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    restart_at(5 * HOUR_MS + 20 * MINUTE_MS, HOURLY_ONE);
+    first = rig.w.engine;
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    await_runs(1);
+    rig_close();
+    if (_i == 1)
+        pg_ask(&server, "DELETE FROM lambdainvoke.setting WHERE tab = 'last-run'");
+    rig.w.engine = first;
+    await_runs(1);
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.event"), "0");
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.setting WHERE tab = 'last-run'"), "1");
+    ck_assert_int_eq(li_trigger_remove(first, "job", LI_Z, NULL), LI_OK);
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.setting WHERE tab = 'last-run'"), "0");
+}
+END_TEST
+
+Suite *suite_postgres_steps(void)
+{
+    Suite *suite = suite_create("postgres_steps");
+    TCase *tcase = tcase_create("one server");
+
+    if (!pg_find(&server)) {
+        printf("skipped: postgres_steps: no PostgreSQL server is installed: make all-deps\n");
+        return suite;
+    }
+    tcase_add_unchecked_fixture(tcase, start_server, stop_server);
+    tcase_add_checked_fixture(tcase, set_up, rig_tear_down);
+    tcase_set_timeout(tcase, 60);
+    add_step_cases(tcase);
+    add_step_restart_cases(tcase);
+    add_missed_cases(tcase);
+    tcase_add_loop_test(tcase, test_two_engines_make_up_for_a_missed_run_once, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}

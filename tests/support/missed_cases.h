@@ -1,0 +1,138 @@
+/* missed_cases.h - schedules that fall due while no process runs. The suites of SQLite and PostgreSQL run these cases. */
+#ifndef TESTS_SUPPORT_MISSED_CASES_H
+#define TESTS_SUPPORT_MISSED_CASES_H
+
+#include "support/stepped_clock.h"
+
+#define HOURLY "{\"expression\":\"rate(1 hour)\""
+#define HOURLY_ONE HOURLY ",\"missed\":\"one\"}"
+
+static void put_schedule(const char *options)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    spec.kind = li_z("schedule");
+    spec.id = spec.function = li_z("job");
+    spec.options = li_z(options);
+    ck_assert_msg(li_trigger_put(rig.w.engine, &spec, NULL, &rig.err) == LI_OK, "%s", rig.err.text);
+}
+
+/* Like an application, it puts the trigger at each start. */
+static void restart_at(int64_t after_ms, const char *options)
+{
+    rig_close();
+    set_date(TODAY_MS + after_ms);
+    rig_open();
+    put_schedule(options);
+}
+
+START_TEST(test_the_missed_runs_of_a_restart_are_replaced_by_one)
+{
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    restart_at(5 * HOUR_MS + 20 * MINUTE_MS, HOURLY_ONE);
+    await_runs(1);
+    check_contains(rig.event, "2027-01-01T01:00:");
+    restart_at(5 * HOUR_MS + 40 * MINUTE_MS, HOURLY_ONE);
+    await_runs(1);
+    restart_at(6 * HOUR_MS + 20 * MINUTE_MS, HOURLY_ONE); /* the phase has survived */
+    await_runs(2);
+    check_contains(rig.event, "2027-01-01T06:00:");
+}
+END_TEST
+
+START_TEST(test_a_restart_skips_only_the_runs_that_are_over_a_minute_late)
+{
+    static const char hourly[] = "{\"expression\":\"cron(0 * * * ? *)\"}";
+
+    set_date(TODAY_MS + MINUTE_MS);
+    rig_open();
+    put_schedule(hourly);
+    restart_at(3 * HOUR_MS + 2 * MINUTE_MS, hourly);
+    await_runs(0);
+    restart_at(7 * HOUR_MS + 1000, hourly);
+    await_runs(1);
+    check_contains(rig.event, "2027-01-01T07:00:00");
+    restart_at(7 * HOUR_MS + 2000, hourly);
+    await_runs(1);
+}
+END_TEST
+
+START_TEST(test_the_setting_missed_once_is_the_default_of_the_option)
+{
+    const char *options = _i == 0 ? HOURLY "}" : HOURLY ",\"missed\":\"none\"}";
+
+    rig_open();
+    put_schedule(options);
+    restart_at(2 * HOUR_MS + 20 * MINUTE_MS, options);
+    ck_assert_int_eq(li_config_set(rig.w.engine, "schedule.missed_once", 1, NULL), LI_OK);
+    await_runs(_i == 0 ? 1 : 0);
+}
+END_TEST
+
+START_TEST(test_a_missed_run_survives_a_change_of_the_input)
+{
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    restart_at(2 * HOUR_MS + 20 * MINUTE_MS, HOURLY ",\"missed\":\"one\",\"input\":{\"new\":1}}");
+    await_runs(1);
+    check_contains(rig.event, "new");
+}
+END_TEST
+
+START_TEST(test_runs_of_a_disabled_schedule_are_not_missed)
+{
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    ck_assert_int_eq(li_trigger_set_enabled(rig.w.engine, "job", LI_Z, 0, NULL), LI_OK);
+    step_clock(3 * HOUR_MS + 20 * MINUTE_MS);
+    ck_assert_int_eq(li_trigger_set_enabled(rig.w.engine, "job", LI_Z, 1, NULL), LI_OK);
+    restart_at(3 * HOUR_MS + 40 * MINUTE_MS, HOURLY_ONE);
+    await_runs(0);
+}
+END_TEST
+
+static void fire_while_paused(void)
+{
+    rig_open();
+    ck_assert_int_eq(li_function_pause(rig.w.engine, "job", LI_Z, NULL), LI_OK);
+    put_schedule(HOURLY_ONE);
+    step_clock(HOUR_MS + 20 * MINUTE_MS);
+    run_what_is_due();
+}
+
+START_TEST(test_a_run_is_not_repeated_after_a_kill)
+{
+    in_killed_process(fire_while_paused);
+    set_date(TODAY_MS + HOUR_MS + 40 * MINUTE_MS);
+    rig_open();
+    ck_assert_int_eq(li_function_resume(rig.w.engine, "job", LI_Z, NULL), LI_OK);
+    await_runs(1);
+}
+END_TEST
+
+START_TEST(test_a_schedule_waits_for_the_correction_of_a_boot_in_1970)
+{
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    restart_at(BOOT_MS - TODAY_MS, HOURLY_ONE);
+    await_runs(0);
+    set_date(TODAY_MS + 20 * MINUTE_MS);
+    await_runs(0);
+    step_clock(HOUR_MS);
+    await_runs(1);
+}
+END_TEST
+
+static void add_missed_cases(TCase *tcase)
+{
+    tcase_add_test(tcase, test_the_missed_runs_of_a_restart_are_replaced_by_one);
+    tcase_add_test(tcase, test_a_restart_skips_only_the_runs_that_are_over_a_minute_late);
+    tcase_add_loop_test(tcase, test_the_setting_missed_once_is_the_default_of_the_option, 0, 2);
+    tcase_add_test(tcase, test_a_missed_run_survives_a_change_of_the_input);
+    tcase_add_test(tcase, test_runs_of_a_disabled_schedule_are_not_missed);
+    tcase_add_test(tcase, test_a_run_is_not_repeated_after_a_kill);
+    tcase_add_test(tcase, test_a_schedule_waits_for_the_correction_of_a_boot_in_1970);
+}
+
+#endif
