@@ -1,0 +1,420 @@
+/* combinations.c - one process of a job queue, which combinations.py controls. It uses only the public API.
+ *
+ *     worker NAME jobs|released WHERE WORKERS|loop|sender CLOCK_OFFSET_MS
+ *
+ * It reads one command at a time from its standard input, and responds with a line "NAME ok ..." or "NAME error ...".
+ * Handlers print "NAME start ..." and "NAME end ...". All processes print into one pipe, which orders their lines.
+ * A job's payload is a JSON string of its name and its kind. A quick job succeeds, a failing job fails, and any other
+ * job waits until the command "release" gives it a result. */
+#include <lambdainvoke/lambdainvoke.h>
+#include <lambdainvoke/postgres.h>
+#include <lambdainvoke/sqlite.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { MAX_WORDS = 8, MAX_JOBS = 4096, MAX_QUEUED = 80, TIMEOUT_MS = 1800000, BACKOFF_MS = 100 };
+enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, N_RESULTS };
+
+static const char *const result_names[N_RESULTS] = { "", "ok", "fail", "refuse", "crash" };
+static const char *const functions[] = { "mail", "resize" };
+
+static const char *process_name;
+static li_engine *engine;
+static li_error err = LI_ERROR_INIT; /* of the thread that executes commands */
+static int is_loop;
+static atomic_llong clock_offset_ms;
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
+static int results[MAX_JOBS]; /* by the job's number; guarded by lock */
+static atomic_int is_stopping;
+
+/* Replaces libc's function for the whole process, so that the test can set the wall clock. */
+int clock_gettime(clockid_t id, struct timespec *now)
+{
+    long long ns;
+
+    if (syscall(SYS_clock_gettime, id, now) != 0)
+        return -1;
+    if (id != CLOCK_REALTIME)
+        return 0;
+    ns = now->tv_sec * 1000000000LL + now->tv_nsec + clock_offset_ms * 1000000;
+    now->tv_sec = ns / 1000000000;
+    now->tv_nsec = ns % 1000000000;
+    return 0;
+}
+
+static double monotonic_s(void)
+{
+    struct timespec now = { 0, 0 };
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+/* Prints a line with a single write, which a pipe does not mix with others. */
+__attribute__((format(printf, 1, 2))) static void say(const char *format, ...)
+{
+    char text[900];
+    char line[1024];
+    va_list arguments;
+    int len;
+
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    len = snprintf(line, sizeof line, "%s %s\n", process_name, text);
+    if (write(STDOUT_FILENO, line, (size_t)len) != len)
+        _exit(1);
+}
+
+static void must(li_status status)
+{
+    if (status == LI_OK)
+        return;
+    say("fatal %d %s", (int)status, err.text);
+    _exit(1);
+}
+
+static long long number(const char *text)
+{
+    return strtoll(text, NULL, 10);
+}
+
+/* ---- commands. Each gets its arguments, and may write a response. */
+
+static char response[800];
+
+/* FUNCTION JOB KIND DELAY_MS DATE_MS none|unique|idempotency KEY */
+static li_status send_job(char **words)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    char payload[64];
+    li_status status;
+    li_id id;
+
+    snprintf(payload, sizeof payload, "\"%s %s\"", words[1], words[2]);
+    options.delay_ms = (uint64_t)number(words[3]);
+    options.not_before_ms = (uint64_t)number(words[4]);
+    if (strcmp(words[5], "unique") == 0)
+        options.unique_key = li_z(words[6]);
+    if (strcmp(words[5], "idempotency") == 0)
+        options.idempotency_key = li_z(words[6]);
+    status = li_invoke_event(engine, words[0], LI_Z, payload, LI_Z, &options, &id, &err);
+    if (status == LI_OK)
+        li_id_format(&id, response);
+    return status;
+}
+
+/* FUNCTION JOB DATE */
+static li_status schedule(char **words)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    char options[200];
+
+    snprintf(options, sizeof options,
+             "{\"expression\": \"at(%s)\", \"missed\": \"one\", \"input\": \"\\\"%s quick\\\"\"}", words[2], words[1]);
+    spec.kind = li_z("schedule");
+    spec.function = li_z(words[0]);
+    spec.id = li_z(words[1]);
+    spec.options = li_z(options);
+    return li_trigger_put(engine, &spec, NULL, &err);
+}
+
+/* JOB */
+static li_status unschedule(char **words)
+{
+    return li_trigger_remove(engine, words[0], LI_Z, &err);
+}
+
+/* FUNCTION 0|1 */
+static li_status set_paused(char **words)
+{
+    if (number(words[1]))
+        return li_function_pause(engine, words[0], LI_Z, &err);
+    return li_function_resume(engine, words[0], LI_Z, &err);
+}
+
+/* FUNCTION LIMIT */
+static li_status set_limit(char **words)
+{
+    return li_function_set_concurrency(engine, words[0], LI_Z, number(words[1]), &err);
+}
+
+/* FUNCTION RETRIES */
+static li_status set_retries(char **words)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+
+    config.max_retries = number(words[1]);
+    config.backoff_ms = BACKOFF_MS;
+    config.backoff_max_ms = BACKOFF_MS;
+    config.jitter_percent = 0;
+    return li_event_config_put(engine, words[0], LI_Z, NULL, 0, &config, NULL, &err);
+}
+
+/* FUNCTION. The response is PAUSED LIMIT RETRIES. */
+static li_status get_settings(char **words)
+{
+    li_function_info function = { .size = sizeof function };
+    li_event_config_info config = { .size = sizeof config, .max_retries = -1 };
+    li_status status = li_function_describe(engine, words[0], LI_Z, NULL, 0, &function, &err);
+
+    li_event_config_get(engine, words[0], LI_Z, NULL, 0, &config, NULL);
+    snprintf(response, sizeof response, "%d %lld %lld", (int)function.is_paused,
+             (long long)function.reserved_concurrency, (long long)config.max_retries);
+    return status;
+}
+
+static li_status count_throttles(char **words)
+{
+    li_metrics metrics = { .size = sizeof metrics };
+    li_status status = li_metrics_get(engine, words[0], LI_Z, &metrics);
+
+    snprintf(response, sizeof response, "%llu", (unsigned long long)metrics.throttles);
+    return status;
+}
+
+/* ID. A job is gone when neither the queue nor its outcome says that it waits or runs. */
+static li_status find(char **words)
+{
+    li_event_info info = LI_EVENT_INFO_INIT;
+    li_outcome outcome = LI_OUTCOME_INIT;
+    const char *found = "gone";
+    li_status status;
+    li_id id;
+
+    li_id_parse(words[0], LI_Z, &id);
+    status = li_event_get(engine, &id, &info, &err);
+    if (status == LI_OK)
+        found = info.state == LI_EVENT_RUNNING ? "leased" : "queued";
+    else if (status != LI_E_NOT_FOUND)
+        return status;
+    else if (li_event_outcome(engine, &id, &outcome) == LI_OK && outcome.state < LI_EVENT_SUCCEEDED)
+        found = "without-outcome";
+    li_outcome_fini(&outcome);
+    snprintf(response, sizeof response, "%s", found);
+    return LI_OK;
+}
+
+static int32_t note_failure(void *id, const li_failed_event *event)
+{
+    if (memcmp(id, &event->id, sizeof event->id) != 0)
+        return 0;
+    snprintf(response, sizeof response, "failed (%s)", event->error_message);
+    return 1;
+}
+
+/* ID. The response is empty unless the job is listed as failed. */
+static li_status find_failure(char **words)
+{
+    li_id id;
+
+    li_id_parse(words[0], LI_Z, &id);
+    return li_event_each_failed(engine, NULL, 0, note_failure, &id, &err);
+}
+
+/* JOB RESULT */
+static li_status release(char **words)
+{
+    pthread_mutex_lock(&lock);
+    for (int i = OK; i < N_RESULTS; i++)
+        if (strcmp(words[1], result_names[i]) == 0)
+            results[number(words[0])] = i;
+    pthread_cond_broadcast(&released);
+    pthread_mutex_unlock(&lock);
+    return LI_OK;
+}
+
+/* OFFSET_MS */
+static li_status set_clock(char **words)
+{
+    clock_offset_ms = number(words[0]);
+    return LI_OK;
+}
+
+/* The handlers that wait succeed, and then the process exits. */
+static li_status stop(char **words)
+{
+    (void)words;
+    li_engine_stop(engine, 0, NULL, NULL);
+    pthread_mutex_lock(&lock);
+    is_stopping = 1;
+    pthread_cond_broadcast(&released);
+    pthread_mutex_unlock(&lock);
+    return LI_OK;
+}
+
+static const struct command {
+    const char *name;
+    li_status (*run)(char **words);
+} commands[] = {
+    { "send", send_job },   { "schedule", schedule },    { "unschedule", unschedule }, { "paused", set_paused },
+    { "limit", set_limit }, { "retries", set_retries },  { "settings", get_settings }, { "throttles", count_throttles },
+    { "find", find },       { "failure", find_failure }, { "release", release },       { "clock", set_clock },
+    { "stop", stop },
+};
+
+/* The driver waits for each response, so one read returns one command. */
+static void execute_command(void)
+{
+    char line[256] = "";
+    char *words[MAX_WORDS] = { line };
+    char *rest = line;
+    li_status status = LI_E_NOTSUP;
+
+    if (read(STDIN_FILENO, line, sizeof line - 1) <= 0)
+        _exit(1); /* the driver has gone */
+    for (int i = 0; i < MAX_WORDS && rest; i++)
+        words[i] = strsep(&rest, " \n");
+    response[0] = '\0';
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        if (strcmp(words[0], commands[i].name) == 0)
+            status = commands[i].run(words + 1);
+    if (status == LI_OK)
+        say("ok %s", response);
+    else
+        say("error %d %s", (int)status, err.text);
+}
+
+/* ---- the handler */
+
+/* A poll loop has no other thread, so its handler executes the commands meanwhile. */
+static int wait_for_result(long job)
+{
+    int result;
+
+    while (is_loop && results[job] == NO_RESULT && !is_stopping)
+        execute_command();
+    pthread_mutex_lock(&lock);
+    while (results[job] == NO_RESULT && !is_stopping)
+        pthread_cond_wait(&released, &lock);
+    result = results[job] == NO_RESULT ? OK : results[job];
+    results[job] = NO_RESULT;
+    pthread_mutex_unlock(&lock);
+    return result;
+}
+
+static int32_t handle(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    char *kind;
+    long job = strtol(li_invocation_get_payload(invocation, &len) + 1, &kind, 10);
+    int result = OK;
+
+    (void)environment;
+    (void)user;
+    say("start %ld %s %f", job, li_invocation_get_request_id(invocation), monotonic_s());
+    if (strncmp(kind, " failing", 8) == 0)
+        result = FAIL;
+    else if (strncmp(kind, " quick", 6) != 0)
+        result = wait_for_result(job);
+    if (result == CRASH)
+        raise(SIGKILL);
+    say("end %ld %s %f", job, result_names[result], monotonic_s());
+    if (result == OK)
+        return LI_DONE;
+    if (result == REFUSE)
+        li_invocation_no_retry(invocation);
+    li_invocation_fail(invocation, "Failure", "as the test asked");
+    return LI_FAILED;
+}
+
+/* ---- the process */
+
+static void log_line(void *self, int32_t level, const char *text, size_t text_len)
+{
+    (void)self;
+    if (level <= LI_LOG_WARN)
+        say("log %.*s", (int)text_len, text);
+}
+
+static const li_logger_ops logger_ops = { sizeof logger_ops, 1, LI_LOGGER_NO_HANDLERS, "test", log_line };
+static const li_logger logger = { &logger_ops, NULL };
+
+/* This is what the constructor of the C++ job queue does. */
+static void open_as_released(const li_part *part, const char *where)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    options.logger = &logger;
+    if (part)
+        must(li_part_open(&part, 1, where, LI_Z, NULL, &options.queue, &options.store, &err));
+    must(li_engine_new(&engine, &options, &err));
+    must(li_config_set(engine, "failed.events", 10000, &err));
+    li_config_set(engine, "async.throttle_wake", 2, NULL); /* release 0.4 refuses this value */
+}
+
+/* The condition lets this file compile with release 0.4, whose faults the test must find. */
+static void open_engine(const char *way, const char *where)
+{
+    const li_part *part = NULL;
+
+    if (strncmp(where, "sqlite:", 7) == 0)
+        part = li_part_sqlite();
+    if (strncmp(where, "postgresql:", 11) == 0)
+        part = li_part_postgres();
+    if (strcmp(way, "released") == 0)
+        open_as_released(part, where);
+#ifdef LAMBDAINVOKE_JOBS_H
+    else
+        must(li_jobs_open(&engine, part, part ? where : NULL, &logger, NULL, &err));
+#endif
+    must(li_config_set(engine, "limits.queued_events", MAX_QUEUED, &err));
+}
+
+static void register_function(const char *name)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z(name);
+    spec.handler = handle;
+    spec.timeout_ms = TIMEOUT_MS;
+    must(li_function_register(engine, &spec, NULL, &err));
+    must(li_function_set_recursion(engine, name, LI_Z, LI_RECURSION_ALLOW, &err)); /* a loop sends from its handler */
+}
+
+/* The engine runs only when its descriptor says so. A command does not make up for a wakeup that is missing. */
+static void run_loop(void)
+{
+    struct pollfd fds[] = { { li_engine_fd(engine), POLLIN, 0 }, { STDIN_FILENO, POLLIN, 0 } };
+
+    must(li_engine_run_until_idle(engine, NULL));
+    while (!is_stopping && poll(fds, 2, -1) > 0) {
+        if (fds[1].revents)
+            execute_command();
+        if (fds[0].revents && !is_stopping)
+            must(li_engine_run_until_idle(engine, NULL));
+    }
+}
+
+int main(int argc, char **argv)
+{
+    if (argc != 6)
+        return 2;
+    process_name = argv[1];
+    is_loop = strcmp(argv[4], "loop") == 0;
+    clock_offset_ms = number(argv[5]);
+    open_engine(argv[2], argv[3]);
+    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
+        register_function(functions[i]);
+    if (number(argv[4]) > 0)
+        must(li_engine_start(engine, (uint32_t)number(argv[4]), &err));
+    say("ok");
+    if (is_loop)
+        run_loop();
+    while (!is_stopping)
+        execute_command();
+    must(li_engine_stop(engine, TIMEOUT_MS, NULL, NULL));
+    must(li_engine_free(engine));
+    return 0;
+}

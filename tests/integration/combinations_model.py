@@ -1,0 +1,196 @@
+"""The model of combinations.py: which jobs of a job queue may start, which must start, and which may end.
+
+It does no I/O. The driver tells it what the processes have printed, and it raises Violation if a promise is broken.
+Where a race decides, such as whether the end of a job was stored before a kill, it allows both results."""
+
+import contextlib
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+UNLIMITED = -1
+BACKOFF_S = 0.1  # as in combinations.c
+ROUNDING_S = 0.03  # the library counts in milliseconds, and converts between clocks
+POISON_DEATHS = 3
+
+
+class Violation(AssertionError):
+    """The job queue has broken a promise."""
+
+
+def require(condition: object, problem: str) -> None:
+    if not condition:
+        raise Violation(problem)
+
+
+@dataclass
+class Function:
+    name: str
+    paused: int = 0
+    limit: int = UNLIMITED
+    retries: int = UNLIMITED
+    highest_limit: int = UNLIMITED
+    ceiling: int = UNLIMITED  # the most jobs that may run at once, given that processes may have an older limit
+
+
+@dataclass(eq=False)
+class Job:
+    number: int
+    function: Function
+    kind: str  # quick, failing, slow or crashing
+    id: str = ""
+    key: tuple[str, str] = ("none", "-")
+    earliest: float = 0.0  # by the monotonic clock
+    is_distant: bool = False  # it is not due during the test
+    is_dated: bool = False  # it waits for a time of the wall clock
+    is_scheduled: bool = False
+    is_optional: bool = False  # it need not start
+    running_in: str = ""  # the name of a process
+    counts_for_limit: bool = False  # it may not if it started before processes began to share a limit
+    last_process: str = ""
+    results: list[str] = field(default_factory=list)
+    retries: set[int] = field(default_factory=set)  # the settings since its last start; any of them may decide
+    deaths: int = 0  # of processes that may have held it
+    may_repeat: bool = False  # its last result may have died with its process
+    is_gone: bool = False  # all processes have confirmed that it has ended
+
+    def __str__(self) -> str:
+        return f"job {self.number} ({self.kind}, {self.function.name}, results {self.results}, {self.deaths} deaths)"
+
+    def may_succeed(self) -> bool:
+        return self.results[-1:] == ["ok"]
+
+    def may_fail(self) -> bool:
+        """Whether the job itself has given a reason to fail for good."""
+        last = self.results[-1] if self.results else ""
+        if last == "crash":
+            return self.deaths >= POISON_DEATHS
+        return last == "refuse" or (last == "fail" and self.results.count("fail") > min(self.retries))
+
+    def may_be_over(self) -> bool:
+        return not self.running_in and (self.may_succeed() or self.may_fail())
+
+    def must_be_over(self) -> bool:
+        if self.may_repeat or not self.may_be_over():
+            return False
+        # A failure that died with its process has used up no retry.
+        return self.results[-1] != "fail" or self.results.count("fail") - self.deaths > max(self.retries)
+
+
+class Model:
+    def __init__(self, is_shared: bool) -> None:
+        self.is_shared = is_shared
+        self.functions = [Function("mail"), Function("resize")]
+        self.jobs: dict[int, Job] = {}
+        self.workers: dict[str, int] = {}  # of each living process
+        self.next_number = 1
+        self.has_exact_clock = True  # a difference to the clock of a database is only an estimate
+
+    def pending(self) -> list[Job]:
+        return [job for job in self.jobs.values() if not job.is_gone]
+
+    def running(self) -> list[Job]:
+        return [job for job in self.jobs.values() if job.running_in]
+
+    def add(self, function: Function, kind: str) -> Job:
+        job = self.jobs[self.next_number] = Job(self.next_number, function, kind)
+        self.next_number += 1
+        return job
+
+    def accepted(self, job: Job, id: str) -> None:
+        """Check the ID that a send has returned, which is that of an earlier job if the key was taken."""
+        holders = [
+            other
+            for other in self.jobs.values()
+            if other is not job and other.function is job.function and other.key == job.key and job.key[0] != "none"
+        ]
+        lasts = job.key[0] == "idempotency"
+        for holder in holders:
+            if holder.id == id:
+                require(lasts or not holder.is_gone, f"{holder} has ended, but its key is still taken")
+                require(not job.id, f"{job} has started, although it is a duplicate of {holder}")
+                del self.jobs[job.number]
+                return
+        for holder in holders:
+            has_ended = holder.may_be_over() or holder.is_gone or holder.may_repeat
+            require(has_ended and not lasts, f"{job} was queued, although {holder} has its key")
+        job.id = id
+
+    def started(self, process: str, number: int, id: str, now: float) -> None:
+        require(number in self.jobs, f"job {number} has started, although it is a duplicate")
+        job = self.jobs[number]
+        function = job.function
+        if process not in self.workers:  # one of the last lines of a process that was killed
+            job.id, job.may_repeat = id, True
+            return
+        if job.is_scheduled and job.deaths and job.id not in ("", id):  # a crash may repeat a firing
+            job.is_gone, job.may_repeat = False, True
+        require(not job.is_distant, f"{job} has started days early")
+        require(now >= job.earliest - ROUNDING_S, f"{job} has started {job.earliest - now:.3f} seconds early")
+        require(not job.running_in, f"{job} has started while it is running")
+        require(not job.is_gone and not job.must_be_over(), f"{job} has started again after its end")
+        beside = [other for other in self.running() if other.function is function and other.counts_for_limit]
+        has_slot = function.ceiling == UNLIMITED or len(beside) < function.ceiling
+        require(has_slot, f"{job} has started beside {len(beside)} others, with a limit of {function.ceiling}")
+        job.id = id
+        job.running_in = job.last_process = process
+        job.counts_for_limit = True
+        job.retries = {function.retries} | (job.retries if job.may_repeat else set())
+        job.may_repeat = job.is_optional = False
+
+    def ended(self, process: str, number: int, result: str, now: float) -> None:
+        job = self.jobs[number]
+        job.results.append(result)
+        job.retries.add(job.function.retries)
+        if process not in self.workers:
+            return
+        job.running_in = ""
+        job.earliest = now + BACKOFF_S if result == "fail" and self.has_exact_clock else 0.0
+
+    def died(self, process: str) -> None:
+        del self.workers[process]
+        for job in self.jobs.values():
+            if job.last_process == process:
+                job.may_repeat = True
+                job.is_gone = False
+                job.running_in = ""
+                job.earliest = 0.0
+            if not job.is_gone and not job.is_distant:
+                job.deaths += 1
+
+    @contextlib.contextmanager
+    def changing_limit(self, function: Function, limit: int) -> Iterator[None]:
+        """During the change, jobs may start under either limit."""
+        function.limit = limit
+        function.highest_limit = max(function.highest_limit, limit)
+        function.ceiling = UNLIMITED
+        yield
+        for job in self.running():
+            if job.function is function:
+                job.counts_for_limit = not self.is_shared
+        # Processes that share a limit give back their shares of a higher one only after a while.
+        function.ceiling = function.highest_limit if self.is_shared and limit != UNLIMITED else limit
+
+    def set_retries(self, function: Function, retries: int) -> None:
+        function.retries = retries
+        for job in self.pending():
+            if job.function is function:
+                job.retries.add(retries)
+
+    def overdue(self) -> list[Job]:
+        """Return the jobs that must start or end without a further step. This is the promise of progress."""
+        return [job for job in self.pending() if self._must_move(job)]
+
+    def _must_move(self, job: Job) -> bool:
+        running = self.running()
+        if job.running_in:
+            return job.kind in ("quick", "failing")
+        if job.is_distant or job.is_optional:
+            return False
+        if job.function.paused or len(running) >= sum(self.workers.values()):
+            return False
+        beside = [other for other in running if other.function is job.function]
+        if job.function.limit != UNLIMITED and len(beside) >= job.function.limit:
+            return False
+        # The suspects of a crash take turns, and one that has its last chance holds up all jobs until it is alone.
+        has_last_chance = any(other.deaths >= POISON_DEATHS - 1 for other in self.pending())
+        return not (running and (job.deaths or has_last_chance))
