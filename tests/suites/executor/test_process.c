@@ -366,7 +366,7 @@ START_TEST(test_sigchld_stays_the_applications)
 }
 END_TEST
 
-/* No handler of a signal could do this: the guard does. */
+/* No signal handler could do this, so the guard does. It finds a process without our variables only by its group. */
 START_TEST(test_nothing_is_left_when_this_process_is_killed)
 {
     char left[300];
@@ -383,8 +383,10 @@ START_TEST(test_nothing_is_left_when_this_process_is_killed)
     if (host == 0) {
         ck_assert_int_eq(li_processes_new(&all, NULL), LI_OK);
         ck_assert_int_eq(li_processes_clean(all, left, NULL), LI_OK);
-        start(FAMILY "trap '' TERM HUP; while :; do sleep 1000; done");
+        start(FAMILY
+              "trap '' TERM HUP; env -i /bin/sh -c 'echo bare; exec /bin/sleep 60' & while :; do sleep 1000; done");
         wait_for_text("all\n");
+        wait_for_text("bare\n");
         raise(SIGKILL);
     }
     ck_assert_int_eq(waitpid(host, &status, 0), host);
