@@ -254,6 +254,11 @@ def test_servers_share_the_bytecode_of_the_python_client_unless_others_can_write
         with p:
             assert run(p, "F", is_cached) is True
         assert os.path.samestat(first, bytecode.stat()) and first.st_mtime_ns == bytecode.stat().st_mtime_ns
+        os.truncate(bytecode, 4096)    # as a full disk leaves it
+        for _ in "ignored", "written again":
+            with p:
+                assert run(p, "F", "r = sys.pycache_prefix") is None
+        assert bytecode.stat().st_size > 4096
         bytecode.parent.chmod(0o777)
         with p:
             assert run(p, "F", "r = os.path.islink(os.path.dirname(sys.modules['_lambdainvoke_client'].__cached__))") is False
