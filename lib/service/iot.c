@@ -28,6 +28,8 @@ typedef struct sql {
     const lii_occurrence *o;     /* NULL: only the syntax is looked at */
     lii_json_value payload;
     unsigned depth;
+    int selects_all;
+    int selects_values;
 } sql;
 
 static void skip(sql *s)
@@ -305,6 +307,7 @@ static void write_value(lii_json_writer *w, const value *v)
         lii_json_raw(w, v->raw.ptr, v->raw.len);
 }
 
+/* Writes the selected values, if w is not NULL. A * may stand anywhere in the list, and is only noted. */
 static int select_list(sql *s, lii_json_writer *w)
 {
     const char *from;
@@ -312,7 +315,11 @@ static int select_list(sql *s, lii_json_writer *w)
     value v;
 
     do {
-        skip(s);
+        if (sign(s, "*")) {
+            s->selects_all = 1;
+            continue;
+        }
+        s->selects_values = 1;
         from = s->p;
         if (!condition(s, &v))
             return 0;
@@ -366,13 +373,11 @@ static int run(sql *s, lii_json_writer *w)
 {
     lii_json_value topic;
     li_slice filter;
-    int is_all;
     value v;
 
     if (!word(s, "SELECT"))
         return fail(s, "SELECT");
-    is_all = sign(s, "*");
-    if ((!is_all || sign(s, ",")) && !select_list(s, w))
+    if (!select_list(s, w))
         return 0;
     if (!word(s, "FROM"))
         return fail(s, "a comma, AS or FROM");
@@ -422,23 +427,24 @@ static int matches(const li_trigger *t, const lii_occurrence *o)
     return run(&s, NULL);
 }
 
+/* The members of the message come first, so that a selected value of the same name takes precedence. */
 static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
 {
     sql s = sql_of(t, o);
+    sql whole = s;
     lii_json_value name, member;
     lii_json_writer w;
     size_t at = 0;
-    int is_all;
 
+    run(&whole, NULL);
     word(&s, "SELECT");
-    is_all = sign(&s, "*");
-    if (is_all && !sign(&s, ",")) {
+    if (!whole.selects_values) {
         lii_buf_add(event, s.payload.ptr, s.payload.len);
         return;
     }
     lii_json_begin(&w, event);
     lii_json_open(&w, '{');
-    while (is_all && lii_json_next(s.payload, &at, &name, &member)) {
+    while (whole.selects_all && lii_json_next(s.payload, &at, &name, &member)) {
         lii_json_raw(&w, name.ptr, name.len);
         lii_buf_add_byte(event, ':');
         w.needs_comma = 0;

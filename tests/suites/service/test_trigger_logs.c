@@ -288,6 +288,7 @@ static const struct {
 } rules[] = {
     { "SELECT * FROM 'sensors/+/state'", "{\"temperature\":21.50,\"room\":{\"name\":\"kitchen\"},\"on\":true}" },
     { "SELECT * FROM 'sensors/#'", "{\"temperature\":21.50,\"room\":{\"name\":\"kitchen\"},\"on\":true}" },
+    { "SELECT topic(2) AS id, * FROM 'sensors/#'", "{\"temperature\":21.50,\"room\":{\"name\":\"kitchen\"},\"on\":true,\"id\":\"r1\"}" },
     { "SELECT *, topic(2) AS id FROM \\\"sensors/#\\\"", "{\"temperature\":21.50,\"room\":{\"name\":\"kitchen\"},\"on\":true,\"id\":\"r1\"}" },
     { "SELECT * FROM 'sensors/+'", NULL },
     { "SELECT * FROM 'other/#'", NULL },
