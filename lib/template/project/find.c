@@ -1,5 +1,6 @@
 /* find.c - finds the templates of a project: one file, or the stacks in the output folder of CDK or the Serverless
  * Framework. project.c calls it. */
+#include "json/scan.h"
 #include "template/project/project.h"
 
 enum { STACKS_MAX = 500 };
@@ -95,7 +96,16 @@ static int add_output(li_project *p, const char *folder)
     return report_stages(p, folder, !has_stacks) || has_stacks;
 }
 
-/* cdk.json may name another output folder than cdk.out. */
+static void report_invalid_json(li_project *p, int is_error, const char *path, const char *text, size_t len)
+{
+    lii_json_error wrong = { 0, 0, 0, "it cannot be parsed" };
+
+    lii_json_check(text, len, LII_JSON_DEPTH, &wrong);
+    lii_project_add_problem(p, is_error, "", 0, 0, "%s%s:%u:%u: invalid JSON: %s", is_error ? "" : "warning: ", path,
+                            wrong.line, wrong.column, wrong.reason);
+}
+
+/* cdk.json may name another output folder than cdk.out. Returns 1 if stacks were found, or an error was reported. */
 static int add_cdk_output(li_project *p, const char *folder)
 {
     char path[2 * LII_PATH_SIZE];
@@ -103,17 +113,20 @@ static int add_cdk_output(li_project *p, const char *folder)
     size_t len = 0;
     char *text = lii_file_read(join_path(path, folder, "cdk.json"), &len, &why);
     cJSON *settings = NULL;
+    li_status status = text ? lii_doc_parse(text, len, &settings) : LI_OK;
     int is_found;
 
-    if (text && lii_doc_parse(text, len, &settings) == LI_E_NOMEM)
+    if (status == LI_E_NOMEM)
         p->is_out_of_memory = 1;
     output = lii_member_text(settings, "output");
     if (!output[0])
         output = "cdk.out";
     is_found = add_output(p, lii_path_is_absolute(output) ? output : join_path(path, folder, output));
+    if (status == LI_E_JSON)
+        report_invalid_json(p, !is_found, join_path(path, folder, "cdk.json"), text, len);
     cJSON_Delete(settings);
     free(text);
-    return is_found;
+    return is_found || status == LI_E_JSON;
 }
 
 static void search_folder(li_project *p, const char *folder)

@@ -257,6 +257,9 @@ START_TEST(test_a_missing_template_is_a_problem_that_says_what_to_do)
     save("cdk.json", "{}");
     ck_assert_int_eq(read_at(""), LI_E_INVALID);
     HAS(t.err.text, "run `cdk synth` first");
+    save("cdk.json", "{\n  \"output\": \"out\",\n}");
+    ck_assert_int_eq(read_at(""), LI_E_INVALID);
+    HAS(t.err.text, "cdk.json:3:1: invalid JSON");
     ck_assert_int_eq(li_project_apply(t.project, t.stack, NULL, NULL), LI_E_MISUSE);
 }
 END_TEST
