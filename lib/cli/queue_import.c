@@ -35,6 +35,7 @@ typedef struct importer {
     li_status told;              /* by the last put or resolve */
     li_status status;
     uint64_t n_events, n_settings, n_known, n_skipped;
+    char wrong[100]; /* why a number of the current line is invalid */
     li_error err;
 } importer;
 
@@ -301,12 +302,21 @@ static int read_bytes(importer *m, lii_json_value object, const char *name, size
     return 0;
 }
 
-static uint64_t number(lii_json_value object, const char *name)
+/* A number that is missing or null is 0. Many tools write 64-bit numbers as strings, so those are read too. Anything else
+ * leaves its explanation in m->wrong. */
+static uint64_t number(importer *m, lii_json_value object, const char *name, int64_t most)
 {
+    lii_json_value json = lii_json_get(object, name, strlen(name));
     int64_t value = 0;
 
-    lii_json_i64(lii_json_get(object, name, strlen(name)), &value);
-    return value > 0 ? (uint64_t)value : 0;
+    if (json.type == LII_JSON_NONE || json.type == LII_JSON_NULL)
+        return 0;
+    if (json.type == LII_JSON_STRING && lii_json_check(json.ptr + 1, json.len - 2, 1, NULL) == 0)
+        json = lii_json_root(json.ptr + 1, json.len - 2);
+    if (json.type == LII_JSON_NUMBER && lii_json_i64(json, &value) == 0 && value >= 0 && value <= most)
+        return (uint64_t)value;
+    snprintf(m->wrong, sizeof m->wrong, "%s must be a whole number between 0 and %lld", name, (long long)most);
+    return 0;
 }
 
 static int take_event(importer *m, lii_json_value event)
@@ -328,12 +338,14 @@ static int take_event(importer *m, lii_json_value event)
     e->header.tail_len = (uint32_t)len;
     e->payload = (const char *)(uintptr_t)payload;
     e->tail = (const char *)(uintptr_t)tail;
-    e->header.accepted_ms = number(event, "acceptedMs");
-    e->header.due_ms = number(event, "dueMs");
-    e->header.starts = (uint8_t)number(event, "starts");
-    e->header.function_failures = (uint8_t)number(event, "functionFailures");
-    e->header.system_failures = (uint16_t)number(event, "systemFailures");
-    m->outcomes[m->n] = (int32_t)number(event, "outcome");
+    e->header.accepted_ms = number(m, event, "acceptedMs", INT64_MAX);
+    e->header.due_ms = number(m, event, "dueMs", INT64_MAX);
+    e->header.starts = (uint8_t)number(m, event, "starts", UINT8_MAX);
+    e->header.function_failures = (uint8_t)number(m, event, "functionFailures", UINT8_MAX);
+    e->header.system_failures = (uint16_t)number(m, event, "systemFailures", UINT16_MAX);
+    m->outcomes[m->n] = (int32_t)number(m, event, "outcome", INT32_MAX);
+    if (m->wrong[0])
+        return -1;
     read_bytes(m, event, "record", &record, &len);
     m->records[m->n].ptr = (const char *)(uintptr_t)record;
     m->records[m->n].len = len;
@@ -399,6 +411,8 @@ static int take_line(void *user, const char *line, size_t len, size_t line_numbe
             lii_buf_clear(&m->bytes);
         }
     }
+    if (m->wrong[0])
+        bad.reason = m->wrong;
     if (failed)
         return cli_fail("queue", "line %zu: %s", line_number,
                         bad.reason ? bad.reason : "a required field is missing or invalid");

@@ -49,6 +49,16 @@ def test_idempotency_keys(uri: str) -> None:
     assert queue("import", uri, text=event(9, "a", IDEMPOTENCY_KEY)) == [imported(0, 0), SKIPPED % 1]
 
 
+def test_numbers_are_right_or_refused(path: str) -> None:
+    queue("import", path, text=event(1, "a", dueMs="1898457794450", starts="2"))
+    [exported] = [json.loads(line)["event"] for line in queue("export", path)]
+    assert (exported["dueMs"], exported["starts"]) == (1898457794450, 2)
+    for name, value in ("dueMs", "2030-02-28"), ("dueMs", -1), ("acceptedMs", 1.5), ("starts", 256), ("outcome", True):
+        command = [os.path.join(BUILD, "lambdainvoke"), "queue", "import", path]
+        done = subprocess.run(command, input=event(2, "b", **{name: value}), check=False, capture_output=True, text=True)
+        assert done.returncode == 1 and f"line 1: {name} must be a whole number" in done.stderr, done
+
+
 def test_a_setting_does_not_hide_a_failure(path: str) -> None:
     def limit_file_size() -> None:
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
@@ -65,6 +75,7 @@ for library in "sqlite", "postgres":
         skip(f"liblambdainvoke-{library} is not built")
 with tempfile.TemporaryDirectory() as folder:
     test_unique_keys(os.path.join(folder, "queue.db"))
+    test_numbers_are_right_or_refused(os.path.join(folder, "numbers.db"))
     test_a_setting_does_not_hide_a_failure(os.path.join(folder, "full.db"))
 with database("-c", "fsync=off") as db:
     test_unique_keys(db.uri())
