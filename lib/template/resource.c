@@ -146,11 +146,41 @@ static void put_key(li_template *t, lii_node *input, const lii_node *key)
     lii_tree_put_text(&t->tree, one, "KeyType", "HASH");
 }
 
-/* As DynamoDB's CreateTable has it: a server of --endpoint makes it, and nobody else does. */
+/* Copies a list of indexes without their ProvisionedThroughput. */
+static lii_node *on_demand_indexes(li_template *t, const lii_node *indexes)
+{
+    lii_node *copies = lii_tree_new(&t->tree, LII_LIST, NULL, indexes);
+
+    for (const lii_node *index = lii_tree_first_item(indexes); index; index = index->next) {
+        lii_node *copy = put_new(t, copies);
+
+        for (const lii_node *member = lii_tree_first_member(index); member; member = member->next)
+            if (strcmp(member->key, "ProvisionedThroughput") != 0)
+                lii_tree_put(&t->tree, copy, member->key, member);
+    }
+    return copies;
+}
+
+/* Templates of on-demand tables often have a throughput of 0, which CreateTable refuses. */
+static void put_billing(li_template *t, lii_node *input, const lii_node *properties)
+{
+    const lii_node *indexes = lii_tree_get(input, "GlobalSecondaryIndexes");
+    int is_on_demand = lii_tree_is(lii_value_get(t, properties, "BillingMode"), "PAY_PER_REQUEST");
+
+    if (!is_on_demand)
+        lii_copy(t, input, NULL, properties, "ProvisionedThroughput");
+    if (lii_tree_get(input, "ProvisionedThroughput"))
+        return;
+    lii_tree_put_text(&t->tree, input, "BillingMode", "PAY_PER_REQUEST");
+    if (lii_tree_is_list(indexes))
+        lii_tree_put(&t->tree, input, "GlobalSecondaryIndexes", on_demand_indexes(t, indexes));
+}
+
+/* Adds the input of DynamoDB's CreateTable. Only an emulator or an endpoint creates the table. */
 static void make_table(li_template *t, lii_resource *r)
 {
     static const char *const same[] = { "AttributeDefinitions", "KeySchema", "GlobalSecondaryIndexes",
-                                        "LocalSecondaryIndexes", "ProvisionedThroughput" };
+                                        "LocalSecondaryIndexes" };
     lii_node *input = lii_call_add(t, r, r->at, "CreateTable");
     lii_node *stream;
     size_t i;
@@ -160,8 +190,7 @@ static void make_table(li_template *t, lii_resource *r)
         lii_copy(t, input, NULL, r->properties, same[i]);
     if (strcmp(r->type, "AWS::Serverless::SimpleTable") == 0)
         put_key(t, input, lii_value_get(t, r->properties, "PrimaryKey"));
-    if (!lii_tree_get(input, "ProvisionedThroughput"))
-        lii_tree_put_text(&t->tree, input, "BillingMode", "PAY_PER_REQUEST");
+    put_billing(t, input, r->properties);
     lii_copy(t, input, NULL, r->properties, "StreamSpecification");
     stream = lii_tree_get(input, "StreamSpecification");
     if (lii_tree_is_map(stream))

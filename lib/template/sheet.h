@@ -108,6 +108,8 @@ struct li_template {
     const lii_included *included; /* NULL: the template itself is read */
     /* a missing value is an error, a warning, or not reported */
     enum { LII_REQUIRED, LII_OPTIONAL, LII_TENTATIVE } need;
+    /* the type of the resource is not used here, so a function that cannot be evaluated counts as a missing value */
+    int is_in_skipped_resource;
     unsigned n_missing; /* how often a value was missing */
     int depth;          /* of values in values */
     int is_quiet;       /* only errors are said: these values take no part in invoking */

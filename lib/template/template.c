@@ -260,9 +260,11 @@ static void check_values(li_template *t)
     t->need = LII_OPTIONAL;
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
+        t->is_in_skipped_resource = !lii_section_is_known(t, r->type);
         if (!r->is_left_out)
             settle_optional(t, r);
     }
+    t->is_in_skipped_resource = 0;
     t->need = LII_REQUIRED;
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;

@@ -29,7 +29,7 @@ lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at
     if (list && list->is_unknown)
         return NULL;
     if (!lii_tree_is_list(list) || list->n < least || list->n > most) {
-        lii_wrong_at(t, at, "%s", form);
+        lii_refuse_value(t, at, form);
         return NULL;
     }
     return list;

@@ -9,7 +9,10 @@
 
 static inline lii_node *lii_refuse_value(li_template *t, const lii_node *at, const char *why)
 {
-    lii_wrong_at(t, at, "%s", why);
+    if (t->is_in_skipped_resource)
+        lii_missing_at(t, at, "%s", why);
+    else
+        lii_wrong_at(t, at, "%s", why);
     return lii_unknown(t, at, "");
 }
 

@@ -80,7 +80,8 @@ lii_node *lii_take_stack_output(li_template *t, const lii_node *args, const lii_
     return lii_unknown(t, at, name ? name : "");
 }
 
-/* Networks of equal size within one, as 10.0.0.0/16, 6, 8. */
+/* Divides an IPv4 block into networks of equal size, as in [10.0.0.0/16, 6, 8]. For IPv6 and for a block that only AWS
+ * knows, the result is a placeholder. */
 lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at)
 {
     const lii_node *list =
@@ -97,10 +98,10 @@ lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at
         n = (unsigned)strtoul(list->first->next->text, NULL, 10);
     if (list->n == 3 && lii_tree_is_scalar(list->last))
         bits = (unsigned)strtoul(list->last->text, NULL, 10);
-    if (n < 1 || n > 256 || bits < 1 || bits > 32)
-        return REFUSE(t, at, "Fn::Cidr requires a count of 1 to 256 and 1 to 32 subnet bits");
     out->is_unknown = !lii_tree_is_scalar(list->first) ||
                       sscanf(list->first->text, "%3u.%3u.%3u.%3u", &a, &b, &c, &d) != 4;
+    if (n < 1 || n > 256 || bits < 1 || bits > (out->is_unknown ? 128u : 32u))
+        return REFUSE(t, at, "Fn::Cidr requires a count of 1 to 256, and 1 to 32 subnet bits, or up to 128 for IPv6");
     for (i = 0; i < n && !out->is_unknown; i++) {
         unsigned net = ((a << 24) | (b << 16) | (c << 8) | d) + (bits == 32 ? 0 : i << bits);
 

@@ -166,7 +166,7 @@ DOCUMENT_SOURCE = {"DatabaseName": one("a", "b"), "CollectionName": maybe("c"), 
 KEYS = [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": "at", "KeyType": "RANGE"}]
 INDEX = maybe([{"IndexName": "index", "KeySchema": KEYS, "Projection": {"ProjectionType": "ALL"}}])
 TABLE = {"AttributeDefinitions": [{"AttributeName": name, "AttributeType": one("S", "N")} for name in ("id", "at")], "KeySchema": one(KEYS, KEYS[:1]),
-         "GlobalSecondaryIndexes": INDEX, "LocalSecondaryIndexes": INDEX}
+         "GlobalSecondaryIndexes": INDEX, "LocalSecondaryIndexes": INDEX, "BillingMode": maybe("PAY_PER_REQUEST")}
 VIEW = {"StreamViewType": one("NEW_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES")}
 THROUGHPUT = maybe({"ReadCapacityUnits": 1, "WriteCapacityUnits": one(1, 2)})
 KEY_FILTER = maybe({"S3Key": {"Rules": [{"Name": "prefix", "Value": one("in/", "new/")}]}})

@@ -60,6 +60,11 @@ static const char *const warned[][3] = {
       RESOURCE("AWS::Serverless::GraphQLApi", "") "Outputs: {A: {Value: !Sub '${RKey.ApiKey} ${ServerlessUsagePlan}'}}",
       "" },
 
+    { "", RESOURCE("AWS::EC2::Subnet", "Ipv6CidrBlock: !Select [3, !Cidr ['2001:db8::/56', 4, 64]]"), "" },
+    { "", RESOURCE("AWS::EC2::VPC", "CidrBlock: {'Fn::New': a}"), "8:28: R: unknown intrinsic function Fn::New" },
+    { "", RESOURCE("AWS::EC2::VPC", "CidrBlock: !Select [5, !GetAZs '']"),
+      "8:16: R: Fn::Select: index 5 is out of range" },
+    { "", RESOURCE("AWS::EC2::VPC", "CidrBlock: !Join [a]"), "8:16: R: Fn::Join requires" },
     { "", RESOURCE("AWS::EC2::VPC", "CidrBlock: !Ref Gone"),
       "8:16: R: the parameter or resource \"Gone\" is not defined" },
     { "", "  R: {Type: 'AWS::EC2::VPC', DependsOn: Gone}\n",
@@ -87,6 +92,8 @@ END_TEST
 
 static const char *const refused[][3] = {
     { "Description: !Ref Gone", "", "6:19: F: the parameter or resource \"Gone\" is not defined\n" },
+    { "Description: !Select [1, !Cidr [10.0.0.0/8, 2, 64]]", "",
+      "6:31: F: Fn::Cidr requires a count of 1 to 256, and 1 to 32 subnet bits, or up to 128 for IPv6\n" },
     { "Role: !Ref P, Description: !Ref P", "",
       "2:17: parameter P: it has no Default and no value; pass --parameter P=VALUE\n" },
     { "Role: !If [C, a, b], Description: !If [C, a, b]", "Conditions: {C: !Equals [!Ref P, a]}",
@@ -149,6 +156,14 @@ static const char *const applied[][4] = {
       RESOURCE("AWS::Lambda::Alias",
                "FunctionName: !Ref F, Name: a, ProvisionedConcurrencyConfig: {ProvisionedConcurrentExecutions: 2}"),
       "PutProvisionedConcurrencyConfig", "\"Qualifier\":\"a\",\"ProvisionedConcurrentExecutions\":2" },
+    { "",
+      RESOURCE("AWS::DynamoDB::Table",
+               "BillingMode: PAY_PER_REQUEST, ProvisionedThroughput: {ReadCapacityUnits: 0},"
+               " GlobalSecondaryIndexes: [{IndexName: i, ProvisionedThroughput: {ReadCapacityUnits: 0}}]"),
+      "CreateTable", "\"GlobalSecondaryIndexes\":[{\"IndexName\":\"i\"}],\"BillingMode\":\"PAY_PER_REQUEST\"}" },
+    { "", RESOURCE("AWS::DynamoDB::Table", "BillingMode: PROVISIONED, ProvisionedThroughput: {ReadCapacityUnits: 2}"),
+      "CreateTable", "\"ProvisionedThroughput\":{\"ReadCapacityUnits\":2}}" },
+    { "Description: !Ref R", RESOURCE("AWS::S3::Bucket", ""), "CreateFunction", "\"Description\":\"r-bucket\"" },
 };
 
 START_TEST(test_an_applied_property_reaches_its_call)
