@@ -285,7 +285,9 @@ static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *er
     if (status == LI_OK)
         status = engine->queue_ops.open(engine->queue, &engine->queue_host, err);
     if (status == LI_OK) {
-        status = lii_queue_recover(engine, err);
+        status = lii_messages_restore(engine, err);
+        if (status == LI_OK)
+            status = lii_queue_recover(engine, err);
         if (status != LI_OK)
             engine->queue_ops.close(engine->queue);
     }

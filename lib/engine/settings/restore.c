@@ -166,34 +166,49 @@ static int32_t take_outcome(void *user, li_slice key, li_slice value)
     return 0;
 }
 
-li_status lii_settings_restore(li_engine *engine, li_error *err)
+typedef struct table_reader {
+    const char *table;
+    int32_t (*take)(void *user, li_slice key, li_slice value);
+} table_reader;
+
+/* No application has the engine yet, so this does not take its lock. */
+static li_status restore_tables(li_engine *engine, const table_reader *tables, size_t n, li_error *err)
 {
-    static const struct {
-        const char *table;
-        int32_t (*take)(void *user, li_slice key, li_slice value);
-    } tables[] = { { "function", take_function }, { "version", take_version }, { "alias", take_alias }, { "event-config", take_config },
-                   { "provisioned", take_provisioned }, { "local-queue", take_queue }, { "message", take_message },
-                   { "outcome", take_outcome } };
     li_status status = LI_OK;
     restorer r;
     size_t i;
 
-    status = lii_local_queues_keep(engine, &engine->store_ops, engine->store);
-    if (status != LI_OK)
-        return lii_failed(err, status);
     if (!engine->store_is_given)
         return LI_OK;
     memset(&r, 0, sizeof r);
     r.engine = engine;
     r.err = err;
-    /* the engine is not known to anybody yet: nothing needs its lock */
-    for (i = 0; i < sizeof tables / sizeof tables[0] && status == LI_OK && r.status == LI_OK; i++) {
+    for (i = 0; i < n && status == LI_OK && r.status == LI_OK; i++) {
         status = lii_store_each(engine, lii_slice(tables[i].table, LI_Z), tables[i].take, &r);
         if (status != LI_OK)
             lii_error(err, status, LI_DETAIL_NONE, tables[i].table, "the store's table \"%s\" cannot be read: %s",
                       tables[i].table, li_strerror(status));
     }
     return status == LI_OK ? r.status : status;
+}
+
+li_status lii_settings_restore(li_engine *engine, li_error *err)
+{
+    static const table_reader tables[] = { { "function", take_function }, { "version", take_version }, { "alias", take_alias },
+                                           { "event-config", take_config }, { "provisioned", take_provisioned },
+                                           { "local-queue", take_queue }, { "outcome", take_outcome } };
+    li_status status = lii_local_queues_keep(engine, &engine->store_ops, engine->store);
+
+    if (status != LI_OK)
+        return lii_failed(err, status);
+    return restore_tables(engine, tables, sizeof tables / sizeof tables[0], err);
+}
+
+li_status lii_messages_restore(li_engine *engine, li_error *err)
+{
+    static const table_reader messages = { "message", take_message };
+
+    return restore_tables(engine, &messages, 1, err);
 }
 
 void lii_lane_tombstone_locked(lii_lane *lane)

@@ -92,6 +92,25 @@ START_TEST(test_an_export_has_the_corrected_dates)
 }
 END_TEST
 
+START_TEST(test_a_message_stays_hidden_over_a_restart_after_a_step)
+{
+    li_local_message m = { .size = sizeof m };
+    li_local_queue *queue;
+
+    rig_open();
+    step_clock(_i == 0 ? DAY_MS : -DAY_MS);
+    queue = add_queue(rig.w.engine, "q");
+    ck_assert_int_eq(li_local_queue_send(queue, "a", 1, NULL, 0, NULL), LI_OK);
+    ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 1);
+    rig_close();
+    rig_open();
+    ck_assert_int_eq(li_local_queue_get(rig.w.engine, "q", LI_Z, &queue), LI_OK);
+    ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 0);
+    pass_time(HOUR_MS + MINUTE_MS);
+    ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 1);
+}
+END_TEST
+
 START_TEST(test_a_schedule_runs_without_room_for_idempotency_keys)
 {
     rig_open();
@@ -115,6 +134,7 @@ Suite *suite_sqlite_steps(void)
     tcase_add_test(tcase, test_the_time_between_two_runs_counts_after_a_step);
     tcase_add_test(tcase, test_a_delay_ends_on_a_device_that_never_knows_the_date_and_is_switched_off);
     tcase_add_test(tcase, test_an_export_has_the_corrected_dates);
+    tcase_add_loop_test(tcase, test_a_message_stays_hidden_over_a_restart_after_a_step, 0, 2);
     tcase_add_test(tcase, test_a_schedule_runs_without_room_for_idempotency_keys);
     suite_add_tcase(suite, tcase);
     return suite;
