@@ -451,17 +451,23 @@ static void count_attempt(lii_trigger_delivery *d)
     lii_build(d->trigger, &d->occasion->occurrence, &d->event);
 }
 
-/* The time in the idempotency key of a schedule's event, or 0 if it needs no key. The key drops the events of the other engines
- * that share the queue, and one that is sent again after a crash. */
-static uint64_t key_time_ms(const lii_trigger_delivery *d)
+/* Writes the idempotency key of a schedule's event, and returns 0 if it needs none. The key drops the events of the other
+ * engines that share the queue, and one that is sent again after a crash. A lone engine adds the offset of its clock, because
+ * after a step back it runs the same times again. */
+static int write_schedule_key(const lii_trigger_delivery *d, char *key, size_t size)
 {
     const li_trigger *t = d->trigger;
+    unsigned long long last_ms;
 
     if (!d->occasion || !lii_firing_of(t))
         return 0;
-    if (lii_engine_is_shared(t->engine))
-        return d->occasion->last_ms ? d->occasion->last_ms : d->occasion->occurrence.time_ms;
-    return lii_engine_is_durable(t->engine) && lii_last_run_is_kept(t) ? d->occasion->last_ms : 0;
+    last_ms = d->occasion->last_ms;
+    if (lii_engine_is_shared(t->engine)) {
+        snprintf(key, size, "%s %llu", t->id, last_ms ? last_ms : (unsigned long long)d->occasion->occurrence.time_ms);
+        return 1;
+    }
+    snprintf(key, size, "%s %llu %lld", t->id, last_ms, (long long)lii_engine_offset_ms(t->engine));
+    return last_ms != 0 && lii_engine_is_durable(t->engine) && lii_last_run_is_kept(t);
 }
 
 /* An engine that has its queue to itself goes without the key if limits.idempotency_keys is reached. */
@@ -481,7 +487,7 @@ static void start(lii_trigger_delivery *d)
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     li_trigger *t = d->trigger;
     li_status status;
-    char key[sizeof t->id + 24];
+    char key[sizeof t->id + 48];
     lii_buf tenant;
 
     count_attempt(d);
@@ -492,10 +498,8 @@ static void start(lii_trigger_delivery *d)
     status = d->event.status == LI_OK ? lii_trigger_allowed(t) : d->event.status;
     options.flags = t->is_foreign ? 0 : LI_INVOKE_TRUSTED;
     options.trace = lii_slice(d->trace, LI_Z);
-    if (key_time_ms(d) != 0) {
-        snprintf(key, sizeof key, "%s %llu", t->id, (unsigned long long)key_time_ms(d));
+    if (write_schedule_key(d, key, sizeof key))
         options.idempotency_key = lii_slice(key, LI_Z);
-    }
     lii_buf_init(&tenant, lii_triggers_bare(t->engine)->allocator);
     if (d->occasion && t->kind->code && t->kind->code->tenant)
         t->kind->code->tenant(t, &d->occasion->occurrence, &tenant);

@@ -121,6 +121,20 @@ START_TEST(test_a_schedule_runs_without_room_for_idempotency_keys)
 }
 END_TEST
 
+START_TEST(test_a_rate_goes_on_after_a_step_back_while_its_keys_are_remembered)
+{
+    rig_open();
+    ck_assert_int_eq(li_config_set(rig.w.engine, "async.idempotency_ms", DAY_MS, NULL), LI_OK);
+    put_schedule(HOURLY_ONE);
+    pass_time(HOUR_MS);
+    await_runs(1);
+    step_clock(-30 * MINUTE_MS);
+    run_what_is_due();
+    pass_time(40 * MINUTE_MS);
+    ck_assert_int_eq(rig.n_runs, 2);
+}
+END_TEST
+
 Suite *suite_sqlite_steps(void)
 {
     Suite *suite = suite_create("sqlite_steps");
@@ -136,6 +150,7 @@ Suite *suite_sqlite_steps(void)
     tcase_add_test(tcase, test_an_export_has_the_corrected_dates);
     tcase_add_loop_test(tcase, test_a_message_stays_hidden_over_a_restart_after_a_step, 0, 2);
     tcase_add_test(tcase, test_a_schedule_runs_without_room_for_idempotency_keys);
+    tcase_add_test(tcase, test_a_rate_goes_on_after_a_step_back_while_its_keys_are_remembered);
     suite_add_tcase(suite, tcase);
     return suite;
 }
