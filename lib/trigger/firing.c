@@ -219,14 +219,10 @@ void lii_firing_follow_step(li_engine *engine)
         li_trigger *t = r->locked.list[i];
         lii_firing *f = lii_firing_of(t);
 
-        if (!f || t->due.place == 0)
-            continue;
-        if (go_on_after(f, f->done_ms, now_ms) != f->done_ms) {
+        if (f && t->due.place != 0 && go_on_after(f, f->done_ms, now_ms) != f->done_ms) {
             f->done_ms = now_ms;
             move_on_locked(r, t, f, now_ms);
         }
-        if (lii_engine_is_shared(engine) && lii_last_run_is_kept(t))
-            f->is_unchecked = 1; /* other engines have gone on during a suspend */
     }
     set_timer_locked(r);
     pthread_mutex_unlock(&r->locked.lock);
@@ -474,6 +470,16 @@ static li_trigger *first_due_locked(lii_triggers *r, uint64_t now_ms)
     return first && first->due <= now_ms ? trigger_of(first->node) : NULL;
 }
 
+/* Whether the store may know that the due run has been made. A late engine cannot rely on the idempotency key of another
+ * engine's run, which may have expired. */
+static int needs_last_run_locked(const li_trigger *t, uint64_t now_ms)
+{
+    const lii_firing *f = lii_firing_of(t);
+    int is_late = now_ms - f->next_ms > LATE_MS;
+
+    return f->is_unchecked || (is_late && lii_engine_is_shared(t->engine) && lii_last_run_is_kept(t));
+}
+
 /* Moves a schedule past the runs that the store knows of. It opens the lock while it reads. */
 static li_status check_last_run_locked(lii_triggers *r, li_trigger *t)
 {
@@ -484,7 +490,7 @@ static li_status check_last_run_locked(lii_triggers *r, li_trigger *t)
     pthread_mutex_unlock(&r->locked.lock);
     status = lii_last_run_read(t, &last_ms);
     pthread_mutex_lock(&r->locked.lock);
-    if (status != LI_OK || !f->is_unchecked)
+    if (status != LI_OK)
         return status;
     f->is_unchecked = 0;
     if (t->due.place != 0 && last_ms > f->done_ms) {
@@ -508,9 +514,9 @@ void lii_firing_run(lii_timer *timer)
     t = first_due_locked(r, now_ms);
     if (t)
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-    if (t && lii_firing_of(t)->is_unchecked)
+    if (t && needs_last_run_locked(t, now_ms))
         status = check_last_run_locked(r, t);
-    else if (t)
+    if (t && status == LI_OK && t == first_due_locked(r, now_ms))
         run = take_run_locked(r, t, now_ms);
     if (status == LI_OK)
         set_timer_locked(r);

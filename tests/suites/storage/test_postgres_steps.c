@@ -57,6 +57,25 @@ START_TEST(test_two_engines_make_up_for_a_missed_run_once)
 }
 END_TEST
 
+/* The first engine is busy for longer than the idempotency key of the run lasts. */
+START_TEST(test_a_late_engine_does_not_repeat_the_run_of_another)
+{
+    li_engine *first;
+
+    rig_open();
+    ck_assert_int_eq(li_config_set(rig.w.engine, "async.idempotency_ms", 1, NULL), LI_OK);
+    put_schedule(HOURLY_ONE);
+    first = rig.w.engine;
+    rig.skipped_ms += HOUR_MS + 20 * MINUTE_MS;
+    rig_open();
+    await_runs(1);
+    rig_close();
+    rig.w.engine = first;
+    await_runs(1);
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.event"), "0");
+}
+END_TEST
+
 Suite *suite_postgres_steps(void)
 {
     Suite *suite = suite_create("postgres_steps");
@@ -73,6 +92,7 @@ Suite *suite_postgres_steps(void)
     add_step_restart_cases(tcase);
     add_missed_cases(tcase);
     tcase_add_loop_test(tcase, test_two_engines_make_up_for_a_missed_run_once, 0, 2);
+    tcase_add_test(tcase, test_a_late_engine_does_not_repeat_the_run_of_another);
     suite_add_tcase(suite, tcase);
     return suite;
 }
