@@ -59,12 +59,12 @@ LII_COLD int lii_engine_is_durable(const li_engine *engine)
     return (engine->queue_ops.caps & LI_QUEUE_DURABLE) != 0;
 }
 
-/* A queue and a store in one SQLite file commit in the order of the requests, so the two can share a commit. */
+/* This library's queue and store in one database commit in the order of the requests, so the two can share a commit. */
 LII_COLD void lii_engine_order_writes(li_engine *engine)
 {
-    int is_one_file = engine->queue == engine->store && engine->sharing.dates.follow;
+    int is_one_database = engine->queue == engine->store && engine->sharing.dates.follow;
 
-    if (engine->queue_ops.flush && !is_one_file)
+    if (engine->queue_ops.flush && !is_one_database)
         engine->queue_ops.flush(engine->queue);
 }
 

@@ -12,6 +12,7 @@
  *   keeper.c   heartbeats, dead hosts and maintenance
  *   watch.c    the keeper's thread, which also notices the events and settings of other hosts
  *   clock.c    converts between the host's clock and the database's
+ *   dates.c    moves the events that wait for a date, after a step of the host's wall clock
  *   outcome.c  the state of an event that another host may have run
  *   credit.c   reserved concurrency, which hosts lend each other
  *   cluster.c  what is told of the hosts
@@ -67,7 +68,7 @@ enum {
     X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
     X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
-    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(WRITER) X(FORGET_BATCHES) \
+    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
@@ -421,6 +422,9 @@ li_status lii_pg_ask_clock(lii_pg *q, lii_pg_link *link); /* and compare */
 void lii_pg_db_range(lii_pg *q, uint64_t ms, uint64_t *least,
                      uint64_t *most);        /* all that lii_pg_to_db ever made of ms */
 uint64_t lii_pg_keys_since(const lii_pg *q); /* li_queue_host.keys_since, by the database's clock */
+
+/* ---- dates.c */
+li_status lii_pg_follow_dates(void *self, int64_t offset_ms); /* lii_dates.follow */
 
 /* ---- watch.c */
 li_status lii_pg_keeper_start(lii_pg *q); /* and the lender; both calls may be repeated */

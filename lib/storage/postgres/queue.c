@@ -434,6 +434,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     if (q->sharing) {
         q->sharing->ops = &sharing_ops;
         q->sharing->self = q;
+        q->sharing->dates.follow = lii_pg_follow_dates;
+        q->sharing->dates.self = q;
     }
     return LI_OK;
 }

@@ -28,6 +28,7 @@
 #define COUNT_LOST(lost) "lost = lost + (is_entered AND lost < 255 AND NOT " WAS_UNSEEN(lost) ")::int, " \
                          "starts = starts - " WAS_UNSEEN(lost) "::int"
 
+#define IS_UNTRIED "lease = 0 AND starts = 0 AND failures = 0 AND throttles = 0"
 #define NOW_MS "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
 #define MAX_FAILURES "100000"
 #define LAST_CHANGE "SELECT revision, stamp FROM @.change ORDER BY revision DESC LIMIT 1"
@@ -286,6 +287,13 @@ static const char *const texts[LII_PG_N_SQL] = {
         "DELETE FROM @.batch WHERE id = ANY(ARRAY(SELECT id FROM @.batch b WHERE at < now() - interval '7 days' "
         "AND host IS NOT NULL AND NOT EXISTS (SELECT FROM @.host WHERE id = b.host) "
         "AND NOT EXISTS (SELECT FROM @.setting WHERE owner > 0 AND owner = b.id) LIMIT 10000 FOR UPDATE SKIP LOCKED))",
+    /* The next delayed events after the ID $1, along the index event_moved. A moved event stays in that index. */
+    [LII_PG_UNTRIED] = "SELECT id, key, coalesce(tail, '') FROM @.event WHERE due <> accepted AND id > $1::uuid "
+                       "AND " IS_UNTRIED " ORDER BY id LIMIT 1000",
+    [LII_PG_SET_DUE] =
+        "UPDATE @.event e SET due = greatest(d.due, e.accepted + 1) FROM unnest($1::bigint[], $2::bigint[]) AS d (key, due) "
+        "WHERE e.key = d.key AND e.key = ANY(ARRAY(SELECT key FROM @.event WHERE key = ANY($1::bigint[]) "
+        "AND " IS_UNTRIED " FOR UPDATE SKIP LOCKED))",
     [LII_PG_SAFETY] =
         "SELECT current_setting('fsync'), current_setting('synchronous_commit'), current_setting('synchronous_standby_names')",
 };

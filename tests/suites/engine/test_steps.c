@@ -8,6 +8,33 @@ static void set_up(void)
     rig_set_up(NULL);
 }
 
+static li_queue_ops memory_ops;
+
+/* An application's own queue cannot use li_queue_host.internal, so the engine moves its events. */
+static li_status open_without_internal(void *self, const li_queue_host *host, li_error *err)
+{
+    static li_queue_host public_part;
+
+    public_part = *host;
+    public_part.internal = NULL;
+    return memory_ops.open(self, &public_part, err);
+}
+
+static void open_own_queue(li_engine_options *options)
+{
+    static li_queue_ops ops;
+
+    ck_assert_int_eq(li_queue_memory_new(NULL, &options->queue), LI_OK);
+    ops = memory_ops = *options->queue.ops;
+    ops.open = open_without_internal;
+    options->queue.ops = &ops;
+}
+
+static void set_up_own_queue(void)
+{
+    rig_set_up(open_own_queue);
+}
+
 static void add_schedule(const char *options)
 {
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
@@ -159,6 +186,11 @@ Suite *suite_steps(void)
     tcase_add_test(tcase, test_a_rate_goes_on_after_a_step_back);
     tcase_add_test(tcase, test_a_step_does_not_end_a_visibility_timeout_or_the_retention_of_a_message);
     tcase_add_test(tcase, test_a_step_does_not_shorten_a_durable_wait);
+    suite_add_tcase(suite, tcase);
+    tcase = tcase_create("an application's queue");
+    tcase_add_checked_fixture(tcase, set_up_own_queue, rig_tear_down);
+    tcase_set_timeout(tcase, 60);
+    add_step_cases(tcase);
     suite_add_tcase(suite, tcase);
     return suite;
 }

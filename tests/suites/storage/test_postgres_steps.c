@@ -33,6 +33,32 @@ static void stop_server(void)
     pg_end(&server);
 }
 
+START_TEST(test_a_step_moves_many_dates_in_a_few_statements_and_no_other_row)
+{
+    enum { N = 2500 };
+    static const char commits[] = "SELECT sum(number) FROM lambdainvoke.batch";
+    static const char versions[] = "SELECT xmin FROM lambdainvoke.event ORDER BY key LIMIT 1";
+    static li_event_request requests[N];
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    long long n_commits, version;
+
+    rig_open();
+    send_later(0, HOUR_MS);
+    options.not_before_ms = TODAY_MS + HOUR_MS;
+    for (int i = 0; i < N; i++)
+        requests[i] = (li_event_request){ sizeof requests[i], li_z("job"), li_z("{}"), &options };
+    ck_assert_int_eq(li_invoke_events(rig.w.engine, requests, N, NULL, NULL, NULL), LI_OK);
+    n_commits = strtoll(pg_ask(&server, commits), NULL, 10);
+    version = strtoll(pg_ask(&server, versions), NULL, 10);
+    step_clock(-DAY_MS);
+    await_runs(0);
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.event WHERE due - accepted > 86400000"),
+                     "2500");
+    ck_assert_int_lt(strtoll(pg_ask(&server, commits), NULL, 10) - n_commits, 10);
+    ck_assert_int_eq(strtoll(pg_ask(&server, versions), NULL, 10), version);
+}
+END_TEST
+
 /* Without the stored time, only the idempotency key is left, as when both engines read before either has written. */
 START_TEST(test_two_engines_make_up_for_a_missed_run_once)
 {
@@ -91,6 +117,7 @@ Suite *suite_postgres_steps(void)
     add_step_cases(tcase);
     add_step_restart_cases(tcase);
     add_missed_cases(tcase);
+    tcase_add_test(tcase, test_a_step_moves_many_dates_in_a_few_statements_and_no_other_row);
     tcase_add_loop_test(tcase, test_two_engines_make_up_for_a_missed_run_once, 0, 2);
     tcase_add_test(tcase, test_a_late_engine_does_not_repeat_the_run_of_another);
     suite_add_tcase(suite, tcase);
