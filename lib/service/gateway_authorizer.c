@@ -160,7 +160,7 @@ static void answered(void *user, const li_trigger_answer *answer)
 {
     lii_occasion *occasion = user;
     li_trigger *t = ((lii_http *)occasion->occurrence.state)->route;
-    uint64_t now_ms = lii_engine_steady_ms(t->engine);
+    uint64_t now_ms = li_engine_now_ms(t->engine);
     uint64_t start_ms = occasion->occurrence.time_ms;
     uint64_t latency_ms = now_ms > start_ms ? now_ms - start_ms : 0;
 

@@ -1,5 +1,5 @@
 /* test_gateway.c - requests to the APIs of a template get what API Gateway would do, whichever form declares them.
- * Everything runs without sockets and on the virtual clock. The templates are in tests/data/gateway. */
+ * Everything runs without sockets, most on the virtual clock. The templates are in tests/data/gateway. */
 #include <lambdainvoke/services.h>
 #include <lambdainvoke/stack.h>
 #include <lambdainvoke/stream.h>
@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "support/fixture.h"
 #include "support/scarce.h"
+#include "support/stepped_clock.h"
 
 #define REST "/_aws/execute-api/rest/dev"
 #define HTTP "/_aws/execute-api/http/$default"
@@ -107,12 +108,12 @@ static li_status include(void *user, const char *name, li_slice *text, li_error 
     return LI_OK;
 }
 
-static void setup(void)
+static void open_on_clock(li_clock *clock)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
     memset(&t, 0, sizeof t);
-    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &t.clock), LI_OK);
+    t.clock = clock;
     t.memory.left = -1;
     t.allocator = (li_allocator){ &all_but_one_ops, &t.memory };
     options.allocator = &t.allocator;
@@ -124,6 +125,14 @@ static void setup(void)
     ck_assert_int_eq(li_handler_register(t.engine, "Backend", LI_Z, backend, NULL, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_handler_register(t.engine, "Check", LI_Z, authorizer, NULL, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_handler_register(t.engine, "Listener", LI_Z, listener, NULL, NULL, NULL), LI_OK);
+}
+
+static void setup(void)
+{
+    li_clock *clock;
+
+    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &clock), LI_OK);
+    open_on_clock(clock);
 }
 
 static void teardown(void)
@@ -214,7 +223,8 @@ static const char *send(const char *method, const char *target, const char *head
     t.response[0] = t.event[0] = t.heard[0] = '\0';
     ck_assert_int_eq(li_api_handle(t.api, &request, take_response, &stream), LI_OK);
     li_engine_run_until_idle(t.engine, NULL);
-    pass_seconds(3);
+    if (li_clock_is_virtual(t.clock))
+        pass_seconds(3);
     t.is_streamed = stream != NULL;
     while (stream && li_api_stream_read(stream, part, sizeof part, &n) == LI_OK && n > 0)
         add(part, n);
@@ -280,6 +290,21 @@ START_TEST(test_trg_106_a_token_authorizer_decides_and_its_context_reaches_the_f
         "{\"type\":\"TOKEN\",\"methodArn\":\"arn:aws:execute-api:us-east-1:000000000000:rest/dev/GET/token/1\","
         "\"authorizationToken\":\"good\"}");
     HAS(t.event, "\"authorizer\":{\"plan\":\"gold\",\"n\":\"1\",\"principalId\":\"u1\",\"integrationLatency\":");
+}
+END_TEST
+
+START_TEST(test_an_earlier_step_of_the_clock_is_no_part_of_an_authorizers_latency)
+{
+    static const char member[] = "\"integrationLatency\":";
+
+    teardown();
+    rig_set_up(NULL);
+    open_on_clock(rig.w.clock);
+    apply(forms[0], 0);
+    step_clock(-DAY_MS);
+    GETS(get(REST "/token/1", "good"), 200, "");
+    HAS(t.event, member);
+    check_about(strtoll(strstr(t.event, member) + strlen(member), NULL, 10), 0);
 }
 END_TEST
 
@@ -806,6 +831,7 @@ Suite *suite_gateway(void)
 
     tcase_add_checked_fixture(c, setup, teardown);
     tcase_add_loop_test(c, test_trg_106_a_token_authorizer_decides_and_its_context_reaches_the_function, 0, 3);
+    tcase_add_test(c, test_an_earlier_step_of_the_clock_is_no_part_of_an_authorizers_latency);
     tcase_add_loop_test(c, test_trg_106_a_cached_policy_is_evaluated_for_each_request_until_it_expires, 0, 3);
     tcase_add_loop_test(c, test_trg_106_a_request_authorizer_gets_the_request_without_its_body, 0, 3);
     tcase_add_loop_test(c, test_trg_106_an_http_api_has_simple_responses_and_policies, 0, 3);
