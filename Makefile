@@ -19,7 +19,11 @@ endif
 
 BUILD ?= build
 # One folder has one name, in this run and the next: what depends on what is kept by name.
-override BUILD := $(patsubst $(CURDIR)/%,%,$(BUILD))
+# patsubst would split a CURDIR that has a space, so | marks the start of the path for subst.
+override BUILD := $(subst |,,$(subst |$(CURDIR)/,,|$(BUILD)))
+ifneq ($(word 2,$(BUILD)),)
+$(error BUILD must not contain a space, but is '$(BUILD)'. Use a relative path or a symbolic link)
+endif
 PREFIX ?= /usr/local
 LIBDIR ?= $(PREFIX)/lib
 INCLUDEDIR ?= $(PREFIX)/include
@@ -234,6 +238,11 @@ D_GUIDE := $(DESTDIR)$(DOCDIR)/guide
 GUIDE_FILES := $(wildcard man/guide/*)
 D_UNIT := $(if $(and $(HOST),$(UNITDIR)),$(DESTDIR)$(UNITDIR))
 D_MANS := $(patsubst %,$(D_MAN)/man%,$(sort $(subst .,,$(suffix $(MAN)))))
+# The recipes would take a path with a space as two paths, and create or remove files at both.
+ifneq ($(filter install uninstall,$(MAKECMDGOALS)),)
+$(foreach name,D_INCLUDE D_LIB D_BIN D_MAN D_GUIDE D_UNIT,$(if $(word 2,$($(name))),\
+    $(error The installation path must not contain a space, but is '$($(name))'. Use a symbolic link as PREFIX or DESTDIR)))
+endif
 INSTALLED_SO := $(CORE_SO) $(PARTS_SO) $(call part_so,$(MERGED))
 SO_NAMES := $(foreach l,$(notdir $(INSTALLED_SO)),$(l) $(l).$(SOVERSION) $(l).$(VERSION))
 # A page's functions are the names of its NAME section; each gets a link to the page.

@@ -21,7 +21,7 @@ node-package: $(NODE_WASM)
 	    (cd "$$zig/lib/libc" && tail -n +1 wasi/LICENSE wasi/LICENSE-MIT wasi/libc-bottom-half/cloudlibc/LICENSE musl/COPYRIGHT) \
 	    > $(NODE_DIR)/LICENSE.wasi-libc
 	$(Q)sed 's|@VERSION@|$(VERSION)|' examples/node/package.json.in > $(NODE_DIR)/package.json
-	$(Q)cd $(NODE_DIR) && npm pack --silent --pack-destination $(abspath $(BUILD)) > /dev/null
+	$(Q)cd $(NODE_DIR) && npm pack --silent --pack-destination '$(abspath $(BUILD))' > /dev/null
 	@ls $(BUILD)/lambdainvoke-$(VERSION).tgz
 
 $(CROSS)/wasi/node/%.o: examples/node/%.c examples/node/addon.h lib/base/private.h $(wildcard include/lambdainvoke/*.h)

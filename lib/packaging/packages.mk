@@ -34,7 +34,7 @@ PYTHON_DIR := $(BUILD)/python
 
 .PHONY: wheel python-source
 wheel: python-source ## a wheel of the Python package, with the library in it
-	$(Q)$(PYTHON) -m pip wheel -q --disable-pip-version-check --no-deps -w $(BUILD) $(abspath $(PYTHON_DIR))
+	$(Q)$(PYTHON) -m pip wheel -q --disable-pip-version-check --no-deps -w $(BUILD) '$(abspath $(PYTHON_DIR))'
 	@ls $(BUILD)/lambdainvoke-$(VERSION)-*.whl
 
 python-source: $(SINGLE)/lambdainvoke.c

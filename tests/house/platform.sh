@@ -30,10 +30,11 @@ grep -nE "\b($inlined)\(" $portable | refuse 'Use lii_os_now_ns, lii_os_wall_ms,
 iso='(m|c|re)alloc|free|mem(chr|cmp|cpy|move|set)|bcmp|str(n?cat|r?chr|n?cmp|n?casecmp|n?cpy|c?spn|dup|error|n?len|pbrk|str|to[dfl]|toll|toull?)'
 iso="$iso|v?sn?printf|sscanf|qsort|bsearch|ato[fil]|atoll|l{0,2}abs|longjmp|setjmp|is[a-z]+|to(lower|upper)|(fabs|floor|ceil|l{0,2}round|trunc|fmod|pow|sqrt|log|log2|log10|exp|ldexp|frexp)f?"
 threads='pthread_(mutex|mutexattr|rwlock)_[a-z]*|pthread_cond_(init|destroy|wait|signal|broadcast)|pthread_(self|equal|join|once)|sched_yield'
-objects=$(echo "$portable" | sed -n "s|^\(.*\)\.c\$|${BUILD:-build}/obj/\1.o|p" | while read -r object; do [ ! -f "$object" ] || echo "$object"; done)
+folder=${BUILD:-build}/obj
+objects=$(echo "$portable" | sed -n 's|\.c$|.o|p' | while read -r object; do [ ! -f "$folder/$object" ] || echo "$object"; done)
 [ -n "$objects" ] || { echo 'the library is not built'; exit 77; }
 # shellcheck disable=SC2086  # a list
-nm -A --undefined-only $objects | grep -vE " ($iso|$threads|$inlined|_.*|lii?_.*|cJSON_.*|yaml_.*|sqlite3_.*|nettle_.*|unz.*)\$" |
+(cd "$folder" && nm -A --undefined-only $objects) | grep -vE " ($iso|$threads|$inlined|_.*|lii?_.*|cJSON_.*|yaml_.*|sqlite3_.*|nettle_.*|unz.*)\$" |
     refuse 'Call this through base/os.h.' || bad=1
 
 [ $bad = 0 ] && echo "$(echo "$portable" | wc -l) files use the system only through base/os.h"

@@ -4,8 +4,8 @@ so=$BUILD/liblambdainvoke.so
 if [ -f "$so" ] && [ -z "${SAN:-}${ASSERTIONS:-}" ]; then
     # REL-41: no call that ends or prints. The executor signals its child processes, and its workers exit. os_stderr.c prints only if
     # the application asks for it.
-    objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/|/os_stderr' | sed "s|^|$BUILD/obj/|; s|c\$|o|")
-    bad=$(nm --undefined-only $objects | awk '{ print $2 }' | sort -u |
+    objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/|/os_stderr' | sed 's|c$|o|')
+    bad=$(cd "$BUILD/obj" && nm --undefined-only $objects | awk '{ print $2 }' | sort -u |
         grep -xE 'abort|exit|_exit|_Exit|quick_exit|raise|kill|puts|putchar|printf|vprintf|fprintf|vfprintf|perror|fputs|fwrite|stdout|stderr|__assert_fail|__printf_chk|__fprintf_chk')
     [ -z "$bad" ] || { echo "the library calls: $bad"; exit 1; }
     # it links libc and, where it needs them, pthreads; nobody who compiles against it has to have more
