@@ -11,5 +11,6 @@ release: ## the source archive, the single file, the wheels, the npm package and
 	$(Q)cp $(addprefix $(BUILD)/lambdainvoke-,$(VERSION).tar.gz single-$(VERSION).tar.gz $(VERSION).tgz) $(RELEASE)
 	$(Q)cd $(RELEASE) && sha256sum lambdainvoke* > SHA256SUMS && cat SHA256SUMS
 
-npm-tag: ## commit the npm package of build/release under the tag npm-vVERSION, for npm install git+URL#TAG
+# With -j, npm-tag waits for a release that the same command builds.
+npm-tag: $(filter release,$(MAKECMDGOALS)) ## commit the npm package of build/release under the tag npm-vVERSION, for npm install git+URL#TAG
 	$(Q)sh lib/packaging/npm-tag.sh $(RELEASE)/lambdainvoke-$(VERSION).tgz npm-v$(VERSION)
