@@ -9,15 +9,25 @@ import sys
 
 DEBIAN_CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 OTHER_CA_BUNDLES = ("/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem")
+DEBIAN_OPENSSL_CERTS = "/usr/lib/ssl/certs"
+
+
+def _name_ca_bundle() -> None:
+    """Names the system's CA certificates for the bundled libcurl and OpenSSL, which know only Debian's paths."""
+    found = next(filter(os.path.exists, (DEBIAN_CA_BUNDLE, *OTHER_CA_BUNDLES)), None)
+    if not found:
+        return
+    if found != DEBIAN_CA_BUNDLE and not os.environ.get("AWS_CA_BUNDLE"):
+        os.environ["AWS_CA_BUNDLE"] = found
+    is_chosen = os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR")
+    if not is_chosen and not os.path.exists(DEBIAN_OPENSSL_CERTS):    # librdkafka uses OpenSSL's default paths
+        os.environ["SSL_CERT_FILE"] = found
 
 
 def _run(name: str) -> None:
     for number in (signal.SIGPIPE, signal.SIGXFSZ):    # Python ignores these, and the program would inherit that
         signal.signal(number, signal.SIG_DFL)
-    if not os.environ.get("AWS_CA_BUNDLE") and not os.path.exists(DEBIAN_CA_BUNDLE):    # the bundled libcurl knows only Debian's path
-        found = next(filter(os.path.exists, OTHER_CA_BUNDLES), None)
-        if found:
-            os.environ["AWS_CA_BUNDLE"] = found
+    _name_ca_bundle()
     program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bin", name)
     try:
         os.execv(program, [name, *sys.argv[1:]])
