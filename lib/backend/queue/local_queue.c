@@ -452,7 +452,9 @@ static uint64_t next_ms(li_local_queue *q, int is_now_if_ready)
 
 uint64_t li_local_queue_next_visible_ms(li_local_queue *queue)
 {
-    return next_ms(queue, 0);
+    uint64_t steady_ms = next_ms(queue, 0);
+
+    return lii_shift_ms(steady_ms, lii_local_offset(queue));
 }
 
 uint64_t lii_local_queue_next_ready_ms(li_local_queue *queue)

@@ -130,6 +130,7 @@ START_TEST(test_a_step_does_not_end_a_visibility_timeout_or_the_retention_of_a_m
     ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 1);
     set_date(TODAY_MS);
     ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 0);
+    check_about(li_local_queue_next_visible_ms(queue), TODAY_MS + HOUR_MS);
     pass_time(HOUR_MS);
     ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 1);
     check_about(m.sent_ms, TODAY_MS);
