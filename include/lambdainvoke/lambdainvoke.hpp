@@ -127,6 +127,20 @@ class no_retry : public std::runtime_error
     using std::runtime_error::runtime_error;
 };
 
+namespace internal
+{
+
+/* A negative duration would become centuries as an unsigned number. */
+inline uint64_t forward_ns(const char *caller, std::chrono::nanoseconds time)
+{
+    if (time.count() < 0)
+        throw error(LI_E_INVALID, std::string(caller) + " needs a duration of 0 or more, but got " +
+                                      std::to_string(time.count()) + " ns");
+    return static_cast<uint64_t>(time.count());
+}
+
+} // namespace internal
+
 /* The optional second parameter of a handler. It is valid while the handler runs. */
 class context
 {
@@ -158,7 +172,7 @@ class context
     /* On a virtual clock, adds this time to the duration of the invocation. */
     void simulate(std::chrono::nanoseconds time) const
     {
-        li_invocation_simulate(invocation_, static_cast<uint64_t>(time.count()));
+        li_invocation_simulate(invocation_, internal::forward_ns("simulate()", time));
     }
     li_invocation *get() const noexcept
     {
@@ -951,7 +965,7 @@ class engine
     /* Advances the virtual clock, and runs everything that becomes due on the way. */
     void advance(std::chrono::nanoseconds time)
     {
-        const li_status status = li_clock_advance(clock(), static_cast<uint64_t>(time.count()), nullptr);
+        const li_status status = li_clock_advance(clock(), internal::forward_ns("advance()", time), nullptr);
         if (status == LI_E_NOTSUP)
             throw error(status, "advance() needs a virtual clock; pass one in li_engine_options.clock, or call run()");
         check(status);

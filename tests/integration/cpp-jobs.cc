@@ -82,6 +82,20 @@ static void errors_say_what_to_do()
 #endif
 }
 
+static void a_virtual_clock_does_not_go_back()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    const auto before = jobs.now();
+    jobs.function("wait", [](std::string_view, lambdainvoke::context &context) {
+        expect_error("simulate() needs a duration of 0 or more, but got -1 ns", [&] { context.simulate(-1ns); });
+    });
+    jobs.send("wait");
+    expect_error("advance() needs a duration of 0 or more, but got -1000 ns", [&] { jobs.advance(-1us); });
+    jobs.advance(0s);
+    assert(jobs.now() == before);
+    assert(jobs.counts().succeeded == 1);
+}
+
 static void a_handler_can_send_while_the_destructor_waits()
 {
     std::promise<void> started;
@@ -223,6 +237,7 @@ try {
     long_chains_need_allow_recursion();
     ids_convert_to_text_and_back();
     errors_say_what_to_do();
+    a_virtual_clock_does_not_go_back();
     a_handler_can_send_while_the_destructor_waits();
     a_job_queue_has_its_own_defaults();
     duplicates_are_reported_and_batches_are_whole();
