@@ -943,7 +943,8 @@ class engine
         check(li_event_discard(get(), &id, &detail), &detail);
     }
 
-    /* Returns the outcome of an event, without its invocation record. */
+    /* Returns the outcome of an event, without its invocation record. With PostgreSQL, call it in the process that sent
+     * the event, because other processes may not know the ID. */
     li_outcome outcome(const li_id &id) const
     {
         li_outcome outcome = LI_OUTCOME_INIT;
