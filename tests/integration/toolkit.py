@@ -80,10 +80,28 @@ def test_a_download_has_no_private_files() -> None:
     private = ".env", ".npmrc", ".aws/credentials", "lib/.env.local", "lib/prod.env"
     p = project({"template.yaml": template(F=function("src")), "src-keys/key": "secret",
                  **{f"src/{name}": code.get(name, "secret") for name in (*code, *private)}})
-    for name, target in ("file", "../src-keys/key"), ("folder", "../src-keys"), ("main.py", "app.py"):
+    for name, target in ("file", "../src-keys/key"), ("folder", "../src-keys"), ("main.py", "app.py"), ("settings", ".env"), ("aws", ".aws"):
         os.symlink(target, p.path(f"src/{name}"))
     with p:
         assert download(find_location(p)) == {**code, "main.py": "code"}
+
+
+def has_lock(p: Project, file: str) -> bool:
+    with open("/proc/locks") as locks:
+        return any("POSIX" in line and f":{os.stat(p.path(file)).st_ino} " in line for line in locks)
+
+
+def test_the_servers_own_files_are_never_opened(database: str, *options: str) -> None:
+    """Closing a descriptor of the SQLite file would release the server's locks on it."""
+    layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "src"}}
+    files = {"template.yaml": template(F=function("src", Layers=[{"Ref": "L"}]), L=layer), "src/app.py": PYTHON, "src/variables.json": "{}"}
+    p = project(files, "--env-vars", "src/variables.json", "--no-mounts", *options)
+    with p:
+        os.symlink(os.path.relpath(database, "src"), p.path("src/link"))
+        assert has_lock(p, database)
+        assert download(find_location(p)) == {"app.py": PYTHON}
+        assert p.host.invoke("F")[0] == 200
+        assert has_lock(p, database)
 
 
 def test_a_folder_is_not_downloaded_where_requests_must_be_signed() -> None:
@@ -101,4 +119,6 @@ if __name__ == "__main__":
     test_toolkit()
     test_download_follows_the_folder()
     test_a_download_has_no_private_files()
+    test_the_servers_own_files_are_never_opened("src/data/lambdainvoke.db", "--data", "src/data")
+    test_the_servers_own_files_are_never_opened("src/queue.db", "--queue", "sqlite:src/queue.db")
     test_a_folder_is_not_downloaded_where_requests_must_be_signed()

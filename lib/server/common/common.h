@@ -3,10 +3,12 @@
 #ifndef SERVER_COMMON_H
 #define SERVER_COMMON_H
 
+#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include <cjson/cJSON.h>
@@ -184,6 +186,21 @@ static inline uint64_t clock_ms(clockid_t clock)
 
 /* ---- options.c: returns -1 to continue, or an exit status */
 int options_read(server_options *o, int argc, char **argv);
+
+/* ---- own_files.c: what a walk through a project's folders leaves out */
+
+enum { OWN_FILES_MAX = 13 };
+
+/* All zeros is an empty set. */
+typedef struct own_files {
+    struct stat each[OWN_FILES_MAX];
+    size_t n;
+} own_files;
+
+void own_files_add_storage(own_files *files, const server_options *o); /* the folder of --data, and the SQLite files */
+void own_files_add_secrets(own_files *files, const server_options *o); /* the files of keys and variables that options name */
+int own_files_have(const own_files *files, const struct stat *info);
+int own_files_find_queue(const server_options *o, char path[PATH_MAX]); /* 0 unless --queue sqlite:FILE is given */
 
 /* ---- log.c */
 

@@ -32,6 +32,7 @@ typedef struct packer {
     int is_download;
     int has_warned; /* of a virtual environment */
     int is_bundle;  /* its node_modules only stands in for the SDK of AWS's runtime */
+    own_files left_out;
     struct stat parents[PACK_DEPTH_MAX];
     li_error *err;
 } packer;
@@ -139,16 +140,24 @@ static int is_in_root(const packer *p, const char *real)
     return strncmp(real, p->real_root, len) == 0 && strchr("/", real[len]) != NULL;
 }
 
-/* The folder is often the whole project, whose hidden files and links may hold keys. Deeper hidden files, such as
- * node_modules/.prisma, are code. */
-static int may_be_private(const packer *p, int depth)
+/* The path is relative to the root. Deeper hidden files, such as node_modules/.prisma, are code. */
+static int is_private_name(const char *path)
 {
-    const char *name = strrchr(p->path, '/') + 1;
-    char real[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    const char *name = slash ? slash + 1 : path;
 
-    if ((depth == 1 && name[0] == '.') || fnmatch(".env*", name, 0) == 0 || fnmatch("*.env", name, 0) == 0)
+    return path[0] == '.' || fnmatch(".env*", name, 0) == 0 || fnmatch("*.env", name, 0) == 0;
+}
+
+/* The folder is often the whole project, whose hidden files and links may hold keys. */
+static int may_be_private(const packer *p)
+{
+    char real[PATH_MAX];
+    const char *target = real + strlen(p->real_root);
+
+    if (is_private_name(p->path + p->root_len + 1) || !realpath(p->path, real) || !is_in_root(p, real))
         return 1;
-    return !realpath(p->path, real) || !is_in_root(p, real);
+    return is_private_name(target + strspn(target, "/"));
 }
 
 /* A virtual environment belongs to the interpreter of one machine. Other folders of these names are ordinary code. */
@@ -218,7 +227,7 @@ static li_status add_folder(packer *p, int depth)
     return status;
 }
 
-/* Broken links, sockets and devices are left out. */
+/* Broken links, sockets, devices and the server's own files are left out. */
 static li_status add_path(packer *p, int depth)
 {
     struct stat info;
@@ -229,13 +238,15 @@ static li_status add_path(packer *p, int depth)
         return fail(p, LI_E_TOO_LARGE, "the folders are nested too deeply");
     if (p->n_entries > ENTRIES_MAX)
         return fail(p, LI_E_TOO_LARGE, "the folder has more than 65,000 files");
-    if (p->is_download && depth > 0 && may_be_private(p, depth))
+    if (p->is_download && depth > 0 && may_be_private(p))
         return LI_OK;
     if (stat(p->path, &info) != 0) {
         if (errno == ENOENT || errno == ELOOP)
             return LI_OK;
         return fail(p, LI_E_IO, strerror(errno));
     }
+    if (depth > 0 && own_files_have(&p->left_out, &info))
+        return LI_OK;
     if (!S_ISDIR(info.st_mode))
         return S_ISREG(info.st_mode) && depth > 0 ? add_file(p, &info) : LI_OK;
     for (i = 0; i < depth; i++)
@@ -268,7 +279,7 @@ static const char *name_in_project(const project *proj, const char *path)
     return path + start;
 }
 
-static li_status add_code(const local_code *code, int is_download, lii_zip *zip, li_error *err)
+static li_status add_code(const server_options *o, const local_code *code, int is_download, lii_zip *zip, li_error *err)
 {
     const char *const roots[] = { code->folder, code->packages };
     packer *p = calloc(1, sizeof *p);
@@ -281,6 +292,9 @@ static li_status add_code(const local_code *code, int is_download, lii_zip *zip,
     p->err = err;
     p->is_download = is_download;
     p->is_bundle = code->is_bundle;
+    own_files_add_storage(&p->left_out, o);
+    if (is_download)
+        own_files_add_secrets(&p->left_out, o);
     lii_intern_init(&p->names, &lii_malloc_allocator);
     for (i = 0; i < 2 && roots[i][0] && status == LI_OK; i++) {
         p->subfolder = i == 0 ? code->subfolder : "";
@@ -299,7 +313,7 @@ li_status pack_folder(const project *proj, const li_project_code *location, cons
                       li_error *err)
 {
     const local_code code = { .folder = location->folder, .packages = location->packages, .subfolder = subfolder };
-    li_status status = add_code(&code, 0, zip, err);
+    li_status status = add_code(&proj->context->options, &code, 0, zip, err);
 
     if (status != LI_OK)
         return status;
@@ -313,7 +327,7 @@ li_status pack_for_download(runtimes *all, const char *sha256, lii_zip *zip, li_
 
     if (!code || !code->folder[0])
         return LI_E_NOT_FOUND;
-    status = add_code(code, 1, zip, err);
+    status = add_code(&all->context->options, code, 1, zip, err);
     if (status != LI_OK)
         return status;
     return lii_zip_end(zip, "");

@@ -141,24 +141,11 @@ static li_sqlite_report describe_file(const char *path)
     return report;
 }
 
-/* Returns 0 unless the option --queue sqlite:FILE is given. */
-static int find_queue_file(const server_options *o, char path[PATH_MAX])
-{
-    static const char scheme[] = "sqlite:";
-    const char *file;
-
-    if (!o->queue || strncmp(o->queue, scheme, strlen(scheme)) != 0)
-        return 0;
-    file = o->queue + strlen(scheme);
-    snprintf(path, PATH_MAX, "%.*s", (int)strcspn(file, "?"), file);
-    return 1;
-}
-
 uint32_t stored_read_queue_schema(const server_options *o)
 {
     char path[PATH_MAX];
 
-    return find_queue_file(o, path) ? describe_file(path).schema : 0;
+    return own_files_find_queue(o, path) ? describe_file(path).schema : 0;
 }
 
 static li_status check_clock_of_file(const server_options *o, const char *path, li_error *err)
@@ -185,7 +172,7 @@ li_status stored_check_clock(const server_options *o, li_error *err)
     li_status status = LI_OK;
     char path[PATH_MAX];
 
-    if (find_queue_file(o, path))
+    if (own_files_find_queue(o, path))
         status = check_clock_of_file(o, path, err);
     if (status != LI_OK || !o->data)
         return status;

@@ -69,6 +69,7 @@ typedef struct merge {
     int may_link;
     int is_debugged;
     int links_scripts; /* of the current layer, to their source */
+    own_files left_out;
 } merge;
 
 /* The folders on the way to the current one. A link to one of them would be followed for ever. */
@@ -136,6 +137,8 @@ static int merge_entry(merge *m, const ancestor *parent)
     }
     if (!is_link && stat(m->from, &info) != 0)
         return errno == ENOENT ? 0 : -1;
+    if (!is_link && own_files_have(&m->left_out, &info))
+        return 0;
     if (exists && (is_link || !S_ISDIR(info.st_mode) || !S_ISDIR(there.st_mode)))
         scratch_remove(m->to);
     if (is_link)
@@ -265,6 +268,7 @@ static void merge_layers(runtimes *all, const process_spec *of, layer_tree *tree
         free(m);
         return;
     }
+    own_files_add_storage(&m->left_out, &all->context->options);
     m->may_link = mounts_are_available(all);
     m->is_debugged = of->debug_port != 0;
     while (i < of->n_layers && merge_nth(m, of, i, path, err) == 0)
