@@ -81,6 +81,17 @@ def test_build_properties_mean_what_they_mean_to_sam() -> None:
         wait_for_result(p, "Defined", 2)
 
 
+def test_an_external_sdk_resolves_as_on_aws(*options: str) -> None:
+    sdk = "node_modules/@aws-sdk/client-fake/index.js"
+    layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
+    resources = {"L": layer, "Layered": bundled(more={"Layers": [{"Ref": "L"}]}, External=["@aws-sdk/*"]), "All": bundled(Packages="external"),
+                 "Module": bundled(External=["@aws-sdk/*"], Format="esm", OutExtension=[".js=.mjs"])}
+    files = {"template.yaml": template(**resources), "src/app.ts": returning("from", "import { from } from '@aws-sdk/client-fake';"),
+             sdk: "exports.from = 'project'", f"layer/nodejs/{sdk}": "exports.from = 'layer'"}
+    with install_esbuild(project(files, *options)) as p:
+        assert [result(p, name) for name in ("Layered", "All", "Module")] == ["layer", "project", "project"]
+
+
 def build_with_wrapper(script: str, program: str, program_version: str) -> None:
     """This is the layout after `yarn install`."""
     platform = "node_modules/@esbuild/linux-" + ("arm64" if os.uname().machine == "aarch64" else "x64")
@@ -136,6 +147,8 @@ def main() -> None:
     test_a_save_rebuilds_the_functions_that_import_the_file()
     test_a_save_rebuilds_the_functions_that_import_the_file("--no-mounts", "--poll", "20")
     test_build_properties_mean_what_they_mean_to_sam()
+    test_an_external_sdk_resolves_as_on_aws()
+    test_an_external_sdk_resolves_as_on_aws("--no-mounts")
     test_the_script_that_starts_esbuild_is_skipped()
     test_the_program_of_another_esbuild_version_is_not_used()
     test_a_project_without_esbuild()

@@ -197,17 +197,15 @@ static void start_build(project *proj, bundle *b)
     list_free(arguments);
 }
 
-/* AWS's runtime includes the SDK, so projects leave it out of their bundles. Here the project's own copy stands in. */
+/* AWS's runtime includes the SDK, so projects leave it out of their bundles. Here the project's own copy stands in, after
+ * the layers on NODE_PATH. */
 static void link_sdk(const bundle *b, const char *folder)
 {
     char sdk[PATH_TEXT], link[PATH_TEXT + 40];
-    char *const *each = b->arguments;
 
-    while (*each && strncmp(*each, "--external:@aws-sdk", 19) != 0)
-        each++;
-    if (!*each || !esbuild_find_above(b->source, "node_modules/@aws-sdk", sdk))
+    if (!esbuild_find_above(b->source, "node_modules/@aws-sdk", sdk))
         return;
-    snprintf(link, sizeof link, "%s/node_modules", folder);
+    snprintf(link, sizeof link, "%s" BUNDLE_SDK_FOLDER, folder);
     mkdir(link, 0755);
     if (symlink(sdk, strcat(link, "/@aws-sdk")) != 0)
         log_line(LI_LOG_WARN, "%s cannot use the project's AWS SDK: %s", b->id, strerror(errno));

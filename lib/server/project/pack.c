@@ -31,7 +31,6 @@ typedef struct packer {
     size_t n_entries;
     int is_download;
     int has_warned; /* of a virtual environment */
-    int is_bundle;  /* its node_modules only stands in for the SDK of AWS's runtime */
     own_files left_out;
     struct stat parents[PACK_DEPTH_MAX];
     li_error *err;
@@ -118,12 +117,10 @@ static li_status add_link_to_parent(packer *p, int n_up)
 
 /* Tools change these by themselves, and no code loads them. Python ignores a file in __pycache__ whose source is
  * missing. */
-static int is_left_out(const packer *p, const char *name, int depth)
+static int is_left_out(const char *name, int depth)
 {
     size_t len = strlen(name);
 
-    if (p->is_bundle && strcmp(name, "node_modules") == 0)
-        return 1;
     if (strcmp(name, ".git") == 0 || strcmp(name, ".aws-sam") == 0)
         return 1;
     if (strcmp(name, "__pycache__") == 0 || strcmp(name, ".DS_Store") == 0)
@@ -219,7 +216,7 @@ static li_status add_folder(packer *p, int depth)
     if (n == 0 && depth > 0)
         status = add_empty_folder(p);
     for (i = 0; i < n; i++) {
-        if (status == LI_OK && !is_left_out(p, entries[i]->d_name, depth))
+        if (status == LI_OK && !is_left_out(entries[i]->d_name, depth))
             status = add_child(p, entries[i]->d_name, depth);
         free(entries[i]);
     }
@@ -291,7 +288,6 @@ static li_status add_code(const server_options *o, const local_code *code, int i
     p->zip = zip;
     p->err = err;
     p->is_download = is_download;
-    p->is_bundle = code->is_bundle;
     own_files_add_storage(&p->left_out, o);
     if (is_download)
         own_files_add_secrets(&p->left_out, o);

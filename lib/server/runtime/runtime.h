@@ -24,6 +24,9 @@ typedef struct runtime_connection runtime_connection;
 
 enum { LINKS_UNCHECKED = -1 };
 
+/* The subfolder of a bundle that stands in for the packages of AWS's runtime. It is hidden, so no download has it. */
+#define BUNDLE_SDK_FOLDER "/.runtime"
+
 /* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
 typedef struct local_code {
     const char *folder, *packages, *missing, *path; /* as in li_project_code */

@@ -165,6 +165,8 @@ static char **set_paths(const process_spec *of, char **variables)
         add_folder(&path, opt, versioned);
     }
     add_folder(&path, opt, "/nodejs/node_modules");
+    if (of->is_bundle)
+        add_folder(&path, of->task_root, BUNDLE_SDK_FOLDER);
     if (is_node)
         command_node_packages(of, packages);
     add_folder(&path, getenv("NODE_PATH"), "");
