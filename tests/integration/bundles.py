@@ -92,6 +92,15 @@ def test_an_external_sdk_resolves_as_on_aws(*options: str) -> None:
         assert [result(p, name) for name in ("Layered", "All", "Module")] == ["layer", "project", "project"]
 
 
+def test_the_source_map_does_not_count_against_the_memory() -> None:
+    large = "".join(f"exports.f{i} = (a, b) => [{'a + b, ' * 100}];\n" for i in range(5000))
+    source = returning("{ const { stack } = new Error(); await new Promise(done => setTimeout(done, 500)); return stack; }", "import 'large';")
+    files = {"template.yaml": template(App=bundled(more={"MemorySize": 128, "Timeout": 100})), "src/app.ts": source, "node_modules/large/index.js": large}
+    with install_esbuild(project(files)) as p:
+        stack = result(p, "App")
+        assert "src/app.ts:2:" in stack, stack
+
+
 def build_with_wrapper(script: str, program: str, program_version: str) -> None:
     """This is the layout after `yarn install`."""
     platform = "node_modules/@esbuild/linux-" + ("arm64" if os.uname().machine == "aarch64" else "x64")
@@ -149,6 +158,7 @@ def main() -> None:
     test_build_properties_mean_what_they_mean_to_sam()
     test_an_external_sdk_resolves_as_on_aws()
     test_an_external_sdk_resolves_as_on_aws("--no-mounts")
+    test_the_source_map_does_not_count_against_the_memory()
     test_the_script_that_starts_esbuild_is_skipped()
     test_the_program_of_another_esbuild_version_is_not_used()
     test_a_project_without_esbuild()

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/runtime/debug.h"
@@ -116,16 +117,35 @@ void command_node_packages(const process_spec *of, char out[PATH_TEXT])
         strcpy(out + n - 9, "/lib/node_modules");
 }
 
+/* At the first stack trace, Node.js decodes the whole map, which takes about 35 times the size of its file. */
+uint64_t command_node_source_map_bytes(const process_spec *of)
+{
+    static const char *const extensions[] = { "js", "mjs", "cjs" };
+    const char *slash = strrchr(of->handler, '/');
+    const char *name = slash ? slash + 1 : of->handler;
+    int len = (int)(name + strcspn(name, ".") - of->handler);
+    char path[2 * PATH_TEXT];
+    struct stat info;
+
+    for (size_t i = 0; of->is_bundle && i < sizeof extensions / sizeof extensions[0]; i++) {
+        snprintf(path, sizeof path, "%s/%.*s.%s.map", of->folder, len, of->handler, extensions[i]);
+        if (stat(path, &info) == 0)
+            return 40 * (uint64_t)info.st_size;
+    }
+    return 0;
+}
+
 /* The options are those of AWS's runtime. Without its heap sizes, V8 collects garbage only after a small function has
  * exceeded its memory. */
 static char **add_node_options(const process_spec *of, char **arguments)
 {
     unsigned new_space_mb = of->info.memory_mb / 10;
+    unsigned source_map_mb = (unsigned)(command_node_source_map_bytes(of) >> 20);
 
     arguments = list_add(arguments, "--expose-gc");
     arguments = list_add(arguments, "--max-http-header-size=81920");
     arguments = list_add(arguments, "--max-semi-space-size=%u", new_space_mb / 2);
-    return list_add(arguments, "--max-old-space-size=%u", of->info.memory_mb - new_space_mb);
+    return list_add(arguments, "--max-old-space-size=%u", of->info.memory_mb - new_space_mb + source_map_mb);
 }
 
 /* AWS turns off a feature of Node.js, unless NODE_OPTIONS turns it on. features: the NODE_CAN_* flags. */

@@ -322,7 +322,7 @@ li_process_options process_options(const process_spec *of, const process_command
     options.arguments = (const char *const *)command->arguments;
     options.environment = (const char *const *)command->variables;
     options.directory = of->folder;
-    options.memory_bytes = (uint64_t)of->info.memory_mb << 20;
+    options.memory_bytes = ((uint64_t)of->info.memory_mb << 20) + command_node_source_map_bytes(of);
     options.flags = of->temp[0] ? LI_PROCESS_LAUNCHER : 0;
     return options;
 }

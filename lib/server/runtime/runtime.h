@@ -353,6 +353,8 @@ int command_find_java(const process_spec *of, char out[PATH_TEXT]);
 /* The folder of globally installed Node.js packages, or "". The AWS SDK can be installed there, as it is a part of
  * AWS's runtime. */
 void command_node_packages(const process_spec *of, char out[PATH_TEXT]);
+/* The memory that a bundle gets beyond its MemorySize, for the source map that the server has added. Otherwise 0. */
+uint64_t command_node_source_map_bytes(const process_spec *of);
 
 /* ---- mounts.c */
 void mounts_wrap(const process_spec *of, process_command *command); /* does nothing without mounts */
