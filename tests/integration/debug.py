@@ -11,6 +11,7 @@ import shutil
 import socket
 import subprocess
 import time
+import urllib.parse
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
@@ -99,8 +100,24 @@ def test_typescript() -> None:
             script = client.find_script("/app.js")
             bundle = Path(script["url"].removeprefix("file://"))
             source_map = json.loads((bundle.parent / script["sourceMapURL"]).read_text())
-            assert os.path.normpath(source_map["sourceRoot"] + source_map["sources"][0]) == os.path.realpath(p.path("src/app.ts")), source_map
+            source_url = urllib.parse.urljoin(source_map["sourceRoot"], source_map["sources"][0])
+            assert source_url == "file://" + os.path.realpath(p.path("src/app.ts")), source_map
             client.set_breakpoint(str(bundle), bundle.read_text().splitlines().index("  return total;") + 1)
+            response = threads.submit(result, p, "F")
+            assert client.read_at_breakpoint("total") == "42"
+            client.resume()
+            assert response.result() == 42
+
+
+def test_a_zip_file_is_mapped_to_the_workspace() -> None:
+    function = debugged("nodejs22.x")
+    function["Properties"]["CodeUri"] = "code.zip"
+    p = debug_project({"template.yaml": template(F=function)})
+    Path(p.path("code.zip")).write_bytes(base64.b64decode(zipped("app.js", NODE)))
+    with p, concurrent.futures.ThreadPoolExecutor() as threads:
+        entry = wait_until_ready(p)
+        assert entry["localRoot"] == "${workspaceFolder}", entry
+        with contextlib.closing(InspectorClient(entry, entry["remoteRoot"] + "/app.js", 4)) as client:
             response = threads.submit(result, p, "F")
             assert client.read_at_breakpoint("total") == "42"
             client.resume()
@@ -400,7 +417,7 @@ def main() -> None:
              (test_python, has_debugpy), (test_python_layers, has_debugpy), (test_python_initialization, has_debugpy),
              (test_node_uploads, has_node), (test_python_uploads, has_debugpy),
              (test_ports_of_several_uploads, has_node), (test_an_upload_beside_a_template, has_node),
-             (test_another_runtime_gets_another_entry, has_node),
+             (test_another_runtime_gets_another_entry, has_node), (test_a_zip_file_is_mapped_to_the_workspace, has_node),
              (test_java, has_java), (test_java_initialization, has_java), (test_go, has_go), (test_go_initialization, has_go)]
     for test, can_run in tests:
         if can_run:

@@ -174,11 +174,12 @@ static int find_esbuild(const project *proj, const bundle *b, char path[PATH_TEX
 }
 
 /* With a source root, the source map has the project's paths, wherever the bundle is mounted. A debugger outside the
- * server's container cannot read the map from a file. */
+ * server's container cannot read the map from a file. VS Code looks for a root that is no URL below its workspace. */
 static void start_build(project *proj, bundle *b)
 {
     const server_options *o = &proj->context->options;
     const char *source_map = o->is_container && o->n_debugged > 0 ? "inline" : "linked";
+    const char *scheme = !o->is_container && o->n_debugged > 0 ? "file://" : "";
     char esbuild[PATH_TEXT], next[PATH_TEXT + 10];
     char **arguments;
 
@@ -192,7 +193,7 @@ static void start_build(project *proj, bundle *b)
     arguments = list_add_all(list_add(list_new(), "%s", esbuild), b->arguments);
     arguments = list_add(list_add(arguments, "--outdir=%s", next), "--metafile=%s.json", b->folder);
     arguments = list_add(list_add(arguments, "--sourcemap=%s", source_map), "--sources-content=false");
-    arguments = list_add(list_add(arguments, "--source-root=%s/", b->folder), "--log-level=error");
+    arguments = list_add(list_add(arguments, "--source-root=%s%s/", scheme, b->folder), "--log-level=error");
     build_job_start(proj, &b->job, arguments, b->source);
     list_free(arguments);
 }

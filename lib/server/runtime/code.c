@@ -201,6 +201,7 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
     if (code->code && processes_get(all, err))
         clean(all, of->folder);
     of->packages = is_local ? named->packages : "";
+    of->is_unpacked = !is_local;
     of->is_bundle = is_local && named->is_bundle;
     if (of->is_bundle)
         of->handler = find_bundled_handler(of->folder, of->handler);

@@ -95,7 +95,7 @@ static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
         snprintf(why, PATH_TEXT, "%s", problem);
         return -1;
     }
-    if (of->is_of_template)
+    if (of->is_of_template && !of->is_unpacked)
         of->needs_surroundings = 1; /* so the debugger sees the paths of the project */
     warn_of_extensions(s, of);
     result = command_make(of, NULL, &command, why, PATH_TEXT);

@@ -169,10 +169,10 @@ static void add_node_paths(cJSON *entry, const process_spec *of, const char *mou
         add_source_map_paths(entry, of->folder, mounted);
 }
 
-/* Uploaded code is a copy of the editor's files, and a container has the project's folder under another name. */
+/* An unpacked package is a copy of the editor's files, and a container has the project's folder under another name. */
 static const char *find_mounted(const process_spec *of, char folder[PATH_TEXT])
 {
-    if (!of->is_of_template)
+    if (of->is_unpacked)
         return of->task_root;
     return of->context->options.is_container ? getcwd(folder, PATH_TEXT) : NULL;
 }

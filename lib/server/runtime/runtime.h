@@ -202,6 +202,7 @@ typedef struct process_spec {
     const char *address, *initialization, *log_stream;
     int is_of_template;
     int is_bundle;       /* as in local_code */
+    int is_unpacked;     /* it runs from a copy of a package, and not from a folder of the project */
     uint16_t debug_port; /* of its debugger; 0: it has none */
     int is_replay;       /* it runs once, against a history (replay.c) */
 
