@@ -171,7 +171,7 @@ static int is_in_exec(pid_t pid)
            first_byte(pid, "statm") > '0';
 }
 
-int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
+static int sweep_once(const char *mark, const li_process *first, uint64_t newest)
 {
     DIR *proc = opendir("/proc");
     int n = 0;
@@ -183,6 +183,14 @@ int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
     if (proc)
         closedir(proc);
     return n;
+}
+
+/* A process that forks and exits during a pass can hide its child from that pass, so an empty one is repeated. */
+int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
+{
+    int n = sweep_once(mark, first, newest);
+
+    return n > 0 ? n : sweep_once(mark, first, newest);
 }
 
 #endif
