@@ -24,7 +24,8 @@ enum {
     LI_SOURCE_LEASED = 4,       /* items come back by themselves when not settled in time */
     LI_SOURCE_OWN_POSITION = 8, /* the source stores positions */
     LI_SOURCE_GROUPS = 16,      /* items carry an order key */
-    LI_SOURCE_STOPS = 32        /* for an unordered queue: call stop whenever the mapping stops reading it. Since 0.2 */
+    LI_SOURCE_STOPS = 32,       /* for an unordered queue: call stop whenever the mapping stops reading it. Since 0.2 */
+    LI_SOURCE_DATES = 64        /* for a stream: arrival_ms is by the wall clock, such as a broker's time or host->date_ms. Since 0.5 */
 };
 
 typedef struct li_source_lane { /* shard, partition, queue; texts belong to the source until close */
@@ -52,7 +53,7 @@ typedef struct li_item {   /* one record; memory belongs to the fetch until rele
     li_slice sequence;     /* printable position, by which start finds what comes behind it; empty for queues */
     li_slice group;        /* order key inside the lane; empty: none */
     li_slice identifier;   /* what batchItemFailures names it by; no two in a batch are the same */
-    uint64_t arrival_ms;   /* for age and windows: Unix milliseconds, as host->date_ms has them */
+    uint64_t arrival_ms;   /* for age and windows: Unix milliseconds of host->now_ms, unless the source has LI_SOURCE_DATES */
     uint64_t lease_until_ms; /* when it comes back by itself; UINT64_MAX: never */
     const char *data;      /* payload bytes, unparsed */
     size_t data_len;

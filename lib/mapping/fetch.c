@@ -111,6 +111,8 @@ static li_status read_record(const lii_partition *partition, lii_polled_record *
         item->identifier = lii_measured(item->identifier);
         item->trace = lii_measured(item->trace);
     }
+    if (!p->options.is_queue && !(m->ops.caps & LI_SOURCE_DATES))
+        item->arrival_ms = lii_engine_date_of(m->engine, item->arrival_ms);
     r->item = item;
     r->plan.size = m->ops.encoded_size(m->source.self, item);
     if (p->options.is_queue && ((m->ops.caps & LI_SOURCE_LEASED) || !m->ops.traits))

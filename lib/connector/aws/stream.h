@@ -178,7 +178,7 @@ void lii_shards_text(lii_json_value text, char *out, size_t size); /* one that d
 void lii_shards_keep(lii_buf *to, lii_json_value text);            /* empty: it is none */
 
 #define LII_SHARDS_METHODS                                                                                                         \
-    .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS, .open = lii_shards_open,             \
+    .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS | LI_SOURCE_DATES, .open = lii_shards_open,             \
     .lanes = lii_shards_lanes, .start = lii_shards_start, .fetch = lii_shards_fetch, .encoded_size = lii_shards_encoded_size,       \
     .encode = lii_shards_encode, .settle = lii_shards_settle, .release = lii_shards_release, .stop = lii_shards_stop,               \
     .close = lii_shards_close, .free = lii_shards_free

@@ -269,7 +269,7 @@ static li_status kafka_settle(void *self, const li_source_lane *lane, const li_i
 
 static const li_source_ops ops = { .size = sizeof ops,
                                    .version = 1,
-                                   .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION,
+                                   .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION | LI_SOURCE_DATES,
                                    .name = "kafka",
                                    .open = kafka_open,
                                    .lanes = kafka_lanes,

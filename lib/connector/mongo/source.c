@@ -285,6 +285,7 @@ static const li_source_traits traits = { .size = sizeof traits,
 
 static const li_source_ops ops = { .size = sizeof ops,
                                    .version = 1,
+                                   .caps = LI_SOURCE_DATES,
                                    .name = "docdb",
                                    .open = mongo_open,
                                    .lanes = mongo_lanes,

@@ -403,7 +403,7 @@ static const li_source_traits traits = { .size = sizeof traits,
 
 static const li_source_ops ops = { .size = sizeof ops,
                                    .version = 1,
-                                   .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS,
+                                   .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS | LI_SOURCE_DATES,
                                    .name = "kinesis",
                                    .open = lii_reader_open,
                                    .lanes = lii_reader_list_shards,

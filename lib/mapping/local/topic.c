@@ -230,7 +230,7 @@ static li_status topic_commit(void *self, const li_source_lane *lane, const char
 
 static const li_source_ops ops = { .size = sizeof ops,
                                    .version = 1,
-                                   .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION,
+                                   .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION | LI_SOURCE_DATES,
                                    .name = "kafka",
                                    .open = lii_reader_open,
                                    .lanes = lii_reader_list_shards,

@@ -5,6 +5,7 @@
 
 #include "support/fixture.h"
 #include "support/scarce.h"
+#include "support/stepped_clock.h"
 #include "support/stored.h"
 
 enum { FIRST = 100, RECORDS = 20 }; /* 100 to 119, which are their own sequence numbers */
@@ -709,6 +710,30 @@ START_TEST(test_esm_105_a_change_before_the_lanes_are_known_does_not_begin_with_
 }
 END_TEST
 
+/* Like the sources that were written for releases before 0.5, it takes the arrival from host->now_ms. */
+START_TEST(test_a_step_of_the_wall_clock_expires_no_record)
+{
+    li_mapping_spec spec = usual();
+    li_source_traits with_limits = traits;
+    li_source_ops aging = ops;
+
+    with_limits.features |= LI_TRAIT_LIMITS;
+    aging.traits = &with_limits;
+    spec.source.ops = &aging;
+    begin(3);
+    rig_set_up(NULL);
+    set_date(BOOT_MS);
+    rig_open();
+    add_function(rig.w.engine, "handle", handle, NULL);
+    set_date(TODAY_MS);
+    spec.max_age_ms = HOUR_MS;
+    ck_assert_msg(li_mapping_create(rig.w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
+    run_what_is_due();
+    ck_assert_int_eq(f.last, FIRST + 2);
+    rig_tear_down();
+}
+END_TEST
+
 Suite *suite_sources_own(void);
 Suite *suite_sources_own(void)
 {
@@ -719,6 +744,7 @@ Suite *suite_sources_own(void)
     tcase_add_test(t, test_esm_350_a_stream_of_ones_own_is_read_in_order);
     tcase_add_test(t, test_esm_357_a_source_with_positions_of_its_own_is_told_what_is_finished);
     tcase_add_test(t, test_esm_350_a_stream_whose_records_are_leased_loses_none_while_its_function_fails);
+    tcase_add_test(t, test_a_step_of_the_wall_clock_expires_no_record);
     tcase_add_test(t, test_esm_351_a_source_need_not_measure_its_texts);
     tcase_add_test(t, test_esm_351_lanes_that_cannot_be_taken_are_in_the_journal);
     tcase_add_test(t, test_esm_20_esm_248_a_source_says_how_it_does);
