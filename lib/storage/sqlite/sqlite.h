@@ -409,7 +409,7 @@ int lii_sq_shrink(lii_sq *q);                    /* with db.lock, before a check
 li_status lii_sq_steady_read(sqlite3 *db, lii_sq_steady *steady);
 li_status lii_sq_steady_resume(lii_sq *q);       /* in the transaction that loads the file, before the time is read */
 int lii_sq_steady_write(lii_sq *q);              /* in a transaction, if the row is stale; returns SQLite's status */
-void lii_sq_steady_save(lii_sq *q);              /* without a lock: the same in a commit of its own */
+void lii_sq_steady_save(lii_sq *q);              /* without a lock: writes the row in a commit of its own */
 li_status lii_sq_follow_dates(void *self, int64_t offset_ms); /* lii_dates.follow */
 
 /* ---- abandon.c */

@@ -2,7 +2,8 @@
  *
  * Rows have the engine's steady time. The row "steady" of the table meta has a recent steady time and its offset to the
  * date, from which the next engine continues (engine/base/dates.c). So a step changes one row, however many events wait.
- * The row is written in the first commit after a step, and otherwise at most once a minute, as part of another commit. */
+ * The row is written in the first commit after a step, at the close, and otherwise at most once a minute, as part of another
+ * commit. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -25,7 +26,7 @@ li_status lii_sq_steady_read(sqlite3 *db, lii_sq_steady *steady)
     return status;
 }
 
-/* Files of releases before 0.5 have no row, and their times are dates. Returns 0 if there is no intact newest event. */
+/* Returns 0 if there is no intact newest event. */
 static uint64_t newest_acceptance(lii_sq *q)
 {
     li_event_header header;
@@ -50,6 +51,16 @@ static uint64_t newest_acceptance(lii_sq *q)
     return accepted_ms;
 }
 
+/* The last commit may be up to a minute later than the row, and the events that it has accepted must stay due. Files of releases
+ * before 0.5 have no row, and their times are dates. */
+static uint64_t last_known_ms(lii_sq *q, uint64_t row_ms)
+{
+    uint64_t accepted_ms = newest_acceptance(q);
+    int is_after_row = accepted_ms > row_ms && accepted_ms <= row_ms + STEADY_SAVE_MS;
+
+    return row_ms == 0 || is_after_row ? accepted_ms : row_ms;
+}
+
 li_status lii_sq_steady_resume(lii_sq *q)
 {
     lii_dates *dates = lii_dates_of(q->host);
@@ -61,8 +72,7 @@ li_status lii_sq_steady_resume(lii_sq *q)
     status = lii_sq_steady_read(q->db.writer, &last);
     if (status != LI_OK)
         return status;
-    if (last.at_ms == 0)
-        last.at_ms = newest_acceptance(q);
+    last.at_ms = last_known_ms(q, last.at_ms);
     if (last.at_ms != 0)
         dates->resume(q->host->engine, last.at_ms, last.offset_ms);
     dates->follow = lii_sq_follow_dates;
@@ -115,13 +125,12 @@ static li_status ask_to_save(lii_sq *q)
 
 void lii_sq_steady_save(lii_sq *q)
 {
-    lii_sq_steady now;
-    int is_stale;
-
+    if (!lii_dates_of(q->host))
+        return;
     pthread_mutex_lock(&q->db.lock);
-    is_stale = is_row_stale(q, &now);
+    q->db.steady.at_ms = 0;
     pthread_mutex_unlock(&q->db.lock);
-    if (is_stale && ask_to_save(q) == LI_OK)
+    if (ask_to_save(q) == LI_OK)
         lii_sq_flush(q);
 }
 

@@ -135,6 +135,30 @@ START_TEST(test_a_rate_goes_on_after_a_step_back_while_its_keys_are_remembered)
 }
 END_TEST
 
+static void send_half_a_minute_after_the_start(void)
+{
+    rig_open();
+    pass_time(30000);
+    send_later(0, 0);
+}
+
+START_TEST(test_a_due_event_is_still_due_after_a_boot_in_1970)
+{
+    if (_i == 0) {
+        in_killed_process(send_half_a_minute_after_the_start);
+    } else {
+        rig_open();
+        send_later(0, 30000);
+        rig.skipped_ms += 31000;
+        rig_close();
+    }
+    set_date(BOOT_MS);
+    rig_open();
+    run_what_is_due();
+    ck_assert_int_eq(rig.n_runs, 1);
+}
+END_TEST
+
 Suite *suite_sqlite_steps(void)
 {
     Suite *suite = suite_create("sqlite_steps");
@@ -144,6 +168,7 @@ Suite *suite_sqlite_steps(void)
     tcase_set_timeout(tcase, 60);
     add_step_cases(tcase);
     add_step_restart_cases(tcase);
+    tcase_add_loop_test(tcase, test_a_due_event_is_still_due_after_a_boot_in_1970, 0, 2);
     add_missed_cases(tcase);
     tcase_add_test(tcase, test_the_time_between_two_runs_counts_after_a_step);
     tcase_add_test(tcase, test_a_delay_ends_on_a_device_that_never_knows_the_date_and_is_switched_off);
