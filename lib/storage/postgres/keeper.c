@@ -277,11 +277,22 @@ static void read_hosts(lii_pg *q)
 
 /* ---- from time to time */
 
+/* An idle engine makes no call that could fail, so only its log can tell of an outage. */
+static void note_outage(lii_pg *q, int was_down, int is_down)
+{
+    if (is_down && !was_down)
+        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL,
+                    "cannot write to the database: no event starts until it works again");
+    if (was_down && !is_down)
+        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the database works again");
+}
+
+/* Sends a heartbeat, and registers this host again if the others have declared it dead. */
 static void give_sign(lii_pg *q)
 {
     uint64_t asked_ms = lii_pg_clock_ms();
     li_error err = LI_ERROR_INIT;
-    int is_gone, is_taken;
+    int is_gone, is_taken, was_down;
     li_status status;
     PGresult *result;
     lii_pg_call call;
@@ -302,6 +313,7 @@ static void give_sign(lii_pg *q)
         status = lii_pg_ask_keep(q, &call, &result, &err);
     is_gone = status == LI_OK && PQntuples(result) == 0;
     pthread_mutex_lock(&q->lock);
+    was_down = q->locked.trouble[0] != '\0';
     snprintf(q->locked.trouble, sizeof q->locked.trouble, "%.199s", status == LI_OK ? "" : err.text);
     if (status == LI_OK)
         q->locked.commit_trouble[0] = '\0';
@@ -312,6 +324,7 @@ static void give_sign(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
     lii_pg_clear(&result, 1);
     lii_buf_fini(&running);
+    note_outage(q, was_down, status != LI_OK);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
         lii_pg_note(
             q, LI_QUEUE_NOTE_STATE, NULL, NULL,

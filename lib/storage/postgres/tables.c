@@ -162,7 +162,7 @@ static const char submit_unique[] =
     "    number integer;\n"
     "    made uuid;\n"
     "    now_ms bigint := floor(extract(epoch FROM clock_timestamp()) * 1000);\n"
-    "    due_ms bigint := now_ms + extract(epoch FROM delay) * 1000;\n"
+    "    due_ms bigint := now_ms + coalesce(extract(epoch FROM delay), 0) * 1000;\n"
     "BEGIN\n"
     "    IF length(wanted) NOT BETWEEN 1 AND 256 THEN\n"
     "        RAISE invalid_parameter_value USING MESSAGE = format('unique_key must have 1 to 256 bytes, but has %s', length(wanted));\n"

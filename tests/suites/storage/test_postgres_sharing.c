@@ -529,7 +529,7 @@ START_TEST(test_sql_and_the_library_share_unique_keys)
     OK(li_event_redrive(one.engine, &id, &again, &why)); /* the failed job has kept its key */
     li_id_format(&again, text);
     ck_assert_str_eq(pg_ask(&server, submit), text);
-    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}', '0', NULL) FROM generate_series(1, 2)");
+    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}', NULL, NULL) FROM generate_series(1, 2)");
     ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event"), 3);
     ck_assert_ptr_nonnull(
         strstr(pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}', '0', '')"), "1 to 256 bytes"));
@@ -579,6 +579,32 @@ START_TEST(test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant)
     RUN_UNTIL(&one, one.runs == 1);
     send_after(&one, HOUR_MS);
     ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.failure"), 1);
+}
+END_TEST
+
+static void count_outage_lines(void *counts, const li_journal_line *line)
+{
+    atomic_int *n = counts;
+
+    n[0] += strstr(line->why, "cannot write to the database") != NULL;
+    n[1] += strstr(line->why, "the database works again") != NULL;
+}
+
+START_TEST(test_an_outage_and_its_end_are_logged_once)
+{
+    static atomic_int n_lines[2];
+
+    pg_ask(&server, "CREATE ROLE away SUPERUSER LOGIN");
+    uri_options = "&user=away";
+    open_worker(&one, WORKERS);
+    OK(li_journal_listen(one.engine, count_outage_lines, n_lines));
+    pg_ask(&server, "ALTER ROLE away NOLOGIN");
+    pg_ask(&server, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'away'");
+    WAIT_UNTIL(n_lines[0] > 0);
+    sleep(2);
+    pg_ask(&server, "ALTER ROLE away LOGIN");
+    WAIT_UNTIL(n_lines[1] > 0);
+    ck_assert_int_eq(n_lines[0], 1);
 }
 END_TEST
 
@@ -655,6 +681,7 @@ Suite *suite_postgres_sharing(void)
     tcase_add_test(tcase, test_sql_and_the_library_share_unique_keys);
     tcase_add_loop_test(tcase, test_a_batch_with_many_known_keys_queues_only_the_others, 0, 2);
     tcase_add_test(tcase, test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant);
+    tcase_add_test(tcase, test_an_outage_and_its_end_are_logged_once);
     tcase_add_test(tcase, test_a_send_names_the_database_that_cannot_be_reached);
     suite_add_tcase(suite, tcase);
     return suite;
