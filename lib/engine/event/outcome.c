@@ -614,14 +614,25 @@ LII_COLD li_status li_event_count(li_engine *engine, li_event_counts *counts)
     return lii_options_write(counts, &c, sizeof c);
 }
 
+/* The journal calls such an event dropped, which sounds as if it were lost. */
+static void log_that_it_is_kept(li_engine *engine, const lii_ending *e)
+{
+    char id[LI_ID_TEXT_SIZE];
+
+    li_id_format(&e->header.id, id);
+    lii_log(engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", e->lane->name, id);
+}
+
+/* Removes an event that has ended from the queue, and counts and reports its outcome. */
 LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t state, int32_t drop_reason, const char *record,
                                 size_t record_len)
 {
     li_function *function = e->lane->function;
     uint64_t now_ms = lii_engine_steady_ms(engine);
     const char *why = state == LI_EVENT_DROPPED ? li_drop_name(drop_reason) : li_condition_name(e->condition);
+    int has_failed = state != LI_EVENT_SUCCEEDED && drop_reason != LI_DROP_CANCELLED && drop_reason != LI_DROP_PURGED;
 
-    if (state != LI_EVENT_SUCCEEDED && drop_reason != LI_DROP_CANCELLED && drop_reason != LI_DROP_PURGED)
+    if (has_failed)
         lii_outcome_keep(engine, e);
     if (e->header.function_failures >= LII_TURNS && engine->turns)
         engine->turns->over(engine, &e->header.id, drop_reason);
@@ -655,6 +666,8 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
                 : state == LI_EVENT_DELIVERED ? LI_STEP_DELIVERED
                                               : LI_STEP_DROPPED,
                 &e->header.id, e->lane->name, lii_event_starts(&e->header), why);
+    if (has_failed && state == LI_EVENT_DROPPED && lii_failed_is_kept(engine, e))
+        log_that_it_is_kept(engine, e);
 }
 
 li_status li_event_counts_init(li_event_counts *counts, size_t size)

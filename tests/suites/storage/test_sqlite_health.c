@@ -99,13 +99,16 @@ START_TEST(test_rel_2_the_logger_is_told_of_each_event_that_did_not_succeed)
     char id_text[LI_ID_TEXT_SIZE], line[300];
     li_id id;
 
+    ck_assert_int_eq(li_config_set(w.engine, "failed.events", _i, NULL), LI_OK);
     w.script.fail_times = 3;
     ck_assert_int_eq(accept_bytes(10, &id), LI_OK);
     ck_assert_int_eq(li_clock_advance(w.clock, 300000 * LI_MS_NS, NULL), LI_OK);
     li_id_format(&id, id_text);
     snprintf(line, sizeof line, "scripted %s: dropped, retries-exhausted-without-destination", id_text);
-    ck_assert_int_eq(n_lines, 1);
+    ck_assert_int_eq(n_lines, 1 + _i);
     ck_assert_str_eq(lines[0], line);
+    if (_i == 1)
+        check_contains(lines[1], "kept with the failed events");
 }
 END_TEST
 
@@ -118,7 +121,7 @@ Suite *suite_sqlite_health(void)
 
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_rel_25_health_is_503_on_a_full_disk_and_good_again_by_itself);
-    tcase_add_test(t, test_rel_2_the_logger_is_told_of_each_event_that_did_not_succeed);
+    tcase_add_loop_test(t, test_rel_2_the_logger_is_told_of_each_event_that_did_not_succeed, 0, 2);
     suite_add_tcase(suite, t);
     return suite;
 }
