@@ -43,6 +43,7 @@ MAX_PENDING = 30  # with a backlog, this stays below MAX_QUEUED of combinations.
 TTL_S = 2
 HOUR_S = 3600
 DAY_S = 24 * HOUR_S
+BOOT_OFFSET_S = HOUR_S - time.time()  # constant, because the library ignores a step of less than a second
 
 
 class Cluster:
@@ -198,9 +199,9 @@ class Scenario:
 
     def choose_steps(self) -> list[str]:
         """Each seed omits some kinds of step, so that the others meet more often."""
-        weights = {"delay": 3, "key": 3, "backlog": 2, "pause": 2, "limit": 3, "retries": 2}
+        weights = {"delay": 3, "key": 3, "backlog": 2, "pause": 2, "limit": 3, "retries": 2, "schedule": 1, "clock": 2}
         if self.storage != "memory":
-            weights |= {"restart": 2, "kill": 1, "crash": 1}
+            weights |= {"restart": 2, "kill": 1, "crash": 1, "downtime": 1}
         weights = {kind: weight for kind, weight in weights.items() if self.random.random() < 0.7}
         weights |= {"send": 6, "release": 6}
         steps = self.random.choices(list(weights), list(weights.values()), k=N_STEPS)
@@ -427,8 +428,7 @@ class Scenario:
             return
         while self.schedules:
             self.cluster.tell(self.any_process(), "unschedule", self.schedules.pop().number)
-        just_booted_s = HOUR_S - time.time()
-        offset_s = self.random.choice([0, 7 * HOUR_S, -7 * HOUR_S, 3 * DAY_S, just_booted_s])
+        offset_s = self.random.choice([0, 7 * HOUR_S, -7 * HOUR_S, 3 * DAY_S, BOOT_OFFSET_S])
         step_s = offset_s - self.cluster.clock_offset_ms / 1000
         if self.model.is_shared:
             self.model.has_exact_clock = False
