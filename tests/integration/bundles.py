@@ -92,6 +92,16 @@ def test_an_external_sdk_resolves_as_on_aws(*options: str) -> None:
         assert [result(p, name) for name in ("Layered", "All", "Module")] == ["layer", "project", "project"]
 
 
+def test_a_module_imports_a_subpath_of_the_external_sdk(*options: str) -> None:
+    sdk = "node_modules/@aws-sdk/fake"
+    files = {"template.yaml": template(App=bundled(External=["@aws-sdk/*"], Format="esm", OutExtension=[".js=.mjs"])),
+             "src/app.ts": returning("from", "import { from } from '@aws-sdk/fake/client';"),
+             f"{sdk}/package.json": '{"exports": {"./client": "./dist/client.js"}}', f"{sdk}/dist/client.js": "exports.from = 'project'"}
+    with install_esbuild(project(files, *options)) as p:
+        found = result(p, "App")
+        assert found == "project", found
+
+
 def test_the_source_map_does_not_count_against_the_memory() -> None:
     large = "".join(f"exports.f{i} = (a, b) => [{'a + b, ' * 100}];\n" for i in range(5000))
     source = returning("{ const { stack } = new Error(); await new Promise(done => setTimeout(done, 500)); return stack; }", "import 'large';")
@@ -158,6 +168,8 @@ def main() -> None:
     test_build_properties_mean_what_they_mean_to_sam()
     test_an_external_sdk_resolves_as_on_aws()
     test_an_external_sdk_resolves_as_on_aws("--no-mounts")
+    test_a_module_imports_a_subpath_of_the_external_sdk()
+    test_a_module_imports_a_subpath_of_the_external_sdk("--no-mounts")
     test_the_source_map_does_not_count_against_the_memory()
     test_the_script_that_starts_esbuild_is_skipped()
     test_the_program_of_another_esbuild_version_is_not_used()

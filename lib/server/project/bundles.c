@@ -202,10 +202,12 @@ static void start_build(project *proj, bundle *b)
  * the layers on NODE_PATH. */
 static void link_sdk(const bundle *b, const char *folder)
 {
-    char sdk[PATH_TEXT], link[PATH_TEXT + 40];
+    char sdk[PATH_TEXT], link[PATH_TEXT + 50];
 
     if (!esbuild_find_above(b->source, "node_modules/@aws-sdk", sdk))
         return;
+    snprintf(link, sizeof link, "%s" BUNDLE_RUNTIME_FOLDER, folder);
+    mkdir(link, 0755);
     snprintf(link, sizeof link, "%s" BUNDLE_SDK_FOLDER, folder);
     mkdir(link, 0755);
     if (symlink(sdk, strcat(link, "/@aws-sdk")) != 0)

@@ -24,8 +24,10 @@ typedef struct runtime_connection runtime_connection;
 
 enum { LINKS_UNCHECKED = -1 };
 
-/* The subfolder of a bundle that stands in for the packages of AWS's runtime. It is hidden, so no download has it. */
-#define BUNDLE_SDK_FOLDER "/.runtime"
+/* The subfolder of a bundle that stands in for the packages of AWS's runtime. It is hidden, so no download has it.
+ * `import` resolves the subpaths that a package exports only in a folder that is named node_modules. */
+#define BUNDLE_RUNTIME_FOLDER "/.runtime"
+#define BUNDLE_SDK_FOLDER BUNDLE_RUNTIME_FOLDER "/node_modules"
 
 /* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
 typedef struct local_code {
