@@ -143,8 +143,6 @@ static const char *find_name(li_template *t, lii_resource *r)
     name = lii_shorten(t, name, longest_name(r, is_fifo));
     if (is_fifo)
         return lii_tree_format(&t->tree, "%s.fifo", name);
-    if (strcmp(r->type, "AWS::S3::Bucket") == 0 && strlen(name) < 3) /* S3's minimum */
-        name = lii_tree_format(&t->tree, "%s-bucket", name);
     if (r->of->flags & LII_LOWER)
         return fill(t, "%l", 2, name);
     return name;

@@ -163,7 +163,6 @@ static const char *const applied[][4] = {
       "CreateTable", "\"GlobalSecondaryIndexes\":[{\"IndexName\":\"i\"}],\"BillingMode\":\"PAY_PER_REQUEST\"}" },
     { "", RESOURCE("AWS::DynamoDB::Table", "BillingMode: PROVISIONED, ProvisionedThroughput: {ReadCapacityUnits: 2}"),
       "CreateTable", "\"ProvisionedThroughput\":{\"ReadCapacityUnits\":2}}" },
-    { "Description: !Ref R", RESOURCE("AWS::S3::Bucket", ""), "CreateFunction", "\"Description\":\"r-bucket\"" },
 };
 
 START_TEST(test_an_applied_property_reaches_its_call)
