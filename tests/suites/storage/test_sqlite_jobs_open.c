@@ -159,7 +159,7 @@ START_TEST(test_the_logger_is_told_of_a_job_that_fails_for_good)
     w.script.fail_times = -1;
     submit("scripted", "{}", NULL);
     MUST(li_engine_run_until_idle(w.engine, NULL));
-    ck_assert_int_eq(n_warnings, 1);
+    ck_assert_int_eq(n_warnings, 2); /* it has failed, and it is kept */
 }
 END_TEST
 
