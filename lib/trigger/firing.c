@@ -158,7 +158,8 @@ static li_status wait_locked(lii_triggers *r, li_trigger *t, const lii_firing *f
     return lii_heap_set(&r->locked.due, &t->due, f->next_ms, t->sequence);
 }
 
-/* Moves a schedule that is in the heap to its first time after after_ms, which needs no memory. Returns 0 if it has none. */
+/* Moves a schedule to its first time after after_ms. It is already in the heap, so nothing is allocated. Returns 0 if
+ * there is no such time. */
 static int move_on_locked(lii_triggers *r, li_trigger *t, lii_firing *f, uint64_t after_ms)
 {
     f->has_next = next_after(f, after_ms);

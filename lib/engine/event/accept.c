@@ -154,8 +154,7 @@ static LII_COLD void add_tail(lii_buf *tails, uint16_t what, li_slice text, uint
 
 enum { TRACE_MAX = 4096 };
 
-/* Adds what the header has no place for: the caller's trace, so that all attempts share its root, the tenant, the delay, the date and the
- * keys. */
+/* Appends the event's optional fields: trace, tenant, delay, date and keys. The trace is stored so that all attempts share its root. */
 static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, int has_date, li_event_header *header)
 {
     li_slice trace = lii_measured(o->trace);
