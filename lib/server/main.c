@@ -128,6 +128,7 @@ int main(int argc, char **argv)
         return exit_status;
     log_open(o->log_level, o->is_log_json);
     classify_storage(&s.context);
+    walk_leave_out_storage(o);
     s.context.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (builds_are_needed_for_templates(&s.project)) {
         signal_fd = take_signals();      /* before a build starts the first thread */

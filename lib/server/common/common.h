@@ -202,6 +202,47 @@ void own_files_add_secrets(own_files *files, const server_options *o); /* the fi
 int own_files_have(const own_files *files, const struct stat *info);
 int own_files_find_queue(const server_options *o, char path[PATH_MAX]); /* 0 unless --queue sqlite:FILE is given */
 
+/* ---- walk.c: the entries of a folder in the order of their names, and of each folder that the caller enters.
+ *
+ *     walk_open(&w, folder);
+ *     while (walk_next(&w))
+ *         if (S_ISDIR(w.info.st_mode))
+ *             walk_enter(&w);
+ *     walk_close(&w); */
+
+enum { WALK_DEPTH_MAX = 128 };
+
+typedef struct walk_folder {
+    struct dirent **entries;
+    int n, next;
+    size_t path_len;
+    dev_t device;
+    ino_t inode;
+} walk_folder;
+
+typedef struct walk {
+    char path[PATH_MAX];         /* of the current entry */
+    const char *below;           /* that path, relative to the folder of walk_open */
+    const char *name;
+    int depth;                   /* 1: it is directly in that folder */
+    int is_link;
+    struct stat info;            /* of a link's target; all zeros after an error */
+    int error;                   /* of errno.h, such as ENOENT for a broken link */
+
+    own_files left_out;          /* the server's storage; the caller may add to it */
+    walk_folder folders[WALK_DEPTH_MAX];
+    int n_folders;
+} walk;
+
+void walk_leave_out_storage(const server_options *o);
+/* These two return the folder's number of entries, or -1 with errno. After a failure the walk goes on without that folder.
+ * walk_enter refuses a link to a folder that the walk is in (ELOOP), since following it would never end. */
+int walk_open(walk *w, const char *folder);
+int walk_enter(walk *w);
+int walk_next(walk *w);                          /* 0: there are no more entries */
+int walk_find_parent(const walk *w);             /* the depth of the folder on the way to the entry that it links to; -1: none */
+void walk_close(walk *w);                        /* keeps errno */
+
 /* ---- log.c */
 
 /* The default level with --template: LI_LOG_INFO, and function logs as `NAME | text`. */

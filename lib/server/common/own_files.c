@@ -1,7 +1,5 @@
 /* own_files.c - tells the server's own files from those of a project, among which they often lie.
- *
- * A walk must not open the SQLite file, because closing any descriptor of a file releases all POSIX locks that the
- * process has on it. Files are compared by their inodes, so links and other spellings of a path do not matter. */
+ * Files are compared by their inodes, so links and other spellings of a path do not matter. */
 #include <stdio.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
  * of such an SDK go to real AWS. deploy.c calls it for each function and layer, so that the warning comes before the
  * first invocation. It only reads files, and runs none of them. */
 #include <ctype.h>
-#include <dirent.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdio.h>
@@ -104,12 +103,12 @@ static int check_version_file(scan *s, const sdk *found, const char *file, const
     return 1;
 }
 
-static DIR *open_folder(const scan *s, const char *folder)
+static void open_folder(const scan *s, const char *folder, walk *w)
 {
     char path[2 * PATH_TEXT];
 
     snprintf(path, sizeof path, "%.4000s/%.4000s", s->root, folder);
-    return opendir(path);
+    walk_open(w, path);
 }
 
 /* ---- Python */
@@ -124,19 +123,17 @@ static int check_botocore(scan *s, const char *folder)
 
 static void check_python_layer(scan *s)
 {
-    DIR *versions = open_folder(s, "python/lib");
-    const struct dirent *entry;
     char folder[300];
+    walk versions;
 
     check_botocore(s, ""); /* a layer that runs from its source */
     check_botocore(s, "python/");
-    if (!versions)
-        return;
-    while ((entry = readdir(versions)) != NULL) {
-        snprintf(folder, sizeof folder, "python/lib/%.100s/site-packages/", entry->d_name);
+    open_folder(s, "python/lib", &versions);
+    while (walk_next(&versions)) {
+        snprintf(folder, sizeof folder, "python/lib/%.100s/site-packages/", versions.name);
         check_botocore(s, folder);
     }
-    closedir(versions);
+    walk_close(&versions);
 }
 
 /* ---- JavaScript. node_modules/aws-sdk is no evidence, because tools such as the Serverless Framework install it. */
@@ -218,32 +215,24 @@ static int is_skipped(const char *name)
     return name[0] == '.';
 }
 
-/* folder is "" or ends in a slash. */
-static void check_scripts(scan *s, const char *folder, int depth)
+static void check_scripts(scan *s)
 {
-    DIR *entries = open_folder(s, folder);
-    const struct dirent *entry;
-    char file[PATH_TEXT];
+    walk w;
 
-    if (!entries)
-        return;
-    while (!s->has_warned && s->n_entries++ < MAX_ENTRIES && (entry = readdir(entries)) != NULL) {
+    walk_open(&w, s->root);
+    while (!s->has_warned && s->n_entries++ < MAX_ENTRIES && walk_next(&w)) {
         char *text;
 
-        if (is_skipped(entry->d_name))
+        if (is_skipped(w.name))
             continue;
-        if (is_script(entry->d_name)) {
-            snprintf(file, sizeof file, "%.3000s%s", folder, entry->d_name);
-            text = read_file(s, file);
-            if (text)
-                check_script(s, text, file);
-            free(text);
-        } else if (entry->d_type != DT_REG && depth < MAX_DEPTH) {
-            snprintf(file, sizeof file, "%.3000s%s/", folder, entry->d_name);
-            check_scripts(s, file, depth + 1);
-        }
+        if (S_ISDIR(w.info.st_mode) && w.depth < MAX_DEPTH)
+            walk_enter(&w);
+        text = is_script(w.name) ? read_file(s, w.below) : NULL;
+        if (text)
+            check_script(s, text, w.below);
+        free(text);
     }
-    closedir(entries);
+    walk_close(&w);
 }
 
 /* ---- Go */
@@ -305,16 +294,14 @@ static void check_jar(scan *s, const sdk *found, const char *file)
 
 static void check_jars(scan *s, const char *folder)
 {
-    DIR *jars = open_folder(s, folder);
-    const struct dirent *entry;
+    walk jars;
     size_t i;
 
-    if (!jars)
-        return;
-    while ((entry = readdir(jars)) != NULL)
+    open_folder(s, folder, &jars);
+    while (walk_next(&jars))
         for (i = 0; i < N_JAVA_SDKS; i++)
-            check_jar(s, &java_sdks[i], entry->d_name);
-    closedir(jars);
+            check_jar(s, &java_sdks[i], jars.name);
+    walk_close(&jars);
 }
 
 /* A shaded jar keeps Maven's description of each artifact in it. */
@@ -346,7 +333,7 @@ static void check_folder(scan *s, const char *runtime, const char *executable, c
         s->root = packages;
         check_botocore(s, "");
     } else if (strncmp(runtime, "nodejs", 6) == 0) {
-        check_scripts(s, "", 1);
+        check_scripts(s);
     } else if (strncmp(runtime, "java", 4) == 0) {
         check_jars(s, "lib");
         check_shaded_jar(s);

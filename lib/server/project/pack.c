@@ -4,7 +4,6 @@
  * server packs a folder only when a client downloads the code, and then leaves out what may be private.
  *
  * The server that has the folder runs it in place, so the package must have every file that code could load. */
-#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
@@ -22,31 +21,29 @@ enum { PACKAGE_BYTES_MAX = 50000000, ENTRIES_MAX = 65000, PACK_DEPTH_MAX = 40 };
 
 typedef struct packer {
     lii_zip *zip;
-    lii_intern names;    /* of the files so far */
-    char path[PATH_MAX]; /* of the current file or folder */
-    size_t root_len;
+    lii_intern names; /* of the files so far */
+    walk files;
     char real_root[PATH_MAX];
     const char *subfolder;    /* in the package, of the files below the root; "": none */
     char name[PATH_MAX + 20]; /* the result of name_in_package */
     size_t n_entries;
     int is_download;
     int has_warned; /* of a virtual environment */
-    own_files left_out;
-    struct stat parents[PACK_DEPTH_MAX];
+    const server_options *options;
     li_error *err;
 } packer;
 
 static li_status fail(const packer *p, li_status status, const char *why)
 {
-    snprintf(p->err->text, sizeof p->err->text, "%.150s: %s", p->path, why);
+    snprintf(p->err->text, sizeof p->err->text, "%.150s: %s", p->files.path, why);
     return status;
 }
 
 static const char *name_in_package(packer *p)
 {
     if (!p->subfolder[0])
-        return p->path + p->root_len + 1;
-    snprintf(p->name, sizeof p->name, "%s%s", p->subfolder, p->path + p->root_len);
+        return p->files.below;
+    snprintf(p->name, sizeof p->name, "%s/%s", p->subfolder, p->files.below);
     return p->name;
 }
 
@@ -74,7 +71,7 @@ static li_status add_file(packer *p, const struct stat *info)
         return status;
     if (len > PACKAGE_BYTES_MAX || p->zip->out.len + p->zip->directory.len + len > PACKAGE_BYTES_MAX)
         return fail(p, LI_E_TOO_LARGE, "the folder has more than 50 MB");
-    file = fopen(p->path, "re");
+    file = fopen(p->files.path, "re");
     if (!file)
         return fail(p, LI_E_IO, strerror(errno));
     content = malloc(len + 1);
@@ -125,7 +122,7 @@ static int is_left_out(const char *name, int depth)
         return 1;
     if (strcmp(name, "__pycache__") == 0 || strcmp(name, ".DS_Store") == 0)
         return 1;
-    if (depth == 0 && (strcmp(name, ".idea") == 0 || strcmp(name, ".vscode") == 0))
+    if (depth == 1 && (strcmp(name, ".idea") == 0 || strcmp(name, ".vscode") == 0))
         return 1;
     return name[0] == '.' && len > 4 && strcmp(name + len - 4, ".swp") == 0;
 }
@@ -152,7 +149,7 @@ static int may_be_private(const packer *p)
     char real[PATH_MAX];
     const char *target = real + strlen(p->real_root);
 
-    if (is_private_name(p->path + p->root_len + 1) || !realpath(p->path, real) || !is_in_root(p, real))
+    if (is_private_name(p->files.below) || !realpath(p->files.path, real) || !is_in_root(p, real))
         return 1;
     return is_private_name(target + strspn(target, "/"));
 }
@@ -160,12 +157,12 @@ static int may_be_private(const packer *p)
 /* A virtual environment belongs to the interpreter of one machine. Other folders of these names are ordinary code. */
 static int is_virtual_environment(const packer *p)
 {
-    const char *name = strrchr(p->path, '/') + 1;
+    const char *name = p->files.name;
     char marker[PATH_MAX + sizeof "/pyvenv.cfg"];
 
     if (strcmp(name, "venv") != 0 && strcmp(name, ".venv") != 0)
         return 0;
-    snprintf(marker, sizeof marker, "%s/pyvenv.cfg", p->path);
+    snprintf(marker, sizeof marker, "%s/pyvenv.cfg", p->files.path);
     return access(marker, F_OK) == 0;
 }
 
@@ -176,85 +173,66 @@ static void warn_of_virtual_environment(packer *p)
             LI_LOG_WARN,
             "the virtual environment %s is not stored in the database. If the function needs its packages, install "
             "them on every server, or into the function's folder with pip install --target",
-            p->path);
+            p->files.path);
     p->has_warned = 1;
 }
 
-static int is_child(const struct dirent *entry)
+static li_status add_folder(packer *p)
 {
-    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
-}
+    walk *w = &p->files;
+    int parent = walk_find_parent(w);
+    int n_entries;
 
-static int by_bytes(const struct dirent **a, const struct dirent **b)
-{
-    return strcmp((*a)->d_name, (*b)->d_name);
-}
-
-static li_status add_path(packer *p, int depth);
-
-static li_status add_child(packer *p, const char *name, int depth)
-{
-    size_t len = strlen(p->path);
-    li_status status;
-
-    if ((size_t)snprintf(p->path + len, sizeof p->path - len, "/%s", name) >= sizeof p->path - len)
-        return fail(p, LI_E_TOO_LARGE, "the path is too long");
-    status = add_path(p, depth + 1);
-    p->path[len] = '\0';
-    return status;
-}
-
-static li_status add_folder(packer *p, int depth)
-{
-    struct dirent **entries;
-    int i;
-    int n = scandir(p->path, &entries, is_child, by_bytes);
-    li_status status = LI_OK;
-
-    if (n < 0)
-        return fail(p, LI_E_IO, strerror(errno));
-    if (n == 0 && depth > 0)
-        status = add_empty_folder(p);
-    for (i = 0; i < n; i++) {
-        if (status == LI_OK && !is_left_out(entries[i]->d_name, depth))
-            status = add_child(p, entries[i]->d_name, depth);
-        free(entries[i]);
-    }
-    free(entries);
-    return status;
-}
-
-/* Broken links, sockets, devices and the server's own files are left out. */
-static li_status add_path(packer *p, int depth)
-{
-    struct stat info;
-    int i;
-
-    p->n_entries++;
-    if (depth == PACK_DEPTH_MAX)
-        return fail(p, LI_E_TOO_LARGE, "the folders are nested too deeply");
-    if (p->n_entries > ENTRIES_MAX)
-        return fail(p, LI_E_TOO_LARGE, "the folder has more than 65,000 files");
-    if (p->is_download && depth > 0 && may_be_private(p))
-        return LI_OK;
-    if (stat(p->path, &info) != 0) {
-        if (errno == ENOENT || errno == ELOOP)
-            return LI_OK;
-        return fail(p, LI_E_IO, strerror(errno));
-    }
-    if (depth > 0 && own_files_have(&p->left_out, &info))
-        return LI_OK;
-    if (!S_ISDIR(info.st_mode))
-        return S_ISREG(info.st_mode) && depth > 0 ? add_file(p, &info) : LI_OK;
-    for (i = 0; i < depth; i++)
-        if (p->parents[i].st_dev == info.st_dev && p->parents[i].st_ino == info.st_ino)
-            return add_link_to_parent(p, depth - 1 - i);
-    if (depth > 0 && is_virtual_environment(p)) {
+    if (parent >= 0)
+        return add_link_to_parent(p, w->depth - 1 - parent);
+    if (is_virtual_environment(p)) {
         warn_of_virtual_environment(p);
         return LI_OK;
     }
-    p->parents[depth] = info;
-    return add_folder(p, depth);
+    n_entries = walk_enter(w);
+    if (n_entries < 0)
+        return fail(p, LI_E_IO, strerror(errno));
+    return n_entries == 0 ? add_empty_folder(p) : LI_OK;
+}
+
+/* Broken links, sockets and devices are left out. */
+static li_status add_entry(packer *p)
+{
+    const walk *w = &p->files;
+
+    if (is_left_out(w->name, w->depth))
+        return LI_OK;
+    if (w->depth == PACK_DEPTH_MAX)
+        return fail(p, LI_E_TOO_LARGE, "the folders are nested too deeply");
+    if (++p->n_entries >= ENTRIES_MAX)
+        return fail(p, LI_E_TOO_LARGE, "the folder has more than 65,000 files");
+    if (p->is_download && may_be_private(p))
+        return LI_OK;
+    if (w->error == ENAMETOOLONG)
+        return fail(p, LI_E_TOO_LARGE, "the path is too long");
+    if (w->error && w->error != ENOENT && w->error != ELOOP)
+        return fail(p, LI_E_IO, strerror(w->error));
+    if (S_ISDIR(w->info.st_mode))
+        return add_folder(p);
+    return S_ISREG(w->info.st_mode) ? add_file(p, &w->info) : LI_OK;
+}
+
+/* A root that is missing, or is no folder, adds nothing. */
+static li_status add_root(packer *p, const char *root)
+{
+    li_status status = LI_OK;
+
+    if (walk_open(&p->files, root) < 0) {
+        if (errno == ENOENT || errno == ELOOP || errno == ENOTDIR)
+            return LI_OK;
+        return fail(p, LI_E_IO, strerror(errno));
+    }
+    if (p->is_download)
+        own_files_add_secrets(&p->files.left_out, p->options);
+    while (status == LI_OK && walk_next(&p->files))
+        status = add_entry(p);
+    walk_close(&p->files);
+    return status;
 }
 
 /* The zip's comment names the folder relative to the project, so that two folders with equal files have different
@@ -288,15 +266,12 @@ static li_status add_code(const server_options *o, const local_code *code, int i
     p->zip = zip;
     p->err = err;
     p->is_download = is_download;
-    own_files_add_storage(&p->left_out, o);
-    if (is_download)
-        own_files_add_secrets(&p->left_out, o);
+    p->options = o;
     lii_intern_init(&p->names, &lii_malloc_allocator);
     for (i = 0; i < 2 && roots[i][0] && status == LI_OK; i++) {
         p->subfolder = i == 0 ? code->subfolder : "";
-        p->root_len = (size_t)snprintf(p->path, sizeof p->path, "%s", roots[i]);
         if (!is_download || realpath(roots[i], p->real_root))
-            status = add_path(p, 0);
+            status = add_root(p, roots[i]);
     }
     if (zip->n_files == 0) /* the API refuses an empty package */
         lii_zip_add(zip, ".empty", (li_slice){ "", 0 }, 0);

@@ -1,6 +1,5 @@
 /* command_java.c - the command of a Java function, for command.c. AWS's runtime client comes from the function's own
  * code or layers, or from the local Maven repository. */
-#include <dirent.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -131,18 +130,16 @@ static int add_artifact(lii_buf *class_path, const char *repository, const char 
 {
     char folder[PATH_TEXT + 100], jar[2 * PATH_TEXT];
     char best[256] = "";
-    const struct dirent *version;
-    DIR *versions;
+    walk versions;
 
     snprintf(folder, sizeof folder, "%s/%s/%s", repository, group, name);
-    versions = opendir(folder);
-    while (versions && (version = readdir(versions)) != NULL) {
-        snprintf(jar, sizeof jar, "%s/%s/%s-%s.jar", folder, version->d_name, name, version->d_name);
-        if (access(jar, R_OK) == 0 && strverscmp(version->d_name, best) > 0)
-            snprintf(best, sizeof best, "%s", version->d_name);
+    walk_open(&versions, folder);
+    while (walk_next(&versions)) {
+        snprintf(jar, sizeof jar, "%s/%s-%s.jar", versions.path, name, versions.name);
+        if (access(jar, R_OK) == 0 && strverscmp(versions.name, best) > 0)
+            snprintf(best, sizeof best, "%s", versions.name);
     }
-    if (versions)
-        closedir(versions);
+    walk_close(&versions);
     if (best[0])
         lii_buf_addf(class_path, "%s/%s/%s-%s.jar:", folder, best, name, best);
     return best[0] != '\0';

@@ -1,7 +1,6 @@
 /* debuggers.c - the debuggers of --debug: which one a runtime has, how an editor reaches it, and whether a client is
  * attached. debug.c and command.c call it. The options for Node.js, Python and Java are in command_*.c. */
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,18 +99,17 @@ static int is_traced(const char *pid)
 
 int debugger_has_tracee(pid_t session)
 {
-    DIR *processes = opendir("/proc");
-    const struct dirent *each;
     int has = 0;
+    walk w;
 
-    if (!processes)
+    if (walk_open(&w, "/proc") < 0)
         return 1;
-    while (!has && (each = readdir(processes)) != NULL) {
-        pid_t pid = (pid_t)strtol(each->d_name, NULL, 10);
+    while (!has && walk_next(&w)) {
+        pid_t pid = (pid_t)strtol(w.name, NULL, 10);
 
-        has = pid > 0 && getsid(pid) == session && is_traced(each->d_name);
+        has = pid > 0 && getsid(pid) == session && is_traced(w.name);
     }
-    closedir(processes);
+    walk_close(&w);
     return has;
 }
 

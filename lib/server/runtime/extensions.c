@@ -1,6 +1,5 @@
 /* extensions.c - finds the external extensions of a function in its layers, and a port for the application behind the
  * Lambda Web Adapter. process.c starts them. */
-#include <dirent.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,34 +16,28 @@ enum { MAX_EXTERNAL_EXTENSIONS = 10 };
 const char *extensions_list(const process_spec *of, char ***names, char *why, size_t size)
 {
     char path[PATH_TEXT + 300];
-    struct dirent **entries = NULL;
     const char *type = NULL;
     const char *problem;
-    int i;
-    int n = 0;
     int n_files = 0;
-    struct stat info;
+    walk w = { 0 };
 
     *names = list_new();
     snprintf(path, sizeof path, "%s/extensions", of->merged);
     if (of->merged[0])
-        n = scandir(path, &entries, NULL, alphasort);
-    for (i = 0; i < n; free(entries[i++])) {
-        const char *name = entries[i]->d_name;
-
-        snprintf(path, sizeof path, "%s/extensions/%s", of->merged, name);
-        if (type || name[0] == '.' || (stat(path, &info) == 0 && S_ISDIR(info.st_mode)))
+        walk_open(&w, path);
+    while (!type && walk_next(&w)) {
+        if (w.name[0] == '.' || S_ISDIR(w.info.st_mode))
             continue;
         if (++n_files > MAX_EXTERNAL_EXTENSIONS) {
             type = "Extension.TooManyExtensions";
             snprintf(why, size, "Error: /opt/extensions has more than %d files", MAX_EXTERNAL_EXTENSIONS);
-        } else if ((problem = machine_check_program(path)) != NULL) {
+        } else if ((problem = machine_check_program(w.path)) != NULL) {
             type = "Extension.LaunchError";
-            snprintf(why, size, "Error: fork/exec /opt/extensions/%s: %s", name, problem);
+            snprintf(why, size, "Error: fork/exec /opt/extensions/%s: %s", w.name, problem);
         }
-        *names = list_add(*names, "%s", name);
+        *names = list_add(*names, "%s", w.name);
     }
-    free(entries);
+    walk_close(&w);
     if (type || *names)
         return type;
     snprintf(why, size, "Out of memory while starting the extensions");

@@ -6,7 +6,6 @@
  * the same layers share a tree, and a few trees are kept while no environment uses them.
  *
  * Under a debugger, scripts are symbolic links instead, so that a breakpoint in the project's file is hit. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -69,15 +68,7 @@ typedef struct merge {
     int may_link;
     int is_debugged;
     int links_scripts; /* of the current layer, to their source */
-    own_files left_out;
 } merge;
-
-/* The folders on the way to the current one. A link to one of them would be followed for ever. */
-typedef struct ancestor {
-    const struct ancestor *parent;
-    dev_t device;
-    ino_t inode;
-} ancestor;
 
 /* The copy keeps the modification time, by which Python validates its cached bytecode. */
 static int copy_file(const merge *m, const struct stat *info)
@@ -122,67 +113,63 @@ static int is_script(const char *path)
     return fnmatch("*.py", path, 0) == 0 || fnmatch("*.js", path, 0) == 0 || fnmatch("*.[cm]js", path, 0) == 0;
 }
 
-static int merge_folder(merge *m, const ancestor *parent, const struct stat *info);
-
-static int merge_entry(merge *m, const ancestor *parent)
+/* A link to a folder on the way to it is left out. */
+static int merge_subfolder(const merge *m, walk *w)
 {
-    struct stat info, there;
+    if (walk_find_parent(w) >= 0)
+        return 0;
+    if (mkdir(m->to, 0755) != 0 && errno != EEXIST)
+        return -1;
+    return walk_enter(w) < 0 ? -1 : 0;
+}
+
+/* The entry replaces that of an earlier layer, unless both are folders. */
+static int merge_entry(merge *m, walk *w)
+{
+    struct stat there;
     char target[PATH_TEXT];
     int exists = lstat(m->to, &there) == 0;
-    int is_link = read_kept_link(m, target) > 0;
+    int is_link = w->is_link && read_kept_link(m, target) > 0;
 
     if (++m->n_files > MAX_LAYER_FILES) {
         errno = EFBIG;
         return -1;
     }
-    if (!is_link && stat(m->from, &info) != 0)
+    if (!is_link && w->error) {
+        errno = w->error;
         return errno == ENOENT ? 0 : -1;
-    if (!is_link && own_files_have(&m->left_out, &info))
-        return 0;
-    if (exists && (is_link || !S_ISDIR(info.st_mode) || !S_ISDIR(there.st_mode)))
+    }
+    if (exists && (is_link || !S_ISDIR(w->info.st_mode) || !S_ISDIR(there.st_mode)))
         scratch_remove(m->to);
     if (is_link)
         return symlink(target, m->to);
-    if (S_ISDIR(info.st_mode))
-        return merge_folder(m, parent, &info);
-    if (!S_ISREG(info.st_mode))
+    if (S_ISDIR(w->info.st_mode))
+        return merge_subfolder(m, w);
+    if (!S_ISREG(w->info.st_mode))
         return 0;
     if (m->links_scripts && is_script(m->from))
         return symlink(m->from, m->to);
     if (m->may_link && linkat(AT_FDCWD, m->from, AT_FDCWD, m->to, AT_SYMLINK_FOLLOW) == 0)
         return 0;
-    return copy_file(m, &info);
+    return copy_file(m, &w->info);
 }
 
-static int merge_folder(merge *m, const ancestor *parent, const struct stat *info)
+static int merge_root(merge *m, const char *tree)
 {
-    const ancestor here = { parent, info->st_dev, info->st_ino };
-    size_t from = strlen(m->from);
-    size_t to = strlen(m->to);
-    const struct dirent *entry;
-    int failed = 0;
-    int error;
-    DIR *folder;
+    walk w;
+    int failed;
 
-    for (; parent; parent = parent->parent)
-        if (parent->device == here.device && parent->inode == here.inode)
-            return 0;
-    if (mkdir(m->to, 0755) != 0 && errno != EEXIST)
+    strcpy(m->from, m->root);
+    if (mkdir(tree, 0755) != 0 && errno != EEXIST)
         return -1;
-    folder = opendir(m->from);
-    if (!folder)
-        return -1;
-    while (!failed && (entry = readdir(folder)) != NULL) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
+    failed = walk_open(&w, m->root) < 0;
+    while (!failed && walk_next(&w)) {
+        snprintf(m->from, sizeof m->from, "%s", w.path);
         errno = ENAMETOOLONG;
-        failed = (size_t)snprintf(m->from + from, PATH_TEXT - from, "/%s", entry->d_name) >= PATH_TEXT - from ||
-                 (size_t)snprintf(m->to + to, PATH_TEXT - to, "/%s", entry->d_name) >= PATH_TEXT - to ||
-                 merge_entry(m, &here) != 0;
+        failed = (size_t)snprintf(m->to, sizeof m->to, "%s/%s", tree, w.below) >= sizeof m->to ||
+                 merge_entry(m, &w) != 0;
     }
-    error = errno;
-    closedir(folder);
-    errno = error;
+    walk_close(&w);
     return failed ? -1 : 0;
 }
 
@@ -214,13 +201,10 @@ static int merge_layer(merge *m, const char *layer, const char *tree, li_error *
     if (!failed && !S_ISDIR(info.st_mode)) {
         m->links_scripts = 0;
         snprintf(unpacked, sizeof unpacked, "%s.zip", tree);
-        failed = unpack_file(layer, (size_t)info.st_size, unpacked, &why) != LI_OK || stat(unpacked, &info) != 0;
+        failed = unpack_file(layer, (size_t)info.st_size, unpacked, &why) != LI_OK;
     }
-    if (!failed && realpath(unpacked[0] ? unpacked : layer, m->root)) {
-        strcpy(m->from, m->root);
-        snprintf(m->to, sizeof m->to, "%.4090s", tree);
-        failed = merge_folder(m, NULL, &info);
-    }
+    if (!failed && realpath(unpacked[0] ? unpacked : layer, m->root))
+        failed = merge_root(m, tree);
     if (failed) {
         const char *reason = why.text;
 
@@ -268,7 +252,6 @@ static void merge_layers(runtimes *all, const process_spec *of, layer_tree *tree
         free(m);
         return;
     }
-    own_files_add_storage(&m->left_out, &all->context->options);
     m->may_link = mounts_are_available(all);
     m->is_debugged = of->debug_port != 0;
     while (i < of->n_layers && merge_nth(m, of, i, path, err) == 0)

@@ -6,7 +6,6 @@
  * folders are mounted. The new /opt and /tmp hide those of the machine. Their folders that the command, its search
  * paths or the project refer to are mounted again. Below /tmp they are read-only, because functions clear their
  * /tmp. */
-#include <dirent.h>
 #include <errno.h>
 #include <glob.h>
 #include <stdio.h>
@@ -22,30 +21,39 @@ static char **add_pair(char **arguments, const char *option, const char *from, c
     return list_add(list_add(list_add(arguments, "%s", option), "%s", from), "%s", to);
 }
 
-/* Mount the entries of a folder of the machine, except those in `others`, which has a slash before and after each
- * name. An entry that cannot be reached, such as a disconnected FUSE mount, is left out, or bubblewrap would fail. */
-static char **add_entries(char **arguments, const char *parent, const char *others)
+typedef struct machine_folder {
+    const char *path;
+    const char *others; /* the names to leave out, with a slash before and after each */
+    char **arguments;
+} machine_folder;
+
+/* An entry that cannot be reached, such as a disconnected FUSE mount, is left out, or bubblewrap would fail. */
+static void add_machine_entry(void *user, const char *entry)
 {
-    DIR *folder = opendir(parent[0] ? parent : "/");
+    machine_folder *folder = user;
     char path[300], name[300], target[PATH_TEXT];
-    const struct dirent *entry;
     ssize_t n;
 
-    while (folder && (entry = readdir(folder)) != NULL) {
-        snprintf(name, sizeof name, "/%s/", entry->d_name);
-        snprintf(path, sizeof path, "%s/%s", parent, entry->d_name);
-        if (strstr(others, name))
-            continue;
-        n = readlink(path, target, sizeof target - 1);
-        target[n > 0 ? n : 0] = '\0';
-        if (n > 0)
-            arguments = add_pair(arguments, "--symlink", target, path);
-        else if (access(path, F_OK) == 0)
-            arguments = add_pair(arguments, "--dev-bind-try", path, path);
-    }
-    if (folder)
-        closedir(folder);
-    return arguments;
+    snprintf(name, sizeof name, "/%s/", entry);
+    snprintf(path, sizeof path, "%s/%s", folder->path, entry);
+    if (strstr(folder->others, name))
+        return;
+    n = readlink(path, target, sizeof target - 1);
+    target[n > 0 ? n : 0] = '\0';
+    if (n > 0)
+        folder->arguments = add_pair(folder->arguments, "--symlink", target, path);
+    else if (access(path, F_OK) == 0)
+        folder->arguments = add_pair(folder->arguments, "--dev-bind-try", path, path);
+}
+
+/* Mount the entries of a folder of the machine. This is no walk, because the data directory must be among them: it has
+ * the code that was uploaded. */
+static char **add_entries(char **arguments, const char *parent, const char *others)
+{
+    machine_folder folder = { parent, others, arguments };
+
+    lii_folder_each(parent[0] ? parent : "/", "", add_machine_entry, &folder);
+    return folder.arguments;
 }
 
 static char **add_machine(const runtimes *all)
@@ -194,28 +202,22 @@ static int leads_to_visible(char *const *visible_paths, const char *path)
     return *visible_paths != NULL;
 }
 
-/* Mount the entries of a folder of the layers. A folder on the way to a visible path is taken apart, so that it can
- * have a mount point. */
-static char **add_layer_entries(const process_spec *of, char **arguments, char *const *visible_paths, const char *below)
+/* Mount the entries of the layers. A folder on the way to a visible path is taken apart, so that it can have a mount
+ * point. */
+static char **add_layer_entries(const process_spec *of, char **arguments, char *const *visible_paths)
 {
-    char from[2 * PATH_TEXT], to[PATH_TEXT];
-    const struct dirent *entry;
-    DIR *folder;
+    char to[PATH_TEXT + 10];
+    walk w;
 
-    snprintf(from, sizeof from, "%s%s", of->merged, below);
-    folder = opendir(from);
-    while (folder && (entry = readdir(folder)) != NULL) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
-        snprintf(to, sizeof to, "/opt%.3000s/%s", below, entry->d_name);
-        snprintf(from, sizeof from, "%s%s", of->merged, to + 4);
+    walk_open(&w, of->merged);
+    while (walk_next(&w)) {
+        snprintf(to, sizeof to, "/opt/%s", w.below);
         if (leads_to_visible(visible_paths, to))
-            arguments = add_layer_entries(of, arguments, visible_paths, to + 4);
+            walk_enter(&w);
         else
-            arguments = add_pair(arguments, "--ro-bind-try", from, to);
+            arguments = add_pair(arguments, "--ro-bind-try", w.path, to);
     }
-    if (folder)
-        closedir(folder);
+    walk_close(&w);
     return arguments;
 }
 
@@ -228,7 +230,7 @@ static char **add_opt(const process_spec *of, char **arguments, char *const *vis
     arguments = list_add(list_add(arguments, "--tmpfs"), "/opt");
     if (!of->merged[0])
         return arguments;
-    return add_layer_entries(of, arguments, visible_paths, "");
+    return add_layer_entries(of, arguments, visible_paths);
 }
 
 /* A variable of the function that names a folder below the machine's /tmp, or a file in one, shares that folder. */
@@ -323,48 +325,42 @@ void mounts_wrap(const process_spec *of, process_command *c)
 
 /* ---- code that works only in its own place */
 
-/* Packages have no links that lead out of them, except at the top of node_modules, where workspaces are linked. So only
- * `depth` levels of that folder are looked at. */
-static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, unsigned *budget)
+static int leads_outside(const char *root, const char *link)
 {
-    size_t len = strlen(path);
-    size_t root_len = strlen(root);
-    DIR *folder = NULL;
-    const struct dirent *entry;
+    size_t len = strlen(root);
     char real[PATH_TEXT];
-    int has = 0;
 
-    if (depth > 0)
-        folder = opendir(path);
-    while (folder && !has && *budget > 0 && (entry = readdir(folder)) != NULL) {
-        const char *name = entry->d_name;
+    return realpath(link, real) && (strncmp(real, root, len) != 0 || !strchr("/", real[len]));
+}
 
-        --*budget;
-        if (entry->d_type == DT_REG || (name[0] == '.' && entry->d_type != DT_LNK))
-            continue;
-        if (strcmp(name, "venv") == 0 || strcmp(name, ".venv") == 0)
-            continue;
-        if ((size_t)snprintf(path + len, PATH_TEXT - len, "/%s", name) >= PATH_TEXT - len)
-            continue;
-        if (entry->d_type != DT_DIR && readlink(path, real, 1) > 0)
-            has = realpath(path, real) && (strncmp(real, root, root_len) != 0 || !strchr("/", real[root_len]));
-        else if (strcmp(name, "node_modules") == 0 && depth > 2)
-            has = has_outside_link(root, path, 2, budget);
-        else
-            has = has_outside_link(root, path, depth - 1, budget);
-    }
-    if (folder)
-        closedir(folder);
-    return has;
+/* Packages have no links that lead out of them. Workspaces are linked at the top of node_modules, or in a scope's
+ * folder. */
+static int may_have_outside_links(const walk *w)
+{
+    const char *packages = strstr(w->below, "node_modules/");
+
+    if (w->name[0] == '.' || w->depth >= 30)
+        return 0;
+    return !packages || !strchr(packages + strlen("node_modules/"), '/');
 }
 
 int mounts_has_outside_link(const char *folder)
 {
-    char path[PATH_TEXT];
     unsigned budget = 100000;
+    int has = 0;
+    walk w;
 
-    snprintf(path, sizeof path, "%s", folder);
-    return has_outside_link(folder, path, 30, &budget);
+    walk_open(&w, folder);
+    while (!has && budget-- > 0 && walk_next(&w)) {
+        if (strcmp(w.name, "venv") == 0 || strcmp(w.name, ".venv") == 0)
+            continue;
+        if (w.is_link)
+            has = leads_outside(folder, w.path);
+        else if (S_ISDIR(w.info.st_mode) && may_have_outside_links(&w))
+            walk_enter(&w);
+    }
+    walk_close(&w);
+    return has;
 }
 
 static int has_entry(const char *folder, size_t len, const char *name)
