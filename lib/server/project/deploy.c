@@ -12,7 +12,7 @@
 #include "base/file.h"
 #include "base/private.h"
 #include "server/common/cluster_url.h"
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 #include "server/project/old_sdk.h"
 #include "server/project/warnings.h"
 #include "server/runtime/debug.h"

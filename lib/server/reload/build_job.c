@@ -5,7 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 enum { OUTPUT_MAX = 256 << 10 };
 

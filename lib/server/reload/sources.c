@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 enum { DEPTH_MAX = 40, ENTRIES_MAX = 100000 };
 

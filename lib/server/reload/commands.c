@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 /* A source that changes during so many rounds in a row is generated. More are needed if a person seems to edit it. */
 enum { GENERATED_ROUNDS = 3, GENERATED_ROUNDS_IF_EDITED = 10 };

@@ -2,7 +2,7 @@
 #ifndef SERVER_WATCH_H
 #define SERVER_WATCH_H
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 #include "server/project/snapshot.h"
 
 /* The project's own files, the sources of its builds, or the code at one path together with the functions that run it. */

@@ -14,7 +14,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 enum { PARALLEL_MAX = 16 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 enum { ERROR_FILES_MAX = 100 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/file.h"
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 enum { DELAY_MS = 2000 };
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 #include "server/project/snapshot.h"
 
 enum { ENTRIES_MAX = 200000 };

@@ -3,7 +3,7 @@
  * changes nothing. */
 #include <stdio.h>
 
-#include "server/project/build.h"
+#include "server/reload/pipeline.h"
 
 int reload_templates(project *proj, generation *running)
 {
