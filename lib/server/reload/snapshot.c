@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "server/reload/pipeline.h"
-#include "server/project/snapshot.h"
+#include "server/reload/snapshot.h"
 
 enum { ENTRIES_MAX = 200000 };
 

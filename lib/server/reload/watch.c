@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/project/watch.h"
+#include "server/reload/watch.h"
 
 enum { GATHER_MS = 100, GATHER_INPUTS_MS = 20, WARNINGS_MAX = 100, SAVED_MAX = 1000 };
 

@@ -3,7 +3,7 @@
 #define SERVER_WATCH_H
 
 #include "server/reload/pipeline.h"
-#include "server/project/snapshot.h"
+#include "server/reload/snapshot.h"
 
 /* The project's own files, the sources of its builds, or the code at one path together with the functions that run it. */
 typedef struct subject {

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/project/watch.h"
+#include "server/reload/watch.h"
 
 enum { FOLDERS_MAX = 20000, DEPTH_MAX = 40 };
 enum { EVENTS = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_CREATE | IN_ONLYDIR | IN_EXCL_UNLINK };
