@@ -239,5 +239,8 @@ enum { LI_PRIVATE_APPLY_CLUSTER = 1 << 16 };
 /* A flag of li_apply_options: the templates are those of the last apply, which succeeded. Resources whose calls and code
  * have not changed are not compared with the engine, so changes through the API stay. */
 enum { LI_PRIVATE_APPLY_CODE_ONLY = 1 << 17 };
+/* A flag of li_apply_options: a resource whose call and code have not changed keeps the changes that were made to it
+ * through the API, with a warning, unless the last apply was cut off. */
+enum { LI_PRIVATE_APPLY_KEEP_CHANGES = 1 << 18 };
 
 #endif

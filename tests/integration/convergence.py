@@ -1,21 +1,25 @@
-"""Applying a template A and then B equals applying B, whatever was done through the API in between.
+"""Applying a template A and then B equals applying B, whatever was deleted through the API in between. Other changes through the API stay
+while the template does not change their resources, unless a deployment was cut off.
 
     convergence.py [reload] [restart] [cluster]
 
 Each seed gives a pair of templates (variations.py). SEEDS=FIRST..LAST chooses them. A failure names its seed."""
 import contextlib
+import json
 import os
 import random
+import re
 import sys
 from urllib.parse import quote
 
 import variations
 from database import database
-from deploy_site import (ARN, FUNCTIONS, MAPPINGS, NO_CODE, SMALL_ZIP, TRIGGERS, Site, arn, aws_request, create_function, fixed_addresses, function,
+from deploy_site import (ARN, FUNCTIONS, MAPPINGS, MARKER, NO_CODE, SMALL_ZIP, TRIGGERS, Site, arn, aws_request, create_function, fixed_addresses, function,
                          resource, sns_request, template, temporary_folder)
 from deploy_state import assert_same, normalize, read_state, wait_for_state
 
 OPTIONS = ["--allow-code", *NO_CODE]
+KEPT = "was changed through the API, and stays"
 HOLDERS_OF_DATA = ("queue ", "stream ", "table ")  # they stay when the template drops them
 
 
@@ -83,12 +87,17 @@ def list_damage(server, key, item):
     return []
 
 
-def damage(server, state, chance):
+def is_healed(request):
+    """Whether the next deployment undoes this damage."""
+    return request[0] == "DELETE" or any(word in str(request) for word in ("DeleteQueue", "DeleteTopic", "/split"))
+
+
+def damage(server, state, chance, may_send, shares=(0, 0.1, 0.4)):
     """Change or delete a random share of the resources."""
-    share = chance.choice([0, 0.1, 0.4])
+    share = chance.choice(shares)
     # Random IDs must not decide the order, or a seed would not be repeatable.
     for key in sorted(state, key=lambda key: f"mapping {state[key]['FunctionArn']} {state[key].get('EventSourceArn')}" if key.startswith("mapping") else key):
-        requests = list_damage(server, key, state[key])
+        requests = list(filter(may_send, list_damage(server, key, state[key])))
         if requests and chance.random() < share:
             request = chance.choice(requests)
             status, _, text = server.call(*request)
@@ -96,11 +105,19 @@ def damage(server, state, chance):
             print(f"  damage: {request[:3]!s:.200}: {status}")
 
 
-def disturb(server, seed):
+def disturb(server, seed, may_send=is_healed):
     before = read_state(server)
     create_own_resources(server)
-    damage(server, before, random.Random(seed))
+    damage(server, before, random.Random(seed), may_send)
     return before
+
+
+@contextlib.contextmanager
+def edit_record(site):
+    path = site.data / "template.json"
+    record = json.loads(path.read_text())
+    yield record
+    path.write_text(json.dumps(record))
 
 
 def check_result(folder, storage, b, before, after):
@@ -123,9 +140,13 @@ def by_reload(folder, storage, seed, a, b):
 
 
 def by_restart(folder, storage, seed, a, b):
+    """A deployment that was cut off may have changed anything."""
     site = Site(folder, storage, options=[*OPTIONS, *fixed_addresses()])
     with site.run(a) as server:
-        before = disturb(server, seed)
+        before = disturb(server, seed, may_send=bool)
+    with edit_record(site) as record:
+        assert "Unfinished" not in record
+        record["Unfinished"] = {"Call": "Unfinished"}
     with site.run(b) as server:
         after = read_state(server)
     with site.run(b) as server:
@@ -154,6 +175,45 @@ def in_cluster(folder, storage, seed, a, b):
     return before, after
 
 
+def read_without_marker(server):
+    return {key: each for key, each in read_state(server).items() if key != f"function {MARKER}"}
+
+
+def list_kept(server):
+    """Equal warnings may share a line."""
+    return sorted((name, what) for names, what in re.findall(f"warning: (.*?): (.*) {KEPT}", server.read_log()) for name in names.split(", "))
+
+
+def check_changes_stay(folder, storage, seed, a):
+    """The template is deployed again in each way that the storage allows, before and after the changes."""
+    site = Site(folder, storage, options=[*OPTIONS, *fixed_addresses()])
+    with site.run(a) as server:
+        assert KEPT not in site.reload(server, a), "a change is reported, but there was none"
+        before = read_without_marker(server)
+        create_own_resources(server)
+        damage(server, before, random.Random(seed), lambda request: not is_healed(request), shares=[0.4])
+        changed = read_without_marker(server)
+        assert KEPT in site.reload(server, a) or all(changed.get(key) == before[key] for key in before)
+        assert_same("a reload has undone changes", changed, read_without_marker(server))
+        warnings = list_kept(server)
+    if storage:
+        with site.run(a) as server:
+            assert_same("a restart has undone changes", changed, read_without_marker(server))
+            assert list_kept(server) == warnings, (list_kept(server), warnings)
+
+
+def check_record_without_checksums(folder, a):
+    """Earlier releases have stored fewer checksums."""
+    site = Site(folder, "data", options=[*OPTIONS, *fixed_addresses()])
+    with site.run(a):
+        pass
+    with edit_record(site) as record:
+        for entry in record.values():
+            entry.pop("Checksum", None)
+    with site.run(a) as server:
+        assert KEPT not in server.read_log(), "a change is reported, but there was none"
+
+
 def check_seed(way, storage, seed):
     without = variations.LOCAL_STREAMS if way is in_cluster else ()
     a = variations.generate(seed, without=without)
@@ -162,28 +222,66 @@ def check_seed(way, storage, seed):
         Site(folder, files=variations.FILES)
         try:
             check_result(folder, storage, b, *way(folder, storage, seed, a, b))
+            check_changes_stay(folder, storage, seed, a)
+            if storage == "data":
+                check_record_without_checksums(folder, a)
         except BaseException:
             print(f"seed {seed} has failed {way.__name__}", file=sys.stderr)
             raise
 
 
-def check_mapping_tags():
-    """Few seeds change only the tags of a mapping."""
-    mapping = resource("Lambda::EventSourceMapping", FunctionName=arn("Reader"), EventSourceArn=arn("Queue"), Tags=[{"Key": "team", "Value": "shop"}])
-    document = template(Queue=resource("SQS::Queue"), Reader=function(), Mapping=mapping)
+def check_an_operator_s_changes():
+    """They stay over restarts, also with --strict and with the record of an earlier release, until the template changes their resources."""
+    def write(limit, team):
+        mapping = resource("Lambda::EventSourceMapping", FunctionName=arn("Reader"), EventSourceArn=arn("Queue"), Tags=[{"Key": "team", "Value": team}])
+        reader = function(ReservedConcurrentExecutions=limit, Environment={"Variables": {"TEAM": team}})
+        return template(Queue=resource("SQS::Queue"), Reader=reader, Mapping=mapping)
+
+    def read(server):
+        mapping = server.ask("GET", f"{MAPPINGS}/{uuid}")
+        reader = server.ask("GET", f"{FUNCTIONS}/Reader")
+        return (reader["Concurrency"]["ReservedConcurrentExecutions"], reader["Configuration"]["Environment"]["Variables"]["TEAM"], mapping["State"],
+                server.ask("GET", "/2017-03-31/tags/" + quote(mapping["EventSourceMappingArn"]))["Tags"]["team"])
+
     with temporary_folder() as folder:
-        site = Site(folder, options=NO_CODE)
+        site = Site(folder, "data", options=[*NO_CODE, "--strict"])
+        with site.run(write(5, "shop")) as server:
+            uuid = server.ask("GET", MAPPINGS)["EventSourceMappings"][0]["UUID"]
+            server.ask("PUT", "/2017-10-31/functions/Reader/concurrency", {"ReservedConcurrentExecutions": 0})
+            server.ask("PUT", f"{FUNCTIONS}/Reader/configuration", {"Environment": {"Variables": {"TEAM": "on-call"}}})
+            server.ask("PUT", f"{MAPPINGS}/{uuid}", {"Enabled": False})
+        for _ in range(2):
+            with site.run(write(5, "shop")) as server:
+                assert read(server) == (0, "on-call", "Disabled", "shop")
+                for what in "Reader: the reserved concurrency", "Reader: the function's code or configuration", f"Mapping: the event source mapping {uuid}":
+                    assert f"warning: {what} {KEPT}" in server.read_log(), what
+            with edit_record(site) as record:
+                for entry in record.values():
+                    entry.pop("Checksum", None)
+        with site.run(write(6, "shop")) as server:
+            assert read(server) == (6, "on-call", "Disabled", "shop")
+            assert "Reader: the reserved concurrency was not as it was last deployed, and is replaced" in server.read_log()
+            site.reload(server, write(6, "sales"))
+            assert read(server) == (6, "sales", "Enabled", "sales")
+
+
+def check_a_deleted_dead_letter_queue():
+    """Deleting it is no change of the queue that sends to it."""
+    document = template(Dead=resource("SQS::Queue"), Queue=resource("SQS::Queue", RedrivePolicy={"deadLetterTargetArn": arn("Dead"), "maxReceiveCount": 2}))
+    with temporary_folder() as folder:
+        site = Site(folder, "data", options=[*NO_CODE, *fixed_addresses()])
         with site.run(document) as server:
-            tags = "/2017-03-31/tags/" + quote(server.ask("GET", MAPPINGS)["EventSourceMappings"][0]["EventSourceMappingArn"])
-            server.ask("POST", tags, {"Tags": {"team": "damaged"}})
-            site.reload(server, document)
-            assert server.ask("GET", tags)["Tags"] == {"team": "shop"}
+            before = normalize(read_without_marker(server))
+            server.aws("sqs.DeleteQueue", QueueUrl=server.queue_url("Dead"))
+        with site.run(document) as server:
+            assert_same("the queues differ", before, normalize(read_without_marker(server)))
 
 
 def main(ways):
     first, last = map(int, os.environ.get("SEEDS", "1..2").split(".."))
     n_properties = variations.check_coverage()
-    check_mapping_tags()
+    check_an_operator_s_changes()
+    check_a_deleted_dead_letter_queue()
     for name in ways:
         with database("-c", "fsync=off") if name == "cluster" else contextlib.nullcontext() as db:
             way, storage = {"reload": (by_reload, None), "restart": (by_restart, "data"), "cluster": (in_cluster, db)}[name]

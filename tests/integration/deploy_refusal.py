@@ -5,7 +5,7 @@ import tarfile
 from pathlib import Path
 
 from database import database
-from deploy_site import ARN, FUNCTIONS, MAPPINGS, NO_CODE, SMALL_ZIP, TRIGGERS, Site, arn, create_function, event, function, resource, template, temporary_folder
+from deploy_site import ARN, AS_SAVED, FUNCTIONS, MAPPINGS, NO_CODE, SMALL_ZIP, TRIGGERS, Site, arn, create_function, event, function, resource, template, temporary_folder
 from deploy_state import assert_same, read_state
 from harness import TIMEOUT_S
 
@@ -126,6 +126,7 @@ def check_unwritable_record(folder):
     documents = [shop("new"), shop("new", Added=function())]
     with site.run(shop("old")) as server:
         before = read_state(server)
+        deployed = site.template.read_text()
         obstacle.mkdir()
         for document in documents:
             output = site.try_reload(server, document)
@@ -134,7 +135,8 @@ def check_unwritable_record(folder):
     for document in documents:
         errors = site.refuse(document)
         assert "cannot write" in errors and "nothing was changed" in errors, errors
-    with site.run(shop("old")) as server:  # nothing has to be written for the same template
+    site.save_file(site.template, deployed)
+    with site.run(AS_SAVED) as server:  # nothing has to be written for the same template
         assert_same("the starts that cannot write template.json", before, read_state(server))
         obstacle.rmdir()
         site.reload(server, shop("new"))

@@ -25,6 +25,7 @@ MARKER = "Marker"
 # For tests that run no code. The server still starts some processes, which then only ask for an invocation.
 NO_CODE = ["--no-mounts", "--runtime", "python*=exec curl -s http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation/next"]
 SMALL_ZIP = "UEsDBBQAAAAAAAAAIQAAAAAAAAAAAAAAAAABAAAAYVBLAQIUAxQAAAAAAAAAIQAAAAAAAAAAAAAAAAABAAAAAAAAAAAAAACAAQAAAABhUEsFBgAAAAABAAEALwAAAB8AAAAAAA=="
+AS_SAVED = object()  # for Site.run: the template file stays as it is
 numbers = itertools.count(1)
 
 
@@ -140,7 +141,7 @@ class Site:
     @contextlib.contextmanager
     def run(self, document, *options, **how):
         """Start a server with this template, or without one if it is None."""
-        if document:
+        if document and document is not AS_SAVED:
             self.save(document)
         process, probe = self.launch(*options, has_template=bool(document), **how)
         server = Server(process.wait_until_ready(probe), process)

@@ -23,7 +23,7 @@ typedef struct deployment {
     generation *generation;
     deploy_mode mode;
     int is_sending; /* it holds runtimes.deploy_lock */
-    int has_begun;  /* code has been asked for, so the engine may have changed */
+    int has_begun;  /* the plan has been saved, so the engine may have changed */
     int is_unsaved; /* the plan could not be saved, before any change */
     size_t n_warnings;
     held_warnings held;
@@ -302,7 +302,6 @@ static li_status begin_sending(void *user, const li_template_call *call, const c
     deployment *d = user;
     li_status status;
 
-    d->has_begun = 1;
     end_sending(d); /* the previous function has failed */
     status = find_code(d, call, input, code, err);
     if (status == LI_E_NOT_FOUND)
@@ -417,6 +416,7 @@ static li_status save_plan(void *user, const li_stack *stack, li_error *err)
 
     (void)stack;
     d->is_unsaved = status != LI_OK && !d->has_begun;
+    d->has_begun = 1;
     return status;
 }
 
@@ -441,6 +441,8 @@ static li_apply_options choose_options(deployment *d)
         options.save = save_plan;
     options.user = d;
     options.flags = LI_APPLY_ONLY_STACK;
+    if (d->mode < DEPLOY_TRIAL)
+        options.flags |= LI_PRIVATE_APPLY_KEEP_CHANGES;
     if (d->proj->is_recreating)
         options.flags |= LI_APPLY_RECREATE;
     if (d->mode == DEPLOY_CODE && d->proj->is_complete)

@@ -4,7 +4,7 @@
  * 1. Plan. Each new resource gets an entry, and the stack is saved. After a crash, the next apply therefore knows of
  *    everything that may exist, and can delete it.
  * 2. Create or replace everything but triggers. The entries say what the stack owns, but only the engine says what is
- *    there.
+ *    there. A resource may keep changes that were made through the API (drift.c).
  * 3. Replace all triggers in one step (routing.c).
  * 4. Delete the resources that the templates no longer have (remove.c). No trigger leads to them any more. */
 #include "base/error.h"
@@ -54,6 +54,7 @@ static cJSON *add_planned(lii_apply *a, const char *key, const cJSON *input)
         return NULL;
     }
     a->has_unsaved_plan = 1;
+    lii_drift_mark(a);
     return entry;
 }
 
@@ -183,18 +184,33 @@ static void note_failure(lii_apply *a, const char *key, const cJSON *input)
         lii_apply_report(a, LI_LOG_ERROR, "%s: %s", a->call->name, a->why);
 }
 
+/* A queue, a topic or another resource that is not one of Lambda's. */
+static int make_source(lii_apply *a, const char *key, cJSON *entry, const cJSON *input)
+{
+    int is_remote = lii_apply_remote(a, key, entry, input);
+    int is_same = cJSON_Compare(lii_member(entry, "Input"), input, 1);
+
+    if (a->is_code_only && is_same)
+        return 0;
+    if (!lii_drift_is_wanted(a))
+        return lii_apply_source(a, entry, input, is_remote);
+    if (lii_drift_find(a, entry) == LII_DRIFT_CHANGED && lii_drift_keep(a, entry, input, 0))
+        return 0;
+    if (!is_same && lii_drift_before_change(a) != 0)
+        return -1;
+    if (lii_apply_source(a, entry, input, is_remote) != 0)
+        return -1;
+    lii_drift_record(a, entry, input);
+    return 0;
+}
+
 /* Returns 0, or -1 with the reason in a->why. */
 static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
 {
     if (strcmp(a->op->name, "CreateFunction") == 0 || strcmp(a->op->name, "PublishLayerVersion") == 0)
         return lii_apply_code(a, entry, input);
-    if (!a->op->create) {
-        int is_remote = lii_apply_remote(a, key, entry, input);
-
-        if (a->is_code_only && cJSON_Compare(lii_member(entry, "Input"), input, 1))
-            return 0;
-        return lii_apply_source(a, entry, input, is_remote);
-    }
+    if (!a->op->create)
+        return make_source(a, key, entry, input);
     lii_apply_destinations(a, input);
     return lii_apply_resource(a, entry, input);
 }
@@ -220,7 +236,8 @@ static void update_entry(lii_apply *a, const char *key, cJSON *entry, cJSON *inp
         result = lii_apply_no_memory(a);
     entry->type = cJSON_Object;
     if (result != 0) {
-        note_failure(a, key, input);
+        if (!a->is_unsaved) /* that was reported */
+            note_failure(a, key, input);
         cJSON_Delete(input);
         return;
     }
@@ -347,6 +364,7 @@ static void apply_all(lii_apply *a)
     if (a->n_errors == 0 && !a->stack->is_pending)
         lii_apply_remove_unwanted(a, NULL);
     lii_apply_each(a, "Output", note_output);
+    lii_drift_end(a);
 }
 
 /* Forgets the results of the previous apply, and creates the maps of this one. */
@@ -360,6 +378,7 @@ static void begin(lii_apply *a)
         lii_apply_no_memory(a);
     stack->is_pending = 0;
     a->was_empty = !stack->entries->object->child;
+    lii_drift_begin(a);
     a->is_code_only = (a->options->flags & LI_PRIVATE_APPLY_CODE_ONLY) != 0;
     renew_map(a, &stack->changed);
     if (!stack->remote || !stack->resolved || a->options->flags & LI_APPLY_RECREATE) {
@@ -369,6 +388,8 @@ static void begin(lii_apply *a)
     renew_map(a, &a->apis);
     renew_map(a, &a->planned);
     renew_map(a, &a->visited);
+    renew_map(a, &a->renewed);
+    renew_map(a, &a->kept);
     renew_map(a, &a->mappings);
     renew_map(a, &a->old_mappings);
 }
@@ -379,6 +400,8 @@ static void end(lii_apply *a)
     lii_json_map_free(a->apis);
     lii_json_map_free(a->planned);
     lii_json_map_free(a->visited);
+    lii_json_map_free(a->renewed);
+    lii_json_map_free(a->kept);
     lii_json_map_free(a->mappings);
     lii_json_map_free(a->old_mappings);
     lii_json_map_free(a->invoked);

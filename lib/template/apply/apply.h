@@ -113,6 +113,8 @@ typedef struct lii_apply {
     lii_json_map *planned;  /* the keys of the entries that this apply has added */
     lii_json_map *visited;  /* the keys of the calls that have succeeded in a pass, or were given up with a warning */
     lii_json_map *failed;   /* the functions that the current pass could not create */
+    lii_json_map *renewed;  /* the functions that were missing */
+    lii_json_map *kept;     /* the names of functions, and IDs of triggers, that keep changes made through the API */
     lii_json_map *mappings; /* the UUIDs of the templates' mappings */
     lii_json_map *old_mappings; /* the UUIDs that the entries had, by themselves and by lii_mapping_place_key */
     lii_json_map *invoked;  /* what the engine's triggers and mappings invoke (mapping.c); NULL: not asked for yet */
@@ -123,6 +125,7 @@ typedef struct lii_apply {
     int needs_another_pass; /* this one has created a function URL, or has put off a call */
     int is_only_warning;    /* the failure of the current call */
     int is_code_only;       /* see LI_PRIVATE_APPLY_CODE_ONLY; it ends when a function turns out to be missing */
+    int is_healing;         /* the last apply was cut off */
     int was_empty;          /* the stack had no entries */
     int is_mapping_in_the_way;
     int is_concurrency_in_the_way;
@@ -211,6 +214,31 @@ void lii_apply_destinations(lii_apply *a, const cJSON *input);
 /* local.c: whether the engine had a destination for this ARN, or for all ARNs of its service, when it was first
  * asked. */
 int lii_apply_has_destination(lii_apply *a, const char *arn);
+
+/* ---- drift.c: changes that were made through the API */
+
+typedef enum lii_drift {
+    LII_DRIFT_NONE,
+    LII_DRIFT_CHANGED,
+    LII_DRIFT_MISSING, /* or it is of a kind that is not compared, such as a stream */
+    LII_DRIFT_UNKNOWN  /* the entry has no checksum, and no change is evident */
+} lii_drift;
+
+static inline int lii_drift_is_wanted(const lii_apply *a)
+{
+    return (a->options->flags & LI_PRIVATE_APPLY_KEEP_CHANGES) != 0;
+}
+
+void lii_drift_record(lii_apply *a, cJSON *entry, const cJSON *input); /* the resource has just been made */
+lii_drift lii_drift_find(lii_apply *a, const cJSON *entry);
+/* For a resource with LII_DRIFT_CHANGED: returns whether it stays as it is, and warns in either case. */
+int lii_drift_keep(lii_apply *a, const cJSON *entry, const cJSON *input, int has_new_code);
+void lii_drift_begin(lii_apply *a);
+/* Marks the stack as unfinished, for the next lii_apply_save_plan. These two return 0, or -1. */
+int lii_drift_mark(lii_apply *a);
+int lii_drift_before_change(lii_apply *a); /* also saves it. After -1, nothing may be changed */
+int lii_drift_is_mark(const cJSON *entry);
+void lii_drift_end(lii_apply *a);
 
 /* ---- mapping.c */
 void lii_apply_index_mappings(lii_apply *a); /* fills a->old_mappings */

@@ -64,6 +64,8 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
     if (result != 0)
         return result;
     lii_entry_set(entry, "CodeSha256", hash);
+    if (lii_drift_is_wanted(a))
+        lii_drift_record(a, entry, input);
     describe_function(a, input, &after);
     if (strcmp(before.revision_id, after.revision_id) != 0)
         lii_apply_note_changed(a, input);
@@ -160,6 +162,19 @@ static const char *find_deployed_code(lii_apply *a, const cJSON *entry, const cJ
     return "";
 }
 
+/* Whether a function was changed through the API, and may keep that. */
+static int has_drifted(lii_apply *a, const cJSON *entry, const cJSON *input)
+{
+    lii_drift drift;
+
+    if (!lii_drift_is_wanted(a) || strcmp(a->op->name, "CreateFunction") != 0)
+        return 0;
+    drift = lii_drift_find(a, entry);
+    if (drift == LII_DRIFT_MISSING)
+        lii_apply_note(a, a->renewed, lii_member_text(input, "FunctionName"));
+    return drift == LII_DRIFT_CHANGED;
+}
+
 /* ---- sending */
 
 /* *packed is the package, or NULL until one is needed. */
@@ -171,6 +186,8 @@ static int send_changes(lii_apply *a, cJSON *entry, cJSON *input, const li_stack
 
     if (is_same_code && (!is_function || (a->is_code_only && lii_apply_has_input(a, entry, input))))
         return 0;
+    if ((!is_same_code || !lii_apply_has_input(a, entry, input)) && lii_drift_before_change(a) != 0)
+        return -1;
     if (is_same_code)
         return send_function(a, entry, input, NULL, lii_member_text(entry, "CodeSha256"));
     if (known[0])
@@ -211,42 +228,77 @@ static li_status record_code(lii_apply *a, cJSON *entry, const char *input, cons
     resource = lii_entry_describe(entry, input);
     status = a->options->deployed ? a->options->deployed(a->options->user, &resource) : LI_OK;
     snprintf(a->why, sizeof a->why, "%s", li_strerror(status));
-    if (status == LI_OK && lii_member(entry, "CodeSha256"))
-        a->sent = entry;
     return status;
 }
 
-int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input)
+/* Fills in code->version. *packed gets the package if the code is in the template. */
+static int choose_code(lii_apply *a, const cJSON *input, const char *text, li_stack_code *code, char **packed)
+{
+    if (ask_for_code(a, text, code) != LI_OK)
+        return -1;
+    if (code->version)
+        return 0;
+    *packed = pack_inline(a, input);
+    if (*packed)
+        code->version = *packed;
+    else if (a->call->code)
+        code->version = a->call->code;
+    else
+        code->version = "{}";
+    return 0;
+}
+
+/* Returns 1 if the function keeps changes that were made through the API, and is done; 0 if it is to be replaced; or
+ * -1. The caller is asked for the code as if the engine had that of the last apply, to learn whether there is newer. */
+static int try_to_keep(lii_apply *a, cJSON *entry, const cJSON *input, const char *text)
+{
+    li_stack_code code = { .size = sizeof code, .previous = lii_member_text(entry, "Code") };
+    char *packed = NULL;
+    int result = choose_code(a, input, text, &code, &packed);
+
+    if (result == 0 && lii_drift_keep(a, entry, input, strcmp(code.version, code.previous) != 0)) {
+        lii_apply_note(a, a->kept, lii_member_text(input, "FunctionName"));
+        result = record_code(a, entry, text, &code) == LI_OK ? 1 : -1;
+    }
+    free(packed);
+    return result;
+}
+
+static int replace_code(lii_apply *a, cJSON *entry, cJSON *input, const char *text)
 {
     li_stack_code code = { .size = sizeof code, .previous = find_deployed_code(a, entry, input) };
     /* An earlier pass has sent the code, and only the configuration has changed since then. */
     int is_repeated = code.previous[0] && lii_json_map_get(a->visited, entry->string);
-    char *text = cJSON_PrintUnformatted(input);
     char *packed = NULL;
     int result = 0;
 
-    if (!text)
-        return lii_apply_no_memory(a);
     if (is_repeated)
         code.version = code.previous;
-    else if (ask_for_code(a, text, &code) != LI_OK)
-        result = -1;
-    if (result == 0 && !code.version) {
-        packed = pack_inline(a, input);
-        if (packed)
-            code.version = packed;
-        else if (a->call->code)
-            code.version = a->call->code;
-        else
-            code.version = "{}";
-    }
+    else
+        result = choose_code(a, input, text, &code, &packed);
     if (result == 0)
         result = send_changes(a, entry, input, &code, &packed);
     if (a->is_out_of_memory || cJSON_IsInvalid(entry))
         result = lii_apply_no_memory(a);
     if (result == 0 && !is_repeated && record_code(a, entry, text, &code) != LI_OK)
         result = -1;
+    if (result == 0 && lii_member(entry, "CodeSha256"))
+        a->sent = entry;
     free(packed);
-    cJSON_free(text);
     return result;
+}
+
+int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input)
+{
+    char *text = cJSON_PrintUnformatted(input);
+    int result = 0;
+
+    if (!text)
+        return lii_apply_no_memory(a);
+    if (has_drifted(a, entry, input))
+        result = try_to_keep(a, entry, input, text);
+    if (result == 0)
+        result = replace_code(a, entry, input, text);
+    cJSON_free(text);
+    return result < 0 ? -1 : 0;
 }

@@ -112,9 +112,12 @@ void lii_apply_remove_unwanted(lii_apply *a, const char *call)
 
     for (; entry && !a->is_out_of_memory; entry = before) {
         before = entry == all->child ? NULL : entry->prev;
-        if (lii_json_map_get(a->wanted, entry->string))
+        if (lii_json_map_get(a->wanted, entry->string) || lii_drift_is_mark(entry))
             continue;
-        if (!call || strcmp(lii_member_text(entry, "Call"), call) == 0)
-            remove_entry(a, entry);
+        if (call && strcmp(lii_member_text(entry, "Call"), call) != 0)
+            continue;
+        if (lii_drift_before_change(a) != 0)
+            return;
+        remove_entry(a, entry);
     }
 }

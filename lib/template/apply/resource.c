@@ -1,73 +1,21 @@
 /* resource.c - creates or replaces the versions, aliases, URLs, mappings and configurations of a template through the
  * Lambda API, for apply.c.
  *
- * A request replaces the whole resource, so a property that the template has dropped gets its default. After it, the
- * entry keeps a checksum of what the API then shows. The next apply leaves the resource alone only if both the template
- * and that checksum are the same, so it also undoes changes that were made through the API. */
-#include "base/hash.h"
-#include "base/slice.h"
+ * A request replaces the whole resource, so a property that the template has dropped gets its default. */
 #include "template/apply/apply.h"
 
-enum { CHECKSUM_SIZE = 17 };
-
-static void hash_tags(void *hash, const char *tags, size_t len)
+/* Whether the resource needs no request: it is as the template has it, or keeps changes made through the API. */
+static int can_stay(lii_apply *a, const cJSON *entry, const cJSON *input)
 {
-    *(uint64_t *)hash = lii_fnv(*(uint64_t *)hash, lii_slice(tags, len));
-}
+    int is_same = cJSON_Compare(lii_member(entry, "Input"), input, 1);
+    lii_drift drift;
 
-/* The description of a mapping does not have its tags, which are its annotations. */
-static uint64_t hash_resource(const lii_apply *a, const cJSON *entry, const char *description)
-{
-    uint64_t hash = lii_fnv(LII_FNV_START, lii_slice(description, LI_Z));
-
-    if (strcmp(a->op->name, "CreateEventSourceMapping") == 0)
-        li_mapping_get_annotations(a->stack->engine, lii_member_text(entry, "Id"), LI_Z, hash_tags, &hash);
-    return hash;
-}
-
-/* "" if the resource does not exist, or cannot be read. */
-static void read_checksum(lii_apply *a, const cJSON *entry, const cJSON *input, char checksum[CHECKSUM_SIZE])
-{
-    /* These are no settings. */
-    static const char *const unstable[] = { "AllocatedProvisionedConcurrentExecutions",
-                                            "AvailableProvisionedConcurrentExecutions",
-                                            "FunctionUrl",
-                                            "LastModified",
-                                            "LastProcessingResult",
-                                            "RevisionId",
-                                            "StateTransitionReason",
-                                            "Status",
-                                            "StatusReason" };
-    lii_apply_response r;
-    char *text = NULL;
-    size_t i;
-
-    checksum[0] = '\0';
-    if (lii_apply_request(a, a->op->read, input, lii_member_text(entry, "Id"), &r) == 0) {
-        for (i = 0; i < sizeof unstable / sizeof unstable[0]; i++)
-            cJSON_DeleteItemFromObjectCaseSensitive(r.body, unstable[i]);
-        text = cJSON_PrintUnformatted(r.body);
-        if (!text)
-            lii_apply_no_memory(a);
-    }
-    if (text)
-        snprintf(checksum, CHECKSUM_SIZE, "%016llx", (unsigned long long)hash_resource(a, entry, text));
-    cJSON_free(text);
-    cJSON_Delete(r.body);
-}
-
-static int is_up_to_date(lii_apply *a, const cJSON *entry, const cJSON *input)
-{
-    char checksum[CHECKSUM_SIZE];
-
-    if (!cJSON_Compare(lii_member(entry, "Input"), input, 1))
-        return 0;
-    if (a->is_code_only)
+    if (is_same && a->is_code_only)
         return 1;
-    if (!lii_member(entry, "Checksum"))
-        return 0;
-    read_checksum(a, entry, input, checksum);
-    return strcmp(checksum, lii_member_text(entry, "Checksum")) == 0;
+    drift = lii_drift_find(a, entry);
+    if (drift == LII_DRIFT_CHANGED)
+        return lii_drift_keep(a, entry, input, 0);
+    return is_same && drift == LII_DRIFT_NONE;
 }
 
 /* ---- versions */
@@ -90,6 +38,17 @@ static void forget_version(lii_apply *a, cJSON *entry, const cJSON *input, const
     lii_entry_set(entry, "Older", lii_member_text(entry, "Id"));
 }
 
+/* Changes that a function keeps are not the template's, so they must not reach its version and its alias. */
+static int keeps_version(const lii_apply *a, const cJSON *entry, const char *function)
+{
+    li_function_info info = { .size = sizeof info };
+    const char *version = lii_member_text(entry, "Id");
+
+    if (!version[0] || !lii_json_map_get(a->kept, function))
+        return 0;
+    return li_function_describe(a->stack->engine, function, LI_Z, version, LI_Z, &info, NULL) == LI_OK;
+}
+
 /* The API publishes a version only if the function has changed since its last one. */
 static int publish_version(lii_apply *a, cJSON *entry, const cJSON *input)
 {
@@ -99,6 +58,8 @@ static int publish_version(lii_apply *a, cJSON *entry, const cJSON *input)
     int result;
 
     if (a->is_code_only && !is_changed && lii_member(entry, "Id"))
+        return 0;
+    if (keeps_version(a, entry, lii_member_text(input, "FunctionName")))
         return 0;
     result = lii_apply_request(a, a->op->create, input, "", &r);
     version = lii_member_text(r.body, "Version");
@@ -128,11 +89,13 @@ static void note_response(lii_apply *a, cJSON *entry, const cJSON *response)
 
 static int replace_resource(lii_apply *a, cJSON *entry, const cJSON *input, int is_mapping)
 {
-    cJSON *request = cJSON_Duplicate(input, 1);
-    char checksum[CHECKSUM_SIZE];
+    cJSON *request;
     lii_apply_response r;
     int result;
 
+    if (lii_drift_before_change(a) != 0)
+        return -1;
+    request = cJSON_Duplicate(input, 1);
     if (is_mapping && request && lii_apply_name_mapping(a, entry, request) != 0) {
         cJSON_Delete(request);
         return -1;
@@ -142,8 +105,7 @@ static int replace_resource(lii_apply *a, cJSON *entry, const cJSON *input, int 
         a->is_only_warning = 1;
     if (result == 0) {
         note_response(a, entry, r.body);
-        read_checksum(a, entry, input, checksum);
-        lii_entry_set(entry, "Checksum", checksum);
+        lii_drift_record(a, entry, input);
     }
     cJSON_Delete(r.body);
     cJSON_Delete(request);
@@ -157,7 +119,7 @@ int lii_apply_resource(lii_apply *a, cJSON *entry, const cJSON *input)
 
     if (strcmp(a->op->name, "PublishVersion") == 0)
         return publish_version(a, entry, input);
-    if (!is_up_to_date(a, entry, input))
+    if (!can_stay(a, entry, input))
         result = replace_resource(a, entry, input, is_mapping);
     if (is_mapping && lii_member(entry, "Id"))
         lii_apply_note(a, a->mappings, lii_member_text(entry, "Id"));

@@ -84,6 +84,17 @@ void lii_apply_plan_trigger(lii_apply *a)
     cJSON_Delete(input);
 }
 
+/* A trigger that keeps changes made through the API takes no part in the swap. */
+static int keep_trigger(lii_apply *a, const wanted_trigger *t)
+{
+    if (!lii_drift_is_wanted(a) || lii_drift_find(a, t->entry) != LII_DRIFT_CHANGED)
+        return 0;
+    if (!lii_drift_keep(a, t->entry, t->input, 0))
+        return 0;
+    lii_apply_note(a, a->kept, lii_member_text(t->entry, "Id"));
+    return 1;
+}
+
 /* A trigger that the templates declare twice is created once. */
 static void collect_trigger(lii_apply *a)
 {
@@ -95,7 +106,7 @@ static void collect_trigger(lii_apply *a)
         t.entry = lii_apply_plan(a, key, t.input);
     }
     free(key);
-    if (!t.entry) {
+    if (!t.entry || keep_trigger(a, &t)) {
         cJSON_Delete(t.input);
         return;
     }
@@ -121,6 +132,8 @@ static int is_owned(void *user, const char *id)
 {
     const stack_routing *routing = user;
 
+    if (lii_json_map_get(routing->apply->kept, id))
+        return 0;
     if (routing->apply->options->flags & LI_APPLY_ONLY_STACK && lii_is_template_trigger(id))
         return 1;
     return lii_json_map_get(routing->owned, id) != NULL;
@@ -214,8 +227,10 @@ static void list_owned(stack_routing *routing)
     const cJSON *entry;
 
     cJSON_ArrayForEach(entry, routing->apply->stack->entries->object) {
-        if (is_trigger_entry(entry))
-            lii_apply_note(routing->apply, routing->owned, lii_member_text(entry, "Id"));
+        const char *id = lii_member_text(entry, "Id");
+
+        if (is_trigger_entry(entry) && !lii_json_map_get(routing->apply->kept, id))
+            lii_apply_note(routing->apply, routing->owned, id);
     }
 }
 
@@ -243,6 +258,8 @@ static void update_entries(const stack_routing *routing)
             continue;
         }
         a->call = t->call;
+        if (lii_drift_is_wanted(a))
+            lii_drift_record(a, t->entry, t->input);
         lii_apply_keep(a, t->entry, t->input);
         t->input = NULL;
     }
@@ -259,7 +276,7 @@ static void update_entries(const stack_routing *routing)
 void lii_apply_routing(lii_apply *a)
 {
     stack_routing routing = { .apply = a, .owned = lii_json_map_new(NULL) };
-    int is_due;
+    int is_same, is_due;
     size_t i;
 
     if (!routing.owned) {
@@ -271,7 +288,10 @@ void lii_apply_routing(lii_apply *a)
     routing.triggers = (wanted_trigger *)(void *)a->triggers.data;
     routing.n_triggers = a->triggers.len / sizeof *routing.triggers;
     list_owned(&routing);
-    is_due = !a->is_out_of_memory && !(a->is_code_only && is_as_recorded(&routing));
+    is_same = is_as_recorded(&routing);
+    if (!is_same)
+        lii_drift_mark(a);
+    is_due = !a->is_out_of_memory && !(a->is_code_only && is_same);
     if (is_due && lii_apply_save_plan(a) == 0 && swap_triggers(&routing) == 0)
         update_entries(&routing);
     for (i = 0; i < routing.n_triggers; i++) {
