@@ -339,11 +339,16 @@ def by_tls():
                 assert end.__cause__ is None, repr(end.__cause__)
 
 
-def the_server_ends_a_tls_connection_after_a_close_frame_of_any_length():
-    """libmicrohttpd 0.9.75 forwards four bytes in each run, so the length of the echoed reason decides which run sends the last byte."""
+def the_server_ends_a_tls_connection_after_a_close_frame_of_any_length(is_interrupted):
+    """libmicrohttpd 0.9.75 forwards four bytes in each run, so the length of the echoed reason decides which run sends the last byte.
+    Those runs may also all happen while the thread that closes the connection is interrupted."""
     with tempfile.TemporaryDirectory() as folder:
         cert, key = make(folder, "own")
         p = project(PLAIN)
+        if is_interrupted:
+            source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "slow_shutdown.c")
+            subprocess.run([*os.environ.get("CC", "cc").split(), "-shared", "-fPIC", "-o", f"{folder}/slow.so", source], check=True)
+            p.launcher = ["env", f"LD_PRELOAD={folder}/slow.so"]
         p.more += ("--tls-cert", cert, "--tls-key", key)
         with p:
             url, context = p.find("^Url = (wss:.*)"), ssl.create_default_context(cafile=cert)
@@ -387,7 +392,9 @@ def main():
     by_cloudformation()
     an_authorizer_protects_the_connection()
     by_tls()
-    the_server_ends_a_tls_connection_after_a_close_frame_of_any_length()
+    the_server_ends_a_tls_connection_after_a_close_frame_of_any_length(is_interrupted=False)
+    if not os.environ.get("SAN"):  # a sanitizer does not allow LD_PRELOAD
+        the_server_ends_a_tls_connection_after_a_close_frame_of_any_length(is_interrupted=True)
     the_silent_go_after_ten_minutes()
     print("clients of WebSocket APIs are served as on AWS")
 

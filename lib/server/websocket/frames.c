@@ -1,11 +1,13 @@
 /* frames.c - reads and writes the frames of open WebSocket connections with wslay, and closes connections that time
  * out. The main loop calls it, and responses of functions use it to send messages. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 #include <wslay/wslay.h>
 
 #include "server/websocket/websocket.h"
@@ -224,13 +226,27 @@ static void look_at_time(websocket *w, uint64_t now_ms, time_t now)
         w->state = SOCKET_OVER;
 }
 
+/* With TLS, MHD_upgrade_action first wakes the daemon's thread, and then marks the connection as closed. If that thread
+ * runs in between, only an event on the client's socket makes it look again. A shutdown is such an event. It needs a
+ * copy of the descriptor, because the daemon may close its own at any moment. */
+static void give_back(const websocket *w)
+{
+    int client = w->client_fd != w->fd ? fcntl(w->client_fd, F_DUPFD_CLOEXEC, 0) : -1;
+
+    MHD_upgrade_action(w->handle, MHD_UPGRADE_ACTION_CLOSE);
+    if (client >= 0) {
+        shutdown(client, SHUT_RD);
+        close(client);
+    }
+    http_wake(w->all->http);
+}
+
 /* Its descriptor goes back to the daemon. The place stays until $disconnect, and whatever else runs, has answered. */
 static void finish(websocket *w)
 {
     if (w->handle) {
         epoll_ctl(w->all->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL);
-        MHD_upgrade_action(w->handle, MHD_UPGRADE_ACTION_CLOSE);
-        http_wake(w->all->http);
+        give_back(w);
         w->handle = NULL;
         w->fd = -1;
     }

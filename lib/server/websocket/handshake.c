@@ -187,6 +187,7 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     pthread_mutex_lock(&w->all->lock);
     w->asked = NULL;
     w->fd = fd;
+    w->client_fd = r->peer->fd;
     w->handle = handle;
     w->early = n_early > 0 ? malloc(n_early) : NULL;
     if (w->early) {

@@ -61,6 +61,7 @@ typedef struct websocket {
     int state;
     int is_connected; /* $connect has accepted it, so $disconnect will follow */
     int fd;
+    int client_fd;                            /* with TLS it is not fd, and libmicrohttpd copies between the two */
     uint32_t events;                          /* that epoll waits for */
     struct MHD_UpgradeResponseHandle *handle; /* NULL: not open */
     struct wslay_event_context *link;
