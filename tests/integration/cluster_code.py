@@ -213,6 +213,26 @@ def same_files(db):
         assert json.loads(other.invoke("F")[2]) == [True, True, *sorted([*packed, "compiled.pyc"])]
 
 
+def private_files(db):
+    """Code may load a file of variables on any server, but no server gives it out."""
+    template = json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": {"F": {"Type": "AWS::Serverless::Function", "Properties": {
+        "CodeUri": "src", "Handler": "app.handler", "Runtime": "python3.13", "Timeout": 60}}}})
+    code = {"app.py": "def handler(event, context):\n    return open('.env').read()\n", "lib/.hidden/data": "code", "z.py": ""}
+    private = {".env": "KEY=secret", "lib/test.env": "KEY=secret", ".secrets/key": "secret", "variables.json": '{"F": {"KEY": "secret"}}'}
+    uri = db.uri("?schema=private&ttl=20000")
+    p = Project({"template.yaml": template, **{"src/" + name: text for name, text in {**code, **private}.items()}}, "--queue", uri)
+    p.more += ("--env-vars", p.path("src/variables.json"))
+    os.symlink(".env", p.path("src/settings"))
+    with p, server(uri, "--allow-code") as other:
+        for host in p.host, other:
+            assert json.loads(host.invoke("F")[2]) == "KEY=secret"
+            location = ask(host, "GET", FUNCTIONS + "/F")["Code"]["Location"]
+            download = host.call("GET", location[len(host.url):])[2]
+            with zipfile.ZipFile(io.BytesIO(download)) as archive:
+                assert {name: archive.read(name).decode() for name in archive.namelist()} == code
+            assert b"secret" not in download
+
+
 def serializable(db):
     """The database's default isolation level does not reach our transactions. A trigger records the level of each."""
     db.ask("CREATE ROLE strict SUPERUSER LOGIN; ALTER ROLE strict SET default_transaction_isolation = serializable")
@@ -234,7 +254,7 @@ if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-postgres.so")):
 if not importlib.util.find_spec("awslambdaric"):
     skip("AWS's runtime client for Python is missing: make all-deps")
 with database("-c", "fsync=off") as postgres:
-    for part in (shared_code, shared_layers, left_to_others, cut_off, switchover, same_files, serializable):
+    for part in (shared_code, shared_layers, left_to_others, cut_off, switchover, same_files, private_files, serializable):
         if part.__name__ in (sys.argv[1:] or [part.__name__]):
             part(postgres)
 print("code and layers on every server; events left to a server that can run them; health without the database; the isolation level")

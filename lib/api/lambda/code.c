@@ -12,6 +12,7 @@
 #include "api/lambda/tags.h"
 #include "base/error.h"
 #include "base/format/names.h"
+#include "base/zip.h"
 #include "json/document.h"
 
 enum { LII_CODE_BODY = 70167211 };
@@ -45,6 +46,21 @@ static li_status pack_named_folder(lii_request *request, li_error *err)
     return status == LI_E_NOT_FOUND ? LI_OK : status;
 }
 
+/* A cluster stores all files of a template's folder, because the code may load them. Those that may hold keys are marked. */
+static void reply_with_public_files(lii_request *request)
+{
+    lii_zip zip;
+
+    lii_zip_init(&zip, &lii_malloc_allocator);
+    if (!lii_zip_copy_public(&zip, lii_slice(request->out.data, request->out.len)))
+        lii_reply_raw(request, 200, "application/zip", request->out.data, request->out.len);
+    else if (lii_zip_end(&zip, "") == LI_OK)
+        lii_reply_raw(request, 200, "application/zip", zip.out.data, zip.out.len);
+    else
+        lii_reply_status(request, LI_E_NOMEM, NULL);
+    lii_zip_fini(&zip);
+}
+
 static void get_code(lii_request *request)
 {
     li_status status = lii_shelf_get(&request->api->shelf, request->parts[0].ptr, &request->out);
@@ -54,7 +70,7 @@ static void get_code(lii_request *request)
         lii_reply_error(request, 500, "ServiceException", "Service", "The code cannot be packed: %s",
                         err.text[0] ? err.text : "out of memory");
     else if (status == LI_OK)
-        lii_reply_raw(request, 200, "application/zip", request->out.data, request->out.len);
+        reply_with_public_files(request);
     else if (status == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The code package was not found.");
     else

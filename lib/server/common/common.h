@@ -229,7 +229,7 @@ typedef struct walk {
     struct stat info;            /* of a link's target; all zeros after an error */
     int error;                   /* of errno.h, such as ENOENT for a broken link */
 
-    own_files left_out;          /* the server's storage; the caller may add to it */
+    own_files left_out;          /* the server's storage */
     walk_folder folders[WALK_DEPTH_MAX];
     int n_folders;
 } walk;

@@ -1,7 +1,8 @@
 /* pack.c - packs the folder of a template's function or layer into a zip file, for deploy.c. A cluster stores that
  * package, so that every server can run the code. The package depends only on the files' names, contents and execute
  * bits, so equal checkouts on different machines give the same CodeSha256. Symbolic links are followed. A single
- * server packs a folder only when a client downloads the code, and then leaves out what may be private.
+ * server packs a folder only when a client downloads the code, and then leaves out what may be private. In a cluster's
+ * package such files are marked, and the API leaves them out of a download.
  *
  * The server that has the folder runs it in place, so the package must have every file that code could load. */
 #include <errno.h>
@@ -29,7 +30,7 @@ typedef struct packer {
     size_t n_entries;
     int is_download;
     int has_warned; /* of a virtual environment */
-    const server_options *options;
+    own_files secrets;
     li_error *err;
 } packer;
 
@@ -149,6 +150,8 @@ static int may_be_private(const packer *p)
     char real[PATH_MAX];
     const char *target = real + strlen(p->real_root);
 
+    if (own_files_have(&p->secrets, &p->files.info))
+        return 1;
     if (is_private_name(p->files.below) || !realpath(p->files.path, real) || !is_in_root(p, real))
         return 1;
     return is_private_name(target + strspn(target, "/"));
@@ -206,7 +209,8 @@ static li_status add_entry(packer *p)
         return fail(p, LI_E_TOO_LARGE, "the folders are nested too deeply");
     if (++p->n_entries >= ENTRIES_MAX)
         return fail(p, LI_E_TOO_LARGE, "the folder has more than 65,000 files");
-    if (p->is_download && may_be_private(p))
+    p->zip->is_private = may_be_private(p);
+    if (p->is_download && p->zip->is_private)
         return LI_OK;
     if (w->error == ENAMETOOLONG)
         return fail(p, LI_E_TOO_LARGE, "the path is too long");
@@ -227,8 +231,6 @@ static li_status add_root(packer *p, const char *root)
             return LI_OK;
         return fail(p, LI_E_IO, strerror(errno));
     }
-    if (p->is_download)
-        own_files_add_secrets(&p->files.left_out, p->options);
     while (status == LI_OK && walk_next(&p->files))
         status = add_entry(p);
     walk_close(&p->files);
@@ -266,13 +268,14 @@ static li_status add_code(const server_options *o, const local_code *code, int i
     p->zip = zip;
     p->err = err;
     p->is_download = is_download;
-    p->options = o;
+    own_files_add_secrets(&p->secrets, o);
     lii_intern_init(&p->names, &lii_malloc_allocator);
     for (i = 0; i < 2 && roots[i][0] && status == LI_OK; i++) {
         p->subfolder = i == 0 ? code->subfolder : "";
-        if (!is_download || realpath(roots[i], p->real_root))
+        if (realpath(roots[i], p->real_root) || !is_download)
             status = add_root(p, roots[i]);
     }
+    zip->is_private = 0;
     if (zip->n_files == 0) /* the API refuses an empty package */
         lii_zip_add(zip, ".empty", (li_slice){ "", 0 }, 0);
     lii_intern_fini(&p->names);
