@@ -129,6 +129,22 @@ static void raise_oldest(lii_pg *q)
     lii_pg_clear(&result, 1);
 }
 
+/* An administrator or another host may upgrade the tables while this one runs. */
+static void read_version(lii_pg *q)
+{
+    PGresult *result;
+    lii_pg_call call;
+
+    if (q->version >= LII_PG_SCHEMA)
+        return;
+    lii_pg_call_init(&call, LII_PG_VERSION);
+    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK && PQntuples(result) == 1)
+        q->version = (int)lii_pg_number(result, 0, 0);
+    lii_pg_clear(&result, 1);
+    if (q->version >= LII_PG_SCHEMA)
+        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the tables have been upgraded");
+}
+
 static void read_hosts(lii_pg *q);
 
 li_status lii_pg_host_begin(lii_pg *q, li_error *err)
@@ -460,6 +476,7 @@ void lii_pg_beat(lii_pg *q)
     }
     read_hosts(q);
     raise_oldest(q);
+    read_version(q);
     if (atomic_load(&q->has_keeper)) {
         lii_pg_look(q, 1);
         vacuum(q);

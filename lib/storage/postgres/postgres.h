@@ -47,7 +47,9 @@
 
 enum {
     LII_PG_SCHEMA = 5,      /* version of the tables */
-    LII_PG_EXPORTABLE = 3,  /* the lowest version that an export reads without an upgrade */
+    LII_PG_USABLE = 3,      /* the lowest version that a host or an export can use without an upgrade */
+    LII_PG_HAS_UNIQUE = 4,  /* the first version with unique keys */
+    LII_PG_HAS_FAILURE = 5, /* the first version with the table failure and with mark_writer() */
     LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
     LII_PG_HOST_SHIFT = 40, /* of a lease: where the host's number begins */
     LII_PG_BATCH = 4096,    /* events, and changes, of one transaction */
@@ -68,7 +70,7 @@ enum {
     X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
     X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
-    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
+    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(OLD_OUTCOME) X(VERSION) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
@@ -279,6 +281,8 @@ struct lii_pg {
         atomic_ullong dead_rows;
         atomic_ullong snapshot_s;
     } told;
+    atomic_int version;    /* of the tables; the keeper reads it again while it is below LII_PG_SCHEMA */
+    char why_old[400];     /* the warning about tables that could not be upgraded; "": they are up to date */
     atomic_int is_changed; /* another host has changed settings since we read them */
     uint64_t seen_change;  /* the last one of that time */
     uint64_t owner;        /* our row of batches when we opened: what is in our memory is under it */

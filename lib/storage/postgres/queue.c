@@ -128,6 +128,12 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
         if ((uint64_t)events[i].header.payload_len + events[i].header.tail_len > MAX_BYTES)
             return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0,
                             "an event stored in PostgreSQL must have at most %d bytes", MAX_BYTES);
+        if (q->version < LII_PG_HAS_UNIQUE &&
+            lii_tail_seek(events[i].tail, events[i].header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0)
+            return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, "unique_key", LI_Z,
+                            "%s: unique keys need newer tables; as their owner, run the SQL of: "
+                            "lambdainvoke queue schema",
+                            q->place);
         bytes += (uint64_t)events[i].header.payload_len + events[i].header.tail_len;
     }
     r = copy_events(q, events, n, bytes);
@@ -431,6 +437,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
         return status;
     }
     tell_safety(q);
+    if (q->why_old[0])
+        lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, q->why_old);
     if (q->sharing) {
         q->sharing->ops = &sharing_ops;
         q->sharing->self = q;

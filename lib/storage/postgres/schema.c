@@ -282,6 +282,11 @@ static const char *const texts[LII_PG_N_SQL] = {
                   "UNION ALL SELECT 3, 5, 0, 0, 0 FROM @.setting WHERE tab = 'failed' AND key = convert_to($1::uuid::text, 'UTF8') "
                   "UNION ALL SELECT 4, 3, 1, 0, 1 WHERE coalesce((SELECT max(number) FROM @.failure), 0) <= " MAX_FAILURES
                   " OR (SELECT at FROM @.failure ORDER BY number LIMIT 1) < $3::bigint) AS known ORDER BY rank LIMIT 1",
+    /* The same for tables without `failure`, which do not tell how an event has ended. $3 and $4 are IS_FREE's. */
+    [LII_PG_OLD_OUTCOME] =
+        "SELECT 2 - " IS_FREE("$3", "$4") "::int::bigint, 0::bigint, 0::bigint, starts::bigint "
+                                          "FROM @.event WHERE lane = $2::bigint AND id = $1::uuid LIMIT 1",
+    [LII_PG_VERSION] = "SELECT version::bigint FROM @.meta",
     /* Each start of a process adds a row. One whose host has been forgotten is kept for a week, in case it returns. */
     [LII_PG_FORGET_BATCHES] =
         "DELETE FROM @.batch WHERE id = ANY(ARRAY(SELECT id FROM @.batch b WHERE at < now() - interval '7 days' "

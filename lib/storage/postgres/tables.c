@@ -1,7 +1,9 @@
 /* tables.c - the tables: made, brought up to date, or refused because they are not ours. In all of these texts @ stands
  * for the schema. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/ascii.h"
 #include "storage/postgres/postgres.h"
@@ -272,6 +274,7 @@ static const struct {
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
 
+/* Errors: LI_E_DENIED the role lacks a permission; LI_E_BUSY the lock timeout has expired. */
 static li_status run(lii_pg *q, const char *text, li_error *err)
 {
     char *sql = lii_pg_sql_text(q, text);
@@ -279,13 +282,17 @@ static li_status run(lii_pg *q, const char *text, li_error *err)
     ExecStatusType is = PQresultStatus(result);
     const char *state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
     const char *message = result ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response";
-    int is_denied = state && strcmp(state, "42501") == 0;
+    li_status failure = LI_E_IO;
     li_status status = LI_OK;
 
+    if (state && strcmp(state, "42501") == 0)
+        failure = LI_E_DENIED;
+    if (state && strcmp(state, "55P03") == 0)
+        failure = LI_E_BUSY;
     if (!sql)
         status = lii_no_memory(err, "the tables");
     else if (is != PGRES_COMMAND_OK && is != PGRES_TUPLES_OK)
-        status = lii_fail(err, is_denied ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+        status = lii_fail(err, failure, LI_DETAIL_NONE, NULL, 0,
                           "%s: cannot create the tables: %s. See: lambdainvoke queue schema", q->place, message);
     PQclear(result);
     lii_free(&q->allocator, sql);
@@ -338,7 +345,23 @@ static li_status look(lii_pg *q, int *version, int *oldest, li_error *err)
     return status;
 }
 
-/* Every statement is read by the server, which says what it does not find: a column, a table, a function. */
+static int version_needed_by(int statement)
+{
+    switch (statement) {
+    case LII_PG_PUT_UNIQUE:
+    case LII_PG_KNOWN_UNIQUE:
+        return LII_PG_HAS_UNIQUE;
+    case LII_PG_FAILURES:
+    case LII_PG_OUTCOME:
+    case LII_PG_WRITER:
+        return LII_PG_HAS_FAILURE;
+    default:
+        return LII_PG_USABLE;
+    }
+}
+
+/* Lets PostgreSQL parse each statement that this version of the tables supports, which finds a missing column, table
+ * or function. */
 static li_status try_statements(lii_pg *q, li_error *err)
 {
     li_status status = LI_OK;
@@ -347,6 +370,8 @@ static li_status try_statements(lii_pg *q, li_error *err)
     int i;
 
     for (i = 0; status == LI_OK && i < LII_PG_N_SQL; i++) {
+        if (q->version < version_needed_by(i))
+            continue;
         result = PQprepare(q->commit.conn, "", q->sql[i], 0, NULL);
         state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
         if (PQresultStatus(result) != PGRES_COMMAND_OK) {
@@ -362,37 +387,129 @@ static li_status try_statements(lii_pg *q, li_error *err)
     return status;
 }
 
-/* To one version, unless another host has done it: those that start together wait for each other here. */
-static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
-{
-    li_status status = run(
-        q,
-        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(1279347017, 0)",
-        err);
-    int version = 0;
-    int oldest;
-    size_t i;
+/* ---- upgrades
+ *
+ * While a statement waits for a table's lock, the statements of all running hosts wait behind it. So an upgrade waits
+ * only briefly, and tries again after a pause. */
 
-    if (status == LI_OK)
-        status = look(q, &version, &oldest, err);
-    for (i = 0; i < TABLES && status == LI_OK; i++)
-        if (tables[i].version == wanted && version < wanted)
-            status = run(q, tables[i].sql, err);
+#define SHORT_LOCK_TIMEOUT "SET LOCAL lock_timeout = '100ms'"
+enum { PAUSE_MS = 400, UPGRADE_TRIES = 20, INDEX_TRIES = 4 };
+
+/* Commits if status is LI_OK, and rolls back otherwise. */
+static li_status end_transaction(lii_pg *q, li_status status, li_error *err)
+{
     if (status == LI_OK)
         return run(q, "COMMIT", err);
     PQclear(PQexec(q->commit.conn, "ROLLBACK"));
     return status;
 }
 
+/* Runs the SQL of one version, unless another host has done so. The caller has begun a transaction. */
+static li_status add_version(lii_pg *q, int wanted, li_error *err)
+{
+    int version, oldest;
+    li_status status = look(q, &version, &oldest, err);
+
+    if (status != LI_OK || version >= wanted)
+        return status;
+    status = run(q, SHORT_LOCK_TIMEOUT, err);
+    for (size_t i = 0; i < TABLES && status == LI_OK; i++)
+        if (tables[i].version == wanted)
+            status = run(q, tables[i].sql, err);
+    return status;
+}
+
+/* Upgrades the tables by one version. Hosts that start together wait for each other at the advisory lock, which blocks
+ * no running host. */
+static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
+{
+    static const char begin[] = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; "
+                                "SELECT pg_advisory_xact_lock(1279347017, 0)";
+
+    for (int n_tries = 1;; n_tries++) {
+        li_status status = run(q, begin, err);
+
+        if (status != LI_OK)
+            return end_transaction(q, status, err);
+        status = end_transaction(q, add_version(q, wanted, err), err);
+        if (status != LI_E_BUSY || n_tries == UPGRADE_TRIES)
+            return status;
+        usleep(PAUSE_MS * 1000);
+    }
+}
+
 /* The tables work with either index. A role that does not own them leaves this to the administrator, and a busy table
  * to the next start. */
 static void replace_index(lii_pg *q)
 {
-    if (run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'", NULL) == LI_OK) {
-        int is_replaced = run(q, partial_index, NULL) == LI_OK;
+    for (int n_tries = 1;; n_tries++) {
+        li_status status = run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; " SHORT_LOCK_TIMEOUT, NULL);
 
-        PQclear(PQexec(q->commit.conn, is_replaced ? "COMMIT" : "ROLLBACK"));
+        if (status == LI_OK)
+            status = run(q, partial_index, NULL);
+        if (end_transaction(q, status, NULL) != LI_E_BUSY || n_tries == INDEX_TRIES)
+            return;
+        usleep(PAUSE_MS * 1000);
     }
+}
+
+/* Names the session that has most likely blocked an upgrade: the oldest that has a lock on one of the tables. A role
+ * without pg_monitor cannot see the age of other roles' transactions, so those come before the young ones. The text
+ * goes into the journal, which needs printable ASCII without quotes. */
+static void name_blocker(lii_pg *q, char *out, size_t size)
+{
+    char *sql = lii_pg_sql_text(
+        q, "SELECT regexp_replace(format('session %s (%s, user %s)', a.pid, a.application_name, a.usename), "
+           "'[^ -~]|[\"\\\\]', '?', 'g') FROM pg_locks l JOIN pg_class c ON c.oid = l.relation "
+           "JOIN pg_stat_activity a ON a.pid = l.pid AND a.datid = l.database "
+           "WHERE l.granted AND c.relnamespace = '@'::regnamespace AND a.datname = current_database() "
+           "ORDER BY (a.xact_start > now() - interval '5 seconds') IS TRUE, a.xact_start LIMIT 1");
+    PGresult *result = sql ? PQexec(q->commit.conn, sql) : NULL;
+    int is_found = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1;
+
+    snprintf(out, size, "%s", is_found ? PQgetvalue(result, 0, 0) : "another session");
+    PQclear(result);
+    lii_free(&q->allocator, sql);
+}
+
+/* Prepares the warning of a host that runs on older tables. */
+static void keep_old_tables(lii_pg *q, const char *why)
+{
+    const char *lost = "outcomes of other processes' events";
+
+    if (q->version < LII_PG_HAS_UNIQUE)
+        lost = "unique keys and outcomes of other processes' events";
+    snprintf(q->why_old, sizeof q->why_old, "the tables stay at version %d, without %s, because %s", (int)q->version,
+             lost, why);
+}
+
+/* Also returns LI_OK if a permission or a lock prevents the upgrade of tables that are usable as they are. */
+static li_status upgrade(lii_pg *q, int wanted, li_error *err)
+{
+    char why[250] = "the role may not alter them; as their owner, run the SQL of: lambdainvoke queue schema";
+    li_error failure = LI_ERROR_INIT;
+    li_status status = LI_OK;
+    char blocker[170];
+
+    while (status == LI_OK && q->version < wanted) {
+        status = bring_up_to(q, q->version + 1, &failure);
+        if (status == LI_OK)
+            q->version++;
+    }
+    if (status == LI_OK)
+        return LI_OK;
+    if (status == LI_E_BUSY) {
+        name_blocker(q, blocker, sizeof blocker);
+        snprintf(why, sizeof why, "%s has locked them; start again when its transaction has ended", blocker);
+    }
+    if (q->version >= LII_PG_USABLE && (status == LI_E_BUSY || status == LI_E_DENIED)) {
+        keep_old_tables(q, why);
+        return LI_OK;
+    }
+    if (status == LI_E_BUSY)
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: cannot upgrade the tables, because %s", q->place,
+                        why);
+    return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", failure.text);
 }
 
 li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
@@ -409,14 +526,13 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
                         "%s: the tables have schema version %d, but this library supports version %d", q->place,
                         version, LII_PG_SCHEMA);
-    while (version < (may_make ? LII_PG_SCHEMA : LII_PG_EXPORTABLE) && status == LI_OK)
-        status = bring_up_to(q, ++version, err);
-    if (may_make && version == LII_PG_SCHEMA && status == LI_OK)
+    q->version = version;
+    status = upgrade(q, may_make ? LII_PG_SCHEMA : LII_PG_USABLE, err);
+    if (status != LI_OK)
+        return status;
+    if (may_make && q->version <= LII_PG_SCHEMA)
         replace_index(q);
-    /* an export also reads older tables */
-    if (status == LI_OK && version >= LII_PG_SCHEMA)
-        return try_statements(q, err);
-    return status;
+    return try_statements(q, err);
 }
 
 li_status li_postgres_schema(const char *schema, size_t schema_len,

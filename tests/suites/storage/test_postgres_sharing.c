@@ -4,6 +4,7 @@
 
 #include <lambdainvoke/postgres.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "support/postgres.h"
@@ -18,9 +19,12 @@ typedef struct process {
     atomic_int is_held; /* its handler waits */
     atomic_int fails;
     void (*inside)(void);
+    li_logger logger;
+    char log[20000];
 } process;
 
 static pg_server server;
+static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
 static li_error why = LI_ERROR_INIT;
 static process one, two, sender;
 static const char *uri_options = "";
@@ -42,11 +46,36 @@ static int32_t task(li_invocation *invocation, void *environment, void *user)
     return p->fails ? LI_FAILED : LI_DONE;
 }
 
+static void keep_line(void *self, int32_t level, const char *text, size_t text_len)
+{
+    process *p = self;
+    size_t len;
+
+    (void)level;
+    pthread_mutex_lock(&log_lock);
+    len = strlen(p->log);
+    snprintf(p->log + len, sizeof p->log - len, "%.*s\n", (int)text_len, text);
+    pthread_mutex_unlock(&log_lock);
+}
+
+static int has_logged(process *p, const char *part)
+{
+    int has;
+
+    pthread_mutex_lock(&log_lock);
+    has = strstr(p->log, part) != NULL;
+    pthread_mutex_unlock(&log_lock);
+    return has;
+}
+
 static void open_on(process *p, li_clock *clock)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    static const li_logger_ops logger_ops = { sizeof logger_ops, 1, 0, "test", keep_line };
     const li_part *part = li_part_postgres();
 
+    p->logger = (li_logger){ &logger_ops, p };
+    options.logger = &p->logger;
     options.clock = clock;
     OK(li_part_open(&part, 1, pg_uri(&server, uri_options), LI_Z, NULL, &options.queue, &options.store, &why));
     OK(li_engine_new(&p->engine, &options, &why));
@@ -582,6 +611,123 @@ START_TEST(test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant)
 }
 END_TEST
 
+/* ---- tables that cannot be upgraded */
+
+/* Leaves tables of version 3 or 4, which the role guest may use but does not own. */
+static void make_old_tables(int version)
+{
+    open_on(&sender, NULL);
+    OK(li_engine_free(sender.engine));
+    sender.engine = NULL;
+    pg_ask(&server, "DROP TABLE lambdainvoke.failure; DROP INDEX lambdainvoke.event_moved; "
+                    "DROP FUNCTION lambdainvoke.mark_writer, lambdainvoke.submit(text, json, interval, text); "
+                    "UPDATE lambdainvoke.meta SET version = 4");
+    if (version == 3)
+        pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key; "
+                        "UPDATE lambdainvoke.meta SET version = 3");
+    ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), version);
+    pg_ask(&server, "CREATE ROLE guest LOGIN");
+    pg_ask(&server, "GRANT USAGE ON SCHEMA lambdainvoke TO guest; "
+                    "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA lambdainvoke TO guest");
+}
+
+static li_status send_unique(process *p, li_id *id)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+
+    options.unique_key = li_z("key");
+    options.delay_ms = HOUR_MS;
+    return li_invoke_event(p->engine, "task", LI_Z, "{}", LI_Z, &options, id, &why);
+}
+
+START_TEST(test_a_role_that_does_not_own_older_tables_runs_on_them)
+{
+    li_outcome outcome = LI_OUTCOME_INIT;
+    li_id failed, id;
+
+    make_old_tables(_i);
+    uri_options = "&user=guest";
+    one.fails = 1;
+    open_worker(&one, LOOP);
+    ck_assert_msg(has_logged(&one, "as their owner, run the SQL of: lambdainvoke queue schema"), "%s", one.log);
+    open_on(&sender, NULL);
+    set_retries(&one, 1);
+    failed = send_after(&sender, 0);
+    ck_assert_int_eq(outcome_in(&sender, failed).state, LI_EVENT_WAITING);
+    RUN_UNTIL(&one, one.runs == 2);
+    send_after(&one, HOUR_MS);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event"), 1);
+    ck_assert_int_eq(li_event_outcome(sender.engine, &failed, &outcome), LI_E_NOT_FOUND);
+    ck_assert_int_eq(send_unique(&one, &id), _i == 3 ? LI_E_NOTSUP : LI_OK);
+    if (_i == 3)
+        ck_assert_ptr_nonnull(strstr(why.text, "lambdainvoke queue schema"));
+
+    uri_options = "";
+    open_on(&two, NULL); /* the owner upgrades the tables */
+    WAIT_UNTIL(has_logged(&one, "the tables have been upgraded"));
+    OK(send_unique(&one, &id));
+    send_after(&one, 0);
+    RUN_UNTIL(&one, one.runs == 4);
+    send_after(&one, HOUR_MS);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.failure"), 1);
+    ck_assert_int_eq(ask_number("SELECT count(unique_key) FROM lambdainvoke.event"), 1);
+}
+END_TEST
+
+static PGconn *lock_like_pg_dump(void)
+{
+    PGconn *dump = PQconnectdb(pg_uri(&server, "&application_name=pg_dump"));
+    PGresult *result = PQexec(dump, "BEGIN; LOCK TABLE lambdainvoke.event IN ACCESS SHARE MODE");
+
+    ck_assert_int_eq(PQresultStatus(result), PGRES_COMMAND_OK);
+    PQclear(result);
+    return dump;
+}
+
+static void *open_two(void *unused)
+{
+    open_on(&two, NULL);
+    return unused;
+}
+
+static int is_upgrade_waiting(void)
+{
+    return ask_number("SELECT count(*) FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND NOT granted") > 0;
+}
+
+START_TEST(test_an_upgrade_that_waits_for_a_dump_lets_events_pass_and_then_succeeds)
+{
+    pthread_t starter;
+    PGconn *dump;
+
+    make_old_tables(3);
+    dump = lock_like_pg_dump();
+    ck_assert_int_eq(pthread_create(&starter, NULL, open_two, NULL), 0);
+    WAIT_UNTIL(is_upgrade_waiting());
+    ck_assert_uint_eq(strlen(pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}')")), 36);
+    PQfinish(dump);
+    pthread_join(starter, NULL);
+    ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), 5);
+}
+END_TEST
+
+START_TEST(test_a_process_starts_during_a_long_dump_and_names_its_session)
+{
+    char session[100];
+    PGconn *dump;
+
+    make_old_tables(3);
+    dump = lock_like_pg_dump();
+    open_worker(&one, LOOP);
+    snprintf(session, sizeof session, "because session %d (pg_dump, user test) has locked them", PQbackendPID(dump));
+    ck_assert_msg(has_logged(&one, session), "%s", one.log);
+    send_after(&one, 0);
+    RUN_UNTIL(&one, one.runs == 1);
+    ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), 3);
+    PQfinish(dump);
+}
+END_TEST
+
 static void count_outage_lines(void *counts, const li_journal_line *line)
 {
     atomic_int *n = counts;
@@ -681,6 +827,9 @@ Suite *suite_postgres_sharing(void)
     tcase_add_test(tcase, test_sql_and_the_library_share_unique_keys);
     tcase_add_loop_test(tcase, test_a_batch_with_many_known_keys_queues_only_the_others, 0, 2);
     tcase_add_test(tcase, test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant);
+    tcase_add_loop_test(tcase, test_a_role_that_does_not_own_older_tables_runs_on_them, 3, 5);
+    tcase_add_test(tcase, test_an_upgrade_that_waits_for_a_dump_lets_events_pass_and_then_succeeds);
+    tcase_add_test(tcase, test_a_process_starts_during_a_long_dump_and_names_its_session);
     tcase_add_test(tcase, test_an_outage_and_its_end_are_logged_once);
     tcase_add_test(tcase, test_a_send_names_the_database_that_cannot_be_reached);
     suite_add_tcase(suite, tcase);
