@@ -291,20 +291,63 @@ static int is_published(lii_apply *a, const char *arn)
     return is_there;
 }
 
-static void drop_missing_layers(lii_apply *a, cJSON *input)
+/* The ARN of the templates' layer that has the name in this ARN, or "". */
+static const char *find_layer_of_same_name(const lii_apply *a, const char *arn)
+{
+    const char *name = strstr(arn, ":layer:");
+    char key[200];
+
+    if (!name)
+        return "";
+    name += strlen(":layer:");
+    snprintf(key, sizeof key, "PublishLayerVersion %.*s", (int)strcspn(name, ":"), name);
+    if (!lii_json_map_get(a->wanted, key))
+        return "";
+    return lii_member_text(lii_json_map_get(a->stack->entries, key), "Id");
+}
+
+/* Lambda refuses two versions of one layer in a function. */
+static int has_version_of(lii_apply *a, const cJSON *layers, const char *arn)
+{
+    size_t len = (size_t)(strrchr(arn, ':') + 1 - arn);
+    const cJSON *layer;
+
+    cJSON_ArrayForEach(layer, layers) {
+        if (cJSON_IsString(layer) && strncmp(layer->valuestring, arn, len) == 0 && is_published(a, layer->valuestring))
+            return 1;
+    }
+    return 0;
+}
+
+/* A layer that the server does not have is replaced by the templates' layer of that name, or else left out. */
+static void replace_missing_layers(lii_apply *a, cJSON *input)
 {
     cJSON *layers = lii_member(input, "Layers");
+    int may_warn = a->n_errors == 0 && a->n_failed == 0;
     cJSON *layer, *next;
 
     for (layer = layers && !a->is_listing ? layers->child : NULL; layer; layer = next) {
         const char *arn = cJSON_IsString(layer) ? layer->valuestring : "";
+        const char *own = find_layer_of_same_name(a, arn);
 
         next = layer->next;
         if ((a->options->has_layer && a->options->has_layer(a->options->user, arn)) || is_published(a, arn))
             continue;
-        if (a->n_errors == 0 && a->n_failed == 0)
-            warn_of_missing_layer(a, arn, input);
-        cJSON_Delete(cJSON_DetachItemViaPointer(layers, layer));
+        if (!strchr(own, ':') || has_version_of(a, layers, own)) {
+            if (may_warn)
+                warn_of_missing_layer(a, arn, input);
+            cJSON_Delete(cJSON_DetachItemViaPointer(layers, layer));
+            continue;
+        }
+        if (may_warn)
+            lii_apply_report(a, LI_LOG_WARN,
+                             "the layer %.300s is not available, so the function gets the template's layer of that "
+                             "name; %s",
+                             arn,
+                             a->options->has_layer ? "refer to that with Ref, or give a copy with --layer ARN=PATH"
+                                                   : "refer to that with Ref");
+        if (!cJSON_SetValuestring(layer, own))
+            lii_apply_no_memory(a);
     }
 }
 
@@ -433,7 +476,7 @@ cJSON *lii_apply_resolve(lii_apply *a)
     lii_apply_resolve_references(a, input);
     if (strcmp(call->name, "CreateFunction") == 0) {
         give_variables(a, input);
-        drop_missing_layers(a, input);
+        replace_missing_layers(a, input);
         find_handler(a, call->logical_id, input);
     } else if (strcmp(call->name, "CreateAlias") == 0 && !a->is_listing) {
         replace_missing_version(a, input);

@@ -584,15 +584,38 @@ START_TEST(test_only_a_reference_follows_the_template_s_layer)
         snprintf(text, sizeof text,
                  HEAD LAYER("L", "ContentUri: v%d") FUNCTION("ByRef", "Layers: [!Sub '${L}'], Description: !Ref L")
                      FUNCTION("Pinned", "Layers: ['" OWN_LAYER "1']")
-                         FUNCTION("Foreign", "Layers: ['arn:aws:lambda:us-east-1:111111111111:layer:shared:1']"),
+                         FUNCTION("Foreign", "Layers: ['arn:aws:lambda:us-east-1:111111111111:layer:other:1']"),
                  i);
         ck_assert_msg(apply(text) == LI_OK, "%s", t.reports);
         if (i == 1)
-            HAS(t.reports, "Foreign: the layer arn:aws:lambda:us-east-1:111111111111:layer:shared:1 is not in");
+            HAS(t.reports, "Foreign: the layer arn:aws:lambda:us-east-1:111111111111:layer:other:1 is not in");
     }
     HAS(get("/2015-03-31/functions/ByRef/configuration"), "\"Arn\":\"" OWN_LAYER "2\"");
     HAS(t.response, "\"Description\":\"" OWN_LAYER "2\"");
     HAS(get("/2015-03-31/functions/Pinned/configuration"), "\"Arn\":\"" OWN_LAYER "1\"");
+    ck_assert_ptr_null(strstr(get("/2015-03-31/functions/Foreign/configuration"), "layer:"));
+}
+END_TEST
+
+#define FOREIGN_LAYER "arn:aws:lambda:us-east-1:123456789012:layer:shared:7"
+#define USERS_OF_MISSING_LAYERS \
+    FUNCTION("Foreign", "Layers: ['" FOREIGN_LAYER "']") FUNCTION("Unpublished", "Layers: ['" OWN_LAYER "7']")
+
+START_TEST(test_a_missing_layer_is_replaced_by_the_template_s_layer_of_that_name)
+{
+    static const char first[] = HEAD USERS_OF_MISSING_LAYERS FUNCTION("Both", "Layers: ['" FOREIGN_LAYER "', !Ref L]")
+        LAYER("L", "ContentUri: v1");
+
+    ck_assert_msg(apply(first) == LI_OK, "%s", t.reports);
+    HAS(t.reports, "Foreign: the layer " FOREIGN_LAYER " is not available, so the function gets the template's");
+    HAS(t.reports, "Both: the layer " FOREIGN_LAYER " is not in this template");
+    HAS(get("/2015-03-31/functions/Foreign/configuration"), "\"Arn\":\"" OWN_LAYER "1\"");
+    HAS(get("/2015-03-31/functions/Unpublished/configuration"), "\"Arn\":\"" OWN_LAYER "1\"");
+
+    ck_assert_msg(apply(HEAD USERS_OF_MISSING_LAYERS LAYER("L", "ContentUri: v2")) == LI_OK, "%s", t.reports);
+    HAS(get("/2015-03-31/functions/Foreign/configuration"), "\"Arn\":\"" OWN_LAYER "2\"");
+
+    ck_assert_msg(apply(HEAD USERS_OF_MISSING_LAYERS) == LI_OK, "%s", t.reports);
     ck_assert_ptr_null(strstr(get("/2015-03-31/functions/Foreign/configuration"), "layer:shared"));
 }
 END_TEST
@@ -718,6 +741,7 @@ Suite *suite_stack(void)
     tcase_add_test(all, test_a_queue_gets_an_input_template_of_several_lines);
     tcase_add_loop_test(all, test_a_trigger_may_stand_above_its_alias, 0, 6);
     tcase_add_test(all, test_only_a_reference_follows_the_template_s_layer);
+    tcase_add_test(all, test_a_missing_layer_is_replaced_by_the_template_s_layer_of_that_name);
     tcase_add_test(all, test_two_layers_of_one_name_keep_their_own_versions);
     tcase_add_test(all, test_only_a_reference_follows_the_template_s_version);
     tcase_add_test(all, test_provisioned_concurrency_follows_the_template_s_version);
