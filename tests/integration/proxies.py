@@ -1,4 +1,4 @@
-"""lambdainvoked keeps a proxy of each function in ministack, and creates a template's state machines there."""
+"""lambdainvoked keeps proxies of its functions in ministack, and creates a template's state machines there."""
 import contextlib
 import datetime
 import io
@@ -157,6 +157,11 @@ def create_machine(project: Project, name: str, **task: Any) -> str:
     return client(project.host.url, "stepfunctions").create_state_machine(name=name, roleArn=ROLE, definition=json.dumps(definition))["stateMachineArn"]
 
 
+def want_all_proxies(project: Project, name: str) -> str:
+    """Creates a state machine that invokes the function which its input names."""
+    return create_machine(project, name, Resource="arn:aws:states:::lambda:invoke", Parameters={"FunctionName.$": "$.name"}, OutputPath="$.Payload")
+
+
 def notify(project: Project, bucket: str, **configuration: Any) -> None:
     s3 = client(project.host.url, "s3")
     s3.create_bucket(Bucket=bucket)
@@ -173,6 +178,14 @@ def schedule(project: Project, name: str, arn: str) -> None:
     client(project.host.url, "scheduler").create_schedule(
         Name=name, ScheduleExpression=f"at({now:%Y-%m-%dT%H:%M:%S})", FlexibleTimeWindow={"Mode": "OFF"},
         Target={"Arn": arn, "RoleArn": ROLE, "Input": '{"say": "schedule"}'})
+
+
+def error_of(call: Any) -> str:
+    try:
+        call()
+    except ClientError as error:
+        return str(error.response["Error"]["Code"])
+    return ""
 
 
 def expect(project: Project, pattern: str) -> None:
@@ -271,6 +284,7 @@ def test_proxies_follow_the_api_and_spare_other_functions(emulator: Emulator) ->
     options = "--emulator", emulator.url, "--allow-code", "--listen", address
     with Project(SMALL, *options) as project:
         ours = client(project.host.url, "lambda")
+        want_all_proxies(project, "follows")
         for name in "taken", "replaced", "kept", "versioned":
             create_function(project.host.url, name, Publish=True)
         project.wait("cannot invoke taken: ministack has another function")
@@ -297,6 +311,7 @@ def test_proxies_follow_the_api_and_spare_other_functions(emulator: Emulator) ->
 def test_a_function_gets_its_proxy_when_the_name_is_free(emulator: Emulator) -> None:
     create_function(emulator.url, "Late", Description="mine")
     with Project({**SMALL, "template.yaml": HEAD.replace("Echo", "Late")}, "--emulator", emulator.url) as project:
+        create_machine(project, "late", Resource=FUNCTION + "Late")
         expect(project, "cannot invoke Late")
         emulator.client("lambda").delete_function(FunctionName="Late")
         wait_until("the proxy", lambda: "Late" in descriptions(emulator))
@@ -313,6 +328,55 @@ def test_a_proxy_that_was_made_for_release_0_3_stays(emulator: Emulator) -> None
         assert execute(project, create_machine(project, "by-hand", Resource=arn)) == "ByHand"
         assert "emulator cannot" not in project.host.read_log(), project.host.read_log()
     assert emulator.client("lambda").get_function_configuration(FunctionName="ByHand")["Environment"]["Variables"] == variables
+
+
+def with_flow(function: str, machine: str) -> dict[str, str]:
+    flow = "{Type: AWS::Serverless::StateMachine, Properties: {DefinitionUri: flow.yaml, DefinitionSubstitutions: {Function: !GetAtt Echo.Arn}}}"
+    return {**FILES, "template.yaml": f"{HEAD}  {machine}: {flow}\n".replace("Echo", function)}
+
+
+def test_the_script_for_release_0_3_creates_its_own_proxy_and_state_machine(emulator: Emulator) -> None:
+    with Project(with_flow("Scripted", "Script"), "--emulator", emulator.url) as project:
+        states = client(project.host.url, "stepfunctions")
+        states.create_state_machine(name="other", roleArn=ROLE, definition='{"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}')
+        assert execute(project, MACHINE + "other") == {}
+        variables = {"MINISTACK_LAMBDA_PROXY_URL": f"{project.host.url}/2015-03-31/functions/Scripted/invocations"}
+        arn = create_function(emulator.url, "Scripted", Environment={"Variables": variables})
+        assert execute(project, MACHINE + "Script") == "Scripted"
+        for _ in range(2):  # the same request may be repeated
+            assert create_machine(project, "Script", Resource=arn, ResultPath="$.name") == MACHINE + "Script"
+        project.wait("a client has replaced the template's state machine Script")
+        assert execute(project, MACHINE + "Script") == {"name": "Scripted"}
+        assert len(states.list_executions(stateMachineArn=MACHINE + "Script")["executions"]) == 2
+        assert error_of(lambda: create_machine(project, "Script", Resource=arn)) == "StateMachineAlreadyExists"
+        assert "emulator cannot" not in project.host.read_log(), project.host.read_log()
+
+
+def test_a_client_replaces_a_template_s_state_machine_by_one_of_another_type(emulator: Emulator) -> None:
+    definition = '{"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}'
+    with Project(with_flow("Typed", "Retyped"), "--emulator", emulator.url) as project:
+        states = client(project.host.url, "stepfunctions")
+        wrong = '{"QueryLanguage": "JSONata", "StartAt": "A", "States": {"A": {"Type": "Succeed", "Output": "{% ( %}"}}}'
+        assert error_of(lambda: states.create_state_machine(name="Retyped", roleArn=ROLE, definition=wrong, type="EXPRESS")) == "InvalidDefinition"
+        assert execute(project, MACHINE + "Retyped") == "Typed"
+        states.create_state_machine(name="Retyped", roleArn=ROLE, definition=definition, type="EXPRESS")
+        machine = states.describe_state_machine(stateMachineArn=MACHINE + "Retyped")
+        assert (machine["type"], machine["definition"]) == ("EXPRESS", definition)
+
+
+def test_each_way_to_reach_a_function_creates_its_proxy(emulator: Emulator) -> None:
+    files = with_flow("Inner", "InnerFlow")
+    files["template.yaml"] += "  Named: {Type: AWS::Serverless::Function}\n  Direct: {Type: AWS::Serverless::Function}\n"
+    with Project(files, "--emulator", emulator.url) as project:
+        client(project.host.url, "ssm").put_parameter(Name="target", Type="String", Value=FUNCTION + "Named")
+        assert {"Inner", "Named", "Direct"} & set(descriptions(emulator)) == {"Named"}
+        definition = {"StartAt": "A", "States": {"A": {"Type": "Task", "Resource": FUNCTION + "Direct", "End": True}}}
+        emulator.client("stepfunctions").create_state_machine(name="direct", roleArn=ROLE, definition=json.dumps(definition))
+        assert execute(project, MACHINE + "direct") == "Direct"
+        assert "Inner" not in descriptions(emulator)
+        outer = create_machine(project, "outer", Resource="arn:aws:states:::states:startExecution.sync:2",
+                               Parameters={"StateMachineArn": MACHINE + "InnerFlow"}, OutputPath="$.Output")
+        assert execute(project, outer) == "Inner"
 
 
 def test_a_log_group_is_deleted_in_the_emulator_too(emulator: Emulator) -> None:
@@ -341,7 +405,8 @@ def test_two_templates_cannot_share_the_name_of_a_state_machine(emulator: Emulat
 def test_many_functions_get_proxies_again_after_a_reset(emulator: Emulator) -> None:
     names = {f"F{n}" for n in range(120)}
     template = HEAD + "".join(f"  {name}: {{Type: AWS::Serverless::Function}}\n" for name in names)
-    with Project({**SMALL, "template.yaml": template}, "--emulator", emulator.url):
+    with Project({**SMALL, "template.yaml": template}, "--emulator", emulator.url) as project:
+        assert execute(project, want_all_proxies(project, "many"), '{"name": "F77"}') == "F77"
         wait_until("the proxies", lambda: names <= set(descriptions(emulator)))
         urllib.request.urlopen(emulator.url + "/_ministack/reset", b"", timeout=60).close()
         wait_until("the new proxies", lambda: names <= set(descriptions(emulator)))
@@ -350,6 +415,7 @@ def test_many_functions_get_proxies_again_after_a_reset(emulator: Emulator) -> N
 def test_the_route_has_the_rules_of_invoke(emulator: Emulator) -> None:
     route = "/2015-03-31/functions/Echo/invocations/proxy"
     with Project(SMALL, "--emulator", emulator.url, "--emulator-callback", "http://server.test:9001/", "--allow-code") as project:
+        notify_function(project, "callback", FUNCTION + "Echo")
         wait_until("the proxy", lambda: descriptions(emulator).get("Echo", "").endswith(" http://server.test:9001"))
         assert project.host.call("POST", route, {}, {"Host": "server.test:9001"})[0] == 200
         assert project.host.call("POST", route, {"fail": 1})[0] == 502
@@ -442,7 +508,9 @@ def main() -> None:
     if not os.path.exists(MINISTACK) or subprocess.run([sys.executable, "-c", "import flask_cors"], check=False).returncode:
         skip("ministack or moto's server is missing: make all-deps")
     with_ministack = [test_a_log_group_is_deleted_in_the_emulator_too, test_a_proxy_that_was_made_for_release_0_3_stays,
-                      test_two_templates_cannot_share_the_name_of_a_state_machine,
+                      test_the_script_for_release_0_3_creates_its_own_proxy_and_state_machine,
+                      test_a_client_replaces_a_template_s_state_machine_by_one_of_another_type,
+                      test_each_way_to_reach_a_function_creates_its_proxy, test_two_templates_cannot_share_the_name_of_a_state_machine,
                       test_a_template, test_triggers_of_api_calls_fire, test_proxies_follow_the_api_and_spare_other_functions,
                       test_the_route_has_the_rules_of_invoke, test_what_cannot_work_in_ministack_causes_a_warning,
                       test_a_function_gets_its_proxy_when_the_name_is_free, test_many_functions_get_proxies_again_after_a_reset]

@@ -1,5 +1,8 @@
-/* proxies.c - keeps a proxy (proxy.c) of each function in the ministack of --emulator, so that its services can invoke
+/* proxies.c - keeps proxies (proxy.c) of functions in the ministack of --emulator, so that its services can invoke
  * the functions. A thread of its own makes the calls, and also runs the jobs of forward.c and triggers.c.
+ *
+ * A function gets its proxy only when a job wants it, or if ministack has one from a previous run. Until then its name
+ * is free in ministack, because the scripts for release 0.3 create a proxy there themselves.
  *
  * Once a second, the thread compares the engine's functions with what it has sent, and sends the differences. It also
  * asks for one proxy, whose absence means that ministack has lost its state. A job updates only the functions that it
@@ -10,7 +13,7 @@
 
 #include "server/common/proxy.h"
 
-enum { INTERVAL_MS = 1000, RETRY_ROUNDS = 10, NAME_SIZE = 72 };
+enum { INTERVAL_MS = 1000, RETRY_ROUNDS = 10, NAME_SIZE = 72, MAX_WANTED = 10000 };
 
 typedef struct known_proxy {
     char name[NAME_SIZE];
@@ -30,6 +33,8 @@ static struct {
     int is_due;
 
     /* only the thread uses these */
+    lii_table wanted; /* the names of the functions that need a proxy; each value is its key */
+    int wants_all;
     lii_table known;     /* by name */
     size_t next_checked; /* an index into known */
     uint64_t round;
@@ -39,8 +44,39 @@ static struct {
     li_error err;
 } proxies = { .lock = PTHREAD_MUTEX_INITIALIZER,
               .wake = PTHREAD_COND_INITIALIZER,
+              .wanted = { .allocator = &lii_malloc_allocator },
               .known = { .allocator = &lii_malloc_allocator },
               .err = LI_ERROR_INIT };
+
+/* ---- which functions need a proxy */
+
+static int is_wanted(const char *name)
+{
+    return proxies.wants_all || lii_table_get(&proxies.wanted, name, strlen(name));
+}
+
+/* If the name cannot be stored, all functions get a proxy. */
+static void add_wanted(const char *name)
+{
+    char *copy;
+
+    if (is_wanted(name))
+        return;
+    copy = proxies.wanted.count < MAX_WANTED ? strdup(name) : NULL;
+    if (copy && lii_table_put(&proxies.wanted, copy, strlen(copy), copy, NULL) == LI_OK)
+        return;
+    free(copy);
+    proxies.wants_all = 1;
+}
+
+static void free_wanted(void)
+{
+    const lii_table_slot *slot;
+
+    for (size_t i = 0; (slot = lii_table_next(&proxies.wanted, &i)) != NULL; i++)
+        free(slot->value);
+    lii_table_fini(&proxies.wanted);
+}
 
 /* ---- what has been sent */
 
@@ -61,9 +97,11 @@ static known_proxy *find_or_add(const char *name)
     return NULL;
 }
 
-static void note_leftover(const char *name)
+static void note_leftover(const char *name, int leads_here)
 {
-    find_or_add(name);
+    add_wanted(name);
+    if (leads_here)
+        find_or_add(name);
 }
 
 static void forget(known_proxy *k)
@@ -148,12 +186,15 @@ static int may_call(void)
 /* Takes qualifiers. A failure is logged once, and a wrong account ID only for the triggers that it affects. */
 static void send_function(known_proxy *k, cJSON *qualifiers)
 {
-    li_status status = proxy_put(proxies.context, k->name, qualifiers, &proxies.err);
+    int is_by_hand;
+    li_status status = proxy_put(proxies.context, k->name, qualifiers, &is_by_hand, &proxies.err);
     int is_news = status != LI_OK && status != k->status && status != LI_E_VALIDATION;
 
     if (!is_down(status) && is_news)
         log_line(LI_LOG_WARN, "the emulator cannot invoke %s: %s", k->name,
                  proxies.err.text[0] ? proxies.err.text : li_strerror(status));
+    if (is_by_hand) /* its script will create it again if ministack loses its state */
+        free(lii_table_remove(&proxies.wanted, k->name, strlen(k->name)));
     cJSON_Delete(k->qualifiers);
     k->qualifiers = qualifiers;
     k->status = status;
@@ -166,13 +207,14 @@ static int is_retry_due(const known_proxy *k)
 
 static void update_function(const char *name)
 {
-    known_proxy *k = find_or_add(name);
-    cJSON *qualifiers;
+    cJSON *qualifiers = list_qualifiers(name);
+    known_proxy *k = qualifiers ? find_or_add(name) : lii_table_get(&proxies.known, name, strlen(name));
 
-    if (!k)
+    if (!k) {
+        cJSON_Delete(qualifiers);
         return;
+    }
     k->round = proxies.round;
-    qualifiers = list_qualifiers(name);
     if (qualifiers && (is_retry_due(k) || !cJSON_Compare(qualifiers, k->qualifiers, 1)))
         send_function(k, qualifiers);
     else
@@ -243,7 +285,7 @@ static void update_all(void)
     proxies.round++;
     names = list_functions();
     cJSON_ArrayForEach(name, names) {
-        if (may_call())
+        if (may_call() && is_wanted(name->valuestring))
             update_function(name->valuestring);
     }
     if (lii_doc_is_complete(names))
@@ -258,6 +300,7 @@ const char *proxies_prepare(const char *name)
     known_proxy *k;
     cJSON *qualifiers;
 
+    add_wanted(name);
     check_connection();
     connect_to_emulator();
     if (proxies.why_none[0])
@@ -274,6 +317,36 @@ const char *proxies_prepare(const char *name)
     }
     send_function(k, qualifiers);
     return k->status != LI_OK && may_call() ? proxies.err.text : NULL;
+}
+
+const char *proxies_check(const char *name)
+{
+    cJSON *qualifiers = list_qualifiers(name);
+    int is_ours = qualifiers != NULL;
+
+    cJSON_Delete(qualifiers);
+    connect_to_emulator();
+    if (is_ours && may_call() && proxy_check(proxies.context, name, &proxies.err) != LI_OK)
+        return NULL;
+    if (is_ours && !may_call())
+        return proxies.why_none[0] ? proxies.why_none : NULL;
+    return proxies_prepare(name);
+}
+
+void proxies_want(const char *name)
+{
+    add_wanted(name);
+    connect_to_emulator();
+    if (may_call())
+        update_function(name);
+}
+
+void proxies_want_all(void)
+{
+    if (proxies.wants_all)
+        return;
+    proxies.wants_all = 1;
+    update_all();
 }
 
 /* ---- the thread */
@@ -369,5 +442,6 @@ void proxies_stop(void)
     pthread_join(proxies.thread, NULL);
     forget_all();
     lii_table_fini(&proxies.known);
+    free_wanted();
     proxies.context = NULL;
 }

@@ -209,14 +209,16 @@ static li_status check_account(const proxy *p, const cJSON *function)
     return LI_E_VALIDATION;
 }
 
-li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, li_error *err)
+li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, int *is_by_hand,
+                    li_error *err)
 {
     const proxy p = { context, name, err };
     cJSON *function;
     cJSON *listed = NULL;
     li_status status = describe(&p, &function);
 
-    if (status == LI_OK && is_made_by_hand(&p, function)) {
+    *is_by_hand = status == LI_OK && is_made_by_hand(&p, function);
+    if (*is_by_hand) {
         cJSON_Delete(function);
         return LI_OK;
     }
@@ -256,7 +258,7 @@ li_status proxy_check(const server_context *context, const char *name, li_error 
 
 /* ---- the emulator as a whole */
 
-li_status proxy_each(const server_context *context, void (*visit)(const char *name), li_error *err)
+li_status proxy_each(const server_context *context, void (*visit)(const char *name, int leads_here), li_error *err)
 {
     const proxy p = { context, "", err };
     char marker[100] = "";
@@ -268,8 +270,8 @@ li_status proxy_each(const server_context *context, void (*visit)(const char *na
     do {
         status = call(&p, NULL, &page, "GET " FUNCTIONS "?MaxItems=%d&Marker=%s", PAGE, marker);
         cJSON_ArrayForEach(function, cJSON_GetObjectItemCaseSensitive(page, "Functions")) {
-            if (leads_here(context, function))
-                visit(member_text(function, "FunctionName"));
+            if (find_server(function))
+                visit(member_text(function, "FunctionName"), leads_here(context, function));
         }
         snprintf(marker, sizeof marker, "%s", member_text(page, "NextMarker"));
         cJSON_Delete(page);

@@ -1,4 +1,5 @@
-/* proxy.h - what proxy.c, proxies.c, triggers.c and forward.c share to let ministack invoke the server's functions. */
+/* proxy.h - what proxy.c, proxies.c, state_machines.c, triggers.c and forward.c share to let ministack invoke the
+ * server's functions. */
 #ifndef SERVER_COMMON_PROXY_H
 #define SERVER_COMMON_PROXY_H
 
@@ -8,14 +9,15 @@
 
 /* Errors: LI_E_NOTSUP the emulator is not a ministack that has Lambda. */
 li_status proxy_probe(const server_context *context, li_error *err);
-/* Calls visit with the name of each proxy that leads to this server. */
-li_status proxy_each(const server_context *context, void (*visit)(const char *name), li_error *err);
+/* Calls visit for each proxy of any lambdainvoked. */
+li_status proxy_each(const server_context *context, void (*visit)(const char *name, int leads_here), li_error *err);
 /* Errors: LI_E_NOT_FOUND ministack has no function of this name. */
 li_status proxy_check(const server_context *context, const char *name, li_error *err);
 /* Creates or updates a proxy. qualifiers is an array with the names of the function's versions and aliases.
- * A proxy that the user has made stays as it is.
+ * A proxy that the user has made stays as it is, and sets *is_by_hand.
  * Errors: LI_E_CONFLICT ministack has another function of this name; LI_E_VALIDATION it has another account ID. */
-li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, li_error *err);
+li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, int *is_by_hand,
+                    li_error *err);
 /* Deletes the function of this name only if it is a proxy that leads to this server. */
 li_status proxy_delete(const server_context *context, const char *name, li_error *err);
 
@@ -28,14 +30,30 @@ typedef struct proxies_job {
 
 /* Runs the job on the thread of the proxies, after the update that proxies_update has asked for. Needs --emulator. */
 void proxies_post(proxies_job *job);
-/* Only within a job. Updates the proxy of a function, and returns why the emulator cannot invoke it, or NULL. */
+/* The next four are only for jobs. */
+/* Creates or updates the proxy of a function, and returns why the emulator cannot invoke it, or NULL. */
 const char *proxies_prepare(const char *name);
+/* The same, but leaves a name free that is free in the emulator. */
+const char *proxies_check(const char *name);
+/* From now on, a function of this name has a proxy. If it has one already, the emulator is not called. */
+void proxies_want(const char *name);
+void proxies_want_all(void);
+
+/* ---- state_machines.c: only for jobs */
+
+/* Returns the response of DescribeStateMachine, for the caller to delete, or NULL. */
+cJSON *state_machine_describe(const server_options *o, const char *arn);
+/* The state machine of this name has got a template's definition. */
+void state_machine_note_created(const char *name);
+/* Lets a client's CreateStateMachine succeed if a template's state machine has its name. */
+void state_machine_make_way(const server_options *o, const cJSON *request);
 
 /* ---- triggers.c */
 
-/* Whether the request may create a trigger or start a state machine, and therefore needs the proxies. */
+/* Whether the request may create a trigger, start a state machine or name a function, and therefore needs proxies. */
 int triggers_are_in(const char *service, const li_api_request *request);
-/* Warns of the triggers in such a request that cannot work. If has_proxies is 1, it must be called within a job. */
+/* Warns of the triggers in such a request that cannot work. If has_proxies is 1, it must be called within a job, and
+ * also creates the proxies that the request needs. */
 void triggers_check_request(const server_context *context, const char *service, const li_api_request *request,
                             int has_proxies);
 

@@ -1,5 +1,5 @@
 /* triggers.c - checks the triggers and state machines that are created in an emulator, by a request that forward.c
- * passes on or by a template. It has the proxies of their functions updated, and warns of the targets that the emulator
+ * passes on or by a template. It has the proxies of their functions created, and warns of the targets that the emulator
  * cannot reach. Nothing is refused, because the emulator may have a resource of the same name. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,8 +23,16 @@ static const struct local_service {
 
 enum { N_LOCAL_SERVICES = sizeof local_services / sizeof local_services[0] };
 
+enum {
+    WARN_AND_CREATE, /* a client creates a trigger or a state machine */
+    ONLY_WARN,       /* a template's state machine needs its proxies only when it is started */
+    ONLY_CREATE      /* a client starts a state machine, or names a function in another request */
+};
+
 typedef struct check {
     const server_options *options;
+    int mode;
+    int has_proxies;        /* the check runs in a job */
     const char *no_proxies; /* why no function can be invoked; NULL: the proxies decide that */
     char subject[400];      /* the words before the target in a warning */
     char last_function[72]; /* it is not checked twice in a row */
@@ -33,25 +41,38 @@ typedef struct check {
 
 static check check_of(const server_context *context, int has_proxies)
 {
-    check c = { .options = &context->options };
+    check c = { .options = &context->options, .has_proxies = has_proxies };
 
     if (!has_proxies)
         c.no_proxies = "only the ministack of --emulator can invoke the functions of this server";
     return c;
 }
 
-/* text begins with the function's name. */
+/* For a target whose functions are not known before it runs. */
+static void want_all_proxies(const check *c)
+{
+    if (c->has_proxies && c->mode != ONLY_WARN)
+        proxies_want_all();
+}
+
+/* text begins with the function's name, or with a variable. */
 static void check_function(check *c, const char *text)
 {
     char name[sizeof c->last_function];
     const char *why = c->no_proxies;
 
     snprintf(name, sizeof name, "%.*s", (int)strspn(text, NAME_CHARACTERS), text);
+    if (text[strlen(name)] == '$')
+        want_all_proxies(c);
     if (!name[0] || strcmp(name, c->last_function) == 0)
         return;
     memcpy(c->last_function, name, sizeof name);
+    if (c->mode == ONLY_CREATE) {
+        proxies_want(name);
+        return;
+    }
     if (!why)
-        why = proxies_prepare(name);
+        why = c->mode == ONLY_WARN ? proxies_check(name) : proxies_prepare(name);
     if (why)
         log_line(LI_LOG_WARN, "%s a function, %s, but the emulator cannot invoke it: %s", c->subject, name, why);
 }
@@ -66,7 +87,7 @@ static void check_function_arns(check *c, const char *text)
 
 static void check_local_service(check *c, size_t i)
 {
-    if (c->is_warned[i] || endpoints_find(c->options, local_services[i].name))
+    if (c->mode == ONLY_CREATE || c->is_warned[i] || endpoints_find(c->options, local_services[i].name))
         return;
     c->is_warned[i] = 1;
     log_line(LI_LOG_WARN,
@@ -110,13 +131,15 @@ static void check_lambda_task(check *c, const cJSON *state)
 
     if (strstr(member_text(state, "Resource"), ":function:"))
         function = member_text(state, "Resource");
-    if (strstr(function, ":function:"))
+    if (!function[0] || function[0] == '{') /* a path or a JSONata expression gives the name */
+        want_all_proxies(c);
+    else if (strstr(function, ":function:"))
         check_function_arns(c, function);
     else
         check_function(c, function);
     if (!error)
         error = find_own_error(member(state, "Catch"));
-    if (error)
+    if (error && c->mode != ONLY_CREATE)
         log_line(LI_LOG_WARN,
                  "%s a function in the state %.80s, whose ErrorEquals %.100s never matches, because ministack names "
                  "each function error Runtime.HandlerError; add that name, or use States.TaskFailed",
@@ -142,6 +165,9 @@ static void check_states(check *c, const cJSON *machine)
 
         if (strstr(resource, ":function:") || is_task_of(resource, "", "lambda"))
             check_lambda_task(c, state);
+        if (is_task_of(resource, "", "states") || is_task_of(resource, "aws-sdk:", "sfn") ||
+            is_task_of(resource, "aws-sdk:", "lambda"))
+            want_all_proxies(c);
         for (i = 0; i < N_LOCAL_SERVICES; i++)
             if (is_task_of(resource, "", local_services[i].name) ||
                 is_task_of(resource, "aws-sdk:", local_services[i].in_sdk_task))
@@ -154,18 +180,37 @@ static void check_states(check *c, const cJSON *machine)
     }
 }
 
-/* text is the input of CreateStateMachine or UpdateStateMachine. */
-static void check_state_machine(check *c, const char *text)
+static const char *name_of_machine(const cJSON *input)
 {
-    cJSON *input = cJSON_Parse(text);
-    cJSON *definition = cJSON_Parse(member_text(input, "definition"));
-    const char *name = strrchr(member_text(input, "stateMachineArn"), ':');
+    const char *colon = strrchr(member_text(input, "stateMachineArn"), ':');
 
-    snprintf(c->subject, sizeof c->subject, "the state machine %.80s has a task for",
-             name ? name + 1 : member_text(input, "name"));
+    return colon ? colon + 1 : member_text(input, "name");
+}
+
+/* input is that of CreateStateMachine or UpdateStateMachine, or the response of DescribeStateMachine. */
+static void check_state_machine(check *c, const cJSON *input)
+{
+    cJSON *definition = cJSON_Parse(member_text(input, "definition"));
+
+    snprintf(c->subject, sizeof c->subject, "the state machine %.80s has a task for", name_of_machine(input));
     check_states(c, definition);
     cJSON_Delete(definition);
-    cJSON_Delete(input);
+}
+
+/* An alias may lead to several definitions, so a qualified ARN needs all proxies. */
+static void prepare_execution(check *c, const char *arn)
+{
+    const char *name = strstr(arn, ":stateMachine:");
+    cJSON *machine;
+
+    c->mode = ONLY_CREATE;
+    if (name && strpbrk(name + strlen(":stateMachine:"), ":/")) {
+        want_all_proxies(c);
+        return;
+    }
+    machine = state_machine_describe(c->options, arn);
+    check_state_machine(c, machine);
+    cJSON_Delete(machine);
 }
 
 typedef struct state_machine_job {
@@ -178,8 +223,12 @@ static void run_state_machine_job(proxies_job *job)
 {
     state_machine_job *j = (state_machine_job *)job;
     check c = check_of(j->context, 1);
+    cJSON *input = cJSON_Parse(j->input);
 
-    check_state_machine(&c, j->input);
+    c.mode = ONLY_WARN;
+    state_machine_note_created(name_of_machine(input));
+    check_state_machine(&c, input);
+    cJSON_Delete(input);
     free(j);
 }
 
@@ -205,26 +254,28 @@ static int contains(li_slice text, const char *part)
     return text.len > 0 && memmem(text.ptr, text.len, part, strlen(part)) != NULL;
 }
 
-static int is_operation(const li_api_request *request, const char *operations)
+static li_slice find_header(const li_api_request *request, const char *wanted)
 {
-    size_t i;
-
-    for (i = 0; i < request->n_headers; i++) {
+    for (size_t i = 0; i < request->n_headers; i++) {
         li_slice name = lii_measured(request->headers[i].name);
-        li_slice value = lii_measured(request->headers[i].value);
-        const char *dot = value.len > 0 ? memchr(value.ptr, '.', value.len) : NULL;
 
-        if (dot && name.len == 12 && strncasecmp(name.ptr, "X-Amz-Target", 12) == 0)
-            return lii_word_place(operations, ' ', lii_slice(dot + 1, (size_t)(value.ptr + value.len - dot) - 1)) >= 0;
+        if (name.len == strlen(wanted) && strncasecmp(name.ptr, wanted, name.len) == 0)
+            return lii_measured(request->headers[i].value);
     }
-    return 0;
+    return LII_S("");
 }
 
-/* The body of any other request may be the user's data, in which an ARN means nothing. */
-int triggers_are_in(const char *service, const li_api_request *request)
+static int is_operation(const li_api_request *request, const char *operations)
 {
-    if (lii_measured(request->body).len == 0)
-        return 0;
+    li_slice value = find_header(request, "X-Amz-Target");
+    const char *dot = value.len > 0 ? memchr(value.ptr, '.', value.len) : NULL;
+
+    return dot && lii_word_place(operations, ' ', lii_slice(dot + 1, (size_t)(value.ptr + value.len - dot) - 1)) >= 0;
+}
+
+/* The body of any other request may be the user's data, in which an ARN is no reason for a warning. */
+static int is_known_trigger(const char *service, const li_api_request *request)
+{
     if (strcmp(service, "s3") == 0)
         return contains(request->target, "?notification");
     if (strcmp(service, "sns") == 0)
@@ -235,12 +286,30 @@ int triggers_are_in(const char *service, const li_api_request *request)
                                  "PutSubscriptionFilter CreateUserPool UpdateUserPool");
 }
 
+/* ministack has more triggers than those, such as load balancers and Firehose. The services that are left out here
+ * have ARNs only in data and policies. */
+static int may_name_function(const char *service, const li_api_request *request)
+{
+    if (lii_word_place("s3 dynamodb sqs kinesis iam", ' ', lii_slice(service, LI_Z)) >= 0)
+        return 0;
+    return contains(request->body, ":function:") || contains(request->body, "%3Afunction%3A");
+}
+
+int triggers_are_in(const char *service, const li_api_request *request)
+{
+    if (lii_measured(request->body).len == 0)
+        return 0;
+    return is_known_trigger(service, request) || may_name_function(service, request);
+}
+
 static void check_arns(check *c, const char *text)
 {
     char part[100];
     size_t i;
 
     check_function_arns(c, text);
+    if (strstr(text, ":states:") && c->mode == WARN_AND_CREATE) /* the emulator will start a state machine itself */
+        want_all_proxies(c);
     for (i = 0; i < N_LOCAL_SERVICES; i++) {
         snprintf(part, sizeof part, ":%s:%s:", local_services[i].name, c->options->region);
         if (strstr(text, part))
@@ -248,29 +317,46 @@ static void check_arns(check *c, const char *text)
     }
 }
 
+static void check_states_request(check *c, const li_api_request *request, const char *body)
+{
+    cJSON *input = cJSON_Parse(body);
+    char scope[100];
+
+    snprintf(scope, sizeof scope, "/%s/states/", c->options->region);
+    if (is_operation(request, "CreateStateMachine") && contains(find_header(request, "Authorization"), scope))
+        state_machine_make_way(c->options, input);
+    if (is_operation(request, "StartExecution StartSyncExecution"))
+        prepare_execution(c, member_text(input, "stateMachineArn"));
+    else
+        check_state_machine(c, input);
+    cJSON_Delete(input);
+}
+
 void triggers_check_request(const server_context *context, const char *service, const li_api_request *request,
                             int has_proxies)
 {
     li_slice target = lii_measured(request->target);
     li_slice body = lii_measured(request->body);
+    int is_known = is_known_trigger(service, request);
+    int is_states = strcmp(service, "states") == 0;
     check c = check_of(context, has_proxies);
     char *text;
 
-    if (is_operation(request, "StartExecution StartSyncExecution"))
-        return;
-    if (strcmp(service, "states") == 0 && !has_proxies) /* Step Functions Local can call the Lambda API */
+    if (!has_proxies && (!is_known || is_states)) /* Step Functions Local can call the Lambda API */
         return;
     text = strndup(body.ptr, body.len);
     if (!text)
         return;
-    if (strcmp(service, "sns") == 0) /* a form */
+    if (strcmp(service, "sns") == 0 || !is_known) /* it may be a form */
         text[lii_percent_decode_in((li_slice){ text, strlen(text) }, 0, text)] = '\0';
+    if (!is_known)
+        c.mode = ONLY_CREATE;
     if (strcmp(service, "pipes") == 0)
         c.no_proxies = "ministack's pipes invoke no functions; use an event source mapping";
     snprintf(c.subject, sizeof c.subject, "the %s request %.*s creates a trigger for", service,
              target.len < 200 ? (int)target.len : 200, target.ptr);
-    if (strcmp(service, "states") == 0)
-        check_state_machine(&c, text);
+    if (is_states && is_known)
+        check_states_request(&c, request, text);
     else
         check_arns(&c, text);
     free(text);
