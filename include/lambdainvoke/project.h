@@ -69,12 +69,13 @@ LI_API li_status li_project_apply(li_project *project, li_stack *stack, const li
  *   Aliases     for each Type, and under "resource" for all types, the logical IDs by their other names. These are the
  *               physical name, and the logical ID without CDK's hash, in that order of precedence. A name is left out
  *               if it is ambiguous, or is a logical ID itself. Since 0.4
- *   Outputs     the value of each output, by its name
+ *   Outputs     the value of each output, by its name, or by STACK-NAME if an earlier stack has that name
  *   Parameters  the names that the templates declare
  *   Skipped     LogicalId, Type and Reason of each resource that is not created
  *   Problems    File, Line, Column, IsError and Text of each problem
  * A resource has these members. Those that do not apply are absent.
- *   LogicalId   as in the template; for a queue or topic that SAM generates, its name
+ *   LogicalId   as in the template, or STACK-ID if an earlier stack has that ID; for a queue or topic that SAM
+ *               generates, its name
  *   Type        function, layer, queue, topic, bus, stream, table, bucket, api, parameter or secret
  *   Name        the physical name; for an API, its ID
  *   Arn         for a layer, the ARN of its version

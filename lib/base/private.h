@@ -89,7 +89,7 @@ typedef li_status (*li_private_packer)(void *user, const char *sha256,
                                        li_error *err);
 LI_API void li_private_api_set_packer(struct li_api *api, li_private_packer pack);
 
-/* The stack name in the project's samconfig, or "". project may be NULL. */
+/* The name in the samconfig of the stack that the caller names, or "". project may be NULL. */
 struct li_project;
 LI_API const char *li_private_project_get_stack_name(const struct li_project *project);
 
@@ -100,11 +100,16 @@ typedef struct li_private_project_input {
     /* Returns the value of an SSM parameter, which stays valid until the next call, or NULL. The member may be NULL. */
     const char *(*find_parameter)(void *user, const char *name);
     void *user;
+    const char *names;  /* the result of li_private_project_print_names for the last deployment; NULL: there is none */
+    const char *record; /* without names, what an earlier release has saved with li_stack_save; may be NULL */
 } li_private_project_input;
 struct li_project_options;
 LI_API li_status li_private_project_read(const li_private_project_input *input,
                                          const struct li_project_options *options, struct li_project **project,
                                          li_error *err);
+/* The stacks of a project that was read without errors, and the names of their resources. Until it is deployed, the
+ * resources that it no longer has keep their names too. The caller frees the JSON. NULL: out of memory. */
+LI_API char *li_private_project_print_names(const struct li_project *project, int is_deployed);
 /* The real path of the templates' folder for the path at index i, or NULL after the last. first_template may be NULL. */
 LI_API const char *li_private_project_get_root(const struct li_project *project, size_t i, const char **first_template);
 

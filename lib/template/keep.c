@@ -35,7 +35,7 @@ static size_t measure(const li_template *t)
 
         size += size_of(c->name) + size_of(c->logical_id) + size_of(c->input) + size_of(c->code) + size_of(c->type) +
                 size_of(c->reason) + size_of(full->marked_input) + size_of(full->variable_keys) +
-                size_of(full->placeholder);
+                size_of(full->placeholder) + size_of(full->key);
     }
     for (i = 0; i < t->n_problems; i++)
         size += size_of(t->problem_list[i]->text);
@@ -70,6 +70,7 @@ void lii_template_keep(li_template *t)
         calls[i].marked_input = take(&texts, calls[i].marked_input);
         calls[i].variable_keys = take(&texts, calls[i].variable_keys);
         calls[i].placeholder = take(&texts, calls[i].placeholder);
+        calls[i].key = take(&texts, calls[i].key);
         call_list[i] = c;
     }
     for (i = 0; i < t->n_problems; i++) {

@@ -11,6 +11,8 @@ int lii_layer_shares_name(li_template *t, lii_resource *layer)
 {
     const char *name = lii_resource_name(t, layer);
 
+    if (t->namer && t->namer->has_layer(t->namer->user, name))
+        return 1;
     if (!t->layers)
         t->layers = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     if (!layer->is_left_out && !lii_tree_get(t->layers, name))
@@ -23,7 +25,7 @@ const char *lii_layer_mark(li_template *t, lii_resource *layer)
     const char *key = lii_resource_name(t, layer);
 
     if (lii_layer_shares_name(t, layer))
-        key = lii_tree_format(&t->tree, "%s %s", key, layer->id);
+        key = lii_tree_format(&t->tree, "%s %s", key, lii_unique_id(t, layer->id));
     return lii_tree_format(&t->tree, LII_MARK_BEGIN "PublishLayerVersion %s" LII_MARK_END, key);
 }
 

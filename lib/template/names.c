@@ -97,13 +97,12 @@ static const char *name_of_function(li_template *t, lii_resource *r, const char 
 
 const char *lii_unique_id(li_template *t, const char *id)
 {
-    const char *stack = lii_tree_text(t->given, "AWS::StackName");
-    char key[300];
+    const char *unique;
 
-    snprintf(key, sizeof key, LII_TAKEN_ID "%s", id);
-    if (!stack || !lii_tree_get(t->given, key))
+    if (!t->namer)
         return id;
-    return lii_tree_format(&t->tree, "%s-%s", stack, id);
+    unique = t->namer->name_resource(t->namer->user, lii_nested_key(t, id), id);
+    return unique == id ? id : lii_tree_copy(&t->tree, unique, strlen(unique));
 }
 
 const char *lii_implicit_api_id(li_template *t, int is_http)

@@ -136,6 +136,25 @@ static int take_id(li_template *t, merger *m, const char *id)
            lii_tree_put_text(&t->tree, m->taken, lower, "");
 }
 
+const char *lii_nested_key(const li_template *t, const char *id)
+{
+    return lii_tree_text_or(lii_tree_get(t->nested_keys, id), id);
+}
+
+static const char *key_within(li_template *t, const lii_nested *file, const char *id)
+{
+    return lii_tree_format(&t->tree, "%s/%s", lii_nested_key(t, file->id), id);
+}
+
+static const char *name_stack(li_template *t, const lii_nested *file, const char *parent)
+{
+    const char *name = lii_tree_format(&t->tree, "%s-%s", parent, file->id);
+
+    if (t->namer)
+        name = t->namer->name_nested_stack(t->namer->user, key_within(t, file, LII_STACK_NAME), name);
+    return lii_tree_copy(&t->tree, name, strlen(name));
+}
+
 static const char *name_resource(li_template *t, merger *m, lii_nested *file, const char *id)
 {
     const char *name = id;
@@ -147,13 +166,16 @@ static const char *name_resource(li_template *t, merger *m, lii_nested *file, co
         else
             name = lii_tree_format(&t->tree, "%s%s%u", file->id, id, n);
     }
-    lii_tree_put_text(&t->tree, t->written_ids, name, id);
+    lii_tree_put_text(&t->tree, t->nested_keys, name, key_within(t, file, id));
     return lii_tree_put_text(&t->tree, file->names, id, name)->text;
 }
 
 static const char *written_id(const li_template *t, const lii_node *resource)
 {
-    return lii_tree_text_or(lii_tree_get(t->written_ids, resource->key), resource->key);
+    const char *key = lii_nested_key(t, resource->key);
+    const char *slash = strrchr(key, '/');
+
+    return slash ? slash + 1 : key;
 }
 
 /* The SAM CLI knows a resource of CDK by the ID of its construct, which is the last but one part of its path:
@@ -322,7 +344,7 @@ static void merge_stack(li_template *t, merger *m, const lii_node *stack, const 
 
     file->id = stack->key;
     file->path = lii_nested_path(t, outer, location);
-    file->stack_name = lii_tree_format(&t->tree, "%s-%s", parent, file->id);
+    file->stack_name = name_stack(t, file, parent);
     file->prefix = lii_tree_format(&t->tree, "%s%s/", outer ? outer->prefix : "", sam_cli_id(t, stack));
     file->at = (lii_node){ .line = stack->key_line ? stack->key_line : stack->line, .column = stack->key_column };
     file->start = lii_tree_alloc(&t->tree, sizeof *file->start);
@@ -365,7 +387,7 @@ void lii_nested_merge(li_template *t, lii_node *resources)
     if (!each || !t->options.include)
         return;
     m.taken = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    t->written_ids = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    t->nested_keys = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     t->nested_outputs = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     if (!t->mappings)
         t->mappings = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);

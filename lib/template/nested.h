@@ -2,6 +2,7 @@
  *
  * Their resources are merged into the root template before it is read, so a resource of one stack can use a function or
  * an API of another. A resource keeps its logical ID unless that is taken; then the ID of its stack is put before it.
+ * That ID holds only within the template: the engine gets the result of lii_unique_id, which may be a stored one.
  * Parameters, conditions and mappings are renamed to STACK/NAME. Each nested file gets its own range of line numbers,
  * so the line of a node also identifies its file. */
 #ifndef LII_TEMPLATE_NESTED_H
@@ -33,6 +34,9 @@ const char *lii_nested_path(li_template *t, const lii_nested *file, const char *
 
 /* The keys of a function for lii_full_call.variable_keys. name is its FunctionName. */
 const char *lii_variable_keys(li_template *t, const lii_resource *function, const char *name);
+
+/* The key (reader.h) of the resource that has this logical ID after the merge. */
+const char *lii_nested_key(const li_template *t, const char *id);
 
 int lii_is_stack(const char *type);
 void lii_nested_merge(li_template *t, lii_node *resources);

@@ -10,9 +10,26 @@ enum { LII_TEMPLATE_EMBEDDED = 1 << 30 };
 /* Another flag: other templates get the same parameters, so the caller checks for undeclared ones. */
 enum { LII_TEMPLATE_SHARED_PARAMETERS = 1 << 29 };
 
-/* The prefixes of parameters by which a project tells a template about its surroundings. */
-#define LII_TAKEN_ID "Fn::Taken:" /* and a logical ID that an earlier stack has */
-#define LII_SSM_VALUE "Fn::SSM:"  /* and the name of an SSM parameter, whose value this is */
+/* The prefix of a parameter that has the value of an SSM parameter. The name of the SSM parameter follows. */
+#define LII_SSM_VALUE "Fn::SSM:"
+
+/* The *key* of a resource identifies it within its top-level stack. It is the logical ID, after those of the nested
+ * stacks that lead to it: Outer/Inner/Worker. The name of a nested stack has a key too, which ends in this. */
+#define LII_STACK_NAME "AWS::StackName"
+
+/* Keeps a template apart from the other stacks of its project. A result is valid until the next call. */
+typedef struct lii_namer {
+    /* Returns the ID that a resource has in the engine. id is the one that it gets if no other resource has that. */
+    const char *(*name_resource)(void *user, const char *key, const char *id);
+    const char *(*name_nested_stack)(void *user, const char *key, const char *name); /* the same for its name */
+    const char *(*name_output)(void *user, const char *name);
+    int (*has_layer)(void *user, const char *name); /* whether an earlier stack publishes a version of this layer */
+    void *user;
+} lii_namer;
+
+/* li_template_read for a stack of a project. namer may be NULL. */
+li_status lii_template_read_stack(const char *text, size_t len, const li_template_options *options,
+                                  const lii_namer *namer, li_template **out, li_error *err);
 
 /* The number of a version is known only when it is published. The reader therefore puts a *mark* in its place, which
  * passes through Fn::Sub, parameters and outputs like any other text. A mark is the key of the stack's entry that will
@@ -29,7 +46,13 @@ typedef struct lii_full_call {
      * one takes precedence. Otherwise NULL */
     const char *variable_keys;
     const char *placeholder; /* for a trigger, an option's value that only AWS knows; NULL: there is none */
+    const char *key;         /* of its resource; NULL for an output */
 } lii_full_call;
+
+static inline const char *lii_call_key(const li_template_call *call)
+{
+    return ((const lii_full_call *)(const void *)call)->key;
+}
 
 static inline const char *lii_call_variable_keys(const li_template_call *call)
 {

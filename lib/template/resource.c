@@ -118,7 +118,7 @@ static void make_layer(li_template *t, lii_resource *r)
 
     lii_tree_put_text(&t->tree, input, "LayerName", lii_resource_name(t, r));
     if (lii_layer_shares_name(t, r))
-        lii_tree_put_text(&t->tree, input, "LogicalId", r->id);
+        lii_tree_put_text(&t->tree, input, "LogicalId", lii_unique_id(t, r->id));
     lii_copy(t, input, NULL, r->properties, "CompatibleRuntimes");
     lii_copy(t, code, "CodeUri", r->properties, "ContentUri");
     lii_copy(t, code, "Code", r->properties, "Content");

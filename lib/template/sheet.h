@@ -75,6 +75,7 @@ typedef struct lii_included {
 struct li_template {
     lii_tree tree;
     li_template_options options;
+    const lii_namer *namer; /* NULL: the template is not part of a project */
     lii_node *root, *given; /* given: parameters from outside, by name */
     lii_node *parameters, *conditions, *mappings, *globals;
     lii_node *values; /* of parameters, by name */
@@ -92,7 +93,7 @@ struct li_template {
     lii_node *sections;               /* the index of the property table; NULL: nobody has asked yet */
     lii_node *named_queues;           /* the QueueLogicalId of all events; NULL: nobody has asked yet */
     struct lii_nested *nested;        /* the files of nested stacks, the last one first */
-    lii_node *written_ids;            /* logical ID → the one that its nested template has for it */
+    lii_node *nested_keys;            /* logical ID → key (reader.h), for the resources of nested stacks */
     lii_node *nested_outputs;         /* stack ID → its Outputs */
     lii_call *calls, **last_call;
     lii_problem *problems, **last_problem;
@@ -149,7 +150,7 @@ lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_w
 
 /* ---- value.c, condition.c, parameter.c */
 void lii_note_import(li_template *t, const char *name); /* for lii_template_get_imports */
-/* A logical ID as the engine knows it: with the stack's name before it, if an earlier stack has the same ID. */
+/* A logical ID as the engine knows it: with the stack's name before it, if another resource has the same ID. */
 const char *lii_unique_id(li_template *t, const char *id);
 /* The name of an IoT rule that has this unique ID. Such a name must not contain a hyphen. */
 const char *lii_topic_rule_name(li_template *t, const char *id);
@@ -196,7 +197,7 @@ const char *lii_resource_arn(li_template *t, const char *format, const char *nam
 /* ---- mark.c */
 const char *lii_version_mark(li_template *t, const char *function); /* the version that the template publishes */
 const char *lii_layer_mark(li_template *t, lii_resource *layer);
-/* Whether another layer of the template has this name already, so that the logical ID must tell them apart. */
+/* Whether another layer of the project has this name already, so that the logical ID must tell them apart. */
 int lii_layer_shares_name(li_template *t, lii_resource *layer);
 /* The text with 1 for each mark, or the same pointer if it has none. text may be NULL. */
 const char *lii_unmark(li_template *t, const char *text);

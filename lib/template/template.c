@@ -458,6 +458,19 @@ static const li_template_problem *first_error(const li_template *t)
     return t->problem_list[i];
 }
 
+static void name_call(li_template *t, lii_full_call *call)
+{
+    const char *id = call->call.logical_id;
+
+    if (strcmp(call->call.name, "Output") != 0) {
+        call->key = lii_nested_key(t, id);
+        call->call.logical_id = lii_unique_id(t, id);
+    } else if (t->namer) {
+        id = t->namer->name_output(t->namer->user, id);
+        call->call.logical_id = lii_tree_copy(&t->tree, id, strlen(id));
+    }
+}
+
 static void write_inputs(li_template *t)
 {
     lii_call *c;
@@ -465,8 +478,7 @@ static void write_inputs(li_template *t)
     for (c = t->calls; c; c = c->next) {
         const char *marked = c->input ? lii_tree_json(&t->tree, c->input) : NULL;
 
-        if (strcmp(c->out.call.name, "Output") != 0)
-            c->out.call.logical_id = lii_unique_id(t, c->out.call.logical_id);
+        name_call(t, &c->out);
         c->out.call.input = lii_unmark(t, marked);
         c->out.call.code = lii_unmark(t, c->out.call.code);
         if (marked != c->out.call.input)
@@ -476,6 +488,12 @@ static void write_inputs(li_template *t)
 
 li_status li_template_read(const char *text, size_t len, const li_template_options *options, li_template **out,
                            li_error *err)
+{
+    return lii_template_read_stack(text, len, options, NULL, out, err);
+}
+
+li_status lii_template_read_stack(const char *text, size_t len, const li_template_options *options,
+                                  const lii_namer *namer, li_template **out, li_error *err)
 {
     li_template_options o = LI_TEMPLATE_OPTIONS_INIT;
     li_status status = options ? lii_options_read(&o, sizeof o, options, "li_template_options", err) : LI_OK;
@@ -492,6 +510,7 @@ li_status li_template_read(const char *text, size_t len, const li_template_optio
     if (!t)
         return lii_no_memory(err, "a template");
     t->options = o;
+    t->namer = namer;
     t->options.account = o.account ? o.account : "000000000000";
     t->options.region = o.region ? o.region : "us-east-1";
     t->options.endpoint = o.endpoint ? o.endpoint : "localhost";

@@ -186,6 +186,24 @@ def test_a_repeated_template_runs_once() -> None:
             assert run.returncode == 1 and stack + ": this template is given twice" in run.stderr, run
 
 
+def test_a_template_and_its_built_copy_are_one_stack() -> None:
+    """The one that is given last runs. The build of another template in that directory is a stack of its own."""
+    queue = "Resources:\n  %s: {Type: AWS::SQS::Queue, Properties: {QueueName: %s}}\n"
+    built = ".aws-sam/build/template.yaml"
+    project = Project({"template.yaml": queue % ("Jobs", "source"), built: queue % ("Jobs", "built"), "b.yaml": queue % ("Jobs", "b")})
+
+    def list_queues(*paths: str) -> list[str]:
+        options = [word for path in paths for word in ("--template", path)]
+        run = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--dry-run", *options],
+                             cwd=project.folder.name, capture_output=True, text=True, check=True)
+        return re.findall(r'"QueueName":"(.*?)"', run.stdout)
+
+    assert list_queues(".", built) == ["built"]
+    assert list_queues(built, "b.yaml", "template.yaml") == ["source", "b"]
+    project.save(built, queue % ("Other", "other"))
+    assert list_queues(".", built) == ["source", "other"]
+
+
 def run_once(project: Project, *options: str) -> subprocess.CompletedProcess[str]:
     """Runs a server on a.yaml and b.yaml that is expected to exit by itself."""
     command = [os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--template", "a.yaml", "--template", "b.yaml", *options]
@@ -277,6 +295,7 @@ def main() -> None:
     test_a_template_does_not_run_the_build_of_its_neighbor()
     test_the_last_line_says_that_the_start_has_failed()
     test_a_repeated_template_runs_once()
+    test_a_template_and_its_built_copy_are_one_stack()
     test_two_stacks_cannot_export_one_name()
     test_two_stacks_cannot_name_one_parameter_or_secret()
     test_messages_do_not_blame_the_first_template()

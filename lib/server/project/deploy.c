@@ -13,6 +13,7 @@
 #include "base/private.h"
 #include "server/common/cluster_url.h"
 #include "server/reload/pipeline.h"
+#include "server/project/deployed_names.h"
 #include "server/project/old_sdk.h"
 #include "server/project/warnings.h"
 #include "server/runtime/debug.h"
@@ -514,7 +515,9 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
     status = li_settings_lock(g->engine, err);
     if (status != LI_OK)
         return status;
-    status = record_load(proj, g, err);
+    status = deployed_names_begin(proj, g, err);
+    if (status == LI_OK)
+        status = record_load(proj, g, err);
     if (status == LI_OK) {
         if (proj->context->is_shared)
             proj->runtimes->code_epoch++;
@@ -522,6 +525,8 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
         if (status != LI_E_IO)
             save_result(proj, g);
     }
+    if (status == LI_OK)
+        deployed_names_end(proj, g);
     li_settings_unlock(g->engine);
     proj->is_complete = status == LI_OK;
     if (status == LI_OK)

@@ -39,6 +39,7 @@ typedef struct project {
     http_server *http;
     websockets *websockets;
     li_project *templates;           /* the last version that was valid; NULL: no --template */
+    struct deployed_names *names;    /* NULL: the templates have not been read yet */
     struct watch *watch;             /* NULL: nothing is watched */
     struct builds *builds;           /* NULL: --build is not given, or the first build has not begun */
     struct bundles *bundles;         /* NULL: no function is built with esbuild */

@@ -9,16 +9,11 @@
 
 #include "base/file.h"
 #include "base/os.h"
-#include "server/project/project.h"
+#include "server/project/deployed_names.h"
 
-static const li_slice record_table = { "template", 8 }, record_key = { "stack", 5 };
+static const li_slice record_table = { "template", 8 };
 
 /* ---- template.json */
-
-static void name_file(const project *proj, char out[PATH_MAX])
-{
-    snprintf(out, PATH_MAX, "%s/template.json", proj->context->options.data);
-}
 
 li_status record_write_file(const server_options *o, const char *name, li_slice text, li_error *err)
 {
@@ -40,13 +35,14 @@ li_status record_write_file(const server_options *o, const char *name, li_slice 
     return LI_E_IO;
 }
 
-/* *saved is NULL if there is no such file. */
-static li_status read_file(const char *path, char **saved, li_error *err)
+li_status record_read_file(const server_options *o, const char *name, char **saved, li_error *err)
 {
+    char path[PATH_MAX];
     const char *why;
     size_t len;
 
-    if (access(path, F_OK) != 0 && errno == ENOENT)
+    snprintf(path, sizeof path, "%s/%s", o->data, name);
+    if (access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR))
         return LI_OK;
     *saved = lii_file_read_package(path, &len, &why); /* a large project exceeds the limit of other files */
     if (*saved)
@@ -62,10 +58,9 @@ static void copy_row(void *out, const char *data, size_t len)
     *(char **)out = strndup(data, len);
 }
 
-/* *saved is NULL if there is no row yet. */
-static li_status read_row(const li_store *store, char **saved, li_error *err)
+li_status record_read_row(const generation *g, const char *key, char **saved, li_error *err)
 {
-    li_status status = store->ops->get(store->self, record_table, record_key, copy_row, saved);
+    li_status status = g->store.ops->get(g->store.self, record_table, (li_slice){ key, strlen(key) }, copy_row, saved);
 
     if (status == LI_E_NOT_FOUND || (status == LI_OK && *saved))
         return LI_OK;
@@ -81,9 +76,9 @@ static li_status write_to_buffer(void *buffer, const char *data, size_t len)
     return lii_buf_add(buffer, data, len);
 }
 
-static li_status write_row(const generation *g, li_slice text, li_error *err)
+li_status record_write_row(const generation *g, const char *key, li_slice text, li_error *err)
 {
-    li_store_change row = { .table = record_table, .key = record_key, .value = text };
+    li_store_change row = { .table = record_table, .key = { key, strlen(key) }, .value = text };
     li_error why = LI_ERROR_INIT;
     li_status status = li_settings_write(g->engine, &row, 1, &why);
 
@@ -107,10 +102,10 @@ li_status record_load(const project *proj, generation *g, li_error *err)
     if (!g->stack)
         status = li_stack_new(g->engine, g->api, NULL, &g->stack, err);
     if (status == LI_OK && proj->context->is_shared) {
-        status = read_row(&g->store, &saved, err);
+        status = record_read_row(g, "stack", &saved, err);
     } else if (status == LI_OK && proj->context->options.data) {
-        name_file(proj, path);
-        status = read_file(path, &saved, err);
+        snprintf(path, sizeof path, "%s/template.json", proj->context->options.data);
+        status = record_read_file(&proj->context->options, "template.json", &saved, err);
     }
     if (status == LI_OK && saved)
         status = li_stack_load(g->stack, saved, err);
@@ -137,7 +132,7 @@ li_status record_save(const project *proj, const generation *g, li_error *err)
     if (status != LI_OK)
         snprintf(err->text, sizeof err->text, "cannot store what the template creates: %s", li_strerror(status));
     else if (context->is_shared)
-        status = write_row(g, (li_slice){ text.data, text.len }, err);
+        status = record_write_row(g, "stack", (li_slice){ text.data, text.len }, err);
     else
         status = record_write_file(&context->options, "template.json", (li_slice){ text.data, text.len }, err);
     lii_buf_fini(&text);

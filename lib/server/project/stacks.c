@@ -7,7 +7,7 @@
 #include "base/hash.h"
 #include "base/private.h"
 #include "server/common/cluster_url.h"
-#include "server/project/project.h"
+#include "server/project/deployed_names.h"
 
 typedef struct call_cursor {
     size_t stack, next;
@@ -148,7 +148,8 @@ static size_t print_problems(project *proj, const li_project *p)
     return n_errors;
 }
 
-/* As li_project_read. endpoint is the HOST:PORT in queue URLs. Without proj, SSM is not asked. */
+/* As li_project_read. endpoint is the HOST:PORT in queue URLs. Without proj, SSM is not asked, and the names of
+ * the deployed resources are not kept. */
 static li_status read_with_options(const server_options *o, project *proj, const char *endpoint, uint32_t flags,
                                    li_project **p, li_error *err)
 {
@@ -182,6 +183,8 @@ static li_status read_with_options(const server_options *o, project *proj, const
         input.find_parameter = ssm_values_find;
         proj->lacks_ssm_values = 0;
     }
+    if (proj)
+        deployed_names_pass(proj, &input);
     return li_private_project_read(&input, &options, p, err);
 }
 
@@ -192,8 +195,11 @@ static li_project *read_project(project *proj, const char *endpoint, uint32_t fl
     const server_options *o = &context->options;
     li_error err = LI_ERROR_INIT;
     li_project *p;
-    li_status status = read_with_options(o, proj, endpoint, flags, &p, &err);
+    li_status status;
 
+    if (!(flags & LI_PROJECT_CONFIG_ONLY) && deployed_names_load(proj) != 0)
+        return NULL;
+    status = read_with_options(o, proj, endpoint, flags, &p, &err);
     if (!p)
         fprintf(stderr, "%s: error: %s\n", template_label(o), err.text);
     if (status == LI_OK && flags & LI_PROJECT_CONFIG_ONLY) /* the next read prints the warnings */

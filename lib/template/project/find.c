@@ -8,6 +8,7 @@ enum { STACKS_MAX = 500 };
 typedef struct folder_search {
     li_project *project;
     const char *folder;
+    lii_json_map *listed; /* the files of the stacks in CDK's manifest */
 } folder_search;
 
 static void add_path(li_project *p, const char *path)
@@ -37,12 +38,58 @@ static int add_file(li_project *p, const char *folder, const char *name)
     return 1;
 }
 
+/* `cdk synth` does not delete the template of a stack that was renamed or removed. */
 static void add_cdk_stack(void *user, const char *name)
 {
     const folder_search *search = user;
+    li_project *p = search->project;
+    char path[2 * LII_PATH_SIZE];
 
-    if (!strstr(name, ".nested.template.json") && search->project->paths.n <= STACKS_MAX)
-        add_file(search->project, search->folder, name);
+    if (strstr(name, ".nested.template.json") || p->paths.n > STACKS_MAX)
+        return;
+    if (!search->listed->object->child || lii_json_map_get(search->listed, name))
+        add_file(p, search->folder, name);
+    else
+        lii_project_add_problem(
+            p, 0, "", 0, 0, "warning: %s is not run, because manifest.json no longer has this stack; delete the file",
+            join_path(path, search->folder, name));
+}
+
+/* Returns NULL if the folder has no valid manifest. */
+static cJSON *read_manifest(li_project *p, const char *folder)
+{
+    char path[2 * LII_PATH_SIZE];
+    const char *why;
+    size_t len = 0;
+    char *text = lii_file_read(join_path(path, folder, "manifest.json"), &len, &why);
+    cJSON *manifest = NULL;
+
+    if (text && lii_doc_parse(text, len, &manifest) == LI_E_NOMEM)
+        p->is_out_of_memory = 1;
+    free(text);
+    return manifest;
+}
+
+static void add_cdk_stacks(li_project *p, const char *folder, const cJSON *manifest)
+{
+    folder_search search = { p, folder, lii_json_map_new(NULL) };
+    char path[2 * LII_PATH_SIZE];
+    const cJSON *artifact;
+
+    if (!search.listed) {
+        p->is_out_of_memory = 1;
+        return;
+    }
+    cJSON_ArrayForEach(artifact, lii_member(manifest, "artifacts")) {
+        const char *file = lii_member_text(lii_member(artifact, "properties"), "templateFile");
+
+        if (file[0] && !lii_json_map_add(search.listed, file))
+            p->is_out_of_memory = 1;
+    }
+    lii_folder_each(folder, ".template.json", add_cdk_stack, &search);
+    if (p->paths.n > p->root->first) /* a new stack changes no other file that is read */
+        lii_project_note_file(p, join_path(path, folder, "manifest.json"));
+    lii_json_map_free(search.listed);
 }
 
 static int compare_paths(const void *a, const void *b)
@@ -52,19 +99,13 @@ static int compare_paths(const void *a, const void *b)
 
 /* The stacks of each Stage of a CDK app are in a folder of their own. Stages are usually copies of one application, so
  * the user has to choose. Returns whether there are any. */
-static int report_stages(li_project *p, const char *folder, int is_error)
+static int report_stages(li_project *p, const char *folder, const cJSON *manifest, int is_error)
 {
     char path[2 * LII_PATH_SIZE];
-    const char *why;
     const char *stage = "";
-    size_t len = 0;
-    char *text = lii_file_read(join_path(path, folder, "manifest.json"), &len, &why);
-    cJSON *manifest = NULL;
     const cJSON *artifact;
     int has_stages;
 
-    if (text && lii_doc_parse(text, len, &manifest) == LI_E_NOMEM)
-        p->is_out_of_memory = 1;
     cJSON_ArrayForEach(artifact, lii_member(manifest, "artifacts")) {
         if (!stage[0] && strcmp(lii_member_text(artifact, "type"), "cdk:cloud-assembly") == 0)
             stage = lii_member_text(lii_member(artifact, "properties"), "directoryName");
@@ -74,8 +115,6 @@ static int report_stages(li_project *p, const char *folder, int is_error)
         lii_project_add_problem(p, is_error, "", 0, 0,
                                 "%s%s: the stacks of a CDK Stage run only if you give its directory, such as %s",
                                 is_error ? "" : "warning: ", folder, join_path(path, folder, stage));
-    cJSON_Delete(manifest);
-    free(text);
     return has_stages;
 }
 
@@ -83,17 +122,20 @@ static int report_stages(li_project *p, const char *folder, int is_error)
  * 0 if the folder is neither. */
 static int add_output(li_project *p, const char *folder)
 {
-    folder_search search = { p, folder };
     size_t first = p->root->first;
-    int has_stacks;
+    cJSON *manifest;
+    int has_stages;
 
     if (add_file(p, folder, "cloudformation-template-update-stack.json"))
         return 1;
-    lii_folder_each(folder, ".template.json", add_cdk_stack, &search);
+    manifest = read_manifest(p, folder);
+    add_cdk_stacks(p, folder, manifest);
     if (p->paths.n > first + 1)
         qsort((void *)(p->paths.items + first), p->paths.n - first, sizeof *p->paths.items, compare_paths);
-    has_stacks = p->paths.n > first;
-    return report_stages(p, folder, !has_stacks) || has_stacks;
+    p->root->is_assembly = p->paths.n > first;
+    has_stages = report_stages(p, folder, manifest, !p->root->is_assembly);
+    cJSON_Delete(manifest);
+    return has_stages || p->root->is_assembly;
 }
 
 static void report_invalid_json(li_project *p, int is_error, const char *path, const char *text, size_t len)

@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "base/options.h"
 #include "base/os.h"
-#include "template/project/project.h"
+#include "template/project/stack_names.h"
 #include "template/reader.h"
 
 enum { PROBLEMS_MAX = 10000, PROBLEM_SIZE = 2 * LII_PATH_SIZE };
@@ -212,7 +212,6 @@ static void read_root(li_project *p, const li_project_options *o)
         return;
     lii_samconfig_read(p, o->config_env ? o->config_env : "default", &p->root->config);
     read_serverless_region(p);
-    lii_roots_name_stack(p, o);
 }
 
 static void read_project(li_project *p, const li_private_project_input *input, const li_project_options *o)
@@ -223,13 +222,15 @@ static void read_project(li_project *p, const li_private_project_input *input, c
     p->n_roots = 0;
     for (i = 0; i < input->n_paths; i++) {
         p->root = &p->roots[p->n_roots];
+        p->root->given = input->paths[i];
         lii_project_find(p, input->paths[i]);
-        if (lii_roots_drop_repeated(p))
-            continue;
-        p->n_roots++;
+        if (!lii_roots_drop_repeated(p))
+            p->n_roots++;
+    }
+    for (i = 0; i < p->n_roots; i++) {
+        p->root = &p->roots[i];
         read_root(p, o);
     }
-    p->root = &p->roots[p->n_roots - 1];
     lii_roots_check_configs(p, o->env_file != NULL);
     if (!(p->flags & LI_PROJECT_CONFIG_ONLY) && !p->is_out_of_memory) {
         if (p->n_errors == 0 && env_file[0])
@@ -298,6 +299,7 @@ void li_project_free(li_project *p)
     if (!p)
         return;
     lii_project_drop_problems(p, 0);
+    lii_names_free(p->names);
     while (p->paths.n > 0)
         free(p->paths.items[--p->paths.n]);
     while (p->templates.n > 0)

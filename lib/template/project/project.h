@@ -47,7 +47,8 @@ typedef struct lii_samconfig {
 typedef struct lii_project_root {
     char folder[LII_PATH_SIZE]; /* of its templates; "": they are missing */
     size_t first, end;          /* the range of its templates in the project's lists */
-    char stack_name[150];       /* "" for the first root, whose name the caller chooses */
+    const char *given;          /* the caller's path, during li_project_read */
+    int is_assembly;            /* it is the output folder of CDK, with all its stacks */
     lii_samconfig config;
     lii_json_map *builds;  /* the CodeUri that `sam build` has given to each logical ID */
     lii_json_map *origins; /* the CodeUri of the source of each build, by the build's folder; NULL: not read yet */
@@ -60,7 +61,9 @@ struct li_project {
     char *account, *region, *endpoint;
     lii_project_root *roots;
     size_t n_roots;
-    lii_project_root *root; /* the one whose files are being read */
+    lii_project_root *root;        /* the one whose files are being read */
+    struct lii_stack_names *names; /* NULL: the templates were not read */
+    int has_built_copy;     /* a template and its copy in .aws-sam/build were given, and only one of them is a root */
     lii_json_map *owners;   /* by the address of a call with code: the Index of its root, unless that is the first */
     lii_json_map *stored;   /* by the key of an SSM parameter that is imported: the Index of the template that has it */
     lii_pointers paths;     /* of the templates; the output folder of CDK may have several */
@@ -111,12 +114,11 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
                                 const li_private_project_input *input);
 
 /* ---- roots.c: what keeps the stacks of several roots apart */
-/* Empties the current root and returns 1 if an earlier one has the same templates, under whatever path. */
+/* Empties the current root and returns 1 if an earlier one has the same templates, under whatever path. Of a template
+ * and the copy that `sam build` has written, the one that is given last takes the position of the first. */
 int lii_roots_drop_repeated(li_project *p);
-/* Names the stack of the current root, after its samconfig is read. */
-void lii_roots_name_stack(li_project *p, const li_project_options *o);
 void lii_roots_check_configs(li_project *p, int has_env_file); /* warns of settings that only the first root can have */
-void lii_roots_index_calls(li_project *p);                     /* sets owners, and refuses a name that two roots have */
+void lii_roots_index_calls(li_project *p); /* sets owners, and refuses a name that two stacks have */
 lii_project_root *lii_roots_find(const li_project *p, const li_template_call *call);
 
 /* ---- stack_order.c: the indexes of the templates, exporters first, for the caller to free. NULL: out of memory */

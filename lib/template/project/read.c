@@ -1,7 +1,7 @@
 /* read.c - reads the templates of a project with the files that they include, passes exports and SSM parameters from
  * one stack to another, and checks the names of the parameters. project.c calls it. */
 #include "base/error.h"
-#include "template/project/project.h"
+#include "template/project/stack_names.h"
 #include "template/reader.h"
 
 typedef struct project_reader {
@@ -9,8 +9,6 @@ typedef struct project_reader {
     const li_project_options *options;
     const li_private_project_input *input;
     cJSON *exports;           /* Fn::ImportValue:NAME=VALUE, and the values of SSM parameters */
-    cJSON *taken;             /* LII_TAKEN_ID for each logical ID of the roots before the current one */
-    cJSON *taken_here;        /* the same for the current root */
     lii_json_map *asked;      /* by the key of an SSM parameter: the Value that the caller has found, if any */
     uint32_t more_flags;      /* LI_TEMPLATE_* */
     const char *folder;       /* of the current template; the paths that it includes are relative to it */
@@ -55,7 +53,7 @@ static li_status include_file(void *user, const char *location, li_slice *text, 
 static const char **list_parameters(const project_reader *r, const char *stack_name, size_t *n)
 {
     const lii_samconfig *config = &r->project->root->config;
-    size_t n_passed = (size_t)cJSON_GetArraySize(r->exports) + (size_t)cJSON_GetArraySize(r->taken);
+    size_t n_passed = (size_t)cJSON_GetArraySize(r->exports);
     const char **list =
         (const char **)calloc((size_t)config->n_parameters + r->options->n_parameters + n_passed + 2, sizeof *list);
     const cJSON *each;
@@ -73,10 +71,7 @@ static const char **list_parameters(const project_reader *r, const char *stack_n
     cJSON_ArrayForEach(each, r->exports) {
         list[(*n)++] = each->valuestring;
     }
-    cJSON_ArrayForEach(each, r->taken) {
-        list[(*n)++] = each->valuestring;
-    }
-    if (r->project->root->stack_name[0])
+    if (r->project->names->current->stack_name[0])
         list[(*n)++] = stack_name;
     return list;
 }
@@ -84,11 +79,12 @@ static const char **list_parameters(const project_reader *r, const char *stack_n
 static li_status read_text(project_reader *r, const char *text, size_t len, li_template **read, li_error *err)
 {
     li_template_options options = LI_TEMPLATE_OPTIONS_INIT;
+    const lii_namer namer = lii_names_namer(r->project);
     char stack_name[200];
     const char **parameters;
     li_status status = LI_E_NOMEM;
 
-    snprintf(stack_name, sizeof stack_name, "AWS::StackName=%s", r->project->root->stack_name);
+    snprintf(stack_name, sizeof stack_name, "AWS::StackName=%s", r->project->names->current->stack_name);
     parameters = list_parameters(r, stack_name, &options.n_parameters);
     options.account = r->project->account;
     options.region = r->project->region;
@@ -102,7 +98,7 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
     options.include = include_file;
     options.user = r;
     if (parameters)
-        status = li_template_read(text, len, &options, read, err);
+        status = lii_template_read_stack(text, len, &options, &namer, read, err);
     if (status == LI_E_NOMEM)
         r->project->is_out_of_memory = 1;
     free((void *)parameters);
@@ -175,47 +171,17 @@ static void add_pair(cJSON *list, const char *prefix, const char *name, const ch
     lii_buf_fini(&text);
 }
 
-static void note_ids(project_reader *r, const li_template *read)
-{
-    const li_template_call *call;
-    size_t i;
-
-    for (i = 0; (call = li_template_get_call(read, i)) != NULL; i++)
-        if (strcmp(call->name, "Output") != 0)
-            add_pair(r->taken_here, LII_TAKEN_ID, call->logical_id, "");
-    if (!lii_doc_is_complete(r->taken_here))
-        r->project->is_out_of_memory = 1;
-}
-
-static void enter_root(project_reader *r, lii_project_root *root)
-{
-    r->project->root = root;
-    r->folder = root->folder;
-    if (root == r->project->roots && r->project->n_roots > 1) {
-        cJSON_Delete(r->taken);
-        cJSON_Delete(r->taken_here);
-        r->taken = cJSON_CreateArray();
-        r->taken_here = cJSON_CreateArray();
-    }
-    if (r->project->n_roots > 1 && (!r->taken || !r->taken_here))
-        r->project->is_out_of_memory = 1;
-    while (r->taken && r->taken_here && r->taken_here->child)
-        lii_doc_append(r->taken, cJSON_DetachItemViaPointer(r->taken_here, r->taken_here->child));
-}
-
 /* Call it with each index in turn, from 0. Returns NULL if the template has errors. */
 static li_template *read_next(project_reader *r, size_t index)
 {
     li_project *p = r->project;
     li_template *read;
 
-    if (index == 0)
-        enter_root(r, p->roots);
-    else if (index == p->root->end)
-        enter_root(r, p->root + 1);
+    lii_names_enter(p, index);
+    p->root = p->names->current->root;
+    r->folder = p->root->folder;
     read = read_template(r, p->paths.items[index]);
-    if (p->root->end < p->paths.n)
-        note_ids(r, read);
+    lii_names_take(p, read);
     return read;
 }
 
@@ -403,6 +369,24 @@ static void check_parameters(const project_reader *r)
 
 /* ---- the whole project */
 
+/* A renamed stack is recognized by its logical IDs, so the templates may have to be read before they are named. */
+static void match_stacks(project_reader *r)
+{
+    li_project *p = r->project;
+    size_t i;
+
+    if (lii_match_by_traits(p)) {
+        lii_names_name_stacks(p, r->options);
+        read_exports(r);
+        r->is_quiet = 1;
+        for (i = 0; i < p->paths.n; i++)
+            li_template_free(read_next(r, i));
+        r->is_quiet = 0;
+        lii_match_by_resources(p);
+    }
+    lii_names_name_stacks(p, r->options);
+}
+
 /* The template that `sam build` has written says where each build is. */
 static void read_builds(project_reader *r)
 {
@@ -441,8 +425,12 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
     int checks_parameters = !(p->flags & LI_PROJECT_COMMAND_LINE) || p->n_roots > 1;
     size_t i;
 
+    lii_names_open(p, input->names);
+    if (p->is_out_of_memory)
+        return;
     if (input->find_parameter)
         r.asked = lii_json_map_new(NULL);
+    match_stacks(&r);
     if (p->paths.n > 1 || input->find_parameter)
         read_exports(&r);
     for (i = 0; i < p->paths.n; i++) {
@@ -455,12 +443,13 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
     }
     if (p->paths.n > 0 && r.are_parameters_known && checks_parameters)
         check_parameters(&r);
-    if (p->n_errors == 0 && !p->is_out_of_memory)
+    if (p->n_errors == 0 && !p->is_out_of_memory) {
         lii_roots_index_calls(p);
+        lii_match_check_record(p, input->record);
+        lii_names_warn(p);
+    }
     while (p->n_errors > 0 && p->templates.n > 0)
         li_template_free(p->templates.items[--p->templates.n]);
     cJSON_Delete(r.exports);
-    cJSON_Delete(r.taken);
-    cJSON_Delete(r.taken_here);
     lii_json_map_free(r.asked);
 }

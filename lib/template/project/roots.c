@@ -1,68 +1,82 @@
 /* roots.c - keeps the stacks of several --template options apart. Their authors did not write them for one engine, so
- * each gets a stack name of its own, and what cannot be shared is reported. project.c, read.c and code.c call it. */
-#include <ctype.h>
-
+ * what cannot be shared is reported. project.c, read.c and code.c call it. */
 #include "base/os.h"
+#include "base/slice.h"
 #include "template/project/project.h"
+#include "template/reader.h"
 
 enum { KEY_SIZE = 400 };
 
-/* ---- stack names */
+/* ---- a template that is given twice */
 
-/* The caller names the first stack with a parameter. */
-static int is_name_taken(const li_project *p, const li_project_options *o, const char *name)
+/* The template's Resources, or NULL if they cannot be read. */
+static lii_json_map *read_resources(li_project *p, const char *path)
 {
-    static const char prefix[] = "AWS::StackName=";
-    const lii_project_root *each;
-    size_t i;
+    char problem[200];
+    const char *why;
+    size_t len;
+    char *text = lii_file_read(path, &len, &why);
+    char *json = text ? lii_yaml_to_json(text, problem, sizeof problem) : NULL;
+    cJSON *document = cJSON_Parse(json);
+    lii_json_map *resources = lii_json_map_new(cJSON_DetachItemFromObjectCaseSensitive(document, "Resources"));
 
-    for (i = 0; i < o->n_parameters; i++)
-        if (strncmp(o->parameters[i], prefix, strlen(prefix)) == 0 &&
-            strcmp(o->parameters[i] + strlen(prefix), name) == 0)
-            return 1;
-    for (each = p->roots; each != p->root; each++)
-        if (strcmp(each->stack_name[0] ? each->stack_name : each->config.chosen_name, name) == 0)
-            return 1;
-    return 0;
+    if (!resources || (json && !document))
+        p->is_out_of_memory = 1;
+    cJSON_Delete(document);
+    free(json);
+    free(text);
+    return resources;
 }
 
-/* Returns the last part of the folder's path that is not the output folder of a tool, and its length in *len. */
-static const char *find_project_name(const char *folder, size_t *len)
+static int have_common_id(li_project *p, const char *path, const char *other_path)
 {
-    static const char *const outputs[] = { "/cdk.out", "/.serverless", "/.aws-sam/build" };
-    size_t end = strlen(folder);
-    size_t begin, i;
+    lii_json_map *ours = read_resources(p, path);
+    lii_json_map *theirs = read_resources(p, other_path);
+    const cJSON *each = ours ? ours->object->child : NULL;
+    int is_found;
 
-    for (i = 0; i < sizeof outputs / sizeof outputs[0]; i++) {
-        size_t n = strlen(outputs[i]);
-
-        if (end > n && strncmp(folder + end - n, outputs[i], n) == 0)
-            end -= n;
-    }
-    for (begin = end; begin > 0 && folder[begin - 1] != '/'; begin--)
-        ;
-    *len = end - begin;
-    return folder + begin;
+    while (each && !lii_json_map_get(theirs, each->string))
+        each = each->next;
+    is_found = each != NULL;
+    lii_json_map_free(ours);
+    lii_json_map_free(theirs);
+    return is_found;
 }
 
-/* The name of the file without its extension, or that of the folder if a tool has chosen the file's name. */
-static void derive_name(const li_project *p, char *name, size_t size)
+/* `sam build` reads the template with the default name, unless it is told otherwise. It then writes other IDs. */
+static int is_built_from(li_project *p, const lii_project_root *built, const lii_project_root *source)
 {
-    const char *path = p->paths.items[p->root->first];
-    const char *slash = lii_os_last_separator(path);
-    const char *source = slash ? slash + 1 : path;
-    size_t len = strcspn(source, ".");
-    size_t n = 0;
-    size_t i;
+    size_t len = strlen(source->folder);
+    const char *path, *slash;
 
-    if (strstr(source, "template"))
-        source = find_project_name(p->root->folder, &len);
-    for (i = 0; i < len && n + 1 < size; i++)
-        if (isalnum((unsigned char)source[i]) || (source[i] == '-' && n > 0))
-            name[n++] = source[i];
-    name[n] = '\0';
-    if (n == 0)
-        snprintf(name, size, "stack");
+    if (len == 0 || strncmp(built->folder, source->folder, len) != 0)
+        return 0;
+    if (strcmp(built->folder + len, "/.aws-sam/build") != 0)
+        return 0;
+    path = p->paths.items[source->first];
+    slash = lii_os_last_separator(path);
+    if (lii_word_place("template.yaml template.yml template.json", ' ', lii_slice(slash ? slash + 1 : path, LI_Z)) < 0)
+        return 0;
+    return have_common_id(p, path, p->paths.items[built->first]);
+}
+
+/* Returns 1 if the current root has replaced an earlier one. Each of the two has one template. */
+static int replace_copy(li_project *p)
+{
+    lii_project_root *root = p->root;
+    lii_project_root *each = p->roots;
+
+    while (each != root && !is_built_from(p, each, root) && !is_built_from(p, root, each))
+        each++;
+    if (each == root || root->end != root->first + 1)
+        return 0;
+    free(p->paths.items[each->first]);
+    p->paths.items[each->first] = p->paths.items[--p->paths.n];
+    memcpy(each->folder, root->folder, sizeof each->folder);
+    each->given = root->given;
+    memset(root, 0, sizeof *root);
+    p->has_built_copy = 1;
+    return 1;
 }
 
 /* Returns the earlier root that has the template with this index, or NULL. */
@@ -93,7 +107,7 @@ int lii_roots_drop_repeated(li_project *p)
     for (i = root->first; i < root->end && !earlier; i++)
         earlier = find_earlier_root(p, i);
     if (!earlier)
-        return 0;
+        return replace_copy(p);
     if (earlier->end - earlier->first != root->end - root->first) {
         lii_project_add_problem(p, 1, "", 0, 0, "%s: this template is given twice; give either it or its directory",
                                 (const char *)p->paths.items[i - 1]);
@@ -103,23 +117,6 @@ int lii_roots_drop_repeated(li_project *p)
         free(p->paths.items[--p->paths.n]);
     memset(root, 0, sizeof *root);
     return 1;
-}
-
-void lii_roots_name_stack(li_project *p, const li_project_options *o)
-{
-    lii_project_root *root = p->root;
-    char derived[100];
-    unsigned n;
-
-    if (root == p->roots)
-        return;
-    memcpy(root->stack_name, root->config.chosen_name, sizeof root->stack_name);
-    if (root->stack_name[0] && !is_name_taken(p, o, root->stack_name))
-        return;
-    derive_name(p, derived, sizeof derived);
-    snprintf(root->stack_name, sizeof root->stack_name, "%s", derived);
-    for (n = 2; is_name_taken(p, o, root->stack_name); n++)
-        snprintf(root->stack_name, sizeof root->stack_name, "%s%u", derived, n);
 }
 
 /* ---- settings of the whole server */
@@ -200,7 +197,7 @@ static void claim_name(li_project *p, lii_json_map *names, size_t template, cons
     owner = lii_member(lii_json_map_get(names, key), "Index");
     if (!input || (!owner && !lii_doc_add_number(lii_json_map_add(names, key), "Index", (double)template)))
         p->is_out_of_memory = 1;
-    else if (owner && (size_t)owner->valueint < p->root->first)
+    else if (owner && (size_t)owner->valueint != template)
         lii_project_add_problem(p, 1, p->paths.items[template], call->line, 0,
                                 "%s: %s already has the name \"%.300s\"; rename one of the two %s", call->logical_id,
                                 (const char *)p->paths.items[owner->valueint], lii_member_text(input, member),
@@ -223,7 +220,7 @@ void lii_roots_index_calls(li_project *p)
     const li_template_call *call;
     lii_json_map *names;
 
-    if (p->n_roots == 1)
+    if (p->paths.n == 1)
         return;
     names = lii_json_map_new(NULL);
     p->root = p->roots;

@@ -276,11 +276,6 @@ static void note_stack_name(lii_samconfig *config)
         snprintf(config->chosen_name, sizeof config->chosen_name, "%s", pair + strlen(prefix));
 }
 
-const char *li_private_project_get_stack_name(const li_project *p)
-{
-    return p ? p->roots[0].config.chosen_name : "";
-}
-
 void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out)
 {
     static const char *const names[] = { "samconfig.toml", "samconfig.yaml", "samconfig.yml", NULL };

@@ -347,6 +347,44 @@ START_TEST(test_the_stacks_of_cdk_share_exports_parameters_and_assets)
 }
 END_TEST
 
+#define TWIN(code) \
+    "Resources:\n" RESOURCE("Jobs", "SQS::Queue", "") \
+    RESOURCE("Shared", "Lambda::LayerVersion", "LayerName: shared, Content: {S3Key: " code ".zip}") \
+    RESOURCE("Handler886CB40B", "Lambda::Function", \
+             "Handler: a.b, Runtime: python3.13, Code: {ZipFile: " code "}, Layers: [!Ref Shared]") \
+    "Outputs: {Queue: {Value: !GetAtt Jobs.QueueName}}\n"
+
+START_TEST(test_the_stacks_of_cdk_do_not_share_a_logical_id)
+{
+    save("cdk.out/Orders.template.json", TWIN("orders"));
+    save("cdk.out/Users.template.json", TWIN("users"));
+    save("cdk.out/orders.zip", "PK");
+    save("cdk.out/users.zip", "PK");
+    load(NULL);
+    ck_assert_str_eq(problems(), "");
+    HAS(member("Handler886CB40B", "Code"), "\"Inline\":\"orders\"");
+    HAS(member("Handler886CB40B", "Input"), "layer:shared:1\"");
+    HAS(member("Users-Handler886CB40B", "Code"), "\"Inline\":\"users\"");
+    HAS(member("Users-Handler886CB40B", "Input"), "layer:shared:2\"");
+    HAS(member(NULL, "Aliases"), "\"Users-Handler\":\"Users-Handler886CB40B\"");
+    ck_assert_str_eq(member(NULL, "Outputs"), "{\"Queue\":\"Jobs\",\"Users-Queue\":\"Users-Jobs\"}");
+}
+END_TEST
+
+START_TEST(test_the_stacks_of_cdk_cannot_share_a_name_unless_one_is_a_leftover)
+{
+    save("cdk.out/New.template.json", QUEUE_JSON("Q", "\"jobs\"") "}");
+    save("cdk.out/Old.template.json", QUEUE_JSON("Q", "\"jobs\"") "}");
+    ck_assert_int_eq(read_at(""), LI_E_INVALID);
+    HAS(problems(), "Old-Q: ~/cdk.out/New.template.json already has the name \"jobs\"");
+    save("cdk.out/manifest.json",
+         "{\"artifacts\":{\"New\":{\"properties\":{\"templateFile\":\"New.template.json\"}}}}");
+    load(NULL);
+    HAS(problems(), "~/cdk.out/Old.template.json is not run");
+    ck_assert_ptr_null(li_project_get_path(t.project, 1));
+}
+END_TEST
+
 /* ---- describing */
 
 START_TEST(test_the_description_says_where_each_code_is)
@@ -744,6 +782,8 @@ Suite *suite_project(void)
     tcase_add_test(all, test_an_undeclared_parameter_is_an_error_that_lists_the_declared_ones);
     tcase_add_test(all, test_the_caller_takes_precedence_over_samconfig);
     tcase_add_test(all, test_the_stacks_of_cdk_share_exports_parameters_and_assets);
+    tcase_add_test(all, test_the_stacks_of_cdk_do_not_share_a_logical_id);
+    tcase_add_test(all, test_the_stacks_of_cdk_cannot_share_a_name_unless_one_is_a_leftover);
     tcase_add_test(all, test_the_description_says_where_each_code_is);
     tcase_add_test(all, test_the_described_urls_reach_the_functions);
     tcase_add_loop_test(all, test_iam_authorization_needs_a_caller_with_an_identity, 0, 2);

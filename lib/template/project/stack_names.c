@@ -1,0 +1,349 @@
+/* stack_names.c - names the stacks of a project, and reads and writes the stored form of stack_names.h. read.c calls
+ * it. */
+#include <ctype.h>
+
+#include "base/os.h"
+#include "template/project/stack_names.h"
+
+enum { DERIVED_SIZE = 100, REMOVED_MAX = 10000 };
+
+/* ---- traits */
+
+/* Returns the last part of the folder's path that is not the output folder of a tool, and its length in *len. */
+static const char *find_project_name(const char *folder, size_t *len)
+{
+    static const char *const outputs[] = { "/cdk.out", "/.serverless", "/.aws-sam/build" };
+    size_t end = strlen(folder);
+    size_t begin, i;
+
+    for (i = 0; i < sizeof outputs / sizeof outputs[0]; i++) {
+        size_t n = strlen(outputs[i]);
+
+        if (end > n && strncmp(folder + end - n, outputs[i], n) == 0)
+            end -= n;
+    }
+    for (begin = end; begin > 0 && folder[begin - 1] != '/'; begin--)
+        ;
+    *len = end - begin;
+    return folder + begin;
+}
+
+static const char *file_name_of(const char *path)
+{
+    const char *slash = lii_os_last_separator(path);
+
+    return slash ? slash + 1 : path;
+}
+
+/* Copies the characters that the name of a stack may have. */
+static void copy_stack_name(char name[DERIVED_SIZE], const char *source, size_t len)
+{
+    size_t n = 0;
+    size_t i;
+
+    for (i = 0; i < len && n + 1 < DERIVED_SIZE; i++)
+        if (isalnum((unsigned char)source[i]) || (source[i] == '-' && n > 0))
+            name[n++] = source[i];
+    name[n] = '\0';
+    if (n == 0)
+        snprintf(name, DERIVED_SIZE, "stack");
+}
+
+/* The name of the root's file without its extension, or that of its folder if a tool has chosen the file's name. */
+static void derive_root_name(const li_project *p, const lii_project_root *root, char name[DERIVED_SIZE])
+{
+    const char *source = file_name_of(p->paths.items[root->first]);
+    size_t len = strcspn(source, ".");
+
+    if (strstr(source, "template"))
+        source = find_project_name(root->folder, &len);
+    copy_stack_name(name, source, len);
+}
+
+/* The stacks of a CDK app share their root, so only their files tell them apart. */
+static cJSON *describe_traits(const li_project *p, const lii_project_root *root, const char *path)
+{
+    const char *file = file_name_of(path);
+    cJSON *traits = cJSON_CreateObject();
+    char text[2 * LII_PATH_SIZE];
+
+    lii_entry_set(traits, "Path", lii_path_resolve(path, text) ? path : text);
+    if (root->is_assembly) {
+        snprintf(text, sizeof text, "%s/%s", root->given, file);
+        lii_entry_set(traits, "Given", text);
+        copy_stack_name(text, file, strcspn(file, "."));
+    } else {
+        lii_entry_set(traits, "Given", root->given);
+        lii_entry_set(traits, "Configured", root->config.chosen_name);
+        derive_root_name(p, root, text);
+    }
+    lii_entry_set(traits, "Derived", text);
+    return traits;
+}
+
+/* ---- opening and freeing */
+
+static void list_stacks(li_project *p)
+{
+    lii_stack_names *names = p->names;
+    lii_project_root *root = p->roots;
+    size_t i;
+
+    names->stacks = calloc(p->paths.n + 1, sizeof *names->stacks);
+    if (!names->stacks) {
+        p->is_out_of_memory = 1;
+        return;
+    }
+    names->n_stacks = p->paths.n;
+    for (i = 0; i < names->n_stacks; i++) {
+        while (i >= root->end)
+            root++;
+        names->stacks[i].root = root;
+        names->stacks[i].traits = describe_traits(p, root, p->paths.items[i]);
+        if (!lii_doc_is_complete(names->stacks[i].traits))
+            p->is_out_of_memory = 1;
+    }
+}
+
+static void list_stored_stacks(li_project *p)
+{
+    lii_stack_names *names = p->names;
+    const cJSON *list = lii_member(names->document, "Stacks");
+    cJSON *each;
+
+    names->stored = calloc((size_t)cJSON_GetArraySize(list) + 1, sizeof *names->stored);
+    if (!names->stored) {
+        p->is_out_of_memory = 1;
+        return;
+    }
+    cJSON_ArrayForEach(each, list) {
+        lii_stored_stack *stored = &names->stored[names->n_stored++];
+
+        stored->traits = each;
+        stored->resources = lii_json_map_new(cJSON_DetachItemFromObjectCaseSensitive(each, "Resources"));
+        if (!stored->resources)
+            p->is_out_of_memory = 1;
+    }
+}
+
+void lii_names_open(li_project *p, const char *stored)
+{
+    p->names = calloc(1, sizeof *p->names);
+    if (!p->names || (stored && lii_doc_parse(stored, strlen(stored), &p->names->document) == LI_E_NOMEM)) {
+        p->is_out_of_memory = 1;
+        return;
+    }
+    list_stacks(p);
+    list_stored_stacks(p);
+}
+
+void lii_names_free(lii_stack_names *names)
+{
+    size_t i;
+
+    if (!names)
+        return;
+    for (i = 0; i < names->n_stacks; i++) {
+        cJSON_Delete(names->stacks[i].traits);
+        lii_json_map_free(names->stacks[i].resources);
+    }
+    for (i = 0; i < names->n_stored; i++)
+        lii_json_map_free(names->stored[i].resources);
+    lii_json_map_free(names->taken);
+    cJSON_Delete(names->document);
+    free(names->stacks);
+    free(names->stored);
+    free(names);
+}
+
+/* ---- stack names */
+
+static void take_stack_name(li_project *p, lii_json_map *taken, const char *name)
+{
+    if (!lii_json_map_add(taken, name))
+        p->is_out_of_memory = 1;
+}
+
+/* The name "" stands for the one that the caller gives as a parameter. It is free if its stack is gone. */
+static lii_json_map *list_stack_names(li_project *p, const li_project_options *o)
+{
+    static const char prefix[] = LII_STACK_NAME "=";
+    lii_json_map *taken = lii_json_map_new(NULL);
+    size_t i;
+
+    for (i = 0; i < o->n_parameters; i++)
+        if (strncmp(o->parameters[i], prefix, strlen(prefix)) == 0)
+            take_stack_name(p, taken, o->parameters[i] + strlen(prefix));
+    for (i = 0; i < p->names->n_stored; i++) {
+        const char *name = lii_member_text(p->names->stored[i].traits, "StackName");
+
+        if (name[0] || p->names->stored[i].is_matched)
+            take_stack_name(p, taken, name);
+    }
+    return taken;
+}
+
+/* Chooses the AWS::StackName of the root's new stacks. All stacks of a CDK app have the same. */
+static void name_root(li_project *p, lii_json_map *taken, const lii_project_root *root, char name[LII_STACK_NAME_SIZE])
+{
+    const char *configured = root->config.chosen_name;
+    char derived[DERIVED_SIZE];
+    size_t i;
+
+    for (i = root->first; i < root->end; i++) {
+        const lii_stored_stack *stored = p->names->stacks[i].stored;
+
+        if (stored) {
+            snprintf(name, LII_STACK_NAME_SIZE, "%s", lii_member_text(stored->traits, "StackName"));
+            return;
+        }
+    }
+    if (root == p->roots && !lii_json_map_get(taken, "")) {
+        name[0] = '\0';
+        take_stack_name(p, taken, configured);
+        return;
+    }
+    derive_root_name(p, root, derived);
+    snprintf(name, LII_STACK_NAME_SIZE, "%s",
+             configured[0] && !lii_json_map_get(taken, configured) ? configured : derived);
+    for (i = 2; lii_json_map_get(taken, name); i++)
+        snprintf(name, LII_STACK_NAME_SIZE, "%s%zu", derived, i);
+    take_stack_name(p, taken, name);
+}
+
+static void name_one_stack(lii_named_stack *stack, const char *root_name)
+{
+    const char *name = stack->stored ? lii_member_text(stack->stored->traits, "StackName") : root_name;
+
+    snprintf(stack->stack_name, sizeof stack->stack_name, "%s", name);
+    if (!name[0])
+        name = lii_member_text(stack->traits, "Configured");
+    if (!name[0] || stack->root->is_assembly)
+        name = lii_member_text(stack->traits, "Derived");
+    snprintf(stack->name, sizeof stack->name, "%s", name);
+}
+
+void lii_names_name_stacks(li_project *p, const li_project_options *o)
+{
+    lii_json_map *taken = list_stack_names(p, o);
+    char root_name[LII_STACK_NAME_SIZE] = "";
+    size_t i;
+
+    for (i = 0; i < p->names->n_stacks; i++) {
+        lii_named_stack *stack = &p->names->stacks[i];
+
+        if (i == stack->root->first)
+            name_root(p, taken, stack->root, root_name);
+        name_one_stack(stack, root_name);
+    }
+    lii_json_map_free(taken);
+}
+
+/* A name that several samconfigs have, such as sam-app, has never named more than one stack. */
+static int is_configured_once(const li_project *p, const lii_project_root *root)
+{
+    size_t i;
+
+    for (i = 0; i < p->n_roots; i++)
+        if (&p->roots[i] != root && strcmp(p->roots[i].config.chosen_name, root->config.chosen_name) == 0)
+            return 0;
+    return 1;
+}
+
+void lii_names_warn(li_project *p)
+{
+    size_t i;
+
+    for (i = 0; i < p->n_roots; i++) {
+        const lii_samconfig *config = &p->roots[i].config;
+        const lii_named_stack *stack = &p->names->stacks[p->roots[i].first];
+
+        if (!stack->stored || !stack->stack_name[0] || !config->chosen_name[0])
+            continue;
+        if (strcmp(config->chosen_name, stack->stack_name) != 0 && is_configured_once(p, stack->root))
+            lii_project_add_problem(p, 0, config->path, 0, 0,
+                                    "the stack name is \"%s\", but this stack was created as \"%s\", which stays in "
+                                    "use so that its resources keep their names",
+                                    config->chosen_name, stack->stack_name);
+    }
+}
+
+const char *li_private_project_get_stack_name(const li_project *p)
+{
+    size_t i;
+
+    if (!p)
+        return "";
+    if (!p->names)
+        return p->roots[0].config.chosen_name;
+    for (i = 0; i < p->names->n_stacks; i++)
+        if (!p->names->stacks[i].stack_name[0])
+            return p->names->stacks[i].root->config.chosen_name;
+    return "";
+}
+
+/* ---- writing */
+
+typedef struct names_writer {
+    cJSON *list;
+    int is_deployed;
+    size_t n_removed;
+} names_writer;
+
+/* A queue stays with its messages when it is removed from its template, so no other resource may get its name. */
+static void add_removed(names_writer *w, cJSON *resources, const lii_stored_stack *stored, const lii_json_map *current)
+{
+    const cJSON *each;
+
+    cJSON_ArrayForEach(each, stored->resources->object) {
+        int has_data = strcmp(lii_member_text(each, "Kind"), LII_KIND_DATA) == 0;
+
+        if (lii_json_map_get(current, each->string) || (w->is_deployed && !has_data))
+            continue;
+        if (w->n_removed++ < REMOVED_MAX)
+            lii_entry_set(lii_doc_add_copy(resources, each->string, each), "IsRemoved", "1");
+    }
+}
+
+static void add_current_stack(names_writer *w, const lii_named_stack *stack)
+{
+    cJSON *object = lii_doc_append(w->list, cJSON_Duplicate(stack->traits, 1));
+    cJSON *resources;
+
+    lii_entry_set(object, "Name", stack->name);
+    lii_entry_set(object, "StackName", stack->stack_name);
+    resources = lii_doc_add_copy(object, "Resources", stack->resources->object);
+    if (stack->stored)
+        add_removed(w, resources, stack->stored, stack->resources);
+}
+
+static void add_removed_stack(names_writer *w, const lii_stored_stack *stored)
+{
+    cJSON *object = cJSON_Duplicate(stored->traits, 1);
+    cJSON *resources = lii_doc_add_object(object, "Resources");
+
+    lii_entry_set(object, "IsRemoved", "1");
+    add_removed(w, resources, stored, NULL);
+    if (cJSON_IsObject(resources) && !resources->child)
+        cJSON_Delete(object);
+    else
+        lii_doc_append(w->list, object);
+}
+
+char *li_private_project_print_names(const li_project *p, int is_deployed)
+{
+    cJSON *document = cJSON_CreateObject();
+    names_writer w = { lii_doc_add_array(document, "Stacks"), is_deployed, 0 };
+    char *text = NULL;
+    size_t i;
+
+    for (i = 0; i < p->names->n_stacks; i++)
+        add_current_stack(&w, &p->names->stacks[i]);
+    for (i = 0; i < p->names->n_stored; i++)
+        if (!p->names->stored[i].is_matched)
+            add_removed_stack(&w, &p->names->stored[i]);
+    if (lii_doc_is_complete(document))
+        text = cJSON_PrintUnformatted(document);
+    cJSON_Delete(document);
+    return text;
+}
