@@ -11,7 +11,6 @@ import shutil
 import socket
 import subprocess
 import time
-import urllib.parse
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
@@ -93,15 +92,16 @@ def test_node() -> None:
 def test_typescript() -> None:
     """An editor finds the bundle's line through the source map, so that must be a file that names the project's source."""
     source = "export const handler = async (): Promise<number> => {\n  let total = 41;\n  total += Number(process.env.ONE);\n  return total;\n};\n"
-    files = {"template.yaml": template(F={**debugged("nodejs22.x"), "Metadata": {"BuildMethod": "esbuild"}}), "src/app.ts": source}
+    files = {"template.yaml": template(F={**debugged("nodejs22.x"), "Metadata": {"BuildMethod": "esbuild"}}), "src/app.ts": "export * from './[id] é/app';",
+             "src/[id] é/app.ts": source}
     with install_esbuild(debug_project(files)) as p, concurrent.futures.ThreadPoolExecutor() as threads:
         entry = wait_until_ready(p)
         with contextlib.closing(InspectorClient(entry)) as client:
             script = client.find_script("/app.js")
             bundle = Path(script["url"].removeprefix("file://"))
             source_map = json.loads((bundle.parent / script["sourceMapURL"]).read_text())
-            source_url = urllib.parse.urljoin(source_map["sourceRoot"], source_map["sources"][0])
-            assert source_url == "file://" + os.path.realpath(p.path("src/app.ts")), source_map
+            assert "sourceRoot" not in source_map, source_map  # VS Code decodes only absolute URLs
+            assert Path(p.path("src/[id] é/app.ts")).resolve().as_uri() in source_map["sources"], source_map
             client.set_breakpoint(str(bundle), bundle.read_text().splitlines().index("  return total;") + 1)
             response = threads.submit(result, p, "F")
             assert client.read_at_breakpoint("total") == "42"

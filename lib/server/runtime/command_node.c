@@ -117,22 +117,30 @@ void command_node_packages(const process_spec *of, char out[PATH_TEXT])
         strcpy(out + n - 9, "/lib/node_modules");
 }
 
-/* At the first stack trace, Node.js decodes the whole map, which takes about 35 times the size of its file. */
-uint64_t command_node_source_map_bytes(const process_spec *of)
+int command_node_find_source_map(const process_spec *of, char path[2 * PATH_TEXT])
 {
     static const char *const extensions[] = { "js", "mjs", "cjs" };
     const char *slash = strrchr(of->handler, '/');
     const char *name = slash ? slash + 1 : of->handler;
     int len = (int)(name + strcspn(name, ".") - of->handler);
+
+    for (size_t i = 0; of->is_bundle && i < sizeof extensions / sizeof extensions[0]; i++) {
+        snprintf(path, 2 * PATH_TEXT, "%s/%.*s.%s.map", of->folder, len, of->handler, extensions[i]);
+        if (access(path, F_OK) == 0)
+            return 1;
+    }
+    return 0;
+}
+
+/* At the first stack trace, Node.js decodes the whole map, which takes about 35 times the size of its file. */
+uint64_t command_node_source_map_bytes(const process_spec *of)
+{
     char path[2 * PATH_TEXT];
     struct stat info;
 
-    for (size_t i = 0; of->is_bundle && i < sizeof extensions / sizeof extensions[0]; i++) {
-        snprintf(path, sizeof path, "%s/%.*s.%s.map", of->folder, len, of->handler, extensions[i]);
-        if (stat(path, &info) == 0)
-            return 40 * (uint64_t)info.st_size;
-    }
-    return 0;
+    if (!command_node_find_source_map(of, path) || stat(path, &info) != 0)
+        return 0;
+    return 40 * (uint64_t)info.st_size;
 }
 
 /* The options are those of AWS's runtime. Without its heap sizes, V8 collects garbage only after a small function has

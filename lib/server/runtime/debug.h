@@ -44,6 +44,12 @@ void debug_clock_set_stopped(int is_stopped);
 uint64_t debug_clock_get_lag_ms(void); /* how far it is behind the real time */
 void debug_clock_catch_up(void);       /* does nothing while it is stopped */
 
+/* ---- debug_source_map.c: does nothing unless the server has bundled the function; a failure is a warning */
+void debug_prepare_source_map(const process_spec *of);
+
+/* ---- command_node.c: returns 1 if the function is a bundle that has a file with its source map */
+int command_node_find_source_map(const process_spec *of, char path[2 * PATH_TEXT]);
+
 /* ---- debuggers.c: what differs between the languages */
 
 typedef struct debugger {

@@ -98,6 +98,7 @@ static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
     if (of->is_of_template && !of->is_unpacked)
         of->needs_surroundings = 1; /* so the debugger sees the paths of the project */
     warn_of_extensions(s, of);
+    debug_prepare_source_map(of);
     result = command_make(of, NULL, &command, why, PATH_TEXT);
     if (result == 0) {
         options = process_options(of, &command);
