@@ -1,5 +1,5 @@
 #!/bin/sh
-# needs.sh build|test|lint|all|node|release|platforms|crates - install what `make`, `make check`, the linters, every other test, `make node`,
+# needs.sh build|test|lint|all|node|release|platforms|crates|vscode - install what `make`, `make check`, the linters, every other test, `make node`,
 # `make release` or the cross builds need. Debian's packages are installed as root or through sudo; without either, or without apt, the script
 # prints the command. Anything that is already there is left alone. `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
 #
@@ -141,6 +141,7 @@ async_sdk=aioboto3==15.5.0 # needs an older botocore than the other tests
 cpp_runtime=aws-lambda-ric@3.3.0 # AWS's package that contains the source of aws-lambda-cpp 0.2.8
 debugpy=debugpy==1.8.23
 delve=delve=1.26.0
+code_server=code-server=4.114.0 # VS Code 1.114
 chalice=chalice==1.34.0
 xray='aws-xray-sdk==2.16.0 wrapt==2.5.2'
 node_sdks='aws-sdk@2.1693.0 aws-xray-sdk-core@3.12.0' # the first is only read, never run
@@ -412,6 +413,7 @@ webassembly_tools() # the compiler and the third-party sources of the npm packag
 case ${1:-} in
     node) : "${VENV:?}"; webassembly_tools ;;
     crates) : "${VENV:?}"; real_extensions ;;
+    vscode) : "${VENV:?}"; conda_program code-server share/code-server "$code_server" ;;
     wheel-tests) wheel_tests ;;
     release) : "${VENV:?}"
         command -v micromamba >/dev/null || { echo 'please install micromamba, which fetches the Python headers for the wheels' >&2; exit 1; }

@@ -152,7 +152,13 @@ $(O)/tests/brokers/life: $(call objects,tests/brokers/life.c $(patsubst %,tests/
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 
-.PHONY: check-brokers check-kafka-logins check-aws check-extensions
+.PHONY: check-brokers check-kafka-logins check-aws check-extensions check-vscode
+check-vscode: all ## breakpoints in real VS Code (code-server of conda-forge), in a network namespace
+	@if unshare -rn true; then \
+	    VENV='$(VENV)' sh .ci/needs.sh vscode && { BUILD='$(abspath $(O))' VENV='$(abspath $(VENV))' \
+	    unshare -rn sh -c 'ip link set lo up && exec "$$0" tests/integration/vscode/check.py' $(PYTHON_NOW) || [ $$? = 77 ]; }; \
+	else echo 'skipped: this test needs network namespaces'; fi
+
 check-extensions: all ## the Lambda Web Adapter and an extension from AWS's Rust crates, in a network namespace
 	@if command -v cargo >/dev/null && command -v npm >/dev/null && unshare -rn true; then \
 	    PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh crates && BUILD='$(abspath $(O))' VENV='$(abspath $(VENV))' \
