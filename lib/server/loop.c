@@ -63,7 +63,7 @@ static void wait_for_work(server *s, struct pollfd *fds, int is_last)
     int timeout = is_last ? 0 : http_wait(&s->http, &fds[FD_DAEMON]);
 
     if (s->context.options.template)
-        timeout = earlier(earlier(timeout, watch_wait(&s->project)), emulator_wait(&s->project));
+        timeout = earlier(earlier(timeout, reload_wait(s->pipeline)), emulator_wait(&s->project));
     if ((s->old || s->context.shutdown_phase) && (timeout < 0 || timeout > LOOK_AGAIN_MS))
         timeout = LOOK_AGAIN_MS;
     if (s->context.options.clock != CLOCK_REAL) {
@@ -82,7 +82,7 @@ uint64_t loop_run(server *s, int signal_fd)
         [FD_WAKE] = { s->context.wake_fd, POLLIN, 0 },
         [FD_ENGINE] = { -1, POLLIN, 0 },
         [FD_SIGNAL] = { signal_fd, POLLIN, 0 },
-        [FD_WATCH] = { s->context.options.template ? watch_start(&s->project) : -1, POLLIN, 0 },
+        [FD_WATCH] = { s->pipeline ? reload_begin(s->pipeline) : -1, POLLIN, 0 },
         [FD_SOCKETS] = { -1, POLLIN, 0 },
         [FD_API_PORTS] = { s->http.api_ports_fd > 0 ? s->http.api_ports_fd : -1, POLLIN, 0 },
     };
@@ -102,11 +102,11 @@ uint64_t loop_run(server *s, int signal_fd)
         }
         websockets_work(&s->websockets, fds[FD_SOCKETS].revents);
         if (fds[FD_WATCH].revents)
-            watch_read(&s->project);
+            reload_read(s->pipeline);
         if (!s->context.shutdown_phase)
             debug_work(&s->runtimes);
-        if (s->project.watch && !s->context.shutdown_phase)
-            reload_work(&s->project);
+        if (s->pipeline && !s->context.shutdown_phase)
+            reload_work(s->pipeline);
         if (s->context.options.template)
             emulator_work(&s->project);
         if (fds[FD_API_PORTS].revents && !s->context.shutdown_phase)

@@ -54,26 +54,29 @@ static void classify_storage(server_context *context)
     context->is_one_loop = (context->is_persistent && !context->is_shared) || o->clock != CLOCK_REAL;
 }
 
-/* 0, or -1 and said on stderr. */
+/* Returns -1 to continue, or an exit status. Errors have been printed. */
 static int start(server *s)
 {
     const server_options *o = &s->context.options;
-    int i;
+    int exit_status, i;
 
     if (o->template || o->allow_code)
         mounts_start_probe(&s->runtimes);
     parts_open_relay(&s->context);
     if (http_listen(&s->http) != 0 || websockets_open(&s->websockets) != 0 || (o->template && template_load(&s->project) != 0))
-        return -1;
+        return 1;
     for (i = 0; i < o->n_modules; i++)
         if (module_load(o->modules[i], &s->modules[i]) != 0)
-            return -1;
+            return 1;
     if (clock_start(s) != 0 || runtimes_start(&s->runtimes) != 0)
-        return -1;
+        return 1;
+    exit_status = s->pipeline ? reload_prepare(s->pipeline) : -1;
+    if (exit_status >= 0)
+        return exit_status;
     if (!generation_new(s) || http_start(&s->http) != 0 || proxies_start(&s->context) != 0)
-        return -1;
+        return 1;
     mounts_are_available(&s->runtimes);      /* the summary follows the port file without a pause */
-    return o->port_file ? write_port_file(o) : 0;
+    return o->port_file && write_port_file(o) != 0 ? 1 : -1;
 }
 
 /* The names that the SAM CLI looks for. */
@@ -117,7 +120,8 @@ int main(int argc, char **argv)
                       .probe_lock = PTHREAD_MUTEX_INITIALIZER, .local_codes = { .allocator = &lii_malloc_allocator } },
         .http = { .context = &s.context, .runtimes = &s.runtimes, .run_lock = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER },
         .websockets = { .http = &s.http },
-        .project = { .context = &s.context, .runtimes = &s.runtimes, .http = &s.http, .websockets = &s.websockets },
+        .project = { .context = &s.context, .runtimes = &s.runtimes, .http = &s.http, .websockets = &s.websockets,
+                     .prepared = { .allocator = &lii_malloc_allocator } },
     };
     server_options *o = &s.context.options;
     int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(o, argc, argv);
@@ -130,9 +134,16 @@ int main(int argc, char **argv)
     classify_storage(&s.context);
     walk_leave_out_storage(o);
     s.context.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (builds_are_needed_for_templates(&s.project)) {
+    if (o->template && !o->dry_run) {
+        s.pipeline = reload_new(&s.project);
+        if (!s.pipeline)
+            return 1;
+    }
+    if (s.pipeline && o->n_builds > 0 && template_is_missing(o)) {
         signal_fd = take_signals();      /* before a build starts the first thread */
-        builds_make_templates(&s.project);
+        exit_status = reload_make_templates(s.pipeline);
+        if (exit_status >= 0)
+            return exit_status;
     }
     if (identity_choose(&s.project) != 0)
         return 1;
@@ -140,8 +151,9 @@ int main(int argc, char **argv)
         return generation_dry_run(&s);
     if (signal_fd < 0)
         signal_fd = take_signals();
-    if (start(&s) != 0)
-        return 1;
+    exit_status = start(&s);
+    if (exit_status >= 0)
+        return exit_status;
     print_banner(o);
     mounts_print_summary(&s.runtimes);
     if (o->template)

@@ -1,7 +1,8 @@
 /* server.h - the top of lambdainvoked: startup, the main loop, engines and shutdown. Each folder has one header and one struct, and uses
  * only the folders that follow it in this list. tests/house/layers.sh checks that.
  *
- *     project/      SAM and CloudFormation templates, and hot reload
+ *     reload/       hot reload and builds
+ *     project/      SAM and CloudFormation templates, and their deployment
  *     websocket/    WebSocket APIs
  *     http/         the HTTP listeners; it embeds the web console, whose source is in console/
  *     runtime/      the processes of functions, and the Runtime API
@@ -12,7 +13,7 @@
 #ifndef SERVER_H
 #define SERVER_H
 
-#include "server/project/project.h"
+#include "server/reload/reload.h"
 
 /* Work that a request asks for and the main loop does. It calls done once. */
 typedef struct admin_job {
@@ -35,6 +36,7 @@ typedef struct server {
     http_server http;
     websockets websockets;
     project project;
+    pipeline *pipeline;          /* NULL: no --template, or --dry-run */
 
     li_module modules[MAX_MODULES];
     generation *old;             /* those that a reset has replaced and that are still in use, newest first */

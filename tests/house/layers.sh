@@ -49,7 +49,7 @@ server/http base json server/common server/runtime
 server/websocket base json server/common server/runtime server/http
 server/project base json server/common server/runtime server/http server/websocket
 server/reload base json server/common server/runtime server/http server/websocket server/project
-server base json server/common server/runtime server/http server/websocket server/project
+server base json server/common server/runtime server/http server/websocket server/project server/reload
 cli base json
 '
 # Single headers that a folder may include as well. Whoever may include json/ may include base/format/ too.
@@ -69,12 +69,11 @@ mapping/local backend/queue/local_queue.h
 service engine/extend.h
 durable engine/extend.h
 samples trigger/template.h
-server/project server/reload/pipeline.h
 '
 # the rooms of the engine, the highest first; the whole (engine/*.c) stands above them
 rooms='settings call event environment invocation function base'
 # the folders of the server, in the same way
-server_folders='project websocket http runtime common'
+server_folders='reload project websocket http runtime common'
 
 includes() # a folder like lib: lines "FILE HEADER" for each private include that is not allowed
 {
@@ -131,7 +130,7 @@ private_in_brackets() # a folder like lib: lines "FILE HEADER" for each private 
 
 calls() # objects, their subfolders from the highest down, their sources: lines "CALLER FUNCTION CALLED" for each call that goes up
 {
-    (cd "$1" && find . -name '*.o' ! -path './reload/*' | sed 's|^\./||' | while read -r object; do
+    (cd "$1" && find . -name '*.o' | sed 's|^\./||' | while read -r object; do
         [ -z "${3:-}" ] || [ -f "$3/${object%o}c" ] || continue      # its source was moved since an earlier build
         nm "$object" | awk -v o="$object" 'NF == 3 && $2 ~ /[TDBRVW]/ { print "has", $3, o } NF == 2 && $1 == "U" { print "asks", $2, o }'
     done) | awk -v rooms="$2" '

@@ -130,9 +130,7 @@ def test_a_save_during_the_first_build_is_not_lost() -> None:
 
 def test_a_generated_source_does_not_build_for_ever() -> None:
     with compiled_project("--build", "sh compile a; date +%N > shared/generated.go") as p:
-        p.save("a/main.go", "a2")
-        p.wait("generated.go changes during every build")
-        p.wait("A: code reloaded")
+        p.find("(generated.go changes during every build)")
         n_runs = len(runs(p))
         p.save("a/main.go", "a3")
         p.wait("A: code reloaded")
@@ -181,8 +179,8 @@ def test_a_temporary_source_starts_no_build() -> None:
 
 def test_sources_with_new_names_do_not_build_for_ever() -> None:
     with compiled_project("--build", "sh compile a; mktemp shared/chunk.XXXXXXXX.js") as p:
+        p.find("(builds in a row)")
         p.save("a/main.go", "a2")
-        p.wait("builds in a row")
         wait_for_result(p, "A", "a2")
         p.save("a/main.go", "a3")
         wait_for_result(p, "A", "a3")

@@ -1,5 +1,5 @@
 /* deploy.c - applies the project to an engine with li_project_apply, and provides its callbacks. record.c stores the
- * result. generation.c, reload.c and trial.c call it.
+ * result. generation.c, trial.c and reload/ call it.
  *
  * The API requires a package for each function, so a folder gets a small zip that only names it, and the hash of that
  * zip leads back to the folder. This lets the server run the template's code without --allow-code. In a cluster the
@@ -12,9 +12,9 @@
 #include "base/file.h"
 #include "base/private.h"
 #include "server/common/cluster_url.h"
-#include "server/reload/pipeline.h"
 #include "server/project/deployed_names.h"
 #include "server/project/old_sdk.h"
+#include "server/project/project.h"
 #include "server/project/warnings.h"
 #include "server/runtime/debug.h"
 
@@ -28,11 +28,13 @@ typedef struct deployment {
     int is_unsaved; /* the plan could not be saved, before any change */
     size_t n_warnings;
     held_warnings held;
-    lii_table checked_code;   /* for old_sdk_check */
-    li_project_code location; /* of the function or layer that is being deployed */
-    const char *subfolder;    /* as in local_code */
-    int is_bundle;            /* the same */
-    char version[4 * PATH_MAX];
+    lii_table checked_code;          /* for old_sdk_check */
+    li_project_code location;        /* of the function or layer that is being deployed */
+    const char *subfolder;           /* as in local_code */
+    int is_bundle;                   /* the same */
+    int is_changed;                  /* as in prepared_code */
+    char origin[DEPLOY_ORIGIN_SIZE]; /* the same */
+    char version[DEPLOY_ORIGIN_SIZE + PATH_MAX];
     char description[PATH_MAX + 300];
     char *zip;
     lii_zip package;           /* in a cluster: of the last folder, which the next function often has as well */
@@ -40,23 +42,19 @@ typedef struct deployment {
     char hash[PACKAGE_HASH_SIZE];
 } deployment;
 
-static int has_changed(const cJSON *changes, const li_project_code *location)
+void deploy_name_origin(const li_project_code *location, char origin[DEPLOY_ORIGIN_SIZE])
 {
-    int is_built = strstr(location->folder, "/.aws-sam/build/") || location->packages[0];
-
-    return (location->path[0] && cJSON_GetObjectItemCaseSensitive(changes, location->path)) ||
-           (is_built && cJSON_GetObjectItemCaseSensitive(changes, WATCH_BUILD));
+    snprintf(origin, DEPLOY_ORIGIN_SIZE, "%s%s %s", location->folder, location->zip, location->packages);
 }
 
 /* A text that identifies the code. Flipping `turn` gives another text for the same location. */
 static void write_version(deployment *d, int turn)
 {
     const li_project_code *code = &d->location;
-    const char *folder = d->is_bundle ? code->path : code->folder; /* a bundle has another folder after a restart */
 
-    snprintf(d->version, sizeof d->version, PLACEHOLDER_TEXT "%s%s %s %s%s%s %llu.%llu\n", folder, code->zip,
-             code->packages, code->missing, d->subfolder, turn ? " " : "",
-             (unsigned long long)code->modified_ns / 1000000000, (unsigned long long)code->modified_ns % 1000000000);
+    snprintf(d->version, sizeof d->version, PLACEHOLDER_TEXT "%s %s%s%s %llu.%llu\n", d->origin, code->missing,
+             d->subfolder, turn ? " " : "", (unsigned long long)code->modified_ns / 1000000000,
+             (unsigned long long)code->modified_ns % 1000000000);
 }
 
 /* A saved file must restart the function's processes, but a folder's package only names the folder. The function
@@ -67,7 +65,7 @@ static void choose_version(deployment *d, const char *previous)
 
     write_version(d, 1);
     turn = strcmp(d->version, previous) == 0;
-    if (has_changed(d->proj->changes, &d->location))
+    if (d->is_changed)
         turn = !turn;
     write_version(d, turn);
 }
@@ -114,48 +112,70 @@ static void name_debugged(const project *proj, const char *id, const char *name)
             debug_name_function(proj->runtimes, i, name);
 }
 
-/* A Java function runs from the package that a command of --build has written below its source. */
-static li_status use_built_package(deployment *d, const li_template_call *call, const char *input, const cJSON *members,
-                                   li_error *err)
+/* Stacks may have equal logical IDs, but their functions have different names. */
+size_t deploy_make_key(const li_template_call *call, char key[DEPLOY_KEY_SIZE])
 {
-    const li_project_code *found;
-    char package[PATH_MAX];
-    li_status status;
+    cJSON *input = cJSON_Parse(call->input);
+    int len = snprintf(key, DEPLOY_KEY_SIZE, "%.255s %.140s %.140s", call->logical_id,
+                       member_text(input, "FunctionName"), member_text(input, "LayerName"));
 
-    if (!builds_find_package(members, &d->location, package))
-        return LI_OK;
-    status = li_project_locate_code(d->proj->templates, call, input, package, &found, err);
-    if (status == LI_OK)
-        d->location = *found;
-    return status;
+    cJSON_Delete(input);
+    return (size_t)len;
+}
+
+uint64_t deploy_hash_call(const li_template_call *call)
+{
+    return call->code ? lii_hash(call->code, strlen(call->code)) : 0;
 }
 
 /* --code replaces the template's location, and code that --runtime knows how to start needs no build. */
-static li_status locate_code(deployment *d, const li_template_call *call, const char *input, li_error *err)
+li_status deploy_locate_code(project *proj, const li_template_call *call, const char *input, li_project_code *location,
+                             li_error *err)
 {
-    const server_options *o = &d->proj->context->options;
+    const char *given = deploy_find_given_code(proj, call->logical_id);
     const li_project_code *found;
-    const char *given = deploy_find_given_code(d->proj, call->logical_id);
-    li_status status;
+    li_status status = li_project_locate_code(proj->templates, call, input, given, &found, err);
     cJSON *members;
 
-    status = li_project_locate_code(d->proj->templates, call, input, given, &found, err);
     if (status != LI_OK)
         return status;
-    d->location = *found;
-    d->subfolder = find_subfolder(call, found, given != NULL);
-    members = cJSON_Parse(input);
-    if (found->is_unbuilt && command_given(o, member_text(members, "Runtime")))
-        d->location.missing = "";
-    d->is_bundle = d->mode < DEPLOY_TRIAL && bundles_cover_code(d->proj, call, &d->location);
-    if (builds_cover_code(d->proj, call->logical_id, members, &d->location))
-        status = use_built_package(d, call, input, members, err);
-    else if (d->mode < DEPLOY_TRIAL)
-        stale_add_code(d->proj, call->logical_id, members, &d->location);
-    if (d->mode < DEPLOY_TRIAL)
-        name_debugged(d->proj, call->logical_id, member_text(members, "FunctionName"));
+    *location = *found;
+    members = found->is_unbuilt ? cJSON_Parse(input) : NULL;
+    if (members && command_given(&proj->context->options, member_text(members, "Runtime")))
+        location->missing = "";
     cJSON_Delete(members);
-    return status;
+    return LI_OK;
+}
+
+/* The project's files are not looked at for code that a build has prepared, because the next build may have failed. */
+static li_status locate_code(deployment *d, const li_template_call *call, const char *input, li_error *err)
+{
+    char key[DEPLOY_KEY_SIZE];
+    const prepared_code *prepared = lii_table_get(&d->proj->prepared, key, deploy_make_key(call, key));
+    int is_given = deploy_find_given_code(d->proj, call->logical_id) != NULL;
+
+    if (prepared && prepared->call_hash != deploy_hash_call(call))
+        prepared = NULL;
+    d->is_changed = prepared && prepared->is_changed;
+    d->is_bundle = prepared && prepared->is_bundle;
+    if (prepared && prepared->is_built) {
+        d->location = prepared->location;
+        snprintf(d->origin, sizeof d->origin, "%s", prepared->origin);
+    } else {
+        li_status status = deploy_locate_code(d->proj, call, input, &d->location, err);
+
+        if (status != LI_OK)
+            return status;
+        deploy_name_origin(&d->location, d->origin);
+    }
+    d->subfolder = find_subfolder(call, &d->location, is_given);
+    if (d->mode < DEPLOY_TRIAL && d->proj->context->options.n_debugged > 0) {
+        cJSON *members = cJSON_Parse(input);
+
+        name_debugged(d->proj, call->logical_id, member_text(members, "FunctionName"));
+        cJSON_Delete(members);
+    }
+    return LI_OK;
 }
 
 static li_status read_zip(deployment *d, li_stack_code *code, li_error *err)
@@ -320,7 +340,7 @@ static li_status allow_code(void *user, const li_stack_resource *resource)
     li_status status = d->mode < DEPLOY_TRIAL ? allow_key(d, resource->id) : LI_OK;
 
     end_sending(d);
-    if (d->mode < DEPLOY_CODE || (d->mode == DEPLOY_CODE && has_changed(d->proj->changes, &d->location)))
+    if (d->mode < DEPLOY_CODE || (d->mode == DEPLOY_CODE && d->is_changed))
         old_sdk_check(d->proj, resource, &d->location, &d->checked_code);
     return status;
 }
@@ -460,11 +480,6 @@ li_status deploy_to(project *proj, generation *g, deploy_mode mode, li_error *er
     li_apply_options options;
     li_status status;
 
-    builds_run_first(proj);
-    if (mode < DEPLOY_TRIAL) {
-        stale_forget_code(proj);
-        bundles_prepare(proj, mode);
-    }
     d->proj = proj;
     d->generation = g;
     d->mode = mode;
@@ -507,9 +522,6 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
 
     if (!proj->templates)
         return LI_OK;
-    builds_run_first(proj);
-    if (builds_take_new_templates(proj))
-        reload_templates(proj, g);
     if (mode != DEPLOY_CODE)
         proj->is_complete = 0;
     status = li_settings_lock(g->engine, err);
@@ -532,7 +544,50 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
     if (status == LI_OK)
         template_update_ports(proj);
     proxies_update();
-    stale_check_soon(proj);
     debug_update(proj->runtimes, g->engine);
     return status;
+}
+
+li_project *template_read_again(project *proj, generation *running)
+{
+    li_project *old = proj->templates;
+    li_project *fresh = NULL;
+
+    if (template_load(proj) == 0)
+        fresh = proj->templates;
+    if (fresh && template_try(proj, running) != 0) {
+        li_project_free(fresh);
+        fresh = NULL;
+        template_open_ports(proj, old);
+    }
+    proj->templates = old;
+    if (!fresh)
+        fprintf(stderr, "%s: reload failed; the previous version keeps running\n",
+                template_label(&proj->context->options));
+    return fresh;
+}
+
+int template_replace(project *proj, generation *running)
+{
+    li_project *fresh = template_read_again(proj, running);
+
+    if (!fresh)
+        return -1;
+    li_project_free(proj->templates);
+    proj->templates = fresh;
+    if (proj->prepare_again)
+        proj->prepare_again(proj->prepare_user);
+    return 0;
+}
+
+void template_recreate(project *proj)
+{
+    deploy_mode mode = DEPLOY_CODE;
+    li_error err = LI_ERROR_INIT;
+
+    if (proj->lacks_ssm_values && template_replace(proj, proj->context->current) == 0)
+        mode = DEPLOY_TRIED;
+    proj->is_recreating = 1;
+    template_apply(proj, proj->context->current, mode, &err);
+    proj->is_recreating = 0;
 }

@@ -148,7 +148,7 @@ li_status deployed_names_begin(project *proj, generation *g, li_error *err)
 
     if (status != LI_OK)
         return status;
-    if (proj->names->outdated == proj->templates && reload_templates(proj, g) != 0) {
+    if (proj->names->outdated == proj->templates && template_replace(proj, g) != 0) {
         snprintf(err->text, sizeof err->text,
                  "another server has deployed other templates, and reading this one's again has failed");
         return LI_E_CONFLICT;

@@ -284,7 +284,7 @@ static void recreate(project *proj, const char *url, const char *why)
 
     e->down = NULL;
     e->queue_url[0] = '\0';
-    reload_recreate(proj);
+    template_recreate(proj);
     if (e->down)
         return;
     e->retry_ms = 0;

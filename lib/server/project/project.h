@@ -1,9 +1,8 @@
-/* project.h - runs a SAM or CloudFormation project: reads its templates, creates their resources in an engine, and
- * applies changes when a file is saved. This folder uses websocket/ and the folders below it. Only the main loop calls
- * it.
+/* project.h - runs a SAM or CloudFormation project: reads its templates, and creates their resources in an engine. This
+ * folder uses websocket/ and the folders below it. Only the main loop calls it.
  *
- * liblambdainvoke-template reads the project and creates its resources. This folder adds hot reload, ports, other
- * servers and the output. */
+ * liblambdainvoke-template reads the project and creates its resources. This folder adds ports, other servers and the
+ * output. reload/ builds the code, and leaves its results in project.prepared. */
 #ifndef SERVER_PROJECT_H
 #define SERVER_PROJECT_H
 
@@ -33,20 +32,28 @@ typedef enum deploy_mode {
     DEPLOY_TRIAL_WITH_SERVICES
 } deploy_mode;
 
+/* What reload/ has found out about the code of one function or layer. A deployment only reads it. */
+typedef struct prepared_code {
+    uint64_t call_hash;       /* deploy_hash_call; it does not apply to a template that names other code */
+    int is_changed;           /* its processes must restart, even if its location is the same */
+    int is_built;             /* the following members are set; otherwise the deployment locates the code itself */
+    int is_bundle;            /* as in local_code */
+    li_project_code location; /* the output of its last successful build, or why there is none */
+    const char *origin;       /* names the location in the code's version, because its paths differ after a restart */
+} prepared_code;
+
 typedef struct project {
     server_context *context;
     runtimes *runtimes;
     http_server *http;
     websockets *websockets;
-    li_project *templates;           /* the last version that was valid; NULL: no --template */
-    struct deployed_names *names;    /* NULL: the templates have not been read yet */
-    struct watch *watch;             /* NULL: nothing is watched */
-    struct builds *builds;           /* NULL: --build is not given, or the first build has not begun */
-    struct bundles *bundles;         /* NULL: no function is built with esbuild */
-    struct stale_checks *stale;      /* NULL: no code is the output of a build */
-    int is_recreating;               /* during reload_recreate */
-    cJSON *pending;                  /* the changes that are not applied yet, as of watch_take_changes; or NULL */
-    cJSON *changes;                  /* during a reload, those that it applies; otherwise NULL */
+    li_project *templates;        /* the last version that was valid; NULL: no --template */
+    struct deployed_names *names; /* NULL: the templates have not been read yet */
+    lii_table prepared;           /* of prepared_code, by deploy_make_key */
+    /* renews prepared, after template_replace; may be NULL */
+    void (*prepare_again)(void *user);
+    void *prepare_user;
+    int is_recreating;               /* during template_recreate */
     int is_complete;                 /* the last deployment has succeeded */
     const generation *tried_against; /* during a trial, the running engine; otherwise NULL */
     int is_upgrade_due;              /* opening the stored data will close it to the release that wrote it */
@@ -56,22 +63,30 @@ typedef struct project {
     identity identity;               /* the options point to its values */
 } project;
 
-/* ==== for the top of the server. Functions that return 0 or -1 print their errors. */
+/* ==== for the folders above. Functions that return 0 or -1 print their errors. */
 
 /* --dry-run; returns the exit status. stored is as `running` of template_try. */
 int template_print(project *proj, generation *stored);
 int template_load(project *proj); /* replaces proj->templates without freeing them; -1: they are unchanged */
 /* Applies the templates to a temporary engine, and checks them against `running`, which may be NULL. 0 or -1. */
 int template_try(project *proj, generation *running);
+/* Reads and tries the templates again, and leaves proj->templates as they are. Returns NULL if the new ones have errors
+ * or do not fit the running engine, which may be NULL. */
+li_project *template_read_again(project *proj, generation *running);
 /* LI_E_INVALID: the errors have been printed. */
 li_status template_apply(project *proj, generation *g, deploy_mode mode, li_error *err);
 /* after a reload, only the functions that have changed */
 void project_print_summary(const project *proj, int is_reload);
 
-/* ---- build.c */
-int builds_are_needed_for_templates(const project *proj); /* a template is missing, and --build may write it */
-/* Runs the commands without an ID until the templates exist. The signals are blocked, and wake_fd is open. */
-void builds_make_templates(project *proj);
+/* ---- deploy.c: call is a CreateFunction or a PublishLayerVersion */
+enum { DEPLOY_KEY_SIZE = 600, DEPLOY_ORIGIN_SIZE = 3 * PATH_MAX };
+size_t deploy_make_key(const li_template_call *call, char key[DEPLOY_KEY_SIZE]); /* returns its length */
+uint64_t deploy_hash_call(const li_template_call *call);
+const char *deploy_find_given_code(const project *proj, const char *id); /* the path of --code, or NULL */
+/* As li_project_locate_code, with --code and --runtime. */
+li_status deploy_locate_code(project *proj, const li_template_call *call, const char *input, li_project_code *location,
+                             li_error *err);
+void deploy_name_origin(const li_project_code *location, char origin[DEPLOY_ORIGIN_SIZE]); /* as in prepared_code */
 
 /* ---- identity.c */
 /* Sets stack_name, region and account in the options. It reads stored data, but changes nothing. Returns 0 or -1. */
@@ -90,17 +105,11 @@ li_status stored_check_clock(const server_options *o, li_error *err);
 li_status stored_copy(const server_context *context, li_store *copy, li_error *err);
 char *stored_read_file(const server_options *o, const char *name); /* a file in --data; NULL: it cannot be read */
 
-/* ---- watch.c, reload.c */
-int watch_start(project *proj);      /* returns a descriptor to poll, or -1 */
-int watch_wait(const project *proj); /* milliseconds until reload_work is due; -1: nothing was saved */
-void watch_read(project *proj);      /* when the descriptor is readable */
-void reload_work(project *proj);     /* applies what was saved */
-
 /* ---- emulator.c */
 int emulator_wait(project *proj); /* milliseconds until emulator_work is due; -1: not before the loop is woken */
 void emulator_work(project *proj);
 
-/* ==== within this folder */
+/* ==== within this folder, and for reload/ */
 
 /* ---- identity.c */
 void identity_warn_of_config(const server_context *context, const li_project *p); /* if samconfig has other values */
@@ -119,8 +128,9 @@ int template_open_ports(project *proj, const li_project *templates);           /
 void template_update_ports(project *proj); /* gives them the stages and route selections of the deployed APIs */
 
 /* ---- deploy.c */
-const char *deploy_find_given_code(const project *proj, const char *id);            /* the path of --code, or NULL */
 li_status deploy_to(project *proj, generation *g, deploy_mode mode, li_error *err); /* g needs only a stack */
+int template_replace(project *proj, generation *running); /* by the result of template_read_again; 0 or -1 */
+void template_recreate(project *proj); /* applies the templates, and creates their resources in other services again */
 
 /* ---- record.c: what the template has created, in template.json with --data, or in the database of a cluster */
 /* Replaces a file in --data, so that a crash leaves either the old or the new one. */
@@ -153,27 +163,5 @@ const char *ssm_values_find(void *proj, const char *name); /* as li_private_proj
 li_status emulator_watch_bucket(project *proj, const char *bucket, li_error *err); /* its uploads become events */
 void emulator_note_down(project *proj, const char *url, const char *why);          /* url must stay valid */
 int emulator_is_down(project *proj, const char *url);
-
-/* ---- reload.c */
-/* Replaces the templates, unless the new ones have errors or do not fit the running engine. Returns 0 or -1. */
-int reload_templates(project *proj, generation *running);
-void reload_recreate(project *proj); /* applies the templates, and creates their resources in other services again */
-
-/* ---- watch.c, watch_paths.c */
-#define WATCH_BUILD "build"
-int watch_is_ignored(const char *name); /* a change of a file or folder with this name is not a change of code */
-void watch_renew(project *proj);        /* watches the current templates and code, including new folders */
-int watch_work(project *proj);          /* scans, if --poll is due; returns whether changes are due to be taken */
-void watch_set_building(project *proj, int is_building); /* meanwhile, no file is taken for the work of a function */
-void watch_release_requests(
-    project *proj); /* ends their wait, unless a build is running or a save is not handled yet */
-/* A change of this file, or of the sources in this folder, adds key to the changes. Only during watch_renew. */
-void watch_input(project *proj, const char *key, const char *path);
-void watch_sources(project *proj, const char *folder); /* only during watch_renew */
-/* Adds the keys that say what has changed to proj->pending: the path of some code, "" for a file that was read with the
- * templates, or WATCH_BUILD for the output of `sam build`. Returns an object whose keys are the changed paths in the
- * folders of watch_sources, or NULL. The key "" stands for paths that are not known. The caller deletes it. */
-cJSON *watch_take_changes(project *proj);
-void watch_add_key(cJSON **object, const char *key); /* creates the object if it is NULL */
 
 #endif

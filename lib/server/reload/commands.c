@@ -1,54 +1,142 @@
-/* build.c - runs the commands of --build: at the start, and whenever a file below the server's working directory is
- * saved. They run one at a time, in the order of the command line, and hot reload waits for the last.
- *
- * inotify does not say who wrote a file. A file that changes while a command runs is therefore taken for its output,
- * unless it looks like a source. A generated source is recognized by changing during several builds in a row. */
+/* commands.c - the builds of --build: shell commands, which run at the start and whenever a source is saved. They run
+ * one at a time, in the order of the command line. This file decides which commands a save concerns, and which code a
+ * command builds. builds.c runs them. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/reload/pipeline.h"
 
-/* A source that changes during so many rounds in a row is generated. More are needed if a person seems to edit it. */
-enum { GENERATED_ROUNDS = 3, GENERATED_ROUNDS_IF_EDITED = 10 };
-enum { REPEATS_MAX = 20 }; /* of rounds in a row; a generated source may have a new name each time */
-enum { REMEMBERED_MAX = 10000 };
-
 typedef struct command {
+    build build;
     char id[256];     /* "": it builds the whole project */
     const char *text; /* for the shell */
-    char *path;       /* of the code of id, as in local_code; NULL: not known */
+    char *path;       /* of the code of id, as in li_project_code; NULL: not known */
     char *folder;     /* the real path of that code; NULL: not known */
-    int is_wanted, has_failed;
 } command;
 
-/* What is known about a source. */
-typedef struct source_file {
-    int is_edited;     /* it has changed while no command ran */
-    unsigned n_rounds; /* in a row, during which it has changed */
-    unsigned last_round;
-    char path[];
-} source_file;
-
-typedef struct builds {
+typedef struct commands {
     char folder[PATH_MAX];
-    build_job job;
-    command *running;   /* NULL: none */
-    int has_ended;      /* builds_poll has seen the end of the job */
-    unsigned round;     /* counts the passes through the commands */
-    unsigned n_repeats; /* the rounds that have followed another without a pause */
-    lii_table sources;  /* by path */
-    int has_run_first;  /* builds_run_first has been called */
-    int has_new_templates;
-    uint64_t unwatched_ns; /* when the first build began; 0 once the saves since then have been looked for */
+    edits edits;
+    const command *previous; /* the one that ran last; NULL: there has been a pause since */
+    int has_learned;         /* edits_learn_sources has been called */
+    build_job keeper;        /* see start_keeper */
+    char *keepers_mark;      /* NULL: it is not running */
     int n;
-    command commands[];
-} builds;
+    command each[];
+} commands;
 
-/* ---- the commands */
+/* ---- running a command */
+
+/* li_processes kills whatever has the mark of an ended child in its environment, and all the rest when the server
+ * exits. Commands get the mark of a child that only sleeps, so that their daemons, such as Gradle's, live that long. */
+static void start_keeper(project *proj, commands *all)
+{
+    const struct timespec pause = { 0, 200000 };
+    char **arguments = list_add(list_add(list_new(), "/bin/sh"), "-c");
+
+    if (all->keepers_mark)
+        build_job_finish(&all->keeper);
+    free(all->keepers_mark);
+    all->keepers_mark = NULL;
+    arguments = list_add(arguments, "echo \"$LAMBDAINVOKE_PROCESS\"; exec sleep 2147483647");
+    build_job_start(proj, &all->keeper, arguments, "/");
+    list_free(arguments);
+    while (!all->keepers_mark && !all->keeper.has_ended) {
+        nanosleep(&pause, NULL);
+        all->keepers_mark = build_job_take_output(&all->keeper);
+    }
+    if (all->keepers_mark)
+        all->keepers_mark[strcspn(all->keepers_mark, "\n")] = '\0';
+    else
+        build_job_finish(&all->keeper);
+}
+
+static int start_command(pipeline *p, build *b)
+{
+    commands *all = p->commands;
+    const command *c = (const command *)b;
+    char **arguments = list_add(list_add(list_new(), "/bin/sh"), "-c");
+
+    if (!all->previous || c <= all->previous)
+        edits_begin_round(&all->edits, all->previous != NULL);
+    all->previous = c;
+    printf("Building: %s\n", c->text);
+    fflush(stdout);
+    if (!all->keepers_mark || all->keeper.has_ended)
+        start_keeper(p->proj, all);
+    if (all->keepers_mark && !all->keeper.has_ended) {
+        arguments = list_add(arguments, "LAMBDAINVOKE_PROCESS=$0 exec /bin/sh -c \"$1\"");
+        arguments = list_add(arguments, "%s", all->keepers_mark);
+    }
+    arguments = list_add(arguments, "%s", c->text);
+    build_job_start(p->proj, &b->job, arguments, all->folder);
+    list_free(arguments);
+    all->edits.last_ns = b->job.started_ns;
+    if (all->edits.first_ns == 0)
+        all->edits.first_ns = b->job.started_ns;
+    return 1;
+}
+
+/* The format of a tool's messages is not known, so only an output that is equal as a whole is left out. */
+static void print_command_output(pipeline *p, build *b, const char *output)
+{
+    if (builds_is_new_message(p, lii_hash(output, strlen(output)) + b->n_printed))
+        fputs(output, stderr);
+}
+
+static int finish_command(pipeline *p, build *b, int has_succeeded)
+{
+    commands *all = p->commands;
+    int is_any_wanted = 0;
+    int have_all_run = 1;
+
+    for (int i = 0; i < all->n; i++) {
+        const build *each = &all->each[i].build;
+
+        if (each->is_wanted)
+            is_any_wanted = 1;
+        if (each != b && each->result == BUILD_NOT_RUN)
+            have_all_run = 0;
+    }
+    if (!is_any_wanted)
+        all->previous = NULL;
+    if (have_all_run && !all->has_learned) {
+        all->has_learned = 1;
+        edits_learn_sources(&all->edits);
+    }
+    return has_succeeded;
+}
+
+static const build_kind command_kind = {
+    .is_exclusive = 1, .start = start_command, .print = print_command_output, .finish = finish_command
+};
+
+/* ---- the options */
+
+int commands_open(pipeline *p)
+{
+    const server_options *o = &p->proj->context->options;
+    commands *all;
+
+    if (p->commands || o->n_builds == 0)
+        return 0;
+    all = calloc(1, sizeof *all + (size_t)o->n_builds * sizeof all->each[0]);
+    if (!all || !getcwd(all->folder, sizeof all->folder)) {
+        log_line(LI_LOG_ERROR, "--build cannot run in the working directory: %s", strerror(errno));
+        free(all);
+        return -1;
+    }
+    edits_init(&all->edits, all->folder);
+    for (all->n = 0; all->n < o->n_builds; all->n++) {
+        command *c = &all->each[all->n];
+
+        c->text = o->builds[all->n];
+        builds_add(p, &c->build, &command_kind, c->text);
+    }
+    p->commands = all;
+    return 0;
+}
 
 /* Whether a command begins with NAME=, and NAME does not look like a variable. */
 static int seems_to_have_id(const char *text)
@@ -56,6 +144,19 @@ static int seems_to_have_id(const char *text)
     size_t len = strcspn(text, "= \t");
 
     return text[len] == '=' && strcspn(text, "abcdefghijklmnopqrstuvwxyz") < len && !memchr(text, '_', len);
+}
+
+int commands_want_next_for_templates(pipeline *p)
+{
+    for (int i = 0; i < p->commands->n; i++) {
+        command *c = &p->commands->each[i];
+
+        if (c->build.result == BUILD_NOT_RUN && !seems_to_have_id(c->text)) {
+            c->build.is_wanted = 1;
+            return 1;
+        }
+    }
+    return 0;
 }
 
 /* A command may begin with NAME=VALUE, so NAME is an ID only if the template has it. */
@@ -71,6 +172,7 @@ static void read_id(const project *proj, command *c)
     if (id) {
         snprintf(c->id, sizeof c->id, "%s", id);
         c->text = given + len + 1;
+        c->build.name = c->id;
         return;
     }
     if (seems_to_have_id(given))
@@ -79,305 +181,113 @@ static void read_id(const project *proj, command *c)
                 template_label(&proj->context->options), (int)len, given);
 }
 
-static const char *name_of(const command *c)
+static int count_commands(const pipeline *p)
 {
-    return c->id[0] ? c->id : c->text;
+    return p->commands ? p->commands->n : 0;
 }
 
-/* Starts the first wanted command from this one on. Returns 0 if it finds nothing. */
-static int start_next(project *proj, command *c)
+void commands_read_ids(pipeline *p)
 {
-    builds *b = proj->builds;
-    char **arguments;
+    for (int i = 0; i < count_commands(p); i++) {
+        command *c = &p->commands->each[i];
 
-    while (c < b->commands + b->n && !c->is_wanted)
-        c++;
-    if (c == b->commands + b->n)
-        return 0;
-    c->is_wanted = 0;
-    b->running = c;
-    printf("Building: %s\n", c->text);
-    fflush(stdout);
-    watch_set_building(proj, 1);
-    arguments = list_add(list_add(list_add(list_new(), "/bin/sh"), "-c"), "%s", c->text);
-    build_job_start(proj, &b->job, arguments, b->folder);
-    list_free(arguments);
-    return 1;
-}
-
-/* Returns the command after it. */
-static command *finish(project *proj)
-{
-    builds *b = proj->builds;
-    command *c = b->running;
-
-    c->has_failed = !build_job_finish(&b->job, name_of(c));
-    if (!c->has_failed && c->path)
-        watch_add_key(&proj->pending, c->path);
-    b->running = NULL;
-    b->has_ended = 0;
-    watch_set_building(proj, 0);
-    return c + 1;
-}
-
-/* ---- the first build */
-
-/* The template of `sam build` is not among the project's files, so it is always read again. */
-static int has_template_since(const project *proj, uint64_t since_ns)
-{
-    char newest[PATH_MAX];
-    const char *file;
-    size_t i;
-
-    for (i = 0; (file = li_project_get_file(proj->templates, i)) != NULL; i++)
-        if (sources_find_newest(file, NULL, newest) >= since_ns)
-            return 1;
-    for (i = 0; (file = li_private_project_get_root(proj->templates, i, NULL)) != NULL; i++) {
-        snprintf(newest, sizeof newest, "%.4000s/.aws-sam/build/template.yaml", file);
-        if (access(newest, F_OK) == 0)
-            return 1;
-    }
-    return 0;
-}
-
-static builds *builds_new(const project *proj)
-{
-    const server_options *o = &proj->context->options;
-    builds *b = calloc(1, sizeof *b + (size_t)o->n_builds * sizeof b->commands[0]);
-
-    if (!b || !getcwd(b->folder, sizeof b->folder)) {
-        log_line(LI_LOG_ERROR, "--build has no effect: %s", strerror(errno));
-        free(b);
-        return NULL;
-    }
-    lii_table_init(&b->sources, &lii_malloc_allocator);
-    for (b->n = 0; b->n < o->n_builds; b->n++)
-        b->commands[b->n] = (command){ .text = o->builds[b->n], .is_wanted = 1 };
-    return b;
-}
-
-/* Runs a command that is wanted, and waits for it. */
-static void run_now(project *proj, command *c)
-{
-    builds *b = proj->builds;
-
-    start_next(proj, c);
-    if (b->unwatched_ns == 0)
-        b->unwatched_ns = b->job.started_ns;
-    build_job_wait(&b->job);
-    finish(proj);
-}
-
-int builds_are_needed_for_templates(const project *proj)
-{
-    const server_options *o = &proj->context->options;
-
-    return o->n_builds > 0 && !o->dry_run && template_is_missing(o);
-}
-
-void builds_make_templates(project *proj)
-{
-    builds *b = proj->builds = builds_new(proj);
-    int i;
-
-    for (i = 0; b && i < b->n && template_is_missing(&proj->context->options); i++)
-        if (!seems_to_have_id(b->commands[i].text))
-            run_now(proj, &b->commands[i]);
-}
-
-void builds_run_first(project *proj)
-{
-    const server_options *o = &proj->context->options;
-    builds *b;
-    int i;
-
-    if (o->n_builds == 0 || o->dry_run)
-        return;
-    if (!proj->builds)
-        proj->builds = builds_new(proj);
-    b = proj->builds;
-    if (!b || b->has_run_first)
-        return;
-    b->has_run_first = 1;
-    for (i = 0; i < b->n; i++)
-        read_id(proj, &b->commands[i]);
-    for (i = 0; i < b->n; i++) {
-        if (!b->commands[i].is_wanted)
-            continue;
-        run_now(proj, &b->commands[i]);
-        if (b->job.status == 0 && has_template_since(proj, b->job.started_ns))
-            b->has_new_templates = 1;
+        read_id(p->proj, c);
+        c->build.is_wanted = c->build.result == BUILD_NOT_RUN;
     }
 }
 
-int builds_take_new_templates(project *proj)
+void commands_print_folder(const pipeline *p)
 {
-    if (!proj->builds || !proj->builds->has_new_templates)
-        return 0;
-    proj->builds->has_new_templates = 0;
-    return 1;
+    if (p->commands)
+        printf(
+            "--build runs when you save a file in %s. If it has sources elsewhere, start the server in a folder above "
+            "them, and begin the command with cd.\n",
+            p->commands->folder);
 }
 
 /* ---- the code that they build */
 
-/* The output of an earlier `sam build` must not hide an executable that a command has put beside the source. */
-static void prefer_newer_executable(const cJSON *input, li_project_code *location)
+int commands_have_id(const pipeline *p, const char *id)
 {
-    char own[PATH_MAX], of_sam[PATH_MAX], newest[PATH_MAX];
-
-    if (strcmp(location->folder, location->source) == 0 || !sources_find_executable(input, location->source, own))
-        return;
-    if (sources_find_executable(input, location->folder, of_sam) &&
-        sources_find_newest(of_sam, NULL, newest) >= sources_find_newest(own, NULL, newest))
-        return;
-    location->folder = location->name = location->source;
-}
-
-int builds_cover_code(project *proj, const char *id, const cJSON *input, li_project_code *location)
-{
-    builds *b = proj->builds;
-    int is_covered = 0;
-    int i;
-
-    for (i = 0; b && i < b->n; i++) {
-        command *c = &b->commands[i];
-
-        if (c->id[0] && strcmp(c->id, id) != 0)
-            continue;
-        is_covered = 1;
-        if (!c->id[0] || !location->path[0])
-            continue;
-        free(c->path);
-        free(c->folder);
-        c->path = strdup(location->path);
-        c->folder = realpath(location->path, NULL);
-    }
-    if (is_covered)
-        prefer_newer_executable(input, location);
-    return is_covered;
-}
-
-int builds_find_package(const cJSON *input, const li_project_code *location, char path[PATH_MAX])
-{
-    uint64_t of_sam_ns = 0;
-    struct stat info;
-
-    if (strncmp(member_text(input, "Runtime"), "java", 4) != 0 || !location->source[0])
-        return 0;
-    if (!location->is_unbuilt) {
-        if (strcmp(location->folder, location->source) == 0 || stat(location->folder, &info) != 0)
-            return 0;
-        of_sam_ns = sources_time_ns(&info.st_mtim);
-    }
-    return sources_find_package(location->source, path) > of_sam_ns;
-}
-
-int builds_have_id(const project *proj, const char *id)
-{
-    int i;
-
-    for (i = 0; proj->builds && i < proj->builds->n; i++)
-        if (strcmp(proj->builds->commands[i].id, id) == 0)
+    for (int i = 0; i < count_commands(p); i++)
+        if (strcmp(p->commands->each[i].id, id) == 0)
             return 1;
     return 0;
 }
 
-int builds_allow_reload(project *proj)
+void commands_set_code(pipeline *p, const char *id, const char *path)
 {
-    const builds *b = proj->builds;
-    int i;
+    for (int i = 0; i < count_commands(p); i++) {
+        command *c = &p->commands->each[i];
 
-    if (!b)
-        return 1;
-    for (i = 0; i < b->n; i++) {
-        const command *c = &b->commands[i];
-
-        if (c->has_failed && !c->id[0])
-            return 0;
-        if (c->has_failed && c->path)
-            cJSON_DeleteItemFromObjectCaseSensitive(proj->pending, c->path);
+        if (strcmp(c->id, id) != 0)
+            continue;
+        free(c->path);
+        free(c->folder);
+        c->path = strdup(path);
+        c->folder = realpath(path, NULL);
     }
-    return b->running == NULL;
+}
+
+/* A command with an ID also builds the other functions that have the same code. */
+coverage commands_cover(const pipeline *p, const char *id, const char *path)
+{
+    coverage found = { 0 };
+
+    for (int i = 0; i < count_commands(p); i++) {
+        const command *c = &p->commands->each[i];
+        int is_own = strcmp(c->id, id) == 0 || (c->path && strcmp(c->path, path) == 0);
+
+        if (c->id[0] && !is_own)
+            continue;
+        found.is_covered = 1;
+        if (c->build.result != BUILD_SUCCEEDED)
+            found.has_failed = 1;
+        if (c->build.has_new_output)
+            found.has_new_output = 1;
+        if (is_own && c->build.has_new_output)
+            found.is_renewed = 1;
+    }
+    return found;
+}
+
+/* At the start there is no old code to keep, so the functions that other builds provide get theirs. */
+int commands_hold_back_all(const pipeline *p)
+{
+    for (int i = 0; i < count_commands(p) && p->phase == PIPELINE_RUNNING; i++)
+        if (!p->commands->each[i].id[0] && p->commands->each[i].build.result == BUILD_FAILED)
+            return 1;
+    return 0;
+}
+
+uint64_t commands_get_first_start_ns(const pipeline *p)
+{
+    return p->commands->edits.first_ns;
 }
 
 /* ---- saved files */
 
-void builds_watch(project *proj)
+void commands_watch(pipeline *p)
 {
-    if (proj->builds)
-        watch_sources(proj, proj->builds->folder);
+    if (p->commands)
+        watch_want(p->watch, WATCH_SOURCES, p->commands->folder, p->commands->folder);
 }
 
-/* Returns NULL if memory runs out. */
-static source_file *find_source(builds *b, const char *path)
+void commands_watch_sources(pipeline *p, const char *folder)
 {
-    size_t len = strlen(path);
-    source_file *file = lii_table_get(&b->sources, path, len);
-
-    if (file || b->sources.count >= REMEMBERED_MAX || lii_table_reserve(&b->sources, 1) != LI_OK)
-        return file;
-    file = calloc(1, sizeof *file + len + 1);
-    if (file)
-        lii_table_put(&b->sources, memcpy(file->path, path, len), len, file, NULL);
-    return file;
-}
-
-static int is_generated(const builds *b, source_file *file)
-{
-    unsigned limit = file->is_edited ? GENERATED_ROUNDS_IF_EDITED : GENERATED_ROUNDS;
-
-    if (file->n_rounds >= limit)
-        return 1;
-    if (file->last_round == b->round)
-        return 0;
-    if (file->last_round + 1 != b->round)
-        file->n_rounds = 0;
-    file->last_round = b->round;
-    if (++file->n_rounds < limit)
-        return 0;
-    if (!sources_is_ignored_by_git(file->path))
-        log_line(LI_LOG_WARN, "%s changes during every build, so it no longer starts another one", file->path);
-    return 1;
-}
-
-/* Whether a person has changed the file, and not a command. Some tools write a source for a moment only. */
-static int is_edit(builds *b, const char *path)
-{
-    source_file *file;
-
-    if (!path[0])
-        return !b->running;
-    if (!b->running) {
-        file = find_source(b, path);
-        if (file) {
-            file->is_edited = 1;
-            file->n_rounds = 0;
-        }
-        return 1;
-    }
-    if (!sources_is_source(path, SOURCES_ALL) || access(path, F_OK) != 0)
-        return 0;
-    if (b->n_repeats == REPEATS_MAX)
-        return 0;
-    file = find_source(b, path);
-    return file && !is_generated(b, file);
-}
-
-static int is_in_folder(const char *path, const char *folder)
-{
-    return folder && strncmp(path, folder, strlen(folder)) == 0 && strchr("/", path[strlen(folder)]);
+    if (folder[0] && !sources_is_in_folder(folder, p->commands->folder))
+        watch_want(p->watch, WATCH_SOURCES, folder, folder);
 }
 
 /* The innermost code folder of a command with an ID that contains the path, or NULL. */
-static const char *find_owner(const builds *b, const char *path)
+static const char *find_owner(const commands *all, const char *path)
 {
     const char *owner = NULL;
-    int i;
 
-    for (i = 0; i < b->n; i++) {
-        const char *folder = b->commands[i].folder;
+    for (int i = 0; i < all->n; i++) {
+        const char *folder = all->each[i].folder;
 
-        if (is_in_folder(path, folder) && (!owner || strlen(folder) > strlen(owner)))
+        if (sources_is_in_folder(path, folder) && (!owner || strlen(folder) > strlen(owner)))
             owner = folder;
     }
     return owner;
@@ -386,89 +296,36 @@ static const char *find_owner(const builds *b, const char *path)
 /* A file in the folder of one function does not concern the command of a function in a separate folder. */
 static int is_concerned(const command *c, const char *owner)
 {
-    return !owner || !c->folder || is_in_folder(owner, c->folder) || is_in_folder(c->folder, owner);
+    return !owner || !c->folder || sources_is_in_folder(owner, c->folder) || sources_is_in_folder(c->folder, owner);
 }
 
-static void want_commands(builds *b, const char *path)
+/* A command that has never run is still to come, and may have to wait for the templates. */
+static void want_commands(commands *all, const char *path)
 {
-    const char *owner = find_owner(b, path);
-    int i;
+    const char *owner = find_owner(all, path);
 
-    for (i = 0; i < b->n; i++)
-        if (is_concerned(&b->commands[i], owner))
-            b->commands[i].is_wanted = 1;
-}
+    for (int i = 0; i < all->n; i++) {
+        build *b = &all->each[i].build;
 
-/* Nothing is watched yet during the first build. A time in the future is no save. */
-static void find_unwatched_save(builds *b)
-{
-    char newest[PATH_MAX];
-    uint64_t newest_ns = sources_find_newest(b->folder, SOURCES_ALL, newest);
-
-    if (newest_ns > b->unwatched_ns && newest_ns / 1000000 <= clock_ms(CLOCK_REALTIME) &&
-        !sources_is_ignored_by_git(newest))
-        want_commands(b, newest);
-    b->unwatched_ns = 0;
-}
-
-int builds_poll(project *proj)
-{
-    builds *b = proj->builds;
-
-    if (b && b->unwatched_ns != 0) {
-        find_unwatched_save(b);
-        return 1;
+        if (is_concerned(&all->each[i], owner) && (b->result != BUILD_NOT_RUN || b->is_running))
+            b->is_wanted = 1;
     }
-    if (!b || !b->running)
-        return 0;
-    b->has_ended = b->job.has_ended;
-    return b->has_ended;
 }
 
-/* is_repeat: the previous round has just ended. */
-static void start_round(project *proj, int is_repeat)
+void commands_take_changes(pipeline *p)
 {
-    builds *b = proj->builds;
+    int is_command_running = p->builds.n_running > 0 && p->builds.running[0]->kind == &command_kind;
+    text_set saved = TEXT_SET_EMPTY;
+    const char *path;
+    size_t index = 0;
 
-    if (!start_next(proj, b->commands))
-        return;
-    b->round++;
-    b->n_repeats = is_repeat ? b->n_repeats + 1 : 0;
-    if (b->n_repeats == REPEATS_MAX)
-        log_line(LI_LOG_WARN,
-                 "--build: sources have changed during %d builds in a row, so changes during this one are ignored. "
-                 "If a command generates them, add them to .gitignore",
-                 REPEATS_MAX);
-}
-
-static void want_commands_for_edits(builds *b, const cJSON *saved)
-{
-    cJSON *edits = cJSON_CreateArray();
-    const cJSON *each;
-
-    cJSON_ArrayForEach(each, saved) {
-        if (!is_edit(b, each->string))
-            continue;
-        if (!each->string[0] || !lii_doc_append(edits, cJSON_CreateString(each->string)))
-            want_commands(b, each->string);
+    if (p->commands)
+        edits_find(&p->commands->edits, &p->changes.sources, is_command_running || p->phase == PIPELINE_STARTING,
+                   &saved);
+    set_clear(&p->changes.sources);
+    while ((path = set_next(&saved, &index)) != NULL) {
+        want_commands(p->commands, path);
+        builds_note_save(p);
     }
-    sources_drop_ignored_by_git(edits);
-    cJSON_ArrayForEach(each, edits)
-        want_commands(b, each->valuestring);
-    cJSON_Delete(edits);
-}
-
-void builds_work(project *proj, const cJSON *saved)
-{
-    builds *b = proj->builds;
-    int has_ended;
-
-    if (!b)
-        return;
-    has_ended = b->has_ended;
-    want_commands_for_edits(b, saved);
-    if (has_ended)
-        start_next(proj, finish(proj));
-    if (!b->running)
-        start_round(proj, has_ended);
+    set_clear(&saved);
 }

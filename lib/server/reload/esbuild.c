@@ -8,18 +8,7 @@
 
 #include "server/reload/pipeline.h"
 
-enum { ERROR_FILES_MAX = 100 };
-
-int esbuild_find_above(const char *folder, const char *name, char out[PATH_TEXT])
-{
-    size_t len;
-
-    for (len = strlen(folder) + 1; len-- > 0;)
-        if (strchr("/", folder[len]) && snprintf(out, PATH_TEXT, "%.*s/%s", (int)len, folder, name) < PATH_TEXT &&
-            access(out, F_OK) == 0)
-            return 1;
-    return 0;
-}
+enum { EXTENDS_DEPTH_MAX = 20 };
 
 static cJSON *read_package_of(const char *command)
 {
@@ -108,7 +97,7 @@ static int is_passed_on(const char *option)
 static char **add_dependencies(char **arguments, const char *source)
 {
     char path[PATH_TEXT];
-    cJSON *package = esbuild_find_above(source, "package.json", path) ? read_json_file(path) : NULL;
+    cJSON *package = sources_find_above(source, "package.json", path) ? read_json_file(path) : NULL;
     const cJSON *each;
 
     cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(package, "dependencies"))
@@ -171,46 +160,175 @@ char **esbuild_make_arguments(const cJSON *code, const cJSON *input, const char 
     return arguments;
 }
 
+/* ---- the settings */
+
+static void add_tsconfig(text_set *paths, const char *path, int depth);
+
+/* The name is a path or a package, and may lack ".json". Installed packages are not watched, but linked ones are. */
+static void add_extended(text_set *paths, const char *config, const char *name, int depth)
+{
+    static const char *const endings[] = { ".json", "/tsconfig.json", "" };
+    char folder[PATH_TEXT], below[PATH_TEXT], path[2 * PATH_TEXT], real[PATH_MAX];
+
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(config, '/') - config), config);
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        snprintf(below, sizeof below, "node_modules/%.2000s%s", name, endings[i]);
+        if (name[0] == '.' || name[0] == '/')
+            snprintf(path, sizeof path, "%s/%.2000s%s", name[0] == '/' ? "" : folder, name, endings[i]);
+        else if (!sources_find_above(folder, below, path))
+            continue;
+        if (!realpath(path, real))
+            continue;
+        if (!strstr(real, "/node_modules/"))
+            add_tsconfig(paths, real, depth + 1);
+        return;
+    }
+}
+
+/* The file may have comments and trailing commas, so only the value of "extends" is parsed. It is a name or a list. */
+static void add_tsconfig(text_set *paths, const char *path, int depth)
+{
+    static const char member[] = "\"extends\":";
+    const char *why, *at;
+    size_t len;
+    char *text;
+
+    if (!set_add(paths, path) || depth > EXTENDS_DEPTH_MAX)
+        return;
+    text = lii_file_read(path, &len, &why);
+    if (!text)
+        return;
+    cJSON_Minify(text);
+    at = strstr(text, member);
+    if (at)
+        at += strlen(member);
+    while (at) {
+        cJSON *name = cJSON_ParseWithOpts(at + strspn(at, "[,"), &at, 0);
+        int is_name = cJSON_IsString(name);
+
+        if (is_name)
+            add_extended(paths, path, name->valuestring, depth);
+        cJSON_Delete(name);
+        if (!is_name || strncmp(at, ",\"", 2) != 0)
+            break;
+    }
+    free(text);
+}
+
+/* esbuild applies the nearest of these files to each source. */
+static void add_nearest_settings(text_set *paths, const char *folder)
+{
+    char path[PATH_TEXT];
+
+    if (sources_find_above(folder, "package.json", path))
+        set_add(paths, path);
+    if (sources_find_above(folder, "tsconfig.json", path) || sources_find_above(folder, "jsconfig.json", path))
+        add_tsconfig(paths, path, 0);
+}
+
+void esbuild_add_settings(text_set *paths, const char *source, char *const *arguments)
+{
+    static const char *const locks[] = { "package-lock.json", "yarn.lock", "pnpm-lock.yaml" };
+    static const char option[] = "--tsconfig=";
+    char path[2 * PATH_TEXT];
+
+    add_nearest_settings(paths, source);
+    snprintf(path, sizeof path, "%s/tsconfig.json", source);
+    set_add(paths, path); /* it may be created */
+    for (size_t i = 0; i < sizeof locks / sizeof locks[0]; i++)
+        if (sources_find_above(source, locks[i], path))
+            set_add(paths, path);
+    for (; *arguments; arguments++) {
+        const char *name = *arguments + strlen(option);
+
+        if (strncmp(*arguments, option, strlen(option)) != 0)
+            continue;
+        snprintf(path, sizeof path, "%s/%.4000s", name[0] == '/' ? "" : source, name);
+        add_tsconfig(paths, path, 0);
+    }
+}
+
 /* ---- the inputs */
 
-/* name is relative to the folder in which esbuild has run. Installed packages are too many to watch. */
-static void add_file(cJSON *paths, const char *source, const char *name, size_t len)
+/* name is relative to the folder in which esbuild has run. Returns 0 if there is no such file. */
+static int resolve_name(const char *source, const char *name, size_t len, char real[PATH_MAX])
 {
     char path[2 * PATH_TEXT];
 
-    if (memmem(name, len, "node_modules/", 13))
-        return;
     snprintf(path, sizeof path, "%s/%.*s", name[0] == '/' ? "" : source, (int)len, name);
-    if (access(path, F_OK) == 0)
-        lii_doc_append(paths, cJSON_CreateString(path));
+    return realpath(path, real) != NULL;
 }
 
-void esbuild_add_inputs(cJSON *paths, const char *source, const char *metafile)
+/* An import with a variable, such as require(`./lang/${name}.json`), includes any new file that matches. The metafile
+ * has it as a pattern with stars. */
+static void add_pattern_folders(text_set *paths, const char *folder, const cJSON *input)
+{
+    const cJSON *each;
+    char real[PATH_MAX];
+
+    cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(input, "imports")) {
+        const char *pattern = member_text(each, "path");
+        const char *star = strchr(pattern, '*');
+        const char *slash = star ? memrchr(pattern, '/', (size_t)(star - pattern)) : NULL;
+
+        if (slash && resolve_name(folder, pattern, (size_t)(slash - pattern), real))
+            set_add(paths, real);
+    }
+}
+
+/* Installed packages are too many to watch. */
+void esbuild_add_inputs(text_set *paths, const char *source, const char *metafile)
 {
     cJSON *document = read_json_file(metafile);
+    text_set folders = TEXT_SET_EMPTY;
+    char path[2 * PATH_TEXT], real[PATH_MAX];
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(document, "inputs"))
-        if (each->string)
-            add_file(paths, source, each->string, strlen(each->string));
+    cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(document, "inputs")) {
+        const char *name = each->string;
+
+        if (!name || strstr(name, "node_modules/") || !resolve_name(source, name, strlen(name), real))
+            continue;
+        snprintf(path, sizeof path, "%s/%.4000s", name[0] == '/' ? "" : source, name);
+        set_add(paths, path);
+        *strrchr(real, '/') = '\0';
+        if (set_add(&folders, real))
+            add_nearest_settings(paths, real);
+        add_pattern_folders(paths, real, each);
+    }
+    set_clear(&folders);
     cJSON_Delete(document);
 }
 
-/* A message has its location on a line of its own, such as "    ../lib/a.ts:3:7:". */
-void esbuild_add_error_files(cJSON *paths, const char *source, const lii_buf *output)
+/* ---- the messages */
+
+static const char *next_line(const char *line)
 {
-    size_t at = 0;
-    int n = 0;
+    line += strcspn(line, "\n");
+    return *line ? line + 1 : line;
+}
 
-    while (at < output->len && n < ERROR_FILES_MAX) {
-        const char *line = output->data + at;
-        const char *end = memchr(line, '\n', output->len - at);
-        size_t len = end ? (size_t)(end - line) : output->len - at;
+/* A message begins at the left margin, and its other lines are indented or empty. Its first location is on a line such as
+ * "    ../lib/a.ts:3:7:", whose path depends on the bundle's folder. */
+size_t esbuild_read_message(const char *output, const char *source, text_set *paths, uint64_t *hash)
+{
+    const char *line = next_line(output);
+    int is_located = 0;
+    char real[PATH_MAX];
 
-        at += len + 1;
-        if (len < 10 || memcmp(line, "    ", 4) != 0 || line[4] == ' ' || line[len - 1] != ':')
+    *hash = lii_hash(output, (size_t)(line - output));
+    for (; line[0] == ' ' || line[0] == '\n'; line = next_line(line)) {
+        size_t len = strcspn(line, "\n");
+        size_t name_end = strcspn(line, ":\n");
+
+        if (is_located || strspn(line, " ") != 4 || line[len - 1] != ':')
             continue;
-        add_file(paths, source, line + 4, strcspn(line + 4, ":"));
-        n++;
+        is_located = resolve_name(source, line + 4, name_end - 4, real);
+        if (!is_located)
+            continue;
+        *hash += 31 * lii_hash(real, strlen(real)) + lii_hash(line + name_end, len - name_end);
+        if (!strstr(real, "/node_modules/"))
+            set_add(paths, real);
     }
+    return (size_t)(line - output);
 }

@@ -1,5 +1,4 @@
 /* snapshot.c - compares the status of files with that of the previous scan; see snapshot.h. */
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,15 +60,18 @@ static int is_log(const char *path, const struct stat *info)
 
 /* A folder's own time says only that its entries have changed, which may be ignored ones. The status of a log is
  * constant too. */
+static file_status to_status(const char *path, const struct stat *info)
+{
+    if (S_ISDIR(info->st_mode) || is_log(path, info))
+        return (file_status){ info->st_mode & S_IFMT, 0, 0 };
+    return (file_status){ info->st_mode & S_IFMT, (uint64_t)info->st_size, sources_time_ns(&info->st_mtim) };
+}
+
 static file_status read_status(const char *path)
 {
     struct stat info;
 
-    if (lstat(path, &info) != 0)
-        return (file_status){ 0, 0, 0 };
-    if (S_ISDIR(info.st_mode) || is_log(path, &info))
-        return (file_status){ info.st_mode & S_IFMT, 0, 0 };
-    return (file_status){ info.st_mode & S_IFMT, (uint64_t)info.st_size, sources_time_ns(&info.st_mtim) };
+    return lstat(path, &info) == 0 ? to_status(path, &info) : (file_status){ 0, 0, 0 };
 }
 
 /* Returns NULL if memory runs out. */
@@ -89,8 +91,8 @@ static entry *add_entry(snapshot *s, const char *path)
     return e;
 }
 
-/* was_looked_for: the previous scan would have seen the path. */
-static void compare(snapshot *s, const char *path, int was_looked_for)
+/* was_looked_for: the previous scan would have seen the path. info is NULL if it is not known yet. */
+static void compare(snapshot *s, const char *path, const struct stat *info, int was_looked_for)
 {
     entry *e = lii_table_get(&s->entries, path, strlen(path));
     file_status status;
@@ -103,7 +105,7 @@ static void compare(snapshot *s, const char *path, int was_looked_for)
         e = add_entry(s, path);
     if (!e)
         return;
-    status = read_status(path);
+    status = info ? to_status(path, info) : read_status(path);
     if (was_looked_for && memcmp(&status, &e->status, sizeof status) != 0)
         s->changed(s->user, path);
     e->status = status;
@@ -112,18 +114,17 @@ static void compare(snapshot *s, const char *path, int was_looked_for)
 
 void snapshot_add_path(snapshot *s, const char *path)
 {
-    compare(s, path, 0);
+    compare(s, path, NULL, 0);
 }
 
 void snapshot_add_folder(snapshot *s, const char *path)
 {
-    char below[PATH_MAX + 300];
-    DIR *listing = opendir(path);
-    const struct dirent *each;
+    char below[PATH_MAX + 2];
     entry *folder;
     int was_listed;
+    walk w;
 
-    if (!listing)
+    if (walk_open(&w, path) < 0)
         return;
     snprintf(below, sizeof below, "%s/", path);
     folder = lii_table_get(&s->entries, below, strlen(below));
@@ -132,12 +133,10 @@ void snapshot_add_folder(snapshot *s, const char *path)
         folder = add_entry(s, below);
     if (folder)
         folder->scan = s->scan;
-    while ((each = readdir(listing)) != NULL) {
-        snprintf(below, sizeof below, "%s/%s", path, each->d_name);
-        if (!watch_is_ignored(each->d_name))
-            compare(s, below, was_listed);
-    }
-    closedir(listing);
+    while (walk_next(&w))
+        if (!watch_is_ignored(w.name))
+            compare(s, w.path, w.is_link || w.error ? NULL : &w.info, was_listed);
+    walk_close(&w);
 }
 
 /* An entry that this scan has not seen was deleted, or is not watched any more. */

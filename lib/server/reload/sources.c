@@ -1,6 +1,5 @@
-/* sources.c - tells the sources of a build from its output, by the conventions of the usual build tools. build.c,
- * stale.c and watch.c call it. */
-#include <dirent.h>
+/* sources.c - tells the sources of a build from its output, by the conventions of the usual build tools. The other files of
+ * this folder call it. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +10,31 @@
 #include "base/file.h"
 #include "server/reload/pipeline.h"
 
-enum { DEPTH_MAX = 40, ENTRIES_MAX = 100000 };
+enum { ENTRIES_MAX = 100000 };
+
+uint64_t sources_now_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME_COARSE, &now);
+    return sources_time_ns(&now);
+}
+
+int sources_is_in_folder(const char *path, const char *folder)
+{
+    return folder && strncmp(path, folder, strlen(folder)) == 0 && strchr("/", path[strlen(folder)]);
+}
+
+int sources_find_above(const char *folder, const char *name, char out[PATH_TEXT])
+{
+    size_t len;
+
+    for (len = strlen(folder) + 1; len-- > 0;)
+        if (strchr("/", folder[len]) && snprintf(out, PATH_TEXT, "%.*s/%s", (int)len, folder, name) < PATH_TEXT &&
+            access(out, F_OK) == 0)
+            return 1;
+    return 0;
+}
 
 /* The list has a space before and after each word. */
 static int is_listed(const char *list, const char *word)
@@ -102,125 +125,67 @@ int sources_is_ignored_below(const char *path, size_t root_len)
     return 0;
 }
 
-/* git prints the ignored paths in the order given. One with a character that it has to quote is not recognized. */
-static void drop_listed(cJSON *paths, const char *lines)
-{
-    cJSON *each, *next;
-
-    for (each = paths->child; each; each = next) {
-        size_t len = strlen(each->valuestring);
-        const char *end = strchr(lines, '\n');
-
-        next = each->next;
-        while (end && lines[0] != '/') { /* a quoted path, or a warning */
-            lines = end + 1;
-            end = strchr(lines, '\n');
-        }
-        if (!end || (size_t)(end - lines) != len || memcmp(lines, each->valuestring, len) != 0)
-            continue;
-        lines = end + 1;
-        cJSON_Delete(cJSON_DetachItemViaPointer(paths, each));
-    }
-}
-
-/* Without git, or outside a repository, no file is ignored. */
-void sources_drop_ignored_by_git(cJSON *paths)
-{
-    char git[PATH_TEXT];
-    size_t size = PATH_TEXT; /* for warnings */
-    machine_program program;
-    const cJSON *each;
-    char **arguments;
-    char *lines;
-
-    if (!paths || !paths->child || !machine_find("git", git))
-        return;
-    arguments = list_add(list_add(list_add(list_new(), "%s", git), "-c"), "core.quotePath=false");
-    arguments = list_add(arguments, "check-ignore");
-    cJSON_ArrayForEach(each, paths) {
-        arguments = list_add(arguments, "%s", each->valuestring);
-        size += strlen(each->valuestring) + 1;
-    }
-    lines = malloc(size);
-    if (arguments && lines && machine_start(arguments, &program) == 0) {
-        machine_wait_for_lines(&program, lines, size);
-        drop_listed(paths, lines);
-    }
-    free(lines);
-    list_free(arguments);
-}
-
-int sources_is_ignored_by_git(const char *path)
-{
-    cJSON *paths = cJSON_CreateStringArray(&path, 1);
-    int is_ignored;
-
-    sources_drop_ignored_by_git(paths);
-    is_ignored = paths && !paths->child;
-    cJSON_Delete(paths);
-    return is_ignored;
-}
-
 int sources_is_source(const char *path, const char *extensions)
 {
     return is_listed(extensions, extension_of(path)) ||
            is_listed(" go.mod Cargo.toml pom.xml Makefile tsconfig.json serverless.yml ", name_of(path));
 }
 
-/* ---- the newest file */
+/* ---- the files of a folder */
+
+typedef void file_visitor(void *user, const char *path, const struct stat *info);
+
+/* Without is_output, hidden files and the output of builds are left out. */
+static void each_file(const char *folder, int is_output, file_visitor *visit, void *user)
+{
+    unsigned n_entries = 0;
+    walk w;
+
+    walk_open(&w, folder);
+    while (n_entries++ < ENTRIES_MAX && walk_next(&w)) {
+        if (w.is_link || watch_is_ignored(w.name) || (!is_output && sources_is_ignored(w.path)))
+            continue;
+        if (S_ISDIR(w.info.st_mode))
+            walk_enter(&w);
+        else if (S_ISREG(w.info.st_mode))
+            visit(user, w.path, &w.info);
+    }
+    walk_close(&w);
+}
+
+void sources_each(const char *folder, file_visitor *visit, void *user)
+{
+    each_file(folder, 0, visit, user);
+}
 
 typedef struct newest_search {
     const char *extensions;
-    char path[PATH_MAX]; /* of the current file or folder */
     char *newest;
     uint64_t newest_ns;
-    unsigned n_entries;
 } newest_search;
 
-static void search_path(newest_search *s, int depth);
-
-static void search_folder(newest_search *s, int depth)
+static void consider_file(void *user, const char *path, const struct stat *info)
 {
-    size_t len = strlen(s->path);
-    DIR *listing = opendir(s->path);
-    const struct dirent *each;
+    newest_search *s = user;
 
-    if (!listing)
+    if (sources_time_ns(&info->st_mtim) <= s->newest_ns || (s->extensions && !sources_is_source(path, s->extensions)))
         return;
-    while (s->n_entries++ < ENTRIES_MAX && (each = readdir(listing)) != NULL) {
-        if (each->d_type == DT_LNK || watch_is_ignored(each->d_name))
-            continue;
-        if ((size_t)snprintf(s->path + len, PATH_MAX - len, "/%s", each->d_name) >= PATH_MAX - len)
-            continue;
-        if (!s->extensions || !sources_is_ignored(s->path))
-            search_path(s, depth + 1);
-    }
-    closedir(listing);
-}
-
-static void search_path(newest_search *s, int depth)
-{
-    struct stat info;
-
-    if (depth > DEPTH_MAX || stat(s->path, &info) != 0)
-        return;
-    if (S_ISDIR(info.st_mode)) {
-        search_folder(s, depth);
-        return;
-    }
-    if (sources_time_ns(&info.st_mtim) <= s->newest_ns || (s->extensions && !sources_is_source(s->path, s->extensions)))
-        return;
-    s->newest_ns = sources_time_ns(&info.st_mtim);
-    strcpy(s->newest, s->path);
+    s->newest_ns = sources_time_ns(&info->st_mtim);
+    snprintf(s->newest, PATH_MAX, "%s", path);
 }
 
 uint64_t sources_find_newest(const char *path, const char *extensions, char newest[PATH_MAX])
 {
     newest_search s = { .extensions = extensions, .newest = newest };
+    struct stat info;
 
     newest[0] = '\0';
-    snprintf(s.path, sizeof s.path, "%s", path);
-    search_path(&s, 0);
+    if (stat(path, &info) != 0)
+        return 0;
+    if (S_ISDIR(info.st_mode))
+        each_file(path, !extensions, consider_file, &s);
+    else
+        consider_file(&s, path, &info);
     return s.newest_ns;
 }
 

@@ -21,11 +21,6 @@ typedef struct stale_check {
     char key[];         /* the sources and the output, each with its NUL */
 } stale_check;
 
-typedef struct stale_checks {
-    lii_table by_key;
-    uint64_t due_ms;
-} stale_checks;
-
 /* ---- which code is the output of a build */
 
 typedef struct origin {
@@ -36,12 +31,12 @@ typedef struct origin {
 /* `sam build` writes its template last. The server may have been given that template. */
 static int is_of_sam(const li_project_code *location, origin *o)
 {
-    const char *build = strstr(location->folder, "/.aws-sam/build/");
+    const char *output = strstr(location->folder, "/.aws-sam/build/");
     int len;
 
-    if (!build)
+    if (!output)
         return 0;
-    len = (int)(build - location->folder);
+    len = (int)(output - location->folder);
     if (strcmp(location->source, location->folder) == 0)
         snprintf(o->sources, sizeof o->sources, "%.*s", len, location->folder);
     else
@@ -106,12 +101,12 @@ static int is_in_framework_output(const char *folder, const char *template, cons
     return lii_path_resolve(template, o->output) == NULL;
 }
 
-static int is_of_framework(const project *proj, const char *code, origin *o)
+static int is_of_framework(const pipeline *p, const char *code, origin *o)
 {
     const char *folder, *template;
     size_t i;
 
-    for (i = 0; (folder = li_private_project_get_root(proj->templates, i, &template)) != NULL; i++)
+    for (i = 0; (folder = li_private_project_get_root(p->proj->templates, i, &template)) != NULL; i++)
         if (is_in_framework_output(folder, template, code, o))
             return 1;
     return 0;
@@ -141,7 +136,7 @@ static int is_compiled_in_place(const cJSON *input, const char *folder, origin *
     return sources_find_executable(input, folder, o->output) && lii_file_begins_with(o->output, "\177ELF");
 }
 
-static int find_origin(const project *proj, const cJSON *input, const li_project_code *location, origin *o)
+static int find_origin(const pipeline *p, const cJSON *input, const li_project_code *location, origin *o)
 {
     const char *code = location->zip[0] ? location->zip : location->folder;
 
@@ -149,82 +144,110 @@ static int find_origin(const project *proj, const cJSON *input, const li_project
     o->advice = "Build it again, or let the server do that with --build COMMAND";
     if (!code[0] || location->missing[0])
         return 0;
-    if (is_of_sam(location, o) || is_of_framework(proj, code, o))
+    if (is_of_sam(location, o) || is_of_framework(p, code, o))
         return 1;
     return is_in_output_folder(code, o) || is_compiled_in_place(input, location->folder, o);
 }
 
+/* A Node.js package is compiled if it runs a file outside its folder src, or else one that TypeScript writes. */
+static int find_package_origin(const char *folder, origin *o)
+{
+    char entry[PATH_MAX], config[PATH_MAX + 20];
+    size_t len = strlen(folder);
+
+    if (!packages_find_entry(folder, entry) || !sources_is_in_folder(entry, folder) || !entry[len])
+        return 0;
+    if (!sources_is_source(entry, " .js .mjs .cjs "))
+        return 0;
+    o->advice = "Build that package again, or let the server do that with --build COMMAND";
+    snprintf(o->output, sizeof o->output, "%.*s", (int)(len + 1 + strcspn(entry + len + 1, "/")), entry);
+    snprintf(o->sources, sizeof o->sources, "%.4000s/src", folder);
+    o->extensions = SOURCES_ALL;
+    if (strchr(entry + len + 1, '/') && strcmp(o->sources, o->output) != 0 && lii_file_exists(o->sources, NULL))
+        return 1;
+    snprintf(o->sources, sizeof o->sources, "%s", folder);
+    snprintf(config, sizeof config, "%s/tsconfig.json", folder);
+    o->extensions = " .ts .tsx .mts .cts ";
+    return lii_file_exists(config, NULL) || sources_is_ignored(entry);
+}
+
 /* ---- the checks */
 
-static stale_check *next_check(const project *proj, size_t *index)
+static stale_check *next_check(const pipeline *p, size_t *index)
 {
-    lii_table_slot *slot = proj->stale ? lii_table_next(&proj->stale->by_key, index) : NULL;
-
-    ++*index;
-    return slot ? slot->value : NULL;
+    return table_next(&p->stale_checks, index);
 }
 
 /* A check that a deployment has not added again is freed by the next one. */
-void stale_forget_code(project *proj)
+void stale_forget_code(pipeline *p)
 {
     stale_check *check;
     size_t index = 0;
 
-    while ((check = next_check(proj, &index)) != NULL) {
+    while ((check = next_check(p, &index)) != NULL) {
         if (check->is_current) {
             check->is_current = 0;
             continue;
         }
-        lii_table_remove(&proj->stale->by_key, check->key, strlen(check->key) + 1 + strlen(check->output));
+        lii_table_remove(&p->stale_checks, check->key, strlen(check->key) + 1 + strlen(check->output));
         free(check);
     }
 }
 
 /* Returns NULL if memory ran out. */
-static stale_check *find_check(project *proj, const origin *o)
+static stale_check *find_check(pipeline *p, const origin *o)
 {
     char key[2 * PATH_MAX];
     size_t len = (size_t)snprintf(key, sizeof key, "%s%c%s", o->sources, '\0', o->output);
     stale_check *check;
 
-    if (!proj->stale) {
-        proj->stale = calloc(1, sizeof *proj->stale);
-        if (!proj->stale)
-            return NULL;
-        lii_table_init(&proj->stale->by_key, &lii_malloc_allocator);
-    }
-    check = lii_table_get(&proj->stale->by_key, key, len);
-    if (check || lii_table_reserve(&proj->stale->by_key, 1) != LI_OK)
+    check = lii_table_get(&p->stale_checks, key, len);
+    if (check || lii_table_reserve(&p->stale_checks, 1) != LI_OK)
         return check;
     check = calloc(1, sizeof *check + len + 1);
     if (!check)
         return NULL;
-    lii_table_put(&proj->stale->by_key, memcpy(check->key, key, len), len, check, NULL);
+    lii_table_put(&p->stale_checks, memcpy(check->key, key, len), len, check, NULL);
     check->output = check->key + strlen(check->key) + 1;
     return check;
 }
 
-void stale_add_code(project *proj, const char *id, const cJSON *input, const li_project_code *location)
+static void add_check(pipeline *p, const char *id, const origin *o)
 {
-    origin o;
-    stale_check *check = find_origin(proj, input, location, &o) ? find_check(proj, &o) : NULL;
+    stale_check *check = find_check(p, o);
 
     if (!check || check->is_current)
         return;
     check->is_current = 1;
-    check->extensions = o.extensions;
-    check->advice = o.advice;
+    check->extensions = o->extensions;
+    check->advice = o->advice;
     snprintf(check->id, sizeof check->id, "%s", id);
 }
 
-void stale_watch(project *proj)
+void stale_add_code(pipeline *p, const char *id, const cJSON *input, const li_project_code *location)
+{
+    origin o;
+
+    if (find_origin(p, input, location, &o))
+        add_check(p, id, &o);
+}
+
+void stale_add_package(pipeline *p, const char *id, const char *folder)
+{
+    origin o;
+
+    if (find_package_origin(folder, &o))
+        add_check(p, id, &o);
+}
+
+void stale_watch(pipeline *p)
 {
     const stale_check *check;
     size_t index = 0;
 
-    while ((check = next_check(proj, &index)) != NULL)
+    while ((check = next_check(p, &index)) != NULL)
         if (check->is_current)
-            watch_sources(proj, check->key);
+            watch_want(p->watch, WATCH_SOURCES, check->key, check->key);
 }
 
 static void run_check(stale_check *check)
@@ -240,28 +263,21 @@ static void run_check(stale_check *check)
     log_line(LI_LOG_WARN, "%s runs old code: %s is newer than its build. %s", check->id, newest, check->advice);
 }
 
-/* At the start, nothing was just saved. */
-void stale_check_soon(project *proj)
+void stale_check_soon(pipeline *p)
 {
-    if (proj->stale)
-        proj->stale->due_ms = clock_ms(CLOCK_MONOTONIC) + (proj->watch ? DELAY_MS : 0);
+    if (p->stale_checks.count > 0)
+        p->stale_due_ms = clock_ms(CLOCK_MONOTONIC) + DELAY_MS;
 }
 
-uint64_t stale_get_due_ms(const project *proj)
+void stale_work(pipeline *p)
 {
-    return proj->stale ? proj->stale->due_ms : 0;
-}
-
-void stale_work(project *proj)
-{
-    uint64_t due_ms = stale_get_due_ms(proj);
     stale_check *check;
     size_t index = 0;
 
-    if (due_ms == 0 || clock_ms(CLOCK_MONOTONIC) < due_ms)
+    if (p->stale_due_ms == 0 || clock_ms(CLOCK_MONOTONIC) < p->stale_due_ms)
         return;
-    proj->stale->due_ms = 0;
-    while ((check = next_check(proj, &index)) != NULL)
+    p->stale_due_ms = 0;
+    while ((check = next_check(p, &index)) != NULL)
         if (check->is_current)
             run_check(check);
 }

@@ -1,4 +1,4 @@
-/* watch.c - finds out with inotify which code and which templates of a project have changed, for reload.c.
+/* watch.c - finds out with inotify which of a project's files have changed, for reload.c.
  * watch_paths.c decides what is watched.
  *
  * Events are read by the main loop, and by the thread of the runtimes just before a function's response is passed on. A
@@ -16,7 +16,15 @@
 
 #include "server/reload/watch.h"
 
-enum { GATHER_MS = 100, GATHER_INPUTS_MS = 20, WARNINGS_MAX = 100, SAVED_MAX = 1000 };
+enum { GATHER_MS = 100, GATHER_INPUTS_MS = 20, WARNINGS_MAX = 100, SOURCES_MAX = 100000 };
+
+/* A change of one path. */
+typedef struct file_event {
+    const char *path; /* without links */
+    int is_layout;    /* it is a folder or a link, so there may be other folders to watch */
+    int is_link;
+    int is_template;
+} file_event;
 
 static int is_program(const char *name)
 {
@@ -32,15 +40,19 @@ static int is_program(const char *name)
 /* The name of a function of this subject that is running now, or NULL. */
 static const char *find_running(watch *w, const subject *s)
 {
-    generation *g = generation_take(w->context);
     li_metrics metrics = LI_METRICS_INIT;
-    const cJSON *each = s->functions && w->is_any_running ? s->functions->child : NULL;
+    const char *name;
+    size_t index = 0;
+    generation *g;
 
-    while (each && (li_metrics_get(g->engine, each->valuestring, LI_Z, &metrics) != LI_OK ||
-                    metrics.concurrent_executions == 0))
-        each = each->next;
+    if (!w->is_any_running)
+        return NULL;
+    g = generation_take(w->context);
+    while ((name = set_next(&s->functions, &index)) != NULL)
+        if (li_metrics_get(g->engine, name, LI_Z, &metrics) == LI_OK && metrics.concurrent_executions > 0)
+            break;
     g->n_requests--;
-    return each ? each->valuestring : NULL;
+    return name;
 }
 
 /* inotify does not say who wrote a file. Any file but a program is taken for the work of a function that is running
@@ -51,69 +63,130 @@ static int is_written_by_function(watch *w, const subject *s, const char *path)
 
     if (!is_program(strrchr(path, '/') + 1) && !w->is_building)
         function = find_running(w, s);
-    if (function && cJSON_GetArraySize(w->written) < WARNINGS_MAX &&
-        !cJSON_GetObjectItemCaseSensitive(w->written, path)) {
-        lii_doc_add_bool(w->written, path, 1);
+    if (function && w->written.table.count < WARNINGS_MAX && set_add(&w->written, path))
         log_line(
             LI_LOG_WARN,
             "%s changed while %s was running, so it does not cause a reload. On AWS the code's folder is read-only: "
             "a function must write to /tmp",
             path, function);
-    }
     return function != NULL;
 }
 
-void watch_add_key(cJSON **object, const char *key)
+/* ---- from a path to the changes */
+
+static void make_due(watch *w, unsigned delay_ms)
 {
-    if (!*object)
-        *object = cJSON_CreateObject();
-    if (!cJSON_GetObjectItemCaseSensitive(*object, key) && !lii_doc_add_bool(*object, key, 1))
-        log_line(LI_LOG_WARN, "out of memory: a changed file is not reloaded; save it again");
+    if (w->due_ms != 0)
+        return;
+    w->due_ms = clock_ms(CLOCK_MONOTONIC) + delay_ms;
+    eventfd_write(w->context->wake_fd, 1);
 }
 
-/* path is "" if it is not known. */
 static void note_change(watch *w, const subject *s, const char *path)
 {
-    if (s->is_sources && !s->is_inputs)
-        watch_add_key(&w->saved, cJSON_GetArraySize(w->saved) < SAVED_MAX ? path : "");
-    else
-        watch_add_key(&w->changed, s->path);
-    if (s->is_inputs || (s->is_sources && w->context->options.n_builds > 0))
-        w->context->is_build_due = 1;
-    if (w->due_ms == 0) {
-        w->due_ms = clock_ms(CLOCK_MONOTONIC) + (s->is_inputs ? GATHER_INPUTS_MS : GATHER_MS);
-        eventfd_write(w->context->wake_fd, 1);
+    changes *c = &w->changes;
+    int is_for_bundle = s->purpose == WATCH_INPUT || s->purpose == WATCH_REPAIR;
+
+    switch (s->purpose) {
+    case WATCH_TEMPLATE:
+        c->has_templates = 1;
+        break;
+    case WATCH_SAM_BUILD:
+        c->has_sam_build = 1;
+        break;
+    case WATCH_INPUT:
+        set_add(&c->bundles, s->key);
+        break;
+    case WATCH_REPAIR:
+        c->has_repair = 1;
+        break;
+    case WATCH_SOURCES:
+        set_add(&c->sources, c->sources.table.count < SOURCES_MAX ? path : s->key);
+        break;
+    default:
+        set_add(&c->code, s->key);
     }
+    if (is_for_bundle || (s->purpose == WATCH_SOURCES && w->context->options.n_builds > 0))
+        w->context->is_build_due = 1;
+    make_due(w, is_for_bundle ? GATHER_INPUTS_MS : GATHER_MS);
 }
 
 /* The path is in a tree of this subject, whose own path has root_len bytes. */
-static int is_change_in_tree(watch *w, const subject *s, const char *path, size_t root_len, int is_template)
+static int is_in_extent(const subject *s, const char *path, size_t root_len)
 {
-    if (s->is_sources)
-        return !sources_is_ignored_below(path, root_len);
-    return !is_template && !is_written_by_function(w, s, path);
+    if (s->purpose == WATCH_NODE_PACKAGE)
+        return !strstr(path + root_len, "/.");
+    return watch_find_extent(s->purpose) == EXTENT_ALL || !sources_is_ignored_below(path, root_len);
 }
 
-/* A template is not part of the code, even if it is in the code's folder. */
-static void note_path(void *user, const char *path)
+/* A template is not part of the code, even if it is in the code's folder. Functions do not create links. */
+static int is_change_in_tree(watch *w, const subject *s, const file_event *event)
 {
-    watch *w = user;
-    const place *p = lii_table_get(&w->places, path, strlen(path));
-    int is_template = p && !p->interests[0].subject->functions && !p->interests[0].subject->is_sources;
-    size_t len, i;
+    if (s->purpose == WATCH_CODE)
+        return !event->is_template && (event->is_link || !is_written_by_function(w, s, event->path));
+    if (s->purpose == WATCH_PYTHON_PACKAGE)
+        return event->is_layout || sources_is_source(event->path, " .py ");
+    return 1;
+}
 
-    for (i = 0; p && i < p->n; i++)
-        note_change(w, p->interests[i].subject, path);
+static void note_place(watch *w, const file_event *event, const char *path);
+
+/* The subject is interested in the first len bytes of the path. */
+static void note_interest(watch *w, subject *s, const file_event *event, const char *path, size_t len)
+{
+    char through_link[PATH_MAX];
+
+    if (s->purpose == WATCH_LINK) {
+        if (s->event == w->n_events)
+            return;
+        s->event = w->n_events;
+        snprintf(through_link, sizeof through_link, "%s%s", s->key, path + len);
+        note_place(w, event, through_link);
+        return;
+    }
+    if (path[len] && !is_in_extent(s, path, len))
+        return;
+    if (event->is_layout)
+        w->has_new_layout = 1;
+    if (!path[len] || is_change_in_tree(w, s, event))
+        note_change(w, s, event->path);
+}
+
+/* The path is that of the event, or leads to it through links. */
+static void note_place(watch *w, const file_event *event, const char *path)
+{
+    const place *p = lii_table_get(&w->places, path, strlen(path));
+
+    for (size_t i = 0; p && i < p->n; i++)
+        note_interest(w, p->interests[i].subject, event, path, strlen(path));
     if (watch_is_ignored(strrchr(path, '/') + 1))
         return;
-    for (len = strlen(path); len-- > 1;) {
-        if (path[len] != '/')
-            continue;
-        p = lii_table_get(&w->places, path, len);
-        for (i = 0; p && i < p->n; i++)
-            if (p->interests[i].is_tree && is_change_in_tree(w, p->interests[i].subject, path, len, is_template))
-                note_change(w, p->interests[i].subject, path);
+    for (size_t len = strlen(path); len-- > 1;) {
+        p = path[len] == '/' ? lii_table_get(&w->places, path, len) : NULL;
+        for (size_t i = 0; p && i < p->n; i++)
+            if (p->interests[i].is_tree)
+                note_interest(w, p->interests[i].subject, event, path, len);
     }
+}
+
+static void note_path(watch *w, file_event event)
+{
+    const place *p = lii_table_get(&w->places, event.path, strlen(event.path));
+
+    event.is_template = p && p->is_template;
+    w->n_events++;
+    note_place(w, &event, event.path);
+}
+
+/* ---- --poll */
+
+/* A path that is gone may have been a folder. */
+static void note_scanned(void *w, const char *path)
+{
+    struct stat info;
+    mode_t type = lstat(path, &info) == 0 ? info.st_mode : 0;
+
+    note_path(w, (file_event){ .path = path, .is_layout = !S_ISREG(type), .is_link = S_ISLNK(type) });
 }
 
 /* Does nothing without --poll. */
@@ -129,58 +202,65 @@ static void scan(watch *w)
     for (index = 0; (slot = lii_table_next(&w->folders, &index)) != NULL; index++) {
         const watched *folder = slot->value;
 
-        if (folder->path && folder->walker)
+        if (folder->path && folder->extent != EXTENT_NONE)
             snapshot_add_folder(w->snapshot, folder->path);
     }
     snapshot_end(w->snapshot);
     w->scan_ms = clock_ms(CLOCK_MONOTONIC) + w->context->options.poll_ms;
 }
 
-void watch_renew(project *proj)
+/* ---- inotify */
+
+/* Events were lost, so anything may have changed. */
+static void note_overflow(watch *w)
 {
-    pthread_mutex_lock(&proj->watch->lock);
-    watch_paths_renew(proj);
-    scan(proj->watch);
-    pthread_mutex_unlock(&proj->watch->lock);
+    w->has_new_layout = 1;
+    for (int i = 0; i < WATCH_LINK; i++) {
+        const subject *s;
+        size_t index = 0;
+
+        while ((s = table_next(&w->subjects[i], &index)) != NULL)
+            note_change(w, s, s->key);
+    }
 }
 
-static int is_link(const char *path)
-{
-    struct stat info;
-
-    return lstat(path, &info) == 0 && (S_ISLNK(info.st_mode) || info.st_nlink > 1);
-}
-
+/* The content of a new file is still to come, unless it is a hard link. */
 static void note_event(watch *w, const struct inotify_event *event)
 {
     const watched *folder = watch_find_folder(w, event->wd);
-    const subject *s;
     char path[2 * PATH_MAX];
+    file_event change = { .path = path };
+    struct stat info = { 0 };
 
     if (event->mask & IN_Q_OVERFLOW)
-        for (s = w->first; s; s = s->next)
-            note_change(w, s, "");
+        note_overflow(w);
     if (!folder || !folder->path || event->len == 0)
         return;
     snprintf(path, sizeof path, "%s/%s", folder->path, event->name);
-    /* The content of a new file is still to come. */
-    if (!(event->mask & IN_CREATE) || event->mask & IN_ISDIR || is_link(path))
-        note_path(w, path);
+    if (event->mask & (IN_CREATE | IN_MOVED_TO) && lstat(path, &info) == 0)
+        change.is_link = S_ISLNK(info.st_mode);
+    change.is_layout = change.is_link || event->mask & IN_ISDIR;
+    if (!(event->mask & IN_CREATE) || change.is_layout || info.st_nlink > 1)
+        note_path(w, change);
 }
 
-/* li_engine_external would be cheaper, but a quick function can write its file before the engine has counted it
- * there. */
+/* li_engine_external would be cheaper, but a quick function can write its file before the engine has counted it there.
+ * No code is watched before there is an engine. */
 static int is_any_running(const watch *w)
 {
-    generation *g = generation_take(w->context);
     li_metrics metrics = LI_METRICS_INIT;
-    int is = li_metrics_get(g->engine, NULL, 0, &metrics) != LI_OK || metrics.concurrent_executions > 0;
+    generation *g;
+    int is;
 
+    if (w->subjects[WATCH_CODE].count == 0)
+        return 0;
+    g = generation_take(w->context);
+    is = li_metrics_get(g->engine, NULL, 0, &metrics) != LI_OK || metrics.concurrent_executions > 0;
     g->n_requests--;
     return is;
 }
 
-static void read_events(void *user)
+void watch_read(void *user)
 {
     union {
         struct inotify_event event;
@@ -199,37 +279,85 @@ static void read_events(void *user)
     pthread_mutex_unlock(&w->lock);
 }
 
-void watch_read(project *proj)
+/* ---- for the pipeline */
+
+watch *watch_new(server_context *context)
 {
-    read_events(proj->watch);
+    watch *w = calloc(1, sizeof *w);
+
+    if (!w)
+        return NULL;
+    w->context = context;
+    w->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    if (w->fd < 0)
+        log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes",
+                 strerror(errno));
+    pthread_mutex_init(&w->lock, NULL);
+    lii_buf_init(&w->wishes, &lii_malloc_allocator);
+    lii_buf_init(&w->next_wishes, &lii_malloc_allocator);
+    lii_table_init(&w->folders, &lii_malloc_allocator);
+    lii_table_init(&w->places, &lii_malloc_allocator);
+    for (int i = 0; i < N_WATCH_PURPOSES; i++)
+        lii_table_init(&w->subjects[i], &lii_malloc_allocator);
+    w->changes = CHANGES_EMPTY;
+    w->written = TEXT_SET_EMPTY;
+    if (context->options.poll_ms > 0)
+        w->snapshot = snapshot_new(note_scanned, w);
+    if (context->options.poll_ms > 0 && !w->snapshot)
+        log_line(LI_LOG_WARN, "out of memory: --poll has no effect");
+    return w;
 }
 
-/* Of two times, which are 0 if nothing is due. */
-static uint64_t earlier(uint64_t a, uint64_t b)
+int watch_get_fd(const watch *w)
 {
-    if (a == 0 || (b != 0 && b < a))
-        return b;
-    return a;
+    return w->fd;
 }
 
-int watch_wait(const project *proj)
+void watch_want(watch *w, watch_purpose purpose, const char *key, const char *path)
 {
-    uint64_t due, now;
+    lii_buf *wishes = &w->next_wishes;
 
-    if (!proj->watch || proj->context->shutdown_phase)
-        return -1;
-    pthread_mutex_lock(&proj->watch->lock);
-    due = earlier(earlier(proj->watch->due_ms, proj->watch->scan_ms), stale_get_due_ms(proj));
-    pthread_mutex_unlock(&proj->watch->lock);
-    if (due == 0)
-        return -1;
-    now = clock_ms(CLOCK_MONOTONIC);
-    return due > now ? (int)(due - now) : 0;
+    if (lii_buf_reserve(wishes, strlen(key) + strlen(path) + 3) != LI_OK) {
+        log_line(LI_LOG_WARN, "out of memory: hot reload does not watch %s", path);
+        return;
+    }
+    lii_buf_add_byte(wishes, (char)purpose);
+    lii_buf_add(wishes, key, strlen(key) + 1);
+    lii_buf_add(wishes, path, strlen(path) + 1);
 }
 
-int watch_work(project *proj)
+/* Events that are still unread belong to the old subjects. */
+void watch_renew(watch *w)
 {
-    watch *w = proj->watch;
+    lii_buf old = w->wishes;
+    int is_same = old.len == w->next_wishes.len &&
+                  (old.len == 0 || memcmp(old.data, w->next_wishes.data, old.len) == 0);
+
+    w->wishes = w->next_wishes;
+    w->next_wishes = old;
+    lii_buf_clear(&w->next_wishes);
+    watch_read(w);
+    pthread_mutex_lock(&w->lock);
+    if (!is_same || w->has_new_layout) {
+        w->has_new_layout = 0;
+        watch_paths_renew(w);
+        scan(w);
+    }
+    pthread_mutex_unlock(&w->lock);
+}
+
+uint64_t watch_get_due_ms(watch *w)
+{
+    uint64_t due_ms;
+
+    pthread_mutex_lock(&w->lock);
+    due_ms = pipeline_earlier(w->due_ms, w->scan_ms);
+    pthread_mutex_unlock(&w->lock);
+    return due_ms;
+}
+
+int watch_is_due(watch *w)
+{
     uint64_t now = clock_ms(CLOCK_MONOTONIC);
     int is_due;
 
@@ -241,81 +369,50 @@ int watch_work(project *proj)
     return is_due;
 }
 
-void watch_set_building(project *proj, int is_building)
+void watch_make_due(watch *w)
 {
-    if (!proj->watch)
-        return;
-    pthread_mutex_lock(&proj->watch->lock);
-    proj->watch->is_building = is_building;
-    if (is_building)
-        proj->context->is_build_due = 1;
-    pthread_mutex_unlock(&proj->watch->lock);
-}
-
-void watch_release_requests(project *proj)
-{
-    watch *w = proj->watch;
-
     pthread_mutex_lock(&w->lock);
-    if (!w->is_building && w->due_ms == 0)
-        proj->context->is_build_due = 0;
+    make_due(w, 0);
     pthread_mutex_unlock(&w->lock);
 }
 
-cJSON *watch_take_changes(project *proj)
+/* A save that has not been taken yet keeps the requests waiting. */
+void watch_set_building(watch *w, int is_building)
 {
-    watch *w = proj->watch;
-    const cJSON *each;
-    cJSON *saved;
+    pthread_mutex_lock(&w->lock);
+    w->is_building = is_building;
+    if (is_building || w->due_ms == 0)
+        w->context->is_build_due = is_building;
+    pthread_mutex_unlock(&w->lock);
+}
 
-    read_events(w);
+static void move_texts(text_set *from, text_set *to)
+{
+    const char *text;
+    size_t index = 0;
+
+    while ((text = set_next(from, &index)) != NULL)
+        set_add(to, text);
+    set_clear(from);
+}
+
+void watch_take_changes(watch *w, changes *to)
+{
+    changes *from = &w->changes;
+
+    watch_read(w);
     pthread_mutex_lock(&w->lock);
     scan(w);
-    if (proj->pending) {
-        cJSON_ArrayForEach(each, w->changed)
-            watch_add_key(&proj->pending, each->string);
-        cJSON_Delete(w->changed);
-    } else {
-        proj->pending = w->changed;
-    }
-    saved = w->saved;
-    w->changed = w->saved = NULL;
+    move_texts(&from->sources, &to->sources);
+    move_texts(&from->bundles, &to->bundles);
+    move_texts(&from->code, &to->code);
+    if (from->has_repair)
+        to->has_repair = 1;
+    if (from->has_templates)
+        to->has_templates = 1;
+    if (from->has_sam_build)
+        to->has_sam_build = 1;
+    *from = CHANGES_EMPTY;
     w->due_ms = 0;
     pthread_mutex_unlock(&w->lock);
-    return saved;
-}
-
-int watch_start(project *proj)
-{
-    int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    watch *w = NULL;
-
-    if (fd >= 0)
-        w = calloc(1, sizeof *w);
-    if (!w) {
-        log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes",
-                 strerror(errno));
-        return -1;
-    }
-    pthread_mutex_init(&w->lock, NULL);
-    lii_table_init(&w->folders, &lii_malloc_allocator);
-    lii_table_init(&w->places, &lii_malloc_allocator);
-    lii_table_init(&w->subjects, &lii_malloc_allocator);
-    w->fd = fd;
-    w->context = proj->context;
-    w->written = cJSON_CreateObject();
-    if (!proj->context->options.data || !realpath(proj->context->options.data, w->data))
-        snprintf(w->data, sizeof w->data, "-");
-    if (proj->context->options.poll_ms > 0)
-        w->snapshot = snapshot_new(note_path, w);
-    if (proj->context->options.poll_ms > 0 && !w->snapshot)
-        log_line(LI_LOG_WARN, "out of memory: --poll has no effect");
-    proj->watch = w;
-    watch_renew(proj);
-    proj->runtimes->before_response_user = w;
-    proj->runtimes->before_response = read_events;
-    printf("Hot reload is on: watching %s and the function code for changes.\n",
-           proj->context->options.n_templates > 1 ? "the templates" : proj->context->options.template);
-    fflush(stdout);
-    return fd;
 }

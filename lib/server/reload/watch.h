@@ -1,61 +1,75 @@
-/* watch.h - the state of hot reload that watch.c and watch_paths.c share. Other files use the functions of project.h. */
+/* watch.h - the state that watch.c and watch_paths.c share. Other files use the functions of pipeline.h. */
 #ifndef SERVER_WATCH_H
 #define SERVER_WATCH_H
 
 #include "server/reload/pipeline.h"
 #include "server/reload/snapshot.h"
 
-/* The project's own files, the sources of its builds, or the code at one path together with the functions that run it. */
+/* The paths that are watched for one purpose and key. */
 typedef struct subject {
-    struct subject *next;
-    cJSON *functions; /* their names */
-    int is_sources;   /* the output of builds is no change */
-    int is_inputs;    /* of one bundle */
-    char path[];      /* as in local_code; "" for the project's own files */
+    watch_purpose purpose;
+    text_set functions; /* of WATCH_CODE: the names of those that run in it */
+    unsigned event;     /* of WATCH_LINK: the last one that it has passed on, which ends a cycle of links */
+    char key[];         /* of WATCH_LINK: the link's path */
 } subject;
 
 /* A change at this path concerns these subjects. */
 typedef struct place {
     struct interest {
-        const subject *subject;
+        subject *subject;
         int is_tree; /* also a change below it */
     } *interests;
     size_t n;
+    int is_template;
+    int is_plain; /* it exists and is no link, and its parent is watched */
     char path[];
 } place;
+
+/* How much of a folder's content is watched. Each includes the one before. */
+typedef enum watch_extent { EXTENT_NONE, EXTENT_SOURCES, EXTENT_ALL } watch_extent;
 
 typedef struct watched {
     int number; /* the watch descriptor. The kernel does not reuse them, so they are no index */
     char *path; /* NULL: out of memory */
     int is_wanted;
-    const subject *walker; /* the last subject that has visited its content, which ends a cycle of links */
+    watch_extent extent;
 } watched;
 
-typedef struct watch {
-    pthread_mutex_t lock; /* guards all of it */
+struct watch {
+    lii_buf wishes, next_wishes; /* of watch_want: a purpose in one byte, then a key and a path with their NULs */
     server_context *context;
-    int fd, n_wanted;
-    lii_table folders;          /* of watched, by number */
-    lii_table subjects, places; /* by path */
-    subject *first;
-    char data[PATH_MAX]; /* the folder of --data, which may be inside the code */
-    cJSON *changed;      /* the paths of the subjects that have changed; NULL: none */
-    cJSON *saved;        /* the paths of the sources that have changed; NULL: none */
-    cJSON *written;      /* the files that functions were reported for */
-    uint64_t due_ms;     /* of the monotonic clock; 0: nothing has happened */
-    int is_any_running;  /* a function was running when the current events were read */
-    int is_building;     /* a build command is running, and may write to the code */
-    snapshot *snapshot;  /* NULL: --poll is not given */
-    uint64_t scan_ms;    /* when the next scan is due */
-    int is_full;         /* the warning about too many folders was logged */
-} watch;
+    int fd;
+
+    pthread_mutex_t lock; /* guards the following */
+    int n_wanted;
+    lii_table folders;                    /* of watched, by number */
+    lii_table subjects[N_WATCH_PURPOSES]; /* by key */
+    lii_table places;                     /* by path */
+    changes changes;
+    unsigned n_events;
+    int has_new_layout; /* a folder or link has changed since the folders were walked */
+    text_set written;   /* the files that functions were reported for */
+    uint64_t due_ms;    /* of the monotonic clock; 0: nothing has happened */
+    int is_any_running; /* a function was running when the current events were read */
+    int is_building;    /* a build is running, and may write to the code */
+    snapshot *snapshot; /* NULL: --poll is not given */
+    uint64_t scan_ms;   /* when the next scan is due */
+    int is_full;        /* the warning about too many folders was logged */
+};
+
+static inline watch_extent watch_find_extent(watch_purpose purpose)
+{
+    if (purpose == WATCH_TEMPLATE || purpose == WATCH_SAM_BUILD)
+        return EXTENT_NONE;
+    return purpose == WATCH_CODE || purpose == WATCH_NODE_PACKAGE ? EXTENT_ALL : EXTENT_SOURCES;
+}
 
 static inline watched *watch_find_folder(const watch *w, int number)
 {
     return lii_table_get(&w->folders, (const char *)&number, sizeof number);
 }
 
-/* Replaces the subjects, places and folders by those of the current templates. The caller holds the lock. */
-void watch_paths_renew(project *proj);
+/* Replaces the subjects, places and folders by those of the wishes. The caller holds the lock. */
+void watch_paths_renew(watch *w);
 
 #endif

@@ -1,8 +1,10 @@
 /* watch_paths.c - decides which folders inotify watches, and whom a change at a path concerns. watch.c calls it.
  *
  * Each path is followed from the root of the file system, and every folder on the way is watched. A folder that is
- * deleted and created again, or a link that gets another target, is therefore noticed in its parent. */
-#include <dirent.h>
+ * deleted and created again, or a link that gets another target, is therefore noticed in its parent.
+ *
+ * A subject is attached only to the root of its tree, so a folder is walked once, however many subjects have it. A link in
+ * a tree is a subject of its own, which passes changes of its target on to the link's path. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,10 +15,8 @@
 
 #include "server/reload/watch.h"
 
-enum { FOLDERS_MAX = 20000, DEPTH_MAX = 40 };
+enum { FOLDERS_MAX = 20000, LINKS_MAX = 20 };
 enum { EVENTS = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_CREATE | IN_ONLYDIR | IN_EXCL_UNLINK };
-
-#define WATCH_SOURCES "sources"
 
 static void warn_too_many(watch *w, const char *path, const char *advice)
 {
@@ -70,7 +70,8 @@ static watched *watch_folder(watch *w, const char *path)
     return folder;
 }
 
-static void add_interest(watch *w, const char *path, const subject *s, int is_tree)
+/* Returns NULL if memory runs out. */
+static place *add_interest(watch *w, const char *path, subject *s, int is_tree)
 {
     size_t len = strlen(path);
     place *p = lii_table_get(&w->places, path, len);
@@ -78,23 +79,44 @@ static void add_interest(watch *w, const char *path, const subject *s, int is_tr
 
     if (!p) {
         if (lii_table_reserve(&w->places, 1) != LI_OK)
-            return;
+            return NULL;
         p = calloc(1, sizeof *p + len + 1);
         if (!p)
-            return;
+            return NULL;
         memcpy(p->path, path, len);
         lii_table_put(&w->places, p->path, len, p, NULL);
     }
+    if (watch_find_extent(s->purpose) == EXTENT_NONE)
+        p->is_template = 1;
     if (p->n > 0 && p->interests[p->n - 1].subject == s) {
         if (is_tree)
             p->interests[p->n - 1].is_tree = 1;
-        return;
+        return p;
     }
     more = realloc(p->interests, (p->n + 1) * sizeof *more);
     if (!more)
-        return;
+        return p;
     p->interests = more;
     more[p->n++] = (struct interest){ s, is_tree };
+    return p;
+}
+
+/* Returns NULL if memory runs out. */
+static subject *find_or_add_subject(watch *w, watch_purpose purpose, const char *key)
+{
+    lii_table *subjects = &w->subjects[purpose];
+    size_t len = strlen(key);
+    subject *s = lii_table_get(subjects, key, len);
+
+    if (s || lii_table_reserve(subjects, 1) != LI_OK)
+        return s;
+    s = calloc(1, sizeof *s + len + 1);
+    if (!s)
+        return NULL;
+    s->purpose = purpose;
+    s->functions = TEXT_SET_EMPTY;
+    lii_table_put(subjects, memcpy(s->key, key, len), len, s, NULL);
+    return s;
 }
 
 /* Files of tools and editors, and installed packages, which are many. */
@@ -115,10 +137,11 @@ int watch_is_ignored(const char *name)
 
 /* Watch the way to an absolute path, through its links, and put the real path into `real`. Returns 0 if it does not
  * exist. */
-static int watch_way(watch *w, const subject *s, const char *path, char real[PATH_MAX], int n_links)
+static int watch_way(watch *w, subject *s, const char *path, char real[PATH_MAX], int n_links)
 {
     char next[2 * PATH_MAX], *slash;
     size_t len, at;
+    place *p;
     ssize_t n;
 
     for (real[0] = '\0'; *(path += strspn(path, "/")); path += len) {
@@ -127,15 +150,21 @@ static int watch_way(watch *w, const subject *s, const char *path, char real[PAT
             *slash = '\0';
         if (len <= 2 && strspn(path, ".") == len)
             continue;
-        watch_folder(w, real);
         at = strlen(real);
         if (snprintf(real + at, PATH_MAX - at, "/%.*s", (int)len, path) >= (int)(PATH_MAX - at))
             return 0;
-        add_interest(w, real, s, 0);
-        memcpy(next, real, at + 1);
+        p = add_interest(w, real, s, 0);
+        if (p && p->is_plain)
+            continue;
+        memcpy(next, real, at);
+        next[at] = '\0';
+        watch_folder(w, next);
+        next[at] = '/';
         n = readlink(real, next + at + 1, PATH_MAX - 1);
         if (n < 0 && errno != EINVAL)
             return 0;
+        if (n < 0 && p)
+            p->is_plain = 1;
         if (n < 0)
             continue;
         next[at + 1 + (size_t)n] = '\0';
@@ -145,160 +174,93 @@ static int watch_way(watch *w, const subject *s, const char *path, char real[PAT
     return 1;
 }
 
-static void watch_tree(watch *w, const subject *s, const char *path, int depth);
+static void watch_tree(watch *w, subject *s, const char *path, watch_extent extent, int n_links);
 
-static void watch_content(watch *w, const subject *s, const char *path, int depth)
+/* Watches a folder. Returns whether its content is still to be walked. */
+static int claim_folder(watch *w, const char *path, watch_extent extent)
 {
-    watched *folder = strcmp(path, w->data) != 0 ? watch_folder(w, path) : NULL;
-    DIR *listing = NULL;
-    char below[PATH_MAX];
-    const struct dirent *each;
-    struct stat info;
+    watched *folder = watch_folder(w, path);
 
-    if (folder && folder->walker != s && depth < DEPTH_MAX)
-        listing = opendir(path);
-    if (!listing)
-        return;
-    folder->walker = s;
-    while ((each = readdir(listing)) != NULL) {
-        if (each->d_type == DT_REG || watch_is_ignored(each->d_name) ||
-            snprintf(below, sizeof below, "%s/%s", path, each->d_name) >= PATH_MAX || lstat(below, &info) != 0)
-            continue;
-        if (s->is_sources && sources_is_ignored(below))
-            continue;
-        if (S_ISLNK(info.st_mode))
-            watch_tree(w, s, below, depth + 1);
-        else if (S_ISDIR(info.st_mode))
-            watch_content(w, s, below, depth + 1);
-    }
-    closedir(listing);
+    if (!folder || folder->extent >= extent)
+        return 0;
+    folder->extent = extent;
+    return 1;
 }
 
-static void watch_tree(watch *w, const subject *s, const char *path, int depth)
+static void watch_content(watch *w, const char *folder, watch_extent extent, int n_links)
+{
+    walk entries;
+
+    if (!claim_folder(w, folder, extent))
+        return;
+    walk_open(&entries, folder);
+    while (walk_next(&entries)) {
+        const char *path = entries.path;
+
+        if (!entries.is_link && !S_ISDIR(entries.info.st_mode))
+            continue;
+        if (watch_is_ignored(entries.name) || (extent == EXTENT_SOURCES && sources_is_ignored(path)))
+            continue;
+        if (entries.is_link)
+            watch_tree(w, find_or_add_subject(w, WATCH_LINK, path), path, extent, n_links + 1);
+        else if (claim_folder(w, path, extent))
+            walk_enter(&entries);
+    }
+    walk_close(&entries);
+}
+
+static void watch_tree(watch *w, subject *s, const char *path, watch_extent extent, int n_links)
 {
     char real[PATH_MAX];
 
-    if (!watch_way(w, s, path, real, 0))
+    if (!s || n_links > LINKS_MAX || !watch_way(w, s, path, real, 0) || extent == EXTENT_NONE)
         return;
     add_interest(w, real, s, 1);
-    watch_content(w, s, real, depth);
+    watch_content(w, real, extent, n_links);
 }
 
-/* Returns NULL if memory ran out. A new subject has no functions yet. */
-static subject *find_subject(watch *w, const char *path)
+static void grant_wish(watch *w, watch_purpose purpose, const char *key, const char *path)
 {
-    size_t len = strlen(path);
-    subject *s = lii_table_get(&w->subjects, path, len);
+    subject *s = find_or_add_subject(w, purpose == WATCH_FUNCTION ? WATCH_CODE : purpose, key);
 
-    if (s || lii_table_reserve(&w->subjects, 1) != LI_OK)
-        return s;
-    s = calloc(1, sizeof *s + len + 1);
-    if (!s)
-        return NULL;
-    lii_table_put(&w->subjects, memcpy(s->path, path, len), len, s, NULL);
-    s->next = w->first;
-    w->first = s;
-    return s;
+    if (s && purpose == WATCH_FUNCTION)
+        set_add(&s->functions, path);
+    else
+        watch_tree(w, s, path, watch_find_extent(purpose), 0);
 }
 
-/* The output of `sam build` is not watched, because its template stands for all of it. */
-static void watch_code(void *user, const li_stack_resource *resource)
+static void forget_subjects(lii_table *subjects)
 {
-    const project *proj = user;
-    const local_code *code = local_code_find(proj->runtimes, resource->id);
-    subject *s = code && code->path[0] ? find_subject(proj->watch, code->path) : NULL;
-    cJSON *input = NULL;
+    size_t index = 0;
+    subject *s;
 
-    if (s)
-        input = cJSON_Parse(resource->input);
-    if (s && !s->functions) {
-        s->functions = cJSON_CreateArray();
-        if (!strstr(code->folder, "/.aws-sam/") && !code->is_bundle)
-            watch_tree(proj->watch, s, code->path, 0);
+    while ((s = table_next(subjects, &index)) != NULL) {
+        set_clear(&s->functions);
+        free(s);
     }
-    if (s && member_text(input, "FunctionName")[0])
-        lii_doc_append(s->functions, cJSON_DetachItemFromObjectCaseSensitive(input, "FunctionName"));
-    cJSON_Delete(input);
-}
-
-/* The files beside a template, which may not exist yet. `sam build` writes its template last. */
-static void watch_root(const project *proj, const char *folder, const subject *s, const subject *build)
-{
-    static const char *const names[] = { "samconfig.toml", "samconfig.yaml", "samconfig.yml", NULL };
-    char path[PATH_MAX + 40], real[PATH_MAX];
-    const char *output = strstr(folder, "/.aws-sam/");
-    size_t i;
-
-    for (i = 0; names[i]; i++) {
-        snprintf(path, sizeof path, "%s/%s", folder, names[i]);
-        watch_way(proj->watch, s, path, real, 0);
-    }
-    snprintf(path, sizeof path, "%.*s/.aws-sam/build/template.yaml", output ? (int)(output - folder) : PATH_MAX,
-             folder);
-    watch_way(proj->watch, build, path, real, 0);
-}
-
-static void watch_project(const project *proj)
-{
-    const subject *s = find_subject(proj->watch, "");
-    const subject *build = find_subject(proj->watch, WATCH_BUILD);
-    char real[PATH_MAX];
-    const char *path;
-    size_t i;
-
-    if (!s || !build)
-        return;
-    for (i = 0; (path = li_project_get_file(proj->templates, i)) != NULL; i++)
-        watch_way(proj->watch, s, path, real, 0);
-    for (i = 0; (path = li_private_project_get_root(proj->templates, i, NULL)) != NULL; i++)
-        watch_root(proj, path, s, build);
-}
-
-void watch_sources(project *proj, const char *folder)
-{
-    subject *s = find_subject(proj->watch, WATCH_SOURCES);
-
-    if (!s)
-        return;
-    s->is_sources = 1;
-    watch_tree(proj->watch, s, folder, 0);
-}
-
-void watch_input(project *proj, const char *key, const char *path)
-{
-    subject *s = find_subject(proj->watch, key);
-
-    if (!s)
-        return;
-    s->is_sources = s->is_inputs = 1;
-    watch_tree(proj->watch, s, path, 0);
+    lii_table_fini(subjects);
+    lii_table_init(subjects, &lii_malloc_allocator);
 }
 
 static void forget(watch *w)
 {
     lii_table_slot *slot;
     size_t index = 0;
-    subject *s;
 
     for (; (slot = lii_table_next(&w->places, &index)) != NULL; index++) {
         free(((place *)slot->value)->interests);
         free(slot->value);
     }
-    while ((s = w->first) != NULL) {
-        w->first = s->next;
-        cJSON_Delete(s->functions);
-        free(s);
-    }
     lii_table_fini(&w->places);
-    lii_table_fini(&w->subjects);
     lii_table_init(&w->places, &lii_malloc_allocator);
-    lii_table_init(&w->subjects, &lii_malloc_allocator);
+    for (int i = 0; i < N_WATCH_PURPOSES; i++)
+        forget_subjects(&w->subjects[i]);
     w->n_wanted = 0;
     for (index = 0; (slot = lii_table_next(&w->folders, &index)) != NULL; index++) {
         watched *folder = slot->value;
 
         folder->is_wanted = 0;
-        folder->walker = NULL;
+        folder->extent = EXTENT_NONE;
     }
 }
 
@@ -319,15 +281,18 @@ static void remove_unwanted_folders(watch *w)
     }
 }
 
-void watch_paths_renew(project *proj)
+void watch_paths_renew(watch *w)
 {
-    watch *w = proj->watch;
+    size_t at = 0;
 
     forget(w);
-    watch_project(proj);
-    li_stack_each(proj->context->current->stack, watch_code, proj);
-    builds_watch(proj);
-    bundles_watch(proj);
-    stale_watch(proj);
+    while (at < w->wishes.len) {
+        const char *wish = w->wishes.data + at;
+        const char *key = wish + 1;
+        const char *path = key + strlen(key) + 1;
+
+        grant_wish(w, (watch_purpose)wish[0], key, path);
+        at += (size_t)(path - wish) + strlen(path) + 1;
+    }
     remove_unwanted_folders(w);
 }
