@@ -12,6 +12,7 @@ import tempfile
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
 
+from build_rules import packed_project, start_directly
 from cable import Cable
 from database import Database, database
 from harness import read_lines, wait_until
@@ -233,6 +234,20 @@ def private_files(db):
             assert b"secret" not in download
 
 
+def failed_build(db):
+    """A server whose first build fails does not start, so the cluster keeps its code."""
+    options = ("--queue", db.uri("?schema=builds"), "--set", "limits.init_ms=60000", "--build", "sh pack")
+    with packed_project(*options) as first:
+        broken = packed_project()
+        broken.save("pack", "mkdir -p out; exit 1")
+        with start_directly(broken, *options) as second:
+            assert second.wait() == 1 and "the cluster keeps its code" in second.read_log(), second.read_log()
+        returns(first.host, "Page", "1")
+        first.save("src/page.html", "2")
+        with server(db.uri("?schema=builds"), "--allow-code") as other:
+            returns(other, "Page", "2")
+
+
 def serializable(db):
     """The database's default isolation level does not reach our transactions. A trigger records the level of each."""
     db.ask("CREATE ROLE strict SUPERUSER LOGIN; ALTER ROLE strict SET default_transaction_isolation = serializable")
@@ -254,7 +269,7 @@ if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-postgres.so")):
 if not importlib.util.find_spec("awslambdaric"):
     skip("AWS's runtime client for Python is missing: make all-deps")
 with database("-c", "fsync=off") as postgres:
-    for part in (shared_code, shared_layers, left_to_others, cut_off, switchover, same_files, private_files, serializable):
+    for part in (shared_code, shared_layers, left_to_others, cut_off, switchover, same_files, private_files, failed_build, serializable):
         if part.__name__ in (sys.argv[1:] or [part.__name__]):
             part(postgres)
 print("code and layers on every server; events left to a server that can run them; health without the database; the isolation level")
