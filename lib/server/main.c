@@ -73,7 +73,11 @@ static int start(server *s)
     exit_status = s->pipeline ? reload_prepare(s->pipeline) : -1;
     if (exit_status >= 0)
         return exit_status;
-    if (!generation_new(s) || http_start(&s->http) != 0 || proxies_start(&s->context) != 0)
+    if (!generation_new(s))
+        return 1;
+    if (s->pipeline)
+        reload_watch_code(s->pipeline);
+    if (http_start(&s->http) != 0 || proxies_start(&s->context) != 0)
         return 1;
     mounts_are_available(&s->runtimes);      /* the summary follows the port file without a pause */
     return o->port_file && write_port_file(o) != 0 ? 1 : -1;

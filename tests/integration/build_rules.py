@@ -389,6 +389,15 @@ def test_a_save_does_not_walk_the_project() -> None:
         assert listings.take() == 0
 
 
+def test_the_files_of_the_server_are_no_saves() -> None:
+    p = project({"template.yaml": template(Page=function(".")), "app.py": PAGE, "page.html": "1"})
+    with start_directly(p, "--port-file", "port", "--data", "data", "--build", "echo >> .runs") as server:
+        server.wait_for_log("Hot reload is on")
+        p.save("page.html", "2")
+        server.wait_for_log("Page: code reloaded")
+        assert len(read_lines(p.path(".runs"))) == 2, server.read_log()
+
+
 def typescript_project() -> Project:
     return project({"template.yaml": template(App=bundled()), "src/app.ts": returning("1")})
 
@@ -431,6 +440,7 @@ def main() -> None:
     test_commands_with_the_same_error_print_it_once()
     test_a_typo_in_a_shared_file()
     test_a_save_does_not_walk_the_project()
+    test_the_files_of_the_server_are_no_saves()
 
 
 if __name__ == "__main__":

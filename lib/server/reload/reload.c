@@ -409,11 +409,8 @@ static int has_work(const pipeline *p)
     return b || p->changes.has_templates || p->changes.has_sam_build;
 }
 
-int reload_begin(pipeline *p)
+void reload_watch_code(pipeline *p)
 {
-    const server_options *o = &p->proj->context->options;
-    int fd = watch_get_fd(p->watch);
-
     store_ever_built(p);
     take_changes(p); /* the server's own files are among them */
     p->phase = PIPELINE_RUNNING;
@@ -423,10 +420,17 @@ int reload_begin(pipeline *p)
     if (has_work(p))
         watch_make_due(p->watch);
     watch_set_building(p->watch, 0);
-    if (fd < 0)
-        return -1;
     p->proj->runtimes->before_response_user = p->watch;
     p->proj->runtimes->before_response = watch_read;
+}
+
+int reload_begin(pipeline *p)
+{
+    const server_options *o = &p->proj->context->options;
+    int fd = watch_get_fd(p->watch);
+
+    if (fd < 0)
+        return -1;
     commands_print_folder(p);
     printf("Hot reload is on: watching %s and the function code for changes.\n",
            o->n_templates > 1 ? "the templates" : o->template);

@@ -15,6 +15,8 @@ pipeline *reload_new(project *proj); /* NULL: the error is logged */
 int reload_make_templates(pipeline *p);
 int reload_prepare(pipeline *p);
 
+void reload_watch_code(pipeline *p); /* after the first deployment, and before any client can learn of it */
+
 /* For the main loop. */
 int reload_begin(pipeline *p);      /* returns a descriptor to poll, or -1 */
 void reload_read(pipeline *p);      /* when that descriptor is readable */

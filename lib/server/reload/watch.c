@@ -169,10 +169,20 @@ static void note_place(watch *w, const file_event *event, const char *path)
     }
 }
 
+/* main.c writes it as NAME.part first. */
+static int is_port_file(const watch *w, const char *path)
+{
+    size_t len = strlen(w->port_file);
+
+    return len > 0 && strncmp(path, w->port_file, len) == 0 && (!path[len] || strcmp(path + len, ".part") == 0);
+}
+
 static void note_path(watch *w, file_event event)
 {
     const place *p = lii_table_get(&w->places, event.path, strlen(event.path));
 
+    if (is_port_file(w, event.path))
+        return;
     event.is_template = p && p->is_template;
     w->n_events++;
     note_place(w, &event, event.path);
@@ -281,6 +291,17 @@ void watch_read(void *user)
 
 /* ---- for the pipeline */
 
+static void resolve_port_file(watch *w, const char *given)
+{
+    const char *slash = strrchr(given, '/');
+    const char *name = slash ? slash + 1 : given;
+    char folder[PATH_MAX], real[PATH_MAX];
+
+    snprintf(folder, sizeof folder, "%.*s.", (int)(name - given), given);
+    if (realpath(folder, real))
+        snprintf(w->port_file, sizeof w->port_file, "%s/%.250s", real, name);
+}
+
 watch *watch_new(server_context *context)
 {
     watch *w = calloc(1, sizeof *w);
@@ -299,6 +320,8 @@ watch *watch_new(server_context *context)
     lii_table_init(&w->places, &lii_malloc_allocator);
     for (int i = 0; i < N_WATCH_PURPOSES; i++)
         lii_table_init(&w->subjects[i], &lii_malloc_allocator);
+    if (context->options.port_file)
+        resolve_port_file(w, context->options.port_file);
     w->changes = CHANGES_EMPTY;
     w->written = TEXT_SET_EMPTY;
     if (context->options.poll_ms > 0)

@@ -39,6 +39,7 @@ struct watch {
     lii_buf wishes, next_wishes; /* of watch_want: a purpose in one byte, then a key and a path with their NULs */
     server_context *context;
     int fd;
+    char port_file[PATH_MAX + NAME_MAX]; /* the real path of --port-file; "": none */
 
     pthread_mutex_t lock; /* guards the following */
     int n_wanted;
