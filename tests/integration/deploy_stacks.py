@@ -275,15 +275,15 @@ def check_gained_id_and_new_samconfig(folder):
     assert functions_of(site, orders) + functions_of(site, billing) == ["Worker", "orders-Mailer", "billing-Worker", "Mailer"]
 
 
-def check_name_of_removed_queue(folder):
-    """The queue stays with its messages, and the function does not."""
+def check_names_of_removed_resources(folder):
+    """The queue stays with its message, and the function's event stays until it is due."""
     site, orders, billing = two_projects(folder)
     site.fill()
     billing.ids.remove("Mailer")
     site.fill()
     orders.ids.append("Mailer")
     site.drain()
-    assert site.names[f"{orders.owner}/Mailer"][:2] == ("Mailer", "orders-MailerJobs")
+    assert site.names[f"{orders.owner}/Mailer"][:2] == ("orders-Mailer", "orders-MailerJobs")
 
 
 def check_two_renamed_folders(folder):
@@ -383,7 +383,7 @@ def check_names_of_another_server(folder, db):
 
 
 def check_cases():
-    for check in (check_gained_id_and_new_samconfig, check_name_of_removed_queue, check_two_renamed_folders, check_copied_folder,
+    for check in (check_gained_id_and_new_samconfig, check_names_of_removed_resources, check_two_renamed_folders, check_copied_folder,
                   check_exchanged_folders, check_two_renamed_nested_stacks, check_moved_projects, check_upgrade, check_damaged_names):
         with temporary_folder() as folder:
             check(folder)

@@ -155,28 +155,21 @@ void lii_names_enter(li_project *p, size_t index)
         p->is_out_of_memory = 1;
 }
 
-static int has_data_kind(const cJSON *resource)
-{
-    return strcmp(lii_member_text(resource, "Kind"), LII_KIND_DATA) == 0;
-}
-
-/* A function has data too, if SAM generates a queue for it. Data stays when a condition becomes false. */
+/* Work may still be waiting for a resource whose condition has become false. */
 static void note_resource(li_project *p, const li_template_call *call)
 {
-    static const char data_calls[] = "CreateQueue CreateStream CreateTable CreateBucket";
+    static const char work_calls[] = "CreateFunction CreateQueue CreateStream CreateTable CreateBucket";
     const lii_named_stack *stack = p->names->current;
     const char *key = lii_call_key(call);
     cJSON *resource = lii_json_map_add(stack->resources, key);
-    int creates_data = lii_word_place(data_calls, ' ', lii_slice(call->name, LI_Z)) >= 0;
+    int has_work = lii_word_place(work_calls, ' ', lii_slice(call->name, LI_Z)) >= 0;
 
     if (!lii_member(resource, "Id")) {
         lii_entry_set(resource, "Id", call->logical_id);
         take_name(p, TAKEN_ID, call->logical_id, stack->root);
     }
-    if (creates_data || has_data_kind(find_stored_resource(stack, key)))
-        lii_entry_set(resource, "Kind", LII_KIND_DATA);
-    else if (strcmp(call->name, "CreateFunction") == 0 && !has_data_kind(resource))
-        lii_entry_set(resource, "Kind", LII_KIND_FUNCTION);
+    if (has_work || lii_has_work(find_stored_resource(stack, key)))
+        lii_entry_set(resource, "HasWork", "1");
     if (!lii_doc_is_complete(resource))
         p->is_out_of_memory = 1;
 }

@@ -165,7 +165,7 @@ int lii_match_by_traits(li_project *p)
 
 static int can_have_work(const cJSON *resource)
 {
-    return lii_member(resource, "Kind") && !lii_is_removed(resource);
+    return lii_has_work(resource) && !lii_is_removed(resource);
 }
 
 static void vote_on_keys(li_project *p, lii_json_map *map, const lii_json_map *resources, const char *side,

@@ -290,15 +290,14 @@ typedef struct names_writer {
     size_t n_removed;
 } names_writer;
 
-/* A queue stays with its messages when it is removed from its template, so no other resource may get its name. */
+/* A queue stays with its messages when it is removed from its template, and the events of a deleted function stay
+ * until they are due. No other resource may therefore get such a name. */
 static void add_removed(names_writer *w, cJSON *resources, const lii_stored_stack *stored, const lii_json_map *current)
 {
     const cJSON *each;
 
     cJSON_ArrayForEach(each, stored->resources->object) {
-        int has_data = strcmp(lii_member_text(each, "Kind"), LII_KIND_DATA) == 0;
-
-        if (lii_json_map_get(current, each->string) || (w->is_deployed && !has_data))
+        if (lii_json_map_get(current, each->string) || (w->is_deployed && !lii_has_work(each)))
             continue;
         if (w->n_removed++ < REMOVED_MAX)
             lii_entry_set(lii_doc_add_copy(resources, each->string, each), "IsRemoved", "1");

@@ -4,9 +4,10 @@
  * A resource is known by its top-level stack and its key (reader.h). It gets the ID that is stored for the two. A new
  * resource gets its logical ID, or STACK-ID if that is taken. The stored form is this JSON:
  *
- *     {"Stacks": [{"Name": ..., "StackName": ..., TRAITS, "Resources": {KEY: {"Id": ..., "Kind": ...}}}]}
+ *     {"Stacks": [{"Name": ..., "StackName": ..., TRAITS, "Resources": {KEY: {"Id": ..., "HasWork": ...}}}]}
  *
- * A stack or resource that the project no longer has is marked with IsRemoved. The *traits* recognize a stack:
+ * HasWork marks a resource that can have events or data waiting. IsRemoved marks a stack or resource that the project
+ * no longer has. The *traits* recognize a stack:
  *
  *     Path        the real path of its template       Given    its --template option
  *     Configured  the stack name in its samconfig     Derived  the name of its folder or file */
@@ -15,10 +16,6 @@
 
 #include "template/project/project.h"
 #include "template/reader.h"
-
-/* The Kind of a resource that can have work waiting. One with data stays when its template drops it. */
-#define LII_KIND_FUNCTION "function"
-#define LII_KIND_DATA "data"
 
 enum { LII_STACK_NAME_SIZE = 150, LII_KEY_SIZE = 3000 };
 
@@ -54,6 +51,11 @@ typedef struct lii_stack_names {
 static inline int lii_is_removed(const cJSON *stored)
 {
     return lii_member(stored, "IsRemoved") != NULL;
+}
+
+static inline int lii_has_work(const cJSON *resource)
+{
+    return lii_member(resource, "HasWork") != NULL;
 }
 
 /* ---- stack_names.c */
