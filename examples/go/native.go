@@ -324,6 +324,7 @@ func (n *native) load(path string, config LoadConfig, emulator *emulator) ([]byt
 	options.parameters, options.n_parameters = &array[0], C.size_t(len(parameters))
 	C.li_apply_options_init(&applyOptions, C.sizeof_li_apply_options)
 	if emulator != nil {
+		options.template_flags |= C.LI_TEMPLATE_VALID_BUCKET_NAMES
 		applyOptions.flags = C.LI_APPLY_LOCAL_EVENTS
 		applyOptions.service, applyOptions.user = (*[0]byte)(C.goService), s.user(emulator)
 	}

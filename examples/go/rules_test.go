@@ -94,6 +94,16 @@ func (r rule) run(t *testing.T, pattern string, test func(testing.TB, *lambdainv
 	matches(t, fake.log, pattern)
 }
 
+func TestTwoStacksOfCDKWithTheSameConstruct(t *testing.T) {
+	folder := t.TempDir()
+	stack := `{"Resources": {"Jobs0123ABCD": {"Type": "AWS::SQS::Queue"}}}`
+	for _, name := range []string{"Orders", "Users"} {
+		must(t, os.WriteFile(filepath.Join(folder, name+".template.json"), []byte(stack), 0o600))
+	}
+	app := lambdainvoke.New(t).Load(folder, nil)
+	matches(t, app.Queue("Jobs").Name+" "+app.Queue("Users-Jobs").Name, "^Jobs0123ABCD Users-Jobs0123ABCD$")
+}
+
 func TestTheRulesForNames(t *testing.T) {
 	eachRule(t, "names", func(t *testing.T, r rule) {
 		var name, pattern string

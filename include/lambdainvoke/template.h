@@ -22,6 +22,9 @@ enum { LI_TEMPLATE_OTHER_SERVICES = 1 };
  * policies and a load balancer's authentication. Without it, a route whose protection is not supported responds with
  * 501. Since 0.3. */
 enum { LI_TEMPLATE_NO_AUTHORIZERS = 2 };
+/* A flag of li_template_options, for a caller that creates the buckets in S3 or an emulator. A bucket that is named
+ * after a logical ID of fewer than three characters, which S3 refuses, then gets the suffix "-bucket". Since 0.5. */
+enum { LI_TEMPLATE_VALID_BUCKET_NAMES = 4 };
 
 typedef struct li_template_options {
     size_t size;

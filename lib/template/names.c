@@ -121,6 +121,16 @@ const char *lii_topic_rule_name(li_template *t, const char *id)
     return name;
 }
 
+/* Without S3, the short name stays, because tests that were written for release 0.4 send their events to it. */
+static int is_too_short(const li_template *t, const lii_resource *r, const char *name)
+{
+    enum { BUCKET_NAME_MIN = 3 };
+
+    if (!(t->options.flags & LI_TEMPLATE_VALID_BUCKET_NAMES))
+        return 0;
+    return strcmp(r->type, "AWS::S3::Bucket") == 0 && strlen(name) < BUCKET_NAME_MIN;
+}
+
 static const char *find_name(li_template *t, lii_resource *r)
 {
     const lii_node *given = r->of && r->of->name ? lii_value_get(t, r->properties, r->of->name) : NULL;
@@ -142,6 +152,8 @@ static const char *find_name(li_template *t, lii_resource *r)
     name = lii_shorten(t, name, longest_name(r, is_fifo));
     if (is_fifo)
         return lii_tree_format(&t->tree, "%s.fifo", name);
+    if (is_too_short(t, r, name))
+        name = lii_tree_format(&t->tree, "%s-bucket", name);
     if (r->of->flags & LII_LOWER)
         return fill(t, "%l", 2, name);
     return name;

@@ -184,6 +184,7 @@ def test_a_project_runs_beside(kind):
             use(project)
             test_a_trigger_that_cannot_fire_causes_a_warning(project)
         test_only_signed_requests_are_forwarded_with_auth(emulator)
+        test_a_bucket_with_a_very_short_id_is_created(emulator)
         test_parameters_are_read_from_ssm(emulator)
     finally:
         emulator.end()
@@ -196,6 +197,11 @@ def test_only_signed_requests_are_forwarded_with_auth(emulator):
     with project:
         client(project, "s3").put_object(Bucket="uploads", Key="a b//größe", Body=b"secret")
         assert project.host.call("GET", "/uploads/a%20b//gr%C3%B6%C3%9Fe?AWSAccessKeyId=test")[0] == 403
+
+
+def test_a_bucket_with_a_very_short_id_is_created(emulator):
+    with Project({"template.yaml": "Resources:\n  S3: {Type: AWS::S3::Bucket}\n"}, "--emulator", emulator.url) as project:
+        client(project, "s3").head_bucket(Bucket="s3-bucket")
 
 
 def test_parameters_are_read_from_ssm(emulator):

@@ -91,6 +91,15 @@ test('cdk.out, with a layer, and with CommonJS assets in a project of ES modules
   assert.equal(await app.functions.Quote1A2B3C4D.invoke(), 19)
 })
 
+test('two stacks of CDK with the same construct', async () => {
+  const stack = name => sam({ Handler886CB40B: inline(`exports.handler = async () => '${name}'`) })
+  const app = await engine.load(
+    project({ 'cdk.out/Orders.template.json': stack('Orders'), 'cdk.out/Users.template.json': stack('Users') })
+  )
+  assert.equal(await app.functions.Handler.invoke(), 'Orders')
+  assert.equal(await app.functions['Users-Handler'].invoke(), 'Users')
+})
+
 test('a zip file', async () => {
   project({
     'index.js': `exports.handler = async () => "${'zipped'.repeat(50)}"`,

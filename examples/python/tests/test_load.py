@@ -197,6 +197,28 @@ def test_cdk_out_with_two_stacks(lambda_engine, save):
     assert [run.result for run in app.functions["Worker"].runs] == ["done"]
 
 
+def test_two_stacks_of_cdk_with_the_same_construct(lambda_engine, save):
+    def stack(name):
+        return HEAD + function("Handler886CB40B", InlineCode=f"handler = lambda event, context: {name!r}")
+
+    folder = save({f"cdk.out/{name}.template.json": stack(name) for name in ("Orders", "Users")})
+    app = lambda_engine.load(folder / "cdk.out")
+    assert [app.functions[name].invoke() for name in ("Handler", "Users-Handler")] == ["Orders", "Users"]
+
+
+def test_a_bucket_with_a_very_short_id_gets_a_valid_name_only_in_moto(save):
+    upload = {"E": {"Type": "S3", "Properties": {"Bucket": {"Ref": "S3"}, "Events": "s3:ObjectCreated:*"}}}
+    resources = function("F", InlineCode=ECHO, Events=upload) + "  S3: {Type: AWS::S3::Bucket}\n"
+    folder = save({"template.yaml": HEAD + resources})
+    with Engine() as engine:
+        assert engine.load(folder)["S3"].name == "s3"
+    with mock_aws(), Engine() as engine:
+        app = engine.load(folder)
+        boto3.client("s3", region_name=engine.region).put_object(Bucket=app["S3"].name, Key="a", Body=b"")
+        app.settle()
+        assert [run.event["Records"][0]["s3"]["bucket"]["name"] for run in app["F"].runs] == ["s3-bucket"]
+
+
 def test_each_request_finds_its_api(lambda_engine, save):
     def route(kind, path):
         return {"E": {"Type": kind, "Properties": {"Path": path, "Method": "any"}}}

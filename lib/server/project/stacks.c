@@ -174,6 +174,8 @@ static li_status read_with_options(const server_options *o, project *proj, const
     options.template_flags = 0;
     if (o->n_endpoints > 0)
         options.template_flags |= LI_TEMPLATE_OTHER_SERVICES;
+    if (endpoints_find(o, "s3"))
+        options.template_flags |= LI_TEMPLATE_VALID_BUCKET_NAMES;
     if (endpoints_is_emulator(o, endpoints_find(o, "states")))
         options.template_flags |= LI_PRIVATE_TEMPLATE_STATE_MACHINES;
     if (o->no_authorizers)

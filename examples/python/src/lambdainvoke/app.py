@@ -189,6 +189,9 @@ class App:
         self._unpacked: dict[str, str] = {}  # temporary folders, by the zip file or inline code in them
         self._variables = need_variables(env)
         texts = [ffi.new("char[]", f"{name}={_format_parameter(value)}".encode()) for name, value in parameters.items()]
+        flags = 0 if authorizers else lib.LI_TEMPLATE_NO_AUTHORIZERS
+        if moto.is_active():
+            flags |= lib.LI_TEMPLATE_VALID_BUCKET_NAMES
         project = _Project(
             path,
             [],
@@ -196,7 +199,7 @@ class App:
             region=engine.region,
             parameters=ffi.new("char *[]", texts),
             n_parameters=len(texts),
-            template_flags=0 if authorizers else lib.LI_TEMPLATE_NO_AUTHORIZERS,
+            template_flags=flags,
         )
         written = project.describe(ffi.NULL)
         fakes = _find_fakes(handlers, written) if handlers else {}
