@@ -124,7 +124,7 @@ def test_a_fake_module_applies(f):
 
 
 @pytest.mark.parametrize("is_imported_first", [True, False])
-def test_the_test_and_the_handler_have_the_same_exceptions_and_enumerations(f, is_imported_first):
+def test_exceptions_and_enumerations_are_converted(f, is_imported_first):
     if is_imported_first:
         importlib.import_module("pay")
     f.call("pay.charge(fail=True)")
@@ -175,7 +175,7 @@ def test_a_spy_and_the_handler_see_each_others_assignments_at_once(f, how):
     assert pay.n_calls == 0
 
 
-def test_values_are_the_same_for_the_test_unless_their_defaults_differ(f):
+def test_values_are_converted_but_keep_the_handlers_defaults(f):
     pay = importlib.import_module("pay")
     with mock.patch("pay.charge", return_value=pay.Point(1)) as charge:
         assert f.invoke("isinstance(pay.charge(pay.Order(1), pay.Receipt()), pay.Point)")
@@ -204,7 +204,7 @@ def test_a_patch_of_the_source_reaches_its_copy_in_cdk_out(lambda_engine, save, 
     assert sum("Synthesize or build the project again" in str(warning.message) for warning in caught) == n_warnings
 
 
-def test_a_class_of_settings_is_not_shared(lambda_engine, save, folder, monkeypatch):
+def test_a_class_of_settings_is_the_handlers_own(lambda_engine, save, folder, monkeypatch):
     code = """
         import dataclasses, functools, os, pydantic
         from settings_cache import parse
@@ -250,7 +250,7 @@ def run_imported(lambda_engine, save, folder):
     return run
 
 
-def test_a_shared_class_has_the_handlers_variables_during_the_import(run_imported):
+def test_a_class_has_the_handlers_variables_during_the_import(run_imported):
     code = """
         @dataclasses.dataclass
         class Orders:
@@ -261,7 +261,7 @@ def test_a_shared_class_has_the_handlers_variables_during_the_import(run_importe
     assert run_imported(code) == "own" and sys.modules["main"].TABLE is None
 
 
-def test_a_class_is_not_shared_if_its_fields_differ_in_the_handler(run_imported):
+def test_a_class_has_the_fields_that_the_handler_gives_it(run_imported):
     code = """
         class Limited(pydantic.BaseModel):
             n: int = pydantic.Field(le=10 if TABLE else 1)
@@ -277,7 +277,7 @@ def test_a_class_is_not_shared_if_its_fields_differ_in_the_handler(run_imported)
     assert run_imported(code) == [5, "own", "own"]
 
 
-def test_a_class_is_not_shared_if_its_methods_would_have_the_tests_state(run_imported):
+def test_methods_have_the_handlers_state(run_imported):
     code = """
         def in_table(name):
             return lambda method: functools.wraps(method)(lambda self: name)

@@ -86,15 +86,12 @@ def _list_own_names(folder: str) -> dict[str, bool]:
 
 
 class _Loader(importlib.machinery.SourceFileLoader):
-    """Loads a module of an execution environment, or the test's twin of one (see patches.py)."""
+    """Loads a module of an execution environment."""
 
-    modules: Modules | None = None
+    modules: Modules
 
     def exec_module(self, module: ModuleType) -> None:
         code: Any = self.get_code(module.__name__)
-        if self.modules is None:
-            patches.execute(module, code, [], is_copy=False)
-            return
         self.modules.was_frozen |= clock.is_frozen()
         self.modules.patches.execute(module, code)
 
@@ -106,16 +103,13 @@ class _Finder:
 
     @classmethod
     def find_spec(cls, name: str, path: Any = None, target: Any = None) -> Any:
-        is_own = cls.present is not None and cls.present.has_name(name)
-        if not is_own and not patches.has_classes(name):
+        if cls.present is None or not cls.present.has_name(name):
             return None
         spec: Any = importlib.machinery.PathFinder.find_spec(name, path, target)
         if spec is None or type(spec.loader) is not importlib.machinery.SourceFileLoader:
             return None
-        if not is_own and not patches.has_classes(name, spec.origin):
-            return None
         spec.loader = _Loader(name, spec.origin)
-        spec.loader.modules = cls.present if is_own else None
+        spec.loader.modules = cls.present
         return spec
 
 

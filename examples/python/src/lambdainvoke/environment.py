@@ -22,6 +22,7 @@ from ._lambdainvoke import lib
 from .activity import Activity, TimedOut
 from .code import Code, Modules
 from .loops import Loops
+from .patches import Patches
 from .rules import LambdaVariables
 from .strands import Group, MainStrand
 from .threads import Pools
@@ -88,6 +89,10 @@ class Environment:
         self._variables = Variables(defaults, own)
         level = _LEVELS.get({**self.lambda_variables, **own}.get("AWS_LAMBDA_LOG_LEVEL", "").upper(), logging.WARNING)
         self.loggers = loggers.Loggers(level if self.is_isolated else None, self.is_isolated)
+
+    @property
+    def patches(self) -> Patches | None:
+        return self._modules.patches if self._modules is not None else None
 
     def prepare(self) -> None:
         """Find the code of a handler that is imported by name. Call it outside of the environment."""

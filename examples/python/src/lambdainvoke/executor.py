@@ -273,6 +273,8 @@ class Invocation:
         run, environment, status = self._run, self.environment, _get_exit_status(error)
         prefix = f"RequestId: {run.request_id} Error:"
         run.exception = error.__cause__ or error if isinstance(error, RuntimeFault) else error
+        if environment.patches is not None:
+            run._convert = environment.patches.copy_for_test
         if status is not None:
             message = f"{prefix} Runtime exited with error: exit status {status}"
             run._error = {"errorType": "Runtime.ExitError", "errorMessage": message}

@@ -2,38 +2,34 @@
 
 Each execution environment imports its own copy of the project's modules, with the function's environment variables. A module that the
 test has imported from the same file is a "twin" of that copy. What the test has patched in a twin is also patched in the copy while the
-handler runs. Both share their exceptions and their classes of values, so that `except`, `isinstance` and `==` work across them. Code of
-the twin can therefore run in a handler, also through a spy. The twin has the global variables of the copy meanwhile.
+handler runs. Code of the twin can run in a handler through a spy, so the twin has the global variables of the copy meanwhile.
+The objects that the test's fakes hold have the handler's classes meanwhile (conversion.py).
 """
 
 from __future__ import annotations
 
-import dis
-import enum
 import filecmp
 import functools
 import gc
 import operator
 import os
-import re
 import sys
-from collections.abc import MutableMapping
 from contextlib import suppress
 from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple
+from typing import Any, Callable, Iterable, Mapping, NamedTuple
 from unittest import mock
 from weakref import WeakKeyDictionary, WeakSet
 
 from . import hooks
 from .activity import scheduled
+from .conversion import MOST_OBJECTS, Classes, Conversion, pair_classes
 
 __tracebackhide__ = True
 _mock: Any = mock
 _ABSENT: Any = object()
 _MOST_PARTS = 1000  # of a module
 _DEEPEST = 3
-_MARKS_OF_VALUES = ("__dataclass_fields__", "__pydantic_fields__", "__attrs_attrs__")
 
 
 # ---- finding twins
@@ -124,6 +120,7 @@ def _install_hooks() -> None:
         methods[sys.modules["_pytest.monkeypatch"].MonkeyPatch] = "__init__"
     for kind, name in methods.items():
         hooks.wrap(kind, name, _note_patcher)
+    hooks.wrap(_mock.CallableMixin, "_increment_mock_call", _record_call)
     hooks.wrap(_mock.CallableMixin, "_execute_mock_call", _call_mock)
     for patcher in gc.get_referrers(*methods):
         is_idle = type(patcher) is _mock._patch and not hasattr(patcher, "temp_original")  # each decorator is one
@@ -151,6 +148,12 @@ def _list_patched() -> dict[int, set[Any]]:
         for target, name in _list_changes(patcher):
             patched.setdefault(id(target), set()).add(name)
     return patched
+
+
+def _list_fakes() -> list[Any]:
+    """What the active patches have put in place, in any module."""
+    changes = [change for patcher in list(_patchers) for change in _list_changes(patcher)]
+    return [(_members(target) or {}).get(name) for target, name in changes]
 
 
 def _is_mock(value: Any) -> bool:
@@ -267,9 +270,6 @@ class _Loan:
         self._twin.update({name: value for name, value in self._module.items() if not name.startswith("__")})
         self._lent = self._twin.copy()
 
-    def lend(self, name: str, value: Any) -> None:
-        self._twin[name] = self._lent[name] = value
-
     def end(self) -> None:
         """What the twin's code has assigned goes to the copy."""
         for name, value in list(self._twin.items()):
@@ -301,10 +301,20 @@ def _renew_loans() -> None:
     _begin_loans(pairs)
 
 
+def _record_call(record: Callable[..., Any], fake: Any, /, *args: Any, **keywords: Any) -> Any:
+    if Patches.present is not None:
+        args, keywords = Patches.present.copy_for_test((args, keywords))
+    return record(fake, *args, **keywords)
+
+
 def _call_mock(call: Callable[..., Any], /, *args: Any, **keywords: Any) -> Any:
-    """A spy runs code of a twin, which may read or assign a global variable that the copy's code uses too."""
-    if not _loans or scheduled() is None or not _may_call_through(args[0]):
+    """A spy runs code of a twin, which may read or assign a global variable that the copy's code uses too. The items of a side_effect
+    are converted only here, because an iterator hides them."""
+    patches = Patches.present
+    if patches is None or not _loans or scheduled() is None:
         return call(*args, **keywords)
+    if args[0]._mock_wraps is None and not callable(args[0].side_effect):
+        return _call_and_convert(patches, functools.partial(call, *args, **keywords))
     _renew_loans()
     try:
         return call(*args, **keywords)
@@ -312,12 +322,18 @@ def _call_mock(call: Callable[..., Any], /, *args: Any, **keywords: Any) -> Any:
         _renew_loans()
 
 
-def _may_call_through(fake: Any) -> bool:
-    return fake._mock_wraps is not None or callable(fake.side_effect)
+def _call_and_convert(patches: Patches, call: Callable[[], Any]) -> Any:
+    try:
+        return patches.copy_for_handler(call())
+    except BaseException as error:
+        converted = patches.copy_for_handler(error)
+    raise converted
 
 
 class Patches:
     """Those of one execution environment. They are in place between enter() and leave()."""
+
+    present: Patches | None = None
 
     def __init__(self, is_copy: bool, warn: Callable[[str], None]) -> None:
         self._is_copy = is_copy
@@ -326,219 +342,93 @@ class Patches:
         self._pairs: list[tuple[ModuleType, ModuleType]] = []  # a copy and a twin
         self._version = (0, 0)
         self._undo: list[tuple[Any, _Patch, Any]] = []
+        self._names: set[str] = set()  # of the copies and their twins
+        self._of_handler: Classes = {}  # the handler's classes, by the test's
+        self._of_test: Classes = {}
+        self._fakes: list[Any] = []
+        self._changed: dict[int, Any] = {}  # the objects that have got the classes of the side that runs now
 
     def _pair(self, module: ModuleType) -> list[tuple[ModuleType, ModuleType]]:
-        return [(module, twin) for twin in _find_twins(module, self._is_copy, self._warn)]
+        twins = _find_twins(module, self._is_copy, self._warn)
+        self._names |= {one.__name__ for one in (module, *twins)}
+        for twin in twins:
+            classes = pair_classes(module, twin, module.__name__)
+            self._of_test = classes | self._of_test
+            self._of_handler |= {theirs: own for own, theirs in classes.items()}
+        return [(module, twin) for twin in twins]
 
-    def _apply(self, pairs: list[tuple[ModuleType, ModuleType]]) -> None:
+    def _find_new_twins(self) -> None:
+        version = _index_modules()
+        if version != self._version:
+            self._version, self._of_test, self._of_handler = version, {}, {}
+            self._pairs = [pair for module in self._modules for pair in self._pair(module)]
+
+    def _apply(self, pairs: list[tuple[ModuleType, ModuleType]], changed: dict[int, Any]) -> None:
         for (module, _), patches in zip(pairs, _list_patches([twin for _, twin in pairs]), strict=True):
             for patch in patches:
                 target = _find_target(module, patch)
                 if target is not None:
                     self._undo.append((target, patch, _put(target, patch, patch.value)))
+        self._give_fakes_to_handler(changed)
         _begin_loans(pairs)
+
+    def _convert_fakes(self, classes: Classes, changed: dict[int, Any]) -> Conversion:
+        """What the last conversion has changed is converted too, because the other side may have kept it."""
+        conversion = Conversion(classes, self._names, copies=False)
+        conversion.convert(tuple(self._fakes))
+        if conversion.is_incomplete:
+            self._warn(f"the test's fakes refer to more than {MOST_OBJECTS} objects, so some keep the wrong class")
+        conversion.convert_again(changed.values())
+        return conversion
+
+    def _give_fakes_to_handler(self, changed: dict[int, Any]) -> None:
+        if not self._of_handler:
+            return
+        self._fakes = [*_list_fakes(), *(patch.value for _, patch, _ in self._undo)]
+        conversion = self._convert_fakes(self._of_handler, changed)
+        for target, patch, _ in self._undo:  # such as a member of an enumeration
+            if (_members(target) or {}).get(patch.name) is patch.value:
+                _put(target, patch, conversion.convert(patch.value))
+        self._changed |= conversion.changed
 
     def execute(self, module: ModuleType, code: CodeType) -> None:
         """Run the body of a copy. It is patched at once, before other modules import names from it."""
+        exec(code, vars(module))
         pairs = self._pair(module)
-        execute(module, code, [twin for _, twin in pairs], is_copy=True)
         self._modules.append(module)
         self._pairs += pairs
-        self._apply(pairs)
+        if pairs:
+            self._apply(pairs, {})
 
     def enter(self) -> None:
         """Call it while the test's modules are in place."""
-        version = _index_modules()
-        if version != self._version:
-            self._version = version
-            self._pairs = [pair for module in self._modules for pair in self._pair(module)]
-        self._apply(self._pairs)
+        self._find_new_twins()
+        changed, self._changed = self._changed, {}
+        self._apply(self._pairs, changed)
+        Patches.present = self
 
     def leave(self) -> None:
+        Patches.present = None
         _end_loans(_loans)
         while self._undo:
             _put(*self._undo.pop())
+        if self._fakes or self._changed:
+            self._changed = self._convert_fakes(self._of_test, self._changed).changed
+        self._fakes = []
 
+    def copy_for_handler(self, value: Any) -> Any:
+        return Conversion(self._of_handler, self._names, copies=True).convert(value) if self._of_handler else value
 
-# ---- sharing classes
-
-_classes: dict[str, dict[tuple[int, ...], dict[str, type]]] = {}  # of copies, by the module's last name and by its file
-
-
-def _identify(file: str) -> tuple[int, ...]:
-    status = os.stat(file)
-    return status.st_dev, status.st_ino, status.st_mtime_ns, status.st_size
-
-
-def _may_keep_state(kind: type) -> bool:
-    """A class of settings is read from environment variables once and cached by its identity, or in a method of the class."""
-    names = [name for base in kind.__mro__ for name in vars(base).get("__annotations__", ())]
-    names += [*getattr(kind, "__dataclass_fields__", ()), *getattr(kind, "__pydantic_fields__", ())]
-    if any(name.isupper() for name in names) or any(base.__name__ == "BaseSettings" for base in kind.__mro__):
-        return True
-    methods = [member.__func__ for member in vars(kind).values() if isinstance(member, (classmethod, staticmethod))]
-    codes = [method.__code__ for method in methods if type(method) is FunctionType]
-    assigns = any(step.opname == "STORE_ATTR" for code in codes for step in dis.get_instructions(code))
-    return assigns or any(hasattr(method, "cache_info") for method in methods)
-
-
-def _is_of_values(kind: type) -> bool:
-    """A dataclass, a named tuple, or a class of pydantic or attrs."""
-    has_fields = issubclass(kind, tuple) or any(hasattr(kind, name) for name in _MARKS_OF_VALUES)
-    return has_fields and not _may_keep_state(kind)
-
-
-def _describe_field(field: Any) -> Any:
-    """Each module has functions of its own, so those are compared only by their names."""
-    factory = getattr(field, "default_factory", None)
-    made = factory if isinstance(factory, type) else None
-    if not hasattr(field, "validation_alias"):
-        return field.default, made
-    limits = re.sub(r" at 0x\w+", "", repr(field.metadata))  # the rest is for pydantic
-    return field.default, made, field.annotation, field.validation_alias, field.serialization_alias, limits
-
-
-def _list_constants(kind: type) -> dict[str, Any]:
-    """The attributes of a class of values that are no code, and its fields."""
-    attributes = {name: value for name, value in vars(kind).items() if not name.startswith("_")}
-    constants = {
-        name: value for name, value in attributes.items() if not callable(value) and not hasattr(value, "__get__")
-    }
-    fields = {**getattr(kind, "__dataclass_fields__", {}), **getattr(kind, "__pydantic_fields__", {})}
-    fields |= {field.name: field for field in getattr(kind, "__attrs_attrs__", ())}
-    described = {name: _describe_field(field) for name, field in fields.items()}
-    return constants | getattr(kind, "_field_defaults", {}) | described
-
-
-def _list_shared_classes(module: ModuleType, body: CodeType | None = None) -> dict[str, type]:
-    """With the module's body, they include the classes of values."""
-
-    def is_shared(kind: type) -> bool:
-        if str(kind.__module__).rpartition(".")[2] != module.__name__.rpartition(".")[2]:
-            return False
-        if issubclass(kind, (BaseException, enum.Enum)):
-            return True
-        return body is not None and _is_of_values(kind) and not _needs_its_own_module(kind, module, body)
-
-    return {name: value for name, value in vars(module).items() if issubclass(type(value), type) and is_shared(value)}
-
-
-def _is_alike(one: type, other: Any) -> bool:
-    """The members of an enumeration and the defaults and limits of fields may come from environment variables."""
-    if not issubclass(type(other), type) or one.__qualname__ != other.__qualname__:
-        return False
-    if issubclass(one, enum.Enum) and issubclass(other, enum.Enum):
-        return [(member.name, member.value) for member in one] == [(member.name, member.value) for member in other]
-    if issubclass(other, BaseException):
-        return True
-    try:
-        return one.__bases__ == other.__bases__ and _list_constants(one) == _list_constants(other)
-    except Exception:  # they cannot be compared, like arrays
-        return False
-
-
-def _list_codes(code: CodeType) -> list[CodeType]:
-    """The code with all functions and classes that it defines."""
-    inner = [constant for constant in code.co_consts if isinstance(constant, CodeType)]
-    return [code, *(one for constant in inner for one in _list_codes(constant))]
-
-
-def _list_methods(kind: type) -> list[Any]:
-    members = [member for member in vars(kind).values() if not isinstance(member, type) and not _is_mock(member)]
-    return [member.fget if isinstance(member, property) else getattr(member, "__func__", member) for member in members]
-
-
-def _list_used_variables(kind: type) -> dict[str, Any]:
-    """The global variables of the class's module that its methods use."""
-    used: dict[str, Any] = {}
-    for method in _list_methods(kind):
-        if type(method) is FunctionType and method.__globals__.get("__name__") == kind.__module__:
-            names = {name for code in _list_codes(method.__code__) for name in code.co_names}
-            used |= {name: method.__globals__[name] for name in names & method.__globals__.keys()}
-    return used
-
-
-def _uses_its_module(kind: type) -> bool:
-    """Whether a method uses a global variable of the class's module, other than an imported module."""
-    used = _list_used_variables(kind)
-    return any(not isinstance(used[name], ModuleType) for name in used.keys() - {kind.__name__, "__name__"})
-
-
-@functools.lru_cache(maxsize=256)
-def _list_reassigned(body: CodeType) -> set[str]:
-    """The variables of a module that its functions assign."""
-    steps = (step for code in _list_codes(body)[1:] for step in dis.get_instructions(code))
-    return {step.argval for step in steps if step.opname == "STORE_GLOBAL"}
-
-
-def _needs_its_own_module(kind: type, module: ModuleType, body: CodeType) -> bool:
-    """A loan does not follow the assignments of a running handler, and does not reach the arguments of a method's decorator."""
-    inner = [getattr(method, "__wrapped__", None) for method in _list_methods(kind)]
-    files = [method.__code__.co_filename for method in inner if type(method) is FunctionType]
-    if module.__file__ in files:
-        return True
-    used = _list_used_variables(kind)
-    return bool(used) and not used.keys().isdisjoint(_list_reassigned(body))
-
-
-class _Namespace(MutableMapping[str, Any]):
-    """The variables of a module while its body runs. A class is exchanged at its definition, before anything refers to it. The body may
-    use that class at once, so the twins get each variable as it is assigned."""
-
-    def __init__(self, module: ModuleType, classes: dict[str, type], optional: set[str]) -> None:
-        """An optional class is taken only if that changes nothing for the module."""
-        self._module = module
-        self._variables = vars(module)
-        self._classes = classes
-        self._optional = optional
-
-    def __setitem__(self, name: str, value: Any) -> None:
-        shared = self._classes.get(name)
-        if shared is not None and _is_alike(shared, value):
-            is_same = shared.__bases__ == value.__bases__ and not _uses_its_module(shared)
-            value = shared if is_same or name not in self._optional else value
-        self._variables[name] = value
-        if not name.startswith("__"):
-            for loan in _loans.get(self._module, ()):
-                loan.lend(name, value)
-
-    def __getitem__(self, name: str) -> Any:
-        return self._variables[name]
-
-    def __delitem__(self, name: str) -> None:
-        del self._variables[name]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._variables)
-
-    def __len__(self) -> int:
-        return len(self._variables)
-
-
-def has_classes(name: str, file: str | None = None) -> bool:
-    """Whether a handler has defined classes in a module of this name, and of this file if that is given."""
-    files = _classes.get(name.rpartition(".")[2], {})
-    return bool(files) if file is None else _identify(file) in files
-
-
-def execute(module: ModuleType, code: CodeType, twins: list[ModuleType], *, is_copy: bool) -> None:
-    """Run the body of a module with the classes of its twin, or else of an earlier copy, because the test may import it later."""
-    name, file = module.__name__.rpartition(".")[2], _identify(module.__file__ or "")
-    classes = _classes.get(name, {}).get(file, {})
-    for twin in twins[:1]:
-        classes = classes | _list_shared_classes(twin, code)
-    optional = set(classes) if is_copy and not twins else set()
-    _begin_loans([(module, twin) for twin in twins])
-    try:
-        exec(code, vars(module), _Namespace(module, classes, optional) if classes else None)
-    finally:
-        _end_loans([module])
-    classes = _list_shared_classes(module) | classes
-    if classes:
-        _classes.setdefault(name, {})[file] = classes
+    def copy_for_test(self, value: Any) -> Any:
+        """An object of a fake is not copied, because leave() converts it."""
+        if Patches.present is None:
+            self._find_new_twins()
+        if not self._of_test:
+            return value
+        kept = self._changed if Patches.present is self else ()
+        return Conversion(self._of_test, self._names, copies=True, kept=kept).convert(value)
 
 
 def forget() -> None:
     """The last engine has closed, and the hooks are gone."""
-    _classes.clear()
     _install_hooks.cache_clear()

@@ -6,7 +6,7 @@ import base64
 import os
 import traceback
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, Callable
 
 from .items import from_dynamodb
 from .text import read, read_or_bytes
@@ -48,13 +48,16 @@ class Run:
         self.function = function  # its logical ID, or its name if it has none
         self.request_id = request_id
         self.is_cold = is_cold
-        self.exception: BaseException | None = None
         self.log = ""  # what it printed and logged, including the output of its cold start
         self.duration_ms: float | None = None  # None: it has not ended
         self._payload = payload
         self._at_ms = at_ms
         self._has_second_line = False  # in the timeline
         self._response = b""
+        self._exception: BaseException | None = None
+        self._convert: Callable[[Any], Any] = lambda value: (
+            value
+        )  # gives a value the classes that the test has imported
         self._error: dict[str, Any] | None = None
         self._advice = ""  # why AWS refuses what has caused the error, and what to do
 
@@ -65,6 +68,16 @@ class Run:
     def at(self) -> datetime:
         """When it began, on the engine's clock."""
         return datetime.fromtimestamp(self._at_ms / 1000, timezone.utc)
+
+    @property
+    def exception(self) -> BaseException | None:
+        """What the handler raised, or None. If the test has imported its class, it is an instance of that."""
+        self._exception = self._convert(self._exception)
+        return self._exception
+
+    @exception.setter
+    def exception(self, error: BaseException | None) -> None:
+        self._exception = error
 
     @property
     def event(self) -> Any:

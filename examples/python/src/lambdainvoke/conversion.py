@@ -1,0 +1,251 @@
+"""Converts objects between the classes of the test and those of a handler. patches.py calls it.
+
+A handler defines its own classes at each cold start. If the test has imported the same module, each exception class, enumeration and
+class of values has a counterpart there. `except`, `isinstance` and `==` work on either side if an object has that side's class.
+"""
+
+from __future__ import annotations
+
+import builtins
+import copy
+import enum
+import functools
+import operator
+import sys
+import sysconfig
+from collections import deque
+from contextlib import suppress
+from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
+from typing import Any, Iterable
+from unittest import mock
+
+Classes = dict[type, type]  # the counterpart of each class
+
+MOST_OBJECTS = 10_000  # that one conversion looks at
+_DEEPEST = 50
+_SAMPLE = 20  # items at each end of a long list. If none of them is converted, the others are not looked at
+_ATOMS = frozenset((type(None), bool, int, float, str, bytes))
+_MARKS_OF_VALUES = ("_fields", "__dataclass_fields__", "__pydantic_fields__", "__attrs_attrs__")
+_CONTAINERS = (dict, list, deque, set, tuple, frozenset, SimpleNamespace, BaseException, mock.NonCallableMock)
+_WRAPPERS: dict[type, tuple[str, ...]] = {
+    CellType: ("cell_contents",),
+    FunctionType: ("__dict__",),
+    MethodType: ("__func__", "__self__"),
+    classmethod: ("__func__",),
+    staticmethod: ("__func__",),
+    property: ("fget",),
+    functools.partial: ("func", "args", "keywords"),
+}
+_RECORDED_CALLS = ("_mock_call_args", "_mock_call_args_list", "_mock_mock_calls", "method_calls")
+
+
+def _is_class(value: Any) -> bool:
+    """isinstance would wake a lazy proxy."""
+    return issubclass(type(value), type)
+
+
+def pair_classes(own: Any, other: Any, module: str) -> Classes:
+    """The counterparts in `other` of the classes that `own` defines. Both are modules, or classes with nested ones."""
+    pairs: Classes = {}
+    for name, kind in vars(own).items():
+        counterpart = vars(other).get(name)
+        if not _is_class(kind) or not _is_class(counterpart) or kind.__module__ != module or kind is counterpart:
+            continue
+        if kind.__qualname__ != counterpart.__qualname__:
+            continue
+        if issubclass(kind, (BaseException, enum.Enum)) or any(hasattr(kind, mark) for mark in _MARKS_OF_VALUES):
+            pairs[kind] = counterpart
+        if isinstance(own, ModuleType) or kind.__qualname__ == f"{own.__qualname__}.{name}":
+            pairs |= pair_classes(kind, counterpart, module)
+    return pairs
+
+
+@functools.lru_cache(maxsize=4096)
+def _is_of_a_library(module: str) -> bool:
+    top = module.partition(".")[0]
+    file = str(getattr(sys.modules.get(module), "__file__", ""))
+    is_standard = top in sys.builtin_module_names or file.startswith(sysconfig.get_path("stdlib"))
+    return is_standard or top == __package__ or "site-packages" in file or "dist-packages" in file
+
+
+@functools.lru_cache(maxsize=256)
+def _list_slots(kind: type) -> list[str]:
+    """The attributes of its instances that are not in their __dict__."""
+    slots = [name for base in kind.__mro__ for name, one in vars(base).items() if type(one) is MemberDescriptorType]
+    return [*slots, "args", "__cause__"] if issubclass(kind, BaseException) else slots
+
+
+def _read(value: Any, names: Iterable[str]) -> dict[str, Any]:
+    found = {}
+    for name in names:
+        with suppress(AttributeError, ValueError):  # the latter is for an empty cell
+            found[name] = object.__getattribute__(value, name)
+    return found
+
+
+def _clone(value: Any, kind: Any) -> Any:
+    """A shallow copy of another class. No constructor runs."""
+    is_exception = isinstance(value, BaseException)
+    if kind is type(value) and not is_exception:
+        return copy.copy(value)
+    clone = kind.__new__(kind, *value.args) if is_exception else object.__new__(kind)
+    fields = _read(value, ("__dict__", "__traceback__", "__context__", *_list_slots(type(value))))
+    getattr(clone, "__dict__", {}).update(fields.pop("__dict__", {}))
+    for name, field in fields.items():
+        if not is_exception or getattr(clone, name, None) is not field:
+            object.__setattr__(clone, name, field)
+    return clone
+
+
+def _set_class(value: Any, kind: Any) -> Any:
+    """Python refuses it for some classes with slots. The result is then a copy."""
+    try:
+        object.__setattr__(value, "__class__", kind)
+    except TypeError:
+        return _clone(value, kind)
+    return value
+
+
+class Conversion:
+    """One pass over some objects and what they refer to. It looks into containers, mocks and the test's own objects and functions, but
+    not into the objects of libraries, or the code of the project's `modules`.
+
+    It changes objects in place and lists them in `changed`, or else returns copies. Those in `kept` are left as they are.
+    """
+
+    def __init__(self, classes: Classes, modules: set[str], *, copies: bool, kept: Iterable[int] = ()) -> None:
+        self.changed: dict[int, Any] = {}
+        self._classes = classes
+        self._modules = modules
+        self._copies = copies
+        self._kept = kept
+        self._done: dict[int, tuple[Any, Any]] = {}  # the original keeps its ID from being used again
+
+    @property
+    def is_incomplete(self) -> bool:
+        return len(self._done) >= MOST_OBJECTS
+
+    def convert_again(self, objects: Iterable[Any]) -> None:
+        """Convert what an earlier pass has changed, however much that is, but nothing that it refers to."""
+        for value in objects:
+            if id(value) not in self._done:
+                self._convert_object(value, _DEEPEST)
+
+    def convert(self, value: Any, depth: int = 0) -> Any:
+        kind, key = type(value), id(value)
+        if kind in _ATOMS or key in self._kept:
+            return value
+        if key in self._done:
+            return self._done[key][1]
+        if issubclass(kind, type) and value in self._classes:
+            return self._classes[value]
+        if issubclass(kind, enum.Enum):
+            return self._convert_member(value)
+        if issubclass(kind, (tuple, frozenset)):
+            return self._convert_immutable(value, depth)
+        if depth >= _DEEPEST or len(self._done) >= MOST_OBJECTS:
+            return value
+        self._done[key] = (value, value)
+        converted = self._convert_object(value, depth)
+        self._done[key] = (value, converted)
+        return converted
+
+    def _convert_member(self, member: Any) -> Any:
+        """Its value may come from an environment variable, so its name counts. A combination of flags has only a value."""
+        kind: Any = self._classes.get(type(member))
+        with suppress(ValueError, TypeError):
+            if kind is not None:
+                return kind[member.name] if member.name in kind.__members__ else kind(member.value)
+        return member
+
+    def _convert_immutable(self, value: Any, depth: int) -> Any:
+        kind = self._classes.get(type(value), type(value))
+        make: Any = kind if kind in (tuple, frozenset) else getattr(kind, "_make", None)
+        if kind is type(mock.call) and len(value) == 2:  # one that an AsyncMock has awaited
+            make = functools.partial(kind, two=True)
+        if depth > 2 * _DEEPEST or make is None:
+            return value
+        items = [self.convert(item, depth + 1) for item in value]
+        if kind is type(value) and all(map(operator.is_, items, value)):
+            return value
+        return make(tuple(items))
+
+    def _is_the_tests(self, module: object) -> bool:
+        return module not in self._modules and not _is_of_a_library(str(module))
+
+    def _list_attributes(self, value: Any) -> dict[str, Any]:
+        """The calls that a mock has recorded are left out, because they are copies with the test's classes."""
+        kind = type(value)
+        if issubclass(kind, type):
+            own = {name: one for name, one in vars(value).items() if name == "__call__" or not name.startswith("__")}
+            return own | {"__bases__": value.__bases__} if self._is_the_tests(value.__module__) else {}
+        if kind is FunctionType and self._is_the_tests(value.__globals__.get("__name__")):
+            return _read(value, ("__globals__", "__closure__", "__defaults__", "__kwdefaults__"))
+        if kind in _WRAPPERS:
+            return _read(value, _WRAPPERS[kind])
+        if _is_of_a_library(str(kind.__module__)) and not issubclass(kind, _CONTAINERS):
+            return {}
+        fields = _read(value, ("__dict__", *_list_slots(kind)))
+        fields = {"__class__": kind, **fields.pop("__dict__", {}), **fields}
+        for name in _RECORDED_CALLS if issubclass(kind, mock.NonCallableMock) else ():
+            fields.pop(name, None)
+        return fields
+
+    def _convert_items(self, value: Any, depth: int) -> list[Any] | None:
+        """The new content of a container, or None if it stays. That of a dict is its keys, and then its values."""
+        if issubclass(type(value), dict):
+            old = [*dict.keys(value), *dict.values(value)]
+        elif issubclass(type(value), (list, deque, set)):
+            old = list(value)
+        else:
+            return None
+        is_long = len(old) > 2 * _SAMPLE and not isinstance(value, dict)
+        if is_long and not self._needs_conversion(old[:_SAMPLE] + old[-_SAMPLE:], depth):
+            return None
+        new = [item if type(item) in _ATOMS else self.convert(item, depth + 1) for item in old]
+        return None if all(map(operator.is_, new, old)) else new
+
+    def _needs_conversion(self, items: list[Any], depth: int) -> bool:
+        """A fake may collect thousands of plain events, and each run would look at all of them."""
+        n_changed = len(self.changed)
+        has_new = any([self.convert(item, depth + 1) is not item for item in items])
+        return has_new or len(self.changed) > n_changed or any(id(item) in self.changed for item in items)
+
+    def _convert_object(self, value: Any, depth: int) -> Any:
+        kind = type(value)
+        if value is vars(builtins) or (self._copies and (callable(value) or issubclass(kind, mock.NonCallableMock))):
+            return value
+        attributes = {}
+        for name, old in () if kind in (dict, list) else self._list_attributes(value).items():
+            if type(old) not in _ATOMS and (new := self.convert(old, depth + 1)) is not old:
+                attributes[name] = new
+        items = self._convert_items(value, depth)
+        if items is None and not attributes:
+            return value
+        new_kind = attributes.pop("__class__", kind)
+        with suppress(Exception):  # it is of a class that cannot be copied or changed
+            if self._copies:
+                value = _clone(value, new_kind)
+            elif new_kind is not kind:
+                value = _set_class(value, new_kind)
+            self.changed[id(value)] = value
+            _change(value, attributes, items)
+        return value
+
+
+def _change(value: Any, attributes: dict[str, Any], items: list[Any] | None) -> None:
+    if items is not None and isinstance(value, dict):
+        content = dict(zip(items[: len(value)], items[len(value) :], strict=True))
+        if not all(map(operator.is_, content, value)):
+            value.clear()
+        value.update(content)
+    elif items is not None:
+        value.clear()
+        (value.update if isinstance(value, set) else value.extend)(items)
+    for name, attribute in attributes.items():
+        if _is_class(value):
+            type.__setattr__(value, name, attribute)
+        elif name in getattr(value, "__dict__", ()):  # a descriptor, as of an ORM, must not take it for a change
+            vars(value)[name] = attribute
+        else:
+            object.__setattr__(value, name, attribute)
