@@ -18,6 +18,7 @@ _WRONG_MARKER = pytest.StashKey[str]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--lambda-replay", metavar="TOKEN", help="run only this scenario of a test with lambda_explore")
     parser.addini("lambda_start", 'where the clock of lambda_engine starts: "now" or a date (default: 2026-01-01)')
+    parser.addini("lambda_copy_packages", "installed packages that each cold start imports again", type="args")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -25,7 +26,7 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers",
         "lambda_explore(faults=, scenarios=, only=, skip=, synchronous=): run the test with each fault that can happen on AWS",
     )
-    config.addinivalue_line("markers", "lambda_engine(start=, region=, account=): the options of the fixture's Engine")
+    config.addinivalue_line("markers", "lambda_engine(start=, region=, account=, copy_packages=): the options of the fixture's Engine")
 
 
 @pytest.fixture
@@ -34,6 +35,7 @@ def lambda_engine(request: pytest.FixtureRequest) -> Iterator[Engine]:
     from lambdainvoke import Engine
 
     options: dict[str, Any] = {"start": request.config.getini("lambda_start") or None}
+    options["copy_packages"] = request.config.getini("lambda_copy_packages")
     for marker in reversed(list(request.node.iter_markers("lambda_engine"))):
         if marker.args:
             raise TypeError(f'the marker lambda_engine takes only keywords, such as start="now", but has {marker.args}')

@@ -54,6 +54,9 @@ class Activity:
             self._n_logged += len(text)
         self._forward(text.encode(errors="backslashreplace"))
 
+    def forget_output(self) -> None:
+        self._line, self._log, self._n_logged = "", [], 0
+
     def end(self) -> str:
         """Returns the output."""
         if self._line:

@@ -69,7 +69,7 @@ def has_module(folders: Iterable[str], module: str) -> bool:
     )
 
 
-def _list_own_names(folder: str) -> dict[str, bool]:
+def list_own_names(folder: str) -> dict[str, bool]:
     """The top-level modules in a folder, and whether each is a namespace package. Packages that pip has installed there are left out:
     they are imported once for the process, because their extension modules cannot be loaded twice."""
     names: dict[str, bool] = {}
@@ -114,8 +114,11 @@ class _Finder:
 
 
 def is_own_module(variables: dict[str, Any]) -> bool:
-    """Whether these are the global variables of a module of the execution environment that is in place."""
-    return _Finder.present is not None and getattr(variables.get("__loader__"), "modules", None) is _Finder.present
+    """Whether these are the global variables of one of the project's modules, in the execution environment that is in place."""
+    modules = getattr(variables.get("__loader__"), "modules", None)
+    if modules is None or modules is not _Finder.present:
+        return False
+    return variables["__name__"].partition(".")[0] not in modules.copies
 
 
 def _install_finder() -> None:
@@ -138,13 +141,14 @@ def _is_fake(module: Any) -> bool:
 class Modules:
     """The modules of one execution environment. They are in sys.modules only between enter() and leave()."""
 
-    def __init__(self, code: Code, warn: Callable[[str], None]) -> None:
+    def __init__(self, code: Code, copies: frozenset[str], warn: Callable[[str], None]) -> None:
+        self.copies = copies  # installed packages that are imported again too
         self._code = code
         self._front = [code.folder, *code.layers]
-        self._names: dict[str, bool] = {}
+        self._names = dict.fromkeys(copies, False)
         for folder in reversed(self._front):
             sys.path_importer_cache.pop(folder, None)
-            self._names |= _list_own_names(folder)
+            self._names |= list_own_names(folder)
         self._own: dict[str, ModuleType] = {}
         self._hidden: dict[str, ModuleType] = {}
         self._fakes: dict[str, ModuleType] = {}
@@ -193,7 +197,7 @@ class Modules:
         added = [folder for folder in sys.path if folder not in known]
         for folder in added:
             if folder not in self._added and os.path.isdir(folder):
-                self._names = _list_own_names(folder) | self._names
+                self._names = list_own_names(folder) | self._names
         self._added = added
         if len(sys.modules) == self._n_modules:
             for name in self._own:

@@ -13,9 +13,9 @@ import weakref
 from contextlib import ExitStack, nullcontext
 from datetime import datetime, timezone
 from os import PathLike
-from typing import Any, Callable, ContextManager, Mapping, NamedTuple, Sequence
+from typing import Any, Callable, ContextManager, Iterable, Mapping, NamedTuple, Sequence
 
-from . import clock, executor, hooks, loggers, loops, moto, powertools, sdk, surroundings, threads
+from . import clock, executor, hooks, loggers, loops, moto, packages, powertools, sdk, surroundings, threads
 from ._lambdainvoke import ffi, lib
 from .activity import current, need_no_handler, open_engines, scheduled
 from .app import App, find_region
@@ -64,6 +64,7 @@ class Engine:
     start     the first reading of the virtual clock: a datetime, one in ISO format, or "now" (default: 2026-01-01 in UTC)
     region    default: us-east-1; see load()
     account   default: moto's account if moto is active when the engine is first used, or else 000000000000
+    copy_packages  installed packages that each cold start imports again, because they keep state, such as "opentelemetry"
     """
 
     def __init__(
@@ -73,6 +74,7 @@ class Engine:
         start: datetime | str | None = None,
         region: str | None = None,
         account: str | None = None,
+        copy_packages: Iterable[str] = (),
     ) -> None:
         self._engine = self._clock = self._api = ffi.NULL
         self.functions: Named[Function] = Named("function")
@@ -82,6 +84,7 @@ class Engine:
         self.streams: Named[Stream] = Named("stream")
         self.tables: Named[TableStream] = Named("table stream")
         self._workers, self._region, self._account = workers, region, account
+        self._copied_packages = packages.need_names(copy_packages)
         self._is_real = workers > 0
         self._is_loaded = False
         self._failure: BaseException | None = None

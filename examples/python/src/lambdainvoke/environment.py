@@ -17,7 +17,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from . import clock, loggers, output, powertools, restrictions, sdk
+from . import clock, loggers, output, packages, powertools, restrictions, sdk
 from ._lambdainvoke import lib
 from .activity import Activity, TimedOut
 from .code import Code, Modules
@@ -67,6 +67,8 @@ class Environment:
         self._default_variables = variables.defaults
         self.uptime = clock.Uptime(self.engine._elapsed_ns)
         self._attributes = attributes
+        self.code_folder = ""  # prepare() sets these two
+        self.copies = frozenset[str]()
         self._outer: list[Environment | None] = []
         self._reset()
 
@@ -94,11 +96,14 @@ class Environment:
     def patches(self) -> Patches | None:
         return self._modules.patches if self._modules is not None else None
 
-    def prepare(self) -> None:
-        """Find the code of a handler that is imported by name. Call it outside of the environment."""
+    def prepare(self, copies: frozenset[str]) -> None:
+        """Find the code of a handler that is imported by name. Call it outside of the environment. It gets its own copy of these
+        packages, and of those that it is known to need."""
         assert self.function._locate is not None
         code = self.function._locate(self._attributes)
-        self._modules, self._folder = Modules(code, self.function._warn), code.folder
+        self.code_folder = code.folder
+        self.copies = copies | self.engine._copied_packages | packages.list_needed(code.folder)
+        self._modules, self._folder = Modules(code, self.copies, self.function._warn), code.folder
         self._temporary_folder: str | None = self.engine._get_temporary_folder()
         self._variables = self._make_variables(code)
         if self.is_strict:

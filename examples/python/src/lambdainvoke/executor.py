@@ -9,7 +9,7 @@ import json
 import traceback
 from typing import TYPE_CHECKING, Any
 
-from . import output, restrictions
+from . import output, packages, restrictions
 from ._lambdainvoke import ffi, lib
 from .activity import Activity, TimedOut, running, scheduled
 from .code import RuntimeFault
@@ -110,6 +110,7 @@ class Invocation:
         )
         self._start_ns = self._engine._elapsed_ns()
         self._main: Strand | None = None
+        self._search: packages.Search | None = None
         self._is_extended = False
         self._is_called = False  # by another handler, which waits for it
         self._response = b""
@@ -137,7 +138,7 @@ class Invocation:
     def _prepare(self) -> None:
         """A cold start must not inherit the surroundings of a handler that invokes this function, so call it outside of that."""
         if not self.environment.is_imported:
-            self.environment.prepare()
+            self.environment.prepare(self._search.copies if self._search else frozenset())
         self.environment.begin_run(self.activity, text_of(lib.li_invocation_get_trace(self._handle)))
 
     def _run_on_worker(self) -> None:
@@ -154,6 +155,8 @@ class Invocation:
         try:
             if not environment.is_imported:
                 environment.import_handler()
+                if self._search is not None:
+                    self._search.succeed()
                 self._start_ns = self._engine._elapsed_ns()
                 activity.deadline_ns = self._start_ns + environment.timeout_ns
             activity.request_id = self._run.request_id
@@ -193,10 +196,26 @@ class Invocation:
         if environment.strands.has_crashed:
             self._error, self._run._advice = SystemExit(_KILLED), "This is the crash that the scenario injects."
             return True
+        if self._main.is_done and self._starts_again():
+            return self._run_strands()
         if not self._main.is_done and not environment.is_imported and not self._is_extended:
             self._is_extended = True  # the import waits, which does not count towards the timeout
             lib.li_invocation_extend(self._handle, INIT_LIMIT_NS // 1_000_000 + 1)
         return self._main.is_done
+
+    def _starts_again(self) -> bool:
+        """After a failed cold start, prepare one with a copy of another package. If none helps, the first error counts."""
+        environment = self.environment
+        if environment.is_imported or self._error is None:
+            return False
+        self._search = self._search or packages.Search(environment.code_folder, self._error, environment.copies)
+        if not self._search.widen(self._error):
+            self._error = self._search.first_error
+            return False
+        self._main = self._error = None
+        self.activity.forget_output()
+        environment.restart()
+        return True
 
     def _take_turn(self, main: Strand) -> None:
         explorer = get_explorer()
@@ -300,6 +319,8 @@ class Invocation:
         environment = self.environment
         if environment.is_strict or isinstance(error, RuntimeFault):
             self._run._advice = restrictions.explain(error)
+        if self._search is not None and self._search.advice:
+            self._run._advice = self._search.advice
         if environment.is_strict:
             warning = "" if environment.is_imported else _INIT_WARNING
             self._log(

@@ -9,7 +9,7 @@ import sys
 from importlib import metadata
 from pathlib import Path
 
-from .code import Code
+from .code import Code, list_own_names
 
 # Lambda's Python runtimes include these, with their dependencies. No handler deploys the test's tools.
 _OF_THE_RUNTIME = (
@@ -51,6 +51,12 @@ def _list_linked_folders(path: tuple[str, ...]) -> frozenset[str]:
     files = [file for folder in path if _has_distributions(folder) for file in Path(folder).glob("*.pth")]
     lines = [(file, line) for file in files for line in file.read_text(errors="replace").splitlines()]
     return frozenset(os.path.normpath(file.parent / line.strip()) for file, line in lines if line.strip())
+
+
+def is_in_a_package(name: str, file: str) -> bool:
+    """Whether the file of this top-level module, or of one below it, was installed. A function's folder may have such files too."""
+    root = file.rpartition(os.sep + name + os.sep)[0] or os.path.dirname(file)
+    return _has_distributions(root) and name not in list_own_names(root)
 
 
 def is_installed(name: str, roots: list[str]) -> bool:

@@ -54,6 +54,14 @@ def _index_modules() -> tuple[int, int]:
     return version
 
 
+_imported: set[str] = set()  # the names of the files that handlers have imported
+
+
+def has_imported(file_name: str) -> bool:
+    """Whether the test or a handler has imported a file of this name without an error."""
+    return file_name in _imported or file_name in _Index.by_file_name
+
+
 def _is_edited_source(module: ModuleType, copy: Path, other: Path) -> bool:
     """Whether the copy was made from an earlier version of the other file. That has the same path within its package, has many of its
     lines, and is not the source of another function's copy."""
@@ -394,6 +402,7 @@ class Patches:
     def execute(self, module: ModuleType, code: CodeType) -> None:
         """Run the body of a copy. It is patched at once, before other modules import names from it."""
         exec(code, vars(module))
+        _imported.add(os.path.basename(code.co_filename))
         pairs = self._pair(module)
         self._modules.append(module)
         self._pairs += pairs
