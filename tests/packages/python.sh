@@ -38,7 +38,8 @@ said="$(tail -n 1 "$tmp/tests"); $((size / 1000)) KB"
 (cd examples/python/tests && PYTHONPATH=$tmp/site quiet "$python" -m mypy --strict --cache-dir="$tmp/mypy" test_application.py) || exit 1
 for name in aioboto3 libraries; do [ -d "$VENV/$name" ] || { echo "$VENV/$name is missing: make all-deps"; exit 77; }; done
 PYTHONPATH=$tmp/site:$VENV/aioboto3 quiet "$python" -m pytest -q -p no:cacheprovider tests/packages/test_aioboto3.py
-PYTHONPATH=$tmp/site:$VENV/libraries quiet "$python" -m pytest -q -p no:cacheprovider -n 2 tests/packages/test_processes.py
+PYTHONPATH=$tmp/site:$VENV/libraries quiet "$python" -m pytest -q -p no:cacheprovider -n 2 tests/packages/test_processes.py \
+    tests/packages/test_databases.py
 run_tests tests/compat/0.2/source/examples/python
 said="$said; of release 0.2: $(tail -n 1 "$tmp/tests")"
 run_tests tests/compat/0.3/source/examples/python

@@ -115,10 +115,11 @@ class _Finder:
 
 def is_own_module(variables: dict[str, Any]) -> bool:
     """Whether these are the global variables of one of the project's modules, in the execution environment that is in place."""
-    modules = getattr(variables.get("__loader__"), "modules", None)
-    if modules is None or modules is not _Finder.present:
+    modules: Any = getattr(variables.get("__loader__"), "modules", None)
+    present = _Finder.present
+    if present is None or modules is not present:
         return False
-    return variables["__name__"].partition(".")[0] not in modules.copies
+    return variables["__name__"].partition(".")[0] not in present.copies
 
 
 def _install_finder() -> None:

@@ -69,7 +69,7 @@ def _is_of_a_library(module: str) -> bool:
 
 
 @functools.lru_cache(maxsize=256)
-def _list_slots(kind: type) -> list[str]:
+def _list_slots(kind: Any) -> list[str]:
     """The attributes of its instances that are not in their __dict__."""
     slots = [name for base in kind.__mro__ for name, one in vars(base).items() if type(one) is MemberDescriptorType]
     return [*slots, "args", "__cause__"] if issubclass(kind, BaseException) else slots
@@ -89,7 +89,8 @@ def _clone(value: Any, kind: Any) -> Any:
     if kind is type(value) and not is_exception:
         return copy.copy(value)
     clone = kind.__new__(kind, *value.args) if is_exception else object.__new__(kind)
-    fields = _read(value, ("__dict__", "__traceback__", "__context__", *_list_slots(type(value))))
+    old_kind: Any = type(value)
+    fields = _read(value, ("__dict__", "__traceback__", "__context__", *_list_slots(old_kind)))
     getattr(clone, "__dict__", {}).update(fields.pop("__dict__", {}))
     for name, field in fields.items():
         if not is_exception or getattr(clone, name, None) is not field:
@@ -159,7 +160,7 @@ class Conversion:
         return member
 
     def _convert_immutable(self, value: Any, depth: int) -> Any:
-        kind = self._classes.get(type(value), type(value))
+        kind: Any = self._classes.get(type(value), type(value))
         make: Any = kind if kind in (tuple, frozenset) else getattr(kind, "_make", None)
         if kind is type(mock.call) and len(value) == 2:  # one that an AsyncMock has awaited
             make = functools.partial(kind, two=True)
@@ -175,7 +176,7 @@ class Conversion:
 
     def _list_attributes(self, value: Any) -> dict[str, Any]:
         """The calls that a mock has recorded are left out, because they are copies with the test's classes."""
-        kind = type(value)
+        kind: Any = type(value)
         if issubclass(kind, type):
             own = {name: one for name, one in vars(value).items() if name == "__call__" or not name.startswith("__")}
             return own | {"__bases__": value.__bases__} if self._is_the_tests(value.__module__) else {}

@@ -21,6 +21,7 @@ from . import clock, loggers, output, packages, powertools, restrictions, sdk
 from ._lambdainvoke import lib
 from .activity import Activity, TimedOut
 from .code import Code, Modules
+from .connections import Connections
 from .loops import Loops
 from .patches import Patches
 from .rules import LambdaVariables
@@ -80,6 +81,7 @@ class Environment:
         self.strands = Group(self.engine._elapsed_ns)
         self.loops = Loops()
         self.pools = Pools()
+        self.connections = Connections()
         self.rules: restrictions.Rules | None = None
         self._modules: Modules | None = None
         self._context: contextvars.Context | None = None
@@ -169,9 +171,12 @@ class Environment:
             pass
 
     def close(self) -> None:
+        """The connections of a function object or of a patched module may be the test's, such as those of a pool."""
         if self.strands.members or self.loops.list_open():
             with self:
                 self.kill()
+        if self.strands.has_crashed or (self.patches is not None and not self.patches.has_had_fakes):
+            self.connections.end()
         self.engine._scheduler.environments.pop(self, None)
 
     def restart(self) -> None:

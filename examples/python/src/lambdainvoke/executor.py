@@ -7,9 +7,11 @@ import asyncio
 import inspect
 import json
 import traceback
+from contextlib import ExitStack
+from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from . import output, packages, restrictions
+from . import output, packages, restrictions, stalls
 from ._lambdainvoke import ffi, lib
 from .activity import Activity, TimedOut, running, scheduled
 from .code import RuntimeFault
@@ -99,6 +101,7 @@ class Invocation:
         self.activity.invocation = self
         self.activity.tenant = text_of(lib.li_invocation_get_tenant(handle)) or None
         self.waited_s = 0.0  # in real time, for a thread of the test
+        self.is_blocked = self.was_blocked = False  # see stalls.py
         size = ffi.new("size_t *")
         payload = lib.li_invocation_get_payload(handle, size)
         self._run = Run(
@@ -109,12 +112,16 @@ class Invocation:
             environment.is_cold,
         )
         self._start_ns = self._engine._elapsed_ns()
-        self._main: Strand | None = None
+        self._main: MainStrand | None = None
         self._search: packages.Search | None = None
         self._is_extended = False
         self._is_called = False  # by another handler, which waits for it
         self._response = b""
         self._error: BaseException | None = None
+
+    @property
+    def frame(self) -> FrameType | None:
+        return self._main.frame if self._main is not None else None
 
     def _log(self, data: bytes) -> None:
         lib.li_invocation_log(self._handle, data, len(data))
@@ -218,6 +225,16 @@ class Invocation:
         return True
 
     def _take_turn(self, main: Strand) -> None:
+        """Looking for connections takes longer than a small handler, so it ends if the first run has opened none."""
+        connections = self.environment.connections
+        with ExitStack() as turn:
+            if self._run.is_cold or connections or get_explorer() is not None:
+                turn.enter_context(connections.opening())
+            if self._engine._scheduler.may_hold_locks():
+                turn.enter_context(stalls.watching(self))
+            self._run_with_own_random_numbers(main)
+
+    def _run_with_own_random_numbers(self, main: Strand) -> None:
         explorer = get_explorer()
         if explorer is None:
             return self.environment.strands.run(main)
@@ -242,6 +259,7 @@ class Invocation:
     def crash(self, strand: Strand) -> None:
         """The execution environment dies. Its strands are not resumed before the engine closes, so that no `finally` has an effect."""
         self.environment.strands.has_crashed = True
+        self._engine._scheduler.crashed.append(self.environment)
         strand.wait(None)
 
     def let_clock_go(self) -> None:

@@ -344,6 +344,7 @@ class Patches:
     present: Patches | None = None
 
     def __init__(self, is_copy: bool, warn: Callable[[str], None]) -> None:
+        self.has_had_fakes = False  # in the place of an object of the project
         self._is_copy = is_copy
         self._warn = warn
         self._modules: list[ModuleType] = []
@@ -376,6 +377,7 @@ class Patches:
             for patch in patches:
                 target = _find_target(module, patch)
                 if target is not None:
+                    self.has_had_fakes |= not _is_mock(patch.value) and not isinstance(patch.value, (str, int))
                     self._undo.append((target, patch, _put(target, patch, patch.value)))
         self._give_fakes_to_handler(changed)
         _begin_loans(pairs)

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Callable
 
 from . import threads
 from .clock import real_seconds, real_sleep
-from .strands import PATIENCE_S
+from .connections import Connections
+from .strands import NEVER, PATIENCE_S
 
 if TYPE_CHECKING:
     from .environment import Environment
@@ -29,6 +30,7 @@ class Scheduler:
         self._timers: list[tuple[int, int, Invocation]] = []
         self._wake_ns: dict[Invocation, int] = {}  # of each suspended run. Its other timers are obsolete
         self._watched: dict[Invocation, None] = {}  # those that wait for more than time
+        self.crashed: list[Environment] = []  # they are closed with the engine
         self._numbers = itertools.count()
 
     def add(self, invocation: Invocation) -> None:
@@ -38,7 +40,7 @@ class Scheduler:
     def retire(self, environment: Environment) -> None:
         if environment.strands.has_crashed:
             return
-        if environment.strands.members or environment.loops.list_open():
+        if environment.strands.members or environment.loops.list_open() or environment.connections:
             self._retired.append(environment)
         else:
             self.environments.pop(environment, None)
@@ -48,6 +50,23 @@ class Scheduler:
         while self._timers and self._wake_ns.get(self._timers[0][2]) != self._timers[0][0]:
             heapq.heappop(self._timers)
         return self._timers[0][0] if self._timers else None
+
+    def may_hold_locks(self) -> bool:
+        """Whether a run that does not have the turn may hold a lock in a database."""
+        return bool((self._new or self._wake_ns or self.crashed) and Connections.of_the_process())
+
+    def list_suspended(self) -> list[Invocation]:
+        """Those with connections come first."""
+        return sorted([*self._new, *self._wake_ns], key=lambda invocation: not invocation.environment.connections)
+
+    def find_next_wake_ns(self) -> int | None:
+        """When the next suspended run goes on by itself. One that is blocked too counts only if there is no other, as it may have got
+        its lock meanwhile. None: they all wait for something else than time."""
+        wakes = [
+            (one.is_blocked, one.environment.strands.next_wake_ns() if one.frame else self._now_ns())
+            for one in self.list_suspended()
+        ]
+        return min((wake for wake in wakes if wake[1] != NEVER), default=(False, None))[1]
 
     def work(self) -> bool:
         """Run everything that can run at this time. False: there was nothing."""

@@ -15,6 +15,7 @@ import threading
 import time
 import weakref
 from contextvars import Context
+from types import FrameType
 from typing import Any, Callable
 
 from greenlet import getcurrent, greenlet  # type: ignore[import-untyped]
@@ -183,6 +184,11 @@ class MainStrand(Strand):
         self._resumer = getcurrent()
         self._thread = threading.current_thread()
         self.group.add(self)
+
+    @property
+    def frame(self) -> FrameType | None:
+        """Where it is suspended."""
+        return self._greenlet.gr_frame  # type: ignore[no-any-return]
 
     def _park(self) -> None:
         self._greenlet = getcurrent()  # the handler may have greenlets of its own
