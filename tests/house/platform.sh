@@ -26,6 +26,10 @@ inlined='clock_gettime|memmem|memrchr|stpcpy|strndup|strcasestr|explicit_bzero'
 # shellcheck disable=SC2086  # a list
 grep -nE "\b($inlined)\(" $portable | refuse 'Use lii_os_now_ns, lii_os_wall_ms, or the function of base/os.h that has lii_ before this name.' || bad=1
 
+# The server's walker keeps away from its database. scratch.c only removes the server's own temporary folders.
+grep -rnE '\b(readdir|scandir|nftw)\(' lib/server --include='*.c' | grep -vE '^lib/server/(common/walk|runtime/scratch)\.c:' |
+    refuse 'Use walk_open of server/common/walk.c.' || bad=1
+
 # ISO C, except for files, the environment and calendar time, which differ on Windows. Names with an underscore first are the compiler's.
 iso='(m|c|re)alloc|free|mem(chr|cmp|cpy|move|set)|bcmp|str(n?cat|r?chr|n?cmp|n?casecmp|n?cpy|c?spn|dup|error|n?len|pbrk|str|to[dfl]|toll|toull?)'
 iso="$iso|v?sn?printf|sscanf|qsort|bsearch|ato[fil]|atoll|l{0,2}abs|longjmp|setjmp|is[a-z]+|to(lower|upper)|(fabs|floor|ceil|l{0,2}round|trunc|fmod|pow|sqrt|log|log2|log10|exp|ldexp|frexp)f?"
