@@ -214,6 +214,24 @@ def test_an_extended_tsconfig_and_an_import_with_a_pattern() -> None:
         wait_for_result(p, "Alias", 2)
 
 
+def test_a_new_file_that_takes_the_place_of_an_import() -> None:
+    files = {"template.yaml": template(Sum=bundled()), "src/app.ts": returning("a + b", "import a from './a'; import b from '../b';"),
+             "src/a.js": "export default 1", "b/index.ts": "export default 10"}
+    with install_esbuild(project(files)) as p:
+        assert result(p, "Sum") == 11
+        p.save("src/a.ts", "export default 2")
+        wait_for_result(p, "Sum", 12)
+        p.save("b.ts", "export default 20")
+        wait_for_result(p, "Sum", 22)
+
+
+def test_a_command_stands_in_for_a_makefile() -> None:
+    made = {**function("src", Handler="dist/app.handler"), "Metadata": {"BuildMethod": "makefile"}}
+    files = {"template.yaml": template(Made=made), "src/app.py": "handler = lambda *_: 1\n", ".gitignore": "dist\n"}
+    with project(files, "--build", "mkdir -p src/dist && cp src/app.py src/dist") as p:
+        assert result(p, "Made") == 1
+
+
 def workspace(resource: Any, shared: dict[str, Any], files: dict[str, str], *options: str) -> Project:
     p = project({"template.yaml": template(Price=resource), "package.json": '{"workspaces": ["src", "shared", "deep"]}',
                  "src/package.json": '{"dependencies": {"@shop/shared": "*"}}', "shared/package.json": json.dumps(shared), **files}, *options)
@@ -429,6 +447,8 @@ def main() -> None:
     test_a_new_folder_of_sources_during_a_command()
     test_a_save_while_esbuild_reads_a_file_for_the_first_time()
     test_an_extended_tsconfig_and_an_import_with_a_pattern()
+    test_a_new_file_that_takes_the_place_of_an_import()
+    test_a_command_stands_in_for_a_makefile()
     test_a_linked_package_is_reloaded()
     test_the_sources_of_a_compiled_package_are_reported_once(bundled(), {"main": "lib/index.js"})
     test_the_sources_of_a_compiled_package_are_reported_once(

@@ -26,7 +26,9 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers",
         "lambda_explore(faults=, scenarios=, only=, skip=, synchronous=): run the test with each fault that can happen on AWS",
     )
-    config.addinivalue_line("markers", "lambda_engine(start=, region=, account=, copy_packages=): the options of the fixture's Engine")
+    config.addinivalue_line(
+        "markers", "lambda_engine(start=, region=, account=, copy_packages=): the options of the fixture's Engine"
+    )
 
 
 @pytest.fixture

@@ -144,5 +144,8 @@ def test_the_exception_that_a_mock_was_given_is_that_of_the_run(f, shop):
 
 
 def test_a_fake_with_too_many_objects_causes_a_warning(f, shop):
-    with mock.patch("shop.repository", [shop.Order(n) for n in range(11_000)]), pytest.warns(match="more than 10000 objects"):
+    with (
+        mock.patch("shop.repository", [shop.Order(n) for n in range(11_000)]),
+        pytest.warns(match="more than 10000 objects"),
+    ):
         f.invoke("1")

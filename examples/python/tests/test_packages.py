@@ -71,7 +71,9 @@ def test_the_error_names_a_package_that_cannot_be_copied(lambda_engine, add, tmp
     file = tmp_path / "site-packages/wrapper/__init__.py"
     file.write_text(guard + file.read_text())
     add(lambda_engine).invoke()
-    with pytest.raises(lambdainvoke.FunctionError, match=r"(?s)declared already.*own copy of the package wrapper.*not twice"):
+    with pytest.raises(
+        lambdainvoke.FunctionError, match=r"(?s)declared already.*own copy of the package wrapper.*not twice"
+    ):
         add(lambda_engine).invoke()
 
 
@@ -80,7 +82,9 @@ def test_the_option_names_a_package_that_leaks_without_an_error(lambda_engine, a
     assert [add(lambda_engine, "registry.names.append(1)").invoke()[0] for _ in range(2)] == [[1], [1]]
 
 
-@pytest.mark.parametrize("names, error", [("yaml", "a list"), (["py-yaml"], "import NAME"), (["botocore"], "cannot be")])
+@pytest.mark.parametrize(
+    "names, error", [("yaml", "a list"), (["py-yaml"], "import NAME"), (["botocore"], "cannot be")]
+)
 def test_wrong_names_are_refused(names, error):
     with pytest.raises((TypeError, lambdainvoke.Error), match=error):
         lambdainvoke.Engine(copy_packages=names)

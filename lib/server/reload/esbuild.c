@@ -276,6 +276,26 @@ static void add_pattern_folders(text_set *paths, const char *folder, const cJSON
     }
 }
 
+/* An import without an extension prefers TypeScript to JavaScript, and a file to a folder's index. So these files would
+ * take the place of an input if they were created. */
+static void add_rivals(text_set *paths, const char *path)
+{
+    const char *name = strrchr(path, '/') + 1;
+    const char *extension = strrchr(name, '.');
+    char rival[2 * PATH_TEXT + 10];
+
+    if (extension && !strstr(".ts .tsx", extension)) {
+        snprintf(rival, sizeof rival, "%.*s.ts", (int)(extension - path), path);
+        set_add(paths, rival);
+        set_add(paths, strcat(rival, "x"));
+    }
+    if (strncmp(name, "index.", strlen("index.")) == 0 && name - 1 > path) {
+        snprintf(rival, sizeof rival, "%.*s.js", (int)(name - 1 - path), path);
+        set_add(paths, rival);
+        add_rivals(paths, rival);
+    }
+}
+
 /* Installed packages are too many to watch. */
 void esbuild_add_inputs(text_set *paths, const char *source, const char *metafile)
 {
@@ -291,6 +311,7 @@ void esbuild_add_inputs(text_set *paths, const char *source, const char *metafil
             continue;
         snprintf(path, sizeof path, "%s/%.4000s", name[0] == '/' ? "" : source, name);
         set_add(paths, path);
+        add_rivals(paths, real);
         *strrchr(real, '/') = '\0';
         if (set_add(&folders, real))
             add_nearest_settings(paths, real);

@@ -188,6 +188,22 @@ static void prefer_newer_executable(unit_draft *d)
     location->folder = location->name = location->source;
 }
 
+/* Without an output of `sam build`, a command stands in for the Makefile of a script, and builds in its folder. */
+static void prefer_source_to_makefile(pipeline *p, unit_draft *d)
+{
+    int is_script = is_runtime(d->unit->runtime, "python") || is_runtime(d->unit->runtime, "nodejs");
+    const li_project_code *found;
+    char source[PATH_MAX];
+
+    if (!is_script || !d->location.is_unbuilt || !strstr(d->call->code, "\"BuildMethod\":\"makefile\""))
+        return;
+    snprintf(source, sizeof source, "%s", d->location.source);
+    if (li_project_locate_code(p->proj->templates, d->call, d->call->input, source, &found, NULL) == LI_OK)
+        d->location = *found;
+    else
+        deploy_locate_code(p->proj, d->call, d->call->input, &d->location, NULL);
+}
+
 /* A Java function runs from the package that a command has written below its source, unless `sam build` is newer. */
 static void prefer_newer_package(pipeline *p, unit_draft *d)
 {
@@ -236,6 +252,7 @@ static void use_command_output(pipeline *p, unit_draft *d, const coverage *comma
     const char **paths[] = { &copy.folder, &copy.packages, &copy.zip };
     int is_touched;
 
+    prefer_source_to_makefile(p, d);
     prefer_newer_executable(d);
     prefer_newer_package(p, d);
     copy = d->location;
