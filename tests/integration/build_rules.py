@@ -113,6 +113,15 @@ def test_a_copy_has_the_surroundings_of_the_output(*options: str) -> None:
         wait_for_result(p, "F", "above own 2")
 
 
+def test_a_copy_can_load_what_is_beside_the_output(*options: str) -> None:
+    """That fails on AWS, but it works without --build, with a warning."""
+    files = {"template.yaml": template(F=function("functions/f", "nodejs22.x")), "package.json": "{}",
+             "shared/far.js": "module.exports = 'far'", "functions/near.js": "module.exports = 'near'",
+             "functions/f/app.js": "exports.handler = async () => [require('../near'), require('../../shared/far')]"}
+    with project(files, "--build", "true", *options) as p:
+        assert result(p, "F") == ["near", "far"]
+
+
 def test_a_download_of_a_copy_has_no_file_of_variables() -> None:
     files = {"template.yaml": template(Page=function("src")), "src/app.py": PAGE, "src/variables.json": '{"Page": {}}'}
     with project(files, "--build", "true", "--env-vars", "src/variables.json") as p:
@@ -437,6 +446,8 @@ def main() -> None:
     test_a_running_invocation_keeps_its_files()
     test_a_copy_has_the_surroundings_of_the_output()
     test_a_copy_has_the_surroundings_of_the_output("--no-mounts")
+    test_a_copy_can_load_what_is_beside_the_output()
+    test_a_copy_can_load_what_is_beside_the_output("--no-mounts")
     test_a_download_of_a_copy_has_no_file_of_variables()
     test_the_output_of_a_failed_first_command_does_not_run()
     test_a_bundle_with_new_arguments_that_fails_leaves_the_old_code()

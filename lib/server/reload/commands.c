@@ -260,6 +260,11 @@ int commands_hold_back_all(const pipeline *p)
     return 0;
 }
 
+const char *commands_get_folder(const pipeline *p)
+{
+    return p->commands->folder;
+}
+
 uint64_t commands_get_first_start_ns(const pipeline *p)
 {
     return p->commands->edits.first_ns;

@@ -3,7 +3,8 @@
  *
  * A new output is written to FOLDER.next, and the two are exchanged in one step. esbuild writes there itself. What a
  * command has written in the project is copied. A copy has the original's whole path below FOLDER, with links to the
- * node_modules and package.json on the way, so Node.js finds the same packages. */
+ * node_modules and package.json on the way, so Node.js finds the same packages. Within the working directory, the other
+ * files on the way get links too. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,7 +13,8 @@
 
 #include "server/reload/pipeline.h"
 
-enum { BATCHES_MAX = 16 }; /* of replaced outputs that are kept while invocations are running */
+enum { BATCHES_MAX = 16 };    /* of replaced outputs that are kept while invocations are running */
+enum { NEIGHBORS_MAX = 200 }; /* in one folder; the links would otherwise grow with the square of the functions */
 
 typedef enum copy_state {
     COPY_NONE,
@@ -117,6 +119,35 @@ static int make_surroundings(const char *next, const char *original)
     return 0;
 }
 
+static void link_entries(const char *next, const char *folder)
+{
+    char path[2 * PATH_TEXT + 10];
+    walk w;
+    int n_entries = walk_open(&w, folder);
+
+    while (n_entries <= NEIGHBORS_MAX && walk_next(&w)) {
+        snprintf(path, sizeof path, "%s%s", next, w.path);
+        if (symlink(w.path, path) != 0 && errno != EEXIST)
+            break;
+    }
+    walk_close(&w);
+}
+
+/* Code may load a file such as ../shared/util.js. That fails on AWS, but it works when the code runs in place. */
+static void link_neighbors(const pipeline *p, const char *next, const char *original)
+{
+    char folder[PATH_TEXT];
+    char *slash;
+
+    snprintf(folder, sizeof folder, "%s", original);
+    while ((slash = strrchr(folder, '/')) != NULL) {
+        *slash = '\0';
+        if (!sources_is_in_folder(folder, commands_get_folder(p)))
+            return;
+        link_entries(next, folder);
+    }
+}
+
 /* The path of the copy then leads to the original. The link is relative, so that bubblewrap can follow it. */
 static void replace_by_link(pipeline *p, const output_copy *c)
 {
@@ -158,6 +189,8 @@ static void renew_copy(pipeline *p, output_copy *c)
     if (make_surroundings(next, c->original) != 0 || copy_tree(&copy) != 0)
         error = errno;
     is_same = copy.previous && !copy.has_new_file && copy.names_hash == c->names_hash;
+    if (!error && !is_same)
+        link_neighbors(p, next, c->original);
     if (!error && !is_same && outputs_replace(p, c->folder) != 0)
         error = errno;
     scratch_remove(next);

@@ -196,6 +196,8 @@ void commands_take_changes(pipeline *p);       /* wants the commands that change
 void commands_watch(pipeline *p);
 void commands_watch_sources(pipeline *p, const char *folder); /* one that may be outside the working directory */
 void commands_print_folder(const pipeline *p);
+/* These two need --build. */
+const char *commands_get_folder(const pipeline *p); /* the working directory */
 uint64_t commands_get_first_start_ns(const pipeline *p);
 
 /* ---- edits.c: inotify does not say who wrote a file */
