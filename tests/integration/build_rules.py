@@ -166,6 +166,14 @@ def test_a_start_with_stored_events_waits_for_a_repair(p: Project, source: str, 
         server.wait_for_log("Hot reload is on")
 
 
+def test_a_missing_esbuild_does_not_delay_a_start_with_a_queue_file() -> None:
+    p = typescript_project()
+    command = [os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--listen", "127.0.0.1:0", "--queue", "sqlite:q.db"]
+    with ServerProcess(["env", "PATH=/nonexistent", *command, "--template", "."], cwd=p.folder.name) as server:
+        server.wait_for_log("Hot reload is on")
+        assert "esbuild was not found" in server.read_log()
+
+
 # ---- no save is missed silently
 
 
@@ -453,6 +461,7 @@ def main() -> None:
     test_a_bundle_with_new_arguments_that_fails_leaves_the_old_code()
     test_a_start_with_stored_events_waits_for_a_repair(packed_project(), "src/page.html", "wrong", "--build", "sh pack")
     test_a_start_with_stored_events_waits_for_a_repair(install_esbuild(typescript_project()), "src/app.ts", "(")
+    test_a_missing_esbuild_does_not_delay_a_start_with_a_queue_file()
     test_a_page_that_is_saved_during_a_command()
     test_a_tracked_page_that_is_saved_during_the_first_command()
     test_a_new_folder_of_sources_during_a_command()

@@ -282,8 +282,8 @@ void units_plan(pipeline *p);   /* tells the builds what the templates need, and
 int units_renew(pipeline *p);   /* when no build is running; returns whether any has changed */
 void units_settle(pipeline *p); /* after their deployment */
 void units_watch(pipeline *p);
-/* Why some unit has no code after a failed build, or NULL if all have. With ids, which is a JSON object, only the units
- * count that it names. */
+/* Why some unit that may have had code before has none after a failed build, or NULL. ids is a JSON object that names the
+ * units which have had code, or NULL if that is not known. */
 const char *units_find_unbuilt(const pipeline *p, const cJSON *ids);
 int units_list_built(const pipeline *p, cJSON *ids); /* adds those that have code; returns whether any was new there */
 

@@ -28,6 +28,7 @@ typedef struct unit {
     int is_copy;            /* it runs from a copy of the files at path */
     int is_covered;         /* a command builds it */
     int lacks_build;        /* its build has failed, and has never succeeded */
+    int lacks_esbuild;      /* that build could not even be started */
     package_list *packages; /* NULL: none, or not known yet */
     int is_current;         /* the templates have it */
     char key[];
@@ -144,6 +145,7 @@ static void explain_missing_bundle(unit_draft *d, const bundle *b)
     d->location.missing = why;
     set_built(d->unit, &d->location, &d->location);
     d->unit->lacks_build = 1;
+    d->unit->lacks_esbuild = !b->has_esbuild;
 }
 
 /* Returns 0 if the function runs from the output of `sam build`, because it has never been bundled. */
@@ -434,13 +436,21 @@ int units_renew(pipeline *p)
     return is_any_changed;
 }
 
+/* Without a list, the server cannot know. But a project without esbuild has hardly had a bundle before. */
+static int may_have_been_built(const unit *u, const cJSON *ids)
+{
+    if (!ids)
+        return !u->lacks_esbuild;
+    return cJSON_GetObjectItemCaseSensitive(ids, u->id) != NULL;
+}
+
 const char *units_find_unbuilt(const pipeline *p, const cJSON *ids)
 {
     size_t index = 0;
     const unit *u;
 
     while ((u = next_unit(p, &index)) != NULL)
-        if (u->lacks_build && (!ids || cJSON_GetObjectItemCaseSensitive(ids, u->id)))
+        if (u->lacks_build && may_have_been_built(u, ids))
             return u->code.location.missing;
     return NULL;
 }
