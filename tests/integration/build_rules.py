@@ -75,6 +75,17 @@ def test_a_running_or_failed_command_leaves_the_old_code(command: str, *options:
     assert "invocation failed" not in p.process.read_log(), p.process.read_log()
 
 
+def test_python_with_a_virtual_environment_of_its_own_runs_from_a_copy() -> None:
+    p = packed_project("--build", "cd page && sh ../pack", Page=function("page/out"))
+    p.save("page/src/app.py", "import sys\ndef handler(event, context):\n    return [open('page.html').read(), sys.prefix]\n")
+    p.save("page/src/page.html", "1")
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", p.path("page/.venv")], check=True)
+    with p:
+        p.save("page/src/page.html", "wrong")
+        p.wait("build failed")
+        assert result(p, "Page") == ["1", os.path.realpath(p.path("page/.venv"))]
+
+
 def test_a_failed_command_does_not_hold_up_other_code() -> None:
     p = packed_project("--build", "Page=sh pack", Page=function("out"), Plain=function("plain"))
     p.save("plain/app.py", "def handler(event, context):\n    return 1\n")
@@ -450,6 +461,7 @@ def main() -> None:
             each.result()
     test_a_running_or_failed_command_leaves_the_old_code("sh pack")
     test_a_running_or_failed_command_leaves_the_old_code("Page=sh pack", "--no-mounts")
+    test_python_with_a_virtual_environment_of_its_own_runs_from_a_copy()
     test_a_failed_command_does_not_hold_up_other_code()
     test_a_running_invocation_keeps_its_files()
     test_a_copy_has_the_surroundings_of_the_output()

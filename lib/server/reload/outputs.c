@@ -92,7 +92,7 @@ static output_copy *find_or_add_copy(pipeline *p, const char *original)
     lii_table_put(&p->copies, memcpy(c->original, original, len), len, c, NULL);
     c->folder = c->original + len + 1;
     c->path = c->folder + folder_size;
-    snprintf(c->folder, folder_size, "%s/output-%zu", scratch, p->copies.count);
+    snprintf(c->folder, folder_size, "%s" SCRATCH_COPY_PREFIX "%zu", scratch, p->copies.count);
     strcpy(stpcpy(c->path, c->folder), original);
     return c;
 }
@@ -228,14 +228,9 @@ const char *outputs_keep(pipeline *p, const char *path, int is_touched, int *is_
 
 void outputs_hold(pipeline *p, const char *path)
 {
-    const char *scratch = p->proj->runtimes->scratch_folder;
-    const char *original = NULL;
-    output_copy *c = NULL;
+    const char *original = scratch_find_original(p->proj->runtimes, path);
+    output_copy *c = lii_table_get(&p->copies, original, strlen(original));
 
-    if (scratch[0] && sources_is_in_folder(path, scratch))
-        original = strchr(path + strlen(scratch) + 1, '/');
-    if (original)
-        c = lii_table_get(&p->copies, original, strlen(original));
     if (c)
         c->used_in = p->n_renewals;
 }

@@ -230,21 +230,12 @@ static void prefer_newer_package(pipeline *p, unit_draft *d)
         deploy_locate_code(p->proj, d->call, d->call->input, &d->location, NULL);
 }
 
-/* Breakpoints name the project's scripts. A virtual environment is found by the path of the code, unless it is that of
- * the whole project. */
-static int must_run_in_place(const pipeline *p, const unit *u, const char *folder)
+/* Breakpoints name the project's scripts. */
+static int must_run_in_place(const pipeline *p, const unit *u)
 {
-    static const char python[] = ".venv/bin/python3";
-    int is_python = is_runtime(u->runtime, "python");
-    int is_script = is_python || is_runtime(u->runtime, "nodejs") || !u->function[0];
-    char own[PATH_TEXT], of_project[PATH_TEXT];
+    int is_script = is_runtime(u->runtime, "python") || is_runtime(u->runtime, "nodejs") || !u->function[0];
 
-    if (is_script && p->proj->context->options.n_debugged > 0)
-        return 1;
-    if (!is_python || !folder[0] || !sources_find_above(folder, python, own))
-        return 0;
-    return !sources_find_above(li_project_get_folder(p->proj->templates), python, of_project) ||
-           strcmp(own, of_project) != 0;
+    return is_script && p->proj->context->options.n_debugged > 0;
 }
 
 static void use_command_output(pipeline *p, unit_draft *d, const coverage *commands)
@@ -261,7 +252,7 @@ static void use_command_output(pipeline *p, unit_draft *d, const coverage *comma
     if (commands->is_renewed || set_has(&p->changes.code, copy.path))
         u->code.is_changed = 1;
     is_touched = u->code.is_changed || commands->has_new_output || !d->previous;
-    u->is_copy = !copy.missing[0] && !must_run_in_place(p, u, copy.folder);
+    u->is_copy = !copy.missing[0] && !must_run_in_place(p, u);
     for (size_t i = 0; u->is_copy && i < sizeof paths / sizeof paths[0]; i++)
         if (**paths[i])
             *paths[i] = outputs_keep(p, *paths[i], is_touched, &u->code.is_changed);

@@ -18,10 +18,10 @@ static int is_program_at(char out[PATH_TEXT], const char *folder, size_t len, co
 
 /* A .venv in the function's folder or above it, up to the project's folder; or else in that folder, or in the server's
  * working directory if the template is below that, as in cdk.out. */
-static int find_venv_of(const process_spec *of, const char *template, char out[PATH_TEXT])
+static int find_venv_of(const char *folder, const char *template, char out[PATH_TEXT])
 {
     char project[PATH_TEXT], here[PATH_TEXT];
-    const char *starts[] = { of->folder, project };
+    const char *starts[] = { folder, project };
     size_t top, len, i;
 
     if (!realpath(template, project))
@@ -54,14 +54,16 @@ static int is_in_folder_of(const char *template, const char *path)
 static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
 {
     const server_options *o = &of->context->options;
+    const char *folder;
     int i;
 
     if (!of->is_of_template || o->is_container)
         return 0;
+    folder = scratch_find_original(of->all, of->folder);
     for (i = 0; i < o->n_templates; i++)
-        if (is_in_folder_of(o->templates[i], of->folder) && find_venv_of(of, o->templates[i], out))
+        if (is_in_folder_of(o->templates[i], folder) && find_venv_of(folder, o->templates[i], out))
             return 1;
-    return o->template && find_venv_of(of, o->template, out);
+    return o->template && find_venv_of(folder, o->template, out);
 }
 
 /* An activated virtual or conda environment has the user's packages, so it is not passed over for a better version

@@ -297,6 +297,9 @@ li_processes *processes_get(runtimes *all, li_error *err); /* starts the supervi
 const char *scratch_get(runtimes *all, li_error *err);
 void scratch_free(runtimes *all);
 void scratch_remove(const char *path); /* a folder with all that is in it */
+/* In that folder, the copy of a build's output is at SCRATCH_COPY_PREFIX, a number, and the path of the original. */
+#define SCRATCH_COPY_PREFIX "/output-"
+const char *scratch_find_original(runtimes *all, const char *path); /* path itself, unless it is such a copy */
 temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *err); /* NULL: see err */
 const char *temp_folder_path(const temp_folder *folder);
 /* for the function's next environment, since this one has failed */

@@ -60,6 +60,22 @@ void scratch_remove(const char *path)
     remove_below(AT_FDCWD, path, 0);
 }
 
+const char *scratch_find_original(runtimes *all, const char *path)
+{
+    const char *original;
+    size_t len;
+
+    pthread_mutex_lock(&all->process_lock); /* another thread may be creating the folder */
+    len = strlen(all->scratch_folder);
+    pthread_mutex_unlock(&all->process_lock);
+    if (len == 0 || strncmp(path, all->scratch_folder, len) != 0)
+        return path;
+    if (strncmp(path + len, SCRATCH_COPY_PREFIX, strlen(SCRATCH_COPY_PREFIX)) != 0)
+        return path;
+    original = strchr(path + len + 1, '/');
+    return original ? original : path;
+}
+
 /* ---- the folder itself */
 
 static int write_file(const char *folder, const char *name, const void *data, size_t len)
