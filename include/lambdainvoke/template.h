@@ -23,7 +23,8 @@ enum { LI_TEMPLATE_OTHER_SERVICES = 1 };
  * 501. Since 0.3. */
 enum { LI_TEMPLATE_NO_AUTHORIZERS = 2 };
 /* A flag of li_template_options, for a caller that creates the buckets in S3 or an emulator. A bucket that is named
- * after a logical ID of fewer than three characters, which S3 refuses, then gets the suffix "-bucket". Since 0.5. */
+ * after a logical ID of fewer than three characters, which S3 refuses, then gets the suffix "-bucket". Its triggers
+ * also match the source events that have the short name. Since 0.5. */
 enum { LI_TEMPLATE_VALID_BUCKET_NAMES = 4 };
 
 typedef struct li_template_options {

@@ -200,8 +200,23 @@ def test_only_signed_requests_are_forwarded_with_auth(emulator):
 
 
 def test_a_bucket_with_a_very_short_id_is_created(emulator):
-    with Project({"template.yaml": "Resources:\n  S3: {Type: AWS::S3::Bucket}\n"}, "--emulator", emulator.url) as project:
+    """Tests for release 0.4 send their events to the short name."""
+    template = """Transform: AWS::Serverless-2016-10-31
+Resources:
+  S3: {Type: AWS::S3::Bucket}
+  F:
+    Type: AWS::Serverless::Function
+    Properties:
+      Runtime: python3.13
+      Handler: index.handler
+      Timeout: 60
+      InlineCode: "handler = lambda event, context: print('got', event['Records'][0]['s3']['bucket']['name'])"
+      Events: {E: {Type: S3, Properties: {Bucket: !Ref S3, Events: "s3:ObjectCreated:*"}}}
+"""
+    with Project({"template.yaml": template}, "--emulator", emulator.url) as project:
         client(project, "s3").head_bucket(Bucket="s3-bucket")
+        project.host.call("POST", "/_lambdainvoke/occur/s3", {"bucket": "s3", "key": "a.txt"})
+        project.wait(r"F \| got s3-bucket")
 
 
 def test_parameters_are_read_from_ssm(emulator):
