@@ -268,6 +268,20 @@ def workspace(resource: Any, shared: dict[str, Any], files: dict[str, str], *opt
     return p
 
 
+def test_a_save_whose_deployment_failed_takes_effect_with_the_next() -> None:
+    code = "def handler(event, context):\n    return {}\n".format
+    files = {"template.yaml": template(A=function("a"), B=function("b")), "a/app.py": code(1), "b/app.py": code(1)}
+    with project(files, "--data", "data") as p:
+        assert result(p, "A") == 1
+        os.mkdir(p.path("data/template.json.part"))
+        p.save("a/app.py", code(22))
+        p.wait("save a file to try again")
+        os.rmdir(p.path("data/template.json.part"))
+        p.save("b/app.py", code(33))
+        wait_for_result(p, "B", 33)
+        assert result(p, "A") == 22
+
+
 def test_a_linked_package_is_reloaded() -> None:
     files = {"src/app.js": "exports.handler = async () => require('@shop/shared')", "deep/index.js": "module.exports = 1",
              "shared/index.js": "module.exports = 10 + require('deep')"}
@@ -481,6 +495,7 @@ def main() -> None:
     test_an_extended_tsconfig_and_an_import_with_a_pattern()
     test_a_new_file_that_takes_the_place_of_an_import()
     test_a_command_stands_in_for_a_makefile()
+    test_a_save_whose_deployment_failed_takes_effect_with_the_next()
     test_a_linked_package_is_reloaded()
     test_the_sources_of_a_compiled_package_are_reported_once(bundled(), {"main": "lib/index.js"})
     test_the_sources_of_a_compiled_package_are_reported_once(

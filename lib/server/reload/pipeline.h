@@ -359,9 +359,10 @@ struct pipeline {
     unsigned n_replaced;                /* outputs, since the last deployment */
     unsigned first_replaced, n_batches; /* the numbers of the folders of replaced outputs: the oldest, and the next */
 
-    li_project *staged; /* new templates that wait for their bundles; NULL: none */
-    int is_sam_built;   /* `sam build` has run since the last deployment */
-    lii_table packages; /* of units.c: the packages of each package.json or Python interpreter */
+    li_project *staged;    /* new templates that wait for their bundles; NULL: none */
+    int is_sam_built;      /* `sam build` has run since the last deployment */
+    int has_deploy_failed; /* the last deployment has, so the next one repeats its changes of code */
+    lii_table packages;    /* of units.c: the packages of each package.json or Python interpreter */
 
     lii_table stale_checks;
     uint64_t stale_due_ms; /* of the monotonic clock; 0: no check is due */

@@ -175,7 +175,8 @@ static void tell(const project *proj, int is_new_template)
     fflush(stdout);
 }
 
-static void apply(project *proj, int is_new_template)
+/* Returns whether it has succeeded. */
+static int apply(project *proj, int is_new_template)
 {
     li_error err = LI_ERROR_INIT;
     li_status status = template_apply(proj, proj->context->current, is_new_template ? DEPLOY_TRIED : DEPLOY_CODE, &err);
@@ -191,6 +192,7 @@ static void apply(project *proj, int is_new_template)
         fprintf(stderr, "%s: reload failed: %s; save a file to try again\n", template_label(&proj->context->options),
                 err.text);
     }
+    return status == LI_OK;
 }
 
 /* await_repair reads this at the next start. */
@@ -220,7 +222,7 @@ static void deploy(pipeline *p)
     }
     if (units_renew(p) || is_new_template) {
         store_ever_built(p);
-        apply(p->proj, is_new_template);
+        p->has_deploy_failed = !apply(p->proj, is_new_template);
     }
 }
 

@@ -394,7 +394,7 @@ static void renew_unit(pipeline *p, const li_template_call *call)
     u->is_current = u->is_watched = 1;
     u->packages = previous ? previous->packages : NULL;
     if (choose_code(p, &d) || !previous) {
-        if (previous && has_moved(&previous->code, &u->code))
+        if (previous && (previous->code.is_changed || has_moved(&previous->code, &u->code)))
             u->code.is_changed = 1;
         free_unit(lii_table_remove(units, key, len));
         lii_table_put(units, u->key, len, u, NULL);
@@ -532,7 +532,8 @@ void units_settle(pipeline *p)
     while ((u = next_unit(p, &index)) != NULL) {
         if (p->phase == PIPELINE_RUNNING && u->source[0] && (u->code.is_changed || !u->packages))
             u->packages = find_packages(p, u);
-        u->code.is_changed = 0;
+        if (!p->has_deploy_failed)
+            u->code.is_changed = 0;
         check_packages(p, u, &checked);
     }
     set_clear(&checked);
