@@ -2,6 +2,8 @@
 
 import asyncio
 import importlib
+import itertools
+import queue
 import sys
 import types
 from unittest import mock
@@ -149,3 +151,24 @@ def test_a_fake_with_too_many_objects_causes_a_warning(f, shop):
         pytest.warns(match="more than 10000 objects"),
     ):
         f.invoke("1")
+
+
+def test_a_fake_is_a_method_of_a_container(f, shop):
+    seen, orders = [], queue.Queue()
+    for fake in (seen.append, orders.put):
+        with mock.patch("shop.charge", fake):
+            f.invoke("charge(Order(1))")
+    assert seen == [orders.get()] == [shop.Order(1)]
+    for name in ("get", "__getitem__"):
+        with mock.patch("shop.charge", side_effect=getattr({shop.State.PAID: shop.Order(2)}, name)):
+            assert f.invoke("charge(State.PAID) == Order(2)")
+
+
+def test_an_iterator_gives_the_handler_the_tests_own_objects(f, shop):
+    order = shop.Order(1)
+    for iterator in (iter([order]), itertools.cycle([order]), (one for one in [order])):
+        with mock.patch("shop.charge", return_value=iterator):
+            assert f.invoke("next(charge()) == Order(1)")
+    with mock.patch("shop.charge", side_effect=[order]):
+        f.invoke("setattr(charge(), 'state', State.PAID)")
+    assert order == shop.Order(1, shop.State.PAID)

@@ -10,12 +10,23 @@ import builtins
 import copy
 import enum
 import functools
+import gc
 import operator
 import sys
 import sysconfig
-from collections import deque
+from collections import UserDict, UserList, deque
 from contextlib import suppress
-from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
+from queue import Queue
+from types import (
+    BuiltinMethodType,
+    CellType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    MethodWrapperType,
+    ModuleType,
+    SimpleNamespace,
+)
 from typing import Any, Iterable
 from unittest import mock
 
@@ -26,8 +37,10 @@ _DEEPEST = 50
 _SAMPLE = 20  # items at each end of a long list. If none of them is converted, the others are not looked at
 _ATOMS = frozenset((type(None), bool, int, float, str, bytes))
 _MARKS_OF_VALUES = ("_fields", "__dataclass_fields__", "__pydantic_fields__", "__attrs_attrs__")
-_CONTAINERS = (dict, list, deque, set, tuple, frozenset, SimpleNamespace, BaseException, mock.NonCallableMock)
+_CONTAINERS = (dict, list, deque, set, UserDict, UserList, Queue, SimpleNamespace, BaseException, mock.NonCallableMock)
 _WRAPPERS: dict[type, tuple[str, ...]] = {
+    BuiltinMethodType: ("__self__",),  # such as seen.append
+    MethodWrapperType: ("__self__",),
     CellType: ("cell_contents",),
     FunctionType: ("__dict__",),
     MethodType: ("__func__", "__self__"),
@@ -216,6 +229,8 @@ class Conversion:
         kind = type(value)
         if value is vars(builtins) or (self._copies and (callable(value) or issubclass(kind, mock.NonCallableMock))):
             return value
+        if not self._copies and kind.__module__ in ("builtins", "itertools") and hasattr(kind, "__next__"):
+            self.convert(tuple(gc.get_referents(value)), depth + 1)  # an iterator cannot be read without using it up
         attributes = {}
         for name, old in () if kind in (dict, list) else self._list_attributes(value).items():
             if type(old) not in _ATOMS and (new := self.convert(old, depth + 1)) is not old:

@@ -316,8 +316,8 @@ def _record_call(record: Callable[..., Any], fake: Any, /, *args: Any, **keyword
 
 
 def _call_mock(call: Callable[..., Any], /, *args: Any, **keywords: Any) -> Any:
-    """A spy runs code of a twin, which may read or assign a global variable that the copy's code uses too. The items of a side_effect
-    are converted only here, because an iterator hides them."""
+    """A spy runs code of a twin, which may read or assign a global variable that the copy's code uses too. An item of a side_effect
+    that cannot be converted in place, such as a class, is converted here."""
     patches = Patches.present
     if patches is None or not _loans or scheduled() is None:
         return call(*args, **keywords)
