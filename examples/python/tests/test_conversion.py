@@ -172,3 +172,10 @@ def test_an_iterator_gives_the_handler_the_tests_own_objects(f, shop):
     with mock.patch("shop.charge", side_effect=[order]):
         f.invoke("setattr(charge(), 'state', State.PAID)")
     assert order == shop.Order(1, shop.State.PAID)
+
+
+def test_the_members_and_the_context_of_an_exception_are_converted(f, shop):
+    f.call("fail(ExceptionGroup('all', [Declined()]))")
+    assert isinstance(f.runs[-1].exception.exceptions[0], shop.Declined)
+    f.call("exec('try: fail(Declined())\\nexcept Declined: 1 / 0')")
+    assert isinstance(f.runs[-1].exception.__context__, shop.Declined)

@@ -85,7 +85,7 @@ def _is_of_a_library(module: str) -> bool:
 def _list_slots(kind: Any) -> list[str]:
     """The attributes of its instances that are not in their __dict__."""
     slots = [name for base in kind.__mro__ for name, one in vars(base).items() if type(one) is MemberDescriptorType]
-    return [*slots, "args", "__cause__"] if issubclass(kind, BaseException) else slots
+    return [*slots, "args", "__cause__", "__context__"] if issubclass(kind, BaseException) else slots
 
 
 def _read(value: Any, names: Iterable[str]) -> dict[str, Any]:
@@ -96,14 +96,18 @@ def _read(value: Any, names: Iterable[str]) -> dict[str, Any]:
     return found
 
 
-def _clone(value: Any, kind: Any) -> Any:
-    """A shallow copy of another class. No constructor runs."""
+def _clone(value: Any, kind: Any, members: Any = None) -> Any:
+    """A shallow copy of another class. No constructor runs. `members` are the new ones of an exception group, which are read-only."""
     is_exception = isinstance(value, BaseException)
     if kind is type(value) and not is_exception:
         return copy.copy(value)
-    clone = kind.__new__(kind, *value.args) if is_exception else object.__new__(kind)
     old_kind: Any = type(value)
-    fields = _read(value, ("__dict__", "__traceback__", "__context__", *_list_slots(old_kind)))
+    fields = _read(value, ("__dict__", "__traceback__", *_list_slots(old_kind)))
+    if isinstance(value, BaseExceptionGroup):
+        del fields["exceptions"]
+        clone = BaseExceptionGroup.__new__(kind, value.message, members or value.exceptions)
+    else:
+        clone = kind.__new__(kind, *value.args) if is_exception else object.__new__(kind)
     getattr(clone, "__dict__", {}).update(fields.pop("__dict__", {}))
     for name, field in fields.items():
         if not is_exception or getattr(clone, name, None) is not field:
@@ -239,9 +243,10 @@ class Conversion:
         if items is None and not attributes:
             return value
         new_kind = attributes.pop("__class__", kind)
+        members = attributes.pop("exceptions", None) if issubclass(kind, BaseExceptionGroup) else None
         with suppress(Exception):  # it is of a class that cannot be copied or changed
             if self._copies:
-                value = _clone(value, new_kind)
+                value = _clone(value, new_kind, members)
             elif new_kind is not kind:
                 value = _set_class(value, new_kind)
             self.changed[id(value)] = value
