@@ -179,3 +179,9 @@ def test_the_members_and_the_context_of_an_exception_are_converted(f, shop):
     assert isinstance(f.runs[-1].exception.exceptions[0], shop.Declined)
     f.call("exec('try: fail(Declined())\\nexcept Declined: 1 / 0')")
     assert isinstance(f.runs[-1].exception.__context__, shop.Declined)
+
+
+def test_a_recorded_argument_shows_later_changes(f, shop):
+    with mock.patch("shop.charge", side_effect=lambda order, line: setattr(order, "id", 7)) as charge:
+        f.invoke("[charge(Order(1), line := Line(State.NEW)), setattr(line, 'state', State.PAID)]")
+    charge.assert_called_once_with(shop.Order(7), shop.Line(shop.State.PAID))

@@ -149,6 +149,16 @@ class Conversion:
             if id(value) not in self._done:
                 self._convert_object(value, _DEEPEST)
 
+    def update_copies(self) -> None:
+        """The copies get the attributes that their originals have now."""
+        again = Conversion(self._classes, self._modules, copies=True, kept=self._kept)
+        for original, clone in self._done.values():
+            if type(clone) is not type(original) and not _is_class(original):
+                attributes = again._list_attributes(again.convert(original))
+                attributes.pop("__class__", None)
+                with suppress(Exception):  # one is read-only
+                    _change(clone, attributes, None)
+
     def convert(self, value: Any, depth: int = 0) -> Any:
         kind, key = type(value), id(value)
         if kind in _ATOMS or key in self._kept:

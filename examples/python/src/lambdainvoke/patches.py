@@ -311,7 +311,7 @@ def _renew_loans() -> None:
 
 def _record_call(record: Callable[..., Any], fake: Any, /, *args: Any, **keywords: Any) -> Any:
     if Patches.present is not None:
-        args, keywords = Patches.present.copy_for_test((args, keywords))
+        args, keywords = Patches.present.copy_arguments((args, keywords))
     return record(fake, *args, **keywords)
 
 
@@ -355,6 +355,7 @@ class Patches:
         self._of_handler: Classes = {}  # the handler's classes, by the test's
         self._of_test: Classes = {}
         self._fakes: list[Any] = []
+        self._recorded: list[Conversion] = []  # of the arguments that mocks have got since enter()
         self._changed: dict[int, Any] = {}  # the objects that have got the classes of the side that runs now
 
     def _pair(self, module: ModuleType) -> list[tuple[ModuleType, ModuleType]]:
@@ -420,6 +421,8 @@ class Patches:
 
     def leave(self) -> None:
         Patches.present = None
+        while self._recorded:
+            self._recorded.pop().update_copies()
         _end_loans(_loans)
         while self._undo:
             _put(*self._undo.pop())
@@ -429,6 +432,16 @@ class Patches:
 
     def copy_for_handler(self, value: Any) -> Any:
         return Conversion(self._of_handler, self._names, copies=True).convert(value) if self._of_handler else value
+
+    def copy_arguments(self, arguments: Any) -> Any:
+        """A mock shows later changes of its arguments, so leave() updates the copies."""
+        if not self._of_test:
+            return arguments
+        conversion = Conversion(self._of_test, self._names, copies=True, kept=self._changed)
+        copies = conversion.convert(arguments)
+        if conversion.changed:
+            self._recorded.append(conversion)
+        return copies
 
     def copy_for_test(self, value: Any) -> Any:
         """An object of a fake is not copied, because leave() converts it."""
