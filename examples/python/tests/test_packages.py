@@ -16,6 +16,9 @@ REGISTRY = """
     def refuse():
         outside.n_refused += 1
         raise ValueError("never")
+    def fetch():
+        try: outside.get()
+        except ValueError as error: raise LookupError(str(error))
     def ask(): return "real"
 """
 APP = """
@@ -64,6 +67,12 @@ def test_a_mock_that_fails_once_is_not_tried_again(lambda_engine, add):
     add(lambda_engine).invoke()
     with mock.patch("registry.declare", side_effect=[ValueError("once"), None]):
         assert add(lambda_engine).call().error["errorMessage"] == "once"
+
+
+def test_a_failure_that_a_package_wraps_is_not_tried_again(lambda_engine, add):
+    add(lambda_engine).invoke()
+    sys.modules["outside"].get.side_effect = [ValueError("once"), None]
+    assert add(lambda_engine, "registry.fetch()").call().error["errorMessage"] == "once"
 
 
 def test_the_error_names_a_package_that_cannot_be_copied(lambda_engine, add, tmp_path):

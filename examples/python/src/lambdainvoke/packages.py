@@ -17,7 +17,9 @@ from .errors import Error
 
 # The engine's hooks are in these, so a copy would send its calls to AWS.
 _HOOKED = frozenset(("aiobotocore", "boto3", "botocore", "lambdainvoke", "moto"))
+_OUTSIDE = (_HOOKED - {"lambdainvoke"}) | {"unittest"}
 _MOST_TRIES = 3
+_MOST_CAUSES = 10
 _needed: dict[str, set[str]] = {}  # by the folder of the code
 _not_cured: set[tuple[str, str]] = set()  # such folders, and their errors
 
@@ -52,18 +54,27 @@ def _list_callers(error: BaseException) -> list[tuple[str, str, bool]]:
     return callers
 
 
+def _comes_from_outside(error: BaseException | None) -> bool:
+    """Whether the network, the SDK or a mock has caused it. A package may have wrapped that cause in an error of its own."""
+    for _ in range(_MOST_CAUSES):
+        if error is None:
+            break
+        if isinstance(error, OSError) or any(top in _OUTSIDE for top, _, _ in _list_callers(error)):
+            return True
+        error = error.__cause__ or error.__context__
+    return False
+
+
 def _list_suspects(error: BaseException) -> list[str]:
-    """The installed packages that a module of the project has called, outermost first. An error of the network, of a mock or of the
-    project's own code has none."""
-    if not isinstance(error, Exception) or isinstance(error, OSError):
+    """The installed packages that a module of the project has called, outermost first. An error of the project's own code has none.
+    Neither has one from outside, because another try would hide it."""
+    if not isinstance(error, Exception) or _comes_from_outside(error):
         return []
     suspects: list[str] = []
     has_worked = False
     for top, file, is_body in _list_callers(error):
-        if top == __package__ or (top in sys.stdlib_module_names and top != "unittest"):
+        if top == __package__ or top in sys.stdlib_module_names:
             continue
-        if top in _HOOKED or top == "unittest":
-            return []
         if installed.is_in_a_package(top, file):
             suspects += [top] if top not in suspects else []
             continue
