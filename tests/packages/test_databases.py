@@ -2,10 +2,14 @@
 
 import os
 import sys
+import types
+from unittest import mock
 
+import boto3
 import lambdainvoke
 import psycopg
 import pytest
+import sqlalchemy
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
 from database import database
@@ -87,3 +91,54 @@ def test_connections_end_with_their_execution_environments(db, add):
 def test_a_deadlock_is_an_error_with_both_stacks(db, lambda_engine, add):
     with pytest.raises(lambdainvoke.Error, match=r"(?s)ship is blocked here.*update parcels.*ship is suspended here"):
         add(lambda_engine).invoke({"invoke": True})
+
+
+@pytest.fixture
+def pool(uri):
+    """It opens its connection at the first use."""
+    engine = sqlalchemy.create_engine("postgresql+psycopg://", creator=lambda: psycopg.connect(uri))
+    yield engine
+    engine.dispose()
+
+
+@pytest.mark.parametrize("source", ["library.pool", "library.get()", "sqlalchemy.create_engine('')"])
+def test_a_connection_of_a_shared_pool_outlives_the_execution_environment(pool, tmp_path, monkeypatch, source):
+    library = types.ModuleType("library")
+    if source == "library.pool":
+        library.pool = pool
+    monkeypatch.setitem(sys.modules, "library", library)
+    monkeypatch.setattr(library, "get", lambda: pool, raising=False)
+    (tmp_path / "ask.py").write_text(
+        f"import library, sqlalchemy\npool = {source}\n"
+        "def handler(event, context):\n    with pool.connect() as db: return db.exec_driver_sql('select 1').scalar()"
+    )
+    for _ in range(2):
+        with mock.patch("sqlalchemy.create_engine", return_value=pool), lambdainvoke.Engine() as engine:
+            assert engine.function("ask", "ask.handler", code=tmp_path, strict=False).invoke() == 1
+
+
+@pytest.mark.lambda_explore(only="crash")
+def test_a_crash_spares_the_pool_of_a_function_object(lambda_engine, pool):
+    def handler(event, context):
+        with pool.connect():
+            boto3.client("sqs").send_message(QueueUrl=news.url, MessageBody="shipped")
+
+    news = lambda_engine.queue("news")
+    lambda_engine.function("ship", handler).send({})
+    lambda_engine.settle()
+    lambda_engine.close()
+    with pool.connect() as db:
+        assert db.exec_driver_sql("select 1").scalar() == 1
+
+
+@pytest.mark.parametrize("keep", ["global db", "pass"])
+def test_the_handlers_own_pool_ends_beside_a_fake(db, uri, tmp_path, monkeypatch, keep):
+    monkeypatch.setattr("shlex.quote", lambda text: text)
+    (tmp_path / "lock.py").write_text(
+        f"import psycopg, sqlalchemy\ndef handler(uri, context):\n    {keep}\n"
+        "    db = sqlalchemy.create_engine('postgresql+psycopg://', creator=lambda: psycopg.connect(uri)).connect()\n"
+        "    db.exec_driver_sql('update parcels set n = 1')\n    raise ValueError('locked')"
+    )
+    with lambdainvoke.Engine() as engine:
+        assert engine.function("lock", "lock.handler", code=tmp_path).call(uri).error["errorMessage"] == "locked"
+    assert db.execute("select n from parcels for update").fetchone() == (0,)

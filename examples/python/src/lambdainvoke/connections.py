@@ -1,19 +1,27 @@
 """Knows which network connections an execution environment has opened, and ends them with it. A database then releases its locks.
 
-Drivers open their sockets in C, so the only trace of them is the process's list of file descriptors. Windows has no such list.
+Drivers open their sockets in C, so only the process's list of file descriptors shows a new one. Windows has no such list.
+A handler may also open a connection for the pool of the test or of an installed package. That one must stay.
 """
 
 from __future__ import annotations
 
+import gc
 import os
 import socket
 import stat
+import sys
+import traceback
+from collections import deque
 from contextlib import contextmanager, suppress
-from typing import Iterator
+from types import FrameType, FunctionType, ModuleType
+from typing import Any, Iterable, Iterator
 
 _LIST = next((folder for folder in ("/proc/self/fd", "/dev/fd") if os.path.isdir(folder)), None)
 # A test may replace these, as pyfakefs does.
 _listdir, _fstat, _Socket = os.listdir, os.fstat, socket.SocketType
+_MOST_OBJECTS = 100_000  # that one search looks at
+_MOST_ERRORS = 100
 
 
 def _find_inode(descriptor: str) -> int | None:
@@ -50,11 +58,47 @@ def _is_connection(descriptor: str) -> bool:
     return False
 
 
+def _list_referents(value: Any, is_shared: bool) -> list[Any]:
+    """Of a fake's code, only the global variables that it names count. The engine's own objects would lead to everything."""
+    kind = type(value)
+    if issubclass(kind, (ModuleType, FrameType)) or str(kind.__module__).startswith(f"{__package__}."):
+        return []
+    if kind is FunctionType:
+        named = [value.__globals__.get(name) for name in value.__code__.co_names] if is_shared else []
+        return [value.__closure__, value.__defaults__, vars(value), *named]
+    return gc.get_referents(value)
+
+
+def _find_descriptors(roots: Iterable[Any], seen: set[int], *, is_shared: bool) -> Iterator[str]:
+    """Those of the objects that the roots refer to, nearest first. The search does not pass the objects in `seen`."""
+    pending = deque(roots)
+    limit = len(seen) + _MOST_OBJECTS
+    while pending and len(seen) < limit:
+        value = pending.popleft()
+        if id(value) in seen:
+            continue
+        seen.add(id(value))
+        kind = type(value)
+        if hasattr(kind, "fileno") and (hasattr(kind, "cursor") or issubclass(kind, _Socket)):
+            with suppress(Exception):  # it is closed
+                yield str(kind.fileno(value))
+        elif gc.is_tracked(value) or kind in (dict, tuple):
+            pending += _list_referents(value, is_shared)
+
+
+def _list_global_objects() -> Iterator[Any]:
+    """The values of the variables in the modules of the test and of installed packages."""
+    for module in list(sys.modules.values()):
+        if type(module) is ModuleType:
+            yield from list(vars(module).values())
+
+
 class Connections:
     """True if there is one."""
 
     def __init__(self) -> None:
         self._sockets: set[tuple[str, int]] = set()
+        self.errors: deque[BaseException] = deque(maxlen=_MOST_ERRORS)  # their tracebacks keep local variables
 
     @classmethod
     def of_the_process(cls) -> Connections:
@@ -74,6 +118,25 @@ class Connections:
         finally:
             after = _list_sockets()
             self._sockets = (self._sockets & after) | {one for one in after - before if _is_connection(one[0])}
+
+    def end_own(self, modules: Iterable[ModuleType], fakes: Iterable[Any]) -> None:
+        """End those that the handler's modules or local variables hold, unless that is through a fake or another module's variable."""
+        if not self._sockets:
+            return
+        shared = list(_list_global_objects())
+        classes = {id(one) for one in shared if issubclass(type(one), type)}
+        of_fakes = set(_find_descriptors(fakes, classes, is_shared=True))
+        roots = [value for module in modules for name, value in vars(module).items() if not name.startswith("__")]
+        for error in self.errors:
+            frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+            roots += [value for frame in frames for value in frame.f_locals.values()]
+        unknown = {descriptor for descriptor, _ in self._sockets} - of_fakes
+        for descriptor in _find_descriptors(roots, set(map(id, shared)), is_shared=False):
+            unknown.discard(descriptor)
+            if not unknown:
+                break
+        self._sockets = {one for one in self._sockets if one[0] not in unknown and one[0] not in of_fakes}
+        self.end()
 
     def end(self) -> None:
         """The descriptors stay open, because the drivers' objects own them."""

@@ -171,12 +171,14 @@ class Environment:
             pass
 
     def close(self) -> None:
-        """The connections of a function object or of a patched module may be the test's, such as those of a pool."""
+        """What a function object refers to belongs to the test, as with a fake."""
         if self.strands.members or self.loops.list_open():
             with self:
                 self.kill()
-        if self.strands.has_crashed or (self.patches is not None and not self.patches.has_had_fakes):
-            self.connections.end()
+        if self.patches is not None:
+            self.connections.end_own(self.patches.modules, self.patches.all_fakes.values())
+        elif self.strands.has_crashed:
+            self.connections.end_own([], [self.handler])
         self.engine._scheduler.environments.pop(self, None)
 
     def restart(self) -> None:

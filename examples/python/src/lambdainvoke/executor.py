@@ -173,6 +173,7 @@ class Invocation:
             self._response = marshal(result, environment.is_strict)
         except BaseException as error:
             self._error = error
+            environment.connections.errors.append(error)
 
     def _await(self, work: Any) -> Any:
         if self._engine._is_real:

@@ -160,6 +160,7 @@ def _list_patched() -> dict[int, set[Any]]:
 
 def _list_fakes() -> list[Any]:
     """What the active patches have put in place, in any module."""
+    _install_hooks()
     changes = [change for patcher in list(_patchers) for change in _list_changes(patcher)]
     return [(_members(target) or {}).get(name) for target, name in changes]
 
@@ -344,10 +345,10 @@ class Patches:
     present: Patches | None = None
 
     def __init__(self, is_copy: bool, warn: Callable[[str], None]) -> None:
-        self.has_had_fakes = False  # in the place of an object of the project
+        self.all_fakes: dict[int, Any] = {}  # that it has ever had, by their IDs
         self._is_copy = is_copy
         self._warn = warn
-        self._modules: list[ModuleType] = []
+        self.modules: list[ModuleType] = []
         self._pairs: list[tuple[ModuleType, ModuleType]] = []  # a copy and a twin
         self._version = (0, 0)
         self._undo: list[tuple[Any, _Patch, Any]] = []
@@ -371,14 +372,13 @@ class Patches:
         version = _index_modules()
         if version != self._version:
             self._version, self._of_test, self._of_handler = version, {}, {}
-            self._pairs = [pair for module in self._modules for pair in self._pair(module)]
+            self._pairs = [pair for module in self.modules for pair in self._pair(module)]
 
     def _apply(self, pairs: list[tuple[ModuleType, ModuleType]], changed: dict[int, Any]) -> None:
         for (module, _), patches in zip(pairs, _list_patches([twin for _, twin in pairs]), strict=True):
             for patch in patches:
                 target = _find_target(module, patch)
                 if target is not None:
-                    self.has_had_fakes |= not _is_mock(patch.value) and not isinstance(patch.value, (str, int))
                     self._undo.append((target, patch, _put(target, patch, patch.value)))
         self._give_fakes_to_handler(changed)
         _begin_loans(pairs)
@@ -393,9 +393,11 @@ class Patches:
         return conversion
 
     def _give_fakes_to_handler(self, changed: dict[int, Any]) -> None:
+        fakes = [*_list_fakes(), *(patch.value for _, patch, _ in self._undo)]
+        self.all_fakes |= {id(fake): fake for fake in fakes}
         if not self._of_handler:
             return
-        self._fakes = [*_list_fakes(), *(patch.value for _, patch, _ in self._undo)]
+        self._fakes = fakes
         conversion = self._convert_fakes(self._of_handler, changed)
         for target, patch, _ in self._undo:  # such as a member of an enumeration
             if (_members(target) or {}).get(patch.name) is patch.value:
@@ -407,7 +409,7 @@ class Patches:
         exec(code, vars(module))
         _imported.add(os.path.basename(code.co_filename))
         pairs = self._pair(module)
-        self._modules.append(module)
+        self.modules.append(module)
         self._pairs += pairs
         if pairs:
             self._apply(pairs, {})
