@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import http.client
 import json
 import os
 import queue
@@ -514,3 +515,26 @@ def test_runs_on_the_same_greenlet_share_no_context(lambda_engine):
 
     f = lambda_engine.function("f", handler)
     assert [f.invoke(seconds) for seconds in (0, 0, 1, 0)] == ["unset"] * 4
+
+
+def test_a_slow_http_server_does_not_change_the_order_of_runs(lambda_engine):
+    def respond_slowly():
+        with listener.accept()[0] as connection:
+            connection.recv(4096)
+            time.sleep(1.5)
+            connection.sendall(b"HTTP/1.0 204 No Content\r\n\r\n")
+
+    def ask(event, context):
+        client.request("GET", "/")
+        return client.getresponse().status
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        server = threading.Thread(target=respond_slowly)
+        server.start()
+        client = http.client.HTTPConnection(*listener.getsockname())
+        client.connect()
+        lambda_engine.function("sleep", lambda event, context: time.sleep(100), timeout=200).send({})
+        lambda_engine.advance(seconds=1)
+        assert lambda_engine.function("ask", ask, timeout=900).invoke() == 204
+        server.join()
+    assert lambda_engine.runs[0].duration_ms is None

@@ -31,11 +31,12 @@ __tracebackhide__ = True
 _TICK_S = 0.05
 _STALL_S = 1.0  # a slow server must not change the order of runs. A run that was blocked before gets only one tick
 _DEBUGGERS = ("bdb", "pydevd", "_pydevd_bundle")
+_NO_DRIVERS = ("http", "httpcore", "subprocess", "urllib3")  # a run that waits in these keeps its turn
 
 
-def _is_in_a_debugger(frame: FrameType | None) -> bool:
+def _is_in(packages: tuple[str, ...], frame: FrameType | None) -> bool:
     frames = traceback.walk_stack(frame) if frame is not None else ()
-    return any(str(one.f_globals.get("__name__")).partition(".")[0] in _DEBUGGERS for one, _ in frames)
+    return any(str(one.f_globals.get("__name__")).partition(".")[0] in packages for one, _ in frames)
 
 
 def _describe(invocation: Invocation, verb: str, frame: FrameType | None) -> str:
@@ -70,7 +71,9 @@ class _Watch:
 
     def _let_others_go_on(self, _: int, frame: FrameType | None) -> None:
         strand, wake_ns = scheduled(), self._engine._scheduler.find_next_wake_ns()
-        if self._is_over or not isinstance(strand, MainStrand) or wake_ns is None or _is_in_a_debugger(frame):
+        if self._is_over or not isinstance(strand, MainStrand) or wake_ns is None:
+            return
+        if frame is None or is_own_file(frame.f_code.co_filename):  # the machine is busy, and the run is not blocked
             return
         invocation = self._invocation
         if not invocation.was_blocked:
@@ -82,11 +85,9 @@ class _Watch:
         finally:
             invocation.is_blocked = False
 
-    def _give_up(self, seconds: float) -> None:
+    def _give_up(self, seconds: float, frame: FrameType | None) -> None:
         """Without their connections, the driver's call returns."""
-        scheduler, frame = self._engine._scheduler, sys._current_frames().get(self._thread)
-        if _is_in_a_debugger(frame):
-            return
+        scheduler = self._engine._scheduler
         stacks = [_describe(self._invocation, "is blocked here", frame)]
         stacks += [_describe(other, "is suspended here", other.frame) for other in scheduler.list_suspended()[:3]]
         text = (
@@ -99,11 +100,16 @@ class _Watch:
     def _act(self, idle_s: float) -> None:
         if idle_s < (_TICK_S if self._invocation.was_blocked else _STALL_S):
             return
+        frame = sys._current_frames().get(self._thread)
+        if _is_in(_DEBUGGERS, frame):
+            return
+        if idle_s >= max(PATIENCE_S, self._invocation.environment.timeout_ns / 1e9):
+            return self._give_up(idle_s, frame)
+        if _is_in(_NO_DRIVERS, frame):
+            return
         for environment in self._engine._scheduler.crashed:
             environment.connections.end()
-        if idle_s >= max(PATIENCE_S, self._invocation.environment.timeout_ns / 1e9):
-            self._give_up(idle_s)
-        elif self._can_interrupt and idle_s >= self._next_signal_s:
+        if self._can_interrupt and idle_s >= self._next_signal_s:
             self._next_signal_s = idle_s + _STALL_S  # psycopg looks for signals only after a while without one
             signal.pthread_kill(self._thread, signal.SIGURG)
 
