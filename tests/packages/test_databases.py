@@ -1,5 +1,6 @@
 """Handlers that hold locks in a real PostgreSQL server do not hang the test. python.sh runs it, with the drivers on the module path."""
 
+import functools
 import os
 import sys
 import types
@@ -142,3 +143,15 @@ def test_the_handlers_own_pool_ends_beside_a_fake(db, uri, tmp_path, monkeypatch
     with lambdainvoke.Engine() as engine:
         assert engine.function("lock", "lock.handler", code=tmp_path).call(uri).error["errorMessage"] == "locked"
     assert db.execute("select n from parcels for update").fetchone() == (0,)
+
+
+def test_a_connection_that_a_package_caches_outlives_the_execution_environment(uri, tmp_path, monkeypatch):
+    library = types.ModuleType("library")
+    library.get = functools.cache(lambda: psycopg.connect(uri, autocommit=True))
+    monkeypatch.setitem(sys.modules, "library", library)
+    (tmp_path / "ask.py").write_text("import library\ndb = library.get()\nhandler = lambda sql, context: db.execute(sql).fetchone()")
+    for _ in range(2):
+        with lambdainvoke.Engine() as engine:
+            ask = engine.function("ask", "ask.handler", code=tmp_path, strict=False)
+            assert ask.invoke("select 1") == [1] and ask.call("wrong").error["errorType"] == "SyntaxError"
+    library.get().close()

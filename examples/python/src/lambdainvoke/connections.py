@@ -61,7 +61,7 @@ def _is_connection(descriptor: str) -> bool:
 def _list_referents(value: Any, is_shared: bool) -> list[Any]:
     """Of a fake's code, only the global variables that it names count. The engine's own objects would lead to everything."""
     kind = type(value)
-    if issubclass(kind, (ModuleType, FrameType)) or str(kind.__module__).startswith(f"{__package__}."):
+    if issubclass(kind, (ModuleType, FrameType)) or str(getattr(kind, "__module__", "")).startswith(f"{__package__}."):
         return []
     if kind is FunctionType:
         named = [value.__globals__.get(name) for name in value.__code__.co_names] if is_shared else []
@@ -69,28 +69,36 @@ def _list_referents(value: Any, is_shared: bool) -> list[Any]:
     return gc.get_referents(value)
 
 
-def _find_descriptors(roots: Iterable[Any], seen: set[int], *, is_shared: bool) -> Iterator[str]:
-    """Those of the objects that the roots refer to, nearest first. The search does not pass the objects in `seen`."""
+def _find_descriptors(wanted: set[str], roots: list[Any], barrier: set[int], *, is_shared: bool) -> set[str]:
+    """The wanted ones that belong to objects which the roots refer to. The search does not pass the objects in `barrier`."""
     pending = deque(roots)
-    limit = len(seen) + _MOST_OBJECTS
-    while pending and len(seen) < limit:
+    found: set[str] = set()
+    seen: set[int] = set()
+    while pending and found != wanted and len(seen) < _MOST_OBJECTS:
         value = pending.popleft()
-        if id(value) in seen:
+        kind = type(value)
+        if kind is str or id(value) in seen or id(value) in barrier:
             continue
         seen.add(id(value))
-        kind = type(value)
         if hasattr(kind, "fileno") and (hasattr(kind, "cursor") or issubclass(kind, _Socket)):
             with suppress(Exception):  # it is closed
-                yield str(kind.fileno(value))
-        elif gc.is_tracked(value) or kind in (dict, tuple):
-            pending += _list_referents(value, is_shared)
+                found |= {str(kind.fileno(value))} & wanted
+        pending += _list_referents(value, is_shared)
+    return found
 
 
-def _list_global_objects() -> Iterator[Any]:
-    """The values of the variables in the modules of the test and of installed packages."""
-    for module in list(sys.modules.values()):
-        if type(module) is ModuleType:
-            yield from list(vars(module).values())
+def _list_global_objects(packages: set[str] | None = None) -> list[Any]:
+    """The values of the variables in the modules of the test and of installed packages (default: all of them)."""
+    modules = [one for name, one in list(sys.modules.items()) if packages is None or name.partition(".")[0] in packages]
+    return [value for module in modules if type(module) is ModuleType for value in list(vars(module).values())]
+
+
+def _list_state_of_packages(imported: list[Any]) -> list[Any]:
+    """The global objects, other than code, of the packages that these modules, functions and classes come from."""
+    names = [one.__name__ for one in imported if type(one) is ModuleType]
+    names += [str(one.__module__) for one in imported if issubclass(type(one), (FunctionType, type))]
+    packages = {name.partition(".")[0] for name in names} - sys.stdlib_module_names
+    return [one for one in _list_global_objects(packages) if type(one) is not FunctionType]
 
 
 class Connections:
@@ -119,23 +127,23 @@ class Connections:
             after = _list_sockets()
             self._sockets = (self._sockets & after) | {one for one in after - before if _is_connection(one[0])}
 
-    def end_own(self, modules: Iterable[ModuleType], fakes: Iterable[Any]) -> None:
-        """End those that the handler's modules or local variables hold, unless that is through a fake or another module's variable."""
+    def end_own(self, namespaces: list[dict[str, Any]], fakes: Iterable[Any]) -> None:
+        """End those that the handler's global or local variables hold, unless a fake or a package that it imports holds them too."""
         if not self._sockets:
             return
-        shared = list(_list_global_objects())
-        classes = {id(one) for one in shared if issubclass(type(one), type)}
-        of_fakes = set(_find_descriptors(fakes, classes, is_shared=True))
-        roots = [value for module in modules for name, value in vars(module).items() if not name.startswith("__")]
-        for error in self.errors:
-            frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-            roots += [value for frame in frames for value in frame.f_locals.values()]
-        unknown = {descriptor for descriptor, _ in self._sockets} - of_fakes
-        for descriptor in _find_descriptors(roots, set(map(id, shared)), is_shared=False):
-            unknown.discard(descriptor)
-            if not unknown:
-                break
-        self._sockets = {one for one in self._sockets if one[0] not in unknown and one[0] not in of_fakes}
+        values = [value for one in namespaces for name, value in one.items() if not name.startswith("__")]
+        own_ids = set(map(id, namespaces))
+        frames = [frame for error in self.errors for frame, _ in traceback.walk_tb(error.__traceback__)]
+        values += [value for frame in frames if id(frame.f_globals) in own_ids for value in frame.f_locals.values()]
+        outside = _list_global_objects()
+        outside_ids = set(map(id, outside))
+        opened = {descriptor for descriptor, _ in self._sockets}
+        own = _find_descriptors(opened, values, outside_ids, is_shared=False)
+        shared = [*fakes, *(value for value in values if id(value) in outside_ids), *_list_state_of_packages(values)]
+        own -= _find_descriptors(
+            own, shared, {id(one) for one in outside if issubclass(type(one), type)}, is_shared=True
+        )
+        self._sockets = {one for one in self._sockets if one[0] in own}
         self.end()
 
     def end(self) -> None:

@@ -176,9 +176,9 @@ class Environment:
             with self:
                 self.kill()
         if self.patches is not None:
-            self.connections.end_own(self.patches.modules, self.patches.all_fakes.values())
+            self.connections.end_own([vars(one) for one in self.patches.modules], self.patches.all_fakes.values())
         elif self.strands.has_crashed:
-            self.connections.end_own([], [self.handler])
+            self.connections.end_own([getattr(self.handler, "__globals__", {})], [self.handler])
         self.engine._scheduler.environments.pop(self, None)
 
     def restart(self) -> None:
