@@ -16,12 +16,14 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from database import database
 
 SHIP = """
-import importlib, os, time, boto3
+import importlib, io, os, time, boto3
 db = importlib.import_module(os.environ["DRIVER"]).connect(os.environ["DATABASE"])
 
 def handler(event, context):
     db.cursor().execute("update parcels set n = n + 1")
     time.sleep(event.get("seconds", 0))
+    if "copy" in event:
+        db.cursor().copy_expert("copy parcels to stdout", io.StringIO())
     if "invoke" in event:
         boto3.client("lambda").invoke(FunctionName="ship", Payload="{}")
     boto3.client("sqs").send_message(QueueUrl=os.environ["QUEUE"], MessageBody="shipped")
@@ -65,6 +67,14 @@ def test_runs_wait_for_each_others_locks(db, lambda_engine, add, driver):
         ship.send({"seconds": 0.5})
     lambda_engine.settle()
     assert count(db) == 3 and [run.error for run in ship.runs] == [None] * 3
+
+
+def test_psycopg2_can_copy_while_another_run_is_suspended(db, lambda_engine, add):
+    ship = add(lambda_engine, "psycopg2")
+    for _ in range(2):
+        ship.send({"seconds": 0.5, "copy": True})
+    lambda_engine.settle()
+    assert count(db) == 2 and [run.error for run in ship.runs] == [None] * 2
 
 
 @pytest.mark.lambda_explore(only=["duplicate", "crash", "delay"])

@@ -31,6 +31,7 @@ __tracebackhide__ = True
 _TICK_S = 0.05
 _STALL_S = 1.0  # a slow server must not change the order of runs. A run that was blocked before gets only one tick
 _DEBUGGERS = ("bdb", "pydevd", "_pydevd_bundle")
+_REFUSE_CALLBACKS = ("copy_expert", "copy_from", "copy_to", "lobject")
 _NO_DRIVERS = ("http", "httpcore", "subprocess", "urllib3")  # a run that waits in these keeps its turn
 
 
@@ -47,15 +48,24 @@ def _describe(invocation: Invocation, verb: str, frame: FrameType | None) -> str
 
 @contextmanager
 def _interruptible_drivers() -> Iterator[None]:
-    """psycopg2 waits in C, where no signal handler runs, unless it has a callback to wait with."""
+    """psycopg2 waits in C, where no signal handler runs, unless it has a callback to wait with. Some of its methods refuse to work
+    with a callback, and only a profile function can notice their calls."""
     extensions: Any = sys.modules.get("psycopg2.extensions")
-    if not hasattr(extensions, "__file__") or extensions.get_wait_callback() is not None:
+    if not hasattr(extensions, "__file__") or extensions.get_wait_callback() is not None or sys.getprofile():
         yield
         return
-    extensions.set_wait_callback(importlib.import_module("psycopg2.extras").wait_select)
+    wait = importlib.import_module("psycopg2.extras").wait_select
+
+    def follow_calls(_: FrameType, event: str, function: Any) -> None:
+        if event.startswith("c_") and getattr(function, "__name__", "") in _REFUSE_CALLBACKS:
+            extensions.set_wait_callback(None if event == "c_call" else wait)
+
+    extensions.set_wait_callback(wait)
+    sys.setprofile(follow_calls)
     try:
         yield
     finally:
+        sys.setprofile(None)
         extensions.set_wait_callback(None)
 
 
