@@ -22,6 +22,7 @@ _LIST = next((folder for folder in ("/proc/self/fd", "/dev/fd") if os.path.isdir
 _listdir, _fstat, _Socket = os.listdir, os.fstat, socket.SocketType
 _MOST_OBJECTS = 100_000  # that one search looks at
 _MOST_ERRORS = 100
+_SDK = ("boto3", "botocore")  # their service models are large, and they replace a connection that has ended
 
 
 def _find_inode(descriptor: str) -> int | None:
@@ -61,7 +62,8 @@ def _is_connection(descriptor: str) -> bool:
 def _list_referents(value: Any, is_shared: bool) -> list[Any]:
     """Of a fake's code, only the global variables that it names count. The engine's own objects would lead to everything."""
     kind = type(value)
-    if issubclass(kind, (ModuleType, FrameType)) or str(getattr(kind, "__module__", "")).startswith(f"{__package__}."):
+    package = str(getattr(kind, "__module__", "")).partition(".")[0]
+    if issubclass(kind, (ModuleType, FrameType)) or package == __package__ or (is_shared and package in _SDK):
         return []
     if kind is FunctionType:
         named = [value.__globals__.get(name) for name in value.__code__.co_names] if is_shared else []
