@@ -13,7 +13,7 @@
 #include "server/runtime/debug.h"
 
 /* A source that is not a file stays as it is. Returns 0 if memory ran out. */
-static int make_source_absolute(cJSON *source, const char *map_path)
+static int make_source_absolute(cJSON *sources, cJSON *source, const char *map_path)
 {
     int folder_len = (int)(strrchr(map_path, '/') - map_path);
     char relative[PATH_TEXT], path[2 * PATH_TEXT], real[LII_PATH_SIZE];
@@ -29,7 +29,7 @@ static int make_source_absolute(cJSON *source, const char *map_path)
     lii_buf_init(&url, &lii_malloc_allocator);
     lii_buf_add_z(&url, "file://");
     lii_percent_encode(&url, lii_slice(real, LI_Z), LII_UNRESERVED "/");
-    is_set = lii_buf_add_byte(&url, '\0') == LI_OK && cJSON_SetValuestring(source, url.data);
+    is_set = lii_buf_add_byte(&url, '\0') == LI_OK && lii_doc_replace(sources, source, cJSON_CreateString(url.data));
     lii_buf_fini(&url);
     return is_set;
 }
@@ -64,7 +64,7 @@ void debug_prepare_source_map(const process_spec *of)
 {
     char path[2 * PATH_TEXT];
     const char *why = NULL;
-    cJSON *map, *source;
+    cJSON *map, *sources, *source, *next;
     size_t len;
     char *text;
 
@@ -77,8 +77,10 @@ void debug_prepare_source_map(const process_spec *of)
     free(text);
     if (cJSON_HasObjectItem(map, "sourceRoot")) {
         cJSON_DeleteItemFromObject(map, "sourceRoot");
-        cJSON_ArrayForEach(source, cJSON_GetObjectItemCaseSensitive(map, "sources")) {
-            if (!make_source_absolute(source, path))
+        sources = cJSON_GetObjectItemCaseSensitive(map, "sources");
+        for (source = sources ? sources->child : NULL; source; source = next) {
+            next = source->next;
+            if (!make_source_absolute(sources, source, path))
                 why = "out of memory";
         }
         if (!why)

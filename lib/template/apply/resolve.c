@@ -346,7 +346,7 @@ static void replace_missing_layers(lii_apply *a, cJSON *input)
                              arn,
                              a->options->has_layer ? "refer to that with Ref, or give a copy with --layer ARN=PATH"
                                                    : "refer to that with Ref");
-        if (!cJSON_SetValuestring(layer, own))
+        if (!lii_doc_replace(layers, layer, cJSON_CreateString(own)))
             lii_apply_no_memory(a);
     }
 }
