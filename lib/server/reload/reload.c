@@ -302,7 +302,7 @@ static int is_told_to_stop(void)
     return sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM) || sigismember(&pending, SIGHUP);
 }
 
-/* Stands in for the main loop. Returns 0 if the server is told to stop. */
+/* Stands in for the main loop. Returns 0 after a signal to stop. */
 static int wait_for_work(pipeline *p)
 {
     enum { SIGNAL_CHECK_MS = 50 };
@@ -332,7 +332,7 @@ int reload_make_templates(pipeline *p)
     return -1;
 }
 
-/* Runs the builds to their end, and prepares the units. Returns 0 if the server is told to stop. */
+/* Runs the builds to their end, and prepares the units. Returns 0 after a signal to stop. */
 static int build_first(pipeline *p)
 {
     while (!build_all(p) || watch_new_inputs(p))

@@ -84,7 +84,7 @@ void lii_apply_plan_trigger(lii_apply *a)
     cJSON_Delete(input);
 }
 
-/* A trigger that keeps changes made through the API takes no part in the swap. */
+/* A trigger that keeps changes made through the API is left out of the swap. */
 static int keep_trigger(lii_apply *a, const wanted_trigger *t)
 {
     if (!lii_drift_is_wanted(a) || lii_drift_find(a, t->entry) != LII_DRIFT_CHANGED)

@@ -43,7 +43,7 @@ static int have_common_id(li_project *p, const char *path, const char *other_pat
     return is_found;
 }
 
-/* `sam build` reads the template with the default name, unless it is told otherwise. It then writes other IDs. */
+/* `sam build` reads the template with the default name, unless an option names another. It then writes other IDs. */
 static int is_built_from(li_project *p, const lii_project_root *built, const lii_project_root *source)
 {
     size_t len = strlen(source->folder);
