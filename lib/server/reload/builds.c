@@ -188,16 +188,19 @@ static int is_more_urgent(const build *b, const build *other)
     return b->awaited_ms > other->awaited_ms;
 }
 
-/* The first wanted command, or else the most urgent bundle. */
-static build *find_wanted(const build_list *all)
+/* The first wanted command, or else the most urgent bundle that no failed command holds back. */
+static build *find_wanted(const pipeline *p)
 {
+    int is_held_back = commands_hold_back_all(p);
     build *found = NULL;
 
-    for (build *b = all->first; b; b = b->next) {
+    for (build *b = p->builds.first; b; b = b->next) {
         if (!b->is_wanted || b->is_running)
             continue;
         if (b->kind->is_exclusive)
             return b;
+        if (is_held_back && !b->is_from_source)
+            continue;
         if (!found || is_more_urgent(b, found))
             found = b;
     }
@@ -209,14 +212,14 @@ static build *find_wanted(const build_list *all)
 static build *choose_next(const pipeline *p)
 {
     const build_list *all = &p->builds;
-    build *b = find_wanted(all);
+    build *b = find_wanted(p);
     int n_rivals = 0;
 
     if (!b)
         return NULL;
     if (b->kind->is_exclusive)
         return all->n_running == 0 ? b : NULL;
-    if (commands_hold_back_all(p) || (p->awaited.is_any && !b->is_awaited))
+    if (p->awaited.is_any && !b->is_awaited)
         return NULL;
     for (int i = 0; i < all->n_running; i++) {
         if (all->running[i]->kind->is_exclusive)
@@ -261,7 +264,7 @@ int builds_work(pipeline *p)
     awaited_mark(p);
     while ((b = choose_next(p)) != NULL)
         start(p, b);
-    is_busy = all->n_running > 0 || (p->awaited.is_any && find_wanted(all));
+    is_busy = all->n_running > 0 || (p->awaited.is_any && find_wanted(p));
     if (all->n_running == 0 || all->running[0]->is_slow)
         print_failures(all);
     if (!is_busy)

@@ -262,6 +262,7 @@ bundle *bundles_find_for_entry(pipeline *p, const li_template_call *call, const 
         strcpy(b->beside, source->beside);
     }
     strcpy(b->module, source->module);
+    b->build.is_from_source = 1;
     input = cJSON_Parse(call->input);
     note_use(p, b, member_text(input, "FunctionName"));
     cJSON_Delete(input);
@@ -274,7 +275,18 @@ int bundles_have_source(const pipeline *p, const char *path)
     const bundle *b;
 
     while ((b = table_next(&p->bundles, &index)) != NULL)
-        if (b->is_used && b->module[0] && b->has_output && set_has(&b->inputs, path))
+        if (b->is_used && b->build.is_from_source && b->has_output && set_has(&b->inputs, path))
+            return 1;
+    return 0;
+}
+
+int bundles_has_source_failed(const pipeline *p)
+{
+    size_t index = 0;
+    const bundle *b;
+
+    while ((b = table_next(&p->bundles, &index)) != NULL)
+        if (b->is_used && b->build.is_from_source && b->has_output && b->build.result == BUILD_FAILED)
             return 1;
     return 0;
 }

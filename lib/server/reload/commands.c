@@ -339,8 +339,17 @@ static int is_concerned(const command *c, const char *owner)
     return !owner || !c->folder || sources_is_in_folder(owner, c->folder) || sources_is_in_folder(c->folder, owner);
 }
 
+/* Whether a file that needs no command may still repair one that has failed. Requests would wait for that command, so a
+ * function's script counts only if a bundle has failed too. A file that is gone was an editor's. */
+static int may_repair_command(const pipeline *p, const char *path)
+{
+    if (from_source_runs(p, path))
+        return bundles_has_source_failed(p);
+    return access(path, F_OK) == 0;
+}
+
 /* A command that has never run is still to come, and may have to wait for the templates. A file from which functions run
- * needs no build of the whole project, unless that has failed. */
+ * needs no build of the whole project. */
 static void want_commands(pipeline *p, const char *path)
 {
     commands *all = p->commands;
@@ -349,9 +358,9 @@ static void want_commands(pipeline *p, const char *path)
 
     for (int i = 0; i < all->n; i++) {
         build *b = &all->each[i].build;
-        int has_failed = b->result == BUILD_FAILED && !b->is_running;
+        int is_retry = b->result == BUILD_FAILED && !b->is_running && may_repair_command(p, path);
 
-        if (is_covered && !all->each[i].id[0] && !has_failed)
+        if (is_covered && !all->each[i].id[0] && !is_retry)
             continue;
         if (is_concerned(&all->each[i], owner) && (b->result != BUILD_NOT_RUN || b->is_running))
             b->is_wanted = 1;

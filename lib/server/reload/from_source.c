@@ -274,6 +274,15 @@ static int is_in_source_folder(const pipeline *p, const char *path)
     return 0;
 }
 
+int from_source_runs(const pipeline *p, const char *path)
+{
+    if (is_never_deployed(path))
+        return 0;
+    if (sources_has_extension(path, SOURCES_TYPESCRIPT SOURCES_JAVASCRIPT) && bundles_have_source(p, path))
+        return 1;
+    return is_in_source_folder(p, path);
+}
+
 /* A new script matters only when another imports it, whose save then decides. */
 static int covers_file(const pipeline *p, const char *path)
 {
@@ -283,7 +292,7 @@ static int covers_file(const pipeline *p, const char *path)
         return is_in_source_folder(p, path);
     if (commands_is_new_script(p, path))
         return 1;
-    return !p->from_source.has_other_bundles && (bundles_have_source(p, path) || is_in_source_folder(p, path));
+    return !p->from_source.has_other_bundles && from_source_runs(p, path);
 }
 
 typedef struct folder_check {

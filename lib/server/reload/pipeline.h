@@ -146,6 +146,7 @@ struct build {
     build_result result;  /* of its last run that has ended */
     int has_new_output;   /* it has succeeded since the last deployment */
     int is_wanted;        /* it is to run, or to run again */
+    int is_from_source;   /* it bundles an entry file, so a failed command does not hold it back */
     uint64_t took_ms;     /* by its last successful run; 0: there was none */
     int is_awaited;       /* a request waits for it */
     int is_needed_by_all; /* any request would wait for it */
@@ -197,8 +198,9 @@ void commands_read_ids(pipeline *p);               /* once the templates are loa
 int commands_have_id(const pipeline *p, const char *id);
 void commands_set_code(pipeline *p, const char *id, const char *path); /* for the commands with that ID */
 coverage commands_cover(const pipeline *p, const char *id, const char *path);
-int commands_hold_back_all(const pipeline *p); /* a command without an ID has failed */
-void commands_take_changes(pipeline *p);       /* wants the commands that changes.sources concern */
+/* A command without an ID has failed. That holds back the templates, and all code that does not run from source. */
+int commands_hold_back_all(const pipeline *p);
+void commands_take_changes(pipeline *p); /* wants the commands that changes.sources concern */
 /* Whether a JavaScript or TypeScript file has been created since the last command, which therefore has not read it. */
 int commands_is_new_script(const pipeline *p, const char *path);
 void commands_watch(pipeline *p);
@@ -267,6 +269,7 @@ void from_source_begin_renewal(pipeline *p);
 void from_source_note_use(pipeline *p, const function_source *source);
 void from_source_note_packaged(pipeline *p, const li_template_call *call, const cJSON *input);
 int from_source_covers(const pipeline *p, const char *path); /* a save of this file needs no build of the project */
+int from_source_runs(const pipeline *p, const char *path);   /* it is a script of a function that runs from source */
 
 /* ---- bundles.c: the functions whose BuildMethod is esbuild, and those that run from an entry file */
 
@@ -289,6 +292,7 @@ bundle *bundles_find(pipeline *p, const li_template_call *call, const char *sour
 /* The same for a function_source that has an entry. */
 bundle *bundles_find_for_entry(pipeline *p, const li_template_call *call, const function_source *source);
 int bundles_have_source(const pipeline *p, const char *path);              /* one of those has read this file */
+int bundles_has_source_failed(const pipeline *p);                          /* the last build of one of those has */
 bundle *bundles_find_by_function(const pipeline *p, const char *function); /* NULL: it is not bundled */
 void bundles_forget_use(pipeline *p);                                      /* bundles_find marks them again */
 void bundles_take_changes(pipeline *p);

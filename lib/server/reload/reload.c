@@ -148,11 +148,14 @@ static int start_new_bundles(pipeline *p)
     return builds_work(p);
 }
 
-/* Returns whether the outputs are ready for a deployment. */
+/* Returns whether the outputs are ready for a deployment. After a failed command the templates are not read, and only the
+ * functions that run from source can have new code. */
 static int build_all(pipeline *p)
 {
-    if (run_builds(p) || commands_hold_back_all(p))
+    if (run_builds(p))
         return 0;
+    if (commands_hold_back_all(p))
+        return p->from_source.n_units > 0;
     if (p->changes.has_templates || p->changes.has_sam_build)
         read_templates(p);
     return !start_new_bundles(p);

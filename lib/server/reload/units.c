@@ -27,6 +27,8 @@ typedef struct unit {
     int is_watched;         /* a change at path is a change of its code */
     int is_copy;            /* it runs from a copy of the files at path */
     int is_covered;         /* a command builds it */
+    int is_from_source;     /* it runs from a function_source */
+    int has_held_change;    /* a failed command has held back a change of its code */
     int lacks_build;        /* its build has failed, and has never succeeded */
     int lacks_esbuild;      /* that build could not even be started */
     package_list *packages; /* NULL: none, or not known yet */
@@ -190,6 +192,7 @@ static int use_bundle(pipeline *p, unit_draft *d, const bundle *b)
     d->unit->is_watched = 0;
     if (d->source) {
         d->unit->source = keep(d->unit, b->source);
+        d->unit->is_from_source = 1;
         from_source_note_use(p, d->source);
     }
     return 1;
@@ -213,7 +216,7 @@ static void use_source_folder(pipeline *p, unit_draft *d)
 
     set_built(u, &location, &location);
     u->path = u->source = u->code.location.path;
-    u->is_watched = 1;
+    u->is_watched = u->is_from_source = 1;
     from_source_note_use(p, source);
 }
 
@@ -302,7 +305,7 @@ static void use_command_output(pipeline *p, unit_draft *d, const coverage *comma
     prefer_newer_executable(d);
     prefer_newer_package(p, d);
     copy = d->location;
-    if (commands->is_renewed || set_has(&p->changes.code, copy.path))
+    if (set_has(&p->changes.code, copy.path))
         u->code.is_changed = 1;
     is_touched = u->code.is_changed || commands->has_new_output || !d->previous;
     u->is_copy = !copy.missing[0] && !must_run_in_place(p, u);
@@ -391,13 +394,27 @@ static int keeps_old_bundle(const unit_draft *d)
     return !d->source && has_old_output(d) && d->previous->code.is_bundle;
 }
 
+/* Sets d->location, or returns 0. A function that runs from source does not need its package, which a command may have
+ * deleted before it failed. */
+static int locate_code(pipeline *p, unit_draft *d, li_error *err)
+{
+    int stays_from_source = d->source && d->source->folder[0] && d->previous && d->previous->is_from_source;
+
+    if (!stays_from_source || !commands_hold_back_all(p))
+        return deploy_locate_code(p->proj, d->call, d->call->input, &d->location, err) == LI_OK;
+    d->location = d->previous->code.location;
+    d->location.path = d->previous->path;
+    d->location.source = d->previous->source;
+    return 1;
+}
+
 /* Code that is missing now is still watched where it was, and the deployment reports it. Returns 0 if the previous unit
  * stays. A bundle is another one if its arguments have changed. */
 static int choose_code(pipeline *p, unit_draft *d)
 {
     unit *u = d->unit;
     li_error err = LI_ERROR_INIT;
-    int is_located = deploy_locate_code(p->proj, d->call, d->call->input, &d->location, &err) == LI_OK;
+    int is_located = locate_code(p, d, &err);
     const bundle *b = is_located ? find_bundle(p, d) : NULL;
     coverage commands;
 
@@ -419,7 +436,7 @@ static int choose_code(pipeline *p, unit_draft *d)
         from_source_note_packaged(p, d->call, d->input);
     if (is_located && d->source)
         d->location.note = explain_packaged(d->source, b);
-    if (is_saved(p, u))
+    if (is_saved(p, u) || commands.is_renewed || (d->previous && d->previous->has_held_change))
         u->code.is_changed = 1;
     if (commands.has_failed && has_old_output(d))
         return 0;
@@ -487,6 +504,7 @@ static void renew_unit(pipeline *p, const li_template_call *call)
         lii_table_put(units, u->key, len, u, NULL);
     } else {
         previous->code.call_hash = u->code.call_hash;
+        previous->has_held_change = u->code.is_changed && commands_hold_back_all(p);
         hold_unit(p, previous);
         free_unit(u);
     }

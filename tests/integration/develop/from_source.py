@@ -200,6 +200,28 @@ def test_serverless_without_a_bundler() -> None:
         assert count_runs(p) == 1
 
 
+def test_a_failed_command_holds_back_no_source() -> None:
+    """The failing command deletes the packages first, as `serverless package` does."""
+    functions = "bundled('Plain', 'src/app.ts', {}); copied('Python', lambda.Runtime.PYTHON_3_13, 'python')"
+    command = "if [ -e broken.txt ]; then echo >> .runs; rm -rf cdk.out; exit 1; fi; " + SYNTH
+    with cdk_project(functions, {"python/app.py": PYTHON}, "--from-source", "--build", command) as p:
+        p.save("broken.txt", "")
+        p.wait("build failed")
+        p.change("lib/word.ts", "one", "two")
+        wait_for_result(p, "Plain", ["two", "/", "first"])
+        p.change("python/app.py", "one", "two")
+        wait_for_result(p, "Python", "two")
+        assert count_runs(p) == 2
+        p.change("lib/word.ts", "'two'", "")
+        p.wait("^Plain.*: build failed")
+        p.change("lib/word.ts", "= ;", "= 'three';")  # the command may have failed for the same reason
+        wait_for_result(p, "Plain", ["three", "/", "first"])
+        assert count_runs(p) == 3
+        os.remove(p.path("broken.txt"))
+        p.change("app.js", "'first'", "'second'")
+        wait_for_result(p, "Plain", ["three", "/", "second"])
+
+
 def test_serverless_with_a_compiler() -> None:
     """A package that reads its own files works only outside a bundle. The plugin here has only the name of the real one."""
     service = {"plugins": ["./typescript.js"], "package": {"excludeDevDependencies": False}, "functions": {"app": {"handler": "app.handler"}}}
@@ -248,6 +270,7 @@ def main() -> None:
     test_serverless_with_a_compiler()
     test_serverless_with_esbuild()
     test_a_cdk_app_in_the_folder_of_a_function()
+    test_a_failed_command_holds_back_no_source()
     test_cdk_says_why_not()
     test_cdk()
 
