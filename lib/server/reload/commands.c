@@ -22,7 +22,8 @@ typedef struct commands {
     int has_learned;         /* edits_learn_sources has been called */
     build_job keeper;        /* see start_keeper */
     text_set scripts;        /* with from_source.c: the JavaScript and TypeScript files after the last command */
-    char *keepers_mark;      /* NULL: it is not running */
+    text_set passed_over; /* the scripts of functions that have been saved without starting a command, since the last */
+    char *keepers_mark;   /* NULL: it is not running */
     int n;
     command each[];
 } commands;
@@ -62,6 +63,8 @@ static int start_command(pipeline *p, build *b)
     if (!all->previous || c <= all->previous)
         edits_begin_round(&all->edits, all->previous != NULL);
     all->previous = c;
+    if (!c->id[0])
+        set_clear(&all->passed_over);
     printf("Building: %s\n", c->text);
     fflush(stdout);
     if (!all->keepers_mark || all->keeper.has_ended)
@@ -155,6 +158,7 @@ int commands_open(pipeline *p)
     }
     edits_init(&all->edits, all->folder);
     all->scripts = TEXT_SET_EMPTY;
+    all->passed_over = TEXT_SET_EMPTY;
     for (all->n = 0; all->n < o->n_builds; all->n++) {
         command *c = &all->each[all->n];
 
@@ -348,6 +352,20 @@ static int may_repair_command(const pipeline *p, const char *path)
     return access(path, F_OK) == 0;
 }
 
+/* Nothing tells which files a stack imports: the command reads the handlers too, to package them. */
+static void tell_of_passed_over(pipeline *p, const char *path)
+{
+    commands *all = p->commands;
+
+    if (!from_source_runs(p, path) || !set_add(&all->passed_over, path))
+        return;
+    if (sources_is_in_folder(path, all->folder))
+        path += strlen(all->folder) + 1;
+    printf("%s runs from source, so --build does not run. If a stack or serverless.yml uses it, save that too.\n",
+           path);
+    fflush(stdout);
+}
+
 /* A command that has never run is still to come, and may have to wait for the templates. A file from which functions run
  * needs no build of the whole project. */
 static void want_commands(pipeline *p, const char *path)
@@ -360,8 +378,10 @@ static void want_commands(pipeline *p, const char *path)
         build *b = &all->each[i].build;
         int is_retry = b->result == BUILD_FAILED && !b->is_running && may_repair_command(p, path);
 
-        if (is_covered && !all->each[i].id[0] && !is_retry)
+        if (is_covered && !all->each[i].id[0] && !is_retry) {
+            tell_of_passed_over(p, path);
             continue;
+        }
         if (is_concerned(&all->each[i], owner) && (b->result != BUILD_NOT_RUN || b->is_running))
             b->is_wanted = 1;
     }

@@ -3,6 +3,7 @@
 To show that a save starts no command, a test saves a file that does start it afterwards, and counts the runs."""
 import json
 import os
+import re
 import shutil
 import subprocess
 from typing import Any
@@ -65,6 +66,10 @@ def count_runs(p: Project) -> int:
     return len(read_lines(p.path(".runs")))
 
 
+def list_passed_over(p: Project) -> list[str]:
+    return sorted(re.findall(r"^(\S+) runs from source, so --build does not run", p.process.read_log(), re.MULTILINE))
+
+
 def cdk_project(functions: str, files: dict[str, str], *options: str) -> Project:
     files = {**SOURCES, **files, "app.js": CDK_APP + functions, "cdk.json": '{"app": "node app.js"}', "package.json": '{"devDependencies": {"esbuild": "*"}}'}
     p = install_esbuild(project(files, *options))
@@ -105,10 +110,15 @@ def test_cdk() -> None:
         wait_for_result(p, "Plain", ["two", "/", "first"])
         expect("two", "first", "page")
         assert count_runs(p) == 1
+        assert list_passed_over(p) == ["copied/app.js", "lib/word.ts", "python/app.py"]
         p.save("src/page.txt", "new page")
         p.change("app.js", "'first'", "'second'")
         wait_for_result(p, "Plain", ["two", "/", "second"])
         expect("two", "second", "new page")
+        for old, new in ("two", "three"), ("three", "four"):
+            p.change("lib/word.ts", old, new)
+            wait_for_result(p, "Plain", [new, "/", "second"])
+        assert list_passed_over(p).count("lib/word.ts") == 2  # once after each build
 
 
 def test_cdk_says_why_not() -> None:
