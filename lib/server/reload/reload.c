@@ -348,16 +348,31 @@ static int wait_for_work(pipeline *p)
     return 0;
 }
 
+static int has_build_failed(const pipeline *p)
+{
+    for (const build *b = p->builds.first; b; b = b->next)
+        if (b->result == BUILD_FAILED)
+            return 1;
+    return 0;
+}
+
+/* After a failed command, advice on where to find a template would mislead. */
 int reload_make_templates(pipeline *p)
 {
+    const server_options *o = &p->proj->context->options;
+
     if (commands_open(p) != 0)
         return 1;
     renew_watch(p);
-    while (template_is_missing(&p->proj->context->options) && commands_want_next_for_templates(p))
+    while (template_is_missing(o) && commands_want_next_for_templates(p))
         while (run_builds(p))
             if (!wait_for_work(p))
                 return 0;
-    return -1;
+    if (!has_build_failed(p) || !template_is_missing(o))
+        return -1;
+    log_line(LI_LOG_ERROR, "--build has failed before it wrote a template, so the server did not start; see the "
+                           "command's output above");
+    return 1;
 }
 
 /* Runs the builds to their end, and prepares the units. Returns 0 after a signal to stop. */

@@ -210,9 +210,10 @@ def test_the_first_build_may_create_the_template(path: str, output: str) -> None
 
 def test_a_failed_build_without_a_template_stops_the_server() -> None:
     p = project({"cdk.json": "{}"})
-    done = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--template", ".", "--build", "echo no app; false"],
-                          cwd=p.folder.name, capture_output=True, text=True, check=False)
-    assert done.returncode == 1 and done.stderr.startswith("no app\n") and "no template found" in done.stderr, done
+    for command, first_line, last_line in ("echo no app; false", "no app\n", "--build has failed"), ("true", "", "no template found"):
+        done = subprocess.run([os.path.abspath(os.path.join(BUILD, "lambdainvoked")), "--template", ".", "--build", command],
+                              cwd=p.folder.name, capture_output=True, text=True, check=False)
+        assert done.returncode == 1 and done.stderr.startswith(first_line) and last_line in done.stderr.splitlines()[-1], done
 
 
 def test_java_runs_from_the_newest_package(project_file: str, package: str) -> None:
