@@ -10,6 +10,8 @@
 #include "server/project/skipped.h"
 #include "server/project/warnings.h"
 
+#define NOT_IN_DRY_RUN " has no effect with --dry-run, which checks the template and its code as they are"
+
 typedef struct call_cursor {
     size_t stack, next;
 } call_cursor;
@@ -244,13 +246,28 @@ static void print_text(const char *name, const char *text)
     putchar('"');
 }
 
+/* A dry run builds nothing, and shows the code that the template names. */
+static void warn_of_build_options(project *proj)
+{
+    const server_options *o = &proj->context->options;
+
+    if (o->n_builds > 0)
+        warnings_add(proj, "--build" NOT_IN_DRY_RUN);
+    if (o->from_source)
+        warnings_add(proj, "--from-source" NOT_IN_DRY_RUN);
+    if (o->n_esbuild_options > 0)
+        warnings_add(proj, "--esbuild" NOT_IN_DRY_RUN);
+}
+
 int template_print(project *proj, generation *stored)
 {
-    li_project *p = read_project(proj, NULL, 0);
     const li_template_call *call;
     call_cursor at = { 0, 0 };
+    li_project *p;
     int is_refused;
 
+    warn_of_build_options(proj);
+    p = read_project(proj, NULL, 0);
     if (!p)
         return 1;
     proj->templates = p;

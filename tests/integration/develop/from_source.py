@@ -265,6 +265,10 @@ def test_an_entry_file_of_code() -> None:
 def test_options_without_effect() -> None:
     with project({"template.yaml": template(App=function("src")), "src/app.py": PYTHON}, "--from-source") as p:
         assert "--from-source has no effect" in p.process.read_log()
+    for options in ["--from-source"], ["--esbuild", "--minify"], ["--build", "false"]:
+        done = subprocess.run([os.path.join(BUILD, "lambdainvoked"), "--template", p.template, "--dry-run", "--strict", *options],
+                              capture_output=True, text=True, check=True)
+        assert f"warning: {options[0]} has no effect with --dry-run" in done.stderr, done
     for options, expected in (["--from-source"], "needs --template"), (["--template", ".", "--esbuild", "minify"], "must be an option of esbuild"):
         done = subprocess.run([os.path.join(BUILD, "lambdainvoked"), *options], capture_output=True, text=True, check=False)
         assert done.returncode == 2 and expected in done.stderr, done
