@@ -50,7 +50,7 @@ int lii_api_is_protected(const li_template *t, const lii_api_route *route)
 }
 
 /* A block of YAML begins on the line after its key, but users look for the key. */
-void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *node, const char *text)
+static lii_node find_place(const lii_api_route *route, const lii_node *node)
 {
     lii_node at;
 
@@ -64,7 +64,21 @@ void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *no
         at.line = at.key_line;
         at.column = at.key_column;
     }
+    return at;
+}
+
+void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *node, const char *text)
+{
+    lii_node at = find_place(route, node);
+
     lii_warn_at(t, &at, "%s", text);
+}
+
+void lii_api_warn_of_501(li_template *t, const lii_api_route *route, const lii_node *node, const char *text)
+{
+    lii_node at = find_place(route, node);
+
+    lii_warn_as(t, LII_WARNING_BLOCKING, &at, text);
 }
 
 static const char *route_name(li_template *t, const lii_api_route *route)
@@ -400,15 +414,16 @@ static void warn_if_not_served(li_template *t, const lii_api_route *route, const
     if (!lii_api_warns_of_protection(t))
         protection = NULL;
     if (protection && of_api)
-        lii_api_warn(
+        lii_api_warn_of_501(
             t, NULL, of_api,
             lii_tree_format(&t->tree, "%s, so every route of the API responds with 501%s", protection, advice));
     else if (protection)
-        lii_api_warn(t, route, route->unsupported_at,
-                     lii_tree_format(&t->tree, "%s, so %.200s responds with 501%s", protection, name, advice));
+        lii_api_warn_of_501(t, route, route->unsupported_at,
+                            lii_tree_format(&t->tree, "%s, so %.200s responds with 501%s", protection, name, advice));
     else if (route->problem)
-        lii_api_warn(t, route, route->problem_at,
-                     lii_tree_format(&t->tree, "%.*s, so %.200s responds with 501", REASON_MAX, route->problem, name));
+        lii_api_warn_of_501(
+            t, route, route->problem_at,
+            lii_tree_format(&t->tree, "%.*s, so %.200s responds with 501", REASON_MAX, route->problem, name));
 }
 
 /* The message of the route's 501 response, or NULL if it is served. */

@@ -26,7 +26,7 @@ static const char *take(char **to, const char *text)
 static size_t measure(const li_template *t)
 {
     size_t size = t->n_calls * (sizeof(lii_full_call) + sizeof(void *)) +
-                  t->n_problems * (sizeof(li_template_problem) + sizeof(void *));
+                  t->n_problems * (sizeof(lii_problem) + sizeof(void *));
     size_t i;
 
     for (i = 0; i < t->n_calls; i++) {
@@ -46,7 +46,7 @@ static size_t measure(const li_template *t)
 void lii_template_keep(li_template *t)
 {
     lii_full_call *calls = lii_alloc(&lii_malloc_allocator, measure(t));
-    li_template_problem *problems;
+    lii_problem *problems;
     const li_template_call **call_list;
     const li_template_problem **problem_list;
     char *texts;
@@ -54,7 +54,7 @@ void lii_template_keep(li_template *t)
 
     if (!calls)
         return; /* they are good where they are, too */
-    problems = (li_template_problem *)(void *)(calls + t->n_calls);
+    problems = (lii_problem *)(void *)(calls + t->n_calls);
     call_list = (const li_template_call **)(void *)(problems + t->n_problems);
     problem_list = (const li_template_problem **)(void *)(call_list + t->n_calls);
     texts = (char *)(problem_list + t->n_problems);
@@ -76,9 +76,9 @@ void lii_template_keep(li_template *t)
         call_list[i] = c;
     }
     for (i = 0; i < t->n_problems; i++) {
-        problems[i] = *t->problem_list[i];
-        problems[i].text = take(&texts, problems[i].text);
-        problem_list[i] = &problems[i];
+        problems[i] = (lii_problem){ .out = *t->problem_list[i], .kind = lii_template_get_kind(t->problem_list[i]) };
+        problems[i].out.text = take(&texts, problems[i].out.text);
+        problem_list[i] = &problems[i].out;
     }
     t->parameter_names = take(&texts, t->parameter_names);
     t->import_names = take(&texts, t->import_names);

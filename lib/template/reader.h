@@ -4,6 +4,8 @@
 
 #include <lambdainvoke/template.h>
 
+#include "base/warning_kind.h"
+
 /* A flag of li_template_options. Problems then name no options of lambdainvoked, and the caller checks for undeclared
  * parameters. */
 enum { LII_TEMPLATE_EMBEDDED = 1 << 30 };
@@ -31,6 +33,8 @@ typedef struct lii_namer {
 /* li_template_read for a stack of a project. namer may be NULL. */
 li_status lii_template_read_stack(const char *text, size_t len, const li_template_options *options,
                                   const lii_namer *namer, li_template **out, li_error *err);
+
+lii_warning_kind lii_template_get_kind(const li_template_problem *problem); /* of li_template_get_problem */
 
 /* The number of a version is known only when it is published. The reader therefore puts a *mark* in its place, which
  * passes through Fn::Sub, parameters and outputs like any other text. A mark is the key of the stack's entry that will

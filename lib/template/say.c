@@ -72,6 +72,20 @@ void lii_say(li_template *t, int is_error, const lii_node *at, const char *forma
         t->n_errors++;
 }
 
+void lii_warn_as(li_template *t, lii_warning_kind kind, const lii_node *at, const char *text)
+{
+    lii_problem **added = t->last_problem;
+
+    lii_warn_at(t, at, "%s", text);
+    if (*added)
+        (*added)->kind = kind;
+}
+
+lii_warning_kind lii_template_get_kind(const li_template_problem *problem)
+{
+    return ((const lii_problem *)problem)->kind;
+}
+
 void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...)
 {
     int is_quiet = t->is_quiet;

@@ -14,6 +14,7 @@
 
 #include <string.h>
 
+#include "base/warning_kind.h"
 #include "template/reader.h"
 #include "template/tree.h"
 
@@ -65,7 +66,8 @@ typedef struct lii_call {
 } lii_call;
 
 typedef struct lii_problem {
-    li_template_problem out;
+    li_template_problem out; /* it is first, because callers get its address */
+    lii_warning_kind kind;
     struct lii_problem *next;
 } lii_problem;
 
@@ -149,6 +151,7 @@ void lii_say(li_template *t, int is_error, const lii_node *at, const char *forma
     __attribute__((format(printf, 4, 5)));
 #define lii_wrong_at(t, at, ...) lii_say(t, 1, at, __VA_ARGS__)
 #define lii_warn_at(t, at, ...) lii_say(t, 0, at, __VA_ARGS__)
+void lii_warn_as(li_template *t, lii_warning_kind kind, const lii_node *at, const char *text);
 /* Reports a reference to something undefined, as t->need says. */
 void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* 1 the first time that it is asked for this. */

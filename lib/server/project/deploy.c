@@ -310,7 +310,7 @@ static li_status excuse_missing_code(deployment *d, const li_template_call *call
     if (!o->dry_run || o->is_strict)
         return LI_E_NOT_FOUND;
     snprintf(text, sizeof text, "%.255s: %s; the server does not start without this code", call->logical_id, err->text);
-    warnings_report(d->proj, &(li_project_problem){ .file = template_label(o), .text = text });
+    warnings_report(d->proj, &(li_project_problem){ .file = template_label(o), .text = text }, LII_WARNING_ORDINARY);
     code->version = "missing";
     return LI_OK;
 }
@@ -452,9 +452,11 @@ static int is_strict(const deployment *d)
     return o->is_strict;
 }
 
-static void report(void *user, int32_t level, size_t index, const li_template_call *call, const char *text)
+static void report(void *user, int32_t given_level, size_t index, const li_template_call *call, const char *text)
 {
     deployment *d = user;
+    int is_blocking = given_level == LII_LOG_BLOCKING;
+    int32_t level = is_blocking ? LI_LOG_WARN : given_level;
     int is_finding = level == LI_LOG_WARN && strstr(text, LII_FINDING_WORDS) != NULL;
     /* a missing permission changes no result unless it is enforced */
     int is_refusing = is_strict(d) && (!is_finding || d->proj->context->options.permissions == PERMISSIONS_ENFORCE);
@@ -475,7 +477,7 @@ static void report(void *user, int32_t level, size_t index, const li_template_ca
         problem.file = li_project_get_path(d->proj->templates, index);
         problem.line = call->line;
     }
-    warnings_report(d->proj, &problem);
+    warnings_report(d->proj, &problem, is_blocking ? LII_WARNING_BLOCKING : LII_WARNING_ORDINARY);
 }
 
 static li_status call_service(void *user, const char *service, const char *operation, const char *input,
@@ -529,7 +531,7 @@ static li_apply_options choose_options(deployment *d)
     if (d->mode < DEPLOY_TRIAL && (context->is_shared || context->options.data))
         options.save = save_plan;
     options.user = d;
-    options.flags = LI_APPLY_ONLY_STACK;
+    options.flags = LI_APPLY_ONLY_STACK | LI_PRIVATE_APPLY_REPORT_BLOCKING;
     if (d->mode < DEPLOY_TRIAL)
         options.flags |= LI_PRIVATE_APPLY_KEEP_CHANGES;
     if (context->options.permissions == PERMISSIONS_ENFORCE)

@@ -6,8 +6,8 @@
  *
  *     FILE:LINE: warning: FIRST, SECOND: text
  *
- * A blocking warning is one that stops a function from running. At the start it waits until the summary is printed,
- * which would otherwise push it off the screen. */
+ * A blocking warning is one that stops a function from running, or a route from reaching it. At the start it waits until
+ * the summary is printed, which would otherwise push it off the screen. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,26 +162,25 @@ static void print_blocking(project *proj)
 
 /* ---- one problem */
 
-/* liblambdainvoke-template has no kinds of warnings, so these are known by their words. An image may have a runtime
- * that --attach connects. */
-static int is_blocking(const project *proj, const char *text)
+/* An image may have a runtime that --attach connects. */
+static int is_blocking(const project *proj, lii_warning_kind kind)
 {
     const server_options *o = &proj->context->options;
 
     if (o->dry_run)
         return 0;
-    if (strstr(text, "container images are not run"))
+    if (kind == LII_WARNING_IMAGE)
         return o->n_attached == 0;
-    return strstr(text, "may not find its AWS_LAMBDA_EXEC_WRAPPER") || strstr(text, "CreateFunction is left out");
+    return kind == LII_WARNING_BLOCKING;
 }
 
 /* An error is never grouped, because each one must be fixed at its own line. */
-void warnings_report(project *proj, const li_project_problem *problem)
+void warnings_report(project *proj, const li_project_problem *problem, lii_warning_kind kind)
 {
     if (problem->is_error) {
         print_warnings(&proj->warnings.held, 0);
         print_alone(problem);
-    } else if (is_blocking(proj, problem->text)) {
+    } else if (is_blocking(proj, kind)) {
         hold_warning(&proj->warnings.blocking, problem);
     } else {
         hold_warning(&proj->warnings.held, problem);
@@ -212,15 +211,16 @@ size_t warnings_print_problems(project *proj, const li_project *p)
     clear_warnings(&w->blocking); /* a start may read the templates again, after a build */
     for (i = 0; (found = li_project_get_problem(p, i)) != NULL; i++) {
         li_project_problem problem = *found;
+        lii_warning_kind kind = lii_project_problem_get_kind(found);
         int is_new = printed_is_new(&w->of_reading, problem.file, problem.text);
-        int is_waiting = !w->is_started && is_blocking(proj, problem.text);
+        int is_waiting = !w->is_started && is_blocking(proj, kind);
 
         if (proj->context->options.is_strict && is_template(p, problem.file))
             problem.is_error = 1;
         if (problem.is_error)
             n_errors++;
         if (problem.is_error || is_new || is_waiting)
-            warnings_report(proj, &problem);
+            warnings_report(proj, &problem, kind);
     }
     print_warnings(&w->held, !proj->context->options.dry_run);
     if (w->is_started || n_errors > 0)

@@ -171,7 +171,7 @@ static void note_failure(lii_apply *a, const char *key, const cJSON *input)
     int may_work_later = is_about_queue && a->pass < LAST_PASS;
 
     if (!a->is_out_of_memory && !may_work_later && (a->is_only_warning || is_for_aws(a, input))) {
-        lii_apply_report(a, LI_LOG_WARN, "%s is left out: %s", a->call->name, a->why);
+        lii_apply_report(a, is_function ? LII_LOG_BLOCKING : LI_LOG_WARN, "%s is left out: %s", a->call->name, a->why);
         lii_json_map_set(a->visited, key, "IsGivenUp", "1");
         return;
     }

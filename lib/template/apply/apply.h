@@ -16,6 +16,7 @@
 #include "base/buf.h"
 #include "base/private.h"
 #include "base/table.h"
+#include "base/warning_kind.h"
 #include "json/document.h"
 
 /* ---- map.c: a JSON object with a hash index. A NULL map is empty, and nothing can be added to it. */
@@ -195,6 +196,7 @@ int lii_apply_no_memory(lii_apply *a);
 /* lii_json_map_add, which sets a->is_out_of_memory if it fails. */
 void lii_apply_note(lii_apply *a, lii_json_map *map, const char *key);
 /* Report about the current call, or about a removed resource if a->call is NULL. */
+/* level is one of LI_LOG_*, or LII_LOG_BLOCKING. */
 void lii_apply_report(lii_apply *a, int32_t level, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* ---- request.c: requests to the Lambda API. They return 0, or -1 with the reason in a->why. */

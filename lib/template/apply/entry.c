@@ -164,11 +164,13 @@ void lii_apply_report(lii_apply *a, int32_t level, const char *format, ...)
     va_end(args);
     if (level == LI_LOG_ERROR && a->n_errors++ == 0)
         lii_error(a->err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "line %u: %s", a->call ? a->call->line : 0, text);
-    if (level == LI_LOG_WARN) {
+    if (level == LI_LOG_WARN || level == LII_LOG_BLOCKING) {
         if (lii_json_map_get(a->stack->reported, text))
             return;
         lii_apply_note(a, a->stack->reported, text);
     }
+    if (level == LII_LOG_BLOCKING && !(a->options->flags & LI_PRIVATE_APPLY_REPORT_BLOCKING))
+        level = LI_LOG_WARN;
     if (a->project->report)
         a->project->report(a->project->user, level, a->index, a->call, text);
     if (a->options->report)

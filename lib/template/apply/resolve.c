@@ -265,14 +265,14 @@ static void give_variables(const lii_apply *a, cJSON *input)
 static void warn_of_missing_layer(lii_apply *a, const char *arn, const cJSON *input)
 {
     const cJSON *variables = lii_member(lii_member(input, "Environment"), "Variables");
-    const char *effect = "runs";
+    int has_wrapper = strncmp(lii_member_text(variables, "AWS_LAMBDA_EXEC_WRAPPER"), "/opt/", 5) == 0;
+    const char *effect = has_wrapper ? "may not find its AWS_LAMBDA_EXEC_WRAPPER" : "runs";
+    int32_t level = has_wrapper ? LII_LOG_BLOCKING : LI_LOG_WARN;
     const char *advice = "install the layer's packages beside the function, or add a LayerVersion with a local copy";
 
-    if (strncmp(lii_member_text(variables, "AWS_LAMBDA_EXEC_WRAPPER"), "/opt/", 5) == 0)
-        effect = "may not find its AWS_LAMBDA_EXEC_WRAPPER";
     if (a->options->has_layer)
         advice = "give a local copy with --layer ARN=PATH";
-    lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
+    lii_apply_report(a, level, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
                      effect, advice);
 }
 

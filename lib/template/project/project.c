@@ -34,7 +34,7 @@ void lii_project_add_problem(li_project *p, int is_error, const char *file, uint
                              const char *format, ...)
 {
     char text[PROBLEM_SIZE], *strings;
-    li_project_problem *problem;
+    lii_project_problem *problem;
     size_t n_counted = p->problems.n;
     va_list args;
 
@@ -53,10 +53,11 @@ void lii_project_add_problem(li_project *p, int is_error, const char *file, uint
         return;
     }
     strings = (char *)(problem + 1);
-    *problem =
-        (li_project_problem){ .size = sizeof *problem, .line = line, .column = column, .is_error = is_error != 0 };
-    problem->file = memcpy(strings, file, strlen(file) + 1);
-    problem->text = memcpy(strings + strlen(file) + 1, text, strlen(text) + 1);
+    problem->kind = LII_WARNING_ORDINARY;
+    problem->out =
+        (li_project_problem){ .size = sizeof problem->out, .line = line, .column = column, .is_error = is_error != 0 };
+    problem->out.file = memcpy(strings, file, strlen(file) + 1);
+    problem->out.text = memcpy(strings + strlen(file) + 1, text, strlen(text) + 1);
 }
 
 void lii_project_drop_problems(li_project *p, size_t n_kept)

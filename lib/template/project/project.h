@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/private.h"
+#include "base/warning_kind.h"
 #include "template/apply/apply.h"
 
 /* A growing array of pointers. */
@@ -69,7 +70,7 @@ struct li_project {
     lii_pointers paths;     /* of the templates; the output folder of CDK may have several */
     lii_pointers templates; /* li_template, one for each path; none after an error */
     lii_pointers files;     /* the keys of file_set */
-    lii_pointers problems;  /* li_project_problem */
+    lii_pointers problems;  /* lii_project_problem */
     size_t n_read_problems; /* the others are those of the last apply */
     size_t n_errors;
     lii_json_map *file_set;

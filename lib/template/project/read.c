@@ -107,6 +107,15 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
     return status;
 }
 
+static void take_problem(li_project *p, const char *path, const li_template_problem *problem)
+{
+    size_t index = p->problems.n;
+
+    lii_project_add_problem(p, problem->is_error, path, problem->line, problem->column, "%s", problem->text);
+    if (p->problems.n > index)
+        ((lii_project_problem *)p->problems.items[index])->kind = lii_template_get_kind(problem);
+}
+
 static void take_results(project_reader *r, const char *path, const li_template *read)
 {
     const char *declared = lii_template_get_parameters(read);
@@ -116,8 +125,7 @@ static void take_results(project_reader *r, const char *path, const li_template 
     size_t i;
 
     for (i = 0; (problem = li_template_get_problem(read, i)) != NULL; i++)
-        lii_project_add_problem(r->project, problem->is_error, path, problem->line, problem->column, "%s",
-                                problem->text);
+        take_problem(r->project, path, problem);
     if (declared && lii_doc_parse(declared, strlen(declared), &names) == LI_E_NOMEM)
         r->project->is_out_of_memory = 1;
     if (!names)

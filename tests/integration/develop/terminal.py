@@ -60,6 +60,15 @@ def check_start():
         assert "F0, F1, F2, F3, F4, F5, F6, F7: DeploymentPreference" in dry_run.stderr and "container images" in dry_run.stderr, dry_run.stderr
 
 
+def check_kinds():
+    """Both reading a template and deploying it have warnings that come last."""
+    guarded = "Events:\n  A: {Type: Api, Properties: {Path: /a, Method: get, Auth: {Authorizer: AWS_IAM}}}"
+    wrapped = "Layers: ['arn:aws:lambda:us-east-1:111111111111:layer:a:1']\nEnvironment: {Variables: {AWS_LAMBDA_EXEC_WRAPPER: /opt/a}}"
+    with Project(files(function("Guarded", guarded), function("Wrapped", wrapped))) as p:
+        assert p.seen[-4].strip() == "These problems stop functions from running:", p.seen
+        assert "responds with 501" in p.seen[-3] and "Wrapped: the layer" in p.seen[-2], p.seen
+
+
 def check_reload():
     route = "Events:\n  A: {Type: Api, Properties: {Path: /a, Method: get}}\n"
     with Project(files(function("Web", "MemorySize: 128\n" + route), function("Old", PREFERENCE), function("Far", code=IN_S3), LAST),
@@ -131,6 +140,7 @@ def check_limit():
 
 
 check_start()
+check_kinds()
 check_reload()
 check_invocations()
 check_limit()
