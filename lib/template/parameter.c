@@ -242,6 +242,7 @@ const char *lii_parameter_option(const li_template *t)
     return lii_is_for_server(t) ? "--parameter" : "the parameter";
 }
 
+/* The text of the warning is the same for all parameters, so that the server can print them on one line. */
 static void report_missing(li_template *t, const lii_node *parameter, const char *name, int is_error)
 {
     const lii_included *included = t->included;
@@ -251,7 +252,7 @@ static void report_missing(li_template *t, const lii_node *parameter, const char
     t->where = lii_tree_format(&t->tree, "parameter %.100s", name);
     t->included = NULL;
     lii_say(t, is_error, parameter, "it has no Default and no value%s; pass %s %.100s=VALUE", excuse,
-            lii_parameter_option(t), name);
+            lii_parameter_option(t), is_error ? name : "NAME");
     t->included = included;
     t->where = where;
 }

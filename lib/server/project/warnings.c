@@ -52,11 +52,13 @@ static void print_alone(const li_project_problem *problem)
     fprintf(stderr, "%s\n", problem->text);
 }
 
-/* The length of the logical ID that a text begins with, or 0. */
+/* The length of the logical ID or the "parameter NAME" that a text begins with, or 0. */
 static size_t measure_id(const char *text)
 {
-    size_t len = strspn(text, ID_CHARACTERS);
+    static const char parameter[] = "parameter ";
+    size_t len = strncmp(text, parameter, strlen(parameter)) == 0 ? strlen(parameter) : 0;
 
+    len += strspn(text + len, ID_CHARACTERS);
     return strncmp(text + len, ": ", 2) == 0 ? len : 0;
 }
 

@@ -69,6 +69,12 @@ def check_kinds():
         assert "responds with 501" in p.seen[-3] and "Wrapped: the layer" in p.seen[-2], p.seen
 
 
+def check_unused_parameters():
+    with Project(files(function("Web"), "Parameters: {Vpc: {Type: String}, Zone: {Type: String}}\n")) as p:
+        [grouped] = lines_with(p, "no Default")
+        assert "warning: parameter Vpc, parameter Zone: it has no Default" in grouped, grouped
+
+
 def check_reload():
     route = "Events:\n  A: {Type: Api, Properties: {Path: /a, Method: get}}\n"
     with Project(files(function("Web", "MemorySize: 128\n" + route), function("Old", PREFERENCE), function("Far", code=IN_S3), LAST),
@@ -141,6 +147,7 @@ def check_limit():
 
 check_start()
 check_kinds()
+check_unused_parameters()
 check_reload()
 check_invocations()
 check_limit()
