@@ -15,6 +15,7 @@
 #include "base/private.h"
 #include "base/slice.h"
 #include "server/project/identity.h"
+#include "server/project/warnings.h"
 
 #define TABLE "identity"
 #define KEY "stack"
@@ -88,8 +89,9 @@ static const char *name_new_storage(const server_context *context)
     return context->is_shared ? "an empty database or another schema= in --queue" : "an empty --data directory";
 }
 
-void identity_warn_of_config(const server_context *context, const li_project *p)
+void identity_warn_of_config(project *proj, const li_project *p)
 {
+    const server_context *context = proj->context;
     const server_options *o = &context->options;
     const char *used[] = { [IDENTITY_STACK_NAME] = o->stack_name, [IDENTITY_REGION] = o->region };
     int field;
@@ -100,15 +102,14 @@ void identity_warn_of_config(const server_context *context, const li_project *p)
         if (find_given(o, field) || !configured[0] || strcmp(configured, used[field]) == 0)
             continue;
         if (has_storage(context))
-            fprintf(
-                stderr,
-                "%s: warning: the project has the %s \"%s\", but the data in %s has \"%s\", which stays in use. To silence "
-                "this warning, pass %s%s. To use %s, start with %s\n",
-                o->template, fields[field].words, configured, name_storage(context), used[field], fields[field].option,
-                used[field], configured, name_new_storage(context));
+            warnings_add(proj,
+                         "the project has the %s \"%s\", but the data in %s has \"%s\", which stays in use. To silence "
+                         "this warning, pass %s%s. To use %s, start with %s",
+                         fields[field].words, configured, name_storage(context), used[field], fields[field].option,
+                         used[field], configured, name_new_storage(context));
         else
-            fprintf(stderr, "%s: warning: hot reload cannot change the %s; restart the server to use %s\n", o->template,
-                    fields[field].words, configured);
+            warnings_add(proj, "hot reload cannot change the %s; restart the server to use %s", fields[field].words,
+                         configured);
     }
 }
 

@@ -128,7 +128,7 @@ void emulator_work(project *proj);
 /* ==== within this folder, and for reload/ */
 
 /* ---- identity.c */
-void identity_warn_of_config(const server_context *context, const li_project *p); /* if samconfig has other values */
+void identity_warn_of_config(project *proj, const li_project *p); /* if samconfig has other values */
 
 /* ---- stacks.c */
 li_project *template_read_config(project *proj);            /* only samconfig; NULL: its errors are printed */

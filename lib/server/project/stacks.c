@@ -186,7 +186,7 @@ static li_project *read_project(project *proj, const char *endpoint, uint32_t fl
     if (status == LI_OK && flags & LI_PROJECT_CONFIG_ONLY) /* the next read prints the warnings */
         return p;
     if (!(flags & LI_PROJECT_CONFIG_ONLY))
-        identity_warn_of_config(context, p);
+        identity_warn_of_config(proj, p);
     if (warnings_print_problems(proj, p) == 0 && status == LI_OK)
         return p;
     li_project_free(p);

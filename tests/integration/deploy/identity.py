@@ -187,6 +187,7 @@ def check_hot_reload():
         project.change("template.yaml", "      CodeUri", "      Description: saved\n      CodeUri")
         wait_until("the reload", lambda: b"saved" in project.host.call("GET", FUNCTIONS)[2])
         assert list_arns(project.host) == ["arn:aws:lambda:eu-west-1:000000000000:function:shop-ship"]
+        assert project.process.read_log().count("cannot change the stack name") == 1
 
 
 def check_storage(top, db):
