@@ -15,7 +15,7 @@
 #include "server/project/skipped.h"
 #include "server/project/warnings.h"
 
-enum { NAMES_IN_WARNING = 10, REASONS_IN_WARNING = 3, EXPORT_CHAIN_MAX = 4 };
+enum { NAMES_IN_WARNING = 10, FUNCTIONS_IN_WARNING = 3, EXPORT_CHAIN_MAX = 4 };
 
 typedef struct skipped_resource {
     const cJSON *node; /* in skipped.listed; NULL: the templates no longer need it */
@@ -421,7 +421,7 @@ static void add_to_set(cJSON *set, const char *name, int most)
         lii_doc_add_string(set, name, "");
 }
 
-static void write_set(const cJSON *set, int most, const char *separator, char *out, size_t size)
+static void write_set(const cJSON *set, int most, char *out, size_t size)
 {
     const cJSON *each;
     size_t len = 0;
@@ -431,22 +431,45 @@ static void write_set(const cJSON *set, int most, const char *separator, char *o
     for (each = set ? set->child : NULL; each && len < size; each = each->next, n++) {
         const char *name = n < most ? each->string : "and others";
 
-        len += (size_t)snprintf(out + len, size - len, "%s%s", n > 0 ? separator : "", name);
+        len += (size_t)snprintf(out + len, size - len, "%s%s", n > 0 ? ", " : "", name);
     }
 }
 
-static void warn_of_missing(project *proj, const cJSON *ids, const cJSON *functions, const cJSON *reasons)
+/* Resources that are missing for the same reason share a warning. Each member of `missing` has a reason as its name. */
+static void add_missing(cJSON *missing, const skipped_resource *r)
 {
+    const char *reason = r->reason[0] ? r->reason : "its references are circular, or too deep";
+    cJSON *group = cJSON_GetObjectItemCaseSensitive(missing, reason);
+    const cJSON *function;
+
+    if (!group) {
+        group = lii_doc_add_object(missing, reason);
+        lii_doc_add_object(group, "Ids");
+        lii_doc_add_object(group, "Functions");
+    }
+    add_to_set(cJSON_GetObjectItemCaseSensitive(group, "Ids"), member_text(r->node, "LogicalId"), NAMES_IN_WARNING);
+    cJSON_ArrayForEach(function, node_member(r, "Functions")) {
+        add_to_set(cJSON_GetObjectItemCaseSensitive(group, "Functions"), function->string, FUNCTIONS_IN_WARNING);
+    }
+}
+
+static void warn_of_missing(project *proj, const cJSON *group)
+{
+    const cJSON *ids = cJSON_GetObjectItemCaseSensitive(group, "Ids");
+    const char *verb = cJSON_GetArraySize(ids) > 1 ? "are" : "is";
     const char *remedy = "Set those environment variables with --env-vars FILE";
-    char id_list[500], function_list[500], reason_list[800];
+    char id_list[500], function_list[500];
 
     if (!proj->context->options.emulator)
         remedy = "Start ministack and pass --emulator URL, or set those environment variables with --env-vars FILE";
-    write_set(ids, NAMES_IN_WARNING, ", ", id_list, sizeof id_list);
-    write_set(functions, NAMES_IN_WARNING, ", ", function_list, sizeof function_list);
-    write_set(reasons, REASONS_IN_WARNING, "; ", reason_list, sizeof reason_list);
-    warnings_add(proj, "%s %s not created (%s), so %s may get IDs that do not exist. %s", id_list,
-                 cJSON_GetArraySize(ids) > 1 ? "are" : "is", reason_list, function_list, remedy);
+    write_set(ids, NAMES_IN_WARNING, id_list, sizeof id_list);
+    write_set(cJSON_GetObjectItemCaseSensitive(group, "Functions"), FUNCTIONS_IN_WARNING, function_list,
+              sizeof function_list);
+    if (function_list[0])
+        warnings_add(proj, "%s %s not created (%s), so %s may get IDs that do not exist. %s", id_list, verb,
+                     group->string, function_list, remedy);
+    else
+        warnings_add(proj, "%s %s not created (%s); no environment variable is affected", id_list, verb, group->string);
 }
 
 /* ministack 1.5 stores these triggers of a user pool, but has no code that invokes them. */
@@ -477,7 +500,7 @@ static void print_deployed(void)
         if (r && r->is_deployed && r->values)
             add_to_set(ids, member_text(node, "LogicalId"), NAMES_IN_WARNING);
     }
-    write_set(ids, NAMES_IN_WARNING, ", ", list, sizeof list);
+    write_set(ids, NAMES_IN_WARNING, list, sizeof list);
     if (list[0]) {
         printf("Deployed to the emulator's CloudFormation: %s\n", list);
         fflush(stdout);
@@ -487,10 +510,8 @@ static void print_deployed(void)
 
 void skipped_end(project *proj)
 {
-    cJSON *ids = cJSON_CreateObject();
-    cJSON *functions = cJSON_CreateObject();
-    cJSON *reasons = cJSON_CreateObject();
-    const cJSON *node, *function;
+    cJSON *missing = cJSON_CreateObject();
+    const cJSON *node, *group;
 
     drop_unlisted();
     print_deployed();
@@ -509,15 +530,12 @@ void skipped_end(project *proj)
                          id, r->reason, r->stack);
             continue;
         }
-        add_to_set(ids, id, NAMES_IN_WARNING);
-        add_to_set(reasons, r->reason[0] ? r->reason : "its references are circular, or too deep", REASONS_IN_WARNING);
-        cJSON_ArrayForEach(function, node_member(r, "Functions")) {
-            add_to_set(functions, function->string, NAMES_IN_WARNING);
-        }
+        add_missing(missing, r);
     }
-    if (cJSON_GetArraySize(ids) > 0)
-        warn_of_missing(proj, ids, functions, reasons);
-    cJSON_Delete(ids);
-    cJSON_Delete(functions);
-    cJSON_Delete(reasons);
+    cJSON_ArrayForEach(group, missing) {
+        warn_of_missing(proj, group);
+    }
+    if (!lii_doc_is_complete(missing))
+        log_line(LI_LOG_WARN, "out of memory: a resource that the emulator has not created may have no warning");
+    cJSON_Delete(missing);
 }

@@ -6,7 +6,8 @@
 #include "template/project/project.h"
 #include "template/reader.h"
 
-enum { NAMED_FUNCTIONS_MAX = 11 }; /* a warning names ten, and says whether there are more */
+enum { NAMED_FUNCTIONS_MAX = 4 }; /* a warning names three, and says whether there are more */
+enum { EXPORT_CHAIN_MAX = 20 };
 
 typedef struct skipped_search {
     lii_json_map *nodes; /* the resources and exports of all stacks, by their keys */
@@ -68,21 +69,33 @@ static void add_dependents(skipped_search *s)
 }
 
 /* keys is an object whose members' names are those of nodes. */
-static void reach_nodes(skipped_search *s, const cJSON *keys, const char *function)
+static void reach_nodes(skipped_search *s, const cJSON *keys)
 {
     const cJSON *key;
 
     cJSON_ArrayForEach(key, keys) {
         cJSON *node = lii_json_map_get(s->nodes, key->string);
-        cJSON *functions;
 
-        if (!node)
-            continue;
-        if (!lii_member(node, "Functions"))
+        if (node && !lii_member(node, "Functions") && lii_doc_add_object(node, "Functions"))
             lii_doc_append(s->reached, cJSON_CreateString(key->string));
-        functions = list_in(node, "Functions");
-        if (!lii_member(functions, function) && cJSON_GetArraySize(functions) < NAMED_FUNCTIONS_MAX)
-            lii_doc_add_string(functions, function, "");
+    }
+}
+
+/* The function has the IDs of these nodes. An export passes on the IDs that it needs, and a resource does not. */
+static void add_function(skipped_search *s, const cJSON *keys, const char *function, int depth)
+{
+    const cJSON *key;
+
+    reach_nodes(s, keys);
+    cJSON_ArrayForEach(key, keys) {
+        const cJSON *node = lii_json_map_get(s->nodes, key->string);
+        cJSON *functions = lii_member(node, "Functions");
+
+        if (!functions || lii_member(functions, function) || cJSON_GetArraySize(functions) >= NAMED_FUNCTIONS_MAX)
+            continue;
+        lii_doc_add_string(functions, function, "");
+        if (!lii_member(node, "Type") && depth < EXPORT_CHAIN_MAX)
+            add_function(s, lii_member(node, "Needs"), function, depth + 1);
     }
 }
 
@@ -106,19 +119,17 @@ static int is_overridden(const li_project *p, const cJSON *variable)
 
 static void search_nodes(const li_project *p, skipped_search *s)
 {
-    const cJSON *each, *function;
+    const cJSON *each;
 
     cJSON_ArrayForEach(each, s->variables) {
         if (!is_overridden(p, each))
-            reach_nodes(s, lii_member(each, "Needs"), lii_member_text(each, "Function"));
+            add_function(s, lii_member(each, "Needs"), lii_member_text(each, "Function"), 0);
     }
     cJSON_ArrayForEach(each, s->reached) { /* it grows meanwhile */
         const cJSON *node = lii_json_map_get(s->nodes, each->valuestring);
 
-        cJSON_ArrayForEach(function, lii_member(node, "Functions")) {
-            reach_nodes(s, lii_member(node, "Needs"), function->string);
-            reach_nodes(s, lii_member(node, "Dependents"), function->string);
-        }
+        reach_nodes(s, lii_member(node, "Needs"));
+        reach_nodes(s, lii_member(node, "Dependents"));
     }
 }
 

@@ -217,11 +217,15 @@ def test_one_resource_fails_alone(emulator):
     template = HEAD + """  Pool: {Type: AWS::Cognito::UserPool}
   Directory: {Type: AWS::DirectoryService::SimpleAD}
   Client: {Type: AWS::Cognito::UserPoolClient, Properties: {UserPoolId: absent}}
+  Unused: {Type: AWS::Cognito::Unheard, Properties: {UserPoolId: !Ref Pool}}
 """ + JOIN % "APP_POOL: !Ref Pool, APP_DIRECTORY: !Ref Directory, APP_CLIENT: !Ref Client"
     with project_of(template, "--emulator", emulator.url) as p:
-        [warning] = warnings_of_missing(p)
-        for part in "Directory, Client are not", "Unrecognized resource types", "UserPoolClient create failed", "Join", "--env-vars":
-            assert part in warning, warning
+        directory, client, unused = warnings_of_missing(p)
+        for part in "Directory is not", "Unrecognized resource types", "Join", "--env-vars":
+            assert part in directory, directory
+        for part in "Client is not", "UserPoolClient create failed", "Join", "--env-vars":
+            assert part in client, client
+        assert "Unused is not" in unused and "Join" not in unused, unused
         assert variables(p)["DIRECTORY"] == "Directory" and users(emulator, variables(p)["POOL"]) == []
         p.change("template.yaml", "absent", "!Ref Pool")
         wait_until("the client's ID", lambda: variables(p)["CLIENT"] != "Client")
