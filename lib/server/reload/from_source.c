@@ -159,6 +159,7 @@ static void renew_source(pipeline *p, const li_template_call *call, const char *
     static const li_project_code nowhere = { .folder = "", .zip = "" };
     cJSON *input = cJSON_Parse(call->input);
     source_search s = { .pipeline = p,
+                        .id = call->logical_id,
                         .input = input,
                         .packaged = &nowhere,
                         .is_asset = call->code && strstr(call->code, ASSET_PATH),

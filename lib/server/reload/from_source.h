@@ -13,6 +13,7 @@
 /* One function or layer, while its source is looked for. */
 typedef struct source_search {
     pipeline *pipeline;
+    const char *id;                  /* its logical ID */
     const cJSON *input;              /* of its call */
     const li_project_code *packaged; /* the code that the template names */
     int is_asset;                    /* of CDK */

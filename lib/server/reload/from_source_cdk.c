@@ -141,6 +141,23 @@ static void use_bundle(source_search *s, const char *handler, const built_bundle
     s->needs_require = built->creates_require;
 }
 
+/* CDK gives these functions fixed logical IDs. They implement custom resources, and their code is in its library. */
+static int is_cdk_helper(const char *id)
+{
+    static const char *const parts[] = { "LogRetentionaae0aa3c5b4d4f87b02d85b201efdd8a",
+                                         "AWS679f53fac002430cb0da5b7982bd2287",
+                                         "CustomCDKBucketDeployment8693BB64968944B69AAFB0CC9EB8756C",
+                                         "CustomResourceProviderHandler",
+                                         "frameworkonEvent",
+                                         "frameworkisComplete",
+                                         "frameworkonTimeout" };
+
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        if (strstr(id, parts[i]))
+            return 1;
+    return 0;
+}
+
 static void explain(source_search *s, const built_bundle *built, int n_originals)
 {
     if (n_originals > 1)
@@ -149,6 +166,8 @@ static void explain(source_search *s, const built_bundle *built, int n_originals
         from_source_refuse(s, "its bundle names no files; give it sourceMap: true, or its entry with --code");
     else if (s->is_node && s->is_bundled_asset)
         from_source_refuse(s, "the entry of its bundle is missing; run `cdk synth`, or name it with --code");
+    else if (is_cdk_helper(s->id))
+        snprintf(s->found->note, sizeof s->found->note, "a helper of CDK");
     else
         from_source_refuse(s, "its handler's file is not among the sources in %.1000s",
                            s->pipeline->from_source.scripts_folder);

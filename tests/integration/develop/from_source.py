@@ -38,6 +38,7 @@ bundled('Script', 'src/script é.js', { minify: true, sourceMap: true, commandHo
 copied('Python', lambda.Runtime.PYTHON_3_13, 'python')
 copied('Copied', lambda.Runtime.NODEJS_22_X, 'copied')
 new cdk.aws_s3.Bucket(stack, 'Files', { autoDeleteObjects: true, removalPolicy: cdk.RemovalPolicy.DESTROY })
+new cdk.aws_logs.LogRetention(stack, 'Kept', { logGroupName: 'kept', retention: 1 })
 """
 SOURCES = {
     "src/app.ts": returning("[word, legacy.separator, process.env.STAGE]", "import legacy from './legacy.js';\nimport { word } from '../lib/word';"),
@@ -99,7 +100,7 @@ def test_cdk() -> None:
         assert [p.find(rf"^{name}: \S+ from (.*)") for name in names] == [
             "src/app.ts (built with esbuild)", "src/exported.ts (built with esbuild)", "src/app.ts (built with esbuild)",
             "src/script é.js (built with esbuild)", "python (source)", "copied (source)"]
-        p.find(r"^CustomS3AutoDelete.* (\(not from source: its handler's file is not among the sources)")
+        assert [p.find(rf"^{name}\w*: .* \((.*)\)") for name in ("CustomS3AutoDelete", "LogRetention")] == ["a helper of CDK"] * 2
         expect("one", "first", "page")
         for name in "lib/word.ts", "python/app.py", "copied/app.js":
             subprocess.run(["sed", "-i", "s/one/two/", p.path(name)], check=True)
@@ -125,14 +126,17 @@ def test_cdk_says_why_not() -> None:
     functions = """bundled('Plain', 'src/app.ts', {})
         bundled('Minified', 'src/app.ts', { minify: true })
         bundled('Page', 'src/page.ts', { loader: { '.html': 'text' } })
-        copied('Twin', lambda.Runtime.PYTHON_3_13, 'a')"""
-    files = {"src/page.ts": returning("page", "import page from './page.html';"), "src/page.html": "one", "a/app.py": PYTHON, "b/app.py": PYTHON}
+        copied('Twin', lambda.Runtime.PYTHON_3_13, 'a')
+        copied('Hidden', lambda.Runtime.PYTHON_3_13, '.hidden')"""
+    files = {"src/page.ts": returning("page", "import page from './page.html';"), "src/page.html": "one", "a/app.py": PYTHON, "b/app.py": PYTHON,
+             ".hidden/app.py": PYTHON + "# differs"}
     p = cdk_project(functions, files, "--from-source")
     subprocess.run(SYNTH, shell=True, cwd=p.folder.name, check=True, capture_output=True)
     p.more += ("--build", "echo >> .runs")
     with p:
         assert "sourceMap: true" in p.find(r"^Minified: .*\(not from source: (.*)")
         assert "--esbuild" in p.find(r"^Page: .*\(not from source: (.*)")
+        assert "not among the sources" in p.find(r"^Hidden: .*\(not from source: (.*)")
         assert "several folders" in p.find(r"^Twin: .*\(not from source: (.*)")
         assert (result(p, "Minified")[0], result(p, "Page"), result(p, "Twin")) == ("one", "one", "one")
         p.change("lib/word.ts", "one", "two")  # Minified has it too
