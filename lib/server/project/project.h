@@ -139,6 +139,8 @@ int template_is_missing(const server_options *o);           /* some --template l
 /* given is ID or ID=VALUE, where ID is a logical ID, or that of a function or layer without CDK's hash. Returns the
  * logical ID, or NULL if no resource or more than one fits. */
 const char *template_find_id(const li_project *p, const char *given);
+/* The name of the function with this logical ID, or else that ID. */
+void template_name_function(const li_project *p, const char *id, char *name, size_t size);
 int template_is_named(const li_project *p, const char *id, const char *given); /* template_find_id would return id */
 int template_open_ports(project *proj, const li_project *templates);           /* 0 or -1 */
 void template_update_ports(project *proj); /* gives them the stages and route selections of the deployed APIs */

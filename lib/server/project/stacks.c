@@ -58,6 +58,19 @@ const char *template_find_id(const li_project *p, const char *given)
     return is_ambiguous ? NULL : found;
 }
 
+void template_name_function(const li_project *p, const char *id, char *name, size_t size)
+{
+    const li_template_call *call;
+    call_cursor at = { 0, 0 };
+    cJSON *input = NULL;
+
+    while (!input && (call = template_next(p, &at)) != NULL)
+        if (strcmp(call->name, "CreateFunction") == 0 && strcmp(call->logical_id, id) == 0)
+            input = cJSON_Parse(call->input);
+    snprintf(name, size, "%s", input ? member_text(input, "FunctionName") : id);
+    cJSON_Delete(input);
+}
+
 int template_is_named(const li_project *p, const char *id, const char *given)
 {
     size_t len = strcspn(given, "=");

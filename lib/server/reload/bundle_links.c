@@ -20,7 +20,7 @@ static void link_package(const bundle *b, const char *folder, const char *name, 
     mkdir(link, 0755);
     snprintf(link, sizeof link, "%s" BUNDLE_SDK_FOLDER "/%.*s", folder, len, name);
     if (symlink(package, link) != 0 && errno != EEXIST)
-        log_line(LI_LOG_WARN, "%s cannot use %s: %s", b->id, package, strerror(errno));
+        log_line(LI_LOG_WARN, "%s cannot use %s: %s", b->name, package, strerror(errno));
 }
 
 static void link_externals(const bundle *b, const char *folder)
@@ -59,7 +59,7 @@ static void link_other_files(const bundle *b, const char *folder)
         if (is_left_out(b, &w) || symlink(w.path, link) == 0)
             continue;
         if (errno != EEXIST)
-            log_line(LI_LOG_WARN, "%s cannot read %s: %s", b->id, w.path, strerror(errno));
+            log_line(LI_LOG_WARN, "%s cannot read %s: %s", b->name, w.path, strerror(errno));
         else if (S_ISDIR(w.info.st_mode))
             walk_enter(&w);
     }

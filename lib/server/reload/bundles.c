@@ -75,7 +75,7 @@ static int start_bundle(pipeline *p, build *self)
     b->has_esbuild = find_esbuild(p->proj, b, esbuild);
     if (!b->has_esbuild && b->has_output)
         log_line(LI_LOG_WARN,
-                 "%s runs old code, because esbuild was not found: run `npm install --save-dev esbuild` in %s", b->id,
+                 "%s runs old code, because esbuild was not found: run `npm install --save-dev esbuild` in %s", b->name,
                  b->source);
     if (!b->has_esbuild)
         return 0;
@@ -105,7 +105,7 @@ static int take_output(pipeline *p, bundle *b)
     snprintf(path, sizeof path, "%s.next", b->folder);
     bundle_links_add(b, path);
     if (outputs_replace(p, b->folder) != 0) {
-        log_line(LI_LOG_WARN, "%s: cannot move the bundle to %s: %s", b->id, b->folder, strerror(errno));
+        log_line(LI_LOG_WARN, "%s: cannot move the bundle to %s: %s", b->name, b->folder, strerror(errno));
         return 0;
     }
     b->has_output = 1;
@@ -182,11 +182,10 @@ static bundle *find_or_add(pipeline *p, const char *id, const char *source, char
     }
     b->arguments = arguments;
     b->inputs = TEXT_SET_EMPTY;
-    snprintf(b->id, sizeof b->id, "%s", id);
     snprintf(b->source, sizeof b->source, "%s", source);
     snprintf(b->folder, sizeof b->folder, "%.4000s/%s", scratch, key);
     lii_table_put(&p->bundles, strcpy(b->key, key), strlen(key), b, NULL);
-    builds_add(p, &b->build, &bundle_kind, b->id);
+    builds_add(p, &b->build, &bundle_kind, b->name);
     return b;
 }
 
@@ -212,13 +211,16 @@ static int is_debugged(const server_options *o, const char *name)
     return 0;
 }
 
-/* If memory runs out here, requests for the function do not wait for its bundle. */
+/* A bundle has the name of its first function, as the lines about reloads do. If memory runs out here,
+ * requests for the function do not wait for its bundle. */
 static void note_use(pipeline *p, bundle *b, const char *function)
 {
     const char *name = lii_intern_text(&p->bundled_names, function, strlen(function));
 
     if (!b->is_used && !b->was_used)
         b->build.is_wanted = b->has_new_inputs = 1;
+    if (!b->is_used)
+        snprintf(b->name, sizeof b->name, "%s", function);
     b->is_used = 1;
     if (!name || lii_table_put(&p->bundled, name, strlen(name), b, NULL) != LI_OK)
         log_line(LI_LOG_WARN, "out of memory: %s may respond with old code during a build", function);

@@ -10,6 +10,7 @@
 typedef struct command {
     build build;
     char id[256];     /* "": it builds the whole project */
+    char name[256];   /* of the function with that ID, as in the lines about reloads */
     const char *text; /* for the shell */
     char *path;       /* of the code of id, as in li_project_code; NULL: not known */
     char *folder;     /* the real path of that code; NULL: not known */
@@ -203,7 +204,8 @@ static void read_id(const project *proj, command *c)
     if (id) {
         snprintf(c->id, sizeof c->id, "%s", id);
         c->text = given + len + 1;
-        c->build.name = c->id;
+        template_name_function(proj->templates, id, c->name, sizeof c->name);
+        c->build.name = c->name;
         return;
     }
     if (seems_to_have_id(given))

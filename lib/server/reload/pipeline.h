@@ -275,8 +275,8 @@ int from_source_runs(const pipeline *p, const char *path);   /* it is a script o
 
 typedef struct bundle {
     build build;
-    char key[32]; /* esbuild-HASH: its name among the changes, and that of its folder */
-    char id[256]; /* of its first function */
+    char key[32];   /* esbuild-HASH: its name among the changes, and that of its folder */
+    char name[256]; /* of its first function */
     char **arguments;
     text_set inputs; /* the paths that the last successful build has read, and those that later errors have named */
     int is_used;     /* by the templates that were last read */

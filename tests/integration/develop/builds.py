@@ -97,6 +97,11 @@ def test_a_failed_build_keeps_the_old_code(command: str) -> None:
         assert result(p, "A") == "a2"
 
 
+def test_a_build_has_the_name_of_its_function() -> None:
+    with project({"template.yaml": template(A=function("a", FunctionName="shop-a")), "a/app.py": READ}, "--build", "A=true") as p:
+        assert p.find("^(.*): built in") == "shop-a"
+
+
 def test_a_save_during_a_build_starts_another() -> None:
     with compiled_project("--build", "A=sh compile a") as p:
         p.save(".gate", "")
@@ -358,6 +363,7 @@ def main() -> None:
     test_a_save_runs_the_commands_that_it_concerns("--poll", "20")
     test_a_failed_build_keeps_the_old_code("A=sh compile a")
     test_a_failed_build_keeps_the_old_code("LC_ALL=C sh compile a")
+    test_a_build_has_the_name_of_its_function()
     test_a_save_during_a_build_starts_another()
     test_requests_wait_for_a_build("real")
     test_requests_wait_for_a_build("virtual")

@@ -185,7 +185,7 @@ def test_serverless_with_esbuild() -> None:
         assert p.find(r"^shop-dev-app: \S+ from (.*)") == "src/app.ts (built with esbuild)"
         assert result(p, "shop-dev-page") == ["test", "html", "text"]
         p.change("lib/word.ts", "'one'", "")
-        p.wait("build failed")
+        p.wait("^shop-dev-app: build failed")
         assert result(p, "shop-dev-app") == ["one", "/", "first"]
         p.save("lib/word.ts", "export const word = 'two';")
         wait_for_result(p, "shop-dev-app", ["two", "/", "first"])
@@ -227,7 +227,7 @@ def test_a_failed_command_holds_back_no_source() -> None:
         wait_for_result(p, "Python", "two")
         assert count_runs(p) == 2
         p.change("lib/word.ts", "'two'", "")
-        p.wait("^Plain.*: build failed")
+        p.wait("^Plain: build failed")
         p.change("lib/word.ts", "= ;", "= 'three';")  # the command may have failed for the same reason
         wait_for_result(p, "Plain", ["three", "/", "first"])
         assert count_runs(p) == 3
