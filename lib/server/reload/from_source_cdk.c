@@ -130,6 +130,7 @@ static void use_original(source_search *s, const char *folder)
 
 /* ---- a bundle */
 
+/* CDK records no options, and a bundle has no trace of a define, so each function gets the caveat. */
 static void use_bundle(source_search *s, const char *handler, const built_bundle *built)
 {
     function_source *found = s->found;
@@ -139,6 +140,7 @@ static void use_bundle(source_search *s, const char *handler, const built_bundle
     found->arguments = list_add_all(found->arguments, built->externals);
     s->is_module = sources_has_extension(handler, " .mjs ");
     s->needs_require = built->creates_require;
+    found->caveat = "built with esbuild; CDK's define and inject apply only if --esbuild repeats them";
 }
 
 /* CDK gives these functions fixed logical IDs. They implement custom resources, and their code is in its library. */

@@ -150,6 +150,10 @@ static void use_entry(source_search *s, const service *of, const char *entry)
     found->arguments = add_options(found->arguments, of);
     s->is_module = is_module(of);
     s->needs_require = !has_plugin(of, "esbuild");
+    if (has_plugin(of, "webpack") || has_plugin(of, "serverless-bundle"))
+        found->caveat = "built with esbuild; webpack's options apply only if --esbuild repeats them";
+    else if (has_scripted_options(of))
+        found->caveat = "built with esbuild; the options of its script apply only if --esbuild repeats them";
 }
 
 /* ---- a folder */

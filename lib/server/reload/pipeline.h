@@ -242,6 +242,7 @@ typedef struct function_source {
     char module[PATH_MAX];   /* the path of the output, without its extension */
     char beside[PATH_MAX];   /* a folder with other files that the function may read */
     char **arguments;        /* of esbuild; NULL: out of memory */
+    const char *caveat;      /* for the summary: the build options that the server cannot know; may be NULL */
 } function_source;
 
 typedef struct known_source {

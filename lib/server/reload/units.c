@@ -183,7 +183,7 @@ static int use_bundle(pipeline *p, unit_draft *d, const bundle *b)
     location.name = d->source ? shorten(d->source->entry) : b->source;
     location.packages = location.missing = location.zip = "";
     location.modified_ns = 0;
-    location.note = "built with esbuild";
+    location.note = d->source && d->source->caveat ? d->source->caveat : "built with esbuild";
     origin = location;
     origin.folder = b->key;
     set_built(d->unit, &location, &origin);

@@ -91,6 +91,7 @@ def test_cdk() -> None:
              "python/app.py": PYTHON, "copied/app.js": "// copied/app.js\nexports.handler = async () => 'one'"}
     p = cdk_project(CDK_FUNCTIONS, files, "--from-source", "--build", SYNTH)
     names = "Plain", "Exported", "Module", "Script", "Python", "Copied"
+    note = "(built with esbuild; CDK's define and inject apply only if --esbuild repeats them)"
 
     def expect(word: str, stage: str, page: str) -> None:
         expected = [[word, "/", stage], [word, "/", f"{stage}!"], [word, "/", stage], [word, page], word, word]
@@ -98,8 +99,7 @@ def test_cdk() -> None:
 
     with p:
         assert [p.find(rf"^{name}: \S+ from (.*)") for name in names] == [
-            "src/app.ts (built with esbuild)", "src/exported.ts (built with esbuild)", "src/app.ts (built with esbuild)",
-            "src/script é.js (built with esbuild)", "python (source)", "copied (source)"]
+            f"src/app.ts {note}", f"src/exported.ts {note}", f"src/app.ts {note}", f"src/script é.js {note}", "python (source)", "copied (source)"]
         assert [p.find(rf"^{name}\w*: .* \((.*)\)") for name in ("CustomS3AutoDelete", "LogRetention")] == ["a helper of CDK"] * 2
         expect("one", "first", "page")
         for name in "lib/word.ts", "python/app.py", "copied/app.js":
