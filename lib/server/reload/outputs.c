@@ -1,5 +1,5 @@
 /* outputs.c - keeps the outputs of successful builds in the server's temporary folder, where no build can touch them.
- * bundles.c and units.c call it.
+ * bundles.c, units.c and unit_code.c call it.
  *
  * A new output is written to FOLDER.next, and the two are exchanged in one step. esbuild writes there itself. What a
  * command has written in the project is copied. A copy has the original's whole path below FOLDER, with links to the
