@@ -94,7 +94,7 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
 void project_print_summary(const project *proj, int is_reload);
 void warnings_end_start(project *proj); /* prints the warnings that stop functions from running */
 
-/* ---- deploy.c: call is a CreateFunction or a PublishLayerVersion */
+/* ---- deploy_code.c: call is a CreateFunction or a PublishLayerVersion */
 enum { DEPLOY_KEY_SIZE = 600, DEPLOY_ORIGIN_SIZE = 3 * PATH_MAX };
 size_t deploy_make_key(const li_template_call *call, char key[DEPLOY_KEY_SIZE]); /* returns its length */
 uint64_t deploy_hash_call(const li_template_call *call);

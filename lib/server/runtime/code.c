@@ -269,7 +269,7 @@ void process_close_code(runtimes *all, process_code *code)
 
 /* ---- whether this server of a cluster can run it */
 
-/* The package of a template's folder only names that folder (project/deploy.c). */
+/* The package of a template's folder only names that folder (project/deploy_code.c). */
 static int is_placeholder(const char *folder)
 {
     char path[PATH_TEXT];
