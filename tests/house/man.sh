@@ -14,7 +14,7 @@ section() { sed -n "/^\.S[hs] $2\$/,/^\.$3 /p" "$1"; }
 options=$(sed -n 's/^ *{ "\([a-z-]*\)", .*/\1/p' lib/server/common/options.c | grep -vx port | found 'server option') || exit 1
 for option in $options; do
     grep -qE "^\.It Fl -$option( |\$)" man/lambdainvoked.8 || { echo "man/lambdainvoked.8 has no --$option"; exit 1; }
-    grep -q "^    \"  --$option " lib/server/common/options.c || { echo "lambdainvoked --help has no --$option"; exit 1; }
+    grep -q "^    \"  --$option " lib/server/common/help.c || { echo "lambdainvoked --help has no --$option"; exit 1; }
 done
 
 # Every command of the CLI has a section in lambdainvoke(1), which lists all of its options.

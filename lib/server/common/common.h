@@ -200,6 +200,9 @@ static inline uint64_t clock_ms(clockid_t clock)
 /* ---- options.c: returns -1 to continue, or an exit status */
 int options_read(server_options *o, int argc, char **argv);
 
+/* ---- help.c */
+void help_print(void);
+
 /* ---- own_files.c: what a walk through a project's folders leaves out */
 
 enum { OWN_FILES_MAX = 13 };
