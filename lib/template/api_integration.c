@@ -155,7 +155,7 @@ static void put_non_proxy(li_template *t, lii_api_route *route, lii_node *option
     lii_tree_put_text(&t->tree, options, "integration", "AWS");
     if (is_mock) {
         lii_tree_put(&t->tree, options, "mock", lii_tree_new(&t->tree, LII_BOOL, "true", options));
-    } else if (!route->target.function) {
+    } else if (!route->target.is_function) {
         lii_tree_put_text(&t->tree, options, "uri", with_variables(t, route, uri->text));
         put_upper(t, options, "integrationMethod", get(t, route, "HttpMethod"));
     }
@@ -272,10 +272,10 @@ static void put_timeout(li_template *t, const lii_api_route *route, lii_node *op
     lii_tree_put(&t->tree, options, "timeout", lii_tree_new(&t->tree, kind, timeout->text, timeout));
 }
 
-/* Whether an integration of the type AWS calls a function of the template, or a service that is supported. */
+/* Whether an integration of the type AWS calls a function of the project, or a service that is supported. */
 static int has_known_backend(li_template *t, const lii_api_route *route, const lii_node *uri)
 {
-    if (route->target.function)
+    if (route->target.is_function)
         return 1;
     return lii_tree_is_scalar(uri) && is_service_uri(with_variables(t, route, uri->text));
 }
@@ -304,16 +304,16 @@ void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options
     const lii_node *backend = uri ? uri : route->integration;
     int is_non_proxy_function;
 
-    if (!route->target.function && !is_mock)
+    if (!route->target.is_function && !is_mock)
         route->target = lii_api_target(t, route, uri);
-    is_non_proxy_function = lii_api_is(type, "AWS") && route->target.function;
+    is_non_proxy_function = lii_api_is(type, "AWS") && route->target.is_function;
     if (is_websocket && (is_mock || !route->integration || is_non_proxy_function))
-        put_websocket_non_proxy(t, route, options, !route->target.function);
+        put_websocket_non_proxy(t, route, options, !route->target.is_function);
     else if (!route->integration)
         lii_api_problem(route, route->at, "the route has no integration in this template");
     else if (is_proxy && subtype && !is_rest && !is_websocket)
         put_subtype(t, route, options, subtype);
-    else if (is_proxy && route->target.function)
+    else if (is_proxy && route->target.is_function)
         put_proxy(t, route, options);
     else if ((is_rest && is_mock) || (is_aws && has_known_backend(t, route, uri)))
         put_non_proxy(t, route, options, is_mock, uri);

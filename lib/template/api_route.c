@@ -245,7 +245,7 @@ static void put_lambda_authorizer(li_template *t, lii_api_route *route, int is_t
     lii_tree_put(&t->tree, given, "ttl", lii_tree_new(&t->tree, LII_NUMBER, ttl, given));
     if (is_http && lii_api_is(lii_api_get(route->authorizer, "EnableSimpleResponses"), "true"))
         lii_tree_put(&t->tree, given, "simpleResponses", lii_tree_new(&t->tree, LII_BOOL, "true", given));
-    if (!target.function)
+    if (!target.is_function)
         refuse_authorizer(t, route, "whose function is not in this template");
     if (!route->unsupported_protection)
         lii_tree_put_text(&t->tree, options, "authorizer", add_authorizer(t, route, &target, given));
@@ -442,7 +442,7 @@ static lii_node *add_call(li_template *t, const lii_api_route *route)
     const lii_node *at = route->file ? route->file : route->at;
     lii_node *input;
 
-    if (route->target.function)
+    if (route->target.is_function)
         return lii_trigger(t, route->owner, at, route->kind, &route->target);
     input = lii_call_add(t, route->owner, at, "AddRoute");
     lii_tree_put_text(&t->tree, input, "Kind", route->kind);
@@ -457,7 +457,7 @@ void lii_api_route_add(li_template *t, lii_api_route *route)
     const char *unsupported;
 
     lii_api_integration(t, route, backend);
-    if (!route->target.function && !lii_api_find(t, route->api) && !lii_tree_get(t->apis, route->api) &&
+    if (!route->target.is_function && !lii_api_find(t, route->api) && !lii_tree_get(t->apis, route->api) &&
         !lii_tree_get(route->settings, "imported"))
         return; /* neither the API nor the backend belongs to this project */
     if (!lii_api_is_opened(t) && !lii_tree_get(route->settings, "unsupported"))

@@ -180,7 +180,7 @@ void lii_copy(li_template *t, lii_node *to, const char *as, const lii_node *from
 
 /* ---- what is called */
 
-/* Whether the ARN of a function, which may be within a URI, has another account or region. The template has a function
+/* Whether the ARN of a function, which may be within a URI, has another account or region. The project has a function
  * of that name, so this is worth a warning. */
 static int is_elsewhere(li_template *t, const lii_node *value, const char *name)
 {
@@ -203,9 +203,15 @@ static int is_elsewhere(li_template *t, const lii_node *value, const char *name)
     return 1;
 }
 
+/* A placeholder may have the name of a function by chance. */
+static int is_of_another_stack(li_template *t, const lii_node *value, const char *name)
+{
+    return !value->is_unknown && lii_tree_get(t->given, lii_tree_format(&t->tree, LII_PROJECT_FUNCTION "%s", name));
+}
+
 lii_target lii_target_read(li_template *t, const lii_node *value)
 {
-    lii_target target = { NULL, NULL, NULL, NULL };
+    lii_target target = { 0 };
     const char *text, *end, *mark;
     const lii_node *place;
 
@@ -223,14 +229,17 @@ lii_target lii_target_read(li_template *t, const lii_node *value)
     if (mark)
         target.qualifier = lii_tree_copy(&t->tree, mark + 1, (size_t)(end - mark) - 1);
     place = lii_tree_get(t->functions, target.name);
-    if (place && !is_elsewhere(t, value, target.name))
+    if (!place && !is_of_another_stack(t, value, target.name))
+        return target;
+    target.is_function = !is_elsewhere(t, value, target.name);
+    if (place && target.is_function)
         target.function = t->index[place->line];
     return target;
 }
 
 lii_target lii_target_of(li_template *t, lii_resource *function)
 {
-    lii_target target = { function, lii_resource_name(t, function), function->alias, NULL };
+    lii_target target = { function, 1, lii_resource_name(t, function), function->alias, NULL };
 
     return target;
 }
@@ -239,12 +248,12 @@ lii_node *lii_trigger(li_template *t, lii_resource *r, const lii_node *at, const
 {
     lii_node *input, *options;
 
-    if (!target->function && !target->place)
+    if (!target->is_function && !target->place)
         return NULL;
-    input = lii_call_add(t, r, at, target->function ? "AddTrigger" : "AddFeed");
+    input = lii_call_add(t, r, at, target->is_function ? "AddTrigger" : "AddFeed");
     lii_tree_put_text(&t->tree, input, "Kind", kind);
     lii_tree_put_text(&t->tree, input, "FunctionName", target->name);
-    lii_tree_put_text(&t->tree, input, "TargetArn", target->function ? NULL : target->place);
+    lii_tree_put_text(&t->tree, input, "TargetArn", target->is_function ? NULL : target->place);
     options = lii_tree_put_map(&t->tree, input, "Options");
     if (target->qualifier && strcmp(target->qualifier, "$LATEST") != 0)
         lii_tree_put_text(&t->tree, options, "qualifier", target->qualifier);
@@ -488,7 +497,7 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
     lii_node *input, *servers;
     const lii_node *each;
 
-    if (!target->function) {
+    if (!target->is_function) {
         lii_skip(t, r, "its function is not in this template");
         return;
     }

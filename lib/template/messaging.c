@@ -158,12 +158,12 @@ static int read_target(li_template *t, const lii_node *given, lii_target *target
     *target = lii_target_read(t, arn);
     if ((lii_arn_is_of(text, LI_Z, "events") && strstr(text, ":event-bus/")) || lii_arn_is_of(text, LI_Z, "kinesis"))
         target->place = text;
-    if (!target->function && !target->place && lii_looks_like_arn(text, LI_Z))
+    if (!target->is_function && !target->place && lii_looks_like_arn(text, LI_Z))
         lii_warn_at(
             t, arn,
             "events are not delivered to %.200s: a target must be a function of this template, a queue, a topic, an event bus or a stream",
             text);
-    return target->function || target->place;
+    return target->is_function || target->place;
 }
 
 static void put_group(li_template *t, const lii_node *given, const lii_target *target)

@@ -137,7 +137,7 @@ static void make_topic(li_template *t, const lii_sam_event *e)
     const char *queue = lii_tree_text(by, "QueueArn");
     const char *topic = lii_tree_text(e->p, "Topic");
     const char *batch_size = lii_tree_text(by, "BatchSize");
-    lii_target feed = { NULL, NULL, NULL, NULL };
+    lii_target feed = { 0 };
     int is_fifo = topic && strlen(topic) > 5 && strcmp(topic + strlen(topic) - 5, ".fifo") == 0;
 
     if (!by || by->kind == LII_NULL || (by->kind == LII_BOOL && !lii_tree_is_true(by))) {

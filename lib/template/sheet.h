@@ -228,9 +228,10 @@ void lii_call_note_role(li_template *t, const lii_node *role);
 void lii_call_note_permission(li_template *t, int is_added_by_sam);
 void lii_call_set_code(li_template *t, const lii_node *code); /* of the newest; a map */
 void lii_skip(li_template *t, lii_resource *r, const char *reason);
-/* What is called: a function of the template and its qualifier. */
+/* What is invoked: a function and its qualifier, or a queue or a topic. */
 typedef struct lii_target {
     lii_resource *function;       /* NULL: none of this template */
+    int is_function;              /* of this template, or of another stack of the project */
     const char *name, *qualifier; /* qualifier: NULL: none */
     const char *place;            /* ARN of a queue or topic that is told instead; NULL: none */
 } lii_target;

@@ -45,7 +45,8 @@ void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *n
 
     if (!o)
         return;
-    if (!target->function && !lii_arn_is_of(target->place, LI_Z, "sqs") && !lii_arn_is_of(target->place, LI_Z, "sns"))
+    if (!target->is_function && !lii_arn_is_of(target->place, LI_Z, "sqs") &&
+        !lii_arn_is_of(target->place, LI_Z, "sns"))
         lii_call_note_role(
             t, lii_value_get(t, properties, "RoleArn")); /* for a bus or a stream, unless the target has one */
     lii_call_note_role(t, lii_value_get(t, with, "RoleArn"));

@@ -197,6 +197,24 @@ def test_cdk_out_with_two_stacks(lambda_engine, save):
     assert [run.result for run in app.functions["Worker"].runs] == ["done"]
 
 
+def test_a_mapping_invokes_a_function_of_an_earlier_load(lambda_engine, save):
+    mapping = {"FunctionName": "Worker", "EventSourceArn": {"Fn::GetAtt": ["Jobs", "Arn"]}}
+    resources = {
+        "Jobs": {"Type": "AWS::SQS::Queue"},
+        "Source": {"Type": "AWS::Lambda::EventSourceMapping", "Properties": mapping},
+    }
+    folder = save(
+        {
+            "code/template.yaml": HEAD + function("Worker", InlineCode=ECHO),
+            "jobs/template.yaml": json.dumps({"Resources": resources}),
+        }
+    )
+    worker = lambda_engine.load(folder / "code").functions["Worker"]
+    lambda_engine.load(folder / "jobs").queues["Jobs"].send("job")
+    lambda_engine.settle()
+    assert [run.bodies for run in worker.runs] == [["job"]]
+
+
 def test_two_stacks_of_cdk_with_the_same_construct(lambda_engine, save):
     def stack(name):
         return HEAD + function("Handler886CB40B", InlineCode=f"handler = lambda event, context: {name!r}")

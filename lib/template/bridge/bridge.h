@@ -37,7 +37,7 @@ struct li_private_bridge {
     li_engine *engine;
     li_api *api;
     lii_pointers stacks;   /* of all loads, oldest first */
-    lii_json_map *exports; /* the Pairs that those stacks pass to a later one, by the export's name */
+    lii_json_map *exports; /* the Pairs that those stacks pass to a later one, by the name of an export or a function */
     lii_json_map *tables;  /* by name, the StreamArn and the Shards of each table whose stream is copied */
 
     lii_bridge_task task; /* NULL: there is none */

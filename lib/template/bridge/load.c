@@ -168,6 +168,26 @@ static li_status keep_exports(lii_bridge *b)
     return LI_OK;
 }
 
+/* The triggers and mappings of a later load may invoke them. */
+static li_status keep_functions(lii_bridge *b)
+{
+    const cJSON *entry;
+
+    cJSON_ArrayForEach(entry, b->stack->entries->object) {
+        cJSON *exported;
+
+        if (strcmp(lii_member_text(entry, "Call"), "CreateFunction") != 0)
+            continue;
+        lii_json_map_remove(b->exports, entry->string);
+        exported = lii_json_map_add(b->exports, entry->string);
+        lii_project_add_function(lii_doc_add_array(exported, "Pairs"),
+                                 lii_member_text(lii_member(entry, "Input"), "FunctionName"));
+        if (!lii_doc_is_complete(exported))
+            return LI_E_NOMEM;
+    }
+    return LI_OK;
+}
+
 /* The jobs of the tables may have added warnings. */
 static li_status check_project(lii_bridge *b, li_error *err)
 {
@@ -197,6 +217,8 @@ static li_status apply_project(lii_bridge *b, li_error *err)
     status = li_project_apply(b->project, b->stack, &options, err);
     if (status == LI_OK)
         status = keep_exports(b);
+    if (status == LI_OK)
+        status = keep_functions(b);
     if (status == LI_OK && lii_bridge_has_server(b))
         status = lii_bridge_open_tables(b);
     if (status != LI_OK)

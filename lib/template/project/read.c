@@ -8,7 +8,7 @@ typedef struct project_reader {
     li_project *project;
     const li_project_options *options;
     const li_private_project_input *input;
-    cJSON *exports;           /* Fn::ImportValue:NAME=VALUE, and the values of SSM parameters */
+    cJSON *exports;           /* Fn::ImportValue:NAME=VALUE, the names of functions, and the values of SSM parameters */
     lii_json_map *asked;      /* by the key of an SSM parameter: the Value that the caller has found, if any */
     uint32_t more_flags;      /* LI_TEMPLATE_* */
     const char *folder;       /* of the current template; the paths that it includes are relative to it */
@@ -291,20 +291,30 @@ void lii_project_add_export(cJSON *list, const cJSON *output)
         add_pair(list, "Fn::ImportValue:ApiGateway/", value, lii_member_text(output, "ApiGateway"));
 }
 
+void lii_project_add_function(cJSON *list, const char *name)
+{
+    add_pair(list, LII_PROJECT_FUNCTION, name, "1");
+}
+
+/* Other stacks also learn the names of its functions, so that their triggers and mappings can invoke those. */
 static void add_exports(cJSON *list, const li_template *read)
 {
     const li_template_call *call;
     size_t i;
 
     for (i = 0; (call = li_template_get_call(read, i)) != NULL; i++) {
+        int is_output = strcmp(call->name, "Output") == 0;
         cJSON *input;
 
-        if (strcmp(call->name, "Output") != 0)
+        if (!is_output && strcmp(call->name, "CreateFunction") != 0)
             continue;
         input = cJSON_Parse(lii_call_marked_input(call));
         if (!input)
             lii_doc_fail(list, NULL);
-        lii_project_add_export(list, input);
+        if (is_output)
+            lii_project_add_export(list, input);
+        else
+            lii_project_add_function(list, lii_member_text(input, "FunctionName"));
         cJSON_Delete(input);
     }
 }

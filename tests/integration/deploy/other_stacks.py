@@ -1,0 +1,100 @@
+"""One stack has the functions, and another has everything that invokes them, as CDK writes it for an app with an API stack."""
+import json
+import urllib.request
+
+from project import Project, get
+
+CODE = """
+def handler(event, context):
+    if "methodArn" in event:
+        statement = {"Action": "execute-api:Invoke", "Effect": event["authorizationToken"], "Resource": event["methodArn"]}
+        return {"principalId": "a", "policyDocument": {"Version": "2012-10-17", "Statement": [statement]}}
+    record = event.get("Records", [event])[0]
+    print("got", record.get("eventSource") or record.get("EventSource") or record.get("source"))
+    return {"statusCode": 200, "body": context.function_name}
+"""
+FUNCTION = {"Type": "AWS::Serverless::Function",
+            "Properties": {"Runtime": "python3.13", "Handler": "index.handler", "InlineCode": CODE, "Timeout": 20}}
+FUNCTIONS = {"Transform": "AWS::Serverless-2016-10-31", "Resources": {"Worker": FUNCTION},
+             "Outputs": {"Arn": {"Value": {"Fn::GetAtt": ["Worker", "Arn"]}, "Export": {"Name": "WorkerArn"}}}}
+IMPORTED = {"Fn::ImportValue": "WorkerArn"}
+WRITTEN_OUT = {"Fn::Sub": "arn:aws:lambda:${AWS::Region}:${AWS::AccountId}:function:Worker"}  # as by Function.fromFunctionName
+
+
+def resource(kind, **properties):
+    return {"Type": "AWS::" + kind, "Properties": properties}
+
+
+def invokers(arn):
+    uri = {"Fn::Join": ["", ["arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/", arn, "/invocations"]]}
+    rest, http = {"RestApiId": {"Ref": "Rest"}}, {"ApiId": {"Ref": "Http"}}
+    permissions = {name: resource("Lambda::Permission", FunctionName=arn, Action="lambda:InvokeFunction", Principal=name + ".amazonaws.com")
+                   for name in ("apigateway", "events", "sns")}
+    return {"Resources": {
+        **permissions,
+        "Http": resource("ApiGatewayV2::Api", Name="http", ProtocolType="HTTP"),
+        "Integration": resource("ApiGatewayV2::Integration", IntegrationType="AWS_PROXY", PayloadFormatVersion="2.0", IntegrationUri=arn, **http),
+        "Route": resource("ApiGatewayV2::Route", RouteKey="GET /open", Target={"Fn::Sub": "integrations/${Integration}"}, **http),
+        "Rest": resource("ApiGateway::RestApi", Name="rest"),
+        "Path": resource("ApiGateway::Resource", ParentId={"Fn::GetAtt": ["Rest", "RootResourceId"]}, PathPart="closed", **rest),
+        "Guard": resource("ApiGateway::Authorizer", Name="guard", Type="TOKEN", AuthorizerUri=uri,
+                          IdentitySource="method.request.header.Authorization", **rest),
+        "Get": resource("ApiGateway::Method", ResourceId={"Ref": "Path"}, HttpMethod="GET", AuthorizationType="CUSTOM", AuthorizerId={"Ref": "Guard"},
+                        Integration={"Type": "AWS_PROXY", "IntegrationHttpMethod": "POST", "Uri": uri}, **rest),
+        "Rule": resource("Events::Rule", ScheduleExpression="rate(1 minute)", Targets=[{"Id": "a", "Arn": arn}]),
+        "News": resource("SNS::Topic"),
+        "Subscription": resource("SNS::Subscription", TopicArn={"Ref": "News"}, Protocol="lambda", Endpoint=arn),
+        "Jobs": resource("SQS::Queue"),
+        "Mapping": resource("Lambda::EventSourceMapping", EventSourceArn={"Fn::GetAtt": ["Jobs", "Arn"]}, FunctionName=arn)}}
+
+
+def get_with_token(url, token):
+    return get(urllib.request.Request(url, headers={"Authorization": token}))
+
+
+def send_query(p, service, query):
+    headers = {"Content-Type": "application/x-www-form-urlencoded",
+               "Authorization": f"AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/{service}/aws4_request"}
+    status, _, body = p.host.call("POST", "/", query, headers)
+    assert status == 200, body
+
+
+def check_stacks(arn):
+    """The stack that invokes comes first by its name."""
+    p = Project({"Api.template.json": json.dumps(invokers(arn)), "Code.template.json": json.dumps(FUNCTIONS)}, clock="virtual")
+    p.template = p.folder.name
+    with p:
+        assert not [line for line in p.seen if "501" in line and "responds" in line or "would fail on AWS" in line], p.seen
+        open_url, closed_url = p.find(r"GET (\S+/open)"), p.find(r"GET (\S+/closed)")
+        assert get(open_url) == (200, "Worker")
+        assert get_with_token(closed_url, "Allow") == (200, "Worker")
+        assert get_with_token(closed_url, "Deny")[0] == 403
+        send_query(p, "sns", "Action=Publish&Message=a&TopicArn=arn:aws:sns:us-east-1:000000000000:News")
+        p.host.advance(1000)
+        p.wait("got aws:sns")
+        send_query(p, "sqs", f"Action=SendMessage&MessageBody=a&QueueUrl={p.host.url}/000000000000/Jobs")
+        p.host.advance(1000)
+        p.wait("got aws:sqs")
+        p.host.advance(60000)
+        p.wait("got aws.events")
+
+        p.save("Code.template.json", json.dumps({**FUNCTIONS, "Resources": {"Other": FUNCTION}, "Outputs": {}}))
+        p.wait("Other: python3.13")
+        assert get(open_url)[0] == 501
+        p.save("Code.template.json", json.dumps(FUNCTIONS))
+        p.wait("Worker: python3.13")
+        assert get(open_url) == (200, "Worker")
+
+
+def check_another_account():
+    p = Project({"Api.template.json": json.dumps(invokers("arn:aws:lambda:us-east-1:123456789012:function:Worker")),
+                 "Code.template.json": json.dumps(FUNCTIONS)})
+    p.template = p.folder.name
+    with p:
+        p.find("(is in another account or region)")
+        assert get(p.find(r"GET (http\S+/open)"))[0] == 501
+
+
+check_stacks(IMPORTED)
+check_stacks(WRITTEN_OUT)
+check_another_account()
