@@ -13,7 +13,7 @@ import venv
 
 from runtimes.environment import EVAL, new_project, refs, run, template, variables
 from runtimes.extensions import EXTENSION, extended, notes, shutdown_reasons, telemetry
-from harness import wait_until
+from harness import reserve_port, wait_until
 from runtimes.runtime_cases import MACHINE, server_log
 from serve import skip
 
@@ -209,6 +209,7 @@ def test_unfinished_work_is_reported_once_for_each_function():
                 "await once((await once(http.get(url('/'), { agent }), 'response'))[0].resume(), 'end')",
                 "await once(net.connect(service.address().port, '127.0.0.1'), 'connect')",
                 "const request = http.get(url('/never')); await once(service, 'request'); await once(request.destroy(), 'error')",
+                "await once(http.get('http://127.0.0.1:%d'), 'error')" % reserve_port(),
                 "const stop = new AbortController(); service.once('request', () => stop.abort());"
                 "await fetch(url('/never'), { signal: stop.signal }).catch(() => {})"]
     with project({name: {**NODE, "Handler": "service.handler"} for name in [*unfinished, "Tidy"]}) as p:

@@ -32,10 +32,10 @@ function beginInvocation () {
   timersBefore = countTimers()
 }
 
-// A request of node:http that has failed or was aborted is destroyed, and one of fetch is marked as aborted.
+// A request of node:http that has failed or was aborted is destroyed, but its socket is so first. One of fetch is marked as aborted.
 function handlerReturned () {
   hasReturned = true
-  for (const request of requests) if (request.destroyed || request.aborted) requests.delete(request)
+  for (const request of requests) if (request.destroyed || request.socket?.destroyed || request.aborted) requests.delete(request)
 }
 
 // Call it after the response is sent. Until then, Node.js may still list a timer that the handler has awaited.
