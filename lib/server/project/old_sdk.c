@@ -16,9 +16,10 @@ enum {
     VERSION_TEXT = 64,
     CHUNK = 1 << 20, /* of a Go binary */
     OVERLAP = 256,
-    MAX_DEPTH = 5,      /* of the folders in which JavaScript files are read */
-    MAX_ENTRIES = 2000, /* of those folders, for one function */
-    MAX_INDENTED = 200  /* bytes before an import in which a comment may begin */
+    MAX_DEPTH = 5,        /* of the folders in which JavaScript files are read */
+    MAX_ENTRIES = 2000,   /* of those folders, for one function */
+    MAX_INDENTED = 200,   /* bytes before an import in which a comment may begin */
+    MAX_DESCRIPTION = 400 /* bytes between the name and the version of a package */
 };
 
 typedef struct sdk {
@@ -29,7 +30,8 @@ typedef struct sdk {
 } sdk;
 
 static const sdk botocore = { "botocore", "1.31.0", "boto3 1.28.0 (botocore 1.31.0) or later", NULL };
-static const sdk javascript = { "aws-sdk", NULL, "a current version 3 (@aws-sdk/client-*)", NULL };
+static const sdk javascript = { "aws-sdk", NULL, "@aws-sdk/client-* 3.428.0 or later", NULL };
+static const sdk javascript_client = { "@aws-sdk/client-*", "3.428.0", "3.428.0 or later", NULL };
 static const sdk go_sdks[] = {
     { "github.com/aws/aws-sdk-go", NULL, "github.com/aws/aws-sdk-go-v2 with config v1.21.0 or later", NULL },
     { "github.com/aws/aws-sdk-go-v2/config", "v1.21.0", "v1.21.0 or later, together with the service modules", NULL },
@@ -86,7 +88,7 @@ static char *read_file(const scan *s, const char *file)
     return lii_file_read(path, &len, &why);
 }
 
-/* Checks the version that follows `key` and an optional quote in a file. Returns whether the file exists. */
+/* Checks the version that follows `key`, spaces and a quote in a file. Returns whether the file exists. */
 static int check_version_file(scan *s, const sdk *found, const char *file, const char *key)
 {
     char *text = read_file(s, file);
@@ -97,7 +99,7 @@ static int check_version_file(scan *s, const sdk *found, const char *file, const
     value = strstr(text, key);
     if (value) {
         value += strlen(key);
-        check_version(s, found, value + strspn(value, "'\""), file);
+        check_version(s, found, value + strspn(value, " '\""), file);
     }
     free(text);
     return 1;
@@ -137,6 +139,9 @@ static void check_python_layer(scan *s)
 }
 
 /* ---- JavaScript. node_modules/aws-sdk is no evidence, because tools such as the Serverless Framework install it. */
+
+#define CLIENT_PREFIX "@aws-sdk/client-"
+#define CLIENT_FILES "node_modules/" CLIENT_PREFIX "*/package.json"
 
 static int follows(const char *text, const char *at, const char *word)
 {
@@ -185,11 +190,39 @@ static void check_bundle(scan *s, const char *text, const char *file)
     }
 }
 
+/* A bundle has the package.json of each client of version 3, which begins with its name, description and version. */
+static void check_bundled_clients(scan *s, const char *text, const char *file)
+{
+    for (const char *at = text; !s->has_warned && (at = strstr(at, "\"" CLIENT_PREFIX)) != NULL; at++) {
+        const char *version = memmem(at, strnlen(at, MAX_DESCRIPTION), "version:", strlen("version:"));
+        int is_name = follows(text, at, "name:") || follows(text, at, "name: ");
+
+        if (is_name && version)
+            check_version(s, &javascript_client, version + strcspn(version, "0123456789"), file);
+    }
+}
+
+/* Unlike version 2, a client of version 3 is evidence even in node_modules, because tools install only recent ones. */
+static void check_installed_clients(scan *s)
+{
+    char file[400];
+    walk packages;
+
+    open_folder(s, "node_modules/@aws-sdk", &packages);
+    while (!s->has_warned && walk_next(&packages)) {
+        snprintf(file, sizeof file, "node_modules/@aws-sdk/%.300s/package.json", packages.name);
+        if (fnmatch(CLIENT_FILES, file, FNM_PATHNAME) == 0)
+            check_version_file(s, &javascript_client, file, "\"version\":");
+    }
+    walk_close(&packages);
+}
+
 static void check_script(scan *s, const char *text, const char *file)
 {
     const char *at;
 
     check_bundle(s, text, file);
+    check_bundled_clients(s, text, file);
     for (at = strstr(text, javascript.name); at && !s->has_warned; at = strstr(at + 1, javascript.name))
         if (is_import(text, at))
             warn(s, &javascript, "2", file);
@@ -334,6 +367,7 @@ static void check_folder(scan *s, const char *runtime, const char *executable, c
         check_botocore(s, "");
     } else if (strncmp(runtime, "nodejs", 6) == 0) {
         check_scripts(s);
+        check_installed_clients(s);
     } else if (strncmp(runtime, "java", 4) == 0) {
         check_jars(s, "lib");
         check_shaded_jar(s);
@@ -354,9 +388,11 @@ static int is_evidence(const void *user, const char *path)
 
     if (is_layer || strncmp(kind->runtime, "python", 6) == 0 || strncmp(kind->runtime, "java", 4) == 0)
         return strstr(path, "botocore/__init__.py") || strstr(path, "sdk-core");
-    if (strncmp(kind->runtime, "nodejs", 6) == 0)
-        return is_script(path) && fnmatch("node_modules/*", path, 0) != 0 && !strstr(path, "/node_modules/");
-    return strcmp(path, kind->executable) == 0;
+    if (strncmp(kind->runtime, "nodejs", 6) != 0)
+        return strcmp(path, kind->executable) == 0;
+    if (fnmatch(CLIENT_FILES, path, FNM_PATHNAME) == 0)
+        return 1;
+    return is_script(path) && fnmatch("node_modules/*", path, 0) != 0 && !strstr(path, "/node_modules/");
 }
 
 /* If the file cannot be extracted, the first invocation says why. */

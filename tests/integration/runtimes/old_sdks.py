@@ -10,6 +10,7 @@ from serve import skip
 
 OLD_NODE = os.path.join(VENV, "node-sdks", "node_modules")
 ESBUILD = os.path.join(NODE, ".bin", "esbuild")
+CLIENT = "node_modules/@aws-sdk/client-s3/package.json"
 POM = "META-INF/maven/software.amazon.awssdk/sdk-core/pom.properties"
 
 # By logical ID: the runtime or None for a layer, the files, and the beginning of the warning or None.
@@ -23,6 +24,10 @@ CASES = {
     "Imported": ("nodejs22.x", {"app.mjs": 'import AWS from "aws-sdk"\n'}, "aws-sdk 2 (app.mjs)"),
     "Mentioned": ("nodejs22.x", {"app.js": "// const AWS = require('aws-sdk')\nrequire('@aws-sdk/client-s3'); require('aws-sdk-client-mock'); log('aws-sdk')\n",
                                  "app.test.js": "require('aws-sdk')\n", "node_modules/tool/index.js": "require('aws-sdk')\n"}, None),
+    "OldClient": ("nodejs22.x", {CLIENT: '{"name": "@aws-sdk/client-s3", "version": "3.427.0"}'}, f"@aws-sdk/client-* 3.427.0 ({CLIENT})"),
+    "NewClient": ("nodejs22.x", {CLIENT: '{"version":"3.1000.0"}', "node_modules/@aws-sdk/types/package.json": '{"version": "3.1.0"}'}, None),
+    "BundledClient": ("nodejs22.x", {"app.js": 'var p={name:"@aws-sdk/client-s3",description:"AWS SDK S3 Client",version:"3.54.0"}'},
+                      "@aws-sdk/client-* 3.54.0 (app.js)"),
     "OldJar": ("java21", {"lib/sdk-core-2.20.162.jar": ""}, "sdk-core 2.20.162 (sdk-core-2.20.162.jar)"),
     "NewJar": ("java21", {"lib/sdk-core-2.28.1.jar": "", "lib/aws-lambda-java-core-1.2.3.jar": ""}, None),
     "JavaLayer": (None, {"java/lib/com.amazonaws.aws-java-sdk-core-1.12.1.jar": ""}, "aws-java-sdk-core 1.12.1 (com.amazonaws.aws-java-sdk-core-1.12.1.jar)"),
