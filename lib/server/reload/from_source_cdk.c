@@ -165,7 +165,7 @@ static void explain(source_search *s, const built_bundle *built, int n_originals
     if (n_originals > 1)
         from_source_refuse(s, "several folders have its handler's file; name one with --code");
     else if (s->is_node && s->is_bundled_asset && !built->names_files)
-        from_source_refuse(s, "its bundle names no files; give it sourceMap: true, or its entry with --code");
+        from_source_refuse(s, "its bundle names no files; give it sourceMap: true, or pass --code %.300s=ENTRY", s->id);
     else if (s->is_node && s->is_bundled_asset)
         from_source_refuse(s, "the entry of its bundle is missing; run `cdk synth`, or name it with --code");
     else if (is_cdk_helper(s->id))
