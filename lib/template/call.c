@@ -203,10 +203,31 @@ static int is_elsewhere(li_template *t, const lii_node *value, const char *name)
     return 1;
 }
 
-/* A placeholder may have the name of a function by chance. */
-static int is_of_another_stack(li_template *t, const lii_node *value, const char *name)
+static const char *qualified_target_name(li_template *t, const lii_target *target)
 {
-    return !value->is_unknown && lii_tree_get(t->given, lii_tree_format(&t->tree, LII_PROJECT_FUNCTION "%s", name));
+    if (!target->qualifier)
+        return target->name;
+    return lii_tree_format(&t->tree, "%s:%s", target->name, target->qualifier);
+}
+
+static int is_in_project(li_template *t, const char *name)
+{
+    return lii_tree_get(t->given, lii_tree_format(&t->tree, LII_PROJECT_FUNCTION "%s", name)) != NULL;
+}
+
+/* A placeholder may have the name of a function by chance. Only a function's own stack creates its aliases and versions,
+ * and a trigger of any other would fail the whole deployment. */
+static int is_of_another_stack(li_template *t, const lii_node *value, const lii_target *target)
+{
+    const char *qualified = qualified_target_name(t, target);
+
+    if (value->is_unknown || !is_in_project(t, target->name))
+        return 0;
+    if (!target->qualifier || strcmp(target->qualifier, "$LATEST") == 0 || is_in_project(t, qualified))
+        return 1;
+    lii_warn_at(t, value, "%.200s does not exist here; declare this alias or version in the stack of its function",
+                qualified);
+    return 0;
 }
 
 lii_target lii_target_read(li_template *t, const lii_node *value)
@@ -229,7 +250,7 @@ lii_target lii_target_read(li_template *t, const lii_node *value)
     if (mark)
         target.qualifier = lii_tree_copy(&t->tree, mark + 1, (size_t)(end - mark) - 1);
     place = lii_tree_get(t->functions, target.name);
-    if (!place && !is_of_another_stack(t, value, target.name))
+    if (!place && !is_of_another_stack(t, value, &target))
         return target;
     target.is_function = !is_elsewhere(t, value, target.name);
     if (place && target.is_function)
@@ -482,13 +503,6 @@ static void check_first(li_template *t, const lii_node *at, const lii_node *inpu
     if (source && !lii_tree_get(input, "EventSourceArn")->is_unknown &&
         !lii_first(t, "mapping %s %s %s", lii_tree_text(input, "FunctionName"), source, within))
         lii_wrong_at(t, at, "another event source mapping already has the same event source and function");
-}
-
-static const char *qualified_target_name(li_template *t, const lii_target *target)
-{
-    if (!target->qualifier)
-        return target->name;
-    return lii_tree_format(&t->tree, "%s:%s", target->name, target->qualifier);
 }
 
 void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target,

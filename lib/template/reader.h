@@ -15,7 +15,8 @@ enum { LII_TEMPLATE_SHARED_PARAMETERS = 1 << 29 };
 /* The prefix of a parameter that has the value of an SSM parameter. The name of the SSM parameter follows. */
 #define LII_SSM_VALUE "Fn::SSM:"
 
-/* The prefix of a parameter which says that a stack of the project has a function. The function's name follows. */
+/* The prefix of a parameter which says that a stack of the project has a function, an alias or a version.
+ * NAME or NAME:QUALIFIER follows. */
 #define LII_PROJECT_FUNCTION "Fn::Function:"
 
 /* The *key* of a resource identifies it within its top-level stack. It is the logical ID, after those of the nested

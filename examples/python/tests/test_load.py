@@ -197,15 +197,16 @@ def test_cdk_out_with_two_stacks(lambda_engine, save):
     assert [run.result for run in app.functions["Worker"].runs] == ["done"]
 
 
-def test_a_mapping_invokes_a_function_of_an_earlier_load(lambda_engine, save):
-    mapping = {"FunctionName": "Worker", "EventSourceArn": {"Fn::GetAtt": ["Jobs", "Arn"]}}
+@pytest.mark.parametrize("target", ["Worker", "Worker:live", "Worker:1"])
+def test_a_mapping_invokes_a_function_of_an_earlier_load(lambda_engine, save, target):
+    mapping = {"FunctionName": target, "EventSourceArn": {"Fn::GetAtt": ["Jobs", "Arn"]}}
     resources = {
         "Jobs": {"Type": "AWS::SQS::Queue"},
         "Source": {"Type": "AWS::Lambda::EventSourceMapping", "Properties": mapping},
     }
     folder = save(
         {
-            "code/template.yaml": HEAD + function("Worker", InlineCode=ECHO),
+            "code/template.yaml": HEAD + function("Worker", InlineCode=ECHO, AutoPublishAlias="live"),
             "jobs/template.yaml": json.dumps({"Resources": resources}),
         }
     )

@@ -168,20 +168,21 @@ static li_status keep_exports(lii_bridge *b)
     return LI_OK;
 }
 
-/* The triggers and mappings of a later load may invoke them. */
+/* The triggers and mappings of a later load may invoke them, and their aliases and versions. */
 static li_status keep_functions(lii_bridge *b)
 {
     const cJSON *entry;
 
     cJSON_ArrayForEach(entry, b->stack->entries->object) {
+        const char *call = lii_member_text(entry, "Call");
         cJSON *exported;
 
-        if (strcmp(lii_member_text(entry, "Call"), "CreateFunction") != 0)
+        if (!lii_project_is_target(call))
             continue;
         lii_json_map_remove(b->exports, entry->string);
         exported = lii_json_map_add(b->exports, entry->string);
-        lii_project_add_function(lii_doc_add_array(exported, "Pairs"),
-                                 lii_member_text(lii_member(entry, "Input"), "FunctionName"));
+        lii_project_add_target(lii_doc_add_array(exported, "Pairs"), call, lii_member(entry, "Input"),
+                               lii_member_text(entry, "Id"));
         if (!lii_doc_is_complete(exported))
             return LI_E_NOMEM;
     }

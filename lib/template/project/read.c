@@ -1,6 +1,7 @@
 /* read.c - reads the templates of a project with the files that they include, passes exports and SSM parameters from
  * one stack to another, and checks the names of the parameters. project.c calls it. */
 #include "base/error.h"
+#include "base/slice.h"
 #include "template/project/stack_names.h"
 #include "template/reader.h"
 
@@ -291,8 +292,24 @@ void lii_project_add_export(cJSON *list, const cJSON *output)
         add_pair(list, "Fn::ImportValue:ApiGateway/", value, lii_member_text(output, "ApiGateway"));
 }
 
-void lii_project_add_function(cJSON *list, const char *name)
+int lii_project_is_target(const char *call)
 {
+    return lii_word_place("CreateFunction CreateAlias PublishVersion", ' ', lii_slice(call, LI_Z)) >= 0;
+}
+
+void lii_project_add_target(cJSON *list, const char *call, const cJSON *input, const char *id)
+{
+    const char *function = lii_member_text(input, "FunctionName");
+    char name[500];
+
+    if (strcmp(call, "CreateFunction") == 0)
+        snprintf(name, sizeof name, "%s", function);
+    else if (strcmp(call, "CreateAlias") == 0)
+        snprintf(name, sizeof name, "%s:%s", function, lii_member_text(input, "Name"));
+    else if (id)
+        snprintf(name, sizeof name, "%s:%s", function, id);
+    else
+        snprintf(name, sizeof name, "%s:" LII_MARK_BEGIN "PublishVersion %s" LII_MARK_END, function, function);
     add_pair(list, LII_PROJECT_FUNCTION, name, "1");
 }
 
@@ -306,7 +323,7 @@ static void add_exports(cJSON *list, const li_template *read)
         int is_output = strcmp(call->name, "Output") == 0;
         cJSON *input;
 
-        if (!is_output && strcmp(call->name, "CreateFunction") != 0)
+        if (!is_output && !lii_project_is_target(call->name))
             continue;
         input = cJSON_Parse(lii_call_marked_input(call));
         if (!input)
@@ -314,7 +331,7 @@ static void add_exports(cJSON *list, const li_template *read)
         if (is_output)
             lii_project_add_export(list, input);
         else
-            lii_project_add_function(list, lii_member_text(input, "FunctionName"));
+            lii_project_add_target(list, call->name, input, NULL);
         cJSON_Delete(input);
     }
 }

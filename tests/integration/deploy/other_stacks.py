@@ -87,14 +87,34 @@ def check_stacks(arn):
 
 
 def check_another_account():
-    p = Project({"Api.template.json": json.dumps(invokers("arn:aws:lambda:us-east-1:123456789012:function:Worker")),
-                 "Code.template.json": json.dumps(FUNCTIONS)})
-    p.template = p.folder.name
-    with p:
+    with open_stacks(invokers("arn:aws:lambda:us-east-1:123456789012:function:Worker"), FUNCTIONS) as p:
         p.find("(is in another account or region)")
+        assert get(p.find(r"GET (http\S+/open)"))[0] == 501
+
+
+def open_stacks(api, code):
+    p = Project({"Api.template.json": json.dumps(api), "Code.template.json": json.dumps(code)})
+    p.template = p.folder.name
+    return p
+
+
+def check_qualifier(kind, **properties):
+    """An alias or a version is invoked if the function's stack has it. Otherwise the rest of the project still runs."""
+    resources = {"Worker": FUNCTION, "Target": resource(kind, FunctionName={"Ref": "Worker"}, **properties)}
+    outputs = {"Arn": {"Value": {"Ref": "Target"}, "Export": {"Name": "WorkerArn"}}}
+    with open_stacks(invokers(IMPORTED), {**FUNCTIONS, "Resources": resources, "Outputs": outputs}) as p:
+        assert not [line for line in p.seen if "warning" in line], p.seen
+        assert get(p.find(r"GET (http\S+/open)")) == (200, "Worker")
+
+    api = invokers({"Ref": "Target"})
+    api["Resources"]["Target"] = resource(kind, FunctionName=IMPORTED, **properties)
+    with open_stacks(api, FUNCTIONS) as p:
+        p.find("(Worker:(live|1) does not exist here)")
         assert get(p.find(r"GET (http\S+/open)"))[0] == 501
 
 
 check_stacks(IMPORTED)
 check_stacks(WRITTEN_OUT)
 check_another_account()
+check_qualifier("Lambda::Alias", Name="live", FunctionVersion="$LATEST")
+check_qualifier("Lambda::Version")
