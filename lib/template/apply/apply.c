@@ -166,9 +166,11 @@ static int is_for_aws(const lii_apply *a, const cJSON *input)
 static void note_failure(lii_apply *a, const char *key, const cJSON *input)
 {
     int is_function = strcmp(a->call->name, "CreateFunction") == 0;
-    /* These are AWS's words, with no code of their own. The queue may be that of a mapping that is about to go. */
+    /* These are AWS's words, with no code of their own. The queue may be that of a mapping that is about to go, and the
+     * function may be in a later stack. */
     int is_about_queue = strstr(a->why, "Queue visibility timeout") != NULL;
-    int may_work_later = is_about_queue && a->pass < LAST_PASS;
+    int lacks_function = strstr(a->why, "Function does not exist") != NULL;
+    int may_work_later = (is_about_queue || lacks_function) && a->pass < LAST_PASS;
 
     if (!a->is_out_of_memory && !may_work_later && (a->is_only_warning || is_for_aws(a, input))) {
         lii_apply_report(a, is_function ? LII_LOG_BLOCKING : LI_LOG_WARN, "%s is left out: %s", a->call->name, a->why);

@@ -113,8 +113,18 @@ def check_qualifier(kind, **properties):
         assert get(p.find(r"GET (http\S+/open)"))[0] == 501
 
 
+def check_mapping_before_its_function():
+    """No import orders the stacks, and the mapping's own stack lacks the queue too."""
+    mapping = resource("Lambda::EventSourceMapping", EventSourceArn="arn:aws:sqs:us-east-1:000000000000:Jobs", FunctionName=WRITTEN_OUT)
+    with open_stacks({"Resources": {"Mapping": mapping}}, {**FUNCTIONS, "Resources": {"Worker": FUNCTION, "Jobs": resource("SQS::Queue")}}) as p:
+        assert not [line for line in p.seen if "warning" in line], p.seen
+        send_query(p, "sqs", f"Action=SendMessage&MessageBody=a&QueueUrl={p.host.url}/000000000000/Jobs")
+        p.wait("got aws:sqs")
+
+
 check_stacks(IMPORTED)
 check_stacks(WRITTEN_OUT)
 check_another_account()
 check_qualifier("Lambda::Alias", Name="live", FunctionVersion="$LATEST")
 check_qualifier("Lambda::Version")
+check_mapping_before_its_function()
