@@ -174,6 +174,7 @@ static void print_trigger(const project *proj, const char *address, const char *
 /* The resources of a stack, in a form that outlasts li_stack_each. */
 typedef struct listing {
     cJSON *functions; /* each has Input, Description and Invokers, which are its new triggers, mappings and URLs */
+    cJSON *invokers;  /* until give_invokers moves them there */
     cJSON *routes;    /* that have no function */
     cJSON *state_machines;
     cJSON *outputs;
@@ -212,7 +213,7 @@ static void list_resource(void *user, const li_stack_resource *resource)
     } else {
         lii_doc_add_string(item, "Id", resource->id);
         lii_doc_add_string(item, "Url", resource->url);
-        list = is_new ? lii_table_get(&all->by_name, name, strcspn(name, ":")) : NULL;
+        list = is_new ? all->invokers : NULL;
     }
     if (!lii_doc_is_complete(item)) {
         log_line(LI_LOG_WARN, "out of memory: %s is missing from the summary", resource->logical_id);
@@ -222,6 +223,22 @@ static void list_resource(void *user, const li_stack_resource *resource)
         lii_doc_append(list, item);
     else
         cJSON_Delete(item);
+}
+
+/* The stack may list an invoker before its function, such as a route that has got a new one. */
+static void give_invokers(listing *all)
+{
+    cJSON *item;
+
+    while ((item = cJSON_DetachItemFromArray(all->invokers, 0)) != NULL) {
+        const char *name = member_text(cJSON_GetObjectItemCaseSensitive(item, "Input"), "FunctionName");
+        cJSON *list = lii_table_get(&all->by_name, name, strcspn(name, ":"));
+
+        if (list)
+            lii_doc_append(list, item);
+        else
+            cJSON_Delete(item);
+    }
 }
 
 static void print_invoker(const project *proj, const char *address, const cJSON *item)
@@ -287,6 +304,7 @@ static void print_output(const project *proj, const cJSON *item)
 void project_print_summary(const project *proj, int is_reload)
 {
     listing all = { .functions = cJSON_CreateArray(),
+                    .invokers = cJSON_CreateArray(),
                     .routes = cJSON_CreateArray(),
                     .state_machines = cJSON_CreateArray(),
                     .outputs = cJSON_CreateArray() };
@@ -296,6 +314,7 @@ void project_print_summary(const project *proj, int is_reload)
         printed_end_pass(&summary_items); /* an empty pass, so that everything is new */
     lii_table_init(&all.by_name, &lii_malloc_allocator);
     li_stack_each(proj->context->current->stack, list_resource, &all);
+    give_invokers(&all);
     cJSON_ArrayForEach(item, all.functions)
         print_function(proj, proj->context->url, item);
     cJSON_ArrayForEach(item, all.state_machines)
@@ -313,6 +332,7 @@ void project_print_summary(const project *proj, int is_reload)
     printed_end_pass(&summary_items);
     lii_table_fini(&all.by_name);
     cJSON_Delete(all.functions);
+    cJSON_Delete(all.invokers);
     cJSON_Delete(all.routes);
     cJSON_Delete(all.state_machines);
     cJSON_Delete(all.outputs);

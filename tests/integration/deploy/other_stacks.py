@@ -66,6 +66,7 @@ def check_stacks(arn):
     with p:
         assert not [line for line in p.seen if "501" in line and "responds" in line or "would fail on AWS" in line], p.seen
         open_url, closed_url = p.find(r"GET (\S+/open)"), p.find(r"GET (\S+/closed)")
+        p.find("(event source .*:Jobs)")
         assert get(open_url) == (200, "Worker")
         assert get_with_token(closed_url, "Allow") == (200, "Worker")
         assert get_with_token(closed_url, "Deny")[0] == 403
@@ -83,6 +84,7 @@ def check_stacks(arn):
         assert get(open_url)[0] == 501
         p.save("Code.template.json", json.dumps(FUNCTIONS))
         p.wait("Worker: python3.13")
+        p.wait(r"GET \S+/open$")
         assert get(open_url) == (200, "Worker")
 
 
