@@ -28,15 +28,15 @@ static const lii_node *referred_properties(li_template *t, const char *id, const
  * in its name. */
 static const lii_node *imported(li_template *t, const char *id)
 {
-    const char *json;
+    const lii_node *json;
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
 
     if (!id)
         return NULL;
-    json = lii_tree_text(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id));
+    json = lii_parameter_find_export(t, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id));
     if (!json)
         return NULL;
-    return lii_tree_read_text(t, json, strlen(json), &wrong);
+    return lii_tree_read_text(t, json->text, strlen(json->text), &wrong);
 }
 
 /* The path of an AWS::ApiGateway::Resource, from its parents; "/" for the root. */

@@ -212,7 +212,7 @@ static const char *qualified_target_name(li_template *t, const lii_target *targe
 
 static int is_in_project(li_template *t, const char *name)
 {
-    return lii_tree_get(t->given, lii_tree_format(&t->tree, LII_PROJECT_FUNCTION "%s", name)) != NULL;
+    return lii_parameter_find_export(t, lii_tree_format(&t->tree, LII_PROJECT_FUNCTION "%s", name)) != NULL;
 }
 
 /* A placeholder may have the name of a function by chance. Only a function's own stack creates its aliases and versions,

@@ -30,6 +30,16 @@ static void read_given(li_template *t)
     }
 }
 
+/* The project has an index, because a copy of all exports for each stack would take quadratic time. */
+lii_node *lii_parameter_find_export(li_template *t, const char *key)
+{
+    const char *text = t->namer ? t->namer->find_export(t->namer->user, key) : NULL;
+
+    if (!text)
+        return lii_tree_get(t->given, key);
+    return lii_tree_new(&t->tree, LII_TEXT, lii_tree_copy(&t->tree, text, strlen(text)), NULL);
+}
+
 /* The limit as a problem shows it. */
 static const char *shown_limit(const char *limit)
 {
@@ -179,7 +189,7 @@ static lii_node *find_in_ssm(li_template *t, const char *type, const lii_node *n
         return NULL;
     key = lii_tree_format(&t->tree, LII_SSM_VALUE "%s", name->text);
     lii_note_import(t, key);
-    found = lii_tree_text(t->given, key);
+    found = lii_tree_text_or(lii_parameter_find_export(t, key), NULL);
     if (!found)
         return NULL;
     value = lii_tree_new(&t->tree, LII_TEXT, found, name);

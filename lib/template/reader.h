@@ -23,13 +23,14 @@ enum { LII_TEMPLATE_SHARED_PARAMETERS = 1 << 29 };
  * stacks that lead to it: Outer/Inner/Worker. The name of a nested stack has a key too, which ends in this. */
 #define LII_STACK_NAME "AWS::StackName"
 
-/* Keeps a template apart from the other stacks of its project. A result is valid until the next call. */
+/* Keeps a template apart from the other stacks of its project, and tells it what they export. A result is valid until the next call. */
 typedef struct lii_namer {
     /* Returns the ID that a resource has in the engine. id is the one that it gets if no other resource has that. */
     const char *(*name_resource)(void *user, const char *key, const char *id);
     const char *(*name_nested_stack)(void *user, const char *key, const char *name); /* the same for its name */
     const char *(*name_output)(void *user, const char *name);
     int (*has_layer)(void *user, const char *name); /* whether an earlier stack publishes a version of this layer */
+    const char *(*find_export)(void *user, const char *key); /* see lii_parameter_find_export; NULL: none */
     void *user;
     const char *stack; /* a name that tells the stack from the others */
 } lii_namer;

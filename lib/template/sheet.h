@@ -177,6 +177,9 @@ int lii_condition(li_template *t, const lii_node *node);
 int lii_condition_named(li_template *t, const char *name, const lii_node *at);
 int lii_is_condition(const char *function); /* Fn::Equals and its like */
 void lii_parameters_read(li_template *t);
+/* The value of a key such as Fn::ImportValue:NAME, from a stack of the project or else from the given parameters.
+ * Returns NULL if neither has the key. */
+lii_node *lii_parameter_find_export(li_template *t, const char *key);
 /* rules->key is the parameter's name. passed is the expression that the parent stack passes, or NULL. */
 void lii_parameter_define(li_template *t, const lii_node *rules, const lii_node *passed);
 lii_node *lii_parameter_value(li_template *t, lii_node *parameter, const lii_node *at); /* of a member of t->values */

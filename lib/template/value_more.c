@@ -56,7 +56,7 @@ lii_node *lii_take_import(li_template *t, const lii_node *args, const lii_node *
 {
     const lii_node *name = lii_value(t, args);
     const char *text = lii_tree_text_or(name, "");
-    lii_node *given = lii_tree_get(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:%s", text));
+    lii_node *given = lii_parameter_find_export(t, lii_tree_format(&t->tree, "Fn::ImportValue:%s", text));
 
     if (given) {
         lii_note_import(t, text);

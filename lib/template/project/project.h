@@ -74,6 +74,7 @@ struct li_project {
     size_t n_read_problems; /* the others are those of the last apply */
     size_t n_errors;
     lii_json_map *file_set;
+    lii_json_map *exports; /* while the templates are read: the Value of each key that one stack passes to the others */
     lii_json_map *parameters; /* those that the templates declare */
     cJSON *variables;         /* of the file of environment variables; NULL: none */
     lii_code_source source;

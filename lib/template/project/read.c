@@ -54,9 +54,8 @@ static li_status include_file(void *user, const char *location, li_slice *text, 
 static const char **list_parameters(const project_reader *r, const char *stack_name, size_t *n)
 {
     const lii_samconfig *config = &r->project->root->config;
-    size_t n_passed = (size_t)cJSON_GetArraySize(r->exports);
     const char **list =
-        (const char **)calloc((size_t)config->n_parameters + r->options->n_parameters + n_passed + 2, sizeof *list);
+        (const char **)calloc((size_t)config->n_parameters + r->options->n_parameters + 2, sizeof *list);
     const cJSON *each;
     size_t i;
 
@@ -69,9 +68,6 @@ static const char **list_parameters(const project_reader *r, const char *stack_n
     }
     for (i = 0; i < r->options->n_parameters; i++)
         list[(*n)++] = r->options->parameters[i];
-    cJSON_ArrayForEach(each, r->exports) {
-        list[(*n)++] = each->valuestring;
-    }
     if (r->project->names->current->stack_name[0])
         list[(*n)++] = stack_name;
     return list;
@@ -336,6 +332,24 @@ static void add_exports(cJSON *list, const li_template *read)
     }
 }
 
+/* Of two pairs with the same key, the later one takes precedence. */
+static void index_exports(project_reader *r)
+{
+    li_project *p = r->project;
+    const cJSON *pair;
+
+    lii_json_map_free(p->exports);
+    p->exports = lii_json_map_new(NULL);
+    cJSON_ArrayForEach(pair, r->exports) {
+        char *equals = strchr(pair->valuestring, '=');
+
+        *equals = '\0';
+        if (!lii_json_map_set(p->exports, pair->valuestring, "Value", equals + 1))
+            p->is_out_of_memory = 1;
+        *equals = '=';
+    }
+}
+
 /* A stack may export what it has imported, so this repeats until the exports no longer change. */
 static void read_exports(project_reader *r)
 {
@@ -367,6 +381,7 @@ static void read_exports(project_reader *r)
             is_stable = cJSON_GetArraySize(exports) == 0;
         cJSON_Delete(r->exports);
         r->exports = exports;
+        index_exports(r);
     }
     r->is_quiet = 0;
 }
@@ -491,5 +506,7 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
     while (p->n_errors > 0 && p->templates.n > 0)
         li_template_free(p->templates.items[--p->templates.n]);
     cJSON_Delete(r.exports);
+    lii_json_map_free(p->exports);
+    p->exports = NULL;
     lii_json_map_free(r.asked);
 }

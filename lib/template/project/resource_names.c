@@ -134,10 +134,23 @@ static int is_layer_taken(void *user, const char *name)
     return find_taker(user, TAKEN_LAYER, name) != NULL;
 }
 
+static const char *find_export(void *user, const char *key)
+{
+    const li_project *p = user;
+    const cJSON *exported = lii_json_map_get(p->exports, key);
+
+    return exported ? lii_member_text(exported, "Value") : NULL;
+}
+
 lii_namer lii_names_namer(li_project *p)
 {
-    return (lii_namer){ choose_resource_id,     choose_nested_stack_name, choose_output_name, is_layer_taken, p,
-                        p->names->current->name };
+    return (lii_namer){ .name_resource = choose_resource_id,
+                        .name_nested_stack = choose_nested_stack_name,
+                        .name_output = choose_output_name,
+                        .has_layer = is_layer_taken,
+                        .find_export = find_export,
+                        .user = p,
+                        .stack = p->names->current->name };
 }
 
 /* ---- before and after a template is read */
