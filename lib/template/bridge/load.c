@@ -175,14 +175,18 @@ static li_status keep_functions(lii_bridge *b)
 
     cJSON_ArrayForEach(entry, b->stack->entries->object) {
         const char *call = lii_member_text(entry, "Call");
-        cJSON *exported;
+        const cJSON *input;
+        cJSON *exported, *own;
 
         if (!lii_project_is_target(call))
             continue;
+        input = lii_entry_input(entry, &own);
+        if (!input && lii_member(entry, "Input"))
+            return LI_E_NOMEM;
         lii_json_map_remove(b->exports, entry->string);
         exported = lii_json_map_add(b->exports, entry->string);
-        lii_project_add_target(lii_doc_add_array(exported, "Pairs"), call, lii_member(entry, "Input"),
-                               lii_member_text(entry, "Id"));
+        lii_project_add_target(lii_doc_add_array(exported, "Pairs"), call, input, lii_member_text(entry, "Id"));
+        cJSON_Delete(own);
         if (!lii_doc_is_complete(exported))
             return LI_E_NOMEM;
     }

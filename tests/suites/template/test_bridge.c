@@ -270,6 +270,18 @@ START_TEST(test_a_later_load_sees_exports_and_parameters_without_an_emulator)
 }
 END_TEST
 
+START_TEST(test_a_later_load_invokes_the_functions_of_an_earlier_one)
+{
+    static const char rule[] = HEAD RESOURCE(
+        "R", "Events::Rule", "ScheduleExpression: rate(1 minute), Targets: [{Id: a, Arn: !ImportValue e}]");
+
+    ck_assert_int_eq(load_with("", HEAD FUNCTION("F", "") "Outputs: {O: {Value: !GetAtt F.Arn, Export: {Name: e}}}"),
+                     LI_OK);
+    ck_assert_int_eq(load_with("", rule), LI_OK);
+    expect(t.reply, "\"Skipped\":[]");
+}
+END_TEST
+
 static const struct odd_response {
     const char *emulator, *operation;
     int status;
@@ -510,6 +522,7 @@ Suite *suite_bridge(void)
     tcase_add_test(c, test_two_secrets_get_different_passwords);
     tcase_add_test(c, test_a_parameter_gets_the_url_that_a_later_resource_has);
     tcase_add_test(c, test_a_later_load_sees_exports_and_parameters_without_an_emulator);
+    tcase_add_test(c, test_a_later_load_invokes_the_functions_of_an_earlier_one);
     tcase_add_loop_test(c, test_a_refusal_is_an_error_or_a_warning, 0, COUNT(odd_responses));
     tcase_add_test(c, test_a_load_that_is_abandoned_does_not_block_the_next);
     tcase_add_test(c, test_only_the_new_records_of_a_written_table_are_copied);
