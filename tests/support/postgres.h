@@ -76,8 +76,8 @@ static inline int pg_run(const pg_server *s, const char *const *arguments)
 /* A URI of its database; rest: "&name=value…" */
 static inline const char *pg_uri(const pg_server *s, const char *rest)
 {
-    static char uri[4][600];
-    static int turn;
+    static _Thread_local char uri[4][600];
+    static _Thread_local int turn;
 
     turn = (turn + 1) % 4;
     snprintf(uri[turn], sizeof uri[turn], "postgresql://test@/postgres?host=%s%s%s", s->dir,
