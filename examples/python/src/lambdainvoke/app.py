@@ -60,6 +60,11 @@ def _format_parameter(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
+def _with_system_paths(code: Document) -> Document:
+    """The library writes paths with slashes on Windows too, and a handler's files are compared with them."""
+    return code | {name: os.path.normpath(code[name]) for name in ("Folder", "Packages", "Source") if code.get(name)}
+
+
 def _add_aliases(names: Named[Any], described: Document, kind: str) -> None:
     """Physical names, and the logical IDs of CDK without their hash."""
     aliases = described["Aliases"].get(kind, {})
@@ -177,7 +182,7 @@ class App:
         else:
             made = Resource(engine, name, resource.get("Arn", ""))
         if kind == "layer":
-            self._layers[made.arn] = resource["Code"]
+            self._layers[made.arn] = _with_system_paths(resource["Code"])
         elif kind == "bucket":
             engine.watch_buckets()
         if resource.get("IsCreated") is False and not moto.is_active():
@@ -190,7 +195,7 @@ class App:
                 names[logical_id] = made
 
     def _make_function(self, resource: Document, fake: Handler | None) -> Function:
-        logical_id, settings, code = resource["LogicalId"], resource["Input"], resource["Code"]
+        logical_id, settings, code = resource["LogicalId"], resource["Input"], _with_system_paths(resource["Code"])
         function = Definition(self._core, resource["Name"], logical_id, fake, is_strict=self._is_strict)
         function.locate = None if fake else lambda attributes: self._locate(logical_id, code, attributes)
         function.is_checked = self._is_checked
