@@ -39,7 +39,7 @@ _DEEPEST = 50
 _SAMPLE = 20  # items at each end of a long list. If none of them is converted, the others are not looked at
 _BUILTINS = vars(builtins)
 _ATOMS = frozenset((type(None), bool, int, float, str, bytes))
-_MARKS_OF_VALUES = ("_fields", "__dataclass_fields__", "__pydantic_fields__", "__attrs_attrs__")
+_MARKS_OF_VALUES = ("_fields", "__dataclass_fields__", "__pydantic_decorators__", "__attrs_attrs__")
 _CONTAINERS = (dict, list, deque, set, UserDict, UserList, Queue, SimpleNamespace, BaseException, mock.NonCallableMock)
 _WRAPPERS: dict[type, tuple[str, ...]] = {
     BuiltinMethodType: ("__self__",),  # such as seen.append
