@@ -105,7 +105,8 @@ python_needs='boto3==1.45.7 pytest==9.2.0 aws-lambda-powertools[parser]==3.37.0 
 clang-format==23.1.5 ruff==0.17.7 mypy==2.4.1 awslambdaric==4.2.2 setuptools==84.2.1 cffi==2.1.1 build==1.6.1 abi3audit==0.0.26
 auditwheel==6.8.2 aws-durable-execution-sdk-python==3.0.1
 aws-durable-execution-sdk-python-testing==1.4.0 pyyaml==6.0.3 websockets==17.4 moto[dynamodb,s3]==5.2.7
-time-machine==3.6.0 greenlet==3.5.6 freezegun==1.5.5 mangum==0.22.0 pytest-xdist==3.9.0 pytest-cov==7.1.0 flask==3.1.3 flask-cors==6.0.5'
+time-machine==3.6.0 greenlet==3.5.6 freezegun==1.5.5 mangum==0.22.0 pytest-xdist==3.9.0 pytest-cov==7.1.0 flask==3.1.3 flask-cors==6.0.5
+attrs==26.1.0'
 release_needs='
 gcc-mingw-w64-x86-64-posix  command -v x86_64-w64-mingw32-gcc-posix
 patchelf            command -v patchelf
@@ -218,7 +219,7 @@ python_pins() # names, separated by |: prints those entries of python_needs
 
 wheel_tests()
 {
-    python_pins 'boto3|pytest|pytest-cov|pytest-xdist|aws-lambda-powertools|cffi|moto|time-machine|greenlet|freezegun|mangum|pyyaml|aws-durable-execution-sdk-python'
+    python_pins 'boto3|pytest|pytest-cov|pytest-xdist|aws-lambda-powertools|cffi|moto|time-machine|greenlet|freezegun|mangum|pyyaml|attrs|aws-durable-execution-sdk-python'
 }
 
 python_packages()
@@ -375,11 +376,11 @@ cross_python() # the headers of Python for each wheel; for Windows all of it
 windows_packages() # what the tests need under Wine
 {
     [ -d "$VENV/cross-python/win-64" ] || return 0
-    to=$VENV/cross-python/win-64/packages    # a newer cryptography needs a DLL that Wine 8 lacks
+    to=$VENV/cross-python/win-64/packages    # a newer cryptography or pydantic needs a DLL that Wine 8 lacks
     [ ! -d "$to" ] || return 0
     # shellcheck disable=SC2046,SC2086  # lists
     "$VENV/bin/pip" install -q --disable-pip-version-check --no-compile --target "$to" --platform win_amd64 --python-version 3.11 --only-binary=:all: \
-        colorama==0.4.6 tzdata==2025.2 cryptography==42.0.5 $(wheel_tests)
+        colorama==0.4.6 tzdata==2025.2 cryptography==42.0.5 pydantic==2.6.4 $(wheel_tests)
 }
 
 real_extensions() # for `make check-extensions`: two Rust crates, which compile for two minutes, and the web frameworks behind one of them

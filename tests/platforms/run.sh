@@ -182,6 +182,8 @@ case_python()
 {
     use_wine
     unpack_wheel windows win_amd64
+    # Wine's random numbers need WINEUSERNAME when OpenSSL starts, and a strict handler does not see that variable.
+    echo 'import ssl; ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)' >"$tmp/site/sitecustomize.py"
     wineserver -w
     hide='unshare -rm' said='time zone files hidden'
     $hide mount -t tmpfs none /usr/share/zoneinfo 2>/dev/null || hide='' said='time zone files not hidden, for want of mount namespaces'

@@ -4,6 +4,7 @@ Each row gives the same here, or is one of the differences that the package's RE
 import base64
 import importlib.util
 import json
+import os
 import re
 import textwrap
 from pathlib import Path
@@ -40,6 +41,13 @@ DIFFERENCES = {
     "No wrapper script runs, because no process is started.": {"a wrapper script adds an option": {"result": {}}},
 }
 INSTEAD = {name: expected for rows in DIFFERENCES.values() for name, expected in rows.items()}
+NOT_ON_WINDOWS = (
+    "an exception",
+    "multiprocessing.Process and Pipe",
+    "multiprocessing.Pool",
+    "multiprocessing.Queue",
+    "ProcessPoolExecutor",
+)
 
 
 def matches(expected, value):
@@ -85,6 +93,8 @@ def test_row(lambda_engine, save, row):
             pytest.skip(f"{module} is missing; it comes with AWS's runtime client for Linux")
     if "tenant" in row and "TenantId" not in str(botocore.session.Session().get_service_data("lambda")["shapes"]):
         pytest.skip("this botocore lacks tenant isolation")
+    if os.name == "nt" and row["name"] in NOT_ON_WINDOWS:
+        pytest.skip("the row has the paths, the error numbers or the fork of Linux")
     expected = INSTEAD.get(row["name"], row)
     lambda_engine.load(save(make_project(row)))
     options = {"TenantId": row["tenant"]} if "tenant" in row else {}
