@@ -86,7 +86,7 @@ def send(server, acknowledged, is_over):
 
 def is_refused(old, *options):
     done = subprocess.run([os.path.join(old, "lambdainvoked"), "--listen", "127.0.0.1:0", *options], check=False, capture_output=True, text=True, timeout=60)
-    return done.returncode == 1 and re.search("(schema|version) [34]", done.stderr)
+    return done.returncode == 1 and re.search(r"(schema|version) \d+, (which )?this library", done.stderr)
 
 
 def check_refusals(db, folder, old):
