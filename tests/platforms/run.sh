@@ -20,7 +20,7 @@
 #   workflow    actionlint accepts .github/workflows
 #
 # Every simulation must print the hashes of the native build. Everything is compiled with PACKAGE_OPTIMIZATION (default: -O0).
-# ONLY='json fork' limits the cases posix and arm-suites to those suites.
+# ONLY='json fork' limits the cases posix and arm-suites to those suites. With --list, it only prints the names of the cases.
 set -eu
 cd "$(dirname "$0")/../.."
 root=$PWD seeds=1..3
@@ -309,6 +309,10 @@ if [ "${1:-}" = --case ]; then
 fi
 
 cases=$(sed -n 's/^#   \([a-z0-9-]*\)  .*/\1/p' "$0" | xargs)
+if [ "${1:-}" = --list ]; then
+    echo "$cases"
+    exit
+fi
 # shellcheck disable=SC2086  # a list
 [ $# != 0 ] || set -- $cases
 for case; do
