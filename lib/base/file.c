@@ -86,7 +86,7 @@ int lii_file_begins_with(const char *path, const char *prefix)
 
 int lii_file_exists(const char *path, lii_file_info *info)
 {
-    lii_os_info found;
+    lii_os_info found = { 0 }; /* gcc cannot know that a failure sets errno */
 
     if (lii_os_stat(path, &found) != 0)
         return 0;

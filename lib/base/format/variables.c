@@ -86,7 +86,7 @@ static const char *find_value(const lii_lambda_variable *variable, const lii_var
     case LOG_GROUP:
         if (of->log_group[0])
             return of->log_group;
-        snprintf(text, size, "/aws/lambda/%s", info->name);
+        snprintf(text, size, "/aws/lambda/%.*s", (int)sizeof info->name, info->name);
         return text;
     case LOG_LEVEL:
         return is_json && level[0] ? level : NULL;
