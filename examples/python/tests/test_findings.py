@@ -26,7 +26,7 @@ TEMPLATE = """
         Type: AWS::Serverless::Function
         Properties:
           Handler: work.handler
-          Timeout: 1
+          Timeout: 60
           Events: {Get: {Type: HttpApi, Properties: {Path: /bare, Method: get}}}
       Granted:
         Type: AWS::Serverless::Function
@@ -215,7 +215,7 @@ def run(folder, *arguments):
     "work, setting", [("compute", "Timeout"), ("allocate", "MemorySize"), ("fill", "EphemeralStorage")]
 )
 def test_a_run_that_exceeds_its_function(save, work, setting):
-    folder = save({**FILES, "main.py": SIZE})
+    folder = save({**FILES, "template.yaml": TEMPLATE.replace("Timeout: 60", "Timeout: 1"), "main.py": SIZE})
     small = run(folder, "main.py", "Bare", work)
     assert f"Increase its {setting}." in small.stdout
     assert small.stderr.startswith("This would fail on AWS:\n  Bare ")
