@@ -153,6 +153,17 @@ def test_a_fake_with_too_many_objects_causes_a_warning(f, shop):
         f.invoke("1")
 
 
+def test_the_objects_of_a_library_do_not_count_wherever_it_is_installed(f, shop, save, monkeypatch):
+    library = "class Cache: entries = {n: [] for n in range(11_000)}"
+    folder = save({"vendor/bulky.py": library, "vendor/bulky-1.dist-info/RECORD": "bulky.py,,"})
+    monkeypatch.syspath_prepend(folder / "vendor")
+    cache, seen = importlib.import_module("bulky").Cache(), []
+    with mock.patch("shop.charge", lambda order: cache and seen.append(order)):
+        f.invoke("charge(Order(1))")
+    del sys.modules["bulky"]
+    assert seen == [shop.Order(1)]
+
+
 def test_a_fake_is_a_method_of_a_container(f, shop):
     seen, orders = [], queue.Queue()
     for fake in (seen.append, orders.put):

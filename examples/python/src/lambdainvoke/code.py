@@ -3,7 +3,6 @@ test. environment.py calls it."""
 
 from __future__ import annotations
 
-import csv
 import importlib
 import importlib.machinery
 import inspect
@@ -16,6 +15,7 @@ from typing import Any, Callable, Iterable, Mapping, NamedTuple, Sequence
 
 from . import clock, patches
 from .errors import Error, NotFound
+from .installed import list_own_names
 
 __tracebackhide__ = True
 
@@ -67,22 +67,6 @@ def has_module(folders: Iterable[str], module: str) -> bool:
         for folder in folders
         for end in (".py", ".pyc", "/__init__.py")
     )
-
-
-def list_own_names(folder: str) -> dict[str, bool]:
-    """The top-level modules in a folder, and whether each is a namespace package. Packages that pip has installed there are left out:
-    they are imported once for the process, because their extension modules cannot be loaded twice."""
-    names: dict[str, bool] = {}
-    installed: set[str] = set()
-    for entry in Path(folder).iterdir():
-        if entry.suffix == ".dist-info" and (entry / "RECORD").is_file():
-            rows = csv.reader((entry / "RECORD").read_text(errors="replace").splitlines())
-            installed.update(row[0].partition("/")[0].removesuffix(".py") for row in rows if row)
-        elif entry.suffix == ".py":
-            names[entry.stem] = False
-        elif entry.name.isidentifier() and entry.is_dir():
-            names.setdefault(entry.name, not (entry / "__init__.py").exists())
-    return {name: is_namespace for name, is_namespace in names.items() if name not in installed and name != "__main__"}
 
 
 class _Loader(importlib.machinery.SourceFileLoader):

@@ -12,6 +12,7 @@ import enum
 import functools
 import gc
 import operator
+import os
 import sys
 import sysconfig
 from collections import UserDict, UserList, deque
@@ -31,6 +32,8 @@ from types import (
 )
 from typing import Any, Container, Iterable, Sequence
 from unittest import mock
+
+from .installed import is_in_a_package
 
 Classes = dict[type, type]  # the counterpart of each class
 
@@ -78,10 +81,13 @@ def pair_classes(own: Any, other: Any, module: str) -> Classes:
 
 @functools.lru_cache(maxsize=4096)
 def _is_of_a_library(module: str) -> bool:
+    """`pip install --target` puts a library into a folder of any name."""
     top = module.partition(".")[0]
     file = str(getattr(sys.modules.get(module), "__file__", ""))
     is_standard = top in sys.builtin_module_names or file.startswith(sysconfig.get_path("stdlib"))
-    return is_standard or top == __package__ or "site-packages" in file or "dist-packages" in file
+    if is_standard or top == __package__ or "site-packages" in file or "dist-packages" in file:
+        return True
+    return os.path.isfile(file) and is_in_a_package(top, file)
 
 
 @functools.lru_cache(maxsize=256)

@@ -1,15 +1,18 @@
-"""Tells installed packages from the test's own modules, and finds those that a function would not have on AWS. restrictions.py calls it."""
+"""Tells installed packages from the test's own modules, and finds those that a function would not have on AWS."""
 
 from __future__ import annotations
 
+import csv
 import functools
 import os
 import re
 import sys
 from importlib import metadata
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from .code import Code, list_own_names
+if TYPE_CHECKING:
+    from .code import Code
 
 # Lambda's Python runtimes include these, with their dependencies. No handler deploys the test's tools.
 _OF_THE_RUNTIME = (
@@ -51,6 +54,22 @@ def _list_linked_folders(path: tuple[str, ...]) -> frozenset[str]:
     files = [file for folder in path if _has_distributions(folder) for file in Path(folder).glob("*.pth")]
     lines = [(file, line) for file in files for line in file.read_text(errors="replace").splitlines()]
     return frozenset(os.path.normpath(file.parent / line.strip()) for file, line in lines if line.strip())
+
+
+def list_own_names(folder: str) -> dict[str, bool]:
+    """The top-level modules in a folder, and whether each is a namespace package. Packages that pip has installed there are left out:
+    they are imported once for the process, because their extension modules cannot be loaded twice."""
+    names: dict[str, bool] = {}
+    installed: set[str] = set()
+    for entry in Path(folder).iterdir():
+        if entry.suffix == ".dist-info" and (entry / "RECORD").is_file():
+            rows = csv.reader((entry / "RECORD").read_text(errors="replace").splitlines())
+            installed.update(row[0].partition("/")[0].removesuffix(".py") for row in rows if row)
+        elif entry.suffix == ".py":
+            names[entry.stem] = False
+        elif entry.name.isidentifier() and entry.is_dir():
+            names.setdefault(entry.name, not (entry / "__init__.py").exists())
+    return {name: is_namespace for name, is_namespace in names.items() if name not in installed and name != "__main__"}
 
 
 def is_in_a_package(name: str, file: str) -> bool:
