@@ -1,7 +1,7 @@
 """A handler keeps its own classes, and objects are converted where they cross to or from the test."""
 
 import asyncio
-import importlib
+import importlib.util
 import itertools
 import queue
 import sys
@@ -162,6 +162,19 @@ def test_the_objects_of_a_library_do_not_count_wherever_it_is_installed(f, shop,
         f.invoke("charge(Order(1))")
     del sys.modules["bulky"]
     assert seen == [shop.Order(1)]
+
+
+def test_a_script_beside_an_installed_library_is_not_one(f, shop, save, monkeypatch):
+    """Its module is not named after its file, as with `python script.py` after `pip install --target .`."""
+    folder = save({"scripts/script.py": "class Fake: pass", "scripts/bulky-1.dist-info/RECORD": "bulky.py,,"})
+    spec = importlib.util.spec_from_file_location("by_path", folder / "scripts/script.py")
+    script = importlib.util.module_from_spec(spec)
+    monkeypatch.setitem(sys.modules, "by_path", script)
+    spec.loader.exec_module(script)
+    fake = script.Fake()
+    fake.error = shop.Declined()
+    with mock.patch("shop.repository", fake):
+        assert f.invoke("isinstance(repository.error, Declined)") is True
 
 
 def test_a_fake_is_a_method_of_a_container(f, shop):

@@ -56,16 +56,22 @@ def _list_linked_folders(path: tuple[str, ...]) -> frozenset[str]:
     return frozenset(os.path.normpath(file.parent / line.strip()) for file, line in lines if line.strip())
 
 
+def _list_installed(folder: str) -> set[str]:
+    """The files and folders that pip has put directly into this one."""
+    installed: set[str] = set()
+    for record in Path(folder).glob("*.dist-info/RECORD"):
+        rows = csv.reader(record.read_text(errors="replace").splitlines())
+        installed.update(row[0].partition("/")[0] for row in rows if row)
+    return installed
+
+
 def list_own_names(folder: str) -> dict[str, bool]:
     """The top-level modules in a folder, and whether each is a namespace package. Packages that pip has installed there are left out:
     they are imported once for the process, because their extension modules cannot be loaded twice."""
     names: dict[str, bool] = {}
-    installed: set[str] = set()
+    installed = {name.removesuffix(".py") for name in _list_installed(folder)}
     for entry in Path(folder).iterdir():
-        if entry.suffix == ".dist-info" and (entry / "RECORD").is_file():
-            rows = csv.reader((entry / "RECORD").read_text(errors="replace").splitlines())
-            installed.update(row[0].partition("/")[0].removesuffix(".py") for row in rows if row)
-        elif entry.suffix == ".py":
+        if entry.suffix == ".py":
             names[entry.stem] = False
         elif entry.name.isidentifier() and entry.is_dir():
             names.setdefault(entry.name, not (entry / "__init__.py").exists())
@@ -73,9 +79,12 @@ def list_own_names(folder: str) -> dict[str, bool]:
 
 
 def is_in_a_package(name: str, file: str) -> bool:
-    """Whether the file of this top-level module, or of one below it, was installed. A function's folder may have such files too."""
-    root = file.rpartition(os.sep + name + os.sep)[0] or os.path.dirname(file)
-    return _has_distributions(root) and name not in list_own_names(root)
+    """Whether the file of this top-level module, or of one below it, was installed. A function's folder may have such files too.
+    The path decides, because a script's module is not named after its file."""
+    root = file.rpartition(os.sep + name + os.sep)[0]
+    if root:
+        return name in _list_installed(root)
+    return os.path.basename(file) in _list_installed(os.path.dirname(file))
 
 
 def is_installed(name: str, roots: list[str]) -> bool:
