@@ -52,9 +52,13 @@ static const char *with_variables(li_template *t, const lii_api_route *route, co
 
 lii_target lii_api_target(li_template *t, const lii_api_route *route, const lii_node *uri)
 {
+    lii_node *expanded;
+
     if (!lii_tree_is_scalar(uri))
         return lii_target_read(t, NULL);
-    return lii_target_read(t, lii_tree_new(&t->tree, LII_TEXT, with_variables(t, route, uri->text), uri));
+    expanded = lii_tree_new(&t->tree, LII_TEXT, with_variables(t, route, uri->text), uri);
+    expanded->is_unknown = uri->is_unknown;
+    return lii_target_read(t, expanded);
 }
 
 int lii_api_is_pattern(const char *pattern)

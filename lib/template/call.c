@@ -215,18 +215,18 @@ static int is_in_project(li_template *t, const char *name)
     return lii_parameter_find_export(t, lii_tree_format(&t->tree, LII_PROJECT_FUNCTION "%s", name)) != NULL;
 }
 
-/* A placeholder may have the name of a function by chance. Only a function's own stack creates its aliases and versions,
- * and a trigger of any other would fail the whole deployment. */
-static int is_of_another_stack(li_template *t, const lii_node *value, const lii_target *target)
+/* Whether the other stack has the target's alias or version. A trigger of a missing one would fail the whole deployment.
+ * A version has no number before it is published, so only an import can name it. */
+static int is_qualifier_known(li_template *t, const lii_node *value, const lii_target *target)
 {
     const char *qualified = qualified_target_name(t, target);
 
-    if (value->is_unknown || !is_in_project(t, target->name))
-        return 0;
     if (!target->qualifier || strcmp(target->qualifier, "$LATEST") == 0 || is_in_project(t, qualified))
         return 1;
-    lii_warn_at(t, value, "%.200s does not exist here; declare this alias or version in the stack of its function",
-                qualified);
+    lii_warn_at(
+        t, value,
+        "%.200s is not known here; declare this alias or version in the stack of its function, and import its ARN",
+        qualified);
     return 0;
 }
 
@@ -250,10 +250,13 @@ lii_target lii_target_read(li_template *t, const lii_node *value)
     if (mark)
         target.qualifier = lii_tree_copy(&t->tree, mark + 1, (size_t)(end - mark) - 1);
     place = lii_tree_get(t->functions, target.name);
-    if (!place && !is_of_another_stack(t, value, &target))
+    /* A placeholder may have the name of another stack's function by chance. */
+    if (!place && (value->is_unknown || !is_in_project(t, target.name)))
         return target;
-    target.is_function = !is_elsewhere(t, value, target.name);
-    if (place && target.is_function)
+    if (is_elsewhere(t, value, target.name))
+        return target;
+    target.is_function = place || is_qualifier_known(t, value, &target);
+    if (place)
         target.function = t->index[place->line];
     return target;
 }

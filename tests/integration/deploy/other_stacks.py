@@ -88,9 +88,11 @@ def check_stacks(arn):
         assert get(open_url) == (200, "Worker")
 
 
-def check_another_account():
-    with open_stacks(invokers("arn:aws:lambda:us-east-1:123456789012:function:Worker"), FUNCTIONS) as p:
-        p.find("(is in another account or region)")
+def check_not_invoked(arn, warning):
+    """The target only looks like something of the other stack."""
+    code = {**FUNCTIONS, "Resources": {"Worker": {**FUNCTION, "Properties": {**FUNCTION["Properties"], "AutoPublishAlias": "live"}}}}
+    with open_stacks(invokers(arn), code) as p:
+        p.find(f"({warning})")
         assert get(p.find(r"GET (http\S+/open)"))[0] == 501
 
 
@@ -111,7 +113,7 @@ def check_qualifier(kind, **properties):
     api = invokers({"Ref": "Target"})
     api["Resources"]["Target"] = resource(kind, FunctionName=IMPORTED, **properties)
     with open_stacks(api, FUNCTIONS) as p:
-        p.find("(Worker:(live|1) does not exist here)")
+        p.find("(Worker:(live|1) is not known here)")
         assert get(p.find(r"GET (http\S+/open)"))[0] == 501
 
 
@@ -126,7 +128,10 @@ def check_mapping_before_its_function():
 
 check_stacks(IMPORTED)
 check_stacks(WRITTEN_OUT)
-check_another_account()
+check_not_invoked("arn:aws:lambda:us-east-1:123456789012:function:Worker", "is in another account or region")
+check_not_invoked("arn:aws:lambda:us-east-1:123456789012:function:Worker:prod", "is in another account or region")
+check_not_invoked("arn:aws:lambda:us-east-1:000000000000:function:Worker:1", "Worker:1 is not known here.*import its ARN")
+check_not_invoked({"Fn::ImportValue": "Worker"}, "placeholder")
 check_qualifier("Lambda::Alias", Name="live", FunctionVersion="$LATEST")
 check_qualifier("Lambda::Version")
 check_mapping_before_its_function()
