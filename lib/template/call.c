@@ -519,6 +519,8 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
         return;
     }
     input = lii_call_add(t, r, at, "CreateEventSourceMapping");
+    /* Release 0.4 skips the mapping of another stack's function, and such a project must still start. */
+    last_call(t)->out.is_optional = !target->function;
     lii_tree_put_text(&t->tree, input, "FunctionName", qualified_target_name(t, target));
     for (each = properties->first; each; each = each->next)
         if (strcmp(each->key, "FunctionName") != 0 && strcmp(each->key, "Tags") != 0)

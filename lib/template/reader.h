@@ -15,7 +15,7 @@ enum { LII_TEMPLATE_SHARED_PARAMETERS = 1 << 29 };
 /* The prefix of a parameter that has the value of an SSM parameter. The name of the SSM parameter follows. */
 #define LII_SSM_VALUE "Fn::SSM:"
 
-/* The prefix of a parameter which says that a stack of the project has a function, an alias or a version.
+/* The prefix of an export's key which says that a stack of the project has a function, an alias or a version.
  * NAME or NAME:QUALIFIER follows. */
 #define LII_PROJECT_FUNCTION "Fn::Function:"
 
@@ -58,7 +58,13 @@ typedef struct lii_full_call {
     const char *placeholder; /* for a trigger, an option's value that only AWS knows; NULL: there is none */
     const char *key;         /* of its resource; NULL for an output */
     const char *needs;       /* the permissions that it needs on AWS, as a JSON list; NULL: none */
+    int is_optional;         /* if it fails, it is left out with a warning */
 } lii_full_call;
+
+static inline int lii_call_is_optional(const li_template_call *call)
+{
+    return ((const lii_full_call *)(const void *)call)->is_optional;
+}
 
 static inline const char *lii_call_key(const li_template_call *call)
 {

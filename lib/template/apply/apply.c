@@ -13,6 +13,7 @@
 #include "base/options.h"
 #include "base/slice.h"
 #include "template/apply/apply.h"
+#include "template/reader.h"
 
 /* A call can fail because of a later one, such as a higher reserved concurrency before another function's lower one.
  * It is repeated, and its failure counts only in this pass or after it. */
@@ -234,7 +235,7 @@ static void update_entry(lii_apply *a, const char *key, cJSON *entry, cJSON *inp
 {
     int result;
 
-    a->is_only_warning = 0;
+    a->is_only_warning = lii_call_is_optional(a->call) && a->pass >= LAST_PASS;
     result = make(a, key, entry, input);
     if (a->is_out_of_memory || !cJSON_IsObject(entry))
         result = lii_apply_no_memory(a);

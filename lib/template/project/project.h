@@ -114,11 +114,11 @@ void lii_env_file_read(li_project *p, const char *path);
 /* ---- read.c: sets templates, parameters and builds */
 void lii_project_read_templates(li_project *p, const li_project_options *options,
                                 const li_private_project_input *input);
-/* Appends the parameters, as NAME=VALUE, with which another stack imports the input of an Output call. */
+/* Appends the pairs, as NAME=VALUE, with which another stack imports the input of an Output call. */
 void lii_project_add_export(cJSON *list, const cJSON *output);
 /* Whether a call of this name creates something that can be invoked: a function, an alias or a version. */
 int lii_project_is_target(const char *call);
-/* Appends the parameter which tells another stack of such a call. id is that of its entry, or NULL before an apply. */
+/* Appends the pair which tells another stack of such a call. id is that of its entry, or NULL before an apply. */
 void lii_project_add_target(cJSON *list, const char *call, const cJSON *input, const char *id);
 
 /* ---- roots.c: what keeps the stacks of several roots apart */

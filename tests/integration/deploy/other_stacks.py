@@ -126,6 +126,15 @@ def check_mapping_before_its_function():
         p.wait("got aws:sqs")
 
 
+def check_refused_mapping():
+    """Release 0.4 skipped the mapping and started. The queue's visibility timeout is shorter than the function's timeout."""
+    api = invokers(IMPORTED)
+    api["Resources"]["Jobs"] = resource("SQS::Queue", VisibilityTimeout=5)
+    with open_stacks(api, FUNCTIONS) as p:
+        p.find("(warning: Mapping: CreateEventSourceMapping is left out: Queue visibility timeout)")
+        assert get(p.find(r"GET (http\S+/open)")) == (200, "Worker")
+
+
 check_stacks(IMPORTED)
 check_stacks(WRITTEN_OUT)
 check_not_invoked("arn:aws:lambda:us-east-1:123456789012:function:Worker", "is in another account or region")
@@ -135,3 +144,4 @@ check_not_invoked({"Fn::ImportValue": "Worker"}, "placeholder")
 check_qualifier("Lambda::Alias", Name="live", FunctionVersion="$LATEST")
 check_qualifier("Lambda::Version")
 check_mapping_before_its_function()
+check_refused_mapping()
