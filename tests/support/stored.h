@@ -21,7 +21,8 @@ static inline li_status stored_write(void *self, const li_store_change *changes,
 {
     if (stored_now.writes_left == 0)
         return LI_E_IO;
-    stored_now.writes_left -= stored_now.writes_left > 0;
+    if (stored_now.writes_left > 0)
+        stored_now.writes_left--;
     return stored_now.store.ops->write(self, changes, n, err);
 }
 
