@@ -289,6 +289,12 @@ LI_API void li_private_bridge_free(li_private_bridge *bridge); /* NULL is fine *
  *         a server has refused a resource; LI_E_CONFLICT it has a table without the template's stream; LI_E_NOMEM. */
 LI_API li_status li_private_bridge_call(li_private_bridge *bridge, const char *message, const li_writer *reply,
                                         li_error *err);
+
+struct li_stack;
+
+/* Make stack a trial of original, which must outlive it: its applies then refuse what the original could not do. */
+LI_API void li_private_stack_set_original(struct li_stack *stack, const struct li_stack *original);
+
 /* The length of the bucket's name at the beginning of a host name of S3, or 0 if the bucket is in the path. */
 LI_API size_t li_private_s3_find_bucket(const char *host);
 

@@ -321,6 +321,8 @@ static li_status run_trial(project *proj, const generation *running, deploy_mode
         status = endpoints_connect(o, t.g.engine, parts, parts_list(o, parts), &err);
     if (status != LI_OK)
         fprintf(stderr, "%s: error: %s\n", template_label(o), err.text[0] ? err.text : li_strerror(status));
+    if (status == LI_OK && running)
+        li_private_stack_set_original(t.g.stack, running->stack);
     proj->tried_against = running;
     if (status == LI_OK)
         status = deploy_to(proj, &t.g, mode, &err);

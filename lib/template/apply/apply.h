@@ -69,6 +69,7 @@ struct li_stack {
     cJSON *outputs;
     struct lii_feed *feeds;
     struct lii_apply *paused; /* an apply that waits for a service (LI_PRIVATE_APPLY_RESUMABLE); NULL: none */
+    const li_stack *original; /* the stack of which this one is a trial; NULL: it is no trial */
     int is_applied;           /* at least once */
     int is_pending;
 };

@@ -1,6 +1,7 @@
 /* stack.c - creates, lists, saves and frees a stack (lambdainvoke/stack.h). apply.c changes it. */
 #include "base/error.h"
 #include "base/options.h"
+#include "base/private.h"
 #include "template/apply/apply.h"
 
 li_status li_apply_options_init(li_apply_options *options, size_t size)
@@ -83,6 +84,11 @@ li_status li_stack_new(li_engine *engine, li_api *api, const char *saved, li_sta
     else
         li_stack_free(stack);
     return status;
+}
+
+void li_private_stack_set_original(li_stack *stack, const li_stack *original)
+{
+    stack->original = original;
 }
 
 void li_stack_free(li_stack *stack)

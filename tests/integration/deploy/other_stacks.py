@@ -1,8 +1,11 @@
 """One stack has the functions, and another has everything that invokes them, as CDK writes it for an app with an API stack."""
 import json
+import os
+import subprocess
+import tempfile
 import urllib.request
 
-from project import Project, get
+from project import BUILD, Project, get
 
 CODE = """
 def handler(event, context):
@@ -23,6 +26,10 @@ WRITTEN_OUT = {"Fn::Sub": "arn:aws:lambda:${AWS::Region}:${AWS::AccountId}:funct
 
 def resource(kind, **properties):
     return {"Type": "AWS::" + kind, "Properties": properties}
+
+
+JOBS = resource("SQS::Queue", VisibilityTimeout=30)
+MAPPING = resource("Lambda::EventSourceMapping", EventSourceArn="arn:aws:sqs:us-east-1:000000000000:Jobs", FunctionName=WRITTEN_OUT)
 
 
 def invokers(arn):
@@ -119,8 +126,7 @@ def check_qualifier(kind, **properties):
 
 def check_mapping_before_its_function():
     """No import orders the stacks, and the mapping's own stack lacks the queue too."""
-    mapping = resource("Lambda::EventSourceMapping", EventSourceArn="arn:aws:sqs:us-east-1:000000000000:Jobs", FunctionName=WRITTEN_OUT)
-    with open_stacks({"Resources": {"Mapping": mapping}}, {**FUNCTIONS, "Resources": {"Worker": FUNCTION, "Jobs": resource("SQS::Queue")}}) as p:
+    with open_stacks({"Resources": {"Mapping": MAPPING}}, {**FUNCTIONS, "Resources": {"Worker": FUNCTION, "Jobs": JOBS}}) as p:
         assert not [line for line in p.seen if "warning" in line], p.seen
         send_query(p, "sqs", f"Action=SendMessage&MessageBody=a&QueueUrl={p.host.url}/000000000000/Jobs")
         p.wait("got aws:sqs")
@@ -135,6 +141,51 @@ def check_refused_mapping():
         assert get(p.find(r"GET (http\S+/open)")) == (200, "Worker")
 
 
+def open_queue_and_worker(resources, *more):
+    """No import orders the stacks, so the mapping comes before its function."""
+    p = open_stacks({"Resources": resources}, FUNCTIONS)
+    p.more = more
+    return p
+
+
+def get_timeout_and_mappings(p):
+    timeout = json.loads(get(p.host.url + "/2015-03-31/functions/Worker/configuration")[1])["Timeout"]
+    return timeout, len(json.loads(get(p.host.url + "/2015-03-31/event-source-mappings")[1])["EventSourceMappings"])
+
+
+def check_mapping_that_no_longer_fits(name, old, new):
+    """A reload and a restart refuse the change before they apply any of it."""
+    with tempfile.TemporaryDirectory() as data:
+        p = open_queue_and_worker({"Jobs": JOBS, "Mapping": MAPPING}, "--data", data)
+        with p:
+            p.change(name, old, new)
+            p.wait("error: Mapping: CreateEventSourceMapping: Queue visibility timeout")
+            p.wait("the previous version keeps running")
+            assert get_timeout_and_mappings(p) == (20, 1)
+        command = [os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--api-listen", "127.0.0.1:0", "--template", p.template, *p.more]
+        run = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        assert run.returncode == 1 and "error: Mapping: CreateEventSourceMapping: Queue visibility timeout" in run.stderr, run
+        p.change(name, new, old)
+        with p:
+            assert get_timeout_and_mappings(p) == (20, 1)
+
+
+def check_new_mapping_and_new_timeout():
+    """The mapping fits the stored function, but not the template's. The result is that of a first start."""
+    with tempfile.TemporaryDirectory() as data:
+        p = open_queue_and_worker({"Jobs": JOBS}, "--data", data)
+        with p:
+            assert get_timeout_and_mappings(p) == (20, 0)
+        p.save("Api.template.json", json.dumps({"Resources": {"Jobs": JOBS, "Mapping": MAPPING}}))
+        p.change("Code.template.json", '"Timeout": 20', '"Timeout": 60')
+        with p:
+            p.find("(warning: Mapping: CreateEventSourceMapping is left out: Queue visibility timeout)")
+            assert get_timeout_and_mappings(p) == (60, 0)
+            p.change("Code.template.json", '"Timeout": 60', '"Timeout": 20')
+            p.wait("event source .*:Jobs")
+            assert get_timeout_and_mappings(p) == (20, 1)
+
+
 check_stacks(IMPORTED)
 check_stacks(WRITTEN_OUT)
 check_not_invoked("arn:aws:lambda:us-east-1:123456789012:function:Worker", "is in another account or region")
@@ -145,3 +196,6 @@ check_qualifier("Lambda::Alias", Name="live", FunctionVersion="$LATEST")
 check_qualifier("Lambda::Version")
 check_mapping_before_its_function()
 check_refused_mapping()
+check_mapping_that_no_longer_fits("Code.template.json", '"Timeout": 20', '"Timeout": 60')
+check_mapping_that_no_longer_fits("Api.template.json", '"VisibilityTimeout": 30', '"VisibilityTimeout": 5')
+check_new_mapping_and_new_timeout()
