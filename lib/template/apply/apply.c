@@ -230,13 +230,11 @@ static int is_done(lii_apply *a, const char *key, const cJSON *entry, const cJSO
     return lii_member(visit, "IsGivenUp") || lii_apply_has_input(a, entry, input);
 }
 
-/* Whether a failure of the call is only a warning. A mapping that an earlier apply has created would stay in the engine,
- * so it cannot be left out. */
-static int may_be_left_out(const lii_apply *a, const char *key)
+/* Whether a failure of the call is only a warning. A mapping that an earlier apply has created cannot be left out: it
+ * would either stay as it is or be deleted. */
+static int may_be_left_out(lii_apply *a, const char *key, const cJSON *input)
 {
-    const li_stack *stack = a->stack->original ? a->stack->original : a->stack;
-
-    return lii_call_is_optional(a->call) && !lii_member(lii_json_map_get(stack->entries, key), "Id");
+    return lii_call_is_optional(a->call) && !lii_apply_has_old_mapping(a, key, input);
 }
 
 /* Takes input. After a failure, the entry keeps its previous Input. */
@@ -244,7 +242,7 @@ static void update_entry(lii_apply *a, const char *key, cJSON *entry, cJSON *inp
 {
     int result;
 
-    a->is_only_warning = may_be_left_out(a, key);
+    a->is_only_warning = may_be_left_out(a, key, input);
     result = make(a, key, entry, input);
     if (a->is_out_of_memory || !cJSON_IsObject(entry))
         result = lii_apply_no_memory(a);
@@ -262,9 +260,9 @@ static void update_entry(lii_apply *a, const char *key, cJSON *entry, cJSON *inp
 /* A key differs from the planned one if it has the ARN of a table's stream or the number of a version. Such calls wait
  * for the next pass, so that the stack is saved once for all of them.
  * A mapping that may be left out waits for the last pass. It would otherwise be in the way of its function's new timeout. */
-static int is_put_off(lii_apply *a, const char *key, int is_new_entry)
+static int is_put_off(lii_apply *a, const char *key, const cJSON *input, int is_new_entry)
 {
-    if (a->pass < LAST_PASS && may_be_left_out(a, key)) {
+    if (a->pass < LAST_PASS && may_be_left_out(a, key, input)) {
         a->needs_another_pass = 1;
         return 1;
     }
@@ -290,7 +288,7 @@ static void apply_call(lii_apply *a)
     lii_apply_note(a, a->wanted, key);
     if (!lii_apply_needs_failed(a, input) && !lii_apply_is_postponed(a, input))
         entry = lii_apply_plan(a, key, input);
-    if (entry && !is_put_off(a, key, is_new) && !is_done(a, key, entry, input))
+    if (entry && !is_put_off(a, key, input, is_new) && !is_done(a, key, entry, input))
         update_entry(a, key, entry, input);
     else
         cJSON_Delete(input);

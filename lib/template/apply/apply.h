@@ -252,7 +252,9 @@ int lii_drift_is_mark(const cJSON *entry);
 void lii_drift_end(lii_apply *a);
 
 /* ---- mapping.c */
-void lii_apply_index_mappings(lii_apply *a); /* fills a->old_mappings */
+void lii_apply_index_mappings(lii_apply *a); /* fills a->old_mappings, in a trial from its original */
+/* Whether an earlier apply has created the call's mapping, even with another function. A trial asks its original. */
+int lii_apply_has_old_mapping(lii_apply *a, const char *key, const cJSON *input);
 /* The UUID of the mapping that had this call's source and function when the apply first asked, or "". */
 const char *lii_apply_find_mapping(lii_apply *a, const cJSON *input);
 /* Adds the UUID of the mapping that the current call replaces, if there is one. Returns 0, or -1 with the reason in

@@ -79,11 +79,17 @@ const char *lii_apply_find_mapping(lii_apply *a, const cJSON *input)
 
 /* ---- what the stack has */
 
+/* The stack that has the mappings of earlier applies. */
+static const li_stack *real_stack(const lii_apply *a)
+{
+    return a->stack->original ? a->stack->original : a->stack;
+}
+
 void lii_apply_index_mappings(lii_apply *a)
 {
     const cJSON *entry;
 
-    cJSON_ArrayForEach(entry, a->stack->entries->object) {
+    cJSON_ArrayForEach(entry, real_stack(a)->entries->object) {
         const char *uuid = lii_member_text(entry, "Id");
         char *key;
 
@@ -110,6 +116,13 @@ static const char *find_predecessor(lii_apply *a, const cJSON *input)
         lii_apply_no_memory(a);
     free(key);
     return uuid;
+}
+
+int lii_apply_has_old_mapping(lii_apply *a, const char *key, const cJSON *input)
+{
+    if (lii_member(lii_json_map_get(real_stack(a)->entries, key), "Id"))
+        return 1;
+    return find_predecessor(a, input)[0] != '\0';
 }
 
 /* An earlier apply may have created the mapping without recording its UUID: it crashed, or it was one of release 0.2
@@ -139,7 +152,7 @@ int lii_apply_name_mapping(lii_apply *a, const cJSON *entry, cJSON *request)
     }
     if (!uuid[0])
         uuid = lii_member_text(entry, "Id");
-    if (!uuid[0])
+    if (!uuid[0] && !a->stack->original) /* the engine of a trial lacks the original's mappings */
         uuid = find_predecessor(a, request);
     if (uuid[0] && !lii_json_map_get(a->mappings, uuid))
         lii_doc_add_string(request, "UUID", uuid);

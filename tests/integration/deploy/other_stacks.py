@@ -5,6 +5,7 @@ import subprocess
 import tempfile
 import urllib.request
 
+from harness import wait_until
 from project import BUILD, Project, get
 
 CODE = """
@@ -143,7 +144,8 @@ def check_refused_mapping():
 
 def open_queue_and_worker(resources, *more):
     """No import orders the stacks, so the mapping comes before its function."""
-    p = open_stacks({"Resources": resources}, FUNCTIONS)
+    slow = {**FUNCTION, "Properties": {**FUNCTION["Properties"], "Timeout": 90}}
+    p = open_stacks({"Resources": resources}, {**FUNCTIONS, "Resources": {"Worker": FUNCTION, "Slow": slow}})
     p.more = more
     return p
 
@@ -186,6 +188,20 @@ def check_new_mapping_and_new_timeout():
             assert get_timeout_and_mappings(p) == (20, 1)
 
 
+def check_mapping_of_a_later_version():
+    """A trial's version is always 1, and it must still know that the mapping exists."""
+    mapping = resource("Lambda::EventSourceMapping", EventSourceArn={"Fn::GetAtt": ["Jobs", "Arn"]}, FunctionName=IMPORTED)
+    resources = {"Worker": FUNCTION, "Version": resource("Lambda::Version", FunctionName={"Ref": "Worker"})}
+    outputs = {"Arn": {"Value": {"Ref": "Version"}, "Export": {"Name": "WorkerArn"}}}
+    with open_stacks({"Resources": {"Jobs": JOBS, "Mapping": mapping}}, {**FUNCTIONS, "Resources": resources, "Outputs": outputs}) as p:
+        p.change("Code.template.json", '"Timeout": 20', '"Timeout": 21')
+        wait_until("the mapping of version 2", lambda: "Worker:2" in get(p.host.url + "/2015-03-31/event-source-mappings")[1])
+        p.change("Api.template.json", '"VisibilityTimeout": 30', '"VisibilityTimeout": 5')
+        p.wait("error: Mapping: CreateEventSourceMapping: Queue visibility timeout")
+        p.wait("the previous version keeps running")
+        assert get_timeout_and_mappings(p) == (21, 1)
+
+
 check_stacks(IMPORTED)
 check_stacks(WRITTEN_OUT)
 check_not_invoked("arn:aws:lambda:us-east-1:123456789012:function:Worker", "is in another account or region")
@@ -198,4 +214,6 @@ check_mapping_before_its_function()
 check_refused_mapping()
 check_mapping_that_no_longer_fits("Code.template.json", '"Timeout": 20', '"Timeout": 60')
 check_mapping_that_no_longer_fits("Api.template.json", '"VisibilityTimeout": 30', '"VisibilityTimeout": 5')
+check_mapping_that_no_longer_fits("Api.template.json", "function:Worker", "function:Slow")
 check_new_mapping_and_new_timeout()
+check_mapping_of_a_later_version()
