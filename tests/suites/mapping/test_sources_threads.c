@@ -263,7 +263,8 @@ START_TEST(test_esm_359_one_thread_at_a_time_calls_a_source_and_idle_mappings_ha
     ck_assert_int_eq(atomic_load(&most_inside), 1);
     n_threads = threads_of_process();
     add_idle_mappings(engine, 100);
-    ck_assert_int_eq(threads_of_process(), n_threads);
+    /* n_threads may include a joined thread, which the kernel lists a little longer. */
+    ck_assert_int_le(threads_of_process(), n_threads);
     ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
