@@ -8,6 +8,7 @@
 
 #include <dirent.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdatomic.h>
 
 enum { KEYS = 8, A_KEY = 150 };
@@ -207,6 +208,13 @@ static int threads_of_process(void)
     return n;
 }
 
+/* The kernel lists a joined thread a little longer. The test's timeout ends the wait. */
+static void wait_for_thread_count(int n)
+{
+    while (threads_of_process() != n)
+        sched_yield();
+}
+
 /* Its functions have other names: one for each of the mappings. */
 static void add_idle_mappings(li_engine *engine, int n)
 {
@@ -252,6 +260,7 @@ START_TEST(test_esm_359_one_thread_at_a_time_calls_a_source_and_idle_mappings_ha
     spec.batch_size = 3;
     ck_assert_int_eq(li_engine_start(engine, 4, NULL), LI_OK);
     ck_assert_int_eq(li_mapping_create(engine, &spec, &mapping, NULL), LI_OK);
+    n_threads = threads_of_process();
     for (i = 0; i < 2; i++)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, put, &firsts[i]), 0);
     for (i = 0; i < 2; i++)
@@ -261,10 +270,9 @@ START_TEST(test_esm_359_one_thread_at_a_time_calls_a_source_and_idle_mappings_ha
         pthread_cond_wait(&all.changed, &all.lock);
     pthread_mutex_unlock(&all.lock);
     ck_assert_int_eq(atomic_load(&most_inside), 1);
-    n_threads = threads_of_process();
+    wait_for_thread_count(n_threads);
     add_idle_mappings(engine, 100);
-    /* n_threads may include a joined thread, which the kernel lists a little longer. */
-    ck_assert_int_le(threads_of_process(), n_threads);
+    ck_assert_int_eq(threads_of_process(), n_threads);
     ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
