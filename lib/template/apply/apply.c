@@ -257,12 +257,27 @@ static void update_entry(lii_apply *a, const char *key, cJSON *entry, cJSON *inp
     lii_apply_note(a, a->visited, key);
 }
 
+/* A trial starts with copies of the running queues. An existing mapping waits, because a later template may change its
+ * queue. */
+static int waits_for_queue(lii_apply *a, const char *key, const cJSON *input)
+{
+    const char *arn = lii_member_text(input, "EventSourceArn");
+    char queue[300];
+
+    if (!a->stack->original || a->pass > 1 || !strstr(arn, ":sqs:"))
+        return 0;
+    snprintf(queue, sizeof queue, "CreateQueue %.200s", strrchr(arn, ':') + 1);
+    return !lii_json_map_get(a->visited, queue) && lii_apply_has_old_mapping(a, key, input);
+}
+
 /* A key differs from the planned one if it has the ARN of a table's stream or the number of a version. Such calls wait
  * for the next pass, so that the stack is saved once for all of them.
  * A mapping that may be left out waits for the last pass. It would otherwise be in the way of its function's new timeout. */
 static int is_put_off(lii_apply *a, const char *key, const cJSON *input, int is_new_entry)
 {
-    if (a->pass < LAST_PASS && may_be_left_out(a, key, input)) {
+    int waits_for_function = a->pass < LAST_PASS && may_be_left_out(a, key, input);
+
+    if (waits_for_function || waits_for_queue(a, key, input)) {
         a->needs_another_pass = 1;
         return 1;
     }

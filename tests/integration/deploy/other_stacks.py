@@ -155,21 +155,39 @@ def get_timeout_and_mappings(p):
     return timeout, len(json.loads(get(p.host.url + "/2015-03-31/event-source-mappings")[1])["EventSourceMappings"])
 
 
-def check_mapping_that_no_longer_fits(name, old, new):
+def check_refusal(p, name, old, new):
     """A reload and a restart refuse the change before they apply any of it."""
+    with p:
+        p.change(name, old, new)
+        p.wait("error: Mapping: CreateEventSourceMapping: Queue visibility timeout")
+        p.wait("the previous version keeps running")
+        assert get_timeout_and_mappings(p) == (20, 1)
+    command = [os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--api-listen", "127.0.0.1:0", "--template", p.template, *p.more]
+    run = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    assert run.returncode == 1 and "error: Mapping: CreateEventSourceMapping: Queue visibility timeout" in run.stderr, run
+    p.change(name, new, old)
+    with p:
+        assert get_timeout_and_mappings(p) == (20, 1)
+
+
+def check_mapping_that_no_longer_fits(name, old, new):
     with tempfile.TemporaryDirectory() as data:
-        p = open_queue_and_worker({"Jobs": JOBS, "Mapping": MAPPING}, "--data", data)
-        with p:
-            p.change(name, old, new)
-            p.wait("error: Mapping: CreateEventSourceMapping: Queue visibility timeout")
-            p.wait("the previous version keeps running")
-            assert get_timeout_and_mappings(p) == (20, 1)
-        command = [os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--api-listen", "127.0.0.1:0", "--template", p.template, *p.more]
-        run = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-        assert run.returncode == 1 and "error: Mapping: CreateEventSourceMapping: Queue visibility timeout" in run.stderr, run
-        p.change(name, new, old)
-        with p:
-            assert get_timeout_and_mappings(p) == (20, 1)
+        check_refusal(open_queue_and_worker({"Jobs": JOBS, "Mapping": MAPPING}, "--data", data), name, old, new)
+
+
+def check_renamed_mapping_that_no_longer_fits():
+    with tempfile.TemporaryDirectory() as data:
+        p = open_queue_and_worker({"Jobs": JOBS, "Before": MAPPING}, "--data", data)
+        check_refusal(p, "Api.template.json", '30}}, "Before"', '5}}, "Mapping"')
+
+
+def check_queue_of_a_later_stack():
+    """The mapping is applied before its queue gets the shorter timeout."""
+    with tempfile.TemporaryDirectory() as data:
+        p = open_stacks(FUNCTIONS, {"Resources": {"Mapping": MAPPING}})
+        p.more = ("--data", data)
+        p.save("Queue.template.json", json.dumps({"Resources": {"Jobs": JOBS}}))
+        check_refusal(p, "Queue.template.json", '"VisibilityTimeout": 30', '"VisibilityTimeout": 5')
 
 
 def check_new_mapping_and_new_timeout():
@@ -215,5 +233,7 @@ check_refused_mapping()
 check_mapping_that_no_longer_fits("Code.template.json", '"Timeout": 20', '"Timeout": 60')
 check_mapping_that_no_longer_fits("Api.template.json", '"VisibilityTimeout": 30', '"VisibilityTimeout": 5')
 check_mapping_that_no_longer_fits("Api.template.json", "function:Worker", "function:Slow")
+check_renamed_mapping_that_no_longer_fits()
+check_queue_of_a_later_stack()
 check_new_mapping_and_new_timeout()
 check_mapping_of_a_later_version()
