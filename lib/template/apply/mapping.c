@@ -152,7 +152,7 @@ int lii_apply_name_mapping(lii_apply *a, const cJSON *entry, cJSON *request)
     }
     if (!uuid[0])
         uuid = lii_member_text(entry, "Id");
-    if (!uuid[0] && !a->stack->original) /* the engine of a trial lacks the original's mappings */
+    if (!uuid[0])
         uuid = find_predecessor(a, request);
     if (uuid[0] && !lii_json_map_get(a->mappings, uuid))
         lii_doc_add_string(request, "UUID", uuid);
