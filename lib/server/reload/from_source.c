@@ -14,11 +14,12 @@
 #define ASSET_IS_BUNDLED "\"AssetIsBundled\":"
 
 /* These are global, because the code may declare the same names. */
-#define REQUIRE_BANNER                                                                                \
-    "import { createRequire as __createRequire } from 'node:module'; "                                \
-    "import { fileURLToPath as __toPath } from 'node:url'; "                                          \
-    "globalThis.require = __createRequire(import.meta.url); "                                         \
-    "globalThis.__filename = __toPath(import.meta.url); "                                             \
+#define REQUIRE_BANNER                                                 \
+    "import { createRequire as __createRequire } from 'node:module'; " \
+    "globalThis.require = __createRequire(import.meta.url); "
+#define PATHS_BANNER                                         \
+    "import { fileURLToPath as __toPath } from 'node:url'; " \
+    "globalThis.__filename = __toPath(import.meta.url); "    \
     "globalThis.__dirname = globalThis.__filename.slice(0, globalThis.__filename.lastIndexOf('/'));"
 
 static int is_runtime(const cJSON *input, const char *language)
@@ -104,7 +105,7 @@ static void finish_arguments(source_search *s)
     if (s->is_module)
         arguments = list_add(arguments, "--out-extension:.js=.mjs");
     if (s->is_module && s->needs_require)
-        arguments = list_add(arguments, "--banner:js=%s", REQUIRE_BANNER);
+        arguments = list_add(arguments, "--banner:js=%s%s", REQUIRE_BANNER, s->lacks_paths ? "" : PATHS_BANNER);
     arguments = list_add_all(arguments, found->arguments);
     for (int i = 0; i < o->n_esbuild_options; i++)
         arguments = list_add(arguments, "%s", o->esbuild_options[i]);

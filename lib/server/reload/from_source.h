@@ -24,7 +24,8 @@ typedef struct source_search {
 
     function_source *found;
     int is_module;     /* the bundle is an ES module */
-    int needs_require; /* that module gets require and __dirname, which bundled packages may use */
+    int needs_require; /* that module gets require, __dirname and __filename, which bundled packages may use */
+    int lacks_paths;   /* it gets only require, as the deployed bundle does */
 } source_search;
 
 /* ---- from_source.c */
@@ -42,7 +43,8 @@ typedef struct built_bundle {
     char entry[PATH_MAX]; /* "": the bundle does not name it, or there is no such file */
     int names_files;      /* it has comments or a source map that name its files */
     int creates_require;
-    char **externals; /* an argument of esbuild for each package that it imports at run time */
+    int defines_paths; /* __dirname or __filename */
+    char **externals;  /* an argument of esbuild for each package that it imports at run time */
 } built_bundle;
 
 /* The caller frees externals, which is NULL if memory has run out. */

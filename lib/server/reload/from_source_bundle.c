@@ -190,6 +190,24 @@ static char **list_externals(const bundle_text *b, const char *files)
     return externals;
 }
 
+/* ---- the banner */
+
+/* Nothing marks the end of a banner, so this looks at the beginning of the bundle. */
+static int banner_has(const bundle_text *b, const char *text)
+{
+    return memmem(b->code, strnlen(b->code, BANNER_MAX), text, strlen(text)) != NULL;
+}
+
+static int banner_defines_paths(const bundle_text *b)
+{
+    static const char *const definitions[] = { "__dirname =", "__dirname=", "__filename =", "__filename=" };
+
+    for (size_t i = 0; i < sizeof definitions / sizeof definitions[0]; i++)
+        if (banner_has(b, definitions[i]))
+            return 1;
+    return 0;
+}
+
 void from_source_read_bundle(const char *path, built_bundle *out)
 {
     bundle_text b = { .path = path };
@@ -210,7 +228,8 @@ void from_source_read_bundle(const char *path, built_bundle *out)
     out->names_files = b.map ? read_mapped_name(&b, place, name) : read_last_comment(&b, place, name);
     if (out->names_files)
         resolve_entry(&b, name, out->entry);
-    out->creates_require = memmem(b.code, len < BANNER_MAX ? len : BANNER_MAX, "createRequire", 13) != NULL;
+    out->creates_require = banner_has(&b, "createRequire");
+    out->defines_paths = banner_defines_paths(&b);
     mapped_files = cJSON_PrintUnformatted(cJSON_GetObjectItemCaseSensitive(b.map, "sources"));
     out->externals = list_externals(&b, mapped_files ? mapped_files : b.code);
     cJSON_free(mapped_files);

@@ -140,6 +140,7 @@ static void use_bundle(source_search *s, const char *handler, const built_bundle
     found->arguments = list_add_all(found->arguments, built->externals);
     s->is_module = sources_has_extension(handler, " .mjs ");
     s->needs_require = built->creates_require;
+    s->lacks_paths = !built->defines_paths;
     found->caveat = "built with esbuild; CDK's define and inject apply only if --esbuild repeats them";
 }
 

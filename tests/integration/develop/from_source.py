@@ -85,6 +85,12 @@ def cdk_project(functions: str, files: dict[str, str], *options: str) -> Project
 SYNTH = """echo >> .runs; CDK_OUTDIR=cdk.out CDK_CONTEXT_JSON='{"aws:cdk:enable-asset-metadata": true}' node app.js"""
 
 
+def synthesized_project(functions: str, files: dict[str, str]) -> Project:
+    p = cdk_project(functions, files, "--from-source")
+    subprocess.run(SYNTH, shell=True, cwd=p.folder.name, check=True, capture_output=True)
+    return p
+
+
 def test_cdk() -> None:
     files = {"src/exported.ts": "import './first';\nexport { handler } from './app';", "src/first.ts": "process.env.STAGE += '!';",
              "src/script é.js": SCRIPT, "src/page.txt": "page", "src/app.test.ts": "// old",
@@ -130,8 +136,7 @@ def test_cdk_says_why_not() -> None:
         copied('Hidden', lambda.Runtime.PYTHON_3_13, '.hidden')"""
     files = {"src/page.ts": returning("page", "import page from './page.html';"), "src/page.html": "one", "a/app.py": PYTHON, "b/app.py": PYTHON,
              ".hidden/app.py": PYTHON + "# differs"}
-    p = cdk_project(functions, files, "--from-source")
-    subprocess.run(SYNTH, shell=True, cwd=p.folder.name, check=True, capture_output=True)
+    p = synthesized_project(functions, files)
     p.more += ("--build", "echo >> .runs")
     with p:
         assert "sourceMap: true" in p.find(r"^Minified: .*\(not from source: (.*)")
@@ -149,6 +154,16 @@ def test_cdk_says_why_not() -> None:
         assert result(p, "Minified")[0] == "two"
         p.change("app.js", "'first'", "'second'")
         p.wait("warning: .*/app.js is newer than the template. Run `cdk synth`")
+
+
+def test_a_module_has_dirname_only_if_its_banner_has() -> None:
+    functions = """bundled('Without', 'src/folder.ts', { format: 'esm', banner })
+        bundled('With', 'src/folder.ts', { format: 'esm', banner: `${banner} const __dirname = import.meta.dirname;` })"""
+    p = synthesized_project(functions, {"src/folder.ts": returning("[typeof require, typeof __dirname]")})
+    for options in ("--from-source",), ():
+        p.more = options
+        with p:
+            assert (result(p, "Without"), result(p, "With")) == (["function", "undefined"], ["function", "string"])
 
 
 def test_a_cdk_app_in_the_folder_of_a_function() -> None:
@@ -289,6 +304,7 @@ def main() -> None:
     test_serverless_with_esbuild()
     test_a_cdk_app_in_the_folder_of_a_function()
     test_a_failed_command_holds_back_no_source()
+    test_a_module_has_dirname_only_if_its_banner_has()
     test_cdk_says_why_not()
     test_cdk()
 
