@@ -141,7 +141,8 @@ static void use_bundle(source_search *s, const char *handler, const built_bundle
     s->is_module = sources_has_extension(handler, " .mjs ");
     s->needs_require = built->creates_require;
     s->lacks_paths = !built->defines_paths;
-    found->caveat = "built with esbuild; CDK's define and inject apply only if --esbuild repeats them";
+    found->caveat =
+        "built with esbuild; CDK's options, such as define and tsconfig, apply only if --esbuild repeats them";
 }
 
 /* CDK gives these functions fixed logical IDs. They implement custom resources, and their code is in its library. */

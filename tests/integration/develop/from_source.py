@@ -97,7 +97,7 @@ def test_cdk() -> None:
              "python/app.py": PYTHON, "copied/app.js": "// copied/app.js\nexports.handler = async () => 'one'"}
     p = cdk_project(CDK_FUNCTIONS, files, "--from-source", "--build", SYNTH)
     names = "Plain", "Exported", "Module", "Script", "Python", "Copied"
-    note = "(built with esbuild; CDK's define and inject apply only if --esbuild repeats them)"
+    note = "(built with esbuild; CDK's options, such as define and tsconfig, apply only if --esbuild repeats them)"
 
     def expect(word: str, stage: str, page: str) -> None:
         expected = [[word, "/", stage], [word, "/", f"{stage}!"], [word, "/", stage], [word, page], word, word]
