@@ -285,9 +285,12 @@ int from_source_runs(const pipeline *p, const char *path)
     return is_in_source_folder(p, path);
 }
 
-/* A new script matters only when another imports it, whose save then decides. */
+/* A document may be in an asset, such as the text of a mail. A new script matters only when another imports it, whose
+ * save then decides. */
 static int covers_file(const pipeline *p, const char *path)
 {
+    if (from_source_is_copied(p, path))
+        return 0;
     if (is_never_deployed(path))
         return 1;
     if (!sources_has_extension(path, SOURCES_TYPESCRIPT SOURCES_JAVASCRIPT))

@@ -130,13 +130,28 @@ static void use_original(source_search *s, const char *folder)
 
 /* ---- a bundle */
 
-/* CDK records no options, and a bundle has no trace of a define, so each function gets the caveat. */
+/* The bundle and its source map are no copies. */
+static void note_copy(void *names, const char *path, const struct stat *info)
+{
+    (void)info;
+    if (!sources_has_extension(path, SOURCES_JAVASCRIPT ".map "))
+        set_add(names, strrchr(path, '/'));
+}
+
+int from_source_is_copied(const pipeline *p, const char *path)
+{
+    return set_has(&p->from_source.copied, strrchr(path, '/'));
+}
+
+/* Most options leave no trace in a bundle, so each function gets the caveat. The asset's other files are copies that
+ * only `cdk synth` renews. */
 static void use_bundle(source_search *s, const char *handler, const built_bundle *built)
 {
     function_source *found = s->found;
 
     snprintf(found->entry, sizeof found->entry, "%s", s->given[0] ? s->given : built->entry);
     snprintf(found->beside, sizeof found->beside, "%s", s->packaged->folder);
+    sources_each(found->beside, note_copy, &s->pipeline->from_source.copied);
     found->arguments = list_add_all(found->arguments, built->externals);
     s->is_module = sources_has_extension(handler, " .mjs ");
     s->needs_require = built->creates_require;

@@ -258,6 +258,7 @@ typedef struct from_source {
     int has_other_bundles; /* a command builds a Node.js function whose files are not known */
     text_set folders;      /* in which those units run */
     /* from_source_cdk.c */
+    text_set copied; /* the names of the files that CDK has put beside a bundle */
     lii_table scripts;
     char scripts_folder[PATH_MAX]; /* "": they are not listed */
 } from_source;
@@ -269,8 +270,9 @@ void from_source_forget_scripts(pipeline *p); /* when that has been called for a
 void from_source_begin_renewal(pipeline *p);
 void from_source_note_use(pipeline *p, const function_source *source);
 void from_source_note_packaged(pipeline *p, const li_template_call *call, const cJSON *input);
-int from_source_covers(const pipeline *p, const char *path); /* a save of this file needs no build of the project */
-int from_source_runs(const pipeline *p, const char *path);   /* it is a script of a function that runs from source */
+int from_source_covers(const pipeline *p, const char *path);    /* a save of this file needs no build of the project */
+int from_source_is_copied(const pipeline *p, const char *path); /* CDK has put a file of this name beside a bundle */
+int from_source_runs(const pipeline *p, const char *path);      /* it is a script of a function that runs from source */
 
 /* ---- bundles.c: the functions whose BuildMethod is esbuild, and those that run from an entry file */
 

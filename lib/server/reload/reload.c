@@ -45,6 +45,7 @@ pipeline *reload_new(project *proj)
     lii_table_init(&p->from_source.known, &lii_malloc_allocator);
     lii_table_init(&p->from_source.scripts, &lii_malloc_allocator);
     p->from_source.folders = TEXT_SET_EMPTY;
+    p->from_source.copied = TEXT_SET_EMPTY;
     lii_table_init(&p->copies, &lii_malloc_allocator);
     lii_table_init(&p->packages, &lii_malloc_allocator);
     lii_table_init(&p->stale_checks, &lii_malloc_allocator);

@@ -256,16 +256,20 @@ void stale_watch(pipeline *p)
 
 typedef struct newer_search {
     const pipeline *pipeline;
-    const char *extensions;
+    const stale_check *check;
     uint64_t newest_ns;
     char newest[PATH_MAX];
 } newer_search;
 
+/* Keeps the newest file that needs a build. */
 static void consider_source(void *user, const char *path, const struct stat *info)
 {
     newer_search *s = user;
+    int is_copied = s->check->is_of_framework && from_source_is_copied(s->pipeline, path);
 
-    if (sources_time_ns(&info->st_mtim) <= s->newest_ns || !sources_is_source(path, s->extensions))
+    if (sources_time_ns(&info->st_mtim) <= s->newest_ns)
+        return;
+    if (!is_copied && !sources_is_source(path, s->check->extensions))
         return;
     if (from_source_covers(s->pipeline, path))
         return;
@@ -276,7 +280,7 @@ static void consider_source(void *user, const char *path, const struct stat *inf
 /* A file from which functions run needs no build. */
 static void run_check(const pipeline *p, stale_check *check)
 {
-    newer_search s = { .pipeline = p, .extensions = check->extensions };
+    newer_search s = { .pipeline = p, .check = check };
     uint64_t built_ns = sources_find_newest(check->output, NULL, s.newest);
 
     if (built_ns == 0 || built_ns == check->warned_ns)

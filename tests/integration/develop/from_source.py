@@ -166,6 +166,20 @@ def test_a_module_has_dirname_only_if_its_banner_has() -> None:
             assert (result(p, "Without"), result(p, "With")) == (["function", "undefined"], ["function", "string"])
 
 
+def test_a_copied_document_needs_the_command() -> None:
+    functions = "bundled('Mail', 'src/mail.ts', { commandHooks: { ...commandHooks, afterBundling: (from, to) => [`cp ${from}/src/mail.md ${to}`] } })"
+    p = synthesized_project(functions, {"src/mail.ts": returning("require('fs').readFileSync('mail.md', 'utf8')"), "src/mail.md": "one"})
+    with p:
+        assert result(p, "Mail") == "one"
+        p.save("src/mail.md", "two")
+        p.wait("warning: .*/src/mail.md is newer than the template. Run `cdk synth`")
+    p.more += ("--build", SYNTH)
+    with p:
+        assert result(p, "Mail") == "two"
+        p.save("src/mail.md", "three")
+        wait_for_result(p, "Mail", "three")
+
+
 def test_a_cdk_app_in_the_folder_of_a_function() -> None:
     app = CDK_APP + "copied('Python', lambda.Runtime.PYTHON_3_13, '..', { exclude: ['infra', 'node_modules', '.*'] })"
     files = {"app.py": "import os\ndef handler(event, context):\n    return os.environ['STAGE']\n", "infra/app.js": app, "infra/cdk.json": "{}"}
@@ -305,6 +319,7 @@ def main() -> None:
     test_a_cdk_app_in_the_folder_of_a_function()
     test_a_failed_command_holds_back_no_source()
     test_a_module_has_dirname_only_if_its_banner_has()
+    test_a_copied_document_needs_the_command()
     test_cdk_says_why_not()
     test_cdk()
 
