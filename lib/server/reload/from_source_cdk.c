@@ -3,6 +3,7 @@
  * The asset of a NodejsFunction is a bundle, which names its entry. CDK does not record where any other asset has come
  * from, so its source is the one folder of the project that has an equal file for the handler. */
 #include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "server/reload/from_source.h"
@@ -130,12 +131,14 @@ static void use_original(source_search *s, const char *folder)
 
 /* ---- a bundle */
 
-/* The bundle and its source map are no copies. */
+/* Only the name is known, so a copied index.ts or README.md would stand for all others. Scripts have their own rules. */
 static void note_copy(void *names, const char *path, const struct stat *info)
 {
+    const char *name = strrchr(path, '/');
+
     (void)info;
-    if (!sources_has_extension(path, SOURCES_JAVASCRIPT ".map "))
-        set_add(names, strrchr(path, '/'));
+    if (!sources_has_extension(path, SOURCES_ALL ".map ") && strcasecmp(name, "/README.md") != 0)
+        set_add(names, name);
 }
 
 int from_source_is_copied(const pipeline *p, const char *path)

@@ -258,7 +258,7 @@ typedef struct from_source {
     int has_other_bundles; /* a command builds a Node.js function whose files are not known */
     text_set folders;      /* in which those units run */
     /* from_source_cdk.c */
-    text_set copied; /* the names of the files that CDK has put beside a bundle */
+    text_set copied; /* the names of the files that CDK has put beside a bundle, since the start */
     lii_table scripts;
     char scripts_folder[PATH_MAX]; /* "": they are not listed */
 } from_source;

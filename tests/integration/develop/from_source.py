@@ -167,17 +167,24 @@ def test_a_module_has_dirname_only_if_its_banner_has() -> None:
 
 
 def test_a_copied_document_needs_the_command() -> None:
-    functions = "bundled('Mail', 'src/mail.ts', { commandHooks: { ...commandHooks, afterBundling: (from, to) => [`cp ${from}/src/mail.md ${to}`] } })"
-    p = synthesized_project(functions, {"src/mail.ts": returning("require('fs').readFileSync('mail.md', 'utf8')"), "src/mail.md": "one"})
+    """The copies of a script and of a README do not stand for the project's own."""
+    functions = "bundled('Mail', 'src/mail.ts', { commandHooks: { ...commandHooks, afterBundling: (from, to) => [`cp ${from}/texts/* ${to}`] } })"
+    handler = returning("require('fs').readFileSync('mail.md', 'utf8')")
+    p = synthesized_project(functions, {"src/mail.ts": handler, "texts/mail.md": "one", "texts/mail.ts": "", "texts/README.md": ""})
     with p:
         assert result(p, "Mail") == "one"
-        p.save("src/mail.md", "two")
-        p.wait("warning: .*/src/mail.md is newer than the template. Run `cdk synth`")
+        p.save("texts/mail.md", "two")
+        p.wait("warning: .*/texts/mail.md is newer than the template. Run `cdk synth`")
     p.more += ("--build", SYNTH)
     with p:
         assert result(p, "Mail") == "two"
-        p.save("src/mail.md", "three")
-        wait_for_result(p, "Mail", "three")
+        n_runs = count_runs(p)
+        p.save("README.md", "")
+        p.change("src/mail.ts", "'utf8')", "'utf8') + '!'")
+        wait_for_result(p, "Mail", "two!")
+        assert count_runs(p) == n_runs
+        p.save("texts/mail.md", "three")
+        wait_for_result(p, "Mail", "three!")
 
 
 def test_a_cdk_app_in_the_folder_of_a_function() -> None:
