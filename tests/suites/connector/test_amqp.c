@@ -161,13 +161,13 @@ END_TEST
 
 static int is_done(fake_rabbit *r)
 {
-    int i, n = 0;
+    int i, n_open = 0;
 
     pthread_mutex_lock(&r->lock);
     for (i = 0; i < r->n_messages; i++)
-        n += r->messages[i].is_acked;
+        n_open += !r->messages[i].is_acked;
     pthread_mutex_unlock(&r->lock);
-    return n == r->n_messages;
+    return n_open == 0;
 }
 
 static char bodies[200];
