@@ -3,7 +3,17 @@
  * A destination is known to the engine by its target: an ARN (or any URI of yours). Two kinds of target need no
  * registration: arn:…:lambda:…:function:NAME[:QUALIFIER] (the record becomes an event of that function) and
  * arn:…:sqs:REGION:ACCOUNT:NAME of the engine's own region and account (a local queue, local_queue.h). After li_services_add, local topics
- * and event buses (services.h) need none either. */
+ * and event buses (services.h) need none either.
+ *
+ * A record has delivery.attempts attempts. The engine logs a warning when it discards one. By default, the event stays leased while its
+ * record waits for a retry, and a shutdown waits for it too.
+ *
+ * With the setting delivery.queued, as in a job queue (jobs.h), a record whose first attempt fails is stored in the engine's queue. Its event
+ * then ends as succeeded or delivered, and frees its unique key. The same holds for dead letters and for the failure records of event source
+ * mappings. A stored record is as durable as an event, and may arrive twice after a crash. It counts toward limits.queued_events,
+ * limits.queued_bytes and li_metrics.queued_records, but not as an event. If the queue refuses the record, it waits in memory, and its event
+ * stays leased. A shutdown then returns that event to the queue, and its handler may run again.
+ * In a shared queue, any process that has the destination sends the record. If none has done so after an hour, that counts as a failed attempt. */
 #ifndef LAMBDAINVOKE_DESTINATION_H
 #define LAMBDAINVOKE_DESTINATION_H
 
@@ -48,7 +58,8 @@ typedef struct li_record {
 } li_record;
 
 /* Called once for each put that returned LI_OK, from any thread, perhaps before put returns. LI_OK: it took the record.
- * A retryable status (li_status_is_retryable) is tried again after a while; any other ends the delivery. */
+ * After a retryable status (li_status_is_retryable), the record is sent again later. With delivery.queued, it is also sent again after
+ * LI_E_IO, LI_E_TIMEOUT, LI_E_UNKNOWN and LI_E_CLOSED, and if the destination is not registered. Any other status discards the record. */
 typedef void (*li_destination_done)(void *user, li_status status);
 
 /* LI_DESTINATION_REAL_ACCOUNTS (since 0.3): the destination does not get the ARNs of account 000000000000, which therefore stay local. */

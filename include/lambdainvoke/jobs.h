@@ -10,6 +10,9 @@
  *     async.jitter_percent   20
  *     async.max_age_s        LI_UNLIMITED  no job expires
  *     async.throttle_wake    2             a job starts as soon as its limit allows it
+ *     delivery.queued        1             a record for a destination waits in the queue
+ *     delivery.attempts      25            and has as many attempts as a job
+ *     delivery.wait_ms       5000          the first wait, which doubles up to one day
  *     recursion.limit        0             a job may queue its own successor
  *     failed.events          1000000       failed jobs are stored, up to failed.bytes
  *     schedule.missed_once   1             a missed schedule runs once

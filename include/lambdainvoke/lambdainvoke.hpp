@@ -754,7 +754,8 @@ class engine
     }
 
     /* Registers a callable that takes an invocation record as JSON, under a name for on_success and on_failure. If it
-     * throws, the delivery is tried again as the setting delivery.attempts says. It must not call the engine. */
+     * throws, the record is sent again: for ten days after open_jobs and test_jobs, and otherwise twice. It must not
+     * call the engine. */
     template <class Receiver> void destination(std::string_view name, Receiver receiver)
     {
         static const li_destination_ops ops = { sizeof(li_destination_ops),

@@ -33,7 +33,8 @@ typedef struct li_queue_event {
     const char *tail;            /* header.tail_len bytes: { u16 tag, u16 reserved, u32 length, bytes } repeated */
 } li_queue_event;
 
-/* The tags of a tail. A queue stores the tail unchanged, including tags that it does not know. */
+/* The tags of a tail. A queue stores the tail unchanged, including tags that it does not know. The engine uses those from 256 on for
+ * the records that it stores in lanes whose names begin with "$records:" (delivery.queued). */
 enum {
     LI_TAIL_TRACE = 1,
     LI_TAIL_CLIENT_CONTEXT = 2,

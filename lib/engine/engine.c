@@ -186,6 +186,7 @@ static void init_tables(li_engine *engine)
     lii_table_init(&engine->locked.known.handlers, &engine->allocator);
     lii_table_init(&engine->locked.targets.destinations, &engine->allocator);
     lii_table_init(&engine->locked.targets.local_queues, &engine->allocator);
+    lii_table_init(&engine->locked.record_lanes, &engine->allocator);
     lii_keys_init(engine);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator, 0);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator, 0);
@@ -214,6 +215,7 @@ static void destroy(li_engine *engine)
     lii_table_fini(&engine->locked.known.handlers);
     lii_table_fini(&engine->locked.targets.destinations);
     lii_table_fini(&engine->locked.targets.local_queues);
+    lii_undelivered_free(engine);
     lii_keys_free(engine);
     lii_streams_free(engine);
     lii_heap_fini(&engine->locked.timers.heap);
@@ -439,6 +441,7 @@ static void drop_waiting(li_engine *engine)
 
     if (engine->queue_ops.caps & LI_QUEUE_DURABLE)
         return;
+    lii_undelivered_discard_all(engine);
     for (i = 0; i < engine->locked.lanes.n; i++)
         drop_lane(engine, (uint32_t)i, NULL, 0);
 }
@@ -533,6 +536,8 @@ li_status li_engine_free(li_engine *engine)
         return LI_E_FORKED;
     if (lii_inside(engine))
         return LI_E_BUSY;
+    if (!atomic_load(&engine->is_threaded))
+        lii_deliveries_give_back(engine);
     pthread_mutex_lock(&engine->lock);
     busy = engine->locked.timers.stepping > 0 || atomic_load(&engine->external) > 0 || engine->locked.deliveries > 0 || is_busy_locked(engine);
     pthread_mutex_unlock(&engine->lock);

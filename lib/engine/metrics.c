@@ -84,7 +84,10 @@ li_status li_metrics_get(li_engine *engine, const char *name, size_t name_len, l
         else
             status = LI_E_NOT_FOUND;
     } else {
+        li_queue_stats records = lii_undelivered_counts_locked(engine);
+
         add(&m, &engine->locked.sums);
+        m.queued_records = records.pending + records.leased;
         while ((function = lii_function_next_locked(engine, &i)) != NULL) {
             of_function_locked(function, &one);
             add(&m, &one);
@@ -165,6 +168,7 @@ static const struct {
            provisioned_concurrent_executions),
     COLUMN("recursive_invocations_dropped_total", "counter", "RecursiveInvocationsDropped", recursive_invocations_dropped),
     COLUMN("events_parked", "gauge", "Queued events of functions that have no handler", parked),
+    COLUMN("records_queued", "gauge", "Records that wait in the queue because their destination has failed", queued_records),
 #undef COLUMN
 };
 
@@ -318,6 +322,7 @@ static li_status write_text(li_engine *engine, int with_idle, void (*write)(void
     }
     for (c = 0; c < sizeof columns / sizeof columns[0]; c++) {
         if (columns[c].offset == offsetof(li_metrics, claimed_account_concurrency) ||
+            columns[c].offset == offsetof(li_metrics, queued_records) ||
             columns[c].offset == offsetof(li_metrics, unreserved_concurrent_executions))
             continue;            /* of the account alone */
         add_head(&text, "function_", c);

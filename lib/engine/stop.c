@@ -125,6 +125,14 @@ static void prepare_for_exit(li_engine *engine)
         engine->queue_ops.flush(engine->queue);
 }
 
+/* Opens the lock for a moment. */
+static void give_back_locked(li_engine *engine)
+{
+    pthread_mutex_unlock(&engine->lock);
+    lii_deliveries_give_back(engine);
+    pthread_mutex_lock(&engine->lock);
+}
+
 li_status li_engine_drain(li_engine *engine)
 {
     int has_work;
@@ -137,6 +145,7 @@ li_status li_engine_drain(li_engine *engine)
     if (lii_phase(engine) == LII_PHASE_RUNNING) {
         atomic_store(&engine->phase, LII_PHASE_DRAINING);
         lii_lanes_wake_locked(engine);
+        give_back_locked(engine);
     }
     has_work = lii_has_work_locked(engine);
     pthread_mutex_unlock(&engine->lock);
@@ -165,6 +174,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
         pthread_mutex_unlock(&engine->lock);
         return LI_OK;
     }
+    give_back_locked(engine);
     if (is_threaded)
         is_stopped = wait_until_idle_locked(engine, deadline) && lii_workers_end_locked(engine, deadline);
     else

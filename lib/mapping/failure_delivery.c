@@ -1,6 +1,7 @@
 /* failure_delivery.c - sends the failure records of a discarded batch to its on-failure destination, and posts the
  * batch when all have a result. invoke.c calls it. A destination may report its result while the engine is being freed,
- * so the state of a delivery can outlive its batch. */
+ * so the state of a delivery can outlive its batch. With delivery.queued, the engine's queue takes the records that the
+ * destination could not. */
 #include "mapping/poller.h"
 
 #include <stdio.h>
@@ -9,6 +10,7 @@
 typedef struct awaited {
     lii_delivery_state *delivery;
     size_t i; /* in the batch's failure_records */
+    li_record record;
     li_record_attribute key;
 } awaited;
 
@@ -20,6 +22,7 @@ struct lii_delivery_state {
     lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
     char function[sizeof((li_mapping *)0)->info.function];
+    char name[sizeof((li_mapping *)0)->name];
     char uuid[LI_ID_TEXT_SIZE];
     char error[LII_PROBLEM - 16]; /* li_record.error of the first record */
     awaited answers[];
@@ -46,6 +49,7 @@ static lii_delivery_state *delivery_new(lii_polled_batch *batch, size_t n)
     lii_buf_init(&delivery->text, p->allocator);
     snprintf(delivery->target, sizeof delivery->target, "%s", p->mapping->options.on_failure);
     snprintf(delivery->function, sizeof delivery->function, "%s", p->mapping->info.function);
+    memcpy(delivery->name, p->mapping->name, sizeof delivery->name);
     memcpy(delivery->uuid, p->mapping->info.uuid, sizeof delivery->uuid);
     return delivery;
 }
@@ -71,7 +75,7 @@ static void answered(void *user, li_status status)
     is_last = --delivery->n_left == 0;
     if (batch) {
         batch->failure_records[a->i].is_sent = status == LI_OK;
-        if (status != LI_OK)
+        if (status != LI_OK && !lii_undelivered_is_transient(batch->status)) /* a reason to retry takes precedence */
             batch->status = status;
         if (status != LI_OK && a == delivery->answers && delivery->error[0])
             show_error(batch->poller->mapping, delivery->error);
@@ -109,33 +113,34 @@ static void send_record(const lii_polled_batch *batch, awaited *a)
     const lii_poller *p = batch->poller;
     li_slice more = lii_slice(batch->text.data + failure_record->at + failure_record->len, failure_record->more);
     li_status status = batch->status;
-    li_record record;
+    li_record *record = &a->record;
 
-    memset(&record, 0, sizeof record);
-    record.size = sizeof record;
-    record.kind = LI_RECORD_DESTINATION;
-    record.id = batch->id;
-    record.time_ms = li_engine_now_ms(p->engine);
-    record.target = lii_slice(a->delivery->target, LI_Z);
-    record.function_name = lii_slice(p->mapping->name, strcspn(p->mapping->name, ":"));
-    record.function_arn = lii_slice(a->delivery->function, LI_Z);
-    record.mapping = lii_slice(a->delivery->uuid, LI_Z);
-    record.body = lii_slice(batch->text.data + failure_record->at, failure_record->len);
+    record->size = sizeof *record;
+    record->kind = LI_RECORD_DESTINATION;
+    record->id = batch->id;
+    record->time_ms = li_engine_now_ms(p->engine);
+    record->target = lii_slice(a->delivery->target, LI_Z);
+    record->function_name = lii_slice(a->delivery->name, strcspn(a->delivery->name, ":"));
+    record->function_arn = lii_slice(a->delivery->function, LI_Z);
+    record->mapping = lii_slice(a->delivery->uuid, LI_Z);
+    record->body = lii_slice(batch->text.data + failure_record->at, failure_record->len);
     if (a == a->delivery->answers) {
-        record.error = a->delivery->error;
-        record.error_size = sizeof a->delivery->error;
+        record->error = a->delivery->error;
+        record->error_size = sizeof a->delivery->error;
     }
     if (failure_record->has_key) {
         a->key.name = lii_slice("key", 3);
         a->key.type = lii_slice("Binary", 6);
         a->key.value = more;
-        record.attributes = &a->key;
-        record.n_attributes = 1;
+        record->attributes = &a->key;
+        record->n_attributes = 1;
     } else {
-        record.folder = more;
+        record->folder = more;
     }
-    if (batch->target)
-        status = lii_destination_put(batch->target, &record, answered, a);
+    if (batch->refusal != LI_OK)
+        status = lii_undelivered_add(p->engine, record, batch->tries, batch->refusal, answered, a);
+    else if (batch->target)
+        status = lii_destination_put(batch->target, record, answered, a);
     if (status != LI_OK)
         answered(a, status);
 }
@@ -160,7 +165,7 @@ void lii_failure_records_send(lii_polled_batch *batch)
         lii_batch_post(batch);
         return;
     }
-    if (!batch->target)
+    if (!batch->target && batch->refusal == LI_OK)
         batch->target =
             lii_destination_find(batch->poller->engine, batch->poller->mapping->options.on_failure, &batch->status);
     for (i = 0; k < n; i++) {

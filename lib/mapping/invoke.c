@@ -385,6 +385,7 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     b->reason = a->reason;
     b->last_call = a->n == 0 ? b->slot.last_call : LII_LAST_NONE;
     b->tries = 0;
+    b->refusal = LI_OK;
     b->lacks_process = 0;
     b->is_repeated = 0;
     fault = explore_start(b);
@@ -465,14 +466,35 @@ static int explore_duplicate(lii_polled_batch *b)
     return 1;
 }
 
+/* Starts another attempt for failure records that were not taken. Returns 0 if there is to be none. With delivery.queued they go to the
+ * engine's queue, so that their shard does not wait for the destination. They wait here only if the queue refuses them too. */
+static int retry_failure_records(lii_polled_batch *b, uint64_t now_ms)
+{
+    li_engine *engine = b->poller->engine;
+    uint64_t wait_ms = 0;
+
+    if (b->refusal != LI_OK) {
+        b->refusal = LI_OK;
+        wait_ms = lii_undelivered_wait_ms(engine, b->tries);
+    } else if (lii_undelivered_is_on(engine)) {
+        if (!lii_undelivered_is_retried(engine, b->status, !b->target, ++b->tries))
+            return 0;
+        b->refusal = b->status;
+    } else {
+        if (++b->tries >= TRIES_MOST)
+            return 0;
+        wait_ms = b->tries * BACKOFF_MS;
+    }
+    start(b, lii_engine_ns_of_ms(engine, now_ms + wait_ms));
+    return 1;
+}
+
 void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
 {
     const lii_poller *p = b->poller;
 
-    if (b->reason && b->status != LI_OK && ++b->tries < TRIES_MOST) {
-        start(b, lii_engine_ns_of_ms(p->engine, now_ms + b->tries * BACKOFF_MS));
+    if (b->reason && b->status != LI_OK && retry_failure_records(b, now_ms))
         return;
-    }
     if (explore_duplicate(b))
         return;
     set_in_flight(b, 0);

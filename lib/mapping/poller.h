@@ -67,6 +67,7 @@ typedef struct lii_polled_batch {
     lii_delivery_state *delivery; /* NULL: no failure records are being delivered */
     uint32_t attempts;
     uint32_t tries;         /* to deliver the failure records */
+    li_status refusal;      /* not LI_OK: the destination has failed so, and the records now go to the engine's queue */
     int32_t reason;         /* LII_DISCARD_*; 0: it is an invocation */
     int32_t last_call;      /* LII_LAST_* */
     li_status status;       /* of the invocation or the delivery */

@@ -169,19 +169,29 @@ static letter *letter_new(li_trigger *t, li_slice arn)
     return l;
 }
 
+/* With delivery.queued, a letter that its queue cannot take now waits in the engine's queue. */
+static void letter_answered(void *user, li_status status)
+{
+    letter *l = user;
+    int is_retried = status != LI_OK && lii_undelivered_is_on(l->engine) && lii_undelivered_is_retried(l->engine, status, !l->entry, 1);
+
+    if (!is_retried || lii_undelivered_add(l->engine, &l->record, 1, status, letter_taken, l) != LI_OK)
+        letter_taken(l, status);
+}
+
 static void send(letter *l)
 {
     li_status found = LI_OK;
 
     l->entry = lii_destination_find(l->engine, l->target, &found);
-    if (!l->entry || l->body.status != LI_OK || l->texts.status != LI_OK) {
+    if (l->body.status != LI_OK || l->texts.status != LI_OK) {
         letter_taken(l, LI_E_NOT_FOUND);
         return;
     }
     finish_record(l);
-    found = lii_destination_put(l->entry, &l->record, letter_taken, l);
+    found = l->entry ? lii_destination_put(l->entry, &l->record, letter_answered, l) : LI_E_NOT_FOUND;
     if (found != LI_OK)
-        letter_taken(l, found);
+        letter_answered(l, found);
 }
 
 void lii_letter_send(li_trigger *t, const char *option, li_slice body)

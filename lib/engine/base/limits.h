@@ -77,7 +77,8 @@
       "delay before the second delivery attempt; it doubles with each further attempt")                                                   \
     X(destination_backlog, "limits.destination_backlog", 10000, 1, INT64_MAX,                                                             \
       "maximum unacknowledged records per destination; further deliveries are treated as if it were busy")                                \
-    X(deliveries, "limits.deliveries", 100000, 1, INT64_MAX, "maximum number of records being delivered to destinations")                 \
+    X(deliveries, "limits.deliveries", 100000, 1, INT64_MAX,                                                                            \
+      "maximum number of records being delivered to destinations; more are discarded, or wait in the queue with delivery.queued")         \
     X(destination_bytes, "limits.destination_bytes", 1048576, 1024, INT32_MAX,                                                            \
       "maximum size of an invocation record; larger records omit the payloads")                                                           \
     X(bus_source, "destination.bus_source", 0, 0, 1, "1: records on an event bus have the source aws.lambda, not lambda")                 \
@@ -100,7 +101,9 @@
     X(journal_lines, "journal.lines", 1024, 0, 10000000, "number of journal lines kept in memory; 0: none")                               \
     X(journal_steps, "journal.steps", 0, 0, 1, "1: the in-memory journal also keeps step lines")                                        \
     X(idle_tenants, "env.idle_tenants", 100, 0, 1000000,                                                                                  \
-      "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")
+      "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")          \
+    X(delivery_queued, "delivery.queued", 0, 0, 1,                                                                                        \
+      "1: a record that a destination cannot take waits in the queue for its next attempt, at most a day, and its event ends; I/O errors and timeouts are retried too")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

@@ -23,6 +23,12 @@ uint64_t lii_deadlines_due_locked(li_engine *engine);
 void lii_timers_run_locked(li_engine *engine);
 void lii_deadlines_run_locked(li_engine *engine);
 
+/* Walks over the timers that are set, in no order. Returns NULL after the last. */
+static inline lii_timer *lii_timers_next_locked(li_engine *engine, lii_heap_cursor *at)
+{
+    return (lii_timer *)(void *)lii_heap_next(&engine->locked.timers.heap, at);
+}
+
 /* Let this worker sleep until a timer is due or there is other work. */
 void lii_timers_sleep_locked(li_engine *engine);
 /* A worker calls this before it turns to other things. It wakes an idle worker, unless one will wake in time for the next timer. */

@@ -1,5 +1,8 @@
-/* delivery.c - the end of an event: outcome recorded, record to its destination, dead letter to its queue, and only then
- * the event leaves the queue. Each target is tried on its own; a slow one holds nobody but its own event. */
+/* delivery.c - ends an event: stores its outcome, sends its record to the destination and its dead letter to the dead-letter
+ * queue, and only then removes it from the queue. attempt.c calls it. A slow target delays only its own event.
+ *
+ * With delivery.queued, a record that its target cannot take now goes to undelivered.c, and the event ends. Otherwise, or if the
+ * queue refuses the record, the event stays leased and the record waits here. */
 #include <stdio.h>
 
 #include "base/backoff.h"
@@ -22,8 +25,13 @@ typedef struct lii_delivery {
     uint64_t time_ms;
     int stage;
     int is_resolving;            /* the outcome is on its way to the disk */
-    int tries;
-    int taken;                   /* a target took it */
+    int tries;                   /* failed attempts at this stage */
+    int is_missing;              /* this process does not have the target */
+    int is_queueing;             /* the record is to be added to the queue, or is being added */
+    int is_held;                 /* engine.lock: the queue has refused the record, which waits for the timer */
+    li_status refusal;           /* of the last failed attempt */
+    struct lii_delivery *next;   /* in lii_deliveries_give_back */
+    int taken;                   /* a target or the queue took it */
     int was_asked;               /* there was a target */
     int is_in_flight;            /* counted in the entry's backlog */
     int in_put;                  /* engine.lock */
@@ -31,6 +39,7 @@ typedef struct lii_delivery {
     int was_slow;                /* this try has waited for the fault plan already */
     li_status reply;
     lii_target_entry *entry;     /* while a put is out */
+    li_record sent;              /* a target or the queue borrows it until it responds */
     char targets[2][520];
     char arn[400];
     char id[LI_ID_TEXT_SIZE];
@@ -44,22 +53,29 @@ static int is_success(const lii_ending *e)
     return e->condition == LI_CONDITION_SUCCESS;
 }
 
-static void failure_metric(lii_delivery *d)
+void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts, uint32_t n_attempts,
+                          const char *why)
 {
-    li_function *function = d->ending.lane->function;
-    int dead_letter = d->stage == STAGE_DEAD_LETTER;
+    int is_dead_letter = record->kind == LI_RECORD_DEAD_LETTER;
+    const char *what = record->is_success ? "success record" : "failure record";
+    char id[LI_ID_TEXT_SIZE];
+    li_function *function;
 
-    pthread_mutex_lock(&d->engine->lock);
-    if (dead_letter)
+    pthread_mutex_lock(&engine->lock);
+    function = lii_function_lookup_locked(engine, record->function_name.ptr, record->function_name.len);
+    if (function && is_dead_letter)
         function->locked.sums.dead_letter_errors++;
-    else
+    else if (function)
         function->locked.sums.destination_delivery_failures++;
-    pthread_mutex_unlock(&d->engine->lock);
-    if (d->engine->metrics_ops.sample)
-        lii_measure(d->engine, dead_letter ? "DeadLetterErrors" : "DestinationDeliveryFailures", function->name,
-                    d->ending.lane->name, NULL, 1, li_engine_now_ms(d->engine));
-    lii_journal(d->engine, LI_STEP_DELIVERY_FAILED, &d->ending.header.id, d->ending.lane->name, d->ending.header.starts,
-                dead_letter ? "dead-letter" : "destination");
+    pthread_mutex_unlock(&engine->lock);
+    if (function && engine->metrics_ops.sample)
+        lii_measure(engine, is_dead_letter ? "DeadLetterErrors" : "DestinationDeliveryFailures", function->name, lane, NULL, 1,
+                    li_engine_now_ms(engine));
+    lii_journal(engine, LI_STEP_DELIVERY_FAILED, &record->id, lane, starts, is_dead_letter ? "dead-letter" : "destination");
+    li_id_format(&record->id, id);
+    lii_log(engine->logger, LI_LOG_WARN, "%s %s: discarded the %s for %.*s after %u %s: %s", lane, id,
+            is_dead_letter ? "dead letter" : what, LII_TEXT(record->target), (unsigned)n_attempts,
+            n_attempts == 1 ? "attempt" : "attempts", why);
 }
 
 static void delivery_free(lii_delivery *d)
@@ -125,6 +141,12 @@ static void fill_record(lii_delivery *d, li_record *r)
     }
 }
 
+static void discard_record(lii_delivery *d, const char *why)
+{
+    fill_record(d, &d->sent);
+    lii_record_discarded(d->engine, &d->sent, d->ending.lane->name, d->ending.header.starts, (uint32_t)d->tries, why);
+}
+
 static void delivery_done(void *user, li_status status)
 {
     lii_delivery *d = user;
@@ -171,7 +193,7 @@ static int faulted(lii_delivery *d, li_status *status, int *replied)
     uint64_t delay_ns;
     li_status set = LI_OK;
 
-    *status = lii_fault_delivers(d->ending.lane, d->targets[d->stage], &d->ending.header.id, &delay_ns);
+    *status = lii_fault_delivers(engine, d->ending.lane->function->name, d->targets[d->stage], &d->ending.header.id, &delay_ns);
     *replied = *status != LI_OK;
     if (*replied || delay_ns == 0)
         return *replied;
@@ -182,60 +204,63 @@ static int faulted(lii_delivery *d, li_status *status, int *replied)
     return set == LI_OK;
 }
 
-/* A destination that does not answer fills its own backlog, and then is refused at once: nobody else waits for it (REL-64). */
-static int has_room(lii_delivery *d)
+int lii_destination_enter(li_engine *engine, lii_target_entry *entry)
 {
-    uint64_t limit = (uint64_t)LII_CONFIG(d->engine, destination_backlog);
-
-    d->is_in_flight = atomic_fetch_add(&d->entry->in_flight, 1) < limit;
-    if (!d->is_in_flight)
-        atomic_fetch_sub(&d->entry->in_flight, 1);
-    return d->is_in_flight;
+    if (atomic_fetch_add(&entry->in_flight, 1) < (uint64_t)LII_CONFIG(engine, destination_backlog))
+        return 1;
+    atomic_fetch_sub(&entry->in_flight, 1);
+    return 0;
 }
 
-/* The destination has answered, or was not asked. */
+void lii_destination_leave(lii_target_entry *entry, li_status status)
+{
+    atomic_fetch_sub(&entry->in_flight, 1);
+    atomic_fetch_add(status == LI_OK ? &entry->taken : &entry->refused, 1);
+    if (status == LI_OK)
+        atomic_store(&entry->failures, 0);
+    else
+        atomic_fetch_add(&entry->failures, 1);
+}
+
+/* With delivery.queued, a new record over limits.deliveries goes to the queue instead of being discarded. */
+static int is_over_limit(lii_delivery *d)
+{
+    li_engine *engine = d->engine;
+    int is_over;
+
+    if (d->tries > 0 || !lii_undelivered_is_on(engine))
+        return 0;
+    pthread_mutex_lock(&engine->lock);
+    is_over = (int64_t)engine->locked.deliveries > LII_CONFIG(engine, deliveries);
+    pthread_mutex_unlock(&engine->lock);
+    return is_over;
+}
+
+/* Releases the destination, which has responded or was not asked. */
 static void let_go(lii_delivery *d, li_status status)
 {
     if (!d->entry)
         return;
-    if (d->is_in_flight) {
-        atomic_fetch_sub(&d->entry->in_flight, 1);
-        atomic_fetch_add(status == LI_OK ? &d->entry->taken : &d->entry->refused, 1);
-        if (status == LI_OK)
-            atomic_store(&d->entry->failures, 0);
-        else
-            atomic_fetch_add(&d->entry->failures, 1);
-    }
+    if (d->is_in_flight)
+        lii_destination_leave(d->entry, status);
     d->is_in_flight = 0;
     lii_destination_release(d->engine, d->entry);
     d->entry = NULL;
 }
 
-/* One try of the present stage. 1: *status is its answer; 0: that comes later. */
-static int put_once(lii_delivery *d, li_status *status)
+/* Hands the record to the queue if is_queueing is set, and otherwise to d->entry. Returns as put_once does. */
+static int hand_over(lii_delivery *d, li_status *status)
 {
     li_engine *engine = d->engine;
-    li_record record;
     int replied;
 
-    if (lii_fault_armed(engine, LII_FAULTS_DELIVERY) && !d->was_slow && faulted(d, status, &replied))
-        return replied;
-    d->was_slow = 0;
-    lii_journal(engine, LI_STEP_DELIVERING, &d->ending.header.id, d->ending.lane->name, d->ending.header.starts,
-                d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination");
-    lii_history_step(engine, LI_STEP_DELIVERING, &d->ending.header.id, d->ending.lane->name,
-                     d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination", d->targets[d->stage]);
-    d->entry = lii_destination_find(engine, d->targets[d->stage], status);
-    if (!d->entry)
-        return 1;
-    if (!has_room(d)) {
-        *status = LI_E_FULL;
-        return 1;
-    }
-    fill_record(d, &record);
+    fill_record(d, &d->sent);
     d->has_reply = 0;
     d->in_put = 1;
-    *status = d->entry->ops.put(d->entry->self, &record, delivery_done, d, NULL);
+    if (d->is_queueing)
+        *status = lii_undelivered_add(engine, &d->sent, (uint32_t)d->tries, d->refusal, delivery_done, d);
+    else
+        *status = d->entry->ops.put(d->entry->self, &d->sent, delivery_done, d, NULL);
     if (*status != LI_OK)
         return 1;
     pthread_mutex_lock(&engine->lock);
@@ -246,31 +271,112 @@ static int put_once(lii_delivery *d, li_status *status)
     return replied;
 }
 
-/* After an answer: the next try (1: later, by timer), or the next stage (0). */
+/* Makes one attempt at the current stage. Returns 1 if *status is its result, and 0 if the result comes later. */
+static int put_once(lii_delivery *d, li_status *status)
+{
+    li_engine *engine = d->engine;
+    int replied;
+
+    if (d->is_queueing)
+        return hand_over(d, status);
+    d->is_missing = 0;
+    if (!d->was_slow && faulted(d, status, &replied))
+        return replied;
+    d->was_slow = 0;
+    lii_journal(engine, LI_STEP_DELIVERING, &d->ending.header.id, d->ending.lane->name, d->ending.header.starts,
+                d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination");
+    lii_history_step(engine, LI_STEP_DELIVERING, &d->ending.header.id, d->ending.lane->name,
+                     d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination", d->targets[d->stage]);
+    d->entry = lii_destination_find(engine, d->targets[d->stage], status);
+    d->is_missing = d->entry == NULL;
+    if (d->is_missing)
+        return 1;
+    d->is_in_flight = !is_over_limit(d) && lii_destination_enter(engine, d->entry);
+    if (!d->is_in_flight) {
+        *status = LI_E_FULL;
+        return 1;
+    }
+    return hand_over(d, status);
+}
+
+/* Ends a held delivery by returning its event to the queue. A durable queue has the outcome, so the next process only sends the
+ * record. */
+static void give_back(lii_delivery *d)
+{
+    enum { RERUN_MS = 60000 };
+    li_engine *engine = d->engine;
+    uint64_t due_ms = lii_engine_steady_ms(engine);
+
+    if (!(engine->queue_ops.caps & LI_QUEUE_DURABLE))
+        due_ms += RERUN_MS;      /* or a draining engine would run the handler again at once */
+    lii_log(engine->logger, LI_LOG_WARN, "%s %s: neither %s nor the queue has taken the record, so the event stays in the queue",
+            d->ending.lane->name, d->id, d->targets[d->stage]);
+    lii_attempt_later(d->ending.lane, d->ending.token, &d->ending.header, due_ms);
+    delivery_free(d);
+}
+
+/* The queue has refused the record too. It waits in memory for its next attempt, unless that would delay a shutdown. */
+static void hold(lii_delivery *d)
+{
+    li_engine *engine = d->engine;
+    uint64_t wait_ns = lii_undelivered_wait_ms(engine, (uint32_t)d->tries) * LI_MS_NS;
+    int is_held;
+
+    d->is_queueing = 0;
+    pthread_mutex_lock(&engine->lock);
+    is_held = lii_phase(engine) == LII_PHASE_RUNNING;
+    d->is_held = is_held;
+    if (is_held)
+        lii_timer_set_locked(engine, &d->timer, lii_now_ns(engine) + wait_ns);    /* it is promised, so this cannot fail */
+    pthread_mutex_unlock(&engine->lock);
+    if (!is_held)
+        give_back(d);
+}
+
+/* Sets the timer for another attempt, as an engine without delivery.queued does. Returns 0 if there is to be none. */
+static int retry_in_memory(lii_delivery *d)
+{
+    li_engine *engine = d->engine;
+    uint64_t wait_ms = (uint64_t)LII_CONFIG(engine, delivery_wait_ms);
+
+    if (!li_status_is_retryable(d->refusal) || d->tries >= LII_CONFIG(engine, delivery_attempts))
+        return 0;
+    wait_ms = lii_backoff(wait_ms, wait_ms << 20, (uint64_t)d->tries - 1);
+    return lii_timer_set(engine, &d->timer, lii_now_ns(engine) + wait_ms * LI_MS_NS) == LI_OK;
+}
+
+static void next_stage(lii_delivery *d)
+{
+    d->stage++;
+    d->tries = 0;
+    d->is_queueing = 0;
+}
+
+/* Handles the result of put_once. Returns 0 if the delivery goes on at once. After 1, the caller must not touch it. */
 static int next_try(lii_delivery *d, li_status status)
 {
     li_engine *engine = d->engine;
-    uint64_t wait_ms;
-    li_status set;
 
     let_go(d, status);
     if (status == LI_OK) {
         d->taken = 1;
-    } else if (li_status_is_retryable(status) && d->tries + 1 < LII_CONFIG(engine, delivery_attempts)) {
-        wait_ms = (uint64_t)LII_CONFIG(engine, delivery_wait_ms);
-        wait_ms = lii_backoff(wait_ms, wait_ms << 20, (uint64_t)d->tries);
-        d->tries++;
-        pthread_mutex_lock(&engine->lock);
-        set = lii_timer_set_locked(engine, &d->timer, lii_now_ns(engine) + wait_ms * LI_MS_NS);
-        pthread_mutex_unlock(&engine->lock);
-        if (set == LI_OK)
-            return 1;
-        failure_metric(d);
-    } else {
-        failure_metric(d);
+        next_stage(d);
+        return 0;
     }
-    d->stage++;
-    d->tries = 0;
+    if (d->is_queueing) {
+        hold(d);
+        return 1;
+    }
+    d->tries++;
+    d->refusal = status;
+    if (lii_undelivered_is_on(engine))
+        d->is_queueing = lii_undelivered_is_retried(engine, status, d->is_missing, (uint32_t)d->tries);
+    else if (retry_in_memory(d))
+        return 1;
+    if (d->is_queueing)
+        return 0;
+    discard_record(d, li_strerror(status));
+    next_stage(d);
     return 0;
 }
 
@@ -300,12 +406,36 @@ static void delivery_run(lii_timer *timer)
     pthread_mutex_lock(&d->engine->lock);
     replied = d->has_reply;
     d->has_reply = 0;
+    d->is_held = 0;
     pthread_mutex_unlock(&d->engine->lock);
     if (replied && d->is_resolving)
         d->is_resolving = 0;     /* written, or as good as it gets: a crash from here on may run the handler again */
-    else if (replied && d->entry && next_try(d, d->reply))
+    else if (replied && (d->entry || d->is_queueing) && next_try(d, d->reply))
         return;
     delivery_go(d);
+}
+
+void lii_deliveries_give_back(li_engine *engine)
+{
+    lii_heap_cursor at = { 0, NULL };
+    lii_delivery *first = NULL, *d;
+    lii_timer *timer;
+
+    pthread_mutex_lock(&engine->lock);
+    while (engine->locked.deliveries > 0 && (timer = lii_timers_next_locked(engine, &at)) != NULL) {
+        d = timer->run == delivery_run ? timer->user : NULL;
+        if (d && d->is_held) {
+            d->next = first;
+            first = d;
+        }
+    }
+    for (d = first; d; d = d->next)
+        lii_timer_release_locked(engine, &d->timer);
+    pthread_mutex_unlock(&engine->lock);
+    while ((d = first) != NULL) {
+        first = d->next;
+        give_back(d);
+    }
 }
 
 /* 1: something is to be told of this end. */
@@ -353,14 +483,16 @@ static void finish_alone(li_engine *engine, const lii_ending *e, int is_raw)
     lii_buf_fini(&record);
 }
 
-/* One with its place in limits and heap; the record is still to be filled. NULL: no memory, or too many on their way. */
+/* Creates a delivery without its record. Returns NULL if memory runs out, or at limits.deliveries unless delivery.queued is set. */
 static lii_delivery *delivery_new(li_engine *engine, const lii_ending *e, li_status *status)
 {
     li_slice trace = e->trace;
     lii_delivery *d = NULL;
+    int has_room;
 
     pthread_mutex_lock(&engine->lock);
-    *status = (int64_t)engine->locked.deliveries < LII_CONFIG(engine, deliveries) ? LI_E_NOMEM : LI_E_FULL;
+    has_room = lii_undelivered_is_on(engine) || (int64_t)engine->locked.deliveries < LII_CONFIG(engine, deliveries);
+    *status = has_room ? LI_E_NOMEM : LI_E_FULL;
     if (*status != LI_E_FULL)
         d = lii_zalloc(&engine->allocator, sizeof *d);
     if (d && lii_timer_promise_locked(engine, &d->timer) != LI_OK) {
@@ -399,16 +531,17 @@ static li_status fill_body(lii_delivery *d, const li_lease *resolved, int is_raw
     return lii_record_make(d->engine, &d->ending, d->time_ms, record_count(&d->ending), is_raw, &d->record);
 }
 
-/* Too many on their way, or a record too large to be made: said, counted, not hidden. */
-static void finish_lost(li_engine *engine, const lii_ending *e, int stage)
+/* Ends an event whose record is not sent at all, because limits.deliveries is reached or the record is too large. */
+static void finish_lost(li_engine *engine, const lii_ending *e, const char *on_result, const char *dead_letter, li_status status)
 {
     lii_delivery lost;
 
     memset(&lost, 0, sizeof lost);
     lost.engine = engine;
     lost.ending = *e;
-    lost.stage = stage;
-    failure_metric(&lost);
+    lost.stage = on_result[0] ? STAGE_DESTINATION : STAGE_DEAD_LETTER;
+    snprintf(lost.targets[lost.stage], sizeof lost.targets[0], "%s", on_result[0] ? on_result : dead_letter);
+    discard_record(&lost, status == LI_E_FULL ? "limits.deliveries is reached" : li_strerror(status));
     lii_outcome_final(engine, e, is_success(e) ? LI_EVENT_SUCCEEDED : LI_EVENT_DROPPED,
                       is_success(e) ? LI_DROP_NONE : LI_DROP_DESTINATION_FAILED, NULL, 0);
 }
@@ -447,7 +580,7 @@ static void finish(li_engine *engine, const lii_ending *e, const li_lease *resol
         if (status == LI_E_NOMEM)
             lii_postponed_add(e);
         else
-            finish_lost(engine, e, on_result[0] ? STAGE_DESTINATION : STAGE_DEAD_LETTER);
+            finish_lost(engine, e, on_result, dead_letter, status);
         return;
     }
     memcpy(d->targets[STAGE_DESTINATION], on_result, sizeof on_result);
@@ -534,12 +667,12 @@ void lii_delivery_begin_again(lii_lane *lane, const li_lease *lease)
     finish(lane->engine, &ending, lease);
 }
 
-li_status lii_fault_delivers(const lii_lane *lane, const char *target, const li_id *id, uint64_t *delay_ns)
+li_status lii_fault_delivers(li_engine *engine, const char *function, const char *target, const li_id *id, uint64_t *delay_ns)
 {
     lii_fault fault;
 
     *delay_ns = 0;
-    if (!lii_fault_ask(lane->engine, LII_FAULTS_DELIVERY, lane->function->name, target, id, 0, &fault))
+    if (!lii_fault_armed(engine, LII_FAULTS_DELIVERY) || !lii_fault_ask(engine, LII_FAULTS_DELIVERY, function, target, id, 0, &fault))
         return LI_OK;
     if (fault.what == LII_DO_DESTINATION_DOWN)
         return fault.status;

@@ -7,6 +7,7 @@
  *   lane.c       when slots are free, lease as many events as can start
  *   attempt.c    run one; lii_attempt_done asks retry.c: lii_attempt_later puts it back, lii_attempt_end ends it
  *   delivery.c   lii_delivery_begin hands the record to a destination or the dead-letter queue, and tries again if it must
+ *                (with delivery.queued, undelivered.c does that, and the event ends meanwhile)
  *   outcome.c    lii_outcome_final writes the last state, counts it, and lets the event leave the queue (lii_queue_ack)
  *
  * Lanes are guarded by engine.lock, except what is atomic. While an event is leased its worker alone acts for it. Outcomes have a
@@ -253,7 +254,26 @@ li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uin
                           lii_buf *out);
 void lii_record_error_message(const lii_ending *ending, char *out, size_t out_size);
 /* A try of a target, as the fault plan has it: LI_OK, or its answer; *delay_ns says how much later it comes. */
-li_status lii_fault_delivers(const lii_lane *lane, const char *target, const li_id *id, uint64_t *delay_ns);
+li_status lii_fault_delivers(li_engine *engine, const char *function, const char *target, const li_id *id, uint64_t *delay_ns);
+/* Counts, journals and logs that a record is lost. lane and starts describe its event, for the journal. */
+void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts, uint32_t n_attempts,
+                          const char *why);
+/* Count a put in the destination's backlog, and its result. The first returns 0 if the backlog is full (REL-64). */
+int lii_destination_enter(li_engine *engine, lii_target_entry *entry);
+void lii_destination_leave(lii_target_entry *entry, li_status status);
+/* Returns the events whose records the queue has refused to it, so that a shutdown does not wait for their retries. */
+void lii_deliveries_give_back(li_engine *engine);
+
+/* ---- undelivered.c: records that wait in the queue. extend.h has the functions that add them */
+
+int lii_undelivered_is_lane(const char *name);
+li_status lii_undelivered_recover(li_engine *engine, const char *name, li_error *err); /* the queue has a lane of this name */
+void lii_undelivered_wake_locked(li_engine *engine, uint32_t lane);                    /* ignores the lanes of events */
+void lii_undelivered_wake_all_locked(li_engine *engine);
+li_queue_stats lii_undelivered_counts_locked(li_engine *engine);                       /* sets only pending and leased */
+li_queue_stats lii_events_in_queue(li_engine *engine);                                 /* the queue's counts without these */
+void lii_undelivered_discard_all(li_engine *engine);                                   /* while the engine is being freed */
+void lii_undelivered_free(li_engine *engine);
 
 /* ---- failed.c: events that have failed for good, in the store */
 

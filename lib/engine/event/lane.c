@@ -154,6 +154,7 @@ LII_COLD void lii_lanes_wake_locked(li_engine *engine)
         lane->is_stopped = 0;
         lii_lane_arm_locked(lane, lii_now_ns(engine));
     }
+    lii_undelivered_wake_all_locked(engine);
 }
 
 /* What can be done with the lane now, and how many events at once. */

@@ -602,9 +602,7 @@ LII_COLD li_status li_event_count(li_engine *engine, li_event_counts *counts)
 
     if (lii_is_forked(engine))
         return LI_E_FORKED;
-    memset(&stats, 0, sizeof stats);
-    stats.size = sizeof stats;
-    engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
+    stats = lii_events_in_queue(engine);
     c.accepted = atomic_load(&engine->outcomes.accepted);
     c.succeeded = atomic_load(&engine->outcomes.succeeded);
     c.delivered = atomic_load(&engine->outcomes.delivered);

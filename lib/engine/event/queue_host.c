@@ -20,6 +20,8 @@ static void queue_wake(void *user, uint32_t number)
     pthread_mutex_lock(&engine->lock);
     if (number < engine->locked.lanes.n && engine->locked.lanes.by_number[number])
         lii_lane_arm_locked(engine->locked.lanes.by_number[number], lii_now_ns(engine));
+    else
+        lii_undelivered_wake_locked(engine, number);
     pthread_mutex_unlock(&engine->lock);
 }
 

@@ -291,6 +291,8 @@ static li_status recover_lane(li_engine *engine, const char *name, li_error *err
     li_status status = LI_OK;
     uint64_t due_ms;
 
+    if (lii_undelivered_is_lane(name))
+        return lii_undelivered_recover(engine, name, err);
     if (plain.len > 64 || !lii_name_is_plain(plain) || strlen(name) - plain.len > 129)
         return LI_OK;
     pthread_mutex_lock(&engine->lock);
@@ -327,7 +329,6 @@ li_status lii_queue_recover(li_engine *engine, li_error *err)
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
     if (stats.pending == 0)
         return LI_OK;
-    lii_outcome_counted(engine, LI_EVENT_WAITING, stats.pending);
     lii_buf_init(&names.text, &engine->allocator);
     engine->queue_ops.lanes(engine->queue, note_lane, &names);
     if (names.text.status != LI_OK)
@@ -335,5 +336,6 @@ li_status lii_queue_recover(li_engine *engine, li_error *err)
     for (at = 0; status == LI_OK && at < names.text.len; at += strlen(names.text.data + at) + 1)
         status = recover_lane(engine, names.text.data + at, err);
     lii_buf_fini(&names.text);
+    lii_outcome_counted(engine, LI_EVENT_WAITING, lii_events_in_queue(engine).pending);
     return status;
 }

@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "support/job_cases.h"
+#include "support/record_cases.h"
 
 START_TEST(test_without_a_limit_an_event_is_retried_until_it_succeeds)
 {
@@ -356,6 +357,46 @@ START_TEST(test_a_failed_event_that_cannot_be_stored_stays_in_the_queue)
 }
 END_TEST
 
+START_TEST(test_an_engine_with_lambdas_defaults_warns_when_it_discards_a_record)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    MUST(li_engine_free(w.engine));
+    options.clock = w.clock;
+    options.logger = &warnings_logger;
+    MUST(li_engine_new(&w.engine, &options, &why));
+    add_function(w.engine, "scripted", scripted, &w.script);
+    add_ledger();
+    configure(&w, "scripted", 0, -1, LEDGER, LEDGER);
+    ledger.status = LI_E_BUSY;
+    submit("scripted", "{}", NULL);
+    advance_s(&w, 3);
+    check_contains(warnings, "discarded the success record for " LEDGER " after 3 attempts: busy");
+    ledger.status = LI_E_IO;
+    w.script.fail_times = -1;
+    submit("scripted", "{}", NULL);
+    advance_s(&w, DAY_S);
+    check_contains(warnings, "discarded the failure record for " LEDGER " after 1 attempt: input/output error");
+    ck_assert_int_eq(ledger.n_calls, 4);
+    ledger.status = LI_E_BUSY;
+    MUST(li_config_set(w.engine, "limits.deliveries", 1, &why));
+    submit("scripted", "{}", NULL);
+    submit("scripted", "{}", NULL);
+    advance_s(&w, 3);
+    check_contains(warnings, "after 0 attempts: limits.deliveries is reached");
+}
+END_TEST
+
+START_TEST(test_freeing_a_queue_in_memory_warns_of_its_records)
+{
+    begin_outage(LI_E_BUSY);
+    submit("scripted", "{}", NULL);
+    advance_s(&w, 1);
+    reopen_job_queue();
+    check_contains(warnings, "discarded the success record for " LEDGER " after 1 attempt: the engine was freed");
+}
+END_TEST
+
 Suite *suite_jobs(void)
 {
     Suite *suite = suite_create("jobs");
@@ -364,6 +405,9 @@ Suite *suite_jobs(void)
     tcase_add_checked_fixture(tcase, set_up_jobs, tear_down_jobs);
     tcase_set_timeout(tcase, 60);
     add_job_cases(tcase);
+    add_record_cases(tcase);
+    tcase_add_test(tcase, test_an_engine_with_lambdas_defaults_warns_when_it_discards_a_record);
+    tcase_add_test(tcase, test_freeing_a_queue_in_memory_warns_of_its_records);
     tcase_add_test(tcase, test_without_a_limit_an_event_is_retried_until_it_succeeds);
     tcase_add_test(tcase, test_the_maximum_age_ends_retries_before_their_number_does);
     tcase_add_test(tcase, test_a_maximum_age_may_be_shorter_than_a_minute);

@@ -4,6 +4,7 @@
 #include <lambdainvoke/postgres.h>
 
 #include "support/postgres.h"
+#include "support/record_cases.h"
 
 static pg_server server;
 
@@ -72,6 +73,23 @@ START_TEST(test_an_attempt_that_ends_clears_the_lost_starts_also_after_255_start
 }
 END_TEST
 
+START_TEST(test_a_process_without_the_destination_leaves_a_record_to_others)
+{
+    begin_outage(LI_E_BUSY);
+    submit("scripted", "{}", NULL);
+    advance_s(&w, 1);
+    reopen_job_queue();
+    MUST(li_destination_remove(w.engine, LEDGER, LI_Z));
+    advance_s(&w, MINUTE_S);
+    check_contains(warnings, "this process has no destination " LEDGER);
+    ck_assert_str_eq(pg_ask(&server, "SELECT throttles FROM lambdainvoke.event"), "1");
+    ledger.status = LI_OK;
+    reopen_job_queue();
+    advance_s(&w, 1);
+    ck_assert_int_eq(ledger.n_received, 1);
+}
+END_TEST
+
 static li_status count_line(void *n, const char *text, size_t text_len)
 {
     (void)text;
@@ -111,6 +129,8 @@ Suite *suite_postgres_jobs(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down_jobs);
     tcase_set_timeout(tcase, 60);
     add_job_cases(tcase);
+    add_record_cases(tcase);
+    tcase_add_test(tcase, test_a_process_without_the_destination_leaves_a_record_to_others);
     tcase_add_test(tcase, test_a_unique_key_is_shared_by_engines_and_freed_by_the_one_that_ends_its_event);
     tcase_add_test(tcase, test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_time);
     tcase_add_test(tcase, test_an_attempt_that_ends_clears_the_lost_starts_also_after_255_starts);

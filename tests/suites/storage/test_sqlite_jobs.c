@@ -1,7 +1,13 @@
 /* test_sqlite_jobs.c - the cases of job_cases.h with the queue and the store in an SQLite file. */
 #include "support/job_cases.h"
 
+#include <stdatomic.h>
+#include <unistd.h>
+
+#include <lambdainvoke/sources.h>
+
 #include "support/place.h"
+#include "support/record_cases.h"
 
 static void open_sqlite(li_engine_options *options)
 {
@@ -21,6 +27,112 @@ static void tear_down(void)
     tear_down_place();
 }
 
+START_TEST(test_the_failure_record_of_a_mapping_waits_without_blocking_its_shard)
+{
+    li_local_stream_options stream_options = LI_LOCAL_STREAM_OPTIONS_INIT;
+    li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
+    li_local_stream *stream;
+
+    begin_outage(LI_E_TIMEOUT);
+    stream_options.name = li_z("orders");
+    MUST(li_local_stream_new(w.engine, &stream_options, &stream, &why));
+    mapping.source_arn = li_z(li_local_stream_get_arn(stream));
+    mapping.function = li_z("scripted");
+    mapping.position = LI_POSITION_TRIM_HORIZON;
+    mapping.batch_size = 1;
+    mapping.max_attempts = 1;
+    mapping.on_failure = li_z(LEDGER);
+    MUST(li_mapping_create(w.engine, &mapping, NULL, &why));
+    w.script.fail_times = 1;
+    MUST(li_local_stream_put(stream, "k", LI_Z, "1", 1, NULL));
+    MUST(li_local_stream_put(stream, "k", LI_Z, "2", 1, NULL));
+    advance_s(&w, 2);
+    ck_assert_int_eq(w.script.runs, 2);
+    check_that_the_record_arrives();
+}
+END_TEST
+
+/* ---- with threads and the real clock */
+
+static atomic_int n_refused;
+static atomic_int n_blocked;
+static atomic_int is_blocking;
+
+static li_status refuse_or_block(void *user, const li_record *record)
+{
+    (void)user;
+    (void)record;
+    if (atomic_load(&is_blocking))
+        atomic_fetch_add(&n_blocked, 1);
+    while (atomic_load(&is_blocking))
+        usleep(1000);
+    atomic_fetch_add(&n_refused, 1);
+    return LI_E_TIMEOUT;
+}
+
+static void open_in_real_time(void)
+{
+    MUST(li_engine_free(w.engine));
+    MUST(li_jobs_open(&w.engine, li_part_sqlite(), file_of(1, ""), NULL, NULL, &why));
+    MUST(li_jobs_register(w.engine, "scripted", scripted, &w.script, &why));
+}
+
+static void start_with_outage(int n_jobs)
+{
+    li_destination down;
+
+    MUST(li_destination_callback_new(refuse_or_block, NULL, &down));
+    MUST(li_destination_add(w.engine, LEDGER, LI_Z, &down, &why));
+    MUST(li_jobs_register(w.engine, "echo", echo, NULL, &why));
+    configure(&w, "echo", -1, -1, LEDGER, NULL);
+    for (int i = 0; i < n_jobs; i++)
+        submit("echo", "{}", NULL);
+    MUST(li_engine_start(w.engine, 2, &why));
+    while (atomic_load(&n_refused) < n_jobs)
+        usleep(1000);
+}
+
+/* In the second round, the queue has no room for the record. */
+START_TEST(test_a_shutdown_during_an_outage_neither_waits_nor_loses_the_record)
+{
+    open_in_real_time();
+    MUST(li_config_set(w.engine, "delivery.wait_ms", 20, &why));
+    if (_i == 1)
+        MUST(li_config_set(w.engine, "limits.queued_events", 1, &why));
+    start_with_outage(1);
+    MUST(li_engine_stop(w.engine, UINT64_MAX, NULL, NULL));
+    open_in_real_time();
+    MUST(li_jobs_register(w.engine, "echo", scripted, &w.script, &why));
+    add_ledger();
+    while (ledger.n_received == 0) {
+        MUST(li_engine_run_until_idle(w.engine, NULL));
+        usleep(1000);
+    }
+    ck_assert_int_eq(w.script.runs, 0);
+}
+END_TEST
+
+START_TEST(test_a_destination_that_blocks_holds_only_one_worker)
+{
+    li_id id;
+
+    open_in_real_time();
+    MUST(li_config_set(w.engine, "delivery.wait_ms", 20, &why));
+    start_with_outage(10);
+    while (metrics_of(NULL).succeeded < 10)
+        usleep(1000);
+    atomic_store(&is_blocking, 1);
+    while (atomic_load(&n_blocked) == 0)
+        usleep(1000);
+    id = submit("scripted", "{}", NULL);
+    while (outcome_of(id).state != LI_EVENT_SUCCEEDED)
+        usleep(1000);
+    ck_assert_int_eq(atomic_load(&n_blocked), 1);
+    atomic_store(&is_blocking, 0);
+    MUST(li_engine_stop(w.engine, UINT64_MAX, NULL, NULL));
+}
+END_TEST
+
 Suite *suite_sqlite_jobs(void)
 {
     Suite *suite = suite_create("sqlite_jobs");
@@ -29,6 +141,10 @@ Suite *suite_sqlite_jobs(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     add_job_cases(tcase);
+    add_record_cases(tcase);
+    tcase_add_test(tcase, test_the_failure_record_of_a_mapping_waits_without_blocking_its_shard);
+    tcase_add_loop_test(tcase, test_a_shutdown_during_an_outage_neither_waits_nor_loses_the_record, 0, 2);
+    tcase_add_test(tcase, test_a_destination_that_blocks_holds_only_one_worker);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -1,0 +1,699 @@
+/* undelivered.c - keeps the records that a destination could not take in the engine's queue, and sends them again. The
+ * setting delivery.queued turns this on. delivery.c, mappings and triggers add a record after its first attempt.
+ *
+ * A record is an entry of its own in the queue, so its event can end and free its unique key. It is as durable as an
+ * event, counts toward limits.queued_events, and holds no lease while it waits. Its body is the entry's payload, its
+ * other members are in the tail, and system_failures counts its attempts.
+ *
+ * Each destination has a lane of its own. No function can have the name of such a lane, so earlier releases leave it
+ * alone. Only one worker at a time sends the records of a lane, because a destination may block. */
+#include <stddef.h>
+#include <stdio.h>
+
+#include "base/backoff.h"
+#include "base/hash.h"
+#include "base/invariant.h"
+#include "base/log.h"
+#include "base/tail.h"
+#include "engine/base/history.h"
+#include "engine/base/journal.h"
+#include "engine/base/timers.h"
+#include "engine/event/event.h"
+
+#define LANE_PREFIX "$records:"
+
+enum {
+    WAIT_MAX_MS = 86400000,
+    BUSY_WAIT_MS = 1000,        /* after an error of the queue, or while the destination's backlog is full */
+    MISSING_WAIT_MS = 10000,    /* while this process lacks the destination */
+    LEFT_TO_OTHERS_MS = 3600000 /* how long a due record waits for a process that has its destination */
+};
+
+/* The tags of a record's tail. They are stored, so they never change. */
+enum { TAG_FACTS = 256, TAG_FIRST_TEXT = 257, TAG_FIRST_ATTRIBUTE = 512 };
+
+/* The members of li_record that are stored, in the order of their tags. */
+static const size_t texts[] = {
+    offsetof(li_record, target), offsetof(li_record, function_name), offsetof(li_record, function_arn),
+    offsetof(li_record, trace),  offsetof(li_record, folder),        offsetof(li_record, mapping),
+};
+
+enum { N_TEXTS = sizeof texts / sizeof texts[0], ATTRIBUTES_MAX = 8 };
+
+typedef struct facts {
+    li_id id;
+    uint64_t time_ms;
+    int32_t kind;
+    int32_t is_success;
+} facts;
+
+/* engine.lock guards the members that change. */
+typedef struct record_lane {
+    li_engine *engine;
+    lii_timer timer;
+    uint64_t due_ns; /* of the timer; LI_NEVER: it is not set */
+    uint64_t paused_until_ns;
+    uint32_t number;
+    int is_sending;
+    int is_stopped; /* a shutdown or a suspect has kept it from looking at the queue */
+    int is_failing; /* a warning was logged, and the destination has taken no record since */
+} record_lane;
+
+/* A leased record, until its destination has responded. */
+typedef struct attempt {
+    record_lane *lane;
+    lii_timer timer;
+    li_lease lease;
+    li_record record;
+    li_record_attribute attributes[ATTRIBUTES_MAX];
+    lii_target_entry *entry;
+    li_status status;
+} attempt;
+
+/* ---- rules */
+
+int lii_undelivered_is_retried(const li_engine *engine, li_status status, int is_missing, uint32_t n_attempts)
+{
+    if (n_attempts >= LII_CONFIG(engine, delivery_attempts))
+        return 0;
+    return is_missing || lii_undelivered_is_transient(status);
+}
+
+int lii_undelivered_is_transient(li_status status)
+{
+    switch (status) {
+    case LI_E_IO:
+    case LI_E_TIMEOUT:
+    case LI_E_UNKNOWN:
+    case LI_E_CLOSED:
+        return 1;
+    default:
+        return li_status_is_retryable(status);
+    }
+}
+
+int lii_undelivered_is_on(const li_engine *engine)
+{
+    return LII_CONFIG(engine, delivery_queued) != 0;
+}
+
+uint64_t lii_undelivered_wait_ms(const li_engine *engine, uint32_t n_attempts)
+{
+    return lii_backoff((uint64_t)LII_CONFIG(engine, delivery_wait_ms), WAIT_MAX_MS, n_attempts - 1);
+}
+
+/* ---- the stored form */
+
+static void add_tagged(lii_buf *tail, size_t tag, const void *bytes, size_t len, size_t n_nuls)
+{
+    uint16_t head[2] = { (uint16_t)tag, 0 };
+    uint32_t size = (uint32_t)(len + n_nuls);
+
+    lii_buf_add(tail, head, sizeof head);
+    lii_buf_add(tail, &size, sizeof size);
+    if (len > 0)
+        lii_buf_add(tail, bytes, len);
+    if (n_nuls > 0)
+        lii_buf_add_byte(tail, '\0');
+}
+
+/* A text is stored with a NUL, because the engine's other records have one there too. */
+static void add_text(lii_buf *tail, size_t tag, li_slice text)
+{
+    add_tagged(tail, tag, text.ptr, text.len, 1);
+}
+
+static li_status write_tail(const li_record *record, lii_buf *tail)
+{
+    const facts fixed = { record->id, record->time_ms, record->kind, record->is_success };
+
+    add_tagged(tail, TAG_FACTS, &fixed, sizeof fixed, 0);
+    for (size_t i = 0; i < N_TEXTS; i++) {
+        li_slice text;
+
+        memcpy(&text, (const char *)record + texts[i], sizeof text);
+        add_text(tail, TAG_FIRST_TEXT + i, text);
+    }
+    LII_ASSERT(record->n_attributes <= ATTRIBUTES_MAX);
+    for (size_t i = 0; i < record->n_attributes; i++) {
+        add_text(tail, TAG_FIRST_ATTRIBUTE + 3 * i, record->attributes[i].name);
+        add_text(tail, TAG_FIRST_ATTRIBUTE + 3 * i + 1, record->attributes[i].type);
+        add_text(tail, TAG_FIRST_ATTRIBUTE + 3 * i + 2, record->attributes[i].value);
+    }
+    return tail->status;
+}
+
+static li_slice read_text(const li_lease *lease, size_t tag)
+{
+    li_slice text = lii_tail_seek(lease->tail, lease->header->tail_len, (uint16_t)tag);
+
+    if (text.len == 0 || text.ptr[text.len - 1] != '\0')
+        return LII_S("");
+    return lii_piece(text.ptr, text.len - 1);
+}
+
+/* The record points into the lease and into attributes. */
+static void read_record(const li_lease *lease, li_record *record, li_record_attribute attributes[ATTRIBUTES_MAX])
+{
+    li_slice stored = lii_tail_seek(lease->tail, lease->header->tail_len, TAG_FACTS);
+    facts fixed = { .kind = LI_RECORD_DESTINATION };
+
+    if (stored.len >= sizeof fixed)
+        memcpy(&fixed, stored.ptr, sizeof fixed);
+    memset(record, 0, sizeof *record);
+    record->size = sizeof *record;
+    record->id = fixed.id;
+    record->time_ms = fixed.time_ms;
+    record->kind = fixed.kind;
+    record->is_success = fixed.is_success;
+    record->body = lii_piece(lease->payload, lease->header->payload_len);
+    for (size_t i = 0; i < N_TEXTS; i++) {
+        li_slice text = read_text(lease, TAG_FIRST_TEXT + i);
+
+        memcpy((char *)record + texts[i], &text, sizeof text);
+    }
+    for (size_t i = 0; i < ATTRIBUTES_MAX; i++) {
+        attributes[i].name = read_text(lease, TAG_FIRST_ATTRIBUTE + 3 * i);
+        if (attributes[i].name.len == 0)
+            break;
+        attributes[i].type = read_text(lease, TAG_FIRST_ATTRIBUTE + 3 * i + 1);
+        attributes[i].value = read_text(lease, TAG_FIRST_ATTRIBUTE + 3 * i + 2);
+        record->attributes = attributes;
+        record->n_attributes++;
+    }
+}
+
+/* ---- lanes */
+
+static void run_lane(lii_timer *timer);
+
+static void arm_locked(record_lane *lane, uint64_t due_ns)
+{
+    if (due_ns < lane->paused_until_ns)
+        due_ns = lane->paused_until_ns;
+    if (due_ns >= lane->due_ns)
+        return;
+    lane->due_ns = due_ns;
+    lii_timer_set_locked(lane->engine, &lane->timer, due_ns); /* it is promised, so this cannot fail */
+}
+
+/* Makes the lane look at the queue at that time or earlier. UINT64_MAX does nothing. */
+static void arm(record_lane *lane, uint64_t due_ms)
+{
+    li_engine *engine = lane->engine;
+
+    if (due_ms == UINT64_MAX)
+        return;
+    pthread_mutex_lock(&engine->lock);
+    arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
+    pthread_mutex_unlock(&engine->lock);
+}
+
+static record_lane *find_lane_locked(li_engine *engine, uint32_t number)
+{
+    return lii_table_get(&engine->locked.record_lanes, (const char *)&number, sizeof number);
+}
+
+static record_lane *next_lane_locked(li_engine *engine, size_t *i)
+{
+    const lii_table_slot *slot = lii_table_next(&engine->locked.record_lanes, i);
+
+    ++*i;
+    return slot ? slot->value : NULL;
+}
+
+static li_status get_lane_locked(li_engine *engine, const char *name, record_lane **out)
+{
+    record_lane *lane;
+    uint32_t number;
+    li_status status = engine->queue_ops.lane(engine->queue, name, strlen(name), &number, NULL);
+
+    if (status != LI_OK)
+        return status;
+    *out = find_lane_locked(engine, number);
+    if (*out)
+        return LI_OK;
+    if (lii_table_reserve(&engine->locked.record_lanes, 1) != LI_OK)
+        return LI_E_NOMEM;
+    lane = lii_zalloc(&engine->allocator, sizeof *lane);
+    if (!lane || lii_timer_promise_locked(engine, &lane->timer) != LI_OK) {
+        lii_free(&engine->allocator, lane);
+        return LI_E_NOMEM;
+    }
+    lane->engine = engine;
+    lane->timer.run = run_lane;
+    lane->timer.user = lane;
+    lane->due_ns = LI_NEVER;
+    lane->number = number;
+    *out = lane;
+    return lii_table_put(&engine->locked.record_lanes, (const char *)&lane->number, sizeof number, lane, NULL);
+}
+
+static li_status get_lane(li_engine *engine, const char *name, record_lane **out)
+{
+    li_status status;
+
+    pthread_mutex_lock(&engine->lock);
+    status = get_lane_locked(engine, name, out);
+    pthread_mutex_unlock(&engine->lock);
+    return status;
+}
+
+int lii_undelivered_is_lane(const char *name)
+{
+    return strncmp(name, LANE_PREFIX, strlen(LANE_PREFIX)) == 0;
+}
+
+li_status lii_undelivered_recover(li_engine *engine, const char *name, li_error *err)
+{
+    record_lane *lane;
+    li_status status = get_lane(engine, name, &lane);
+
+    if (status != LI_OK)
+        return lii_failed(err, status);
+    arm(lane, engine->queue_ops.next_due(engine->queue, lane->number));
+    return LI_OK;
+}
+
+void lii_undelivered_wake_locked(li_engine *engine, uint32_t number)
+{
+    record_lane *lane = find_lane_locked(engine, number);
+
+    if (lane)
+        arm_locked(lane, lii_now_ns(engine));
+}
+
+void lii_undelivered_wake_all_locked(li_engine *engine)
+{
+    record_lane *lane;
+    size_t i = 0;
+
+    while ((lane = next_lane_locked(engine, &i)) != NULL)
+        if (lane->is_stopped)
+            arm_locked(lane, lii_now_ns(engine));
+}
+
+li_queue_stats lii_undelivered_counts_locked(li_engine *engine)
+{
+    li_queue_stats sum = { .size = sizeof sum };
+    const record_lane *lane;
+    size_t i = 0;
+
+    while ((lane = next_lane_locked(engine, &i)) != NULL) {
+        li_queue_stats stats = { .size = sizeof stats, .oldest_accepted_ms = UINT64_MAX };
+
+        engine->queue_ops.stats(engine->queue, lane->number, &stats);
+        sum.pending += stats.pending;
+        sum.leased += stats.leased;
+    }
+    return sum;
+}
+
+/* The numbers are from slightly different moments. */
+static uint64_t without(uint64_t all, uint64_t some)
+{
+    return all > some ? all - some : 0;
+}
+
+li_queue_stats lii_events_in_queue(li_engine *engine)
+{
+    li_queue_stats stats = { .size = sizeof stats };
+    li_queue_stats records;
+
+    engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
+    pthread_mutex_lock(&engine->lock);
+    records = lii_undelivered_counts_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+    stats.pending = without(stats.pending, records.pending);
+    stats.leased = without(stats.leased, records.leased);
+    return stats;
+}
+
+/* Sets whether the lane's destination is failing, and returns 1 if that is a change. */
+static int set_failing(record_lane *lane, int is_failing)
+{
+    int was_failing;
+
+    pthread_mutex_lock(&lane->engine->lock);
+    was_failing = lane->is_failing;
+    lane->is_failing = is_failing;
+    pthread_mutex_unlock(&lane->engine->lock);
+    return was_failing != is_failing;
+}
+
+/* An outage is logged once, and not for each record. */
+static void warn_of_outage(record_lane *lane, const li_record *record, li_status status)
+{
+    if (set_failing(lane, 1))
+        lii_log(lane->engine->logger, LI_LOG_WARN,
+                "%.*s: cannot send a record to %.*s, so its records wait in the queue for a retry: %s",
+                LII_TEXT(record->function_name), LII_TEXT(record->target), li_strerror(status));
+}
+
+/* ---- adding a record */
+
+typedef struct addition {
+    record_lane *lane;
+    const li_record *record;
+    li_status refusal;
+    uint64_t due_ms;
+    li_destination_done done;
+    void *user;
+} addition;
+
+static void added(void *user, li_status status)
+{
+    const addition a = *(addition *)user;
+
+    lii_free(&a.lane->engine->allocator, user);
+    if (status == LI_OK)
+        warn_of_outage(a.lane, a.record, a.refusal);
+    if (status == LI_OK || status == LI_E_UNKNOWN)
+        arm(a.lane, a.due_ms);
+    a.done(a.user, status);
+}
+
+static li_status put(li_engine *engine, addition *a, uint32_t n_attempts)
+{
+    li_queue_event event = { .payload = a->record->body.ptr };
+    lii_buf tail;
+    li_status status;
+
+    lii_buf_init(&tail, &engine->allocator);
+    status = write_tail(a->record, &tail);
+    lii_engine_new_id(engine, &event.header.id);
+    event.header.accepted_ms = lii_engine_steady_ms(engine);
+    event.header.due_ms = event.header.accepted_ms + lii_undelivered_wait_ms(engine, n_attempts);
+    event.header.lane = a->lane->number;
+    event.header.system_failures = (uint16_t)n_attempts;
+    event.header.payload_len = (uint32_t)a->record->body.len;
+    event.header.tail_len = (uint32_t)tail.len;
+    event.tail = tail.data;
+    a->due_ms = event.header.due_ms;
+    if (status == LI_OK)
+        status = engine->queue_ops.put(engine->queue, &event, 1, added, a, NULL);
+    lii_buf_fini(&tail);
+    return status;
+}
+
+li_status lii_undelivered_add(li_engine *engine, const li_record *record, uint32_t n_attempts, li_status refusal,
+                              li_destination_done done, void *user)
+{
+    char name[sizeof LANE_PREFIX + 16];
+    record_lane *lane;
+    addition *a;
+    li_status status;
+
+    snprintf(name, sizeof name, LANE_PREFIX "%016llx", (unsigned long long)lii_fnv(LII_FNV_START, record->target));
+    status = get_lane(engine, name, &lane);
+    if (status != LI_OK)
+        return status;
+    a = lii_alloc(&engine->allocator, sizeof *a);
+    if (!a)
+        return LI_E_NOMEM;
+    *a = (addition){ lane, record, refusal, 0, done, user };
+    status = put(engine, a, n_attempts);
+    if (status != LI_OK) {
+        lii_free(&engine->allocator, a);
+        return status;
+    }
+    lii_queue_changed(engine);
+    return LI_OK;
+}
+
+/* ---- the end of an attempt */
+
+/* If the lease was lost, another process has the record. */
+static void put_back(record_lane *lane, const li_lease *lease, uint32_t n_attempts, uint64_t due_ms)
+{
+    li_engine *engine = lane->engine;
+    li_event_header header = *lease->header;
+
+    header.system_failures = (uint16_t)n_attempts;
+    header.due_ms = due_ms;
+    engine->queue_ops.delay(engine->queue, lease->token, &header);
+    lii_queue_changed(engine);
+    arm(lane, due_ms);
+}
+
+/* Returns the record unchanged, and lets the lane rest. */
+static void postpone(record_lane *lane, const li_lease *lease, uint64_t wait_ms)
+{
+    li_engine *engine = lane->engine;
+
+    pthread_mutex_lock(&engine->lock);
+    lane->paused_until_ns = lii_now_ns(engine) + wait_ms * LI_MS_NS;
+    pthread_mutex_unlock(&engine->lock);
+    put_back(lane, lease, lease->header->system_failures, lease->header->due_ms);
+}
+
+/* If the queue fails, the record stays in it and is sent again later. */
+static void remove_record(li_engine *engine, const li_lease *lease)
+{
+    engine->queue_ops.ack(engine->queue, &lease->token, 1);
+    lii_queue_changed(engine);
+}
+
+static void attempt_free(attempt *a)
+{
+    li_engine *engine = a->lane->engine;
+
+    if (a->entry)
+        lii_destination_release(engine, a->entry);
+    pthread_mutex_lock(&engine->lock);
+    lii_timer_release_locked(engine, &a->timer);
+    pthread_mutex_unlock(&engine->lock);
+    lii_free(&engine->allocator, a);
+    lii_engine_count_delivery(engine, -1);
+}
+
+static void settle(attempt *a, li_status status, int is_missing)
+{
+    li_engine *engine = a->lane->engine;
+    uint32_t n_attempts = a->lease.header->system_failures + 1u;
+
+    if (status == LI_OK) {
+        set_failing(a->lane, 0);
+        remove_record(engine, &a->lease);
+    } else if (lii_undelivered_is_retried(engine, status, is_missing, n_attempts)) {
+        uint64_t due_ms = lii_engine_steady_ms(engine) + lii_undelivered_wait_ms(engine, n_attempts);
+
+        warn_of_outage(a->lane, &a->record, status);
+        put_back(a->lane, &a->lease, n_attempts, due_ms);
+    } else {
+        lii_record_discarded(engine, &a->record, a->record.function_name.ptr, 0, n_attempts, li_strerror(status));
+        remove_record(engine, &a->lease);
+    }
+    attempt_free(a);
+}
+
+static void run_result(lii_timer *timer)
+{
+    attempt *a = timer->user;
+
+    lii_destination_leave(a->entry, a->status);
+    settle(a, a->status, 0);
+}
+
+static void run_later(attempt *a, void (*run)(lii_timer *timer), uint64_t delay_ns)
+{
+    li_engine *engine = a->lane->engine;
+
+    a->timer.run = run;
+    lii_timer_set(engine, &a->timer, lii_now_ns(engine) + delay_ns); /* it is promised, so this cannot fail */
+}
+
+/* A destination calls this from any thread, perhaps with its own locks, so the engine goes on in a timer. */
+static void responded(void *user, li_status status)
+{
+    attempt *a = user;
+
+    a->status = status;
+    run_later(a, run_result, 0);
+}
+
+/* ---- the start of an attempt */
+
+/* Whether a record whose destination this process lacks waits for another process, without using up an attempt. */
+static int is_left_to_others(const attempt *a)
+{
+    li_engine *engine = a->lane->engine;
+
+    if (!lii_undelivered_is_on(engine))
+        return 1;
+    return (engine->queue_ops.caps & LI_QUEUE_SHARED) &&
+           lii_engine_steady_ms(engine) < a->lease.header->due_ms + LEFT_TO_OTHERS_MS;
+}
+
+static void lacks_destination(attempt *a, li_status status)
+{
+    if (!is_left_to_others(a)) {
+        settle(a, status, 1);
+        return;
+    }
+    if (set_failing(a->lane, 1))
+        lii_log(a->lane->engine->logger, LI_LOG_WARN,
+                "%s: this process has no destination %s; its records stay queued for a process that has it",
+                a->record.function_name.ptr, a->record.target.ptr);
+    postpone(a->lane, &a->lease, MISSING_WAIT_MS);
+    attempt_free(a);
+}
+
+static void send_record(lii_timer *timer)
+{
+    attempt *a = timer->user;
+    li_engine *engine = a->lane->engine;
+    const li_record *record = &a->record;
+    const char *what = record->kind == LI_RECORD_DEAD_LETTER ? "dead-letter" : "destination";
+    li_status status;
+    lii_target_entry *entry = lii_destination_find(engine, record->target.ptr, &status);
+
+    a->entry = entry;
+    if (!entry) {
+        lacks_destination(a, status);
+        return;
+    }
+    if (!lii_destination_enter(engine, entry)) {
+        postpone(a->lane, &a->lease, BUSY_WAIT_MS);
+        attempt_free(a);
+        return;
+    }
+    lii_journal(engine, LI_STEP_DELIVERING, &record->id, record->function_name.ptr, 0, what);
+    lii_history_step(engine, LI_STEP_DELIVERING, &record->id, record->function_name.ptr, what, record->target.ptr);
+    atomic_fetch_add(&entry->refs, 1); /* another worker may end the attempt before put returns */
+    status = lii_destination_put(entry, record, responded, a);
+    if (status != LI_OK)
+        responded(a, status);
+    lii_destination_release(engine, entry);
+}
+
+/* Returns NULL if memory runs out. */
+static attempt *attempt_new(record_lane *lane, const li_lease *lease)
+{
+    li_engine *engine = lane->engine;
+    attempt *a = lii_zalloc(&engine->allocator, sizeof *a);
+    li_status status;
+
+    if (!a)
+        return NULL;
+    pthread_mutex_lock(&engine->lock);
+    status = lii_timer_promise_locked(engine, &a->timer);
+    pthread_mutex_unlock(&engine->lock);
+    if (status != LI_OK) {
+        lii_free(&engine->allocator, a);
+        return NULL;
+    }
+    a->lane = lane;
+    a->timer.user = a;
+    a->timer.is_once = 1;
+    a->lease = *lease;
+    read_record(lease, &a->record, a->attributes);
+    lii_engine_count_delivery(engine, 1);
+    return a;
+}
+
+static void begin_attempt(record_lane *lane, const li_lease *lease)
+{
+    attempt *a = attempt_new(lane, lease);
+    uint64_t delay_ns;
+    li_status status;
+
+    if (!a) {
+        postpone(lane, lease, BUSY_WAIT_MS);
+        return;
+    }
+    status =
+        lii_fault_delivers(lane->engine, a->record.function_name.ptr, a->record.target.ptr, &a->record.id, &delay_ns);
+    if (status != LI_OK)
+        settle(a, status, 0);
+    else if (delay_ns > 0)
+        run_later(a, send_record, delay_ns);
+    else
+        send_record(&a->timer);
+}
+
+/* Returns 1 if the caller may send a record now. Otherwise the lane is woken when the obstacle has gone. */
+static int begin_sending_locked(record_lane *lane)
+{
+    li_engine *engine = lane->engine;
+    int is_volatile = !(engine->queue_ops.caps & LI_QUEUE_DURABLE);
+
+    lane->due_ns = LI_NEVER;
+    lane->is_stopped = !lii_starts_work(engine, is_volatile) || atomic_load(&engine->is_isolating);
+    if (lane->is_stopped || lane->is_sending)
+        return 0;
+    if (lii_now_ns(engine) < lane->paused_until_ns) {
+        arm_locked(lane, lane->paused_until_ns);
+        return 0;
+    }
+    lane->is_sending = 1;
+    return 1;
+}
+
+/* Sends one record, so that other due work gets its turn before the next. */
+static void run_lane(lii_timer *timer)
+{
+    record_lane *lane = timer->user;
+    li_engine *engine = lane->engine;
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+    li_lease lease;
+    li_status status;
+    size_t n = 0;
+    int may_send;
+
+    pthread_mutex_lock(&engine->lock);
+    may_send = begin_sending_locked(lane);
+    pthread_mutex_unlock(&engine->lock);
+    if (!may_send)
+        return;
+    status = engine->queue_ops.take(engine->queue, lane->number, now_ms, UINT64_MAX, 1, &lease, &n);
+    if (status == LI_OK && n == 1)
+        begin_attempt(lane, &lease);
+    pthread_mutex_lock(&engine->lock);
+    lane->is_sending = 0;
+    pthread_mutex_unlock(&engine->lock);
+    if (status != LI_OK)
+        arm(lane, now_ms + BUSY_WAIT_MS);
+    else if (n == 1)
+        arm(lane, lii_engine_steady_ms(engine));
+    else
+        arm(lane, engine->queue_ops.next_due(engine->queue, lane->number));
+}
+
+/* ---- the end of the engine */
+
+static void discard_lane(const record_lane *lane)
+{
+    li_engine *engine = lane->engine;
+    li_record_attribute attributes[ATTRIBUTES_MAX];
+    li_record record;
+    li_lease lease;
+    size_t n = 0;
+
+    while (engine->queue_ops.take(engine->queue, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK &&
+           n == 1) {
+        read_record(&lease, &record, attributes);
+        lii_record_discarded(engine, &record, record.function_name.ptr, 0, lease.header->system_failures,
+                             "the engine was freed, and its queue is in memory");
+        engine->queue_ops.ack(engine->queue, &lease.token, 1);
+    }
+}
+
+void lii_undelivered_discard_all(li_engine *engine)
+{
+    const record_lane *lane;
+    size_t i = 0;
+
+    while ((lane = next_lane_locked(engine, &i)) != NULL)
+        discard_lane(lane);
+}
+
+void lii_undelivered_free(li_engine *engine)
+{
+    record_lane *lane;
+    size_t i = 0;
+
+    while ((lane = next_lane_locked(engine, &i)) != NULL)
+        lii_free(&engine->allocator, lane);
+    lii_table_fini(&engine->locked.record_lanes);
+}

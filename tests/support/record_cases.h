@@ -1,0 +1,252 @@
+/* record_cases.h - what a job queue does with records while their destination is down. The suites jobs, sqlite_jobs and
+ * postgres_jobs run these cases. */
+#ifndef TESTS_SUPPORT_RECORD_CASES_H
+#define TESTS_SUPPORT_RECORD_CASES_H
+
+#include "support/jobs.h"
+
+#define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
+#define LEDGER QUEUE "ledger"
+
+/* The destination of these tests. */
+static struct {
+    li_status status;
+    int n_calls;
+    int n_received;
+    uint64_t called_ms[32];
+    char first[4000]; /* all members of the first record */
+    char last[4000];
+} ledger;
+
+static char warnings[8000];
+
+static inline void describe_record(const li_record *r, char out[4000])
+{
+    char id[LI_ID_TEXT_SIZE];
+    int len;
+
+    li_id_format(&r->id, id);
+    len = snprintf(out, 4000, "%d %d %s %llu|%.*s|%.*s|%.*s|%.*s|%.*s|%.*s|%.*s", r->kind, r->is_success, id,
+                   (unsigned long long)r->time_ms, (int)r->target.len, r->target.ptr, (int)r->function_name.len,
+                   r->function_name.ptr, (int)r->function_arn.len, r->function_arn.ptr, (int)r->trace.len,
+                   r->trace.len ? r->trace.ptr : "", (int)r->folder.len, r->folder.len ? r->folder.ptr : "",
+                   (int)r->mapping.len, r->mapping.len ? r->mapping.ptr : "", (int)r->body.len, r->body.ptr);
+    for (size_t i = 0; i < r->n_attributes; i++) {
+        const li_record_attribute *a = &r->attributes[i];
+
+        len += snprintf(out + len, 4000 - (size_t)len, "|%.*s %.*s %.*s", (int)a->name.len, a->name.ptr,
+                        (int)a->type.len, a->type.ptr, (int)a->value.len, a->value.ptr);
+    }
+}
+
+static inline li_status receive_in_ledger(void *user, const li_record *record)
+{
+    (void)user;
+    describe_record(record, ledger.n_calls == 0 ? ledger.first : ledger.last);
+    if (ledger.n_calls < 32)
+        ledger.called_ms[ledger.n_calls] = li_clock_wall_ms(w.clock) - w.script.base_ms;
+    ledger.n_calls++;
+    if (ledger.status == LI_OK)
+        ledger.n_received++;
+    return ledger.status;
+}
+
+static inline void add_ledger(void)
+{
+    li_destination destination;
+
+    MUST(li_destination_callback_new(receive_in_ledger, NULL, &destination));
+    MUST(li_destination_add(w.engine, LEDGER, LI_Z, &destination, &why));
+}
+
+static inline void note_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    size_t used = strlen(warnings);
+
+    (void)self;
+    if (level == LI_LOG_WARN)
+        snprintf(warnings + used, sizeof warnings - used, "%.*s\n", (int)len, text);
+}
+
+static const li_logger_ops warnings_ops = { .size = sizeof warnings_ops, .version = 1, .line = note_warning };
+static const li_logger warnings_logger = { &warnings_ops, NULL };
+
+static inline void reopen_job_queue(void)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    MUST(li_engine_free(w.engine));
+    options.clock = w.clock;
+    if (open_storage)
+        open_storage(&options);
+    MUST(li_jobs_open(&w.engine, NULL, NULL, &warnings_logger, &options, &why));
+    MUST(li_jobs_register(w.engine, "scripted", scripted, &w.script, &why));
+    add_ledger();
+}
+
+static inline void restart_job_queue(void)
+{
+    if (open_storage)
+        reopen_job_queue();
+}
+
+static inline void begin_outage(li_status status)
+{
+    reopen_job_queue();
+    configure(&w, "scripted", 0, -1, LEDGER, LEDGER);
+    ledger.status = status;
+}
+
+static inline li_metrics metrics_of(const char *name)
+{
+    li_metrics metrics = LI_METRICS_INIT;
+
+    MUST(li_metrics_get(w.engine, name, LI_Z, &metrics));
+    return metrics;
+}
+
+/* The outage lasts for days and a restart. Then the record arrives once, as it was first sent. */
+static inline void check_that_the_record_arrives(void)
+{
+    advance_s(&w, 3 * DAY_S);
+    restart_job_queue();
+    advance_s(&w, 3 * DAY_S);
+    ck_assert_uint_eq(metrics_of(NULL).queued_records, 1);
+    check_conservation(w.engine);
+    ledger.status = LI_OK;
+    advance_s(&w, 3 * DAY_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+    ck_assert_str_eq(ledger.last, ledger.first);
+    ck_assert_uint_eq(metrics_of(NULL).queued_records, 0);
+    check_contains(warnings, "cannot send a record to " LEDGER);
+    check_lacks(warnings, "discarded");
+    check_conservation(w.engine);
+}
+
+static const li_status outages[] = { LI_E_BUSY, LI_E_IO, LI_E_TIMEOUT, LI_E_UNKNOWN };
+
+START_TEST(test_a_record_outlasts_an_outage_and_a_restart)
+{
+    begin_outage(outages[_i]);
+    w.script.fail_times = _i % 2;
+    submit("scripted", "{\"order\":7}", NULL);
+    check_that_the_record_arrives();
+    ck_assert_int_eq(w.script.runs, 1);
+}
+END_TEST
+
+START_TEST(test_a_dead_letter_outlasts_an_outage_and_a_restart)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    reopen_job_queue();
+    spec.name = li_z("letters");
+    spec.handler = scripted;
+    spec.user = &w.script;
+    spec.dead_letter_target = li_z(LEDGER);
+    MUST(li_function_register(w.engine, &spec, NULL, &why));
+    configure(&w, "letters", 0, -1, NULL, NULL);
+    ledger.status = LI_E_IO;
+    w.script.fail_times = -1;
+    submit("letters", "{\"order\":7}", NULL);
+    check_that_the_record_arrives();
+    check_contains(ledger.last, "|ErrorMessage String as scripted");
+}
+END_TEST
+
+START_TEST(test_a_record_has_25_attempts_over_restarts_and_is_discarded_with_a_warning)
+{
+    begin_outage(LI_E_IO);
+    submit("scripted", "{}", NULL);
+    advance_s(&w, 5 * DAY_S);
+    restart_job_queue();
+    advance_s(&w, 25 * DAY_S);
+    ck_assert_int_eq(ledger.n_calls, 25);
+    ck_assert_uint_eq(ledger.called_ms[1], 5000);
+    ck_assert_uint_eq(ledger.called_ms[24] - ledger.called_ms[23], DAY_S * 1000);
+    check_contains(warnings, "discarded the success record for " LEDGER " after 25 attempts: input/output error");
+    ck_assert_uint_eq(metrics_of("scripted").destination_delivery_failures, 1);
+    ck_assert_uint_eq(li_engine_pending(w.engine, NULL, NULL), 0);
+}
+END_TEST
+
+START_TEST(test_the_users_delivery_settings_and_a_final_error_end_the_retries)
+{
+    begin_outage(LI_E_BUSY);
+    MUST(li_config_set(w.engine, "delivery.attempts", 3, &why));
+    MUST(li_config_set(w.engine, "delivery.wait_ms", 100, &why));
+    submit("scripted", "{}", NULL);
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_calls, 3);
+    ck_assert_uint_eq(ledger.called_ms[2], 300);
+    ledger.status = LI_E_DENIED;
+    submit("scripted", "{}", NULL);
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_calls, 4);
+    check_contains(warnings, "after 1 attempt: access denied");
+}
+END_TEST
+
+START_TEST(test_waiting_records_hold_no_key_no_lease_and_no_limit)
+{
+    li_event_counts counts = LI_EVENT_COUNTS_INIT;
+
+    begin_outage(LI_E_BUSY);
+    MUST(li_config_set(w.engine, "limits.deliveries", 1, &why));
+    for (int i = 0; i < 3; i++) {
+        li_id id = submit_unique("scripted", "k");
+
+        submit("scripted", "{}", NULL);
+        advance_s(&w, 1);
+        ck_assert_int_eq(outcome_of(id).state, LI_EVENT_SUCCEEDED);
+    }
+    MUST(li_event_count(w.engine, &counts));
+    ck_assert_uint_eq(counts.succeeded, 6);
+    ck_assert_uint_eq(counts.pending + counts.leased, 0);
+    MUST(li_function_pause(w.engine, "scripted", LI_Z, &why));
+    MUST(li_function_purge(w.engine, "scripted", LI_Z, NULL, 0, NULL, &why));
+    ledger.status = LI_OK;
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(ledger.n_received, 6);
+}
+END_TEST
+
+START_TEST(test_a_record_waits_for_its_destination_to_be_registered)
+{
+    begin_outage(LI_OK);
+    MUST(li_destination_remove(w.engine, LEDGER, LI_Z));
+    submit("scripted", "{}", NULL);
+    advance_s(&w, MINUTE_S);
+    add_ledger();
+    advance_s(&w, MINUTE_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+}
+END_TEST
+
+START_TEST(test_a_record_that_the_full_queue_refuses_waits_with_its_event)
+{
+    begin_outage(LI_E_IO);
+    MUST(li_config_set(w.engine, "limits.queued_events", 1, &why));
+    submit("scripted", "{}", NULL);
+    advance_s(&w, 3 * DAY_S);
+    restart_job_queue();
+    ledger.status = LI_OK;
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+    ck_assert_int_eq(w.script.runs, 1);
+    check_conservation(w.engine);
+}
+END_TEST
+
+static inline void add_record_cases(TCase *tcase)
+{
+    tcase_add_loop_test(tcase, test_a_record_outlasts_an_outage_and_a_restart, 0, 4);
+    tcase_add_test(tcase, test_a_dead_letter_outlasts_an_outage_and_a_restart);
+    tcase_add_test(tcase, test_a_record_has_25_attempts_over_restarts_and_is_discarded_with_a_warning);
+    tcase_add_test(tcase, test_the_users_delivery_settings_and_a_final_error_end_the_retries);
+    tcase_add_test(tcase, test_waiting_records_hold_no_key_no_lease_and_no_limit);
+    tcase_add_test(tcase, test_a_record_waits_for_its_destination_to_be_registered);
+    tcase_add_test(tcase, test_a_record_that_the_full_queue_refuses_waits_with_its_event);
+}
+
+#endif
