@@ -2,7 +2,7 @@
 # make.sh COMMIT RELEASE [BUILT] - freeze a release in tests/compat/RELEASE, once. It needs what `make all-deps` installs. BUILT is a
 # checkout of the commit in which `make` has already run.
 #
-#   sh tests/compat/tools/make.sh 0b745bf 0.4
+#   sh tests/compat/tools/make.sh 968b6a6 0.5
 #
 # Write layout.c, data/jobs.cc and data/stored.py first; ../README.md describes them and the files that this script adds.
 set -eu
@@ -23,8 +23,10 @@ rm -rf "$to/source" "$to/printed"
 mkdir "$to/source" "$to/printed"
 sh tests/compat/tools/source.sh "$2" "$tmp/earlier"
 # Of the packages, only the guides are frozen. Their own tests also cover behaviour that differs from AWS, which a later release may correct.
-git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples \
-    'man/guide/testing-*.md' ':!man/guide/testing-c.md' 'man/guide/exploring*.md' man/guide/ffi.md man/guide/job-queue.md | tar -x -C "$to/source"
+# Each frozen guide is run, so name only those that show calls which are new in the release.
+guides='exploring exploring-node ffi job-queue outbox permissions testing-go'
+# shellcheck disable=SC2046,SC2086  # these are several words
+git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples $(printf 'man/guide/%s.md ' $guides) | tar -x -C "$to/source"
 for example in "$built"/build/examples/*; do
     [ -f "$example" ] && [ "$example" = "${example%.so}" ] || continue
     [ "${example##*/}" != host ] || continue # it serves until it is stopped

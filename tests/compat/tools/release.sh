@@ -112,6 +112,7 @@ programs() # rebuilt or linked
         program "$1" "$(basename "$file" .c)" cat "${file%.c}.out" "$file"
     done
     for file in "$frozen"/printed/*.out; do
+        [ -e "$file" ] || continue # the release changed no example
         example=$(basename "$file" .out)
         # shellcheck disable=SC2046  # no name of a source has a space
         program "$1" "example-$example" sort "$file" $(find "$source/examples/$example" -name '*.c' -o -name '*.cc')

@@ -1,0 +1,180 @@
+/* engine.h - make an engine, drive it with threads or from your own loop, configure it, and end it.
+ *
+ * Threaded: li_engine_start(n) and forget. Driven: no thread at all; the embedder calls li_engine_step from its own loop,
+ * or li_clock_advance of a virtual clock does. Both run the same state machine. In driven mode handlers, callbacks and
+ * backends are called on the thread that steps, waits or invokes. */
+#ifndef LAMBDAINVOKE_ENGINE_H
+#define LAMBDAINVOKE_ENGINE_H
+
+#include <lambdainvoke/allocator.h>
+#include <lambdainvoke/clock.h>
+#include <lambdainvoke/log.h>
+#include <lambdainvoke/metrics.h>
+#include <lambdainvoke/queue.h>
+#include <lambdainvoke/retry.h>
+#include <lambdainvoke/schedule.h>
+#include <lambdainvoke/store.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Hashes that some event shapes carry (SQS's md5OfBody); filled by the api part or the embedder. Any thread. */
+typedef struct li_codec {
+    size_t size;
+    void (*md5)(const void *data, size_t len, uint8_t digest[16]); /* NULL: members that need it are left out */
+} li_codec;
+
+/* The library's own implementation of these hashes. Give it as li_engine_options.codec, so that SQS events have md5OfBody. It is never
+ * freed. Threads: any. Since 0.3. */
+LI_API const li_codec *li_codec_builtin(void);
+
+typedef struct li_engine_options {
+    size_t size;
+    const li_allocator *allocator;  /* borrowed for the engine's life; NULL: malloc */
+    li_clock *clock;                /* borrowed for the engine's life; NULL: a real clock of its own */
+    const li_logger *logger;        /* borrowed for the engine's life; NULL: silent */
+    const li_codec *codec;          /* borrowed for the engine's life; NULL: none */
+    li_queue queue;                 /* taken, also on failure; ops NULL: a queue in memory */
+    li_retry_policy retry;          /* taken, also on failure; ops NULL: AWS's policy */
+    li_metrics_sink metrics;        /* taken, also on failure; ops NULL: none */
+    li_slice partition;             /* default "aws" */
+    li_slice region;                /* default "us-east-1" */
+    li_slice account;               /* 12 digits; default "000000000000" */
+    uint64_t seed;                  /* of ids, jitter and weights; 0: from the system (real clock) or 1 (virtual) */
+    li_store store;                 /* of settings; taken, also on failure; ops NULL: a store in memory */
+    li_zones *zones;                /* of schedules; borrowed for the engine's life; NULL: the system's, zones of its own */
+} li_engine_options;
+#define LI_ENGINE_OPTIONS_INIT                                                                               \
+    { sizeof(li_engine_options), NULL, NULL, NULL, NULL, { NULL, NULL }, { NULL, NULL }, { NULL, NULL },     \
+      { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, NULL }, NULL }
+LI_API li_status li_engine_options_init(li_engine_options *options, size_t size);
+
+/* Make an engine. It does nothing by itself until it is started or driven.
+ *   options  borrowed for the call (what it points to as said above); NULL: defaults
+ *   engine   out: owned by the caller, li_engine_free
+ * Errors: LI_E_NOMEM; LI_E_INVALID options (detail); LI_E_NOTSUP unknown members; what the queue's open returns.
+ * Threads: any. Since 0.1. */
+LI_API li_status li_engine_new(li_engine **engine, const li_engine_options *options, li_error *err);
+
+/* End the engine and all it owns: functions, triggers, mappings, local queues, backends. NULL is fine. Events still in
+ * a queue in memory are dropped with reason engine-freed, one journal line each; in a durable queue they stay.
+ * Errors: LI_E_BUSY work in flight (a handler runs, an event is leased) or threads run: stop first; the engine is whole.
+ * Threads: one, when no other call is under way. Spec: REL-43, REL-65. Since 0.1. */
+LI_API li_status li_engine_free(li_engine *engine);
+
+/* Free an engine although it has unfinished work. Call it in the teardown of a test whose callback may have left by longjmp, as a failed
+ * assertion of cmocka or Unity does, or by a Go panic. It is the only call that such an engine allows; other engines are not affected.
+ * Unfinished invocations get no result, and their handles become invalid. The fini and release callbacks run as in li_engine_free. The
+ * engine's clock can be advanced or freed afterwards. Memory that only the interrupted call knew is lost. NULL is fine.
+ * Never call it inside a callback of the engine, or after a longjmp out of an allocator or a method of a queue or a store.
+ * Errors: LI_E_STATE the jump left a journal listener or li_engine_free, so the engine cannot be freed safely; it has only let go of its
+ *         clock. LI_E_TIMEOUT a handler still runs on a worker thread after 10 seconds; call again. LI_E_FORKED.
+ * Threads: one, when no other call is under way. Since 0.3. */
+LI_API li_status li_engine_discard(li_engine *engine);
+
+/* In a child of fork: close the engine's descriptors there. What it stores, its sockets and its threads stay the parent's; the
+ * memory stays until the child ends or execs. Every other call on an engine, its functions and invocations gives LI_E_FORKED (or
+ * nothing, where it returns a count) in such a child, before it takes any lock. NULL, and a call in the process that made the engine, do
+ * nothing. A child of _Fork or of a raw clone is detected only on Linux 4.14 or later.
+ * To daemonize, fork before li_engine_start and while no other thread uses SQLite. This call then also closes a queue in SQLite, and the child
+ * can open that file again once the parent has ended. Otherwise the file stays locked until the child ends or execs.
+ * Threads: the child's one. Spec: REL-48. Since 0.1. */
+LI_API void li_engine_abandon(li_engine *engine);
+
+/* Threaded mode: start n worker threads (1..256). As many handlers run at once; one that waits for an invocation of its own gives
+ * its place to another meanwhile. The engine's threads block all signals but SIGSEGV, SIGBUS, SIGFPE and SIGILL, so that your own
+ * handler of these runs for a crash in a function. A process that a function starts there inherits that: call pthread_sigmask or
+ * posix_spawnattr_setsigmask first, or SIGTERM does not end it.
+ * Errors: LI_E_INVALID n, or the clock is virtual or cannot wait; LI_E_STATE started already; LI_E_NOMEM threads cannot be
+ *         made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. Since 0.1. */
+LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
+
+/* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
+ * including pending handlers, batches of mappings and durable functions, together with its acknowledgement and its record for a
+ * destination. Queued events and messages stay in their queues. Afterwards the engine can be started or driven again.
+ * While the engine stops, calls and events fail with LI_E_CLOSED, except those that a running handler makes on its own thread. If
+ * handlers call the engine from other threads or processes, call li_engine_drain first.
+ *   deadline_ms  real milliseconds to wait; 0: only request the stop, or check whether it is complete
+ *   report       may be NULL; called with the request id and function of each invocation that still runs at the deadline
+ * Errors: LI_E_TIMEOUT work is still running. It continues, and a later call completes the stop. Unless deadline_ms is 0, the process
+ *         may exit instead: a durable queue has stored all finished work, and the interrupted events run again after a restart without
+ *         counting as poison.
+ *         Inside a handler, the call only requests the stop and returns LI_OK. A driven engine returns LI_OK, unless it is being
+ *         drained and still has work.
+ * Threads: any. Spec: REL-43, REL-46, REL-65. Since 0.1. */
+LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
+                                void (*report)(void *user, const li_id *id, const char *function), void *user);
+
+/* Prepare for the exit of the process, and check whether the engine is idle. This function does not wait: call it until it returns LI_OK
+ * or your time is up, and then call li_engine_stop, which ends the drain. Keep stepping a driven engine meanwhile.
+ * A draining engine starts no events from a durable queue and no batches from sources that outlive the process. It continues with events
+ * and local messages that are in memory only, because they would be lost, and with durable functions while a caller waits for one.
+ * It accepts all calls and events, so that running handlers can use it from anywhere. Turn other callers away yourself.
+ * Errors: LI_E_BUSY work is running or due. Threads: any. Spec: REL-65. Since 0.3. */
+LI_API li_status li_engine_drain(li_engine *engine);
+
+/* Returns 1 while the engine is being stopped or drained, and otherwise 0. A long handler can check it and end early. Threads: any. Since 0.5. */
+LI_API int32_t li_engine_is_stopping(const li_engine *engine);
+
+/* Driven mode. step runs the earliest thing that is due, if any; *n_done (may be NULL) is 1 if something ran, else 0.
+ * run_until_idle steps until nothing is due now; *n_done is the count. Neither moves a virtual clock nor sleeps.
+ * Errors: LI_E_MISUSE from inside a handler or callback; LI_E_STATE the engine has threads.
+ * Threads: one at a time. Since 0.1. */
+LI_API li_status li_engine_step(li_engine *engine, uint64_t *n_done);
+LI_API li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done);
+
+/* When the next thing is due, as the clock's monotonic reading; LI_NEVER: nothing. A past value: now.
+ * The engine notices a step of the wall clock, or a suspend, only when it runs. So a loop that sleeps until this time should
+ * limit its sleep to a few seconds. li_engine_fd does that by itself.
+ * Threads: any. Since 0.1. */
+LI_API uint64_t li_engine_next_deadline(li_engine *engine);
+
+/* One descriptor for poll(): readable when something was put, completed or came due (real clock) since the last step.
+ * While anything waits, it also becomes readable every 5 seconds, so that the engine can compare its clocks.
+ * It belongs to the engine; do not read it. On POSIX systems other than Linux, the first call starts a helper thread.
+ * Errors: a negative li_status instead of a descriptor; LI_E_NOTSUP on Windows and WebAssembly, where li_engine_next_deadline
+ *         tells when to step.
+ * Threads: any. Since 0.1. */
+LI_API int32_t li_engine_fd(li_engine *engine);
+
+/* External invocations (poll mode, or held by li_invocation_hold_clock) that are under way now. Threads: any. */
+LI_API uint64_t li_engine_external(li_engine *engine);
+
+/* The engine's clock, and the date in Unix milliseconds. The date follows the wall reading, except on a virtual clock (see
+ * lambdainvoke/clock.h), so do not measure durations with it. Threads: any. */
+LI_API li_clock *li_engine_get_clock(const li_engine *engine);
+LI_API uint64_t li_engine_now_ms(const li_engine *engine);
+LI_API const char *li_engine_get_partition(const li_engine *engine);
+LI_API const char *li_engine_get_region(const li_engine *engine);
+LI_API const char *li_engine_get_account(const li_engine *engine);
+
+/* Check whether the queue can store events now, for a server's health check. Each call checks again, and err receives the reason.
+ * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk has failed; LI_E_FORKED. Threads: any. Spec: REL-25. Since 0.2. */
+LI_API li_status li_engine_check(li_engine *engine, li_error *err);
+
+/* Settings and limits, one table (lambdainvoke-limits(7)): name, default, lowest, highest.
+ * set changes one from now on; what is there already stays, and a limit cannot be set below what is in use.
+ * Errors: LI_E_NOT_FOUND no such name; LI_E_VALIDATION out of range; LI_E_BUSY more is in use (detail LIMIT_IN_USE), or
+ *         less than limits.min_unreserved would be left beside what is reserved and provisioned (detail RESERVED_MINIMUM). Nothing
+ *         has changed then. Threads: any. Spec: INV-301, REL-60, REL-61. Since 0.1. */
+LI_API li_status li_config_get(li_engine *engine, const char *name, int64_t *value);
+LI_API li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_error *err);
+typedef struct li_config_row {
+    size_t size;
+    const char *name;
+    const char *help;
+    int64_t standard; /* the default */
+    int64_t lowest;
+    int64_t highest;
+    int64_t value;    /* now */
+    int64_t used;     /* of a limit on what is stored: how much is, the gauge; -1: it is none */
+    li_status status; /* of such a limit: what the newest gets beyond it; LI_OK: the oldest goes instead */
+    uint32_t reserved; /* 0 */
+} li_config_row;
+LI_API void li_config_each(li_engine *engine, void (*each)(void *user, const li_config_row *row), void *user);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

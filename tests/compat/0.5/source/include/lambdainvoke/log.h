@@ -1,0 +1,46 @@
+/* log.h - get the messages of the library itself. Without a logger it is silent (REL-41).
+ *
+ * LI_LOG_WARN is what an operator has to know: an event did not succeed or cannot be read, the queue refuses events or takes them
+ * again, a trigger does not do what it says. LI_LOG_INFO has the lines of handlers, and what a queue says when it is opened. */
+#ifndef LAMBDAINVOKE_LOG_H
+#define LAMBDAINVOKE_LOG_H
+
+#include <lambdainvoke/status.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum { LI_LOG_ERROR = 1, LI_LOG_WARN = 2, LI_LOG_INFO = 3, LI_LOG_DEBUG = 4 };
+
+enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: the logger does not want function logs, so they are not produced. Since 0.2 */
+/* caps: also report every failed invocation with its cause, at LI_LOG_ERROR, and every throttled synchronous invocation, at
+ * LI_LOG_WARN. The cause includes the error message of the handler. Since 0.3 */
+enum { LI_LOGGER_FAILURES = 2 };
+
+/* One event is one line: text has no line end; control bytes and invalid UTF-8 come escaped (REL-84). A line of a handler that has more
+ * than 256 KB arrives as several lines. Any other message is cut at about that size, and then ends in "[truncated]".
+ * Any thread, many at once; must not call the engine. */
+typedef struct li_logger_ops {
+    size_t size;
+    uint32_t version; /* 1 */
+    uint32_t caps;    /* LI_LOGGER_* */
+    const char *name;
+    void (*line)(void *self, int32_t level, const char *text, size_t text_len); /* required */
+} li_logger_ops;
+
+typedef struct li_logger {
+    const li_logger_ops *ops; /* static; NULL: silent */
+    void *self;
+} li_logger;
+
+/* A logger that prints warnings, errors and the cause of each failed attempt to standard error. It is never freed. Threads: any. Since 0.5. */
+LI_API const li_logger *li_logger_stderr(void);
+
+/* The logger of the engine's options, for executors and other libraries that report through it; may be NULL. Threads: any. Since 0.3. */
+LI_API const li_logger *li_engine_get_logger(const li_engine *engine);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,88 @@
+/* postgres.h - store events and configuration in a PostgreSQL database that one or many servers share. This is the
+ * optional library liblambdainvoke-postgres.
+ *
+ * Start several servers with the same URI. Each of them accepts and runs events, and if one dies, the others finish its
+ * events. An accepted event is as durable as any row of that database. Handlers run at least once. The first server
+ * creates the tables. lambdainvoke-cluster(7) describes the setup.
+ *
+ * An engine that only sends uses up to four connections, and one that runs events up to six. Each opens up to two more
+ * for a moment. On a real clock, the queue has two threads of its own for the engine's whole life, even if the engine
+ * has no workers. They send heartbeats and notice the events and settings of other processes. They may call the
+ * allocator, the logger and the journal's listener, but run no handler. On a virtual clock there are no threads, and
+ * the engine sends heartbeats when it is stepped.
+ *
+ * Due events are found through an index, so events that are due later do not slow them down. Three things take time in
+ * proportion to all waiting events. li_engine_new reads the header of each. An engine on a real clock counts them
+ * on a separate connection, for at most 2 % of the time, and vacuums the table after every 100,000 events that it has
+ * added or removed. */
+#ifndef LAMBDAINVOKE_POSTGRES_H
+#define LAMBDAINVOKE_POSTGRES_H
+
+#include <lambdainvoke/part.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Get this library's description, for li_part_open. The URI is
+ * "postgresql://[USER@]HOST[:PORT][,…]/DATABASE[?name=value&…]". It accepts the options of libpq, and these:
+ *   schema  the schema of the tables (default: lambdainvoke)
+ *   name    the name of this server, which must differ from those of all running servers (default: a unique name)
+ *   ttl     the milliseconds without a heartbeat after which a server counts as dead; use the same value on all servers
+ *           (default: 5000)
+ * Keep the password in PGPASSFILE or a service file, not in the URI. Since 0.2. */
+LI_API const li_part *li_part_postgres(void);
+
+/* Get the SQL that creates or upgrades the tables. An administrator runs it if the server's role may not do so.
+ *   schema  the name of the schema, or NULL for lambdainvoke; schema_len may be LI_Z
+ *   write   called with each chunk of the text; any status other than LI_OK stops the output and is returned
+ * Errors: LI_E_INVALID the name is invalid; LI_E_NOMEM. Threads: any. Since 0.2. */
+LI_API li_status li_postgres_schema(const char *schema, size_t schema_len,
+                                    li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+                                    li_error *err);
+
+/* Returns 1 if another server has changed the configuration since this store was opened. li_settings_refresh applies
+ * such changes to the running engine, and does not reset this result. store must be open; for another kind of store,
+ * the result is 0. Threads: any. Since 0.2. */
+LI_API int32_t li_postgres_is_changed(const li_store *store);
+
+/* List the servers that share the database:
+ * {"Hosts":[{"Name","Place","Started","State","Running":{"FUNCTION":EVENTS}}],"OldestSnapshot":{"Pid",
+ * "Application","User","Seconds"}}. State is alive, leaving or gone, and a server that is gone is listed for one
+ * minute. Running is the count at the server's last heartbeat. OldestSnapshot is the session whose transaction keeps
+ * VACUUM from removing finished events, or null.
+ *   store  an open store of this library
+ *   write  called with each chunk of the text; any status other than LI_OK stops the output and is returned
+ * Errors: LI_E_INVALID another kind of store; LI_E_IO or LI_E_UNKNOWN the database does not respond. Threads: any; once
+ *         connected, it waits for at most half of ttl. Since 0.2. */
+LI_API li_status li_postgres_cluster(const li_store *store,
+                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+                                     li_error *err);
+
+/* Announce to the other servers that this one is shutting down. It does nothing for another kind of store. Threads:
+ * any. Since 0.2. */
+LI_API void li_postgres_leave(const li_store *store);
+
+/* Get the metrics of this server's database connections in the Prometheus text format, without querying the database.
+ * The arguments are those of li_postgres_cluster. Errors: LI_E_INVALID, LI_E_NOMEM. Since 0.2. */
+LI_API li_status li_postgres_metrics(const li_store *store,
+                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user);
+
+/* Move the counters from a store of this process that is being replaced, as li_metrics_continue does for
+ * engines. Since 0.2. */
+LI_API void li_postgres_continue(const li_store *store, const li_store *before);
+
+/* Export the contents of a database in the format of li_sqlite_export: one {"event":{…}} or {"setting":{…}} for each
+ * line. Servers may keep running meanwhile.
+ *   uri    as for li_part_postgres; uri_len may be LI_Z
+ *   write  called with each chunk of the text; any status other than LI_OK stops the export and is returned
+ * Errors: LI_E_NOT_FOUND the database has no queue; LI_E_IO, LI_E_DENIED, LI_E_INVALID, LI_E_NOMEM. Threads: any.
+ *         Since 0.2. */
+LI_API li_status li_postgres_export(const char *uri, size_t uri_len,
+                                    li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+                                    li_error *err);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,242 @@
+/* queue.h - write a queue of your own for accepted events. The queue in memory is here too.
+ *
+ * A queue holds events in lanes. A lane is one (function, requested qualifier); the engine names it, the queue numbers
+ * it. An event is ready when its due time has come; the engine takes ready events of a lane under a lease, and ends each
+ * lease by ack, delay or (after the lease's end) loss. All times are in the engine's steady time (lambdainvoke/clock.h): milliseconds
+ * that begin as Unix time, and never jump or go back while the engine lives. Spec: INV-201..216, REL-1..19. */
+#ifndef LAMBDAINVOKE_QUEUE_H
+#define LAMBDAINVOKE_QUEUE_H
+
+#include <lambdainvoke/allocator.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The fixed 48 bytes of an event; the same in memory and on disk (integers little-endian on disk). */
+typedef struct li_event_header {
+    li_id id;                    /* request id, the same over all attempts */
+    uint64_t accepted_ms;        /* first acceptance; never changes */
+    uint64_t due_ms;             /* not before */
+    uint32_t lane;               /* as li_queue_ops.lane gave it */
+    uint8_t starts;              /* times the handler was entered; stops at 255 */
+    uint8_t function_failures;   /* attempts that ended in a function error; from 224 on, the engine counts on in the next member */
+    uint16_t system_failures;    /* throttles and system errors since the handler was last entered */
+    uint32_t payload_len;        /* bytes */
+    uint32_t tail_len;           /* bytes of tagged extras after the payload; 0 for none */
+} li_event_header;
+
+/* An event as it goes in: the queue copies header, payload and tail before put returns. */
+typedef struct li_queue_event {
+    li_event_header header;
+    const char *payload;         /* header.payload_len bytes */
+    const char *tail;            /* header.tail_len bytes: { u16 tag, u16 reserved, u32 length, bytes } repeated */
+} li_queue_event;
+
+/* The tags of a tail. A queue stores the tail unchanged, including tags that it does not know. */
+enum {
+    LI_TAIL_TRACE = 1,
+    LI_TAIL_CLIENT_CONTEXT = 2,
+    LI_TAIL_IDEMPOTENCY_KEY = 3,
+    LI_TAIL_TENANT = 4,
+    LI_TAIL_DELAY = 5,           /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
+    LI_TAIL_UNIQUE_KEY = 6,      /* since 0.4 */
+    LI_TAIL_DATE = 7             /* a uint64_t: the not_before_ms of an event that follows the wall clock. Since 0.5 */
+};
+
+/* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
+typedef struct li_lease {
+    const li_event_header *header;
+    const char *payload;
+    const char *tail;
+    uint64_t token;              /* names the lease in later calls */
+    const char *record;          /* outcome not 0: the record that resolve was given; as long as the payload */
+    size_t record_len;
+    int32_t outcome;             /* what resolve was given before a crash: deliver it, do not run the handler; 0: nothing */
+    uint32_t lost_starts;        /* times in a row that the handler was entered and the process died before it answered */
+} li_lease;
+
+typedef struct li_queue_pin {
+    void *internal[4];           /* the queue's */
+} li_queue_pin;
+
+typedef struct li_queue_stats {
+    size_t size;
+    uint64_t pending;            /* waiting, ready or not */
+    uint64_t leased;
+    uint64_t bytes;              /* payloads and tails of both */
+    uint64_t oldest_accepted_ms; /* of one lane; 0 when it is empty, and for all lanes. Finding it may take a look at every event. A caller
+                                  * that does not need it sets it to UINT64_MAX first, and the queue may then leave it out (since 0.4) */
+} li_queue_stats;
+
+enum {
+    LI_QUEUE_DURABLE = 1,        /* put is done only when a crash of the process or the machine cannot lose it */
+    LI_QUEUE_ORDERED = 2,        /* take gives (due, acceptance) order exactly */
+    LI_QUEUE_SHARED = 4,         /* several engines may use one store */
+    LI_QUEUE_AT_ONCE = 8,        /* done of a put is called before the put returns, or not at all */
+    LI_QUEUE_UNIQUE_KEYS = 16    /* it calls li_queue_host.unique_key; only durable and shared queues need to. Since 0.4 */
+};
+
+/* What a queue gets from its engine at open. Valid until close. */
+typedef struct li_queue_host {
+    size_t size;
+    const li_allocator *allocator;
+    uint64_t (*now_ms)(void *engine);           /* the engine's steady time */
+    void (*wake)(void *engine, uint32_t lane);  /* something became ready other than by put or delay; any thread */
+    void *engine;
+    uint64_t max_events;                        /* put beyond: LI_E_FULL */
+    uint64_t max_bytes;
+    /* Tell the engine, which writes a line of the journal: what is LI_QUEUE_NOTE_*, id and lane (its name) may be NULL, why lives
+     * as long as the queue. May be NULL. Any thread; also from inside open. */
+    void (*note)(void *engine, int32_t what, const li_id *id, const char *lane, const char *why);
+    int32_t is_virtual;                         /* 1: now_ms is a virtual clock's */
+    uint32_t reserved;                          /* 0 */
+    /* Idempotency keys of accepted events (the tail LI_TAIL_IDEMPOTENCY_KEY) outlive their events and, in a durable queue, the
+     * process: key tells each from inside open, oldest first; other than LI_OK ends open with it. Keys of events that were
+     * accepted before keys_since are over. Both NULL: keys are not kept. They must not call the queue. A queue that engines share tells
+     * keys later, too, and before it calls done of a put that had one which another engine was first to put: that event is not stored
+     * again, and its submitter gets the known id. */
+    li_status (*key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id, uint64_t accepted_ms);
+    uint64_t (*keys_since)(void *engine);
+    /* Reports that another engine has put events into a lane that this engine has not opened. The engine then opens it and takes them. Call it
+     * from any thread, but not from inside a method of the queue. May be NULL. Since 0.2. */
+    void (*found)(void *engine, const char *lane);
+    /* Grants this engine n units of a function's reserved concurrency, and returns how many it is using now. Units above n are returned as
+     * invocations end. Call it as you call found, or from inside borrow. Since 0.2. */
+    uint64_t (*lend)(void *engine, const char *function, uint64_t n);
+    /* Reports that the event with this ID has this unique key (the tail LI_TAIL_UNIQUE_KEY). A durable queue calls it from inside open for each
+     * such event, and fails if it does not return LI_OK. A shared queue instead keeps the keys unique itself: it does not store an event whose
+     * key is taken, and reports the event that has the key before it calls done. It must not be called with a lock that the queue's methods take.
+     * May be NULL. Since 0.4. */
+    li_status (*unique_key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id);
+    void *internal; /* for this library's own queues. A host of your own sets it to NULL. Since 0.5 */
+} li_queue_host;
+
+enum {
+    LI_QUEUE_NOTE_STATE = 1,      /* something about the queue itself: recovered, read-only, full, working again */
+    LI_QUEUE_NOTE_QUARANTINED = 2, /* an accepted event cannot be read: it is set aside and counts as dropped */
+    LI_QUEUE_NOTE_WARNING = 3     /* like STATE, but logged as a warning, even from inside open */
+};
+
+/* Called once for each put that returned LI_OK, perhaps before it returns, from any thread. status says whether the
+ * events of that put are accepted: all or none; LI_E_UNKNOWN when that cannot be told. */
+typedef void (*li_queue_done)(void *user, li_status status);
+
+/* Every method may be called from any thread, several at once, and must not call the engine except through the host
+ * table; none may block on a handler. After an error nothing has changed unless a method says otherwise. */
+typedef struct li_queue_ops {
+    size_t size;
+    uint32_t version; /* 1 */
+    uint32_t caps;    /* LI_QUEUE_* */
+    const char *name;
+
+    /* Once, before all else. host is borrowed until close. */
+    li_status (*open)(void *self, const li_queue_host *host, li_error *err);                      /* required */
+
+    /* The number of a lane by its name, made when new. A name is NAME or NAME:QUALIFIER; copied. */
+    li_status (*lane)(void *self, const char *name, size_t name_len, uint32_t *lane, li_error *err); /* required */
+
+    /* Lanes that hold events, one call of each() a lane; at most one reader at a time. */
+    void (*lanes)(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len),
+                  void *user);                                                                    /* required */
+
+    /* Store n events, all or none. LI_OK: done(user, …) has been or will be called once; an error: it will not be.
+     * LI_E_FULL a limit; LI_E_NOMEM; LI_E_NOSPC, LI_E_IO nothing was stored. */
+    li_status (*put)(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
+                     li_error *err);                                                              /* required */
+
+    /* Lease up to max events of a lane whose due_ms <= now_ms, in order of (due, acceptance). *n may be 0.
+     * now_ms UINT64_MAX: all that wait, due or not; leases that are held stay held. */
+    li_status (*take)(void *self, uint32_t lane, uint64_t now_ms, uint64_t lease_until_ms, size_t max,
+                      li_lease *leases, size_t *n);                                               /* required */
+
+    /* When the earliest waiting event of the lane is due; UINT64_MAX when none waits. */
+    uint64_t (*next_due)(void *self, uint32_t lane);                                              /* required */
+
+    /* End leases for good: the events are gone. LI_E_NOT_FOUND: at least one lease was not held (any more); the others
+     * ended. Needs no memory. */
+    li_status (*ack)(void *self, const uint64_t *tokens, size_t n);                               /* required */
+
+    /* End a lease and keep the event: waiting until header->due_ms with the counters given. Needs no memory.
+     * LI_E_NOT_FOUND the lease was lost. */
+    li_status (*delay)(void *self, uint64_t token, const li_event_header *header);                /* required */
+
+    /* Write the outcome before it is delivered (REL-7): a crash after done(user, LI_OK) repeats the delivery, not the handler.
+     * outcome is LI_EVENT_SUCCEEDED or LI_EVENT_DELIVERED of event.h, not 0; the record is copied. The lease goes on. done is
+     * called as for put when LI_OK is returned. LI_E_NOT_FOUND the lease was lost. NULL: outcomes are not kept. */
+    li_status (*resolve)(void *self, uint64_t token, int32_t outcome, const char *record, size_t record_len,
+                         li_queue_done done, void *user);
+
+    /* Prolong a lease. LI_E_NOT_FOUND it was lost. NULL: leases do not end while the engine lives. */
+    li_status (*extend)(void *self, uint64_t token, uint64_t lease_until_ms);
+
+    /* Counts of one lane, or of all with lane UINT32_MAX. */
+    void (*stats)(void *self, uint32_t lane, li_queue_stats *stats);                              /* required */
+
+    /* Forget the host; leases end unacknowledged. The engine calls nothing but unpin and free afterwards. */
+    void (*close)(void *self);                                                                    /* required */
+    void (*free)(void *self);                                                                     /* NULL: caller keeps */
+
+    /* Lease one waiting event of a lane by its id, due or not (cancel). LI_E_NOT_FOUND no such; LI_E_STATE it is leased;
+     * LI_E_NOMEM. NULL: LI_E_NOTSUP is what the caller of li_event_cancel gets. */
+    li_status (*take_id)(void *self, uint32_t lane, const li_id *id, uint64_t lease_until_ms, li_lease *lease);
+
+    /* Waiting and leased events of a lane, in order of (due, acceptance); each() returning non-zero ends the walk. It must
+     * not call the queue. Most walks end early, so the first events should be found without reading all. NULL: events cannot be listed. */
+    void (*each)(void *self, uint32_t lane, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased),
+                 void *user);
+
+    /* The engine has threads from now on (1), or is driven by its embedder (0), as it is after open. A queue may have threads of
+     * its own in between; they end before drive(0) returns. LI_E_NOMEM: none could be made, and none is left. NULL: all the
+     * same to the queue. */
+    li_status (*drive)(void *self, int32_t is_threaded);
+
+    /* Make durable what waits, and call the done of each; may block on the disk. A driven engine calls it in a step of its own
+     * after put, ack, delay or resolve; one with threads while a caller waits for its put. NULL: nothing ever waits. */
+    void (*flush)(void *self);
+
+    /* The handler of a leased event is about to be entered for the starts-th time: a durable queue knows it after a crash of the
+     * process, and counts lost_starts from it. Must not block. NULL: not noted. */
+    void (*start)(void *self, uint64_t token, uint32_t starts);
+
+    /* Keep payload and tail of a lease where they are beyond its end, until unpin: a handler that overran its time still reads
+     * them. pin is the caller's memory and the queue's to use in between. Needs no memory. LI_E_NOT_FOUND the lease was lost.
+     * NULL, both: the engine copies what a handler reads on a thread of the engine. */
+    li_status (*pin)(void *self, uint64_t token, li_queue_pin *pin);
+    void (*unpin)(void *self, li_queue_pin *pin);
+
+    /* Implements li_engine_check. It returns LI_OK, or the error that a put would get now (LI_E_NOSPC, LI_E_IO) with the reason in err. It
+     * checks again each time, but must not wait for a disk. NULL: the queue can always accept events. Since 0.2. */
+    li_status (*check)(void *self, li_error *err);
+
+    /* Asks for more of a function's reserved concurrency, which all engines of a shared queue divide among them. The engine calls it when it has
+     * used up its share. If more is available, call the host's lend. Unused units should be returned soon. The units of an engine that died
+     * become free after timeout_ms, the function's longest timeout. It may wait for the database, but not for other engines. NULL: each engine
+     * may use the whole reservation. Since 0.2. */
+    void (*borrow)(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
+
+    /* A clean shutdown has reached its deadline, and the process may exit while handlers run. Undo the effect of start for all leases
+     * that are held, so that they do not add to lost_starts. The leases stay valid. The engine calls flush next. NULL: the queue does
+     * not count lost starts. Since 0.3. */
+    void (*interrupt)(void *self);
+
+    /* Implements li_engine_abandon, in a child of fork, possibly more than once. Close what the child has inherited, without writing and
+     * without waiting for a lock. No other method is called afterwards. NULL: nothing is closed. Since 0.5. */
+    void (*abandon)(void *self);
+} li_queue_ops;
+
+typedef struct li_queue {
+    const li_queue_ops *ops; /* static */
+    void *self;
+} li_queue;
+
+/* A queue in memory: first in first out for equal due times, blocks recycled. What it holds ends with the process.
+ *   allocator  borrowed for the queue's life; NULL: malloc
+ *   queue      out: give it to li_engine_options.queue, whose engine then frees it
+ * Errors: LI_E_NOMEM. Threads: any. Spec: INV-211. Since 0.1. */
+LI_API li_status li_queue_memory_new(const li_allocator *allocator, li_queue *queue);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
