@@ -29,6 +29,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <functional>
@@ -226,8 +227,12 @@ li_status receive(void *self, const li_record *record, li_destination_done done,
     } catch (abi::__forced_unwind &) {
         throw;
 #endif
-    } catch (...) {
+    } catch (const std::exception &failure) {
+        if (record->error)
+            std::snprintf(record->error, record->error_size, "%s", failure.what());
         return LI_E_BUSY; /* which is retryable */
+    } catch (...) {
+        return LI_E_BUSY;
     }
     done(user, LI_OK);
     return LI_OK;

@@ -471,12 +471,13 @@ static int explore_duplicate(lii_polled_batch *b)
 static int retry_failure_records(lii_polled_batch *b, uint64_t now_ms)
 {
     li_engine *engine = b->poller->engine;
+    int is_transient = !b->target || lii_undelivered_is_transient(b->status);
     uint64_t wait_ms = 0;
 
     if (b->refusal != LI_OK) {
         b->refusal = LI_OK;
         wait_ms = lii_undelivered_wait_ms(engine, b->tries);
-    } else if (lii_undelivered_is_on(engine)) {
+    } else if (is_transient && lii_undelivered_is_on(engine)) {
         if (!lii_undelivered_is_retried(engine, b->status, !b->target, ++b->tries))
             return 0;
         b->refusal = b->status;

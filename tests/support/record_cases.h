@@ -11,6 +11,7 @@
 /* The destination of these tests. */
 static struct {
     li_status status;
+    const char *error;
     int n_calls;
     int n_received;
     uint64_t called_ms[32];
@@ -48,6 +49,8 @@ static inline li_status receive_in_ledger(void *user, const li_record *record)
     ledger.n_calls++;
     if (ledger.status == LI_OK)
         ledger.n_received++;
+    if (ledger.error)
+        snprintf(record->error, record->error_size, "%s", ledger.error);
     return ledger.status;
 }
 
@@ -173,12 +176,16 @@ END_TEST
 START_TEST(test_the_users_delivery_settings_and_a_final_error_end_the_retries)
 {
     begin_outage(LI_E_BUSY);
+    ledger.error = "HTTP 503";
     MUST(li_config_set(w.engine, "delivery.attempts", 3, &why));
     MUST(li_config_set(w.engine, "delivery.wait_ms", 100, &why));
     submit("scripted", "{}", NULL);
     advance_s(&w, DAY_S);
     ck_assert_int_eq(ledger.n_calls, 3);
     ck_assert_uint_eq(ledger.called_ms[2], 300);
+    check_contains(warnings, "for a retry: HTTP 503");
+    check_contains(warnings, "after 3 attempts: HTTP 503");
+    ledger.error = NULL;
     ledger.status = LI_E_DENIED;
     submit("scripted", "{}", NULL);
     advance_s(&w, DAY_S);

@@ -45,6 +45,7 @@ typedef struct lii_delivery {
     char id[LI_ID_TEXT_SIZE];
     char code[12];
     char message[1040];
+    char error[LII_RECORD_ERROR_SIZE];
     li_record_attribute attributes[3];
 } lii_delivery;
 
@@ -75,7 +76,7 @@ void lii_record_discarded(li_engine *engine, const li_record *record, const char
     li_id_format(&record->id, id);
     lii_log(engine->logger, LI_LOG_WARN, "%s %s: discarded the %s for %.*s after %u %s: %s", lane, id,
             is_dead_letter ? "dead letter" : what, LII_TEXT(record->target), (unsigned)n_attempts,
-            n_attempts == 1 ? "attempt" : "attempts", why);
+            n_attempts == 1 ? "attempt" : "attempts", lii_record_error_or(record, why));
 }
 
 static void delivery_free(lii_delivery *d)
@@ -118,6 +119,8 @@ static void fill_record(lii_delivery *d, li_record *r)
     r->function_name = lii_piece(e->lane->function->name, e->lane->function->name_len);
     r->function_arn = lii_slice(d->arn, LI_Z);
     r->trace = lii_slice(d->trace, LI_Z);
+    r->error = d->error;
+    r->error_size = sizeof d->error;
     if (d->stage == STAGE_DESTINATION) {
         r->kind = LI_RECORD_DESTINATION;
         r->body = lii_piece(d->record.data, d->record.len);
@@ -280,6 +283,7 @@ static int put_once(lii_delivery *d, li_status *status)
     if (d->is_queueing)
         return hand_over(d, status);
     d->is_missing = 0;
+    d->error[0] = '\0';
     if (!d->was_slow && faulted(d, status, &replied))
         return replied;
     d->was_slow = 0;

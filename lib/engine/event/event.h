@@ -255,6 +255,14 @@ li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uin
 void lii_record_error_message(const lii_ending *ending, char *out, size_t out_size);
 /* A try of a target, as the fault plan has it: LI_OK, or its answer; *delay_ns says how much later it comes. */
 li_status lii_fault_delivers(li_engine *engine, const char *function, const char *target, const li_id *id, uint64_t *delay_ns);
+enum { LII_RECORD_ERROR_SIZE = 256 };
+
+/* The destination's own description of its failure, or else the given text. */
+static inline const char *lii_record_error_or(const li_record *record, const char *text)
+{
+    return record->error && record->error[0] ? record->error : text;
+}
+
 /* Counts, journals and logs that a record is lost. lane and starts describe its event, for the journal. */
 void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts, uint32_t n_attempts,
                           const char *why);

@@ -66,6 +66,7 @@ typedef struct attempt {
     li_lease lease;
     li_record record;
     li_record_attribute attributes[ATTRIBUTES_MAX];
+    char error[LII_RECORD_ERROR_SIZE];
     lii_target_entry *entry;
     li_status status;
 } attempt;
@@ -347,7 +348,8 @@ static void warn_of_outage(record_lane *lane, const li_record *record, li_status
     if (set_failing(lane, 1))
         lii_log(lane->engine->logger, LI_LOG_WARN,
                 "%.*s: cannot send a record to %.*s, so its records wait in the queue for a retry: %s",
-                LII_TEXT(record->function_name), LII_TEXT(record->target), li_strerror(status));
+                LII_TEXT(record->function_name), LII_TEXT(record->target),
+                lii_record_error_or(record, li_strerror(status)));
 }
 
 /* ---- adding a record */
@@ -588,6 +590,8 @@ static attempt *attempt_new(record_lane *lane, const li_lease *lease)
     a->timer.is_once = 1;
     a->lease = *lease;
     read_record(lease, &a->record, a->attributes);
+    a->record.error = a->error;
+    a->record.error_size = sizeof a->error;
     lii_engine_count_delivery(engine, 1);
     return a;
 }
