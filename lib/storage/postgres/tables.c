@@ -222,7 +222,8 @@ static const struct {
     const char *sql;
 } tables[] = {
     { 1,
-      "CREATE SCHEMA IF NOT EXISTS @;\n"
+      /* CREATE SCHEMA IF NOT EXISTS would need a privilege on the database even if the schema exists. */
+      "DO $$ BEGIN IF to_regnamespace('@') IS NULL THEN CREATE SCHEMA @; END IF; END $$;\n"
       "CREATE TABLE IF NOT EXISTS @.meta (application text PRIMARY KEY, version integer NOT NULL, changed bigint NOT NULL DEFAULT 0);\n"
       "INSERT INTO @.meta VALUES ('lambdainvoke', 1) ON CONFLICT DO NOTHING;\n"
       "CREATE TABLE IF NOT EXISTS @.host (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL, place text NOT NULL,\n"
