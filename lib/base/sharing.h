@@ -20,11 +20,14 @@ typedef struct lii_sharing_ops {
     /* Updates the state, condition, drop_reason and starts of an accepted event from the database. accepted_ms is that of
      * its header. LI_E_NOT_FOUND: it has ended, and the result is forgotten. After an error, outcome is unchanged. */
     li_status (*find)(void *self, uint32_t lane, const li_id *id, uint64_t accepted_ms, li_outcome *outcome);
+    /* Whether an unfinished put may need a new lane. Such a put can wait for another session, while later writes go on. */
+    int (*awaits_lane)(void *self);
 } lii_sharing_ops;
 
 typedef struct lii_sharing {
     /* The engine's half. The functions take li_queue_host.engine, and any thread may call them. */
     void (*settings_changed)(void *engine); /* the store has changes that the engine has not applied */
+    void (*needs_flush)(void *engine);      /* the queue is retrying a put that an earlier flush has left unanswered */
     uint64_t (*idempotency_ms)(void *engine);
     atomic_int has_caller_refreshed; /* the application has called li_settings_refresh, so it expects LI_E_CONFLICT */
 

@@ -190,8 +190,9 @@ void lii_timer_cancel(li_engine *engine, lii_timer *timer);
  * need. is_given: 0 when it is the engine's own in memory, which ends with the engine: what is in memory anyway need not go
  * there. */
 int lii_store_is_given(const li_engine *engine);
-/* Makes sure that the events submitted so far are stored no later than the next write to the store. May block. */
-void lii_engine_order_writes(li_engine *engine);
+/* Makes sure that the events submitted so far are stored no later than the next write to the store. May block. Returns 0 if it cannot,
+ * because one of them waits for a transaction of another database session. */
+int lii_engine_order_writes(li_engine *engine);
 int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
                         void (*value)(void *user, const char *data, size_t len), void *user);

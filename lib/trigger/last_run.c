@@ -53,14 +53,18 @@ void lii_last_run_store(li_trigger *t, uint64_t last_ms)
 {
     li_store_change change = { .table = LII_S(last_run_table), .key = lii_slice(t->id, LI_Z) };
     li_error err = LI_ERROR_INIT;
+    li_status status;
     char text[24];
 
     if (!lii_last_run_is_kept(t) || !has_trigger_with_id(t))
         return;
     snprintf(text, sizeof text, "%llu", (unsigned long long)last_ms);
     change.value = lii_slice(text, LI_Z);
-    lii_engine_order_writes(t->engine);
-    if (lii_store_write(t->engine, &change, 1, &err) != LI_OK)
+    if (lii_engine_order_writes(t->engine))
+        status = lii_store_write(t->engine, &change, 1, &err);
+    else
+        status = lii_error(&err, LI_E_BUSY, LI_DETAIL_NONE, NULL, "an event is waiting for another session's transaction");
+    if (status != LI_OK)
         lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
                 "%s: cannot store the last run of trigger %s, so a restart may repeat it: %s", lii_trigger_label(t),
                 t->id, err.text);

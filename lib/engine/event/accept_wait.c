@@ -26,6 +26,17 @@ static void accept_told(void *user, li_status status, const li_id *id)
     pthread_mutex_unlock(&w->engine->lock);
 }
 
+/* PostgreSQL leaves a put unanswered while another session has locked its key, and retries it later. That takes another
+ * flush, and the waiting thread may be the only one that runs the engine. It pauses for so long between its flushes. */
+enum { PAUSE_MS = 10 };
+
+static void flush_locked(li_engine *engine)
+{
+    pthread_mutex_unlock(&engine->lock);
+    engine->queue_ops.flush(engine->queue);
+    pthread_mutex_lock(&engine->lock);
+}
+
 /* Waits until an answer of the queue has moved a counter that engine.lock guards. The queue of a driven engine answers
  * only when it is flushed. With threads, it may answer during the flush, or later from a thread of its own. */
 static void wait_for_queue(li_engine *engine, const uint64_t *counter, uint64_t seen)
@@ -34,11 +45,12 @@ static void wait_for_queue(li_engine *engine, const uint64_t *counter, uint64_t 
 
     pthread_mutex_lock(&engine->lock);
     while (*counter == seen) {
-        if (engine->queue_ops.flush && (!atomic_load(&engine->is_threaded) || !has_flushed)) {
+        if (has_flushed && engine->sharing.ops) {
+            lii_os_cond_wait(&engine->changed, &engine->lock, lii_os_after_ms(PAUSE_MS));
+            has_flushed = 0;
+        } else if (engine->queue_ops.flush && (!atomic_load(&engine->is_threaded) || !has_flushed)) {
+            flush_locked(engine);
             has_flushed = 1;
-            pthread_mutex_unlock(&engine->lock);
-            engine->queue_ops.flush(engine->queue);
-            pthread_mutex_lock(&engine->lock);
         } else {
             pthread_cond_wait(&engine->changed, &engine->lock);
         }
@@ -64,12 +76,23 @@ static li_status submit(accept_waiter *w, li_error *err)
     return lii_accept_batch(w->engine, w->requests, w->n, w->ids, &w->n_queued, accept_told, w, err);
 }
 
+/* A batch moves the counter itself with each try, so without a pause it would spin for as long as the other put waits. */
+static void pause_before_retry(li_engine *engine)
+{
+    uint64_t until_ns = lii_os_after_ms(PAUSE_MS);
+
+    pthread_mutex_lock(&engine->lock);
+    while (lii_os_now_ns() < until_ns)
+        lii_os_cond_wait(&engine->changed, &engine->lock, until_ns);
+    pthread_mutex_unlock(&engine->lock);
+}
+
 /* While another event with the same unique key is being accepted, it is not known yet whether ours is a duplicate. */
 static li_status submit_unique(accept_waiter *w, li_error *err)
 {
     li_engine *engine = w->engine;
 
-    for (;;) {
+    for (uint64_t n_tries = 1;; n_tries++) {
         li_error why = LI_ERROR_INIT;
         li_status status;
         uint64_t seen;
@@ -86,6 +109,8 @@ static li_status submit_unique(accept_waiter *w, li_error *err)
         }
         if (w->n > 1 && engine->queue_ops.flush) /* giving up its other keys has already moved the counter */
             engine->queue_ops.flush(engine->queue);
+        if (w->n > 1 && engine->sharing.ops && n_tries > 1)
+            pause_before_retry(engine);
         wait_for_queue(engine, &engine->locked.keys.n_settled, seen);
     }
 }

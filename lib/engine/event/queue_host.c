@@ -61,13 +61,22 @@ LII_COLD int lii_engine_is_durable(const li_engine *engine)
     return (engine->queue_ops.caps & LI_QUEUE_DURABLE) != 0;
 }
 
-/* This library's queue and store in one database commit in the order of the requests, so the two can share a commit. */
-LII_COLD void lii_engine_order_writes(li_engine *engine)
+/* This library's queue and store in one database commit in the order of the requests, so the two can share a commit.
+ * The exception is a put that waits for a new lane in PostgreSQL. */
+LII_COLD int lii_engine_order_writes(li_engine *engine)
 {
-    int is_one_database = engine->queue == engine->store && engine->sharing.dates.follow;
+    const lii_sharing *sharing = &engine->sharing;
+    int is_one_database = engine->queue == engine->store && sharing->dates.follow;
+    int awaits_lane = sharing->ops && sharing->ops->awaits_lane(sharing->self);
 
-    if (engine->queue_ops.flush && !is_one_database)
+    if (engine->queue_ops.flush && (!is_one_database || awaits_lane))
         engine->queue_ops.flush(engine->queue);
+    return !awaits_lane || !sharing->ops->awaits_lane(sharing->self);
+}
+
+static void queue_needs_flush(void *engine)
+{
+    lii_queue_changed(engine);
 }
 
 static void flush_run(lii_timer *timer)
@@ -101,6 +110,7 @@ void lii_queue_host_init(li_engine *engine)
     host->key = lii_key_restore;
     host->keys_since = queue_keys_since;
     host->unique_key = lii_unique_key_restore;
+    engine->sharing.needs_flush = queue_needs_flush;
     engine->flush.run = flush_run;
     engine->flush.user = engine;
     lii_dated_init(engine);

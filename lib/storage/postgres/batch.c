@@ -40,6 +40,13 @@ int lii_pg_batch_may_reuse_key(const lii_pg_batch *b)
     return 0;
 }
 
+/* Whether the request may be in a batch of n requests. */
+static int allows(const lii_pg_request *r, size_t n)
+{
+    return r->max_together == 0 || n <= r->max_together;
+}
+
+/* Takes the next requests and changes, as many as fit into one transaction. */
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
 {
     uint64_t bytes = 0;
@@ -52,9 +59,9 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
     while (q->locked.first) {
         const lii_pg_request *next = q->locked.first;
         int fits = n + next->n <= LII_PG_BATCH && bytes + next->bytes <= LII_PG_BATCH_BYTES;
-        int may_join = !is_alone && !next->guard.writer && fits;
+        int may_join = !is_alone && !next->guard.writer && fits && allows(next, b->n_requests + 1);
 
-        if (b->n_requests > 0 && !may_join)
+        if (b->n_requests > 0 && !(may_join && allows(b->requests, b->n_requests + 1)))
             break;
         *link = q->locked.first;
         n += (*link)->n;
@@ -66,6 +73,7 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
     *link = NULL;
     if (!q->locked.first)
         q->locked.last = NULL;
+    b->lock_timeout_ms = lii_pg_lock_timeout_locked(q, b);
     if (is_alone)
         return;
     *end = q->locked.again;
@@ -231,6 +239,26 @@ static li_status add_unique_puts(lii_pg *q, lii_pg_batch *b)
         return status;
     b->uniques = (int)b->n_calls - 1;
     ask_for_keys(&b->known_uniques, LII_PG_KNOWN_UNIQUE, summary.arrays);
+    return status;
+}
+
+/* Another session may have locked a key. The lock timeout applies only to the statements that insert keys. */
+static li_status add_puts_with_keys(lii_pg *q, lii_pg_batch *b)
+{
+    size_t n_before = b->n_calls;
+    li_status status;
+
+    if (b->lock_timeout_ms > 0) {
+        lii_pg_call_init(&b->calls[b->n_calls], LII_PG_LOCK_TIMEOUT);
+        lii_pg_add_number(&b->calls[b->n_calls++], b->lock_timeout_ms);
+    }
+    status = add_keyed_puts(q, b);
+    if (status == LI_OK)
+        status = add_unique_puts(q, b);
+    if (b->keys < 0 && b->uniques < 0)
+        b->n_calls = n_before;
+    else if (b->lock_timeout_ms > 0)
+        lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_USUAL_TIMEOUT);
     return status;
 }
 
@@ -460,9 +488,7 @@ li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
     add_fence(q, b);
     status = add_plain_puts(q, b);
     if (status == LI_OK)
-        status = add_keyed_puts(q, b);
-    if (status == LI_OK)
-        status = add_unique_puts(q, b);
+        status = add_puts_with_keys(q, b);
     if (status == LI_OK)
         status = add_outcomes(q, b);
     if (status == LI_OK)

@@ -32,37 +32,92 @@ void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e)
 
 /* ---- written, or not */
 
-/* Lanes that have no row yet get one. */
-static li_status name_lanes(lii_pg *q, lii_pg_batch *b)
+/* Whether the result is that of a statement for which the batch's lock timeout has expired. */
+static int is_blocked(const lii_pg_batch *b, const PGresult *result)
 {
-    const lii_pg_request *r;
+    return b->lock_timeout_ms > 0 && lii_pg_is_error(result, "55P03");
+}
+
+/* Runs a statement that inserts lanes, in a transaction of its own and with the batch's lock timeout. */
+static li_status ask_for_lanes(lii_pg *q, lii_pg_batch *b, const lii_pg_call *call, PGresult **result)
+{
+    PGresult *results[2];
+    lii_pg_call calls[2];
+    li_status status;
+
+    if (b->lock_timeout_ms == 0)
+        return lii_pg_ask(q, &q->commit, call, 1, result, &b->error);
+    lii_pg_call_init(&calls[0], LII_PG_LOCK_TIMEOUT);
+    lii_pg_add_number(&calls[0], b->lock_timeout_ms);
+    calls[1] = *call;
+    status = lii_pg_ask(q, &q->commit, calls, 2, results, &b->error);
+    PQclear(results[0]);
+    *result = results[1];
+    return status;
+}
+
+/* Learns the ID of a lane, and creates its row if there is none. */
+static li_status name_lane(lii_pg *q, lii_pg_batch *b, uint32_t number)
+{
     PGresult *result;
     lii_pg_call call;
     li_status status;
-    lii_pg_lane *lane;
-    size_t i;
+    li_slice name;
 
-    for (r = b->requests; r; r = r->next)
-        for (i = 0; r->kind == LII_PG_A_PUT && i < r->n; i++) {
-            if (lii_pg_lane_id(q, r->events[i].header.lane) != 0)
-                continue;
-            lii_pg_call_init(&call, LII_PG_LANE);
-            pthread_mutex_lock(&q->lock);
-            lane = &q->locked.lanes[r->events[i].header.lane];
-            lii_pg_add_bytes(&call, lane->name, lane->name_len); /* stays where it is */
-            pthread_mutex_unlock(&q->lock);
-            status = lii_pg_ask(q, &q->commit, &call, 1, &result, &b->error);
-            if (status == LI_OK) {
-                pthread_mutex_lock(&q->lock);
-                lane = &q->locked.lanes[r->events[i].header.lane];
-                status = lii_pg_know_lane_locked(q, lii_pg_number(result, 0, 0), lii_piece(lane->name, lane->name_len));
-                pthread_mutex_unlock(&q->lock);
+    pthread_mutex_lock(&q->lock);
+    name = lii_piece(q->locked.lanes[number].name, q->locked.lanes[number].name_len); /* the text never moves */
+    pthread_mutex_unlock(&q->lock);
+    lii_pg_call_init(&call, LII_PG_LANE);
+    lii_pg_add_bytes(&call, name.ptr, name.len);
+    status = ask_for_lanes(q, b, &call, &result);
+    b->is_blocked = is_blocked(b, result);
+    if (status == LI_OK) {
+        pthread_mutex_lock(&q->lock);
+        status = lii_pg_know_lane_locked(q, lii_pg_number(result, 0, 0), name);
+        pthread_mutex_unlock(&q->lock);
+    }
+    PQclear(result);
+    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+}
+
+static li_status name_lanes(lii_pg *q, lii_pg_batch *b)
+{
+    li_status status = LI_OK;
+
+    for (lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
+        for (size_t i = 0; i < r->n && status == LI_OK; i++)
+            if (lii_pg_lane_id(q, r->events[i].header.lane) == 0)
+                status = name_lane(q, b, r->events[i].header.lane);
+    return status;
+}
+
+/* Creates the lanes of the functions that the batch has stored. Otherwise the first submit() would create the lane in
+ * the application's transaction, and all sends to the function would wait for that. After a failure, the first event
+ * creates the lane. */
+static void create_lanes_of_functions(lii_pg *q, lii_pg_batch *b)
+{
+    lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
+    PGresult *result = NULL;
+    lii_pg_call call;
+    lii_buf names;
+    size_t n = 0;
+
+    if (!r || b->lock_timeout_ms == 0)
+        return;
+    lii_buf_init(&names, &q->allocator);
+    lii_pg_array_begin(&names, LII_PG_BYTEA);
+    for (; r; r = lii_pg_next_of(r->next, LII_PG_A_WRITE))
+        for (size_t i = 0; i < r->n; i++)
+            if (!r->changes[i].is_removal && lii_slice_is(r->changes[i].table, "function")) {
+                lii_pg_array_add(&names, r->changes[i].key.ptr, r->changes[i].key.len);
+                n++;
             }
-            lii_pg_clear(&result, 1);
-            if (status != LI_OK)
-                return status == LI_E_UNKNOWN ? LI_E_IO : status;
-        }
-    return LI_OK;
+    lii_pg_call_init(&call, LII_PG_NEW_LANES);
+    lii_pg_add_array(&call, &names);
+    if (n > 0 && names.status == LI_OK)
+        ask_for_lanes(q, b, &call, &result);
+    PQclear(result);
+    lii_buf_fini(&names);
 }
 
 li_status lii_pg_new_number(lii_pg *q)
@@ -232,6 +287,8 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
             lii_pg_disconnect(&q->commit); /* it only reads: there may be another that writes */
         status = LI_E_UNKNOWN;
     }
+    b->is_blocked = (b->keys >= 0 && is_blocked(b, results[b->keys - 1])) || /* the put comes before its question */
+                    (b->uniques >= 0 && is_blocked(b, results[b->uniques]));
     lii_pg_clear(results, b->n_calls);
     return status;
 }
@@ -332,6 +389,9 @@ static void settle_put_locked(lii_pg *q, const lii_pg_request *r)
 {
     size_t i;
 
+    lii_pg_held_settled_locked(q, r);
+    if (r->has_new_lane)
+        q->locked.n_new_lane_puts--;
     for (i = 0; i < r->n; i++) {
         const li_event_header *h = &r->events[i].header;
         lii_pg_lane *lane = &q->locked.lanes[h->lane];
@@ -373,8 +433,7 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
     }
 }
 
-/* An event that has ended must be deleted before another is put with its unique key. That takes a transaction of its
- * own, because two hosts that each deleted one key and then inserted the other's would deadlock. */
+/* Writes the ends and delays of a batch in a transaction without its requests. */
 static li_status write_changes_first(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *requests = b->requests;
@@ -387,6 +446,31 @@ static li_status write_changes_first(lii_pg *q, lii_pg_batch *b)
     b->changes = NULL;
     b->n_calls = 0;
     return status == LI_E_UNKNOWN ? LI_E_IO : status; /* the requests were not sent */
+}
+
+/* Writes the batch. If it is blocked, its changes are written alone, and held.c takes its requests. */
+static li_status write_or_hold(lii_pg *q, lii_pg_batch *b)
+{
+    li_status status = LI_OK;
+    uint64_t began_ms, took_ms;
+
+    /* An event that has ended must be deleted before another is put with its unique key. That takes a transaction of
+     * its own, because two hosts that each deleted one key and then inserted the other's would deadlock. */
+    if (lii_pg_batch_may_reuse_key(b))
+        status = write_changes_first(q, b);
+    if (status != LI_OK || (!b->requests && !b->changes))
+        return status;
+    began_ms = lii_pg_clock_ms();
+    status = write_batch(q, b);
+    if (status == LI_OK)
+        create_lanes_of_functions(q, b);
+    if (!b->is_blocked)
+        return status;
+    took_ms = lii_pg_clock_ms() - began_ms;
+    status = b->changes ? write_changes_first(q, b) : LI_OK;
+    if (status != LI_OK)
+        return status;
+    return lii_pg_blocked(q, b, took_ms);
 }
 
 /* The notification names the lane of the first due event. Its listeners find the others by polling soon after. */
@@ -439,7 +523,7 @@ static void end_turn_locked(lii_pg *q, uint64_t began_ns)
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
 static void commit(lii_pg *q)
 {
-    li_status status = LI_OK;
+    li_status status;
     lii_pg_request *r, *next;
     uint64_t began_ns;
     lii_pg_batch b;
@@ -451,10 +535,7 @@ static void commit(lii_pg *q)
     lii_pg_batch_take_locked(q, &b);
     pthread_mutex_unlock(&q->lock);
     began_ns = lii_os_now_ns();
-    if (lii_pg_batch_may_reuse_key(&b))
-        status = write_changes_first(q, &b);
-    if (status == LI_OK && (b.requests || b.changes))
-        status = write_batch(q, &b);
+    status = write_or_hold(q, &b);
     for (r = b.requests; r; r = r->next)
         if (status != LI_OK || (r->kind != LII_PG_A_RESOLVE && (r->kind != LII_PG_A_WRITE || r->first == r->n)))
             r->status = status;

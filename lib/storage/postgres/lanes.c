@@ -128,6 +128,8 @@ static void take_counts_locked(lii_pg *q, const PGresult *result)
         q->locked.events += lii_pg_number(result, i, 1);
         q->locked.bytes += lii_pg_number(result, i, 2);
     }
+    for (const lii_pg_request *r = q->locked.held.first; r; r = r->next)
+        lii_pg_count_put_locked(q, r);
 }
 
 int lii_pg_tell_lane(lii_pg *q, uint32_t number)

@@ -15,6 +15,8 @@ li_status lii_pg_find(void *self, uint32_t number, const li_id *id, uint64_t acc
     li_status status;
 
     lii_pg_flush(q); /* its put may still be waiting */
+    if (lii_pg_is_held(q, id))
+        return LI_OK;
     lii_pg_db_range(q, accepted_ms, &least_ms, &most_ms);
     lii_pg_call_init(&call, has_failures ? LII_PG_OUTCOME : LII_PG_OLD_OUTCOME);
     lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);

@@ -7,6 +7,7 @@
  *   tables.c   the tables, and how they are made
  *   schema.c   all statements
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
+ *   held.c     puts that wait for a lock of another session, outside those transactions
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   lanes.c    lanes, and what is in them
  *   keeper.c   heartbeats, dead hosts and maintenance
@@ -62,12 +63,12 @@ enum {
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
     LII_PG_ARRAYS = 63,                      /* arguments of a commit */
-    LII_PG_CALLS = 14 + LII_PG_MESSAGE_CALLS /* and its statements */
+    LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
 
 /* ---- statements: @ stands for the schema (schema.c) */
 #define LII_PG_SQL_MAP(X) \
-    X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
+    X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(LOCK_TIMEOUT) X(USUAL_TIMEOUT) X(NEW_LANES) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
     X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
     X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(OLD_OUTCOME) X(VERSION) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
@@ -230,6 +231,9 @@ typedef struct lii_pg_request {
     lii_pg_guard guard; /* WRITE: one with conditions has a transaction of its own */
     const char *record; /* RESOLVE: behind */
     size_t record_len;
+    size_t max_together; /* after a lock timeout: its batch has at most so many requests; 0: any number */
+    uint64_t held_ms;    /* PUT, monotonic: when it was first held */
+    int has_new_lane;    /* PUT: one of its lanes had no known row when it came */
 } lii_pg_request;
 
 /* Another host, and since when its counter has stood still. */
@@ -363,6 +367,16 @@ struct lii_pg {
         uint64_t n_counted;       /* events that the last count found */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
         uint64_t late;            /* ends that came too late */
+        size_t n_new_lane_puts;   /* unsettled requests with has_new_lane */
+        struct {                  /* held.c */
+            lii_pg_request *first, *last;
+            lii_pg_request *retried; /* it has left this list, and is a request again */
+            size_t n;                /* including that one */
+            uint64_t retry_ms;       /* monotonic: when the first of the list is retried */
+            uint64_t closed_ms;      /* monotonic: since when no put is held any more; 0: they are */
+            int is_enabled;          /* 0: no keeper would retry them, so a commit waits for all locks */
+            int has_warned;
+        } held;
     } locked;
     struct {                   /* of who holds keep.lock */
         lii_pg_watched *hosts; /* the others, by number */
@@ -385,7 +399,8 @@ struct lii_pg {
         size_t n_told;
     } keeping;
     struct { /* watch.c: of the keeper's thread */
-        lii_os_wakeup stop;
+        lii_os_wakeup wakeup;
+        atomic_int is_stopping;
         uint64_t look_ms;    /* monotonic: when it next asks for due events and changed settings */
         uint64_t n_listened; /* keep.n_opened of the connection that listens */
     } watching;
@@ -433,6 +448,7 @@ li_status lii_pg_follow_dates(void *self, int64_t offset_ms); /* lii_dates.follo
 /* ---- watch.c */
 li_status lii_pg_keeper_start(lii_pg *q); /* and the lender; both calls may be repeated */
 void lii_pg_keeper_stop(lii_pg *q);
+void lii_pg_keeper_wake_locked(lii_pg *q); /* it may have work sooner than it has planned */
 int lii_pg_is_keeper(void);                     /* whether this is the keeper's thread */
 void lii_pg_look(lii_pg *q, int is_beat);       /* with keep.lock */
 void lii_pg_notify(lii_pg *q, uint32_t number); /* with the turn, after a commit has put due events into this lane */
@@ -469,6 +485,8 @@ typedef struct lii_pg_batch {
     size_t n_ends;
     int has_compared_clocks; /* just before this try */
     li_error error;          /* of the last try that failed */
+    uint64_t lock_timeout_ms; /* for the locks of keys and lanes; 0: none */
+    int is_blocked;           /* that timeout has expired, and nothing was written */
 } lii_pg_batch;
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
@@ -485,6 +503,17 @@ void lii_pg_turn_locked(lii_pg *q);       /* one commit, or the wait for one */
 void lii_pg_flush(lii_pg *q);             /* until all that was asked before is decided */
 int lii_pg_pause(lii_pg *q, unsigned ms); /* 0: the queue is being closed */
 void *lii_pg_committer(void *user);
+
+/* ---- held.c */
+void lii_pg_holding_begin(lii_pg *q);
+void lii_pg_holding_end(lii_pg *q); /* the keeper has stopped; the next flush tries all held puts for the last time */
+uint64_t lii_pg_lock_timeout_locked(const lii_pg *q, const lii_pg_batch *b);
+/* Takes the requests out of a blocked batch, whose try took took_ms. LI_E_CLOSED: its only request stays, and fails. */
+li_status lii_pg_blocked(lii_pg *q, lii_pg_batch *b, uint64_t took_ms);
+void lii_pg_held_settled_locked(lii_pg *q, const lii_pg_request *r); /* for each put that gets its result */
+uint64_t lii_pg_held_due_locked(const lii_pg *q); /* monotonic: when to call lii_pg_held_retry; UINT64_MAX: never */
+void lii_pg_held_retry(lii_pg *q);
+int lii_pg_is_held(lii_pg *q, const li_id *id);
 
 /* ---- take.c */
 li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,

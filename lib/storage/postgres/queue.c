@@ -115,6 +115,17 @@ void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r)
     q->locked.moves++;
 }
 
+static void ask_to_put_locked(lii_pg *q, lii_pg_request *r)
+{
+    for (size_t i = 0; i < r->n; i++)
+        if (q->locked.lanes[r->events[i].header.lane].id == 0)
+            r->has_new_lane = 1;
+    if (r->has_new_lane)
+        q->locked.n_new_lane_puts++;
+    lii_pg_count_put_locked(q, r);
+    lii_pg_ask_locked(q, r);
+}
+
 static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
                            li_error *err)
 {
@@ -148,10 +159,8 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
         pthread_mutex_lock(&q->lock);
     }
     status = check_room_locked(q, events, n, bytes, err);
-    if (status == LI_OK) {
-        lii_pg_count_put_locked(q, r);
-        lii_pg_ask_locked(q, r);
-    }
+    if (status == LI_OK)
+        ask_to_put_locked(q, r);
     pthread_mutex_unlock(&q->lock);
     if (status != LI_OK)
         lii_free(&q->allocator, r);
@@ -408,13 +417,32 @@ static li_status watch(void *self, int is_on)
     lii_pg *q = self;
 
     q->is_watching = is_on;
-    if (is_on)
+    if (is_on) {
+        lii_pg_holding_begin(q);
         return lii_pg_keeper_start(q);
+    }
     lii_pg_keeper_stop(q);
+    lii_pg_holding_end(q);
     return LI_OK;
 }
 
-static const lii_sharing_ops sharing_ops = { watch, note_failure, lii_pg_find };
+static int awaits_lane(void *self)
+{
+    lii_pg *q = self;
+    size_t n;
+
+    pthread_mutex_lock(&q->lock);
+    n = q->locked.n_new_lane_puts;
+    pthread_mutex_unlock(&q->lock);
+    return n > 0;
+}
+
+static const lii_sharing_ops sharing_ops = {
+    .watch = watch,
+    .note_failure = note_failure,
+    .find = lii_pg_find,
+    .awaits_lane = awaits_lane,
+};
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
@@ -517,6 +545,7 @@ static void queue_close(void *self)
     lii_pg_flush(q);
     lii_pg_lending_end(q);
     lii_pg_host_end(q);
+    q->locked.held.is_enabled = 0;
     q->is_closing = 0;
     q->sharing = NULL;
     q->host = NULL;

@@ -47,6 +47,9 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT 1 / count(*), " PLANS " FROM b",
     /* It waits for a commit that is under way; and when it is safe itself, so is what was there before. */
     [LII_PG_LOOK_UP] = "UPDATE @.batch SET looked_up = looked_up + 1 WHERE id = $1::bigint RETURNING number",
+    /* For the following statements of the transaction (held.c). NULL restores the session's default. */
+    [LII_PG_LOCK_TIMEOUT] = "SELECT set_config('lock_timeout', $1::bigint::text, true)",
+    [LII_PG_USUAL_TIMEOUT] = "SELECT set_config('lock_timeout', NULL, true)",
     [LII_PG_NEW_BATCH] = "INSERT INTO @.batch DEFAULT VALUES RETURNING id::bigint",
     /* Unnested in FROM, the arrays would be copied row by row first. Those of an event that was never tried, and of
      * tails, may be NULL. */
@@ -132,6 +135,10 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_OWNER] = "UPDATE @.batch SET host = $2::bigint WHERE id = $1::bigint",
     [LII_PG_LANE] =
         "INSERT INTO @.lane (name) VALUES ($1::bytea) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id::bigint",
+    /* A conflict alone would use up an ID. */
+    [LII_PG_NEW_LANES] =
+        "INSERT INTO @.lane (name) SELECT n FROM unnest($1::bytea[]) AS n "
+        "WHERE NOT EXISTS (SELECT FROM @.lane WHERE name = n OFFSET 0) ORDER BY n ON CONFLICT DO NOTHING",
     [LII_PG_LANES] = "SELECT id::bigint, name FROM @.lane WHERE id > $1::bigint ORDER BY id",
     [LII_PG_COUNTS] =
         "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, min(accepted) "

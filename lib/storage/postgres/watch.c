@@ -157,17 +157,39 @@ static void read_notifications(lii_pg *q)
 
 /* ---- the thread */
 
-/* Waits until something is due or the database sends something. Returns 0 if the keeper is to stop. */
-static int wait_for_work(lii_pg *q)
+void lii_pg_keeper_wake_locked(lii_pg *q)
 {
-    struct pollfd fds[2] = { { q->watching.stop.fd, POLLIN, 0 }, { PQsocket(q->keep.conn), POLLIN, 0 } };
-    uint64_t until_ms = q->keeping.beat_ms + q->ttl_ms / LII_PG_BEATS;
-    uint64_t now_ms = lii_pg_clock_ms();
+    if (atomic_load(&q->has_keeper))
+        lii_os_wakeup_signal(&q->watching.wakeup);
+}
 
+/* The monotonic time of the next heartbeat, poll or retry of a held put. */
+static uint64_t next_work_ms(lii_pg *q)
+{
+    uint64_t until_ms = q->keeping.beat_ms + q->ttl_ms / LII_PG_BEATS;
+    uint64_t retry_ms;
+
+    pthread_mutex_lock(&q->lock);
+    retry_ms = lii_pg_held_due_locked(q);
+    pthread_mutex_unlock(&q->lock);
+    if (retry_ms < until_ms)
+        until_ms = retry_ms;
     if (q->watching.look_ms < until_ms)
         until_ms = q->watching.look_ms;
+    return until_ms;
+}
+
+/* Waits until something is due, the database sends something, or the keeper is woken. Returns 0 if it is to stop. */
+static int wait_for_work(lii_pg *q)
+{
+    struct pollfd fds[2] = { { q->watching.wakeup.fd, POLLIN, 0 }, { PQsocket(q->keep.conn), POLLIN, 0 } };
+    uint64_t until_ms = next_work_ms(q);
+    uint64_t now_ms = lii_pg_clock_ms();
+
     poll(fds, 2, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
-    return fds[0].revents == 0;
+    if (fds[0].revents != 0)
+        lii_os_wakeup_drain(&q->watching.wakeup);
+    return !atomic_load(&q->watching.is_stopping);
 }
 
 static void *keeper_main(void *user)
@@ -176,6 +198,7 @@ static void *keeper_main(void *user)
 
     is_keeper = 1;
     while (wait_for_work(q)) {
+        lii_pg_held_retry(q);
         lii_pg_beat(q);
         pthread_mutex_lock(&q->keep.lock);
         listen_if_useful(q);
@@ -197,13 +220,23 @@ static void stop_lender(lii_pg *q)
     q->lending.is_stopping = 0;
 }
 
+/* The lock keeps lii_pg_keeper_wake_locked from using a closed descriptor. */
+static void forget_keeper(lii_pg *q)
+{
+    pthread_mutex_lock(&q->lock);
+    atomic_store(&q->has_keeper, 0);
+    pthread_mutex_unlock(&q->lock);
+    lii_os_wakeup_close(&q->watching.wakeup);
+}
+
 li_status lii_pg_keeper_start(lii_pg *q)
 {
     if (atomic_load(&q->has_keeper))
         return LI_OK;
-    if (lii_os_wakeup_open(&q->watching.stop) < 0)
+    if (lii_os_wakeup_open(&q->watching.wakeup) < 0)
         return LI_E_NOMEM;
-    lii_os_wakeup_drain(&q->watching.stop);
+    lii_os_wakeup_drain(&q->watching.wakeup);
+    atomic_store(&q->watching.is_stopping, 0);
     q->locked.alive_ms = lii_pg_clock_ms();
     atomic_store(&q->has_keeper, 1);
     if (lii_spawn(&q->lender, lii_pg_lender, q) == 0) {
@@ -211,8 +244,7 @@ li_status lii_pg_keeper_start(lii_pg *q)
             return LI_OK;
         stop_lender(q);
     }
-    atomic_store(&q->has_keeper, 0);
-    lii_os_wakeup_close(&q->watching.stop);
+    forget_keeper(q);
     return LI_E_NOMEM;
 }
 
@@ -220,9 +252,9 @@ void lii_pg_keeper_stop(lii_pg *q)
 {
     if (!atomic_load(&q->has_keeper))
         return;
-    lii_os_wakeup_signal(&q->watching.stop);
+    atomic_store(&q->watching.is_stopping, 1);
+    lii_os_wakeup_signal(&q->watching.wakeup);
     stop_lender(q);
     pthread_join(q->keeper, NULL);
-    lii_os_wakeup_close(&q->watching.stop);
-    atomic_store(&q->has_keeper, 0);
+    forget_keeper(q);
 }
