@@ -335,6 +335,10 @@ void lii_outcomes_free(li_engine *engine);
 
 /* ---- queue_host.c: what a durable queue needs of the engine */
 
+/* Whether the queue is shared, and this thread may wait for its database. */
+int lii_queue_may_ask_others(const li_engine *engine);
+/* Finds the lane of an event that another process has sent. header gets what lii_sharing_ops.locate fills in. */
+li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *header, lii_lane **lane);
 void lii_queue_host_init(li_engine *engine);
 void lii_queue_changed(li_engine *engine);                      /* after put, ack, delay, resolve: a driven engine flushes */
 /* Let the event leave the queue and count its last state. 0: the lease was lost, and the event has no last state yet. */

@@ -14,17 +14,23 @@ static lii_lane *lane_number(li_engine *engine, size_t number, int *is_end)
     return lane;
 }
 
-/* Try every lane that may hold the event until try() says something else than LI_E_NOT_FOUND. */
+/* Calls try() with each lane that may hold the event, until it returns something other than LI_E_NOT_FOUND. A shared queue is asked for the
+ * lane, because another process may have just created it. */
 static li_status in_lanes(li_engine *engine, const li_id *id, li_status (*try)(lii_lane *lane, const li_id *id, void *user),
                           void *user, int32_t *state)
 {
     lii_lane *lane = lii_outcome_lane(engine, id, state);
     li_status status = LI_E_NOT_FOUND;
+    li_event_header header;
     size_t i;
     int is_end = 0;
 
     if (lane)
         return try(lane, id, user);
+    if (lii_queue_may_ask_others(engine)) {
+        status = lii_queue_locate(engine, id, &header, &lane);
+        return status == LI_OK ? try(lane, id, user) : status;
+    }
     for (i = 0; status == LI_E_NOT_FOUND; i++) {
         lane = lane_number(engine, i, &is_end);
         if (is_end)
@@ -102,6 +108,7 @@ li_status li_event_get(li_engine *engine, const li_id *id, li_event_info *info, 
     li_event_info found;
     walk w = { id, NULL, &found, 0, 1, 0 };
     char text[LI_ID_TEXT_SIZE];
+    li_status status;
     int32_t state;
 
     if (!engine || !id || !info)
@@ -111,7 +118,10 @@ li_status li_event_get(li_engine *engine, const li_id *id, li_event_info *info, 
     if (!engine->queue_ops.each)
         return cannot("list events", err);
     lii_dated_refresh(engine);
-    if (in_lanes(engine, id, find_in, &w, &state) != LI_OK) {
+    status = in_lanes(engine, id, find_in, &w, &state);
+    if (status != LI_OK && status != LI_E_NOT_FOUND)
+        return lii_failed(err, status);
+    if (status != LI_OK) {
         li_id_format(id, text);
         return state < LI_EVENT_SUCCEEDED ? not_found(id, err)
                                           : lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_NOT_FOUND, text,
@@ -153,6 +163,18 @@ static int is_meant(const lii_target_ref *target, const lii_lane *lane)
     return target->qualifier[0] == '\0' || strcmp(target->qualifier, lane->qualifier) == 0;
 }
 
+/* Opens the function's lanes that other processes have created since the queue last reported them. */
+static li_status open_lanes(const li_function *function, li_error *err)
+{
+    li_engine *engine = function->engine;
+    li_status status;
+
+    if (!lii_queue_may_ask_others(engine))
+        return LI_OK;
+    status = engine->sharing.ops->open_lanes(engine->sharing.self, function->name);
+    return status == LI_OK ? LI_OK : lii_failed(err, status);
+}
+
 li_status li_event_each(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
                         uint64_t skip, size_t max, void (*each)(void *user, const li_event_info *info), void *user,
                         li_error *err)
@@ -168,6 +190,8 @@ li_status li_event_each(li_engine *engine, const char *name, size_t name_len, co
     status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
     if (status == LI_OK && !engine->queue_ops.each)
         status = cannot("list events", err);
+    if (status == LI_OK && w.max > 0)
+        status = open_lanes(target.function, err);
     if (status != LI_OK || w.max == 0)
         return status;
     lii_dated_refresh(engine);
@@ -305,14 +329,17 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
 
 /* ---- a function's events */
 
-/* Those that wait now: who accepts as fast as we purge does not keep us here. */
+/* Drops at most as many events as the lane has now, so that a fast sender cannot keep the purge going. The usual count of a shared queue may
+ * be some seconds old. */
 static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
 {
     li_engine *engine = lane->engine;
     li_status status = LI_OK;
-    uint64_t left;
+    uint64_t left = lii_lane_counts(lane).pending;
 
-    for (left = lii_lane_counts(lane).pending; left > 0 && status == LI_OK;) {
+    if (lii_queue_may_ask_others(engine))
+        status = engine->sharing.ops->count_lane(engine->sharing.self, lane->number, &left);
+    while (left > 0 && status == LI_OK) {
         li_lease leases[LII_BATCH];
         size_t n = 0, i;
 
@@ -343,6 +370,8 @@ li_status li_function_purge(li_engine *engine, const char *name, size_t name_len
     if (!engine)
         return lii_is_null(err, "engine");
     status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
+    if (status == LI_OK)
+        status = open_lanes(target.function, err);
     if (status != LI_OK)
         return status;
     for (lane = next_lane(target.function, NULL); lane && status == LI_OK; lane = next_lane(target.function, lane))

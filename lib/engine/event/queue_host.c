@@ -74,6 +74,23 @@ LII_COLD int lii_engine_order_writes(li_engine *engine)
     return !awaits_lane || !sharing->ops->awaits_lane(sharing->self);
 }
 
+LII_COLD int lii_queue_may_ask_others(const li_engine *engine)
+{
+    return engine->sharing.ops && !lii_is_telling(engine);
+}
+
+LII_COLD li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *header, lii_lane **lane)
+{
+    li_status status = engine->sharing.ops->locate(engine->sharing.self, id, header);
+
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_lock(&engine->lock);
+    *lane = header->lane < engine->locked.lanes.n ? engine->locked.lanes.by_number[header->lane] : NULL;
+    pthread_mutex_unlock(&engine->lock);
+    return *lane ? LI_OK : LI_E_NOT_FOUND;
+}
+
 static void queue_needs_flush(void *engine)
 {
     lii_queue_changed(engine);

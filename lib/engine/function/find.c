@@ -164,11 +164,18 @@ li_status lii_function_find(li_engine *engine, const char *name, size_t name_len
     return LI_OK;
 }
 
+void lii_function_catch_up(li_engine *engine, const char *name, size_t name_len, li_slice qualifier)
+{
+    lii_target_ref target;
+
+    if (engine && engine->catch_up)
+        lii_settings_catch_up(engine, lii_function_find(engine, name, name_len, qualifier, &target, NULL) == LI_E_NOT_FOUND);
+}
+
 li_status lii_function_find_current(li_engine *engine, const char *name, size_t name_len, li_slice qualifier,
                                     lii_target_ref *target, li_error *err)
 {
-    if (engine->catch_up)
-        lii_settings_catch_up(engine, lii_function_find(engine, name, name_len, qualifier, target, NULL) == LI_E_NOT_FOUND);
+    lii_function_catch_up(engine, name, name_len, qualifier);
     return lii_function_find(engine, name, name_len, qualifier, target, err);
 }
 
@@ -205,7 +212,7 @@ void lii_describe_locked(const lii_version *version, const lii_code *code, li_fu
 li_status li_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                size_t qualifier_len, li_function_info *info, li_error *err)
 {
-    lii_settings_catch_up(engine, 0);
+    lii_function_catch_up(engine, name, name_len, lii_slice(qualifier, qualifier_len));
     return lii_function_describe(engine, name, name_len, qualifier, qualifier_len, info, err);
 }
 
@@ -320,6 +327,7 @@ li_status li_function_get(li_engine *engine, const char *name, size_t name_len, 
 
     if (lii_is_forked(engine))
         return LI_E_FORKED;
+    lii_function_catch_up(engine, name, name_len, lii_piece(NULL, 0));
     pthread_mutex_lock(&engine->lock);
     function = lii_function_lookup_locked(engine, name, lii_len(name, name_len));
     if (function && !function->latest.locked.code)

@@ -219,7 +219,9 @@ typedef struct lii_target_ref {
  * service has for a missing function, version or alias (INV-127). */
 li_status lii_function_find(li_engine *engine, const char *name, size_t name_len, li_slice qualifier,
                             lii_target_ref *target, li_error *err);
-/* The same after lii_settings_catch_up, so it also finds a function that another process has just created. The caller holds no lock. */
+/* Applies the settings of other processes, and reads them first if the name is unknown here. The caller holds no lock. */
+void lii_function_catch_up(li_engine *engine, const char *name, size_t name_len, li_slice qualifier);
+/* lii_function_find after that, so it also finds a function that another process has just created. */
 li_status lii_function_find_current(li_engine *engine, const char *name, size_t name_len, li_slice qualifier, lii_target_ref *target,
                                     li_error *err);
 li_status lii_not_found(li_engine *engine, const char *name, size_t name_len, const char *qualifier, li_error *err);

@@ -89,7 +89,7 @@ static li_status check_room_locked(const lii_version *version, uint64_t n, li_er
 static li_status find(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
                       lii_target_ref *target, li_error *err)
 {
-    li_status status = lii_function_find(engine, name, name_len, lii_slice(qualifier, qualifier_len), target, err);
+    li_status status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), target, err);
 
     if (status == LI_OK && (target->qualifier[0] == '\0' || strcmp(target->qualifier, "$LATEST") == 0))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_LATEST, "qualifier",

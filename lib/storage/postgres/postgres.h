@@ -15,6 +15,7 @@
  *   clock.c    converts between the host's clock and the database's
  *   dates.c    moves the events that wait for a date, after a step of the host's wall clock
  *   outcome.c  the state of an event that another host may have run
+ *   locate.c   lanes and events that another host has just added
  *   credit.c   reserved concurrency, which hosts lend each other
  *   cluster.c  what is told of the hosts
  *   follow.c   the changes of settings that other hosts have made, and the lock for changes
@@ -69,7 +70,7 @@ enum {
 /* ---- statements: @ stands for the schema (schema.c) */
 #define LII_PG_SQL_MAP(X) \
     X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(LOCK_TIMEOUT) X(USUAL_TIMEOUT) X(NEW_LANES) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
-    X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
+    X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(LOCATE) X(FUNCTION_LANES) X(COUNT_LANE) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
     X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(OLD_OUTCOME) X(VERSION) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
@@ -455,6 +456,11 @@ void lii_pg_notify(lii_pg *q, uint32_t number); /* with the turn, after a commit
 
 /* ---- outcome.c */
 li_status lii_pg_find(void *self, uint32_t number, const li_id *id, uint64_t accepted_ms, li_outcome *outcome);
+
+/* ---- locate.c: members of lii_sharing_ops */
+li_status lii_pg_locate(void *self, const li_id *id, li_event_header *header);
+li_status lii_pg_open_lanes(void *self, const char *function);
+li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n);
 
 /* ---- schema.c */
 char *lii_pg_sql_text(const lii_pg *q, const char *text); /* with the schema's name; NULL: no memory */

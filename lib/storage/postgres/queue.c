@@ -442,6 +442,9 @@ static const lii_sharing_ops sharing_ops = {
     .note_failure = note_failure,
     .find = lii_pg_find,
     .awaits_lane = awaits_lane,
+    .locate = lii_pg_locate,
+    .open_lanes = lii_pg_open_lanes,
+    .count_lane = lii_pg_count_lane,
 };
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)

@@ -158,6 +158,17 @@ static const char *const texts[LII_PG_N_SQL] = {
               "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND id = $3::uuid "
               "AND " IS_FREE("$4", "$5") " LIMIT 1 FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
     [LII_PG_FIND_ID] = "SELECT 1 FROM @.event WHERE lane = $1::bigint AND id = $2::uuid LIMIT 1",
+    /* Only delayed and retried events have an index of their IDs. The others are searched lane by lane. */
+    [LII_PG_LOCATE] =
+        "SELECT l.id::bigint, l.name, e.accepted FROM (SELECT lane, accepted FROM @.event WHERE id = $1::uuid AND due <> accepted "
+        "UNION ALL SELECT lane, accepted FROM @.event WHERE lane > 0 AND id = $1::uuid LIMIT 1) AS e, "
+        "LATERAL (SELECT id, name FROM @.lane WHERE id = e.lane OFFSET 0) AS l",
+    /* The lanes of the function $1 that have events. The character after ':' is ';'. */
+    [LII_PG_FUNCTION_LANES] =
+        "SELECT l.id::bigint, l.name FROM (SELECT id, name FROM @.lane WHERE name = $1::bytea UNION ALL SELECT id, name "
+        "FROM @.lane WHERE name > $1::bytea || ':'::bytea AND name < $1::bytea || ';'::bytea) AS l, "
+        "LATERAL (SELECT FROM @.event e WHERE e.lane = l.id ORDER BY e.due DESC LIMIT 1) AS e",
+    [LII_PG_COUNT_LANE] = "SELECT count(*) FROM @.event WHERE lane = $1::bigint",
     [LII_PG_NEXT_DUE] =
         "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " IS_FREE(
             "$4", "$5") " ORDER BY due, key LIMIT 1",

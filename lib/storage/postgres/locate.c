@@ -1,0 +1,99 @@
+/* locate.c - looks in the database for lanes and events that other hosts may have added a moment ago. The engine calls
+ * it before it cancels, lists or purges events, because the keeper finds a new lane only after some seconds. */
+#include <string.h>
+
+#include "storage/postgres/postgres.h"
+
+/* Runs a question, after this host's own writes. It may be repeated if the idle connection was closed. */
+static li_status ask_question(lii_pg *q, const lii_pg_call *call, PGresult **result)
+{
+    PGresult *results[2];
+    lii_pg_call calls[2];
+    li_status status;
+
+    lii_pg_flush(q);
+    lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
+    calls[1] = *call;
+    pthread_mutex_lock(&q->take.lock);
+    status = lii_pg_ask(q, &q->take, calls, 2, results, NULL);
+    if (status == LI_E_UNKNOWN)
+        status = lii_pg_ask(q, &q->take, calls, 2, results, NULL);
+    pthread_mutex_unlock(&q->take.lock);
+    PQclear(results[0]);
+    *result = results[1];
+    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+}
+
+/* Makes the engine open the lane whose ID and name are the first two columns of the row. */
+static li_status open_lane(lii_pg *q, const PGresult *result, int row, uint32_t *number)
+{
+    uint64_t id = lii_pg_number(result, row, 0);
+    li_status status;
+
+    pthread_mutex_lock(&q->lock);
+    status = lii_pg_know_lane_locked(q, id, lii_pg_bytes(result, row, 1));
+    *number = lii_pg_number_of_locked(q, id);
+    pthread_mutex_unlock(&q->lock);
+    if (status == LI_OK)
+        lii_pg_tell_lane(q, *number);
+    return status;
+}
+
+li_status lii_pg_locate(void *self, const li_id *id, li_event_header *header)
+{
+    lii_pg *q = self;
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+
+    memset(header, 0, sizeof *header);
+    lii_pg_call_init(&call, LII_PG_LOCATE);
+    lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
+    status = ask_question(q, &call, &result);
+    if (status == LI_OK && PQntuples(result) == 0)
+        status = LI_E_NOT_FOUND;
+    if (status == LI_OK) {
+        header->id = *id;
+        header->accepted_ms = lii_pg_from_db(q, lii_pg_number(result, 0, 2));
+        status = open_lane(q, result, 0, &header->lane);
+    }
+    PQclear(result);
+    return status;
+}
+
+li_status lii_pg_open_lanes(void *self, const char *function)
+{
+    lii_pg *q = self;
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+    uint32_t number;
+
+    lii_pg_call_init(&call, LII_PG_FUNCTION_LANES);
+    lii_pg_add_bytes(&call, function, strlen(function));
+    status = ask_question(q, &call, &result);
+    for (int row = 0; status == LI_OK && row < PQntuples(result); row++)
+        status = open_lane(q, result, row, &number);
+    PQclear(result);
+    return status;
+}
+
+li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n)
+{
+    lii_pg *q = self;
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+
+    lii_pg_flush(q); /* a put may be about to give the lane its ID */
+    lii_pg_call_init(&call, LII_PG_COUNT_LANE);
+    lii_pg_add_number(&call, lii_pg_id_of_lane(q, number));
+    status = ask_question(q, &call, &result);
+    if (status == LI_OK)
+        *n = lii_pg_number(result, 0, 0);
+    PQclear(result);
+    pthread_mutex_lock(&q->lock);
+    q->locked.lanes[number].from_start_ms = 0; /* new events may be due before the place where the last take ended */
+    pthread_mutex_unlock(&q->lock);
+    return status;
+}
