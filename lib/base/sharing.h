@@ -15,6 +15,9 @@ typedef struct lii_sharing_ops {
     /* The engine is complete (1), or is about to be freed (0). In between, the queue sends heartbeats and reports what
      * other processes do from threads of its own, however the engine is run. LI_E_NOMEM: they could not be started. */
     li_status (*watch)(void *self, int is_on);
+    /* The engine runs events although it has no threads. Until this call or drive(1), the queue looks for events and
+     * settings only with each heartbeat. */
+    void (*start_polling)(void *self);
     /* Called before the ack of an event that has not succeeded, so that find can tell other processes how it ended. */
     void (*note_failure)(void *self, uint64_t token, int32_t state, int32_t condition, int32_t drop_reason);
     /* Updates the state, condition, drop_reason and starts of an accepted event from the database. accepted_ms is that of

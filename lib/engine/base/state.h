@@ -180,6 +180,8 @@ struct li_engine {
     int (*catch_up)(li_engine *engine, int is_forced);   /* settings/follow.c; NULL: the engine does not follow by itself. 1: it has refreshed */
     atomic_int has_watchers;         /* settings/follow.c: li_settings_watch was called */
     lii_sharing sharing;             /* engine.c and the queue fill it */
+    atomic_uint signs_of_running;    /* LII_IS_STEPPED and LII_HAS_HANDLERS, if the queue is shared */
+    atomic_ullong refreshed_ns;      /* settings/follow.c: when the last refresh ended */
     lii_timer outcome_poll;          /* event/outcome.c */
 
     pthread_mutex_t settings_lock; /* settings/rows.c; before lock: an operation that changes settings, while there is a store */
@@ -355,6 +357,18 @@ static inline void lii_catch_up(li_engine *engine)
 {
     if (engine->catch_up)
         engine->catch_up(engine, 0);
+}
+
+/* An engine without threads runs events once the application both steps it and has given it a handler. Any other only sends, and a shared
+ * queue does not poll for it. */
+enum { LII_IS_STEPPED = 1, LII_HAS_HANDLERS = 2, LII_RUNS_EVENTS = LII_IS_STEPPED | LII_HAS_HANDLERS };
+
+static inline void lii_note_running(li_engine *engine, unsigned sign)
+{
+    if (!engine->sharing.ops || (atomic_load(&engine->signs_of_running) & sign) == sign)
+        return;
+    if ((atomic_fetch_or(&engine->signs_of_running, sign) | sign) == LII_RUNS_EVENTS)
+        engine->sharing.ops->start_polling(engine->sharing.self);
 }
 
 static inline int lii_phase(const li_engine *engine)

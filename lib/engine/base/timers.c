@@ -59,6 +59,7 @@ int32_t li_engine_fd(li_engine *engine)
 
     if (lii_is_forked(engine))
         return LI_E_FORKED;
+    lii_note_running(engine, LII_IS_STEPPED);
     pthread_mutex_lock(&engine->lock);
     if (engine->wakeup.fd < 0) {
         got = lii_os_wakeup_open(&engine->wakeup);
@@ -297,6 +298,7 @@ int lii_step(li_engine *engine)
 
     if (lii_is_forked(engine))
         return 0;
+    lii_note_running(engine, LII_IS_STEPPED);
     now = lii_now_ns(engine);
     pthread_mutex_lock(&engine->lock);
     engine->locked.timers.stepping++;

@@ -254,7 +254,8 @@ static li_status find_lane(submission *s, const li_event_request *given, li_slic
         s->a->lanes[i] = s->a->lanes[i - 1];
         return LI_OK;
     }
-    status = lii_function_find_current(engine, name.ptr, name.len, qualifier, &target, err);
+    lii_function_catch_up_to_send(engine, name.ptr, name.len, qualifier);
+    status = lii_function_find(engine, name.ptr, name.len, qualifier, &target, err);
     if (status != LI_OK)
         return status;
     s->last_name = name;

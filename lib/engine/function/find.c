@@ -164,12 +164,32 @@ li_status lii_function_find(li_engine *engine, const char *name, size_t name_len
     return LI_OK;
 }
 
-void lii_function_catch_up(li_engine *engine, const char *name, size_t name_len, li_slice qualifier)
+/* An engine that only sends hears of changes only with each heartbeat, so a call that uses the settings reads them itself. */
+static int may_be_stale(li_engine *engine)
+{
+    enum { FRESH_MS = 100 };
+
+    if (atomic_load(&engine->is_threaded) || atomic_load(&engine->signs_of_running) == LII_RUNS_EVENTS)
+        return 0;
+    return lii_now_ns(engine) > atomic_load(&engine->refreshed_ns) + FRESH_MS * LI_MS_NS;
+}
+
+void lii_function_catch_up_to_send(li_engine *engine, const char *name, size_t name_len, li_slice qualifier)
 {
     lii_target_ref target;
 
-    if (engine && engine->catch_up)
+    if (engine->catch_up)
         lii_settings_catch_up(engine, lii_function_find(engine, name, name_len, qualifier, &target, NULL) == LI_E_NOT_FOUND);
+}
+
+void lii_function_catch_up(li_engine *engine, const char *name, size_t name_len, li_slice qualifier)
+{
+    if (!engine || !engine->catch_up)
+        return;
+    if (may_be_stale(engine))
+        lii_settings_catch_up(engine, 1);
+    else
+        lii_function_catch_up_to_send(engine, name, name_len, qualifier);
 }
 
 li_status lii_function_find_current(li_engine *engine, const char *name, size_t name_len, li_slice qualifier,

@@ -221,7 +221,9 @@ li_status lii_function_find(li_engine *engine, const char *name, size_t name_len
                             lii_target_ref *target, li_error *err);
 /* Applies the settings of other processes, and reads them first if the name is unknown here. The caller holds no lock. */
 void lii_function_catch_up(li_engine *engine, const char *name, size_t name_len, li_slice qualifier);
-/* lii_function_find after that, so it also finds a function that another process has just created. */
+/* The same, but it does not read them only because they are old. A send to a known function stays one transaction. */
+void lii_function_catch_up_to_send(li_engine *engine, const char *name, size_t name_len, li_slice qualifier);
+/* lii_function_find after lii_function_catch_up, so it also finds a function that another process has just created. */
 li_status lii_function_find_current(li_engine *engine, const char *name, size_t name_len, li_slice qualifier, lii_target_ref *target,
                                     li_error *err);
 li_status lii_not_found(li_engine *engine, const char *name, size_t name_len, const char *qualifier, li_error *err);

@@ -168,6 +168,7 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
     *out = NULL;
     if (wait_ms > 0 && lii_inside(engine))
         return LI_E_MISUSE;
+    lii_note_running(engine, LII_HAS_HANDLERS);
     for (;;) {
         while (driven && !lii_inside(engine) && lii_step(engine)) {
         }

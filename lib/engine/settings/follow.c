@@ -190,6 +190,7 @@ static li_status refresh_settings(li_engine *engine, li_error *err)
         f->locked.error = (li_error)LI_ERROR_INIT;
         f->locked.status = engine->store_ops.changes(engine->store, apply_changes, engine, &f->locked.error);
         atomic_store(&f->n_handled, n_reported); /* after an error, the queue reports the changes again */
+        atomic_store(&engine->refreshed_ns, lii_now_ns(engine));
     }
     status = f->locked.status;
     if (status != LI_OK)
@@ -387,6 +388,7 @@ li_status li_settings_watch(li_engine *engine, const char *table, li_settings_ch
     if (!f)
         return report_existing(engine, &given, err);
     atomic_store(&engine->has_watchers, 1);
+    lii_note_running(engine, LII_HAS_HANDLERS); /* a watcher waits for changes as a handler does for events */
     pthread_mutex_lock(&f->lock);
     link = &f->locked.watchers;
     while (*link && ((*link)->changed != changed || (*link)->user != user || strcmp((*link)->table, table) != 0))

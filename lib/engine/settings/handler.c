@@ -192,6 +192,7 @@ static li_status put(li_engine *engine, const lii_handler *given, int only_new, 
     lii_env *retired = NULL;
     li_status status;
 
+    lii_note_running(engine, LII_HAS_HANDLERS);
     lii_settings_begin(engine);      /* handlers are not stored, so other engines need not wait */
     pthread_mutex_lock(&engine->lock);
     if (only_new && find_locked(engine, given->symbol))

@@ -14,6 +14,7 @@
 enum {
     COUNT_MS = 5000,  /* between two counts, and at least */
     COUNT_SHARE = 50, /* so many times as long as one takes */
+    QUICK_COUNT_MS = 100, /* after a slower count, the next one is no part of a heartbeat */
     FORGET_MS = 600000,
     FAREWELL_MS = 2000,
     OLD_SNAPSHOT_S = 60,
@@ -145,7 +146,18 @@ static void read_version(lii_pg *q)
         lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the tables have been upgraded");
 }
 
-static void read_hosts(lii_pg *q);
+static void read_hosts(lii_pg *q, const PGresult *result);
+
+static void ask_for_hosts(lii_pg *q)
+{
+    PGresult *result;
+    lii_pg_call call;
+
+    lii_pg_call_init(&call, LII_PG_HOSTS);
+    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK)
+        read_hosts(q, result);
+    lii_pg_clear(&result, 1);
+}
 
 li_status lii_pg_host_begin(lii_pg *q, li_error *err)
 {
@@ -162,7 +174,7 @@ li_status lii_pg_host_begin(lii_pg *q, li_error *err)
     }
     if (status == LI_OK) {
         lii_pg_ask_clock(q, &q->keep); /* the registration was slow, so it gave only a rough difference */
-        read_hosts(q);
+        ask_for_hosts(q);
         raise_oldest(q);
     }
     return status;
@@ -260,38 +272,64 @@ static void keep_gone(lii_pg *q, const uint64_t *ids, size_t n)
     lii_free(&q->allocator, old);
 }
 
-static void read_hosts(lii_pg *q)
+/* Notes which hosts are gone, and declares those dead whose heartbeats have stopped. */
+static void read_hosts(lii_pg *q, const PGresult *result)
 {
-    uint64_t now_ms, *gone, id, beat;
-    PGresult *result;
-    lii_pg_call call;
+    uint64_t now_ms = lii_pg_clock_ms();
+    int rows = PQntuples(result);
+    uint64_t *gone = lii_alloc(&q->allocator, ((size_t)rows + 1) * sizeof *gone);
     size_t n = 0;
-    int i, rows;
 
-    lii_pg_call_init(&call, LII_PG_HOSTS);
-    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK) {
-        now_ms = lii_pg_clock_ms();
-        if (q->keeping.n_opened != q->keep.n_opened)
-            q->keeping.n_hosts = 0; /* there was a gap: nobody is known to have stood still */
-        q->keeping.n_opened = q->keep.n_opened;
-        rows = PQntuples(result);
-        gone = lii_alloc(&q->allocator, ((size_t)rows + 1) * sizeof *gone);
-        for (i = 0; gone && i < rows; i++) {
-            id = lii_pg_number(result, i, 0);
-            beat = lii_pg_number(result, i, 1);
-            if (lii_pg_number(result, i, 2) != 0 ||
-                (id != q->locked.id && has_stood_still(q, id, beat, now_ms) && call_gone(q, id, beat)))
-                gone[n++] = id;
-        }
-        if (gone)
-            keep_gone(q, gone, n);
-        unwatch_gone(q, now_ms);
-        lii_free(&q->allocator, gone);
+    if (q->keeping.n_opened != q->keep.n_opened)
+        q->keeping.n_hosts = 0; /* there was a gap: nobody is known to have stood still */
+    q->keeping.n_opened = q->keep.n_opened;
+    for (int i = 0; gone && i < rows; i++) {
+        uint64_t id = lii_pg_number(result, i, 0);
+        uint64_t beat = lii_pg_number(result, i, 1);
+
+        if (lii_pg_number(result, i, 2) != 0 ||
+            (id != q->locked.id && has_stood_still(q, id, beat, now_ms) && call_gone(q, id, beat)))
+            gone[n++] = id;
     }
-    lii_pg_clear(&result, 1);
+    if (gone)
+        keep_gone(q, gone, n);
+    unwatch_gone(q, now_ms);
+    lii_free(&q->allocator, gone);
 }
 
-/* ---- from time to time */
+/* ---- the heartbeat */
+
+/* The calls of a heartbeat. All that a host asks regularly is in this one transaction. Those from AT_CHANGED on are only
+ * for the keeper's thread. The poll comes last, because it changes the planner's settings. */
+enum { AT_BEAT, AT_HOSTS, AT_CHANGED, AT_LANES, AT_KEYS, AT_OPTIONAL, BEAT_CALLS = AT_OPTIONAL + 2 + LII_PG_LOOK_CALLS };
+
+typedef struct heartbeat {
+    lii_pg_call calls[BEAT_CALLS];
+    PGresult *results[BEAT_CALLS];
+    size_t n;         /* calls; afterwards, those that have a result */
+    size_t at_health; /* 0: no count is due */
+    size_t at_counts; /* 0: the count is no part of this transaction */
+    size_t at_look;
+} heartbeat;
+
+/* If only a question fails, the heartbeat and the list of hosts go without the others. */
+static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
+{
+    uint64_t asked_ms = lii_pg_clock_ms();
+    li_status status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
+
+    /* the connection was closed while it was idle */
+    if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
+        status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
+    if (status != LI_OK && PQresultStatus(h->results[AT_HOSTS]) == PGRES_TUPLES_OK) {
+        lii_pg_clear(h->results, h->n);
+        h->n = AT_CHANGED;
+        status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
+    }
+    if (status != LI_OK)
+        h->n = 0;
+    return status;
+}
 
 /* An idle engine makes no call that could fail, so only its log can tell of an outage. */
 static void note_outage(lii_pg *q, int was_down, int is_down)
@@ -304,30 +342,26 @@ static void note_outage(lii_pg *q, int was_down, int is_down)
 }
 
 /* Sends a heartbeat, and registers this host again if the others have declared it dead. */
-static void give_sign(lii_pg *q)
+static void give_sign(lii_pg *q, heartbeat *h)
 {
     uint64_t asked_ms = lii_pg_clock_ms();
     li_error err = LI_ERROR_INIT;
     int is_gone, is_taken, was_down;
     li_status status;
-    PGresult *result;
-    lii_pg_call call;
+    lii_pg_call *call = &h->calls[AT_BEAT];
     lii_buf running;
 
     lii_buf_init(&running, &q->allocator);
     lii_pg_write_running(q, &running);
-    lii_pg_call_init(&call, LII_PG_BEAT);
-    lii_pg_add_number(&call, q->locked.id);
+    lii_pg_call_init(call, LII_PG_BEAT);
+    lii_pg_add_number(call, q->locked.id);
     if (running.status == LI_OK)
-        lii_pg_add_bytes(&call, running.data, running.len);
+        lii_pg_add_bytes(call, running.data, running.len);
     else
-        lii_pg_add_bytes(&call, "{}", 2);
-    lii_pg_add_number(&call, (uint64_t)atomic_load(&q->is_leaving));
-    status = lii_pg_ask_keep(q, &call, &result, &err);
-    /* the connection was closed while it was idle */
-    if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
-        status = lii_pg_ask_keep(q, &call, &result, &err);
-    is_gone = status == LI_OK && PQntuples(result) == 0;
+        lii_pg_add_bytes(call, "{}", 2);
+    lii_pg_add_number(call, (uint64_t)atomic_load(&q->is_leaving));
+    status = send_heartbeat(q, h, &err);
+    is_gone = status == LI_OK && PQntuples(h->results[AT_BEAT]) == 0;
     pthread_mutex_lock(&q->lock);
     was_down = q->locked.trouble[0] != '\0';
     snprintf(q->locked.trouble, sizeof q->locked.trouble, "%.199s", status == LI_OK ? "" : err.text);
@@ -338,7 +372,6 @@ static void give_sign(lii_pg *q)
     else if (status == LI_OK)
         q->locked.alive_ms = asked_ms;
     pthread_mutex_unlock(&q->lock);
-    lii_pg_clear(&result, 1);
     lii_buf_fini(&running);
     note_outage(q, was_down, status != LI_OK);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
@@ -368,6 +401,8 @@ li_status lii_pg_check(void *self, li_error *err)
     return status;
 }
 
+/* ---- from time to time */
+
 /* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next
  * rounds. */
 static void vacuum(lii_pg *q)
@@ -391,19 +426,6 @@ static void vacuum(lii_pg *q)
     q->keeping.vacuumed = moves;
     if (!PQsendQuery(q->care.conn, q->sql[LII_PG_VACUUM]))
         lii_pg_disconnect(&q->care);
-}
-
-static void look_for_changes(lii_pg *q)
-{
-    PGresult *result;
-    lii_pg_call call;
-
-    lii_pg_call_init(&call, LII_PG_CHANGED);
-    lii_pg_add_number(&call, q->seen_change);
-    lii_pg_add_number(&call, q->owner);
-    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK && lii_pg_number(result, 0, 1) != 0)
-        atomic_store(&q->is_changed, 1);
-    lii_pg_clear(&result, 1);
 }
 
 static void forget(lii_pg *q)
@@ -444,55 +466,112 @@ static void tell_holder(lii_pg *q, uint64_t pid, li_slice why)
     lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
 }
 
-static void look_at_health(lii_pg *q)
+static void read_health(lii_pg *q, const PGresult *result)
 {
-    PGresult *result;
-    lii_pg_call call;
+    atomic_store(&q->told.dead_rows, lii_pg_number(result, 0, 0));
+    atomic_store(&q->told.snapshot_s, lii_pg_number(result, 0, 1));
+    if (lii_pg_number(result, 0, 1) >= OLD_SNAPSHOT_S)
+        tell_holder(q, lii_pg_number(result, 0, 2), lii_pg_bytes(result, 0, 3));
+}
 
-    lii_pg_call_init(&call, LII_PG_HEALTH);
-    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK) {
-        atomic_store(&q->told.dead_rows, lii_pg_number(result, 0, 0));
-        atomic_store(&q->told.snapshot_s, lii_pg_number(result, 0, 1));
-        if (lii_pg_number(result, 0, 1) >= OLD_SNAPSHOT_S)
-            tell_holder(q, lii_pg_number(result, 0, 2), lii_pg_bytes(result, 0, 3));
+/* A new lane is counted sooner. */
+static int is_count_due(const lii_pg *q)
+{
+    uint64_t pause_ms = COUNT_SHARE * q->keeping.count_took_ms;
+
+    if (q->keeping.last_lane == q->keeping.counted_lane)
+        pause_ms += COUNT_MS;
+    return !q->counting.conn && lii_pg_clock_ms() - q->keeping.counted_ms > pause_ms;
+}
+
+static int is_count_quick(lii_pg *q)
+{
+    uint64_t n_events;
+
+    pthread_mutex_lock(&q->lock);
+    n_events = q->locked.n_counted;
+    pthread_mutex_unlock(&q->lock);
+    return n_events <= LII_PG_FEW && q->keeping.count_took_ms < QUICK_COUNT_MS;
+}
+
+static void add_questions(lii_pg *q, heartbeat *h, lii_buf arrays[2])
+{
+    lii_pg_call_init(&h->calls[AT_CHANGED], LII_PG_CHANGED);
+    lii_pg_add_number(&h->calls[AT_CHANGED], q->seen_change);
+    lii_pg_add_number(&h->calls[AT_CHANGED], q->owner);
+    lii_pg_lanes_call(q, &h->calls[AT_LANES]);
+    lii_pg_keys_call(q, &h->calls[AT_KEYS]);
+    h->n = AT_OPTIONAL;
+    if (is_count_due(q)) {
+        h->at_health = h->n++;
+        lii_pg_call_init(&h->calls[h->at_health], LII_PG_HEALTH);
     }
-    lii_pg_clear(&result, 1);
+    if (h->at_health && is_count_quick(q)) {
+        h->at_counts = h->n++;
+        lii_pg_few_counts_call(q, &h->calls[h->at_counts]);
+    }
+    h->at_look = h->n;
+    h->n += LII_PG_LOOK_CALLS;
+    lii_pg_look_calls(q, &h->calls[h->at_look], arrays);
+}
+
+static void read_answers(lii_pg *q, const heartbeat *h, uint64_t asked_ms)
+{
+    lii_pg_read_lanes(q, h->results[AT_LANES], NULL);
+    if (lii_pg_number(h->results[AT_CHANGED], 0, 1) != 0)
+        atomic_store(&q->is_changed, 1);
+    lii_pg_read_look(q, &h->results[h->at_look], asked_ms, 1);
+    lii_pg_read_keys(q, h->results[AT_KEYS], asked_ms);
+    if (h->at_health)
+        read_health(q, h->results[h->at_health]);
+    if (h->at_counts)
+        lii_pg_read_few_counts(q, h->results[h->at_counts]);
+    else if (h->at_health || q->counting.conn)
+        lii_pg_count_beside(q);
+}
+
+static void beat_and_ask(lii_pg *q, int has_keeper)
+{
+    uint64_t asked_ms = lii_pg_host_ms(q);
+    heartbeat h = { .n = AT_CHANGED };
+    lii_buf arrays[2];
+
+    lii_pg_call_init(&h.calls[AT_HOSTS], LII_PG_HOSTS);
+    if (has_keeper)
+        add_questions(q, &h, arrays);
+    give_sign(q, &h);
+    if (h.n > AT_HOSTS)
+        read_hosts(q, h.results[AT_HOSTS]);
+    if (h.n > AT_CHANGED)
+        read_answers(q, &h, asked_ms);
+    else if (has_keeper && q->keep.conn) /* the poll has failed with the rest, and may succeed alone */
+        q->watching.look_ms = 0;
+    lii_pg_clear(h.results, BEAT_CALLS);
+    if (has_keeper)
+        lii_pg_end_free(arrays);
 }
 
 void lii_pg_beat(lii_pg *q)
 {
     uint64_t now_ms = lii_pg_clock_ms();
-    uint64_t wait_ms = q->ttl_ms / LII_PG_BEATS;
+    int has_keeper = atomic_load(&q->has_keeper);
 
-    if (now_ms - q->keeping.beat_ms < wait_ms)
+    if (now_ms - q->keeping.beat_ms < q->ttl_ms / LII_PG_BEATS)
         return;
     pthread_mutex_lock(&q->keep.lock);
     q->keeping.beat_ms = now_ms;
-    give_sign(q);
-    if (!q->keep.conn && atomic_load(&q->has_keeper)) { /* each further statement would wait for the database again */
+    beat_and_ask(q, has_keeper);
+    if (!q->keep.conn && has_keeper) { /* each further statement would wait for the database again */
         q->watching.look_ms = UINT64_MAX;
         pthread_mutex_unlock(&q->keep.lock);
         return;
     }
-    read_hosts(q);
     raise_oldest(q);
     read_version(q);
-    if (atomic_load(&q->has_keeper)) {
-        lii_pg_look(q, 1);
+    if (has_keeper)
         vacuum(q);
-        look_for_changes(q);
-        lii_pg_tell_keys(q, NULL);
-        lii_pg_know_lanes(q, NULL);
-        if (q->counting.conn) {
-            lii_pg_count_beside(q);
-        } else if (now_ms - q->keeping.counted_ms > (q->keeping.last_lane == q->keeping.counted_lane ? COUNT_MS : 0) +
-                                                        COUNT_SHARE * q->keeping.count_took_ms) {
-            lii_pg_count_beside(q);
-            look_at_health(q);
-        }
-    } else {
+    else
         lii_pg_give_back(q);
-    }
     if (now_ms - q->keeping.forgot_ms > FORGET_MS) {
         if (q->keeping.forgot_ms)
             forget(q);

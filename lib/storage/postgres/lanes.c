@@ -88,23 +88,38 @@ li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name)
     return LI_OK;
 }
 
-li_status lii_pg_know_lanes(lii_pg *q, li_error *err)
+void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call)
+{
+    lii_pg_call_init(call, LII_PG_LANES);
+    lii_pg_add_number(call, q->keeping.last_lane);
+}
+
+li_status lii_pg_read_lanes(lii_pg *q, const PGresult *result, li_error *err)
+{
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&q->lock);
+    for (int i = 0; status == LI_OK && i < PQntuples(result); i++) {
+        status = lii_pg_know_lane_locked(q, lii_pg_number(result, i, 0), lii_pg_bytes(result, i, 1));
+        if (status == LI_OK)
+            q->keeping.last_lane = lii_pg_number(result, i, 0);
+    }
+    pthread_mutex_unlock(&q->lock);
+    if (status != LI_OK)
+        return lii_no_memory(err, "the lanes of the queue");
+    return LI_OK;
+}
+
+static li_status know_lanes(lii_pg *q, li_error *err)
 {
     PGresult *result;
     lii_pg_call call;
     li_status status;
-    int i;
 
-    lii_pg_call_init(&call, LII_PG_LANES);
-    lii_pg_add_number(&call, q->keeping.last_lane);
+    lii_pg_lanes_call(q, &call);
     status = lii_pg_ask_keep(q, &call, &result, err);
-    pthread_mutex_lock(&q->lock);
-    for (i = 0; status == LI_OK && i < PQntuples(result); i++)
-        if ((status = lii_pg_know_lane_locked(q, lii_pg_number(result, i, 0), lii_pg_bytes(result, i, 1))) == LI_OK)
-            q->keeping.last_lane = lii_pg_number(result, i, 0);
-        else
-            lii_no_memory(err, "the lanes of the queue");
-    pthread_mutex_unlock(&q->lock);
+    if (status == LI_OK)
+        status = lii_pg_read_lanes(q, result, err);
     lii_pg_clear(&result, 1);
     return status;
 }
@@ -146,18 +161,21 @@ int lii_pg_tell_lane(lii_pg *q, uint32_t number)
     return 1;
 }
 
-/* Events of others that are not due yet can be listed and cancelled here, too. */
+/* Makes the engine open the lanes in which a count has found events. An unknown lane may have been committed after one
+ * with a higher ID, so the next heartbeat then reads the lanes again from there. */
 static void tell_lanes(lii_pg *q, const PGresult *result)
 {
-    uint32_t number;
-    int i;
+    for (int i = 0; i < PQntuples(result) && atomic_load(&q->has_keeper); i++) {
+        uint64_t id = lii_pg_number(result, i, 0);
+        uint32_t number;
 
-    for (i = 0; i < PQntuples(result) && atomic_load(&q->has_keeper); i++) {
         pthread_mutex_lock(&q->lock);
-        number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
+        number = lii_pg_number_of_locked(q, id);
         pthread_mutex_unlock(&q->lock);
         if (number != UINT32_MAX)
             lii_pg_tell_lane(q, number);
+        else if (id > 0 && id <= q->keeping.last_lane)
+            q->keeping.last_lane = id - 1;
     }
 }
 
@@ -174,15 +192,22 @@ static void count_begin(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
 }
 
+static uint64_t sum_of_counts(const PGresult *result)
+{
+    uint64_t all = 0;
+
+    for (int i = 0; i < PQntuples(result); i++)
+        all += lii_pg_number(result, i, 1);
+    return all;
+}
+
 /* What we do while it is counted is in neither number: unless all was quiet, only a large difference is believed. */
 static void count_end(lii_pg *q, const PGresult *result)
 {
-    uint64_t all = 0;
+    uint64_t all = sum_of_counts(result);
     uint64_t known;
-    int i;
 
-    for (i = 0; i < PQntuples(result); i++)
-        all += lii_pg_number(result, i, 1);
+    q->keeping.n_used_lanes = (uint64_t)PQntuples(result);
     pthread_mutex_lock(&q->lock);
     known = q->locked.events;
     q->locked.n_counted = all;
@@ -190,14 +215,29 @@ static void count_end(lii_pg *q, const PGresult *result)
         (known > all ? known - all : all - known) > 1000 + known / 10)
         take_counts_locked(q, result);
     pthread_mutex_unlock(&q->lock);
-    tell_lanes(q, result);
     q->keeping.count_took_ms = lii_pg_clock_ms() - q->keeping.counted_ms;
     q->keeping.counted_ms += q->keeping.count_took_ms;
+    tell_lanes(q, result);
+}
+
+void lii_pg_few_counts_call(lii_pg *q, lii_pg_call *call)
+{
+    count_begin(q);
+    lii_pg_call_init(call, LII_PG_FEW_COUNTS);
+}
+
+/* If the statement has stopped at its limit, the events are counted again on a separate connection. */
+void lii_pg_read_few_counts(lii_pg *q, const PGresult *result)
+{
+    if (sum_of_counts(result) <= LII_PG_FEW)
+        count_end(q, result);
+    else
+        lii_pg_count_beside(q);
 }
 
 li_status lii_pg_count(lii_pg *q, li_error *err)
 {
-    li_status status = lii_pg_know_lanes(q, err);
+    li_status status = know_lanes(q, err);
     PGresult *result;
     lii_pg_call call;
 
@@ -264,7 +304,7 @@ void lii_pg_count_beside(lii_pg *q)
     struct pollfd answer = { .events = POLLIN };
 
     if (!q->counting.conn) {
-        if (lii_pg_know_lanes(q, NULL) != LI_OK || lii_pg_connect(q, &q->counting, NULL) != LI_OK)
+        if (lii_pg_connect(q, &q->counting, NULL) != LI_OK)
             return;
         count_begin(q);
         if (!PQsendQueryParams(q->counting.conn, q->sql[LII_PG_COUNTS], 0, NULL, NULL, NULL, NULL, 1)) {
@@ -277,26 +317,30 @@ void lii_pg_count_beside(lii_pg *q)
     count_read(q);
 }
 
-li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
+/* An engine that keeps no keys asks for none. */
+void lii_pg_keys_call(lii_pg *q, lii_pg_call *call)
+{
+    lii_pg_call_init(call, LII_PG_TELL_KEYS);
+    if (!q->host->key || !q->host->keys_since)
+        lii_pg_add_number(call, UINT64_MAX);
+    else if (q->keeping.told_ms)
+        lii_pg_add_number(call, lii_pg_to_db(q, q->keeping.told_ms));
+    else
+        lii_pg_add_number(call, lii_pg_keys_since(q));
+}
+
+li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms)
 {
     const li_queue_host *host = q->host;
     uint64_t now_ms = host->now_ms(host->engine);
+    li_status status = LI_OK;
     uint64_t accepted_ms;
-    li_status status;
-    PGresult *result;
     uint32_t number;
-    lii_pg_call call;
     li_slice key;
     li_id id;
-    int i;
 
-    if (!host->key || !host->keys_since)
-        return LI_OK;
-    lii_pg_call_init(&call, LII_PG_TELL_KEYS);
-    lii_pg_add_number(&call, q->keeping.told_ms ? lii_pg_to_db(q, q->keeping.told_ms) : lii_pg_keys_since(q));
-    q->keeping.told_ms = now_ms > OVERLAP_MS ? now_ms - OVERLAP_MS : 0;
-    status = lii_pg_ask_keep(q, &call, &result, err);
-    for (i = 0; status == LI_OK && i < PQntuples(result); i++) {
+    q->keeping.told_ms = asked_ms > OVERLAP_MS ? asked_ms - OVERLAP_MS : 0;
+    for (int i = 0; status == LI_OK && i < PQntuples(result); i++) {
         pthread_mutex_lock(&q->lock);
         number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
         pthread_mutex_unlock(&q->lock);
@@ -308,15 +352,22 @@ li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
             status =
                 host->key(host->engine, number, key.ptr, key.len, &id, accepted_ms < now_ms ? accepted_ms : now_ms);
     }
-    lii_pg_clear(&result, 1);
     return status;
 }
 
 li_status lii_pg_lanes_load(lii_pg *q, li_error *err)
 {
+    uint64_t asked_ms = lii_pg_host_ms(q);
     li_status status = lii_pg_count(q, err);
+    PGresult *result;
+    lii_pg_call call;
 
     if (status != LI_OK)
         return status;
-    return lii_pg_tell_keys(q, err);
+    lii_pg_keys_call(q, &call);
+    status = lii_pg_ask_keep(q, &call, &result, err);
+    if (status == LI_OK)
+        status = lii_pg_read_keys(q, result, asked_ms);
+    lii_pg_clear(&result, 1);
+    return status;
 }

@@ -63,6 +63,7 @@ enum {
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
+    LII_PG_FEW = 10000, /* events that a heartbeat counts; LII_PG_FEW_COUNTS has the same number */
     LII_PG_ARRAYS = 63,                      /* arguments of a commit */
     LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
@@ -70,7 +71,7 @@ enum {
 /* ---- statements: @ stands for the schema (schema.c) */
 #define LII_PG_SQL_MAP(X) \
     X(SESSION) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(LOCK_TIMEOUT) X(USUAL_TIMEOUT) X(NEW_LANES) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
-    X(LANE) X(LANES) X(COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(LOCATE) X(FUNCTION_LANES) X(COUNT_LANE) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
+    X(LANE) X(LANES) X(COUNTS) X(FEW_COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(LOCATE) X(FUNCTION_LANES) X(COUNT_LANE) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
     X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(OLD_OUTCOME) X(VERSION) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
@@ -270,7 +271,7 @@ struct lii_pg {
     atomic_uint refs;       /* queue, store */
     atomic_int is_threaded; /* the engine has workers, and the committer runs */
     atomic_int has_keeper;  /* the keeper and the lender run; otherwise the engine's calls do their work */
-    atomic_int has_taken;   /* the engine has asked for events, so it does not only send */
+    atomic_int is_stepped;  /* the application steps the engine and has handlers, so it does not only send */
     atomic_int has_peers;   /* other hosts were alive at the last heartbeat */
     int is_watching;        /* lii_sharing_ops.watch is on */
     lii_sharing *sharing;   /* NULL: the host is no engine, or has a virtual clock */
@@ -389,6 +390,7 @@ struct lii_pg {
         uint64_t count_took_ms;
         uint64_t count_moves; /* locked.moves when the count under way began */
         int count_is_quiet;   /* nothing was on its way then */
+        uint64_t n_used_lanes; /* lanes in which the last count found events */
         uint64_t forgot_ms;
         int has_raised_oldest;   /* older releases are locked out */
         uint64_t last_lane;      /* the highest id that we know */
@@ -451,7 +453,12 @@ li_status lii_pg_keeper_start(lii_pg *q); /* and the lender; both calls may be r
 void lii_pg_keeper_stop(lii_pg *q);
 void lii_pg_keeper_wake_locked(lii_pg *q); /* it may have work sooner than it has planned */
 int lii_pg_is_keeper(void);                     /* whether this is the keeper's thread */
-void lii_pg_look(lii_pg *q, int is_beat);       /* with keep.lock */
+void lii_pg_start_polling(void *self);          /* lii_sharing_ops.start_polling */
+/* A poll for due events and changed settings, as calls of a transaction on keep. The caller ends arrays with
+ * lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. */
+enum { LII_PG_LOOK_CALLS = 3 };
+void lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2]);
+void lii_pg_read_look(lii_pg *q, PGresult *const results[LII_PG_LOOK_CALLS], uint64_t asked_ms, int is_beat);
 void lii_pg_notify(lii_pg *q, uint32_t number); /* with the turn, after a commit has put due events into this lane */
 
 /* ---- outcome.c */
@@ -556,11 +563,16 @@ extern const li_queue_ops lii_pg_queue_ops;
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name);
 int lii_pg_tell_lane(lii_pg *q, uint32_t number);      /* 1: the engine did not know it, and does now */
-li_status lii_pg_know_lanes(lii_pg *q, li_error *err); /* those that were made since we asked last */
 li_status lii_pg_count(lii_pg *q, li_error *err);      /* also finds the lanes that others made */
 void lii_pg_count_beside(lii_pg *q);                   /* begins it, or reads it: signs of life do not wait for it */
 void lii_pg_recount(lii_pg *q);                        /* before events are refused; without any lock */
-li_status lii_pg_tell_keys(lii_pg *q, li_error *err);
+/* Parts of a heartbeat: each is a call, and a function that reads its result. */
+void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call); /* the lanes that were created since the last time */
+li_status lii_pg_read_lanes(lii_pg *q, const PGresult *result, li_error *err);
+void lii_pg_keys_call(lii_pg *q, lii_pg_call *call); /* the idempotency keys that were accepted since the last time */
+li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms);
+void lii_pg_few_counts_call(lii_pg *q, lii_pg_call *call);
+void lii_pg_read_few_counts(lii_pg *q, const PGresult *result);
 
 /* ---- keeper.c */
 enum { LII_PG_BEATS = 5 }; /* heartbeats in a TTL */

@@ -439,6 +439,7 @@ static int awaits_lane(void *self)
 
 static const lii_sharing_ops sharing_ops = {
     .watch = watch,
+    .start_polling = lii_pg_start_polling,
     .note_failure = note_failure,
     .find = lii_pg_find,
     .awaits_lane = awaits_lane,
@@ -511,6 +512,9 @@ static li_status queue_drive(void *self, int32_t is_threaded)
     if (lii_spawn(&q->committer, lii_pg_committer, q) != 0)
         return LI_E_NOMEM;
     atomic_store(&q->is_threaded, 1);
+    pthread_mutex_lock(&q->lock);
+    lii_pg_keeper_wake_locked(q); /* it begins to poll */
+    pthread_mutex_unlock(&q->lock);
     if (lii_pg_keeper_start(q) == LI_OK && lii_pg_messages_drive(q, 1) == LI_OK)
         return LI_OK;
     stop_threads(q);

@@ -28,6 +28,9 @@
 #define COUNT_LOST(lost) "lost = lost + (is_entered AND lost < 255 AND NOT " WAS_UNSEEN(lost) ")::int, " \
                          "starts = starts - " WAS_UNSEEN(lost) "::int"
 
+#define COUNTS_OF(events) "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, " \
+                          "min(accepted) FROM " events " GROUP BY lane"
+#define IS_DUE "due <= $1::bigint AND " IS_FREE("$2", "$3")
 #define IS_UNTRIED "lease = 0 AND starts = 0 AND failures = 0 AND throttles = 0"
 #define NOW_MS "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
 #define MAX_FAILURES "100000"
@@ -140,9 +143,9 @@ static const char *const texts[LII_PG_N_SQL] = {
         "INSERT INTO @.lane (name) SELECT n FROM unnest($1::bytea[]) AS n "
         "WHERE NOT EXISTS (SELECT FROM @.lane WHERE name = n OFFSET 0) ORDER BY n ON CONFLICT DO NOTHING",
     [LII_PG_LANES] = "SELECT id::bigint, name FROM @.lane WHERE id > $1::bigint ORDER BY id",
-    [LII_PG_COUNTS] =
-        "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, min(accepted) "
-        "FROM @.event GROUP BY lane",
+    [LII_PG_COUNTS] = COUNTS_OF("@.event"),
+    /* It stops after LII_PG_FEW events and one more, so that a sudden backlog cannot delay a heartbeat. */
+    [LII_PG_FEW_COUNTS] = COUNTS_OF("(SELECT lane, payload, tail, accepted FROM @.event LIMIT 10001) AS e"),
     [LII_PG_OLD_KEYS] = "DELETE FROM @.idempotency WHERE accepted < $1::bigint",
     [LII_PG_TELL_KEYS] =
         "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
@@ -201,10 +204,17 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_GONE] =
         "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",
     [LII_PG_LEAVE] = "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint",
-    /* With EXISTS, the planner may read all due events instead of the first of each lane. */
+    /* The lanes with events that are due at $1. There are two ways to find them, and neither visits an empty lane. If $4
+     * is 1, `few` reads the whole index event_due. If it is 0, or if many events are due, `used` jumps from lane to lane.
+     * With EXISTS in place of LATERAL, the planner may read all due events instead of one of each lane. */
     [LII_PG_DUE_LANES] =
-        "SELECT l.id::bigint, l.name FROM @.lane l, LATERAL (SELECT FROM @.event e WHERE e.lane = l.id AND e.due <= $1::bigint "
-        "AND " IS_FREE("$2", "$3") " ORDER BY e.due DESC LIMIT 1) AS due",
+        "WITH RECURSIVE few AS MATERIALIZED (SELECT lane FROM @.event WHERE $4::bigint = 1 AND lane > 0 AND " IS_DUE
+        " ORDER BY lane DESC LIMIT 256), "
+        "used (id) AS (SELECT 2147483647 WHERE $4::bigint = 0 OR (SELECT count(*) FROM few) = 256 UNION ALL "
+        "SELECT (SELECT lane FROM @.event WHERE lane < u.id ORDER BY lane DESC LIMIT 1) FROM used u WHERE u.id IS NOT NULL) "
+        "SELECT l.id::bigint, l.name FROM (SELECT lane FROM few UNION SELECT u.id FROM used u, "
+        "LATERAL (SELECT FROM @.event WHERE lane = u.id AND " IS_DUE " ORDER BY due DESC LIMIT 1) AS e) AS d, "
+        "LATERAL (SELECT id, name FROM @.lane WHERE id = d.lane OFFSET 0) AS l ORDER BY 1",
     /* One host at a time: it walks over the whole table. */
     [LII_PG_FORGET_HOSTS] =
         "WITH old AS MATERIALIZED (SELECT id FROM @.host WHERE is_gone AND ended < now() - interval '1 hour' "

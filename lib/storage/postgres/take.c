@@ -277,7 +277,6 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
     size_t more = 0;
 
     *n = 0;
-    atomic_store(&q->has_taken, 1);
     if (!atomic_load(&q->is_threaded))
         lii_pg_flush(q); /* nobody else writes what was delayed */
     if (!atomic_load(&q->has_keeper))

@@ -2,8 +2,9 @@
  * settings. On a real clock it runs for the engine's whole life, because an engine without workers may be inside a long
  * handler, or may never be stepped. It runs no handler.
  *
- * It polls, which finds everything. NOTIFY only shortens the wait for the events that another engine has sent. It is no
- * part of the transaction that stores them, because PostgreSQL commits notifying transactions one at a time. */
+ * It polls, which finds everything. Each heartbeat includes a poll, and only an engine that runs events polls in between.
+ * NOTIFY only shortens the wait for the events that another engine has sent. It is no part of the transaction that stores
+ * them, because PostgreSQL commits notifying transactions one at a time. */
 #include <poll.h>
 #include <stdlib.h>
 
@@ -23,6 +24,21 @@ int lii_pg_is_keeper(void)
 }
 
 /* ---- polling */
+
+static int runs_events(const lii_pg *q)
+{
+    return atomic_load(&q->is_threaded) || atomic_load(&q->is_stepped);
+}
+
+void lii_pg_start_polling(void *self)
+{
+    lii_pg *q = self;
+
+    atomic_store(&q->is_stepped, 1);
+    pthread_mutex_lock(&q->lock);
+    lii_pg_keeper_wake_locked(q);
+    pthread_mutex_unlock(&q->lock);
+}
 
 /* A lane whose events the engine does not take, for example because it is paused, is woken again only at a heartbeat. */
 static void wake_lane(lii_pg *q, uint64_t id, int is_beat)
@@ -66,32 +82,58 @@ static void report_settings(lii_pg *q, uint64_t revision, uint64_t stamp)
         q->sharing->settings_changed(q->host->engine);
 }
 
+/* Whether reading the whole index event_due costs less than a search in each lane that has events. */
+static int has_many_short_lanes(lii_pg *q)
+{
+    enum { FEW_LANES = 8, ENTRIES_PER_SEARCH = 200 };
+    uint64_t n_events;
+
+    pthread_mutex_lock(&q->lock);
+    n_events = q->locked.n_counted;
+    pthread_mutex_unlock(&q->lock);
+    return q->keeping.n_used_lanes > FEW_LANES && n_events <= q->keeping.n_used_lanes * ENTRIES_PER_SEARCH;
+}
+
 /* Settings are read last and reported first, so that an event which was sent after a pause finds that pause. */
-void lii_pg_look(lii_pg *q, int is_beat)
+void lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2])
+{
+    lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
+    lii_pg_call_init(&calls[1], LII_PG_DUE_LANES);
+    lii_pg_add_number(&calls[1], lii_pg_to_db(q, lii_pg_host_ms(q)));
+    lii_pg_add_free(q, &calls[1], arrays);
+    lii_pg_add_number(&calls[1], (uint64_t)has_many_short_lanes(q));
+    lii_pg_call_init(&calls[2], LII_PG_NEWS);
+}
+
+void lii_pg_read_look(lii_pg *q, PGresult *const results[LII_PG_LOOK_CALLS], uint64_t asked_ms, int is_beat)
+{
+    if (q->watching.look_ms == UINT64_MAX)
+        q->watching.look_ms = lii_pg_clock_ms() + LOOK_MS;
+    lii_pg_compare_clocks(q, asked_ms, lii_pg_number(results[2], 0, 0));
+    report_settings(q, lii_pg_number(results[2], 0, 1), lii_pg_number(results[2], 0, 2));
+    wake_lanes(q, results[1], is_beat);
+}
+
+/* A poll between two heartbeats. */
+static void poll_database(lii_pg *q)
 {
     uint64_t began_ms = lii_pg_clock_ms();
     uint64_t asked_ms = lii_pg_host_ms(q);
+    PGresult *results[LII_PG_LOOK_CALLS];
+    lii_pg_call calls[LII_PG_LOOK_CALLS];
     lii_buf arrays[2];
-    PGresult *results[3];
-    lii_pg_call calls[3];
     li_status status;
     uint64_t ended_ms;
 
-    lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
-    lii_pg_call_init(&calls[1], LII_PG_DUE_LANES);
-    lii_pg_add_number(&calls[1], lii_pg_to_db(q, asked_ms));
-    lii_pg_add_free(q, &calls[1], arrays);
-    lii_pg_call_init(&calls[2], LII_PG_NEWS);
-    status = lii_pg_ask(q, &q->keep, calls, 3, results, NULL);
+    lii_pg_look_calls(q, calls, arrays);
+    status = lii_pg_ask(q, &q->keep, calls, LII_PG_LOOK_CALLS, results, NULL);
     ended_ms = lii_pg_clock_ms();
     q->watching.look_ms = UINT64_MAX; /* after an error, the next heartbeat tries again */
     if (status == LI_OK) {
         q->watching.look_ms = ended_ms + LOOK_MS + LOOK_SHARE * (ended_ms - began_ms);
-        lii_pg_compare_clocks(q, asked_ms, lii_pg_number(results[2], 0, 0));
-        report_settings(q, lii_pg_number(results[2], 0, 1), lii_pg_number(results[2], 0, 2));
-        wake_lanes(q, results[1], is_beat);
+        lii_pg_read_look(q, results, asked_ms, 0);
     }
-    lii_pg_clear(results, 3);
+    lii_pg_clear(results, LII_PG_LOOK_CALLS);
     lii_pg_end_free(arrays);
 }
 
@@ -115,11 +157,10 @@ void lii_pg_notify(lii_pg *q, uint32_t number)
 /* LISTEN needs a session, which a pooler does not give. */
 static void listen_if_useful(lii_pg *q)
 {
-    int runs_events = atomic_load(&q->is_threaded) || atomic_load(&q->has_taken);
     PGresult *result;
     lii_pg_call call;
 
-    if (!runs_events || !atomic_load(&q->is_direct) || !q->keep.conn || q->watching.n_listened == q->keep.n_opened)
+    if (!runs_events(q) || !atomic_load(&q->is_direct) || !q->keep.conn || q->watching.n_listened == q->keep.n_opened)
         return;
     lii_pg_call_init(&call, LII_PG_LISTEN);
     lii_pg_ask_keep(q, &call, &result, NULL);
@@ -174,7 +215,7 @@ static uint64_t next_work_ms(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
     if (retry_ms < until_ms)
         until_ms = retry_ms;
-    if (q->watching.look_ms < until_ms)
+    if (runs_events(q) && q->watching.look_ms < until_ms)
         until_ms = q->watching.look_ms;
     return until_ms;
 }
@@ -202,8 +243,8 @@ static void *keeper_main(void *user)
         lii_pg_beat(q);
         pthread_mutex_lock(&q->keep.lock);
         listen_if_useful(q);
-        if (lii_pg_clock_ms() >= q->watching.look_ms)
-            lii_pg_look(q, 0);
+        if (runs_events(q) && lii_pg_clock_ms() >= q->watching.look_ms)
+            poll_database(q);
         read_notifications(q);
         pthread_mutex_unlock(&q->keep.lock);
     }
