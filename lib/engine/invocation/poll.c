@@ -120,6 +120,7 @@ li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, vo
 
     if (lii_is_shut(engine))
         return lii_shut(engine, NULL);
+    lii_note_running(engine, LII_HAS_HANDLERS);
     taker = lii_alloc(&engine->allocator, sizeof *taker);
     if (!taker)
         return LI_E_NOMEM;
