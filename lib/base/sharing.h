@@ -28,7 +28,7 @@ typedef struct lii_sharing_ops {
     /* These three ask the database, so they see what another process has added a moment ago. The first two may call
      * li_queue_host.found. locate fills in the id, lane and accepted_ms of an event, or returns LI_E_NOT_FOUND. */
     li_status (*locate)(void *self, const li_id *id, li_event_header *header);
-    li_status (*open_lanes)(void *self, const char *function);     /* those of its lanes that have events */
+    li_status (*open_lanes)(void *self, const char *function);       /* those of its lanes that have events */
     li_status (*count_lane)(void *self, uint32_t lane, uint64_t *n); /* waiting and leased events */
 } lii_sharing_ops;
 

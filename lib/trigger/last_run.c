@@ -63,7 +63,8 @@ void lii_last_run_store(li_trigger *t, uint64_t last_ms)
     if (lii_engine_order_writes(t->engine))
         status = lii_store_write(t->engine, &change, 1, &err);
     else
-        status = lii_error(&err, LI_E_BUSY, LI_DETAIL_NONE, NULL, "an event is waiting for another session's transaction");
+        status =
+            lii_error(&err, LI_E_BUSY, LI_DETAIL_NONE, NULL, "an event is waiting for another session's transaction");
     if (status != LI_OK)
         lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
                 "%s: cannot store the last run of trigger %s, so a restart may repeat it: %s", lii_trigger_label(t),

@@ -12,8 +12,8 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    COUNT_MS = 5000,  /* between two counts, and at least */
-    COUNT_SHARE = 50, /* so many times as long as one takes */
+    COUNT_MS = 5000,      /* between two counts, and at least */
+    COUNT_SHARE = 50,     /* so many times as long as one takes */
     QUICK_COUNT_MS = 100, /* after a slower count, the next one is no part of a heartbeat */
     FORGET_MS = 600000,
     FAREWELL_MS = 2000,
@@ -301,7 +301,15 @@ static void read_hosts(lii_pg *q, const PGresult *result)
 
 /* The calls of a heartbeat. All that a host asks regularly is in this one transaction. Those from AT_CHANGED on are only
  * for the keeper's thread. The poll comes last, because it changes the planner's settings. */
-enum { AT_BEAT, AT_HOSTS, AT_CHANGED, AT_LANES, AT_KEYS, AT_OPTIONAL, BEAT_CALLS = AT_OPTIONAL + 2 + LII_PG_LOOK_CALLS };
+enum {
+    AT_BEAT,
+    AT_HOSTS,
+    AT_CHANGED,
+    AT_LANES,
+    AT_KEYS,
+    AT_OPTIONAL,
+    BEAT_CALLS = AT_OPTIONAL + 2 + LII_PG_LOOK_CALLS
+};
 
 typedef struct heartbeat {
     lii_pg_call calls[BEAT_CALLS];

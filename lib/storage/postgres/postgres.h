@@ -63,7 +63,7 @@ enum {
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
-    LII_PG_FEW = 10000, /* events that a heartbeat counts; LII_PG_FEW_COUNTS has the same number */
+    LII_PG_FEW = 10000,                      /* events that a heartbeat counts; LII_PG_FEW_COUNTS has the same number */
     LII_PG_ARRAYS = 63,                      /* arguments of a commit */
     LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
@@ -388,8 +388,8 @@ struct lii_pg {
         uint64_t beat_ms;  /* monotonic: when we last did what we do from time to time */
         uint64_t counted_ms;
         uint64_t count_took_ms;
-        uint64_t count_moves; /* locked.moves when the count under way began */
-        int count_is_quiet;   /* nothing was on its way then */
+        uint64_t count_moves;  /* locked.moves when the count under way began */
+        int count_is_quiet;    /* nothing was on its way then */
         uint64_t n_used_lanes; /* lanes in which the last count found events */
         uint64_t forgot_ms;
         int has_raised_oldest;   /* older releases are locked out */
@@ -452,8 +452,8 @@ li_status lii_pg_follow_dates(void *self, int64_t offset_ms); /* lii_dates.follo
 li_status lii_pg_keeper_start(lii_pg *q); /* and the lender; both calls may be repeated */
 void lii_pg_keeper_stop(lii_pg *q);
 void lii_pg_keeper_wake_locked(lii_pg *q); /* it may have work sooner than it has planned */
-int lii_pg_is_keeper(void);                     /* whether this is the keeper's thread */
-void lii_pg_start_polling(void *self);          /* lii_sharing_ops.start_polling */
+int lii_pg_is_keeper(void);                /* whether this is the keeper's thread */
+void lii_pg_start_polling(void *self);     /* lii_sharing_ops.start_polling */
 /* A poll for due events and changed settings, as calls of a transaction on keep. The caller ends arrays with
  * lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. */
 enum { LII_PG_LOOK_CALLS = 3 };
@@ -496,8 +496,8 @@ typedef struct lii_pg_batch {
     int n_resolves;
     int ends;
     size_t n_ends;
-    int has_compared_clocks; /* just before this try */
-    li_error error;          /* of the last try that failed */
+    int has_compared_clocks;  /* just before this try */
+    li_error error;           /* of the last try that failed */
     uint64_t lock_timeout_ms; /* for the locks of keys and lanes; 0: none */
     int is_blocked;           /* that timeout has expired, and nothing was written */
 } lii_pg_batch;
@@ -562,10 +562,10 @@ extern const li_queue_ops lii_pg_queue_ops;
 /* ---- lanes.c; those that ask hold keep.lock */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name);
-int lii_pg_tell_lane(lii_pg *q, uint32_t number);      /* 1: the engine did not know it, and does now */
-li_status lii_pg_count(lii_pg *q, li_error *err);      /* also finds the lanes that others made */
-void lii_pg_count_beside(lii_pg *q);                   /* begins it, or reads it: signs of life do not wait for it */
-void lii_pg_recount(lii_pg *q);                        /* before events are refused; without any lock */
+int lii_pg_tell_lane(lii_pg *q, uint32_t number); /* 1: the engine did not know it, and does now */
+li_status lii_pg_count(lii_pg *q, li_error *err); /* also finds the lanes that others made */
+void lii_pg_count_beside(lii_pg *q);              /* begins it, or reads it: signs of life do not wait for it */
+void lii_pg_recount(lii_pg *q);                   /* before events are refused; without any lock */
 /* Parts of a heartbeat: each is a call, and a function that reads its result. */
 void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call); /* the lanes that were created since the last time */
 li_status lii_pg_read_lanes(lii_pg *q, const PGresult *result, li_error *err);
