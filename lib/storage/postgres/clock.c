@@ -1,7 +1,7 @@
 /* clock.c - converts between the host's clock and the database's, by which all rows have their times.
  *
  * The engine gives its queue the steady time, which may be in 1970, and which stands still during a suspend. The keeper
- * measures the difference several times a second. A commit may come first after a suspend, so the database refuses one
+ * measures the difference with each heartbeat and poll. A commit may come first after a suspend, so the database refuses one
  * that was built with a wrong difference (LII_PG_FENCE). A take needs no check: a host that is behind finds fewer events
  * due, and finds them younger. */
 #include "storage/postgres/postgres.h"

@@ -38,10 +38,10 @@ static void bisect_locked(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *last = b->requests;
 
-    for (lii_pg_request *r = b->requests; r; r = r->next) {
+    while (last->next)
+        last = last->next;
+    for (lii_pg_request *r = b->requests; r; r = r->next)
         r->max_together = (b->n_requests + 1) / 2;
-        last = r;
-    }
     last->next = q->locked.first;
     if (!q->locked.first)
         q->locked.last = last;
@@ -50,27 +50,28 @@ static void bisect_locked(lii_pg *q, lii_pg_batch *b)
     b->n_requests = 0;
 }
 
+static void plan_retry_locked(lii_pg *q, uint64_t pause_ms)
+{
+    q->locked.held.retried = NULL;
+    q->locked.held.retry_ms = lii_pg_clock_ms() + pause_ms;
+    lii_pg_keeper_wake_locked(q);
+}
+
 static void hold_locked(lii_pg *q, lii_pg_request *r, uint64_t took_ms)
 {
-    uint64_t now_ms = lii_pg_clock_ms();
-    int is_first = q->locked.held.n == 0;
-    int was_retried = r == q->locked.held.retried;
-    uint64_t pause_ms;
-
     LII_LIST_ADD(q->locked.held.first, q->locked.held.last, r);
-    if (!was_retried) {
-        r->max_together = 1;
-        r->held_ms = now_ms;
-        q->locked.held.n++;
-    }
-    if (!was_retried && !is_first)
+    if (r == q->locked.held.retried) {
+        uint64_t share_ms = ROUND_MS / q->locked.held.n;
+        uint64_t least_ms = RETRY_SHARE * took_ms;
+
+        plan_retry_locked(q, share_ms > least_ms ? share_ms : least_ms);
         return;
-    pause_ms = ROUND_MS / q->locked.held.n;
-    if (was_retried && pause_ms < RETRY_SHARE * took_ms)
-        pause_ms = RETRY_SHARE * took_ms;
-    q->locked.held.retried = NULL;
-    q->locked.held.retry_ms = now_ms + pause_ms;
-    lii_pg_keeper_wake_locked(q);
+    }
+    r->max_together = 1;
+    r->held_ms = lii_pg_clock_ms();
+    q->locked.held.n++;
+    if (q->locked.held.n == 1)
+        plan_retry_locked(q, ROUND_MS);
 }
 
 li_status lii_pg_blocked(lii_pg *q, lii_pg_batch *b, uint64_t took_ms)
@@ -99,12 +100,10 @@ void lii_pg_held_settled_locked(lii_pg *q, const lii_pg_request *r)
 {
     if (r != q->locked.held.retried)
         return;
-    q->locked.held.retried = NULL;
-    q->locked.held.retry_ms = 0;
     q->locked.held.n--;
     if (q->locked.held.n == 0)
         q->locked.held.has_warned = 0;
-    lii_pg_keeper_wake_locked(q);
+    plan_retry_locked(q, 0);
 }
 
 uint64_t lii_pg_held_due_locked(const lii_pg *q)
