@@ -1,7 +1,7 @@
 /* abandon.c - lets go of the file in a child of fork, for li_engine_abandon. Nothing is written, and the parent keeps its locks.
  *
- * Closing FILE-lock is not enough. SQLite remembers the locks of a process in memory, which the child inherits without the locks. A new
- * connection beside the inherited ones would take none, and the next program that reads the file would delete its log. So the child
+ * Closing FILE-lock is not enough. SQLite's own VFS remembers the locks of a process in memory, which the child inherits without the locks. A
+ * new connection beside the inherited ones would take none, and the next program that reads the file would delete its log. So the child
  * either closes everything, or keeps FILE-lock, which stops it from opening the file again. */
 #include "storage/sqlite/sqlite.h"
 
@@ -49,13 +49,6 @@ static void close_inherited(sqlite3 **db)
     *db = NULL;
 }
 
-static void close_descriptor(lii_sq *q, int *fd)
-{
-    if (*fd >= 0)
-        lii_io_close(&q->io, *fd);
-    *fd = -1;
-}
-
 void lii_sq_abandon(void *self)
 {
     lii_sq *q = self;
@@ -65,8 +58,10 @@ void lii_sq_abandon(void *self)
     close_inherited(&q->outbox_db);
     close_inherited(&q->read.reader);
     close_inherited(&q->db.writer);
-    close_descriptor(q, &q->wal_fd);
-    close_descriptor(q, &q->file_fd);
+    lii_sq_descriptor_close(q, q->wal_fd, NULL);
+    lii_sq_descriptor_close(q, q->file_fd, q->file);
+    q->wal_fd = q->file_fd = -1;
+    q->file = NULL;
     lii_sq_vfs_end(q);
     lii_sq_unlock(q);
 }

@@ -306,10 +306,11 @@ static li_status read_meta(lii_sq *q, li_error *err)
     return LI_OK;
 }
 
-/* Reserving space is done on descriptors of our own; ours of the file closes last (SQLite's locks are the process's). */
+/* Opens the descriptors with which space is reserved. That of the file is closed after the connections, because with some VFSs a close
+ * drops their locks. */
 static void open_own(lii_sq *q)
 {
-    q->file_fd = lii_io_open(&q->io, q->path, O_RDWR, 0);
+    q->file_fd = lii_sq_descriptor_open(q, O_RDWR, &q->file);
     strcpy(q->side + strlen(q->path), "-wal");
     q->wal_fd = lii_io_open(&q->io, q->side, O_RDWR, 0);
 }
@@ -390,6 +391,7 @@ li_status lii_sq_file_open(lii_sq *q, const char *vfs, int through_io, li_error 
     li_status status = lii_sq_lock(q, err);
     int has_log;
 
+    vfs = lii_sq_locking_begin(&q->locking, vfs);
     if (status == LI_OK && through_io) {
         status = lii_sq_vfs_begin(q, vfs, err);
         vfs = status == LI_OK ? lii_sq_vfs_name(q) : NULL;
@@ -435,10 +437,12 @@ void lii_sq_file_close(lii_sq *q)
 
         if (lii_os_fstat(q->file_fd, &st) == 0 && lii_io_truncate(&q->io, q->file_fd, st.size) < 0)  /* gives reserved blocks back */
             atomic_store(&q->is_full, 1);
-        lii_io_close(&q->io, q->file_fd);
+        lii_sq_descriptor_close(q, q->file_fd, q->file);
     }
     q->wal_fd = q->file_fd = -1;
+    q->file = NULL;
     lii_sq_vfs_end(q);
+    lii_sq_locking_end(&q->locking);
     lii_sq_unlock(q);
 }
 

@@ -80,6 +80,7 @@ static li_status check_kind(inspector *in, li_error *err)
 static void inspector_fini(inspector *in)
 {
     sqlite3_close(in->db);
+    lii_sq_locking_end(&in->q.locking);
     lii_buf_fini(&in->line);
     lii_free(&in->q.allocator, in->q.path);
     lii_free(&in->q.allocator, in->q.side);
@@ -100,27 +101,44 @@ static char *alone_uri(const inspector *in)
     return NULL;
 }
 
-/* An engine has a lock on FILE-lock, and each connection of SQLite one in FILE. That is asked second: a descriptor of FILE that
- * closes ends the locks that this process has there. */
-static int is_in_use(inspector *in)
+static int has_connection(const char *path)
 {
-    enum { SHARED_FIRST = 0x40000002 };
+    lii_os_lockable *file;
+    int type;
 
-    strcpy(in->q.side + strlen(in->q.path), "-lock");
-    return lii_os_is_locked(in->q.side) || lii_os_is_byte_locked(in->q.path, SHARED_FIRST);
+    if (!LII_OS_HAS_LOCKABLES)
+        return lii_os_is_byte_locked(path, LII_SQ_SHARED_FIRST);
+    if (lii_os_lockable_open(path, O_RDONLY, NULL, &file) < 0)
+        return 0;
+    type = lii_os_lockable_test(file, LII_SQ_SHARED_FIRST, 1);
+    lii_os_lockable_close(file);
+    return type > LII_OS_UNLOCKED;
 }
 
-/* is_lenient: with a schema that may be written, which it cannot be here, SQLite reads also what is left of a file that was cut
- * short. */
-static li_status open_file(inspector *in, const char *name, int flags, const char *vfs, int is_lenient, li_error *err)
+/* An engine locks FILE-lock, and each connection locks FILE. FILE is tested second, because without lockable files that test would
+ * drop the locks of an engine in this process. */
+static int is_in_use(inspector *in)
 {
+    strcpy(in->q.side + strlen(in->q.path), "-lock");
+    return lii_os_is_locked(in->q.side) || has_connection(in->q.path);
+}
+
+/* With is_lenient, SQLite also reads what is left of a truncated file. It does so if the schema is writable, although nothing can be
+ * written here. */
+static li_status open_file(inspector *in, const char *name, int flags, int is_lenient, li_error *err)
+{
+    const int takes_no_locks = in->q.locking.takes_no_locks;
+    const char *vfs = lii_sq_locking_begin(&in->q.locking, NULL);
+
+    if (!vfs && takes_no_locks)
+        vfs = LII_OS_SQLITE_VFS_WITHOUT_LOCKS;
     if (sqlite3_open_v2(name, &in->db, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | flags, vfs) != SQLITE_OK)
         return in->db ? lii_sq_error(&in->q, in->db, "opening it", err) : LI_E_NOMEM;
     sqlite3_extended_result_codes(in->db, 1);
     sqlite3_busy_timeout(in->db, 10000);
     sqlite3_db_config(in->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     /* with a lock of its own SQLite has the log's index in memory, and makes no file for it */
-    if ((vfs && lii_sq_run(in->db, "PRAGMA locking_mode = EXCLUSIVE") != LI_OK) ||
+    if ((takes_no_locks && lii_sq_run(in->db, "PRAGMA locking_mode = EXCLUSIVE") != LI_OK) ||
         lii_sq_run(in->db, is_lenient ? "PRAGMA trusted_schema = OFF; PRAGMA writable_schema = ON; BEGIN"
                                       : "PRAGMA trusted_schema = OFF; BEGIN") != LI_OK)
         return lii_sq_error(&in->q, in->db, "opening it", err);
@@ -137,10 +155,12 @@ static li_status open_still(inspector *in, const lii_sq_outside *file, int is_le
         lii_options_write(err, &in->log_error, sizeof in->log_error);
         return status;
     }
-    if (in->log == LII_SQ_LOG_OWN)
-        return open_file(in, in->q.path, 0, LII_OS_SQLITE_VFS_WITHOUT_LOCKS, is_lenient, err);
+    if (in->log == LII_SQ_LOG_OWN) {
+        in->q.locking.takes_no_locks = 1;
+        return open_file(in, in->q.path, 0, is_lenient, err);
+    }
     uri = alone_uri(in);
-    status = uri ? open_file(in, uri, SQLITE_OPEN_URI, NULL, is_lenient, err) : LI_E_NOMEM;
+    status = uri ? open_file(in, uri, SQLITE_OPEN_URI, is_lenient, err) : LI_E_NOMEM;
     lii_free(&in->q.allocator, uri);
     return status;
 }
@@ -168,7 +188,7 @@ static li_status inspector_init(inspector *in, const char *path, size_t path_len
     in->report.file_bytes = in->found.size;
     in->is_in_use = in->found.type == LII_OS_FILE && is_in_use(in);
     if (in->is_in_use)
-        return open_file(in, in->q.path, 0, NULL, is_lenient, err);
+        return open_file(in, in->q.path, 0, is_lenient, err);
     status = lii_sq_look(&in->q, &file, err);
     if (status == LI_OK && file.page_bytes == 0)
         status = lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, in->q.path, LI_Z, "%s is empty", in->q.path);

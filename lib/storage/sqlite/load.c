@@ -370,6 +370,10 @@ static void tell(loader *l)
     for (i = 2; i < 4 && q->host->note; i++)
         if (q->notes[i][0])
             q->host->note(q->host->engine, LI_QUEUE_NOTE_WARNING, NULL, NULL, q->notes[i]);
+    if (q->host->note && lii_sq_locking_is_exposed(&q->locking))
+        q->host->note(q->host->engine, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                      "this process must not open or copy the queue's files, or use them with a second copy of SQLite; "
+                      "with this system or VFS, that drops their locks and can lose events");
     if (q->torn_frames > 0) {
         snprintf(q->notes[0], sizeof q->notes[0], "recovered: %llu frames at the end of the log were never committed",
                  (unsigned long long)q->torn_frames);

@@ -97,18 +97,38 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
     return LI_OK;
 }
 
-/* The first bytes, and what is to be known of the file itself. How many there are; less: why there are none. */
-static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, size_t len, lii_os_info *st)
+int lii_sq_descriptor_open(lii_sq *q, int access, lii_os_lockable **file)
 {
-    int fd = lii_io_open(io, path, O_RDONLY | O_NONBLOCK, 0); /* a pipe in its place does not wait */
+    int got;
+
+    *file = NULL;
+    if (!LII_OS_HAS_LOCKABLES || q->vfs)
+        return lii_io_open(&q->io, q->path, access | O_NONBLOCK, 0); /* a pipe in its place does not wait */
+    got = lii_os_lockable_open(q->path, access, NULL, file);
+    return got < 0 ? got : lii_os_lockable_fd(*file);
+}
+
+void lii_sq_descriptor_close(lii_sq *q, int fd, lii_os_lockable *file)
+{
+    if (file)
+        lii_os_lockable_close(file);
+    else if (fd >= 0)
+        lii_io_close(&q->io, fd);
+}
+
+/* Reads the first bytes of the file, and its type and mode. Returns their number, or a negative number of errno.h. */
+static int64_t read_first(lii_sq *q, unsigned char *h, size_t len, lii_os_info *st)
+{
+    lii_os_lockable *file;
+    int fd = lii_sq_descriptor_open(q, O_RDONLY, &file);
     int64_t n;
 
     if (fd < 0)
         return fd;
     n = lii_os_fstat(fd, st);
     if (n == 0 && st->type == LII_OS_FILE)
-        n = lii_io_pread(io, fd, h, len, 0);
-    lii_io_close(io, fd);
+        n = lii_io_pread(&q->io, fd, h, len, 0);
+    lii_sq_descriptor_close(q, fd, file);
     return n;
 }
 
@@ -119,13 +139,12 @@ static const char *name_of_file_type(int type)
     return type == LII_OS_PIPE ? "a pipe (FIFO)" : "a device or a socket";
 }
 
-/* If a process of ours may have the file, the caller has its lock: a descriptor that closes here would end the locks of
- * a connection of this process. */
+/* The caller must know that no engine has the file. Without lockable files, the close in here would drop its locks. */
 li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
 {
     unsigned char h[100] = { 0 };
     lii_os_info st = { 0 };
-    int64_t n = read_first(&q->io, q->path, h, sizeof h, &st);
+    int64_t n = read_first(q, h, sizeof h, &st);
 
     memset(out, 0, sizeof *out);
     if (n == -ENOENT)

@@ -33,6 +33,7 @@
 #include "base/sharing.h"
 #include "base/slice.h"
 #include "base/table.h"
+#include "storage/sqlite/locking.h"
 
 /* For every connection that writes. On macOS, fsync leaves the data in the drive's cache, and SQLite uses F_FULLFSYNC only with these.
  * They change how a file is synced and not how often, and every sync mode needs them so that a checkpoint survives a power loss. */
@@ -208,11 +209,13 @@ typedef struct lii_sq {
     li_sqlite_options options;   /* path, vfs and io are not kept */
     int is_compact;              /* opened for a job queue: the log is short and not filled in advance, and the file shrinks */
     lii_io io;
-    lii_sq_vfs *vfs;             /* what SQLite works through; NULL: the system's own */
+    lii_sq_locking locking;
+    lii_sq_vfs *vfs;             /* passes SQLite's reads and writes through the caller's io; NULL: there is none */
     atomic_uint refs;            /* queue, store */
     int lock_fd;
     int is_lock_new;             /* FILE-lock was made by this opening, which has the lock */
     int file_fd;                 /* of the file, for fallocate; -1: another VFS; closed after the connections */
+    lii_os_lockable *file;       /* owns file_fd, unless it is NULL */
     int wal_fd;
     uint64_t file_reserved;
     uint64_t wal_reserved;
@@ -357,6 +360,10 @@ enum {
 const char *lii_sq_path_prefix(li_slice path);           /* "./" if SQLite needs that to see a file name, or "" */
 li_status lii_sq_paths(lii_sq *q, li_slice path);        /* makes path and side */
 li_status lii_sq_new_name_check(const char *path, li_error *err);
+/* A descriptor of FILE for our own use, or a negative number of errno.h. Closing it with the second function drops no lock of
+ * another connection in this process, unless the caller has given an io or the system has no lockable files. */
+int lii_sq_descriptor_open(lii_sq *q, int access, lii_os_lockable **file);
+void lii_sq_descriptor_close(lii_sq *q, int fd, lii_os_lockable *file);
 li_status lii_sq_look(lii_sq *q, lii_sq_outside *file, li_error *err);
 /* LI_E_CORRUPT: it is OWN, and damaged. */
 li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log, int *kind, li_error *err);
