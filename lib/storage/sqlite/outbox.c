@@ -303,6 +303,7 @@ static void free_outbox(void *self)
 
     lii_outbox_free_rows(box);
     lii_outbox_disconnect(box);
+    lii_sq_locking_end(&box->locking);
     lii_free(&q->allocator, box);
     atomic_store(&q->has_outbox, 0);
 }
@@ -335,6 +336,11 @@ static li_status start_outbox(lii_outbox *box, li_slice path, li_error *err)
 
     if (status != LI_OK)
         return status;
+    box->vfs = lii_sq_locking_begin(&box->locking, NULL);
+    if (lii_sq_locking_is_exposed(&box->locking))
+        li_part_log(box->engine, LI_LOG_WARN,
+                    "this process must not open or copy the files of the outbox's database, or use them with a second "
+                    "copy of SQLite; with this system or VFS, that drops their locks and can corrupt the database");
     status = lii_outbox_connect(box, &why);
     if (status != LI_OK && status != LI_E_BUSY) { /* a poll finishes what a lock has prevented */
         lii_options_write(err, &why, sizeof why);

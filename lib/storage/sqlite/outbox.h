@@ -35,6 +35,8 @@ typedef struct lii_outbox {
     lii_sq *q;       /* its member outbox_db is our connection */
     char path[4096]; /* absolute */
     char queue_id[33];
+    lii_sq_locking locking;
+    const char *vfs;
     int has_table;
     int may_have_receipts;
     li_status warned;         /* the failure that was logged last */

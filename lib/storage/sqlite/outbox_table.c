@@ -99,9 +99,22 @@ void lii_outbox_disconnect(lii_outbox *box)
     box->has_table = 0;
 }
 
+/* Older versions can corrupt a database if a checkpoint runs while another connection commits:
+ * https://sqlite.org/wal.html#walresetbug. The checkpoint of the last connection's close is safe. */
+static int can_checkpoint_beside_writers(void)
+{
+    const int version = sqlite3_libversion_number();
+
+    if (version / 1000 == 3044)
+        return version >= 3044006;
+    if (version / 1000 == 3050)
+        return version >= 3050007;
+    return version >= 3051003;
+}
+
 static li_status open_database(lii_outbox *box, li_error *err)
 {
-    int rc = sqlite3_open_v2(box->path, &box->q->outbox_db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+    int rc = sqlite3_open_v2(box->path, &box->q->outbox_db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, box->vfs);
     li_status status = result_of(box, rc, err);
 
     if (status == LI_OK && sqlite3_db_readonly(box->q->outbox_db, "main"))
@@ -112,6 +125,8 @@ static li_status open_database(lii_outbox *box, li_error *err)
         return status;
     }
     sqlite3_busy_handler(box->q->outbox_db, wait_for_lock, NULL);
+    if (!can_checkpoint_beside_writers())
+        sqlite3_wal_autocheckpoint(box->q->outbox_db, 0);
     return LI_OK;
 }
 
@@ -134,6 +149,29 @@ li_status lii_outbox_connect(lii_outbox *box, li_error *err)
     if (status == LI_OK)
         status = result_of(box, warn_of_other_claims(box), err);
     box->has_table = status == LI_OK;
+    return status;
+}
+
+/* ---- transactions */
+
+/* With a rollback journal, the exclusive lock must come before the journal is touched, because only that lock notices
+ * an application whose own locks were dropped (locking.c). */
+static int begin_writing(lii_outbox *box)
+{
+    return sqlite3_exec(box->q->outbox_db, "BEGIN EXCLUSIVE", NULL, NULL, NULL);
+}
+
+/* Commits if rc is SQLITE_OK, and otherwise rolls back. */
+static li_status end_writing(lii_outbox *box, int rc, li_error *err)
+{
+    sqlite3 *db = box->q->outbox_db;
+    li_status status;
+
+    if (rc == SQLITE_OK)
+        rc = sqlite3_exec(db, "COMMIT", NULL, NULL, NULL);
+    status = result_of(box, rc, err);
+    if (!sqlite3_get_autocommit(db) && lii_sq_run(db, "ROLLBACK") != LI_OK)
+        lii_outbox_disconnect(box);
     return status;
 }
 
@@ -220,16 +258,20 @@ li_status lii_outbox_claim(lii_outbox *box, li_error *err)
     sqlite3_stmt *st;
     int64_t n_rows = 0;
     int rc = measure_batch(box, &n_rows);
+    li_status status;
 
     if (rc != SQLITE_OK || n_rows == 0)
         return result_of(box, rc, err);
-    rc = prepare_with(box, sql, n_rows, &st);
+    rc = begin_writing(box);
+    if (rc == SQLITE_OK)
+        rc = prepare_with(box, sql, n_rows, &st);
     if (rc == SQLITE_OK) {
         sqlite3_step(st);
         rc = sqlite3_finalize(st);
     }
-    if (rc != SQLITE_OK)
-        return result_of(box, rc, err);
+    status = end_writing(box, rc, err);
+    if (status != LI_OK)
+        return status;
     return lii_outbox_read(box, err);
 }
 
@@ -253,18 +295,11 @@ static int settle_row(lii_outbox *box, const lii_outbox_row *row)
 
 li_status lii_outbox_settle(lii_outbox *box, li_error *err)
 {
-    sqlite3 *db = box->q->outbox_db;
-    int rc = sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL);
-    li_status status;
+    int rc = begin_writing(box);
     size_t i;
 
     for (i = 0; i < box->n_rows && rc == SQLITE_OK; i++)
         if (box->rows[i].is_queued || box->rows[i].error.text[0])
             rc = settle_row(box, &box->rows[i]);
-    if (rc == SQLITE_OK)
-        rc = sqlite3_exec(db, "COMMIT", NULL, NULL, NULL);
-    status = result_of(box, rc, err);
-    if (!sqlite3_get_autocommit(db) && lii_sq_run(db, "ROLLBACK") != LI_OK)
-        lii_outbox_disconnect(box);
-    return status;
+    return end_writing(box, rc, err);
 }
