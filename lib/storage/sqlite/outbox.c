@@ -214,6 +214,15 @@ static void log_invalid_rows(const lii_outbox *box)
     }
 }
 
+static li_status settle_rows(lii_outbox *box, li_error *err)
+{
+    li_status status = lii_outbox_settle(box, err);
+
+    if (status == LI_OK)
+        log_invalid_rows(box);
+    return status;
+}
+
 /* Returns LI_OK if at least one row was settled. Only the receipts say which jobs were committed. */
 static li_status move_rows(lii_outbox *box, li_error *err)
 {
@@ -235,11 +244,9 @@ static li_status move_rows(lii_outbox *box, li_error *err)
         return lii_error(err, LI_E_IO, LI_DETAIL_SQLITE_FILE, NULL, "%s could not be written", box->q->path);
     }
     status = sync_queue(box->q, err);
-    if (status == LI_OK)
-        status = lii_outbox_settle(box, err);
-    if (status == LI_OK)
-        log_invalid_rows(box);
-    return status;
+    if (status != LI_OK)
+        return status;
+    return settle_rows(box, err);
 }
 
 /* The rows of an unfinished batch come before any new ones. */
@@ -283,7 +290,7 @@ static uint64_t poll_outbox(void *self)
     atomic_store(&box->q->is_reading_outbox, 1);
     status = read_batch(box, &err);
     if (status == LI_OK && box->n_rows > 0)
-        status = move_rows(box, &err);
+        status = box->rows[0].is_large ? settle_rows(box, &err) : move_rows(box, &err);
     atomic_store(&box->q->is_reading_outbox, 0);
     report_poll(box, status, &err);
     if (status == LI_OK && box->n_rows > 0)

@@ -27,6 +27,7 @@ typedef struct lii_outbox_row {
     double run_at; /* Unix seconds; 0: now; negative: invalid */
     li_store_change receipt;
     int is_queued;
+    int is_large;   /* it could not be loaded, so only its ID is known, and it is the batch's only row */
     li_error error; /* its text is empty unless the row is invalid */
 } lii_outbox_row;
 
@@ -53,5 +54,10 @@ li_status lii_outbox_claim(lii_outbox *box, li_error *err); /* claims a batch of
 li_status lii_outbox_read(lii_outbox *box, li_error *err);  /* reads the rows that this queue has claimed */
 li_status lii_outbox_settle(lii_outbox *box, li_error *err);
 void lii_outbox_free_rows(lii_outbox *box);
+
+/* outbox_large.c. After the first, a statement fails with SQLITE_TOOBIG in place of loading a value that is far too large
+ * for a job. It returns the previous SQLITE_LIMIT_LENGTH, which the caller restores. */
+int lii_outbox_limit_values(lii_outbox *box);
+int lii_outbox_settle_large(lii_outbox *box, lii_outbox_row *row); /* in a transaction; returns SQLite's status */
 
 #endif

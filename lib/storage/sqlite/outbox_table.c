@@ -5,6 +5,9 @@
 
 #define CLAIM_IS_OURS "claim BETWEEN ?1 AND ?1 || 'g'" /* the queue's ID, and then any hexadecimal digits */
 #define NEW_ROWS "FROM lambdainvoke_outbox WHERE error IS NULL AND claim IS NULL ORDER BY id LIMIT ?2"
+#define CLAIMED_ROWS \
+    "FROM lambdainvoke_outbox WHERE id IN " \
+    "(SELECT id FROM lambdainvoke_outbox WHERE error IS NULL AND " CLAIM_IS_OURS " LIMIT ?2) ORDER BY id LIMIT ?2"
 
 /* EXTRA makes a commit durable with a rollback journal too: a deleted row must not return after its receipt is gone. The index
  * keeps invalid rows and a backlog from slowing each poll down. */
@@ -204,20 +207,38 @@ static int copy_row(lii_outbox *box, sqlite3_stmt *st, lii_outbox_row *row)
            copy_column(box, st, 4, &row->payload) && copy_column(box, st, 5, &row->unique_key);
 }
 
+/* Makes a batch of the first row that the statement selects, without reading its values. */
+static int read_large_row(lii_outbox *box, const char *select_id)
+{
+    sqlite3_stmt *st;
+    int rc = prepare_with(box, select_id, LII_OUTBOX_ROWS, &st);
+
+    if (rc != SQLITE_OK)
+        return rc;
+    if (sqlite3_step(st) == SQLITE_ROW)
+        box->rows[box->n_rows++] =
+            (lii_outbox_row){ .id = sqlite3_column_int64(st, 0), .is_large = 1, .error = LI_ERROR_INIT };
+    return sqlite3_finalize(st);
+}
+
+/* A batch ends before a row that is too large, which then begins the next one. */
 li_status lii_outbox_read(lii_outbox *box, li_error *err)
 {
-    static const char sql[] =
-        "SELECT id, run_at, claim, function, payload, unique_key FROM lambdainvoke_outbox WHERE id IN "
-        "(SELECT id FROM lambdainvoke_outbox WHERE error IS NULL AND " CLAIM_IS_OURS " LIMIT ?2) ORDER BY id LIMIT ?2";
     sqlite3_stmt *st;
-    int rc = prepare_with(box, sql, LII_OUTBOX_ROWS, &st);
+    int rc = prepare_with(box, "SELECT id, run_at, claim, function, payload, unique_key " CLAIMED_ROWS, LII_OUTBOX_ROWS,
+                          &st);
     int has_memory = 1;
+    int usual_limit;
 
     if (rc != SQLITE_OK)
         return result_of(box, rc, err);
+    usual_limit = lii_outbox_limit_values(box);
     while (has_memory && sqlite3_step(st) == SQLITE_ROW)
         has_memory = copy_row(box, st, &box->rows[box->n_rows++]);
     rc = sqlite3_finalize(st);
+    sqlite3_limit(box->q->outbox_db, SQLITE_LIMIT_LENGTH, usual_limit);
+    if (rc == SQLITE_TOOBIG)
+        rc = box->n_rows > 0 ? SQLITE_OK : read_large_row(box, "SELECT id " CLAIMED_ROWS);
     return result_of(box, has_memory ? rc : SQLITE_NOMEM, err);
 }
 
@@ -235,20 +256,26 @@ void lii_outbox_free_rows(lii_outbox *box)
 
 /* ---- writing */
 
-/* Counts the new rows that fit into a batch. It only reads, so an idle outbox never takes the write lock. */
+/* Counts the new rows that fit into a batch. It only reads, so an idle outbox never takes the write lock. Returns
+ * SQLITE_TOOBIG if the first row is too large. */
 static int measure_batch(lii_outbox *box, int64_t *n_rows)
 {
     sqlite3_stmt *st;
-    int rc = prepare_with(box, "SELECT length(CAST(payload AS BLOB)) " NEW_ROWS, LII_OUTBOX_ROWS, &st);
+    int rc = prepare_with(box, "SELECT function, payload, run_at, unique_key " NEW_ROWS, LII_OUTBOX_ROWS, &st);
     int64_t bytes = 0;
+    int usual_limit;
 
     if (rc != SQLITE_OK)
         return rc;
+    usual_limit = lii_outbox_limit_values(box);
     while (bytes < LII_OUTBOX_BYTES && sqlite3_step(st) == SQLITE_ROW) {
-        bytes += sqlite3_column_int64(st, 0);
+        for (int i = 0; i < sqlite3_column_count(st); i++)
+            bytes += sqlite3_column_bytes(st, i);
         ++*n_rows;
     }
-    return sqlite3_finalize(st);
+    rc = sqlite3_finalize(st);
+    sqlite3_limit(box->q->outbox_db, SQLITE_LIMIT_LENGTH, usual_limit);
+    return rc == SQLITE_TOOBIG && *n_rows > 0 ? SQLITE_OK : rc;
 }
 
 li_status lii_outbox_claim(lii_outbox *box, li_error *err)
@@ -260,6 +287,8 @@ li_status lii_outbox_claim(lii_outbox *box, li_error *err)
     int rc = measure_batch(box, &n_rows);
     li_status status;
 
+    if (rc == SQLITE_TOOBIG)
+        rc = read_large_row(box, "SELECT id " NEW_ROWS);
     if (rc != SQLITE_OK || n_rows == 0)
         return result_of(box, rc, err);
     rc = begin_writing(box);
@@ -298,8 +327,13 @@ li_status lii_outbox_settle(lii_outbox *box, li_error *err)
     int rc = begin_writing(box);
     size_t i;
 
-    for (i = 0; i < box->n_rows && rc == SQLITE_OK; i++)
-        if (box->rows[i].is_queued || box->rows[i].error.text[0])
-            rc = settle_row(box, &box->rows[i]);
+    for (i = 0; i < box->n_rows && rc == SQLITE_OK; i++) {
+        lii_outbox_row *row = &box->rows[i];
+
+        if (row->is_large)
+            rc = lii_outbox_settle_large(box, row);
+        else if (row->is_queued || row->error.text[0])
+            rc = settle_row(box, row);
+    }
     return end_writing(box, rc, err);
 }

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sqlite3.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -98,6 +99,7 @@ static li_engine *open_engine(void)
     spec.handler = record;
     spec.timeout_ms = 120000;
     steps_left = setting("KILL_IN_OPEN_AT");
+    sqlite3_hard_heap_limit64(setting("SQLITE_BYTES"));
     if (queue && queue[0])
         must(li_part_sqlite()->open_jobs((li_slice){ queue, strlen(queue) }, NULL, &options.queue, &options.store,
                                          &why));

@@ -24,7 +24,7 @@ WORKER = Path(PROGRAMS.name, "worker")
 
 def setUpModule() -> None:
     unittest.addModuleCleanup(PROGRAMS.cleanup)
-    libraries = [f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", "-llambdainvoke-sqlite", "-llambdainvoke"]
+    libraries = [f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", "-llambdainvoke-sqlite", "-llambdainvoke", "-lsqlite3"]
     flags = ["-D_GNU_SOURCE", "-rdynamic", "-Wall", "-Wextra", "-Werror", f"-I{HERE.parents[2]}/include"]
     subprocess.run([*os.environ.get("CC", "cc").split(), *flags, HERE / "outbox.c", "-o", WORKER, *libraries], check=True)
 
@@ -157,6 +157,35 @@ class WalAndLoop(unittest.TestCase):
         self.assertEqual(len(self.logged().splitlines()), invalid)
         self.app.execute("UPDATE lambdainvoke_outbox SET payload = 2, error = NULL WHERE id = 1")
         self.finish(self.start(), ["{}", 1, 2])
+
+    def test_huge_values_get_an_error_without_being_loaded_and_are_kept(self) -> None:
+        huge = "0123456789a" * 1000000
+        self.insert(1)
+        self.insert(huge)
+        self.insert(2)
+        self.insert(huge.encode(), key=huge)
+        self.insert(0, function=huge, run_at=5)
+        self.insert(0, run_at=huge)
+        self.insert(3)
+        self.run_once(SQLITE_BYTES=8000000)
+        self.assertEqual((self.jobs(), self.rows(), self.rows("error LIKE '%too large%'")), (["1", "2", "3"], 0, 4))
+        self.assertEqual(len(self.logged().splitlines()), 4)
+        moved = [f"moved to row {n} of lambdainvoke_outbox_large" for n in range(1, 6)]
+        self.assertEqual(
+            self.app.execute("SELECT function, payload, run_at, unique_key FROM lambdainvoke_outbox").fetchall(),
+            [("job", moved[0], None, None), ("job", moved[1], None, moved[2]), (moved[3], "0", 5, None), ("job", "0", moved[4], None)],
+        )
+        kept = self.app.execute("SELECT value = ? FROM lambdainvoke_outbox_large", (huge.encode(),)).fetchall()
+        self.assertEqual(kept, [(1,)] * 5)
+
+    def test_a_claimed_row_that_has_become_huge_blocks_nothing(self) -> None:
+        self.insert(0, run_at=time.time() + 3600)
+        for n in 1, 2, 3:
+            self.insert(n)
+        self.run_once(MAX_JOBS=1)  # this leaves three rows claimed
+        self.app.execute("UPDATE lambdainvoke_outbox SET payload = zeroblob(11000000) WHERE payload = '2'")
+        self.finish(self.start(SQLITE_BYTES=8000000), [1, 3])
+        self.assertEqual(self.rows("error LIKE '%too large%' AND claim IS NULL"), 1)
 
     def test_times_and_keys(self) -> None:
         self.insert(1, run_at=time.time() + 3600, key="a")
