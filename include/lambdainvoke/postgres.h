@@ -9,12 +9,12 @@
  * for a moment. On a real clock, the queue has two threads of its own for the engine's whole life, even if the engine
  * has no workers. They send heartbeats and notice the events and settings of other processes. They may call the
  * allocator, the logger and the journal's listener, but run no handler. On a virtual clock there are no threads, and
- * the engine sends heartbeats when it is stepped.
+ * the engine sends heartbeats when it is stepped. An idle engine that only sends does not poll the database.
  *
  * Due events are found through an index, so events that are due later do not slow them down. Three things take time in
  * proportion to all waiting events. li_engine_new reads the header of each. An engine on a real clock counts them
- * on a separate connection, for at most 2 % of the time, and vacuums the table after every 100,000 events that it has
- * added or removed. */
+ * for at most 2 % of the time, on a separate connection if there are more than 10,000. It vacuums the table after every
+ * 100,000 events that it has added or removed. */
 #ifndef LAMBDAINVOKE_POSTGRES_H
 #define LAMBDAINVOKE_POSTGRES_H
 
