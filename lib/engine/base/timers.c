@@ -227,8 +227,7 @@ static void run_first_locked(li_engine *engine, lii_heap *heap)
     engine->locked.timers.n_running--;
     if (stays) {
         timer->state &= ~(uint32_t)TIMER_RUNNING;
-        if (atomic_load_explicit(&engine->is_threaded, memory_order_relaxed))
-            pthread_cond_broadcast(&engine->changed);
+        pthread_cond_broadcast(&engine->changed);       /* another thread may cancel a timer of a driven engine, too */
     }
 }
 

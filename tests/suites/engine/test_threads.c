@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "engine/extend.h"
 #include "support/fixture.h"
 
 static li_engine *engine;
@@ -820,6 +821,36 @@ START_TEST(test_a_driven_engine_on_the_real_clock_is_woken_through_its_descripto
 }
 END_TEST
 
+/* lii_timer_cancel unsets the timer and begins its wait under one lock, so this returns only while it waits. */
+static void run_until_cancelled(lii_timer *timer)
+{
+    lii_timer_set(engine, timer, lii_engine_now_ns(engine) + 3600 * LI_SECOND_NS);
+    *(atomic_int *)timer->user = 1;
+    while (li_engine_next_deadline(engine) != LI_NEVER)
+        usleep(1000);
+}
+
+static void *step_once(void *user)
+{
+    li_engine_step(engine, NULL);
+    return user;
+}
+
+START_TEST(test_another_thread_can_cancel_a_running_timer_of_a_driven_engine)
+{
+    atomic_int is_running = 0;
+    lii_timer timer = { .run = run_until_cancelled, .user = &is_running };
+    pthread_t stepper;
+
+    ck_assert_int_eq(lii_timer_set(engine, &timer, 0), LI_OK);
+    ck_assert_int_eq(pthread_create(&stepper, NULL, step_once, NULL), 0);
+    while (!is_running)
+        usleep(1000);
+    lii_timer_cancel(engine, &timer);
+    pthread_join(stepper, NULL);
+}
+END_TEST
+
 Suite *suite_threads(void);
 Suite *suite_threads(void)
 {
@@ -852,6 +883,7 @@ Suite *suite_threads(void)
     tcase_add_test(t, test_rel_50_two_updates_of_one_function_at_once_are_both_there);
     tcase_add_test(t, test_inv_301_a_reservation_of_a_function_that_goes_is_not_kept);
     tcase_add_test(t, test_a_driven_engine_on_the_real_clock_is_woken_through_its_descriptor);
+    tcase_add_test(t, test_another_thread_can_cancel_a_running_timer_of_a_driven_engine);
     suite_add_tcase(suite, t);
     return suite;
 }
