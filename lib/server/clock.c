@@ -1,5 +1,5 @@
 /* clock.c - creates and advances the virtual clock of --clock virtual and virtual-auto. With --data its time is stored,
- * so that sleeping executions and retries stay due at the right time after a restart. main.c, the main loop and the
+ * so that sleeping executions and retries stay due at the right time after a restart. main.c, the I/O loop and the
  * admin routes call it. */
 #include <errno.h>
 #include <fcntl.h>

@@ -12,16 +12,7 @@
 
 enum { HISTORY_BYTES = 16 << 20 };
 
-static void generations_switch(server *s, generation *g)
-{
-    pthread_mutex_lock(&s->context.lock);
-    s->context.current->next = s->old;
-    s->old = s->context.current;
-    s->context.current = g;
-    pthread_mutex_unlock(&s->context.lock);
-}
-
-/* ---- what is asked for over the API and done by the loop: a reset, an advance of the clock */
+/* ---- admin requests that a loop completes: a reset, and an advance of the clock */
 
 static void admin_reset(void *user, void (*done)(void *done_user, li_status status), void *done_user)
 {
@@ -37,11 +28,11 @@ static void admin_reset(void *user, void (*done)(void *done_user, li_status stat
     }
     s->reset.done = done;
     s->reset.user = done_user;
-    s->reset.is_due = 1;
+    s->reset.n_due++;
     eventfd_write(s->context.wake_fd, 1);
 }
 
-/* Clocks that can be advanced have one loop, and this is called by it. */
+/* The I/O loop calls this, because it serves the connections of a server with a virtual clock. */
 static void admin_advance(void *user, uint64_t delta_ns, void (*done)(void *done_user, li_status status), void *done_user)
 {
     server *s = user;
@@ -67,19 +58,30 @@ static void advance(server *s)
     job->done(job->user, status);
 }
 
-static void reset(server *s)
+/* The I/O loop frees the old generation, so this thread must not use it after the switch. */
+void generations_reset(server *s)
 {
-    void (*done)(void *user, li_status status) = s->reset.done;
-    void *user = s->reset.user;
-    generation *g = generation_new(s);
+    admin_job *job = &s->reset;
+    void (*done)(void *user, li_status status);
+    generation *g;
+    void *user;
 
-    s->reset.is_due = 0;
-    s->reset.is_taken = 0;       /* from here on the next one may be asked for */
+    if (job->n_due == 0)
+        return;
+    done = job->done;
+    user = job->user;
+    g = generation_new(s);
+    job->is_taken = 0;           /* the client may ask for the next reset as soon as it has its response */
     if (g) {
-        generations_switch(s, g);
+        pthread_mutex_lock(&s->context.lock);
+        g->next = s->context.current;
+        s->context.current = g;
+        pthread_mutex_unlock(&s->context.lock);
         spares_discard_all(&s->runtimes);
     }
     done(user, g ? LI_OK : LI_E_NOMEM);
+    job->n_due--;
+    eventfd_write(s->http.wake_fd, 1);
 }
 
 static li_status admin_cluster(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to, li_error *err)
@@ -135,14 +137,6 @@ static int32_t has_runtime(void *user, const char *name)
             return 1;
     }
     return 0;
-}
-
-void generations_work(server *s)
-{
-    if (s->advance.is_taken)
-        advance(s);
-    if (s->reset.is_due)
-        reset(s);
 }
 
 /* ---- engines */
@@ -433,20 +427,20 @@ int generation_free(server *s, generation *g, uint64_t deadline_ms)
     return 1;
 }
 
+/* The clock stands still during a reset, because an advance would also run the new engine, which is not ready. */
 void generations_step(server *s)
 {
     generation *g;
 
-    if (s->context.options.clock == CLOCK_REAL)
-        return;                  /* they have threads */
-    for (g = s->old; g; g = g->next)
+    for (g = s->context.current; g && s->context.options.clock != CLOCK_REAL; g = g->next)
         li_engine_run_until_idle(g->engine, NULL);
-    li_engine_run_until_idle(s->context.current->engine, NULL);
+    if (s->advance.is_taken && s->reset.n_due == 0)
+        advance(s);
 }
 
 void generations_free_old(server *s)
 {
-    generation **link = &s->old, *g;
+    generation **link = &s->context.current->next, *g;
 
     while ((g = *link) != NULL) {
         generation *next = g->next;

@@ -78,7 +78,7 @@ static int start(server *s)
         return 1;
     if (s->pipeline)
         reload_watch_code(s->pipeline);
-    if (http_start(&s->http) != 0 || proxies_start(&s->context) != 0)
+    if (http_start(&s->http) != 0 || loop_start_io(s) != 0 || proxies_start(&s->context) != 0)
         return 1;
     mounts_are_available(&s->runtimes);      /* the summary follows the port file without a pause */
     return o->port_file && write_port_file(o) != 0 ? 1 : -1;
@@ -124,7 +124,8 @@ int main(int argc, char **argv)
         .runtimes = { .context = &s.context, .process_lock = PTHREAD_MUTEX_INITIALIZER, .deploy_lock = PTHREAD_MUTEX_INITIALIZER,
                       .probe_lock = PTHREAD_MUTEX_INITIALIZER, .spares = { .lock = PTHREAD_MUTEX_INITIALIZER },
                       .local_codes = { .allocator = &lii_malloc_allocator } },
-        .http = { .context = &s.context, .runtimes = &s.runtimes, .run_lock = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER },
+        .http = { .context = &s.context, .runtimes = &s.runtimes, .run_lock = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER,
+                  .accept_lock = PTHREAD_MUTEX_INITIALIZER },
         .websockets = { .http = &s.http },
         .project = { .context = &s.context, .runtimes = &s.runtimes, .http = &s.http, .websockets = &s.websockets,
                      .prepared = { .allocator = &lii_malloc_allocator } },

@@ -8,17 +8,19 @@
  *     runtime/      the processes of functions, and the Runtime API
  *     common/       options, the log, and shared state
  *
- * With a virtual clock or persistent storage, the main loop also serves the HTTP connections. Otherwise another thread does. Handlers run
- * on the engine's workers, so a response may come from any thread. */
+ * The main loop reloads, deploys and resets. It may block, so no request and no running function may depend on it, except for its result.
+ * The I/O loop has another thread. It accepts the connections of API ports, reads WebSockets and steps the engines of a virtual clock.
+ * With a virtual clock or a single server's storage it also serves the HTTP connections; otherwise a third thread does. Requests that may
+ * block go to the threads of http/pool.c. Handlers run on the engine's workers, so a response may come from any thread. */
 #ifndef SERVER_H
 #define SERVER_H
 
 #include "server/reload/reload.h"
 
-/* Work that a request asks for and the main loop does. It calls done once. */
+/* Work that a request asks for and one of the loops does. It calls done once. */
 typedef struct admin_job {
     _Atomic int is_taken;        /* only one runs at a time */
-    _Atomic int is_due;          /* for a reset: the members below are set */
+    _Atomic int n_due;           /* resets that have not called done, and for which the members below are set */
     uint64_t left_ns;            /* for an advance of the clock */
     void (*done)(void *user, li_status status);
     void *user;
@@ -39,10 +41,11 @@ typedef struct server {
     pipeline *pipeline;          /* NULL: no --template, or --dry-run */
 
     li_module modules[MAX_MODULES];
-    generation *old;             /* those that a reset has replaced and that are still in use, newest first */
     int clock_fd;                /* the file in --data that has the virtual time; -1: it does not exist yet */
     admin_job advance, reset;
     follower follower;
+    pthread_t io_thread;
+    _Atomic int is_io_thread_stopping;
 } server;
 
 /* ---- clock.c */
@@ -53,9 +56,9 @@ li_status clock_move(server *s, uint64_t ns, uint64_t *left);
 generation *generation_new(server *s);                   /* the first becomes the current one; NULL: the error is logged */
 int generation_free(server *s, generation *g, uint64_t deadline_ms);       /* 0: work is still running, and it stays */
 int generation_dry_run(server *s);                       /* --dry-run; returns the exit status */
-void generations_step(server *s);                        /* on a virtual clock, the engines do what is due */
-void generations_free_old(server *s);
-void generations_work(server *s);                        /* resets, or advances the clock, if that is due */
+void generations_step(server *s);                        /* on the I/O loop: runs what is due on a virtual clock, and advances it */
+void generations_free_old(server *s);                    /* on the I/O loop */
+void generations_reset(server *s);                       /* on the main loop, if a request has asked for it */
 
 /* ---- follow.c: for a server of a cluster */
 li_status follow_start(follower *f, li_engine *engine, li_error *err);
@@ -65,8 +68,9 @@ li_status follow_lock(li_engine *engine, li_error *err); /* as li_settings_lock,
 /* ---- notify.c */
 void notify(const char *state);
 
-/* ---- loop.c: runs until the shutdown is over, and returns the milliseconds that are left of --stop-time */
-uint64_t loop_run(server *s, int signal_fd);
+/* ---- loop.c */
+int loop_start_io(server *s);                            /* 0, or -1 after logging the error */
+uint64_t loop_run(server *s, int signal_fd);             /* until the shutdown is over; returns the milliseconds left of --stop-time */
 
 /* ---- stop.c */
 void stop_begin(server *s, int signal_number);

@@ -23,9 +23,9 @@ static int has_work(const server *s, const generation *g)
 static int is_busy(server *s)
 {
     const generation *g;
-    int has_any = has_work(s, s->context.current);
+    int has_any = 0;
 
-    for (g = s->old; g; g = g->next)
+    for (g = s->context.current; g; g = g->next)
         if (has_work(s, g))
             has_any = 1;
     return has_any || (s->context.options.clock == CLOCK_REAL && peers_count_served(&s->http) > 0);
@@ -122,7 +122,7 @@ int stop_engines(server *s, uint64_t left_ms)
     sigemptyset(&set);
     sigaddset(&set, SIGINT);
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
-    for (g = s->old; g; g = g->next)
+    for (g = s->context.current->next; g; g = g->next)
         if (li_engine_stop(g->engine, LEAST_MS, log_cut, &n_cut) != LI_OK)
             is_stopped = 0;
     if (left_ms < LEAST_MS)

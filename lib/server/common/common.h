@@ -119,7 +119,7 @@ typedef struct server_options {
 
 /* An engine with its API. A reset creates a new generation, and the old one is freed after its last response. */
 typedef struct generation {
-    struct generation *next;     /* an older generation */
+    struct generation *next;     /* an older generation that is still in use; only the I/O loop follows this link */
     li_engine *engine;
     li_api *api;
     li_runtimes *runtimes;
@@ -145,16 +145,17 @@ typedef struct server_context {
     li_clock *clock;             /* NULL: each engine has its own real clock */
     int is_persistent;           /* the queue or the settings outlive the process */
     int is_shared;               /* other servers may use the same database */
-    int is_one_loop;             /* the main loop serves the HTTP connections */
+    int is_one_loop;             /* the I/O loop serves the HTTP connections */
     int wake_fd;                 /* an eventfd that wakes the main loop */
     _Atomic int build_wait;      /* WAIT_FOR_* */
+    _Atomic uint64_t uses_services_since_ms;     /* see note_use_of_services; 0: it was not called in this iteration */
     /* Whether a request for a function must wait on, in which case that function is built first. function NULL: the
      * request invokes none. Any thread. */
     int (*await_build)(void *user, const char *function);
     void *await_user;
     _Atomic int shutdown_phase;  /* 0, or SHUTDOWN_* after a signal */
-    pthread_mutex_t lock;        /* guards current. Only the main loop changes it, and therefore reads it without the lock */
-    generation *current;
+    pthread_mutex_t lock;        /* guards current. The two loops read it without the lock: one replaces it, and the other frees it */
+    generation *_Atomic current;
 } server_context;
 
 /* Return the current generation. It stays valid until the caller decrements its n_requests. */
@@ -195,6 +196,19 @@ static inline uint64_t clock_ms(clockid_t clock)
 
     clock_gettime(clock, &now);
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static inline int has_other_services(const server_options *o)
+{
+    return o->n_endpoints > 0 || o->is_real_aws;
+}
+
+/* The main loop calls this before work that may wait for another service. From then until the end of its iteration, invocations wait for
+ * saved code only briefly (http/pool.c). */
+static inline void note_use_of_services(server_context *context)
+{
+    if (has_other_services(&context->options) && context->uses_services_since_ms == 0)
+        context->uses_services_since_ms = clock_ms(CLOCK_MONOTONIC);
 }
 
 /* ---- options.c: returns -1 to continue, or an exit status */

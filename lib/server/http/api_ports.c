@@ -1,5 +1,5 @@
 /* api_ports.c - serves each API of the template at the root of a port of its own. The same daemon handles these
- * requests, as if they were for /_aws/execute-api/API/STAGE. project/ opens and closes the ports, and the main loop
+ * requests, as if they were for /_aws/execute-api/API/STAGE. project/ opens and closes the ports, and the I/O loop
  * accepts their connections. */
 #include <errno.h>
 #include <stdlib.h>
@@ -31,8 +31,6 @@ int api_port_listen(http_server *h, api_port *d)
     uint16_t port = 0;
     api_port *other;
 
-    if (h->api_ports_fd <= 0)
-        h->api_ports_fd = epoll_create1(EPOLL_CLOEXEC);
     d->fd = -1;
     for (i = 0; d->fd < 0 && i < (first ? TRIES : 1) && first + i <= UINT16_MAX; i++) {
         port = (uint16_t)(first + i);
@@ -116,27 +114,30 @@ void api_ports_close_unwanted(http_server *h)
 {
     api_port *d;
 
+    pthread_mutex_lock(&h->accept_lock);
     for (d = h->api_ports; d; d = d->next)
         if (!d->is_wanted && d->fd >= 0) {
             close(d->fd); /* which takes it out of api_ports_fd, too */
             d->fd = -1;
         }
+    pthread_mutex_unlock(&h->accept_lock);
 }
 
 void api_ports_accept(http_server *h)
 {
     struct epoll_event events[16];
-    int n = epoll_wait(h->api_ports_fd, events, 16, 0);
-    int i;
+    int n, i;
 
+    pthread_mutex_lock(&h->accept_lock);
+    n = epoll_wait(h->api_ports_fd, events, 16, 0);
     for (i = 0; i < n; i++)
         http_accept(h, ((const api_port *)events[i].data.ptr)->fd);
+    pthread_mutex_unlock(&h->accept_lock);
 }
 
 void api_ports_close(http_server *h)
 {
-    if (h->api_ports_fd > 0)
-        api_ports_accept(h); /* clients in the backlog still get a response */
+    api_ports_accept(h); /* clients in the backlog still get a response */
     api_ports_want_none(h);
     api_ports_close_unwanted(h);
 }

@@ -106,18 +106,22 @@ static int contains(li_slice text, const char *part)
     return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
 }
 
-/* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. An attached
- * runtime or a function with the user's own credentials may do neither, so every SDK call from this machine could be
- * one of theirs. */
+/* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. */
+int headers_are_from_function(const li_api_request *given)
+{
+    return contains(header_of(given, "Authorization"), "Credential=" KEY_OF_FUNCTIONS "/") ||
+           contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=");
+}
+
+/* The calls of an attached runtime, or of a function with the user's own credentials, may look like any other. Every
+ * SDK call from this machine could then be one of theirs. */
 static int is_served_in_shutdown(const http_server *h, const li_api_request *given)
 {
     li_slice signature = header_of(given, "Authorization");
 
     if (h->context->shutdown_phase == SHUTDOWN_CLOSED)
         return 0;
-    if (contains(signature, "Credential=" KEY_OF_FUNCTIONS "/") ||
-        contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=") ||
-        contains(given->target, "/_lambdainvoke/responses/"))
+    if (headers_are_from_function(given) || contains(given->target, "/_lambdainvoke/responses/"))
         return 1;
     if (credentials_are_emulators(&h->context->options) && contains(signature, "Credential=" KEY_OF_EMULATOR "/") &&
         is_loopback(given->peer.ptr))

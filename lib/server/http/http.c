@@ -1,8 +1,9 @@
-/* http.c - the daemon around the API: started, driven by the main loop or by a thread of its own, made quiet, stopped. */
+/* http.c - the daemon around the API: started, driven by the I/O loop or by a thread of its own, made quiet, stopped. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
@@ -62,6 +63,12 @@ int http_listen(http_server *h)
     if (h->listen_fd < 0) {
         log_line(LI_LOG_ERROR, "cannot listen on %s port %u: %s", o->address, o->port,
                  errno == EADDRINUSE ? "the port is in use; choose another with --listen" : strerror(errno));
+        return -1;
+    }
+    h->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    h->api_ports_fd = epoll_create1(EPOLL_CLOEXEC);
+    if (h->wake_fd < 0 || h->api_ports_fd < 0) {
+        log_line(LI_LOG_ERROR, "cannot start the HTTP server: %s", strerror(errno));
         return -1;
     }
     listen_name(o, o->address, o->port, h->context->url);
@@ -147,7 +154,7 @@ void http_wake(http_server *h)
     if (h->is_joined)
         runtimes_serve_daemon(h->runtimes);
     else if (h->context->is_one_loop && !atomic_exchange(&h->is_woken, 1))
-        eventfd_write(h->context->wake_fd, 1);
+        eventfd_write(h->wake_fd, 1);
 }
 
 void http_accept(http_server *h, int listen_fd)

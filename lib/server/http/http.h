@@ -18,7 +18,7 @@ typedef struct api_port {
     struct api_port *next;
     char *api, *name;            /* the API's ID, and its logical ID in the template */
     char *_Atomic prefix;        /* is put before each target: /_aws/execute-api/API/STAGE */
-    char route_selection[300];   /* RouteSelectionExpression of a WebSocket API; only the main loop uses it */
+    char route_selection[300];   /* RouteSelectionExpression of a WebSocket API; http_server.lock guards it */
     char address[100];           /* http://127.0.0.1:3000 */
     uint16_t port;
     int fd;                      /* -1: closed, because the template no longer has the API */
@@ -63,8 +63,10 @@ typedef struct http_server {
     struct websockets *websockets;
     struct pool *pools;          /* NULL: the thread that runs the daemon calls the API itself */
     int listen_fd;
-    int api_ports_fd;            /* an epoll descriptor for all API ports; 0: there are none */
-    int is_joined;               /* the thread of the runtimes runs the daemon. Otherwise the main loop does, or the daemon's own thread */
+    int wake_fd;                 /* an eventfd that wakes the I/O loop */
+    int api_ports_fd;            /* an epoll descriptor for all API ports */
+    pthread_mutex_t accept_lock; /* keeps the API ports open while connections are accepted; it is taken before the other locks */
+    int is_joined;               /* the thread of the runtimes runs the daemon. Otherwise the I/O loop does, or the daemon's own thread */
 
     pthread_mutex_t run_lock;    /* is held while the daemon runs on the thread of the runtimes */
     struct MHD_Daemon *daemon;   /* NULL: not started, or stopped */
@@ -73,10 +75,11 @@ typedef struct http_server {
     int is_looking;              /* the daemon's last run left nothing to do but to poll for a response */
     request *spare;              /* free blocks for the next requests */
     int n_spare;
-    time_t looked_at;            /* when the main loop last checked the peers */
-    _Atomic int is_woken;        /* a response has woken the main loop, so further ones need not */
+    time_t looked_at;            /* when the I/O loop last checked the peers */
+    _Atomic int is_woken;        /* a response has woken the I/O loop, so further ones need not */
     _Atomic int is_busy;         /* a long body is being transferred, and the last run may not have finished it */
     _Atomic uint64_t n_waiting;  /* requests that wait for their response, or for its next chunk */
+    _Atomic uint64_t n_pooled;   /* of those, the ones that a pool has */
     _Atomic uint64_t body_bytes; /* memory reserved for long request bodies */
 
     pthread_mutex_t lock;        /* guards the following, and the shared members of requests */
@@ -84,7 +87,7 @@ typedef struct http_server {
     peer *peers;
     int max_peers;
     int n_used;                  /* the entries after these were never used */
-    _Atomic int n_peers;         /* the main loop reads it without the lock */
+    _Atomic int n_peers;         /* the loops read it without the lock */
     uint64_t n_connected;        /* since the start */
     struct {
         time_t told_at;          /* 0: not logged recently */
@@ -137,13 +140,13 @@ enum { MAX_HEADERS = 100 };
 /* ---- http.c */
 int http_listen(http_server *h);                         /* also sets the port and the URL in the context */
 int http_start(http_server *h);
-int http_wait(const http_server *h, struct pollfd *fd);  /* sets what the main loop polls, and returns its timeout in milliseconds */
-void http_run(http_server *h);                           /* in each iteration of the main loop */
+int http_wait(const http_server *h, struct pollfd *fd);  /* sets what the I/O loop polls, and returns its timeout in milliseconds */
+void http_run(http_server *h);                           /* in each iteration of the I/O loop */
 void http_wake(http_server *h);                          /* wakes the thread that runs the daemon */
 void http_close_listener(http_server *h);                /* open connections are still served */
 void http_stop(http_server *h);
 
-/* ---- api_ports.c: on the main loop */
+/* ---- api_ports.c: on the main loop. The I/O loop calls api_ports_accept, and api_ports_find with the lock. */
 api_port *api_ports_find(const http_server *h, const char *api);
 api_port *api_ports_want(http_server *h, const char *api, const char *name, const char *stage);  /* adds it if it is new; NULL: out of memory */
 void api_port_set_stage(api_port *port, const char *stage);
@@ -169,6 +172,7 @@ void http_accept(http_server *h, int listen_fd);
 
 /* ---- headers.c */
 void headers_read(request *r);
+int headers_are_from_function(const li_api_request *given);      /* 0 also if that is not known */
 /* Fill in `of` for the API. Returns NULL, or why the server refuses the request, with *status. */
 const char *headers_check(const request *r, const char *method, const char *version, li_api_request *of, int *status);
 
@@ -193,7 +197,7 @@ enum MHD_Result answer_without_memory(http_server *h, struct MHD_Connection *con
 
 /* ---- pool.c */
 int pools_open(http_server *h);                          /* 0 or -1 */
-int pools_take(const request *r);                        /* whether it is for pools_run */
+int pools_take(const request *r, const li_api_request *given);   /* whether it is for pools_run */
 void pools_run(request *r, const li_api_request *given); /* its connection is suspended */
 void pools_close(http_server *h);
 

@@ -1,6 +1,6 @@
 /* peers.c - who is connected, and who takes too long (REL-76).
  *
- * The main loop looks at each connection once a second, by the kernel's own counts of its bytes. Time-outs of the daemon would
+ * The I/O loop looks at each connection once a second, by the kernel's own counts of its bytes. Time-outs of the daemon would
  * read clocks for each request, and know nothing of how fast bytes come. */
 #include <arpa/inet.h>
 #include <linux/tcp.h>

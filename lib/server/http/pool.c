@@ -1,6 +1,6 @@
-/* pool.c - the threads that call the API in a cluster, where a request may wait for the database. The daemon's thread
- * never does, so it goes on serving the other requests and the health check. A single server uses them only for
- * requests that download code from S3, and for invocations that wait for a build.
+/* pool.c - the threads that call the API for requests that may block, so that the daemon's thread goes on serving the
+ * others and the health check. In a cluster, any request may wait for the database. A single server uses them for
+ * configuration calls that may wait for its storage or another service, and for invocations that wait for a build.
  *
  * Invocations, calls of other services and configuration calls have separate threads, so that those which wait cannot
  * hold up the other kinds. Threads start when they are needed. A request's connection stays suspended until the API has
@@ -33,16 +33,35 @@ static int starts_with(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Other calls go on, because running functions make them. */
-static int may_wait_for_build(const request *r)
+static int is_invocation(const request *r)
 {
-    const server_context *context = r->http->context;
-
-    if (context->build_wait == WAIT_FOR_NO_BUILD || context->shutdown_phase)
-        return 0;
     if (starts_with(r->target, "/_aws/execute-api/") || starts_with(r->target, "/_aws/lambda-url/"))
         return 1;
     return starts_with(r->target, "/20") && strstr(r->target, "invocations");
+}
+
+/* A running function must not time out because of a save. Its invocations therefore wait only for their own bundle,
+ * and other kinds of calls never wait. */
+static int may_wait_for_build(const request *r, const li_api_request *given)
+{
+    const server_context *context = r->http->context;
+    const runtimes *all = r->http->runtimes;
+
+    if (!all->read_saves || context->shutdown_phase || !is_invocation(r))
+        return 0;
+    all->read_saves(all->read_saves_user); /* the main loop may not have seen a save just before this request */
+    if (context->build_wait == WAIT_FOR_ALL_BUILDS)
+        return !headers_are_from_function(given);
+    return context->build_wait != WAIT_FOR_NO_BUILD;
+}
+
+/* An emulator that responds promptly still lets a request have the code that was saved just before it. */
+static int is_held_by_service(const server_context *context)
+{
+    enum { PATIENCE_MS = 1000 };
+    uint64_t since_ms = context->uses_services_since_ms;
+
+    return since_ms != 0 && clock_ms(CLOCK_MONOTONIC) - since_ms >= PATIENCE_MS;
 }
 
 /* A request whose function is not known waits for all builds. A browser's preflight that no function handles does not,
@@ -54,13 +73,29 @@ static void wait_for_build(const pool_job *job)
     char name[LI_PRIVATE_FUNCTION_SIZE];
     const char *function = name;
 
-    if (!may_wait_for_build(job->request))
+    if (!may_wait_for_build(job->request, &job->given))
         return;
     li_private_api_find_function(job->request->generation->api, &job->given, name);
     if (!name[0] && lii_slice_is(lii_measured(job->given.method), "OPTIONS"))
         function = NULL;
-    while (may_wait_for_build(job->request) && context->await_build(context->await_user, function))
+    while (may_wait_for_build(job->request, &job->given) && context->await_build(context->await_user, function)) {
+        if (is_held_by_service(context)) {
+            log_line(LI_LOG_WARN, "a request may run the previous code, because the reload waits for another service");
+            return;
+        }
         nanosleep(&pause, NULL);
+    }
+}
+
+/* With virtual-auto, the request may now be waiting for time, so the I/O loop has to look at the clock again. */
+static void release(request *r, int has_failed)
+{
+    http_server *h = r->http;
+
+    answer_release(r, has_failed);
+    h->n_pooled--;
+    if (h->context->options.clock == CLOCK_VIRTUAL_AUTO)
+        http_wake(h);
 }
 
 static void run_job(pool_job *job)
@@ -72,7 +107,7 @@ static void run_job(pool_job *job)
     status = li_api_handle(r->generation->api, &job->given, answer_give, r);
     free(job);
     request_forget_body(r);
-    answer_release(r, status != LI_OK);
+    release(r, status != LI_OK);
 }
 
 static void *serve(void *user)
@@ -121,22 +156,25 @@ static int kind_of(const request *r)
     return POOL_INVOCATIONS;
 }
 
-static int downloads_code(const request *r)
+/* A configuration call may wait for the storage, the cluster's lock, code in S3 or the source of a mapping. With a
+ * virtual clock it stays on the engine's thread if it can, so that runs are repeatable. */
+static int may_block(const request *r)
 {
-    static const char member[] = "\"S3Bucket\"";
-    enum { BODY_MAX = 65536 }; /* a longer body contains the code itself */
+    const server_context *context = r->http->context;
 
-    if (!starts_with(r->target, "/2015-03-31/functions") && !starts_with(r->target, "/2018-10-31/layers"))
+    if (strstr(r->target, "/_lambdainvoke/code/")) /* it may pack a folder */
+        return 1;
+    if (!starts_with(r->target, "/20") || kind_of(r) != POOL_CONFIGURATION)
         return 0;
-    if (kind_of(r) != POOL_CONFIGURATION || r->len == 0 || r->len > BODY_MAX)
-        return 0;
-    return memmem(r->body, r->len, member, sizeof member - 1) != NULL;
+    if (has_other_services(&context->options) || context->is_shared)
+        return 1;
+    return context->is_persistent && context->options.clock == CLOCK_REAL;
 }
 
-int pools_take(const request *r)
+int pools_take(const request *r, const li_api_request *given)
 {
     if (!r->http->context->is_shared || r->http->context->is_one_loop)
-        return downloads_code(r) || may_wait_for_build(r);
+        return may_block(r) || may_wait_for_build(r, given);
     return !starts_with(r->target, "/_lambdainvoke/health");
 }
 
@@ -146,6 +184,7 @@ void pools_run(request *r, const li_api_request *given)
     pool_job *job = malloc(sizeof *job);
     int is_queued;
 
+    r->http->n_pooled++;
     pthread_mutex_lock(&p->lock);
     if (p->n_jobs >= p->n_idle && p->n_threads < POOL_THREADS &&
         pthread_create(&p->threads[p->n_threads], NULL, serve, p) == 0)
@@ -166,7 +205,7 @@ void pools_run(request *r, const li_api_request *given)
         return;
     }
     free(job);
-    answer_release(r, 1);
+    release(r, 1);
 }
 
 int pools_open(http_server *h)

@@ -1,5 +1,5 @@
 /* refusals.c - logs refused requests without flooding the log. The first refusal with a status is logged at once, and
- * further ones are counted and summarized every ten seconds. Any thread counts them, and the main loop writes the
+ * further ones are counted and summarized every ten seconds. Any thread counts them, and the I/O loop writes the
  * summaries. */
 #include <string.h>
 

@@ -265,31 +265,27 @@ static enum MHD_Result look(request *r)
     return is_open ? MHD_YES : answer_send(r);   /* without the lock: libmicrohttpd has one of its own around responses */
 }
 
-/* A package is looked through or packed; a queue somewhere else is asked whether it is there. */
-static int may_take_long(const request *r)
-{
-    return r->len > LARGE_BODY || strstr(r->target, "/event-source-mappings") || strstr(r->target, "/_lambdainvoke/code/");
-}
-
+/* Passes a complete request to the API, or to a pool if it may block. While this thread reads a large body, another one serves the runtimes. */
 static enum MHD_Result hand_over(request *r, const char *method, const char *version)
 {
     li_api *api = r->generation->api;
     const upgrade_ops *upgrade = r->http->upgrade;
-    int is_aside = may_take_long(r) && runtimes_step_aside(r->http->runtimes);
     li_status status;
-    int refusal;
+    int refusal, is_aside;
     li_api_request of;
     const char *why = headers_check(r, method, version, &of, &refusal);
 
     peer_does(r->peer, PEER_WAITS);
     r->is_handed_over = 1;       /* nobody else knows of it yet */
     r->http->n_waiting++;
-    if (!why && pools_take(r) && !(upgrade && upgrade->is_requested(r))) {
+    if (!why && pools_take(r, &of) && !(upgrade && upgrade->is_requested(r))) {
         r->is_pooled = 1;
+        r->n_looks = MAX_LOOKS;
         look(r);                 /* suspends it */
         pools_run(r, &of);
         return MHD_YES;
     }
+    is_aside = r->len > LARGE_BODY && runtimes_step_aside(r->http->runtimes);
     status = why                                   ? li_api_refuse(api, refusal, why, answer_give, r)
              : upgrade && upgrade->is_requested(r) ? upgrade->connect(r, &of)
                                                    : li_api_handle(api, &of, answer_give, r);

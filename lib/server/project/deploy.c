@@ -200,6 +200,7 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
         return LI_OK;
     if (mode != DEPLOY_CODE)
         proj->is_complete = 0;
+    note_use_of_services(proj->context);
     status = li_settings_lock(g->engine, err);
     if (status != LI_OK)
         return status;

@@ -102,6 +102,7 @@ static li_status create_queue(project *proj, li_error *err)
     snprintf(input, sizeof input,
              "{\"QueueName\":\"lambdainvoked-%016llx\",\"Attributes\":{\"VisibilityTimeout\":\"10\"}}",
              (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ folder, strlen(folder) }));
+    note_use_of_services(proj->context);
     status = call_sqs(e, "CreateQueue", input, &output, err);
     if (strpbrk(member_text(output, "QueueUrl"), "\"\\"))
         e->queue_url[0] = '\0';

@@ -369,8 +369,10 @@ void template_update_ports(project *proj)
 
         if (port) {
             api_port_set_stage(port, member_text(input, "Stage"));
+            pthread_mutex_lock(&proj->http->lock);
             snprintf(port->route_selection, sizeof port->route_selection, "%s",
                      member_text(input, "RouteSelectionExpression"));
+            pthread_mutex_unlock(&proj->http->lock);
         }
         cJSON_Delete(input);
     }
@@ -386,6 +388,7 @@ int template_load(project *proj)
     queues = endpoints_find(&proj->context->options, "sqs");
     if (queues && strncmp(queues, "http://", 7) == 0) /* a queue's URL leads to where SQS is answered */
         snprintf(endpoint, sizeof endpoint, "//%.*s", (int)strcspn(queues + 7, "/"), queues + 7);
+    note_use_of_services(proj->context);
     p = read_project(proj, strstr(endpoint, "//") + 2, 0);
     if (!p && !proj->templates) /* warnings may have followed the errors */
         log_line(LI_LOG_ERROR, "%s has errors, so the server did not start",

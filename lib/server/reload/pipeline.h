@@ -90,7 +90,8 @@ typedef struct changes {
 
 watch *watch_new(server_context *context); /* NULL: out of memory */
 int watch_get_fd(const watch *w);          /* -1: hot reload is unavailable, which has been logged */
-void watch_read(void *w);                  /* when that descriptor is readable; any thread */
+void watch_read(watch *w);                 /* when that descriptor is readable */
+void watch_read_unless_walking(void *w);   /* the same, for the threads that serve requests */
 uint64_t watch_get_due_ms(watch *w);       /* of the monotonic clock, for watch_is_due; 0: nothing is due */
 int watch_is_due(watch *w);                /* scans, if --poll is due; returns whether changes should be taken now */
 void watch_make_due(watch *w);

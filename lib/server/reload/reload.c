@@ -481,8 +481,8 @@ void reload_watch_code(pipeline *p)
     if (has_work(p))
         watch_make_due(p->watch);
     watch_set_building(p->watch, WAIT_FOR_NO_BUILD);
-    p->proj->runtimes->before_response_user = p->watch;
-    p->proj->runtimes->before_response = watch_read;
+    p->proj->runtimes->read_saves_user = p->watch;
+    p->proj->runtimes->read_saves = watch_read_unless_walking;
 }
 
 int reload_begin(pipeline *p)

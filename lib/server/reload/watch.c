@@ -1,8 +1,8 @@
 /* watch.c - finds out with inotify which of a project's files have changed, for reload.c.
  * watch_paths.c decides what is watched.
  *
- * Events are read by the main loop, and by the thread of the runtimes just before a function's response is passed on. A
- * file that a function writes is thus always seen while that function runs.
+ * Events are read by the main loop, and by other threads before an invocation and before its response. A request thus
+ * finds the save before it, and a file that a function writes is seen while that function runs.
  *
  * With --poll, the same paths are compared with a snapshot instead, and inotify only numbers the folders. */
 #include <errno.h>
@@ -271,14 +271,13 @@ static int is_any_running(const watch *w)
     return is;
 }
 
-void watch_read(void *user)
+void watch_read(watch *w)
 {
     union {
         struct inotify_event event;
         char bytes[16384];
     } room;
     const struct inotify_event *event;
-    watch *w = user;
     ssize_t n, at;
 
     pthread_mutex_lock(&w->lock);
@@ -290,7 +289,34 @@ void watch_read(void *user)
     pthread_mutex_unlock(&w->lock);
 }
 
+/* A response must not wait for a walk, which takes long in a large project or on a network file system. */
+void watch_read_unless_walking(void *user)
+{
+    watch *w = user;
+
+    if (pthread_rwlock_tryrdlock(&w->walk_lock) != 0)
+        return;
+    watch_read(w);
+    pthread_rwlock_unlock(&w->walk_lock);
+}
+
 /* ---- for the pipeline */
+
+/* Also renews the watched paths, if asked to. */
+static void walk_folders(watch *w, int renews)
+{
+    if (!renews && !w->snapshot)
+        return;
+    pthread_rwlock_wrlock(&w->walk_lock);
+    pthread_mutex_lock(&w->lock);
+    if (renews) {
+        w->has_new_layout = 0;
+        watch_paths_renew(w);
+    }
+    scan(w);
+    pthread_mutex_unlock(&w->lock);
+    pthread_rwlock_unlock(&w->walk_lock);
+}
 
 static void resolve_port_file(watch *w, const char *given)
 {
@@ -314,6 +340,7 @@ watch *watch_new(server_context *context)
     if (w->fd < 0)
         log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes",
                  strerror(errno));
+    pthread_rwlock_init(&w->walk_lock, NULL);
     pthread_mutex_init(&w->lock, NULL);
     lii_buf_init(&w->wishes, &lii_malloc_allocator);
     lii_buf_init(&w->next_wishes, &lii_malloc_allocator);
@@ -362,12 +389,11 @@ void watch_renew(watch *w)
     lii_buf_clear(&w->next_wishes);
     watch_read(w);
     pthread_mutex_lock(&w->lock);
-    if (!is_same || w->has_new_layout) {
-        w->has_new_layout = 0;
-        watch_paths_renew(w);
-        scan(w);
-    }
+    if (w->has_new_layout)
+        is_same = 0;
     pthread_mutex_unlock(&w->lock);
+    if (!is_same)
+        walk_folders(w, 1);
 }
 
 uint64_t watch_get_due_ms(watch *w)
@@ -385,9 +411,9 @@ int watch_is_due(watch *w)
     uint64_t now = clock_ms(CLOCK_MONOTONIC);
     int is_due;
 
-    pthread_mutex_lock(&w->lock);
     if (now >= w->scan_ms)
-        scan(w);
+        walk_folders(w, 0);
+    pthread_mutex_lock(&w->lock);
     is_due = w->due_ms != 0 && now >= w->due_ms;
     pthread_mutex_unlock(&w->lock);
     return is_due;
@@ -436,8 +462,8 @@ void watch_take_changes(watch *w, changes *to)
     changes *from = &w->changes;
 
     watch_read(w);
+    walk_folders(w, 0);
     pthread_mutex_lock(&w->lock);
-    scan(w);
     move_texts(&from->sources, &to->sources);
     move_texts(&from->bundles, &to->bundles);
     move_texts(&from->code, &to->code);

@@ -41,7 +41,8 @@ struct watch {
     int fd;
     char port_file[PATH_MAX + NAME_MAX]; /* the real path of --port-file; "": none */
 
-    pthread_mutex_t lock; /* guards the following */
+    pthread_rwlock_t walk_lock; /* the main loop writes it while it walks through folders; it is taken before lock */
+    pthread_mutex_t lock;       /* guards the following */
     int n_wanted;
     lii_table folders;                    /* of watched, by number */
     lii_table subjects[N_WATCH_PURPOSES]; /* by key */

@@ -373,8 +373,8 @@ static void drain(void *user, void *process)
     runtimes *all = user;
     const runtime_port *port = process;
 
-    if (all->before_response)
-        all->before_response(all->before_response_user);
+    if (all->read_saves)
+        all->read_saves(all->read_saves_user);
     if (port->guest)
         debug_guest_drain(port->guest);
     else

@@ -81,9 +81,9 @@ typedef struct runtimes {
     server_context *context;
     const char *_Atomic connections_host; /* what CONNECTIONS_HOST stands for; NULL: nothing yet */
     const char *_Atomic ca_bundle;        /* a file of certificates that functions trust; NULL: those of the system */
-    /* called while the invocation of a process still counts as running; may be NULL */
-    void (*_Atomic before_response)(void *user);
-    void *before_response_user;
+    /* lets hot reload see changed files; it is called while an invocation still counts as running. May be NULL */
+    void (*_Atomic read_saves)(void *user);
+    void *read_saves_user;
 
     pthread_t thread;
     int epoll_fd, wake_fd;

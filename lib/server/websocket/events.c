@@ -137,7 +137,8 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
  * the message is not JSON or has no string there. Fails only if memory runs out. */
 static li_status choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
 {
-    const api_port *port = api_ports_find(w->all->http, w->api);
+    http_server *h = w->all->http;
+    const api_port *port;
     char expression[sizeof port->route_selection];
     char *rest = expression;
     char *name;
@@ -148,8 +149,11 @@ static li_status choose_route(const websocket *w, const char *text, size_t len, 
     if (lii_doc_parse(text, len, &body) == LI_E_NOMEM)
         return LI_E_NOMEM;
     at = body;
+    pthread_mutex_lock(&h->lock);
+    port = api_ports_find(h, w->api);
     snprintf(expression, sizeof expression, "%s",
              port && port->route_selection[0] ? port->route_selection : "$request.body.action");
+    pthread_mutex_unlock(&h->lock);
     rest += strspn(rest, "${");
     rest[strcspn(rest, "}")] = '\0';
     if (strncmp(rest, "request.body.", 13) == 0)

@@ -1,5 +1,5 @@
 /* frames.c - reads and writes the frames of open WebSocket connections with wslay, and closes connections that time
- * out. The main loop calls it, and responses of functions use it to send messages. */
+ * out. The I/O loop calls it, and responses of functions use it to send messages. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

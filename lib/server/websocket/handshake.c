@@ -200,7 +200,7 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
         w->state = SOCKET_OVER;
     link_watch(w);
     pthread_mutex_unlock(&w->all->lock);
-    eventfd_write(r->http->context->wake_fd, 1); /* the loop did not wait for any, perhaps */
+    eventfd_write(r->http->wake_fd, 1); /* the I/O loop may not be polling WebSockets yet */
 }
 
 static void let_in(websocket *w, const li_trigger_answer *a)

@@ -1,7 +1,7 @@
 /* websocket.h - serves the clients of API Gateway WebSocket APIs (TRG-103..105). This folder uses http/ and the folders
  * below it.
  *
- * A client has a slot from its handshake on. The daemon's thread creates it, and only the main loop reads from it and
+ * A client has a slot from its handshake on. The daemon's thread creates it, and only the I/O loop reads from it and
  * frees it. Responses of functions write to it from any thread. websockets.lock guards what they share, and no other
  * folder is called back under it. */
 #ifndef SERVER_WEBSOCKET_H
@@ -20,7 +20,7 @@ typedef struct websockets {
     pthread_mutex_t lock;
     struct websocket **slots; /* as many as HTTP connections; NULL: free */
     unsigned n_slots, next;
-    atomic_uint n_taken; /* 0: the main loop has nothing to do here */
+    atomic_uint n_taken; /* 0: the I/O loop has nothing to do here */
     struct client_event *events, **last;
 } websockets;
 
@@ -28,8 +28,8 @@ typedef struct websockets {
 
 const char *websocket_missing(void);                    /* NULL, or why this build serves no WebSockets */
 int websockets_open(websockets *all);                   /* between http_listen and http_start; -1: out of memory */
-int websockets_fd(const websockets *all);               /* what the main loop polls, or -1 */
-void websockets_work(websockets *all, int is_readable); /* in each iteration of the main loop */
+int websockets_fd(const websockets *all);               /* what the I/O loop polls, or -1 */
+void websockets_work(websockets *all, int is_readable); /* in each iteration of the I/O loop */
 /* As li_api_options.connection. */
 li_status websocket_ask(websockets *all, int32_t what, const char *id, li_slice message, li_api_connection *found);
 /* Start the management API, unless it runs. Returns the file of certificates that functions must trust, or NULL. */
@@ -52,7 +52,7 @@ enum {
     SOCKET_ASKS, /* $connect has not responded, or its response is being sent */
     SOCKET_OPEN,
     SOCKET_ENDS, /* nothing more is sent, and input is discarded until the client closes */
-    SOCKET_OVER, /* the main loop will free it */
+    SOCKET_OVER, /* the I/O loop will free it */
 };
 
 typedef struct websocket {
@@ -80,7 +80,7 @@ typedef struct websocket {
     char domain[100]; /* HOST:PORT where functions reach it */
 } websocket;
 
-/* A message or a disconnect. It is queued under the lock, and the main loop invokes its function without the lock. */
+/* A message or a disconnect. It is queued under the lock, and the I/O loop invokes its function without the lock. */
 typedef struct client_event {
     struct client_event *next;
     websocket *socket;
