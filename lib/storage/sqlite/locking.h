@@ -49,7 +49,7 @@ typedef struct lii_sq_locked_file {
     lii_os_lockable *shm;
     char *shm_path;
     int is_shm_read_only;
-    int is_shm_attached;
+    const volatile unsigned char *attached; /* the lii_fork_mark of the process that has attached the index, or NULL */
 } lii_sq_locked_file;
 
 static inline lii_sq_locked_file *lii_sq_locked_file_of(sqlite3_file *file)

@@ -37,6 +37,18 @@ static int invalidate_shm(lii_sq_locked_file *f)
     return lii_sq_system_error(got, SQLITE_IOERR_SHMOPEN);
 }
 
+static int lock_attached_byte(lii_sq_locked_file *f)
+{
+    const volatile unsigned char *mark = lii_fork_mark();
+
+    if (!mark)
+        return SQLITE_NOMEM;
+    if (lii_os_lockable_set(f->shm, LII_OS_SHARED, SHM_ATTACHED_BYTE, 1) < 0)
+        return SQLITE_BUSY;
+    f->attached = mark;
+    return SQLITE_OK;
+}
+
 /* A connection with the exclusive lock may die before it has reset the index, so this does not just wait for it. */
 static int attach_shm(lii_sq_locked_file *f)
 {
@@ -54,14 +66,24 @@ static int attach_shm(lii_sq_locked_file *f)
         rc = invalidate_shm(f);
     if (rc != SQLITE_OK)
         return rc;
-    f->is_shm_attached = lii_os_lockable_set(f->shm, LII_OS_SHARED, SHM_ATTACHED_BYTE, 1) == 0;
-    return f->is_shm_attached ? SQLITE_OK : SQLITE_BUSY;
+    return lock_attached_byte(f);
+}
+
+/* A child of fork may go on with a queue that its parent has opened. It inherits no locks, so it takes the two that a
+ * connection holds between transactions. Another program may have deleted the log and its index meanwhile. */
+static int attach_in_child(lii_sq_locked_file *f)
+{
+    if (lii_os_lockable_set(f->database, LII_OS_SHARED, LII_SQ_SHARED_FIRST, LII_SQ_SHARED_SIZE) == -EAGAIN)
+        return SQLITE_BUSY;
+    if (lii_os_lockable_fd(f->shm) < 0 || !lii_os_lockable_is_at(f->shm, f->shm_path))
+        return lii_sq_system_error(-ENOENT, SQLITE_IOERR_SHMLOCK);
+    return lock_attached_byte(f);
 }
 
 int lii_sq_shm_map(sqlite3_file *file, int region, int size, int may_grow, void volatile **out)
 {
     lii_sq_locked_file *f = lii_sq_locked_file_of(file);
-    int rc = f->is_shm_attached ? SQLITE_OK : attach_shm(f);
+    int rc = f->attached ? SQLITE_OK : attach_shm(f);
     void *memory;
     int got;
 
@@ -79,11 +101,16 @@ int lii_sq_shm_lock(sqlite3_file *file, int first, int n, int flags)
 {
     lii_sq_locked_file *f = lii_sq_locked_file_of(file);
     int type = flags & SQLITE_SHM_SHARED ? LII_OS_SHARED : LII_OS_EXCLUSIVE;
+    int rc = SQLITE_OK;
 
     if (!f->shm)
         return SQLITE_IOERR_SHMLOCK;
     if (flags & SQLITE_SHM_UNLOCK)
         type = LII_OS_UNLOCKED;
+    else if (f->attached && !*f->attached)
+        rc = attach_in_child(f);
+    if (rc != SQLITE_OK)
+        return rc;
     if (lii_os_lockable_set(f->shm, type, SHM_FIRST_LOCK + (uint64_t)first, (uint64_t)n) < 0)
         return SQLITE_BUSY;
     return SQLITE_OK;
@@ -106,6 +133,6 @@ int lii_sq_shm_unmap(sqlite3_file *file, int should_delete)
     sqlite3_free(f->shm_path);
     f->shm = NULL;
     f->shm_path = NULL;
-    f->is_shm_attached = 0;
+    f->attached = NULL;
     return SQLITE_OK;
 }

@@ -166,7 +166,8 @@ static const char *continue_in_child(const char *unused)
     (void)unused;
     if (fork() != 0)
         _exit(0);
-    return "ok";
+    printf("%d\n", (int)getpid());
+    return NULL;
 }
 
 static const char *count_copies(const char *unused)

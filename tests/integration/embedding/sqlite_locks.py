@@ -6,6 +6,7 @@ This process is the outside program. It takes plain POSIX locks through SQLite's
 import contextlib
 import os
 import random
+import select
 import signal
 import sqlite3
 import subprocess
@@ -68,6 +69,13 @@ class Application(unittest.TestCase):
 
     def fork(self, how: str = "") -> None:
         self.addCleanup(os.kill, int(self.ask(f"fork {how}")), signal.SIGKILL)
+
+    def continue_in_child(self) -> int:
+        """Returns a pidfd of the child, which ends with its input."""
+        child = os.pidfd_open(int(self.ask("daemon")))
+        self.addCleanup(os.close, child)
+        self.app.wait()
+        return child
 
     def connect(self, name: str = "app.db", timeout: float = 0) -> contextlib.closing:
         return contextlib.closing(sqlite3.connect(self.folder / name, timeout=timeout, isolation_level=None))
@@ -313,8 +321,20 @@ class QueueFile(Application):
         self.assertFalse(self.is_locked("jobs.db"))
 
     def test_a_child_can_use_a_queue_that_its_parent_has_opened(self) -> None:
-        self.do("queue jobs.db", "daemon", "engine", "send 0", "run", "free")
-        self.assertEqual(self.jobs(), [0])
+        self.do("queue jobs.db")
+        child = self.continue_in_child()
+        self.do("engine", "send 0")
+        self.assertEqual(self.value("SELECT count(*) FROM event", "jobs.db"), 1)
+        self.do("send 1")
+        signal.pidfd_send_signal(child, signal.SIGKILL)
+        select.select([child], [], [], 120)
+        self.check_after_a_kill(2)
+
+    def test_a_child_is_refused_a_queue_whose_log_was_deleted_after_the_fork(self) -> None:
+        self.do("queue jobs.db")
+        self.continue_in_child()
+        self.value("SELECT count(*) FROM event", "jobs.db")
+        self.assertEqual(self.ask("engine"), "LI_E_IO")
 
     def test_another_process_cannot_open_the_queue(self) -> None:
         self.do("queue jobs.db", "engine", "stray")
