@@ -80,6 +80,7 @@ typedef struct http_server {
     _Atomic int is_busy;         /* a long body is being transferred, and the last run may not have finished it */
     _Atomic uint64_t n_waiting;  /* requests that wait for their response, or for its next chunk */
     _Atomic uint64_t n_pooled;   /* of those, the ones that a pool has */
+    _Atomic uint64_t warned_of_wait_ms; /* the uses_services_since_ms for which pool.c has logged its warning */
     _Atomic uint64_t body_bytes; /* memory reserved for long request bodies */
 
     pthread_mutex_t lock;        /* guards the following, and the shared members of requests */

@@ -64,6 +64,16 @@ static int is_held_by_service(const server_context *context)
     return since_ms != 0 && clock_ms(CLOCK_MONOTONIC) - since_ms >= PATIENCE_MS;
 }
 
+/* Logs once for each reload, however many requests arrive during it. */
+static void warn_of_previous_code(http_server *h)
+{
+    uint64_t since_ms = h->context->uses_services_since_ms;
+
+    if (since_ms != 0 && atomic_exchange(&h->warned_of_wait_ms, since_ms) != since_ms)
+        log_line(LI_LOG_WARN,
+                 "requests may run the previous code, because the reload waits for the emulator or another service");
+}
+
 /* A request whose function is not known waits for all builds. A browser's preflight that no function handles does not,
  * because it would delay the request that follows it. */
 static void wait_for_build(const pool_job *job)
@@ -80,7 +90,7 @@ static void wait_for_build(const pool_job *job)
         function = NULL;
     while (may_wait_for_build(job->request, &job->given) && context->await_build(context->await_user, function)) {
         if (is_held_by_service(context)) {
-            log_line(LI_LOG_WARN, "a request may run the previous code, because the reload waits for another service");
+            warn_of_previous_code(job->request->http);
             return;
         }
         nanosleep(&pause, NULL);

@@ -136,7 +136,7 @@ def test_saved_code_waits_for_no_emulator(data: str) -> None:
             p.save("template.yaml", template(**RESOURCES, **WAITS["/cloudformation/"]))
             p.change("src/app.py", '"old"', '"new"')
             emulator.check_server_while_held(p)
-            assert "a request may run the previous code" in p.host.read_log()
+            assert p.host.read_log().count("requests may run the previous code") == 1
         wait_until("the new code", lambda: result(p, "Inner")["body"] == "new", server=p.process)
 
 
