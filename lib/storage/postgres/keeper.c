@@ -15,6 +15,7 @@ enum {
     COUNT_MS = 5000,      /* between two counts, and at least */
     COUNT_SHARE = 50,     /* so many times as long as one takes */
     QUICK_COUNT_MS = 100, /* after a slower count, the next one is no part of a heartbeat */
+    SKIPS = 10,           /* times that a failed question is left out; more than there are questions */
     FORGET_MS = 600000,
     FAREWELL_MS = 2000,
     OLD_SNAPSHOT_S = 60,
@@ -299,28 +300,53 @@ static void read_hosts(lii_pg *q, const PGresult *result)
 
 /* ---- the heartbeat */
 
-/* The calls of a heartbeat. All that a host asks regularly is in this one transaction. Those from AT_CHANGED on are only
- * for the keeper's thread. The poll comes last, because it changes the planner's settings. */
-enum {
-    AT_BEAT,
-    AT_HOSTS,
-    AT_CHANGED,
-    AT_LANES,
-    AT_KEYS,
-    AT_OPTIONAL,
-    BEAT_CALLS = AT_OPTIONAL + 2 + LII_PG_LOOK_CALLS
-};
+/* The calls of a heartbeat. All that a host asks regularly is in this one transaction. The calls from AT_QUESTIONS on are
+ * optional, and only the keeper's thread adds them. */
+enum { AT_BEAT, AT_HOSTS, AT_QUESTIONS, BEAT_CALLS = AT_QUESTIONS + 5 + LII_PG_LOOK_CALLS };
 
 typedef struct heartbeat {
     lii_pg_call calls[BEAT_CALLS];
     PGresult *results[BEAT_CALLS];
-    size_t n;         /* calls; afterwards, those that have a result */
-    size_t at_health; /* 0: no count is due */
-    size_t at_counts; /* 0: the count is no part of this transaction */
-    size_t at_look;
+    size_t n; /* calls; afterwards, those that have a result */
+    int is_count_due;
 } heartbeat;
 
-/* If only a question fails, the heartbeat and the list of hosts go without the others. */
+/* Logs a warning. The journal points to its text, so the text is stored, and the number of warnings is limited. The
+ * journal also puts it into JSON without escapes. */
+static void log_warning(lii_pg *q, li_slice why)
+{
+    char *text = q->keeping.n_told < LII_PG_TOLD ? lii_copy_text(&q->allocator, why.ptr, why.len) : NULL;
+
+    if (!text)
+        return;
+    for (char *c = text; *c; c++)
+        if (*c == '"' || *c == '\\' || *c < ' ' || *c > '~')
+            *c = '?';
+    q->keeping.told[q->keeping.n_told++] = text;
+    lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
+}
+
+/* Leaves the question that failed out of the next heartbeats, so that the others succeed. Warns once for each question. */
+static void skip_failed_question(lii_pg *q, const heartbeat *h, const li_error *err)
+{
+    char text[400];
+
+    for (size_t i = AT_QUESTIONS; i < h->n; i++) {
+        int sql = h->calls[i].sql;
+
+        if (PQresultStatus(h->results[i]) != PGRES_FATAL_ERROR)
+            continue;
+        q->keeping.n_skips[sql] = SKIPS;
+        snprintf(text, sizeof text, "a periodic query failed, and will be retried: %.300s", err->text);
+        if (!q->keeping.has_warned[sql])
+            log_warning(q, lii_slice(text, LI_Z));
+        q->keeping.has_warned[sql] = 1;
+        return;
+    }
+}
+
+/* If a question fails, the heartbeat is repeated without any, because a second timeout could make this host look dead.
+ * The other questions then go with the next heartbeat. */
 static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
 {
     uint64_t asked_ms = lii_pg_clock_ms();
@@ -330,8 +356,9 @@ static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
         status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
     if (status != LI_OK && PQresultStatus(h->results[AT_HOSTS]) == PGRES_TUPLES_OK) {
+        skip_failed_question(q, h, err);
         lii_pg_clear(h->results, h->n);
-        h->n = AT_CHANGED;
+        h->n = AT_QUESTIONS;
         status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
     }
     if (status != LI_OK)
@@ -459,27 +486,17 @@ static void forget(lii_pg *q)
     lii_pg_clear(&result, 1);
 }
 
-/* Once for each session, and not for ever: the journal keeps the texts. */
-static void tell_holder(lii_pg *q, uint64_t pid, li_slice why)
-{
-    char *text;
-
-    if (pid == q->keeping.holder || q->keeping.n_told == LII_PG_TOLD)
-        return;
-    text = lii_copy_text(&q->allocator, why.ptr, why.len);
-    if (!text)
-        return;
-    q->keeping.holder = pid;
-    q->keeping.told[q->keeping.n_told++] = text;
-    lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
-}
-
+/* Warns once of each session that keeps an old snapshot. */
 static void read_health(lii_pg *q, const PGresult *result)
 {
+    uint64_t pid = lii_pg_number(result, 0, 2);
+
     atomic_store(&q->told.dead_rows, lii_pg_number(result, 0, 0));
     atomic_store(&q->told.snapshot_s, lii_pg_number(result, 0, 1));
-    if (lii_pg_number(result, 0, 1) >= OLD_SNAPSHOT_S)
-        tell_holder(q, lii_pg_number(result, 0, 2), lii_pg_bytes(result, 0, 3));
+    if (lii_pg_number(result, 0, 1) >= OLD_SNAPSHOT_S && pid != q->keeping.holder) {
+        q->keeping.holder = pid;
+        log_warning(q, lii_pg_bytes(result, 0, 3));
+    }
 }
 
 /* A new lane is counted sooner. */
@@ -502,46 +519,78 @@ static int is_count_quick(lii_pg *q)
     return n_events <= LII_PG_FEW && q->keeping.count_took_ms < QUICK_COUNT_MS;
 }
 
-static void add_questions(lii_pg *q, heartbeat *h, lii_buf arrays[2])
+/* Removes the questions that have failed recently. */
+static void leave_out_failed(lii_pg *q, heartbeat *h)
 {
-    lii_pg_call_init(&h->calls[AT_CHANGED], LII_PG_CHANGED);
-    lii_pg_add_number(&h->calls[AT_CHANGED], q->seen_change);
-    lii_pg_add_number(&h->calls[AT_CHANGED], q->owner);
-    lii_pg_lanes_call(q, &h->calls[AT_LANES]);
-    lii_pg_keys_call(q, &h->calls[AT_KEYS]);
-    h->n = AT_OPTIONAL;
-    if (is_count_due(q)) {
-        h->at_health = h->n++;
-        lii_pg_call_init(&h->calls[h->at_health], LII_PG_HEALTH);
+    size_t n = AT_QUESTIONS;
+
+    for (size_t i = AT_QUESTIONS; i < h->n; i++) {
+        if (q->keeping.n_skips[h->calls[i].sql] > 0)
+            q->keeping.n_skips[h->calls[i].sql]--;
+        else
+            h->calls[n++] = h->calls[i];
     }
-    if (h->at_health && is_count_quick(q)) {
-        h->at_counts = h->n++;
-        lii_pg_few_counts_call(q, &h->calls[h->at_counts]);
-    }
-    h->at_look = h->n;
-    h->n += LII_PG_LOOK_CALLS;
-    lii_pg_look_calls(q, &h->calls[h->at_look], arrays);
+    h->n = n;
 }
 
+/* The poll comes last, because it changes the planner's settings. */
+static void add_questions(lii_pg *q, heartbeat *h, lii_buf arrays[2])
+{
+    lii_pg_call *changed = &h->calls[h->n++];
+
+    lii_pg_call_init(changed, LII_PG_CHANGED);
+    lii_pg_add_number(changed, q->seen_change);
+    lii_pg_add_number(changed, q->owner);
+    lii_pg_lanes_call(q, &h->calls[h->n++]);
+    lii_pg_keys_call(q, &h->calls[h->n++]);
+    h->is_count_due = is_count_due(q);
+    if (h->is_count_due)
+        lii_pg_call_init(&h->calls[h->n++], LII_PG_HEALTH);
+    if (h->is_count_due && is_count_quick(q))
+        lii_pg_few_counts_call(q, &h->calls[h->n++]);
+    lii_pg_look_calls(q, &h->calls[h->n], arrays);
+    h->n += LII_PG_LOOK_CALLS;
+    leave_out_failed(q, h);
+}
+
+/* Returns NULL if the question was left out. */
+static const PGresult *result_of(const heartbeat *h, int sql)
+{
+    for (size_t i = AT_QUESTIONS; i < h->n; i++)
+        if (h->calls[i].sql == sql)
+            return h->results[i];
+    return NULL;
+}
+
+/* A count that is due, but was not part of the heartbeat, runs on a separate connection. */
 static void read_answers(lii_pg *q, const heartbeat *h, uint64_t asked_ms)
 {
-    lii_pg_read_lanes(q, h->results[AT_LANES], NULL);
-    if (lii_pg_number(h->results[AT_CHANGED], 0, 1) != 0)
+    const PGresult *lanes = result_of(h, LII_PG_LANES);
+    const PGresult *changed = result_of(h, LII_PG_CHANGED);
+    const PGresult *keys = result_of(h, LII_PG_TELL_KEYS);
+    const PGresult *health = result_of(h, LII_PG_HEALTH);
+    const PGresult *counts = result_of(h, LII_PG_FEW_COUNTS);
+
+    if (lanes)
+        lii_pg_read_lanes(q, lanes, NULL);
+    if (changed && lii_pg_number(changed, 0, 1) != 0)
         atomic_store(&q->is_changed, 1);
-    lii_pg_read_look(q, &h->results[h->at_look], asked_ms, 1);
-    lii_pg_read_keys(q, h->results[AT_KEYS], asked_ms);
-    if (h->at_health)
-        read_health(q, h->results[h->at_health]);
-    if (h->at_counts)
-        lii_pg_read_few_counts(q, h->results[h->at_counts]);
-    else if (h->at_health || q->counting.conn)
+    lii_pg_read_look(q, result_of(h, LII_PG_DUE_LANES), result_of(h, LII_PG_NEWS), asked_ms, 1);
+    if (keys)
+        lii_pg_read_keys(q, keys, asked_ms);
+    if (health)
+        read_health(q, health);
+    if (counts)
+        lii_pg_read_few_counts(q, counts);
+    else if (h->is_count_due || q->counting.conn)
         lii_pg_count_beside(q);
 }
 
+/* If the questions get no results, the count stays due, and the poll is tried alone. */
 static void beat_and_ask(lii_pg *q, int has_keeper)
 {
     uint64_t asked_ms = lii_pg_host_ms(q);
-    heartbeat h = { .n = AT_CHANGED };
+    heartbeat h = { .n = AT_QUESTIONS };
     lii_buf arrays[2];
 
     lii_pg_call_init(&h.calls[AT_HOSTS], LII_PG_HOSTS);
@@ -550,10 +599,13 @@ static void beat_and_ask(lii_pg *q, int has_keeper)
     give_sign(q, &h);
     if (h.n > AT_HOSTS)
         read_hosts(q, h.results[AT_HOSTS]);
-    if (h.n > AT_CHANGED)
+    if (h.n > AT_QUESTIONS) {
         read_answers(q, &h, asked_ms);
-    else if (has_keeper && q->keep.conn) /* the poll has failed with the rest, and may succeed alone */
+    } else if (has_keeper && q->keep.conn) {
         q->watching.look_ms = 0;
+        if (h.is_count_due)
+            q->keeping.counted_ms = 0;
+    }
     lii_pg_clear(h.results, BEAT_CALLS);
     if (has_keeper)
         lii_pg_end_free(arrays);

@@ -398,8 +398,10 @@ struct lii_pg {
         uint64_t vacuumed;       /* locked.moves when the table was last vacuumed */
         uint64_t told_ms;        /* keys that were accepted before are known to the engine */
         uint64_t holder;         /* process id of the session with an old snapshot that was told last */
-        char *told[LII_PG_TOLD]; /* and the texts */
+        char *told[LII_PG_TOLD]; /* the texts of warnings */
         size_t n_told;
+        uint8_t n_skips[LII_PG_N_SQL];    /* how many more times a heartbeat leaves out this failed question */
+        uint8_t has_warned[LII_PG_N_SQL]; /* of its failure */
     } keeping;
     struct { /* watch.c: of the keeper's thread */
         lii_os_wakeup wakeup;
@@ -458,7 +460,7 @@ void lii_pg_start_polling(void *self);     /* lii_sharing_ops.start_polling */
  * lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. */
 enum { LII_PG_LOOK_CALLS = 3 };
 void lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2]);
-void lii_pg_read_look(lii_pg *q, PGresult *const results[LII_PG_LOOK_CALLS], uint64_t asked_ms, int is_beat);
+void lii_pg_read_look(lii_pg *q, const PGresult *due, const PGresult *news, uint64_t asked_ms, int is_beat);
 void lii_pg_notify(lii_pg *q, uint32_t number); /* with the turn, after a commit has put due events into this lane */
 
 /* ---- outcome.c */

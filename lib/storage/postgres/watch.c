@@ -105,13 +105,17 @@ void lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf 
     lii_pg_call_init(&calls[2], LII_PG_NEWS);
 }
 
-void lii_pg_read_look(lii_pg *q, PGresult *const results[LII_PG_LOOK_CALLS], uint64_t asked_ms, int is_beat)
+/* due or news is NULL if a heartbeat has left that question out. */
+void lii_pg_read_look(lii_pg *q, const PGresult *due, const PGresult *news, uint64_t asked_ms, int is_beat)
 {
     if (q->watching.look_ms == UINT64_MAX)
         q->watching.look_ms = lii_pg_clock_ms() + LOOK_MS;
-    lii_pg_compare_clocks(q, asked_ms, lii_pg_number(results[2], 0, 0));
-    report_settings(q, lii_pg_number(results[2], 0, 1), lii_pg_number(results[2], 0, 2));
-    wake_lanes(q, results[1], is_beat);
+    if (news) {
+        lii_pg_compare_clocks(q, asked_ms, lii_pg_number(news, 0, 0));
+        report_settings(q, lii_pg_number(news, 0, 1), lii_pg_number(news, 0, 2));
+    }
+    if (due)
+        wake_lanes(q, due, is_beat);
 }
 
 /* A poll between two heartbeats. */
@@ -131,7 +135,7 @@ static void poll_database(lii_pg *q)
     q->watching.look_ms = UINT64_MAX; /* after an error, the next heartbeat tries again */
     if (status == LI_OK) {
         q->watching.look_ms = ended_ms + LOOK_MS + LOOK_SHARE * (ended_ms - began_ms);
-        lii_pg_read_look(q, results, asked_ms, 0);
+        lii_pg_read_look(q, results[1], results[2], asked_ms, 0);
     }
     lii_pg_clear(results, LII_PG_LOOK_CALLS);
     lii_pg_end_free(arrays);

@@ -75,6 +75,51 @@ START_TEST(test_an_idle_sender_makes_only_its_heartbeats)
 }
 END_TEST
 
+static uint64_t n_pending(process *p)
+{
+    li_event_counts counts = LI_EVENT_COUNTS_INIT;
+
+    OK(li_event_count(p->engine, &counts));
+    return counts.pending;
+}
+
+static const struct {
+    const char *sql;
+    const char *error;
+    int backlog; /* above 10,000, the count is no part of a heartbeat */
+} failures[] = {
+    { "REVOKE SELECT ON pg_stat_activity FROM PUBLIC", "permission denied for view pg_stat_activity", 0 },
+    { "REVOKE SELECT ON pg_stat_activity FROM PUBLIC", "permission denied for view pg_stat_activity", 10001 },
+    { "REVOKE SELECT ON lambdainvoke.idempotency, lambdainvoke.meta FROM limited", "permission denied for table", 0 },
+    { "ALTER TABLE lambdainvoke.meta ENABLE ROW LEVEL SECURITY; "
+      "CREATE POLICY slow ON lambdainvoke.meta USING (pg_sleep(60)::text = '')",
+      "statement timeout", 0 },
+};
+
+START_TEST(test_a_failing_query_does_not_stop_the_others)
+{
+    char sql[200];
+
+    open_worker(&one, LOOP);
+    snprintf(sql, sizeof sql, "SELECT count(lambdainvoke.submit('task', '{}', '1 hour')) FROM generate_series(1, %d)",
+             failures[_i].backlog);
+    pg_ask(&server, sql);
+    pg_ask(&server,
+           "DROP ROLE IF EXISTS limited; CREATE ROLE limited LOGIN; GRANT SELECT ON pg_stat_activity TO PUBLIC; "
+           "GRANT USAGE ON SCHEMA lambdainvoke TO limited; GRANT ALL ON ALL TABLES IN SCHEMA lambdainvoke TO limited; "
+           "GRANT ALL ON ALL SEQUENCES IN SCHEMA lambdainvoke TO limited");
+    uri_options = strstr(failures[_i].error, "timeout") ? "&user=limited&options=-cstatement_timeout%3D1000"
+                                                        : "&user=limited&ttl=1000";
+    open_on(&sender, NULL);
+    pg_ask(&server, failures[_i].sql);
+    pg_ask(&server, "SELECT lambdainvoke.submit('new', '{}', '1 hour') FROM generate_series(1, 50)");
+    WAIT_UNTIL(n_pending(&sender) == (uint64_t)failures[_i].backlog + 50);
+    WAIT_UNTIL(has_logged(&sender, failures[_i].error));
+    await_beats(2);
+    ck_assert(!has_logged(&sender, "cannot write"));
+}
+END_TEST
+
 static void create_lanes(void)
 {
     char sql[200];
@@ -247,6 +292,7 @@ Suite *suite_postgres_idle(void)
     tcase_add_checked_fixture(tcase, set_up, free_processes);
     tcase_set_timeout(tcase, 50);
     tcase_add_loop_test(tcase, test_an_idle_sender_makes_only_its_heartbeats, 0, SENDERS);
+    tcase_add_loop_test(tcase, test_a_failing_query_does_not_stop_the_others, 0, sizeof failures / sizeof failures[0]);
     tcase_add_loop_test(tcase, test_an_idle_worker_does_not_search_each_lane, 0, 2);
     tcase_add_loop_test(tcase, test_a_worker_finds_a_due_event_among_many_lanes, 0, 2);
     tcase_add_loop_test(tcase, test_a_process_polls_as_soon_as_it_runs_events, 0, BEGINNINGS);
