@@ -554,18 +554,6 @@ static li_status ask_shared_queue(li_engine *engine, const lii_lane *lane, const
     return LI_OK;
 }
 
-/* An unknown event may be one that another process has sent. If it is in the shared queue, this engine remembers it from now on. */
-static void remember_if_queued(li_engine *engine, const li_id *id)
-{
-    li_event_header header;
-    lii_lane *lane;
-
-    if (!lii_queue_may_ask_others(engine) || lii_event_state(engine, id) != 0)
-        return;
-    if (lii_queue_locate(engine, id, &header, &lane) == LI_OK && lii_event_state(engine, id) == 0)
-        lii_outcome_accepted(engine, id, &lane, 1, header.accepted_ms);
-}
-
 LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outcome *outcome)
 {
     const lii_lane *waits_in = NULL;
@@ -578,7 +566,6 @@ LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outco
         return LI_E_FORKED;
     if (!engine || !id || !outcome)
         return LI_E_INVALID;
-    remember_if_queued(engine, id);
     pthread_mutex_lock(&engine->outcomes.lock);
     entry = find_locked(engine, id);
     if (!entry) {

@@ -226,7 +226,7 @@ static void count_event(void *user, const li_event_info *info)
     ++*(uint64_t *)user;
 }
 
-enum { CANCEL, GET, OUTCOME, LIST, PURGE, DESCRIBE, HANDLE, OPERATIONS };
+enum { CANCEL, GET, LIST, PURGE, DESCRIBE, HANDLE, OPERATIONS };
 
 START_TEST(test_the_first_event_of_a_function_is_found_at_once)
 {
@@ -247,10 +247,6 @@ START_TEST(test_the_first_event_of_a_function_is_found_at_once)
         OK(li_event_get(two.engine, &id, &info, &why));
         ck_assert_str_eq(info.function, "task");
         break;
-    case OUTCOME:
-        ck_assert_int_eq(outcome_in(&two, id).state, LI_EVENT_WAITING);
-        ck_assert_int_eq(outcome_in(&two, send_after(&one, 0)).state, LI_EVENT_WAITING);
-        break;
     case LIST:
         OK(li_event_each(two.engine, "task", LI_Z, NULL, 0, 0, 10, count_event, &n, &why));
         ck_assert_uint_eq(n, 1);
@@ -266,6 +262,24 @@ START_TEST(test_the_first_event_of_a_function_is_found_at_once)
     default:
         OK(li_function_get(two.engine, "task", LI_Z, &function));
     }
+}
+END_TEST
+
+/* The number of this server's sessions whose last statement searched all lanes for an ID. */
+static int64_t n_searching_sessions(void)
+{
+    return ask_number("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'lambdainvoke' "
+                      "AND query LIKE '%WHERE lane > 0 AND id = $1::uuid%'");
+}
+
+START_TEST(test_the_outcome_of_an_unknown_id_does_not_search_the_database)
+{
+    li_outcome outcome = LI_OUTCOME_INIT;
+    li_id unknown = { { 1, 2, 3 } };
+
+    open_without_heartbeats(&sender);
+    ck_assert_int_eq(li_event_outcome(sender.engine, &unknown, &outcome), LI_E_NOT_FOUND);
+    ck_assert_int_eq(n_searching_sessions(), 0);
 }
 END_TEST
 
@@ -298,6 +312,7 @@ Suite *suite_postgres_idle(void)
     tcase_add_loop_test(tcase, test_a_process_polls_as_soon_as_it_runs_events, 0, BEGINNINGS);
     tcase_add_test(tcase, test_a_sender_reads_settings_that_have_changed);
     tcase_add_loop_test(tcase, test_the_first_event_of_a_function_is_found_at_once, 0, 2 * OPERATIONS);
+    tcase_add_test(tcase, test_the_outcome_of_an_unknown_id_does_not_search_the_database);
     tcase_add_test(tcase, test_a_role_that_owns_only_its_schema_creates_the_tables);
     suite_add_tcase(suite, tcase);
     return suite;
