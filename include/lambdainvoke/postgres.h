@@ -5,7 +5,7 @@
  * events. An accepted event is as durable as any row of that database. Handlers run at least once. The first server
  * creates the tables. lambdainvoke-cluster(7) describes the setup.
  *
- * An engine that only sends uses up to four connections, and one that runs events up to six. Each opens up to two more
+ * An engine that only sends uses up to four connections, and one that runs events up to seven. Each opens up to two more
  * for a moment. On a real clock, the queue has two threads of its own for the engine's whole life, even if the engine
  * has no workers. They send heartbeats and notice the events and settings of other processes. They may call the
  * allocator, the logger and the journal's listener, but run no handler. On a virtual clock there are no threads, and

@@ -4,9 +4,11 @@
 
 #include "storage/postgres/postgres.h"
 
-/* Runs a question, after this host's own writes. It may be repeated if the idle connection was closed. */
+/* Runs a question, after this host's own writes. It may be repeated if the idle connection was closed. A question may
+ * read all events, so an engine that runs events asks on a separate connection, and goes on taking them. */
 static li_status ask_question(lii_pg *q, const lii_pg_call *call, PGresult **result)
 {
+    lii_pg_link *link = lii_pg_runs_events(q) ? &q->search : &q->take;
     PGresult *results[2];
     lii_pg_call calls[2];
     li_status status;
@@ -14,11 +16,11 @@ static li_status ask_question(lii_pg *q, const lii_pg_call *call, PGresult **res
     lii_pg_flush(q);
     lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
     calls[1] = *call;
-    pthread_mutex_lock(&q->take.lock);
-    status = lii_pg_ask(q, &q->take, calls, 2, results, NULL);
+    pthread_mutex_lock(&link->lock);
+    status = lii_pg_ask(q, link, calls, 2, results, NULL);
     if (status == LI_E_UNKNOWN)
-        status = lii_pg_ask(q, &q->take, calls, 2, results, NULL);
-    pthread_mutex_unlock(&q->take.lock);
+        status = lii_pg_ask(q, link, calls, 2, results, NULL);
+    pthread_mutex_unlock(&link->lock);
     PQclear(results[0]);
     *result = results[1];
     return status == LI_E_UNKNOWN ? LI_E_IO : status;

@@ -9,7 +9,7 @@
 #include "base/redact.h"
 #include "storage/postgres/postgres.h"
 
-enum { LINKS = 8 };
+enum { LINKS = 9 };
 
 static void links_of(lii_pg *q, lii_pg_link *links[LINKS])
 {
@@ -21,6 +21,7 @@ static void links_of(lii_pg *q, lii_pg_link *links[LINKS])
     links[5] = &q->lend;
     links[6] = &q->counting;
     links[7] = &q->follow;
+    links[8] = &q->search;
 }
 
 static void destroy(lii_pg *q)

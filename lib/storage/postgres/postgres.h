@@ -309,6 +309,7 @@ struct lii_pg {
     lii_pg_link care;     /* while the table is vacuumed; the keeper's */
     lii_pg_link lend;     /* credits */
     lii_pg_link follow;   /* changes of settings, and their lock */
+    lii_pg_link search;   /* questions of locate.c, which must not delay takes */
     lii_pg_link counting; /* while events are counted, which takes seconds when there are millions; the keeper's */
 
     const li_queue_host *host;
@@ -455,6 +456,7 @@ li_status lii_pg_keeper_start(lii_pg *q); /* and the lender; both calls may be r
 void lii_pg_keeper_stop(lii_pg *q);
 void lii_pg_keeper_wake_locked(lii_pg *q); /* it may have work sooner than it has planned */
 int lii_pg_is_keeper(void);                /* whether this is the keeper's thread */
+int lii_pg_runs_events(const lii_pg *q);   /* 0: the engine only sends */
 void lii_pg_start_polling(void *self);     /* lii_sharing_ops.start_polling */
 /* A poll for due events and changed settings, as calls of a transaction on keep. The caller ends arrays with
  * lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. */

@@ -25,7 +25,7 @@ int lii_pg_is_keeper(void)
 
 /* ---- polling */
 
-static int runs_events(const lii_pg *q)
+int lii_pg_runs_events(const lii_pg *q)
 {
     return atomic_load(&q->is_threaded) || atomic_load(&q->is_stepped);
 }
@@ -164,7 +164,8 @@ static void listen_if_useful(lii_pg *q)
     PGresult *result;
     lii_pg_call call;
 
-    if (!runs_events(q) || !atomic_load(&q->is_direct) || !q->keep.conn || q->watching.n_listened == q->keep.n_opened)
+    if (!lii_pg_runs_events(q) || !atomic_load(&q->is_direct) || !q->keep.conn ||
+        q->watching.n_listened == q->keep.n_opened)
         return;
     lii_pg_call_init(&call, LII_PG_LISTEN);
     lii_pg_ask_keep(q, &call, &result, NULL);
@@ -219,7 +220,7 @@ static uint64_t next_work_ms(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
     if (retry_ms < until_ms)
         until_ms = retry_ms;
-    if (runs_events(q) && q->watching.look_ms < until_ms)
+    if (lii_pg_runs_events(q) && q->watching.look_ms < until_ms)
         until_ms = q->watching.look_ms;
     return until_ms;
 }
@@ -247,7 +248,7 @@ static void *keeper_main(void *user)
         lii_pg_beat(q);
         pthread_mutex_lock(&q->keep.lock);
         listen_if_useful(q);
-        if (runs_events(q) && lii_pg_clock_ms() >= q->watching.look_ms)
+        if (lii_pg_runs_events(q) && lii_pg_clock_ms() >= q->watching.look_ms)
             poll_database(q);
         read_notifications(q);
         pthread_mutex_unlock(&q->keep.lock);

@@ -283,6 +283,23 @@ START_TEST(test_the_outcome_of_an_unknown_id_does_not_search_the_database)
 }
 END_TEST
 
+/* If takes shared the session of the search, they would wait for it, and replace its last statement. */
+START_TEST(test_a_worker_searches_for_an_id_beside_its_takes)
+{
+    li_event_info info = { .size = sizeof info };
+    li_id unknown = { { 1, 2, 3 } };
+
+    open_worker(&one, WORKERS);
+    if (_i == CANCEL)
+        ck_assert_int_eq(li_event_cancel(one.engine, &unknown, NULL), LI_E_NOT_FOUND);
+    else
+        ck_assert_int_eq(li_event_get(one.engine, &unknown, &info, NULL), LI_E_NOT_FOUND);
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1);
+    ck_assert_int_eq(n_searching_sessions(), 1);
+}
+END_TEST
+
 START_TEST(test_a_role_that_owns_only_its_schema_creates_the_tables)
 {
     pg_ask(&server, "CREATE ROLE app LOGIN; CREATE SCHEMA jobs AUTHORIZATION app");
@@ -313,6 +330,7 @@ Suite *suite_postgres_idle(void)
     tcase_add_test(tcase, test_a_sender_reads_settings_that_have_changed);
     tcase_add_loop_test(tcase, test_the_first_event_of_a_function_is_found_at_once, 0, 2 * OPERATIONS);
     tcase_add_test(tcase, test_the_outcome_of_an_unknown_id_does_not_search_the_database);
+    tcase_add_loop_test(tcase, test_a_worker_searches_for_an_id_beside_its_takes, CANCEL, GET + 1);
     tcase_add_test(tcase, test_a_role_that_owns_only_its_schema_creates_the_tables);
     suite_add_tcase(suite, tcase);
     return suite;
