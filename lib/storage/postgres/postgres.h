@@ -63,10 +63,11 @@ enum {
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
-    LII_PG_FEW = 10000,                      /* events that a heartbeat counts; LII_PG_FEW_COUNTS has the same number */
     LII_PG_ARRAYS = 63,                      /* arguments of a commit */
     LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
+
+#define LII_PG_FEW 10000 /* events that a heartbeat counts; a macro, because it is part of a statement */
 
 /* ---- statements: @ stands for the schema (schema.c) */
 #define LII_PG_SQL_MAP(X) \

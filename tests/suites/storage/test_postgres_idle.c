@@ -83,6 +83,16 @@ static uint64_t n_pending(process *p)
     return counts.pending;
 }
 
+/* The count in a heartbeat stops at a limit, and must not be taken as complete then. */
+START_TEST(test_a_sudden_backlog_is_counted_in_full)
+{
+    uri_options = "&ttl=1000";
+    open_on(&sender, NULL);
+    pg_ask(&server, "SELECT count(lambdainvoke.submit('task', '{}')) FROM generate_series(1, 10050)");
+    WAIT_UNTIL(n_pending(&sender) == 10050);
+}
+END_TEST
+
 static const struct {
     const char *sql;
     const char *error;
@@ -323,6 +333,7 @@ Suite *suite_postgres_idle(void)
     tcase_add_checked_fixture(tcase, set_up, free_processes);
     tcase_set_timeout(tcase, 50);
     tcase_add_loop_test(tcase, test_an_idle_sender_makes_only_its_heartbeats, 0, SENDERS);
+    tcase_add_test(tcase, test_a_sudden_backlog_is_counted_in_full);
     tcase_add_loop_test(tcase, test_a_failing_query_does_not_stop_the_others, 0, sizeof failures / sizeof failures[0]);
     tcase_add_loop_test(tcase, test_an_idle_worker_does_not_search_each_lane, 0, 2);
     tcase_add_loop_test(tcase, test_a_worker_finds_a_due_event_among_many_lanes, 0, 2);
