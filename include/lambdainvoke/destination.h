@@ -13,6 +13,8 @@
  * mappings. A stored record is as durable as an event, and may arrive twice after a crash. It counts toward limits.queued_events,
  * limits.queued_bytes and li_metrics.queued_records, but not as an event. If the queue refuses the record, it waits in memory, and its event
  * stays leased. A shutdown then returns that event to the queue, and its handler may run again.
+ * At limits.deliveries, a function with such a refused record starts no more events until one of its refused records is sent, stored or discarded.
+ * Events that it has already leased still run, so their records can exceed the limit. Other functions keep running.
  * In a shared queue, any process that has the destination sends the record. If none has done so after an hour, that counts as a failed attempt. */
 #ifndef LAMBDAINVOKE_DESTINATION_H
 #define LAMBDAINVOKE_DESTINATION_H

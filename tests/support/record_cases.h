@@ -245,6 +245,36 @@ START_TEST(test_a_record_that_the_full_queue_refuses_waits_with_its_event)
 }
 END_TEST
 
+START_TEST(test_a_full_queue_and_an_outage_leave_the_backlog_in_the_queue)
+{
+    enum { N_JOBS = 200 };
+    li_invoke_options later = LI_INVOKE_OPTIONS_INIT;
+    li_event_counts counts = LI_EVENT_COUNTS_INIT;
+    script other = { 0 };
+
+    begin_outage(LI_E_IO);
+    MUST(li_jobs_register(w.engine, "other", scripted, &other, &why));
+    MUST(li_config_set(w.engine, "limits.deliveries", 5, &why));
+    MUST(li_config_set(w.engine, "limits.queued_events", N_JOBS + 1, &why));
+    later.delay_ms = 2 * HOUR_S * 1000;
+    submit("other", "{}", &later);
+    for (int i = 0; i < N_JOBS; i++)
+        submit("scripted", "{}", NULL);
+    advance_s(&w, HOUR_S);
+    MUST(li_event_count(w.engine, &counts));
+    ck_assert_uint_lt(counts.leased, N_JOBS / 2); /* the limit, and the batches that had begun */
+    ck_assert_uint_eq(counts.leased, (uint64_t)w.script.runs);
+    advance_s(&w, HOUR_S + 1);
+    ck_assert_int_eq(other.runs, 1);
+    ledger.status = LI_OK;
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_received, N_JOBS);
+    ck_assert_int_eq(w.script.runs, N_JOBS);
+    check_lacks(warnings, "discarded");
+    check_conservation(w.engine);
+}
+END_TEST
+
 static inline void add_record_cases(TCase *tcase)
 {
     tcase_add_loop_test(tcase, test_a_record_outlasts_an_outage_and_a_restart, 0, 4);
@@ -254,6 +284,7 @@ static inline void add_record_cases(TCase *tcase)
     tcase_add_test(tcase, test_waiting_records_hold_no_key_no_lease_and_no_limit);
     tcase_add_test(tcase, test_a_record_waits_for_its_destination_to_be_registered);
     tcase_add_test(tcase, test_a_record_that_the_full_queue_refuses_waits_with_its_event);
+    tcase_add_test(tcase, test_a_full_queue_and_an_outage_leave_the_backlog_in_the_queue);
 }
 
 #endif

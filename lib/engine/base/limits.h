@@ -78,7 +78,7 @@
     X(destination_backlog, "limits.destination_backlog", 10000, 1, INT64_MAX,                                                             \
       "maximum unacknowledged records per destination; further deliveries are treated as if it were busy")                                \
     X(deliveries, "limits.deliveries", 100000, 1, INT64_MAX,                                                                            \
-      "maximum number of records being delivered to destinations; more are discarded, or wait in the queue with delivery.queued")         \
+      "maximum number of records being delivered to destinations; more are discarded, or wait in the queue with delivery.queued; if that queue is full too, their function starts no more events") \
     X(destination_bytes, "limits.destination_bytes", 1048576, 1024, INT32_MAX,                                                            \
       "maximum size of an invocation record; larger records omit the payloads")                                                           \
     X(bus_source, "destination.bus_source", 0, 0, 1, "1: records on an event bus have the source aws.lambda, not lambda")                 \

@@ -2,7 +2,9 @@
  * queue, and only then removes it from the queue. attempt.c calls it. A slow target delays only its own event.
  *
  * With delivery.queued, a record that its target cannot take now goes to undelivered.c, and the event ends. Otherwise, or if the
- * queue refuses the record, the event stays leased and the record waits here. */
+ * queue refuses the record, the event stays leased and the record waits here. At limits.deliveries, a lane with such a refused record
+ * starts no more events. Returning the event to the queue instead would run its handler again, because the queue in memory stores no
+ * outcome, and SQLite reads outcomes only when it is opened. */
 #include <stdio.h>
 
 #include "base/backoff.h"
@@ -29,6 +31,7 @@ typedef struct lii_delivery {
     int is_missing;              /* this process does not have the target */
     int is_queueing;             /* the record is to be added to the queue, or is being added */
     int is_held;                 /* engine.lock: the queue has refused the record, which waits for the timer */
+    int was_refused;             /* engine.lock: it is counted in its lane's n_refused */
     li_status refusal;           /* of the last failed attempt */
     struct lii_delivery *next;   /* in lii_deliveries_give_back */
     int taken;                   /* a target or the queue took it */
@@ -86,6 +89,10 @@ static void delivery_free(lii_delivery *d)
     lii_buf_fini(&d->record);
     lii_free(&engine->allocator, d->trace);
     pthread_mutex_lock(&engine->lock);
+    if (d->was_refused) {
+        d->ending.lane->n_refused--;
+        lii_lane_arm_locked(d->ending.lane, lii_now_ns(engine));
+    }
     lii_timer_release_locked(engine, &d->timer);
     lii_free(&engine->allocator, d);     /* first: without deliveries the engine may be freed */
     engine->locked.deliveries--;
@@ -319,7 +326,13 @@ static void give_back(lii_delivery *d)
     delivery_free(d);
 }
 
-/* The queue has refused the record too. It waits in memory for its next attempt, unless that would delay a shutdown. */
+int lii_deliveries_block_lane_locked(const lii_lane *lane)
+{
+    return lane->n_refused > 0 && (int64_t)lane->engine->locked.deliveries >= LII_CONFIG(lane->engine, deliveries);
+}
+
+/* The queue has refused the record too. It waits in memory for its next attempt, unless that would delay a shutdown. Its lane counts it
+ * until the delivery ends. */
 static void hold(lii_delivery *d)
 {
     li_engine *engine = d->engine;
@@ -328,6 +341,9 @@ static void hold(lii_delivery *d)
 
     d->is_queueing = 0;
     pthread_mutex_lock(&engine->lock);
+    if (!d->was_refused)
+        d->ending.lane->n_refused++;
+    d->was_refused = 1;
     is_held = lii_phase(engine) == LII_PHASE_RUNNING;
     d->is_held = is_held;
     if (is_held)

@@ -44,6 +44,7 @@ struct lii_lane {                    /* engine.lock */
         uint64_t n_dropped;          /* and not logged yet */
         int64_t is_scheduled;        /* the timer is set or runs */
     } deleted;
+    uint64_t n_refused;              /* delivery.c: its records that are in memory because the queue has refused them */
     int32_t is_blocked;
     int32_t is_stopped;              /* a shutdown or a suspect has kept it from looking at the queue */
     int32_t is_recovered;        /* its events were there at open; until its function is known they are parked; 2: that was said */
@@ -269,6 +270,8 @@ void lii_record_discarded(li_engine *engine, const li_record *record, const char
 /* Count a put in the destination's backlog, and its result. The first returns 0 if the backlog is full (REL-64). */
 int lii_destination_enter(li_engine *engine, lii_target_entry *entry);
 void lii_destination_leave(lii_target_entry *entry, li_status status);
+/* Whether the lane must start no events, because their records would pile up in memory. It is woken when one of its refused records ends. */
+int lii_deliveries_block_lane_locked(const lii_lane *lane);
 /* Returns the events whose records the queue has refused to it, so that a shutdown does not wait for their retries. */
 void lii_deliveries_give_back(li_engine *engine);
 

@@ -157,7 +157,7 @@ LII_COLD void lii_lanes_wake_locked(li_engine *engine)
     lii_undelivered_wake_all_locked(engine);
 }
 
-/* What can be done with the lane now, and how many events at once. */
+/* Returns LII_LANE_*, and sets *max to the number of events to take. After LII_LANE_WAITS, the end of the obstacle wakes the lane. */
 static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
 {
     li_function *function = lane->function;
@@ -167,7 +167,7 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     if (lii_lane_is_parked_locked(lane, code))
         return LII_LANE_WAITS;
     lane->is_stopped = !may_start_locked(lane, code) || atomic_load_explicit(&lane->engine->is_isolating, memory_order_relaxed);
-    if (lane->is_stopped)
+    if (lane->is_stopped || lii_deliveries_block_lane_locked(lane))
         return LII_LANE_WAITS;
     if (!code)
         return LII_LANE_GONE;
