@@ -15,6 +15,7 @@
  * stays leased. A shutdown then returns that event to the queue, and its handler may run again.
  * At limits.deliveries, a function with such a refused record starts no more events until one of its refused records is sent, stored or discarded.
  * Events that it has already leased still run, so their records can exceed the limit. Other functions keep running.
+ * A trigger's dead letter has no event, so it is discarded with a warning if the queue refuses it. A shutdown waits for its first attempt.
  * In a shared queue, any process that has the destination sends the record. If none has done so after an hour, that counts as a failed attempt. */
 #ifndef LAMBDAINVOKE_DESTINATION_H
 #define LAMBDAINVOKE_DESTINATION_H

@@ -71,6 +71,9 @@ typedef struct letter {
     li_engine *engine;
     lii_target_entry *entry;
     li_trigger *trigger;
+    int is_counted;    /* as a delivery, so that the engine outlives it. Only with delivery.queued */
+    li_status refusal; /* of the destination */
+    lii_timer timer;   /* runs queue_letter */
     lii_buf body;
     lii_buf texts;
     size_t n;
@@ -82,12 +85,17 @@ typedef struct letter {
 
 static void letter_free(letter *l)
 {
+    li_engine *engine = l->engine;
+    int is_counted = l->is_counted;
+
     lii_buf_fini(&l->body);
     lii_buf_fini(&l->texts);
     if (l->entry)
         lii_destination_release(l->engine, l->entry);
     lii_trigger_release(l->trigger);
-    lii_free(lii_engine_allocator(l->engine), l);
+    lii_free(lii_engine_allocator(engine), l);
+    if (is_counted)
+        lii_engine_count_delivery(engine, -1); /* last, because the engine may then be freed */
 }
 
 static void letter_taken(void *user, li_status status)
@@ -169,13 +177,26 @@ static letter *letter_new(li_trigger *t, li_slice arn)
     return l;
 }
 
-/* With delivery.queued, a letter that its queue cannot take now waits in the engine's queue. */
+static void queue_letter(lii_timer *timer)
+{
+    letter *l = timer->user;
+
+    if (lii_undelivered_add(l->engine, &l->record, 1, l->refusal, letter_taken, l) != LI_OK)
+        letter_taken(l, l->refusal);
+}
+
+/* With delivery.queued, a letter that its destination cannot take now waits in the engine's queue. A destination calls this from any
+ * thread, perhaps with its own locks, so a timer adds the letter to the queue. */
 static void letter_answered(void *user, li_status status)
 {
     letter *l = user;
-    int is_retried = status != LI_OK && lii_undelivered_is_on(l->engine) && lii_undelivered_is_retried(l->engine, status, !l->entry, 1);
+    int is_retried = status != LI_OK && l->is_counted && lii_undelivered_is_retried(l->engine, status, !l->entry, 1);
 
-    if (!is_retried || lii_undelivered_add(l->engine, &l->record, 1, status, letter_taken, l) != LI_OK)
+    l->refusal = status;
+    l->timer.run = queue_letter;
+    l->timer.user = l;
+    l->timer.is_once = 1;
+    if (!is_retried || lii_timer_set(l->engine, &l->timer, lii_engine_now_ns(l->engine)) != LI_OK)
         letter_taken(l, status);
 }
 
@@ -189,6 +210,9 @@ static void send(letter *l)
         return;
     }
     finish_record(l);
+    l->is_counted = lii_undelivered_is_on(l->engine);
+    if (l->is_counted)
+        lii_engine_count_delivery(l->engine, 1);
     found = l->entry ? lii_destination_put(l->entry, &l->record, letter_answered, l) : LI_E_NOT_FOUND;
     if (found != LI_OK)
         letter_answered(l, found);

@@ -3,10 +3,13 @@
 #ifndef TESTS_SUPPORT_RECORD_CASES_H
 #define TESTS_SUPPORT_RECORD_CASES_H
 
+#include <lambdainvoke/services.h>
+
 #include "support/jobs.h"
 
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
 #define LEDGER QUEUE "ledger"
+#define NEWS "arn:aws:sns:us-east-1:000000000000:news"
 
 /* The destination of these tests. */
 static struct {
@@ -275,6 +278,70 @@ START_TEST(test_a_full_queue_and_an_outage_leave_the_backlog_in_the_queue)
 }
 END_TEST
 
+/* A destination that responds when the test calls slow.done. */
+static struct {
+    li_destination_done done;
+    void *user;
+} slow;
+
+static inline li_status put_slowly(void *self, const li_record *record, li_destination_done done, void *user,
+                                   li_error *err)
+{
+    (void)self;
+    (void)err;
+    describe_record(record, ledger.first);
+    slow.done = done;
+    slow.user = user;
+    return LI_OK;
+}
+
+static inline void add_slow_destination(const char *target)
+{
+    static const li_destination_ops ops = { .size = sizeof ops, .version = 1, .name = "slow", .put = put_slowly };
+    const li_destination destination = { &ops, NULL };
+
+    MUST(li_destination_add(w.engine, target, LI_Z, &destination, &why));
+}
+
+/* The topic is not allowed to invoke the function, so its trigger sends a dead letter. */
+static inline void cause_a_triggers_dead_letter(void)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    spec.kind = li_z("sns");
+    spec.function = li_z("scripted");
+    spec.options = li_z("{\"topic\":\"" NEWS "\",\"deadLetterArn\":\"" LEDGER "\"}");
+    MUST(li_services_add(w.engine, &why));
+    MUST(li_trigger_add(w.engine, &spec, NULL, &why));
+    MUST(li_config_set(w.engine, "policy.enforce", 1, &why));
+    MUST(li_trigger_occur(w.engine, "sns", LI_Z, "{\"topic\":\"" NEWS "\",\"message\":\"denied\"}", LI_Z, NULL, &why));
+    advance_s(&w, 1);
+}
+
+START_TEST(test_a_triggers_dead_letter_outlasts_an_outage_and_a_restart)
+{
+    begin_outage(LI_E_IO);
+    cause_a_triggers_dead_letter();
+    check_that_the_record_arrives();
+    check_contains(ledger.last, "|ErrorCode String 403");
+}
+END_TEST
+
+START_TEST(test_a_triggers_dead_letter_is_queued_outside_the_callback_and_before_the_engine_is_freed)
+{
+    begin_outage(LI_OK);
+    add_slow_destination(LEDGER);
+    cause_a_triggers_dead_letter();
+    ck_assert_int_eq(li_engine_free(w.engine), LI_E_BUSY);
+    slow.done(slow.user, LI_E_CLOSED);
+    ck_assert_uint_eq(metrics_of(NULL).queued_records, 0);
+    ck_assert_int_eq(li_engine_free(w.engine), LI_E_BUSY);
+    add_ledger();
+    advance_s(&w, MINUTE_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+}
+END_TEST
+
 static inline void add_record_cases(TCase *tcase)
 {
     tcase_add_loop_test(tcase, test_a_record_outlasts_an_outage_and_a_restart, 0, 4);
@@ -285,6 +352,8 @@ static inline void add_record_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_record_waits_for_its_destination_to_be_registered);
     tcase_add_test(tcase, test_a_record_that_the_full_queue_refuses_waits_with_its_event);
     tcase_add_test(tcase, test_a_full_queue_and_an_outage_leave_the_backlog_in_the_queue);
+    tcase_add_test(tcase, test_a_triggers_dead_letter_outlasts_an_outage_and_a_restart);
+    tcase_add_test(tcase, test_a_triggers_dead_letter_is_queued_outside_the_callback_and_before_the_engine_is_freed);
 }
 
 #endif

@@ -73,9 +73,10 @@ typedef struct attempt {
 
 /* ---- rules */
 
+/* An engine that is being freed runs no more timers, and its queue may be closed. */
 int lii_undelivered_is_retried(const li_engine *engine, li_status status, int is_missing, uint32_t n_attempts)
 {
-    if (n_attempts >= LII_CONFIG(engine, delivery_attempts))
+    if (engine->is_freeing || n_attempts >= LII_CONFIG(engine, delivery_attempts))
         return 0;
     return is_missing || lii_undelivered_is_transient(status);
 }
