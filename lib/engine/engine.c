@@ -446,21 +446,25 @@ static void drop_waiting(li_engine *engine)
         drop_lane(engine, (uint32_t)i, NULL, 0);
 }
 
-/* Threads, handlers that run or are pending, leased events. What timed out while pending does not count: nobody waits. */
+/* Whether the engine has steps, threads, deliveries, leased events, or handlers that run or are pending. A pending handler that has timed out
+ * does not count, because nobody waits for it. Nor do held deliveries and their leases, which can be given back. */
 static int is_busy_locked(li_engine *engine)
 {
+    uint64_t n_held = lii_deliveries_held_locked(engine);
     li_queue_stats stats;
     const lii_env *env;
     li_function *function;
     size_t i;
 
+    if (engine->locked.timers.stepping > 0 || atomic_load(&engine->external) > 0 || engine->locked.deliveries > n_held)
+        return 1;
     for (i = 0; i < LII_THREADS; i++)
         if (engine->locked.workers.threads[i].state != LII_THREAD_FREE)
             return 1;
     memset(&stats, 0, sizeof stats);
     stats.size = sizeof stats;
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
-    if (stats.leased > 0)
+    if (stats.leased > n_held)
         return 1;
     for (i = 0; (function = lii_function_next_locked(engine, &i)) != NULL;) {
         const lii_version *version = &function->latest;
@@ -536,13 +540,12 @@ li_status li_engine_free(li_engine *engine)
         return LI_E_FORKED;
     if (lii_inside(engine))
         return LI_E_BUSY;
-    if (!atomic_load(&engine->is_threaded))
-        lii_deliveries_give_back(engine);
     pthread_mutex_lock(&engine->lock);
-    busy = engine->locked.timers.stepping > 0 || atomic_load(&engine->external) > 0 || engine->locked.deliveries > 0 || is_busy_locked(engine);
+    busy = is_busy_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     if (busy)
         return LI_E_BUSY;
+    lii_deliveries_give_back(engine);
     take_apart(engine);
     return LI_OK;
 }

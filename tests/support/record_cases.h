@@ -342,6 +342,26 @@ START_TEST(test_a_triggers_dead_letter_is_queued_outside_the_callback_and_before
 }
 END_TEST
 
+START_TEST(test_a_busy_engine_that_is_not_freed_keeps_its_refused_records)
+{
+    begin_outage(LI_E_IO);
+    add_slow_destination(QUEUE "slow");
+    MUST(li_jobs_register(w.engine, "other", scripted, &w.script, &why));
+    configure(&w, "other", 0, -1, QUEUE "slow", NULL);
+    MUST(li_config_set(w.engine, "limits.queued_events", 2, &why));
+    submit("scripted", "{}", NULL);
+    submit("other", "{}", NULL);
+    advance_s(&w, 1);
+    ck_assert_int_eq(li_engine_free(w.engine), LI_E_BUSY);
+    check_lacks(warnings, "the event stays in the queue");
+    slow.done(slow.user, LI_OK);
+    ledger.status = LI_OK;
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
 static inline void add_record_cases(TCase *tcase)
 {
     tcase_add_loop_test(tcase, test_a_record_outlasts_an_outage_and_a_restart, 0, 4);
@@ -354,6 +374,7 @@ static inline void add_record_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_full_queue_and_an_outage_leave_the_backlog_in_the_queue);
     tcase_add_test(tcase, test_a_triggers_dead_letter_outlasts_an_outage_and_a_restart);
     tcase_add_test(tcase, test_a_triggers_dead_letter_is_queued_outside_the_callback_and_before_the_engine_is_freed);
+    tcase_add_test(tcase, test_a_busy_engine_that_is_not_freed_keeps_its_refused_records);
 }
 
 #endif

@@ -33,7 +33,7 @@ typedef struct lii_delivery {
     int is_held;                 /* engine.lock: the queue has refused the record, which waits for the timer */
     int was_refused;             /* engine.lock: it is counted in its lane's n_refused */
     li_status refusal;           /* of the last failed attempt */
-    struct lii_delivery *next;   /* in lii_deliveries_give_back */
+    struct lii_delivery *next;   /* in list_held_locked */
     int taken;                   /* a target or the queue took it */
     int was_asked;               /* there was a target */
     int is_in_flight;            /* counted in the entry's backlog */
@@ -435,13 +435,13 @@ static void delivery_run(lii_timer *timer)
     delivery_go(d);
 }
 
-void lii_deliveries_give_back(li_engine *engine)
+/* Links the held deliveries through next, and returns the first. */
+static lii_delivery *list_held_locked(li_engine *engine)
 {
     lii_heap_cursor at = { 0, NULL };
     lii_delivery *first = NULL, *d;
     lii_timer *timer;
 
-    pthread_mutex_lock(&engine->lock);
     while (engine->locked.deliveries > 0 && (timer = lii_timers_next_locked(engine, &at)) != NULL) {
         d = timer->run == delivery_run ? timer->user : NULL;
         if (d && d->is_held) {
@@ -449,6 +449,24 @@ void lii_deliveries_give_back(li_engine *engine)
             first = d;
         }
     }
+    return first;
+}
+
+uint64_t lii_deliveries_held_locked(li_engine *engine)
+{
+    uint64_t n = 0;
+
+    for (const lii_delivery *d = list_held_locked(engine); d; d = d->next)
+        n++;
+    return n;
+}
+
+void lii_deliveries_give_back(li_engine *engine)
+{
+    lii_delivery *first, *d;
+
+    pthread_mutex_lock(&engine->lock);
+    first = list_held_locked(engine);
     for (d = first; d; d = d->next)
         lii_timer_release_locked(engine, &d->timer);
     pthread_mutex_unlock(&engine->lock);

@@ -274,6 +274,7 @@ void lii_destination_leave(lii_target_entry *entry, li_status status);
 int lii_deliveries_block_lane_locked(const lii_lane *lane);
 /* Returns the events whose records the queue has refused to it, so that a shutdown does not wait for their retries. */
 void lii_deliveries_give_back(li_engine *engine);
+uint64_t lii_deliveries_held_locked(li_engine *engine); /* the number of those events */
 
 /* ---- undelivered.c: records that wait in the queue. extend.h has the functions that add them */
 
