@@ -149,11 +149,12 @@ lii_target_entry *lii_destination_find(li_engine *engine, const char *target, li
 void lii_destination_release(li_engine *engine, lii_target_entry *entry);
 /* Hand it a record, once: nothing is tried again. LI_OK: done is called, now or later; the record is borrowed until then. */
 li_status lii_destination_put(const lii_target_entry *entry, const li_record *record, li_destination_done done, void *user);
+/* Whether a put that has failed with this status may succeed later. Unlike li_status_is_retryable, this includes I/O errors and timeouts. */
+int lii_destination_error_is_transient(li_status status);
 
 /* With the setting delivery.queued, a record that its destination cannot take now waits in the engine's queue (event/undelivered.c).
  * n_attempts counts the attempts that have failed, and is at least 1. is_missing means that lii_destination_find has failed. */
 int lii_undelivered_is_on(const li_engine *engine);
-int lii_undelivered_is_transient(li_status status);
 int lii_undelivered_is_retried(const li_engine *engine, li_status status, int is_missing, uint32_t n_attempts);
 uint64_t lii_undelivered_wait_ms(const li_engine *engine, uint32_t n_attempts);
 /* Like lii_destination_put, but done reports whether the queue has stored the record. refusal is the destination's last status. */

@@ -75,7 +75,8 @@ static void answered(void *user, li_status status)
     is_last = --delivery->n_left == 0;
     if (batch) {
         batch->failure_records[a->i].is_sent = status == LI_OK;
-        if (status != LI_OK && !lii_undelivered_is_transient(batch->status)) /* a reason to retry takes precedence */
+        if (status != LI_OK &&
+            !lii_destination_error_is_transient(batch->status)) /* a reason to retry takes precedence */
             batch->status = status;
         if (status != LI_OK && a == delivery->answers && delivery->error[0])
             show_error(batch->poller->mapping, delivery->error);

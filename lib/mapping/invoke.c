@@ -471,7 +471,7 @@ static int explore_duplicate(lii_polled_batch *b)
 static int retry_failure_records(lii_polled_batch *b, uint64_t now_ms)
 {
     li_engine *engine = b->poller->engine;
-    int is_transient = !b->target || lii_undelivered_is_transient(b->status);
+    int is_transient = !b->target || lii_destination_error_is_transient(b->status);
     uint64_t wait_ms = 0;
 
     if (b->refusal != LI_OK) {

@@ -214,6 +214,19 @@ static int faulted(lii_delivery *d, li_status *status, int *replied)
     return set == LI_OK;
 }
 
+int lii_destination_error_is_transient(li_status status)
+{
+    switch (status) {
+    case LI_E_IO:
+    case LI_E_TIMEOUT:
+    case LI_E_UNKNOWN:
+    case LI_E_CLOSED:
+        return 1;
+    default:
+        return li_status_is_retryable(status);
+    }
+}
+
 int lii_destination_enter(li_engine *engine, lii_target_entry *entry)
 {
     if (atomic_fetch_add(&entry->in_flight, 1) < (uint64_t)LII_CONFIG(engine, destination_backlog))

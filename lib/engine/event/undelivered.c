@@ -78,20 +78,7 @@ int lii_undelivered_is_retried(const li_engine *engine, li_status status, int is
 {
     if (engine->is_freeing || n_attempts >= LII_CONFIG(engine, delivery_attempts))
         return 0;
-    return is_missing || lii_undelivered_is_transient(status);
-}
-
-int lii_undelivered_is_transient(li_status status)
-{
-    switch (status) {
-    case LI_E_IO:
-    case LI_E_TIMEOUT:
-    case LI_E_UNKNOWN:
-    case LI_E_CLOSED:
-        return 1;
-    default:
-        return li_status_is_retryable(status);
-    }
+    return is_missing || lii_destination_error_is_transient(status);
 }
 
 int lii_undelivered_is_on(const li_engine *engine)
