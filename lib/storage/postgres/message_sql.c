@@ -19,6 +19,7 @@
                          "WHERE ctid = ANY(ARRAY(SELECT ctid FROM p)) FOR UPDATE SKIP LOCKED), " how "), grp, key " \
                          "FROM (SELECT grp, key FROM p ORDER BY grp DESC, key DESC LIMIT 1) AS last"
 
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): each statement has a designator */
 const char *const lii_pg_message_sql[LII_PG_N_SQL] = {
     /* Without this, the planner may read a whole queue by its primary key, and sort it to find the first message. */
     [LII_PG_NO_SORT] = "SELECT set_config('enable_sort', 'off', true)",
@@ -107,3 +108,4 @@ const char *const lii_pg_message_sql[LII_PG_N_SQL] = {
                           "w AS (INSERT INTO @.setting (tab, key, value) SELECT 'checkpoint', key, value FROM r, unnest($3::bytea[], $4::bytea[]) "
                           "AS c (key, value) ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value) SELECT 1 FROM r",
 };
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
