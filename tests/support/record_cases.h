@@ -239,6 +239,7 @@ START_TEST(test_a_record_that_the_full_queue_refuses_waits_with_its_event)
     MUST(li_config_set(w.engine, "limits.queued_events", 1, &why));
     submit("scripted", "{}", NULL);
     advance_s(&w, 3 * DAY_S);
+    check_contains(warnings, "cannot send a record to " LEDGER ", and the queue has refused it too");
     restart_job_queue();
     ledger.status = LI_OK;
     advance_s(&w, DAY_S);

@@ -345,18 +345,25 @@ int lii_deliveries_block_lane_locked(const lii_lane *lane)
 }
 
 /* The queue has refused the record too. It waits in memory for its next attempt, unless that would delay a shutdown. Its lane counts it
- * until the delivery ends. */
+ * until the delivery ends, and only the first of a lane's records is logged. */
 static void hold(lii_delivery *d)
 {
     li_engine *engine = d->engine;
     uint64_t wait_ns = lii_undelivered_wait_ms(engine, (uint32_t)d->tries) * LI_MS_NS;
-    int is_held;
+    int is_first, is_held;
 
     d->is_queueing = 0;
     pthread_mutex_lock(&engine->lock);
+    is_first = d->ending.lane->n_refused == 0;
     if (!d->was_refused)
         d->ending.lane->n_refused++;
     d->was_refused = 1;
+    pthread_mutex_unlock(&engine->lock);
+    if (is_first)
+        lii_log(engine->logger, LI_LOG_WARN,
+                "%s: cannot send a record to %s, and the queue has refused it too, so its event stays leased until a retry: %s",
+                d->ending.lane->name, d->targets[d->stage], lii_record_error_or(&d->sent, li_strerror(d->refusal)));
+    pthread_mutex_lock(&engine->lock);
     is_held = lii_phase(engine) == LII_PHASE_RUNNING;
     d->is_held = is_held;
     if (is_held)
