@@ -208,6 +208,8 @@ static const char mark_writer[] =
     "        WHERE revision > applied AND writer <> own_writer AND (c.tab, c.key) IN (SELECT * FROM unnest(tabs, keys)));\n"
     "END $$;\n";
 
+#define CREATE_SCHEMA "CREATE SCHEMA IF NOT EXISTS @;\n"
+
 /* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a
  * default, nothing is taken away, and a later version locks one table alone, or it could wait for a host that waits for
  * it. An administrator may run all of it again.
@@ -221,9 +223,7 @@ static const struct {
     int version;
     const char *sql;
 } tables[] = {
-    { 1,
-      /* CREATE SCHEMA IF NOT EXISTS would need a privilege on the database even if the schema exists. */
-      "DO $$ BEGIN IF to_regnamespace('@') IS NULL THEN CREATE SCHEMA @; END IF; END $$;\n"
+    { 1, CREATE_SCHEMA
       "CREATE TABLE IF NOT EXISTS @.meta (application text PRIMARY KEY, version integer NOT NULL, changed bigint NOT NULL DEFAULT 0);\n"
       "INSERT INTO @.meta VALUES ('lambdainvoke', 1) ON CONFLICT DO NOTHING;\n"
       "CREATE TABLE IF NOT EXISTS @.host (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL, place text NOT NULL,\n"
@@ -405,6 +405,16 @@ static li_status end_transaction(lii_pg *q, li_status status, li_error *err)
     return status;
 }
 
+/* CREATE_SCHEMA needs a privilege on the database even if the schema exists, so only an administrator's SQL has it. */
+static li_status create_first_tables(lii_pg *q, li_error *err)
+{
+    li_status status = run(q, "DO $$ BEGIN IF to_regnamespace('@') IS NULL THEN CREATE SCHEMA @; END IF; END $$", err);
+
+    if (status != LI_OK)
+        return status;
+    return run(q, tables[0].sql + strlen(CREATE_SCHEMA), err);
+}
+
 /* Runs the SQL of one version, unless another host has done so. The caller has begun a transaction. */
 static li_status add_version(lii_pg *q, int wanted, li_error *err)
 {
@@ -416,7 +426,7 @@ static li_status add_version(lii_pg *q, int wanted, li_error *err)
     status = run(q, SHORT_LOCK_TIMEOUT, err);
     for (size_t i = 0; i < TABLES && status == LI_OK; i++)
         if (tables[i].version == wanted)
-            status = run(q, tables[i].sql, err);
+            status = i == 0 ? create_first_tables(q, err) : run(q, tables[i].sql, err);
     return status;
 }
 
