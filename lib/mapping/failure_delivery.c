@@ -22,7 +22,7 @@ struct lii_delivery_state {
     lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
     char function[sizeof((li_mapping *)0)->info.function];
-    char name[sizeof((li_mapping *)0)->name];
+    char name[sizeof((li_mapping *)0)->info.function];
     char uuid[LI_ID_TEXT_SIZE];
     char error[LII_PROBLEM - 16]; /* li_record.error of the first record */
     awaited answers[];
@@ -49,7 +49,7 @@ static lii_delivery_state *delivery_new(lii_polled_batch *batch, size_t n)
     lii_buf_init(&delivery->text, p->allocator);
     snprintf(delivery->target, sizeof delivery->target, "%s", p->mapping->options.on_failure);
     snprintf(delivery->function, sizeof delivery->function, "%s", p->mapping->info.function);
-    memcpy(delivery->name, p->mapping->name, sizeof delivery->name);
+    snprintf(delivery->name, sizeof delivery->name, "%s", p->mapping->name);
     memcpy(delivery->uuid, p->mapping->info.uuid, sizeof delivery->uuid);
     return delivery;
 }

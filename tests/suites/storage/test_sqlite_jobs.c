@@ -48,6 +48,7 @@ START_TEST(test_the_failure_record_of_a_mapping_waits_without_blocking_its_shard
     MUST(li_local_stream_put(stream, "k", LI_Z, "2", 1, NULL));
     advance_s(&w, 2);
     ck_assert_int_eq(w.script.runs, 2);
+    check_contains(ledger.first, "|" LEDGER "|scripted|");
     check_that_the_record_arrives();
 }
 END_TEST
