@@ -214,7 +214,7 @@ typedef struct fate {
     uint64_t has_letter, n_letters;
 } fate;
 
-enum { FELL = 1, MOVED = 2, WORKED = 4 };   /* WORKED: the handler succeeded, or the destination took the record */
+enum { FELL = 1, MOVED = 2, WORKED = 4 };   /* WORKED: the handler succeeded, or the destination or the dead-letter queue took the record */
 
 typedef struct book {
     fate *slots;
@@ -262,6 +262,7 @@ static void take(book *b, const note *n)
         f->n_terminal++;
     } else if (n->kind == NOTE_LETTER) {
         f->n_letters++;
+        f->flags |= WORKED;
     } else if (n->kind == NOTE_END || n->kind == NOTE_DELIVERY) {
         f->flags |= WORKED;
     }
