@@ -176,6 +176,32 @@ START_TEST(test_a_record_has_25_attempts_over_restarts_and_is_discarded_with_a_w
 }
 END_TEST
 
+static inline void count_delivery_line(void *n, const li_journal_line *line)
+{
+    if (line->step != LI_STEP_DELIVERING && line->step != LI_STEP_DELIVERY_FAILED)
+        return;
+    ck_assert_str_eq(line->function, "scripted");
+    ++*(int *)n;
+}
+
+/* The payload is large, so that the queue frees the record's memory and does not keep it for reuse. */
+START_TEST(test_the_journal_names_the_function_after_the_record_is_gone)
+{
+    static char payload[200000];
+    int n_lines = 0;
+
+    begin_outage(LI_E_IO);
+    MUST(li_config_set(w.engine, "journal.steps", 1, &why));
+    MUST(li_config_set(w.engine, "delivery.attempts", 2, &why));
+    memset(payload, '1', sizeof payload - 1);
+    payload[0] = payload[sizeof payload - 2] = '"';
+    submit("scripted", payload, NULL);
+    advance_s(&w, HOUR_S);
+    li_journal_each(w.engine, 0, count_delivery_line, &n_lines);
+    ck_assert_int_eq(n_lines, 3);
+}
+END_TEST
+
 START_TEST(test_the_users_delivery_settings_and_a_final_error_end_the_retries)
 {
     begin_outage(LI_E_BUSY);
@@ -372,6 +398,7 @@ static inline void add_record_cases(TCase *tcase)
     tcase_add_test(tcase, test_waiting_records_hold_no_key_no_lease_and_no_limit);
     tcase_add_test(tcase, test_a_record_waits_for_its_destination_to_be_registered);
     tcase_add_test(tcase, test_a_record_that_the_full_queue_refuses_waits_with_its_event);
+    tcase_add_test(tcase, test_the_journal_names_the_function_after_the_record_is_gone);
     tcase_add_test(tcase, test_a_full_queue_and_an_outage_leave_the_backlog_in_the_queue);
     tcase_add_test(tcase, test_a_triggers_dead_letter_outlasts_an_outage_and_a_restart);
     tcase_add_test(tcase, test_a_triggers_dead_letter_is_queued_outside_the_callback_and_before_the_engine_is_freed);

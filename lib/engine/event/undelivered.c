@@ -444,6 +444,18 @@ static void remove_record(li_engine *engine, const li_lease *lease)
     lii_queue_changed(engine);
 }
 
+/* The journal keeps only a pointer to the name, and the record's copy ends with its lease. A function's own name lives as
+ * long as the engine. */
+static const char *journal_name(li_engine *engine, const li_record *record)
+{
+    const li_function *function;
+
+    pthread_mutex_lock(&engine->lock);
+    function = lii_function_lookup_locked(engine, record->function_name.ptr, record->function_name.len);
+    pthread_mutex_unlock(&engine->lock);
+    return function ? function->name : "";
+}
+
 static void attempt_free(attempt *a)
 {
     li_engine *engine = a->lane->engine;
@@ -471,7 +483,7 @@ static void settle(attempt *a, li_status status, int is_missing)
         warn_of_outage(a->lane, &a->record, status);
         put_back(a->lane, &a->lease, n_attempts, due_ms);
     } else {
-        lii_record_discarded(engine, &a->record, a->record.function_name.ptr, 0, n_attempts, li_strerror(status));
+        lii_record_discarded(engine, &a->record, journal_name(engine, &a->record), 0, n_attempts, li_strerror(status));
         remove_record(engine, &a->lease);
     }
     attempt_free(a);
@@ -548,7 +560,7 @@ static void send_record(lii_timer *timer)
         attempt_free(a);
         return;
     }
-    lii_journal(engine, LI_STEP_DELIVERING, &record->id, record->function_name.ptr, 0, what);
+    lii_journal(engine, LI_STEP_DELIVERING, &record->id, journal_name(engine, record), 0, what);
     lii_history_step(engine, LI_STEP_DELIVERING, &record->id, record->function_name.ptr, what, record->target.ptr);
     atomic_fetch_add(&entry->refs, 1); /* another worker may end the attempt before put returns */
     status = lii_destination_put(entry, record, responded, a);
@@ -665,7 +677,7 @@ static void discard_lane(const record_lane *lane)
     while (engine->queue_ops.take(engine->queue, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK &&
            n == 1) {
         read_record(&lease, &record, attributes);
-        lii_record_discarded(engine, &record, record.function_name.ptr, 0, lease.header->system_failures,
+        lii_record_discarded(engine, &record, journal_name(engine, &record), 0, lease.header->system_failures,
                              "the engine was freed, and its queue is in memory");
         engine->queue_ops.ack(engine->queue, &lease.token, 1);
     }
