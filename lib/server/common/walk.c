@@ -1,7 +1,7 @@
 /* walk.c - goes through folders of a project, among which the server's own storage often lies.
  *
- * No walk may open the SQLite file, because closing any descriptor of a file releases all POSIX locks that the process
- * has on it. So a walk never shows that file or the data directory. */
+ * That storage must not be deployed or downloaded as code, so a walk never shows the SQLite file or the data
+ * directory. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>

@@ -88,11 +88,11 @@ def test_a_download_has_no_private_files() -> None:
 
 def has_lock(p: Project, file: str) -> bool:
     with open("/proc/locks") as locks:
-        return any("POSIX" in line and f":{os.stat(p.path(file)).st_ino} " in line for line in locks)
+        return any("OFDLCK" in line and f":{os.stat(p.path(file)).st_ino} " in line for line in locks)
 
 
 def test_the_servers_own_files_are_never_opened(database: str, *options: str) -> None:
-    """Closing a descriptor of the SQLite file would release the server's locks on it."""
+    """The SQLite file is not packed as code, and the server keeps its locks on it."""
     layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "src"}}
     files = {"template.yaml": template(F=function("src", Layers=[{"Ref": "L"}]), L=layer), "src/app.py": PYTHON, "src/variables.json": "{}"}
     p = project(files, "--env-vars", "src/variables.json", "--no-mounts", *options)
