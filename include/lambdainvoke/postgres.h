@@ -11,6 +11,10 @@
  * allocator, the logger and the journal's listener, but run no handler. On a virtual clock there are no threads, and
  * the engine sends heartbeats when it is stepped. An idle engine that only sends does not poll the database.
  *
+ * A virtual clock is compared with the database's clock once, when the engine is created. A difference between a second
+ * and a day counts as an error of the host's clock, and shifts the times of stored events. A simulation that restarts
+ * its engine should therefore stay more than a day away from the real date.
+ *
  * Due events are found through an index, so events that are due later do not slow them down. Three things take time in
  * proportion to all waiting events. li_engine_new reads the header of each. An engine on a real clock counts them
  * for at most 2 % of the time, on a separate connection if there are more than 10,000. It vacuums the table after every

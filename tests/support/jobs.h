@@ -27,13 +27,17 @@ static inline void open_engine(void)
     add_function(w.engine, "scripted", scripted, &w.script);
 }
 
+/* The clock starts in 2000, so that no test restarts within a day of today. PostgreSQL's queue would take such a
+ * difference for an error of the host's clock, and shift all times by it. */
 static inline void set_up_jobs(void)
 {
     const li_error fresh = LI_ERROR_INIT;
+    li_clock_virtual_options long_ago = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
 
     why = fresh;
     memset(&w, 0, sizeof w);
-    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &w.clock), LI_OK);
+    long_ago.wall_ms = UINT64_C(946684800000);
+    ck_assert_int_eq(li_clock_virtual_new(NULL, &long_ago, &w.clock), LI_OK);
     open_engine();
     w.script.base_ms = li_engine_now_ms(w.engine);
 }
