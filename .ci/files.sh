@@ -2,7 +2,7 @@
 # files.sh [COMMIT] - list the source files that the formatters and linters check; with COMMIT, only those that have changed since.
 #
 # These are the files that were written after release 0.1, whether they are committed or not. A file that was only moved does not
-# count (new_files.py), and neither do the sources of frozen releases. Status 77 means that the clone's history is too short to tell.
+# count (new_files.py). Status 77 means that the clone's history is too short to tell.
 set -eu
 cd "$(dirname "$0")/.."
 release=f471a694e3d45164b3d184edbf7d8eb4e3af6b37
@@ -22,6 +22,6 @@ git diff --name-only "${1:-$release}" -- >"$tmp/changed"
 
 sort -u "$tmp/committed" "$tmp/added" | grep -xF -f "$tmp/changed" | cat - "$tmp/untracked" | while read -r file; do
     case " $suffixes " in *" .${file##*.} "*) ;; *) continue ;; esac
-    case $file in tests/compat/0.1/* | tests/compat/*/source/* | tests/compat/*/layout.c) continue ;; esac
+    case $file in tests/compat/0.1/* | tests/compat/*/layout.c) continue ;; esac
     [ ! -f "$file" ] || echo "$file"
 done

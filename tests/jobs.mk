@@ -16,10 +16,12 @@ endif
 script_of = tests/$(if $(filter integration/%,$(1)),$(filter %/$(notdir $(1)),$(INTEGRATION_SCRIPTS)),$(1)).sh
 SCRIPT_JOBS := $(call scripts,house) $(call scripts,compat) $(INTEGRATION_JOBS) $(call scripts,packages)
 # The frozen pages of a release run as guide/RELEASE/NAME.
-FROZEN_PAGES := $(sort $(wildcard tests/compat/*/source/README.md tests/compat/*/source/man/guide/*.md))
-job_of_page = guide/$(if $(filter tests/compat/%,$(1)),$(word 3,$(subst /, ,$(1)))/)$(basename $(notdir $(1)))
-PAGES := README.md $(sort $(wildcard man/guide/*.md)) $(FROZEN_PAGES)
-GUIDE_JOBS := $(foreach page,$(PAGES),$(call job_of_page,$(page)))
+RELEASES := $(patsubst tests/compat/%/source.tar.gz,%,$(sort $(wildcard tests/compat/*/source.tar.gz)))
+frozen_pages = $(filter ./README.md ./man/guide/%.md,$(shell tar -tzf tests/compat/$(1)/source.tar.gz))
+page_jobs = $(addprefix guide/$(1),$(basename $(notdir $(2))))
+PAGES := README.md $(sort $(wildcard man/guide/*.md))
+FROZEN_GUIDE_JOBS := $(foreach release,$(RELEASES),$(call page_jobs,$(release)/,$(call frozen_pages,$(release))))
+GUIDE_JOBS := $(call page_jobs,,$(PAGES)) $(FROZEN_GUIDE_JOBS)
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
 # A job is in exactly one of five groups. Jobs that start a server, or that mostly wait for the disk, are named here.
@@ -58,11 +60,11 @@ job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.l
 
 # Guides run with an installed copy. Those that import the Python or Node package get that too.
 GUIDES := $(O)/guides
-page_of = $(foreach page,$(PAGES),$(if $(filter guide/$(1),$(call job_of_page,$(page))),$(page)))
-pages_with = $(foreach page,$(shell grep -lE $(1) $(PAGES)),job/$(call job_of_page,$(page)))
+page_of = $(if $(filter README,$(1)),,man/guide/)$(1).md
+pages_with = $(addprefix job/,$(call page_jobs,,$(shell grep -lE $(1) $(PAGES))) $(FROZEN_GUIDE_JOBS))
 job/packages/go: $(if $(SAN),,guide-prefix)
 $(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
-	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$*)
+	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$(*F)) $(filter-out .,$(*D))
 $(call pages_with,'lambda_engine') job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
 $(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(CAN_BUILD_NODE),node))
 

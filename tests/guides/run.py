@@ -1,4 +1,5 @@
-"""run.py PAGE - does what a Markdown page says, as its reader would, and compares the output. tests/README.md describes the notation.
+"""run.py PAGE [RELEASE] - does what a Markdown page says, as its reader would, and compares the output. tests/README.md describes the
+notation. With RELEASE, the page comes from that release's archive in tests/compat, and is run with today's product.
 
 The page runs in an empty folder, with an installed copy of the project on its paths. It has a network namespace of its own, so it can
 use the ports that readers use, and it reaches nothing but loopback.
@@ -11,6 +12,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 from pathlib import Path
 
@@ -20,11 +22,20 @@ from harness import WaitError, wait_until
 BUILD = Path(os.environ["BUILD"]).resolve()
 VENV = Path(os.environ["VENV"]).resolve()
 PREFIX = BUILD / "guides/prefix"
+PAGE = sys.argv[1]
+RELEASE = sys.argv[2] if len(sys.argv) > 2 else None
 
 
 def skip(reason):
     print(reason)
     sys.exit(77)
+
+
+def read_page():
+    if not RELEASE:
+        return Path(PAGE).read_text()
+    with tarfile.open(Path(__file__).parent.parent / "compat" / RELEASE / "source.tar.gz") as archive:
+        return archive.extractfile(f"./{PAGE}").read().decode()
 
 
 def environment(home):
@@ -36,7 +47,7 @@ def environment(home):
         "SAM_CLI_TELEMETRY": "0", "CHECKPOINT_DISABLE": "1", "PYTHONDONTWRITEBYTECODE": "1",
         "PKG_CONFIG_PATH": str(PREFIX / "lib/pkgconfig"), "LD_LIBRARY_PATH": str(PREFIX / "lib"), "MANPATH": f"{PREFIX}/share/man:",
         "PYTHONPATH": str(BUILD / "guides/python"), "NODE_PATH": str(VENV / "node/node_modules"),
-        "PAGE": re.sub(r"/tests/compat/[0-9.]+/source/", "/", os.path.abspath(sys.argv[1])),  # a frozen page uses today's checkout
+        "PAGE": os.path.abspath(PAGE),  # a frozen page uses today's checkout
         # Compilers keep their toolchains and caches in the real home folder.
         **{name: os.environ.get(name, str(Path.home() / folder))
            for name, folder in (("RUSTUP_HOME", ".rustup"), ("GOPATH", "go"), ("GOCACHE", ".cache/go-build"))},
@@ -47,7 +58,7 @@ def environment(home):
 
 def pattern(lines):
     """In expected output, ... stands for any text, and a line of only ... for any number of lines."""
-    if "/tests/compat/" in os.path.abspath(sys.argv[1]):  # a later release may have more faults than a frozen page has counted
+    if RELEASE:  # a later release may have more faults than a frozen page has counted
         lines = [re.sub(r"\d+(?= scenarios ran)|(?<=scenario \d of )\d+", "...", line) for line in lines]
     parts = [r"(?:.*\n)*?" if line.strip() == "..." else ".*".join(map(re.escape, line.rstrip().split("..."))) + r"[ \t\r]*\n" for line in lines]
     return "".join(parts)
@@ -163,7 +174,7 @@ def main():
             sys.exit(subprocess.run([*unshare, *inside], env={**os.environ, "GUIDE_IS_ISOLATED": top}, check=False).returncode)
     top = Path(os.environ["GUIDE_IS_ISOLATED"])
     top.chmod(0o755)
-    n_commands = follow(Path(sys.argv[1]).read_text(), Terminal(top))
+    n_commands = follow(read_page(), Terminal(top))
     if n_commands == 0:
         sys.exit("the page has no command to run")
     print(f"{n_commands} commands")

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 documents = [Path(folder, name) for top in ("bench", "examples", "lib", "man", "tests") for folder, _, names in os.walk(top)
-             for name in names if name.endswith(".md") and not re.search(r"tests/compat/0|node_modules", folder)]
+             for name in names if name.endswith(".md") and "node_modules" not in folder]
 documents += sorted(Path().glob("*.md"))
 pages = sorted(Path("man").glob("*.[1-8]"))
 functions = set(re.findall(r"^\.Nm (li_\w+)", "".join(page.read_text() for page in pages), re.M))

@@ -26,8 +26,8 @@ newest=$(symbols . | cut -d ' ' -f 2 | sort -V | tail -n 1)
 heading=$(sed -n 's/^## \([^ ]*\).*/\1/p' CHANGELOG.md | head -n 1)
 [ "$heading" = "$text" ] || fail "li_version() is $text, but the first heading of CHANGELOG.md is $heading"
 
-for source in tests/compat/*/source; do
-    release=$(basename "${source%/source}")
+for archive in tests/compat/*/source.tar.gz; do
+    release=$(basename "$(dirname "$archive")")
     sh tests/compat/tools/source.sh "$release" "$tmp/$release"
     symbols "$tmp/$release" >"$tmp/released"
     added=$(symbols . | awk -v release="$release" '$2 == release' | comm -23 - "$tmp/released")

@@ -129,8 +129,9 @@ run_tests()
 today=$(run_tests examples/node) || fail "$today"
 released=
 for release in 0.2 0.3; do
+    sh tests/compat/tools/source.sh $release "$tmp/$release" || exit 1
     # A test of 0.2 allows RSS to grow by 8 MB. Without a leak, V8's young generation and its threads can take more.
-    said=$(run_tests tests/compat/$release/source/examples/node '--single-threaded --max-semi-space-size=1') || fail "release $release: $said"
+    said=$(run_tests "$tmp/$release/examples/node" '--single-threaded --max-semi-space-size=1') || fail "release $release: $said"
     released="$released of release $release: $said;"
 done
 installed=$(ls -d "$tmp"/project.*/node_modules | head -n 1)

@@ -41,10 +41,11 @@ PYTHONPATH=$tmp/site:$VENV/aioboto3 quiet "$python" -m pytest -q -p no:cacheprov
 PYTHONPATH=$tmp/site:$VENV/http-clients quiet "$python" -m pytest -q -p no:cacheprovider tests/packages/test_http_clients.py
 PYTHONPATH=$tmp/site:$VENV/libraries quiet "$python" -m pytest -q -p no:cacheprovider -n 2 tests/packages/test_processes.py \
     tests/packages/test_databases.py
-run_tests tests/compat/0.2/source/examples/python
-said="$said; of release 0.2: $(tail -n 1 "$tmp/tests")"
-run_tests tests/compat/0.3/source/examples/python
-said="$said; of release 0.3: $(tail -n 1 "$tmp/tests")"
+for release in 0.2 0.3; do
+    sh tests/compat/tools/source.sh $release "$tmp/$release" || exit 1
+    run_tests "$tmp/$release/examples/python"
+    said="$said; of release $release: $(tail -n 1 "$tmp/tests")"
+done
 like_aws=$("$python" tests/packages/like_aws/check.py python "$tmp/site" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
 said="$said; $like_aws"
 

@@ -8,6 +8,9 @@ python=${PYTHON:-python3}
     { echo 'pytest, moto, awslambdaric or the durable execution SDK is missing: make all-deps'; exit 77; }
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$BUILD/guides/python"
 PATH=$BUILD:$(dirname "$(command -v "$python")"):$PATH
-for checkout in tests/compat/0.3/source .; do
-    (cd $checkout/examples/python/shop && "$python" -m pytest -q -rs -p no:cacheprovider tests) || exit 1
+tmp=$(mktemp -d) || exit 1
+trap 'rm -rf "$tmp"' EXIT
+sh tests/compat/tools/source.sh 0.3 "$tmp" || exit 1
+for checkout in "$tmp" .; do
+    (cd "$checkout"/examples/python/shop && "$python" -m pytest -q -rs -p no:cacheprovider tests) || exit 1
 done

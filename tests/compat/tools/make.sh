@@ -19,23 +19,24 @@ if [ $# -lt 3 ]; then
     make -C "$built" -j2 all
 fi
 
-rm -rf "$to/source" "$to/printed"
-mkdir "$to/source" "$to/printed"
+rm -rf "$to/source.tar.gz" "$to/printed"
+mkdir "$tmp/source" "$to/printed"
 sh tests/compat/tools/source.sh "$2" "$tmp/earlier"
 # Of the packages, only the guides are frozen. Their own tests also cover behaviour that differs from AWS, which a later release may correct.
 # Each frozen guide is run, so name only those that show calls which are new in the release.
 guides='exploring exploring-node ffi job-queue outbox permissions testing-go'
 # shellcheck disable=SC2046,SC2086  # these are several words
-git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples $(printf 'man/guide/%s.md ' $guides) | tar -x -C "$to/source"
+git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples $(printf 'man/guide/%s.md ' $guides) | tar -x -C "$tmp/source"
 for example in "$built"/build/examples/*; do
     [ -f "$example" ] && [ "$example" = "${example%.so}" ] || continue
     [ "${example##*/}" != host ] || continue # it serves until it is stopped
     ! diff -r "$built/examples/${example##*/}" "$tmp/earlier/examples/${example##*/}" >/dev/null 2>&1 || continue
-    git archive "$commit" "examples/${example##*/}" | tar -x -C "$to/source"
+    git archive "$commit" "examples/${example##*/}" | tar -x -C "$tmp/source"
     "$example" >"$to/printed/${example##*/}.out"
 done
 
-(cd "$to/source" && find . -type f -exec cmp -s {} "$tmp/earlier/{}" ';' -delete && find . -type d -empty -delete)
+(cd "$tmp/source" && find . -type f -exec cmp -s {} "$tmp/earlier/{}" ';' -delete && find . -type d -empty -delete)
+tar -C "$tmp/source" --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime=@0 -cf - . | gzip -9n >"$to/source.tar.gz"
 
 headers=$built/include
 rm -f "$to/layout.rows"

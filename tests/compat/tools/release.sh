@@ -107,8 +107,8 @@ program() # rebuilt or linked, name, cat or sort, the file with the right output
 # The manual's programs and the examples print what they printed.
 programs() # rebuilt or linked
 {
-    for file in "$source"/man/examples/*.c; do
-        [ -e "$frozen/source/${file#"$source"/}" ] || continue # an earlier release checks it
+    for name in $(tar -tzf "$frozen/source.tar.gz" | grep '^\./man/examples/[^/]*\.c$'); do # an earlier release checks the others
+        file=$source/${name#./}
         program "$1" "$(basename "$file" .c)" cat "${file%.c}.out" "$file"
     done
     for file in "$frozen"/printed/*.out; do

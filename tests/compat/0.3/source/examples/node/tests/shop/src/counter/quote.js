@@ -1,3 +1,0 @@
-const { price } = require('./tariff.js')
-
-exports.handler = async () => price()

@@ -1,1 +1,0 @@
-exports.price = () => 1

@@ -1,3 +1,0 @@
-import { price } from './tariff.mjs'
-
-export const handler = async () => price()

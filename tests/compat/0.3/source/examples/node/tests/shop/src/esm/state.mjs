@@ -1,4 +1,0 @@
-let n = 0
-
-export const count = () => ++n
-export const table = process.env.TABLE

@@ -1,4 +1,0 @@
-export function price (n: number): number {
-  if (n < 0) throw new RangeError('negative')
-  return n * 2
-}
