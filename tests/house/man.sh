@@ -55,4 +55,9 @@ PYTHONDONTWRITEBYTECODE=1 "${PYTHON:-python3}" man/pages.py "$tmp" || exit 1
 for page in "$tmp"/*; do
     diff "man/${page##*/}" "$page" >"$tmp/diff" || { echo "man/${page##*/} is not what the headers say: make man"; head -20 "$tmp/diff"; exit 1; }
 done
+if [ -e .git ]; then
+    marked=$(git check-attr linguist-generated man/*.[1-8] | sed -n 's|^man/\(.*\): linguist-generated: set$|\1|p')
+    wrong=$({ echo "$marked"; ls "$tmp"; } | grep -vx diff | sort | uniq -u)
+    [ -z "$wrong" ] || { echo ".gitattributes must mark exactly the generated pages, but is wrong about: $wrong"; exit 1; }
+fi
 echo "$(ls man/*.[1-8] | wc -l) pages"
