@@ -35,7 +35,7 @@ static inline Suite *worlds_suite(const char *name)
     int i;
 
     if (lacks)
-        fprintf(stderr, "left out: suite %s against the host over HTTP (%s)\n", name, lacks);
+        printf("skipped: %s: the tests against the server: %s\n", name, lacks);
     for (i = 0; i < (lacks ? 2 : 3); i++) {
         cases[i] = tcase_create(names[i]);
         tcase_add_checked_fixture(cases[i], opens[i], stage_close);

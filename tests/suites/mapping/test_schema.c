@@ -368,7 +368,9 @@ Suite *suite_schema(void)
     tcase_add_test(t, test_esm_172_esm_246_a_record_whose_schema_never_arrives_is_given_up_when_it_is_too_old);
     tcase_add_test(t, test_esm_246_a_mapping_waits_until_somebody_decodes_and_says_so);
     suite_add_tcase(s, t);
-#ifndef __SANITIZE_THREAD__ /* it ends at threads as librdkafka starts them */
+#ifdef __SANITIZE_THREAD__
+    printf("skipped: schema: ThreadSanitizer ends at threads as librdkafka starts them\n");
+#else
     t = tcase_create("cluster");
     tcase_add_test(t, test_esm_246_records_of_a_cluster_are_decoded_and_none_is_lost_while_its_schema_is_on_its_way);
     suite_add_tcase(s, t);

@@ -2,6 +2,8 @@
 #include "support/scarce.h"
 #include "support/trigger_help.h"
 
+#include <unistd.h>
+
 static keeper kept;
 
 typedef struct row {
@@ -592,6 +594,9 @@ END_TEST
 
 /* ---- samples of others (TRG-213) */
 
+/* Other projects have recorded these events, so they are not in the repository. */
+#define RECORDED_EVENTS "../shared/events"
+
 static char *read_file(const char *path, size_t *len)
 {
     FILE *f = fopen(path, "rb");
@@ -653,10 +658,9 @@ START_TEST(test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind)
     size_t len;
     world w;
 
-    snprintf(path, sizeof path, "../shared/events/%s.json", s->file);
+    snprintf(path, sizeof path, RECORDED_EVENTS "/%s.json", s->file);
     text = read_file(path, &len);
-    if (!text)
-        return;                  /* the recordings are not part of the project */
+    ck_assert_msg(text != NULL, "cannot read %s", path);
     services_new(&w);
     ck_assert_msg(li_trigger_event_check(w.engine, s->kind, LI_Z, text, len, &err) == LI_OK, "%s: %s", s->file, err.text);
     free(text);
@@ -686,6 +690,7 @@ Suite *suite_trigger_kinds(void)
 {
     Suite *s = suite_create("trigger_kinds");
     TCase *c = tcase_create("table");
+    int n_samples = (int)(sizeof samples / sizeof *samples);
 
     tcase_add_test(c, test_trg_22_every_service_of_the_table_is_a_kind_and_they_are_sorted);
     tcase_add_test(c, test_trg_5_every_kind_makes_one_event_of_its_shape_from_its_example);
@@ -706,8 +711,10 @@ Suite *suite_trigger_kinds(void)
     tcase_add_test(c, test_trg_212_no_kind_is_half_made_without_memory);
     suite_add_tcase(s, c);
     c = tcase_create("samples");
-    tcase_add_loop_test(c, test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind, 0,
-                        (int)(sizeof samples / sizeof *samples));
+    if (access(RECORDED_EVENTS, F_OK) == 0)
+        tcase_add_loop_test(c, test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind, 0, n_samples);
+    else
+        printf("skipped: trigger_kinds: %d recorded events: " RECORDED_EVENTS " is missing\n", n_samples);
     tcase_add_test(c, test_trg_213_a_document_of_another_shape_is_told_what_it_lacks);
     suite_add_tcase(s, c);
     return s;
