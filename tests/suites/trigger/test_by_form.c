@@ -141,12 +141,13 @@ START_TEST(test_trg_20_a_form_adds_the_statement_and_a_plain_add_none)
         ck_assert_msg(status == LI_OK, "%s: %s", rows[i].name, err.text);
         ck_assert_msg(!policy_of(&w, function)[0] == !rows[i].needs_statement, "%s: %s", rows[i].name, policy_of(&w, function));
         if (rows[i].needs_statement) {
-            const char *statement = at(policy_of(&w, function), "Statement/0"), *arn = info_of("t").source_arn;
+            const char *statement = at(policy_of(&w, function), "Statement/0");
+            li_trigger_info info = info_of("t");
 
             check_at(statement, "Sid", "t");
             check_at(statement, "Action", "lambda:InvokeFunction");
-            if (arn[0])
-                check_at(statement, "Condition/ArnLike/AWS:SourceArn", arn);
+            if (info.source_arn[0])
+                check_at(statement, "Condition/ArnLike/AWS:SourceArn", info.source_arn);
             ck_assert_int_eq(li_permission_remove(w.engine, function, LI_Z, NULL, 0, "t", LI_Z, NULL, 0, NULL), LI_OK);
         }
         ck_assert_int_eq(li_trigger_remove(w.engine, "t", LI_Z, NULL), LI_OK);
@@ -166,6 +167,7 @@ START_TEST(test_trg_20_the_statement_lets_the_service_in_when_policies_are_enfor
     read_rows();
     for (i = 0; i < n_rows; i++) {
         const char *function = strcmp(rows[i].name, "edge") == 0 ? "keeper:1" : "keeper";
+        const char *result;
 
         if ((rows[i].flags & LI_TRIGGER_SCHEDULED) || !rows[i].needs_statement)
             continue;
@@ -176,7 +178,9 @@ START_TEST(test_trg_20_the_statement_lets_the_service_in_when_policies_are_enfor
         ck_assert_msg(kept.runs == 1, "%s: %d runs", rows[i].name, kept.runs);
         ck_assert_int_eq(li_permission_remove(w.engine, function, LI_Z, NULL, 0, "t", LI_Z, NULL, 0, NULL), LI_OK);
         ask(&w, rows[i].name, rows[i].occurrence, &got);
-        ck_assert_msg(strcmp(info_of("t").last_result, "LI_E_DENIED") == 0 || kept.runs == 1, "%s", rows[i].name);
+        result = info_of("t").last_result;
+        ck_assert_msg(strcmp(result, "LI_E_DENIED") == 0, "%s: %s", rows[i].name, result);
+        advance_s(&w, 400);
         ck_assert_msg(kept.runs == 1, "%s runs without its statement", rows[i].name);
         ck_assert_int_eq(li_trigger_remove(w.engine, "t", LI_Z, NULL), LI_OK);
     }
