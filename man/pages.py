@@ -532,6 +532,13 @@ def triggers_page(tool):
 AREAS = [("INV", "Invocation"), ("REL", "Reliability"), ("ESM", "Event source mappings"), ("TRG", "Triggers and schedules"),
          ("PAT", "Event patterns"), ("DUR", "Durable executions")]
 ID = r"\b(?:%s)-\d+" % "|".join(area for area, _ in AREAS)
+# Numbered statements that have no test, because the library does not do what they describe.
+NOT_IMPLEMENTED = [
+    ("ESM-311", "A mapping cannot read from ActiveMQ over STOMP. It uses AMQP 1.0."),
+    ("ESM-322", "A mapping does not add the member ns to the change events of a server that omits it, such as mongo-java-server."),
+    ("ESM-330 to ESM-334", "NATS JetStream is not an event source."),
+    ("ESM-340", "Redis streams are not an event source."),
+]
 
 
 def tests_by_id():
@@ -585,7 +592,10 @@ def semantics_page(rows):
             if id_.startswith(area + "-"):
                 page += [".It " + id_, *fill(text), ".Pq Li " + test.replace("_", "_\\:")]   # may be broken there
         page += [".El", ".Ed"]
-    return page + [".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", ".Xr lambdainvoke-limits 7"]
+    page += [".Ss Not implemented", ".Bl -tag -width Ds"]
+    for ids, text in NOT_IMPLEMENTED:
+        page += [".It " + ids, *fill(text)]
+    return page + [".El", ".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", ".Xr lambdainvoke-limits 7"]
 
 
 def ids_in_sources():

@@ -378,6 +378,52 @@ static void give_back_first(const li_source *source, li_fetch *fetch)
 }
 
 /* The broker stands still meanwhile: it has not yet said that it sends no more, which the first one waits for. */
+static void fetch_some(heard *h, li_source *source, li_fetch *fetch, li_item *items)
+{
+    do
+        heard_fetch(h, source, fetch, items);
+    while (fetch->n == 0);
+}
+
+static int failures_of_first(void)
+{
+    int n;
+
+    pthread_mutex_lock(&there.lock);
+    n = there.messages[0].n_failed;
+    pthread_mutex_unlock(&there.lock);
+    return n;
+}
+
+/* The broker counts a failure for the outcome "modified", but not for "released". */
+START_TEST(test_esm_312_a_message_is_released_if_untried_modified_if_it_failed_and_accepted_if_done)
+{
+    li_source *source = source_at(there.port);
+    li_item items[10];
+    const li_item *untried = &items[0];
+    li_fetch fetch = { 0 };
+    heard h;
+
+    heard_new(&h);
+    fake_put(&there, "one");
+    ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
+    fetch_some(&h, source, &fetch, items);
+    ck_assert_int_eq(source->ops->settle(source->self, NULL, &untried, 1, LI_SETTLE_RETRY, 0), LI_OK);
+    source->ops->release(source->self, &fetch);
+
+    fetch_some(&h, source, &fetch, items);
+    ck_assert_int_eq(failures_of_first(), 0);
+    settle(&h, source, &fetch, LI_SETTLE_RETRY);
+
+    fetch_some(&h, source, &fetch, items);
+    ck_assert_int_eq(failures_of_first(), 1);
+    settle(&h, source, &fetch, LI_SETTLE_DONE);
+    fake_wait(&there, &there.n_done, 1);
+    source->ops->close(source->self);
+    source->ops->free(source->self);
+}
+END_TEST
+
 START_TEST(test_what_is_given_back_while_others_are_on_their_way_back_comes_again_behind_them)
 {
     static const char *const texts[] = { "one", "two" };
@@ -557,6 +603,7 @@ Suite *suite_activemq(void)
     tcase_add_test(t, test_esm_121_a_queue_needs_a_host_and_a_name);
     tcase_add_test(t, test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_letter_queue_after_six_times);
     tcase_add_test(t, test_esm_123_esm_124_a_broker_has_one_batch_at_a_time_and_back_at_once_what_no_filter_wants);
+    tcase_add_test(t, test_esm_312_a_message_is_released_if_untried_modified_if_it_failed_and_accepted_if_done);
     tcase_add_test(t, test_what_is_given_back_while_others_are_on_their_way_back_comes_again_behind_them);
     tcase_add_test(t, test_esm_360_a_queue_of_activemq_keeps_the_contract_of_sources);
     tcase_add_test(t, test_esm_20_a_broker_that_refuses_the_user_is_told_as_that);

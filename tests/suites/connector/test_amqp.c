@@ -252,6 +252,19 @@ START_TEST(test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_wh
 }
 END_TEST
 
+START_TEST(test_esm_303_one_acknowledgement_covers_a_whole_batch)
+{
+    fake_rabbit rabbit;
+
+    rabbit_start(&rabbit, 6);
+    read_all(&rabbit, 3);
+    rabbit_stop(&rabbit);
+    ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! MwNANQ "); /* the first batch fails twice */
+    ck_assert_int_eq(rabbit.n_returned, 2);
+    ck_assert_int_eq(rabbit.n_acks, 2);
+}
+END_TEST
+
 START_TEST(test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line)
 {
     fake_rabbit rabbit;
@@ -571,6 +584,7 @@ Suite *suite_amqp(void)
         t,
         test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
     tcase_add_test(t, test_esm_130_headers_of_each_type_reach_the_function);
+    tcase_add_test(t, test_esm_303_one_acknowledgement_covers_a_whole_batch);
     tcase_add_test(t, test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line);
     tcase_add_test(t, test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_message_was_left_out);
     tcase_add_test(t, test_esm_302_what_was_given_back_is_not_waited_for_when_it_cannot_come);

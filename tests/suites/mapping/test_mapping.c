@@ -225,6 +225,30 @@ START_TEST(test_esm_78_gs_4_a_failed_batch_comes_back_when_its_visibility_ends)
 }
 END_TEST
 
+START_TEST(test_esm_83_newer_messages_overtake_a_failed_batch_which_comes_back_in_another_grouping)
+{
+    map(10, 5000, 0);
+    p.fail_times = 1;
+    send(2);
+    advance_s(&w, 10);
+    send(1);
+    advance_s(&w, 10);
+    ck_assert_int_eq(p.runs, 2);
+    ck_assert_uint_eq(p.records[0], 2);
+    ck_assert_uint_eq(p.records[1], 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 2);
+
+    /* The failed messages become visible while the batching window of this one is open. */
+    advance_s(&w, 42);
+    send(1);
+    advance_s(&w, 100);
+    ck_assert_int_eq(p.runs, 3);
+    ck_assert_uint_eq(count_of(p.last, "\"ApproximateReceiveCount\":\"2\""), 2);
+    ck_assert_uint_eq(count_of(p.last, "\"ApproximateReceiveCount\":\"1\""), 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
+}
+END_TEST
+
 START_TEST(test_esm_81_gs_5_redrive_is_the_queues_and_the_functions_dead_letter_queue_is_not_used)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -1654,6 +1678,7 @@ Suite *suite_mapping(void)
     tcase_add_test(t, test_esm_50_gs_3_no_event_is_over_6_mib);
     tcase_add_test(t, test_esm_70_esm_72_the_event_has_the_shape_of_sqs_and_the_body_its_bytes);
     tcase_add_test(t, test_esm_78_gs_4_a_failed_batch_comes_back_when_its_visibility_ends);
+    tcase_add_test(t, test_esm_83_newer_messages_overtake_a_failed_batch_which_comes_back_in_another_grouping);
     tcase_add_test(t, test_esm_81_gs_5_redrive_is_the_queues_and_the_functions_dead_letter_queue_is_not_used);
     tcase_add_test(t, test_esm_79_gs_6_a_throttle_is_retried_inside_the_visibility_time);
     tcase_add_test(t, test_esm_79_gs_7_no_invocation_uses_an_expired_receipt);
