@@ -16,7 +16,7 @@
 
 #include "server/runtime/runtime.h"
 
-enum { PROBE_MS = 10000, MAX_REMEMBERED = 200 };
+enum { PROBE_MS = 10000, MAX_PROBES = 200 };
 
 const char *machine_path(void)
 {
@@ -138,22 +138,30 @@ int machine_run(char *const *arguments, char *out, size_t size)
     return -1;
 }
 
-/* Copy what is remembered under a key into out, which may be NULL. Otherwise remember value, if it is given. Returns
- * whether it was known. */
-static int remember(runtimes *all, const char *key, const char *value, char *out)
+/* Copies the stored result of a program's probe into out. Returns 0 if there is none. */
+static int find_probe(runtimes *all, const char *program, char out[PATH_TEXT])
 {
     const cJSON *known;
 
     pthread_mutex_lock(&all->process_lock);
-    if (!all->remembered)
-        all->remembered = cJSON_CreateObject();
-    known = cJSON_GetObjectItemCaseSensitive(all->remembered, key);
-    if (known && out)
+    known = cJSON_GetObjectItemCaseSensitive(all->probes, program);
+    if (known)
         snprintf(out, PATH_TEXT, "%s", known->valuestring);
-    if (!known && value && cJSON_GetArraySize(all->remembered) < MAX_REMEMBERED)
-        lii_doc_add_string(all->remembered, key, value);
     pthread_mutex_unlock(&all->process_lock);
     return known != NULL;
+}
+
+/* Stores the result of a program's probe. Beyond MAX_PROBES programs, the oldest result is dropped. */
+static void store_probe(runtimes *all, const char *program, const char *result)
+{
+    pthread_mutex_lock(&all->process_lock);
+    if (!all->probes)
+        all->probes = cJSON_CreateObject();
+    cJSON_DeleteItemFromObjectCaseSensitive(all->probes, program); /* another thread may have probed it too */
+    if (cJSON_GetArraySize(all->probes) >= MAX_PROBES)
+        cJSON_DeleteItemFromArray(all->probes, 0);
+    lii_doc_add_string(all->probes, program, result);
+    pthread_mutex_unlock(&all->process_lock);
 }
 
 /* pyenv, asdf and mise have a shim for each installed version, but only the selected ones work. A shim also looks for
@@ -169,12 +177,12 @@ int machine_resolve_python(runtimes *all, char path[PATH_TEXT])
     if (!strstr(path, "/shims/"))
         return 1;
     memcpy(shim, path, sizeof shim);
-    if (!remember(all, shim, NULL, path)) {
+    if (!find_probe(all, shim, path)) {
         if (machine_run(arguments, path, PATH_TEXT) != 0)
             path[0] = '\0';
         else if (access(path, X_OK) != 0) /* it has printed something else first */
             memcpy(path, shim, sizeof shim);
-        remember(all, shim, path, NULL);
+        store_probe(all, shim, path);
     }
     return path[0] != '\0';
 }
@@ -193,10 +201,10 @@ int machine_probe_node(runtimes *all, char path[PATH_TEXT])
     int is_shim = strstr(path, "/shims/") || (realpath(path, real) && strstr(real, "-shim"));
     int features = 0;
 
-    if (!remember(all, path, NULL, result)) {
+    if (!find_probe(all, path, result)) {
         if (machine_run(arguments, result, sizeof result) != 0 || strspn(result, "01") != 3)
             return 0; /* the function's process will show the error */
-        remember(all, path, result, NULL);
+        store_probe(all, path, result);
     }
     if (is_shim)
         strcpy(path, result + 3);
@@ -211,23 +219,25 @@ int machine_probe_node(runtimes *all, char path[PATH_TEXT])
 
 void machine_notice(runtimes *all, int level, const char *text)
 {
-    if (!remember(all, text, "", NULL))
+    int is_new;
+
+    pthread_mutex_lock(&all->process_lock);
+    is_new = notices_add(&all->notices, text);
+    pthread_mutex_unlock(&all->process_lock);
+    if (is_new)
         log_line(level, "%s", text);
 }
 
 /* ---- whether a file can be executed. Behind bubblewrap, the error of execve would only be an exit status. */
 
+/* Reads the start of a file as a C string, and returns its length: 0 if the file cannot be read. */
 static size_t read_start(const char *path, char *out, size_t size)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    ssize_t n = 0;
+    int64_t n = lii_file_read_start(path, out, size - 1);
+    size_t len = n > 0 ? (size_t)n : 0;
 
-    if (fd >= 0) {
-        n = read(fd, out, size - 1);
-        close(fd);
-    }
-    out[n > 0 ? n : 0] = '\0';
-    return n > 0 ? (size_t)n : 0;
+    out[len] = '\0';
+    return len;
 }
 
 static int has_emulator(void)

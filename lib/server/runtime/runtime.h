@@ -19,6 +19,7 @@
 
 #include "base/buf.h"
 #include "server/common/common.h"
+#include "server/runtime/notices.h"
 
 typedef struct runtime_connection runtime_connection;
 
@@ -116,7 +117,8 @@ typedef struct runtimes {
     char scratch_folder[PATH_TEXT];    /* see scratch.c; "": it does not exist yet */
     struct temp_folder *spare_folders; /* the /tmp folders of failed environments, newest first */
     struct layer_tree *layer_trees;    /* most recently used first */
-    cJSON *remembered;                 /* the notices that were printed, and the results of probes */
+    cJSON *probes;                     /* the result of probing each program, by its path; oldest first */
+    notice_set notices;
 
     _Atomic unsigned n_generations; /* layer versions are numbered anew after a reset */
     _Atomic unsigned n_runtimes;    /* runtime processes that have not exited */

@@ -197,8 +197,8 @@ void scratch_free(runtimes *all)
         temp_folder_release(all, folder);
     }
     layer_trees_free(all);
-    cJSON_Delete(all->remembered);
-    all->remembered = NULL;
+    cJSON_Delete(all->probes);
+    all->probes = NULL;
     if (all->scratch_folder[0])
         scratch_remove(all->scratch_folder);
 }
