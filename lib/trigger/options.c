@@ -49,20 +49,6 @@ lii_json_value lii_occurrence_get(const lii_occurrence *o, const char *path)
     return o->json.type == LII_JSON_OBJECT ? lii_json_path(o->json, path, LI_Z) : none;
 }
 
-li_slice lii_occurrence_text(const lii_occurrence *o, const char *path, lii_buf *room)
-{
-    lii_json_value value = lii_occurrence_get(o, path);
-    li_slice none = { NULL, 0 };
-
-    if (value.type != LII_JSON_STRING)
-        return none;
-    lii_buf_clear(room);
-    if (lii_buf_reserve(room, value.len) != LI_OK)
-        return none;
-    room->len = lii_json_text(value, room->data, value.len);
-    return lii_piece(room->data, room->len);
-}
-
 /* ---- names in templates */
 
 static int set_text(lii_variable *out, const char *text, size_t len)

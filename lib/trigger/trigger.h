@@ -166,8 +166,6 @@ enum { LII_TRACE_ROOM = 512 };
 li_slice lii_occurrence_trace(const lii_occurrence *o, char room[LII_TRACE_ROOM]);
 /* Members by name; dots go down. */
 lii_json_value lii_occurrence_get(const lii_occurrence *o, const char *path);
-/* A member's text in the buffer's own memory; {NULL, 0} when it is no text. */
-li_slice lii_occurrence_text(const lii_occurrence *o, const char *path, lii_buf *room);
 
 /* What the service answers to its own client. headers are pairs of texts that end in NUL. */
 struct lii_reaction {

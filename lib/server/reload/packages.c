@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/percent.h"
 #include "server/reload/pipeline.h"
 
 enum { PACKAGES_MAX = 1000, PACKAGE_DEPTH_MAX = 30 };
@@ -121,23 +122,13 @@ int packages_find_python(project *proj, const char *runtime, const char *folder,
     return command_find_python(&of, python);
 }
 
-/* The URL is percent-encoded. */
+/* Adds the path of a percent-encoded file: URL. Any other URL is ignored. */
 static void add_file_url(const char *url, text_set *folders)
 {
     char path[PATH_MAX];
-    size_t len = 0;
 
-    if (strncmp(url, "file:///", 8) != 0)
+    if (strncmp(url, "file:///", 8) != 0 || lii_percent_decode(li_z(url + strlen("file://")), 0, path, sizeof path) < 0)
         return;
-    for (url += strlen("file://"); *url && len + 1 < sizeof path; len++) {
-        if (url[0] == '%' && strspn(url + 1, "0123456789abcdefABCDEF") >= 2) {
-            path[len] = (char)strtol((const char[]){ url[1], url[2], '\0' }, NULL, 16);
-            url += 3;
-        } else {
-            path[len] = *url++;
-        }
-    }
-    path[len] = '\0';
     set_add(folders, path);
 }
 
