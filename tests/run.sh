@@ -3,8 +3,8 @@
 # run.sh FOLDER N                    - print the totals of the N jobs that have left their counts in FOLDER, and fail if one failed.
 #
 # A command passes with status 0, is skipped with 77 (its last line says why) and fails with any other. A job of the kind "suite" is a
-# Check suite: each of its tests is counted, and so is each line "skipped: REASON". The first form succeeds even when the test fails,
-# so that make runs the other jobs.
+# Check suite, and each of its tests is counted. A job that leaves out a part prints "skipped: REASON", and each such line is counted too.
+# The first form succeeds even when the test fails, so that make runs the other jobs.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 results=$1
@@ -35,7 +35,7 @@ PYTHON=$(command -v python3)
 [ -x "$VENV/bin/python" ] && PYTHON=$VENV/bin/python
 export BUILD VENV GODIR PYTHON
 # A script that calls make is not a part of the make that runs it.
-unset MAKEFLAGS MFLAGS MAKELEVEL T
+unset MAKEFLAGS MFLAGS MAKELEVEL T EXCEPT
 
 # Each test of a suite is a fork, which copies AddressSanitizer's quarantine. With 16 MB the suites take a seventh of the time.
 export ASAN_OPTIONS="${ASAN_OPTIONS:-quarantine_size_mb=16}"
@@ -53,15 +53,15 @@ status=$?
 times >"$file.times"
 took=$(awk -F '[ms ]+' -v began="$began" -v now="$(now)" 'NR == 2 { printf "%.1f s, %.1f s CPU", now - began, 60 * ($1 + $3) + $2 + $4 }' "$file.times")
 
-passed=0 failed=0 said=$(tail -n 1 "$log")
-case $name in suite/*)
+passed=0 failed=0 said=$(tail -n 1 "$log" | sed 's/^skipped: //')
+[ $status = 77 ] || sed -n "s,^skipped: \($name: \|${name##*/}: \)\?,skipped: $name: ,p" "$log" | tee "$file.result"
+case $name in suite/* | sanitized/suite/*)
     read -r checks failures errors <<EOF
 $(sed -n 's/.*Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\).*/\1 \2 \3/p' "$log" | tail -n 1)
 EOF
     failed=$((${failures:-0} + ${errors:-1}))
     passed=$((${checks:-1} - failed))
-    said="$passed tests"
-    grep '^skipped: ' "$log" | tee "$file.result" ;;
+    said="$passed tests" ;;
 *)
     [ $status != 0 ] || passed=1 ;;
 esac

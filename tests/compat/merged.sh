@@ -21,6 +21,7 @@ int main(int argc, char **argv)
 END
 $cc "$tmp/load.c" -o "$tmp/load" -ldl || exit 1
 ldconfig=$(PATH=$PATH:/sbin:/usr/sbin command -v ldconfig) && "$ldconfig" --version >/dev/null 2>&1 || ldconfig=
+[ -n "$ldconfig" ] || echo "skipped: glibc's ldconfig is missing"
 [ -z "$ldconfig" ] || { "$ldconfig" -r "$tmp/system" -X /lib 2>/dev/null; "$ldconfig" -p -C "$tmp/system/etc/ld.so.cache" >"$tmp/found"; }
 
 for pair in match:li_pattern_filter_ops services:li_services_kinds samples:li_event_sample sources:li_sources_kinds durable:li_durable_add \

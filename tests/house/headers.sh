@@ -8,7 +8,7 @@ for header in include/lambdainvoke/*.h include/lambdainvoke/contract/*.h; do
     name=${header#include/}
     n=$((n + 1))
     for try in "$CC -x c -std=c99 -Wpadded" "$CXX -x c++ -std=c++11 -Wpadded"; do
-        command -v "${try%% *}" > /dev/null || continue
+        command -v "${try%% *}" > /dev/null || { [ $n != 1 ] || echo "skipped: ${try%% *} is missing"; continue; }
         printf '#include <%s>\n#include <%s>\n' "$name" "$name" |
             $try -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -Iinclude -fsyntax-only - || {
             echo "$name does not compile alone by: $try"

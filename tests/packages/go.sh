@@ -15,6 +15,8 @@ if [ -x "$VENV/bin/moto_server" ]; then
         sleep 0.1
     done
     export EMULATOR
+else
+    echo 'skipped: the tests with an emulator need moto: make all-deps'
 fi
 cd examples/go || exit 1
 for module in . example; do

@@ -65,7 +65,7 @@ if command -v "$cxx" >/dev/null; then
     quiet "$cxx" -std=c++17 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror "$tmp/plus.cc" -o "$tmp/plus" $(flags lambdainvoke)
     says "$tmp/plus" 4211
 else
-    echo 'int main() {}' >"$tmp/plus.cc"
+    echo 'skipped: a C++ compiler is missing: make all-deps'
 fi
 case $(flags lambdainvoke) in *"$tmp/a"*) fail 'pkg-config names the old place' ;; esac
 
@@ -94,6 +94,8 @@ EOT
     cmake -S "$tmp" -B "$tmp/none" -DCMAKE_PREFIX_PATH="$tmp/b" -Dpart=tape >"$tmp/log" 2>&1 && fail 'there is a part tape'
     tr -s ' \n' '  ' <"$tmp/log" | grep -q 'the part tape of lambdainvoke is not in' || { cat "$tmp/log"; fail 'the missing part is not named'; }
     said="$said and CMake"
+else
+    echo 'skipped: CMake or a C++ compiler is missing: make all-deps'
 fi
 
 quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" PREFIX="$tmp/b" uninstall

@@ -23,7 +23,8 @@ note() # ok, bad or left-out, and what
 report()
 {
     ! grep '^bad' "$tmp/notes" || exit 1
-    echo "$(grep -c '^ok' "$tmp/notes") checks of $release pass, $(grep -c '^left-out' "$tmp/notes") left out${SAN:+; the others need libraries without sanitizers}"
+    sed -n 's/^left-out \(.*\)/skipped: \1, because a package or tool is missing/p' "$tmp/notes"
+    echo "$(grep -c '^ok' "$tmp/notes") checks of $release pass${SAN:+; the others need libraries without sanitizers}"
 }
 
 renew() # folder, files...: empties the folder if the files or the compilers are not those that it was built with
