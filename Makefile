@@ -182,8 +182,8 @@ $(O)/%.pc: lambdainvoke.pc.in include/lambdainvoke/types.h FORCE
 	    -e 's|@INCLUDEDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(INCLUDEDIR))|' \
 	    -e 's|@VERSION@|$(VERSION)|' -e 's|@NAME@|$*|' -e 's|@LIBS@|$(PC_LIBS)|' -e 's|@DESCRIPTION@|$(ABOUT)|' \
 	    -e 's|@REQUIRES@|$(REQUIRES)|' -e 's|@REQUIRES_PRIVATE@|$(PACKAGES)|' lambdainvoke.pc.in | \
-	    sed '/^[A-Za-z.]*: *$$/d' > $@.new
-	@cmp -s $@.new $@ && rm $@.new || mv $@.new $@
+	    sed '/^[A-Za-z.]*: *$$/d' > $@.$$$$; \
+	cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@
 
 $(O)/low.a: $(call objects,$(LOW_SRC)) $(O)/sources
 $(CORE_A) $(CORE_SO): $(call objects,$(CORE_SRC)) $(O)/sources
