@@ -15,6 +15,7 @@ $(error two scripts in the folders of tests/integration have the same name; rena
 endif
 script_of = tests/$(if $(filter integration/%,$(1)),$(filter %/$(notdir $(1)),$(INTEGRATION_SCRIPTS)),$(1)).sh
 SCRIPT_JOBS := $(call scripts,house) $(call scripts,compat) $(INTEGRATION_JOBS) $(call scripts,packages)
+LONG_JOBS := $(call scripts,long)
 # The frozen pages of a release run as guide/RELEASE/NAME.
 RELEASES := $(patsubst tests/compat/%/source.tar.gz,%,$(sort $(wildcard tests/compat/*/source.tar.gz)))
 frozen_pages = $(filter ./README.md ./man/guide/%.md,$(shell tar -tzf tests/compat/$(1)/source.tar.gz))
@@ -36,47 +37,69 @@ SMOKE_JOB := integration/host
 GROUP_integration := $(filter-out $(GROUP_servers) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
 GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS))
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
+# The quick suites and programs again, under AddressSanitizer and UBSan. As jobs of this make, they can share a pool with the others.
+SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)))
 
 # Scripts and suites get these variables.
 RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX='$(CXX)' CFLAGS='$(CFLAGS)' MAKE='$(MAKE_COMMAND)' \
 	LEFT_OUT='$(LEFT_OUT)' VERSION='$(VERSION)' HOST='$(HOST)' sh tests/run.sh $(RESULTS) $(@:job/%=%)
 skip = sh -c 'echo "$(1)"; exit 77'
 
-.PHONY: $(addprefix job/,$(GROUP_all))
+.PHONY: $(addprefix job/,$(GROUP_all) $(LONG_JOBS) $(SANITIZED_JOBS))
 $(addprefix job/,$(SUITE_JOBS)): job/suite/%: $(TEST_PROG)
 	$(RUN) $(if $(TEST_PROG),$(TEST_PROG) $*,$(call skip,Check is missing: make test-deps))
 $(addprefix job/,$(filter program/%,$(PROGRAM_JOBS))): job/program/%: $(O)/tests/%
 	$(RUN) $<
 $(addprefix job/,$(filter example/%,$(PROGRAM_JOBS))): job/example/%: $(O)/examples/%
 	$(RUN) $<
-$(addprefix job/,$(SCRIPT_JOBS)): job/%: all $(SINK)
+$(addprefix job/,$(SCRIPT_JOBS) $(LONG_JOBS)): job/%: all $(SINK)
 	$(RUN) $(LOCK) sh $(call script_of,$*)
 $(addprefix job/,$(LEFT_OUT_JOBS)): job/left-out/%:
 	$(RUN) $(call skip,$(subst ~, ,$(word $*,$(LEFT_OUT))))
 
-# The packages share the single source file, and two of them write the pkg-config files for a prefix of their own.
-$(addprefix job/,$(GROUP_packages)): $(if $(SAN),,single)
+.PHONY: sanitized-programs
+sanitized-programs:
+	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O1 -g1' check T='quick programs' EXCEPT= BUILD_ONLY=1
+job/sanitized/%: private SAN := address,undefined
+job/sanitized/%: private O := $(BUILD)/san-address-undefined
+$(addprefix job/,$(filter sanitized/suite/%,$(SANITIZED_JOBS))): job/sanitized/suite/%: sanitized-programs
+	$(RUN) $(O)/tests/check $*
+$(addprefix job/,$(filter sanitized/program/%,$(SANITIZED_JOBS))): job/sanitized/program/%: sanitized-programs
+	$(RUN) $(O)/tests/$*
+
+# Each package is built once, for all jobs that use it. Two jobs write the pkg-config files for a prefix of their own.
+$(addprefix job/,$(GROUP_packages)): $(if $(SAN),,$(BUILD)/lambdainvoke-single-$(VERSION).tar.gz)
 job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.lock
 
 # Guides run with an installed copy. Those that import the Python or Node package get that too.
 GUIDES := $(O)/guides
 page_of = $(if $(filter README,$(1)),,man/guide/)$(1).md
 pages_with = $(addprefix job/,$(call page_jobs,,$(shell grep -lE $(1) $(PAGES))) $(FROZEN_GUIDE_JOBS))
+job/packages/node: export CAN_BUILD_NODE := $(CAN_BUILD_NODE)
 job/packages/go: $(if $(SAN),,guide-prefix)
 $(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
 	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$(*F)) $(filter-out .,$(*D))
-$(call pages_with,'lambda_engine') job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
+$(call pages_with,'lambda_engine') job/packages/python job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
 $(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(CAN_BUILD_NODE),node))
 
 .PHONY: guide-prefix
 guide-prefix: all
 	+$(Q)rm -rf $(GUIDES)/root && flock $(RESULTS)/install.lock $(MAKE) -s --no-print-directory PREFIX=/usr/local DESTDIR='$(abspath $(GUIDES))/root' install && \
 	    ln -sfn root/usr/local $(GUIDES)/prefix
-$(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(wildcard examples/python/*.py examples/python/src/*.py examples/python/src/*/*.py)
+
+# The Python package takes a user's path: from its source archive to a wheel, which is installed without a compiler. Both stay in python-dist.
+PYTHON_DIST := $(abspath $(GUIDES))/python-dist
+PYTHON_CFLAGS := $(or $(PACKAGE_OPTIMIZATION),-O0)
+PIP = PIP_ROOT_USER_ACTION=ignore $(PYTHON_NOW) -m pip -q --disable-pip-version-check
+$(GUIDES)/python-flags: FORCE
+	@mkdir -p $(@D); [ "$$(cat $@ 2>/dev/null)" = '$(PYTHON_CFLAGS)' ] || printf '%s\n' '$(PYTHON_CFLAGS)' > $@
+$(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(GUIDES)/python-flags $(shell find examples/python -type f -not -path '*/tests/*' -not -name '*.pyc')
 	$(call say,PY,$@)
-	+$(Q)rm -rf $@ && $(MAKE) -s --no-print-directory PYTHON_DIR='$(GUIDES)/python-source' python-source && mkdir $@ && \
-	    { ! $(PYTHON_NOW) -c 'import cffi, setuptools' 2>/dev/null || \
-	    CFLAGS=-O0 $(PYTHON_NOW) -m pip install -q --disable-pip-version-check --no-build-isolation --no-deps --target $@ $(abspath $(GUIDES))/python-source; }
+	+$(Q)rm -rf $@ $(PYTHON_DIST) && $(MAKE) -s --no-print-directory PYTHON_DIR='$(GUIDES)/python-source' python-source
+	$(Q)if $(PYTHON_NOW) -c 'import build, cffi, setuptools' 2>/dev/null; then \
+	    $(PYTHON_NOW) -m build -qq --no-isolation --sdist -o $(PYTHON_DIST) $(GUIDES)/python-source >/dev/null && \
+	    CFLAGS='$(PYTHON_CFLAGS)' $(PIP) wheel --no-cache-dir --no-build-isolation --no-deps -w $(PYTHON_DIST) $(PYTHON_DIST)/*.tar.gz && \
+	    CC=false $(PIP) install --no-deps --target $@ $(PYTHON_DIST)/*.whl; fi
 
 # ---- the targets
 
@@ -84,17 +107,24 @@ $(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(wildcard examples/python/*.py examp
 JOBS ?= $(shell echo $$((2 * $$(nproc))))
 
 # The jobs of a group, or those that T names. A name is the last part of a job's name, or all of it; "all" names every suite, "slow" the suites of
-# check-servers, and "quick" the others. "programs" names the simulations, the allocation tests and the fuzzers' corpora, and "integration",
-# "servers" and "guides" name those groups.
+# check-servers, and "quick" the others. "programs" names the simulations, the allocation tests and the fuzzers' corpora. "integration",
+# "servers", "packages", "guides" and "sanitized" name those groups. EXCEPT takes the same names.
 NAMED_all := $(SUITE_JOBS)
 NAMED_slow := $(filter suite/%,$(GROUP_servers))
 NAMED_quick := $(filter suite/%,$(GROUP_quick))
 NAMED_programs := $(filter program/%,$(GROUP_quick))
 NAMED_integration := $(GROUP_integration)
 NAMED_servers := $(GROUP_servers)
+NAMED_packages := $(GROUP_packages)
 NAMED_guides := $(GUIDE_JOBS)
+NAMED_sanitized := $(SANITIZED_JOBS)
 named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
-chosen = $(if $(T),$(sort $(foreach name,$(T),$(call named,$(name),$(1)))),$(1))
+all_named = $(sort $(foreach name,$(1),$(call named,$(name),$(2))))
+chosen = $(call longest_first,$(filter-out $(call all_named,$(EXCEPT),$(1)),$(if $(T),$(call all_named,$(T),$(1)),$(1))))
+
+# A long job that starts last would keep the run waiting while the processors are idle.
+LONGEST = $(call once,longest,sed '/^\#/d; s/ .*//' tests/longest.txt)
+longest_first = $(filter $(1),$(LONGEST)) $(filter-out $(LONGEST),$(1))
 
 # The first make only builds what the jobs need, so that no test with a deadline competes with the compiler. A job whose program cannot
 # be built leaves no result and counts as failed, and the others still run. BUILD_ONLY=1 stops after the first make. -o keeps the
@@ -103,7 +133,7 @@ make_jobs = $(MAKE) -k --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$
 run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status=0; \
 	$(call make_jobs,$(1)) RUN=@: || status=1; \
 	[ -z '$(BUILD_ONLY)' ] || exit $$status; \
-	$(call make_jobs,$(1)) -o guide-prefix -o node || status=1; \
+	$(call make_jobs,$(1)) -o guide-prefix -o node -o sanitized-programs || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
 .PHONY: check check-integration check-servers check-packages check-guides check-all

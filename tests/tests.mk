@@ -129,7 +129,7 @@ $(O)/tests/crash/crash: $(O)/obj/tests/crash/crash.o $(CORE_A)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $< $(CORE_A) $(CJSON_LIBS)
 
 # Clang counts NULL + 0 as an overflow of a pointer; gcc, by which the suites are checked, and the next C do not.
-fuzz-smoke: ## every fuzzer for a while under sanitizers, with clang's engine; SECS=20, F=pattern runs one
+fuzz-smoke: ## every fuzzer for a while under sanitizers, with clang's engine; SECS=20 SEED=1, F=pattern runs one
 	@command -v clang >/dev/null || { echo 'clang is missing: make all-deps'; exit 1; }
 	+@$(MAKE) --no-print-directory CC=clang SAN=address,undefined,fuzzer-no-link CFLAGS='$(CFLAGS) -fno-sanitize=pointer-overflow' SECS='$(SECS)' F='$(F)' fuzz-run
 
@@ -137,7 +137,7 @@ FUZZERS := $(patsubst tests/fuzz/%.c,$(O)/fuzz/%,$(FUZZ_SRC))
 fuzz-run: $(if $(F),$(O)/fuzz/fuzz_$(F),$(FUZZERS))
 	@status=0; for fuzzer in $^; do name=$${fuzzer##*/fuzz_}; mkdir -p $(O)/fuzz/corpus/$$name; \
 	    seeds=tests/fuzz/corpus/$$name; [ -d $$seeds ] || seeds=; echo "fuzz_$$name"; \
-	    $$fuzzer -max_total_time=$(or $(SECS),20) -max_len=4096 -timeout=10 -rss_limit_mb=2048 -print_final_stats=1 \
+	    $$fuzzer -max_total_time=$(or $(SECS),20) -seed=$(or $(SEED),0) -max_len=4096 -timeout=10 -rss_limit_mb=2048 -print_final_stats=1 \
 	        -artifact_prefix=$(O)/fuzz/found-$$name- $(O)/fuzz/corpus/$$name $$seeds > $(O)/fuzz/$$name.log 2>&1 || \
 	        { tail -n 40 $(O)/fuzz/$$name.log; echo "FAILED: fuzz_$$name"; status=1; }; \
 	    sed -n 's/^stat::number_of_executed_units: */  inputs: /p' $(O)/fuzz/$$name.log; done; exit $$status
@@ -154,26 +154,16 @@ $(O)/tests/brokers/life: $(call objects,tests/brokers/life.c $(patsubst %,tests/
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 
-.PHONY: check-brokers check-kafka-logins check-aws check-extensions check-vscode
-check-vscode: all ## breakpoints in real VS Code (code-server of conda-forge), in a network namespace
-	@if unshare -rn true; then \
-	    VENV='$(VENV)' sh .ci/needs.sh vscode && { BUILD='$(abspath $(O))' VENV='$(abspath $(VENV))' \
-	    unshare -rn sh -c 'ip link set lo up && cd tests/integration && exec "$$0" -m develop.vscode.check' $(PYTHON_NOW) || [ $$? = 77 ]; }; \
-	else echo 'skipped: this test needs network namespaces'; fi
+.PHONY: check-brokers check-kafka-logins check-aws check-extensions check-vscode long-programs
+check-vscode: ## breakpoints in real VS Code (code-server of conda-forge), in a network namespace
+check-extensions: ## the Lambda Web Adapter and an extension from AWS's Rust crates, in a network namespace
+check-kafka-logins: ## TLS, SCRAM, PLAIN and IAM logins to a real Kafka broker, in a network namespace
+check-aws: ## 100,000 records through a mock of AWS whose keys expire every 5 seconds
+check-vscode check-extensions check-kafka-logins check-aws: check-%:
+	+@$(call run_jobs,long/$*)
 
-check-extensions: all ## the Lambda Web Adapter and an extension from AWS's Rust crates, in a network namespace
-	@if command -v cargo >/dev/null && command -v npm >/dev/null && unshare -rn true; then \
-	    PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh crates && BUILD='$(abspath $(O))' VENV='$(abspath $(VENV))' \
-	    unshare -rn sh -c 'ip link set lo up && cd tests/integration && exec "$$0" -m runtimes.crates.check' $(PYTHON_NOW); \
-	else echo 'skipped: this test needs cargo, npm and network namespaces'; fi
-
-check-kafka-logins: all $(SINK) ## TLS, SCRAM, PLAIN and IAM logins to a real Kafka broker, in a network namespace
-	@if command -v javac >/dev/null && command -v mvn >/dev/null && unshare -rn true; then \
-	    sh tests/brokers/kafka.sh download && BUILD='$(O)' unshare -rn $(PYTHON_NOW) tests/brokers/kafka_logins.py; \
-	else echo 'skipped: this test needs a JDK, Maven and network namespaces'; fi
-
-check-aws: all $(SINK) ## 100,000 records through a mock of AWS whose keys expire every 5 seconds
-	@BUILD='$(O)' RECORDS=100000 PYTHON='$(PYTHON_NOW)' sh tests/integration/aws/aws_expiry.sh || [ $$? = 77 ]
+# .ci/nightly runs two makes at once, which must not both build these.
+long-programs: $(SINK) $(OTHER_TESTS) $(addprefix $(O)/tests/,crash/crash crash/ledger.so brokers/life)
 
 check-brokers: $(O)/tests/brokers/life ## 10,000 records through each source on its real server, which is restarted while the engine is killed; KIND=kafka
 	@VENV='$(VENV)' $(PYTHON) tests/brokers/run.py $< $(KIND)

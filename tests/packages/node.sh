@@ -7,7 +7,7 @@ modules=$VENV/node/node_modules
 for needed in vitest jest dynalite nock @aws-lambda-powertools/parameters; do
     [ -d "$modules/$needed" ] || { echo "$needed is missing: make all-deps"; exit 77; }
 done
-[ -f "$VENV/third-party/libyaml.license" ] || { echo "libyaml's source is missing: make all-deps"; exit 77; }
+[ -n "$CAN_BUILD_NODE" ] || { echo "the WebAssembly compiler or libyaml's source is missing: make all-deps"; exit 77; }
 tmp=$(mktemp -d) || exit 1
 motos=
 trap 'for moto in $motos; do kill "$moto"; done; rm -rf "$tmp"' EXIT
@@ -21,7 +21,6 @@ export LIBRARIES PG_BIN # tests are skipped without them
 fail() { echo "$@"; exit 1; }
 quiet() { "$@" >"$tmp/log" 2>&1 || { grep -A 20 "^not ok" "$tmp/log" || tail -n 60 "$tmp/log"; fail "failed: $*"; }; }
 
-quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" VENV="$VENV" node
 packed=$BUILD/lambdainvoke-$VERSION.tgz
 size=$(stat -c %s "$packed")
 
@@ -110,11 +109,14 @@ run_tests()
     echo '{"private": true}' >package.json
     PATH=$tmp/bin quiet npm install --offline --ignore-scripts --no-audit --no-fund "$packed"
     # shellcheck disable=SC2086  # a list
-    quiet node ${2:-} --test
-    said=$(sed -n 's/^[#ℹ] pass \([0-9]*\)$/\1 tests pass/p' "$tmp/log")
+    quiet node ${2:-} --test --test-reporter=tap
+    sed -n 's/^ *ok [0-9]* - \(.*\) # SKIP */skipped: \1: /p' "$tmp/log" >&2
+    said=$(sed -n 's/^# pass \([0-9]*\)$/\1 tests pass/p' "$tmp/log")
     if [ -x "$modules/.bin/tsc" ] && [ -d "$modules/@types/node" ]; then
         quiet "$modules/.bin/tsc" --strict --noEmit --module nodenext --target es2022 --types node types.ts
         said="$said, tsc"
+    else
+        echo 'skipped: tsc or @types/node is missing: make all-deps' >&2
     fi
     [ ! -d runners ] || quiet "$modules/.bin/esbuild" runners/node.ts --target=node20 --format=cjs --outfile=runners/node.js
     if [ -f runners/jest.spec.js ]; then

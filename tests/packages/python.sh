@@ -1,57 +1,58 @@
-# The Python package: its wheel, made from its source archive, has what the tests ask for on a machine without a compiler, and fits
-# each Python from 3.11 on. pip installs the same from a git URL.
+# The Python package: its wheel, which jobs.mk has built from its source archive and installed, passes the tests on a machine without a
+# compiler, and fits each Python from 3.11 on. The tests of earlier releases pass with it too.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 python=${PYTHON:-python3}
-"$python" -c 'import build, cffi, freezegun, greenlet, mangum, moto, pytest, pytest_cov, setuptools, time_machine, xdist' 2>/dev/null || { echo 'a Python package for the tests is missing: make all-deps'; exit 77; }
+"$python" -c 'import abi3audit, build, cffi, freezegun, greenlet, mangum, moto, pytest, pytest_cov, setuptools, time_machine, xdist' 2>/dev/null ||
+    { echo 'a Python package for the tests is missing: make all-deps'; exit 77; }
+for name in aioboto3 http-clients libraries; do [ -d "$VENV/$name" ] || { echo "$VENV/$name is missing: make all-deps"; exit 77; }; done
+. tests/support/pytest.sh
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
-repository=$PWD
+dist=$BUILD/guides/python-dist site=$BUILD/guides/python
 export PYTHONDONTWRITEBYTECODE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore
 fail() { echo "$@"; exit 1; }
 quiet() { "$@" >"$tmp/log" 2>&1 || { tail -n 40 "$tmp/log"; fail "failed: $*"; }; }
-no_compiler() { PATH=$tmp/bin CC=false "$@"; }   # PATH has what pytest and its tests start, and no more
+
+# This Python finds what pytest and its tests start, and no compiler.
 mkdir "$tmp/bin"
 ln -s "$(command -v pkg-config)" "$tmp/bin"
+printf '#!/bin/sh\nPATH="%s" CC=false exec "%s" "$@"\n' "$tmp/bin" "$python" >"$tmp/no-compiler"
+chmod +x "$tmp/no-compiler"
 
-quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" python-source
-quiet "$python" -m build --no-isolation --sdist -o "$tmp" "$BUILD/python"
-no_compiler "$python" -m pip wheel -q --no-build-isolation --no-deps -w "$tmp/none" "$tmp"/lambdainvoke-*.tar.gz >"$tmp/log" 2>&1 && fail 'it is built without a compiler'
+"$tmp/no-compiler" -m pip wheel -q --no-cache-dir --no-build-isolation --no-deps -w "$tmp/none" "$dist"/*.tar.gz >"$tmp/log" 2>&1 && fail 'it is built without a compiler'
 grep -q 'there is no compiler' "$tmp/log" || { cat "$tmp/log"; fail 'without a compiler it does not say so'; }
-CFLAGS="$CFLAGS ${PACKAGE_OPTIMIZATION:-}" quiet "$python" -m pip wheel -q --no-build-isolation --no-deps -w "$tmp" "$tmp"/lambdainvoke-*.tar.gz
-wheel=$(echo "$tmp"/lambdainvoke-*.whl)
+wheel=$(echo "$dist"/*.whl)
 case $wheel in *-cp311-abi3-*) ;; *) fail "${wheel##*/} is for one Python alone" ;; esac
-size=$(stat -c %s "$wheel")
-if "$python" -c 'import abi3audit' 2>/dev/null; then quiet "$python" -m abi3audit --strict "$wheel"; fi
+quiet "$python" -m abi3audit --strict "$wheel"
 
-quiet no_compiler "$python" -m pip install -q --no-deps --target "$tmp/site" "$wheel"
-run_tests() # the folder of a package: its tests and the examples of its README pass with the installed wheel
+export PYTHONPATH="$site"
+run_tests() # the folder of a package: its tests and the examples of its README
 {
     sed -n '/^```python$/,/^```$/{//!p}' "$1/README.md" >"$tmp/test_readme.py"
-    (cd "$1/tests" && PYTHONPATH=$tmp/site no_compiler "$python" -m pytest -q -p no:cacheprovider . "$tmp/test_readme.py") >"$tmp/tests" 2>&1 ||
-        { cat "$tmp/tests"; fail "the tests in $1 fail"; }
+    python=$tmp/no-compiler
+    run_pytest "$1/tests" . "$tmp/test_readme.py"
+    python=${PYTHON:-python3}
 }
 run_tests examples/python
-said="$(tail -n 1 "$tmp/tests"); $((size / 1000)) KB"
-# Coverage must see the handlers, although each cold start imports them again.
-(cd examples/python/tests && PYTHONPATH=$tmp/site COVERAGE_FILE=$tmp/coverage quiet "$python" -m pytest -q -p no:cacheprovider -n 2 --cov=project --cov-fail-under=100 \
-    test_application.py) || exit 1
-(cd examples/python/tests && PYTHONPATH=$tmp/site quiet "$python" -m mypy --strict --cache-dir="$tmp/mypy" test_application.py) || exit 1
-for name in aioboto3 http-clients libraries; do [ -d "$VENV/$name" ] || { echo "$VENV/$name is missing: make all-deps"; exit 77; }; done
-PYTHONPATH=$tmp/site:$VENV/aioboto3 quiet "$python" -m pytest -q -p no:cacheprovider tests/packages/test_aioboto3.py
-PYTHONPATH=$tmp/site:$VENV/http-clients quiet "$python" -m pytest -q -p no:cacheprovider tests/packages/test_http_clients.py
-PYTHONPATH=$tmp/site:$VENV/libraries quiet "$python" -m pytest -q -p no:cacheprovider -n 2 tests/packages/test_processes.py \
-    tests/packages/test_databases.py
+said="$summary; $(($(stat -c %s "$wheel") / 1000)) KB"
 for release in 0.2 0.3; do
     sh tests/compat/tools/source.sh $release "$tmp/$release" || exit 1
     run_tests "$tmp/$release/examples/python"
-    said="$said; of release $release: $(tail -n 1 "$tmp/tests")"
+    said="$said; of release $release: $summary"
 done
-like_aws=$("$python" tests/packages/like_aws/check.py python "$tmp/site" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
-said="$said; $like_aws"
 
-if [ "$(git rev-parse --show-toplevel 2>/dev/null)" = "$(pwd -P)" ]; then
-    CFLAGS=-O0 quiet env -u MAKEFLAGS "$python" -m pip install -q --no-build-isolation --no-deps --target "$tmp/git" "git+file://$repository#subdirectory=examples/python"
-    (cd examples/python/tests && PYTHONPATH=$tmp/git quiet "$python" -m pytest -q -p no:cacheprovider test_orders.py) || exit 1
-    said="$said; from a git URL, too"
-fi
-echo "$said"
+# Coverage must see the handlers, although each cold start imports them again.
+export COVERAGE_FILE="$tmp/coverage"
+run_pytest examples/python/tests -n 2 --cov=project --cov-fail-under=100 test_application.py
+(cd examples/python/tests && quiet "$python" -m mypy --strict --cache-dir="$tmp/mypy" test_application.py) || exit 1
+
+PYTHONPATH=$site:$VENV/aioboto3
+run_pytest . tests/packages/test_aioboto3.py
+PYTHONPATH=$site:$VENV/http-clients
+run_pytest . tests/packages/test_http_clients.py
+PYTHONPATH=$site:$VENV/libraries
+run_pytest . tests/packages/test_processes.py tests/packages/test_databases.py
+
+unset PYTHONPATH
+like_aws=$("$python" tests/packages/like_aws/check.py python "$site" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
+echo "$said; $like_aws"

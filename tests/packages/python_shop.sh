@@ -4,13 +4,15 @@
 [ -n "${HOST:-}" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 python=${PYTHON:-python3}
 "$python" -c 'import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))' \
-    cffi setuptools pytest greenlet time_machine moto flask_cors awslambdaric aws_durable_execution_sdk_python ||
+    build cffi setuptools pytest greenlet time_machine moto flask_cors awslambdaric aws_durable_execution_sdk_python ||
     { echo 'pytest, moto, awslambdaric or the durable execution SDK is missing: make all-deps'; exit 77; }
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$BUILD/guides/python"
 PATH=$BUILD:$(dirname "$(command -v "$python")"):$PATH
+. tests/support/pytest.sh
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 sh tests/compat/tools/source.sh 0.3 "$tmp" || exit 1
 for checkout in "$tmp" .; do
-    (cd "$checkout"/examples/python/shop && "$python" -m pytest -q -rs -p no:cacheprovider tests) || exit 1
+    run_pytest "$checkout/examples/python/shop" tests
 done
+echo "$summary"
