@@ -2,8 +2,9 @@
 # lint.sh [FILE...] - look for mistakes: clang-tidy on C and C++, ruff on Python, and mypy on the Python package and the scripts in lib
 # and .ci. The Node.js package gets ESLint and tsc. plain_c.py checks the C of the library, the examples and the guides.
 #
-# Without arguments, this checks the newer files that files.sh lists, the README and the guides. `make lint-deps` installs the tools.
-# Status 77 means that the check was skipped.
+# Without arguments, this checks the newer files that files.sh lists, the README and the guides. With `--since COMMIT`, it leaves out the
+# C and C++ files that have not changed and do not themselves include a changed header. `make lint-deps` installs the tools. Status 77
+# means that the check was skipped.
 #
 # A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
 # checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share.
@@ -34,8 +35,23 @@ fi
 for tool in clang-tidy "$VENV/bin/ruff" "$VENV/bin/mypy" "$node_tools/.bin/eslint" "$node_tools/.bin/tsc"; do
     command -v "$tool" >/dev/null || { echo "$tool is missing: make lint-deps" >&2; exit 1; }
 done
-if [ $# = 0 ]; then
+
+# Headers are matched by their base names. Includes are not followed, because every file reaches types.h, which changes with each release.
+concerned_files() # a commit, files...
+{
+    since=$1
+    shift
+    changed=$(git diff --name-only "$since" -- && git ls-files --others --exclude-standard) || return
+    includes=$(echo "$changed" | sed -nE 's,^(.*/)?([^/]*)\.(h|hpp)$,^#include [<"](.*/)?\2\\.\3[>"],p')
+    printf '%s\n' "$@" | grep -vE '\.(c|cc|h)$' || :
+    printf '%s\n' "$@" | grep -xF "$changed" || :
+    [ -z "$includes" ] || grep -lE "$includes" "$@" || :
+}
+
+if [ $# = 0 ] || [ "$1" = --since ]; then
     files=$(sh .ci/files.sh) || exit
+    # shellcheck disable=SC2086  # a list of names without spaces
+    [ $# = 0 ] || { files=$(concerned_files "$2" $files) && files=$(echo "$files" | sort -u); } || exit
     # shellcheck disable=SC2086  # a list of names without spaces
     set -- $files README.md man/guide/*.md
 fi

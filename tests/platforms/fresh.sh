@@ -1,6 +1,6 @@
 #!/bin/sh
 # fresh.sh SUITE [FOLDER] - runs every command of the committed README as a new user would: in a minimal Debian, such as trixie, with the
-# default flags, and as a user who is not root but has sudo. A compiler warning is a failure too. .ci/nightly runs this.
+# default flags, and as a user who is not root but has sudo. A compiler warning is a failure too. .ci/release runs this.
 #
 # The `sh` blocks run first. They install packages, so they have this machine's network, and port 9001 must be free. guides/run.py then
 # runs the other blocks with only loopback. With FOLDER, the root stays there, and a second run continues in it.
@@ -76,6 +76,6 @@ as_user() # --install or --use, and --net for a network of its own
             sh "$2/clone/tests/platforms/fresh.sh" "$3"' sh "$root" $home "$1" "${2:-}" 2>&1 || echo "FAILED: fresh.sh $1"
 }
 
-{ as_user --install; as_user --use --net; } | tee "$work/log"
+{ as_user --install; as_user --use --net; } | sed -u 's/^skipped: /&clean Debian: /' | tee "$work/log"
 ! grep -aE '^FAILED: |:[0-9]+: warning: ' "$work/log" || exit 1
 echo "the README's commands work on $1"

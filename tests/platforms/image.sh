@@ -1,5 +1,5 @@
 #!/bin/sh
-# image.sh - builds lib/packaging/container/Containerfile, and runs integration/container with that image. .ci/nightly runs this.
+# image.sh - builds lib/packaging/container/Containerfile, and runs integration/container with that image. .ci/release runs this.
 #
 # It needs no container engine and no image registry: mmdebstrap makes the base image, and buildah runs the steps in a chroot.
 # The build installs packages, so it uses the network. IMAGE_CFLAGS is for the server in the image (default: -O0).

@@ -15,8 +15,7 @@
 #   arm-suites  the suites on ARM under qemu
 #   wheels      auditwheel and abi3audit accept the Linux wheels, and the Python tests pass with the one for this machine
 #   server-wheel  pip installs the server in a Debian root that has only Python, and it runs there, also with glibc 2.34
-#   node        the tests of the Node.js package
-#   node-wine   some of them, with Node.js for Windows under Wine
+#   node-wine   some tests of the Node.js package, with Node.js for Windows under Wine
 #   workflow    actionlint accepts .github/workflows
 #
 # Every simulation must print the hashes of the native build. Everything is compiled with PACKAGE_OPTIMIZATION (default: -O0).
@@ -274,8 +273,6 @@ case_server_wheel()
     build WHEEL_DIR="$tmp" server-wheel
     sh tests/platforms/server-wheel.sh "$tmp"/*.whl
 }
-
-case_node() { build check-packages T=node; }
 
 # The other tests need programs that are not there for Windows. Node.js needs Windows 10, and cannot write to a pipe of the host.
 case_node_wine()
