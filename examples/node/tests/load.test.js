@@ -91,6 +91,23 @@ test('cdk.out, with a layer, and with CommonJS assets in a project of ES modules
   assert.equal(await app.functions.Quote1A2B3C4D.invoke(), 19)
 })
 
+test('only the top-level "type" of package.json makes a file an ES module', async () => {
+  const app = await engine.load(
+    project({
+      'template.json': sam({
+        Nested: inline(undefined, { CodeUri: 'nested' }),
+        Marked: inline(undefined, { CodeUri: 'marked' })
+      }),
+      'nested/package.json': { publishConfig: { type: 'module' } },
+      'nested/index.js': 'Object.assign(exports, { handler: async () => typeof require })',
+      'marked/package.json': '\uFEFF{ "type": "module" }',
+      'marked/index.js': 'export const handler = async () => typeof require'
+    })
+  )
+  assert.equal(await app.functions.Nested.invoke(), 'function')
+  assert.equal(await app.functions.Marked.invoke(), 'undefined')
+})
+
 test('two stacks of CDK with the same construct', async () => {
   const stack = name => sam({ Handler886CB40B: inline(`exports.handler = async () => '${name}'`) })
   const app = await engine.load(

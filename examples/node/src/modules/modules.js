@@ -14,7 +14,7 @@ const { pathToFileURL } = require('node:url')
 const vm = require('node:vm')
 const { lateLayerImportOf, staticGraphOf, wrongImportsOf } = require('./imports.js')
 const { exportsOf, link, namesOfMocks } = require('./mocks.js')
-const { isCopied } = require('./packages.js')
+const { isCopied, readManifest } = require('./packages.js')
 const { noteSource } = require('../process/globals.js')
 const { relyOn } = require('../process/private-apis.js')
 const { fileOf } = require('../process/wrap.js')
@@ -33,12 +33,11 @@ function noteModule(file, module, isOfSandbox) {
   powertools.noteModule(file, module)
 }
 
-// Whether Node takes a file for an ES module.
+// Whether Node loads a file as an ES module: its extension decides, or else the "type" of the nearest package.json.
 function isModule(file) {
   if (/\.[cm][jt]s$/.test(file)) return /\.m.s$/.test(file)
   for (let folder = dirname(file); ; folder = dirname(folder)) {
-    if (existsSync(join(folder, 'package.json')))
-      return /"type"\s*:\s*"module"/.test(readFileSync(join(folder, 'package.json'), 'utf8'))
+    if (existsSync(join(folder, 'package.json'))) return readManifest(folder)?.type === 'module'
     if (folder === dirname(folder)) return false
   }
 }

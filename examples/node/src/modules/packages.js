@@ -26,9 +26,10 @@ function findInstalled(name, from) {
   return dirname(from) === from ? undefined : findInstalled(name, dirname(from))
 }
 
+// A folder's package.json, or {} if it is missing or malformed. Node accepts a byte order mark there.
 function readManifest(folder) {
   try {
-    return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+    return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, ''))
   } catch {
     return {}
   }
