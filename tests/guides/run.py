@@ -24,6 +24,8 @@ VENV = Path(os.environ["VENV"]).resolve()
 PREFIX = BUILD / "guides/prefix"
 PAGE = sys.argv[1]
 RELEASE = sys.argv[2] if len(sys.argv) > 2 else None
+# A `needs:` must not match this. It would skip its page when the product is broken.
+PRODUCT = re.compile(r"lambdainvoke|\$\{?(BUILD|CHECKOUT|PAGE)\b")
 
 
 def skip(reason):
@@ -31,11 +33,23 @@ def skip(reason):
     sys.exit(77)
 
 
+def find_needs(text):
+    """The `needs:` comments of a page."""
+    return re.findall(r"^<!-- needs: .*? -->$", text, re.S | re.M)
+
+
 def read_page():
+    """The text to follow. In a frozen page, the `needs:` of today's page replace those that name the product."""
+    today = Path(PAGE).read_text() if Path(PAGE).exists() else ""  # a frozen page may have no successor
+    for need in filter(PRODUCT.search, find_needs(today)):
+        sys.exit(f"{PAGE}: {need} names the product, so a broken product would skip the page; name only the tools that it needs")
     if not RELEASE:
-        return Path(PAGE).read_text()
+        return today
     with tarfile.open(Path(__file__).parent.parent / "compat" / RELEASE / "source.tar.gz") as archive:
-        return archive.extractfile(f"./{PAGE}").read().decode()
+        frozen = archive.extractfile(f"./{PAGE}").read().decode()
+    for need in filter(PRODUCT.search, find_needs(frozen)):
+        frozen = frozen.replace(need, "\n".join(find_needs(today)))
+    return frozen
 
 
 def environment(home):
@@ -162,6 +176,7 @@ def follow(text, terminal):
 
 
 def main():
+    text = read_page()
     if os.environ.get("SAN"):
         skip("guides run without sanitizers")
     if os.environ.get("GUIDE_IS_ISOLATED") is None:
@@ -174,7 +189,7 @@ def main():
             sys.exit(subprocess.run([*unshare, *inside], env={**os.environ, "GUIDE_IS_ISOLATED": top}, check=False).returncode)
     top = Path(os.environ["GUIDE_IS_ISOLATED"])
     top.chmod(0o755)
-    n_commands = follow(read_page(), Terminal(top))
+    n_commands = follow(text, Terminal(top))
     if n_commands == 0:
         sys.exit("the page has no command to run")
     print(f"{n_commands} commands")
