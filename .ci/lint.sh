@@ -8,7 +8,7 @@
 #
 # A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
 # checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share.
-# LINT_NODES limits the states that the static analyzer explores for each function (default: 225000). .ci/run lowers it to save time.
+# LINT_NODES limits the states that the static analyzer explores for each function (default: 225000). CI lowers it to save time.
 set -eu
 cd "$(dirname "$0")/.."
 VENV=${VENV:-build/venv}
