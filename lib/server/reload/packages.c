@@ -127,9 +127,11 @@ static void add_file_url(const char *url, text_set *folders)
 {
     char path[PATH_MAX];
 
-    if (strncmp(url, "file:///", 8) != 0 || lii_percent_decode(li_z(url + strlen("file://")), 0, path, sizeof path) < 0)
+    if (strncmp(url, "file:///", 8) != 0)
         return;
-    set_add(folders, path);
+    url += strlen("file://");
+    if (lii_percent_decode(lii_piece(url, strlen(url)), 0, path, sizeof path) >= 0)
+        set_add(folders, path);
 }
 
 /* pip, uv and Poetry record the project's folder as the "Direct URL" of the Python packaging specifications. */
