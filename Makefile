@@ -43,7 +43,7 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-DEPS := deps test-deps lint-deps all-deps platform-deps release-deps
+DEPS := deps test-deps lint-deps all-deps platform-deps broker-deps release-deps
 .PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
@@ -59,6 +59,9 @@ all-deps: ## lint-deps, and the clients, servers and tools that check-all and th
 
 platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make check-platforms` needs
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh platforms
+
+broker-deps: ## deps, and the servers that `make check-brokers` starts
+	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh brokers
 
 release-deps: ## deps, and the compilers and Python headers that `make release` and `make wheels` need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh release

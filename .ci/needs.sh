@@ -1,7 +1,8 @@
 #!/bin/sh
-# needs.sh build|test|lint|all|node|release|platforms|crates|vscode - install what `make`, `make check`, the linters, every other test, `make node`,
-# `make release` or the cross builds need. Debian's packages are installed as root or through sudo; without either, or without apt, the script
-# prints the command. Anything that is already there is left alone. `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
+# needs.sh build|test|lint|all|node|release|platforms|brokers|kafka|crates|vscode - install what `make`, `make check`, the linters, every other test,
+# `make node`, `make release`, the cross builds, `make check-brokers` or `make check-kafka-logins` need. Debian's packages are installed as root or
+# through sudo; without either, or without apt, the script prints the command. Anything that is already there is left alone.
+# `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
 #
 # `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
 # is installed) into $VENV, and Go modules into $GODIR.
@@ -132,6 +133,19 @@ mmdebstrap          command -v mmdebstrap
 debootstrap         test -x /usr/sbin/debootstrap
 iproute2            command -v ip
 '
+broker_needs='
+default-jdk-headless  command -v javac
+maven               command -v mvn
+npm                 command -v npm
+openssl             command -v openssl
+python3-venv        python3 -c "import ensurepip"
+'
+kafka_server="org.apache.kafka:kafka_2.13:${LI_KAFKA_VERSION:-3.9.1} org.slf4j:slf4j-simple:1.7.36"
+activemq_server='org.apache.activemq:activemq-broker:6.3.3 org.apache.activemq:activemq-kahadb-store:6.3.3
+org.apache.activemq:activemq-amqp:6.3.3 org.slf4j:slf4j-simple:2.0.17'
+rabbitmq_server='rabbitmq-server erlang-base erlang-asn1 erlang-crypto erlang-eldap erlang-inets erlang-mnesia erlang-os-mon erlang-parsetools
+erlang-public-key erlang-runtime-tools erlang-ssl erlang-syntax-tools erlang-tools erlang-xmerl'
+kinesis_server=kinesis-local@0.6.2
 zig=ziglang==0.17.1
 oldest_glibc=sysroot_linux-64=2.34 # as SERVER_GLIBC
 actionlint=actionlint=1.7.12
@@ -158,12 +172,12 @@ tofu=opentofu=1.11.5
 terraform_provider=terraform-provider-aws=6.46.0 # 1.3 GB unpacked, 15 seconds
 frameworks='aws-cdk@2.1149.0 aws-cdk-lib@2.278.0 constructs@10.8.1 serverless@3.40.0' # 280 MB, 30 CPU seconds
 serverless_plugins='serverless-esbuild@1.57.2 esbuild@0.28.2'
-node_needs='@aws-sdk/client-lambda@3.1184.0 @aws-sdk/client-sqs@3.1193.0 @aws-sdk/client-sns@3.1183.0 puppeteer-core@24.8.2
-typescript@7.1.2 @types/node@26.6.12 kinesis-local@0.6.2
+node_needs="@aws-sdk/client-lambda@3.1184.0 @aws-sdk/client-sqs@3.1193.0 @aws-sdk/client-sns@3.1183.0 puppeteer-core@24.8.2
+typescript@7.1.2 @types/node@26.6.12 $kinesis_server
 @aws/durable-execution-sdk-js@2.6.0 vitest@3.2.7 jest@30.5.2 esbuild@0.28.2 @middy/core@6.4.5 @types/aws-lambda@8.10.165 aws-sdk-client-mock@4.1.0
 @aws-sdk/client-dynamodb@3.1189.0 @aws-sdk/client-eventbridge@3.1178.0 @aws-sdk/client-kinesis@3.1186.0 @aws-sdk/client-s3@3.1194.0
 @aws-sdk/client-secrets-manager@3.1189.0 @aws-lambda-powertools/parameters@2.35.0 @aws-lambda-powertools/metrics@2.35.0 dynalite@4.0.0 nock@14.0.9
-@aws-sdk/lib-dynamodb@3.1186.0 @aws-lambda-powertools/idempotency@2.35.0'
+@aws-sdk/lib-dynamodb@3.1186.0 @aws-lambda-powertools/idempotency@2.35.0"
 node_libraries='@aws-lambda-powertools/logger@2.35.0 @opentelemetry/api@1.9.1 @opentelemetry/sdk-trace-node@2.12.2 ajv@8.21.0 axios@1.23.0 dayjs@1.11.23
 dotenv@18.0.10 drizzle-orm@0.45.4 express@5.3.0 graphql@16.15.0 ioredis@6.2.0 joi@18.3.2 jsonwebtoken@9.0.3 knex@3.3.0 lodash@4.18.1
 mongoose@9.13.7 msw@2.15.0 mysql2@3.27.0 pg@8.23.1 pino@10.4.0 prom-client@15.1.3 sequelize@6.37.8 serverless-http@4.0.0
@@ -275,6 +289,37 @@ node_packages() # folder, packages …: tests are skipped without them
     mkdir -p "$prefix"
     # shellcheck disable=SC2086  # a list
     npm install --silent --no-audit --no-fund --prefix "$prefix" $missing || echo "left out:$missing"
+}
+
+maven_packages() # folder, a list of GROUP:ARTIFACT:VERSION: their jars and those of their dependencies; tests are skipped without them
+{
+    to=$VENV/$1
+    case $to in /*) ;; *) to=$PWD/$to ;; esac        # Maven resolves a relative path from the folder of pom.xml
+    [ "$(cat "$to/pins" 2>/dev/null)" != "$2" ] || return 0
+    echo "adding to $VENV: $1"
+    rm -rf "$to"
+    mkdir -p "$to"
+    {
+        echo '<project><modelVersion>4.0.0</modelVersion><groupId>lambdainvoke</groupId><artifactId>jars</artifactId><version>0</version>'
+        echo '<dependencies>'
+        for pin in $2; do
+            echo "$pin" | sed -E 's|(.*):(.*):(.*)|<dependency><groupId>\1</groupId><artifactId>\2</artifactId><version>\3</version></dependency>|'
+        done
+        echo '</dependencies></project>'
+    } >"$to/pom.xml"
+    mvn -q -B -f "$to/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$to" && echo "$2" >"$to/pins" ||
+        { rm -rf "$to"; echo "left out: $1"; }
+}
+
+unpack_rabbitmq() # into $VENV, because installing Debian's packages would enable two services that listen on every address
+{
+    to=$VENV/rabbitmq
+    [ ! -d "$to" ] || return 0
+    echo "adding to $VENV: RabbitMQ"
+    # shellcheck disable=SC2016,SC2086  # erl expands $progdir; a list
+    sh lib/packaging/debian-packages.sh "$(dpkg --print-architecture)" "$to.new" $rabbitmq_server &&
+        sed -i 's|ROOTDIR=/usr/lib/erlang|ROOTDIR=${progdir%/bin}|' "$to.new/usr/lib/erlang/bin/erl" &&
+        mv "$to.new" "$to" || { rm -rf "$to.new"; echo 'left out: RabbitMQ'; }
 }
 
 go_module_of() # folder, packages …: a module that can be built without a network from then on
@@ -424,6 +469,14 @@ case ${1:-} in
     node) : "${VENV:?}"; webassembly_tools ;;
     crates) : "${VENV:?}"; real_extensions ;;
     vscode) : "${VENV:?}"; conda_program code-server share/code-server "$code_server" ;;
+    kafka) : "${VENV:?}"; maven_packages kafka "$kafka_server" ;;
+    brokers) : "${VENV:?}"; packages "$build_needs$broker_needs"
+        maven_packages kafka "$kafka_server"
+        maven_packages activemq "$activemq_server"
+        unpack_rabbitmq
+        conda_program mongodb mongod "$mongo_server"
+        python_program ministack "$aws_server"
+        node_packages node "$kinesis_server" ;;
     wheel-tests) wheel_tests ;;
     release) : "${VENV:?}"
         command -v micromamba >/dev/null || { echo 'please install micromamba, which fetches the Python headers for the wheels' >&2; exit 1; }
@@ -492,5 +545,5 @@ case ${1:-} in
         cpp_runtime_library
         go_packages
         wait ;;
-    *) sed -n '2,7s/^# //p' "$0" >&2; exit 2 ;;
+    *) sed -n '2,8s/^# //p' "$0" >&2; exit 2 ;;
 esac

@@ -2,16 +2,16 @@
 # Amazon MSK and self-managed Kafka: one real Apache Kafka broker, KRaft mode.
 # Four listeners: plain; SASL (PLAIN or SCRAM-SHA-512); TLS with a client
 # certificate; and TLS with SASL, whose OAUTHBEARER tokens MskToken.java checks.
-# LI_KAFKA_VERSION=4.4.0 takes the newest; to it Debian 12's librdkafka 2.0.2
-# cannot log in by SCRAM (its own fault, mended in 2.6.1).
+# `LI_KAFKA_VERSION=4.4.0 make broker-deps` installs another version. librdkafka
+# before 2.6.1, such as Debian 12's, cannot log in to Kafka 4 with SCRAM.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/lib.sh"
 
+jars=$VENV/kafka
+
 again() {
-    # shellcheck disable=SC1091
-    . "$DIR/env"
     spawn java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
-        -Dtoken.url.file="$DIR/token-url" -cp "$JARS/*:$DIR/classes" kafka.Kafka "$DIR/server.properties"
+        -Dtoken.url.file="$DIR/token-url" -cp "$jars/*:$DIR/classes" kafka.Kafka "$DIR/server.properties"
     wait_for 240 grep -q 'Kafka Server started' "$DIR/log"
 }
 
@@ -23,14 +23,8 @@ certificate() {
         -keyout "$DIR/$name.key" -out "$DIR/$name.pem" "$@" >>"$DIR/log" 2>&1 || die "openssl failed, see $DIR/log"
 }
 
-download() {
-    version=${LI_KAFKA_VERSION:-3.9.1}
-    need_jars "kafka-$version" "org.apache.kafka:kafka_2.13:$version" \
-        org.slf4j:slf4j-simple:1.7.36
-}
-
 start() {
-    download
+    need java javac openssl "$jars/pins"
     certificate ca
     certificate broker -CA "$DIR/ca.pem" -CAkey "$DIR/ca.key" -addext subjectAltName=IP:127.0.0.1
     certificate client -CA "$DIR/ca.pem" -CAkey "$DIR/ca.key"
@@ -74,7 +68,6 @@ start() {
     java -XX:TieredStopAtLevel=1 -cp "$jars/*" kafka.tools.StorageTool format -t bGFtYmRhaW52b2tlLWthZg \
         --add-scram 'SCRAM-SHA-512=[name=test,password=test]' --add-scram 'SCRAM-SHA-512=[name=scram,password=scram-password]' \
         -c "$DIR/server.properties" >>"$DIR/log" 2>&1 || die "format failed, see $DIR/log"
-    put_env JARS "$jars"
     again
     put_env KAFKA_BROKERS "127.0.0.1:$1"
     put_env KAFKA_SASL_BROKERS "127.0.0.1:$2"
@@ -86,7 +79,7 @@ start() {
 
 # "download" is for a test that then runs without a network.
 if [ "${1:-}" = download ]; then
-    download
+    VENV=$VENV sh "$root/.ci/needs.sh" kafka
 else
     run_recipe "$@"
 fi

@@ -3,18 +3,20 @@
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/lib.sh"
 
+program=$VENV/node/node_modules/kinesis-local
+
 again() {
     # shellcheck disable=SC1091
     . "$DIR/env"
     spawn env KINESIS_MOCK_PLAIN_PORT="${KINESIS_ENDPOINT##*:}" KINESIS_MOCK_TLS_PORT="$TLS_PORT" \
-        KINESIS_MOCK_CERT_PATH="$PROGRAM/server.json" CREATE_STREAM_DURATION=20ms \
+        KINESIS_MOCK_CERT_PATH="$program/server.json" CREATE_STREAM_DURATION=20ms \
         SHOULD_PERSIST_DATA=true PERSIST_PATH="$DIR/state" PERSIST_INTERVAL=1s \
-        node -r "$DIR/loopback.js" "$PROGRAM/main.js"
+        node -r "$DIR/loopback.js" "$program/main.js"
     wait_for 60 curl -sf "$KINESIS_ENDPOINT/healthcheck"
 }
 
 start() {
-    need_npm kinesis-local 0.6.2
+    need node curl "$program/main.js"
     # shellcheck disable=SC2046 # two numbers
     set -- $(reserve_ports 2)
     mkdir -p "$DIR/state"
@@ -28,7 +30,6 @@ start() {
 	    return listen.call(this, { port, host: '127.0.0.1' }, ...done);
 	};
 	END
-    put_env PROGRAM "$npm/node_modules/kinesis-local"
     put_env KINESIS_ENDPOINT "http://127.0.0.1:$1"
     put_env TLS_PORT "$2"
     again
