@@ -135,6 +135,7 @@ iproute2            command -v ip
 '
 broker_needs='
 default-jdk-headless  command -v javac
+iproute2            command -v ip
 maven               command -v mvn
 npm                 command -v npm
 openssl             command -v openssl

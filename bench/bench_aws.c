@@ -288,7 +288,7 @@ static void fill_queue(void)
 
     snprintf(name, sizeof name, "bench-%d-%d", (int)getpid(), n++);
     broker_queue = name;
-    if (broker_sqs.send(MESSAGES) != 0)
+    if (broker_sqs.send(0, MESSAGES) != 0)
         exit(1);
 }
 
@@ -320,7 +320,7 @@ int main(void)
                      "no server: see tests/brokers/kinesis.sh, KINESIS_ENDPOINT");
         return 0;
     }
-    if (broker_kinesis.send(RECORDS) != 0)
+    if (broker_kinesis.send(0, RECORDS) != 0)
         return 1;
     for (i = 0; i < rounds; i++) {
         streams[0].ns[i] = bare_stream();

@@ -1,4 +1,4 @@
-/* activemq.c - ActiveMQ for `make check-brokers`: one queue, in order. */
+/* activemq.c - ActiveMQ for `make check-brokers`: one queue. */
 #include <proton/connection.h>
 #include <proton/delivery.h>
 #include <proton/link.h>
@@ -17,10 +17,10 @@
 
 enum { ALL_MS = 60000 };
 
-/* What is under way. */
+/* The progress of the sender, as record numbers. */
 typedef struct sending {
     pn_message_t *message;
-    int n, n_sent, n_stored;
+    int end, n_sent, n_stored;
 } sending;
 
 static void begin(pn_connection_t *connection)
@@ -39,7 +39,7 @@ static void send_some(sending *s, pn_link_t *link)
 {
     char text[16];
 
-    while (s->n_sent < s->n && pn_link_credit(link) > 0) {
+    while (s->n_sent < s->end && pn_link_credit(link) > 0) {
         int len = snprintf(text, sizeof text, "%06d", s->n_sent);
 
         pn_message_clear(s->message);
@@ -65,7 +65,7 @@ static int handle(sending *s, pn_event_t *event)
         s->n_stored += pn_delivery_remote_state(pn_event_delivery(event)) == PN_ACCEPTED;
         pn_delivery_settle(pn_event_delivery(event));
         send_some(s, pn_event_link(event));
-        return s->n_stored < s->n;
+        return s->n_stored < s->end;
     case PN_TRANSPORT_CLOSED:
     case PN_PROACTOR_TIMEOUT:
         return 0;
@@ -74,12 +74,12 @@ static int handle(sending *s, pn_event_t *event)
     }
 }
 
-static int send_records(int n)
+static int send_records(int first, int end)
 {
     pn_proactor_t *proactor = pn_proactor();
     pn_connection_t *connection = pn_connection();
     pn_transport_t *transport = pn_transport();
-    sending s = { pn_message(), n, 0, 0 };
+    sending s = { pn_message(), end, first, first };
     char address[PN_MAX_ADDR];
     int goes_on = 1;
 
@@ -99,7 +99,7 @@ static int send_records(int n)
     }
     pn_message_free(s.message);
     pn_proactor_free(proactor);
-    return s.n_stored != n;
+    return s.n_stored != end;
 }
 
 static int source(li_mapping_spec *spec, li_error *err)

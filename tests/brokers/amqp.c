@@ -23,8 +23,8 @@ static int port(const char *name)
     return text ? atoi(text) : 0;
 }
 
-/* The broker has them on disk when it has confirmed the last one. */
-static int send_records(int n)
+/* Returns when the broker has confirmed that every message is on disk. */
+static int send_records(int first, int end)
 {
     amqp_basic_properties_t lasting = { ._flags = AMQP_BASIC_DELIVERY_MODE_FLAG, .delivery_mode = 2 };
     amqp_connection_state_t c = amqp_new_connection();
@@ -43,13 +43,13 @@ static int send_records(int n)
     amqp_channel_open(c, 1);
     amqp_queue_declare(c, 1, queue, 0, 1, 0, 0, amqp_empty_table);
     amqp_confirm_select(c, 1);
-    for (i = 0; i < n; i++) {
+    for (i = first; i < end; i++) {
         snprintf(text, sizeof text, "%06d", i);
         if (amqp_basic_publish(c, 1, amqp_empty_bytes, queue, 0, 0, &lasting, amqp_cstring_bytes(text)) !=
             AMQP_STATUS_OK)
             return 1;
     }
-    while (confirmed < (uint64_t)n) {
+    while (confirmed < (uint64_t)(end - first)) {
         const amqp_basic_ack_t *ack;
 
         if (amqp_simple_wait_frame(c, &frame) != AMQP_STATUS_OK || frame.frame_type != AMQP_FRAME_METHOD ||

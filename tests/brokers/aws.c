@@ -47,11 +47,15 @@ int broker_ask(const char *place, const char *service, const char *action, const
     return status != 200;
 }
 
+/* Returns 1 and prints the response if the request fails. */
 static int call(const char *place, const char *service, const char *action, const char *body)
 {
     broker_reply answer;
 
-    return broker_ask(place, service, action, body, &answer);
+    if (broker_ask(place, service, action, body, &answer) == 0)
+        return 0;
+    fprintf(stderr, "%s failed: %.*s\n", action, (int)answer.len, answer.data);
+    return 1;
 }
 
 static int connect_to(li_engine *engine, const char *service, const char *place, li_error *err)
@@ -70,20 +74,20 @@ static int connect_to(li_engine *engine, const char *service, const char *place,
 
 const char *broker_queue = "orders";
 
-static int send_messages(int n)
+static int send_messages(int first, int end)
 {
     char body[2000];
     int i, at = snprintf(body, sizeof body, "{\"QueueName\":\"%s\",\"Attributes\":{\"VisibilityTimeout\":\"30\"}}",
                          broker_queue);
-    int failed = at < 0 || call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", body);
+    int failed = first == 0 && call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", body);
 
-    for (i = 0; i < n && !failed; i++) {
-        if (i % QUEUE_AT_ONCE == 0)
+    for (i = first; i < end && !failed; i++) {
+        if ((i - first) % QUEUE_AT_ONCE == 0)
             at = snprintf(body, sizeof body, "{\"QueueUrl\":\"%s/000000000000/%s\",\"Entries\":[",
                           getenv("SQS_ENDPOINT"), broker_queue);
         at += snprintf(body + at, sizeof body - (size_t)at, "%s{\"Id\":\"%d\",\"MessageBody\":\"%06d\"}",
-                       i % QUEUE_AT_ONCE ? "," : "", i, i);
-        if (i % QUEUE_AT_ONCE == QUEUE_AT_ONCE - 1 || i == n - 1) {
+                       (i - first) % QUEUE_AT_ONCE ? "," : "", i, i);
+        if ((i - first) % QUEUE_AT_ONCE == QUEUE_AT_ONCE - 1 || i == end - 1) {
             snprintf(body + at, sizeof body - (size_t)at, "]}");
             failed = call("SQS_ENDPOINT", "sqs", "AmazonSQS.SendMessageBatch", body);
         }
@@ -123,26 +127,36 @@ static void write_base64(char out[9], const char *text)
     out[8] = '\0';
 }
 
-static int send_stream(int n)
+static int create_stream(void)
+{
+    broker_reply answer;
+    int i;
+
+    if (call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.CreateStream",
+             "{\"StreamName\":\"orders\",\"ShardCount\":4}") != 0)
+        return 1;
+    /* The stream is active when it accepts a record. This is record 0, which is sent again later. */
+    for (i = 0; i < 100; i++) {
+        if (broker_ask("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecord",
+                       "{\"StreamName\":\"orders\",\"PartitionKey\":\"0\",\"Data\":\"MDAwMDAw\"}", &answer) == 0)
+            return 0;
+    }
+    return 1;
+}
+
+static int send_stream(int first, int end)
 {
     char *body = malloc(STREAM_AT_ONCE * 60 + 100), text[16], data[9];
-    int i, at = 0,
-           failed = call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.CreateStream",
-                         "{\"StreamName\":\"orders\",\"ShardCount\":4}");
+    int i, at = 0, failed = first == 0 && create_stream() != 0;
 
-    for (i = 0; i < 100 && !failed &&
-                call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecord",
-                     "{\"StreamName\":\"orders\",\"PartitionKey\":\"0\",\"Data\":\"MDAwMDAw\"}");
-         i++)
-        ; /* it is being made; this is record 0, which comes again */
-    for (i = 0; i < n && !failed; i++) {
-        if (i % STREAM_AT_ONCE == 0)
+    for (i = first; i < end && !failed; i++) {
+        if ((i - first) % STREAM_AT_ONCE == 0)
             at = sprintf(body, "{\"StreamName\":\"orders\",\"Records\":[");
         sprintf(text, "%06d", i);
         write_base64(data, text);
-        at += sprintf(body + at, "%s{\"PartitionKey\":\"%d\",\"Data\":\"%s\"}", i % STREAM_AT_ONCE ? "," : "", i % KEYS,
-                      data);
-        if (i % STREAM_AT_ONCE == STREAM_AT_ONCE - 1 || i == n - 1) {
+        at += sprintf(body + at, "%s{\"PartitionKey\":\"%d\",\"Data\":\"%s\"}", (i - first) % STREAM_AT_ONCE ? "," : "",
+                      i % KEYS, data);
+        if ((i - first) % STREAM_AT_ONCE == STREAM_AT_ONCE - 1 || i == end - 1) {
             strcpy(body + at, "]}");
             failed = call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecords", body);
         }
@@ -170,22 +184,25 @@ static int map_stream(li_mapping_spec *spec, li_error *err)
 
 #define DYNAMODB "DynamoDB_20120810."
 
-static int send_changes(int n)
+static int send_changes(int first, int end)
 {
     char body[TABLE_AT_ONCE * 80 + 100];
-    int i, at = 0,
-           failed = call(
-               "DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "CreateTable",
-               "{\"TableName\":\"orders\",\"BillingMode\":\"PAY_PER_REQUEST\",\"KeySchema\":[{\"AttributeName\":\"id\","
-               "\"KeyType\":\"HASH\"}],\"AttributeDefinitions\":[{\"AttributeName\":\"id\",\"AttributeType\":\"S\"}],"
-               "\"StreamSpecification\":{\"StreamEnabled\":true,\"StreamViewType\":\"KEYS_ONLY\"}}");
+    int i,
+        at = 0,
+        failed =
+            first == 0 &&
+            call(
+                "DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "CreateTable",
+                "{\"TableName\":\"orders\",\"BillingMode\":\"PAY_PER_REQUEST\",\"KeySchema\":[{\"AttributeName\":\"id\","
+                "\"KeyType\":\"HASH\"}],\"AttributeDefinitions\":[{\"AttributeName\":\"id\",\"AttributeType\":\"S\"}],"
+                "\"StreamSpecification\":{\"StreamEnabled\":true,\"StreamViewType\":\"KEYS_ONLY\"}}");
 
-    for (i = 0; i < n && !failed; i++) {
-        if (i % TABLE_AT_ONCE == 0)
+    for (i = first; i < end && !failed; i++) {
+        if ((i - first) % TABLE_AT_ONCE == 0)
             at = sprintf(body, "{\"RequestItems\":{\"orders\":[");
         at += sprintf(body + at, "%s{\"PutRequest\":{\"Item\":{\"id\":{\"S\":\"%06d\"}}}}",
-                      i % TABLE_AT_ONCE ? "," : "", i);
-        if (i % TABLE_AT_ONCE == TABLE_AT_ONCE - 1 || i == n - 1) {
+                      (i - first) % TABLE_AT_ONCE ? "," : "", i);
+        if ((i - first) % TABLE_AT_ONCE == TABLE_AT_ONCE - 1 || i == end - 1) {
             strcpy(body + at, "]}}");
             failed = call("DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "BatchWriteItem", body);
         }

@@ -13,8 +13,12 @@ typedef struct broker_kind {
     int is_base64;
     int has_limits; /* mappings of it may give up, halve batches and have an on-failure destination */
     int reports;    /* and answer with batchItemFailures; this many kinds of names: 1 by offset */
-    /* Both find the server in the environment, as its script has written it. 0: done. */
-    int (*send)(int n); /* records 0 to n - 1, in order; of Kafka 0: the topic is deleted */
+
+    /* These functions find the server in the environment variables that its script has written. They return 0 on success. */
+
+    /* Sends the records from `first` up to but not including `end`, in order. If `first` is 0, it creates the queue or
+     * stream. For Kafka, an `end` of 0 deletes the topic. */
+    int (*send)(int first, int end);
     int (*source)(li_mapping_spec *spec, li_error *err);
     int (*connect)(li_engine *engine, li_error *err); /* before; NULL: nothing to do */
     int has_store; /* the engine keeps how far its mapping has come, beside the ledger */

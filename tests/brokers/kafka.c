@@ -46,7 +46,7 @@ static int remove_topic(rd_kafka_t *client)
     return failed;
 }
 
-static int send_records(int n)
+static int send_records(int first, int end)
 {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     char why[256], text[16];
@@ -56,9 +56,11 @@ static int send_records(int n)
     rd_kafka_conf_set(conf, "bootstrap.servers", getenv("KAFKA_BROKERS"), why, sizeof why);
     rd_kafka_conf_set(conf, "enable.idempotence", "true", why, sizeof why);
     client = rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);
-    if (!client || (n == 0 ? remove_topic(client) : make_topic(client)) != 0)
+    if (!client)
         return 1;
-    for (i = 0; i < n && !failed; i++) {
+    if (first == 0)
+        failed = end == 0 ? remove_topic(client) : make_topic(client);
+    for (i = first; i < end && !failed; i++) {
         snprintf(text, sizeof text, "%06d", i);
         failed = rd_kafka_producev(client, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(i % PARTITIONS),
                                    RD_KAFKA_V_VALUE(text, 6), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Amazon Kinesis Data Streams: kinesis-mock, which writes its streams down each second.
+# Amazon Kinesis Data Streams: kinesis-mock, which saves its streams when it is stopped, after it has waited 30 seconds for
+# idle connections. The interval of its periodic saves is long, because each save takes seconds and empties the file first.
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/lib.sh"
 
@@ -10,7 +11,7 @@ again() {
     . "$DIR/env"
     spawn env KINESIS_MOCK_PLAIN_PORT="${KINESIS_ENDPOINT##*:}" KINESIS_MOCK_TLS_PORT="$TLS_PORT" \
         KINESIS_MOCK_CERT_PATH="$program/server.json" CREATE_STREAM_DURATION=20ms \
-        SHOULD_PERSIST_DATA=true PERSIST_PATH="$DIR/state" PERSIST_INTERVAL=1s \
+        SHOULD_PERSIST_DATA=true PERSIST_PATH="$DIR/state" PERSIST_INTERVAL=1h \
         node -r "$DIR/loopback.js" "$program/main.js"
     wait_for 60 curl -sf "$KINESIS_ENDPOINT/healthcheck"
 }

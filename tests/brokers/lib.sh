@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # The functions that the server scripts in this folder share. Each script is run as
-# `NAME.sh start|stop|again DIR`, where `again` restarts the server.
+# `NAME.sh start|halt|again|stop DIR`. `halt` stops the server but keeps its ports
+# reserved, and `again` restarts it.
 #
 # A script defines start() and again(), and ends with `run_recipe "$@"`. again()
 # starts the server with the ports and data that start() has prepared. They call:
@@ -97,7 +98,8 @@ put_env() {
     printf "%s='%s'\n" "$1" "$2" >>"$DIR/env"
 }
 
-# Ask each process to end, the last started first; after 30 seconds insist.
+# Send SIGTERM to each process, the last started first, and SIGKILL after two
+# minutes. The emulators lose their data if they are killed.
 stop() {
     [ -f "$DIR/pid" ] || return 0
     for pid in $(tac "$DIR/pid" | tr '\n' ' '); do
@@ -106,8 +108,8 @@ stop() {
         tries=0
         while alive "$pid"; do
             tries=$((tries + 1))
-            [ "$tries" -ne 300 ] || kill -9 "$pid" 2>/dev/null || :
-            [ "$tries" -lt 400 ] || die "process $pid does not end"
+            [ "$tries" -ne 1200 ] || kill -9 "$pid" 2>/dev/null || :
+            [ "$tries" -lt 1300 ] || die "process $pid does not end"
             sleep 0.1
         done
     done
@@ -115,7 +117,7 @@ stop() {
 }
 
 run_recipe() {
-    [ $# -eq 2 ] || die "usage: ${0##*/} start|stop|again DIR"
+    [ $# -eq 2 ] || die "usage: ${0##*/} start|halt|again|stop DIR"
     case $1 in
     start)
         mkdir -p "$2"
@@ -131,12 +133,16 @@ run_recipe() {
         stop
         release_ports
         ;;
+    halt)
+        DIR=$(cd "$2" && pwd)
+        stop
+        ;;
     again)
         DIR=$(cd "$2" && pwd)
         stop
         : >"$DIR/log"
         again
         ;;
-    *) die "usage: ${0##*/} start|stop|again DIR" ;;
+    *) die "usage: ${0##*/} start|halt|again|stop DIR" ;;
     esac
 }

@@ -1,8 +1,15 @@
-/* life.c - a program of `make check-brokers`: life KIND send N, or life KIND run LEDGER, until it is killed.
+/* life.c - the sender and the engine that run.py starts for `make check-brokers`.
  *
- * Its function fails at random, by record and by batch, and always for one record of a thousand. What it has done is in
- * the ledger before it answers: a line "p NUMBER" a record. What was given up is there as "f " and the record of the
- * on-failure destination. */
+ *   life kinds                         lists the kinds that this build has
+ *   life KIND send FIRST END           sends the records from FIRST up to but not including END
+ *   life KIND run LEDGER SEED HOLD     runs an engine until SIGTERM
+ *
+ * The function fails at random, for single records and for whole batches. If the mapping has an on-failure destination,
+ * it also always fails for one record in a thousand. Before it responds, it appends "p NUMBER" to the ledger for each
+ * record that it has processed. The on-failure destination appends "f " and the failure record.
+ *
+ * When HOLD records have been processed, the next invocation prints "holding", and all invocations wait for SIGUSR1.
+ * That lets run.py kill the engine or stop the server while a batch is in flight, however fast the machine is. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
@@ -21,7 +28,7 @@
 
 #include "brokers/brokers.h"
 
-enum { BATCH = 100, DIGITS = 6, BAD_EACH = 1001, BAD = 7, FAILS_IN = 100, BATCHES = 5, ITEMS = 5 };
+enum { BATCH = 100, DIGITS = 6, LINE = DIGITS + 3, BAD_EACH = 1001, BAD = 7, FAILS_IN = 100, BATCHES = 5, ITEMS = 5 };
 
 static const broker_kind *const kinds[] = {
 #ifdef WITH_KAFKA
@@ -47,6 +54,32 @@ static const broker_kind *const kinds[] = {
 static const broker_kind *kind;
 static int ledger;
 static _Atomic uint32_t seed;
+static atomic_int n_until_hold;
+static struct {
+    pthread_mutex_t lock;
+    int is_over;
+} hold = { PTHREAD_MUTEX_INITIALIZER, 0 };
+
+static void wait_for_signal(int number)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    sigwait(&set, &number);
+}
+
+/* One invocation waits for the signal, and the others wait for its lock. */
+static void hold_if_due(void)
+{
+    pthread_mutex_lock(&hold.lock);
+    if (!hold.is_over && n_until_hold <= 0) {
+        fputs("holding\n", stderr);
+        wait_for_signal(SIGUSR1);
+        hold.is_over = 1;
+    }
+    pthread_mutex_unlock(&hold.lock);
+}
 
 static int by_chance(int percent)
 {
@@ -116,6 +149,7 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     int verdict = LI_DONE;
 
     (void)environment, (void)user;
+    hold_if_due();
     if (by_chance(BATCHES))
         verdict = fail(invocation);
     for (p = event; verdict == LI_DONE && (p = strstr(p, member)) != NULL; p++) {
@@ -133,6 +167,8 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     free(event);
     if (verdict == LI_DONE && n > 0 && write(ledger, lines, n) != (ssize_t)n)
         return fail(invocation);
+    if (verdict == LI_DONE)
+        n_until_hold -= (int)(n / LINE);
     return verdict;
 }
 
@@ -191,11 +227,9 @@ static int run(const char *path)
     li_error err = LI_ERROR_INIT;
     li_destination target;
     li_engine *engine;
-    sigset_t end;
-    int signal;
+    sigset_t awaited;
 
     ledger = open(path, O_WRONLY | O_CREAT | O_APPEND, 0644);
-    seed = (uint32_t)getpid();
     function.name = li_z("check");
     function.handler = handle;
     function.timeout_ms = 30000;
@@ -206,9 +240,10 @@ static int run(const char *path)
     mapping.on_failure = li_z(kind->has_limits ? "ledger:" : NULL);
     mapping.max_attempts = kind->has_limits ? 2 : 0;
     mapping.is_halving = kind->has_limits;
-    sigemptyset(&end);
-    sigaddset(&end, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &end, NULL);
+    sigemptyset(&awaited);
+    sigaddset(&awaited, SIGTERM);
+    sigaddset(&awaited, SIGUSR1);
+    pthread_sigmask(SIG_BLOCK, &awaited, NULL);
     if (ledger < 0 || (kind->has_store && open_store(path, &options, &err) != LI_OK) ||
         li_engine_new(&engine, &options, &err) != LI_OK ||
         li_destination_callback_new(give_up, NULL, &target) != LI_OK ||
@@ -219,21 +254,31 @@ static int run(const char *path)
         fprintf(stderr, "life: %s\n", err.text);
         return 1;
     }
-    sigwait(&end, &signal);
+    wait_for_signal(SIGTERM);
     li_engine_stop(engine, 10000, NULL, NULL);
     return li_engine_free(engine) != LI_OK || has_threads();
 }
 
 int main(int argc, char **argv)
 {
-    int i = 0;
+    int i;
 
-    while (argc == 4 && kinds[i] && strcmp(kinds[i]->name, argv[1]) != 0)
-        i++;
-    kind = kinds[i];
-    if (argc != 4 || !kind) {
-        fprintf(stderr, "life KIND send N, or life KIND run LEDGER; this one has no such kind\n");
-        return 77;
+    if (argc == 2 && strcmp(argv[1], "kinds") == 0) {
+        for (i = 0; kinds[i]; i++)
+            puts(kinds[i]->name);
+        return 0;
     }
-    return strcmp(argv[2], "send") == 0 ? kind->send(atoi(argv[3])) : run(argv[3]);
+    for (i = 0; argc > 2 && kinds[i]; i++) {
+        if (strcmp(kinds[i]->name, argv[1]) == 0)
+            kind = kinds[i];
+    }
+    if (kind && argc == 5 && strcmp(argv[2], "send") == 0)
+        return kind->send(atoi(argv[3]), atoi(argv[4]));
+    if (kind && argc == 6 && strcmp(argv[2], "run") == 0) {
+        seed = (uint32_t)strtoul(argv[4], NULL, 10);
+        n_until_hold = atoi(argv[5]);
+        return run(argv[3]);
+    }
+    fputs("usage: life kinds | life KIND send FIRST END | life KIND run LEDGER SEED HOLD\n", stderr);
+    return 2;
 }

@@ -26,7 +26,7 @@ static int send_some(mongoc_collection_t *orders, int from, int to)
     return failed;
 }
 
-static int send_documents(int n)
+static int send_documents(int first, int end)
 {
     mongoc_collection_t *orders;
     const char *port = getenv("MONGODB_PORT");
@@ -35,10 +35,11 @@ static int send_documents(int n)
 
     snprintf(there.uri, sizeof there.uri, "%s", getenv("MONGODB_URI"));
     mongod_connect(&there);
-    failed = port && !mongod_begin(&there); /* one that was given is a set already */
+    failed = first == 0 && port &&
+             !mongod_begin(&there); /* LI_MONGODB_URI has no port here, and is initiated already */
     orders = mongoc_client_get_collection(there.client, "shop", "orders");
-    for (i = 0; i < n && !failed; i += AT_ONCE)
-        failed = send_some(orders, i, i + AT_ONCE < n ? i + AT_ONCE : n);
+    for (i = first; i < end && !failed; i += AT_ONCE)
+        failed = send_some(orders, i, i + AT_ONCE < end ? i + AT_ONCE : end);
     mongoc_collection_destroy(orders);
     mongod_leave(&there);
     return failed;

@@ -1,22 +1,38 @@
-"""run.py LIFE [KIND...] - `make check-brokers`: 10,000 records through each kind of source on its real server.
+"""run.py LIFE [KIND...] - `make check-brokers`: sends 10,000 records through each kind of event source, on its real server or an emulator.
 
-The function fails at random, the engine is killed with -9 on the way, and the server is restarted. Nothing may be lost, and what has an
-order keeps it. A kind whose server cannot be had is skipped aloud."""
+The function fails at random. The engine is killed while a batch is in flight, and the server is restarted while another is. The last records
+are sent after the restart, so the source has to reconnect. No record may be lost, and an ordered source must keep its order.
+
+The script runs in a network namespace that has only loopback. Its exit status is 1 if a kind failed, and otherwise 77 if a kind was skipped.
+Environment variables: SEED chooses the function's failures (default: 1), RECORDS is at least 5,000, SECS is the longest wait for the next
+record (default: 120), and V=1 prints each step."""
+import collections
 import json
 import os
 import shlex
+import signal
 import subprocess
 import sys
 import tempfile
 import time
+import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
-from harness import ServerProcess, WaitError, read_lines, wait_until
+from harness import ServerProcess, read_lines, wait_until
 
+SEED = int(os.environ.get("SEED") or 1)
 SENT = int(os.environ.get("RECORDS", "10000"))
-MOST_S = int(os.environ.get("SECS", "120"))      # without a new record
+SENT_BEFORE_RESTART = SENT * 8 // 10
+HOLD = SENT // 4      # each engine holds its batches after it has processed this many records
+MOST_S = int(os.environ.get("SECS", "120"))
 LIFE = sys.argv[1]
+SKIPPED = 77
+UNSHARE = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+
+
+class Skip(Exception):
+    """This machine cannot test a kind."""
 
 
 def kafka_numbers(failure):
@@ -46,7 +62,10 @@ class Recipe:
         self.folder = folder
 
     def do(self, verb):
-        return subprocess.run(self.command + [verb, self.folder], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        result = subprocess.run(self.command + [verb, self.folder], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        if verb == "start" and result.returncode == SKIPPED:
+            raise Skip(result.stdout.strip())
+        assert result.returncode == 0, f"`{os.path.basename(self.command[1])} {verb}` exited with status {result.returncode}:\n{result.stdout}"
 
     def environment(self):
         with open(os.path.join(self.folder, "env"), encoding="utf-8") as lines:
@@ -75,11 +94,8 @@ def disorder(processed, key_of):
     return wrong
 
 
-def start(kind, environment, ledger):
-    return ServerProcess([LIFE, kind, "run", ledger], name=f"the engine of {kind}", env=environment)
-
-
 def drive(kind, server, folder):
+    """Run the scenario on a server that has started. A failed check raises AssertionError."""
     key_of, numbers_of = KINDS[kind]
     environment = server.environment()
     ledger = os.path.join(folder, "ledger")
@@ -87,56 +103,120 @@ def drive(kind, server, folder):
 
     def say(what):
         if os.environ.get("V"):
-            print(f"  {time.monotonic() - begin:6.1f} s  {what}", file=sys.stderr, flush=True)
+            print(f"  {time.monotonic() - begin:6.1f} s  {what}; {SENT - len(missing())} done, {count_repeats()} repeated", flush=True)
 
-    def count_done():
+    def missing():
         processed, given_up = read_ledger(ledger, numbers_of)
-        return len(set(processed) | given_up)
+        return set(range(SENT)) - set(processed) - given_up
 
-    def wait_for_records(goal):
+    def count_repeats():
+        processed, _ = read_ledger(ledger, numbers_of)
+        return len(processed) - len(set(processed))
+
+    def send(first, end):
+        subprocess.run([LIFE, kind, "send", str(first), str(end)], env=environment, check=True, timeout=300)
+
+    def start_engine(seed):
+        return ServerProcess([LIFE, kind, "run", ledger, str(seed), str(HOLD)], name=f"the engine of {kind}", env=environment)
+
+    def wait_for(condition):
         """The timeout begins again with each new record."""
-        while (done := count_done()) < goal:
-            say(f"{done} done")
+        while not condition():
+            before = missing()
+            wait_until(f"one of the {len(before)} missing records, of which the first is {min(before, default=None)}",
+                       lambda before=before: condition() or missing() != before, timeout_s=MOST_S, interval_s=0.2)
             time.sleep(0.2)      # reading the ledger is expensive
-            wait_until(f"{kind}: more than {done} of {SENT} records", lambda done=done: count_done() > done, timeout_s=MOST_S, interval_s=0.2)
 
     with open(ledger, "w", encoding="utf-8"):
         pass
-    subprocess.run([LIFE, kind, "send", str(SENT)], env=environment, check=True)
-    with start(kind, environment, ledger) as life:
-        wait_for_records(SENT * 3 // 10)
-        life.kill()
-    with start(kind, environment, ledger) as life:
-        wait_for_records(SENT * 6 // 10)
+    send(0, SENT_BEFORE_RESTART)
+    say("sent the first records")
+    with start_engine(SEED) as life:
+        try:
+            wait_for(lambda: "holding" in life.read_log())
+        finally:
+            life.kill()
+    say("killed the engine")
+    with start_engine(SEED + 1) as life:
+        try:
+            wait_for(lambda: "holding" in life.read_log())
+            # The Kinesis mapping runs two batches per shard, so one failed batch may hold the checkpoint far back (ESM-104).
+            if kind != "kinesis":
+                assert count_repeats() < HOLD // 2, f"{count_repeats()} records were processed again after the kill, so they were not acknowledged"
+            say("stopping the server")
+            server.do("halt")
+        finally:
+            life.send_signal(signal.SIGUSR1)
+        say("starting the server")
         server.do("again")
-        say("the server was restarted")
-        wait_for_records(SENT)
+        say("restarted the server")
+        send(SENT_BEFORE_RESTART, SENT)
+        say("sent the last records")
+        wait_for(lambda: not missing())
+        say("stopping the engine")
         if kind == "kafka":
-            subprocess.run([LIFE, kind, "send", "0"], env=environment, check=True)   # an engine whose topic was deleted ends like others
+            send(0, 0)      # the engine must also stop cleanly after its topic was deleted
         life.stop_and_check()
     processed, given_up = read_ledger(ledger, numbers_of)
-    lost = SENT - len(set(processed) | given_up)
     wrong = disorder(processed, key_of) if key_of else 0
-    print(f"{kind}: sent {SENT}, processed {len(set(processed))}, in the on-failure destination {len(given_up)}, "
-          f"delivered twice {len(processed) - len(set(processed))}, lost {lost}" + (f", out of order {wrong}" if key_of else ""), flush=True)
-    return lost == 0 and wrong == 0
+    assert wrong == 0, f"{wrong} records were processed out of order"
+    print(f"{kind}: sent {SENT}, processed {len(set(processed))}, in the on-failure destination {len(given_up)}, repeated {count_repeats()}")
+
+
+def needs_namespace(kinds):
+    """Whether these kinds start a server, and this process is not yet in its own network namespace."""
+    uses_own_server = kinds == ["mongodb"] and os.environ.get("LI_MONGODB_URI")
+    return not uses_own_server and not os.environ.get("LI_IN_NAMESPACE")
 
 
 def check(kind):
+    """Return if the kind passes, and raise Skip if this machine cannot test it."""
+    if kind not in subprocess.check_output([LIFE, "kinds"], text=True).split():
+        raise Skip("its connector was not built; run make broker-deps")
+    if needs_namespace([kind]):
+        raise Skip("the server needs a network namespace, but `unshare -rn ip link set lo up` fails")
     with tempfile.TemporaryDirectory() as folder:
         server = Recipe(kind, os.path.join(folder, "server"))
-        started = server.do("start")
-        if started.returncode != 0:
-            print(f"skipped: {kind}: its server does not start: {started.stdout.strip()[-300:]}")
-            return True
         try:
-            return drive(kind, server, folder)
-        except WaitError as error:
-            print(error)
-            return False
+            server.do("start")
+            drive(kind, server, folder)
         finally:
             server.do("stop")
 
 
+def report(kind):
+    """Check a kind, and print and return the result."""
+    begin = time.monotonic()
+    try:
+        check(kind)
+    except Skip as reason:
+        print(f"skipped: brokers/{kind}: {reason}", flush=True)
+        return "skipped"
+    except Exception:
+        traceback.print_exc(file=sys.stdout)
+        print(f"failed: brokers/{kind}: repeat it with `make check-brokers KIND={kind} SEED={SEED}`", flush=True)
+        return "failed"
+    print(f"passed: brokers/{kind} ({time.monotonic() - begin:.0f} s)", flush=True)
+    return "passed"
+
+
+def main():
+    kinds = sys.argv[2:] or list(KINDS)
+    for kind in kinds:
+        if kind not in KINDS:
+            sys.exit(f"KIND must be one of {', '.join(KINDS)}, but is {kind}")
+    if SENT < 5000:
+        sys.exit(f"RECORDS must be at least 5000, but is {SENT}")
+    if needs_namespace(kinds) and subprocess.run(f"{shlex.join(UNSHARE)} true", shell=True, check=False).returncode == 0:
+        os.execvpe(UNSHARE[0], [*UNSHARE, sys.executable, *sys.argv], {**os.environ, "LI_IN_NAMESPACE": "1"})
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))      # so that the server is stopped
+    print(f"SEED={SEED}", flush=True)
+    results = collections.Counter(report(kind) for kind in kinds)
+    print(f"{results['passed']} passed, {results['failed']} failed, {results['skipped']} skipped")
+    if results["failed"]:
+        return 1
+    return SKIPPED if results["skipped"] else 0
+
+
 if __name__ == "__main__":
-    sys.exit(0 if all([check(kind) for kind in sys.argv[2:] or KINDS]) else 1)
+    sys.exit(main())
