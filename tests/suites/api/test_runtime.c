@@ -198,17 +198,19 @@ END_TEST
 
 START_TEST(test_inv_405_a_response_may_have_6_mb_and_100_bytes)
 {
-    static char body[6291557];
+    char *body = malloc(6291557);
     int over = _i;
     char target[128];
     li_runtime_request *request;
 
-    memset(body, '1', sizeof body);
+    ck_assert_ptr_nonnull(body);
+    memset(body, '1', 6291557);
     come_to(RUNNING);
     snprintf(target, sizeof target, "/2018-06-01/runtime/invocation/%s/response", event_id);
     request = begin_ask(asked.runtime, "POST", target, NULL, &got);
     li_runtime_add(request, body, 1000);
     li_runtime_add(request, body, 6291556 - 1000 + (size_t)over);
+    free(body);
     li_runtime_end(request, NULL, 0, 1);
     idle();
     ck_assert_int_eq(called.n, 1);

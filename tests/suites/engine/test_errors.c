@@ -26,7 +26,7 @@ static li_local_queue *queue, *dead;
 static li_local_fifo *fifo, *dead_fifo;
 static li_local_stream *stream, *records;
 static int failure;
-static char large[LARGE];
+static char *large;
 
 static int32_t fail_so(li_invocation *invocation, void *environment, void *user)
 {
@@ -44,6 +44,8 @@ static void set_up(void)
     li_local_fifo_options ordered = LI_LOCAL_FIFO_OPTIONS_INIT;
     li_local_stream_options shards = LI_LOCAL_STREAM_OPTIONS_INIT;
 
+    large = malloc(LARGE);
+    ck_assert_ptr_nonnull(large);
     world_new(&w);
     dead = add_queue(w.engine, "dead");
     options.name = li_z("in");
@@ -64,6 +66,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     world_free(&w);
+    free(large);
 }
 
 static void map(const char *arn, int is_stream)
@@ -90,7 +93,7 @@ static li_status send(int kind)
     size_t len = is_large ? LARGE : 1;
     li_status status;
 
-    memset(large, kind >= BY_QUEUE ? '\1' : '1', sizeof large);
+    memset(large, kind >= BY_QUEUE ? '\1' : '1', LARGE);
     if (kind == BY_CALL) {
         status = li_invoke(w.engine, "f", LI_Z, large, len, NULL, &result, NULL);
         li_invoke_result_fini(&result);

@@ -441,14 +441,22 @@ START_TEST(test_esm_185_a_partition_goes_on_at_the_lowest_offset_that_failed)
 }
 END_TEST
 
+static void put_too_large_record(void)
+{
+    enum { LEN = 5 << 20 }; /* a third more in base64 */
+    char *large = calloc(1, LEN);
+
+    ck_assert_ptr_nonnull(large);
+    ck_assert_int_eq(li_local_log_put(topic, 0, "k", 1, large, LEN, NULL), LI_OK);
+    free(large);
+}
+
 START_TEST(test_esm_52_a_record_that_is_too_large_for_an_event_is_dropped_and_its_partition_goes_on)
 {
-    static char large[5 << 20]; /* a third more in base64 */
     li_mapping_spec spec = usual();
 
-    memset(large, 'x', sizeof large);
     put(0, 1);
-    ck_assert_int_eq(li_local_log_put(topic, 0, "k", 1, large, sizeof large, NULL), LI_OK);
+    put_too_large_record();
     put(0, 1);
     map(&spec);
     advance_s(&w, 1);
@@ -460,14 +468,13 @@ END_TEST
 /* It is not tried again, however many attempts there may be. */
 START_TEST(test_esm_204_a_record_that_is_too_large_for_an_event_goes_to_the_on_failure_destination_at_once)
 {
-    static char large[5 << 20];
     li_local_queue *failed = add_queue(w.engine, "failed");
     li_mapping_spec spec = usual();
 
     spec.max_attempts = _i ? 3 : 1;
     spec.on_failure = li_z(QUEUE "failed");
     put(0, 1);
-    ck_assert_int_eq(li_local_log_put(topic, 0, "k", 1, large, sizeof large, NULL), LI_OK);
+    put_too_large_record();
     put(0, 1);
     map(&spec);
     advance_s(&w, 1);
