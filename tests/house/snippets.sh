@@ -27,4 +27,5 @@ for source in "$tmp"/*.c; do
     [ ! -f "$base.expected" ] || diff "$base.expected" "$base.out" || { echo "${base##*/} prints something else"; exit 1; }
 done
 [ "$n" -gt 20 ] || { echo "only $n snippets were found"; exit 1; }
-echo "$n snippets run, $left left out because their library is not built"
+[ "$left" = 0 ] || echo "skipped: $left snippets, because their library is not built"
+echo "$n snippets run"
