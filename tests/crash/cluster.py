@@ -255,6 +255,7 @@ def main():
     n_servers, n_hosts, n_rounds = map(int, sys.argv[1:4])
     kinds = sys.argv[4:] or ["kill_host", "restart_server", "promote", "kill_both", "freeze_host", "lose_standby", "end_host", "new_host",
                              "end_without_server"]
+    random.seed(os.environ.get("SEED", "1"))
     with tempfile.TemporaryDirectory(prefix="li-crash-") as folder, database() as first:
         cluster = Cluster(folder, first, n_servers, n_hosts)
         over, numbers = threading.Event(), itertools.count(1)
