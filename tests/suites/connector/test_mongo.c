@@ -254,7 +254,7 @@ static void see_no_secret(void *user, const char *settings, size_t len)
 START_TEST(test_esm_20_esm_164_esm_247_the_keys_of_the_place_are_user_and_password_and_a_refusal_is_told)
 {
     char uri[200];
-    int n = 0;
+    static int n; /* the listener still counts in tear_down */
 
     mongod_do(&there, "admin", BCON_NEW("createUser", "me", "pwd", "hush", "roles", "[", "readAnyDatabase", "]"));
     world_free(&w);
@@ -283,7 +283,7 @@ START_TEST(test_esm_148_a_server_whose_certificate_does_not_fit_is_not_read)
         const char *host, *trusted;
     } rows[] = { { "localhost", "localhost" }, { "127.0.0.1", "localhost" }, { "localhost", "other.example" } };
     char uri[400], other[200], key[200];
-    int n = 0;
+    static int n; /* the listener still counts in tear_down */
 
     ck_assert(make_certificate(there.dir, "other.example", other, key));
     snprintf(uri, sizeof uri, "mongodb://%s:%d/?tls=true&tlsCAFile=%s/%s.crt", rows[_i].host, there.port, there.dir,
