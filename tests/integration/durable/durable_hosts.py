@@ -124,7 +124,7 @@ def test_dur_84_a_function_whose_host_is_killed_is_invoked_again(hosts, clients,
 
 def main():
     need_sdks()
-    with database() as server, contextlib.ExitStack() as stack:
+    with database("-c", "fsync=off") as server, contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         template = write_template(folder)
         hosts = [stack.enter_context(serve("--queue", server.uri("?ttl=1000"), "--template", template, clock="real")) for _ in range(2)]

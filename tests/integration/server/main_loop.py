@@ -84,7 +84,11 @@ class Emulator(http.server.ThreadingHTTPServer):
         self.held_text = ""
         self.held: list[Any] = []
         self.released = threading.Event()
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def server_close(self) -> None:
+        self.shutdown()  # otherwise serve_forever would spin on the closed socket
+        super().server_close()
 
     @contextlib.contextmanager
     def holding(self, text: str) -> Iterator[None]:
@@ -214,7 +218,7 @@ def main() -> None:
         test_a_function_invokes_another_during_a_build()
         test_a_walk_through_slow_folders(folder)
         test_a_reload_adds_the_first_api()
-        with database() as db:
+        with database("-c", "fsync=off") as db:
             test_deployments("--queue", db.uri("?schema=single"), "--data", f"{folder}/postgres", clock="real")
             for clock in ("real", "virtual"):
                 test_deployments("--queue", db.uri(f"?schema=on_{clock}"), clock=clock)
