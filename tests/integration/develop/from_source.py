@@ -18,6 +18,7 @@ FRAMEWORKS = os.path.abspath(os.path.join(VENV, "frameworks", "node_modules"))
 PLUGINS = os.path.abspath(os.path.join(VENV, "serverless-plugins", "node_modules"))
 os.environ.update(CDK_DISABLE_CLI_TELEMETRY="true", SLS_TELEMETRY_DISABLED="1", SLS_NOTIFICATIONS_MODE="off", npm_config_update_notifier="false")
 os.environ.update(AWS_EC2_METADATA_DISABLED="true")
+os.environ.update(CDK_VALIDATION="false")  # the CDK's check of its own template takes most of a synthesis, and does not change the template
 
 CDK_APP = """const cdk = require('aws-cdk-lib')
 const { aws_lambda: lambda, aws_lambda_nodejs: nodejs } = cdk
@@ -50,6 +51,8 @@ PYTHON = "def handler(event, context):\n    return 'one'\n"
 SCRIPT = """const { word } = require('../lib/word')
 exports.handler = async event => (event.never ? require('in-a-layer') : [word, require('fs').readFileSync(`${__dirname}/page.txt`, 'utf8')])
 """
+# The CDK runs `npx --no-install esbuild` for each function, and the real npx needs half a second to find the program.
+NPX = '#!/bin/sh\nshift\nPATH=$PWD/node_modules/.bin:$PATH exec "$@"\n'
 # To package a layer, the Serverless Framework asks AWS for its last version.
 OFFLINE_PLUGIN = """module.exports = class {
   constructor(serverless) {
@@ -76,13 +79,15 @@ def cdk_project(functions: str, files: dict[str, str], *options: str) -> Project
     p = install_esbuild(project(files, *options))
     link_packages(p, FRAMEWORKS, "aws-cdk-lib", "constructs")
     link_packages(p, os.path.abspath(NODE), "esbuild")
+    p.save(".bin/npx", NPX)
+    os.chmod(p.path(".bin/npx"), 0o755)
     make_old(p, *files)
     p.template = "cdk.out"
     return p
 
 
 # The CDK's command line sets this context value, and takes twice as long.
-SYNTH = """echo >> .runs; CDK_OUTDIR=cdk.out CDK_CONTEXT_JSON='{"aws:cdk:enable-asset-metadata": true}' node app.js"""
+SYNTH = """echo >> .runs; PATH="$PWD/.bin:$PATH" CDK_OUTDIR=cdk.out CDK_CONTEXT_JSON='{"aws:cdk:enable-asset-metadata": true}' node app.js"""
 
 
 def synthesized_project(functions: str, files: dict[str, str]) -> Project:
