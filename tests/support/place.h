@@ -13,6 +13,7 @@ typedef struct place {
     char dir[200];
     int n;                       /* of the file in use: a crash copies to the next */
     uint64_t cache_bytes;
+    int32_t sync;
 } place;
 
 static place here;
@@ -33,6 +34,7 @@ static inline void set_up_place(void)
 
     memset(&here, 0, sizeof here);
     here.cache_bytes = 1 << 28;
+    here.sync = LI_SYNC_FULL;
     snprintf(here.dir, sizeof here.dir, "%.150s/li-sqlite-XXXXXX", tmp ? tmp : "/tmp");
     ck_assert(mkdtemp(here.dir) != NULL);
 }
@@ -95,6 +97,7 @@ static inline li_status open_file(int n, li_queue *queue, li_store *store, li_er
 
     o.path = li_z(file_of(n, ""));
     o.cache_bytes = here.cache_bytes;
+    o.sync = here.sync;
     return li_sqlite_open(&o, queue, store, err);
 }
 

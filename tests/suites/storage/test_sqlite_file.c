@@ -111,8 +111,9 @@ static int take_all(const li_queue *q, char *seen, int n_seen)
         ck_assert_int_eq(seen[k], 0);
         seen[k] = 1;
         ck_assert_uint_eq(l.header->payload_len, (uint32_t)(100 + k % 1000));
-        for (i = 0; i < l.header->payload_len; i++)
-            ck_assert_int_eq(l.payload[i], 'a' + k % 26);
+        for (i = 0; i < l.header->payload_len && l.payload[i] == 'a' + k % 26; i++)
+            continue; /* an assertion for each byte would cost a system call, even if it passes */
+        ck_assert_uint_eq(i, l.header->payload_len);
         count++;
     }
     return count;
@@ -136,6 +137,13 @@ static void make_killed(int n, int events)
         ck_assert_int_eq(put(&q, k), LI_OK);
     freeze(99, n);
     close_queue(&q);
+}
+
+/* For a test that opens hundreds of damaged copies. Recovery does not depend on the sync mode, and waiting for the disk
+ * would take most of the time. */
+static void stop_syncing(void)
+{
+    here.sync = LI_SYNC_NONE;
 }
 
 /* Which of them are there is a question of the log's end: all before the cut are, none is half. */
@@ -174,6 +182,7 @@ START_TEST(test_rel_21_a_log_cut_anywhere_in_its_last_three_records_opens)
     make_killed(1, 12);
     size = size_of(file_of(1, "-wal"));
     ck_assert_int_gt(size, 12 * FRAME);
+    stop_syncing();
     for (at = size - 3 * FRAME; at < size; at = next_cut(at)) {
         freeze(1, 2);
         ck_assert_int_eq(truncate(file_of(2, "-wal"), at), 0);
@@ -192,6 +201,7 @@ START_TEST(test_rel_21_a_log_with_a_garbled_end_opens)
 
     make_killed(1, 12);
     size = size_of(file_of(1, "-wal"));
+    stop_syncing();
     for (kind = 0; kind < 2; kind++)
         for (at = size - 3 * FRAME; at < size; at += 1021) {
             freeze(1, 2);
@@ -265,6 +275,7 @@ START_TEST(test_rel_22_a_flipped_bit_in_the_log_is_refused_or_is_its_torn_end)
 
     make_killed(1, 12);
     size = size_of(file_of(1, "-wal"));
+    stop_syncing();
     for (at = 0; at < size; at += at < 32 ? 1 : 1009) {
         li_status status;
 
@@ -311,6 +322,7 @@ START_TEST(test_rel_22_a_flipped_bit_in_the_file_costs_one_row_or_is_refused)
         put(&q, k);
     close_queue(&q);
     size = size_of(file_of(1, ""));
+    stop_syncing();
     for (at = 0; at < size; at += 331) {
         li_status status;
         int count;
