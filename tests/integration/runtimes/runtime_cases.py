@@ -13,7 +13,7 @@ value or in its JSON. A row may also have:
   lenient      what is expected instead with --lenient
   difference   what is expected instead with one `client` ("built-in" or "installed"), and the `text` that differences-from-aws.md has for it
 
-The table runs again with spare processes, which start before the functions have their files.
+After its rows have run, a function loses its files and gets a spare process. Then the files return, and the rows run again in the spare.
 
 With arguments, only the rows of those runtimes run."""
 import base64
@@ -28,10 +28,10 @@ import tempfile
 import textwrap
 import venv
 from concurrent.futures import ThreadPoolExecutor
-from unittest import mock
 
+from harness import wait_until
 from project import VENV, Project
-from serve import skip
+from serve import skip, skip_part
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
 INSTALLED = os.path.abspath(os.path.join(VENV, "readme"))
@@ -90,12 +90,13 @@ def function_of(index, row):
     return "Json" if row.get("json_log") else "Text"
 
 
-def make_project(runtime, rows, *options):
+def make_project(runtime, rows, environment, *options):
     extension = ".py" if runtime.startswith("python") else ".js"
     module = shared_module(runtime, rows)
     p = Project({"layer/nodejs/node_modules/word/index.js": "module.exports = 'layer'\n", "src/stream.js": STREAM,
                  "Text/cases" + extension: module, "Json/json_cases" + extension: module},
                 "--set", "init.retry_in_invoke=0", "--set", "limits.init_ms=60000", *options)
+    p.launcher = ["env", *(f"{name}={value}" for name, value in environment.items())]
     functions = {"Text": {"Handler": "cases.handler", "CodeUri": "Text"},
                  "Json": {"Handler": "json_cases.handler", "CodeUri": "Json", "LoggingConfig": JSON_LOG},
                  "Stream": {"Handler": "stream.handler", "FunctionUrlConfig": {"AuthType": "NONE", "InvokeMode": "RESPONSE_STREAM"}}}
@@ -108,6 +109,7 @@ def make_project(runtime, rows, *options):
             functions[name]["LoggingConfig"] = JSON_LOG
         if "tenant" in row:
             functions[name]["TenancyConfig"] = {"TenantIsolationMode": "PER_TENANT"}
+        p.save(f"{name}/README", "")    # move_files needs a file that is watched, and node_modules is not
         for file, text in row["files"].items():
             p.save(f"{name}/{file}", text)
             os.chmod(p.path(f"{name}/{file}"), 0o755)
@@ -179,58 +181,68 @@ def check_notices(lines, rows, is_built_in):
             assert sum(bool(re.search(row["advice"], line)) for line in lines) == 1, (row["name"], lines)
 
 
+def move_files(p, name, source, target):
+    """Returns when the server has reloaded the function."""
+    def count_reloads():
+        return p.process.read_log().count(f"{name}: code reloaded")
+
+    before = count_reloads()
+    os.makedirs(p.path(target), exist_ok=True)
+    for entry in os.listdir(p.path(source)):
+        os.rename(p.path(f"{source}/{entry}"), p.path(f"{target}/{entry}"))
+    wait_until(f"a reload of {name}", lambda: count_reloads() > before, server=p.process)
+
+
+def count_spares(p, name):
+    """Returns how many spare processes of a function wait, and how many were taken."""
+    log = p.process.read_log()
+    started, taken, discarded = (log.count(f" {name}: {verb} spare process") for verb in ("started a", "a cold start has taken its", "discarded its"))
+    return started - taken - discarded, taken
+
+
+def run_on_spare(p, name, run):
+    """The function's files are in later/. They return only when it has a spare."""
+    wait_until(f"a spare of {name}", lambda: count_spares(p, name)[0] > 0, server=p.process)
+    _, taken = count_spares(p, name)
+    move_files(p, name, "later/" + name, name)
+    failures = run(name)
+    wait_until(f"a cold start to take the spare of {name}", lambda: count_spares(p, name)[1] > taken, server=p.process)
+    return [f"in a spare process, {failure}" for failure in failures if failure]
+
+
 def run_table(runtime, client, **environment):
-    """Returns the failures."""
+    """Returns the failures. The server has spares for the three functions that were invoked last, and none for a function with a wrapper."""
     rows = [row for row in ROWS if runtime in row["runtimes"]]
-    with mock.patch.dict(os.environ, environment), make_project(runtime, rows) as p:
-        failures = [run_row(p, index, row, expectation(row, client)) for index, row in enumerate(rows)]
+    functions = {}
+    for index, row in enumerate(rows):
+        functions.setdefault(function_of(index, row), []).append((index, row))
+
+    def run(name):
+        return [run_row(p, index, row, expectation(row, client)) for index, row in functions[name]]
+
+    def has_wrapper(name):
+        return "AWS_LAMBDA_EXEC_WRAPPER" in functions[name][0][1].get("variables", {})
+
+    names, failures = list(functions), []
+    with make_project(runtime, rows, environment, "--log-level", "debug") as p:
+        for batch in (names[at:at + 3] for at in range(0, len(names), 3)):
+            failures += [failure for name in batch for failure in run(name)]
+            with_spares = [name for name in batch if not has_wrapper(name)]
+            for name in with_spares:
+                move_files(p, name, name, "later/" + name)
+            for name in with_spares:
+                failures += run_on_spare(p, name, run)
         if runtime.startswith("nodejs"):
             check_streaming(p)
         if not any(failures):
             check_notices(server_log(p), rows, client == "built-in")
     print(len(rows), "rows on", runtime, "with the", client, "client")
-    rows = [row for row in rows if "lenient" in row]
-    if rows and client == "built-in":
-        with mock.patch.dict(os.environ, environment), make_project(runtime, rows, "--lenient") as p:
-            failures += [run_row(p, index, row, row["lenient"]) for index, row in enumerate(rows)]
+    lenient = [row for row in rows if "lenient" in row]
+    if lenient and client == "built-in":
+        with make_project(runtime, lenient, environment, "--lenient") as p:
+            failures += [run_row(p, index, row, row["lenient"]) for index, row in enumerate(lenient)]
             assert not any("--lenient" in line for line in server_log(p))
     return [f"{runtime}, {client} client, {failure}" for failure in failures if failure]
-
-
-def bring_files(p, name):
-    entries = os.listdir(p.path("later/" + name))
-    for entry in entries:
-        os.rename(p.path(f"later/{name}/{entry}"), p.path(f"{name}/{entry}"))
-    if entries == ["node_modules"]:    # which is not watched
-        p.save(name + "/README", "")
-
-
-def run_table_on_spares(runtime, client, **environment):
-    """Returns the failures. The server has three spares at a time, and none for a function with a wrapper."""
-    rows = [row for row in ROWS if runtime in row["runtimes"] and "AWS_LAMBDA_EXEC_WRAPPER" not in row.get("variables", {})]
-    functions = {}
-    for index, row in enumerate(rows):
-        functions.setdefault(function_of(index, row), []).append((index, row))
-    p = make_project(runtime, rows, "--log-level", "debug")
-    p.launcher = ["env", *(f"{name}={value}" for name, value in environment.items())]
-    for name in functions:
-        os.renames(p.path(name), p.path("later/" + name))
-        os.mkdir(p.path(name))
-    names, failures = list(functions), []
-    with p:
-        for batch in (names[at:at + 3] for at in range(0, len(names), 3)):
-            for name in batch:
-                p.host.invoke(name, {}, **request_headers(functions[name][0][1]))
-            for name in batch:
-                p.process.wait_for_log(f" {name}: started a spare process")
-            for name in batch:
-                bring_files(p, name)
-            for name in batch:
-                p.process.wait_for_log(rf"\b{name}: code reloaded")
-                failures += [run_row(p, index, row, expectation(row, client)) for index, row in functions[name]]
-                p.process.wait_for_log(f" {name}: a cold start has taken its spare process")
-    print(len(rows), "rows on", runtime, "with the", client, "client in spare processes")
-    return [f"{runtime}, {client} client in a spare process, {failure}" for failure in failures if failure]
 
 
 def check_listed_differences():
@@ -308,12 +320,12 @@ def main():
                 ("nodejs24.x", "built-in", new_node, "")]
         if os.path.exists(INSTALLED + "/npm/lib/node_modules/aws-lambda-ric/index.mjs"):
             runs.append(("nodejs24.x", "installed", new_node, INSTALLED + "/npm/lib/node_modules"))
-        failures = [failure for runtime, client, path, node_path in runs if runtime in sys.argv[1:] or not sys.argv[1:]
-                    for failure in run_table(runtime, client, PATH=path, NODE_PATH=node_path)]
+        else:
+            skip_part("AWS's runtime client for Node.js 24 is not installed: make all-deps")
         with ThreadPoolExecutor(len(runs)) as pool:    # these mostly wait
-            results = [pool.submit(run_table_on_spares, runtime, client, PATH=path, NODE_PATH=node_path)
+            results = [pool.submit(run_table, runtime, client, PATH=path, NODE_PATH=node_path)
                        for runtime, client, path, node_path in runs if runtime in sys.argv[1:] or not sys.argv[1:]]
-        failures += [failure for result in results for failure in result.result()]
+        failures = [failure for result in results for failure in result.result()]
     assert not failures, "\n\n".join(failures)
     for runtime, client, path, node_path in runs:
         if runtime.startswith("nodejs"):
