@@ -24,6 +24,18 @@ typedef struct lives {
     int n_queues, n_stores;
 } lives;
 
+/* From now on the planner believes that nothing is there. A plain ANALYZE would read all earlier schemas as well. */
+static void analyze_schema(const lives *w)
+{
+    char sql[300];
+
+    snprintf(sql, sizeof sql,
+             "DO $$ BEGIN EXECUTE (SELECT 'ANALYZE ' || string_agg(schemaname || '.' || quote_ident(tablename), ', ') "
+             "FROM pg_tables WHERE schemaname = 's%d_%d'); END $$",
+             (int)getpid(), w->n);
+    ck_assert_pstr_eq(pg_ask(&server, sql), "");
+}
+
 /* A living host has all the time; whether one of our name has died is seen soon. */
 static li_status open_schema(lives *w, const char *ttl, li_queue *queue, li_store *store)
 {
@@ -36,8 +48,8 @@ static li_status open_schema(lives *w, const char *ttl, li_queue *queue, li_stor
     status = li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, queue, store, &err);
     if (status != LI_OK)
         fprintf(stderr, "%s\n", err.text);
-    if (server.pooler)
-        pg_ask(&server, "ANALYZE"); /* from now on the planner believes that nothing is there */
+    else if (server.pooler)
+        analyze_schema(w);
     return status;
 }
 
