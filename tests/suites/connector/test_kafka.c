@@ -94,6 +94,7 @@ static void engine_end(li_engine *engine)
 
 static const char *properties;         /* of mappings that are made; NULL: they have none */
 static const char *silent_ms = "4000"; /* for so long a member may ask for nothing */
+static uint64_t leave_ms;              /* 0: the default of li_kafka_options */
 
 /* window_ms: so long a batch may wait until it is full. The first member of a group waits for 3 s, and has to be heard
  * of again by the end of its session, or this cluster never answers it. */
@@ -117,6 +118,8 @@ static li_mapping *map_slowly(li_engine *engine, const char *group, int32_t posi
     options.shown_servers = li_z("broker:9092");
     options.topic = li_z("orders");
     options.group = li_z(group);
+    if (leave_ms)
+        options.leave_ms = leave_ms;
     options.settings = settings;
     ck_assert_msg(li_kafka_source_new(&options, &spec.source, &err) == LI_OK, "%s", err.text);
     spec.source_arn = li_z("kafka://orders");
@@ -254,6 +257,7 @@ START_TEST(test_esm_24_esm_293_a_mapping_that_was_disabled_gives_partitions_away
     produce_text(&there, "orders", 0, "k", "v");
     f.held = 1;
     silent_ms = "900000";
+    leave_ms = 1000; /* the group waits this long if it takes the partition of the held batch as well */
     snprintf(disabled, sizeof disabled, "%s", li_mapping_get_uuid(map(one, "parted", LI_POSITION_TRIM_HORIZON, 1)));
     wait_for(&f.n_seen, 1);
     ck_assert_int_eq(li_mapping_set_enabled(one, disabled, LI_Z, 0, NULL), LI_OK);
