@@ -5,7 +5,7 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 case $BUILD in /*) ;; *) BUILD=$root/$BUILD ;; esac
 aws=
 for candidate in /usr/bin/aws $(command -v aws 2>/dev/null); do
-    if "$candidate" --version >/dev/null 2>&1; then aws=$candidate; break; fi
+    if version=$("$candidate" --version 2>&1); then aws=$candidate; break; fi
 done
 [ -n "$aws" ] || { echo 'the AWS CLI is missing: make all-deps'; exit 77; }
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
@@ -25,7 +25,7 @@ lambda() { "$aws" lambda "$@" --endpoint-url "$url" >"$tmp/meta" 2>"$tmp/err"; }
 expect() { checks=$((checks + 1)); grep -q -- "$1" "$2" || fail "no $1"; }
 
 raw='--cli-binary-format raw-in-base64-out'
-"$aws" --version 2>&1 | grep -q 'aws-cli/1' && raw=
+case $version in *aws-cli/1*) raw= ;; esac
 # shellcheck disable=SC2086
 {
     lambda invoke --function-name echo $raw --payload '{"a": 1.0}' --log-type Tail "$tmp/out" || fail invoke
@@ -81,4 +81,4 @@ raw='--cli-binary-format raw-in-base64-out'
     lambda get-function --function-name made && fail 'what was deleted is there'
     expect 'ResourceNotFoundException' "$tmp/err"
 }
-echo "$checks checks with $("$aws" --version 2>&1 | cut -d' ' -f1)"
+echo "$checks checks with ${version%% *}"

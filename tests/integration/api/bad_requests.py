@@ -1,6 +1,7 @@
 """Bad input against a live host. Each row gets the error that is specified; afterwards the next request is served, memory is as before,
 nothing runs, and no file is left."""
 import base64
+import functools
 import io
 import json
 import os
@@ -80,6 +81,12 @@ def make_zip(*files, method=zipfile.ZIP_DEFLATED):
     return out.getvalue()
 
 
+@functools.cache
+def make_large_zips():
+    """One with too many bytes, and one with too many files. They take seconds to make."""
+    return make_zip(("a", bytes(300 << 20))), make_zip(*((str(i), "") for i in range(100001)), method=zipfile.ZIP_STORED)
+
+
 def api(w):
     host, broken = w.host, "Could not parse request body into json"
     new = {"FunctionName": "new", **ROLE}
@@ -108,13 +115,14 @@ def api(w):
     stored[stored.index(b"hello")] ^= 1
     link = zipfile.ZipInfo("link")
     link.create_system, link.external_attr = 3, 0o120777 << 16
+    too_many_bytes, too_many_files = make_large_zips()
     w.asks("no code", host.call("POST", FUNCTIONS, {**new, "Code": {}}), 400, b"provide a source")
     for what, code, part in (("no zip", b"no zip", NO_ZIP), ("an empty one", b"", NO_ZIP), ("a zip cut short", good[:-10], NO_ZIP),
                              ("a wrong checksum", bytes(stored), b"a.py: damaged"), ("a name with ..", make_zip(("../x", "")), NO_ZIP),
                              ("a name from the root", make_zip(("/x", "")), NO_ZIP), ("a link", make_zip((link, "/etc/passwd")), b"symbolic link"),
                              ("a name twice", make_zip(("a", "1"), ("a", "2")), b"duplicate"),
-                             ("300 MB out of 300 KB", make_zip(("a", bytes(300 << 20))), b"Unzipped size must be smaller than 262144000 bytes"),
-                             ("100,001 files", make_zip(*((str(i), "") for i in range(100001)), method=zipfile.ZIP_STORED), NO_ZIP)):
+                             ("300 MB out of 300 KB", too_many_bytes, b"Unzipped size must be smaller than 262144000 bytes"),
+                             ("100,001 files", too_many_files, NO_ZIP)):
         w.asks(what, create(code), 400, part)
 
     answers = []
