@@ -136,5 +136,7 @@ if command -v curl >/dev/null; then
     grep -q '"pathParameters":{"name":"bob"}' "$tmp/got" || { echo "by name: $(cat "$tmp/got")"; exit 1; }
     is not-found '{"message":"Not Found"}' curl -s "$LAMBDAINVOKE_ENDPOINT/_aws/execute-api/shop/\$default/bye"
     checks=$((checks + 2))
+else
+    echo 'skipped: integration/cli-trigger: routes are not tested, because curl is missing'
 fi
 echo "$checks checks"

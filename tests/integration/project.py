@@ -9,7 +9,7 @@ import urllib.request
 import urllib.error
 
 from harness import ServerProcess, read_lines, wait_until
-from serve import BUILD, Host, skip
+from serve import BUILD, Host, skip, skip_part
 
 VENV = os.environ.get("VENV", "")
 NODE = os.path.join(VENV, "node", "node_modules")
@@ -351,6 +351,8 @@ def main():
     live_of_a_python_project()
     if os.path.isdir(os.path.join(NODE, "aws-lambda-ric")):
         live_of_a_node_project()
+    else:
+        skip_part("Node.js is not tested, because aws-lambda-ric is missing: make all-deps")
     each_source_once()
     with project_with_notes(KEPT) as p:
         a_template_that_changes(p)

@@ -19,6 +19,12 @@ def skip(why):
     sys.exit(77)
 
 
+def skip_part(why):
+    """Report that the script leaves out some of its cases and goes on. tests/run.sh counts these lines."""
+    job = os.path.splitext(os.path.basename(sys.argv[0]))[0]
+    print(f"skipped: integration/{job}: {why}", flush=True)
+
+
 def has_strict_microhttpd():
     """From version 0.9.77 on, libmicrohttpd itself refuses a malformed request, with a status and an HTML page of its own."""
     return subprocess.run(["pkg-config", "--atleast-version=0.9.77", "libmicrohttpd"], check=False).returncode == 0

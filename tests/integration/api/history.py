@@ -11,7 +11,7 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
 from harness import wait_until
-from serve import serve, serve_signed
+from serve import serve, serve_signed, skip_part
 
 CODE = """import json, os, sys
 print("loading")
@@ -164,7 +164,7 @@ def check_bad_requests(host, logs):
 def check_tail(host):
     """Only version 2 of the AWS CLI has this command. The virtual clock is in the past, so --since names a date."""
     if not os.path.exists("/usr/bin/aws"):
-        print("aws logs tail was not tried: the AWS CLI is missing (make all-deps)")
+        skip_part("`aws logs tail` is not tested, because the AWS CLI is missing: make all-deps")
         return
     command = ["/usr/bin/aws", "logs", "tail", TALK, "--follow", "--since", "2020-01-01", "--filter-pattern", "?first ?second ?third", "--endpoint-url", host.url]
     keys = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_DEFAULT_REGION": "us-east-1", "PYTHONUNBUFFERED": "1"}

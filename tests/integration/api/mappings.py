@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import tempfile
 
-from serve import serve, skip
+from serve import serve, skip, skip_part
 
 try:
     import boto3
@@ -135,4 +135,5 @@ if cli and subprocess.run([cli, "--version"], capture_output=True, check=False).
     by_cli(cli)
     print("made, seen, changed and deleted by boto3 and the AWS CLI")
 else:
-    print("made, seen, changed and deleted by boto3; the AWS CLI is missing")
+    skip_part("the AWS CLI is missing: make all-deps")
+    print("made, seen, changed and deleted by boto3")

@@ -7,7 +7,7 @@ import tempfile
 import urllib.parse
 from unittest import mock
 
-from serve import serve, skip
+from serve import serve, skip, skip_part
 
 try:
     import boto3
@@ -112,3 +112,5 @@ with tempfile.TemporaryDirectory() as folder:
             answer = client(host).invoke(FunctionName="Asks")["Payload"].read()
             assert int(answer) > 0, answer
             assert code(client(host, "lambdainvoke", "lambdainvoke").list_functions) == "InvalidSignatureException"
+    else:
+        skip_part("the key of functions is not tested, because awslambdaric is missing: make all-deps")

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 from certificates import make, make_expired, run
-from serve import BUILD, serve, skip
+from serve import BUILD, serve, skip, skip_part
 
 STREAM = "/2021-10-31/functions/stream/url"
 ECHO = "/2015-03-31/functions/echo/invocations"
@@ -84,6 +84,7 @@ def greets_slowly(host, cert):
 def by_aws_cli(host, cert, folder):
     aws = shutil.which("aws")
     if not aws or run(aws, "--version").returncode != 0:
+        skip_part("the AWS CLI is missing: make all-deps")
         return "without the AWS CLI"
     env = {**os.environ, "AWS_ACCESS_KEY_ID": "x", "AWS_SECRET_ACCESS_KEY": "y", "AWS_DEFAULT_REGION": "us-east-1", "AWS_MAX_ATTEMPTS": "1"}
     out = os.path.join(folder, "out")

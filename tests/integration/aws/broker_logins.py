@@ -11,7 +11,7 @@ import urllib.parse
 
 from harness import wait_until
 from mock_aws import ACCOUNT, MockAws, create_mapping, enter_namespace, wait_for_result
-from serve import BUILD
+from serve import BUILD, skip_part
 
 enter_namespace()
 aws = MockAws()
@@ -104,6 +104,8 @@ for library, *arguments in (("amqp", rabbitmq, "mq=amqp://{}?", BROKER), ("activ
     if os.path.exists(os.path.join(BUILD, f"liblambdainvoke-{library}.so")):
         check(*arguments)
         checked.append(library)
+    else:
+        skip_part(f"liblambdainvoke-{library} is not built")
 
 if os.path.exists(os.path.join(BUILD, "liblambdainvoke-kafka.so")):
     with aws.server("--endpoint", "kafka=kafka://127.0.0.1:1", "--endpoint-keys", aws.write("keys", aws.issue("file").profile("default"))) as server:
@@ -112,4 +114,6 @@ if os.path.exists(os.path.join(BUILD, "liblambdainvoke-kafka.so")):
                 server, f"arn:aws:kafka:eu-west-1:{ACCOUNT}:cluster/shop/1-2", 400, Topics=["orders"], StartingPosition="LATEST",
                 SourceAccessConfigurations=[{"Type": method_type, "URI": SECRET}])
     checked.append("kafka")
+else:
+    skip_part("liblambdainvoke-kafka is not built")
 print("logins of", ", ".join(checked))

@@ -18,7 +18,7 @@ from unittest import mock
 from certificates import make, make_expired
 from database import database
 from harness import TIMEOUT_S, read_lines, wait_until
-from serve import BUILD, serve, skip
+from serve import BUILD, serve, skip, skip_part
 
 PROGRAM = os.path.join(BUILD, "lambdainvoked")
 TIMESTAMP = "%Y-%m-%dT%H:%M:%SZ"
@@ -102,6 +102,7 @@ def wrong_starts(server):
 def wrong_certificates(server):
     """Who asks for a certificate that can be trusted gets no other."""
     if not shutil.which("openssl") or server.ask("SELECT count(*) FROM pg_settings WHERE name = 'ssl_library' AND setting <> ''") != "1":
+        skip_part("certificates are not tested, because openssl is missing or PostgreSQL has no TLS")
         return 0
     with tempfile.TemporaryDirectory() as folder:
         good, key = make(folder, "good")

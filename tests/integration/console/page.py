@@ -10,7 +10,7 @@ import sys
 import tempfile
 import zipfile
 
-from serve import BUILD, serve, skip
+from serve import BUILD, serve, skip, skip_part
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -67,6 +67,8 @@ def use():
         script = shutil.copy(os.path.join(HERE, "page.mjs"), folder)
         os.environ["PATH"] = os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]
         has_python = all(map(importlib.util.find_spec, ("awslambdaric", "aws_durable_execution_sdk_python")))
+        if not has_python:
+            skip_part("Python functions are not tested, because awslambdaric or the durable execution SDK is missing: make all-deps")
         orders = os.path.join(folder, "orders.so")
         subprocess.run([*os.environ.get("CC", "cc").split(), "-shared", "-fPIC", "-I", os.path.join(HERE, "../../../include"), "-o", orders,
                         os.path.join(HERE, "../durable/orders_of_today.c")], check=True)

@@ -12,7 +12,7 @@ from typing import Any
 
 from harness import read_lines, wait_until
 from project import Project, get
-from serve import BUILD, skip
+from serve import BUILD, skip, skip_part
 
 READ = "def handler(event, context):\n    return open('built').read()\n"
 # It fails for a source that contains "wrong", and waits while the file .gate exists.
@@ -372,6 +372,8 @@ def main() -> None:
     if shutil.which("git"):
         test_output_that_git_ignores_is_not_reported()
         test_git_is_asked_once_about_many_files()
+    else:
+        skip_part(".gitignore is not tested, because git is missing")
     test_a_temporary_source_starts_no_build()
     test_sources_with_new_names_do_not_build_for_ever()
     test_the_first_build_may_write_the_template_and_the_code()

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from develop.bundles import ESBUILD, install_esbuild
 from harness import wait_until
 from project import Project
-from serve import skip
+from serve import skip, skip_part
 
 STARTED, TAKEN, DISCARDED = "started a spare process", "a cold start has taken its spare process", "discarded its spare process"
 FUNCTIONS = "/2015-03-31/functions/"
@@ -166,7 +166,7 @@ def test_a_replaced_folder_is_the_one_that_runs():
 def test_tmp_survives_a_crash_but_not_a_save():
     with make_project({"App": function()}, {}) as p:
         if "Functions have their code read-only" not in p.process.read_log():
-            print("skipped: without bubblewrap, a function has no /tmp of its own")
+            skip_part("without bubblewrap, a function has no /tmp of its own")
             return
         call(p, "App", crash=True)
         wait_for(p, "App", STARTED)

@@ -15,7 +15,7 @@ import tempfile
 import zipfile
 
 from harness import wait_until
-from serve import serve, skip
+from serve import serve, skip, skip_part
 
 ROLE = "arn:aws:iam::000000000000:role/any"
 VENV = os.environ.get("VENV", "")
@@ -124,6 +124,7 @@ def python(host):
 def by_cli(host):
     """As the manual says it: create-function, wait, invoke."""
     if not shutil.which("aws"):
+        skip_part("the AWS CLI is missing: make all-deps")
         return
     with tempfile.TemporaryDirectory() as folder:
         def aws(*arguments):

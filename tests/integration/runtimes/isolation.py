@@ -14,7 +14,7 @@ import zipfile
 
 from harness import wait_until
 from model import judged
-from serve import serve
+from serve import serve, skip_part
 
 os.environ["PATH"] = os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]
 ROLE = "arn:aws:iam::000000000000:role/any"
@@ -328,7 +328,7 @@ def main():
     if shutil.which("node"):
         runtimes.append("nodejs22.x")
     else:
-        print("Node.js is not installed, so only Python is tested")
+        skip_part("Node.js is not installed, so only Python is tested")
     with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(16) as pool:
         with serve("--allow-code", clock="real", handlers=False) as host:
             client = judged(host)

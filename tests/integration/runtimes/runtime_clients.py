@@ -12,7 +12,7 @@ import threading
 import time
 
 from harness import reserve_port, wait_until
-from serve import BUILD, serve
+from serve import BUILD, serve, skip_part
 
 LIMIT = 6291556
 
@@ -259,6 +259,7 @@ def busy_hosts():
         with serve("--attach", f"f={port}", "--template", template, clock="real", handlers=False) as host:
             is_heard(host, Runtime(port), ("functions/slow/invocations", "{}"), starts)
         if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-aws.so")):
+            skip_part("a slow endpoint is not tested, because liblambdainvoke-aws is not built")
             return
         with serve("--attach", f"f={port}", "--endpoint", f"sqs=http://127.0.0.1:{queue.getsockname()[1]}", clock="real", handlers=False) as host:
             is_heard(host, Runtime(port), ("event-source-mappings", mapping), asks)

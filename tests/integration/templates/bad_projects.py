@@ -6,7 +6,7 @@ import sys
 import tempfile
 
 from project import PYTHON, Project, get
-from serve import BUILD, skip
+from serve import BUILD, skip, skip_part
 
 F = """Transform: AWS::Serverless-2016-10-31
 Resources:
@@ -129,6 +129,8 @@ def main():
         start_wrong(*row)
     if subprocess.run([sys.executable, "-c", "import awslambdaric"], capture_output=True, check=False).returncode == 0:
         a_running_project()
+    else:
+        skip_part("a running project is not tested, because awslambdaric is missing: make all-deps")
     print(f"{len(WRONG)} projects that are wrong, and one that goes on")
 
 

@@ -10,7 +10,7 @@ import sys
 import zipfile
 
 from project import NODE, Project
-from serve import BUILD, skip
+from serve import BUILD, skip, skip_part
 
 PYTHON_CODE = """import json, os
 def note(context, event):
@@ -151,6 +151,8 @@ def main():
     runtimes = [("python3.13", PYTHON_CODE)]
     if all(os.path.isdir(os.path.join(NODE, *name.split("/"))) for name in ("aws-lambda-ric", "@aws-sdk/client-sqs", "@aws-sdk/client-sns")):
         runtimes.append(("nodejs20.x", NODE_CODE))
+    else:
+        skip_part("Node.js is not tested, because aws-lambda-ric or the AWS SDK is missing: make all-deps")
     for runtime, code in runtimes:
         first = live(sam, runtime, code)
         assert [json.loads(line)[0] for line in first] == ["order", "pack", "mail"] * 2, first
