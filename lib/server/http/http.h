@@ -33,7 +33,6 @@ typedef struct peer {
     int fd;                      /* 0: this entry is free */
     const api_port *api_port;    /* where it connected; NULL: at the port of the Lambda API */
     int is_suspended;
-    int is_websocket;
     int is_ended;                /* it was shut down to make space for others */
     _Atomic unsigned state;      /* PEER_* in the lowest bits, and a counter of changes above them */
     unsigned seen;               /* the state at the last check */

@@ -219,16 +219,14 @@ void peers_look(http_server *h, time_t now)
     pthread_mutex_unlock(&h->lock);
 }
 
-/* A shutdown closes the WebSockets only after this count has reached 0, so they do not count until then. */
 int peers_count_served(http_server *h)
 {
-    int counts_websockets = h->context->shutdown_phase >= SHUTDOWN_WEBSOCKETS;
     const peer *p;
     int n = 0;
 
     pthread_mutex_lock(&h->lock);
     for (p = h->peers; p < h->peers + h->n_used; p++)
-        n += p->fd > 0 && doing(p) >= PEER_WAITS && (counts_websockets || !p->is_websocket);
+        n += p->fd > 0 && doing(p) >= PEER_WAITS;
     pthread_mutex_unlock(&h->lock);
     return n;
 }

@@ -181,7 +181,6 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     r->generation->n_requests--; /* the request lives as long as the connection, which outlives a reset */
     r->generation = NULL;
     peer_does(r->peer, PEER_WAITS);
-    r->peer->is_websocket = 1;
     fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
     /* which is not fd with TLS: there an answer took 40 ms */
     setsockopt(r->peer->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);

@@ -16,7 +16,7 @@ import urllib.request
 from unittest import mock
 
 from certificates import make
-from harness import TIMEOUT_S, read_lines, wait_until
+from harness import read_lines, wait_until
 from project import Project
 from serve import BUILD, skip
 
@@ -308,19 +308,6 @@ def by_cloudformation():
         closes(client, 1001)
 
 
-def a_shutdown_does_not_wait_for_an_idle_client(has_tls):
-    with tempfile.TemporaryDirectory() as folder:
-        cert, key = make(folder, "own")
-        p = project(SAM)
-        p.more += ("--stop-time", "86400", *(("--tls-cert", cert, "--tls-key", key) if has_tls else ()))
-        with p, connect(p.find("^Url = (.*)"), ssl=ssl.create_default_context(cafile=cert) if has_tls else None) as client:
-            who(client)
-            p.process.terminate()
-            closes(client, 1001)
-            p.process.wait(TIMEOUT_S)
-        assert [e["requestContext"]["disconnectStatusCode"] for e in events(p, "DISCONNECT")] == [1001]
-
-
 def an_authorizer_protects_the_connection():
     auth = "      Auth: {AuthType: CUSTOM, AuthArn: !GetAtt Chat.Arn, IdentitySource: [route.request.querystring.user]}\n"
     with project(SAM.replace("      Routes:\n", auth + "      Routes:\n")) as p:
@@ -405,8 +392,6 @@ def main():
     by_cloudformation()
     an_authorizer_protects_the_connection()
     by_tls()
-    a_shutdown_does_not_wait_for_an_idle_client(has_tls=False)
-    a_shutdown_does_not_wait_for_an_idle_client(has_tls=True)
     the_server_ends_a_tls_connection_after_a_close_frame_of_any_length(is_interrupted=False)
     if not os.environ.get("SAN"):  # a sanitizer does not allow LD_PRELOAD
         the_server_ends_a_tls_connection_after_a_close_frame_of_any_length(is_interrupted=True)
