@@ -99,7 +99,8 @@ $(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(GUIDES)/python-flags $(shell find e
 	$(Q)if $(PYTHON_NOW) -c 'import build, cffi, setuptools' 2>/dev/null; then \
 	    $(PYTHON_NOW) -m build -qq --no-isolation --sdist -o $(PYTHON_DIST) $(GUIDES)/python-source >/dev/null && \
 	    CFLAGS='$(PYTHON_CFLAGS)' $(PIP) wheel --no-cache-dir --no-build-isolation --no-deps -w $(PYTHON_DIST) $(PYTHON_DIST)/*.tar.gz && \
-	    CC=false $(PIP) install --no-deps --target $@ $(PYTHON_DIST)/*.whl; fi
+	    CC=false $(PIP) install --no-deps --target $@ $(PYTHON_DIST)/*.whl; \
+	else echo 'left out: the Python package for the tests, because build, cffi or setuptools is missing: make all-deps'; fi
 
 # ---- the targets
 

@@ -3,7 +3,7 @@
 The function fails at random. The engine is killed while a batch is in flight, and the server is restarted while another is. The last records
 are sent after the restart, so the source has to reconnect. No record may be lost, and an ordered source must keep its order.
 
-The script runs in a network namespace that has only loopback. Its exit status is 1 if a kind failed, and otherwise 77 if a kind was skipped.
+The script runs in a network namespace that has only loopback. It fails if a kind fails, and counts skipped kinds as tests/run.sh does.
 Environment variables: SEED chooses the function's failures (default: 1), RECORDS is at least 5,000, SECS is the longest wait for the next
 record (default: 120), and V=1 prints each step."""
 import collections
@@ -194,9 +194,9 @@ def report(kind):
         return "skipped"
     except Exception:
         traceback.print_exc(file=sys.stdout)
-        print(f"failed: brokers/{kind}: repeat it with `make check-brokers KIND={kind} SEED={SEED}`", flush=True)
+        print(f"FAILED: brokers/{kind}: repeat it with `make check-brokers KIND={kind} SEED={SEED}`", flush=True)
         return "failed"
-    print(f"passed: brokers/{kind} ({time.monotonic() - begin:.0f} s)", flush=True)
+    print(f"ok: brokers/{kind} ({time.monotonic() - begin:.0f} s)", flush=True)
     return "passed"
 
 
@@ -213,9 +213,7 @@ def main():
     print(f"SEED={SEED}", flush=True)
     results = collections.Counter(report(kind) for kind in kinds)
     print(f"{results['passed']} passed, {results['failed']} failed, {results['skipped']} skipped")
-    if results["failed"]:
-        return 1
-    return SKIPPED if results["skipped"] else 0
+    return 1 if results["failed"] else 0
 
 
 if __name__ == "__main__":

@@ -137,6 +137,6 @@ if command -v curl >/dev/null; then
     is not-found '{"message":"Not Found"}' curl -s "$LAMBDAINVOKE_ENDPOINT/_aws/execute-api/shop/\$default/bye"
     checks=$((checks + 2))
 else
-    echo 'skipped: integration/cli-trigger: routes are not tested, because curl is missing'
+    echo 'skipped: routes are not tested, because curl is missing'
 fi
 echo "$checks checks"

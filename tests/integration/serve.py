@@ -21,8 +21,7 @@ def skip(why):
 
 def skip_part(why):
     """Report that the script leaves out some of its cases and goes on. tests/run.sh counts these lines."""
-    job = os.path.splitext(os.path.basename(sys.argv[0]))[0]
-    print(f"skipped: integration/{job}: {why}", flush=True)
+    print(f"skipped: {why}", flush=True)
 
 
 def has_strict_microhttpd():

@@ -465,7 +465,7 @@ def run_seed(seed: int, program: Path, postgres: Database) -> str:
             except Exception as error:  # an error of the test itself also needs its seed and steps
                 problem = error if isinstance(error, Violation) else traceback.format_exc()
                 if storage == "postgres" and cluster.was_starved():
-                    print(f"{title} is skipped: a process could send no heartbeat for {TTL_S} seconds", flush=True)
+                    print(f"skipped: {title}: a process could send no heartbeat for {TTL_S} seconds", flush=True)
                     return "skipped"
                 print("\n".join([f"---- {title}", *cluster.history, f"{title} FAILED: {problem}\n"]), flush=True)
                 return "failed"

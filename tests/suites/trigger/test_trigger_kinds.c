@@ -714,7 +714,8 @@ Suite *suite_trigger_kinds(void)
     if (access(RECORDED_EVENTS, F_OK) == 0)
         tcase_add_loop_test(c, test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind, 0, n_samples);
     else
-        printf("skipped: trigger_kinds: %d recorded events: " RECORDED_EVENTS " is missing\n", n_samples);
+        for (int i = 0; i < n_samples; i++)
+            printf("skipped: " RECORDED_EVENTS "/%s.json is missing\n", samples[i].file);
     tcase_add_test(c, test_trg_213_a_document_of_another_shape_is_told_what_it_lacks);
     suite_add_tcase(s, c);
     return s;
