@@ -31,7 +31,7 @@ step() # name, command...
 {
     if [ -n "$is_listing" ]; then
         echo "$1"
-    elif grep -qx "$1" "$logs/chosen" && [ ! -e "$logs/$1.passed" ]; then
+    elif echo "$chosen" | grep -qx "$1" && [ ! -e "$logs/$1.passed" ]; then
         run_step "$@"
     fi
 }
@@ -57,9 +57,19 @@ beside() # command...
     background="$background $!"
 }
 
+# A step for `beside` that gets only the processor time which the others leave. Its time limit is longer for that reason.
+idle_step() # name, command...
+{
+    idle_name=$1
+    shift
+    limit=$((3 * limit))
+    step "$idle_name" nice -n 19 "$@"
+    limit=$((limit / 3))
+}
+
 wait_for_the_rest()
 {
-    for pid in $background; do wait "$pid"; done
+    for pid in $background; do wait "$pid" || :; done
     background=
 }
 
@@ -86,10 +96,7 @@ failures_in() # log
 
 forbidden_skips_in() # log
 {
-    patterns=$(sed '/^#/d; /^$/d' "$allowed_skips")
-    [ -d ../shared ] || patterns="$patterns
-.*\.\./shared"
-    grep -a '^skipped: ' "$1" | sort -u | grep -avE "$(echo "$patterns" | sed 's/^/^skipped: /')" || :
+    grep -a '^skipped: ' "$1" | sort -u | grep -avE -f "$logs/allowed" || :
 }
 
 # The output goes to a file and not to a pipe, which a process that the step has left behind would keep open.
@@ -99,7 +106,7 @@ run_step() # name, command...
     shift
     echo "== $name: $*"
     : >"$log"
-    timeout -k 30 "$limit" "$@" >>"$log" 2>&1 </dev/null &
+    timeout -k 30 "$limit" "$@" >>"$log" 2>&1 </dev/null 9>&- &
     foreground=$!
     if [ -z "$is_beside" ]; then
         tail -f -n +1 -s 0.1 --pid=$foreground "$log" &
@@ -113,8 +120,9 @@ run_step() # name, command...
 
 record_step() # status, seconds
 {
+    [ "$1" != 77 ] || printf '\nskipped: %s: %s\n0 passed, 0 failed, 1 skipped\n' "$name" "$(tail -n 1 "$log")" >>"$log"
     case $1:$(totals_in "$log") in
-        77:) outcome=skipped; printf 'skipped: %s: %s\n0 passed, 0 failed, 1 skipped\n' "$name" "$(tail -n 1 "$log")" >>"$log" ;;
+        '0:0 passed, 0 failed, 0 skipped') outcome='FAILED (no test ran)' ;;
         77:* | '0:0 passed'*) outcome=skipped ;;
         0:*) outcome=done ;;
         124:*) outcome="FAILED (stopped after $limit s)" ;;
@@ -166,8 +174,12 @@ print_totals()
     done | awk 'NF { passed += $1; failed += $3; skipped += $5; n++ } END { if (n) printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped }'
 }
 
+# A step that has not passed has failed, even if it left no result because its background shell was killed.
 finish()
 {
+    for name in $chosen; do
+        [ -e "$logs/$name.passed" ] || [ -e "$logs/$name.failed" ] || echo "$name: FAILED (it left no result)" >"$logs/$name.failed"
+    done
     print_times
     failed=$(find "$logs" -name '*.failed' | sed 's|.*/||; s|\.failed$||' | sort | xargs)
     if [ -z "$failed" ]; then
@@ -181,24 +193,54 @@ finish()
     [ -z "$failed" ]
 }
 
+refuse() # message
+{
+    echo "$script: $1" >&2
+    exit 2
+}
+
+# A second run would delete the results of the first.
+lock_logs()
+{
+    mkdir -p "$logs"
+    exec 9>"$logs.lock"
+    flock -n 9 || refuse 'it is already running in this folder; wait for that run, or use another clone'
+}
+
+begin_run() # name...
+{
+    chosen=$(choose "$@") || exit
+    rm -rf "$logs"
+    mkdir "$logs"
+    echo "$chosen" >"$logs/chosen"
+    printf %s "${SEED:-}" >"$logs/seed"
+}
+
+resume_run()
+{
+    [ -s "$logs/chosen" ] || refuse 'there is no run to resume; run it without --resume'
+    chosen=$(cat "$logs/chosen")
+    rm -f "$logs"/*.failed
+    [ ! -s "$logs/seed" ] || SEED=$(cat "$logs/seed")
+}
+
+read_allowed_skips()
+{
+    sed '/^#/d; /^$/d; s/^/^skipped: /' "$allowed_skips" >"$logs/allowed" || refuse "cannot read $allowed_skips"
+    [ -d ../shared ] || echo '^skipped: .*[.][.]/shared' >>"$logs/allowed"
+    grep -E -f "$logs/allowed" /dev/null || [ $? = 1 ] || refuse "a line of $allowed_skips is not an extended regular expression"
+}
+
 run_steps() # the arguments of the script
 {
+    if [ "$*" = --list ]; then
+        choose
+        return
+    fi
     began=$(date +%s)
-    case $* in
-        --list)
-            choose
-            return ;;
-        --resume)
-            [ -s "$logs/chosen" ] || { echo "$script has no run to resume; run it without --resume" >&2; return 2; }
-            rm -f "$logs"/*.failed
-            [ ! -s "$logs/seed" ] || SEED=$(cat "$logs/seed") ;;
-        *)
-            chosen=$(choose "$@") || return
-            rm -rf "$logs"
-            mkdir -p "$logs"
-            echo "$chosen" >"$logs/chosen"
-            printf %s "${SEED:-}" >"$logs/seed" ;;
-    esac
+    lock_logs
+    if [ "$*" = --resume ]; then resume_run; else begin_run "$@"; fi
+    read_allowed_skips
     stop_steps_at_exit
     steps
     wait_for_the_rest

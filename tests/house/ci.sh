@@ -14,7 +14,9 @@ steps()
     beside step linter sh -c 'echo "a.c:1:2: error: unused"; echo "a line of no interest"; exit 1'
     step first sh -c 'echo "FAILED: suite/one (2.5 s, 1.0 s CPU, status 1)"; echo "2 passed, 1 failed, 0 skipped"; exit 2'
     step absent sh -c 'echo "no tool"; exit 77'
-    step skips-status sh -c 'echo "no tool"; exit 77'
+    step empty echo '0 passed, 0 failed, 0 skipped'
+    beside step killed sh -c 'kill -9 "$(cut -d " " -f 4 /proc/$PPID/stat)"'
+    step skips-status sh -c 'printf "no tool"; exit 77'
     step skips-test printf 'skipped: suite/two: no server\n1 passed, 0 failed, 1 skipped\n'
     limit=1
     step hanging sleep 600
@@ -32,9 +34,12 @@ started() { [ "$(sed -n 's/^== \([a-z-]*\): .* in [0-9]* s$/\1/p' "$tmp/output" 
 seed=20260131
 cat >"$tmp/wanted" <<END
 == These steps failed. Their logs are in $tmp/logs.
+empty: FAILED (no test ran)
+    0 passed, 0 failed, 0 skipped
 first: FAILED (status 2)
     FAILED: suite/one (2.5 s, 1.0 s CPU, status 1)
 hanging: FAILED (stopped after 1 s)
+killed: FAILED (it left no result)
 linter: FAILED (status 1)
     a.c:1:2: error: unused
 mended: FAILED (status 1)
@@ -43,8 +48,8 @@ skips-status: FAILED ($tmp/allowed does not allow a skip)
     skipped: skips-status: no tool
 skips-test: FAILED ($tmp/allowed does not allow a skip)
     skipped: suite/two: no server
-== To repeat them: SEED=20260131 .ci/tier first hanging linter mended skips-status skips-test
-6 passed, 6 failed, 5 skipped
+== To repeat them: SEED=20260131 .ci/tier empty first hanging killed linter mended skips-status skips-test
+6 passed, 8 failed, 5 skipped
 END
 ! tier || fail 'a run with failed steps succeeds'
 sed -n '/^== These steps failed/,$p' "$tmp/output" | diff "$tmp/wanted" - || fail 'the list of failures is wrong'
@@ -66,6 +71,14 @@ tier --resume || fail 'the resumed run fails'
 started 'setup mended'
 says '^seeds 260131000'
 says '^3 passed, 0 failed, 1 skipped$'
+
+exec 8>"$tmp/logs.lock"
+flock 8
+! tier good || fail 'two runs share their logs'
+says 'already running'
+exec 8>&-
+echo '(' >>"$tmp/allowed"
+! tier good || fail 'a malformed list of skips is accepted'
 
 for script in run nightly release; do
     sh .ci/$script --list >"$tmp/output" 2>&1 && [ -z "$(sort "$tmp/output" | uniq -d)" ] || fail ".ci/$script must list each of its steps once"

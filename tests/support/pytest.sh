@@ -1,6 +1,6 @@
-# pytest.sh - runs pytest for a script of tests/packages, which has set $python and $tmp.
+# pytest.sh - runs pytest for a script that has set $python and $tmp.
 
-# Prints the output if a test fails, and otherwise a line for each skipped test, which tests/run.sh counts. Sets $summary.
+# Prints the output if a test fails, and otherwise a line for each skipped test, which tests/run.sh and CI notice. Sets $summary.
 run_pytest() # folder, arguments of pytest...
 {
     (cd "$1" && shift && "$python" -m pytest -q -rs -p no:cacheprovider "$@") >"$tmp/pytest.log" 2>&1 || {
