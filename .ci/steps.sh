@@ -115,12 +115,13 @@ run_step() # name, command...
     wait $foreground || status=$?
     foreground=
     [ -z "$printer" ] || wait $printer
+    [ -z "$(tail -c 1 "$log")" ] || echo | tee -a "$log" # the output did not end its last line
     record_step $status $(($(date +%s) - started))
 }
 
 record_step() # status, seconds
 {
-    [ "$1" != 77 ] || printf '\nskipped: %s: %s\n0 passed, 0 failed, 1 skipped\n' "$name" "$(tail -n 1 "$log")" >>"$log"
+    [ "$1" != 77 ] || printf 'skipped: %s: %s\n0 passed, 0 failed, 1 skipped\n' "$name" "$(tail -n 1 "$log")" >>"$log"
     case $1:$(totals_in "$log") in
         '0:0 passed, 0 failed, 0 skipped') outcome='FAILED (no test ran)' ;;
         77:* | '0:0 passed'*) outcome=skipped ;;
