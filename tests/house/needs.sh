@@ -3,7 +3,7 @@ tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 make=$(command -v "${MAKE:-make}")
 mkdir "$tmp/bin"
-for name in sh sed sort tr cut dirname grep mktemp rm uname seq find; do ln -s "$(command -v $name)" "$tmp/bin"; done
+for name in sh sed sort tr cut dirname grep mktemp rm uname seq find tar gzip; do ln -s "$(command -v $name)" "$tmp/bin"; done
 
 tool() # a name, its script
 {
