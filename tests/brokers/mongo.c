@@ -31,12 +31,12 @@ static int send_documents(int first, int end)
     mongoc_collection_t *orders;
     const char *port = getenv("MONGODB_PORT");
     mongod there = { .port = port ? atoi(port) : 0 };
-    int i, failed;
+    int i, failed = 0;
 
     snprintf(there.uri, sizeof there.uri, "%s", getenv("MONGODB_URI"));
     mongod_connect(&there);
-    failed = first == 0 && port &&
-             !mongod_begin(&there); /* LI_MONGODB_URI has no port here, and is initiated already */
+    if (port) /* LI_MONGODB_URI has no port here, and is initiated already */
+        failed = first == 0 ? !mongod_begin(&there) : !mongod_wait_for_primary(&there);
     orders = mongoc_client_get_collection(there.client, "shop", "orders");
     for (i = first; i < end && !failed; i += AT_ONCE)
         failed = send_some(orders, i, i + AT_ONCE < end ? i + AT_ONCE : end);

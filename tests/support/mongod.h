@@ -99,6 +99,17 @@ static inline pid_t mongod_spawn(const mongod *m)
     _exit(127);
 }
 
+/* A member accepts connections before it has elected itself. Returns 1 once it accepts a write. */
+static inline int mongod_wait_for_primary(mongod *m)
+{
+    for (int tries = 0; tries < MONGOD_TRIES; tries++) {
+        if (mongod_do(m, "admin", BCON_NEW("insert", "ready", "documents", "[", "{", "}", "]")))
+            return 1;
+        usleep(50000);
+    }
+    return 0;
+}
+
 /* Make it a set of one, and wait until it can be written to; 0: in vain. */
 static inline int mongod_begin(mongod *m)
 {
@@ -112,10 +123,7 @@ static inline int mongod_begin(mongod *m)
                                                      BCON_INT32(0), "host", BCON_UTF8(host), "}", "]", "}"));
          tries++)
         usleep(50000);
-    for (; tries < MONGOD_TRIES && !mongod_do(m, "admin", BCON_NEW("insert", "ready", "documents", "[", "{", "}", "]"));
-         tries++)
-        usleep(50000);
-    return tries < MONGOD_TRIES;
+    return tries < MONGOD_TRIES && mongod_wait_for_primary(m);
 }
 
 /* 0, or -1: it does not begin to serve. */
