@@ -129,12 +129,12 @@ longest_first = $(filter $(1),$(LONGEST)) $(filter-out $(LONGEST),$(1))
 
 # The first make only builds what the jobs need, so that no test with a deadline competes with the compiler. A job whose program cannot
 # be built leaves no result and counts as failed, and the others still run. BUILD_ONLY=1 stops after the first make. -o keeps the
-# second from repeating the phony targets.
+# second from repeating the phony targets, which would also make it start the jobs in another order.
 make_jobs = $(MAKE) -k --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$(JOBS)) RESULTS="$$results" $(addprefix job/,$(1))
 run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status=0; \
 	$(call make_jobs,$(1)) RUN=@: || status=1; \
 	[ -z '$(BUILD_ONLY)' ] || exit $$status; \
-	$(call make_jobs,$(1)) -o guide-prefix -o node -o sanitized-programs || status=1; \
+	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
 .PHONY: check check-integration check-servers check-packages check-guides check-all
