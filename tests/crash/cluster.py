@@ -277,6 +277,7 @@ def main():
         threading.Thread(target=watch, daemon=True).start()
         for i in range(n_rounds):
             time.sleep(random.uniform(0.5, 2))
+            wait_until("all hosts to be ready", lambda: all(h.ready() for h in cluster.hosts))    # a host cannot start without its database
             kind = kinds[i % len(kinds)]
             getattr(cluster, kind)()
             print(f"round {i + 1}: {kind}; {sum(len(c.accepted) for c in clients)} accepted", flush=True)
