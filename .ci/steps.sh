@@ -13,7 +13,7 @@ script=.ci/$(basename "$0")
 logs=${STEP_LOGS:-${BUILD:-build}/ci/$(basename "$0")}
 allowed_skips=${ALLOWED_SKIPS:-.ci/allowed-skips}
 limit=${STEP_SECONDS:-2400}
-unset STEP_LOGS ALLOWED_SKIPS
+unset STEP_LOGS ALLOWED_SKIPS T EXCEPT # make would take the last two as a choice of tests
 foreground=
 background=
 is_listing=

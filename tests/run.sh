@@ -53,7 +53,7 @@ status=$?
 times >"$file.times"
 took=$(awk -F '[ms ]+' -v began="$began" -v now="$(now)" 'NR == 2 { printf "%.1f s, %.1f s CPU", now - began, 60 * ($1 + $3) + $2 + $4 }' "$file.times")
 
-passed=0 failed=0 said=$(tail -n 1 "$log" | sed 's/^skipped: //')
+passed=0 failed=0 said=$(tail -n 1 "$log")
 [ $status = 77 ] || sed -n "s,^skipped: \($name: \|${name##*/}: \)\?,skipped: $name: ,p" "$log" | tee "$file.result"
 case $name in suite/* | sanitized/suite/*)
     read -r checks failures errors <<EOF
@@ -69,7 +69,7 @@ esac
 if [ $status = 0 ] && [ $failed = 0 ]; then
     printf '%s\n' "ok: $name ($took)${said:+ - $said}"
 elif [ $status = 77 ]; then
-    printf '%s\n' "skipped: $name: $said" | tee -a "$file.result"
+    printf '%s\n' "skipped: $name: ${said#skipped: }" | tee -a "$file.result"
 else
     [ $failed != 0 ] || failed=1
     echo "FAILED: $name ($took, status $status)" | tee -a "$file.result" >>"$log"
