@@ -39,6 +39,7 @@ typedef struct fake_broker {
     const char *certificate, *key; /* files: connections are encrypted; NULL: they are not */
     int port;
     int n_opened; /* connections */
+    int credit;   /* as of the last flow event; Proton's own count includes frames whose events are still to come */
     int is_going; /* the next wake ends the connection */
     int n_messages, n_done, n_dead;
     fake_message *messages;
@@ -57,17 +58,30 @@ static inline void fake_send(fake_broker *b, pn_link_t *link, int i)
     pn_message_send(m, link, NULL);
     pn_message_free(m);
     b->messages[i].state = FAKE_OUT;
+    b->credit--;
 }
 
 static inline void fake_deliver_locked(fake_broker *b)
 {
     int i;
 
-    for (i = 0; b->link && i < b->n_messages && pn_link_credit(b->link) > 0; i++)
+    for (i = 0; b->link && i < b->n_messages && b->credit > 0 && pn_link_credit(b->link) > 0; i++)
         if (b->messages[i].state == FAKE_WAITS)
             fake_send(b, b->link, i);
-    if (b->link && pn_link_get_drain(b->link))
+    if (b->link && b->credit > 0 && pn_link_get_drain(b->link)) {
         pn_link_drained(b->link);
+        b->credit = 0;
+    }
+}
+
+/* A real broker would use credit that comes before a release for later messages. This one ignores such credit, so a
+ * client that sends the two in the wrong order gets nothing. */
+static inline void fake_take_credit_locked(fake_broker *b, pn_link_t *link)
+{
+    for (pn_delivery_t *d = pn_unsettled_head(link); d; d = pn_unsettled_next(d))
+        if (pn_delivery_remote_state(d) == PN_RELEASED)
+            return;
+    b->credit = pn_link_credit(link);
 }
 
 /* A message's number is its tag. */
@@ -124,6 +138,7 @@ static inline void fake_link_locked(fake_broker *b, pn_link_t *link)
     pn_link_open(link);
     b->connection = pn_session_connection(pn_link_session(link));
     b->link = link;
+    b->credit = 0;
 }
 
 static inline void fake_accept_locked(const fake_broker *b, pn_listener_t *listener)
@@ -168,6 +183,7 @@ static inline int fake_handle_locked(fake_broker *b, pn_event_t *event)
             fake_link_locked(b, pn_event_link(event));
         return 1;
     case PN_LINK_FLOW:
+        fake_take_credit_locked(b, pn_event_link(event));
         fake_deliver_locked(b);
         return 1;
     case PN_DELIVERY:

@@ -42,6 +42,7 @@ typedef struct lii_activemq {
     pn_link_t *link;
     size_t largest; /* message */
     int has_news;
+    int has_unsent_releases; /* the current batch of events has released messages */
 
     struct {
         pthread_mutex_t lock;

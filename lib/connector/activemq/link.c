@@ -207,8 +207,8 @@ static void answer_all(lii_buf *answers)
     lii_buf_clear(answers);
 }
 
-/* What has failed, and all that was sent behind it, in its order. Before that the broker has to send no more: it would
- * come in between; and it is asked for more only when it has them, as proton sends that first. */
+/* Releases the failed messages, and all that were sent after them, in their order. The link's credit is drained first,
+ * because the broker would otherwise send later messages in between. */
 static void give_back_locked(lii_activemq *a)
 {
     lii_activemq_message *m;
@@ -228,7 +228,17 @@ static void give_back_locked(lii_activemq *a)
     a->shared.last = NULL;
     a->shared.n = 0;
     a->shared.is_returning = 0;
-    pn_connection_wake(a->connection);
+    a->has_unsent_releases = 1;
+}
+
+/* Proton writes new credit before the dispositions of the same batch of events, which would let later messages overtake
+ * the released ones. So credit is granted only in the next batch. */
+static void resume_after_releases(lii_activemq *a)
+{
+    a->has_unsent_releases = 0;
+    pthread_mutex_lock(&a->shared.lock);
+    lii_activemq_wake_locked(a);
+    pthread_mutex_unlock(&a->shared.lock);
 }
 
 /* As many as are wanted, and no more than fit into memory if they are as large as the largest so far. */
@@ -248,7 +258,7 @@ static void work(lii_activemq *a)
     answer_all(&a->shared.answers);
     if (a->shared.is_returning)
         give_back_locked(a);
-    else if (a->shared.is_open && !a->shared.is_closing)
+    else if (a->shared.is_open && !a->shared.is_closing && !a->has_unsent_releases)
         ask_for_more_locked(a);
     if (a->shared.is_closing) {
         pn_connection_close(a->connection);
@@ -345,6 +355,8 @@ static void *link_thread(void *user)
             pthread_mutex_unlock(&a->shared.lock);
         }
         pn_proactor_done(a->proactor, events);
+        if (a->has_unsent_releases)
+            resume_after_releases(a);
         if (a->has_news)
             a->broker.host->post_event(a->broker.host->host, LI_SOURCE_READY, NULL, 0);
         a->has_news = 0;
