@@ -13,7 +13,13 @@
  *   li_contract_clock        rules of clocks
  *   li_contract_executor     rules of li_executor, seen through an engine
  *   li_contract_allocator    rules of li_allocator
- *   li_contract_metrics      rules of li_metrics_sink */
+ *   li_contract_metrics      rules of li_metrics_sink
+ *
+ * The suites of queues, stores and sources end with the rule "model". It runs random sequences of calls, crashes and restarts, and compares
+ * each result with a model. A failure reports the shortest sequence that was found, and its seed. The default seeds are fixed; the members seed and
+ * n_seeds of li_contract select others. For a durable backend, set the environment's reopen_after_crash, or nothing that it stores is tested.
+ * The rule "unlocked" checks that a queue or store does not hold its lock during a callback. These two rules always report a failure, but they
+ * report and count a success only if li_contract_init has selected them by name. Since 0.6. */
 #ifndef LAMBDAINVOKE_CONTRACT_H
 #define LAMBDAINVOKE_CONTRACT_H
 

@@ -1,10 +1,14 @@
 /* mutants.c - a decorator for each wrong: every method goes to the backend inside, but for the one that the rule is about. */
+#include <pthread.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "mutants.h"
+
+/* The backends that break the rule "unlocked" hold this lock during a callback. */
+static pthread_mutex_t callback_lock = PTHREAD_MUTEX_INITIALIZER;
 
 /* ---- queues */
 
@@ -86,6 +90,12 @@ static li_status bad_put(void *self, const li_queue_event *events, size_t n, li_
     li_queue_event cut;
     li_status status;
 
+    if (is(q, "unlocked")) {
+        pthread_mutex_lock(&callback_lock);
+        status = q->in->put(q->self, events, n, done, user, err);
+        pthread_mutex_unlock(&callback_lock);
+        return status;
+    }
     if (is(q, "batch"))
         return put_each(q, events, n, done, user, err);
     if (is(q, "copies") || is(q, "at-once")) {       /* looks at the caller's bytes later */
@@ -222,7 +232,9 @@ static void bad_stats(void *self, uint32_t lane, li_queue_stats *stats)
 {
     bad_queue *q = self;
 
+    pthread_mutex_lock(&callback_lock);
     q->in->stats(q->self, lane, stats);
+    pthread_mutex_unlock(&callback_lock);
     if (is(q, "count"))
         stats->leased = 0;
 }
@@ -331,7 +343,14 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
 static li_status store_get(void *self, li_slice table, li_slice key, void (*value)(void *user, const char *data, size_t len), void *user)
 {
     bad_store *s = self;
+    li_status status;
 
+    if (store_is(s, "unlocked")) {
+        pthread_mutex_lock(&callback_lock);
+        status = s->in->get(s->self, table, key, value, user);
+        pthread_mutex_unlock(&callback_lock);
+        return status;
+    }
     if (store_is(s, "get") && key.len == 1)
         key.ptr = "k";           /* case does not matter, does it */
     if (store_is(s, "bytes") && key.ptr)

@@ -18,7 +18,8 @@ extern "C" {
 
 enum { LI_CONTRACT_PASSED = 1, LI_CONTRACT_FAILED = 2, LI_CONTRACT_NOT_CLAIMED = 3 };
 
-/* One verdict. why is "" unless it FAILED, then the claim that did not hold and its line. */
+/* Receives one verdict. why is "" unless the rule failed. It is then the condition that did not hold, with its line number. For the rule
+ * "model", it has several lines: the problem, the steps that lead to it, and the seed. It is valid only during the call. */
 typedef void (*li_contract_report)(void *user, const char *suite, const char *rule, int32_t verdict, const char *why);
 
 typedef struct li_contract {
@@ -31,6 +32,9 @@ typedef struct li_contract {
     uint32_t n_failed;
     uint32_t n_not_claimed;
     int32_t has_failed;        /* the rule that runs */
+    /* The rule "model" runs one random sequence for each of n_seeds consecutive seeds. Set these after li_contract_init. Since 0.6. */
+    uint32_t seed;             /* the first seed; 0: 1 */
+    uint32_t n_seeds;          /* 0: one if seed is set, and otherwise the suite's default */
 } li_contract;
 
 static inline void li_contract_init(li_contract *c, const char *only, li_contract_report report, void *user)
@@ -51,17 +55,24 @@ static inline int li_contract_begin(li_contract *c, const char *suite, const cha
     return 1;
 }
 
+/* Fails the running rule. Only its first failure is reported. */
+static inline void li_contract_fail_with(li_contract *c, const char *why)
+{
+    if (c->has_failed)
+        return;
+    c->has_failed = 1;
+    c->n_failed++;
+    if (c->report)
+        c->report(c->user, c->suite, c->rule, LI_CONTRACT_FAILED, why);
+}
+
+/* Fails the running rule because a condition in a header of the suite does not hold. */
 static inline void li_contract_fail(li_contract *c, const char *claim, int line)
 {
     char why[300];
 
-    if (c->has_failed)
-        return;                /* the first claim that does not hold says it */
-    c->has_failed = 1;
-    c->n_failed++;
     snprintf(why, sizeof why, "%s (line %d)", claim, line);
-    if (c->report)
-        c->report(c->user, c->suite, c->rule, LI_CONTRACT_FAILED, why);
+    li_contract_fail_with(c, why);
 }
 
 static inline void li_contract_end(li_contract *c)
@@ -71,6 +82,14 @@ static inline void li_contract_end(li_contract *c)
     c->n_passed++;
     if (c->report)
         c->report(c->user, c->suite, c->rule, LI_CONTRACT_PASSED, "");
+}
+
+/* Ends a rule that was added after release 0.5. Its success is reported and counted only if the rule was selected by name, because
+ * released programs print and compare the number of passed rules. */
+static inline void li_contract_end_quietly(li_contract *c)
+{
+    if (c->only)
+        li_contract_end(c);
 }
 
 static inline void li_contract_not_claimed(li_contract *c)

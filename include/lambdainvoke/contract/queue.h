@@ -1,12 +1,13 @@
 /* queue.h - the contract of li_queue: order, at least once, leases, counters, limits, any bytes, and what a crash leaves.
  *
  * What the suite needs to get at a queue, li_contract_queue_env, is in queue_world.h; its rules are in queue_running.h,
- * queue_bounds.h, queue_crash.h, queue_threads.h and queue_unique.h. */
+ * queue_bounds.h, queue_crash.h, queue_threads.h, queue_unique.h and queue_model.h. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_H
 
 #include <lambdainvoke/contract/queue_bounds.h>
 #include <lambdainvoke/contract/queue_crash.h>
+#include <lambdainvoke/contract/queue_model.h>
 #include <lambdainvoke/contract/queue_running.h>
 #include <lambdainvoke/contract/queue_threads.h>
 #include <lambdainvoke/contract/queue_unique.h>
@@ -16,7 +17,7 @@
 extern "C" {
 #endif
 
-/* Run the suite. Verdicts go to c's report; c->n_failed is what to look at in the end. */
+/* Runs the rules, and reports the results to c. Afterwards, c->n_failed is the number of failures. */
 static inline void li_contract_queue(li_contract *c, const li_contract_queue_env *env)
 {
     static const struct {
@@ -70,6 +71,8 @@ static inline void li_contract_queue(li_contract *c, const li_contract_queue_env
         li_cq_close(&t);
         li_contract_end(c);
     }
+    li_cq_rule_unlocked(c, env);
+    li_cq_rule_model(c, env);
 }
 
 #ifdef __cplusplus

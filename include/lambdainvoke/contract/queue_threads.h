@@ -1,7 +1,9 @@
-/* queue_threads.h - a rule of li_queue: many producers and consumers, each event once, none lost. */
+/* queue_threads.h - the rules of li_queue that need several threads: many producers and consumers lose and repeat no event, and done is
+ * called without the queue's lock. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_THREADS_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_THREADS_H
 
+#include <lambdainvoke/contract/probe.h>
 #include <lambdainvoke/contract/queue_world.h>
 
 #ifdef __cplusplus
@@ -121,6 +123,54 @@ static inline void li_cq_threads(li_cq *t)
     LI_CONTRACT_CHECK(t->c, n_once == LI_CQ_ALL);
     LI_CONTRACT_CHECK(t->c, li_cq_stats(t, UINT32_MAX).pending == 0 && li_cq_stats(t, UINT32_MAX).leased == 0);
     free(acked);
+}
+
+static inline void li_cq_use(void *user)
+{
+    li_cq *t = (li_cq *)user;
+    uint32_t lane;
+
+    t->queue.ops->lane(t->queue.self, "fn", 2, &lane, NULL);
+    li_cq_stats(t, t->lane);
+}
+
+static inline void li_cq_done_probing(void *probe, li_status status)
+{
+    (void)status;
+    li_contract_probe_run((li_contract_probe *)probe);
+}
+
+/* The engine's done takes the engine's lock, and other threads call the queue while they hold that lock. */
+static inline void li_cq_unlocked(li_cq *t, li_contract_probe *probe)
+{
+    li_queue_event e = li_cq_event(t, t->lane, t->now_ms, "x", 1);
+    li_lease lease;
+
+    LI_CONTRACT_CHECK(t->c, t->queue.ops->put(t->queue.self, &e, 1, li_cq_done_probing, probe, NULL) == LI_OK);
+    li_cq_flush(t);
+    if (li_contract_probe_was_blocked(probe))
+        li_contract_fail_with(t->c, "put calls done while it holds a lock that lane or stats takes, which deadlocks an engine");
+    if (!t->queue.ops->resolve || li_cq_take(t, t->lane, UINT64_MAX, 1, &lease) != 1)
+        return;
+    LI_CONTRACT_CHECK(t->c, t->queue.ops->resolve(t->queue.self, lease.token, LI_EVENT_SUCCEEDED, "{}", 2, li_cq_done_probing, probe) == LI_OK);
+    li_cq_flush(t);
+    if (li_contract_probe_was_blocked(probe))
+        li_contract_fail_with(t->c, "resolve calls done while it holds a lock that lane or stats takes, which deadlocks an engine");
+}
+
+static inline void li_cq_rule_unlocked(li_contract *c, const li_contract_queue_env *env)
+{
+    li_contract_probe probe;
+    li_cq t;
+
+    if (!li_contract_begin(c, "queue", "unlocked"))
+        return;
+    li_contract_probe_init(&probe, li_cq_use, &t);
+    if (li_cq_open(&t, c, env))
+        li_cq_unlocked(&t, &probe);
+    li_contract_probe_disarm(&probe);
+    li_cq_close(&t);
+    li_contract_end_quietly(c);
 }
 
 #ifdef __cplusplus

@@ -5,6 +5,8 @@
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_H
 #define LAMBDAINVOKE_CONTRACT_SOURCE_H
 
+#include <lambdainvoke/contract/json.h>
+#include <lambdainvoke/contract/source_model.h>
 #include <lambdainvoke/contract/source_places.h>
 
 #ifdef __cplusplus
@@ -120,6 +122,7 @@ static inline int li_cv_is_whole(const char *text, size_t len)
     return depth == 0 && !in_text;
 }
 
+/* An event may be any JSON value, also if it has no records. */
 static inline int li_cv_rule_event(li_cv *t)
 {
     li_cv_event *e = (li_cv_event *)calloc(2, sizeof *e);
@@ -135,8 +138,8 @@ static inline int li_cv_rule_event(li_cv *t)
             continue;
         out.self = &e[0];
         e[0].len = e[1].len = 0;
-        LI_CONTRACT_CHECK(t->c, t->ops.encode(t->source.self, NULL, 0, &out) == LI_OK && e[0].text[0] == '{');
-        LI_CONTRACT_CHECK(t->c, li_cv_is_whole(e[0].text, e[0].len));
+        LI_CONTRACT_CHECK(t->c, t->ops.encode(t->source.self, NULL, 0, &out) == LI_OK);
+        LI_CONTRACT_CHECK(t->c, li_contract_is_json(e[0].text, e[0].len));
         size = e[0].len;
         out.self = &e[1];
         for (i = 0; i < fetch.n; i++) {
@@ -144,7 +147,7 @@ static inline int li_cv_rule_event(li_cv *t)
             size += t->ops.encoded_size(t->source.self, list[i]);
         }
         LI_CONTRACT_CHECK(t->c, t->ops.encode(t->source.self, list, fetch.n, &out) == LI_OK &&
-                                    li_cv_is_whole(e[1].text, e[1].len));
+                                    li_contract_is_json(e[1].text, e[1].len));
         LI_CONTRACT_CHECK(t->c, e[1].len <= size); /* the declared sizes must cover the output */
         t->ops.release(t->source.self, &fetch);
     }
@@ -180,7 +183,8 @@ static inline int li_cv_rule_stop(li_cv *t)
     return 1;
 }
 
-/* An empty source announces new records, with a notification or a time to poll again (ESM-353). */
+/* An empty source announces new records, with a notification or a time to poll again (ESM-353). A queue without
+ * next_ready_ms need not, because the engine polls it. */
 static inline int li_cv_rule_ready(li_cv *t)
 {
     uint32_t i;
@@ -188,6 +192,10 @@ static inline int li_cv_rule_ready(li_cv *t)
     li_cv_take(t, 1, 0);
     __atomic_store_n(&t->n_posted, 0u, __ATOMIC_RELAXED);
     li_cv_put(t, 0, 1);
+    if (t->is_queue && !t->ops.next_ready_ms) {
+        LI_CONTRACT_CHECK(t->c, li_cv_take(t, 1, LI_SETTLE_DONE) == 1);
+        return 1;
+    }
     for (i = 0; __atomic_load_n(&t->n_posted, __ATOMIC_RELAXED) == 0 && t->env->work &&
                 i < (t->env->n_rounds ? t->env->n_rounds : 1000u);
          i++)
@@ -335,6 +343,7 @@ static inline void li_contract_source(li_contract *c, const li_contract_source_e
             li_contract_not_claimed(c);
     }
     free(t);
+    li_cv_rule_model(c, env);
 }
 
 #ifdef __cplusplus

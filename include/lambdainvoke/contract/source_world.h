@@ -284,6 +284,8 @@ static inline void li_cv_begin(li_cv *t, li_contract *c, const li_contract_sourc
 static inline void li_cv_copy(char *out, size_t size, const char *ptr, size_t len)
 {
     len = len < size ? len : size - 1;
+    if (!ptr)
+        len = 0;
     if (len > 0)
         memcpy(out, ptr, len);
     out[len] = '\0';

@@ -1,20 +1,15 @@
-/* store.h - the contract of li_store: rows by key, in order, all or none, and what a crash leaves. */
+/* store.h - the contract of li_store: rows by key, in order, all or none, and what a crash leaves.
+ *
+ * li_contract_store_env, which opens your store for the suite, is in store_model_state.h. */
 #ifndef LAMBDAINVOKE_CONTRACT_STORE_H
 #define LAMBDAINVOKE_CONTRACT_STORE_H
 
-#include <lambdainvoke/contract/contract.h>
-#include <lambdainvoke/store.h>
+#include <lambdainvoke/contract/probe.h>
+#include <lambdainvoke/contract/store_model.h>
 
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-typedef struct li_contract_store_env {
-    li_status (*open)(void *user, li_store *store);               /* one that is empty; not yet opened by its table */
-    li_status (*reopen_after_crash)(void *user, li_store *store); /* the process died as things are; NULL: cannot be done */
-    void (*close)(void *user, li_store *store);                   /* end it, and what it stored */
-    void *user;
-} li_contract_store_env;
 
 /* One rule's world. */
 typedef struct li_cs {
@@ -289,7 +284,38 @@ static inline void li_cs_rule_submit(li_cs *t)
     LI_CONTRACT_CHECK(t->c, strcmp(li_cs_rows(t, "a"), "k=v;l=x;") == 0);
 }
 
-/* Run the suite. Verdicts go to c's report; c->n_failed is what to look at in the end. */
+static inline void li_cs_use(void *user)
+{
+    li_cs_get((li_cs *)user, "a", "k");
+}
+
+static inline void li_cs_value_probing(void *probe, const char *data, size_t len)
+{
+    (void)data;
+    (void)len;
+    li_contract_probe_run((li_contract_probe *)probe);
+}
+
+/* store.h promises that the callback of get may use the store. */
+static inline void li_cs_rule_unlocked(li_contract *c, const li_contract_store_env *env)
+{
+    li_contract_probe probe;
+    li_cs t;
+
+    if (!li_contract_begin(c, "store", "unlocked"))
+        return;
+    li_contract_probe_init(&probe, li_cs_use, &t);
+    if (li_cs_open(&t, c, env)) {
+        li_cs_write(&t, "a", "k", "v");
+        t.store.ops->get(t.store.self, li_cs_slice("a", 1), li_cs_slice("k", 1), li_cs_value_probing, &probe);
+    }
+    if (li_contract_probe_was_blocked(&probe))
+        li_contract_fail_with(c, "get calls value while it holds a lock that another get takes");
+    li_cs_close(&t);
+    li_contract_end_quietly(c);
+}
+
+/* Runs the rules, and reports the results to c. Afterwards, c->n_failed is the number of failures. */
 static inline void li_contract_store(li_contract *c, const li_contract_store_env *env)
 {
     static const struct {
@@ -319,6 +345,8 @@ static inline void li_contract_store(li_contract *c, const li_contract_store_env
         li_cs_close(&t);
         li_contract_end(c);
     }
+    li_cs_rule_unlocked(c, env);
+    li_cs_rule_model(c, env);
 }
 
 #ifdef __cplusplus

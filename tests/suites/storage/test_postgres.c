@@ -75,8 +75,10 @@ static void queue_end(void *user, li_queue *queue)
 
     queue->ops->free(queue->self);
     while (w->n_queues > 0) {
-        w->n_queues--;
-        w->dead_queues[w->n_queues].ops->free(w->dead_queues[w->n_queues].self);
+        const li_queue *dead = &w->dead_queues[--w->n_queues];
+
+        dead->ops->flush(dead->self); /* frees the changes that the crash has interrupted */
+        dead->ops->free(dead->self);
     }
 }
 

@@ -1,0 +1,364 @@
+/* model.h - runs the rule "model" for the suites of queues, stores and sources.
+ *
+ * A suite generates a sequence of steps from a seed, and plays it against a new backend and a model of that backend.
+ * If the two disagree, this file removes and simplifies steps for as long as the sequence still fails, and reports
+ * the result. */
+#ifndef LAMBDAINVOKE_CONTRACT_MODEL_H
+#define LAMBDAINVOKE_CONTRACT_MODEL_H
+
+#include <inttypes.h>
+#include <stdarg.h>
+
+#include <lambdainvoke/contract/contract.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#if defined(__GNUC__) && !defined(_WIN32)
+#define LI_MODEL_PRINTF __attribute__((format(printf, 2, 3)))
+#else
+#define LI_MODEL_PRINTF
+#endif
+
+#define LI_MODEL_COUNT(array) ((uint32_t)(sizeof(array) / sizeof((array)[0])))
+
+enum { LI_MODEL_STEPS = 192, LI_MODEL_PROBLEM = 640, LI_MODEL_LINE = 320, LI_MODEL_STORY = 8192 };
+
+/* A step must be valid in every state, so that any other step can be removed. Smaller members mean a simpler step. */
+typedef struct li_model_step {
+    uint32_t kind;
+    uint32_t target;  /* a lane, table or group */
+    uint32_t count;   /* of events, rows, records or milliseconds; at least 1 */
+    uint32_t width;   /* the number of targets over which they are spread; at least 1 */
+    uint32_t options; /* bits that each make the step more unusual */
+    uint32_t random;  /* the seed of all other choices */
+} li_model_step;
+
+/* What happened when a sequence was played. */
+typedef struct li_model_log {
+    char problem[LI_MODEL_PROBLEM]; /* empty if the backend agreed with the model */
+    char story[LI_MODEL_STORY];     /* a numbered line for each call */
+    uint32_t n_lines;
+    uint32_t n_omitted; /* lines that did not fit */
+    uint32_t n_played;  /* steps */
+} li_model_log;
+
+typedef struct li_model {
+    uint32_t (*generate)(uint32_t seed, li_model_step *steps); /* returns their number, at most LI_MODEL_STEPS */
+    void (*play)(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log);
+    uint32_t n_seeds;   /* the default */
+    uint32_t n_replays; /* the most sequences that are tried to shorten a failure */
+    uint32_t max_count; /* of a step */
+    uint32_t reserved;
+} li_model;
+
+/* ---- random numbers, which are the same on every platform */
+
+/* Returns a number below limit. The generator is SplitMix64. */
+static inline uint32_t li_model_below(uint64_t *state, uint32_t limit)
+{
+    uint64_t mixed;
+
+    *state += UINT64_C(0x9e3779b97f4a7c15);
+    mixed = (*state ^ (*state >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
+    mixed = (mixed ^ (mixed >> 27)) * UINT64_C(0x94d049bb133111eb);
+    return (uint32_t)((mixed ^ (mixed >> 31)) % limit);
+}
+
+static inline int li_model_one_in(uint64_t *state, uint32_t n)
+{
+    return li_model_below(state, n) == 0;
+}
+
+#define LI_MODEL_PICK(state, array) ((array)[li_model_below((state), LI_MODEL_COUNT(array))])
+
+/* Writes bytes that depend on the seed. They include NULs and invalid UTF-8, and do not repeat after 256 or 65536. */
+static inline void li_model_fill(char *bytes, size_t len, uint32_t seed)
+{
+    size_t i;
+
+    for (i = 0; i < len; i++)
+        bytes[i] = (char)(unsigned char)((seed >> (i % 4 * 8)) + i * 7 + i / 251);
+    if (len > 2)
+        bytes[len / 2] = '\0';
+}
+
+static inline int li_model_is_same(const char *a, const char *b, size_t len)
+{
+    if (len == 0)
+        return 1;
+    return a && b && memcmp(a, b, len) == 0;
+}
+
+static inline uint32_t li_model_min(uint32_t a, uint32_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Returns a step with random options, a count of 1 and a width of 1. */
+static inline li_model_step li_model_step_new(uint64_t *state, uint32_t kind, uint32_t n_targets)
+{
+    li_model_step step;
+
+    step.kind = kind;
+    step.target = li_model_below(state, n_targets);
+    step.count = 1;
+    step.width = 1;
+    step.options = li_model_below(state, 256);
+    step.random = li_model_below(state, UINT32_MAX);
+    return step;
+}
+
+/* ---- the log */
+
+static inline int li_model_has_failed(const li_model_log *log)
+{
+    return log->problem[0] != '\0';
+}
+
+/* Only the first problem is kept. */
+static inline LI_MODEL_PRINTF void li_model_fail(li_model_log *log, const char *format, ...)
+{
+    va_list arguments;
+
+    if (li_model_has_failed(log))
+        return;
+    va_start(arguments, format);
+    vsnprintf(log->problem, sizeof log->problem, format, arguments);
+    va_end(arguments);
+}
+
+/* Adds a line to the story, which ends at the first problem. */
+static inline LI_MODEL_PRINTF void li_model_say(li_model_log *log, const char *format, ...)
+{
+    size_t len = strlen(log->story);
+    char line[LI_MODEL_LINE];
+    va_list arguments;
+
+    if (li_model_has_failed(log))
+        return;
+    if (len + sizeof line + 16 > sizeof log->story) {
+        log->n_omitted++;
+        return;
+    }
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    log->n_lines++;
+    snprintf(log->story + len, sizeof log->story - len, "%4" PRIu32 ". %s\n", log->n_lines, line);
+}
+
+/* Like li_status_name, which would make a program that tests a backend depend on the library. */
+static inline const char *li_model_status(li_status status)
+{
+#define LI_MODEL_STATUS(name, value, text) \
+    case (value):                          \
+        return #name;
+    switch (status) {
+        LI_STATUS_MAP(LI_MODEL_STATUS)
+    default:
+        return "an unknown status";
+    }
+#undef LI_MODEL_STATUS
+}
+
+/* Returns whether a call returned the expected status. */
+static inline int li_model_expect(li_model_log *log, const char *call, li_status status, li_status expected)
+{
+    if (status != expected)
+        li_model_fail(log, "%s returned %s, but must return %s", call, li_model_status(status),
+                      li_model_status(expected));
+    return status == expected;
+}
+
+/* Returns zeroed memory, or NULL after failing the sequence. */
+static inline void *li_model_alloc(li_model_log *log, size_t size)
+{
+    void *block = calloc(1, size + 1);
+
+    if (!block)
+        li_model_fail(log, "the test itself is out of memory");
+    return block;
+}
+
+/* ---- shortening a sequence that fails */
+
+typedef struct li_model_search {
+    const li_model *model;
+    const void *env;
+    li_model_step best[LI_MODEL_STEPS]; /* the shortest sequence that has failed */
+    li_model_step trial[LI_MODEL_STEPS];
+    li_model_log best_log;
+    li_model_log trial_log;
+    uint32_t n_best;
+    uint32_t n_replays_left;
+    char why[LI_MODEL_PROBLEM + LI_MODEL_STORY + 512];
+} li_model_search;
+
+/* Plays the first n steps of trial. If they fail, they become the best sequence, and the result is 1. */
+static inline int li_model_try(li_model_search *s, uint32_t n)
+{
+    if (s->n_replays_left == 0)
+        return 0;
+    s->n_replays_left--;
+    memset(&s->trial_log, 0, sizeof s->trial_log);
+    s->model->play(s->env, s->trial, n, &s->trial_log);
+    if (!li_model_has_failed(&s->trial_log))
+        return 0;
+    memcpy(s->best, s->trial, sizeof s->best);
+    s->best_log = s->trial_log;
+    s->n_best = s->trial_log.n_played;
+    return 1;
+}
+
+static inline int li_model_try_without(li_model_search *s, uint32_t first, uint32_t n)
+{
+    uint32_t n_after = s->n_best - first - n;
+
+    memcpy(s->trial, s->best, first * sizeof s->best[0]);
+    memcpy(s->trial + first, s->best + first + n, n_after * sizeof s->best[0]);
+    return li_model_try(s, first + n_after);
+}
+
+/* Removes runs of steps, from half of the sequence down to single steps. */
+static inline void li_model_remove_steps(li_model_search *s)
+{
+    uint32_t size = s->n_best;
+
+    do {
+        uint32_t first = 0;
+
+        size = (size + 1) / 2;
+        while (first < s->n_best)
+            if (!li_model_try_without(s, first, li_model_min(size, s->n_best - first)))
+                first += size;
+    } while (size > 1);
+}
+
+/* Replaces two neighbouring steps of one kind by a step with the sum of their counts. */
+static inline int li_model_try_merge(li_model_search *s, uint32_t i)
+{
+    uint32_t count = s->best[i].count + s->best[i + 1].count;
+
+    if (s->best[i].kind != s->best[i + 1].kind || count > s->model->max_count)
+        return 0;
+    memcpy(s->trial, s->best, (i + 1) * sizeof s->best[0]);
+    memcpy(s->trial + i + 1, s->best + i + 2, (s->n_best - i - 2) * sizeof s->best[0]);
+    s->trial[i].count = count;
+    return li_model_try(s, s->n_best - 1);
+}
+
+static inline void li_model_merge_steps(li_model_search *s)
+{
+    uint32_t i = 0;
+
+    while (i + 1 < s->n_best)
+        if (!li_model_try_merge(s, i))
+            i++;
+}
+
+/* Tries another value for one member of step i. member points into trial. */
+static inline int li_model_try_value(li_model_search *s, uint32_t i, uint32_t *member, uint32_t value)
+{
+    memcpy(s->trial, s->best, sizeof s->trial);
+    if (i >= s->n_best || *member == value)
+        return 0;
+    *member = value;
+    return li_model_try(s, s->n_best);
+}
+
+/* Bisects a member of step i between 1 and its present value. */
+static inline void li_model_lower(li_model_search *s, uint32_t i, uint32_t *member, uint32_t failing)
+{
+    uint32_t passing = 1;
+
+    if (li_model_try_value(s, i, member, 1))
+        return;
+    while (failing > passing + 1) {
+        uint32_t middle = (passing + failing) / 2;
+
+        if (li_model_try_value(s, i, member, middle))
+            failing = middle;
+        else
+            passing = middle;
+    }
+}
+
+static inline void li_model_simplify_step(li_model_search *s, uint32_t i)
+{
+    li_model_step *step = &s->trial[i];
+    uint32_t bit;
+
+    li_model_lower(s, i, &step->count, s->best[i].count);
+    li_model_lower(s, i, &step->width, s->best[i].width);
+    li_model_try_value(s, i, &step->target, 0);
+    if (li_model_try_value(s, i, &step->options, 0))
+        return;
+    for (bit = 1; bit <= s->best[i].options; bit *= 2)
+        li_model_try_value(s, i, &step->options, s->best[i].options & ~bit);
+}
+
+static inline void li_model_shrink(li_model_search *s)
+{
+    uint32_t n_before;
+    uint32_t i;
+
+    s->n_replays_left = s->model->n_replays;
+    li_model_remove_steps(s);
+    do {
+        n_before = s->n_best;
+        li_model_merge_steps(s);
+        for (i = 0; i < s->n_best; i++)
+            li_model_simplify_step(s, i);
+        li_model_remove_steps(s);
+    } while (s->n_best < n_before);
+}
+
+static inline void li_model_report(li_contract *c, li_model_search *s, uint32_t seed)
+{
+    char omitted[48] = "";
+
+    if (s->best_log.n_omitted > 0)
+        snprintf(omitted, sizeof omitted, "      and %" PRIu32 " more steps\n", s->best_log.n_omitted);
+    snprintf(s->why, sizeof s->why,
+             "%s.\nThe shortest sequence found, starting with an empty %.20s:\n%s%s"
+             "To replay it, pass \"model\" to li_contract_init, and then set the contract's seed to %" PRIu32 ".",
+             s->best_log.problem, c->suite, s->best_log.story, omitted, seed);
+    li_contract_fail_with(c, s->why);
+}
+
+/* Runs the rule "model" of a suite. It stops at the first seed that fails. */
+static inline void li_model_run(li_contract *c, const char *suite, const li_model *model, const void *env)
+{
+    uint32_t first = c->seed ? c->seed : 1;
+    uint32_t n_seeds = c->seed ? 1 : model->n_seeds;
+    li_model_search *s;
+    uint32_t i;
+
+    if (!li_contract_begin(c, suite, "model"))
+        return;
+    s = (li_model_search *)calloc(1, sizeof *s);
+    if (!s) {
+        li_contract_fail_with(c, "the test itself is out of memory");
+        return;
+    }
+    s->model = model;
+    s->env = env;
+    if (c->n_seeds > 0)
+        n_seeds = c->n_seeds;
+    for (i = 0; i < n_seeds && !c->has_failed; i++) {
+        s->n_replays_left = 1;
+        if (!li_model_try(s, model->generate(first + i, s->trial)))
+            continue;
+        li_model_shrink(s);
+        li_model_report(c, s, first + i);
+    }
+    free(s);
+    li_contract_end_quietly(c);
+}
+
+#ifdef __cplusplus
+}
+#endif
+#endif

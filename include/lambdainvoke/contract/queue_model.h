@@ -1,0 +1,109 @@
+/* queue_model.h - the rule "model" of li_contract_queue: random calls and crashes, compared with a model of a queue.
+ *
+ * The model knows the state of each event. After a crash, it requires each put and resolve whose done was called, each
+ * start, and each ack and delay that a flush has followed. A queue without flush must store ack and delay before they
+ * return. The queue may keep or lose any other change, but a put only as a whole.
+ *
+ * This file plays the steps that queue_model_sequences.h chooses. The other queue_model_*.h files make the calls and
+ * check the results. */
+#ifndef LAMBDAINVOKE_CONTRACT_QUEUE_MODEL_H
+#define LAMBDAINVOKE_CONTRACT_QUEUE_MODEL_H
+
+#include <lambdainvoke/contract/queue_model_sequences.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+static inline void li_cqm_step_flush(li_cqm *m, const li_model_step *step)
+{
+    (void)step;
+    li_cqm_flush(m);
+}
+
+static inline void li_cqm_step_look(li_cqm *m, const li_model_step *step)
+{
+    (void)step;
+    li_model_say(m->log, "call lanes, %sstats and next_due", m->ops.each ? "each, " : "");
+    li_cqm_check_all(m);
+}
+
+static inline void li_cqm_step(li_cqm *m, const li_model_step *step)
+{
+    static void (*const run[])(li_cqm *, const li_model_step *) = {
+        /* in the order of the kinds */
+        li_cqm_step_put,   li_cqm_step_limit, li_cqm_step_take,   li_cqm_step_take_id, li_cqm_step_ack,
+        li_cqm_step_delay, li_cqm_step_stale, li_cqm_step_extend, li_cqm_step_start,   li_cqm_step_resolve,
+        li_cqm_step_wait,  li_cqm_step_flush, li_cqm_step_look,   li_cqm_step_crash
+    };
+
+    m->random = step->random;
+    if (step->kind != LI_CQM_PUT && step->kind != LI_CQM_CRASH)
+        li_cqm_finish_calls(m);
+    if (li_cqm_is_ok(m))
+        run[step->kind](m, step);
+}
+
+/* Every sequence ends with a look at everything that is left. */
+static inline void li_cqm_finish(li_cqm *m)
+{
+    uint32_t i;
+
+    li_cqm_finish_calls(m);
+    for (i = 0; i < LI_CQM_LANES && li_cqm_is_ok(m); i++)
+        if (m->lanes[i].is_open)
+            li_cqm_take_all(m, i, 1);
+    if (li_cqm_is_ok(m))
+        li_cqm_step_look(m, NULL);
+    for (i = 0; i < m->n_events && li_cqm_is_ok(m); i++)
+        if (m->events[i].state == LI_CQM_LEASED)
+            li_cqm_check_held(m, &m->events[i]);
+}
+
+static inline void li_cqm_play_steps(li_cqm *m, const li_model_step *steps, uint32_t n)
+{
+    li_cqm_open(m);
+    for (; m->log->n_played < n && li_cqm_is_ok(m); m->log->n_played++)
+        li_cqm_step(m, &steps[m->log->n_played]);
+    if (li_cqm_is_ok(m))
+        li_cqm_finish(m);
+    li_cqm_unpin(m);
+    if (m->is_open)
+        m->ops.close(m->queue.self);
+    if (m->queue.ops)
+        m->env->close(m->env->user, &m->queue);
+}
+
+static inline void li_cqm_play(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log)
+{
+    li_cqm *m = (li_cqm *)li_model_alloc(log, sizeof *m);
+    uint32_t i;
+
+    if (!m)
+        return;
+    m->env = (const li_contract_queue_env *)env;
+    m->log = log;
+    m->now_ms = UINT64_C(1700000000123);
+    pthread_mutex_init(&m->lock, NULL);
+    li_cqm_init_host(m);
+    for (i = 0; i < LI_CQM_LANES; i++)
+        li_cqm_name_lane(&m->lanes[i], i);
+    if (li_model_expect(log, "the environment's open", m->env->open(m->env->user, &m->queue), LI_OK))
+        li_cqm_play_steps(m, steps, n);
+    for (i = 0; i < m->n_events; i++)
+        free(m->events[i].bytes);
+    pthread_mutex_destroy(&m->lock);
+    free(m);
+}
+
+static inline void li_cq_rule_model(li_contract *c, const li_contract_queue_env *env)
+{
+    static const li_model model = { li_cqm_generate, li_cqm_play, 13, 400, LI_CQM_BATCH, 0 };
+
+    li_model_run(c, "queue", &model, env);
+}
+
+#ifdef __cplusplus
+}
+#endif
+#endif

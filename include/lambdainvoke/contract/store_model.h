@@ -1,0 +1,417 @@
+/* store_model.h - the rule "model" of li_contract_store: random writes, reads, reopenings and crashes, compared with a
+ * model of a store.
+ *
+ * After a crash, the model requires each write that has returned, and each submit whose done was called. Of the other
+ * submits the store may lose the last ones, but each only as a whole. */
+#ifndef LAMBDAINVOKE_CONTRACT_STORE_MODEL_H
+#define LAMBDAINVOKE_CONTRACT_STORE_MODEL_H
+
+#include <lambdainvoke/contract/store_model_state.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum { LI_CSM_WRITE, LI_CSM_SUBMIT, LI_CSM_GET, LI_CSM_EACH, LI_CSM_REOPEN, LI_CSM_CRASH, LI_CSM_SUBMIT_AND_CRASH };
+
+/* Options of a write. Without them, it sets one of two keys to a value of 4 bytes. */
+enum {
+    LI_CSM_ODD = 1,
+    LI_CSM_SIZES = 2,
+    LI_CSM_REMOVALS = 4,
+    LI_CSM_ONE_SUBMIT = 8,
+    LI_CSM_NUMBERED = 256 /* it sets count different rows */
+};
+
+/* ---- batches of changes */
+
+static inline uint32_t li_csm_choose_size(const li_model_step *step, uint64_t random)
+{
+    static const uint32_t usual[] = { 0, 0, 1, 2, 17, 255, 256, 257, 1000 };
+    static const uint32_t large[] = { 4096, 65535, 65536, 65537, 70000, LI_CSM_SURE_VALUE, LI_CSM_VALUE };
+
+    if (!(step->options & LI_CSM_SIZES))
+        return 4;
+    if (li_model_one_in(&random, 3 * step->count))
+        return LI_MODEL_PICK(&random, large);
+    return LI_MODEL_PICK(&random, usual);
+}
+
+/* A removal usually finds a row, because it takes the next key that exists. */
+static inline li_csm_change li_csm_choose_change(li_csm *m, const li_model_step *step, uint32_t i)
+{
+    uint32_t random = li_model_below(&m->random, UINT32_MAX);
+    li_csm_change change;
+
+    m->n_changes++;
+    change.table = (step->target + i % step->width) % LI_CSM_TABLES;
+    change.key = random % ((step->options & LI_CSM_ODD) ? (uint32_t)LI_CSM_ODD_KEYS : 2u);
+    if (step->options & LI_CSM_NUMBERED)
+        change.key = LI_CSM_ODD_KEYS + i;
+    change.row.version = m->n_changes;
+    change.row.len = li_csm_choose_size(step, random);
+    if (!(step->options & LI_CSM_REMOVALS) || random / 256 % 2 == 0)
+        return change;
+    change.row.version = 0;
+    change.row.len = 0;
+    while (change.key + 1 < LI_CSM_ODD_KEYS && m->rows[change.table][change.key].version == 0)
+        change.key++;
+    return change;
+}
+
+static inline li_slice li_csm_append(char **at, const char *bytes, size_t len)
+{
+    li_slice slice = li_csm_slice(*at, len);
+
+    memcpy(*at, bytes, len);
+    (*at)[len] = '?';
+    *at += len + 1;
+    return slice;
+}
+
+/* An empty value may have a NULL pointer, and a removal may have any value. */
+static inline void li_csm_encode(li_csm *m, li_csm_batch *batch)
+{
+    char *at = batch->bytes;
+    uint32_t i;
+
+    for (i = 0; i < batch->n; i++) {
+        const li_csm_change *change = &batch->changes[i];
+        const li_csm_key *key = &m->keys[change->key];
+        const char *table = li_csm_table(change->table);
+        li_store_change *given = &batch->given[i];
+
+        li_model_fill(m->expected, change->row.len, change->row.version);
+        given->table = li_csm_append(&at, table, strlen(table));
+        given->key = li_csm_append(&at, key->bytes, key->len);
+        given->value = li_csm_append(&at, m->expected, change->row.len);
+        given->is_removal = change->row.version == 0;
+        if (given->is_removal)
+            given->value = given->table;
+        if (change->row.len == 0 && i % 2 == 0)
+            given->value = li_csm_slice(NULL, 0);
+    }
+}
+
+static inline void li_csm_say_batch(li_csm *m, const char *call, const li_csm_batch *batch)
+{
+    uint32_t i;
+
+    if (batch->n > 4) {
+        li_model_say(m->log, "%s: %" PRIu32 " changes in one call, the first in table \"%s\"", call, batch->n,
+                     li_csm_table(batch->changes[0].table));
+        return;
+    }
+    for (i = 0; i < batch->n; i++) {
+        const li_csm_change *change = &batch->changes[i];
+        const char *key = m->keys[change->key].label;
+        const char *table = li_csm_table(change->table);
+        const char *more = i + 1 < batch->n ? ", and in the same call" : "";
+
+        if (change->row.version == 0)
+            li_model_say(m->log, "%s: remove key %s from table \"%s\"%s", call, key, table, more);
+        else
+            li_model_say(m->log, "%s: set key %s of table \"%s\" to %" PRIu32 " bytes%s", call, key, table,
+                         change->row.len, more);
+    }
+}
+
+/* Returns NULL if memory runs out. */
+static inline li_csm_batch *li_csm_batch_new(li_csm *m, const char *call, const li_model_step *step)
+{
+    li_csm_batch *batch = &m->batches[m->n_batches];
+    uint32_t i;
+
+    m->n_batches++;
+    batch->n = step->count;
+    batch->changes = (li_csm_change *)li_model_alloc(m->log, batch->n * sizeof *batch->changes);
+    batch->given = (li_store_change *)li_model_alloc(m->log, batch->n * sizeof *batch->given);
+    if (!batch->changes || !batch->given)
+        return NULL;
+    for (i = 0; i < batch->n; i++) {
+        li_csm_change change = li_csm_choose_change(m, step, i);
+        uint32_t key_len = m->keys[change.key].len;
+
+        if (key_len > LI_CSM_SURE_KEY || change.row.len > LI_CSM_SURE_VALUE)
+            batch->may_be_refused = 1;
+        batch->n_bytes += strlen(li_csm_table(change.table)) + key_len + change.row.len + 3;
+        batch->changes[i] = change;
+    }
+    batch->bytes = (char *)li_model_alloc(m->log, batch->n_bytes);
+    if (!batch->bytes)
+        return NULL;
+    li_csm_encode(m, batch);
+    li_csm_say_batch(m, call, batch);
+    return batch;
+}
+
+/* Applies a batch to the model, unless the store was allowed to refuse it and did. */
+static inline void li_csm_apply(li_csm *m, const char *call, const li_csm_batch *batch, li_status status)
+{
+    uint32_t i;
+
+    if (status != LI_OK && batch->may_be_refused) {
+        li_model_say(m->log, "that %s fails with %s, so it must change nothing", call, li_model_status(status));
+        return;
+    }
+    li_model_expect(m->log, call, status, LI_OK);
+    for (i = 0; i < batch->n; i++)
+        m->rows[batch->changes[i].table][batch->changes[i].key] = batch->changes[i].row;
+}
+
+/* ---- opening */
+
+static inline uint64_t li_csm_now(void *user)
+{
+    (void)user;
+    return UINT64_C(1700000000000);
+}
+
+static inline void li_csm_open(li_csm *m)
+{
+    size_t size = m->store.ops->size;
+
+    memset(&m->ops, 0, sizeof m->ops);
+    memcpy(&m->ops, m->store.ops, size < sizeof m->ops ? size : sizeof m->ops);
+    m->is_open = (uint32_t)li_model_expect(m->log, "open", m->ops.open(m->store.self, &m->host, NULL), LI_OK);
+}
+
+static inline int li_csm_can_crash(const li_csm *m)
+{
+    return (m->ops.caps & LI_STORE_DURABLE) && m->env->reopen_after_crash;
+}
+
+static inline void li_csm_crash(li_csm *m)
+{
+    li_model_say(m->log, "crash, and open the store again");
+    m->is_open = 0;
+    if (li_model_expect(m->log, "reopen_after_crash", m->env->reopen_after_crash(m->env->user, &m->store), LI_OK))
+        li_csm_open(m);
+}
+
+/* ---- submit */
+
+static inline void li_csm_done(void *user, li_status status)
+{
+    li_csm_batch *batch = (li_csm_batch *)user;
+
+    batch->status = status;
+    __atomic_fetch_add(&batch->n_done, 1u, __ATOMIC_RELEASE); /* pairs with li_csm_count_done */
+}
+
+static inline uint32_t li_csm_count_done(const li_csm_batch *batch)
+{
+    return __atomic_load_n(&batch->n_done, __ATOMIC_ACQUIRE);
+}
+
+/* Submits a few batches without waiting. A refusal by submit itself is recorded as one by done. */
+static inline void li_csm_submit(li_csm *m, const li_model_step *step)
+{
+    uint32_t n = (step->options & LI_CSM_ONE_SUBMIT) ? 1u : (uint32_t)LI_CSM_SUBMITS;
+    uint32_t i;
+
+    for (i = 0; i < n; i++) {
+        li_csm_batch *batch = li_csm_batch_new(m, "submit", step);
+        li_status status;
+
+        if (!batch)
+            return;
+        status = m->ops.submit(m->store.self, batch->given, batch->n, li_csm_done, batch);
+        if (status != LI_OK)
+            li_csm_done(batch, status);
+    }
+}
+
+/* A store may combine submits into one write, and so refuse all of them because of one. */
+static inline void li_csm_share_refusal(li_csm *m, uint32_t first)
+{
+    uint32_t may_be_refused = 0;
+    uint32_t i;
+
+    for (i = first; i < m->n_batches; i++)
+        may_be_refused |= m->batches[i].may_be_refused;
+    for (i = first; i < m->n_batches; i++)
+        m->batches[i].may_be_refused = may_be_refused;
+}
+
+/* Writes a batch. The batches from first on were submitted before it, and must be done when the write returns. */
+static inline void li_csm_write(li_csm *m, const li_model_step *step, uint32_t first)
+{
+    li_csm_batch *batch = li_csm_batch_new(m, "write", step);
+    uint32_t i;
+
+    if (!batch)
+        return;
+    li_csm_done(batch, m->ops.write(m->store.self, batch->given, batch->n, NULL));
+    li_csm_share_refusal(m, first);
+    for (i = first; i < m->n_batches; i++) {
+        li_csm_batch *next = &m->batches[i];
+
+        if (li_csm_count_done(next) != 1) {
+            li_model_fail(m->log,
+                          "the done of a submit was called %" PRIu32
+                          " times, but must be called once before a later write returns",
+                          li_csm_count_done(next));
+            return;
+        }
+        li_csm_apply(m, next == batch ? "write" : "submit", next, next->status);
+        memset(next->bytes, '!', next->n_bytes);
+    }
+}
+
+/* Looks for a number of submits that explains the tables after a crash, beginning with those that were done. */
+static inline void li_csm_submit_and_crash(li_csm *m, const li_model_step *step)
+{
+    uint32_t next = m->n_batches;
+    char problem[LI_MODEL_PROBLEM];
+
+    li_csm_submit(m, step);
+    li_csm_share_refusal(m, next);
+    for (; next < m->n_batches && li_csm_is_ok(m) && li_csm_count_done(&m->batches[next]) > 0; next++)
+        li_csm_apply(m, "submit", &m->batches[next], m->batches[next].status);
+    li_model_say(m->log, "%" PRIu32 " of these submits have not called done", m->n_batches - next);
+    if (li_csm_is_ok(m))
+        li_csm_crash(m);
+    if (!li_csm_is_ok(m))
+        return;
+    li_csm_check_tables(m);
+    memcpy(problem, m->log->problem, sizeof problem);
+    for (; next < m->n_batches && !li_csm_is_ok(m); next++) {
+        m->log->problem[0] = '\0';
+        li_csm_apply(m, "submit", &m->batches[next], LI_OK);
+        li_csm_check_tables(m);
+    }
+    if (!li_csm_is_ok(m))
+        memcpy(m->log->problem, problem, sizeof problem);
+}
+
+/* ---- sequences */
+
+static inline void li_csm_get_odd_keys(li_csm *m, uint32_t table)
+{
+    uint32_t key;
+
+    li_model_say(m->log, "get several keys of table \"%s\"", li_csm_table(table));
+    for (key = 0; key < LI_CSM_ODD_KEYS + 2 && li_csm_is_ok(m); key++)
+        li_csm_check_get(m, table, key);
+}
+
+static inline void li_csm_step(li_csm *m, const li_model_step *step)
+{
+    uint32_t first = m->n_batches;
+
+    m->random = step->random;
+    switch (step->kind) {
+    case LI_CSM_WRITE:
+        li_csm_write(m, step, first);
+        break;
+    case LI_CSM_SUBMIT:
+        if (m->ops.submit)
+            li_csm_submit(m, step);
+        li_csm_write(m, step, first);
+        break;
+    case LI_CSM_GET:
+        li_csm_get_odd_keys(m, step->target);
+        break;
+    case LI_CSM_EACH:
+        li_model_say(m->log, "each of table \"%s\", for up to %" PRIu32 " rows", li_csm_table(step->target),
+                     step->count);
+        li_csm_check_each(m, step->target, step->count);
+        break;
+    case LI_CSM_REOPEN:
+        li_model_say(m->log, "close the store, and open it again");
+        m->ops.close(m->store.self);
+        li_csm_open(m);
+        break;
+    default:
+        if (li_csm_can_crash(m) && step->kind == LI_CSM_SUBMIT_AND_CRASH && m->ops.submit)
+            li_csm_submit_and_crash(m, step);
+        else if (li_csm_can_crash(m))
+            li_csm_crash(m);
+    }
+}
+
+static inline li_model_step li_csm_random_step(uint64_t *random, uint32_t kind, uint32_t n_tables)
+{
+    static const uint32_t counts[] = { 1, 1, 1, 2, 2, 3, 4, 20 };
+    li_model_step step = li_model_step_new(random, kind, n_tables);
+
+    step.count = LI_MODEL_PICK(random, counts);
+    step.width = 1 + li_model_below(random, 2);
+    return step;
+}
+
+/* Each round ends with a crash. Some sequences begin with a table of more than 1024 rows. */
+static inline uint32_t li_csm_generate(uint32_t seed, li_model_step *steps)
+{
+    static const uint8_t kinds[] = { LI_CSM_WRITE, LI_CSM_WRITE,  LI_CSM_WRITE, LI_CSM_WRITE,
+                                     LI_CSM_WRITE, LI_CSM_SUBMIT, LI_CSM_GET,   LI_CSM_GET,
+                                     LI_CSM_EACH,  LI_CSM_EACH,   LI_CSM_REOPEN };
+    uint64_t random = seed;
+    uint32_t n_tables = li_model_min(1 + seed % 4 * 2, LI_CSM_TABLES);
+    uint32_t n = 0;
+    uint32_t round;
+    uint32_t i;
+
+    if (seed % 8 == 0) {
+        steps[n] = li_model_step_new(&random, LI_CSM_WRITE, 1);
+        steps[n].count = LI_CSM_KEYS - LI_CSM_ODD_KEYS;
+        steps[n].options = LI_CSM_NUMBERED;
+        n++;
+    }
+    for (round = 0; round < 4; round++) {
+        for (i = 0; i < 16; i++)
+            steps[n++] = li_csm_random_step(&random, LI_MODEL_PICK(&random, kinds), n_tables);
+        steps[n++] = li_csm_random_step(&random, round % 2 ? LI_CSM_CRASH : LI_CSM_SUBMIT_AND_CRASH, n_tables);
+    }
+    return n;
+}
+
+/* Every sequence ends with reading all tables. */
+static inline void li_csm_play_steps(li_csm *m, const li_model_step *steps, uint32_t n)
+{
+    li_csm_open(m);
+    for (; m->log->n_played < n && li_csm_is_ok(m); m->log->n_played++)
+        li_csm_step(m, &steps[m->log->n_played]);
+    li_model_say(m->log, "each of all tables");
+    li_csm_check_tables(m);
+    if (m->is_open)
+        m->ops.close(m->store.self);
+    if (m->store.ops)
+        m->env->close(m->env->user, &m->store);
+}
+
+static inline void li_csm_play(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log)
+{
+    li_csm *m = (li_csm *)li_model_alloc(log, sizeof *m);
+    uint32_t i;
+
+    if (!m)
+        return;
+    m->env = (const li_contract_store_env *)env;
+    m->log = log;
+    m->host.size = sizeof m->host;
+    m->host.now_ms = li_csm_now;
+    m->host.engine = m;
+    li_csm_init_keys(m);
+    if (li_model_expect(log, "the environment's open", m->env->open(m->env->user, &m->store), LI_OK))
+        li_csm_play_steps(m, steps, n);
+    for (i = 0; i < m->n_batches; i++) {
+        free(m->batches[i].changes);
+        free(m->batches[i].given);
+        free(m->batches[i].bytes);
+    }
+    free(m);
+}
+
+static inline void li_cs_rule_model(li_contract *c, const li_contract_store_env *env)
+{
+    static const li_model model = { li_csm_generate, li_csm_play, 8, 300, LI_CSM_KEYS - LI_CSM_ODD_KEYS, 0 };
+
+    li_model_run(c, "store", &model, env);
+}
+
+#ifdef __cplusplus
+}
+#endif
+#endif
