@@ -120,6 +120,17 @@ static int is_lane_named(const char *known, const char *name, size_t len)
     return strlen(known) == len && memcmp(known, name, len) == 0;
 }
 
+static uint32_t max_lanes(void)
+{
+    if (is_planted("at-most-2-lanes"))
+        return 2;
+    if (is_planted("at-most-3-lanes"))
+        return 3;
+    if (is_planted("at-most-8-lanes"))
+        return 8;
+    return is_planted("at-most-64-lanes") ? 64 : PLANTED_LANES;
+}
+
 static li_status queue_lane(void *self, const char *name, size_t len, uint32_t *lane, li_error *err)
 {
     uint32_t i = 0;
@@ -128,7 +139,7 @@ static li_status queue_lane(void *self, const char *name, size_t len, uint32_t *
     (void)err;
     while (i < q.t.n_lanes && !is_lane_named(q.t.lanes[i], name, len))
         i++;
-    if (i == PLANTED_LANES || (i == 64 && is_planted("at-most-64-lanes")))
+    if (i == max_lanes())
         return LI_E_FULL;
     if (i == q.t.n_lanes) {
         i = q.next_lane++;

@@ -124,6 +124,11 @@ static void store_on_disk(li_store_change change)
 
 static li_status write_now(const li_store_change *changes, size_t n)
 {
+    if (is_planted("at-most-8-rows") && memory.n + n > 8)
+        return LI_E_NOSPC;
+    for (size_t i = 0; i < n && is_planted("values-of-256-bytes"); i++)
+        if (changes[i].value.len > 256)
+            return LI_E_TOO_LARGE;
     for (size_t i = 0; i < n && is_planted("refuses-long-keys"); i++)
         if (changes[i].key.len > 511)
             return LI_E_TOO_LARGE;

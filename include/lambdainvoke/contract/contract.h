@@ -35,6 +35,8 @@ typedef struct li_contract {
     /* The rule "model" runs one random sequence for each of n_seeds consecutive seeds. Set these after li_contract_init. Since 0.6. */
     uint32_t seed;             /* the first seed; 0: 1 */
     uint32_t n_seeds;          /* 0: one if seed is set, and otherwise the suite's default */
+    uint32_t n_replays;        /* the most sequences that are tried to shorten a failure; 0: the suite's default */
+    uint32_t reserved;
 } li_contract;
 
 static inline void li_contract_init(li_contract *c, const char *only, li_contract_report report, void *user)

@@ -48,7 +48,7 @@ typedef struct li_model {
     uint32_t (*generate)(uint32_t seed, li_model_step *steps); /* returns their number, at most LI_MODEL_STEPS */
     void (*play)(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log);
     uint32_t n_seeds;   /* the default */
-    uint32_t n_replays; /* the most sequences that are tried to shorten a failure */
+    uint32_t n_replays; /* the default */
     uint32_t max_count; /* of a step */
     uint32_t reserved;
 } li_model;
@@ -170,6 +170,12 @@ static inline int li_model_expect(li_model_log *log, const char *call, li_status
         li_model_fail(log, "%s returned %s, but must return %s", call, li_model_status(status),
                       li_model_status(expected));
     return status == expected;
+}
+
+/* Returns whether a backend of a fixed size may refuse a call with this status. */
+static inline int li_model_is_capacity_error(li_status status)
+{
+    return status == LI_E_FULL || status == LI_E_NOSPC || status == LI_E_NOMEM || status == LI_E_TOO_LARGE;
 }
 
 /* Returns zeroed memory, or NULL after failing the sequence. */
@@ -304,7 +310,6 @@ static inline void li_model_shrink(li_model_search *s)
     uint32_t n_before;
     uint32_t i;
 
-    s->n_replays_left = s->model->n_replays;
     li_model_remove_steps(s);
     do {
         n_before = s->n_best;
@@ -351,6 +356,7 @@ static inline void li_model_run(li_contract *c, const char *suite, const li_mode
         s->n_replays_left = 1;
         if (!li_model_try(s, model->generate(first + i, s->trial)))
             continue;
+        s->n_replays_left = c->n_replays ? c->n_replays : model->n_replays;
         li_model_shrink(s);
         li_model_report(c, s, first + i);
     }

@@ -14,7 +14,8 @@ enum {
     LI_CQM_EVENTS = 2048,
     LI_CQM_BATCH = 300, /* the most events of one put, take or ack */
     LI_CQM_LANES = 300,
-    LI_CQM_NAMED_LANES = 12, /* a queue may refuse to create more lanes than these */
+    LI_CQM_NAMED_LANES = 12, /* the first lanes; the others are numbered */
+    LI_CQM_SURE_LANES = 3,   /* the other rules use this many, and a queue may refuse to create more */
     LI_CQM_LANE_NUMBERS = 1 << 24,
     LI_CQM_NAME = 200,
     LI_CQM_STALE = 8,
@@ -152,6 +153,20 @@ static inline void li_cqm_name_lane(li_cqm_lane *lane, uint32_t index)
     snprintf(lane->label, sizeof lane->label, "\"%.32s\"", lane->name);
 }
 
+static inline int li_cqm_may_refuse_lane(const li_cqm *m, uint32_t index, li_status status)
+{
+    uint32_t n_open = 0;
+    uint32_t i;
+
+    if (m->lanes[index].is_open)
+        return 0;
+    if (index >= LI_CQM_NAMED_LANES)
+        return 1;
+    for (i = 0; i < LI_CQM_LANES; i++)
+        n_open += m->lanes[i].is_open;
+    return n_open >= LI_CQM_SURE_LANES && li_model_is_capacity_error(status);
+}
+
 /* Asks the queue for the number of a lane. Returns 0 if the lane cannot be used. */
 static inline int li_cqm_ask_lane(li_cqm *m, uint32_t index)
 {
@@ -164,7 +179,7 @@ static inline int li_cqm_ask_lane(li_cqm *m, uint32_t index)
     memcpy(name, lane->name, sizeof name);
     status = m->ops.lane(m->queue.self, name, strlen(name), &number, NULL);
     memset(name, '?', sizeof name - 1);
-    if (status != LI_OK && (index < LI_CQM_NAMED_LANES || lane->is_open))
+    if (status != LI_OK && !li_cqm_may_refuse_lane(m, index, status))
         li_model_fail(m->log, "lane returned %s for the name %s", li_model_status(status), lane->label);
     if (status != LI_OK)
         return 0;

@@ -5,7 +5,17 @@
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 
-#include <lambdainvoke/contract/probe.h>
+#ifdef _WIN32
+#ifdef __cplusplus
+extern "C"
+#endif
+    __declspec(dllimport) void __stdcall Sleep(unsigned long ms);
+#define LI_CH_SLEEP_MS(ms) Sleep(ms)
+#else
+#include <poll.h>
+#define LI_CH_SLEEP_MS(ms) poll(NULL, 0, ms) /* strict C has no nanosleep */
+#endif
+
 #include <lambdainvoke/contract/queue_unique.h>
 
 #ifdef __cplusplus

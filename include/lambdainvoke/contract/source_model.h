@@ -15,6 +15,7 @@ extern "C" {
 
 enum { LI_CVM_PUT, LI_CVM_FETCH, LI_CVM_FINISH, LI_CVM_RETRY, LI_CVM_CRASH };
 
+/* The other rules put this many records, so every environment holds them. */
 enum { LI_CVM_BACKLOG = 25 };
 
 /* Options of finishing. */
@@ -67,6 +68,8 @@ static inline void li_cvm_put(li_cvm *m, uint32_t first_group, uint32_t n_groups
     static const char *const groups[LI_CVM_GROUPS] = { "a", "b", "ab", "group" };
     uint32_t i;
 
+    if (m->is_full)
+        return;
     if (n == 1)
         li_model_say(m->log, "put record %" PRIu32 " into group \"%s\"", m->n_records + 1, groups[first_group]);
     if (n > 1)
@@ -76,11 +79,18 @@ static inline void li_cvm_put(li_cvm *m, uint32_t first_group, uint32_t n_groups
     for (i = 0; i < n && li_cvm_goes_on(m); i++) {
         uint32_t group = (first_group + i % n_groups) % LI_CVM_GROUPS;
         char data[LI_CVM_DATA];
+        li_status status;
 
+        li_cvm_data(m->n_records + 1, data);
+        status = m->t.env->put(m->t.env->user, groups[group], data);
+        if (status != LI_OK && m->n_records >= LI_CVM_BACKLOG) {
+            li_model_say(m->log, "the environment refuses record %" PRIu32 ", so no more are put", m->n_records + 1);
+            m->is_full = 1;
+            return;
+        }
+        li_model_expect(m->log, "the environment's put", status, LI_OK);
         m->n_records++;
         m->records[m->n_records].group = group;
-        li_cvm_data(m->n_records, data);
-        li_model_expect(m->log, "the environment's put", m->t.env->put(m->t.env->user, groups[group], data), LI_OK);
     }
 }
 
@@ -252,13 +262,22 @@ static inline uint32_t li_cvm_count_unfinished(const li_cvm *m)
     return n;
 }
 
-/* The environment need not hold more unfinished records than the other rules put, nor more than n_many in all. */
+/* Returns how many records the steps may put. li_cvm_finish adds one for each group, which count against n_many. */
+static inline uint32_t li_cvm_max_records(const li_contract_source_env *env)
+{
+    if (env->n_many == 0)
+        return LI_CVM_RECORDS;
+    if (env->n_many < LI_CVM_BACKLOG)
+        return LI_CVM_BACKLOG - LI_CVM_GROUPS;
+    return li_model_min(env->n_many - LI_CVM_GROUPS, LI_CVM_RECORDS);
+}
+
+/* The environment need not hold more unfinished records than the other rules put. */
 static inline void li_cvm_step_put(li_cvm *m, const li_model_step *step)
 {
-    uint32_t max_records = m->t.env->n_many ? li_model_min(m->t.env->n_many, LI_CVM_RECORDS) : (uint32_t)LI_CVM_RECORDS;
-    uint32_t left = li_model_min(step->count, max_records - m->n_records);
+    uint32_t left = li_model_min(step->count, li_cvm_max_records(m->t.env) - m->n_records);
 
-    while (left > 0 && li_cvm_goes_on(m)) {
+    while (left > 0 && !m->is_full && li_cvm_goes_on(m)) {
         uint32_t n = li_model_min(left, LI_CVM_BACKLOG);
 
         if (li_cvm_count_unfinished(m) + n > LI_CVM_BACKLOG)

@@ -53,7 +53,7 @@ typedef struct li_cvm {
     uint32_t n_records;
     uint32_t n_fetches;
     uint32_t has_timed_out; /* a visibility timeout has ended in real time, so the model no longer knows the state */
-    uint32_t reserved;
+    uint32_t is_full;       /* the environment has refused a record, and gets no more */
 } li_cvm;
 
 static inline int li_cvm_goes_on(const li_cvm *m)
@@ -82,10 +82,11 @@ static inline uint32_t li_cvm_first(const li_cvm *m, uint32_t state)
     return 0;
 }
 
-/* The data of a record is a JSON number whose value is the record's number. The lengths differ. */
+/* The data of a record is a JSON number whose value is the record's number. The lengths differ, and stay
+ * below that of the record in the rule "bytes", which every environment holds. */
 static inline size_t li_cvm_data(uint32_t number, char data[LI_CVM_DATA])
 {
-    return (size_t)snprintf(data, LI_CVM_DATA, "%" PRIu32 ".%0*d", number, (int)(1 + number * 7 % 30), 0);
+    return (size_t)snprintf(data, LI_CVM_DATA, "%" PRIu32 ".%0*d", number, (int)(1 + number * 7 % 24), 0);
 }
 
 /* Returns the number of the record that an item holds, or 0. */

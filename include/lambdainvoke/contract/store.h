@@ -1,10 +1,12 @@
 /* store.h - the contract of li_store: rows by key, in order, all or none, and what a crash leaves.
  *
- * li_contract_store_env, which opens your store for the suite, is in store_model_state.h. */
+ * li_contract_store_env, which opens your store for the suite, is in store_model_state.h.
+ *
+ * This header needs no threads. The rule "unlocked" does, so it exists only if contract/probe.h was included earlier,
+ * as lambdainvoke/contract.h and contract/queue.h do. */
 #ifndef LAMBDAINVOKE_CONTRACT_STORE_H
 #define LAMBDAINVOKE_CONTRACT_STORE_H
 
-#include <lambdainvoke/contract/probe.h>
 #include <lambdainvoke/contract/store_model.h>
 
 #ifdef __cplusplus
@@ -284,6 +286,7 @@ static inline void li_cs_rule_submit(li_cs *t)
     LI_CONTRACT_CHECK(t->c, strcmp(li_cs_rows(t, "a"), "k=v;l=x;") == 0);
 }
 
+#ifdef LAMBDAINVOKE_CONTRACT_PROBE_H
 static inline void li_cs_use(void *user)
 {
     li_cs_get((li_cs *)user, "a", "k");
@@ -314,6 +317,7 @@ static inline void li_cs_rule_unlocked(li_contract *c, const li_contract_store_e
     li_cs_close(&t);
     li_contract_end_quietly(c);
 }
+#endif
 
 /* Runs the rules, and reports the results to c. Afterwards, c->n_failed is the number of failures. */
 static inline void li_contract_store(li_contract *c, const li_contract_store_env *env)
@@ -345,7 +349,9 @@ static inline void li_contract_store(li_contract *c, const li_contract_store_env
         li_cs_close(&t);
         li_contract_end(c);
     }
+#ifdef LAMBDAINVOKE_CONTRACT_PROBE_H
     li_cs_rule_unlocked(c, env);
+#endif
     li_cs_rule_model(c, env);
 }
 

@@ -145,12 +145,13 @@ static inline li_csm_batch *li_csm_batch_new(li_csm *m, const char *call, const 
     return batch;
 }
 
-/* Applies a batch to the model, unless the store was allowed to refuse it and did. */
+/* Applies a batch to the model, unless the store was allowed to refuse it and did. A store may be full at any time,
+ * because the other rules check the few rows that it must hold. */
 static inline void li_csm_apply(li_csm *m, const char *call, const li_csm_batch *batch, li_status status)
 {
     uint32_t i;
 
-    if (status != LI_OK && batch->may_be_refused) {
+    if (li_model_is_capacity_error(status) || (status != LI_OK && batch->may_be_refused)) {
         li_model_say(m->log, "that %s fails with %s, so it must change nothing", call, li_model_status(status));
         return;
     }
@@ -191,17 +192,26 @@ static inline void li_csm_crash(li_csm *m)
 
 /* ---- submit */
 
+/* The suite of stores must also compile without GCC's atomic builtins. It then relies on volatile. */
 static inline void li_csm_done(void *user, li_status status)
 {
     li_csm_batch *batch = (li_csm_batch *)user;
 
     batch->status = status;
+#ifdef __ATOMIC_RELEASE
     __atomic_fetch_add(&batch->n_done, 1u, __ATOMIC_RELEASE); /* pairs with li_csm_count_done */
+#else
+    batch->n_done = batch->n_done + 1;
+#endif
 }
 
 static inline uint32_t li_csm_count_done(const li_csm_batch *batch)
 {
+#ifdef __ATOMIC_ACQUIRE
     return __atomic_load_n(&batch->n_done, __ATOMIC_ACQUIRE);
+#else
+    return batch->n_done;
+#endif
 }
 
 /* Submits a few batches without waiting. A refusal by submit itself is recorded as one by done. */
@@ -277,8 +287,12 @@ static inline void li_csm_submit_and_crash(li_csm *m, const li_model_step *step)
     li_csm_check_tables(m);
     memcpy(problem, m->log->problem, sizeof problem);
     for (; next < m->n_batches && !li_csm_is_ok(m); next++) {
+        const li_csm_batch *batch = &m->batches[next];
+
+        if (li_csm_count_done(batch) > 0 && li_model_is_capacity_error(batch->status))
+            continue;
         m->log->problem[0] = '\0';
-        li_csm_apply(m, "submit", &m->batches[next], LI_OK);
+        li_csm_apply(m, "submit", batch, LI_OK);
         li_csm_check_tables(m);
     }
     if (!li_csm_is_ok(m))

@@ -55,8 +55,8 @@ typedef struct li_csm_batch {
     size_t n_bytes;
     uint32_t n;
     uint32_t may_be_refused;
-    uint32_t n_done; /* atomic */
-    li_status status;
+    volatile uint32_t n_done; /* atomic */
+    volatile li_status status;
 } li_csm_batch;
 
 typedef struct li_csm {

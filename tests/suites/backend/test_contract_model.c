@@ -2,7 +2,7 @@
  * what the headers allow, and explains a failure. */
 #include "support/fixture.h"
 
-#define LI_CONTRACT_PROBE_MS 20 /* only backends that block the probe meet it here */
+#define LI_CONTRACT_PROBE_SECONDS 1 /* only backends that block the probe meet it here */
 #include <lambdainvoke/contract.h>
 
 #include "contract/mutants.h"
@@ -73,6 +73,7 @@ static const planted_choice queue_mistakes[] = {
     { PLANTED_AT_ONCE, "little-endian-key" },
     { PLANTED_AT_ONCE, "lane-counter-restarts" },
     { PLANTED_AT_ONCE, "lane-prefix" },
+    { PLANTED_AT_ONCE, "at-most-2-lanes" },
     { PLANTED_AT_ONCE, "lane-number-is-a-hash" },
     { PLANTED_AT_ONCE, "next-due-not-restored" },
     { PLANTED_AT_ONCE, "lane-ignores-case" },
@@ -197,6 +198,8 @@ static const planted_choice correct_queues[] = {
     { PLANTED_AT_ONCE, "" },
     { PLANTED_DEFERRED, "" },
     { PLANTED_DEFERRED, "writes-before-flush" },
+    { PLANTED_AT_ONCE, "at-most-3-lanes" },
+    { PLANTED_DEFERRED, "at-most-8-lanes" },
     { PLANTED_DEFERRED, "at-most-64-lanes" },
     { PLANTED_DEFERRED, "unordered" },
     { PLANTED_DEFERRED, "token-is-row" },
@@ -208,6 +211,9 @@ static const planted_choice correct_stores[] = {
     { PLANTED_AT_ONCE, "" },
     { PLANTED_DEFERRED, "" },
     { PLANTED_DEFERRED, "refuses-long-keys" },
+    { PLANTED_AT_ONCE, "at-most-8-rows" },
+    { PLANTED_DEFERRED, "at-most-8-rows" },
+    { PLANTED_DEFERRED, "values-of-256-bytes" },
     { PLANTED_DEFERRED, "writes-before-done" },
 };
 
@@ -218,6 +224,8 @@ static const planted_choice correct_sources[] = {
     { PLANTED_FIFO, "" },
     { PLANTED_QUEUE, "newest-first" },
     { PLANTED_QUEUE, "no-traits" },
+    { PLANTED_QUEUE, "holds-25-records" },
+    { PLANTED_STREAM, "holds-25-records" },
 };
 
 static char failure[10000];
@@ -244,6 +252,16 @@ static li_contract begin(planted_choice choice, const char *rule)
     return c;
 }
 
+/* Shortening a failure takes hundreds of replays, and is of use only if the failure is printed. */
+static li_contract begin_search(planted_choice mistake)
+{
+    li_contract c = begin(mistake, "model");
+
+    if (!getenv("SHOW_FAILURES"))
+        c.n_replays = 1;
+    return c;
+}
+
 static void expect_found(const li_contract *c)
 {
     ck_assert_msg(c->n_failed == 1, "the mistake %s was not found", planted.name);
@@ -256,7 +274,7 @@ static void expect_passed(const li_contract *c)
 
 START_TEST(test_rel_106_the_model_finds_a_mistake_in_a_queue)
 {
-    li_contract c = begin(queue_mistakes[_i], "model");
+    li_contract c = begin_search(queue_mistakes[_i]);
 
     li_contract_queue(&c, &planted_queue_env);
     expect_found(&c);
@@ -274,7 +292,7 @@ END_TEST
 
 START_TEST(test_rel_106_the_model_finds_a_mistake_in_a_store)
 {
-    li_contract c = begin(store_mistakes[_i], "model");
+    li_contract c = begin_search(store_mistakes[_i]);
 
     li_contract_store(&c, &planted_store_env);
     expect_found(&c);
@@ -292,7 +310,7 @@ END_TEST
 
 START_TEST(test_esm_360_the_model_finds_a_mistake_in_a_source)
 {
-    li_contract c = begin(source_mistakes[_i], "model");
+    li_contract c = begin_search(source_mistakes[_i]);
 
     li_contract_source(&c, &planted_source_env);
     expect_found(&c);
@@ -304,6 +322,17 @@ START_TEST(test_esm_360_the_model_accepts_a_correct_source)
     li_contract c = begin(correct_sources[_i], "model");
 
     li_contract_source(&c, &planted_source_env);
+    expect_passed(&c);
+}
+END_TEST
+
+START_TEST(test_esm_360_the_model_puts_at_most_n_many_records)
+{
+    li_contract c = begin((planted_choice){ PLANTED_QUEUE, "aborts-after-30-records" }, "model");
+    li_contract_source_env env = planted_source_env;
+
+    env.n_many = _i == 0 ? 1 : 30;
+    li_contract_source(&c, &env);
     expect_passed(&c);
 }
 END_TEST
@@ -456,6 +485,7 @@ Suite *suite_contract_model(void)
     tcase_add_loop_test(tcase, test_rel_106_the_model_accepts_a_correct_store, 0, COUNT(correct_stores));
     tcase_add_loop_test(tcase, test_esm_360_the_model_finds_a_mistake_in_a_source, 0, COUNT(source_mistakes));
     tcase_add_loop_test(tcase, test_esm_360_the_model_accepts_a_correct_source, 0, COUNT(correct_sources));
+    tcase_add_loop_test(tcase, test_esm_360_the_model_puts_at_most_n_many_records, 0, 2);
     tcase_add_test(tcase, test_a_failure_shows_the_shortest_sequence_and_the_seed);
     tcase_add_test(tcase, test_the_seed_of_a_failure_replays_it);
     tcase_add_test(tcase, test_esm_360_a_polled_queue_whose_event_is_an_array_keeps_the_contract);

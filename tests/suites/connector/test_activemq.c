@@ -16,6 +16,7 @@
 #include "support/bad_broker.h"
 #include "support/certificate.h"
 #include "support/fake_activemq.h"
+#include "contract/patient_run.h"
 
 static fake_broker there;
 static li_error err;
@@ -222,7 +223,7 @@ static li_status open_source(void *user, int32_t is_new, li_source *source)
 {
     li_activemq_options options = LI_ACTIVEMQ_OPTIONS_INIT;
 
-    (void)user;
+    set_patience(user);
     pthread_mutex_lock(&there.lock);
     if (is_new)
         there.n_messages = 0;
@@ -279,16 +280,14 @@ static uint64_t real_ms(void *user)
 
 START_TEST(test_esm_360_a_queue_of_activemq_keeps_the_contract_of_sources)
 {
-    li_contract_source_env env = {
-        open_source, put, work, pass, real_ms, &memory, "arn:aws:mq:us-east-1:000000000000:broker:b:b-1", 2000, 0, NULL
-    };
+    const char *arn = "arn:aws:mq:us-east-1:000000000000:broker:b:b-1";
+    patient_run run = { .env = { open_source, put, work, pass, real_ms, &memory, arn, 2000, 0, &run } };
     verdicts v;
-    li_contract c;
 
     memset(&v, 0, sizeof v);
     li_contract_memory_init(&memory);
-    li_contract_init(&c, NULL, note_verdict, &v);
-    li_contract_source(&c, &env);
+    li_contract_init(&run.contract, NULL, note_verdict, &v);
+    li_contract_source(&run.contract, &run.env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " order place latest describe");
     ck_assert_int_eq(memory.live, 0);

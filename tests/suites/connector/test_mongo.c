@@ -7,6 +7,7 @@
 #include "support/contracts.h"
 #include "support/mongo_stage.h"
 #include "support/mongod.h"
+#include "contract/patient_run.h"
 
 static mongod there;
 static char shop[40], orders[200]; /* each test has a database of its own, and a mapping of one collection of it */
@@ -353,7 +354,7 @@ static li_status open_source(void *user, int32_t is_new, li_source *source)
     static int n;
     li_status status;
 
-    (void)user;
+    set_patience(user);
     n += is_new != 0;
     snprintf(collection, sizeof collection, "c%d", n);
     status = lii_mongo_source_make(server, li_z(CLUSTER), li_z(shop), li_z(collection), 0, source);
@@ -389,15 +390,15 @@ static uint64_t now_ms(void *user)
 
 START_TEST(test_esm_360_a_change_stream_keeps_the_contract_of_sources)
 {
-    li_contract_source_env env = { open_source, put_text, work, NULL, now_ms, NULL, CLUSTER, 1000, 0, NULL };
+    patient_run run = { .env = { open_source, put_text, work, NULL, now_ms, NULL, CLUSTER, 1000, 0, &run } };
     li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .uri = li_z(there.uri) };
-    li_contract c;
     verdicts v;
 
     memset(&v, 0, sizeof v);
     ck_assert_int_eq(lii_mongo_server_new(&place, &server, &err), LI_OK);
-    li_contract_init(&c, NULL, note_verdict, &v);
-    li_contract_source(&c, &env);
+    li_contract_init(&run.contract, NULL, note_verdict, &v);
+    run.contract.n_seeds = 2;
+    li_contract_source(&run.contract, &run.env);
     lii_mongo_server_free(server);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " done retry steady memory describe");

@@ -17,6 +17,9 @@
 
 static pg_server server;
 
+/* Only the first test case runs all seeds of the rule "model", because they take long. */
+static uint32_t n_seeds;
+
 typedef struct lives {
     int n;                   /* of the schema in use */
     li_queue dead_queues[8]; /* of processes that have died: nobody hears of them, except that their memory is freed */
@@ -90,6 +93,7 @@ START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
     li_contract c;
 
     li_contract_init(&c, getenv("RULE"), note_verdict, &v);
+    c.n_seeds = n_seeds;
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once");
@@ -132,6 +136,7 @@ START_TEST(test_rel_20_postgres_store_keeps_the_contract)
     li_contract c;
 
     li_contract_init(&c, NULL, note_verdict, &v);
+    c.n_seeds = n_seeds;
     li_contract_store(&c, &env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, "");
@@ -518,6 +523,11 @@ static void end(void)
     pg_end(&server);
 }
 
+static void use_one_seed(void)
+{
+    n_seeds = 1;
+}
+
 Suite *suite_postgres(void)
 {
     Suite *suite = suite_create("postgres");
@@ -540,6 +550,7 @@ Suite *suite_postgres(void)
     tcase_add_test(tcase, test_inv_305_reserved_concurrency_is_one_number_for_all_hosts);
     suite_add_tcase(suite, tcase);
     tcase_add_unchecked_fixture(two, begin_two, end);
+    tcase_add_checked_fixture(two, use_one_seed, NULL);
     tcase_set_timeout(two, 120);
     tcase_add_test(two, test_rel_4_postgres_queue_keeps_the_contract);
     tcase_add_test(two, test_rel_20_postgres_store_keeps_the_contract);
@@ -549,6 +560,7 @@ Suite *suite_postgres(void)
         return suite;
     }
     tcase_add_unchecked_fixture(pooled, begin_pooled, end);
+    tcase_add_checked_fixture(pooled, use_one_seed, NULL);
     tcase_set_timeout(pooled, 120);
     tcase_add_test(pooled, test_rel_4_postgres_queue_keeps_the_contract);
     tcase_add_test(pooled, test_rel_20_postgres_store_keeps_the_contract);
