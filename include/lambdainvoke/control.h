@@ -53,7 +53,8 @@ LI_API li_status li_event_each(li_engine *engine, const char *name, size_t name_
 
 /* Take a waiting event out of the queue: it ends as dropped, reason LI_DROP_CANCELLED, and no destination is told.
  * Errors: LI_E_STATE it runs, or it has ended (detail says which); LI_E_NOT_FOUND unknown or forgotten; LI_E_NOTSUP the
- *         queue cannot lease by id; LI_E_NOMEM. Nothing has changed then.
+ *         queue cannot lease by id; LI_E_NOMEM. Nothing has changed then. LI_E_UNKNOWN the queue has failed: the engine removes the event
+ *         when the queue has recovered, but it may run after a restart before that.
  * Threads: any, also inside a handler. Spec: REL-1, REL-2. Since 0.1. */
 LI_API li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err);
 
@@ -115,7 +116,8 @@ LI_API li_status li_function_resume(li_engine *engine, const char *name, size_t 
 /* End all waiting events of a function, or of one qualifier of it: dropped, reason LI_DROP_PURGED, no destination is told.
  * Those that run go on. What is accepted meanwhile may be among them.
  *   name      any form of INV-120      n_purged  out, may be NULL
- * Errors: LI_E_NOT_FOUND; LI_E_NOMEM some may be purged already. Threads: any, also inside a handler. Spec: REL-2. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND; LI_E_NOMEM some may be purged already; LI_E_UNKNOWN as for li_event_cancel, and the rest still wait.
+ * Threads: any, also inside a handler. Spec: REL-2. Since 0.1. */
 LI_API li_status li_function_purge(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                    size_t qualifier_len, uint64_t *n_purged, li_error *err);
 

@@ -93,6 +93,8 @@ LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error
 /* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
  * including pending handlers, batches of mappings and durable functions, together with its acknowledgement and its record for a
  * destination. Queued events, records and messages stay in their queues. Afterwards the engine can be started or driven again.
+ * If the queue cannot store the result of an event, this function tries for 5 more seconds at most, and then succeeds. The event stays
+ * in the queue, and runs again if the process ends before the queue has recovered.
  * While the engine stops, calls and events fail with LI_E_CLOSED, except those that a running handler makes on its own thread. If
  * handlers call the engine from other threads or processes, call li_engine_drain first.
  *   deadline_ms  real milliseconds to wait; 0: only request the stop, or check whether it is complete
@@ -149,8 +151,13 @@ LI_API const char *li_engine_get_partition(const li_engine *engine);
 LI_API const char *li_engine_get_region(const li_engine *engine);
 LI_API const char *li_engine_get_account(const li_engine *engine);
 
-/* Check whether the queue can store events now, for a server's health check. Each call checks again, and err receives the reason.
- * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk has failed; LI_E_FORKED. Threads: any. Spec: REL-25. Since 0.2. */
+/* Check whether the queue can store events now, and whether any backend has an outage, for a health check. err receives the reason.
+ * The queue's own check runs each time. Since 0.6, this also reports failed calls of the queue, the store, the retry policy, a destination
+ * or a mapping's source. Such an outage ends when the method succeeds again, or after 30 seconds if the engine has no call to repeat.
+ * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk or a backend has failed; LI_E_FORKED.
+ *         With the detail LI_DETAIL_DEGRADED, the engine still accepts events, and err->subject names the backend. Do not take a server out
+ *         of a load balancer for that.
+ * Threads: any. Spec: REL-25, REL-110. Since 0.2. */
 LI_API li_status li_engine_check(li_engine *engine, li_error *err);
 
 /* Settings and limits, one table (lambdainvoke-limits(7)): name, default, lowest, highest.

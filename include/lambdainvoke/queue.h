@@ -124,17 +124,22 @@ enum {
 typedef void (*li_queue_done)(void *user, li_status status);
 
 /* Every method may be called from any thread, several at once, and must not call the engine except through the host
- * table; none may block on a handler. After an error nothing has changed unless a method says otherwise. */
+ * table; none may block on a handler. After an error nothing has changed unless a method says otherwise.
+ *
+ * Any method that returns a status may fail, and each says what the engine does then. The engine logs one warning for each outage, and
+ * shows it in li_engine_check. The waits between repeated calls grow to 10 seconds. A call with the token of a lease that has ended must
+ * return LI_E_NOT_FOUND, even if its event has been leased again. Spec: REL-110. */
 typedef struct li_queue_ops {
     size_t size;
     uint32_t version; /* 1 */
     uint32_t caps;    /* LI_QUEUE_* */
     const char *name;
 
-    /* Once, before all else. host is borrowed until close. */
+    /* Once, before all else. host is borrowed until close. An error makes li_engine_new fail. */
     li_status (*open)(void *self, const li_queue_host *host, li_error *err);                      /* required */
 
-    /* The number of a lane by its name, made when new. A name is NAME or NAME:QUALIFIER; copied. */
+    /* The number of a lane by its name, made when new. A name is NAME or NAME:QUALIFIER; copied. An error goes to the sender of
+     * the event. For a lane that the queue has reported with found, the call is repeated. */
     li_status (*lane)(void *self, const char *name, size_t name_len, uint32_t *lane, li_error *err); /* required */
 
     /* Lanes that hold events, one call of each() a lane; at most one reader at a time. */
@@ -142,33 +147,39 @@ typedef struct li_queue_ops {
                   void *user);                                                                    /* required */
 
     /* Store n events, all or none. LI_OK: done(user, …) has been or will be called once; an error: it will not be.
-     * LI_E_FULL a limit; LI_E_NOMEM; LI_E_NOSPC, LI_E_IO nothing was stored. */
+     * LI_E_FULL a limit; LI_E_NOMEM; LI_E_NOSPC, LI_E_IO nothing was stored. An error goes to the sender. If the result is not known, return
+     * LI_OK and call done with LI_E_UNKNOWN; the events run if they are there. A queue that has check logs its own outages of put, with note. */
     li_status (*put)(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
                      li_error *err);                                                              /* required */
 
     /* Lease up to max events of a lane whose due_ms <= now_ms, in order of (due, acceptance). *n may be 0.
-     * now_ms UINT64_MAX: all that wait, due or not; leases that are held stay held. */
+     * now_ms UINT64_MAX: all that wait, due or not; leases that are held stay held. After an error the call is repeated. The engine has
+     * no token then, so the queue itself must end any lease that a failed call has begun, and call wake. */
     li_status (*take)(void *self, uint32_t lane, uint64_t now_ms, uint64_t lease_until_ms, size_t max,
                       li_lease *leases, size_t *n);                                               /* required */
 
-    /* When the earliest waiting event of the lane is due; UINT64_MAX when none waits. */
+    /* When the earliest waiting event of the lane is due; UINT64_MAX when none waits. If the queue cannot find out, return a time a second
+     * ahead, so that take is called. */
     uint64_t (*next_due)(void *self, uint32_t lane);                                              /* required */
 
     /* End leases for good: the events are gone. LI_E_NOT_FOUND: at least one lease was not held (any more); the others
-     * ended. Needs no memory. */
+     * ended. Needs no memory. After any other error, including LI_E_UNKNOWN, the engine extends the leases and repeats the call for each.
+     * Their handlers do not run again, unless the process ends or another one takes the events. With 1000 such leases, no more events start. */
     li_status (*ack)(void *self, const uint64_t *tokens, size_t n);                               /* required */
 
     /* End a lease and keep the event: waiting until header->due_ms with the counters given. Needs no memory.
-     * LI_E_NOT_FOUND the lease was lost. */
+     * LI_E_NOT_FOUND the lease was lost. After any other error the call is repeated, as for ack. */
     li_status (*delay)(void *self, uint64_t token, const li_event_header *header);                /* required */
 
     /* Write the outcome before it is delivered (REL-7): a crash after done(user, LI_OK) repeats the delivery, not the handler.
      * outcome is LI_EVENT_SUCCEEDED or LI_EVENT_DELIVERED of event.h, not 0; the record is copied. The lease goes on. done is
-     * called as for put when LI_OK is returned. LI_E_NOT_FOUND the lease was lost. NULL: outcomes are not kept. */
+     * called as for put when LI_OK is returned. LI_E_NOT_FOUND the lease was lost. After an error the record is delivered all the same, and
+     * a crash before the ack repeats the handler. NULL: outcomes are not kept. */
     li_status (*resolve)(void *self, uint64_t token, int32_t outcome, const char *record, size_t record_len,
                          li_queue_done done, void *user);
 
-    /* Prolong a lease. LI_E_NOT_FOUND it was lost. NULL: leases do not end while the engine lives. */
+    /* Prolong a lease. LI_E_NOT_FOUND it was lost. After any other error, the call is repeated before the next attempt of the work that
+     * needs the lease. NULL: leases do not end while the engine lives. */
     li_status (*extend)(void *self, uint64_t token, uint64_t lease_until_ms);
 
     /* Counts of one lane, or of all with lane UINT32_MAX. */
@@ -179,7 +190,8 @@ typedef struct li_queue_ops {
     void (*free)(void *self);                                                                     /* NULL: caller keeps */
 
     /* Lease one waiting event of a lane by its id, due or not (cancel). LI_E_NOT_FOUND no such; LI_E_STATE it is leased;
-     * LI_E_NOMEM. NULL: LI_E_NOTSUP is what the caller of li_event_cancel gets. */
+     * LI_E_NOMEM. An error goes to the caller of li_event_cancel, and the engine repeats its own calls. It also uses this method to remove a
+     * finished event whose lease ran out while ack failed. NULL: LI_E_NOTSUP is what the caller of li_event_cancel gets. */
     li_status (*take_id)(void *self, uint32_t lane, const li_id *id, uint64_t lease_until_ms, li_lease *lease);
 
     /* Waiting and leased events of a lane, in order of (due, acceptance); each() returning non-zero ends the walk. It must
@@ -206,8 +218,8 @@ typedef struct li_queue_ops {
     li_status (*pin)(void *self, uint64_t token, li_queue_pin *pin);
     void (*unpin)(void *self, li_queue_pin *pin);
 
-    /* Implements li_engine_check. It returns LI_OK, or the error that a put would get now (LI_E_NOSPC, LI_E_IO) with the reason in err. It
-     * checks again each time, but must not wait for a disk. NULL: the queue can always accept events. Since 0.2. */
+    /* The queue's part of li_engine_check. It returns LI_OK, or the error that a put would get now (LI_E_NOSPC, LI_E_IO) with the reason in err. It
+     * checks again each time, but must not wait for a disk. NULL: the engine goes by the results of put. Since 0.2. */
     li_status (*check)(void *self, li_error *err);
 
     /* Asks for more of a function's reserved concurrency, which all engines of a shared queue divide among them. The engine calls it when it has

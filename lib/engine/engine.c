@@ -102,7 +102,7 @@ static li_status init_conditions(li_engine *engine)
 {
     int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_os_cond_init(&engine->changed) ||
                  lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL) ||
-                 pthread_mutex_init(&engine->dates.lock, NULL);
+                 pthread_mutex_init(&engine->dates.lock, NULL) || lii_outages_init(engine) != LI_OK;
 
     return failed ? LI_E_NOMEM : LI_OK;
 }
@@ -187,6 +187,7 @@ static void init_tables(li_engine *engine)
     lii_table_init(&engine->locked.targets.destinations, &engine->allocator);
     lii_table_init(&engine->locked.targets.local_queues, &engine->allocator);
     lii_table_init(&engine->locked.record_lanes, &engine->allocator);
+    lii_table_init(&engine->locked.unopened.names, &engine->allocator);
     lii_keys_init(engine);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator, 0);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator, 0);
@@ -216,6 +217,7 @@ static void destroy(li_engine *engine)
     lii_table_fini(&engine->locked.targets.destinations);
     lii_table_fini(&engine->locked.targets.local_queues);
     lii_undelivered_free(engine);
+    lii_unopened_free(engine, &engine->locked.unopened.names);
     lii_keys_free(engine);
     lii_streams_free(engine);
     lii_heap_fini(&engine->locked.timers.heap);
@@ -226,6 +228,7 @@ static void destroy(li_engine *engine)
     lii_faults_free(engine);
     lii_loop_free(engine);
     lii_follower_free(engine);
+    lii_outages_fini(engine);
     if (engine->owns_clock)
         li_clock_free(engine->clock);
     pthread_cond_destroy(&engine->work);
@@ -394,6 +397,8 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
         lii_history_new(engine) != LI_OK || lii_loop_new(engine) != LI_OK || lii_postponed_init(engine) != LI_OK)
         status = LI_E_NOMEM;
     if (status == LI_OK)
+        status = lii_unsettled_init(engine);
+    if (status == LI_OK)
         status = start_parts(engine, &o, err);
     if (status != LI_OK) {
         lii_functions_free(engine);
@@ -447,7 +452,7 @@ static void drop_waiting(li_engine *engine)
 }
 
 /* Whether the engine has steps, threads, deliveries, leased events, or handlers that run or are pending. A pending handler that has timed out
- * does not count, because nobody waits for it. Nor do held deliveries and their leases, which can be given back. */
+ * does not count, because nobody waits for it. Nor do held deliveries and their leases, which can be given back, or unsettled leases. */
 static int is_busy_locked(li_engine *engine)
 {
     uint64_t n_held = lii_deliveries_held_locked(engine);
@@ -464,7 +469,7 @@ static int is_busy_locked(li_engine *engine)
     memset(&stats, 0, sizeof stats);
     stats.size = sizeof stats;
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
-    if (stats.leased > n_held)
+    if (stats.leased > n_held + engine->locked.unsettled.n)
         return 1;
     for (i = 0; (function = lii_function_next_locked(engine, &i)) != NULL;) {
         const lii_version *version = &function->latest;
@@ -504,6 +509,7 @@ static void take_apart(li_engine *engine)
         if (engine->locked.registries.all[i])
             engine->locked.registries.free[i](engine->locked.registries.all[i]);
     drop_waiting(engine);
+    lii_unsettled_free(engine);
     lii_outcomes_save(engine);
     queue = engine->queue_ops;
     retry = engine->retry_ops;
@@ -546,6 +552,7 @@ li_status li_engine_free(li_engine *engine)
     if (busy)
         return LI_E_BUSY;
     lii_deliveries_give_back(engine);
+    lii_unsettled_flush(engine, 0);
     take_apart(engine);
     return LI_OK;
 }

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/heap.h"
+#include "engine/base/outage.h"
 
 li_status lii_engine_check_fork(const li_engine *engine, li_error *err); /* LI_E_FORKED in a child; before any lock */
 const li_allocator *lii_engine_allocator(const li_engine *engine);
@@ -133,7 +134,7 @@ static inline uint64_t lii_id_number(const void *id)
 int lii_invocation_goes_on(const li_invocation *invocation);             /* it timed out, and its handler still has it */
 _Atomic(void *) *lii_invocation_turn(li_invocation *invocation);         /* what the part keeps with it, from begin to end; NULL else */
 const li_id *lii_invocation_id(const li_invocation *invocation, const char **binding);  /* and what its function is bound to, as li_function_info has it */
-li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms);  /* one that waits. LI_E_STATE: it runs; LI_E_NOT_FOUND */
+li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms);  /* one that waits. LI_E_STATE: it runs; LI_E_BUSY: the queue is failing; LI_E_NOT_FOUND */
 /* All events of a function, in one walk. take is called under the queue's lock. */
 void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user, const li_id *id), void *user);
 
@@ -149,6 +150,9 @@ lii_target_entry *lii_destination_find(li_engine *engine, const char *target, li
 void lii_destination_release(li_engine *engine, lii_target_entry *entry);
 /* Hand it a record, once: nothing is tried again. LI_OK: done is called, now or later; the record is borrowed until then. */
 li_status lii_destination_put(const lii_target_entry *entry, const li_record *record, li_destination_done done, void *user);
+/* Records the result of a put for the log and the health check. n_attempts counts the record's attempts, including this one. It is 0 for a
+ * message, which is not sent again. */
+void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts);
 /* Whether a put that has failed with this status may succeed later. Unlike li_status_is_retryable, this includes I/O errors and timeouts. */
 int lii_destination_error_is_transient(li_status status);
 

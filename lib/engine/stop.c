@@ -119,6 +119,7 @@ static void tell_registries(li_engine *engine)
 static void prepare_for_exit(li_engine *engine)
 {
     tell_registries(engine);
+    lii_unsettled_flush(engine, 0);
     if (engine->queue_ops.interrupt)
         engine->queue_ops.interrupt(engine->queue);
     if (engine->queue_ops.flush)
@@ -172,6 +173,8 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     }
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);
+        if (!lii_inside(engine) && deadline_ms > 0)
+            lii_unsettled_flush(engine, deadline);
         return LI_OK;
     }
     give_back_locked(engine);
@@ -191,6 +194,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
             report_running(engine, report, user);
         return LI_E_TIMEOUT;
     }
+    lii_unsettled_flush(engine, deadline);
     if (engine->queue_ops.drive)
         engine->queue_ops.drive(engine->queue, 0);
     tell_registries(engine);

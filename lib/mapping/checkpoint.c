@@ -349,26 +349,30 @@ static li_status save(lii_poller *p)
 }
 
 /* If a commit fails later, the next one makes up for it. */
-static void committed(void *user, li_status status, size_t n_done)
+static void committed(void *mapping, li_status status, size_t n_done)
 {
-    (void)user;
-    (void)status;
+    li_mapping *m = mapping;
+
     (void)n_done;
+    lii_outage_note_response(&m->outage, LII_METHOD_COMMIT, status);
 }
 
-static li_status commit(const li_mapping *m, const lii_partition *partition, li_slice position)
+static li_status commit(li_mapping *m, const lii_partition *partition, li_slice position)
 {
     li_source_change change = { .size = sizeof change,
                                 .lane = &partition->lane,
                                 .position = position,
                                 .kind = LI_SETTLE_COMMIT,
-                                .done = committed };
+                                .done = committed,
+                                .user = m };
+    li_status status;
 
     if (position.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
-    if (m->ops.change)
-        return m->ops.change(m->source.self, &change);
-    return m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
+    if (!m->ops.change)
+        return lii_source_note(m, LII_METHOD_COMMIT, m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len));
+    status = m->ops.change(m->source.self, &change);
+    return status == LI_OK ? LI_OK : lii_source_note(m, LII_METHOD_COMMIT, status);
 }
 
 /* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages

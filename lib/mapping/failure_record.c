@@ -57,6 +57,7 @@ static li_status describe(const lii_polled_batch *batch, const li_item *const *i
     lii_buf_init(&all, batch->poller->allocator);
     lii_buf_add_byte(&all, '{');
     status = m->ops.describe(m->source.self, &lii_partition_of(batch->slot.partition)->lane, items, n, &writer);
+    lii_source_note(batch->poller->mapping, LII_METHOD_DESCRIBE, status);
     lii_buf_add_byte(&all, '}');
     if (status == LI_OK && is_one && all.status == LI_OK)
         write_offset(&all, items[0], out);

@@ -4,6 +4,7 @@
 #include "mapping/poller.h"
 
 #include "base/crc.h"
+#include "base/invariant.h"
 
 enum { POLL_MS = 1000, DELETED_AT_ONCE = 64 };
 
@@ -34,14 +35,31 @@ static void recycle(lii_poller *p, lii_fetched *f)
     lii_free(p->allocator, other);
 }
 
+/* An unsettled message must stay readable, and may be in any fetch. Nothing is fetched meanwhile, so few are retained. */
 static void release(lii_poller *p, lii_fetched *f)
 {
     size_t i;
 
+    if (p->unsettled.len > 0) {
+        f->next = p->retained;
+        p->retained = f;
+        return;
+    }
     for (i = 0; p->registry.len > 0 && i < f->fetch.n; i++)
         lii_schema_end(p, &f->records[i]);
     p->mapping->ops.release(p->mapping->source.self, &f->fetch);
     recycle(p, f);
+}
+
+void lii_retained_release(lii_poller *p)
+{
+    lii_fetched *f;
+
+    LII_ASSERT(p->unsettled.len == 0);
+    while ((f = p->retained) != NULL) {
+        p->retained = f->next;
+        release(p, f);
+    }
 }
 
 void lii_records_release(lii_poller *p, lii_plan_record *records)
@@ -93,7 +111,7 @@ static li_status filter(lii_poller *p, const li_item *item, int32_t *is_wanted)
 
     lii_buf_clear(&p->view);
     status = m->ops.view(m->source.self, item, &metadata, data);
-    if (status != LI_OK)
+    if (lii_source_note(p->mapping, LII_METHOD_VIEW, status) != LI_OK)
         return status;
     return m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted);
 }
@@ -245,7 +263,7 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
         f->fetch.hold_ms = p->options.window_ms + p->timeout_ms;
     status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);
     partition->is_astray = status == LI_E_NOMEM;
-    if (status != LI_OK) {
+    if (lii_source_note(p->mapping, LII_METHOD_FETCH, status) != LI_OK) {
         recycle(p, f);
         return status;
     }
@@ -264,6 +282,8 @@ li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wante
     int is_all;
     size_t i;
 
+    if (p->unsettled.len > 0) /* later messages would overtake those that could not be returned */
+        return p->settle_status;
     if (partition->is_astray && !p->options.is_scaled)
         status = lii_partition_start(partition);
     if (status == LI_OK)

@@ -25,6 +25,12 @@ void lii_poller_count(const lii_poller *p, const char *metric, uint64_t n)
         lii_mapping_measure(p->mapping, metric, n);
 }
 
+/* A source that is still connecting may return LI_E_BUSY, which is neither a failure nor a recovery. */
+li_status lii_source_note(li_mapping *m, lii_method method, li_status status)
+{
+    return status == LI_E_BUSY ? status : lii_outage_note(&m->outage, method, status);
+}
+
 static void host_measure(void *host, const char *metric, uint64_t value)
 {
     lii_mapping_measure(host, metric, value);
@@ -99,7 +105,7 @@ static const char *problem_of(li_status status, const char *text, int is_result)
 static void host_state(void *host, li_status status, const char *reason, const char *text)
 {
     li_mapping *m = host;
-    int is_result, is_new;
+    int is_result, is_new, is_enabled;
 
     pthread_mutex_lock(&m->registry->lock);
     if (status == LI_OK && m->locked.lacks_decoder) {
@@ -112,7 +118,12 @@ static void host_state(void *host, li_status status, const char *reason, const c
     m->locked.trouble = status;
     m->locked.why = status != LI_OK ? reason : NULL;
     snprintf(m->locked.problem, sizeof m->locked.problem, "%s", problem_of(status, text, is_result));
+    is_enabled = m->locked.is_enabled || !m->locked.is_live;
     pthread_mutex_unlock(&m->registry->lock);
+    if (status != LI_OK && reason && is_enabled)
+        lii_outage_show(&m->outage, LII_METHOD_STATE, status, UINT64_MAX);
+    else
+        lii_outage_note(&m->outage, LII_METHOD_STATE, is_enabled ? status : LI_OK);
     if (status == LI_OK || !reason)
         return;
     lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, reason);

@@ -277,6 +277,7 @@ li_status lii_batch_encode(const lii_polled_batch *b, size_t at, size_t n, lii_b
     li_writer writer = { lii_write_to_buf, event };
     li_status status = p->mapping->ops.encode(p->mapping->source.self, b->items + at, n, &writer);
 
+    lii_source_note(p->mapping, LII_METHOD_ENCODE, status);
     if (status == LI_OK && b->decoded)
         status = lii_schema_write(p, b->decoded + at, n, event);
     if (status == LI_OK && p->options.tumbling_ms)

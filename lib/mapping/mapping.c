@@ -84,6 +84,7 @@ static void close_source(li_mapping *m)
     m->filter = NULL;
     lii_buf_fini(&m->filters);
     lii_source_free(&m->source);
+    lii_outage_clear(&m->outage);
 }
 
 static void registry_free(void *registry)
@@ -193,6 +194,7 @@ li_mapping *lii_mapping_take(lii_mappings *r)
         m->timer.run = lii_mapping_poll;
         m->timer.user = m;
         lii_mapping_host(m);
+        lii_outage_init(&m->outage, r->engine, "source", m->info.source_arn);
         m->next_made = r->made;
         r->made = m;
     }

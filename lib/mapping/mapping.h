@@ -74,6 +74,7 @@ struct li_mapping {
         lii_heap_node visibility;      /* in function->visibility */
     } locked;
     lii_timer timer;
+    lii_outage outage;                 /* of its source */
     li_source_host host;
     li_source_ops ops;
     li_source source;                  /* ops is NULL until the source has been found */

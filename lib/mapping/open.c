@@ -164,6 +164,7 @@ static void poller_free(lii_poller *p)
     lii_done_free(p);
     lii_table_fini(&p->partitions);
     lii_buf_fini(&p->view);
+    lii_buf_fini(&p->unsettled);
     lii_free(p->allocator, p->spare);
     lii_free(p->allocator, p);
 }
@@ -229,6 +230,7 @@ li_status lii_poller_open(li_mapping *m, li_error *err)
     p->has_partitions = 1;
     lii_table_init(&p->partitions, p->allocator);
     lii_buf_init(&p->view, p->allocator);
+    lii_buf_init(&p->unsettled, p->allocator);
     read_options(p);
     m->host.from = &p->from;
     pthread_mutex_lock(&m->registry->lock);

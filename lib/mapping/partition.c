@@ -35,6 +35,7 @@ void lii_partitions_remove(lii_poller *p, int is_all)
         lii_table_remove(&p->partitions, partition->id, partition->lane.id.len);
         pthread_mutex_unlock(&p->mapping->registry->lock);
         lii_done_keep(partition);
+        lii_settle_forget(partition);
         lii_records_release(p, each->first);
         partition_free(partition);
     }
@@ -133,7 +134,7 @@ static li_status list_queue(lii_poller *p)
     size_t n = 0;
     li_status status = p->mapping->ops.lanes(p->mapping->source.self, &lane, 1, &n);
 
-    if (status != LI_OK)
+    if (lii_source_note(p->mapping, LII_METHOD_LANES, status) != LI_OK)
         return status;
     if (n != 1)
         return LI_E_NOTSUP;
@@ -158,7 +159,7 @@ static li_status list_all(lii_poller *p)
             p->plan.options.needs_positions = 0;
     }
     for (;;) {
-        status = m->ops.lanes(m->source.self, list, room, &n);
+        status = lii_source_note(p->mapping, LII_METHOD_LANES, m->ops.lanes(m->source.self, list, room, &n));
         if (status != LI_OK || n <= room)
             break;
         lii_free(p->allocator, list);
@@ -209,7 +210,8 @@ li_status lii_partition_start(lii_partition *partition)
     } else if (partition->is_late && !(m->ops.caps & LI_SOURCE_OWN_POSITION)) {
         from.kind = LI_POSITION_TRIM_HORIZON;
     }
-    return m->ops.start(m->source.self, &partition->lane, &from);
+    status = m->ops.start(m->source.self, &partition->lane, &from);
+    return lii_source_note(partition->poller->mapping, LII_METHOD_START, status);
 }
 
 void lii_partition_stop(const lii_partition *partition)

@@ -226,7 +226,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
 {
     li_mapping *m = p->mapping;
     uint64_t now_ms = lii_engine_steady_ms(m->engine);
-    uint64_t due_ms;
+    uint64_t due_ms, settle_ms;
     uint64_t again_ms = UINT64_MAX;
     int is_early = t->has_before && !p->options.is_scaled;
     int is_wanted, can_run, lease;
@@ -237,6 +237,9 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         return UINT64_MAX;
     p->plan.offset_ms = lii_engine_offset_ms(m->engine);
     p->is_stopping = !lii_engine_starts_work(m->engine, m->is_volatile);
+    if (!t->is_wanted) /* a disabled mapping does not make the engine unhealthy */
+        lii_outage_note(&m->outage, LII_METHOD_STATE, LI_OK);
+    lii_settle_again(p, now_ms);
     lii_poller_take_posted(p, now_ms);
     can_run = t->is_wanted && can_invoke(p);
     lease = lii_lease_update(p, can_run);
@@ -257,6 +260,9 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
     }
     due_ms = carry_out(p, now_ms);
     sweep(p);
+    settle_ms = lii_settle_again(p, now_ms);
+    if (settle_ms < due_ms)
+        due_ms = settle_ms;
     if (p->lease != 0 && !can_run && !p->plan.first && !t->has_before)
         lii_lease_give_up(p);
     if (t->is_wanted && p->plan.is_held)

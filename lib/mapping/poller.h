@@ -31,6 +31,7 @@ typedef struct lii_polled_record {
 struct lii_fetched {
     li_fetch fetch;
     size_t refs;
+    lii_fetched *next;          /* in lii_poller.retained */
     size_t capacity;            /* of items */
     lii_polled_record *records; /* after the items; there is one more, for a position */
     li_item items[];
@@ -110,6 +111,10 @@ struct lii_poller {
     lii_fetched *spare;                         /* memory for the next fetch, or NULL */
     lii_buf view;                               /* the metadata of the record that is being filtered */
     lii_done *done;                             /* done.c */
+    lii_buf unsettled;                          /* settle.c: messages for which the source's settle must be repeated */
+    li_status settle_status;                    /* why, while there are any */
+    uint64_t settle_ms;                         /* when */
+    lii_fetched *retained;                      /* fetch.c: finished fetches that may hold such messages */
     li_slice registry;                          /* SchemaRegistryConfig, or empty */
     uint64_t lease;                             /* lease.c; 0: this server does not have it */
     int32_t is_decoding[2];                     /* keys, values */
@@ -141,6 +146,9 @@ void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t
 /* a metric of the group EventCount (ESM-243) */
 void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);
 
+/* Notes the result of a call of the source for the log and the health check, and returns it. */
+li_status lii_source_note(li_mapping *mapping, lii_method method, li_status status);
+
 /* ---- poller.c */
 /* an error has been reported to the plan */
 li_status lii_poller_act(lii_poller *poller, const lii_action *action, uint64_t now_ms);
@@ -155,6 +163,7 @@ void lii_partition_stop(const lii_partition *partition);
 /* ---- fetch.c */
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
 void lii_records_release(lii_poller *poller, lii_plan_record *records); /* a list by next */
+void lii_retained_release(lii_poller *poller);                          /* no message is unsettled any more */
 
 /* ---- invoke.c */
 lii_plan_slot *lii_batch_new(lii_partition *partition); /* NULL: out of memory */
@@ -175,6 +184,9 @@ void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms); /* upda
 
 /* ---- settle.c: only for queues */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms);
+/* Repeats the settle calls that have failed, if that is due. Returns when it is next due, or UINT64_MAX. */
+uint64_t lii_settle_again(lii_poller *poller, uint64_t now_ms);
+void lii_settle_forget(const lii_partition *queue); /* it is being removed, so its messages get their last call */
 void lii_settle_hold(lii_polled_batch *batch, uint64_t now_ms); /* keeps its messages while it waits for a process */
 void lii_settle_batch(const lii_polled_batch *batch);
 void lii_settle_give_back(const lii_polled_batch *batch); /* all messages of its slot */

@@ -138,7 +138,7 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
         return status;
     lii_buf_init(&d->text, p->allocator);
     lii_buf_clear(&p->view);
-    status = m->ops.view(m->source.self, r->item, &metadata, data);
+    status = lii_source_note(m, LII_METHOD_VIEW, m->ops.view(m->source.self, r->item, &metadata, data));
     for (i = 0; status == LI_OK && !d->why && i < 2; i++) {
         if (p->is_decoding[i] && data[i].ptr)
             status = decode(p, d, i, data[i]);

@@ -2,16 +2,13 @@
  * timeout (ESM-52, 77, 78, 82, 92). invoke.c and fetch.c call it. Streams have checkpoints instead. */
 #include "mapping/poller.h"
 
+#include "base/invariant.h"
 #include "mapping/local/local_queue.h"
 
-enum { EXTENDED_MS = 30000, DELETED_AT_ONCE = 10 };
+enum { EXTENDED_MS = 30000, DELETED_AT_ONCE = 10, FIRST_WAIT_MS = 100 };
 
-/* A source with a change method may call this later, from any thread. */
-static void count_deleted(void *mapping, li_status status, size_t n)
+static void count_deleted(li_mapping *m, size_t n)
 {
-    li_mapping *m = mapping;
-
-    (void)status;
     pthread_mutex_lock(&m->registry->lock);
     m->info.deleted += n;
     if (!m->poller || !m->poller->is_counting || !m->poller->options.is_scaled)
@@ -20,48 +17,181 @@ static void count_deleted(void *mapping, li_status status, size_t n)
     lii_mapping_measure(m, "DeletedEventCount", n);
 }
 
-static void ignore(void *user, li_status status, size_t n_done)
+/* ---- a source with a change method, which calls one of the first three later, from any thread */
+
+static void settled(void *mapping, li_status status, size_t n_done)
 {
-    (void)user;
-    (void)status;
     (void)n_done;
+    lii_outage_note_response(&((li_mapping *)mapping)->outage, LII_METHOD_SETTLE, status);
 }
 
-/* A message that could not be deleted comes again as a duplicate, which is not an error (ESM-77). A source without
+static void deleted(void *mapping, li_status status, size_t n_done)
+{
+    settled(mapping, status, n_done);
+    count_deleted(mapping, n_done);
+}
+
+static void extended(void *mapping, li_status status, size_t n_done)
+{
+    (void)n_done;
+    lii_outage_note_response(&((li_mapping *)mapping)->outage, LII_METHOD_EXTEND, status);
+}
+
+/* Returns an error only if the source has refused the request, and will not call done. */
+static li_status request_change(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind,
+                                uint64_t delay_ms)
+{
+    li_mapping *m = queue->poller->mapping;
+    li_source_change change = { .size = sizeof change,
+                                .lane = &queue->lane,
+                                .items = items,
+                                .n = n,
+                                .delay_ms = delay_ms,
+                                .kind = kind,
+                                .done = settled,
+                                .user = m };
+    li_status status;
+
+    if (kind == LI_SETTLE_DONE)
+        change.done = deleted;
+    if (kind == LI_SETTLE_EXTEND)
+        change.done = extended;
+    status = m->ops.change(m->source.self, &change);
+    if (status != LI_OK)
+        change.done(m, status, 0);
+    return status;
+}
+
+/* ---- one call, and its repetition */
+
+typedef struct unsettled {
+    const lii_partition *queue;
+    const li_item *item;
+    uint64_t due_ms; /* of LI_SETTLE_RETRY: when the message is to come again */
+    int32_t kind;
+} unsettled;
+
+static li_status call_source(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind,
+                             uint64_t delay_ms)
+{
+    li_mapping *m = queue->poller->mapping;
+    li_status status;
+
+    if (m->ops.change)
+        return request_change(queue, items, n, kind, delay_ms);
+    if (kind == LI_SETTLE_EXTEND) {
+        status = m->ops.extend(m->source.self, items, n, delay_ms);
+        extended(m, status, n);
+        return status;
+    }
+    status = m->ops.settle(m->source.self, &queue->lane, items, n, kind, delay_ms);
+    settled(m, status, n);
+    if (status == LI_OK && kind == LI_SETTLE_DONE)
+        count_deleted(m, n);
+    return status;
+}
+
+static void wait_for_source(lii_poller *p, li_status status, uint64_t now_ms)
+{
+    p->settle_status = status;
+    p->settle_ms = now_ms + lii_outage_wait_ms(&p->mapping->outage, FIRST_WAIT_MS);
+}
+
+/* If memory runs out too, the messages come again only when the source is opened again. */
+static void remember(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms,
+                     li_status status)
+{
+    lii_poller *p = queue->poller;
+    uint64_t now_ms = lii_engine_steady_ms(p->engine);
+
+    if (p->unsettled.len == 0)
+        wait_for_source(p, status, now_ms);
+    for (size_t i = 0; i < n; i++) {
+        const unsettled one = { queue, items[i], now_ms + delay_ms, kind };
+
+        lii_buf_add(&p->unsettled, &one, sizeof one);
+    }
+}
+
+/* A message with a visibility timeout comes again by itself if it could not be settled. After a deletion that is a
+ * duplicate, and not an error (ESM-77). Any other message would be stranded, so its call is repeated. A source without
  * traits gets at most ten deletions or one retry in a call, as in release 0.1. */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
-    li_mapping *m = queue->poller->mapping;
+    const li_source_ops *ops = &queue->poller->mapping->ops;
+    int must_repeat = kind != LI_SETTLE_EXTEND && !(ops->caps & LI_SOURCE_LEASED);
     size_t most = 1;
     size_t len;
-    size_t n_done = 0;
 
-    if (m->ops.traits)
+    if (ops->traits || ops->change || kind == LI_SETTLE_EXTEND)
         most = n;
     else if (kind == LI_SETTLE_DONE)
         most = DELETED_AT_ONCE;
-    if (m->ops.change) {
-        li_source_change change = { .size = sizeof change,
-                                    .lane = &queue->lane,
-                                    .items = items,
-                                    .n = n,
-                                    .delay_ms = delay_ms,
-                                    .kind = kind,
-                                    .done = kind == LI_SETTLE_DONE ? count_deleted : ignore,
-                                    .user = m };
+    for (; n > 0; n -= len, items += len) {
+        li_status status;
 
-        m->ops.change(m->source.self, &change);
-    } else if (kind == LI_SETTLE_EXTEND) {
-        m->ops.extend(m->source.self, items, n, delay_ms);
-    } else {
-        for (; n > 0; n -= len, items += len) {
-            len = n < most ? n : most;
-            if (m->ops.settle(m->source.self, &queue->lane, items, len, kind, delay_ms) == LI_OK)
-                n_done += len;
-        }
-        if (kind == LI_SETTLE_DONE)
-            count_deleted(m, LI_OK, n_done);
+        len = n < most ? n : most;
+        status = call_source(queue, items, len, kind, delay_ms);
+        if (must_repeat && lii_is_outage(status))
+            remember(queue, items, len, kind, delay_ms, status);
     }
+}
+
+static li_status call_again(const unsettled *u, uint64_t now_ms)
+{
+    LII_ASSERT(u->kind != LI_SETTLE_EXTEND);
+    return call_source(u->queue, &u->item, 1, u->kind, u->due_ms > now_ms ? u->due_ms - now_ms : 0);
+}
+
+/* Shortens the list to its first n members. */
+static void keep_unsettled(lii_poller *p, size_t n)
+{
+    p->unsettled.len = n * sizeof(unsettled);
+    if (n > 0)
+        return;
+    lii_buf_clear(&p->unsettled);
+    lii_retained_release(p);
+}
+
+/* The calls are repeated in their order, until one fails. */
+uint64_t lii_settle_again(lii_poller *p, uint64_t now_ms)
+{
+    unsettled *all = (unsettled *)(void *)p->unsettled.data;
+    size_t n = p->unsettled.len / sizeof *all;
+    size_t i;
+
+    if (n == 0)
+        return UINT64_MAX;
+    if (now_ms < p->settle_ms)
+        return p->settle_ms;
+    for (i = 0; i < n; i++) {
+        li_status status = call_again(&all[i], now_ms);
+
+        if (lii_is_outage(status)) {
+            wait_for_source(p, status, now_ms);
+            break;
+        }
+    }
+    memmove(all, all + i, (n - i) * sizeof *all);
+    keep_unsettled(p, n - i);
+    return i < n ? p->settle_ms : UINT64_MAX;
+}
+
+void lii_settle_forget(const lii_partition *queue)
+{
+    lii_poller *p = queue->poller;
+    unsettled *all = (unsettled *)(void *)p->unsettled.data;
+    size_t n = p->unsettled.len / sizeof *all;
+    size_t n_kept = 0;
+    li_status status = LI_OK;
+
+    for (size_t i = 0; i < n; i++) {
+        if (all[i].queue != queue)
+            all[n_kept++] = all[i];
+        else if (!lii_is_outage(status))
+            status = call_again(&all[i], lii_engine_steady_ms(p->engine));
+    }
+    keep_unsettled(p, n_kept);
 }
 
 /* ---- visibility timeouts. A source that cannot extend them chooses a long enough one by li_fetch.hold_ms. */

@@ -109,8 +109,10 @@ static void forwarded(void *user, li_status status)
     int is_counted = f->entry && lii_destination_is_external(f->entry);
 
     user = f->user;
-    if (f->entry)
+    if (f->entry) {
+        lii_destination_note(f->entry, status, 0);
         lii_destination_release(engine, f->entry);
+    }
     lii_free(lii_engine_allocator(engine), f);
     done(user, status);
     if (is_counted)

@@ -192,6 +192,8 @@ static void letter_answered(void *user, li_status status)
     letter *l = user;
     int is_retried = status != LI_OK && l->is_counted && lii_undelivered_is_retried(l->engine, status, !l->entry, 1);
 
+    if (l->entry)
+        lii_destination_note(l->entry, status, l->is_counted ? 1 : 0);
     l->refusal = status;
     l->timer.run = queue_letter;
     l->timer.user = l;

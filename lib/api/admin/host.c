@@ -6,19 +6,22 @@
 #include "api/request.h"
 #include "base/time.h"
 
+/* A server that still accepts events responds with 200. Otherwise one failing destination would make a load balancer remove all servers. */
 static void get_health(lii_request *request)
 {
     li_error err = LI_ERROR_INIT;
     lii_json_writer w;
 
     if (li_engine_check(request->engine, &err) != LI_OK) {
+        int is_degraded = err.detail == LI_DETAIL_DEGRADED;
+
         lii_json_begin(&w, &request->out);
         lii_json_open(&w, '{');
-        lii_json_member_string(&w, "status", "failing", LI_Z);
+        lii_json_member_string(&w, "status", is_degraded ? "degraded" : "failing", LI_Z);
         lii_json_member_string(&w, "reason", err.text, LI_Z);
         lii_json_member_string(&w, "version", li_version(), LI_Z);
         lii_json_close(&w, '}');
-        lii_reply(request, 503);
+        lii_reply(request, is_degraded ? 200 : 503);
         return;
     }
     lii_buf_addf(&request->out, "{\"status\":\"ok\",\"version\":\"%s\"}", li_version());

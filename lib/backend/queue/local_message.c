@@ -337,8 +337,11 @@ li_status lii_local_rows_write(lii_local_rows *rows, li_destination_done done, v
             host->submitted(host->owner);
         return status;
     }
-    if (status == LI_OK && n > 0)
+    if (status == LI_OK && n > 0) {
         status = host->store->write(host->store_self, changes, n, NULL);
+        if (host->written)
+            host->written(host->owner, status);
+    }
     lii_local_rows_end(rows);
     return status;
 }

@@ -264,6 +264,15 @@ static void first_written(lii_local_waiter *waiter, li_status status)
     submitted(waiter, status);
 }
 
+static void stored(void *user, li_status status)
+{
+    const lii_local_host *host = &((sending *)user)->queue->host;
+
+    if (host->written)
+        host->written(host->owner, status);
+    submitted(user, status);
+}
+
 static void submit(sending *first)
 {
     li_status status;
@@ -271,9 +280,9 @@ static void submit(sending *first)
 
     for (s = first->next; s; s = s->next)
         lii_local_rows_take(&first->rows, &s->rows);
-    status = lii_local_rows_write(&first->rows, submitted, first);
+    status = lii_local_rows_write(&first->rows, stored, first);
     if (status != LI_OK)
-        submitted(first, status);
+        stored(first, status);
 }
 
 void lii_local_batch_begin(lii_local_batch *outer, uint64_t serial)

@@ -4,7 +4,7 @@
  * asks the owner by a function.
  *
  * Lock order: the follower's locks, then settings_lock, then dates.lock, then engine.lock, then a queue's or another backend's own lock, then journal.lock, then random.lock,
- * then faults.lock. outcomes.lock is a leaf; history.lock comes just before faults.lock. No handler, no callback and no backend method that may block is called with
+ * then faults.lock. outcomes.lock and outages.lock are leaves; history.lock comes just before faults.lock. No handler, no callback and no backend method that may block is called with
  * engine.lock held. A function that expects engine.lock ends in _locked. A call on the fast path takes no lock at all.
  *
  * A forked child may hold copies of locks that nobody ever opens. Every public function therefore asks lii_is_forked first. */
@@ -211,6 +211,15 @@ struct li_engine {
             int64_t is_running;
             lii_timer timer;
         } suspects;
+        struct {                 /* event/unsettled.c */
+            struct lii_unsettled *first, *last;
+            uint64_t n;          /* also counts those whose calls are being repeated, which are not in the list */
+            lii_timer timer;
+        } unsettled;
+        struct {                 /* settings/restore.c: lanes that a shared queue has reported, and that could not be opened */
+            lii_table names;
+            lii_timer timer;
+        } unopened;
         struct {                 /* environment/pool.c, rate.c, warm.c */
             uint64_t rate_ns;    /* throttle.request_rate, of functions without a reservation */
             uint64_t unreserved_credits;
@@ -312,6 +321,12 @@ struct li_engine {
         void *user;
     } journal;
 
+    struct {                         /* whoever calls a backend notes the result here (outage.h) */
+        lii_outage queue, store, retry;
+        pthread_mutex_t lock;
+        lii_outage *first;           /* of those that have failures, including destinations and sources */
+    } outages;
+
     struct {                         /* base/history.c */
         pthread_mutex_t lock;
         struct lii_history_block *oldest, *newest;
@@ -369,6 +384,12 @@ static inline void lii_note_running(li_engine *engine, unsigned sign)
         return;
     if ((atomic_fetch_or(&engine->signs_of_running, sign) | sign) == LII_RUNS_EVENTS)
         engine->sharing.ops->start_polling(engine->sharing.self);
+}
+
+/* Notes the result of a call of the store for the health check, and returns it. */
+static inline li_status lii_store_note(li_engine *engine, lii_method method, li_status status)
+{
+    return lii_outage_note_response(&engine->outages.store, method, status);
 }
 
 static inline int lii_phase(const li_engine *engine)

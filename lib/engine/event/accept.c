@@ -61,13 +61,17 @@ static void count_accepted(acceptance *a)
     }
 }
 
+/* After LI_E_UNKNOWN the events may be in the queue after all, so their lanes look for them. */
 static LII_COLD void count_refused(acceptance *a, li_status status)
 {
     li_engine *engine = a->engine;
     size_t i;
 
-    for (i = 0; i < a->n; i++)
+    for (i = 0; i < a->n; i++) {
         lii_outcome_forget(engine, &a->ids[i]);
+        if (status == LI_E_UNKNOWN)
+            lii_lane_received(a->lanes[i], 0, a->now_ns);
+    }
     if (status != LI_E_FULL)
         return;
     pthread_mutex_lock(&engine->lock);
@@ -105,6 +109,8 @@ static void put_done(void *user, li_status status)
     acceptance *a = user;
     int stored = 0;
 
+    if (a->n > 0)
+        lii_queue_note_put(a->engine, status);
     if (status == LI_E_UNKNOWN && is_stored(a))
         stored = 1;
     if (a->claims && (status == LI_OK || stored))
@@ -238,7 +244,7 @@ static LII_COLD li_status make_lane(submission *s, const lii_target_ref *target,
     s->last_active_ns = code ? code->active_ns : 0;
     status = lii_lane_get_locked(target->function, target->qualifier, &s->a->lanes[i], err);
     pthread_mutex_unlock(&engine->lock);
-    return status;
+    return lii_outage_note_response(&engine->outages.queue, LII_METHOD_LANE, status);
 }
 
 /* The lane of a request, and the flags and state of what its function runs now. */
@@ -444,6 +450,16 @@ static LII_COLD li_status claim_keys(submission *s, li_id *ids, li_error *err)
     return LI_OK;
 }
 
+static li_status call_queue(submission *s, li_error *err)
+{
+    li_engine *engine = s->engine;
+    li_status status = engine->queue_ops.put(engine->queue, s->events, s->a->n, put_done, s->a, err);
+
+    if (status != LI_OK)
+        lii_queue_note_put(engine, status);
+    return status;
+}
+
 /* All are checked and named: into the queue. What is left of the acceptance is the caller's. */
 static li_status put(submission *s, li_id *ids, li_error *err)
 {
@@ -460,7 +476,7 @@ static li_status put(submission *s, li_id *ids, li_error *err)
         if (lii_fault_armed(engine, LII_FAULTS_ACCEPT))
             status = lii_fault_accepts(a->lanes, a->n, err);
         if (status == LI_OK)
-            status = engine->queue_ops.put(engine->queue, s->events, a->n, put_done, a, err);
+            status = call_queue(s, err);
         if (status != LI_OK)
             count_refused(a, status);
     } else if (status == LI_OK) {

@@ -86,6 +86,7 @@ int lii_accept_fast(li_engine *engine, const li_event_request *given, li_id *id,
         lii_accept_ended(lane, &event.header.id, now_ns, event.header.due_ms, on_accepted, user, accepted);
         return 1;
     }
+    lii_queue_note_put(engine, LI_OK);
     lii_outcome_counted(engine, LI_EVENT_WAITING, 1);
     lii_lane_received(lane, 1, now_ns);
     if (on_accepted)

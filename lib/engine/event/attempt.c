@@ -49,15 +49,23 @@ LII_COLD void lii_lease_lost(lii_lane *lane, const li_event_header *header)
     lii_journal(engine, LI_STEP_LATE, &header->id, lane->name, header->starts, "lease-lost");
 }
 
-/* Back into the queue until due_ms, and the lane wakes for it. */
+/* Ends a lease, and leaves its event in the queue with this header. */
+static LII_COLD void put_back(lii_lane *lane, uint64_t token, const li_event_header *header)
+{
+    const lii_lease_end end = { .lane = lane, .token = token, .header = *header };
+
+    if (lii_lease_settle(lane->engine, &end) == LI_E_NOT_FOUND)
+        lii_lease_lost(lane, header);
+    lii_queue_changed(lane->engine);
+}
+
+/* Returns an event to the queue until due_ms, and wakes its lane then. */
 LII_COLD void lii_attempt_later(lii_lane *lane, uint64_t token, li_event_header *header, uint64_t due_ms)
 {
     li_engine *engine = lane->engine;
 
     header->due_ms = due_ms;
-    if (engine->queue_ops.delay(engine->queue, token, header) != LI_OK)
-        lii_lease_lost(lane, header);
-    lii_queue_changed(engine);
+    put_back(lane, token, header);
     pthread_mutex_lock(&engine->lock);
     lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
     pthread_mutex_unlock(&engine->lock);
@@ -294,9 +302,7 @@ static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const lii_re
         return 0;
     }
     lii_event_count_system_failure(&header);
-    if (engine->queue_ops.delay(engine->queue, lease->token, &header) != LI_OK)
-        lii_lease_lost(lane, &header);
-    lii_queue_changed(engine);
+    put_back(lane, lease->token, &header);
     pthread_mutex_lock(&engine->lock);
     if (!lacks_process)
         atomic_fetch_add(&lane->throttles, 1);
@@ -472,7 +478,7 @@ LII_COLD void lii_lane_throttled(lii_lane *lane)
     size_t n = 0;
 
     lii_retry_rules_of(lane, &rules);
-    while ((taken = engine->queue_ops.take(engine->queue, lane->number, now_ms, UINT64_MAX, 1, &lease, &n)) == LI_OK && n == 1)
+    while ((taken = lii_queue_take(engine, lane->number, now_ms, UINT64_MAX, 1, &lease, &n)) == LI_OK && n == 1)
         if (throttle(lane, &lease, &rules, 0))
             return;
     lii_lane_arm_again(lane, taken, engine->queue_ops.next_due(engine->queue, lane->number));

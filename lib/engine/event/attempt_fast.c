@@ -18,6 +18,7 @@ typedef struct lii_fast {
     size_t n_done;
     int keeps_outcomes;
     uint64_t tokens[LII_BATCH];  /* of those that succeeded, still leased */
+    li_id ids[LII_BATCH];
     int is_watched;              /* on a worker: the timekeeper minds the deadline */
     int is_first;                /* no event of this batch was watched yet */
 } fast;
@@ -85,17 +86,45 @@ static li_invocation *begin(fast *f, lii_env *env, const li_lease *lease)
     return inv;
 }
 
-/* Successes leave the queue together and are counted. Their leases end in half an hour at the earliest, and
- * a queue that can lose one before that has no pin. */
+static void count_successes(lii_lane *lane, size_t n)
+{
+    atomic_fetch_add_explicit(&lane->function->succeeded, n, memory_order_relaxed);
+    lii_outcome_counted(lane->engine, LI_EVENT_SUCCEEDED, n);
+}
+
+static LII_COLD void removed_later(const lii_lease_end *end, li_status status)
+{
+    if (status == LI_OK)
+        count_successes(end->lane, 1);
+    else
+        lii_lease_lost(end->lane, &end->header);
+}
+
+static LII_COLD void remove_later(const fast *f, li_status status)
+{
+    lii_lease_end end = { .lane = f->lane, .header.lane = f->lane->number, .is_removal = 1, .done = removed_later };
+
+    for (size_t i = 0; i < f->n_done; i++) {
+        end.token = f->tokens[i];
+        end.header.id = f->ids[i];
+        lii_unsettled_add(f->engine, &end, status);
+    }
+}
+
+/* Removes the events that have succeeded from the queue, in one call, and counts them. Their leases end in half an hour at the
+ * earliest, and a queue that can lose one before that has no pin. */
 static void settle_done(fast *f)
 {
     li_engine *engine = f->engine;
+    li_status status;
 
     if (f->n_done == 0)
         return;
-    engine->queue_ops.ack(engine->queue, f->tokens, f->n_done);
-    atomic_fetch_add_explicit(&f->lane->function->succeeded, f->n_done, memory_order_relaxed);
-    lii_outcome_counted(engine, LI_EVENT_SUCCEEDED, f->n_done);
+    status = engine->queue_ops.ack(engine->queue, f->tokens, f->n_done);
+    if (lii_lease_has_ended(status))
+        count_successes(f->lane, f->n_done);
+    else
+        remove_later(f, status);
     lii_queue_changed(engine);
     f->n_done = 0;
 }
@@ -111,6 +140,7 @@ static void succeed(fast *f, li_invocation *inv, uint64_t took_ns)
     lii_lane_ran(lane, took_ns);
     if (f->n_done == 0)
         f->first_done_ns = f->now_ns;
+    f->ids[f->n_done] = inv->id;
     f->tokens[f->n_done++] = inv->lease_token;
     if (f->keeps_outcomes) {
         lii_outcome_attempt_end(engine, &inv->header, f->now_ms, 200, LI_FUNCTION_ERROR_NONE, LI_EVENT_RUNNING);

@@ -14,11 +14,10 @@ static int32_t add_candidate(void *ids, const li_event_header *header, int32_t i
 
 static li_status move_one(lii_lane *lane, const li_id *id, int64_t offset_ms)
 {
-    li_engine *engine = lane->engine;
     li_event_header header;
     uint64_t date_ms;
     li_lease lease;
-    li_status status = engine->queue_ops.take_id(engine->queue, lane->number, id, UINT64_MAX, &lease);
+    li_status status = lii_queue_take_id(lane, id, &lease);
 
     if (status == LI_E_NOT_FOUND || status == LI_E_STATE)
         return LI_OK; /* it has started meanwhile */

@@ -81,7 +81,7 @@ static int discard_some(lii_lane *lane, lii_buf *kept)
 
     if (lii_buf_reserve(kept, LII_BATCH * sizeof(kept_event)) != LI_OK)
         return 0;
-    if (engine->queue_ops.take(engine->queue, lane->number, UINT64_MAX, UINT64_MAX, LII_BATCH, leases, &n) != LI_OK)
+    if (lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, LII_BATCH, leases, &n) != LI_OK)
         return 0;
     is_still_deleted = must_discard(lane);
     for (i = 0; i < n; i++) {

@@ -23,6 +23,8 @@ typedef struct lii_delivery {
     lii_timer timer;
     lii_ending ending;
     lii_buf record;
+    char *payload;               /* a copy of the event's, if its lease could not be extended; otherwise NULL */
+    int may_expire;              /* the lease has not been extended yet */
     char *trace;                 /* that the record carries on; NULL: none */
     uint64_t time_ms;
     int stage;
@@ -88,6 +90,7 @@ static void delivery_free(lii_delivery *d)
 
     lii_buf_fini(&d->record);
     lii_free(&engine->allocator, d->trace);
+    lii_free(&engine->allocator, d->payload);
     pthread_mutex_lock(&engine->lock);
     if (d->was_refused) {
         d->ending.lane->n_refused--;
@@ -170,29 +173,39 @@ static void delivery_done(void *user, li_status status)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* The outcome to the disk before anybody hears of it (REL-7). 0: the delivery goes on when it is there. */
+/* The delivery also goes on if the outcome could not be stored. Only a crash before the ack would then run the handler again. */
+static void end_resolving(lii_delivery *d, li_status status)
+{
+    d->is_resolving = 0;
+    lii_outage_note_response(&d->engine->outages.queue, LII_METHOD_RESOLVE, status);
+}
+
+/* Stores the outcome before it is delivered (REL-7). Returns 0 if the delivery goes on later, when the queue has responded. */
 static int resolve(lii_delivery *d)
 {
     li_engine *engine = d->engine;
+    int32_t outcome = is_success(&d->ending) ? LI_EVENT_SUCCEEDED : LI_EVENT_DELIVERED;
+    li_status status;
     int replied;
 
     if (!engine->queue_ops.resolve)
         return 1;
     d->has_reply = 0;
     d->in_put = d->is_resolving = 1;
-    if (engine->queue_ops.resolve(engine->queue, d->ending.token,
-                                  is_success(&d->ending) ? LI_EVENT_SUCCEEDED : LI_EVENT_DELIVERED, d->record.data,
-                                  d->record.len, delivery_done, d) != LI_OK) {
-        d->in_put = d->is_resolving = 0;
+    status = engine->queue_ops.resolve(engine->queue, d->ending.token, outcome, d->record.data, d->record.len, delivery_done, d);
+    if (status != LI_OK) {
+        d->in_put = 0;
+        end_resolving(d, status);
         return 1;
     }
     lii_queue_changed(engine);
     pthread_mutex_lock(&engine->lock);
     replied = d->has_reply;
     d->in_put = 0;
-    if (replied)
-        d->is_resolving = d->has_reply = 0;
+    d->has_reply = 0;
     pthread_mutex_unlock(&engine->lock);
+    if (replied)
+        end_resolving(d, d->reply);
     return replied;
 }
 
@@ -264,8 +277,10 @@ static void let_go(lii_delivery *d, li_status status)
 {
     if (!d->entry)
         return;
-    if (d->is_in_flight)
+    if (d->is_in_flight) {
         lii_destination_leave(d->entry, status);
+        lii_destination_note(d->entry, status, (uint32_t)d->tries + 1);
+    }
     d->is_in_flight = 0;
     lii_destination_release(d->engine, d->entry);
     d->entry = NULL;
@@ -302,6 +317,8 @@ static int put_once(lii_delivery *d, li_status *status)
 
     if (d->is_queueing)
         return hand_over(d, status);
+    if (d->may_expire)
+        d->may_expire = lii_is_outage(lii_queue_extend(engine, d->ending.token));
     d->is_missing = 0;
     d->error[0] = '\0';
     if (!d->was_slow && faulted(d, status, &replied))
@@ -449,7 +466,7 @@ static void delivery_run(lii_timer *timer)
     d->is_held = 0;
     pthread_mutex_unlock(&d->engine->lock);
     if (replied && d->is_resolving)
-        d->is_resolving = 0;     /* written, or as good as it gets: a crash from here on may run the handler again */
+        end_resolving(d, d->reply);
     else if (replied && (d->entry || d->is_queueing) && next_try(d, d->reply))
         return;
     delivery_go(d);
@@ -604,32 +621,43 @@ static void finish_lost(li_engine *engine, const lii_ending *e, const char *on_r
                       is_success(e) ? LI_DROP_NONE : LI_DROP_DESTINATION_FAILED, NULL, 0);
 }
 
-/* From here on its end is ours, however long a destination takes: the handler does not run again meanwhile. 0: the lease was
- * lost, and its bytes with it. */
-static int keep_lease(const lii_ending *e)
+/* Extends the lease, so that the handler does not run again however long a destination takes. LI_E_NOT_FOUND: the lease was lost,
+ * and its bytes with it. */
+static li_status keep_lease(const lii_ending *e)
 {
-    li_engine *engine = e->lane->engine;
+    li_status status = lii_queue_extend(e->lane->engine, e->token);
 
-    if (!engine->queue_ops.extend || engine->queue_ops.extend(engine->queue, e->token, UINT64_MAX) != LI_E_NOT_FOUND)
-        return 1;
-    lii_lease_lost(e->lane, &e->header);
-    return 0;
+    if (status == LI_E_NOT_FOUND)
+        lii_lease_lost(e->lane, &e->header);
+    return status;
+}
+
+/* The lease could not be extended, so the delivery must not rely on its bytes. Each attempt tries to extend it again. */
+static li_status copy_payload(lii_delivery *d)
+{
+    d->may_expire = 1;
+    d->payload = lii_copy_text(&d->engine->allocator, d->ending.payload, d->ending.payload_len);
+    d->ending.payload = d->payload;
+    return d->payload ? LI_OK : LI_E_NOMEM;
 }
 
 static void finish(li_engine *engine, const lii_ending *e, const li_lease *resolved)
 {
     char on_result[520], dead_letter[520];
     lii_delivery *d;
-    li_status status;
+    li_status status, extended;
     int is_raw;
 
     if (!find_targets(e, on_result, dead_letter, &is_raw)) {
         finish_alone(engine, e, is_raw);
         return;
     }
-    if (!keep_lease(e))
+    extended = keep_lease(e);
+    if (extended == LI_E_NOT_FOUND)
         return;
     d = delivery_new(engine, e, &status);
+    if (status == LI_OK && lii_is_outage(extended))
+        status = copy_payload(d);
     if (status == LI_OK)
         status = fill_body(d, resolved, is_raw);
     if (status != LI_OK) {
@@ -651,22 +679,21 @@ static void finish(li_engine *engine, const lii_ending *e, const li_lease *resol
         delivery_go(d);
 }
 
-/* Adds a failed event to those in the store. Returns 0 if it could not; the event then stays in the queue, so that it is not lost. */
+/* Adds a failed event to those in the store. Returns 0 if it could not. The event then stays in the queue, so that it is not lost, and
+ * the health check shows the failure until the next attempt. */
 static int store_failed(li_engine *engine, const lii_ending *e)
 {
     enum { AGAIN_MS = 60000 };
     li_event_header header = e->leased ? *e->leased : e->header;
-    char id[LI_ID_TEXT_SIZE];
     li_status status;
 
-    if (!keep_lease(e))
+    if (keep_lease(e) == LI_E_NOT_FOUND)
         return 0;
     status = lii_failed_keep(engine, e);
     if (status == LI_OK)
         return 1;
-    li_id_format(&header.id, id);
-    lii_log(engine->logger, LI_LOG_ERROR, "%s: cannot store the failed event %s, which stays in the queue: %s", e->lane->name, id,
-            li_strerror(status));
+    lii_outage_fail(&engine->outages.store, LII_METHOD_WRITE, status, NULL);
+    lii_outage_show(&engine->outages.store, LII_METHOD_WRITE, status, AGAIN_MS);
     lii_attempt_later(e->lane, e->token, &header, lii_engine_steady_ms(engine) + AGAIN_MS);
     return 0;
 }

@@ -8,7 +8,8 @@
  *   attempt.c    run one; lii_attempt_done asks retry.c: lii_attempt_later puts it back, lii_attempt_end ends it
  *   delivery.c   lii_delivery_begin hands the record to a destination or the dead-letter queue, and tries again if it must
  *                (with delivery.queued, undelivered.c does that, and the event ends meanwhile)
- *   outcome.c    lii_outcome_final writes the last state, counts it, and lets the event leave the queue (lii_queue_ack)
+ *   outcome.c    lii_outcome_final writes the last state, counts it, and lets the event leave the queue
+ *   unsettled.c  repeats the ack or delay that ends a lease, if the queue fails
  *
  * Lanes are guarded by engine.lock, except what is atomic. While an event is leased its worker alone acts for it. Outcomes have a
  * lock of their own. */
@@ -45,8 +46,9 @@ struct lii_lane {                    /* engine.lock */
         int64_t is_scheduled;        /* the timer is set or runs */
     } deleted;
     uint64_t n_refused;              /* delivery.c: its records that are in memory because the queue has refused them */
+    uint64_t n_expiring;             /* unsettled.c: its unsettled leases that could not be extended; it takes no events meanwhile */
     int32_t is_blocked;
-    int32_t is_stopped;              /* a shutdown or a suspect has kept it from looking at the queue */
+    int32_t is_stopped;              /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
     int32_t is_recovered;        /* its events were there at open; until its function is known they are parked; 2: that was said */
     char qualifier[136];             /* as requested; "" for none */
     char name[216];                  /* NAME or NAME:QUALIFIER */
@@ -59,6 +61,22 @@ static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
 
     lane->engine->queue_ops.stats(lane->engine->queue, lane->number, &stats);
     return stats;
+}
+
+/* The queue's take, with its result noted for the health check. */
+static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
+                                       size_t *n)
+{
+    li_status status = engine->queue_ops.take(engine->queue, lane, now_ms, until_ms, max, leases, n);
+
+    return lii_outage_note(&engine->outages.queue, LII_METHOD_TAKE, status);
+}
+
+/* Notes the result of a put. A queue that has a check method reports those failures itself. */
+static inline void lii_queue_note_put(li_engine *engine, li_status status)
+{
+    if (status == LI_OK || !engine->queue_ops.check)
+        lii_outage_note_response(&engine->outages.queue, LII_METHOD_PUT, status);
 }
 
 /* The events that a worker has taken from a lane. If a handler is slow, the timekeeper gives back the events behind it (watch.c). */
@@ -235,6 +253,37 @@ void lii_suspect_add(lii_lane *lane, const li_lease *lease); /* runs it now or l
 void lii_suspect_done(li_invocation *invocation);            /* its on_settled */
 void lii_suspects_free(li_engine *engine);
 
+/* ---- unsettled.c: the end of a lease */
+
+/* It has no pointer into the lease, whose bytes may be gone after LI_E_UNKNOWN. */
+typedef struct lii_lease_end {
+    lii_lane *lane;              /* NULL: the lease is that of a record (undelivered.c) */
+    uint64_t token;
+    li_event_header header;      /* as delay is to store it */
+    int is_removal;              /* ack, and not delay */
+    /* Called when a repeated call has ended the lease (LI_OK), or has found it lost (LI_E_NOT_FOUND). May be NULL. */
+    void (*done)(const struct lii_lease_end *end, li_status status);
+    struct {                     /* outcome.c: what it reports then */
+        int32_t state, condition, drop_reason, status_code;
+        int is_kept;             /* the event is among the failed ones in the store */
+    } outcome;
+} lii_lease_end;
+
+/* Whether ack or delay need not be repeated after this status. */
+static inline int lii_lease_has_ended(li_status status)
+{
+    return status == LI_OK || status == LI_E_NOT_FOUND;
+}
+
+li_status lii_unsettled_init(li_engine *engine);
+/* Calls ack or delay, and returns its status. Unless the lease has ended, the call is repeated later, and the lane is woken then. */
+li_status lii_lease_settle(li_engine *engine, const lii_lease_end *end);
+void lii_unsettled_add(li_engine *engine, const lii_lease_end *end, li_status status); /* the caller's own call has failed so */
+int lii_unsettled_blocks_locked(const li_engine *engine);       /* there are too many, so no lane takes events */
+/* For a shutdown: repeats the calls at least once, and for some seconds if deadline_ns (of lii_os_now_ns) allows it. */
+void lii_unsettled_flush(li_engine *engine, uint64_t deadline_ns);
+void lii_unsettled_free(li_engine *engine);
+
 /* ---- deleted.c: the events of a function, version or alias that was deleted */
 
 void lii_deleted_count_locked(li_function *function); /* it is being deleted, and is still paused if it was */
@@ -304,6 +353,7 @@ struct lii_target_entry {
     atomic_ullong in_flight;     /* puts without an answer */
     atomic_ullong taken;
     atomic_ullong refused;
+    lii_outage outage;
     char target[];
 };
 
@@ -321,8 +371,9 @@ void lii_outcome_attempt_end(li_engine *engine, const li_event_header *header, u
                              int32_t function_error, int32_t state);
 void lii_outcome_ended(li_engine *engine, const li_event_header *header, int32_t state, int32_t condition,
                        int32_t drop_reason, uint64_t ended_ms, const char *record, size_t record_len);
-void lii_outcome_final(li_engine *engine, const lii_ending *ending, int32_t state, int32_t drop_reason, const char *record,
-                       size_t record_len);
+/* Returns the status of the queue's ack. */
+li_status lii_outcome_final(li_engine *engine, const lii_ending *ending, int32_t state, int32_t drop_reason, const char *record,
+                            size_t record_len);
 void lii_outcome_counted(li_engine *engine, int32_t state, uint64_t n);
 void lii_outcome_forget(li_engine *engine, const li_id *id);
 lii_lane *lii_outcome_lane(li_engine *engine, const li_id *id, int32_t *state); /* and its state; NULL: nothing is remembered */
@@ -345,7 +396,10 @@ int lii_queue_may_ask_others(const li_engine *engine);
 li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *header, lii_lane **lane);
 void lii_queue_host_init(li_engine *engine);
 void lii_queue_changed(li_engine *engine);                      /* after put, ack, delay, resolve: a driven engine flushes */
-/* Let the event leave the queue and count its last state. 0: the lease was lost, and the event has no last state yet. */
-int lii_queue_ack(li_engine *engine, uint64_t token, int32_t state);
+void lii_queue_wake_locked(li_engine *engine, uint32_t lane);   /* the lane of events or records with this number looks at the queue */
+li_status lii_queue_check(li_engine *engine, li_error *err);    /* the queue's own part of li_engine_check */
+/* Call take_id and extend, and note the result for the health check. The leases have no end. */
+li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease);
+li_status lii_queue_extend(li_engine *engine, uint64_t token);
 
 #endif

@@ -63,6 +63,7 @@ static li_status read_list(li_engine *engine, li_slice function, entry **entries
     l.function = function;
     lii_buf_init(&l.entries, &engine->allocator);
     status = engine->store_ops.each(engine->store, LII_S(LII_FAILED_TABLE), add_entry, &l);
+    lii_store_note(engine, LII_METHOD_EACH, status);
     if (status == LI_OK)
         status = l.entries.status;
     *entries = (entry *)(void *)l.entries.data;
@@ -73,6 +74,11 @@ static li_status read_list(li_engine *engine, li_slice function, entry **entries
 }
 
 /* ---- storing and removing */
+
+static li_status write_rows(li_engine *engine, const li_store_change *changes, size_t n, li_error *err)
+{
+    return lii_store_note(engine, LII_METHOD_WRITE, engine->store_ops.write(engine->store, changes, n, err));
+}
 
 static void set_removals(li_store_change changes[2], const char *key)
 {
@@ -93,7 +99,7 @@ static li_status remove_entries(li_engine *engine, const entry *entries, size_t 
 
         for (size_t i = 0; i < count; i++)
             set_removals(&changes[2 * i], entries[first + i].key);
-        status = engine->store_ops.write(engine->store, changes, 2 * count, NULL);
+        status = write_rows(engine, changes, 2 * count, NULL);
     }
     return status;
 }
@@ -208,7 +214,7 @@ li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
         changes[0].value = lii_piece(row.data, row.len);
         changes[1].value = lii_piece(input.data, input.len);
         changes[0].is_removal = changes[1].is_removal = 0;
-        status = engine->store_ops.write(engine->store, changes, 2, NULL);
+        status = write_rows(engine, changes, 2, NULL);
     }
     lii_buf_fini(&row);
     lii_buf_fini(&input);
@@ -237,15 +243,21 @@ static void take_input(void *user, const char *data, size_t len)
     event->input_status = lii_failed_input_read(lii_piece(data, len), &event->input);
 }
 
+static li_status get_row(li_engine *engine, li_slice table, const char *key,
+                         void (*take)(void *user, const char *data, size_t len), stored_event *event)
+{
+    li_status status = engine->store_ops.get(engine->store, table, lii_slice(key, LI_Z), take, event);
+
+    return lii_store_note(engine, LII_METHOD_GET, status);
+}
+
 /* event->input.bytes must be initialized. */
 static li_status read_event(li_engine *engine, const char *key, stored_event *event)
 {
-    li_status status =
-        engine->store_ops.get(engine->store, LII_S(LII_FAILED_TABLE), lii_slice(key, LI_Z), take_row, event);
+    li_status status = get_row(engine, LII_S(LII_FAILED_TABLE), key, take_row, event);
 
     if (status == LI_OK)
-        status =
-            engine->store_ops.get(engine->store, LII_S(LII_FAILED_PAYLOADS), lii_slice(key, LI_Z), take_input, event);
+        status = get_row(engine, LII_S(LII_FAILED_PAYLOADS), key, take_input, event);
     return status == LI_OK ? event->input_status : status;
 }
 
@@ -309,7 +321,7 @@ static li_status remove_event(li_engine *engine, const char *key, li_error *err)
     li_store_change changes[2];
 
     set_removals(changes, key);
-    return engine->store_ops.write(engine->store, changes, 2, err);
+    return write_rows(engine, changes, 2, err);
 }
 
 /* The key makes one event of two redrives at once, and of one that is repeated after a crash. */
@@ -375,7 +387,7 @@ li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err)
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
     li_id_format(id, key);
-    status = engine->store_ops.get(engine->store, LII_S(LII_FAILED_TABLE), lii_slice(key, LI_Z), take_row, &stored);
+    status = get_row(engine, LII_S(LII_FAILED_TABLE), key, take_row, &stored);
     if (status == LI_E_NOT_FOUND)
         return lii_error(err, status, LI_DETAIL_EVENT_NOT_FOUND, key, "event %s is not among the failed events", key);
     if (status != LI_OK && status != LI_E_CORRUPT)

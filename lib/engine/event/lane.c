@@ -89,13 +89,13 @@ LII_COLD void lii_lanes_free(li_engine *engine)
 
 enum { QUEUE_ERROR_WAIT_MS = 1000 };
 
-/* When the lane looks again. A queue that cannot give what is ready is asked again after a while, and not at once for ever. */
+/* Makes the lane look again at due_ms, or after a backoff if it could not take events. */
 void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms)
 {
     li_engine *engine = lane->engine;
 
     if (taken != LI_OK)
-        due_ms = lii_engine_steady_ms(engine) + QUEUE_ERROR_WAIT_MS;
+        due_ms = lii_engine_steady_ms(engine) + lii_outage_wait_ms(&engine->outages.queue, QUEUE_ERROR_WAIT_MS);
     pthread_mutex_lock(&engine->lock);
     lii_lane_arm_locked(lane, due_ms == UINT64_MAX ? LI_NEVER : lii_engine_ns_of_ms(engine, due_ms));
     pthread_mutex_unlock(&engine->lock);
@@ -167,7 +167,9 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     if (lii_lane_is_parked_locked(lane, code))
         return LII_LANE_WAITS;
     lane->is_stopped = !may_start_locked(lane, code) || atomic_load_explicit(&lane->engine->is_isolating, memory_order_relaxed);
-    if (lane->is_stopped || lii_deliveries_block_lane_locked(lane))
+    if (lii_unsettled_blocks_locked(lane->engine))
+        lane->is_stopped = 1;
+    if (lane->is_stopped || lane->n_expiring > 0 || lii_deliveries_block_lane_locked(lane))
         return LII_LANE_WAITS;
     if (!code)
         return LII_LANE_GONE;
@@ -242,7 +244,7 @@ static li_status take_soon(lii_lane *lane, uint64_t now_ms, size_t max, li_lease
     int look, i;
 
     for (look = 0; look < LOOKS; look++) {
-        status = engine->queue_ops.take(engine->queue, lane->number, now_ms, lease_end(lane, now_ms), max, leases, n);
+        status = lii_queue_take(engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, n);
         if (status != LI_OK || *n > 0)
             break;
         for (i = 0; i < PAUSES; i++)
@@ -271,15 +273,19 @@ static LII_COLD void tell_parked(lii_lane *lane)
 }
 
 /* Events may have been accepted by an engine with newer settings, for example for an alias that was just created. Before they fail because of
- * this engine's settings, those are refreshed. If they have changed, the events go back, and this returns 0. */
+ * this engine's settings, those are refreshed. If they have changed, the events go back, and this returns 0. If they cannot be read, the events
+ * also go back, and wait for a backoff. */
 static LII_COLD int confirm_failure(lii_batch *batch, int what)
 {
     lii_lane *lane = batch->lane;
     li_engine *engine = lane->engine;
     li_status (*refresh)(li_engine *engine, li_error *err) = atomic_load(&engine->refresh);
     int is_confirmed = !refresh || refresh(engine, NULL) == LI_OK;
+    uint64_t again_ms = 0;
     size_t max, i;
 
+    if (!is_confirmed)
+        again_ms = lii_engine_steady_ms(engine) + lii_outage_wait_ms(&engine->outages.store, QUEUE_ERROR_WAIT_MS);
     if (refresh && is_confirmed) {
         pthread_mutex_lock(&engine->lock);
         is_confirmed = lane_look_locked(lane, lii_now_ns(engine), &max) == what;
@@ -288,7 +294,7 @@ static LII_COLD int confirm_failure(lii_batch *batch, int what)
     for (i = 0; !is_confirmed && i < batch->n; i++) {
         li_event_header header = *batch->leases[i].header;
 
-        lii_attempt_later(lane, batch->leases[i].token, &header, header.due_ms);
+        lii_attempt_later(lane, batch->leases[i].token, &header, header.due_ms > again_ms ? header.due_ms : again_ms);
     }
     return is_confirmed;
 }
@@ -373,7 +379,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
     if (is_held)
         taken = take_soon(lane, now_ms, max, leases, &batch.n);
     else
-        taken = engine->queue_ops.take(engine->queue, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch.n);
+        taken = lii_queue_take(engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch.n);
     if (taken != LI_OK)
         batch.n = 0;
     if (!is_held)

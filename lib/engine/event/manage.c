@@ -239,10 +239,9 @@ void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user,
 
 static li_status lease_in(lii_lane *lane, const li_id *id, void *user)
 {
-    li_engine *engine = lane->engine;
     lii_ending *ending = user;
     li_lease lease;
-    li_status status = engine->queue_ops.take_id(engine->queue, lane->number, id, UINT64_MAX, &lease);
+    li_status status = lii_queue_take_id(lane, id, &lease);
 
     if (status == LI_OK)
         lii_ending_init(ending, lane, lease.header, lease.token, lease.payload);
@@ -254,7 +253,17 @@ static li_status commit_removals(li_engine *engine, li_error *err)
 {
     if (engine->queue_ops.flush)
         engine->queue_ops.flush(engine->queue);
-    return li_engine_check(engine, NULL) == LI_E_IO ? li_engine_check(engine, err) : LI_OK;
+    return lii_queue_check(engine, NULL) == LI_E_IO ? lii_queue_check(engine, err) : LI_OK;
+}
+
+static li_status removal_is_pending(const li_id *id, li_status status, li_error *err)
+{
+    char text[LI_ID_TEXT_SIZE];
+
+    li_id_format(id, text);
+    return lii_error(err, LI_E_UNKNOWN, LI_DETAIL_NONE, text,
+                     "the queue could not remove event %s: %s; the engine tries again, but the event may run after a restart", text,
+                     li_strerror(status));
 }
 
 li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
@@ -273,8 +282,8 @@ li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
     status = in_lanes(engine, id, lease_in, &ending, &state);
     li_id_format(id, text);
     if (status == LI_OK) {
-        lii_outcome_final(engine, &ending, LI_EVENT_DROPPED, LI_DROP_CANCELLED, NULL, 0);
-        return commit_removals(engine, err);
+        status = lii_outcome_final(engine, &ending, LI_EVENT_DROPPED, LI_DROP_CANCELLED, NULL, 0);
+        return lii_lease_has_ended(status) ? commit_removals(engine, err) : removal_is_pending(id, status, err);
     }
     if (status == LI_E_STATE)
         lii_error(err, status, LI_DETAIL_EVENT_RUNS, text, "the event is running, or its invocation record is being delivered");
@@ -287,6 +296,17 @@ li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
     return status;
 }
 
+static int has_unsettled_leases(li_engine *engine)
+{
+    int has_some;
+
+    pthread_mutex_lock(&engine->lock);
+    has_some = engine->locked.unsettled.n > 0;
+    pthread_mutex_unlock(&engine->lock);
+    return has_some;
+}
+
+/* After LI_E_STATE the caller tries again at once, which would be a busy loop while the queue cannot end the lease. */
 li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms)
 {
     lii_ending found;
@@ -295,6 +315,8 @@ li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms)
 
     if (status == LI_OK)
         lii_attempt_later(found.lane, found.token, &found.header, due_ms);
+    if (status == LI_E_STATE && has_unsettled_leases(engine))
+        return LI_E_BUSY;
     return status;
 }
 
@@ -330,7 +352,7 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
 /* ---- a function's events */
 
 /* Drops at most as many events as the lane has now, so that a fast sender cannot keep the purge going. The usual count of a shared queue may
- * be some seconds old. */
+ * be some seconds old. Returns LI_E_UNKNOWN if the queue could not remove some of them; those are removed later. */
 static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
 {
     li_engine *engine = lane->engine;
@@ -343,15 +365,15 @@ static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
         li_lease leases[LII_BATCH];
         size_t n = 0, i;
 
-        status = engine->queue_ops.take(engine->queue, lane->number, UINT64_MAX, UINT64_MAX,
-                                        left < LII_BATCH ? (size_t)left : LII_BATCH, leases, &n);
-        if (status == LI_OK && n == 0)
+        status = lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, left < LII_BATCH ? (size_t)left : LII_BATCH, leases, &n);
+        if (status != LI_OK || n == 0)
             break;
-        for (i = 0; status == LI_OK && i < n; i++) {
+        for (i = 0; i < n; i++) {
             lii_ending ending;
 
             lii_ending_init(&ending, lane, leases[i].header, leases[i].token, leases[i].payload);
-            lii_outcome_final(engine, &ending, LI_EVENT_DROPPED, LI_DROP_PURGED, NULL, 0);
+            if (!lii_lease_has_ended(lii_outcome_final(engine, &ending, LI_EVENT_DROPPED, LI_DROP_PURGED, NULL, 0)))
+                status = LI_E_UNKNOWN;
         }
         left -= n;
         *n_purged += n;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/cold.h"
+#include "base/invariant.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -289,6 +290,14 @@ LII_COLD void lii_outcome_throttled(li_engine *engine, const li_id *id)
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
 
+static void set_record_locked(li_engine *engine, li_outcome *o, const char *record, size_t record_len)
+{
+    if (!record || record_len == 0 || o->record)
+        return;
+    o->record = lii_copy_text(&engine->allocator, record, record_len);
+    o->record_len = o->record ? record_len : 0;
+}
+
 LII_COLD void lii_outcome_ended(li_engine *engine, const li_event_header *header, int32_t state, int32_t condition,
                        int32_t drop_reason, uint64_t ended_ms, const char *record, size_t record_len)
 {
@@ -306,10 +315,7 @@ LII_COLD void lii_outcome_ended(li_engine *engine, const li_event_header *header
         o->drop_reason = drop_reason;
         note_starts(o, lii_event_starts(header));
         o->ended_ms = lii_engine_date_of(engine, ended_ms);
-        if (record && record_len > 0 && !o->record) {
-            o->record = lii_copy_text(&engine->allocator, record, record_len);
-            o->record_len = o->record ? record_len : 0;
-        }
+        set_record_locked(engine, o, record, record_len);
     }
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
@@ -376,7 +382,7 @@ LII_COLD void lii_outcomes_save(li_engine *engine)
         s++;
     }
     if (n > 0)
-        host->store->write(host->store_self, changes, n, NULL);
+        lii_store_note(engine, LII_METHOD_WRITE, host->store->write(host->store_self, changes, n, NULL));
     lii_free(&engine->allocator, changes);
 }
 
@@ -613,22 +619,99 @@ LII_COLD li_status li_event_count(li_engine *engine, li_event_counts *counts)
 }
 
 /* The journal calls such an event dropped, which sounds as if it were lost. */
-static void log_that_it_is_kept(li_engine *engine, const lii_ending *e)
+static void log_that_it_is_kept(const lii_lease_end *end)
 {
     char id[LI_ID_TEXT_SIZE];
 
-    li_id_format(&e->header.id, id);
-    lii_log(engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", e->lane->name, id);
+    li_id_format(&end->header.id, id);
+    lii_log(end->lane->engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", end->lane->name, id);
 }
 
-/* Removes an event that has ended from the queue, and counts and reports its outcome. */
-LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t state, int32_t drop_reason, const char *record,
-                                size_t record_len)
+static void count_failure(const lii_lease_end *end)
 {
-    li_function *function = e->lane->function;
+    li_function *function = end->lane->function;
+    li_engine *engine = function->engine;
+    int is_delivered = end->outcome.state == LI_EVENT_DELIVERED;
+
+    pthread_mutex_lock(&engine->lock);
+    function->locked.sums.async_events_dropped++;
+    if (is_delivered)
+        function->locked.sums.delivered++;
+    else
+        function->locked.sums.dropped++;
+    if (!is_delivered && end->outcome.status_code == 404)
+        lii_deleted_dropped_locked(end->lane);
+    pthread_mutex_unlock(&engine->lock);
+    if (is_delivered)
+        lii_explore_note_dead_letters(engine, 1);
+}
+
+static int32_t step_of(int32_t state)
+{
+    if (state == LI_EVENT_SUCCEEDED)
+        return LI_STEP_SUCCEEDED;
+    return state == LI_EVENT_DELIVERED ? LI_STEP_DELIVERED : LI_STEP_DROPPED;
+}
+
+/* Counts and reports the outcome of an event that the queue has removed. After LI_E_NOT_FOUND it is still there, and has no outcome yet. */
+static void report(const lii_lease_end *end, li_status removed, const char *record, size_t record_len)
+{
+    lii_lane *lane = end->lane;
+    li_engine *engine = lane->engine;
     uint64_t now_ms = lii_engine_steady_ms(engine);
-    const char *why = state == LI_EVENT_DROPPED ? li_drop_name(drop_reason) : li_condition_name(e->condition);
+    int32_t state = end->outcome.state;
+    const char *why = state == LI_EVENT_DROPPED ? li_drop_name(end->outcome.drop_reason) : li_condition_name(end->outcome.condition);
+
+    LII_ASSERT(lii_lease_has_ended(removed) && state >= LI_EVENT_SUCCEEDED);
+    if (removed != LI_OK) {
+        lii_lease_lost(lane, &end->header);
+        return;
+    }
+    lii_outcome_counted(engine, state, 1);
+    lii_queue_changed(engine);
+    lii_outcome_ended(engine, &end->header, state, end->outcome.condition, end->outcome.drop_reason, now_ms, record, record_len);
+    if (state == LI_EVENT_SUCCEEDED)
+        atomic_fetch_add_explicit(&lane->function->succeeded, 1, memory_order_relaxed);
+    else
+        count_failure(end);
+    if (engine->metrics_ops.sample)
+        lii_measure(engine, "AsyncEventsDropped", lane->function->name, lane->name, NULL, state != LI_EVENT_SUCCEEDED,
+                    lii_engine_date_of(engine, now_ms));
+    lii_journal(engine, step_of(state), &end->header.id, lane->name, lii_event_starts(&end->header), why);
+    if (end->outcome.is_kept)
+        log_that_it_is_kept(end);
+}
+
+static void report_later(const lii_lease_end *end, li_status removed)
+{
+    report(end, removed, NULL, 0);
+}
+
+/* Gives the outcome its record now, because the report after a failed ack has none. */
+static void keep_record(li_engine *engine, const li_id *id, const char *record, size_t record_len)
+{
+    lii_outcome_entry *entry;
+
+    pthread_mutex_lock(&engine->outcomes.lock);
+    entry = find_locked(engine, id);
+    if (entry)
+        set_record_locked(engine, &entry->outcome, record, record_len);
+    pthread_mutex_unlock(&engine->outcomes.lock);
+}
+
+/* Removes an event that has ended from the queue, and then reports its outcome. If the queue fails, both happen later. */
+LII_COLD li_status lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t state, int32_t drop_reason, const char *record,
+                                     size_t record_len)
+{
     int has_failed = state != LI_EVENT_SUCCEEDED && drop_reason != LI_DROP_CANCELLED && drop_reason != LI_DROP_PURGED;
+    int is_kept = has_failed && state == LI_EVENT_DROPPED && lii_failed_is_kept(engine, e);
+    const lii_lease_end end = { .lane = e->lane,
+                                .token = e->token,
+                                .header = e->header,
+                                .is_removal = 1,
+                                .done = report_later,
+                                .outcome = { state, e->condition, drop_reason, e->status_code, is_kept } };
+    li_status status;
 
     if (has_failed)
         lii_outcome_keep(engine, e);
@@ -638,34 +721,12 @@ LII_COLD void lii_outcome_final(li_engine *engine, const lii_ending *e, int32_t 
         lii_unique_key_release(engine, &e->header.id);
     if (state != LI_EVENT_SUCCEEDED && engine->sharing.ops)
         engine->sharing.ops->note_failure(engine->sharing.self, e->token, state, e->condition, drop_reason);
-    if (!lii_queue_ack(engine, e->token, state)) {
-        lii_lease_lost(e->lane, &e->header);
-        return;
-    }
-    lii_outcome_ended(engine, &e->header, state, e->condition, drop_reason, now_ms, record, record_len);
-    if (state == LI_EVENT_SUCCEEDED) {
-        atomic_fetch_add_explicit(&function->succeeded, 1, memory_order_relaxed);
-    } else {
-        pthread_mutex_lock(&engine->lock);
-        function->locked.sums.async_events_dropped++;
-        function->locked.sums.delivered += state == LI_EVENT_DELIVERED;
-        function->locked.sums.dropped += state == LI_EVENT_DROPPED;
-        if (state == LI_EVENT_DROPPED && e->status_code == 404)
-            lii_deleted_dropped_locked(e->lane);
-        pthread_mutex_unlock(&engine->lock);
-        if (state == LI_EVENT_DELIVERED)
-            lii_explore_note_dead_letters(engine, 1);
-    }
-    if (engine->metrics_ops.sample)
-        lii_measure(engine, "AsyncEventsDropped", function->name, e->lane->name, NULL, state != LI_EVENT_SUCCEEDED,
-                    lii_engine_date_of(engine, now_ms));
-    lii_journal(engine,
-                state == LI_EVENT_SUCCEEDED   ? LI_STEP_SUCCEEDED
-                : state == LI_EVENT_DELIVERED ? LI_STEP_DELIVERED
-                                              : LI_STEP_DROPPED,
-                &e->header.id, e->lane->name, lii_event_starts(&e->header), why);
-    if (has_failed && state == LI_EVENT_DROPPED && lii_failed_is_kept(engine, e))
-        log_that_it_is_kept(engine, e);
+    status = lii_lease_settle(engine, &end);
+    if (lii_lease_has_ended(status))
+        report(&end, status, record, record_len);
+    else
+        keep_record(engine, &end.header.id, record, record_len);
+    return status;
 }
 
 li_status li_event_counts_init(li_event_counts *counts, size_t size)

@@ -13,15 +13,20 @@ static uint64_t queue_now_ms(void *engine)
     return lii_engine_steady_ms(engine);
 }
 
+void lii_queue_wake_locked(li_engine *engine, uint32_t number)
+{
+    if (number < engine->locked.lanes.n && engine->locked.lanes.by_number[number])
+        lii_lane_arm_locked(engine->locked.lanes.by_number[number], lii_now_ns(engine));
+    else
+        lii_undelivered_wake_locked(engine, number);
+}
+
 static void queue_wake(void *user, uint32_t number)
 {
     li_engine *engine = user;
 
     pthread_mutex_lock(&engine->lock);
-    if (number < engine->locked.lanes.n && engine->locked.lanes.by_number[number])
-        lii_lane_arm_locked(engine->locked.lanes.by_number[number], lii_now_ns(engine));
-    else
-        lii_undelivered_wake_locked(engine, number);
+    lii_queue_wake_locked(engine, number);
     pthread_mutex_unlock(&engine->lock);
 }
 
@@ -49,11 +54,19 @@ static void queue_note(void *user, int32_t what, const li_id *id, const char *la
     lii_sample(engine, "AsyncEventsDropped", lane ? lane : "", 1, li_engine_now_ms(engine));
 }
 
+LII_COLD li_status lii_queue_check(li_engine *engine, li_error *err)
+{
+    return engine->queue_ops.check ? engine->queue_ops.check(engine->queue, err) : LI_OK;
+}
+
 LII_COLD li_status li_engine_check(li_engine *engine, li_error *err)
 {
+    li_status status;
+
     if (lii_is_forked(engine))
         return LI_E_FORKED;
-    return engine->queue_ops.check ? engine->queue_ops.check(engine->queue, err) : LI_OK;
+    status = lii_queue_check(engine, err);
+    return status == LI_OK ? lii_outages_check(engine, err) : status;
 }
 
 LII_COLD int lii_engine_is_durable(const li_engine *engine)
@@ -146,13 +159,17 @@ void lii_queue_changed(li_engine *engine)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* The event leaves the queue and enters its terminal state; nothing that could count runs in between. 0: the queue did not
- * let it go, since the lease was lost or by an error: it is there still and has no terminal state yet. */
-int lii_queue_ack(li_engine *engine, uint64_t token, int32_t state)
+LII_COLD li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease)
 {
-    if (engine->queue_ops.ack(engine->queue, &token, 1) != LI_OK)
-        return 0;
-    lii_outcome_counted(engine, state, 1);
-    lii_queue_changed(engine);
-    return 1;
+    li_engine *engine = lane->engine;
+    li_status status = engine->queue_ops.take_id(engine->queue, lane->number, id, UINT64_MAX, lease);
+
+    return lii_outage_note_response(&engine->outages.queue, LII_METHOD_TAKE_ID, status);
+}
+
+LII_COLD li_status lii_queue_extend(li_engine *engine, uint64_t token)
+{
+    li_status status = engine->queue_ops.extend ? engine->queue_ops.extend(engine->queue, token, UINT64_MAX) : LI_OK;
+
+    return lii_outage_note_response(&engine->outages.queue, LII_METHOD_EXTEND, status);
 }

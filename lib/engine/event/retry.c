@@ -7,7 +7,6 @@
 #include <stddef.h>
 
 #include "base/backoff.h"
-#include "base/log.h"
 #include "base/tail.h"
 #include "engine/event/event.h"
 
@@ -140,6 +139,7 @@ void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules)
         rules->limits.size = offsetof(li_retry_limits, backoff_ms);
 }
 
+/* If the policy fails, the default one decides, so that the event keeps its retries. */
 static int32_t ask_policy(li_engine *engine, const lii_retry_rules *rules, int32_t fault, uint32_t failures,
                           uint64_t age_ms, uint64_t *wait_ms)
 {
@@ -149,11 +149,10 @@ static int32_t ask_policy(li_engine *engine, const lii_retry_rules *rules, int32
 
     *wait_ms = 0;
     status = engine->retry_ops.next(engine->retry, &rules->limits, fault, failures, age_ms, random, &verdict, wait_ms);
-    if (status != LI_OK) {
-        lii_log(engine->logger, LI_LOG_ERROR, "the retry policy failed, so the event is not retried: %s",
-                li_strerror(status));
+    if (lii_outage_note(&engine->outages.retry, LII_METHOD_NEXT, status) != LI_OK)
+        status = li_retry_next(&rules->limits, fault, failures, age_ms, &verdict, wait_ms);
+    if (status != LI_OK)
         return LI_VERDICT_EXHAUSTED;
-    }
     if (*wait_ms > MAX_WAIT_MS)
         *wait_ms = MAX_WAIT_MS;
     return verdict;

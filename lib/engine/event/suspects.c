@@ -70,14 +70,14 @@ void lii_suspect_done(li_invocation *inv)
     end_turn(engine);
 }
 
-/* Keeps other events from starting. Returns 1 if none is running any more. */
+/* Keeps other events from starting. Returns 1 if none is running any more. The handlers of unsettled leases have ended. */
 static int isolate_locked(li_engine *engine)
 {
     li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
 
     atomic_store(&engine->is_isolating, 1);
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
-    return stats.leased <= engine->locked.suspects.n_waiting;
+    return stats.leased <= engine->locked.suspects.n_waiting + engine->locked.unsettled.n;
 }
 
 /* The first look comes at once, because the rest of the suspect's own batch is about to go back. */
@@ -149,18 +149,20 @@ static li_status append(li_engine *engine, lii_suspect *s)
     return status;
 }
 
+/* A suspect may wait longer than its lease lasts. It goes back to the queue for a while if the lease cannot be extended. */
 void lii_suspect_add(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
-    lii_suspect *s = lii_alloc(&engine->allocator, sizeof *s);
+    int is_extended = !lii_is_outage(lii_queue_extend(engine, lease->token));
+    lii_suspect *s = is_extended ? lii_alloc(&engine->allocator, sizeof *s) : NULL;
 
-    if (engine->queue_ops.extend)
-        engine->queue_ops.extend(engine->queue, lease->token, UINT64_MAX);
     if (s)
         *s = (lii_suspect){ NULL, lane, *lease };
     if (!s || append(engine, s) != LI_OK) {
+        uint64_t wait_ms = lii_outage_wait_ms(&engine->outages.queue, LII_POSTPONED_MS);
+
         lii_free(&engine->allocator, s);
-        give_back(lane, lease, lii_ms_of_ns(engine, lii_now_ns(engine)) + LII_POSTPONED_MS);
+        give_back(lane, lease, lii_engine_steady_ms(engine) + wait_ms);
         return;
     }
     run_next(&engine->locked.suspects.timer);

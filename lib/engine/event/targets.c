@@ -31,6 +31,7 @@ static void entry_free(li_engine *engine, lii_target_entry *entry)
 {
     if (entry->ops.free)
         entry->ops.free(entry->self);
+    lii_outage_clear(&entry->outage);
     lii_free(&engine->allocator, entry);
 }
 
@@ -44,6 +45,26 @@ void lii_destination_release(li_engine *engine, lii_target_entry *entry)
 li_status lii_destination_put(const lii_target_entry *entry, const li_record *record, li_destination_done done, void *user)
 {
     return entry->ops.put(entry->self, record, done, user, NULL);
+}
+
+/* With delivery.queued, undelivered.c logs the outage of a record's destination, or lii_record_discarded the loss of the record. The
+ * next attempt may be hours away, and the health check shows the failure until then. */
+void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts)
+{
+    const li_engine *engine = entry->outage.engine;
+    int is_logged = n_attempts > 0 && (lii_undelivered_is_on(engine) || !li_status_is_retryable(status));
+    uint64_t wait_ms = 0;
+
+    if (!lii_is_outage(status)) {
+        lii_outage_note(&entry->outage, LII_METHOD_PUT, LI_OK);
+        return;
+    }
+    if (!is_logged)
+        lii_outage_fail(&entry->outage, LII_METHOD_PUT, status, NULL);
+    if (n_attempts > 0 && lii_undelivered_is_retried(engine, status, 0, n_attempts))
+        wait_ms = lii_undelivered_wait_ms(engine, n_attempts);
+    if (is_logged || wait_ms > 0)
+        lii_outage_show(&entry->outage, LII_METHOD_PUT, status, wait_ms);
 }
 
 int lii_destination_is_external(const lii_target_entry *entry)
@@ -77,6 +98,7 @@ static li_status entry_new(li_engine *engine, li_slice target, const li_destinat
     entry->self = destination->self;
     atomic_init(&entry->refs, 1);
     memcpy(entry->target, target.ptr, target.len);
+    lii_outage_init(&entry->outage, engine, "destination", entry->target);
     *out = entry;
     return LI_OK;
 }
@@ -372,6 +394,11 @@ static void owner_submitted(void *owner)
     lii_queue_changed(owner);
 }
 
+static void owner_written(void *owner, li_status status)
+{
+    lii_store_note(owner, LII_METHOD_WRITE, status);
+}
+
 static void take_cluster(void *cluster, const char *data, size_t len)
 {
     if (len == sizeof(lii_cluster))
@@ -399,6 +426,7 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
     host->store = store->submit ? store : NULL;
     host->store_self = self;
     host->submitted = owner_submitted;
+    host->written = owner_written;
     host->dead_letter = owner_dead_letter;
     snprintf(host->arn, sizeof host->arn, "arn:%.20s:sqs:%.64s:%.64s:", li_engine_get_partition(engine), li_engine_get_region(engine),
              li_engine_get_account(engine));
@@ -407,9 +435,11 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
     return status == LI_E_NOT_FOUND ? LI_OK : status;
 }
 
-static li_status write_queue_row(const li_engine *engine, const li_store_change *change, li_error *err)
+static li_status write_queue_row(li_engine *engine, const li_store_change *change, li_error *err)
 {
-    return lii_settings_is_applying(engine) ? LI_OK : engine->letters.store->write(engine->letters.store_self, change, 1, err);
+    if (lii_settings_is_applying(engine))
+        return LI_OK;
+    return lii_store_note(engine, LII_METHOD_WRITE, engine->letters.store->write(engine->letters.store_self, change, 1, err));
 }
 
 /* The queue is there after a restart, with these options; settings/read.c reads them. */

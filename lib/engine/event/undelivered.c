@@ -55,7 +55,7 @@ typedef struct record_lane {
     uint64_t paused_until_ns;
     uint32_t number;
     int is_sending;
-    int is_stopped; /* a shutdown or a suspect has kept it from looking at the queue */
+    int is_stopped; /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
     int is_failing; /* a warning was logged, and the destination has taken no record since */
 } record_lane;
 
@@ -245,7 +245,7 @@ static li_status get_lane(li_engine *engine, const char *name, record_lane **out
     pthread_mutex_lock(&engine->lock);
     status = get_lane_locked(engine, name, out);
     pthread_mutex_unlock(&engine->lock);
-    return status;
+    return lii_outage_note_response(&engine->outages.queue, LII_METHOD_LANE, status);
 }
 
 int lii_undelivered_is_lane(const char *name)
@@ -356,6 +356,7 @@ static void added(void *user, li_status status)
     const addition a = *(addition *)user;
 
     lii_free(&a.lane->engine->allocator, user);
+    lii_queue_note_put(a.lane->engine, status);
     if (status == LI_OK)
         warn_of_outage(a.lane, a.record, a.refusal);
     if (status == LI_OK || status == LI_E_UNKNOWN)
@@ -405,6 +406,7 @@ li_status lii_undelivered_add(li_engine *engine, const li_record *record, uint32
     status = put(engine, a, n_attempts);
     if (status != LI_OK) {
         lii_free(&engine->allocator, a);
+        lii_queue_note_put(engine, status);
         return status;
     }
     lii_queue_changed(engine);
@@ -417,11 +419,11 @@ li_status lii_undelivered_add(li_engine *engine, const li_record *record, uint32
 static void put_back(record_lane *lane, const li_lease *lease, uint32_t n_attempts, uint64_t due_ms)
 {
     li_engine *engine = lane->engine;
-    li_event_header header = *lease->header;
+    lii_lease_end end = { .token = lease->token, .header = *lease->header };
 
-    header.system_failures = (uint16_t)n_attempts;
-    header.due_ms = due_ms;
-    engine->queue_ops.delay(engine->queue, lease->token, &header);
+    end.header.system_failures = (uint16_t)n_attempts;
+    end.header.due_ms = due_ms;
+    lii_lease_settle(engine, &end);
     lii_queue_changed(engine);
     arm(lane, due_ms);
 }
@@ -437,10 +439,11 @@ static void postpone(record_lane *lane, const li_lease *lease, uint64_t wait_ms)
     put_back(lane, lease, lease->header->system_failures, lease->header->due_ms);
 }
 
-/* If the queue fails, the record stays in it and is sent again later. */
 static void remove_record(li_engine *engine, const li_lease *lease)
 {
-    engine->queue_ops.ack(engine->queue, &lease->token, 1);
+    const lii_lease_end end = { .token = lease->token, .header = *lease->header, .is_removal = 1 };
+
+    lii_lease_settle(engine, &end);
     lii_queue_changed(engine);
 }
 
@@ -494,6 +497,7 @@ static void run_result(lii_timer *timer)
     attempt *a = timer->user;
 
     lii_destination_leave(a->entry, a->status);
+    lii_destination_note(a->entry, a->status, a->lease.header->system_failures + 1u);
     settle(a, a->status, 0);
 }
 
@@ -624,6 +628,8 @@ static int begin_sending_locked(record_lane *lane)
 
     lane->due_ns = LI_NEVER;
     lane->is_stopped = !lii_starts_work(engine, is_volatile) || atomic_load(&engine->is_isolating);
+    if (lii_unsettled_blocks_locked(engine))
+        lane->is_stopped = 1;
     if (lane->is_stopped || lane->is_sending)
         return 0;
     if (lii_now_ns(engine) < lane->paused_until_ns) {
@@ -650,14 +656,14 @@ static void run_lane(lii_timer *timer)
     pthread_mutex_unlock(&engine->lock);
     if (!may_send)
         return;
-    status = engine->queue_ops.take(engine->queue, lane->number, now_ms, UINT64_MAX, 1, &lease, &n);
+    status = lii_queue_take(engine, lane->number, now_ms, UINT64_MAX, 1, &lease, &n);
     if (status == LI_OK && n == 1)
         begin_attempt(lane, &lease);
     pthread_mutex_lock(&engine->lock);
     lane->is_sending = 0;
     pthread_mutex_unlock(&engine->lock);
     if (status != LI_OK)
-        arm(lane, now_ms + BUSY_WAIT_MS);
+        arm(lane, now_ms + lii_outage_wait_ms(&engine->outages.queue, BUSY_WAIT_MS));
     else if (n == 1)
         arm(lane, lii_engine_steady_ms(engine));
     else
@@ -674,7 +680,7 @@ static void discard_lane(const record_lane *lane)
     li_lease lease;
     size_t n = 0;
 
-    while (engine->queue_ops.take(engine->queue, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK &&
+    while (lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK &&
            n == 1) {
         read_record(&lease, &record, attributes);
         lii_record_discarded(engine, &record, journal_name(engine, &record), 0, lease.header->system_failures,

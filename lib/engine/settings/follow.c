@@ -172,6 +172,15 @@ static li_status apply_changes(void *engine, const li_store_change *changes, siz
     return p.status;
 }
 
+/* The process keeps the settings that it has while it cannot read the changes. */
+static void note_refresh(li_engine *engine, li_status status, const li_error *why)
+{
+    if (status == LI_OK)
+        lii_outage_note(&engine->outages.store, LII_METHOD_CHANGES, LI_OK);
+    else
+        lii_outage_fail(&engine->outages.store, LII_METHOD_CHANGES, status, why->text[0] ? why->text : NULL);
+}
+
 /* Callers that have waited for the lock share the result of any refresh that began after their call. */
 static li_status refresh_settings(li_engine *engine, li_error *err)
 {
@@ -189,6 +198,7 @@ static li_status refresh_settings(li_engine *engine, li_error *err)
         atomic_fetch_add(&f->n_begun, 1);
         f->locked.error = (li_error)LI_ERROR_INIT;
         f->locked.status = engine->store_ops.changes(engine->store, apply_changes, engine, &f->locked.error);
+        note_refresh(engine, f->locked.status, &f->locked.error);
         atomic_store(&f->n_handled, n_reported); /* after an error, the queue reports the changes again */
         atomic_store(&engine->refreshed_ns, lii_now_ns(engine));
     }
@@ -224,8 +234,9 @@ static li_status lock_store(li_engine *engine, li_status (*refresh)(li_engine *e
     li_status status = LI_OK;
 
     pthread_mutex_lock(&f->writer);
-    if (f->depth == 0 && (status = engine->store_ops.lock(engine->store, err)) == LI_OK &&
-        (status = refresh(engine, err)) != LI_OK)
+    if (f->depth == 0)
+        status = lii_store_note(engine, LII_METHOD_LOCK, engine->store_ops.lock(engine->store, err));
+    if (f->depth == 0 && status == LI_OK && (status = refresh(engine, err)) != LI_OK)
         engine->store_ops.unlock(engine->store);
     if (status == LI_OK)
         f->depth++;
@@ -271,15 +282,10 @@ static int catch_up(li_engine *engine, int is_forced)
 {
     lii_follower *f = engine->follower;
     int is_behind = atomic_load(&f->n_handled) != atomic_load(&f->n_reported);
-    li_error why = LI_ERROR_INIT;
 
     if ((!is_behind && !is_forced) || is_left_to_caller(engine))
         return 0;
-    if (refresh_settings(engine, &why) == LI_OK)
-        return 1;
-    lii_log(engine->logger, LI_LOG_WARN, "cannot read the shared settings, so this process keeps those it has: %s",
-            why.text);
-    return 0;
+    return refresh_settings(engine, NULL) == LI_OK;
 }
 
 static void catch_up_run(lii_timer *timer)

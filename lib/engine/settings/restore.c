@@ -1,5 +1,6 @@
 /* restore.c - settings read back at open. A row that cannot be read is left out, with a line in the journal. */
 #include "engine/base/journal.h"
+#include "engine/base/timers.h"
 #include "engine/settings/read.h"
 
 typedef struct restorer {
@@ -312,9 +313,67 @@ static li_status recover_lane(li_engine *engine, const char *name, li_error *err
     return status;
 }
 
-void lii_queue_found(void *engine, const char *lane)
+/* Opens the lanes that lii_queue_found could not. Those that fail again go into a new table. */
+static void open_again(lii_timer *timer)
 {
-    recover_lane(engine, lane, NULL);
+    li_engine *engine = timer->user;
+    const lii_table_slot *slot;
+    lii_table names;
+
+    pthread_mutex_lock(&engine->lock);
+    names = engine->locked.unopened.names;
+    lii_table_init(&engine->locked.unopened.names, &engine->allocator);
+    pthread_mutex_unlock(&engine->lock);
+    for (size_t i = 0; (slot = lii_table_next(&names, &i)) != NULL; i++)
+        lii_queue_found(engine, slot->value);
+    lii_unopened_free(engine, &names);
+}
+
+static void open_later_locked(li_engine *engine, const char *lane, uint64_t due_ns)
+{
+    lii_table *names = &engine->locked.unopened.names;
+    lii_timer *timer = &engine->locked.unopened.timer;
+    size_t len = strlen(lane);
+    char *name;
+
+    if (lii_table_get(names, lane, len))
+        return;
+    name = lii_copy_text(&engine->allocator, lane, len);
+    if (!name || lii_table_put(names, name, len, name, NULL) != LI_OK) {
+        lii_free(&engine->allocator, name);
+        return;
+    }
+    if (!timer->run) {
+        timer->run = open_again;
+        timer->user = engine;
+    }
+    if (timer->node.place == 0)
+        lii_timer_set_locked(engine, timer, due_ns);
+}
+
+void lii_unopened_free(li_engine *engine, lii_table *names)
+{
+    const lii_table_slot *slot;
+
+    for (size_t i = 0; (slot = lii_table_next(names, &i)) != NULL; i++)
+        lii_free(&engine->allocator, slot->value);
+    lii_table_fini(names);
+}
+
+/* A queue need not report a lane twice, so one that cannot be opened now is remembered. */
+void lii_queue_found(void *user, const char *lane)
+{
+    enum { FIRST_WAIT_MS = 1000 };
+    li_engine *engine = user;
+    li_status status = recover_lane(engine, lane, NULL);
+    uint64_t wait_ms;
+
+    if (!lii_is_outage(lii_outage_note_response(&engine->outages.queue, LII_METHOD_LANE, status)))
+        return;
+    wait_ms = lii_outage_wait_ms(&engine->outages.queue, FIRST_WAIT_MS);
+    pthread_mutex_lock(&engine->lock);
+    open_later_locked(engine, lane, lii_now_ns(engine) + wait_ms * LI_MS_NS);
+    pthread_mutex_unlock(&engine->lock);
 }
 
 li_status lii_queue_recover(li_engine *engine, li_error *err)

@@ -1,6 +1,7 @@
 /* lease.c - what this host has taken, by the tokens that the engine knows. */
 #include <string.h>
 
+#include "base/invariant.h"
 #include "storage/postgres/postgres.h"
 
 /* A token names a slot and how often it was used. */
@@ -33,6 +34,7 @@ uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms
         i = q->locked.n_slots++;
         q->locked.slots[i].generation = 0;
     }
+    LII_ASSERT(i > 0 && i < q->locked.cap_slots);
     q->locked.slots[i].event = e;
     q->locked.slots[i].generation++;
     e->slot = i;
@@ -53,6 +55,8 @@ void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e)
 {
     lii_pg_lane *lane = &q->locked.lanes[e->header.lane];
 
+    LII_ASSERT(q->locked.slots[e->slot].event == e); /* so a repeated ack or delay finds no lease */
+    LII_ASSERT(lane->leased > 0 && (e->prev || lane->leases == e));
     if (e->prev)
         e->prev->next = e->next;
     else

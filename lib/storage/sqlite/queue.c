@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/room.h"
+#include "base/invariant.h"
 #include "storage/sqlite/sqlite.h"
 
 enum { FIRST_SLOTS = 64, MAX_BYTES = 1000000000 };
@@ -41,6 +42,8 @@ static uint64_t lease_begin_locked(lii_sq *q, lii_sq_event *e, uint64_t until_ms
         number = q->locked.n_slots++;
         q->locked.slots[number].generation = 0;
     }
+    LII_ASSERT(e->slot == 0 && !(e->flags & LII_SQ_GONE));
+    LII_ASSERT(number < q->locked.cap_slots);
     q->locked.n_held++;
     q->locked.slots[number].event = e;
     q->locked.slots[number].generation++;
@@ -67,6 +70,8 @@ static void lease_end_locked(lii_sq *q, lii_sq_event *e, int is_change)
     lii_sq_lane *lane = &q->locked.lanes[e->header.lane];
     lii_sq_slot *slot = &q->locked.slots[e->slot];
 
+    LII_ASSERT(e->slot != 0 && slot->event == e);    /* so a repeated ack or delay finds no lease */
+    LII_ASSERT(lane->promised > 0);                  /* so delay needs no memory */
     lii_heap_remove(&lane->leased, &e->node);
     slot->event = NULL;
     if (is_change) {
@@ -453,6 +458,7 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
             status = LI_E_NOT_FOUND;
             continue;
         }
+        LII_ASSERT(q->locked.events > 0 && q->locked.bytes >= lii_sq_bytes(e));
         lease_end_locked(q, e, 1);
         q->locked.lanes[e->header.lane].bytes -= lii_sq_bytes(e);
         q->locked.bytes -= lii_sq_bytes(e);
