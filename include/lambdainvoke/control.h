@@ -80,7 +80,7 @@ typedef int32_t (*li_failed_event_visitor)(void *user, const li_failed_event *ev
  * The engine stores them only while the setting failed.events is above 0 (default: 0), and then also if a destination or a dead-letter queue
  * receives them. They stay in its store until they are redriven or discarded, so with SQLite or PostgreSQL they survive a restart. The oldest are
  * discarded, with a warning in the log, when there are up to a tenth more than failed.events or failed.bytes allow. If the store cannot be
- * written, the event stays in the queue and is tried again a minute later. An event is listed before it leaves the queue, so after a crash a
+ * written, the event stays leased until it can; after a shutdown it runs again. An event is listed before it leaves the queue, so after a crash a
  * listed event may run once more. Cancelled and purged events have not failed, and durable executions have a list of their own (durable.h).
  *   name  a function's name without a qualifier; NULL: all functions
  *   each  may call the engine, for example to redrive or discard the event

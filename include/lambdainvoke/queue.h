@@ -127,7 +127,7 @@ typedef void (*li_queue_done)(void *user, li_status status);
  * table; none may block on a handler. After an error nothing has changed unless a method says otherwise.
  *
  * Any method that returns a status may fail, and each says what the engine does then. The engine logs one warning for each outage, and
- * shows it in li_engine_check. The waits between repeated calls grow to 10 seconds. A call with the token of a lease that has ended must
+ * shows it in li_engine_check. The waits between repeated calls grow to 8 seconds. A call with the token of a lease that has ended must
  * return LI_E_NOT_FOUND, even if its event has been leased again. Spec: REL-110. */
 typedef struct li_queue_ops {
     size_t size;

@@ -344,6 +344,8 @@ static li_status save(lii_poller *p)
     }
     if (status == LI_OK)
         p->has_begun = 1;
+    else
+        lii_outage_prolong(lii_store_outage(p->engine), LII_METHOD_WRITE, lii_plan_backoff_ms(p->plan.n_unsaved + 1));
     lii_free(p->allocator, rows);
     return status;
 }
@@ -370,7 +372,8 @@ static li_status commit(li_mapping *m, const lii_partition *partition, li_slice 
     if (position.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
     if (!m->ops.change)
-        return lii_source_note(m, LII_METHOD_COMMIT, m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len));
+        return lii_source_note(m, LII_METHOD_COMMIT,
+                               m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len));
     status = m->ops.change(m->source.self, &change);
     return status == LI_OK ? LI_OK : lii_source_note(m, LII_METHOD_COMMIT, status);
 }

@@ -74,7 +74,8 @@ static void answered(void *user, li_status status)
     batch = delivery->batch;
     is_last = --delivery->n_left == 0;
     if (batch && batch->target && batch->refusal == LI_OK)
-        lii_destination_note(batch->target, status, lii_undelivered_is_on(batch->poller->engine) ? batch->tries + 1 : 0);
+        lii_destination_note(batch->target, status,
+                             lii_undelivered_is_on(batch->poller->engine) ? batch->tries + 1 : 0);
     if (batch) {
         batch->failure_records[a->i].is_sent = status == LI_OK;
         if (status != LI_OK &&

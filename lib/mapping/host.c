@@ -25,10 +25,13 @@ void lii_poller_count(const lii_poller *p, const char *metric, uint64_t n)
         lii_mapping_measure(p->mapping, metric, n);
 }
 
-/* A source that is still connecting may return LI_E_BUSY, which is neither a failure nor a recovery. */
+/* A source that is still connecting may return LI_E_BUSY, which is neither a failure nor a recovery. The health check shows a failure
+ * through the plan's longest backoff. */
 li_status lii_source_note(li_mapping *m, lii_method method, li_status status)
 {
-    return status == LI_E_BUSY ? status : lii_outage_note(&m->outage, method, status);
+    if (status != LI_E_BUSY && lii_outage_note(&m->outage, method, status) != LI_OK)
+        lii_outage_prolong(&m->outage, method, lii_plan_backoff_ms(UINT32_MAX));
+    return status;
 }
 
 static void host_measure(void *host, const char *metric, uint64_t value)
@@ -101,6 +104,17 @@ static const char *problem_of(li_status status, const char *text, int is_result)
                ? "PROBLEM: Connection error. Please check your event source connection configuration." : "";
 }
 
+/* The health check shows the failure until the source reports its recovery. host_state logs one that has a reason. */
+static void note_state(li_mapping *m, li_status status, const char *reason)
+{
+    if (status != LI_OK && reason)
+        lii_outage_show(&m->outage, LII_METHOD_STATE, status);
+    else
+        lii_outage_note(&m->outage, LII_METHOD_STATE, status);
+    if (status != LI_OK)
+        lii_outage_prolong(&m->outage, LII_METHOD_STATE, UINT64_MAX);
+}
+
 /* source.h documents the rules, at li_source_host.state. A healthy source does not clear the error of a missing schema decoder. */
 static void host_state(void *host, li_status status, const char *reason, const char *text)
 {
@@ -120,10 +134,7 @@ static void host_state(void *host, li_status status, const char *reason, const c
     snprintf(m->locked.problem, sizeof m->locked.problem, "%s", problem_of(status, text, is_result));
     is_enabled = m->locked.is_enabled || !m->locked.is_live;
     pthread_mutex_unlock(&m->registry->lock);
-    if (status != LI_OK && reason && is_enabled)
-        lii_outage_show(&m->outage, LII_METHOD_STATE, status, UINT64_MAX);
-    else
-        lii_outage_note(&m->outage, LII_METHOD_STATE, is_enabled ? status : LI_OK);
+    note_state(m, is_enabled ? status : LI_OK, reason);
     if (status == LI_OK || !reason)
         return;
     lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, reason);

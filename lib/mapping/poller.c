@@ -216,6 +216,14 @@ static int can_invoke(lii_poller *p)
     return !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
 }
 
+/* Listing the partitions needs both the source and the checkpoints in the store. */
+static uint64_t list_wait_ms(li_mapping *m)
+{
+    uint64_t wait_ms = lii_outage_wait_ms(&m->outage, AGAIN_MS);
+
+    return lii_outage_wait_ms(lii_store_outage(m->engine), wait_ms);
+}
+
 /* Returns when the next turn is due, or UINT64_MAX if it is not due before something happens.
  *
  * A stream or an ordered queue waits for the mapping that it replaced, and goes on where that one stops (ESM-26). A
@@ -251,7 +259,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         status = lii_partitions_list(p);
         if (status != LI_OK) {
             note_trouble(p, status);
-            again_ms = now_ms + AGAIN_MS;
+            again_ms = now_ms + list_wait_ms(m);
         }
     } else if (p->has_partitions && !p->plan.is_wanted && p->plan.first) {
         p->has_partitions = 0;

@@ -5,18 +5,18 @@
 #include "base/invariant.h"
 #include "engine/base/state.h"
 
-enum { WAIT_MAX_MS = 10000 };
+enum { WAIT_MAX_MS = 8000 };
 
 _Static_assert((int)WAIT_MAX_MS < (int)LII_OUTAGE_MS, "a call is repeated before the health check forgets its failure");
 _Static_assert(LII_N_METHODS <= 32, "lii_outage.failing has a bit for each method");
 
 static const char *const method_names[LII_N_METHODS] = {
-    [LII_METHOD_PUT] = "put",         [LII_METHOD_LANE] = "lane",        [LII_METHOD_TAKE] = "take",
-    [LII_METHOD_TAKE_ID] = "take_id", [LII_METHOD_ACK] = "ack",          [LII_METHOD_DELAY] = "delay",
-    [LII_METHOD_RESOLVE] = "resolve", [LII_METHOD_EXTEND] = "extend",    [LII_METHOD_GET] = "get",
-    [LII_METHOD_WRITE] = "write",     [LII_METHOD_EACH] = "each",        [LII_METHOD_CHANGES] = "changes",
-    [LII_METHOD_LOCK] = "lock",       [LII_METHOD_NEXT] = "next",        [LII_METHOD_LANES] = "lanes",
-    [LII_METHOD_START] = "start",     [LII_METHOD_FETCH] = "fetch",      [LII_METHOD_VIEW] = "view",
+    [LII_METHOD_PUT] = "put",         [LII_METHOD_LANE] = "lane",         [LII_METHOD_TAKE] = "take",
+    [LII_METHOD_TAKE_ID] = "take_id", [LII_METHOD_ACK] = "ack",           [LII_METHOD_DELAY] = "delay",
+    [LII_METHOD_RESOLVE] = "resolve", [LII_METHOD_EXTEND] = "extend",     [LII_METHOD_GET] = "get",
+    [LII_METHOD_WRITE] = "write",     [LII_METHOD_EACH] = "each",         [LII_METHOD_CHANGES] = "changes",
+    [LII_METHOD_LOCK] = "lock",       [LII_METHOD_NEXT] = "next",         [LII_METHOD_LANES] = "lanes",
+    [LII_METHOD_START] = "start",     [LII_METHOD_FETCH] = "fetch",       [LII_METHOD_VIEW] = "view",
     [LII_METHOD_ENCODE] = "encode",   [LII_METHOD_DESCRIBE] = "describe", [LII_METHOD_SETTLE] = "settle",
     [LII_METHOD_COMMIT] = "commit",   [LII_METHOD_STATE] = "reading",
 };
@@ -84,8 +84,10 @@ static void unlink_locked(lii_outage *o)
     o->previous = NULL;
 }
 
-static void add_failure_locked(lii_outage *o, lii_method method, li_status status, uint64_t now_ms, uint64_t until_ms)
+static void add_failure_locked(lii_outage *o, lii_method method, li_status status, uint64_t now_ms)
 {
+    uint64_t until_ms = now_ms + LII_OUTAGE_MS;
+
     LII_ASSERT(status != LI_OK);
     if (o->until_ms[method] == 0 && !is_active_locked(o, now_ms)) {
         o->since_ms = now_ms;
@@ -107,10 +109,11 @@ LII_COLD void lii_outage_fail(lii_outage *o, lii_method method, li_status status
     if (!engine->is_open) /* li_engine_new returns the error */
         return;
     pthread_mutex_lock(&engine->outages.lock);
-    add_failure_locked(o, method, status, now_ms, now_ms + LII_OUTAGE_MS);
+    add_failure_locked(o, method, status, now_ms);
     must_warn = !o->is_logged && now_ms >= o->quiet_until_ms;
     if (must_warn) {
         o->is_logged = 1;
+        o->has_warned = 1;
         o->quiet_until_ms = now_ms + LII_OUTAGE_MS;
     }
     pthread_mutex_unlock(&engine->outages.lock);
@@ -119,15 +122,25 @@ LII_COLD void lii_outage_fail(lii_outage *o, lii_method method, li_status status
                 o->kind, o->name[0] ? " " : "", o->name, method_names[method], why ? why : li_strerror(status));
 }
 
-LII_COLD void lii_outage_show(lii_outage *o, lii_method method, li_status status, uint64_t wait_ms)
+LII_COLD void lii_outage_show(lii_outage *o, lii_method method, li_status status)
 {
     li_engine *engine = o->engine;
     uint64_t now_ms = lii_engine_steady_ms(engine);
-    uint64_t until_ms = wait_ms == UINT64_MAX ? UINT64_MAX : now_ms + wait_ms + LII_OUTAGE_MS;
 
     pthread_mutex_lock(&engine->outages.lock);
-    add_failure_locked(o, method, status, now_ms, until_ms);
+    add_failure_locked(o, method, status, now_ms);
     o->is_logged = 1;
+    pthread_mutex_unlock(&engine->outages.lock);
+}
+
+LII_COLD void lii_outage_prolong(lii_outage *o, lii_method method, uint64_t wait_ms)
+{
+    li_engine *engine = o->engine;
+    uint64_t until_ms = wait_ms == UINT64_MAX ? UINT64_MAX : lii_engine_steady_ms(engine) + wait_ms + LII_OUTAGE_MS;
+
+    pthread_mutex_lock(&engine->outages.lock);
+    if (o->until_ms[method] != 0 && until_ms > o->until_ms[method])
+        o->until_ms[method] = until_ms;
     pthread_mutex_unlock(&engine->outages.lock);
 }
 
@@ -136,17 +149,19 @@ LII_COLD void lii_outage_recover(lii_outage *o, lii_method method)
     li_engine *engine = o->engine;
     uint64_t now_ms = lii_engine_steady_ms(engine);
     unsigned bit = 1u << method;
-    int has_recovered;
+    int must_log = 0;
 
     pthread_mutex_lock(&engine->outages.lock);
     o->until_ms[method] = 0;
     if (atomic_fetch_and(&o->failing, ~bit) == bit)
         unlink_locked(o);
-    has_recovered = o->is_logged && !is_active_locked(o, now_ms);
-    if (has_recovered)
+    if (!is_active_locked(o, now_ms)) {
+        must_log = o->has_warned;
         o->is_logged = 0;
+        o->has_warned = 0;
+    }
     pthread_mutex_unlock(&engine->outages.lock);
-    if (has_recovered)
+    if (must_log)
         lii_log(engine->logger, LI_LOG_INFO, "%s%s%s: recovered", o->kind, o->name[0] ? " " : "", o->name);
 }
 
@@ -159,6 +174,7 @@ void lii_outage_clear(lii_outage *o)
         unlink_locked(o);
     memset(o->until_ms, 0, sizeof o->until_ms);
     o->quiet_until_ms = 0;
+    o->has_warned = 0;
     pthread_mutex_unlock(&o->engine->outages.lock);
 }
 
@@ -190,6 +206,11 @@ li_status lii_outages_init(li_engine *engine)
 void lii_outages_fini(li_engine *engine)
 {
     pthread_mutex_destroy(&engine->outages.lock);
+}
+
+lii_outage *lii_store_outage(li_engine *engine)
+{
+    return &engine->outages.store;
 }
 
 /* Only the subject has the backend's name, because a server shows the text to anybody. */

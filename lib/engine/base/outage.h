@@ -3,7 +3,7 @@
  *
  * An outage begins with a failed call, and ends when each method that has failed has succeeded again. It is logged once.
  * The health check forgets a failure after LII_OUTAGE_MS, because a method whose error went to its caller may never be
- * called again. The engine repeats its own calls sooner than that, or says with lii_outage_show when it will.
+ * called again. The engine repeats its own calls sooner than that, or says with lii_outage_prolong when it will.
  *
  * Any thread may call these functions. They take only outages.lock, which is a leaf. */
 #ifndef LII_ENGINE_BASE_OUTAGE_H
@@ -46,10 +46,11 @@ enum { LII_OUTAGE_MS = 30000 };
 /* outages.lock guards the members that change. Times are steady time. */
 typedef struct lii_outage {
     atomic_uint failing; /* a bit for each method whose last call has failed; read without the lock */
-    int is_logged;
+    int is_logged;       /* by this file or by a caller */
+    int has_warned;      /* by this file, which then also logs the recovery */
     li_engine *engine;
-    const char *kind; /* "queue", "destination", ... */
-    const char *name; /* of the destination or the mapping; otherwise "" */
+    const char *kind;                   /* "queue", "destination", ... */
+    const char *name;                   /* of the destination or the mapping; otherwise "" */
     struct lii_outage *next, *previous; /* in the engine's list while failing is not 0 */
     uint64_t since_ms;
     uint64_t quiet_until_ms;          /* no warning until then, so that a flapping backend does not fill the log */
@@ -64,8 +65,10 @@ void lii_outage_clear(lii_outage *outage);
 
 /* Records a failed call, and logs a warning if it begins an outage. why may be NULL. */
 void lii_outage_fail(lii_outage *outage, lii_method method, li_status status, const char *why);
-/* Records a failure that the caller logs itself, and that will not be retried for wait_ms. UINT64_MAX: it never expires. */
-void lii_outage_show(lii_outage *outage, lii_method method, li_status status, uint64_t wait_ms);
+/* Records a failure that the caller logs itself. */
+void lii_outage_show(lii_outage *outage, lii_method method, li_status status);
+/* If the method is failing, the health check shows that for wait_ms longer. With UINT64_MAX it never expires. */
+void lii_outage_prolong(lii_outage *outage, lii_method method, uint64_t wait_ms);
 void lii_outage_recover(lii_outage *outage, lii_method method);
 
 /* Records the result of a call, and returns it. A success costs one load. */
@@ -87,12 +90,13 @@ static inline li_status lii_outage_note_response(lii_outage *outage, lii_method 
     return status;
 }
 
-/* How long to wait before a failed call is repeated: least_ms at first, and up to 10 seconds as the outage gets older. */
+/* How long to wait before a failed call is repeated: least_ms at first, and up to 8 seconds as the outage gets older. */
 uint64_t lii_outage_wait_ms(lii_outage *outage, uint64_t least_ms);
 
 /* The engine's own. */
 li_status lii_outages_init(li_engine *engine);
 void lii_outages_fini(li_engine *engine);
+lii_outage *lii_store_outage(li_engine *engine);
 /* Returns LI_E_IO and describes an outage, or LI_OK if there is none. */
 li_status lii_outages_check(li_engine *engine, li_error *err);
 

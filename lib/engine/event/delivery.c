@@ -4,10 +4,11 @@
  * With delivery.queued, a record that its target cannot take now goes to undelivered.c, and the event ends. Otherwise, or if the
  * queue refuses the record, the event stays leased and the record waits here. At limits.deliveries, a lane with such a refused record
  * starts no more events. Returning the event to the queue instead would run its handler again, because the queue in memory stores no
- * outcome, and SQLite reads outcomes only when it is opened. */
+ * outcome, and SQLite reads outcomes only when it is opened. A failed event that the store cannot take now waits here in the same way. */
 #include <stdio.h>
 
 #include "base/backoff.h"
+#include "base/invariant.h"
 #include "base/log.h"
 #include "engine/base/faults.h"
 #include "engine/base/history.h"
@@ -28,11 +29,13 @@ typedef struct lii_delivery {
     char *trace;                 /* that the record carries on; NULL: none */
     uint64_t time_ms;
     int stage;
+    lii_failed_rows failed;      /* while is_storing */
+    int is_storing;              /* the event has failed, and the store has not taken it yet */
     int is_resolving;            /* the outcome is on its way to the disk */
     int tries;                   /* failed attempts at this stage */
     int is_missing;              /* this process does not have the target */
     int is_queueing;             /* the record is to be added to the queue, or is being added */
-    int is_held;                 /* engine.lock: the queue has refused the record, which waits for the timer */
+    int is_held;                 /* engine.lock: the queue or the store has refused it, and it waits for the timer */
     int was_refused;             /* engine.lock: it is counted in its lane's n_refused */
     li_status refusal;           /* of the last failed attempt */
     struct lii_delivery *next;   /* in list_held_locked */
@@ -89,6 +92,8 @@ static void delivery_free(lii_delivery *d)
     li_engine *engine = d->engine;
 
     lii_buf_fini(&d->record);
+    if (d->is_storing)
+        lii_failed_rows_fini(&d->failed);
     lii_free(&engine->allocator, d->trace);
     lii_free(&engine->allocator, d->payload);
     pthread_mutex_lock(&engine->lock);
@@ -108,6 +113,7 @@ static void delivery_end(lii_delivery *d)
     const lii_ending *e = &d->ending;
     int32_t state = is_success(e) ? LI_EVENT_SUCCEEDED : d->taken ? LI_EVENT_DELIVERED : LI_EVENT_DROPPED;
 
+    LII_ASSERT(!d->is_storing && !d->is_resolving && !d->entry);
     lii_outcome_final(d->engine, e, state,
                       state != LI_EVENT_DROPPED ? LI_DROP_NONE
                       : d->was_asked            ? LI_DROP_DESTINATION_FAILED
@@ -309,6 +315,12 @@ static int hand_over(lii_delivery *d, li_status *status)
     return replied;
 }
 
+static void extend_again(lii_delivery *d)
+{
+    if (d->may_expire)
+        d->may_expire = lii_is_outage(lii_queue_extend(d->engine, d->ending.token));
+}
+
 /* Makes one attempt at the current stage. Returns 1 if *status is its result, and 0 if the result comes later. */
 static int put_once(lii_delivery *d, li_status *status)
 {
@@ -317,8 +329,7 @@ static int put_once(lii_delivery *d, li_status *status)
 
     if (d->is_queueing)
         return hand_over(d, status);
-    if (d->may_expire)
-        d->may_expire = lii_is_outage(lii_queue_extend(engine, d->ending.token));
+    extend_again(d);
     d->is_missing = 0;
     d->error[0] = '\0';
     if (!d->was_slow && faulted(d, status, &replied))
@@ -341,7 +352,7 @@ static int put_once(lii_delivery *d, li_status *status)
 }
 
 /* Ends a held delivery by returning its event to the queue. A durable queue has the outcome, so the next process only sends the
- * record. */
+ * record. An event that is still to be stored as failed has no outcome there yet, and runs again. */
 static void give_back(lii_delivery *d)
 {
     enum { RERUN_MS = 60000 };
@@ -350,8 +361,11 @@ static void give_back(lii_delivery *d)
 
     if (!(engine->queue_ops.caps & LI_QUEUE_DURABLE))
         due_ms += RERUN_MS;      /* or a draining engine would run the handler again at once */
-    lii_log(engine->logger, LI_LOG_WARN, "%s %s: neither %s nor the queue has taken the record, so the event stays in the queue",
-            d->ending.lane->name, d->id, d->targets[d->stage]);
+    if (d->is_storing)
+        lii_log(engine->logger, LI_LOG_WARN, "%s %s: cannot store the failed event, so it stays in the queue", d->ending.lane->name, d->id);
+    else
+        lii_log(engine->logger, LI_LOG_WARN, "%s %s: neither %s nor the queue has taken the record, so the event stays in the queue",
+                d->ending.lane->name, d->id, d->targets[d->stage]);
     lii_attempt_later(d->ending.lane, d->ending.token, &d->ending.header, due_ms);
     delivery_free(d);
 }
@@ -361,33 +375,56 @@ int lii_deliveries_block_lane_locked(const lii_lane *lane)
     return lane->n_refused > 0 && (int64_t)lane->engine->locked.deliveries >= LII_CONFIG(lane->engine, deliveries);
 }
 
-/* The queue has refused the record too. It waits in memory for its next attempt, unless that would delay a shutdown. Its lane counts it
- * until the delivery ends, and only the first of a lane's records is logged. */
-static void hold(lii_delivery *d)
+/* Counts the delivery in its lane until it ends. Returns 1 if the lane had no refused one. */
+static int count_refused(lii_delivery *d)
 {
     li_engine *engine = d->engine;
-    uint64_t wait_ns = lii_undelivered_wait_ms(engine, (uint32_t)d->tries) * LI_MS_NS;
-    int is_first, is_held;
+    int is_first;
 
-    d->is_queueing = 0;
     pthread_mutex_lock(&engine->lock);
     is_first = d->ending.lane->n_refused == 0;
     if (!d->was_refused)
         d->ending.lane->n_refused++;
     d->was_refused = 1;
     pthread_mutex_unlock(&engine->lock);
-    if (is_first)
-        lii_log(engine->logger, LI_LOG_WARN,
-                "%s: cannot send a record to %s, and the queue has refused it too, so its event stays leased until a retry: %s",
-                d->ending.lane->name, d->targets[d->stage], lii_record_error_or(&d->sent, li_strerror(d->refusal)));
+    return is_first;
+}
+
+/* Lets the delivery wait in memory for its next attempt, unless that would delay a shutdown. */
+static void hold_for(lii_delivery *d, uint64_t wait_ms)
+{
+    li_engine *engine = d->engine;
+    int is_held;
+
     pthread_mutex_lock(&engine->lock);
     is_held = lii_phase(engine) == LII_PHASE_RUNNING;
     d->is_held = is_held;
     if (is_held)
-        lii_timer_set_locked(engine, &d->timer, lii_now_ns(engine) + wait_ns);    /* it is promised, so this cannot fail */
+        lii_timer_set_locked(engine, &d->timer, lii_now_ns(engine) + wait_ms * LI_MS_NS);    /* it is promised, so this cannot fail */
     pthread_mutex_unlock(&engine->lock);
     if (!is_held)
         give_back(d);
+}
+
+/* The queue has refused the record too. Only the first of a lane's records is logged. */
+static void hold(lii_delivery *d)
+{
+    li_engine *engine = d->engine;
+
+    d->is_queueing = 0;
+    if (count_refused(d))
+        lii_log(engine->logger, LI_LOG_WARN,
+                "%s: cannot send a record to %s, and the queue has refused it too, so its event stays leased until a retry: %s",
+                d->ending.lane->name, d->targets[d->stage], lii_record_error_or(&d->sent, li_strerror(d->refusal)));
+    hold_for(d, lii_undelivered_wait_ms(engine, (uint32_t)d->tries));
+}
+
+static void wait_for_store(lii_delivery *d)
+{
+    enum { FIRST_WAIT_MS = 100 };
+
+    count_refused(d);
+    hold_for(d, lii_outage_wait_ms(&d->engine->outages.store, FIRST_WAIT_MS));
 }
 
 /* Sets the timer for another attempt, as an engine without delivery.queued does. Returns 0 if there is to be none. */
@@ -455,6 +492,22 @@ static void delivery_go(lii_delivery *d)
     delivery_end(d);
 }
 
+/* The outcome goes to the queue only afterwards, because an event that has one is not stored as failed after a crash. */
+static void store_again(lii_delivery *d)
+{
+    int has_target = d->targets[STAGE_DESTINATION][0] || d->targets[STAGE_DEAD_LETTER][0];
+
+    extend_again(d);
+    if (lii_failed_write(d->engine, &d->failed) != LI_OK) {
+        wait_for_store(d);
+        return;
+    }
+    lii_failed_rows_fini(&d->failed);
+    d->is_storing = 0;
+    if (!has_target || resolve(d))
+        delivery_go(d);
+}
+
 static void delivery_run(lii_timer *timer)
 {
     lii_delivery *d = timer->user;
@@ -465,6 +518,10 @@ static void delivery_run(lii_timer *timer)
     d->has_reply = 0;
     d->is_held = 0;
     pthread_mutex_unlock(&d->engine->lock);
+    if (d->is_storing) {
+        store_again(d);
+        return;
+    }
     if (replied && d->is_resolving)
         end_resolving(d, d->reply);
     else if (replied && (d->entry || d->is_queueing) && next_try(d, d->reply))
@@ -498,11 +555,24 @@ uint64_t lii_deliveries_held_locked(li_engine *engine)
     return n;
 }
 
+/* A shutdown gives the store one more chance, because an event that goes back without being stored runs again. */
+static void hurry_stores_locked(li_engine *engine)
+{
+    for (lii_delivery *d = list_held_locked(engine); d; d = d->next) {
+        if (!d->is_storing)
+            continue;
+        d->is_held = 0;
+        lii_timer_set_locked(engine, &d->timer, lii_now_ns(engine));
+    }
+}
+
 void lii_deliveries_give_back(li_engine *engine)
 {
     lii_delivery *first, *d;
 
     pthread_mutex_lock(&engine->lock);
+    if (lii_phase(engine) != LII_PHASE_RUNNING)
+        hurry_stores_locked(engine);
     first = list_held_locked(engine);
     for (d = first; d; d = d->next)
         lii_timer_release_locked(engine, &d->timer);
@@ -513,8 +583,14 @@ void lii_deliveries_give_back(li_engine *engine)
     }
 }
 
-/* 1: something is to be told of this end. */
-static int find_targets(const lii_ending *e, char on_result[520], char dead_letter[520], int *is_raw)
+typedef struct targets {
+    char on_result[520];         /* "": none, as for the next */
+    char dead_letter[520];
+    int is_raw;
+} targets;
+
+/* Returns 1 if the event has a destination or a dead-letter queue. */
+static int find_targets(const lii_ending *e, targets *t)
 {
     li_function *function = e->lane->function;
     li_engine *engine = function->engine;
@@ -522,21 +598,21 @@ static int find_targets(const lii_ending *e, char on_result[520], char dead_lett
     const lii_code *code;
     const char *dlq = "";
 
-    on_result[0] = dead_letter[0] = '\0';
-    *is_raw = 0;
+    t->on_result[0] = t->dead_letter[0] = '\0';
+    t->is_raw = 0;
     pthread_mutex_lock(&engine->lock);
     config = lii_event_config_locked(e->lane);
     code = lii_code_locked(function, e->lane->qualifier);
     if (config)
-        memcpy(on_result, is_success(e) ? config->on_success : config->on_failure, 520);
+        memcpy(t->on_result, is_success(e) ? config->on_success : config->on_failure, 520);
     if (!is_success(e))
         dlq = code ? code->dead_letter : e->lane->tombstone.dead_letter;
     if (dlq[0])
-        snprintf(dead_letter, 520, "%s", dlq);
+        snprintf(t->dead_letter, 520, "%s", dlq);
     if (code)
-        *is_raw = (code->flags & LI_FUNCTION_RAW) != 0;
+        t->is_raw = (code->flags & LI_FUNCTION_RAW) != 0;
     pthread_mutex_unlock(&engine->lock);
-    return on_result[0] || dead_letter[0];
+    return t->on_result[0] || t->dead_letter[0];
 }
 
 static uint32_t record_count(const lii_ending *e)
@@ -641,66 +717,108 @@ static li_status copy_payload(lii_delivery *d)
     return d->payload ? LI_OK : LI_E_NOMEM;
 }
 
-static void finish(li_engine *engine, const lii_ending *e, const li_lease *resolved)
+/* Creates a delivery with its record. extended is the result of keep_lease. */
+static li_status prepare(const lii_ending *e, const li_lease *resolved, const targets *t, li_status extended, lii_delivery **out)
 {
-    char on_result[520], dead_letter[520];
-    lii_delivery *d;
-    li_status status, extended;
-    int is_raw;
+    li_status status;
+    lii_delivery *d = delivery_new(e->lane->engine, e, &status);
 
-    if (!find_targets(e, on_result, dead_letter, &is_raw)) {
-        finish_alone(engine, e, is_raw);
-        return;
-    }
-    extended = keep_lease(e);
-    if (extended == LI_E_NOT_FOUND)
-        return;
-    d = delivery_new(engine, e, &status);
     if (status == LI_OK && lii_is_outage(extended))
         status = copy_payload(d);
     if (status == LI_OK)
-        status = fill_body(d, resolved, is_raw);
+        status = fill_body(d, resolved, t->is_raw);
     if (status != LI_OK) {
         if (d)
             delivery_free(d);
-        if (status == LI_E_NOMEM)
-            lii_postponed_add(e);
-        else
-            finish_lost(engine, e, on_result, dead_letter, status);
-        return;
+        return status;
     }
-    memcpy(d->targets[STAGE_DESTINATION], on_result, sizeof on_result);
-    memcpy(d->targets[STAGE_DEAD_LETTER], dead_letter, sizeof dead_letter);
+    memcpy(d->targets[STAGE_DESTINATION], t->on_result, sizeof t->on_result);
+    memcpy(d->targets[STAGE_DEAD_LETTER], t->dead_letter, sizeof t->dead_letter);
     /* the response may go as soon as we return; the record has a copy of it, and the event's own bytes stay leased */
     d->ending.response = NULL;
     d->ending.has_response = 0;
     d->ending.error_message = NULL;
-    if (resolved || resolve(d))
+    *out = d;
+    return LI_OK;
+}
+
+static void finish(li_engine *engine, const lii_ending *e, const li_lease *resolved)
+{
+    lii_delivery *d;
+    li_status status;
+    targets t;
+
+    if (!find_targets(e, &t)) {
+        finish_alone(engine, e, t.is_raw);
+        return;
+    }
+    status = keep_lease(e);
+    if (status == LI_E_NOT_FOUND)
+        return;
+    status = prepare(e, resolved, &t, status, &d);
+    if (status == LI_E_NOMEM)
+        lii_postponed_add(e);
+    else if (status != LI_OK)
+        finish_lost(engine, e, t.on_result, t.dead_letter, status);
+    else if (resolved || resolve(d))
         delivery_go(d);
 }
 
-/* Adds a failed event to those in the store. Returns 0 if it could not. The event then stays in the queue, so that it is not lost, and
- * the health check shows the failure until the next attempt. */
-static int store_failed(li_engine *engine, const lii_ending *e)
+/* Starts a delivery that first waits for the store, and takes over the rows. Returns 0 if there can be none. */
+static int store_later(const lii_ending *e, const lii_failed_rows *rows, li_status extended)
+{
+    lii_delivery *d;
+    targets t;
+
+    find_targets(e, &t);
+    if (prepare(e, NULL, &t, extended, &d) != LI_OK)
+        return 0;
+    d->failed = *rows;
+    d->is_storing = 1;
+    wait_for_store(d);
+    return 1;
+}
+
+/* The last resort for a failed event that can neither be stored nor wait for the store. It runs again, but is not lost. */
+static void leave_in_queue(li_engine *engine, const lii_ending *e, li_status status)
 {
     enum { AGAIN_MS = 60000 };
     li_event_header header = e->leased ? *e->leased : e->header;
+    char id[LI_ID_TEXT_SIZE];
+
+    li_id_format(&header.id, id);
+    lii_log(engine->logger, LI_LOG_ERROR, "%s: cannot store the failed event %s, which stays in the queue: %s", e->lane->name, id,
+            li_strerror(status));
+    lii_attempt_later(e->lane, e->token, &header, lii_engine_steady_ms(engine) + AGAIN_MS);
+}
+
+/* Adds a failed event to those in the store, and then ends it. */
+static void store_and_finish(li_engine *engine, const lii_ending *e)
+{
+    li_status extended = keep_lease(e);
+    lii_failed_rows rows;
     li_status status;
 
-    if (keep_lease(e) == LI_E_NOT_FOUND)
-        return 0;
-    status = lii_failed_keep(engine, e);
+    if (extended == LI_E_NOT_FOUND)
+        return;
+    status = lii_failed_encode(e, &rows);
+    if (status == LI_OK) {
+        status = lii_failed_write(engine, &rows);
+        if (lii_is_outage(status) && store_later(e, &rows, extended))
+            return;
+    }
+    lii_failed_rows_fini(&rows);
     if (status == LI_OK)
-        return 1;
-    lii_outage_fail(&engine->outages.store, LII_METHOD_WRITE, status, NULL);
-    lii_outage_show(&engine->outages.store, LII_METHOD_WRITE, status, AGAIN_MS);
-    lii_attempt_later(e->lane, e->token, &header, lii_engine_steady_ms(engine) + AGAIN_MS);
-    return 0;
+        finish(engine, e, NULL);
+    else
+        leave_in_queue(engine, e, status);
 }
 
 void lii_delivery_begin(li_engine *engine, const lii_ending *e)
 {
-    if (!lii_failed_is_kept(engine, e) || store_failed(engine, e))
+    if (lii_failed_is_kept(engine, e))
+        store_and_finish(engine, e);
+    else
         finish(engine, e, NULL);
 }
 

@@ -45,7 +45,7 @@ struct lii_lane {                    /* engine.lock */
         uint64_t n_dropped;          /* and not logged yet */
         int64_t is_scheduled;        /* the timer is set or runs */
     } deleted;
-    uint64_t n_refused;              /* delivery.c: its records that are in memory because the queue has refused them */
+    uint64_t n_refused;              /* delivery.c: its deliveries that wait in memory, because the queue or the store has refused them */
     uint64_t n_expiring;             /* unsettled.c: its unsettled leases that could not be extended; it takes no events meanwhile */
     int32_t is_blocked;
     int32_t is_stopped;              /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
@@ -339,7 +339,14 @@ void lii_undelivered_free(li_engine *engine);
 /* ---- failed.c: events that have failed for good, in the store */
 
 int lii_failed_is_kept(const li_engine *engine, const lii_ending *ending);
-li_status lii_failed_keep(li_engine *engine, const lii_ending *ending);
+typedef struct lii_failed_rows {
+    li_id id;
+    size_t payload_len;
+    lii_buf row, input;
+} lii_failed_rows;
+li_status lii_failed_encode(const lii_ending *ending, lii_failed_rows *rows); /* call lii_failed_rows_fini also after an error */
+li_status lii_failed_write(li_engine *engine, const lii_failed_rows *rows);
+void lii_failed_rows_fini(lii_failed_rows *rows);
 /* If the event is not stored, this fails with the error `otherwise`. */
 li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, li_error *err);
 

@@ -120,9 +120,9 @@ static void enforce_limits(li_engine *engine)
     }
     if (n_kept < n)
         status = remove_entries(engine, entries + n_kept, n - n_kept);
-    if (status != LI_OK)
+    if (status != LI_OK && !lii_is_outage(status)) /* the store's outage has been logged */
         lii_log(engine->logger, LI_LOG_WARN, "cannot discard the oldest failed events: %s", li_strerror(status));
-    else if (n_kept < n)
+    else if (status == LI_OK && n_kept < n)
         lii_log(engine->logger, LI_LOG_WARN,
                 "discarded the %zu oldest failed events; to keep more, raise failed.events or failed.bytes",
                 n - n_kept);
@@ -193,34 +193,44 @@ static li_status write_row(const lii_ending *e, lii_buf *out)
     return lii_failed_row_write(&row, out);
 }
 
-li_status lii_failed_keep(li_engine *engine, const lii_ending *e)
+li_status lii_failed_encode(const lii_ending *e, lii_failed_rows *rows)
 {
+    const li_allocator *allocator = &e->lane->engine->allocator;
     li_slice unique_key = lii_tail_find(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
-    li_store_change changes[2];
-    char key[LI_ID_TEXT_SIZE];
-    lii_buf row;
-    lii_buf input;
+    li_slice payload = lii_piece(e->payload, e->payload_len);
     li_status status;
 
-    li_id_format(&e->header.id, key);
-    lii_buf_init(&row, &engine->allocator);
-    lii_buf_init(&input, &engine->allocator);
-    status = write_row(e, &row);
-    if (status == LI_OK)
-        status = lii_failed_input_write(lii_piece(e->payload, e->payload_len), lii_slice(e->tenant, LI_Z), unique_key,
-                                        &input);
-    if (status == LI_OK) {
-        set_removals(changes, key);
-        changes[0].value = lii_piece(row.data, row.len);
-        changes[1].value = lii_piece(input.data, input.len);
-        changes[0].is_removal = changes[1].is_removal = 0;
-        status = write_rows(engine, changes, 2, NULL);
-    }
-    lii_buf_fini(&row);
-    lii_buf_fini(&input);
-    if (status == LI_OK && is_check_due(engine, e->payload_len))
+    rows->id = e->header.id;
+    rows->payload_len = e->payload_len;
+    lii_buf_init(&rows->row, allocator);
+    lii_buf_init(&rows->input, allocator);
+    status = write_row(e, &rows->row);
+    if (status != LI_OK)
+        return status;
+    return lii_failed_input_write(payload, lii_slice(e->tenant, LI_Z), unique_key, &rows->input);
+}
+
+li_status lii_failed_write(li_engine *engine, const lii_failed_rows *rows)
+{
+    li_store_change changes[2];
+    char key[LI_ID_TEXT_SIZE];
+    li_status status;
+
+    li_id_format(&rows->id, key);
+    set_removals(changes, key);
+    changes[0].value = lii_piece(rows->row.data, rows->row.len);
+    changes[1].value = lii_piece(rows->input.data, rows->input.len);
+    changes[0].is_removal = changes[1].is_removal = 0;
+    status = write_rows(engine, changes, 2, NULL);
+    if (status == LI_OK && is_check_due(engine, rows->payload_len))
         enforce_limits(engine);
     return status;
+}
+
+void lii_failed_rows_fini(lii_failed_rows *rows)
+{
+    lii_buf_fini(&rows->row);
+    lii_buf_fini(&rows->input);
 }
 
 /* ---- one event */

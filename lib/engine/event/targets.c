@@ -53,18 +53,17 @@ void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_
 {
     const li_engine *engine = entry->outage.engine;
     int is_logged = n_attempts > 0 && (lii_undelivered_is_on(engine) || !li_status_is_retryable(status));
-    uint64_t wait_ms = 0;
 
     if (!lii_is_outage(status)) {
         lii_outage_note(&entry->outage, LII_METHOD_PUT, LI_OK);
         return;
     }
-    if (!is_logged)
+    if (is_logged)
+        lii_outage_show(&entry->outage, LII_METHOD_PUT, status);
+    else
         lii_outage_fail(&entry->outage, LII_METHOD_PUT, status, NULL);
     if (n_attempts > 0 && lii_undelivered_is_retried(engine, status, 0, n_attempts))
-        wait_ms = lii_undelivered_wait_ms(engine, n_attempts);
-    if (is_logged || wait_ms > 0)
-        lii_outage_show(&entry->outage, LII_METHOD_PUT, status, wait_ms);
+        lii_outage_prolong(&entry->outage, LII_METHOD_PUT, lii_undelivered_wait_ms(engine, n_attempts));
 }
 
 int lii_destination_is_external(const lii_target_entry *entry)

@@ -680,8 +680,7 @@ static void discard_lane(const record_lane *lane)
     li_lease lease;
     size_t n = 0;
 
-    while (lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK &&
-           n == 1) {
+    while (lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK && n == 1) {
         read_record(&lease, &record, attributes);
         lii_record_discarded(engine, &record, journal_name(engine, &record), 0, lease.header->system_failures,
                              "the engine was freed, and its queue is in memory");

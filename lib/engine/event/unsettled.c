@@ -77,7 +77,7 @@ LII_COLD void lii_unsettled_add(li_engine *engine, const lii_lease_end *end, li_
     uint64_t wait_ms;
 
     LII_ASSERT(!lii_lease_has_ended(status));
-    LII_ASSERT(!end->lane || end->lane->number == end->header.lane);
+    LII_ASSERT(end->is_removal || !end->done);
     lii_outage_fail(&engine->outages.queue, method_of(end), status, NULL);
     if (!u) {
         let_expire(engine, end);

@@ -1009,7 +1009,7 @@ START_TEST(test_rel_104_retry_policies_sinks_and_executors_fail_on_request)
     ck_assert_int_eq(li_faulty_metrics(rules, &sink, &options.metrics), LI_OK);
     ck_assert_int_eq(li_faulty_executor(rules, &plain, &faulty), LI_OK);
     rule("run", LI_FAULTY_FAIL, LI_E_IO, 0, 2);
-    rule("next", LI_FAULTY_FAIL, LI_E_IO, 1, 1);    /* a policy that cannot decide: no further attempt */
+    rule("next", LI_FAULTY_FAIL, LI_E_IO, 1, 1);    /* the default policy decides instead */
     rule("sample", LI_FAULTY_LOSE, LI_OK, 0, 0);
     options.clock = clock;
     ck_assert_int_eq(li_engine_new(&v.engine, &options, NULL), LI_OK);
@@ -1024,8 +1024,8 @@ START_TEST(test_rel_104_retry_policies_sinks_and_executors_fail_on_request)
         li_outcome o = LI_OUTCOME_INIT;
 
         ck_assert_int_eq(li_event_outcome(v.engine, &id, &o), LI_OK);
-        ck_assert_int_eq(o.state, LI_EVENT_DROPPED);
-        ck_assert_uint_eq(o.starts, 2);
+        ck_assert_int_eq(o.state, LI_EVENT_SUCCEEDED);
+        ck_assert_uint_eq(o.starts, 3);
     }
     ck_assert_int_eq(samples, 0);
     ck_assert_uint_gt(li_faulty_fired(rules, "sample"), 3);

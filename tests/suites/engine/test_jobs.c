@@ -352,7 +352,7 @@ START_TEST(test_a_failed_event_that_cannot_be_stored_stays_in_the_queue)
     ck_assert_str_eq(failed_events(NULL), "");
     is_disk_full = 0;
     advance_s(&w, HOUR_S);
-    ck_assert_str_eq(failed_events(NULL), "scripted 1 4 RetriesExhausted Boom: as scripted\n");
+    ck_assert_str_eq(failed_events(NULL), "scripted 1 3 RetriesExhausted Boom: as scripted\n");
     check_conservation(w.engine);
 }
 END_TEST
