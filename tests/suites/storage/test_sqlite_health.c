@@ -94,6 +94,33 @@ START_TEST(test_rel_25_health_is_503_on_a_full_disk_and_good_again_by_itself)
 }
 END_TEST
 
+static li_status refuse_record(void *status, const li_record *record)
+{
+    (void)record;
+    return *(li_status *)status;
+}
+
+START_TEST(test_rel_110_health_is_200_and_degraded_while_a_destination_fails)
+{
+    static li_status status = LI_E_BUSY;
+    li_destination destination;
+
+    ck_assert_int_eq(li_destination_callback_new(refuse_record, &status, &destination), LI_OK);
+    ck_assert_int_eq(li_destination_add(w.engine, "test://secret", LI_Z, &destination, NULL), LI_OK);
+    configure(&w, "scripted", 0, -1, "test://secret", NULL);
+    send_event(&w, "scripted", "{}");
+    ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
+    check_contains(health(), "200 {\"status\":\"degraded\",\"reason\":\"destination: put failed: busy");
+    check_lacks(health(), "secret");
+    ck_assert_int_eq(n_lines, 1);
+    check_contains(lines[0], "destination test://secret: put failed: busy");
+
+    status = LI_OK;
+    advance_s(&w, 10);
+    check_contains(health(), "200 {\"status\":\"ok\"");
+}
+END_TEST
+
 START_TEST(test_rel_2_the_logger_is_told_of_each_event_that_did_not_succeed)
 {
     char id_text[LI_ID_TEXT_SIZE], line[300];
@@ -121,6 +148,7 @@ Suite *suite_sqlite_health(void)
 
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_rel_25_health_is_503_on_a_full_disk_and_good_again_by_itself);
+    tcase_add_test(t, test_rel_110_health_is_200_and_degraded_while_a_destination_fails);
     tcase_add_loop_test(t, test_rel_2_the_logger_is_told_of_each_event_that_did_not_succeed, 0, 2);
     suite_add_tcase(suite, t);
     return suite;
