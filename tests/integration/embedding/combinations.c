@@ -21,6 +21,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "combinations_faults.h"
+
 enum { MAX_WORDS = 8, MAX_JOBS = 4096, MAX_QUEUED = 80, TIMEOUT_MS = 1800000, BACKOFF_MS = 100 };
 enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, N_RESULTS };
 
@@ -94,10 +96,11 @@ static long long number(const char *text)
 
 static char response[800];
 
-/* FUNCTION JOB KIND DELAY_MS DATE_MS none|unique|idempotency KEY */
+/* FUNCTION JOB KIND DELAY_MS DATE_MS none|unique|idempotency KEY. The response is empty if the put's was lost. */
 static li_status send_job(char **words)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    int is_plain = strcmp(words[5], "none") == 0 && number(words[3]) == 0;
     char payload[64];
     li_status status;
     li_id id;
@@ -109,9 +112,13 @@ static li_status send_job(char **words)
         options.unique_key = li_z(words[6]);
     if (strcmp(words[5], "idempotency") == 0)
         options.idempotency_key = li_z(words[6]);
+    may_lose_put = is_plain;
     status = li_invoke_event(engine, words[0], LI_Z, payload, LI_Z, &options, &id, &err);
     if (status == LI_OK)
         li_id_format(&id, response);
+    if (status == LI_E_UNKNOWN && is_plain && !may_lose_put)
+        status = LI_OK;
+    may_lose_put = 0;
     return status;
 }
 
@@ -261,8 +268,22 @@ static const struct command {
     { "send", send_job },   { "schedule", schedule },    { "unschedule", unschedule }, { "paused", set_paused },
     { "limit", set_limit }, { "retries", set_retries },  { "settings", get_settings }, { "throttles", count_throttles },
     { "find", find },       { "failure", find_failure }, { "release", release },       { "clock", set_clock },
-    { "stop", stop },
+    { "stop", stop },       { "faults", set_faults },
 };
+
+/* A command that an injected fault has failed is repeated, as an application would. */
+static li_status run_command(const struct command *command, char **words)
+{
+    li_status status;
+    int n_before;
+
+    do {
+        n_before = n_injected;
+        response[0] = '\0';
+        status = command->run(words);
+    } while (status != LI_OK && n_injected != n_before);
+    return status;
+}
 
 /* The driver waits for each response, so one read returns one command. */
 static void execute_command(void)
@@ -276,10 +297,9 @@ static void execute_command(void)
         _exit(1); /* the driver has gone */
     for (int i = 0; i < MAX_WORDS && rest; i++)
         words[i] = strsep(&rest, " \n");
-    response[0] = '\0';
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         if (strcmp(words[0], commands[i].name) == 0)
-            status = commands[i].run(words + 1);
+            status = run_command(&commands[i], words + 1);
     if (status == LI_OK)
         say("ok %s", response);
     else
@@ -347,14 +367,29 @@ static void open_as_released(const li_part *part, const char *where)
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
     options.logger = &logger;
-    if (part)
-        must(li_part_open(&part, 1, where, LI_Z, NULL, &options.queue, &options.store, &err));
+    must(li_part_open(&part, part ? 1 : 0, where, LI_Z, NULL, &options.queue, &options.store, &err));
+    wrap_backends(&options);
     must(li_engine_new(&engine, &options, &err));
     must(li_config_set(engine, "failed.events", 10000, &err));
     li_config_set(engine, "async.throttle_wake", 2, NULL); /* release 0.4 refuses this value */
 }
 
 /* The condition lets this file compile with release 0.4, whose faults the test must find. */
+#ifdef LAMBDAINVOKE_JOBS_H
+/* This opens the storage as li_jobs_open would, in order to wrap it. */
+static void open_as_jobs(const li_part *part, const char *where)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    if (part && part->open_jobs)
+        must(part->open_jobs((li_slice){ where, strlen(where) }, NULL, &options.queue, &options.store, &err));
+    else
+        must(li_part_open(&part, part ? 1 : 0, where, LI_Z, NULL, &options.queue, &options.store, &err));
+    wrap_backends(&options);
+    must(li_jobs_open(&engine, NULL, NULL, &logger, &options, &err));
+}
+#endif
+
 static void open_engine(const char *way, const char *where)
 {
     const li_part *part = NULL;
@@ -367,7 +402,7 @@ static void open_engine(const char *way, const char *where)
         open_as_released(part, where);
 #ifdef LAMBDAINVOKE_JOBS_H
     else
-        must(li_jobs_open(&engine, part, part ? where : NULL, &logger, NULL, &err));
+        open_as_jobs(part, where);
 #endif
     must(li_config_set(engine, "limits.queued_events", MAX_QUEUED, &err));
 }

@@ -6,6 +6,7 @@ depend on the seed alone, but the job that a step picks also depends on the orde
 
     SEEDS=1..100       the seeds to run
     WITHOUT=clock,kill leaves out these kinds of step
+    FAULTS=10          makes the steps in which backends fail so many times as frequent
     PATIENCE=10        the seconds after which a stall is reported
     BUILD=DIRECTORY    the library to test; the headers are in DIRECTORY/../include if that exists
 
@@ -33,10 +34,14 @@ BUILD = Path(os.environ["BUILD"]).resolve()
 INCLUDE = BUILD.parent / "include" if (BUILD.parent / "include").exists() else HERE.parents[2] / "include"
 PATIENCE_S = float(os.environ.get("PATIENCE", TIMEOUT_S))
 WITHOUT = os.environ.get("WITHOUT", "").split(",")
+FAULTS = float(os.environ.get("FAULTS", 1))
 
 STORAGES = ["memory", "sqlite", "postgres", "sqlite", "postgres"]
 MODES = ["1", "2", "4", "4", "loop", "loop", "sender"]
 WAYS = ["released", "jobs" if (INCLUDE / "lambdainvoke/jobs.h").exists() else "released"]
+# The methods of combinations_faults.h. Those that end a lease come up more often.
+QUEUE_METHODS = ["lane", "put", "take", "take_id", "extend", "ack", "ack", "ack", "delay", "delay"]
+OTHER_METHODS = ["get", "write", "write", "each", "changes", "lock", "next", "any", "any"]
 N_STEPS = 40
 SEEDS_AT_ONCE = 6
 MAX_PENDING = 30  # with a backlog, this stays below MAX_QUEUED of combinations.c
@@ -203,7 +208,7 @@ class Scenario:
         if self.storage != "memory":
             weights |= {"restart": 2, "kill": 1, "crash": 1, "downtime": 1}
         weights = {kind: weight for kind, weight in weights.items() if self.random.random() < 0.7}
-        weights |= {"send": 6, "release": 6}
+        weights |= {"send": 6, "release": 6, "outage": FAULTS, "faults": FAULTS}
         steps = self.random.choices(list(weights), list(weights.values()), k=N_STEPS)
         return [step for step in steps if step not in WITHOUT]
 
@@ -345,7 +350,29 @@ class Scenario:
         self.schedules.append(job)
         return due
 
+    def set_faults(self, methods: list[str]) -> None:
+        method = self.random.choice(methods)
+        kind = self.random.choice(["fail", "fail", "unknown", "slow"])
+        waits_a_second = method in ("lane", "take", "take_id", "extend", "any")
+        times = self.random.randint(1, 2 if waits_a_second else 4)
+        for name in self.cluster.processes:
+            self.cluster.tell(name, "faults", method, kind, times)
+
     # ---- the steps
+
+    def step_faults(self) -> None:
+        """The next calls of one of the queue's methods fail, in whichever steps they come."""
+        self.set_faults(QUEUE_METHODS)
+
+    def step_outage(self) -> None:
+        """This outage ends with the step, because a job runs again if a stop finds it waiting for the store."""
+        self.set_faults(OTHER_METHODS)
+        self.step_send()
+        self.step_release()
+        self.random.choice([self.step_pause, self.step_retries, self.step_limit, self.step_key, self.step_schedule])()
+        self.settle()
+        for name in self.cluster.processes:
+            self.cluster.ask(name, "faults", "any", "fail", 0)
 
     def step_send(self) -> None:
         for _ in range(self.random.randint(1, 4)):

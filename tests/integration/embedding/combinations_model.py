@@ -98,6 +98,8 @@ class Model:
 
     def accepted(self, job: Job, id: str) -> None:
         """Check the ID that a send has returned, which is that of an earlier job if the key was taken."""
+        if not id:  # the queue has stored the job, but its response was lost
+            return
         holders = [
             other
             for other in self.jobs.values()
