@@ -4,7 +4,10 @@
  * A lease whose end has failed is unsettled. Its event still counts as running, and its outcome is reported only when
  * the queue has removed it. The lease is extended, so that the handler does not run again meanwhile. If that fails too,
  * the lane takes no events, because it might get the same one. Other events keep running until UNSETTLED_MAX leases are
- * unsettled. That limit also bounds the work that a restart during the outage repeats. */
+ * unsettled. That limit also bounds the work that a restart during the outage repeats.
+ *
+ * The calls are repeated by a worker or a step, so they wait while all workers run handlers. The timekeeper would be
+ * free, but a queue that blocks must not delay timeouts. */
 #include "base/cold.h"
 #include "base/invariant.h"
 #include "base/list.h"
@@ -48,6 +51,12 @@ int lii_unsettled_blocks_locked(const li_engine *engine)
 
 /* ---- adding */
 
+/* The health check shows the failure until finish ends it, because busy workers may not repeat the call for long. */
+static void show_until_settled(li_engine *engine, const lii_lease_end *end)
+{
+    lii_outage_prolong(&engine->outages.queue, method_of(end), UINT64_MAX);
+}
+
 static void arm_locked(li_engine *engine, uint64_t wait_ms)
 {
     lii_timer *timer = &engine->locked.unsettled.timer;
@@ -83,6 +92,7 @@ LII_COLD void lii_unsettled_add(li_engine *engine, const lii_lease_end *end, li_
         let_expire(engine, end);
         return;
     }
+    show_until_settled(engine, end);
     u->end = *end;
     u->may_have_ended = status == LI_E_UNKNOWN;
     u->may_expire = !keep_lease(engine, end);
@@ -164,6 +174,7 @@ static void keep(li_engine *engine, lii_unsettled *u, li_status status)
     uint64_t wait_ms;
 
     lii_outage_fail(&engine->outages.queue, method_of(&u->end), status, NULL);
+    show_until_settled(engine, &u->end);
     wait_ms = lii_outage_wait_ms(&engine->outages.queue, FIRST_WAIT_MS);
     if (status == LI_E_UNKNOWN)
         u->may_have_ended = 1;

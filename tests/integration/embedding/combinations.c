@@ -191,6 +191,13 @@ static li_status count_throttles(char **words)
     return status;
 }
 
+static li_status check_health(char **words)
+{
+    (void)words;
+    snprintf(response, sizeof response, "%s", li_engine_check(engine, NULL) == LI_OK ? "healthy" : "failing");
+    return LI_OK;
+}
+
 /* ID. A job is gone when neither the queue nor its outcome says that it waits or runs. */
 static li_status find(char **words)
 {
@@ -268,7 +275,7 @@ static const struct command {
     { "send", send_job },   { "schedule", schedule },    { "unschedule", unschedule }, { "paused", set_paused },
     { "limit", set_limit }, { "retries", set_retries },  { "settings", get_settings }, { "throttles", count_throttles },
     { "find", find },       { "failure", find_failure }, { "release", release },       { "clock", set_clock },
-    { "stop", stop },       { "faults", set_faults },
+    { "stop", stop },       { "faults", set_faults },    { "health", check_health },
 };
 
 /* A command that an injected fault has failed is repeated, as an application would. */

@@ -227,9 +227,18 @@ class Scenario:
                 require(job.may_be_over(), f"{job} is running, but is not in the queue")
                 job.is_gone = True
 
+    def waits_for_worker(self) -> bool:
+        """Whether a process has no worker free to repeat a failed call. It may then hold any job that has not started."""
+        if any(job.running_in for job in self.model.overdue()):
+            return False
+        for name in self.model.busy_processes():
+            if self.cluster.ask(name, "health") == "failing":
+                return name in self.model.busy_processes() and not any(job.running_in for job in self.model.overdue())
+        return False
+
     def is_settled(self) -> bool:
         self.confirm_ends()
-        return not self.model.overdue()
+        return not self.model.overdue() or self.waits_for_worker()
 
     def describe_stall(self) -> str:
         lines = ["these jobs make no progress:"]

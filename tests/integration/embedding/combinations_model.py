@@ -91,6 +91,10 @@ class Model:
     def running(self) -> list[Job]:
         return [job for job in self.jobs.values() if job.running_in]
 
+    def busy_processes(self) -> list[str]:
+        running_in = [job.running_in for job in self.running()]
+        return [name for name, workers in self.workers.items() if 0 < workers <= running_in.count(name)]
+
     def add(self, function: Function, kind: str) -> Job:
         job = self.jobs[self.next_number] = Job(self.next_number, function, kind)
         self.next_number += 1
