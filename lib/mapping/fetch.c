@@ -111,7 +111,8 @@ static li_status filter(lii_poller *p, const li_item *item, int32_t *is_wanted)
 
     lii_buf_clear(&p->view);
     status = m->ops.view(m->source.self, item, &metadata, data);
-    if (lii_source_note(p->mapping, LII_METHOD_VIEW, status) != LI_OK)
+    lii_source_note(p->mapping, LII_METHOD_VIEW, status);
+    if (status != LI_OK)
         return status;
     return m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted);
 }
@@ -263,7 +264,8 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
         f->fetch.hold_ms = p->options.window_ms + p->timeout_ms;
     status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);
     partition->is_astray = status == LI_E_NOMEM;
-    if (lii_source_note(p->mapping, LII_METHOD_FETCH, status) != LI_OK) {
+    lii_source_note(p->mapping, LII_METHOD_FETCH, status);
+    if (status != LI_OK) {
         recycle(p, f);
         return status;
     }

@@ -134,7 +134,8 @@ static li_status list_queue(lii_poller *p)
     size_t n = 0;
     li_status status = p->mapping->ops.lanes(p->mapping->source.self, &lane, 1, &n);
 
-    if (lii_source_note(p->mapping, LII_METHOD_LANES, status) != LI_OK)
+    lii_source_note(p->mapping, LII_METHOD_LANES, status);
+    if (status != LI_OK)
         return status;
     if (n != 1)
         return LI_E_NOTSUP;

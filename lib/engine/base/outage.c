@@ -117,9 +117,11 @@ LII_COLD void lii_outage_fail(lii_outage *o, lii_method method, li_status status
         o->quiet_until_ms = now_ms + LII_OUTAGE_MS;
     }
     pthread_mutex_unlock(&engine->outages.lock);
+    if (!why)
+        why = li_strerror(status);
     if (must_warn)
         lii_log(engine->logger, LI_LOG_WARN, "%s%s%s: %s failed: %s; no more failures are logged until it recovers",
-                o->kind, o->name[0] ? " " : "", o->name, method_names[method], why ? why : li_strerror(status));
+                o->kind, o->name[0] ? " " : "", o->name, method_names[method], why);
 }
 
 LII_COLD void lii_outage_show(lii_outage *o, lii_method method, li_status status)
