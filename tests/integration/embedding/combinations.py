@@ -6,7 +6,7 @@ depend on the seed alone, but the job that a step picks also depends on the orde
 
     SEEDS=1..100       the seeds to run
     WITHOUT=clock,kill leaves out these kinds of step
-    FAULTS=10          makes the steps in which backends fail so many times as frequent
+    FAULTS=10          the weight of the steps in which backends fail (default: 1)
     PATIENCE=10        the seconds after which a stall is reported
     BUILD=DIRECTORY    the library to test; the headers are in DIRECTORY/../include if that exists
 
@@ -208,8 +208,11 @@ class Scenario:
         if self.storage != "memory":
             weights |= {"restart": 2, "kill": 1, "crash": 1, "downtime": 1}
         weights = {kind: weight for kind, weight in weights.items() if self.random.random() < 0.7}
-        weights |= {"send": 6, "release": 6, "outage": FAULTS, "faults": FAULTS}
+        weights |= {"send": 6, "release": 6}
         steps = self.random.choices(list(weights), list(weights.values()), k=N_STEPS)
+        # Faults replace some sends and have their own generator, so that FAULTS changes no other step.
+        faults = random.Random(self.seed).choices(["send", "outage", "faults"], [8, FAULTS, FAULTS], k=N_STEPS)
+        steps = [fault if step == "send" else step for step, fault in zip(steps, faults, strict=True)]
         return [step for step in steps if step not in WITHOUT]
 
     # ---- waiting for what the model predicts
@@ -372,6 +375,7 @@ class Scenario:
     def step_faults(self) -> None:
         """The next calls of one of the queue's methods fail, in whichever steps they come."""
         self.set_faults(QUEUE_METHODS)
+        self.step_send()
 
     def step_outage(self) -> None:
         """This outage ends with the step, because a job runs again if a stop finds it waiting for the store."""
