@@ -63,7 +63,7 @@ typedef struct li_record {
 /* Called once for each put that returned LI_OK, from any thread, perhaps before put returns. LI_OK: it took the record.
  * After a retryable status (li_status_is_retryable), the record is sent again later. With delivery.queued, it is also sent again after
  * LI_E_IO, LI_E_TIMEOUT, LI_E_UNKNOWN and LI_E_CLOSED, and if the destination is not registered. Any other status discards the record.
- * The engine logs one warning for each outage, besides those for discarded records, and shows it in li_engine_check (REL-110). */
+ * The engine logs one warning for each outage, besides those for discarded records, and shows it in li_engine_check_backends (REL-110). */
 typedef void (*li_destination_done)(void *user, li_status status);
 
 /* LI_DESTINATION_REAL_ACCOUNTS (since 0.3): the destination does not get the ARNs of account 000000000000, which therefore stay local. */

@@ -151,14 +151,18 @@ LI_API const char *li_engine_get_partition(const li_engine *engine);
 LI_API const char *li_engine_get_region(const li_engine *engine);
 LI_API const char *li_engine_get_account(const li_engine *engine);
 
-/* Check whether the queue can store events now, and whether any backend has an outage, for a health check. err receives the reason.
- * The queue's own check runs each time. Since 0.6, this also reports failed calls of the queue, the store, the retry policy, a destination
- * or a mapping's source. Such an outage ends when the method succeeds again, or after 30 seconds if the engine has no call to repeat.
- * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk or a backend has failed; LI_E_FORKED.
- *         With the detail LI_DETAIL_DEGRADED, the engine still accepts events, and err->subject names the backend. Do not take a server out
- *         of a load balancer for that.
- * Threads: any. Spec: REL-25, REL-110. Since 0.2. */
+/* Check whether the queue can store events now, for a server's health check. Each call checks again, and err receives the reason.
+ * Since 0.6, a queue without a check method fails this check after an error of its put, until a put succeeds or 30 seconds have passed.
+ * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk or the queue has failed; LI_E_FORKED.
+ * Threads: any. Spec: REL-25. Since 0.2. */
 LI_API li_status li_engine_check(li_engine *engine, li_error *err);
+
+/* Check whether calls of the queue, the store, the retry policy, a destination or a mapping's source are failing. An outage ends when the
+ * method succeeds again, or after 30 seconds if the engine has no call to repeat. Use this function for monitoring, in addition to
+ * li_engine_check. Do not take a server out of a load balancer for its result, because the engine may still accept events.
+ * Errors: LI_E_IO a backend has an outage: err->subject names it, and err->text names the method; LI_E_FORKED.
+ * Threads: any. Spec: REL-110. Since 0.6. */
+LI_API li_status li_engine_check_backends(li_engine *engine, li_error *err);
 
 /* Settings and limits, one table (lambdainvoke-limits(7)): name, default, lowest, highest.
  * set changes one from now on; what is there already stays, and a limit cannot be set below what is in use.

@@ -120,15 +120,16 @@ enum {
 };
 
 /* Called once for each put that returned LI_OK, perhaps before it returns, from any thread. status says whether the
- * events of that put are accepted: all or none; LI_E_UNKNOWN when that cannot be told. */
+ * events of that put are accepted: all or none; LI_E_UNKNOWN when that cannot be told. It must be called without a lock
+ * that the queue's methods take. */
 typedef void (*li_queue_done)(void *user, li_status status);
 
 /* Every method may be called from any thread, several at once, and must not call the engine except through the host
  * table; none may block on a handler. After an error nothing has changed unless a method says otherwise.
  *
  * Any method that returns a status may fail, and each says what the engine does then. The engine logs one warning for each outage, and
- * shows it in li_engine_check. The waits between repeated calls grow to 8 seconds. A call with the token of a lease that has ended must
- * return LI_E_NOT_FOUND, even if its event has been leased again. Spec: REL-110. */
+ * shows it in li_engine_check_backends. The waits between repeated calls grow to 8 seconds. A call with the token of a lease that has ended
+ * must return LI_E_NOT_FOUND, even if its event has been leased again. Spec: REL-110. */
 typedef struct li_queue_ops {
     size_t size;
     uint32_t version; /* 1 */
@@ -139,7 +140,8 @@ typedef struct li_queue_ops {
     li_status (*open)(void *self, const li_queue_host *host, li_error *err);                      /* required */
 
     /* The number of a lane by its name, made when new. A name is NAME or NAME:QUALIFIER; copied. An error goes to the sender of
-     * the event. For a lane that the queue has reported with found, the call is repeated. */
+     * the event. For a lane that the queue has reported with found, the call is repeated. Lane numbers index an array, so they
+     * must be small (below 2^24). */
     li_status (*lane)(void *self, const char *name, size_t name_len, uint32_t *lane, li_error *err); /* required */
 
     /* Lanes that hold events, one call of each() a lane; at most one reader at a time. */
@@ -154,7 +156,8 @@ typedef struct li_queue_ops {
 
     /* Lease up to max events of a lane whose due_ms <= now_ms, in order of (due, acceptance). *n may be 0.
      * now_ms UINT64_MAX: all that wait, due or not; leases that are held stay held. After an error the call is repeated. The engine has
-     * no token then, so the queue itself must end any lease that a failed call has begun, and call wake. */
+     * no token then, so the queue itself must end any lease that a failed call has begun, and call wake. A shared queue may reorder events
+     * that have keys and equal due times. */
     li_status (*take)(void *self, uint32_t lane, uint64_t now_ms, uint64_t lease_until_ms, size_t max,
                       li_lease *leases, size_t *n);                                               /* required */
 
@@ -205,7 +208,8 @@ typedef struct li_queue_ops {
     li_status (*drive)(void *self, int32_t is_threaded);
 
     /* Make durable what waits, and call the done of each; may block on the disk. A driven engine calls it in a step of its own
-     * after put, ack, delay or resolve; one with threads while a caller waits for its put. NULL: nothing ever waits. */
+     * after put, ack, delay or resolve; one with threads while a caller waits for its put. Each earlier ack and delay must
+     * be stored when flush returns. NULL: nothing ever waits, so ack and delay must be stored before they return. */
     void (*flush)(void *self);
 
     /* The handler of a leased event is about to be entered for the starts-th time: a durable queue knows it after a crash of the

@@ -202,11 +202,13 @@ typedef struct li_source_change {
  * change nothing, and it is called again within 8 seconds. Report the reason to users with host->state. The length of any text that a source
  * returns may be LI_Z.
  *
- * The other methods may fail too. The engine logs one warning for each outage, and shows it in li_engine_check (REL-110).
+ * The other methods may fail too. The engine logs one warning for each outage, and shows it in li_engine_check_backends (REL-110).
  *   view, encode, describe  the records are tried again after a backoff
  *   commit                  the call is repeated, and the records stay held
- *   settle                  with LI_SOURCE_LEASED, the messages come again by themselves. Otherwise the call is repeated for each message until
- *                           its lane is stopped, and nothing is fetched meanwhile. LI_E_NOT_FOUND, LI_E_STATE, LI_E_INVALID and LI_E_NOTSUP are final
+ *   settle                  with LI_SOURCE_LEASED or without traits, the source must deliver the messages again. Otherwise the call is repeated
+ *                           for each message, and nothing is fetched meanwhile. After 30 seconds the engine logs a warning, fetches again,
+ *                           and repeats no call until one has succeeded; the source must then deliver those messages again.
+ *                           LI_E_NOT_FOUND, LI_E_STATE, LI_E_INVALID and LI_E_NOTSUP are final
  *   extend                  the batch runs, and its messages may come again as duplicates
  *   change                  an error that it returns counts as one of settle, extend or commit, and done must not be called. After a failure
  *                           that done reports, the source must deliver the messages again. A later commit makes up for a failed one */

@@ -174,8 +174,7 @@ enum { LI_STATUS_MAP(LI_STATUS_ENUM) LI_STATUS_END_ = 1 };
     X(LI_DETAIL_LOG_LEVEL, 221, "invalid log level")                                                                                      \
     X(LI_DETAIL_LOG_LEVEL_TEXT, 222, "LogLevel is not supported when LogFormat is set to \"Text\". Remove LogLevel from your request or change the LogFormat to \"JSON\" and try again.") \
     X(LI_DETAIL_TENANT, 230, "the tenant ID is invalid or missing, or the function has no tenant isolation")                              \
-    X(LI_DETAIL_LISTENER, 275, "a journal listener must not call functions that write to the journal")                                    \
-    X(LI_DETAIL_DEGRADED, 280, "a backend is failing, but the engine still accepts events")
+    X(LI_DETAIL_LISTENER, 275, "a journal listener must not call functions that write to the journal")
 
 #define LI_DETAIL_ENUM(name, value, text) name = value,
 enum { LI_DETAIL_MAP(LI_DETAIL_ENUM) LI_DETAIL_END_ };

@@ -25,11 +25,19 @@ void lii_poller_count(const lii_poller *p, const char *metric, uint64_t n)
         lii_mapping_measure(p->mapping, metric, n);
 }
 
-/* A source that is still connecting may return LI_E_BUSY, which is neither a failure nor a recovery. The health check shows a failure
- * through the plan's longest backoff. */
+/* A working source returns these too: LI_E_BUSY while it connects, LI_E_CLOSED for a Kafka partition that it no longer has, and
+ * LI_E_NOT_FOUND for a shard that is not listed. */
+static int is_routine(lii_method method, li_status status)
+{
+    if (status == LI_E_CLOSED || status == LI_E_NOT_FOUND)
+        return method == LII_METHOD_START || method == LII_METHOD_FETCH;
+    return status == LI_E_BUSY;
+}
+
+/* A routine status is neither a failure nor a recovery. The health check shows a failure through the plan's longest backoff. */
 li_status lii_source_note(li_mapping *m, lii_method method, li_status status)
 {
-    if (status != LI_E_BUSY && lii_outage_note(&m->outage, method, status) != LI_OK)
+    if (!is_routine(method, status) && lii_outage_note(&m->outage, method, status) != LI_OK)
         lii_outage_prolong(&m->outage, method, lii_plan_backoff_ms(UINT32_MAX));
     return status;
 }

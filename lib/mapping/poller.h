@@ -114,6 +114,7 @@ struct lii_poller {
     lii_buf unsettled;                          /* settle.c: messages for which the source's settle must be repeated */
     li_status settle_status;                    /* why, while there are any */
     uint64_t settle_ms;                         /* when */
+    uint64_t settle_until_ms;                   /* no call is repeated after that; 0: the last one did not fail */
     lii_fetched *retained;                      /* fetch.c: finished fetches that may hold such messages */
     li_slice registry;                          /* SchemaRegistryConfig, or empty */
     uint64_t lease;                             /* lease.c; 0: this server does not have it */
@@ -184,7 +185,7 @@ void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms); /* upda
 
 /* ---- settle.c: only for queues */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms);
-/* Repeats the settle calls that have failed, if that is due. Returns when it is next due, or UINT64_MAX. */
+/* Repeats the settle calls that have failed, or gives them up. Returns when it is next due, or UINT64_MAX. */
 uint64_t lii_settle_again(lii_poller *poller, uint64_t now_ms);
 void lii_settle_forget(const lii_partition *queue); /* it is being removed, so its messages get their last call */
 void lii_settle_hold(lii_polled_batch *batch, uint64_t now_ms); /* keeps its messages while it waits for a process */

@@ -3,6 +3,7 @@
 #include "mapping/poller.h"
 
 #include "base/invariant.h"
+#include "base/log.h"
 #include "mapping/local/local_queue.h"
 
 enum { EXTENDED_MS = 30000, DELETED_AT_ONCE = 10, FIRST_WAIT_MS = 100 };
@@ -91,19 +92,34 @@ static li_status call_source(const lii_partition *queue, const li_item *const *i
     return status;
 }
 
-static void wait_for_source(lii_poller *p, li_status status, uint64_t now_ms)
+/* Starts the time limit for repetitions at the first failure, and ends it when the source works. Returns 1 for a failure. */
+static int note_result(lii_poller *p, li_status status)
 {
-    p->settle_status = status;
-    p->settle_ms = now_ms + lii_outage_wait_ms(&p->mapping->outage, FIRST_WAIT_MS);
+    if (!lii_is_outage(status))
+        p->settle_until_ms = 0;
+    else if (p->settle_until_ms == 0)
+        p->settle_until_ms = lii_engine_steady_ms(p->engine) + LII_OUTAGE_MS;
+    return p->settle_until_ms != 0;
 }
 
-/* If memory runs out too, the messages come again only when the source is opened again. */
+static void wait_for_source(lii_poller *p, li_status status, uint64_t now_ms)
+{
+    uint64_t due_ms = now_ms + lii_outage_wait_ms(&p->mapping->outage, FIRST_WAIT_MS);
+
+    p->settle_status = status;
+    p->settle_ms = due_ms < p->settle_until_ms ? due_ms : p->settle_until_ms;
+}
+
+/* Lists messages for lii_settle_again. After the time limit they are left to the source, so that one outage stops
+ * fetching only once. The same happens if memory runs out. */
 static void remember(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms,
                      li_status status)
 {
     lii_poller *p = queue->poller;
     uint64_t now_ms = lii_engine_steady_ms(p->engine);
 
+    if (now_ms >= p->settle_until_ms)
+        return;
     if (p->unsettled.len == 0)
         wait_for_source(p, status, now_ms);
     for (size_t i = 0; i < n; i++) {
@@ -115,11 +131,11 @@ static void remember(const lii_partition *queue, const li_item *const *items, si
 
 /* A message with a visibility timeout comes again by itself if it could not be settled. After a deletion that is a
  * duplicate, and not an error (ESM-77). Any other message would be stranded, so its call is repeated. A source without
- * traits gets at most ten deletions or one retry in a call, as in release 0.1. */
+ * traits counts as one with a visibility timeout, and gets at most ten deletions or one retry in a call, as in 0.1. */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
     const li_source_ops *ops = &queue->poller->mapping->ops;
-    int must_repeat = kind != LI_SETTLE_EXTEND && !(ops->caps & LI_SOURCE_LEASED);
+    int must_repeat = kind != LI_SETTLE_EXTEND && ops->traits && !(ops->caps & LI_SOURCE_LEASED);
     size_t most = 1;
     size_t len;
 
@@ -132,7 +148,7 @@ void lii_settle(const lii_partition *queue, const li_item *const *items, size_t 
 
         len = n < most ? n : most;
         status = call_source(queue, items, len, kind, delay_ms);
-        if (must_repeat && lii_is_outage(status))
+        if (must_repeat && note_result(queue->poller, status))
             remember(queue, items, len, kind, delay_ms, status);
     }
 }
@@ -153,7 +169,20 @@ static void keep_unsettled(lii_poller *p, size_t n)
     lii_retained_release(p);
 }
 
-/* The calls are repeated in their order, until one fails. */
+static void give_up(lii_poller *p, size_t n)
+{
+    const li_mapping *m = p->mapping;
+
+    lii_log(lii_engine_logger(p->engine), LI_LOG_WARN,
+            "%s: mapping %s: settle has failed for %d seconds and is no longer repeated: %s; "
+            "the source will deliver %zu %s again",
+            m->name, m->info.uuid, LII_OUTAGE_MS / 1000, li_strerror(p->settle_status), n,
+            n == 1 ? "message" : "messages");
+    keep_unsettled(p, 0);
+}
+
+/* The calls are repeated in their order, until one fails. After LII_OUTAGE_MS the rest are given up, because a source
+ * may never accept the receipts of a dead connection, or may reconnect only inside fetch. */
 uint64_t lii_settle_again(lii_poller *p, uint64_t now_ms)
 {
     unsettled *all = (unsettled *)(void *)p->unsettled.data;
@@ -167,10 +196,14 @@ uint64_t lii_settle_again(lii_poller *p, uint64_t now_ms)
     for (i = 0; i < n; i++) {
         li_status status = call_again(&all[i], now_ms);
 
-        if (lii_is_outage(status)) {
+        if (note_result(p, status)) {
             wait_for_source(p, status, now_ms);
             break;
         }
+    }
+    if (i < n && now_ms >= p->settle_until_ms) {
+        give_up(p, n - i);
+        return UINT64_MAX;
     }
     memmove(all, all + i, (n - i) * sizeof *all);
     keep_unsettled(p, n - i);

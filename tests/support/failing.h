@@ -292,6 +292,13 @@ static struct {
     int n_fetches; /* that have not been released */
 } source;
 
+/* The next fetch returns the record again. */
+static inline void offer_record(void)
+{
+    source.is_out = 0;
+    source.host->post_event(source.host->host, LI_SOURCE_READY, NULL, 0);
+}
+
 static inline li_status source_open(void *self, const li_source_host *host, li_error *err)
 {
     (void)self;
@@ -366,7 +373,7 @@ static inline li_status source_settle(void *self, const li_source_lane *lane, co
     check_text(items[0]->data, items[0]->data_len, "{}");
     MAY_FAIL("source.settle");
     if (how == LI_SETTLE_RETRY)
-        source.is_out = 0;
+        offer_record();
     else
         source.is_done = 1;
     return LI_OK;

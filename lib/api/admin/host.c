@@ -6,26 +6,33 @@
 #include "api/request.h"
 #include "base/time.h"
 
-/* A server that still accepts events responds with 200. Otherwise one failing destination would make a load balancer remove all servers. */
+static void reply_unhealthy(lii_request *request, int code, const char *status, const char *reason)
+{
+    lii_json_writer w;
+
+    lii_json_begin(&w, &request->out);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "status", status, LI_Z);
+    lii_json_member_string(&w, "reason", reason, LI_Z);
+    lii_json_member_string(&w, "version", li_version(), LI_Z);
+    lii_json_close(&w, '}');
+    lii_reply(request, code);
+}
+
+/* A server that still accepts events responds with 200, even while a backend has an outage. Otherwise one failing destination would
+ * make a load balancer remove all servers. */
 static void get_health(lii_request *request)
 {
     li_error err = LI_ERROR_INIT;
-    lii_json_writer w;
 
     if (li_engine_check(request->engine, &err) != LI_OK) {
-        int is_degraded = err.detail == LI_DETAIL_DEGRADED;
-
-        lii_json_begin(&w, &request->out);
-        lii_json_open(&w, '{');
-        lii_json_member_string(&w, "status", is_degraded ? "degraded" : "failing", LI_Z);
-        lii_json_member_string(&w, "reason", err.text, LI_Z);
-        lii_json_member_string(&w, "version", li_version(), LI_Z);
-        lii_json_close(&w, '}');
-        lii_reply(request, is_degraded ? 200 : 503);
-        return;
+        reply_unhealthy(request, 503, "failing", err.text);
+    } else if (li_engine_check_backends(request->engine, &err) != LI_OK) {
+        reply_unhealthy(request, 200, "degraded", err.text);
+    } else {
+        lii_buf_addf(&request->out, "{\"status\":\"ok\",\"version\":\"%s\"}", li_version());
+        lii_reply(request, 200);
     }
-    lii_buf_addf(&request->out, "{\"status\":\"ok\",\"version\":\"%s\"}", li_version());
-    lii_reply(request, 200);
 }
 
 static void told(void *user, li_status status)

@@ -1,4 +1,4 @@
-/* outage.c - logs the outages of backends, and lists them for li_engine_check. outage.h has the rules. */
+/* outage.c - logs the outages of backends, and lists them for the health checks. outage.h has the rules. */
 #include "engine/base/outage.h"
 
 #include "base/cold.h"
@@ -216,34 +216,37 @@ lii_outage *lii_store_outage(li_engine *engine)
 }
 
 /* Only the subject has the backend's name, because a server shows the text to anybody. */
-static li_status describe_locked(const lii_outage *o, lii_method method, int32_t detail, li_error *err)
+static li_status describe_locked(const lii_outage *o, lii_method method, li_error *err)
 {
-    return lii_error(err, LI_E_IO, detail, o->name[0] ? o->name : o->kind, "%s: %s failed: %s", o->kind,
+    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, o->name[0] ? o->name : o->kind, "%s: %s failed: %s", o->kind,
                      method_names[method], li_strerror(o->status[method]));
 }
 
-static li_status check_locked(li_engine *engine, uint64_t now_ms, li_error *err)
+LII_COLD li_status lii_outages_check_put(li_engine *engine, li_error *err)
 {
     const lii_outage *queue = &engine->outages.queue;
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+    li_status status = LI_OK;
 
+    pthread_mutex_lock(&engine->outages.lock);
     if (queue->until_ms[LII_METHOD_PUT] > now_ms)
-        return describe_locked(queue, LII_METHOD_PUT, LI_DETAIL_NONE, err);
-    for (const lii_outage *o = engine->outages.first; o; o = o->next) {
-        lii_method method = failing_method_locked(o, now_ms);
-
-        if (method != LII_N_METHODS)
-            return describe_locked(o, method, LI_DETAIL_DEGRADED, err);
-    }
-    return LI_OK;
+        status = describe_locked(queue, LII_METHOD_PUT, err);
+    pthread_mutex_unlock(&engine->outages.lock);
+    return status;
 }
 
 LII_COLD li_status lii_outages_check(li_engine *engine, li_error *err)
 {
     uint64_t now_ms = lii_engine_steady_ms(engine);
-    li_status status;
+    li_status status = LI_OK;
 
     pthread_mutex_lock(&engine->outages.lock);
-    status = check_locked(engine, now_ms, err);
+    for (const lii_outage *o = engine->outages.first; o && status == LI_OK; o = o->next) {
+        lii_method method = failing_method_locked(o, now_ms);
+
+        if (method != LII_N_METHODS)
+            status = describe_locked(o, method, err);
+    }
     pthread_mutex_unlock(&engine->outages.lock);
     return status;
 }

@@ -1,5 +1,5 @@
-/* outage.h - tracks the failed calls of one backend, for the log and for li_engine_check. The engine has one lii_outage for
- * its queue, its store and its retry policy, and one for each destination and each mapping's source.
+/* outage.h - tracks the failed calls of one backend, for the log and for li_engine_check_backends. The engine has one
+ * lii_outage for its queue, its store and its retry policy, and one for each destination and each mapping's source.
  *
  * An outage begins with a failed call, and ends when each method that has failed has succeeded again. It is logged once.
  * The health check forgets a failure after LII_OUTAGE_MS, because a method whose error went to its caller may never be
@@ -99,5 +99,7 @@ void lii_outages_fini(li_engine *engine);
 lii_outage *lii_store_outage(li_engine *engine);
 /* Returns LI_E_IO and describes an outage, or LI_OK if there is none. */
 li_status lii_outages_check(li_engine *engine, li_error *err);
+/* Like lii_outages_check, but only for the queue's put. */
+li_status lii_outages_check_put(li_engine *engine, li_error *err);
 
 #endif

@@ -30,6 +30,7 @@ typedef struct lii_delivery {
     uint64_t time_ms;
     int stage;
     lii_failed_rows failed;      /* while is_storing */
+    li_event_header leased;      /* while is_storing: the header with which the event goes back to the queue */
     int is_storing;              /* the event has failed, and the store has not taken it yet */
     int is_resolving;            /* the outcome is on its way to the disk */
     int tries;                   /* failed attempts at this stage */
@@ -352,7 +353,8 @@ static int put_once(lii_delivery *d, li_status *status)
 }
 
 /* Ends a held delivery by returning its event to the queue. A durable queue has the outcome, so the next process only sends the
- * record. An event that is still to be stored as failed has no outcome there yet, and runs again. */
+ * record. An event that is still to be stored as failed has no outcome there yet, and runs again. It goes back with the header
+ * that leave_in_queue would use. */
 static void give_back(lii_delivery *d)
 {
     enum { RERUN_MS = 60000 };
@@ -366,7 +368,7 @@ static void give_back(lii_delivery *d)
     else
         lii_log(engine->logger, LI_LOG_WARN, "%s %s: neither %s nor the queue has taken the record, so the event stays in the queue",
                 d->ending.lane->name, d->id, d->targets[d->stage]);
-    lii_attempt_later(d->ending.lane, d->ending.token, &d->ending.header, due_ms);
+    lii_attempt_later(d->ending.lane, d->ending.token, d->is_storing ? &d->leased : &d->ending.header, due_ms);
     delivery_free(d);
 }
 
@@ -764,7 +766,8 @@ static void finish(li_engine *engine, const lii_ending *e, const li_lease *resol
         delivery_go(d);
 }
 
-/* Starts a delivery that first waits for the store, and takes over the rows. Returns 0 if there can be none. */
+/* Starts a delivery that first waits for the store, and takes over the rows. It copies the header for give_back, because the
+ * lease may run out. Returns 0 if there can be no delivery. */
 static int store_later(const lii_ending *e, const lii_failed_rows *rows, li_status extended)
 {
     lii_delivery *d;
@@ -774,6 +777,7 @@ static int store_later(const lii_ending *e, const lii_failed_rows *rows, li_stat
     if (prepare(e, NULL, &t, extended, &d) != LI_OK)
         return 0;
     d->failed = *rows;
+    d->leased = e->leased ? *e->leased : e->header;
     d->is_storing = 1;
     wait_for_store(d);
     return 1;

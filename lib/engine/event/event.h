@@ -72,10 +72,11 @@ static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_
     return lii_outage_note(&engine->outages.queue, LII_METHOD_TAKE, status);
 }
 
-/* Notes the result of a put. A queue that has a check method reports those failures itself. */
+/* Notes the result of a put. A queue that has a check method reports those failures itself. LI_E_NOMEM is neither a failure
+ * nor a recovery, because one event that finds no memory must not take a server out of its load balancer. */
 static inline void lii_queue_note_put(li_engine *engine, li_status status)
 {
-    if (status == LI_OK || !engine->queue_ops.check)
+    if (status == LI_OK || (status != LI_E_NOMEM && !engine->queue_ops.check))
         lii_outage_note_response(&engine->outages.queue, LII_METHOD_PUT, status);
 }
 

@@ -66,7 +66,12 @@ LII_COLD li_status li_engine_check(li_engine *engine, li_error *err)
     if (lii_is_forked(engine))
         return LI_E_FORKED;
     status = lii_queue_check(engine, err);
-    return status == LI_OK ? lii_outages_check(engine, err) : status;
+    return status == LI_OK ? lii_outages_check_put(engine, err) : status;
+}
+
+LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
+{
+    return lii_is_forked(engine) ? LI_E_FORKED : lii_outages_check(engine, err);
 }
 
 LII_COLD int lii_engine_is_durable(const li_engine *engine)

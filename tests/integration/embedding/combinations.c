@@ -193,8 +193,10 @@ static li_status count_throttles(char **words)
 
 static li_status check_health(char **words)
 {
+    int is_healthy = li_engine_check(engine, NULL) == LI_OK && li_engine_check_backends(engine, NULL) == LI_OK;
+
     (void)words;
-    snprintf(response, sizeof response, "%s", li_engine_check(engine, NULL) == LI_OK ? "healthy" : "failing");
+    snprintf(response, sizeof response, "%s", is_healthy ? "healthy" : "failing");
     return LI_OK;
 }
 

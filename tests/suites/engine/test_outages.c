@@ -214,14 +214,29 @@ static li_status map_queue(void)
     return map(&failing_source, &spec);
 }
 
-static li_status map_queue_with_change(void)
+/* A broker's queue has traits and no visibility timeout, so a failed settle is repeated. */
+static li_status map_broker_with(li_status (*change)(void *self, const li_source_change *change))
 {
+    static const li_source_traits traits = { .size = sizeof traits,
+                                             .features = LI_TRAIT_ORDERED,
+                                             .window_from = LI_WINDOW_FROM_RECORD };
     static li_source_ops ops;
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
 
     ops = failing_source;
-    ops.change = source_change;
+    ops.traits = &traits;
+    ops.change = change;
     return map(&ops, &spec);
+}
+
+static li_status map_broker(void)
+{
+    return map_broker_with(NULL);
+}
+
+static li_status map_broker_with_change(void)
+{
+    return map_broker_with(source_change);
 }
 
 static li_status view(void *self, const li_item *item, const li_writer *metadata, li_slice data[2])
@@ -376,9 +391,9 @@ static const row rows[] = {
     { "source.commit", "source test://source: commit failed", NULL, map_stream, 0, 1, 0, 1 },
     { "source.describe", "source test://source: describe failed", fail_first_run, map_stream, 0, 1, 1, 1 },
     { "source.view", "source test://source: view failed", NULL, map_filtered_queue, 0, 1, 0, 1 },
-    { "source.settle", "source test://source: settle failed", NULL, map_queue, 0, 1, 0, 1 },
-    { "source.settle", "source test://source: settle failed", fail_first_run, map_queue, 0, 2, 0, 1 },
-    { "source.change", "source test://source: settle failed", NULL, map_queue_with_change, 0, 1, 0, 1 },
+    { "source.settle", "source test://source: settle failed", NULL, map_broker, 0, 1, 0, 1 },
+    { "source.settle", "source test://source: settle failed", fail_first_run, map_broker, 0, 2, 0, 1 },
+    { "source.change", "source test://source: settle failed", NULL, map_broker_with_change, 0, 1, 0, 1 },
 };
 
 /* With these methods the work goes on during the outage, and the engine has no call to repeat. */
@@ -389,6 +404,7 @@ static const row bypassed_rows[] = {
     { "policy.next", "retry policy: next failed", fail_first_run, send_job, LI_EVENT_SUCCEEDED, 2, 0, 0 },
 };
 
+enum { N_SETTLE_ROWS = 3 }; /* the last of rows, whose calls are not repeated for days */
 enum { N_ROWS = sizeof rows / sizeof rows[0], N_BYPASSED = sizeof bypassed_rows / sizeof bypassed_rows[0] };
 
 static void check_unhealthy(const row *r)
@@ -396,8 +412,8 @@ static void check_unhealthy(const row *r)
     li_error err = LI_ERROR_INIT;
     int refuses_events = strncmp(r->method, "queue.put", 9) == 0;
 
-    ck_assert_msg(li_engine_check(w.engine, &err) == LI_E_IO, "%s: the engine is healthy", r->method);
-    ck_assert_int_eq(err.detail, refuses_events ? LI_DETAIL_NONE : LI_DETAIL_DEGRADED);
+    ck_assert_msg(li_engine_check_backends(w.engine, &err) == LI_E_IO, "%s: the engine is healthy", r->method);
+    ck_assert_int_eq(li_engine_check(w.engine, NULL), refuses_events ? LI_E_IO : LI_OK);
     check_contains(err.text, "failed: input/output error");
     check_conservation(w.engine);
 }
@@ -409,6 +425,7 @@ static void check_result(const row *r)
     ck_assert_msg(n_warnings == 1, "%s: %d warnings, the last: %s", r->method, n_warnings, warning);
     check_contains(warning, r->logged);
     OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
     ck_assert_int_eq(n_runs, r->n_runs);
     ck_assert_int_eq(n_records, r->n_records);
     ck_assert_int_eq(source.is_done, r->is_source_done);
@@ -488,9 +505,9 @@ START_TEST(test_rel_110_a_local_queue_reports_the_outage_of_its_store)
     fail_calls(_i ? "store.submit.done" : "store.submit", 3, LI_E_IO);
     OK(send_job());
     advance_s(&w, 0);
-    ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_IO);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_E_IO);
     advance_s(&w, 60);
-    OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
     ck_assert_int_eq(n_warnings, 2); /* of the store, and of the destination */
     OK(li_local_queue_get(w.engine, "records", LI_Z, &queue));
     check_contains(message(queue, 0), "\"condition\":\"Success\"");
@@ -521,7 +538,7 @@ START_TEST(test_rel_110_a_finished_job_does_not_run_again_when_its_lease_has_run
     ck_assert_int_eq(n_runs, 2);
     ck_assert_uint_eq(counts().succeeded, 2);
     ck_assert_int_eq(n_warnings, 1);
-    OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
 }
 END_TEST
 
@@ -535,7 +552,7 @@ START_TEST(test_rel_110_a_call_with_an_unknown_result_takes_effect_once)
     ck_assert_int_eq(n_runs, 1 + _i);
     ck_assert_uint_eq(counts().succeeded, 1);
     ck_assert_int_eq(n_warnings, 1);
-    OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
 }
 END_TEST
 
@@ -603,17 +620,88 @@ START_TEST(test_rel_110_a_lane_that_another_engine_has_filled_is_opened_later)
     queue_host->found(queue_host->engine, "f");
     queue_host->found(queue_host->engine, "f");
     advance_s(&w, HOUR_S);
-    ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_IO);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_E_IO);
     recover();
     advance_s(&w, 20);
     ck_assert_int_eq(n_runs, 1);
     ck_assert_int_eq(n_warnings, 1);
-    OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
     free_world();
 }
 END_TEST
 
+/* ---- a source whose settle never recovers */
+
+/* The source may be one that reconnects inside fetch. */
+START_TEST(test_rel_110_a_source_without_traits_is_fetched_although_settle_fails)
+{
+    fail_calls("source.settle", ALWAYS, LI_E_IO);
+    OK(map_queue());
+    for (int i = 1; i <= 10; i++) {
+        offer_record();
+        advance_s(&w, 1);
+        ck_assert_int_eq(n_runs, i);
+    }
+    advance_s(&w, 60);
+    ck_assert_int_eq(count_failures(), 10);
+    ck_assert_int_eq(n_warnings, 1);
+}
+END_TEST
+
+START_TEST(test_rel_110_settle_is_given_up_after_30_seconds)
+{
+    fail_calls(_i ? "source.change" : "source.settle", ALWAYS, LI_E_IO);
+    OK(_i ? map_broker_with_change() : map_broker());
+    advance_s(&w, 0);
+    offer_record();
+    advance_s(&w, 29);
+    ck_assert_int_eq(n_runs, 1);
+    ck_assert_int_eq(n_warnings, 1);
+    advance_s(&w, 10);
+    ck_assert_int_eq(n_runs, 2);
+    check_contains(warning, "the source will deliver 1 message again");
+    for (int i = 3; i <= 10; i++) {
+        offer_record();
+        advance_s(&w, 1);
+        ck_assert_int_eq(n_runs, i);
+    }
+    advance_s(&w, 60);
+    ck_assert_int_eq(n_warnings, 2);
+    ck_assert_int_eq(source.n_fetches, 0);
+    OK(li_engine_check_backends(w.engine, NULL));
+
+    /* After a success, a failed call is repeated again. */
+    for (int times = 0; times <= 1; times++) {
+        source.is_done = 0;
+        fail_calls(_i ? "source.change" : "source.settle", times, LI_E_IO);
+        offer_record();
+        advance_s(&w, 1);
+        ck_assert(source.is_done);
+    }
+}
+END_TEST
+
 /* ---- warnings and the health check */
+
+START_TEST(test_rel_110_a_put_without_memory_is_no_outage)
+{
+    fail_calls("queue.put", 1, LI_E_NOMEM);
+    ck_assert_int_eq(send_job(), LI_E_NOMEM);
+    OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
+}
+END_TEST
+
+START_TEST(test_rel_110_a_partition_that_is_gone_is_no_outage)
+{
+    fail_calls(_i / 2 ? "source.start" : "source.fetch", ALWAYS, _i % 2 ? LI_E_CLOSED : LI_E_NOT_FOUND);
+    OK(map_stream());
+    advance_s(&w, 1);
+    ck_assert_int_gt(count_failures(), 0);
+    ck_assert_int_eq(n_warnings, 0);
+    OK(li_engine_check_backends(w.engine, NULL));
+}
+END_TEST
 
 START_TEST(test_rel_110_each_outage_is_logged_but_a_flapping_backend_only_now_and_then)
 {
@@ -640,6 +728,7 @@ START_TEST(test_rel_110_a_failure_that_nobody_repeats_expires)
     ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_IO);
     advance_s(&w, 1);
     OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
 }
 END_TEST
 
@@ -650,8 +739,9 @@ START_TEST(test_rel_110_a_source_reports_its_own_outage)
     OK(map_queue());
     source.host->state(source.host->host, LI_E_IO, "CONNECTION_ERROR", NULL);
     advance_s(&w, HOUR_S);
-    ck_assert_int_eq(li_engine_check(w.engine, &err), LI_E_IO);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &err), LI_E_IO);
     ck_assert_str_eq(err.subject, "test://source");
+    OK(li_engine_check(w.engine, NULL));
     ck_assert_int_eq(n_warnings, 1);
     if (_i == 0)
         source.host->state(source.host->host, LI_OK, NULL, NULL);
@@ -660,7 +750,7 @@ START_TEST(test_rel_110_a_source_reports_its_own_outage)
     else
         OK(li_mapping_remove(w.engine, source.host->uuid, LI_Z, NULL));
     advance_s(&w, 0);
-    OK(li_engine_check(w.engine, NULL));
+    OK(li_engine_check_backends(w.engine, NULL));
 }
 END_TEST
 
@@ -723,9 +813,9 @@ START_TEST(test_rel_110_workers_and_a_poll_loop_repeat_an_ack)
         OK(send_plain_job());
     while (n_runs < N_JOBS || n_warnings == 0)
         wait_a_moment(n_workers);
-    ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_IO);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_E_IO);
     recover();
-    while (counts().succeeded < N_JOBS || li_engine_check(w.engine, NULL) != LI_OK)
+    while (counts().succeeded < N_JOBS || li_engine_check_backends(w.engine, NULL) != LI_OK)
         wait_a_moment(n_workers);
     OK(li_engine_stop(w.engine, 60000, NULL, NULL));
     ck_assert_int_eq(n_runs, N_JOBS);
@@ -769,7 +859,7 @@ Suite *suite_outages(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_loop_test(t, test_rel_110_each_method_fails_once, 0, N_ROWS);
-    tcase_add_loop_test(t, test_rel_110_each_method_fails_for_days, 0, N_ROWS);
+    tcase_add_loop_test(t, test_rel_110_each_method_fails_for_days, 0, N_ROWS - N_SETTLE_ROWS);
     tcase_add_loop_test(t, test_rel_110_work_goes_on_without_some_methods, 0, N_BYPASSED);
     tcase_add_loop_test(t, test_rel_110_a_local_queue_reports_the_outage_of_its_store, 0, 2);
     tcase_add_test(t, test_rel_110_a_finished_job_does_not_run_again_when_its_lease_has_run_out);
@@ -778,6 +868,10 @@ Suite *suite_outages(void)
     tcase_add_test(t, test_rel_110_a_stored_record_is_sent_once_although_the_queue_fails);
     tcase_add_loop_test(t, test_rel_110_cancel_and_purge_say_that_the_removal_is_pending, 0, 2);
     tcase_add_test(t, test_rel_110_a_lane_that_another_engine_has_filled_is_opened_later);
+    tcase_add_test(t, test_rel_110_a_source_without_traits_is_fetched_although_settle_fails);
+    tcase_add_loop_test(t, test_rel_110_settle_is_given_up_after_30_seconds, 0, 2);
+    tcase_add_test(t, test_rel_110_a_put_without_memory_is_no_outage);
+    tcase_add_loop_test(t, test_rel_110_a_partition_that_is_gone_is_no_outage, 0, 4);
     tcase_add_test(t, test_rel_110_each_outage_is_logged_but_a_flapping_backend_only_now_and_then);
     tcase_add_test(t, test_rel_110_a_failure_that_nobody_repeats_expires);
     tcase_add_loop_test(t, test_rel_110_a_source_reports_its_own_outage, 0, 3);
