@@ -212,8 +212,9 @@ typedef struct li_queue_ops {
      * be stored when flush returns. NULL: nothing ever waits, so ack and delay must be stored before they return. */
     void (*flush)(void *self);
 
-    /* The handler of a leased event is about to be entered for the starts-th time: a durable queue knows it after a crash of the
-     * process, and counts lost_starts from it. Must not block. NULL: not noted. */
+    /* The handler of a leased event is about to run for the starts-th time. A durable queue stores this, and its next open adds one to
+     * the lost_starts of each event whose handler was running. It stores lost_starts too, which a delay after a start sets to 0. Must not
+     * block. NULL: the queue does not count lost starts. */
     void (*start)(void *self, uint64_t token, uint32_t starts);
 
     /* Keep payload and tail of a lease where they are beyond its end, until unpin: a handler that overran its time still reads
