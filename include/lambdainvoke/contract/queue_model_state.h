@@ -163,7 +163,8 @@ static inline int li_cqm_may_refuse_lane(const li_cqm *m, uint32_t index, li_sta
     if (index >= LI_CQM_NAMED_LANES)
         return 1;
     for (i = 0; i < LI_CQM_LANES; i++)
-        n_open += m->lanes[i].is_open;
+        if (m->lanes[i].is_open)
+            n_open++;
     return n_open >= LI_CQM_SURE_LANES && li_model_is_capacity_error(status);
 }
 
