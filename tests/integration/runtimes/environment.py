@@ -172,15 +172,18 @@ def test_with_mounts_the_paths_are_those_of_aws():
         for path in "cache.json", "/opt/new", "/opt/python/word.py":
             assert run(p, "F", f"open({path!r}, 'w')")["errorMessage"].startswith("[Errno 30]"), path
         name = "/tmp/" + os.path.basename(p.folder.name) + ".own"
-        assert run(p, "F", f"open({name!r}, 'w').write('x')") is None and not os.path.exists(name)
-        assert [run(p, function, f"r = os.path.exists({name!r})") for function in ("F", "Other")] == [True, False]
-        # INV-332: /tmp survives a crash, and the memory does not.
-        assert "segmentation fault" in run(p, "F", "sys.was_here = 1; os.kill(os.getpid(), 11)")["errorMessage"]
-        assert run(p, "F", f"r = [os.path.exists({name!r}), hasattr(sys, 'was_here')]") == [True, False]
+        # INV-332: /tmp survives a crash, and the memory does not. This is the function's first invocation, because a second one gets
+        # another environment if it arrives before the runtime has asked for its next event.
+        crash = f"open({name!r}, 'w').close(); sys.was_here = 1; os.kill(os.getpid(), 11)"
+        assert "segmentation fault" in run(p, "Other", crash)["errorMessage"]
+        assert run(p, "Other", f"r = [os.path.exists({name!r}), hasattr(sys, 'was_here')]") == [True, False]
+        assert run(p, "F", f"r = os.path.exists({name!r})") is False and not os.path.exists(name)
         # Two environments of one function have a /tmp each.
-        meet = f"open(f'{p.path('met')}/{{os.getpid()}}', 'w')\nwhile len(os.listdir({p.path('met')!r})) < 2: time.sleep(0.01)\nr = os.path.exists({name!r})"
+        meet = (f"open(f'/tmp/{{os.getpid()}}.met', 'w')\nopen(f'{p.path('met')}/{{os.getpid()}}', 'w')\n"
+                f"while len(os.listdir({p.path('met')!r})) < 2: time.sleep(0.01)\n"
+                "r = sum(name.endswith('.met') for name in os.listdir('/tmp'))")
         with concurrent.futures.ThreadPoolExecutor() as threads:
-            assert sorted(threads.map(lambda _: run(p, "F", meet), range(2))) == [False, True]
+            assert list(threads.map(lambda _: run(p, "F", meet), range(2))) == [1, 1]
 
 
 def test_without_bubblewrap_the_summary_says_what_differs():
