@@ -50,7 +50,7 @@ typedef void (*li_store_done)(void *user, li_status status);
  *
  * Any method that returns a status may fail. The engine logs one warning for each outage, and shows it in li_engine_check_backends (REL-110).
  *   open                           li_engine_new fails
- *   get, each, write, submit, lock the error goes to the caller who has asked for the read or the change, and the change does not take effect.
+ *   get, each, write, submit, lock the error goes to the caller, and a change does not take effect.
  *                                  The engine repeats its own calls: a mapping waits for its checkpoint, and a failed event stays leased
  *                                  until it is stored
  *   changes                        the engine keeps the settings that it has until a later refresh succeeds */

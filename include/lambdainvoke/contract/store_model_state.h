@@ -175,7 +175,7 @@ typedef struct li_csm_read {
     uint32_t table;
     uint32_t next; /* for get, the key; for each, an index into li_csm.sorted */
     uint32_t n_calls;
-    uint32_t max_calls; /* after which each is told to stop */
+    uint32_t max_calls; /* the callback returns non-zero after this many calls */
 } li_csm_read;
 
 static inline void li_csm_check_value(li_csm *m, const char *call, uint32_t table, const li_csm_key *key,
