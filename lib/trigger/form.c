@@ -61,7 +61,7 @@ li_status lii_object_read(const char *text, size_t len, const char *what, int32_
     lii_json_error error;
 
     if (lii_json_check(text, len, DEPTH, &error) != 0) {
-        lii_error(err, LI_E_INVALID, detail, what, "the %s is not valid JSON at byte %zu: %s", what, error.offset,
+        lii_error(err, LI_E_INVALID, detail, what, "%s: not valid JSON at byte %zu: %s", what, error.offset,
                   error.reason);
         lii_fail_at(err, error.offset, error.line, error.column);
         return LI_E_INVALID;

@@ -146,6 +146,19 @@ static li_status prepare(li_trigger *t, li_error *err)
     return status;
 }
 
+static int has_asterisk(li_slice text)
+{
+    return text.len > 0 && memchr(text.ptr, '*', text.len) != NULL;
+}
+
+/* A key may contain an asterisk, so a filter such as "*.jpg" is valid. It just matches none of the intended keys. */
+static const char *lint(const li_trigger *t)
+{
+    if (has_asterisk(lii_option_text(t, "prefix")) || has_asterisk(lii_option_text(t, "suffix")))
+        return "* is not a wildcard in an S3 prefix or suffix. Remove it, or write %2A to match an asterisk in the key";
+    return NULL;
+}
+
 /* ---- occurrences */
 
 /* The texts of an occurrence: its members, and where they are in a record of an event as functions get it. */
@@ -517,7 +530,7 @@ static li_status direct(li_trigger *t, const lii_occurrence *o, li_slice event, 
 
 static const lii_kind_code code = { .prepare = prepare, .finish = finish, .check = check_other, .is_event = is_event,
                                     .begin = begin, .read = read_occurrence, .forget = forget, .matches = matches,
-                                    .build = build, .is_direct = lii_has_target, .direct = direct };
+                                    .build = build, .is_direct = lii_has_target, .direct = direct, .lint = lint };
 
 static const lii_field fields[] = {
     { "bucket", "Bucket", LII_FIELD_TEXT, LII_FIELD_REQUIRED, NULL, 1, BUCKET_MAX, "[a-zA-Z0-9_.\\-]+", NULL, NULL,

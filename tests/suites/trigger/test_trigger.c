@@ -1187,6 +1187,40 @@ START_TEST(test_trg_40_a_function_of_another_engine_with_the_same_name_is_not_wa
 }
 END_TEST
 
+START_TEST(test_trg_30_an_asterisk_in_a_filter_gets_a_warning)
+{
+    static const struct {
+        const char *options;
+        int has_warning;
+    } cases[] = {
+        { S3(",\"suffix\":\"*.jpg\""), 1 },
+        { S3(",\"prefix\":\"in/*\""), 1 },
+        { S3(",\"prefix\":\"in/%2A\""), 0 },
+        { S3(",\"suffix\":\".jpg\""), 0 },
+    };
+    warned heard;
+    world w;
+
+    world_new(&w);
+    add(&w, "s3", "scripted", "r", cases[_i].options);
+    ck_assert_int_eq(li_trigger_get(w.engine, "r", LI_Z, keep_warning, &heard, NULL), LI_OK);
+    ck_assert_int_eq(strstr(heard.text, "not a wildcard") != NULL, cases[_i].has_warning);
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_malformed_options_are_reported_with_their_position)
+{
+    li_error err = LI_ERROR_INIT;
+    world w;
+
+    world_new(&w);
+    ck_assert_int_eq(try_add(&w, "s3", "scripted", NULL, "{\"bucket\":\"b\",}", &err), LI_E_INVALID);
+    ck_assert_str_eq(err.text, "options: not valid JSON at byte 14: JSON does not allow a trailing comma");
+    world_free(&w);
+}
+END_TEST
+
 /* ---- threads */
 
 static void *occurs(void *user)
@@ -1344,6 +1378,8 @@ Suite *suite_trigger(void)
     tcase_add_loop_test(s3, test_trg_31_overlapping_configurations_of_one_bucket_are_refused, 0, N(overlaps));
     tcase_add_loop_test(s3, test_trg_30_filters_are_decoded_and_both_must_hold, 0, N(filters));
     tcase_add_test(s3, test_trg_30_a_filter_has_at_most_1024_characters);
+    tcase_add_loop_test(s3, test_trg_30_an_asterisk_in_a_filter_gets_a_warning, 0, 4);
+    tcase_add_test(s3, test_malformed_options_are_reported_with_their_position);
     tcase_add_test(s3, test_trg_28_all_35_event_types_are_accepted_and_only_they);
     tcase_add_test(s3, test_trg_29_a_wildcard_matches_its_family_present_and_future);
     tcase_add_test(s3, test_trg_35_36_the_s3_event_has_every_member_in_order);
