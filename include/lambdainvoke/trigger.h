@@ -5,7 +5,7 @@
  * retries. The kinds "custom", "s3" and "schedule" are built in, and li_services_add (services.h) adds the others. An occurrence is a
  * source event, such as an upload, that fires triggers.
  * Triggers are saved in the engine's store. With a persistent store, they are active again from the engine's first step after a restart.
- * An application that defines its own triggers calls li_trigger_put at each start. */
+ * An application that defines its own triggers calls li_trigger_put at each start. The guide triggers-and-mappings-c.md shows how. */
 #ifndef LAMBDAINVOKE_TRIGGER_H
 #define LAMBDAINVOKE_TRIGGER_H
 
@@ -15,34 +15,34 @@
 extern "C" {
 #endif
 
-enum { LI_TRIGGER_BY_FORM = 1 }; /* li_trigger_spec.flags: as a console's form adds it. The options may have qualifier ($LATEST is the
-                                  * function as it is) and enabled, too; and the function's policy gets the statement that lets the
-                                  * service in, under the trigger's id, in one step with the trigger. Kinds that invoke by a role,
-                                  * and custom, need no statement. What the form warns of has to be acknowledged (recursiveAck of
-                                  * s3, confirmReplication of edge). The statement stays when the trigger goes: li_permission_remove
-                                  * by the trigger's id ends it. TRG-20, 194, 195, 198 */
+/* A flag of li_trigger_spec: add the trigger as the AWS console does. The options may then also have qualifier ($LATEST means the
+ * unqualified function) and enabled. They must confirm the console's warnings: recursiveAck for s3, and confirmReplication for edge.
+ * In the same step, the function's resource policy gets a statement that allows the service to invoke it. The kind custom, and kinds that
+ * invoke with a role, get none. The statement has the trigger's ID, and stays when the trigger is removed; li_permission_remove deletes it.
+ * Spec: TRG-20, 194, 195, 198. */
+enum { LI_TRIGGER_BY_FORM = 1 };
 
 typedef struct li_trigger_spec {
     size_t size;
     li_slice kind;          /* "s3", "sns", "alb", "custom", …: li_trigger_kind_each lists them */
-    li_slice function;      /* any form of INV-120, qualifier included. Since 0.3, it may be empty if the options make the
-                             * service handle the event itself, such as by sending it to a queue */
-    li_slice id;            /* 1..100 of [a-zA-Z0-9-_]; {NULL, 0}: made */
+    li_slice function;      /* a name or ARN, with an optional qualifier (INV-120). Since 0.3, it may be empty if the options
+                             * make the service handle the event itself, such as by sending it to a queue */
+    li_slice id;            /* 1..100 of [a-zA-Z0-9-_]; {NULL, 0}: li_trigger_add generates an ID */
     li_slice options;       /* JSON object; lambdainvoke-triggers(7) has the members of each kind */
-    int32_t is_disabled;    /* 1: made disabled */
-    uint32_t flags;         /* LI_TRIGGER_BY_FORM, or 0; of li_trigger_add */
+    int32_t is_disabled;    /* 1: the trigger starts disabled */
+    uint32_t flags;         /* 0, or LI_TRIGGER_BY_FORM for li_trigger_add */
 } li_trigger_spec;
 #define LI_TRIGGER_SPEC_INIT \
     { sizeof(li_trigger_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u }
 LI_API li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size);
 
-/* Add a trigger. A schedule's first run is one period from now (TRG-150).
- *   trigger  out, may be NULL: valid until it is removed or updated
- * Errors: LI_E_INVALID unknown or polled kind, options that are not valid (member, what would be right), overlap of two S3
- *         configurations of one bucket (TRG-31); LI_E_NOT_FOUND function; LI_E_CONFLICT id taken; LI_E_TOO_LARGE the policy
- *         (LI_TRIGGER_BY_FORM); LI_E_NOTSUP flags that this library does not know; LI_E_DENIED the function's
- *         policy does not let the service in (setting policy.enforce 1; kinds that ask at once); LI_E_FULL; LI_E_NOMEM; what
- *         the store says. Nothing is made then.
+/* Add a trigger. A rate schedule first runs one period from now (TRG-150).
+ *   trigger  receives a handle that is valid until the trigger is removed or updated; may be NULL
+ * Errors: LI_E_INVALID the kind is unknown or needs an event source mapping, an option is invalid, or the filters overlap those of another
+ *         trigger of the bucket (TRG-31); LI_E_NOT_FOUND the function or the time zone does not exist; LI_E_CONFLICT the ID is in use;
+ *         LI_E_TOO_LARGE the resource policy would be too large (LI_TRIGGER_BY_FORM); LI_E_NOTSUP unknown flags; LI_E_DENIED the setting
+ *         policy.enforce is 1, the service checks its permission in advance, and the function's resource policy does not grant it;
+ *         LI_E_FULL; LI_E_NOMEM; errors of the store. After an error, nothing was created.
  * Threads: any. Spec: TRG-1, 2, 4, 20, 22, 27..33, 149..152, 194, 195, 199..204, 212. Since 0.1. */
 LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
@@ -107,13 +107,13 @@ LI_API size_t li_trigger_each(li_engine *engine, const char *function, size_t fu
 LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t place_len,
                                  void (*each)(void *user, const li_trigger_info *info), void *user);
 
-/* Something happened at a source: every enabled trigger of the kind that matches gets one event of its own; of services
- * that ask one function (LI_TRIGGER_ONE) only the best match.
- *   occurrence  JSON object; its members are what li_trigger_kind_form shows under "occurrence". Kinds s3, events and sns also take
- *               the event as functions get it; s3 the notification of a server that speaks S3, too, and its test event
- *   n_matched   out, may be NULL: triggers that matched
- * Errors: LI_E_INVALID kind, or the occurrence (member, what would be right): nothing was delivered. A delivery that the
- *         invoke path refuses is tried again as the service does it, then counted at its trigger; it does not stop others.
+/* Report a source event. Each enabled trigger of the kind that matches it invokes its function. If the kind has LI_TRIGGER_ONE, only the
+ * best match does. A refused invocation is not an error of this call, and does not affect other triggers. It is retried as the service
+ * would retry it, and then counted in the trigger's failures.
+ *   occurrence  the source event, as a JSON object; lambdainvoke-triggers(7) lists its members. The kinds s3, events and sns also accept
+ *               the event that a function gets. s3 also accepts the notifications and test events of S3-compatible servers
+ *   n_matched   receives the number of triggers that matched; may be NULL
+ * Errors: LI_E_INVALID the kind or the source event is invalid. Nothing was delivered then.
  * Threads: any, also inside a handler. Spec: TRG-5, TRG-7. Since 0.1. */
 LI_API li_status li_trigger_occur(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                   size_t occurrence_len, uint64_t *n_matched, li_error *err);
@@ -243,7 +243,7 @@ LI_API li_status li_trigger_occur_with(li_engine *engine, const char *kind, size
 LI_API li_status li_trigger_respond(li_engine *engine, const char *kind, size_t kind_len, const char *token, size_t token_len,
                                     const char *answer, size_t answer_len, li_error *err);
 
-/* An object was created in a bucket. */
+/* An S3 event, such as an upload. */
 typedef struct li_s3_occurrence {
     size_t size;
     li_slice bucket;       /* required */
@@ -258,6 +258,12 @@ typedef struct li_s3_occurrence {
 #define LI_S3_OCCURRENCE_INIT                                                                                        \
     { sizeof(li_s3_occurrence), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u }
 LI_API li_status li_s3_occurrence_init(li_s3_occurrence *occurrence, size_t size);
+
+/* Report an S3 event, as li_trigger_occur does for the kind "s3". No object is stored.
+ *   occurrence  borrowed for the call
+ *   n_matched   receives the number of triggers that matched; may be NULL
+ * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_NOMEM. Nothing was delivered then.
+ * Threads: any, also inside a handler. Since 0.1. */
 LI_API li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uint64_t *n_matched, li_error *err);
 
 enum { LI_TRIGGER_POLLED = 1,    /* flags: an event source mapping, no trigger */
