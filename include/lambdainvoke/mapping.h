@@ -1,7 +1,8 @@
 /* mapping.h - create event source mappings, which poll a queue or a stream and invoke a function with batches of records.
  *
  * Mappings and their checkpoints are saved in the engine's store. With a persistent store, they resume polling at the engine's first step after
- * a restart. If a mapping reads a source of your own, create it again at each start; until then it is listed but fetches nothing. */
+ * a restart. If a mapping reads a source of your own, create it again at each start; until then it is listed but fetches nothing.
+ * The guide triggers-and-mappings-c.md shows a mapping for a queue, and one for a source of your own. */
 #ifndef LAMBDAINVOKE_MAPPING_H
 #define LAMBDAINVOKE_MAPPING_H
 
