@@ -84,7 +84,8 @@ static size_t characters(li_slice text)
     size_t i, n = 0;
 
     for (i = 0; i < text.len; i++)
-        n += ((unsigned char)text.ptr[i] & 0xC0) != 0x80;
+        if (((unsigned char)text.ptr[i] & 0xC0) != 0x80)
+            n++;
     return n;
 }
 
@@ -331,8 +332,9 @@ li_status lii_form_read(const lii_field *fields, const char *text, size_t len, l
     if (status == LI_OK)
         status = take_members(fields, object, values, err);
     for (i = 0; status == LI_OK && i < n; i++) {
-        given |= (uint64_t)(values[i].json.type != LII_JSON_NONE) << i;
-        if (values[i].json.type == LII_JSON_NONE && fields[i].standard)
+        if (values[i].json.type != LII_JSON_NONE)
+            given |= (uint64_t)1 << i;
+        else if (fields[i].standard)
             values[i].json = lii_json_root(fields[i].standard, LI_Z);
     }
     for (i = 0; status == LI_OK && i < n; i++)
@@ -356,9 +358,12 @@ static void write_choices(lii_json_writer *w, const char *choices)
 
     lii_json_key(w, "enum");
     lii_json_open(w, '[');
-    for (; *choices; choices += n + (choices[n] == '|')) {
+    while (*choices) {
         n = strcspn(choices, "|");
         lii_json_string(w, choices, n);
+        choices += n;
+        if (*choices == '|')
+            choices++;
     }
     lii_json_close(w, ']');
 }

@@ -55,24 +55,25 @@ static int ends_with(li_slice text, li_slice part)
 
 static int overlap(const s3_options *a, const s3_options *b)
 {
-    return lii_slice_equal(a->bucket, b->bucket) && (a->events & b->events) != 0 &&
-           (starts_with(a->prefix, b->prefix) || starts_with(b->prefix, a->prefix)) &&
+    if (!lii_slice_equal(a->bucket, b->bucket) || (a->events & b->events) == 0)
+        return 0;
+    return (starts_with(a->prefix, b->prefix) || starts_with(b->prefix, a->prefix)) &&
            (ends_with(a->suffix, b->suffix) || ends_with(b->suffix, a->suffix));
 }
 
 static li_status check_other(const li_trigger *mine, const li_trigger *other, li_error *err)
 {
     const s3_options *s3 = mine->state, *its = other->state;
-    int is_named;
+    char name[4 * CONFIGURATION_ID_MAX + sizeof " ()"] = "";
 
     if (!overlap(s3, its) || lii_target_is_of(mine, "events") != lii_target_is_of(other, "events"))
         return LI_OK;
-    is_named = !lii_slice_is(its->configuration_id, other->id);
+    if (!lii_slice_is(its->configuration_id, other->id))
+        snprintf(name, sizeof name, " (%.*s)", LII_TEXT(its->configuration_id));
     return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OVERLAP, other->id,
-                     "the configuration overlaps trigger %s%s%.*s%s: both match the same event types, prefixes and suffixes of "
+                     "the configuration overlaps trigger %s%s: both match the same event types, prefixes and suffixes of "
                      "bucket %.*s",
-                     other->id, is_named ? " (" : "", is_named ? (int)its->configuration_id.len : 0, its->configuration_id.ptr,
-                     is_named ? ")" : "", LII_TEXT(s3->bucket));
+                     other->id, name, LII_TEXT(s3->bucket));
 }
 
 /* ---- options */

@@ -161,42 +161,42 @@ typedef struct bad {
     const char *kind;
     const char *function;
     const char *options;
-    int32_t detail;
     const char *subject;
+    int32_t detail;
     li_status status;
 } bad;
 
 #define S3(rest) "{\"bucket\":\"b\",\"events\":[\"s3:ObjectCreated:*\"]" rest "}"
 
 static const bad bads[] = {
-    { "fax", "scripted", "{}", LI_DETAIL_TRIGGER_KIND, "fax", LI_E_INVALID },
-    { "", "scripted", "{}", LI_DETAIL_TRIGGER_KIND, "", LI_E_INVALID },
-    { "sns", "scripted", "{}", LI_DETAIL_TRIGGER_KIND, "sns", LI_E_INVALID },
-    { "custom", "nobody", "{\"source\":\"a\"}", LI_DETAIL_FUNCTION_NOT_FOUND, NULL, LI_E_NOT_FOUND },
-    { "custom", "no such name!", "{\"source\":\"a\"}", LI_DETAIL_FUNCTION_NAME, NULL, LI_E_VALIDATION },
-    { "custom", "scripted", "{\"source\":1}", LI_DETAIL_TRIGGER_OPTIONS, "source", LI_E_INVALID },
-    { "custom", "scripted", "{\"source\":\"\"}", LI_DETAIL_TRIGGER_OPTIONS, "source", LI_E_INVALID },
-    { "custom", "scripted", NULL, LI_DETAIL_TRIGGER_OPTIONS, "source", LI_E_INVALID },
-    { "custom", "scripted", "{\"source\":\"a\",\"sauce\":2}", LI_DETAIL_TRIGGER_OPTIONS, "sauce", LI_E_INVALID },
-    { "custom", "scripted", "{\"source\":\"a\",\"invocationType\":\"DryRun\"}", LI_DETAIL_TRIGGER_OPTIONS, "invocationType",
+    { "fax", "scripted", "{}", "fax", LI_DETAIL_TRIGGER_KIND, LI_E_INVALID },
+    { "", "scripted", "{}", "", LI_DETAIL_TRIGGER_KIND, LI_E_INVALID },
+    { "sns", "scripted", "{}", "sns", LI_DETAIL_TRIGGER_KIND, LI_E_INVALID },
+    { "custom", "nobody", "{\"source\":\"a\"}", NULL, LI_DETAIL_FUNCTION_NOT_FOUND, LI_E_NOT_FOUND },
+    { "custom", "no such name!", "{\"source\":\"a\"}", NULL, LI_DETAIL_FUNCTION_NAME, LI_E_VALIDATION },
+    { "custom", "scripted", "{\"source\":1}", "source", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "custom", "scripted", "{\"source\":\"\"}", "source", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "custom", "scripted", NULL, "source", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "custom", "scripted", "{\"source\":\"a\",\"sauce\":2}", "sauce", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "custom", "scripted", "{\"source\":\"a\",\"invocationType\":\"DryRun\"}", "invocationType", LI_DETAIL_TRIGGER_OPTIONS,
       LI_E_INVALID },
-    { "custom", "scripted", "[]", LI_DETAIL_TRIGGER_OPTIONS, "options", LI_E_INVALID },
-    { "custom", "scripted", "{\"source\":\"a\"", LI_DETAIL_TRIGGER_OPTIONS, "options", LI_E_INVALID },
-    { "s3", "scripted", "{\"events\":[\"s3:ObjectCreated:*\"]}", LI_DETAIL_TRIGGER_OPTIONS, "bucket", LI_E_INVALID },
-    { "s3", "scripted", "{\"bucket\":\"b\"}", LI_DETAIL_TRIGGER_OPTIONS, "events", LI_E_INVALID },
-    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[]}", LI_DETAIL_TRIGGER_OPTIONS, "events", LI_E_INVALID },
-    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[\"s3:*\"]}", LI_DETAIL_TRIGGER_OPTIONS, "events", LI_E_INVALID },
-    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[\"ObjectCreated:Put\"]}", LI_DETAIL_TRIGGER_OPTIONS, "events",
+    { "custom", "scripted", "[]", "options", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "custom", "scripted", "{\"source\":\"a\"", "options", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", "{\"events\":[\"s3:ObjectCreated:*\"]}", "bucket", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", "{\"bucket\":\"b\"}", "events", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[]}", "events", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[\"s3:*\"]}", "events", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[\"ObjectCreated:Put\"]}", "events", LI_DETAIL_TRIGGER_OPTIONS,
       LI_E_INVALID },
-    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[7]}", LI_DETAIL_TRIGGER_OPTIONS, "events", LI_E_INVALID },
-    { "s3", "scripted", S3(",\"prefix\":\"50%\""), LI_DETAIL_TRIGGER_OPTIONS, "prefix", LI_E_INVALID },
-    { "s3", "scripted", S3(",\"suffix\":\"%4g\""), LI_DETAIL_TRIGGER_OPTIONS, "suffix", LI_E_INVALID },
-    { "schedule", "scripted", "{\"name\":\"n\"}", LI_DETAIL_TRIGGER_OPTIONS, "expression", LI_E_INVALID },
-    { "schedule", "scripted", "{\"expression\":\"rate(1 minutes)\"}", LI_DETAIL_SCHEDULE, "rate(1 minutes)", LI_E_INVALID },
-    { "schedule", "scripted", "{\"expression\":\"cron(0 8 1 * * *)\"}", LI_DETAIL_SCHEDULE, "cron(0 8 1 * * *)", LI_E_INVALID },
-    { "schedule", "scripted", "{\"expression\":\"rate(1 minute)\",\"name\":\"a b\"}", LI_DETAIL_TRIGGER_OPTIONS, "name",
+    { "s3", "scripted", "{\"bucket\":\"b\",\"events\":[7]}", "events", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", S3(",\"prefix\":\"50%\""), "prefix", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "s3", "scripted", S3(",\"suffix\":\"%4g\""), "suffix", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "schedule", "scripted", "{\"name\":\"n\"}", "expression", LI_DETAIL_TRIGGER_OPTIONS, LI_E_INVALID },
+    { "schedule", "scripted", "{\"expression\":\"rate(1 minutes)\"}", "rate(1 minutes)", LI_DETAIL_SCHEDULE, LI_E_INVALID },
+    { "schedule", "scripted", "{\"expression\":\"cron(0 8 1 * * *)\"}", "cron(0 8 1 * * *)", LI_DETAIL_SCHEDULE, LI_E_INVALID },
+    { "schedule", "scripted", "{\"expression\":\"rate(1 minute)\",\"name\":\"a b\"}", "name", LI_DETAIL_TRIGGER_OPTIONS,
       LI_E_INVALID },
-    { "schedule", "scripted", "{\"expression\":\"rate(1 minute)\",\"input\":\"{\"}", LI_DETAIL_TRIGGER_OPTIONS, "input",
+    { "schedule", "scripted", "{\"expression\":\"rate(1 minute)\",\"input\":\"{\"}", "input", LI_DETAIL_TRIGGER_OPTIONS,
       LI_E_INVALID },
 };
 
