@@ -213,8 +213,8 @@ typedef struct li_queue_ops {
     void (*flush)(void *self);
 
     /* The handler of a leased event is about to run for the starts-th time. A durable queue stores this, and its next open adds one to
-     * the lost_starts of each event whose handler was running. It stores lost_starts too, which a delay after a start sets to 0. Must not
-     * block. NULL: the queue does not count lost starts. */
+     * the lost_starts of each event whose handler was running. It stores lost_starts too, which a delay after a start sets to 0. The handler
+     * waits for this call, so avoid a sync: the mark need not survive a power failure. NULL: the queue does not count lost starts. */
     void (*start)(void *self, uint64_t token, uint32_t starts);
 
     /* Keep payload and tail of a lease where they are beyond its end, until unpin: a handler that overran its time still reads
@@ -247,6 +247,14 @@ typedef struct li_queue {
     const li_queue_ops *ops; /* static */
     void *self;
 } li_queue;
+
+/* Find a tag's bytes in the tail of an event, such as the keys that a durable queue reports to its host.
+ *   tail  tail_len bytes, which need no alignment; may be NULL
+ *   tag   LI_TAIL_*
+ *   len   out: the number of bytes, or 0 if the tail has no such tag; may be NULL
+ * Returns a pointer into the tail, or NULL if it has no such tag. The bytes do not end in NUL, and are not aligned. The search ends at an entry
+ * that is cut off. Threads: any. Since 0.6. */
+LI_API const char *li_tail_find(const char *tail, uint32_t tail_len, uint32_t tag, size_t *len);
 
 /* A queue in memory: first in first out for equal due times, blocks recycled. What it holds ends with the process.
  *   allocator  borrowed for the queue's life; NULL: malloc

@@ -1159,6 +1159,37 @@ START_TEST(test_take_of_all_that_wait_leaves_leases_alone)
 }
 END_TEST
 
+/* Appends an entry, whose length may be a lie, and returns the new length of the tail. */
+static uint32_t add_tag(char *tail, uint32_t at, uint16_t tag, uint32_t claimed_len, const char *text)
+{
+    memcpy(tail + at, &tag, sizeof tag);
+    memcpy(tail + at + 4, &claimed_len, sizeof claimed_len);
+    memcpy(tail + at + 8, text, strlen(text));
+    return at + 8 + (uint32_t)strlen(text);
+}
+
+START_TEST(test_tail_find_returns_the_bytes_of_a_tag_and_stays_inside_the_tail)
+{
+    char tail[64] = "";
+    uint32_t first = add_tag(tail, 0, 256 + LI_TAIL_UNIQUE_KEY, 3, "odd");
+    uint32_t second = add_tag(tail, first, LI_TAIL_UNIQUE_KEY, 2, "ab");
+    uint32_t third = add_tag(tail, second, LI_TAIL_TRACE, 0, "");
+    uint32_t all = add_tag(tail, third, LI_TAIL_TENANT, UINT32_MAX, "x");
+    size_t len = 99;
+
+    ck_assert_ptr_eq(li_tail_find(tail, all, LI_TAIL_UNIQUE_KEY, &len), tail + first + 8);
+    ck_assert_uint_eq(len, 2);
+    ck_assert_ptr_null(li_tail_find(tail, all, LI_TAIL_IDEMPOTENCY_KEY, &len));
+    ck_assert_uint_eq(len, 0);
+    ck_assert_ptr_eq(li_tail_find(tail, third, LI_TAIL_TRACE, NULL), tail + third);
+    ck_assert_ptr_null(li_tail_find(tail, all, LI_TAIL_TENANT, &len));
+    ck_assert_ptr_null(li_tail_find(tail, all, 65536 + LI_TAIL_UNIQUE_KEY, &len));
+    ck_assert_ptr_null(li_tail_find(NULL, 0, LI_TAIL_UNIQUE_KEY, &len));
+    for (uint32_t cut = 0; cut < second; cut++)
+        ck_assert_ptr_null(li_tail_find(tail, cut, LI_TAIL_UNIQUE_KEY, &len));
+}
+END_TEST
+
 Suite *suite_queue(void)
 {
     Suite *suite = suite_create("queue");
@@ -1180,6 +1211,7 @@ Suite *suite_queue(void)
     tcase_add_test(limits, test_an_unknown_lane_is_refused_with_the_whole_batch);
     tcase_add_test(limits, test_inv_720_counts_and_the_oldest_event_are_exact);
     tcase_add_test(limits, test_inv_720_the_oldest_event_need_not_be_the_first_one);
+    tcase_add_test(limits, test_tail_find_returns_the_bytes_of_a_tag_and_stays_inside_the_tail);
     suite_add_tcase(suite, limits);
     tcase_add_test(memory, test_a_steady_state_allocates_nothing);
     tcase_add_test(memory, test_kept_memory_is_bounded);
