@@ -51,6 +51,7 @@ pkg-config          pkgconf-pkg-config   pkgconf            pkgconf
 libcjson-dev        cjson-devel          cjson-dev          cjson
 libmicrohttpd-dev   libmicrohttpd-devel  libmicrohttpd-dev  libmicrohttpd
 check               check-devel          check-dev          check
+liblmdb-dev         lmdb-devel           lmdb-dev           lmdb
 tzdata              tzdata               tzdata             tzdata
 openssl             openssl              openssl            openssl
 python3             python3              python3            python
@@ -58,6 +59,7 @@ python3-venv        python3              python3            python
 '
 test_needs='
 check               pkg-config --exists check
+liblmdb-dev         pkg-config --exists lmdb
 tzdata              test -f /usr/share/zoneinfo/Europe/Berlin
 openssl             command -v openssl
 python3             command -v python3

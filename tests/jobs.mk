@@ -5,8 +5,8 @@
 
 scripts = $(patsubst tests/%.sh,%,$(sort $(wildcard tests/$(1)/*.sh)))
 SUITE_JOBS := $(addprefix suite/,$(SUITES))
-# examples/host serves until it is stopped, so integration/example_host runs it.
-PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/host,$(EXAMPLE_PROGS)))
+# examples/host serves until it is stopped, so integration/example_host runs it. examples/lmdb needs arguments, so integration/lmdb runs it.
+PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/host %/lmdb,$(EXAMPLE_PROGS)))
 # The scripts of integration/ are in folders by subject, which are not a part of their jobs' names.
 INTEGRATION_SCRIPTS := $(call scripts,integration) $(call scripts,integration/*)
 INTEGRATION_JOBS := $(sort $(addprefix integration/,$(notdir $(INTEGRATION_SCRIPTS))))
@@ -28,7 +28,7 @@ LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LE
 # A job is in exactly one of five groups. Jobs that start a server, or that mostly wait for the disk, are named here.
 GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka kafka_offsets sqlite_copies sqlite_faults sqlite_file) \
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
-	cluster_settings combinations convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
+	cluster_settings combinations combinations_lmdb convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
 	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity main_loop proxies queue_import s3 shutdown_postgres template_server trace_hops) \
 	compat/database-%, \
 	$(SUITE_JOBS) $(SCRIPT_JOBS))
