@@ -22,6 +22,9 @@
 #include <unistd.h>
 
 #include "combinations_faults.h"
+#ifdef WITH_LMDB
+#include "../../../examples/lmdb/backends.h"
+#endif
 
 enum { MAX_WORDS = 8, MAX_JOBS = 4096, MAX_QUEUED = 80, TIMEOUT_MS = 1800000, BACKOFF_MS = 100 };
 enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, N_RESULTS };
@@ -370,13 +373,29 @@ static void log_line(void *self, int32_t level, const char *text, size_t text_le
 static const li_logger_ops logger_ops = { sizeof logger_ops, 1, LI_LOGGER_NO_HANDLERS, "test", log_line };
 static const li_logger logger = { &logger_ops, NULL };
 
+#ifdef WITH_LMDB
+/* where is a folder. */
+static void open_storage(const li_part *part, const char *where, li_engine_options *options)
+{
+    (void)part;
+    must(chdir(where) == 0 ? LI_OK : LI_E_IO);
+    must(lmdb_queue_new("queue", 1 << 24, &options->queue));
+    must(lmdb_store_new("store", 1 << 24, &options->store));
+}
+#else
+static void open_storage(const li_part *part, const char *where, li_engine_options *options)
+{
+    must(li_part_open(&part, part ? 1 : 0, where, LI_Z, NULL, &options->queue, &options->store, &err));
+}
+#endif
+
 /* This is what the constructor of the C++ job queue does. */
 static void open_as_released(const li_part *part, const char *where)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
     options.logger = &logger;
-    must(li_part_open(&part, part ? 1 : 0, where, LI_Z, NULL, &options.queue, &options.store, &err));
+    open_storage(part, where, &options);
     wrap_backends(&options);
     must(li_engine_new(&engine, &options, &err));
     must(li_config_set(engine, "failed.events", 10000, &err));
@@ -393,7 +412,7 @@ static void open_as_jobs(const li_part *part, const char *where)
     if (part && part->open_jobs)
         must(part->open_jobs((li_slice){ where, strlen(where) }, NULL, &options.queue, &options.store, &err));
     else
-        must(li_part_open(&part, part ? 1 : 0, where, LI_Z, NULL, &options.queue, &options.store, &err));
+        open_storage(part, where, &options);
     wrap_backends(&options);
     must(li_jobs_open(&engine, NULL, NULL, &logger, &options, &err));
 }

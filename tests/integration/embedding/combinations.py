@@ -5,6 +5,7 @@ After most steps, the test waits until no job is left that must start, so only a
 depend on the seed alone, but the job that a step picks also depends on the order in which threads have run.
 
     SEEDS=1..100       the seeds to run
+    STORAGE=lmdb       runs all seeds on the backends of examples/lmdb, as combinations_lmdb.sh does
     WITHOUT=clock,kill leaves out these kinds of step
     FAULTS=10          the weight of the steps in which backends fail (default: 1)
     PATIENCE=10        the seconds after which a stall is reported
@@ -35,8 +36,9 @@ INCLUDE = BUILD.parent / "include" if (BUILD.parent / "include").exists() else H
 PATIENCE_S = float(os.environ.get("PATIENCE", TIMEOUT_S))
 WITHOUT = os.environ.get("WITHOUT", "").split(",")
 FAULTS = float(os.environ.get("FAULTS", 1))
+IS_LMDB = os.environ.get("STORAGE") == "lmdb"
 
-STORAGES = ["memory", "sqlite", "postgres", "sqlite", "postgres"]
+STORAGES = ["lmdb"] if IS_LMDB else ["memory", "sqlite", "postgres", "sqlite", "postgres"]
 MODES = ["1", "2", "4", "4", "loop", "loop", "sender"]
 WAYS = ["released", "jobs" if (INCLUDE / "lambdainvoke/jobs.h").exists() else "released"]
 # The methods of combinations_faults.h. Those that end a lease come up more often.
@@ -178,10 +180,13 @@ class Scenario:
         self.seed, self.storage, self.cluster, self.model = seed, storage, cluster, cluster.model
         self.random = random.Random(seed)
         self.schedules: list[Job] = []
+        # Only the library's own queues carry a step of the clock over a restart, so a seed on LMDB has just one of them.
+        self.may_set_clock = storage != "lmdb" or seed % 5 == 0
+        self.may_restart = not self.may_set_clock if storage == "lmdb" else storage != "memory"
 
     def run(self) -> None:
         steps = self.choose_steps()
-        modes = [mode for mode in MODES if mode != "sender" or self.storage != "memory"]
+        modes = [mode for mode in MODES if mode != "sender" or self.may_restart]
         for _ in range(self.random.randint(1, 3) if self.model.is_shared else 1):
             self.cluster.start(self.random.choice(modes))
         for function in self.model.functions:
@@ -205,7 +210,9 @@ class Scenario:
     def choose_steps(self) -> list[str]:
         """Each seed omits some kinds of step, so that the others meet more often."""
         weights = {"delay": 3, "key": 3, "backlog": 2, "pause": 2, "limit": 3, "retries": 2, "schedule": 1, "clock": 2}
-        if self.storage != "memory":
+        if not self.may_set_clock:
+            del weights["clock"]
+        if self.may_restart:
             weights |= {"restart": 2, "kill": 1, "crash": 1, "downtime": 1}
         weights = {kind: weight for kind, weight in weights.items() if self.random.random() < 0.7}
         weights |= {"send": 6, "release": 6}
@@ -488,7 +495,7 @@ class Scenario:
         self.send_later(self.new_job(), 0.2, is_dated=True)
 
 
-def run_seed(seed: int, program: Path, postgres: Database) -> str:
+def run_seed(seed: int, program: Path, postgres: Database | None) -> str:
     """Return "passed", "skipped" or "failed"."""
     storage = STORAGES[seed % len(STORAGES)]
     way = WAYS[seed % len(WAYS)]
@@ -497,7 +504,8 @@ def run_seed(seed: int, program: Path, postgres: Database) -> str:
         where = {
             "memory": "memory:",
             "sqlite": f"sqlite:{folder}/jobs.db",
-            "postgres": postgres.uri(f"?schema=seed{seed}&ttl={TTL_S * 1000}"),
+            "postgres": postgres and postgres.uri(f"?schema=seed{seed}&ttl={TTL_S * 1000}"),
+            "lmdb": folder,
         }[storage]
         with contextlib.closing(Cluster(program, way, where, Model(storage == "postgres"))) as cluster:
             try:
@@ -516,6 +524,9 @@ def run_seed(seed: int, program: Path, postgres: Database) -> str:
 def compile_program(program: Path) -> None:
     flags = ["-D_GNU_SOURCE", "-pthread", "-rdynamic", "-Wall", "-Wextra", "-Werror", f"-I{INCLUDE}"]
     libraries = ["-llambdainvoke-sqlite", "-llambdainvoke-postgres", "-llambdainvoke"]
+    if IS_LMDB:
+        flags += ["-DWITH_LMDB", *(BUILD / f"obj/examples/lmdb/{name}.o" for name in ("db", "queue", "store"))]
+        libraries.append("-llmdb")
     command = [*os.environ.get("CC", "cc").split(), *flags, HERE / "combinations.c", "-o", program]
     subprocess.run([*command, f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", *libraries], check=True)
 
@@ -523,14 +534,16 @@ def compile_program(program: Path) -> None:
 def main() -> int:
     first, last = map(int, os.environ.get("SEEDS", "1..10").split(".."))
     seeds = range(first, last + 1)
-    with tempfile.TemporaryDirectory() as folder, database("-c", "fsync=off") as postgres:
+    server = contextlib.nullcontext() if IS_LMDB else database("-c", "fsync=off")
+    with tempfile.TemporaryDirectory() as folder, server as postgres:
         program = Path(folder, "worker")
         compile_program(program)
         with concurrent.futures.ThreadPoolExecutor(SEEDS_AT_ONCE) as pool:
             results = list(pool.map(lambda seed: run_seed(seed, program, postgres), seeds))
     failed = [seed for seed, result in zip(seeds, results, strict=True) if result == "failed"]
     if failed:
-        print(f"failed seeds: {failed}; run one with SEEDS={failed[0]}..{failed[0]} make check-servers T=combinations")
+        job = "combinations_lmdb" if IS_LMDB else "combinations"
+        print(f"failed seeds: {failed}; run one with SEEDS={failed[0]}..{failed[0]} make check-servers T={job}")
     return 1 if failed else 0
 
 

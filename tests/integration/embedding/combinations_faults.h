@@ -217,7 +217,8 @@ static void wrap_backends(li_engine_options *options)
     faulty_queue.take_id = faulty_take_id;
     faulty_queue.ack = faulty_ack;
     faulty_queue.delay = faulty_delay;
-    faulty_queue.extend = faulty_extend;
+    if (real_queue.extend)
+        faulty_queue.extend = faulty_extend;
     options->queue.ops = &faulty_queue;
     real_store = *options->store.ops;
     faulty_store = real_store;
