@@ -25,6 +25,9 @@ extern "C" {
 
 enum { LI_MODEL_STEPS = 192, LI_MODEL_PROBLEM = 640, LI_MODEL_LINE = 320, LI_MODEL_STORY = 8192 };
 
+/* An option of a step that adds events or rows. Without it, each has 4 bytes. */
+enum { LI_MODEL_SIZES = 1 };
+
 /* A step must be valid in every state, so that any other step can be removed. Smaller members mean a simpler step. */
 typedef struct li_model_step {
     uint32_t kind;
@@ -40,17 +43,20 @@ typedef struct li_model_log {
     char problem[LI_MODEL_PROBLEM]; /* empty if the backend agreed with the model */
     char story[LI_MODEL_STORY];     /* a numbered line for each call */
     uint32_t n_lines;
-    uint32_t n_omitted; /* lines that did not fit */
-    uint32_t n_played;  /* steps */
+    uint32_t n_omitted;    /* lines that did not fit */
+    uint32_t n_played;     /* steps */
+    uint32_t is_cut_short; /* the model no longer knows the backend's state, so the sequence ends without a failure */
 } li_model_log;
 
+/* Each sequence gets state_size zeroed bytes as its state. end is called even if begin or a step has failed. */
 typedef struct li_model {
+    size_t state_size;
     uint32_t (*generate)(uint32_t seed, li_model_step *steps); /* returns their number, at most LI_MODEL_STEPS */
-    void (*play)(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log);
+    void (*begin)(void *state, const void *env, li_model_log *log);
+    void (*step)(void *state, const li_model_step *step);
+    void (*end)(void *state);
     uint32_t n_seeds;   /* the default */
     uint32_t n_replays; /* the default */
-    uint32_t max_count; /* of a step */
-    uint32_t reserved;
 } li_model;
 
 /* ---- random numbers, which are the same on every platform */
@@ -96,6 +102,19 @@ static inline uint32_t li_model_min(uint32_t a, uint32_t b)
     return a < b ? a : b;
 }
 
+/* Returns the size of a payload or value. Large sizes are rare in a large batch. */
+static inline uint32_t li_model_choose_size(const li_model_step *step, uint64_t random, uint32_t max)
+{
+    static const uint32_t usual[] = { 0, 0, 1, 2, 17, 127, 128, 255, 256, 257, 1000 };
+    static const uint32_t large[] = { 4096, 32768, 65535, 65536, 65537, 70000, 262145, UINT32_MAX };
+
+    if (!(step->options & LI_MODEL_SIZES))
+        return li_model_min(4, max);
+    if (li_model_one_in(&random, 3 * step->count))
+        return li_model_min(LI_MODEL_PICK(&random, large), max);
+    return li_model_min(LI_MODEL_PICK(&random, usual), max);
+}
+
 /* Returns a step with random options, a count of 1 and a width of 1. */
 static inline li_model_step li_model_step_new(uint64_t *state, uint32_t kind, uint32_t n_targets)
 {
@@ -117,12 +136,17 @@ static inline int li_model_has_failed(const li_model_log *log)
     return log->problem[0] != '\0';
 }
 
-/* Only the first problem is kept. */
+static inline int li_model_goes_on(const li_model_log *log)
+{
+    return !li_model_has_failed(log) && !log->is_cut_short;
+}
+
+/* Ends the sequence with a problem, unless it has already ended. */
 static inline LI_MODEL_PRINTF void li_model_fail(li_model_log *log, const char *format, ...)
 {
     va_list arguments;
 
-    if (li_model_has_failed(log))
+    if (!li_model_goes_on(log))
         return;
     va_start(arguments, format);
     vsnprintf(log->problem, sizeof log->problem, format, arguments);
@@ -188,6 +212,22 @@ static inline void *li_model_alloc(li_model_log *log, size_t size)
     return block;
 }
 
+static inline void li_model_play(const li_model *model, const void *env, const li_model_step *steps, uint32_t n,
+                                 li_model_log *log)
+{
+    void *state;
+
+    memset(log, 0, sizeof *log);
+    state = li_model_alloc(log, model->state_size);
+    if (!state)
+        return;
+    model->begin(state, env, log);
+    for (; log->n_played < n && li_model_goes_on(log); log->n_played++)
+        model->step(state, &steps[log->n_played]);
+    model->end(state);
+    free(state);
+}
+
 /* ---- shortening a sequence that fails */
 
 typedef struct li_model_search {
@@ -208,8 +248,7 @@ static inline int li_model_try(li_model_search *s, uint32_t n)
     if (s->n_replays_left == 0)
         return 0;
     s->n_replays_left--;
-    memset(&s->trial_log, 0, sizeof s->trial_log);
-    s->model->play(s->env, s->trial, n, &s->trial_log);
+    li_model_play(s->model, s->env, s->trial, n, &s->trial_log);
     if (!li_model_has_failed(&s->trial_log))
         return 0;
     memcpy(s->best, s->trial, sizeof s->best);
@@ -240,28 +279,6 @@ static inline void li_model_remove_steps(li_model_search *s)
             if (!li_model_try_without(s, first, li_model_min(size, s->n_best - first)))
                 first += size;
     } while (size > 1);
-}
-
-/* Replaces two neighbouring steps of one kind by a step with the sum of their counts. */
-static inline int li_model_try_merge(li_model_search *s, uint32_t i)
-{
-    uint32_t count = s->best[i].count + s->best[i + 1].count;
-
-    if (s->best[i].kind != s->best[i + 1].kind || count > s->model->max_count)
-        return 0;
-    memcpy(s->trial, s->best, (i + 1) * sizeof s->best[0]);
-    memcpy(s->trial + i + 1, s->best + i + 2, (s->n_best - i - 2) * sizeof s->best[0]);
-    s->trial[i].count = count;
-    return li_model_try(s, s->n_best - 1);
-}
-
-static inline void li_model_merge_steps(li_model_search *s)
-{
-    uint32_t i = 0;
-
-    while (i + 1 < s->n_best)
-        if (!li_model_try_merge(s, i))
-            i++;
 }
 
 /* Tries another value for one member of step i. member points into trial. */
@@ -313,7 +330,6 @@ static inline void li_model_shrink(li_model_search *s)
     li_model_remove_steps(s);
     do {
         n_before = s->n_best;
-        li_model_merge_steps(s);
         for (i = 0; i < s->n_best; i++)
             li_model_simplify_step(s, i);
         li_model_remove_steps(s);

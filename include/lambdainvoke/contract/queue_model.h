@@ -28,7 +28,7 @@ static inline void li_cqm_step_look(li_cqm *m, const li_model_step *step)
     li_cqm_check_all(m);
 }
 
-static inline void li_cqm_step(li_cqm *m, const li_model_step *step)
+static inline void li_cqm_step(void *state, const li_model_step *step)
 {
     static void (*const run[])(li_cqm *, const li_model_step *) = {
         /* in the order of the kinds */
@@ -36,6 +36,7 @@ static inline void li_cqm_step(li_cqm *m, const li_model_step *step)
         li_cqm_step_delay, li_cqm_step_stale, li_cqm_step_extend, li_cqm_step_start,   li_cqm_step_resolve,
         li_cqm_step_wait,  li_cqm_step_flush, li_cqm_step_look,   li_cqm_step_crash
     };
+    li_cqm *m = (li_cqm *)state;
 
     m->random = step->random;
     if (step->kind != LI_CQM_PUT && step->kind != LI_CQM_CRASH)
@@ -60,27 +61,11 @@ static inline void li_cqm_finish(li_cqm *m)
             li_cqm_check_held(m, &m->events[i]);
 }
 
-static inline void li_cqm_play_steps(li_cqm *m, const li_model_step *steps, uint32_t n)
+static inline void li_cqm_begin(void *state, const void *env, li_model_log *log)
 {
-    li_cqm_open(m);
-    for (; m->log->n_played < n && li_cqm_is_ok(m); m->log->n_played++)
-        li_cqm_step(m, &steps[m->log->n_played]);
-    if (li_cqm_is_ok(m))
-        li_cqm_finish(m);
-    li_cqm_unpin(m);
-    if (m->is_open)
-        m->ops.close(m->queue.self);
-    if (m->queue.ops)
-        m->env->close(m->env->user, &m->queue);
-}
-
-static inline void li_cqm_play(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log)
-{
-    li_cqm *m = (li_cqm *)li_model_alloc(log, sizeof *m);
+    li_cqm *m = (li_cqm *)state;
     uint32_t i;
 
-    if (!m)
-        return;
     m->env = (const li_contract_queue_env *)env;
     m->log = log;
     m->now_ms = UINT64_C(1700000000123);
@@ -89,16 +74,29 @@ static inline void li_cqm_play(const void *env, const li_model_step *steps, uint
     for (i = 0; i < LI_CQM_LANES; i++)
         li_cqm_name_lane(&m->lanes[i], i);
     if (li_model_expect(log, "the environment's open", m->env->open(m->env->user, &m->queue), LI_OK))
-        li_cqm_play_steps(m, steps, n);
+        li_cqm_open(m);
+}
+
+static inline void li_cqm_end(void *state)
+{
+    li_cqm *m = (li_cqm *)state;
+    uint32_t i;
+
+    if (li_cqm_is_ok(m))
+        li_cqm_finish(m);
+    li_cqm_unpin(m);
+    if (m->is_open)
+        m->ops.close(m->queue.self);
+    if (m->queue.ops)
+        m->env->close(m->env->user, &m->queue);
     for (i = 0; i < m->n_events; i++)
         free(m->events[i].bytes);
     pthread_mutex_destroy(&m->lock);
-    free(m);
 }
 
 static inline void li_cq_rule_model(li_contract *c, const li_contract_queue_env *env)
 {
-    static const li_model model = { li_cqm_generate, li_cqm_play, 13, 400, LI_CQM_BATCH, 0 };
+    static const li_model model = { sizeof(li_cqm), li_cqm_generate, li_cqm_begin, li_cqm_step, li_cqm_end, 13, 400 };
 
     li_model_run(c, "queue", &model, env);
 }

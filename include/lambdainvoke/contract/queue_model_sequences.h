@@ -32,7 +32,7 @@ enum { LI_CQM_CRASHES = 5, LI_CQM_ROUND_STEPS = 22, LI_CQM_PATTERN_STEPS = 14 };
 enum {
     LI_CQM_EVERYTHING = LI_CQM_NOT_DUE | LI_CQM_RARE,
     LI_CQM_CHANGES = LI_CQM_DELAYS | LI_CQM_COUNTERS,
-    LI_CQM_CONTENTS = LI_CQM_SIZES | LI_CQM_TAGS | LI_CQM_KEYS
+    LI_CQM_CONTENTS = LI_MODEL_SIZES | LI_CQM_TAGS | LI_CQM_KEYS
 };
 
 static inline li_model_step li_cqm_random_step(uint64_t *random, uint32_t n_lanes)

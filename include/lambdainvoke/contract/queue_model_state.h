@@ -27,8 +27,8 @@ enum {
 /* The states of an event. An absent event was refused, or its put was unfinished at a crash. */
 enum { LI_CQM_ABSENT, LI_CQM_PUTTING, LI_CQM_WAITING, LI_CQM_LEASED, LI_CQM_ACKED };
 
-/* The options of a step that creates events. Without them, an event has 4 bytes, no tail, and is due at once. */
-enum { LI_CQM_SIZES = 1, LI_CQM_TAGS = 2, LI_CQM_KEYS = 4, LI_CQM_DELAYS = 8, LI_CQM_COUNTERS = 16 };
+/* More options of a step that creates events. Without them, an event has no tail, and is due at once. */
+enum { LI_CQM_TAGS = 2, LI_CQM_KEYS = 4, LI_CQM_DELAYS = 8, LI_CQM_COUNTERS = 16 };
 
 /* A call of put or resolve, and what its done has reported. */
 typedef struct li_cqm_call {
@@ -107,7 +107,7 @@ typedef struct li_cqm {
 
 static inline int li_cqm_is_ok(const li_cqm *m)
 {
-    return !li_model_has_failed(m->log);
+    return li_model_goes_on(m->log);
 }
 
 static inline int li_cqm_is_stored(const li_cqm_event *e)
@@ -311,18 +311,6 @@ static inline void li_cqm_build_tail(li_cqm *m, li_cqm_event *e, const li_model_
         li_cqm_add_tag(m, e, LI_MODEL_PICK(&random, unknown_tags), 5);
 }
 
-static inline uint32_t li_cqm_choose_size(const li_model_step *step, uint64_t random)
-{
-    static const uint32_t usual[] = { 0, 0, 1, 2, 17, 127, 128, 255, 256, 257, 1000 };
-    static const uint32_t large[] = { 4096, 32768, 65535, 65536, 65537, 70000, 262145, UINT32_MAX };
-
-    if (!(step->options & LI_CQM_SIZES))
-        return 4;
-    if (li_model_one_in(&random, 3 * step->count))
-        return LI_MODEL_PICK(&random, large);
-    return LI_MODEL_PICK(&random, usual);
-}
-
 /* The longest delay does not fit into 32 bits. */
 static inline uint64_t li_cqm_choose_delay(uint64_t *random)
 {
@@ -374,8 +362,7 @@ static inline void li_cqm_add_event(li_cqm *m, const li_model_step *step, uint32
     if (step->options & LI_CQM_COUNTERS)
         li_cqm_choose_counters(&e->header, &counter_random);
     li_cqm_build_tail(m, e, step, tail_random);
-    e->header.payload_len =
-        li_model_min(li_cqm_choose_size(step, size_random), li_cqm_max_size(m) - e->header.tail_len);
+    e->header.payload_len = li_model_choose_size(step, size_random, li_cqm_max_size(m) - e->header.tail_len);
     e->bytes = (char *)li_model_alloc(m->log, li_cqm_size(e));
     if (!e->bytes)
         return;

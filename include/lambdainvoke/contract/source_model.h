@@ -262,7 +262,7 @@ static inline uint32_t li_cvm_count_unfinished(const li_cvm *m)
     return n;
 }
 
-/* Returns how many records the steps may put. li_cvm_finish adds one for each group, which count against n_many. */
+/* Returns how many records the steps may put. li_cvm_end adds one for each group, which count against n_many. */
 static inline uint32_t li_cvm_max_records(const li_contract_source_env *env)
 {
     if (env->n_many == 0)
@@ -287,8 +287,10 @@ static inline void li_cvm_step_put(li_cvm *m, const li_model_step *step)
     }
 }
 
-static inline void li_cvm_step(li_cvm *m, const li_model_step *step)
+static inline void li_cvm_step(void *state, const li_model_step *step)
 {
+    li_cvm *m = (li_cvm *)state;
+
     switch (step->kind) {
     case LI_CVM_PUT:
         li_cvm_step_put(m, step);
@@ -308,17 +310,6 @@ static inline void li_cvm_step(li_cvm *m, const li_model_step *step)
 }
 
 /* ---- sequences */
-
-/* Every sequence ends with a restart and new records, before which a finished record would come. */
-static inline void li_cvm_finish(li_cvm *m)
-{
-    li_cvm_drain(m);
-    if (li_cvm_goes_on(m))
-        li_cvm_crash(m);
-    if (li_cvm_goes_on(m))
-        li_cvm_put(m, 0, LI_CVM_GROUPS, LI_CVM_GROUPS);
-    li_cvm_drain(m);
-}
 
 /* Some sequences begin with so many records that their positions get more digits, and exceed one byte. */
 static inline uint32_t li_cvm_generate(uint32_t seed, li_model_step *steps)
@@ -344,12 +335,10 @@ static inline uint32_t li_cvm_generate(uint32_t seed, li_model_step *steps)
     return n;
 }
 
-static inline void li_cvm_play(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log)
+static inline void li_cvm_begin(void *state, const void *env, li_model_log *log)
 {
-    li_cvm *m = (li_cvm *)li_model_alloc(log, sizeof *m);
+    li_cvm *m = (li_cvm *)state;
 
-    if (!m)
-        return;
     m->log = log;
     li_contract_init(&m->contract, NULL, li_cvm_report, log);
     li_cv_begin(&m->t, &m->contract, (const li_contract_source_env *)env);
@@ -357,18 +346,26 @@ static inline void li_cvm_play(const void *env, const li_model_step *steps, uint
     m->t.host.position_put = li_cvm_position_put;
     if (li_cv_open(&m->t, 1))
         li_cvm_start_lanes(m);
-    for (; log->n_played < n && li_cvm_goes_on(m); log->n_played++)
-        li_cvm_step(m, &steps[log->n_played]);
-    li_cvm_finish(m);
+}
+
+/* Every sequence ends with a restart and new records, before which a finished record would come. */
+static inline void li_cvm_end(void *state)
+{
+    li_cvm *m = (li_cvm *)state;
+
+    li_cvm_drain(m);
+    if (li_cvm_goes_on(m))
+        li_cvm_crash(m);
+    li_cvm_put(m, 0, LI_CVM_GROUPS, LI_CVM_GROUPS);
+    li_cvm_drain(m);
     li_cvm_abandon(m);
     li_cv_close(&m->t);
-    free(m);
 }
 
 /* A replay may wait for a server to time out, so there are fewer than for queues and stores. */
 static inline void li_cv_rule_model(li_contract *c, const li_contract_source_env *env)
 {
-    static const li_model model = { li_cvm_generate, li_cvm_play, 8, 150, LI_CVM_RECORDS, 0 };
+    static const li_model model = { sizeof(li_cvm), li_cvm_generate, li_cvm_begin, li_cvm_step, li_cvm_end, 8, 150 };
 
     li_model_run(c, "source", &model, env);
 }

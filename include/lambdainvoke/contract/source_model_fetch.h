@@ -52,13 +52,13 @@ typedef struct li_cvm {
     li_cvm_held held[LI_CVM_HELD];
     uint32_t n_records;
     uint32_t n_fetches;
-    uint32_t has_timed_out; /* a visibility timeout has ended in real time, so the model no longer knows the state */
-    uint32_t is_full;       /* the environment has refused a record, and gets no more */
+    uint32_t is_full; /* the environment has refused a record, and gets no more */
+    uint32_t reserved;
 } li_cvm;
 
 static inline int li_cvm_goes_on(const li_cvm *m)
 {
-    return !li_model_has_failed(m->log) && !m->has_timed_out;
+    return li_model_goes_on(m->log);
 }
 
 static inline int li_cvm_has_trait(const li_cvm *m, uint32_t feature)
@@ -195,7 +195,7 @@ static inline void li_cvm_accept(li_cvm *m, li_cvm_held *held, uint32_t i)
     if (!li_cvm_goes_on(m))
         return;
     if (record->state == LI_CVM_FETCHED && m->t.is_queue && record->lease_until_ms <= li_cv_now(&m->t))
-        m->has_timed_out = 1;
+        m->log->is_cut_short = 1; /* its visibility timeout has ended in real time */
     else if (record->state == LI_CVM_FETCHED)
         li_model_fail(m->log, "fetch returned record %" PRIu32 " again, although a batch still holds it", number);
     else if (record->state == LI_CVM_FINISHED)

@@ -25,12 +25,6 @@ typedef struct li_cs {
     size_t n_text;
 } li_cs;
 
-static inline uint64_t li_cs_now(void *user)
-{
-    (void)user;
-    return UINT64_C(1700000000000);
-}
-
 static inline int li_cs_attach(li_cs *t)
 {
     memset(&t->host, 0, sizeof t->host);
@@ -60,15 +54,6 @@ static inline void li_cs_close(li_cs *t)
         t->store.ops->close(t->store.self);
     if (t->store.ops)
         t->env->close(t->env->user, &t->store);
-}
-
-static inline li_slice li_cs_slice(const char *text, size_t len)
-{
-    li_slice s;
-
-    s.ptr = text;
-    s.len = len;
-    return s;
 }
 
 static inline li_store_change li_cs_change(const char *table, const char *key, const char *value)

@@ -14,28 +14,15 @@ extern "C" {
 
 enum { LI_CSM_WRITE, LI_CSM_SUBMIT, LI_CSM_GET, LI_CSM_EACH, LI_CSM_REOPEN, LI_CSM_CRASH, LI_CSM_SUBMIT_AND_CRASH };
 
-/* Options of a write. Without them, it sets one of two keys to a value of 4 bytes. */
+/* More options of a write. Without them, it sets one of two keys. */
 enum {
-    LI_CSM_ODD = 1,
-    LI_CSM_SIZES = 2,
+    LI_CSM_ODD = 2,
     LI_CSM_REMOVALS = 4,
     LI_CSM_ONE_SUBMIT = 8,
     LI_CSM_NUMBERED = 256 /* it sets count different rows */
 };
 
 /* ---- batches of changes */
-
-static inline uint32_t li_csm_choose_size(const li_model_step *step, uint64_t random)
-{
-    static const uint32_t usual[] = { 0, 0, 1, 2, 17, 255, 256, 257, 1000 };
-    static const uint32_t large[] = { 4096, 65535, 65536, 65537, 70000, LI_CSM_SURE_VALUE, LI_CSM_VALUE };
-
-    if (!(step->options & LI_CSM_SIZES))
-        return 4;
-    if (li_model_one_in(&random, 3 * step->count))
-        return LI_MODEL_PICK(&random, large);
-    return LI_MODEL_PICK(&random, usual);
-}
 
 /* A removal usually finds a row, because it takes the next key that exists. */
 static inline li_csm_change li_csm_choose_change(li_csm *m, const li_model_step *step, uint32_t i)
@@ -49,7 +36,7 @@ static inline li_csm_change li_csm_choose_change(li_csm *m, const li_model_step 
     if (step->options & LI_CSM_NUMBERED)
         change.key = LI_CSM_ODD_KEYS + i;
     change.row.version = m->n_changes;
-    change.row.len = li_csm_choose_size(step, random);
+    change.row.len = li_model_choose_size(step, random, LI_CSM_VALUE);
     if (!(step->options & LI_CSM_REMOVALS) || random / 256 % 2 == 0)
         return change;
     change.row.version = 0;
@@ -61,7 +48,7 @@ static inline li_csm_change li_csm_choose_change(li_csm *m, const li_model_step 
 
 static inline li_slice li_csm_append(char **at, const char *bytes, size_t len)
 {
-    li_slice slice = li_csm_slice(*at, len);
+    li_slice slice = li_cs_slice(*at, len);
 
     memcpy(*at, bytes, len);
     (*at)[len] = '?';
@@ -89,7 +76,7 @@ static inline void li_csm_encode(li_csm *m, li_csm_batch *batch)
         if (given->is_removal)
             given->value = given->table;
         if (change->row.len == 0 && i % 2 == 0)
-            given->value = li_csm_slice(NULL, 0);
+            given->value = li_cs_slice(NULL, 0);
     }
 }
 
@@ -161,12 +148,6 @@ static inline void li_csm_apply(li_csm *m, const char *call, const li_csm_batch 
 }
 
 /* ---- opening */
-
-static inline uint64_t li_csm_now(void *user)
-{
-    (void)user;
-    return UINT64_C(1700000000000);
-}
 
 static inline void li_csm_open(li_csm *m)
 {
@@ -310,8 +291,9 @@ static inline void li_csm_get_odd_keys(li_csm *m, uint32_t table)
         li_csm_check_get(m, table, key);
 }
 
-static inline void li_csm_step(li_csm *m, const li_model_step *step)
+static inline void li_csm_step(void *state, const li_model_step *step)
 {
+    li_csm *m = (li_csm *)state;
     uint32_t first = m->n_batches;
 
     m->random = step->random;
@@ -381,46 +363,42 @@ static inline uint32_t li_csm_generate(uint32_t seed, li_model_step *steps)
     return n;
 }
 
-/* Every sequence ends with reading all tables. */
-static inline void li_csm_play_steps(li_csm *m, const li_model_step *steps, uint32_t n)
+static inline void li_csm_begin(void *state, const void *env, li_model_log *log)
 {
-    li_csm_open(m);
-    for (; m->log->n_played < n && li_csm_is_ok(m); m->log->n_played++)
-        li_csm_step(m, &steps[m->log->n_played]);
+    li_csm *m = (li_csm *)state;
+
+    m->env = (const li_contract_store_env *)env;
+    m->log = log;
+    m->host.size = sizeof m->host;
+    m->host.now_ms = li_cs_now;
+    m->host.engine = m;
+    li_csm_init_keys(m);
+    if (li_model_expect(log, "the environment's open", m->env->open(m->env->user, &m->store), LI_OK))
+        li_csm_open(m);
+}
+
+/* Every sequence ends with reading all tables. */
+static inline void li_csm_end(void *state)
+{
+    li_csm *m = (li_csm *)state;
+    uint32_t i;
+
     li_model_say(m->log, "each of all tables");
     li_csm_check_tables(m);
     if (m->is_open)
         m->ops.close(m->store.self);
     if (m->store.ops)
         m->env->close(m->env->user, &m->store);
-}
-
-static inline void li_csm_play(const void *env, const li_model_step *steps, uint32_t n, li_model_log *log)
-{
-    li_csm *m = (li_csm *)li_model_alloc(log, sizeof *m);
-    uint32_t i;
-
-    if (!m)
-        return;
-    m->env = (const li_contract_store_env *)env;
-    m->log = log;
-    m->host.size = sizeof m->host;
-    m->host.now_ms = li_csm_now;
-    m->host.engine = m;
-    li_csm_init_keys(m);
-    if (li_model_expect(log, "the environment's open", m->env->open(m->env->user, &m->store), LI_OK))
-        li_csm_play_steps(m, steps, n);
     for (i = 0; i < m->n_batches; i++) {
         free(m->batches[i].changes);
         free(m->batches[i].given);
         free(m->batches[i].bytes);
     }
-    free(m);
 }
 
 static inline void li_cs_rule_model(li_contract *c, const li_contract_store_env *env)
 {
-    static const li_model model = { li_csm_generate, li_csm_play, 8, 300, LI_CSM_KEYS - LI_CSM_ODD_KEYS, 0 };
+    static const li_model model = { sizeof(li_csm), li_csm_generate, li_csm_begin, li_csm_step, li_csm_end, 8, 300 };
 
     li_model_run(c, "store", &model, env);
 }

@@ -79,7 +79,7 @@ typedef struct li_csm {
 
 static inline int li_csm_is_ok(const li_csm *m)
 {
-    return !li_model_has_failed(m->log);
+    return li_model_goes_on(m->log);
 }
 
 /* Some names are prefixes of others. */
@@ -92,11 +92,17 @@ static inline const char *li_csm_table(uint32_t table)
     return names[table];
 }
 
-static inline li_slice li_csm_slice(const char *ptr, size_t len)
+static inline li_slice li_cs_slice(const char *ptr, size_t len)
 {
     li_slice slice = { ptr, len };
 
     return slice;
+}
+
+static inline uint64_t li_cs_now(void *user)
+{
+    (void)user;
+    return UINT64_C(1700000000000);
 }
 
 /* ---- keys */
@@ -201,7 +207,7 @@ static inline void li_csm_got(void *user, const char *data, size_t len)
     li_csm_read *r = (li_csm_read *)user;
 
     r->n_calls++;
-    li_csm_check_value(r->m, "get", r->table, &r->m->keys[r->next], li_csm_slice(data, len));
+    li_csm_check_value(r->m, "get", r->table, &r->m->keys[r->next], li_cs_slice(data, len));
 }
 
 static inline void li_csm_check_get(li_csm *m, uint32_t table, uint32_t index)
@@ -221,7 +227,7 @@ static inline void li_csm_check_get(li_csm *m, uint32_t table, uint32_t index)
     memcpy(joined, name, len);
     memcpy(joined + len + 1, key->bytes, key->len);
     status =
-        m->ops.get(m->store.self, li_csm_slice(joined, len), li_csm_slice(joined + len + 1, key->len), li_csm_got, &r);
+        m->ops.get(m->store.self, li_cs_slice(joined, len), li_cs_slice(joined + len + 1, key->len), li_csm_got, &r);
     if (status != (exists ? LI_OK : LI_E_NOT_FOUND))
         li_model_fail(m->log, "get returned %s for key %s of table \"%s\", which must %sexist", li_model_status(status),
                       key->label, name, exists ? "" : "not ");
@@ -280,7 +286,7 @@ static inline void li_csm_check_each(li_csm *m, uint32_t table, uint32_t max_row
 
     snprintf(unterminated, sizeof unterminated, "%s?", name);
     li_model_expect(m->log, "each",
-                    m->ops.each(m->store.self, li_csm_slice(unterminated, strlen(name)), li_csm_visit, &r), LI_OK);
+                    m->ops.each(m->store.self, li_cs_slice(unterminated, strlen(name)), li_csm_visit, &r), LI_OK);
     missing = li_csm_next_key(&r);
     if (missing && r.n_calls < max_rows)
         li_model_fail(m->log, "each did not return key %s of table \"%s\"", missing->label, name);
