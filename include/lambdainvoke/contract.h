@@ -18,6 +18,8 @@
  * The suites of queues, stores and sources end with the rule "model". It runs random sequences of calls, crashes and restarts, and compares
  * each result with a model. A failure reports the shortest sequence that was found, and its seed. The default seeds are fixed; the members seed and
  * n_seeds of li_contract select others. For a durable backend, set the environment's reopen_after_crash, or nothing that it stores is tested.
+ * A backend with limits may refuse new data, and the member n_refused counts those calls. To run all of the rule for a source, set the
+ * environment's n_many to at least 324.
  * The rule "unlocked" checks that a queue or store does not hold its lock during a callback. These two rules always report a failure, but they
  * report and count a success only if li_contract_init has selected them by name. Since 0.6. */
 #ifndef LAMBDAINVOKE_CONTRACT_H

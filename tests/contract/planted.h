@@ -23,7 +23,31 @@ typedef struct planted_choice {
     const char *name; /* of a mistake or a permitted variation; "" for none */
 } planted_choice;
 
+/* The limits of the queue or store, which do not make it wrong. 0 means no limit. */
+typedef struct planted_limits {
+    size_t rows;  /* events of a queue, or rows of a store */
+    size_t batch; /* events or changes in one call */
+    size_t size;  /* bytes of an event, a record or a value */
+    size_t name;  /* bytes of a lane's name or a row's key */
+    size_t lanes;
+    size_t leases;       /* take returns no more, and fails if it returns none and status is set */
+    size_t writes;       /* acks and delays, after which the disk is full */
+    li_status status;    /* of a refusal (default: LI_E_FULL) */
+    int is_told_by_done; /* the queue's put and resolve return LI_OK, and give the refusal to done */
+} planted_limits;
+
 extern planted_choice planted;
+extern planted_limits planted_limit;
+
+static inline int planted_exceeds(size_t n, size_t limit)
+{
+    return limit > 0 && n > limit;
+}
+
+static inline li_status planted_refusal(void)
+{
+    return planted_limit.status != LI_OK ? planted_limit.status : LI_E_FULL;
+}
 
 static inline int is_planted(const char *name)
 {

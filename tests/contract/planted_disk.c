@@ -2,6 +2,7 @@
 #include "planted_disk.h"
 
 planted_choice planted;
+planted_limits planted_limit;
 
 typedef struct stored_key {
     li_event_header header;

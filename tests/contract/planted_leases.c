@@ -74,6 +74,16 @@ static int is_due(const planted_row *row, uint64_t now_ms)
     return row->header.due_ms <= now_ms;
 }
 
+static int has_no_free_lease(void)
+{
+    li_queue_stats stats;
+
+    if (planted_limit.leases == 0)
+        return 0;
+    q->ops.stats(NULL, UINT32_MAX, &stats);
+    return stats.leased >= planted_limit.leases;
+}
+
 static li_status queue_take(void *self, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
                             size_t *n)
 {
@@ -81,7 +91,9 @@ static li_status queue_take(void *self, uint32_t lane, uint64_t now_ms, uint64_t
     expire(lane, now_ms);
     if (is_planted("short-takes") && max > 2)
         max = 2;
-    for (*n = 0; *n < max; ++*n) {
+    if (has_no_free_lease() && planted_limit.status != LI_OK)
+        return planted_limit.status;
+    for (*n = 0; *n < max && !has_no_free_lease(); ++*n) {
         planted_row *row = earliest(is_planted("take-ignores-lane") ? UINT32_MAX : lane);
 
         if (!row || !is_due(row, now_ms))
@@ -103,6 +115,8 @@ static li_status queue_take_id(void *self, uint32_t lane, const li_id *id, uint6
             continue;
         if (row->token && !is_planted("take-id-takes-leased"))
             return LI_E_STATE;
+        if (has_no_free_lease())
+            return LI_E_NOMEM;
         begin_lease(row, until_ms, lease);
         return LI_OK;
     }
@@ -155,11 +169,19 @@ static planted_row *find_lease(uint64_t token)
     return NULL;
 }
 
+static int is_disk_full(void)
+{
+    q->n_writes++;
+    return planted_exceeds(q->n_writes, planted_limit.writes);
+}
+
 static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
 {
     li_status status = LI_OK;
 
     (void)self;
+    if (is_disk_full())
+        return LI_E_NOSPC;
     for (size_t i = 0; i < n; i++) {
         planted_row *row = find_lease(tokens[i]);
 
@@ -186,6 +208,8 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
     (void)self;
     if (!row)
         return is_planted("delay-accepts-lost-lease") ? LI_OK : LI_E_NOT_FOUND;
+    if (is_disk_full())
+        return LI_E_NOSPC;
     before = row->header;
     row->header = *header;
     if (header->starts != before.starts)
@@ -212,6 +236,8 @@ static li_status queue_resolve(void *self, uint64_t token, int32_t outcome, cons
     (void)self;
     if (!row)
         return LI_E_NOT_FOUND;
+    if (planted_exceeds(len, planted_limit.size))
+        return planted_queue_refuse(done, user);
     free(row->record);
     row->record = planted_copy(record, len);
     row->record_len = len;

@@ -29,7 +29,7 @@ static void queue_flush(void *self)
     write_changes();
     for (size_t i = 0; i < q->n_replies; i++)
         if (!is_planted("flush-calls-last-done") || i + 1 == q->n_replies)
-            q->replies[i].done(q->replies[i].user, LI_OK);
+            q->replies[i].done(q->replies[i].user, q->replies[i].status);
     q->n_replies = 0;
 }
 
@@ -38,11 +38,20 @@ void planted_queue_commit(li_queue_done done, void *user)
     if (done && is_planted("done-before-commit"))
         done(user, LI_OK);
     else if (done)
-        q->replies[q->n_replies++] = (planted_reply){ done, user };
+        q->replies[q->n_replies++] = (planted_reply){ done, user, LI_OK };
     if (planted.kind == PLANTED_AT_ONCE)
         queue_flush(NULL);
     if (is_planted("writes-before-flush"))
         write_changes();
+}
+
+li_status planted_queue_refuse(li_queue_done done, void *user)
+{
+    if (!planted_limit.is_told_by_done)
+        return planted_refusal();
+    q->replies[q->n_replies++] = (planted_reply){ done, user, planted_refusal() };
+    planted_queue_commit(NULL, NULL);
+    return LI_OK;
 }
 
 /* ---- counts and lanes */
@@ -74,6 +83,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
 
     (void)err;
     q->host = host;
+    if (is_planted("always-calls-note"))
+        host->note(host->engine, LI_QUEUE_NOTE_STATE, NULL, NULL, "opened");
     planted_disk_load(&q->t, host);
     queue_stats(self, UINT32_MAX, &stats);
     q->loaded_bytes = stats.bytes;
@@ -95,17 +106,6 @@ static int is_lane_named(const char *known, const char *name, size_t len)
     return strlen(known) == len && memcmp(known, name, len) == 0;
 }
 
-static uint32_t max_lanes(void)
-{
-    if (is_planted("at-most-2-lanes"))
-        return 2;
-    if (is_planted("at-most-3-lanes"))
-        return 3;
-    if (is_planted("at-most-8-lanes"))
-        return 8;
-    return is_planted("at-most-64-lanes") ? 64 : PLANTED_LANES;
-}
-
 static li_status queue_lane(void *self, const char *name, size_t len, uint32_t *lane, li_error *err)
 {
     uint32_t i = 0;
@@ -114,8 +114,8 @@ static li_status queue_lane(void *self, const char *name, size_t len, uint32_t *
     (void)err;
     while (i < q->t.n_lanes && !is_lane_named(q->t.lanes[i], name, len))
         i++;
-    if (i == max_lanes())
-        return LI_E_FULL;
+    if (planted_exceeds(i + 1, planted_limit.lanes) || planted_exceeds(len, planted_limit.name))
+        return planted_refusal();
     if (i == q->t.n_lanes) {
         i = q->next_lane++;
         free(q->t.lanes[i]);
@@ -178,6 +178,20 @@ static int is_full(const li_queue_event *events, size_t n)
     return stats.pending + stats.leased + n > q->host->max_events || stats.bytes > q->host->max_bytes;
 }
 
+static int exceeds_own_limit(const li_queue_event *events, size_t n)
+{
+    li_queue_stats stats;
+
+    if (is_planted("refuses-everything") || (is_planted("refuses-after-crash") && q->loaded_bytes > 0))
+        return 1;
+    for (size_t i = 0; i < n; i++)
+        if (planted_exceeds(size_of(&events[i].header), planted_limit.size))
+            return 1;
+    queue_stats(NULL, UINT32_MAX, &stats);
+    return planted_exceeds(n, planted_limit.batch) ||
+           planted_exceeds(stats.pending + stats.leased + n, planted_limit.rows);
+}
+
 static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
                            li_error *err)
 {
@@ -189,6 +203,15 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
         if (is_planted("refused-put-keeps-key"))
             planted_disk_add_key(&events[0].header, events[0].tail);
         return LI_E_FULL;
+    }
+    if (exceeds_own_limit(events, n)) {
+        if (is_planted("own-limit-keeps-part"))
+            add_row(&events[0]);
+        if (is_planted("own-limit-drops-silently")) {
+            planted_queue_commit(done, user);
+            return LI_OK;
+        }
+        return planted_queue_refuse(done, user);
     }
     if (is_planted("batch-stores-first-key"))
         planted_disk_add_key(&events[0].header, events[0].tail);

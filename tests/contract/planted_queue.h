@@ -7,6 +7,7 @@
 typedef struct planted_reply {
     li_queue_done done;
     void *user;
+    li_status status;
 } planted_reply;
 
 typedef struct planted_queue_state {
@@ -20,6 +21,7 @@ typedef struct planted_queue_state {
     uint64_t loaded_bytes;
     planted_reply replies[128];
     size_t n_replies;
+    size_t n_writes; /* acks and delays since open */
     char shared_buffer[256];
 } planted_queue_state;
 
@@ -38,6 +40,9 @@ static inline int is_in_lane(const planted_row *row, uint32_t lane)
 
 /* Writes the changed rows now or at the next flush. done is NULL for a change that nobody waits for. */
 void planted_queue_commit(li_queue_done done, void *user);
+
+/* Refuses a put or resolve that exceeds a limit, and returns the result of that method. */
+li_status planted_queue_refuse(li_queue_done done, void *user);
 
 void planted_leases_add_methods(li_queue_ops *ops);
 

@@ -274,6 +274,8 @@ static li_status env_put(void *user, const char *group, const char *data)
     (void)user;
     if (server.n_records == MAX_RECORDS || (server.n_records == 25 && is_planted("holds-25-records")))
         return LI_E_FULL;
+    if (server.n_records == 25 && is_planted("aborts-after-25-records"))
+        abort();
     if (server.n_records == 30 && is_planted("aborts-after-30-records"))
         abort();
     r = &server.records[server.n_records++];

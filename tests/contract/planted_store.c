@@ -19,12 +19,15 @@ typedef struct submit {
     size_t n;
     li_store_done done; /* NULL: it was called */
     void *user;
+    int is_written; /* only its done is left, which gets status */
+    li_status status;
 } submit;
 
 static rows disk;
 static rows memory;
 static submit submits[8];
 static size_t n_submits;
+static size_t n_loaded; /* rows, by the last open */
 
 /* ---- rows */
 
@@ -122,16 +125,23 @@ static void store_on_disk(li_store_change change)
     apply(&disk, &change);
 }
 
+static int exceeds_limit(const li_store_change *changes, size_t n)
+{
+    if (is_planted("refuses-everything") || (is_planted("refuses-after-reopening") && n_loaded > 0))
+        return 1;
+    for (size_t i = 0; i < n; i++) {
+        if (planted_exceeds(changes[i].key.len, planted_limit.name))
+            return 1;
+        if (planted_exceeds(changes[i].value.len, planted_limit.size))
+            return 1;
+    }
+    return planted_exceeds(n, planted_limit.batch) || planted_exceeds(memory.n + n, planted_limit.rows);
+}
+
 static li_status write_now(const li_store_change *changes, size_t n)
 {
-    if (is_planted("at-most-8-rows") && memory.n + n > 8)
-        return LI_E_NOSPC;
-    for (size_t i = 0; i < n && is_planted("values-of-256-bytes"); i++)
-        if (changes[i].value.len > 256)
-            return LI_E_TOO_LARGE;
-    for (size_t i = 0; i < n && is_planted("refuses-long-keys"); i++)
-        if (changes[i].key.len > 511)
-            return LI_E_TOO_LARGE;
+    if (exceeds_limit(changes, n))
+        return is_planted("full-drops-silently") ? LI_OK : planted_refusal();
     for (size_t i = 0; i < n; i++) {
         li_store_change change = changes[is_planted("batch-in-reverse") ? n - 1 - i : i];
 
@@ -157,7 +167,7 @@ static void write_submits(void)
 {
     for (size_t i = 0; i < n_submits; i++) {
         const submit *s = &submits[is_planted("submits-in-reverse") ? n_submits - 1 - i : i];
-        li_status status = write_now(s->changes, s->n);
+        li_status status = s->is_written ? s->status : write_now(s->changes, s->n);
 
         if (s->done && (i == 0 || !is_planted("only-first-done")))
             s->done(s->user, status);
@@ -180,6 +190,8 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
 
 static li_status store_submit(void *self, const li_store_change *changes, size_t n, li_store_done done, void *user)
 {
+    submit *s = &submits[n_submits++];
+
     (void)self;
     if (is_planted("done-before-commit")) {
         done(user, LI_OK);
@@ -187,11 +199,10 @@ static li_status store_submit(void *self, const li_store_change *changes, size_t
     }
     if (is_planted("submit-not-atomic"))
         write_now(changes, 1);
-    if (is_planted("writes-before-done") && n_submits == 0) {
-        write_now(changes, n);
-        n = 0;
-    }
-    submits[n_submits++] = (submit){ changes, n, done, user };
+    *s = (submit){ .changes = changes, .n = n, .done = done, .user = user };
+    s->is_written = is_planted("writes-all-before-done") || (is_planted("writes-before-done") && s == submits);
+    if (s->is_written)
+        s->status = write_now(changes, n);
     if (planted.kind == PLANTED_AT_ONCE)
         write_submits();
     return LI_OK;
@@ -267,6 +278,7 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
     (void)host;
     (void)err;
     copy_rows(&memory, &disk, is_planted("loads-first-1024") ? 1024 : MAX_ROWS);
+    n_loaded = memory.n;
     if (is_planted("open-truncates-file"))
         clear(&disk);
     return LI_OK;

@@ -36,7 +36,9 @@ typedef struct li_contract {
     uint32_t seed;             /* the first seed; 0: 1 */
     uint32_t n_seeds;          /* 0: one if seed is set, and otherwise the suite's default */
     uint32_t n_replays;        /* the most sequences that are tried to shorten a failure; 0: the suite's default */
-    uint32_t reserved;
+    /* The number of calls in the rule "model" that a backend has refused because of its limits. If it is not 0, a part of the rule has
+     * not run. Raise the limits in your environment to run all of it. Since 0.6. */
+    uint32_t n_refused;
 } li_contract;
 
 static inline void li_contract_init(li_contract *c, const char *only, li_contract_report report, void *user)

@@ -25,6 +25,9 @@ extern "C" {
 
 enum { LI_MODEL_STEPS = 192, LI_MODEL_PROBLEM = 640, LI_MODEL_LINE = 320, LI_MODEL_STORY = 8192 };
 
+/* The rules of release 0.5 make every queue and store hold this many small events or rows. */
+enum { LI_MODEL_SURE_LOAD = 4 };
+
 /* An option of a step that adds events or rows. Without it, each has 4 bytes. */
 enum { LI_MODEL_SIZES = 1 };
 
@@ -45,6 +48,8 @@ typedef struct li_model_log {
     uint32_t n_lines;
     uint32_t n_omitted;    /* lines that did not fit */
     uint32_t n_played;     /* steps */
+    uint32_t n_refused;    /* calls */
+    uint32_t load;         /* see li_model_add_load */
     uint32_t is_cut_short; /* the model no longer knows the backend's state, so the sequence ends without a failure */
 } li_model_log;
 
@@ -196,12 +201,6 @@ static inline int li_model_expect(li_model_log *log, const char *call, li_status
     return status == expected;
 }
 
-/* Returns whether a backend of a fixed size may refuse a call with this status. */
-static inline int li_model_is_capacity_error(li_status status)
-{
-    return status == LI_E_FULL || status == LI_E_NOSPC || status == LI_E_NOMEM || status == LI_E_TOO_LARGE;
-}
-
 /* Returns zeroed memory, or NULL after failing the sequence. */
 static inline void *li_model_alloc(li_model_log *log, size_t size)
 {
@@ -211,6 +210,61 @@ static inline void *li_model_alloc(li_model_log *log, size_t size)
         li_model_fail(log, "the test itself is out of memory");
     return block;
 }
+
+/* ---- backends with limits */
+
+/* Counts the events or rows of a step. A step with anything unusual counts as more than a backend must hold. */
+static inline void li_model_add_load(li_model_log *log, const li_model_step *step)
+{
+    int is_plain = step->options == 0 && step->target == 0 && step->width == 1;
+
+    log->load += step->count;
+    if (!is_plain)
+        log->load += LI_MODEL_SURE_LOAD;
+}
+
+static inline int li_model_may_be_full(const li_model_log *log)
+{
+    return log->load > LI_MODEL_SURE_LOAD;
+}
+
+/* Returns whether a status can mean that a backend is full, or cannot hold the arguments of the call. */
+static inline int li_model_is_refusal(li_status status)
+{
+    switch (status) {
+    case LI_E_FULL:
+    case LI_E_NOSPC:
+    case LI_E_NOMEM:
+    case LI_E_IO:
+    case LI_E_TOO_LARGE:
+    case LI_E_INVALID:
+    case LI_E_VALIDATION:
+    case LI_E_NOTSUP:
+        return 1;
+    default:
+        return 0;
+    }
+}
+
+/* Checks the error of a call that adds data. The caller must leave its model unchanged. */
+static inline void li_model_check_refusal(li_model_log *log, const char *call, li_status status)
+{
+    if (!li_model_is_refusal(status))
+        li_model_expect(log, call, status, LI_OK);
+    if (!li_model_may_be_full(log))
+        li_model_fail(log, "%s failed with %s, although the backend is nearly empty", call, li_model_status(status));
+    li_model_say(log, "that %s fails with %s, so it must change nothing", call, li_model_status(status));
+    log->n_refused++;
+}
+
+/* Ends the sequence without a failure, because a backend has refused a call that the model cannot do without. */
+static inline void li_model_stop_at_limit(li_model_log *log)
+{
+    log->is_cut_short = 1;
+    log->n_refused++;
+}
+
+/* ---- playing a sequence */
 
 static inline void li_model_play(const li_model *model, const void *env, const li_model_step *steps, uint32_t n,
                                  li_model_log *log)
@@ -370,8 +424,10 @@ static inline void li_model_run(li_contract *c, const char *suite, const li_mode
         n_seeds = c->n_seeds;
     for (i = 0; i < n_seeds && !c->has_failed; i++) {
         s->n_replays_left = 1;
-        if (!li_model_try(s, model->generate(first + i, s->trial)))
+        if (!li_model_try(s, model->generate(first + i, s->trial))) {
+            c->n_refused += s->trial_log.n_refused;
             continue;
+        }
         s->n_replays_left = c->n_replays ? c->n_replays : model->n_replays;
         li_model_shrink(s);
         li_model_report(c, s, first + i);

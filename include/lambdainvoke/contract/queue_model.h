@@ -4,6 +4,10 @@
  * start, and each ack and delay that a flush has followed. A queue without flush must store ack and delay before they
  * return. The queue may keep or lose any other change, but a put only as a whole.
  *
+ * A queue with limits may refuse a lane, a put or a resolve, which must then change nothing. It must accept three lanes
+ * with short names, and its first four small events. If it runs out of leases or disk space in another call, the
+ * sequence ends without a failure.
+ *
  * This file plays the steps that queue_model_sequences.h chooses. The other queue_model_*.h files make the calls and
  * check the results. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_MODEL_H

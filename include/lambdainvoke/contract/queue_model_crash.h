@@ -19,6 +19,15 @@ static inline uint64_t li_cqm_now(void *user)
     return ((li_cqm *)user)->now_ms;
 }
 
+static inline void li_cqm_note(void *user, int32_t what, const li_id *id, const char *lane, const char *why)
+{
+    (void)user;
+    (void)what;
+    (void)id;
+    (void)lane;
+    (void)why;
+}
+
 static inline uint64_t li_cqm_keys_since(void *user)
 {
     return ((li_cqm *)user)->now_ms - LI_CQM_KEY_WINDOW_MS;
@@ -80,6 +89,7 @@ static inline void li_cqm_init_host(li_cqm *m)
     m->host.engine = m;
     m->host.now_ms = li_cqm_now;
     m->host.wake = li_cq_wake;
+    m->host.note = li_cqm_note;
     m->host.key = li_cqm_key;
     m->host.keys_since = li_cqm_keys_since;
     m->host.unique_key = li_cqm_unique_key;
@@ -94,20 +104,20 @@ static inline void li_cqm_open(li_cqm *m)
     memcpy(&m->ops, m->queue.ops, size < sizeof m->ops ? size : sizeof m->ops);
     m->last_key_ms = 0;
     m->is_opening = 1;
-    m->is_open = (uint32_t)li_model_expect(m->log, "open", m->ops.open(m->queue.self, &m->host, NULL), LI_OK);
+    m->is_open = (uint32_t)li_cqm_expect(m, "open", m->ops.open(m->queue.self, &m->host, NULL), LI_OK);
     m->is_opening = 0;
 }
 
 /* ---- what a crash may do */
 
-/* A put whose done was called must survive. Any other may be lost. */
+/* A put whose done has reported LI_OK must survive. A put whose done was not called may be lost. */
 static inline void li_cqm_crash_calls(li_cqm *m)
 {
     for (; m->n_finished_calls < m->n_calls; m->n_finished_calls++) {
         li_cqm_call call = li_cqm_read_call(m, m->n_finished_calls);
         uint32_t i;
 
-        li_cqm_set_states(m, &call, LI_CQM_WAITING);
+        li_cqm_apply_call(m, &call);
         for (i = 0; i < call.n; i++)
             m->events[call.first + i].may_be_missing = call.n_done == 0;
     }

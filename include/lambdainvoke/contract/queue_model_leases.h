@@ -27,32 +27,76 @@ static inline int li_cqm_is_rare(const li_model_step *step, uint32_t option)
 
 /* ---- take */
 
+static inline int li_cqm_has_many_leases(const li_cqm *m)
+{
+    return li_cqm_count(m, UINT32_MAX).leased > LI_MODEL_SURE_LOAD;
+}
+
+/* Finds out whether a take has failed because the queue limits the number of its leases. It then works again once they
+ * have ended. The model is not updated, so the sequence must end. */
+static inline int li_cqm_has_lease_limit(li_cqm *m, uint32_t lane, uint64_t now_ms, size_t n_expected)
+{
+    size_t n = 0;
+    uint32_t i;
+
+    if (!li_cqm_has_many_leases(m))
+        return 0;
+    for (i = 0; i < m->n_events; i++)
+        if (m->events[i].state == LI_CQM_LEASED)
+            m->ops.ack(m->queue.self, &m->events[i].lease.token, 1);
+    if (m->ops.flush)
+        m->ops.flush(m->queue.self);
+    if (m->ops.take(m->queue.self, m->lanes[lane].number, now_ms, UINT64_MAX, 1, m->leases, &n) != LI_OK)
+        return 0;
+    return n >= n_expected;
+}
+
+/* Checks a take that has returned no event. After a crash, only stats tells whether the lane has more. */
+static inline void li_cqm_check_empty_take(li_cqm *m, uint32_t lane, uint64_t now_ms, li_status status)
+{
+    const li_cqm_event *e = li_cqm_earliest(m, lane);
+    int is_due = e && e->header.due_ms <= now_ms;
+    int has_more = is_due || (now_ms == UINT64_MAX && li_cqm_ask_stats(m, lane).pending > 0);
+
+    if (status == LI_OK && !has_more)
+        return;
+    if (li_cqm_has_lease_limit(m, lane, now_ms, has_more ? 1 : 0))
+        li_model_stop_at_limit(m->log);
+    else if (status != LI_OK)
+        li_cqm_expect(m, "take", status, LI_OK);
+    else if (is_due)
+        li_model_fail(m->log, "take did not return event %" PRIu32 ", which must be waiting in lane %s", e->number,
+                      m->lanes[lane].label);
+    else
+        li_model_fail(m->log, "stats counts waiting events in lane %s, but take returns none", m->lanes[lane].label);
+}
+
 /* One call of take. is_ordered is 0 where the model does not know the order. Returns the number of leases. */
 static inline uint32_t li_cqm_take_once(li_cqm *m, uint32_t lane, uint64_t now_ms, uint64_t until_ms, uint32_t max,
                                         int is_ordered)
 {
     const unsigned char *beyond = (const unsigned char *)&m->leases[max];
-    const li_cqm_event *e;
+    li_status status;
     size_t n = 0;
     size_t i;
 
     memset(m->leases, 0x5a, (max + 1) * sizeof m->leases[0]);
-    li_model_expect(m->log, "take",
-                    m->ops.take(m->queue.self, m->lanes[lane].number, now_ms, until_ms, max, m->leases, &n), LI_OK);
+    status = m->ops.take(m->queue.self, m->lanes[lane].number, now_ms, until_ms, max, m->leases, &n);
+    if (status != LI_OK || n == 0) {
+        li_cqm_check_empty_take(m, lane, now_ms, status);
+        return 0;
+    }
     if (n > max || beyond[0] != 0x5a)
         li_model_fail(m->log, "take returned more leases than max, which was %" PRIu32, max);
     for (i = 0; i < n && li_cqm_is_ok(m); i++) {
-        e = li_cqm_accept_lease(m, "take", lane, &m->leases[i], until_ms);
+        const li_cqm_event *e = li_cqm_accept_lease(m, "take", lane, &m->leases[i], until_ms);
+
         if (e && e->header.due_ms > now_ms)
             li_model_fail(m->log, "take returned event %" PRIu32 ", which is due only in %" PRIu64 " ms", e->number,
                           e->header.due_ms - now_ms);
         if (e && is_ordered && (m->ops.caps & LI_QUEUE_ORDERED))
             li_cqm_check_order(m, e);
     }
-    e = li_cqm_earliest(m, lane);
-    if (n == 0 && e && e->header.due_ms <= now_ms)
-        li_model_fail(m->log, "take did not return event %" PRIu32 ", which must be waiting in lane %s", e->number,
-                      m->lanes[lane].label);
     return li_cqm_is_ok(m) ? (uint32_t)n : 0;
 }
 
@@ -114,7 +158,11 @@ static inline void li_cqm_step_take_id(li_cqm *m, const li_model_step *step)
     li_model_say(m->log, "take_id of event %" PRIu32 " from lane %s", e->number, m->lanes[lane].label);
     memset(m->leases, 0x5a, sizeof m->leases[0]);
     status = m->ops.take_id(m->queue.self, m->lanes[lane].number, &e->header.id, UINT64_MAX, m->leases);
-    if (!li_model_expect(m->log, "take_id", status, li_cqm_take_id_status(e, lane)) || status != LI_OK)
+    if (li_model_is_refusal(status) && li_cqm_has_many_leases(m)) {
+        li_model_check_refusal(m->log, "take_id", status);
+        return;
+    }
+    if (!li_cqm_expect(m, "take_id", status, li_cqm_take_id_status(e, lane)) || status != LI_OK)
         return;
     if (li_cqm_accept_lease(m, "take_id", lane, m->leases, UINT64_MAX) != e)
         li_model_fail(m->log, "take_id returned another event than event %" PRIu32, e->number);
@@ -212,7 +260,7 @@ static inline void li_cqm_step_ack(li_cqm *m, const li_model_step *step)
     if (has_stale)
         li_model_say(m->log, "ack a lease that has ended, and in the same call");
     li_model_say(m->log, "ack %s%s", n > 1 ? "in one call events" : "event", numbers);
-    li_model_expect(m->log, "ack", m->ops.ack(m->queue.self, tokens, n_stale + n), has_stale ? LI_E_NOT_FOUND : LI_OK);
+    li_cqm_expect(m, "ack", m->ops.ack(m->queue.self, tokens, n_stale + n), has_stale ? LI_E_NOT_FOUND : LI_OK);
 }
 
 /* Without LI_CQM_DELAYS the due time stays as it is, as after a throttle. */
@@ -243,7 +291,7 @@ static inline void li_cqm_delay(li_cqm *m, li_cqm_event *e, const li_model_step 
     li_model_say(m->log,
                  "delay event %" PRIu32 " with due_ms %" PRIu64 ", starts %d, function_failures %d, system_failures %d",
                  e->number, header.due_ms, header.starts, header.function_failures, header.system_failures);
-    li_model_expect(m->log, "delay", m->ops.delay(m->queue.self, e->lease.token, &header), LI_OK);
+    li_cqm_expect(m, "delay", m->ops.delay(m->queue.self, e->lease.token, &header), LI_OK);
     li_cqm_end_lease(m, e, LI_CQM_WAITING);
 }
 
@@ -269,16 +317,16 @@ static inline void li_cqm_step_stale(li_cqm *m, const li_model_step *step)
         return;
     if (step->random % 3 == 0 && m->ops.extend) {
         li_model_say(m->log, "extend a lease that has ended");
-        li_model_expect(m->log, "extend", m->ops.extend(m->queue.self, token, m->now_ms + 1), LI_E_NOT_FOUND);
+        li_cqm_expect(m, "extend", m->ops.extend(m->queue.self, token, m->now_ms + 1), LI_E_NOT_FOUND);
     } else if (step->random % 3 == 1) {
         li_event_header header = m->events[0].header;
 
         header.lane = m->lanes[m->events[0].lane].number;
         li_model_say(m->log, "delay a lease that has ended");
-        li_model_expect(m->log, "delay", m->ops.delay(m->queue.self, token, &header), LI_E_NOT_FOUND);
+        li_cqm_expect(m, "delay", m->ops.delay(m->queue.self, token, &header), LI_E_NOT_FOUND);
     } else {
         li_model_say(m->log, "ack a lease that has ended");
-        li_model_expect(m->log, "ack", m->ops.ack(m->queue.self, &token, 1), LI_E_NOT_FOUND);
+        li_cqm_expect(m, "ack", m->ops.ack(m->queue.self, &token, 1), LI_E_NOT_FOUND);
     }
 }
 
@@ -293,7 +341,7 @@ static inline void li_cqm_extend(li_cqm *m, li_cqm_event *e, uint64_t until_ms)
     else
         li_model_say(m->log, "extend the lease of event %" PRIu32 " to %" PRIu64 " ms from now", e->number,
                      until_ms - m->now_ms);
-    li_model_expect(m->log, "extend", m->ops.extend(m->queue.self, e->lease.token, until_ms), LI_OK);
+    li_cqm_expect(m, "extend", m->ops.extend(m->queue.self, e->lease.token, until_ms), LI_OK);
     e->until_ms = until_ms;
 }
 
@@ -325,25 +373,35 @@ static inline void li_cqm_step_start(li_cqm *m, const li_model_step *step)
     }
 }
 
+/* A queue may refuse the record, and then has no outcome for the event. */
 static inline void li_cqm_step_resolve(li_cqm *m, const li_model_step *step)
 {
     static const uint32_t lengths[] = { 1, 2, 255, 256, 1000, 66000 };
     li_cqm_event *e = li_cqm_choose_lease(m, step);
+    int32_t outcome = li_model_one_in(&m->random, 2) ? LI_EVENT_SUCCEEDED : LI_EVENT_DELIVERED;
+    uint32_t len = li_model_min(LI_MODEL_PICK(&m->random, lengths), li_cqm_max_size(m));
     li_status status;
 
     if (!m->ops.resolve || !e || e->outcome)
         return;
-    e->outcome = li_model_one_in(&m->random, 2) ? LI_EVENT_SUCCEEDED : LI_EVENT_DELIVERED;
+    m->log->load += len;
     e->is_lost_starts_a_limit = 1; /* the handler has responded, so the queue may forget its starts */
-    e->record_len = li_model_min(LI_MODEL_PICK(&m->random, lengths), li_cqm_max_size(m));
-    li_model_fill(m->tail, e->record_len, ~e->number);
+    li_model_fill(m->tail, len, ~e->number);
     li_model_say(m->log, "resolve event %" PRIu32 " with outcome %" PRId32 " and a record of %" PRIu32 " bytes",
-                 e->number, e->outcome, e->record_len);
-    status = m->ops.resolve(m->queue.self, e->lease.token, e->outcome, m->tail, e->record_len, li_cqm_done,
-                            li_cqm_begin_call(m, 0, 0));
-    memset(m->tail, '?', e->record_len);
-    if (li_model_expect(m->log, "resolve", status, LI_OK))
-        li_cqm_finish_calls(m);
+                 e->number, outcome, len);
+    status =
+        m->ops.resolve(m->queue.self, e->lease.token, outcome, m->tail, len, li_cqm_done, li_cqm_begin_call(m, 0, 0));
+    memset(m->tail, '?', len);
+    if (status != LI_OK) {
+        li_cqm_drop_call(m, "resolve");
+        li_model_check_refusal(m->log, "resolve", status);
+        return;
+    }
+    li_cqm_finish_calls(m);
+    if (li_cqm_read_call(m, m->n_calls - 1).status != LI_OK)
+        return;
+    e->outcome = outcome;
+    e->record_len = len;
 }
 
 /* ---- time */

@@ -32,7 +32,7 @@ static inline li_cqm_call li_cqm_read_call(li_cqm *m, uint32_t index)
     return call;
 }
 
-/* Returns the argument for done. A step makes at most one such call. */
+/* Returns the argument for done. A step makes at most one such call that succeeds. */
 static inline li_cqm_call *li_cqm_begin_call(li_cqm *m, uint32_t first, uint32_t n)
 {
     li_cqm_call *call = &m->calls[m->n_calls];
@@ -64,8 +64,19 @@ static inline void li_cqm_set_states(li_cqm *m, const li_cqm_call *call, uint32_
         m->events[i].state = state;
 }
 
-/* Waits for the done of each put and resolve. It flushes only if one is missing: what is reported as done must survive
- * a crash without a flush. */
+/* Applies what the done of a call has reported. If done was not called, the events count as accepted. */
+static inline void li_cqm_apply_call(li_cqm *m, const li_cqm_call *call)
+{
+    if (call->status == LI_OK) {
+        li_cqm_set_states(m, call, LI_CQM_WAITING);
+        return;
+    }
+    li_model_check_refusal(m->log, call->n > 0 ? "put" : "resolve", call->status);
+    li_cqm_set_states(m, call, LI_CQM_ABSENT);
+}
+
+/* Waits for the done of each put and resolve. It flushes only if a done is missing, because a change that is reported
+ * as done must survive a crash without a flush. */
 static inline void li_cqm_finish_calls(li_cqm *m)
 {
     for (; m->n_finished_calls < m->n_calls; m->n_finished_calls++) {
@@ -78,10 +89,17 @@ static inline void li_cqm_finish_calls(li_cqm *m)
             li_model_fail(m->log,
                           "done was called %" PRIu32 " times for one %s, but must be called once before flush returns",
                           call.n_done, call.n > 0 ? "put" : "resolve");
-        else if (call.status != LI_OK)
-            li_model_fail(m->log, "done reported %s instead of LI_OK", li_model_status(call.status));
-        li_cqm_set_states(m, &call, LI_CQM_WAITING);
+        li_cqm_apply_call(m, &call);
     }
+}
+
+/* Takes back the most recent call, which has returned an error. */
+static inline void li_cqm_drop_call(li_cqm *m, const char *method)
+{
+    m->n_calls--;
+    if (li_cqm_read_call(m, m->n_calls).n_done > 0)
+        li_model_fail(m->log, "%s called done, although it returned an error", method);
+    li_cqm_set_states(m, &m->calls[m->n_calls], LI_CQM_ABSENT);
 }
 
 /* Adds the events of a step to the model, and returns their number. */
@@ -91,6 +109,7 @@ static inline uint32_t li_cqm_add_batch(li_cqm *m, const li_model_step *step)
     uint32_t n = li_model_min(step->count, LI_CQM_EVENTS - first);
     uint32_t i;
 
+    li_model_add_load(m->log, step);
     for (i = 0; i < n; i++) {
         uint32_t lane = (step->target + i % step->width) % LI_CQM_LANES;
 
@@ -135,20 +154,20 @@ static inline void li_cqm_say_put(li_cqm *m, const li_cqm_call *call, const char
     }
 }
 
-static inline size_t li_cqm_batch_size(const li_cqm *m, const li_cqm_call *call)
+static inline size_t li_cqm_batch_size(const li_cqm *m, uint32_t first, uint32_t n)
 {
     size_t size = 0;
     uint32_t i;
 
-    for (i = 0; i < call->n; i++)
-        size += li_cqm_size(&m->events[call->first + i]);
+    for (i = 0; i < n; i++)
+        size += li_cqm_size(&m->events[first + i]);
     return size;
 }
 
 /* The queue gets copies, which are overwritten when put returns. A tail does not follow its payload in memory. */
 static inline li_status li_cqm_call_put(li_cqm *m, li_cqm_call *call)
 {
-    size_t size = li_cqm_batch_size(m, call);
+    size_t size = li_cqm_batch_size(m, call->first, call->n);
     char *copies = (char *)li_model_alloc(m->log, size);
     char *at = copies;
     li_status status;
@@ -176,45 +195,59 @@ static inline li_status li_cqm_call_put(li_cqm *m, li_cqm_call *call)
     return status;
 }
 
-/* Makes the most recent call, which the queue must accept. */
-static inline void li_cqm_put_accepted(li_cqm *m, li_cqm_call *call)
+/* Puts n events of the model in one call, and returns the result of put. After an error they are absent. */
+static inline li_status li_cqm_put(li_cqm *m, uint32_t first, uint32_t n)
 {
+    li_cqm_call *call = li_cqm_begin_call(m, first, n);
     li_status status = li_cqm_call_put(m, call);
     int is_done = li_cqm_read_call(m, m->n_calls - 1).n_done > 0;
 
+    if (status != LI_OK) {
+        li_cqm_say_put(m, call, "put returns an error");
+        li_cqm_drop_call(m, "put");
+        return status;
+    }
     li_cqm_say_put(m, call, is_done ? "done is called" : "done is not called yet");
-    li_model_expect(m->log, "put", status, LI_OK);
+    li_cqm_set_states(m, call, LI_CQM_PUTTING);
     if (!is_done && (m->ops.caps & LI_QUEUE_AT_ONCE))
         li_model_fail(m->log, "put returned before it called done, but the queue has LI_QUEUE_AT_ONCE");
+    return LI_OK;
 }
 
-/* The step does not wait for done, so that several puts can be unfinished at a flush or a crash. */
+/* The step does not wait for done, so that several puts can be unfinished at a flush or a crash. After a refusal it
+ * tries the first half of the batch, so that a small queue is tested with many events too. */
 static inline void li_cqm_step_put(li_cqm *m, const li_model_step *step)
 {
     uint32_t first = m->n_events;
-    uint32_t n = li_cqm_add_batch(m, step);
+    uint32_t n;
 
-    if (n > 0)
-        li_cqm_put_accepted(m, li_cqm_begin_call(m, first, n));
-}
+    for (n = li_cqm_add_batch(m, step); n > 0 && li_cqm_is_ok(m); n /= 2) {
+        li_status status = li_cqm_put(m, first, n);
 
-/* Makes the most recent call, which the queue must refuse. */
-static inline void li_cqm_put_refused(li_cqm *m, li_cqm_call *call)
-{
-    li_status status = li_cqm_call_put(m, call);
-
-    li_cqm_say_put(m, call, "this exceeds the limit by 1");
-    li_model_expect(m->log, "put", status, LI_E_FULL);
-    if (li_cqm_read_call(m, m->n_calls - 1).n_done > 0)
-        li_model_fail(m->log, "put called done, although it returned an error");
-    li_cqm_set_states(m, call, LI_CQM_ABSENT);
-    m->n_finished_calls = m->n_calls;
+        if (status == LI_OK)
+            return;
+        li_model_check_refusal(m->log, "put", status);
+    }
 }
 
 static inline void li_cqm_raise_limits(li_cqm *m)
 {
     m->host.max_events = 100000;
     m->host.max_bytes = UINT64_C(1) << 30;
+}
+
+/* Repeats a put that was refused within the limits of the host, which are now higher. If the queue has a limit of its
+ * own, it refuses the put again. */
+static inline void li_cqm_check_own_limit(li_cqm *m, uint32_t first, uint32_t n)
+{
+    li_status status;
+
+    li_model_say(m->log, "raise that limit");
+    status = li_cqm_put(m, first, n);
+    if (status == LI_OK)
+        li_model_fail(m->log, "put refused events that reach a limit of the host, but do not exceed it");
+    else
+        li_model_check_refusal(m->log, "put", status);
 }
 
 /* Puts a batch that reaches a limit of the host exactly, or exceeds it by one. It flushes first, because a queue may
@@ -224,29 +257,25 @@ static inline void li_cqm_step_limit(li_cqm *m, const li_model_step *step)
     li_queue_stats before = li_cqm_count(m, UINT32_MAX);
     uint32_t first = m->n_events;
     uint32_t n = li_cqm_add_batch(m, step);
-    uint64_t *limit = &m->host.max_events;
-    uint64_t needed = before.pending + before.leased + n;
-    int fits = (step->options & LI_CQM_LIMIT_FITS) != 0;
-    li_cqm_call *call;
+    size_t size = li_cqm_batch_size(m, first, n);
+    int is_about_bytes = (step->options & LI_CQM_LIMIT_BYTES) && size > 0;
+    uint64_t *limit = is_about_bytes ? &m->host.max_bytes : &m->host.max_events;
+    uint64_t needed = is_about_bytes ? before.bytes + size : before.pending + before.leased + n;
+    int fits = (step->options & LI_CQM_LIMIT_FITS) || needed == 1; /* an engine has no limit of 0 */
+    li_status status;
 
     if (n == 0)
         return;
     li_cqm_flush(m);
-    call = li_cqm_begin_call(m, first, n);
-    if ((step->options & LI_CQM_LIMIT_BYTES) && li_cqm_batch_size(m, call) > 0) {
-        limit = &m->host.max_bytes;
-        needed = before.bytes + li_cqm_batch_size(m, call);
-    }
-    if (needed == 1)
-        fits = 1; /* an engine has no limit of 0 */
     *limit = fits ? needed : needed - 1;
-    li_model_say(m->log, "set the host's %s to %" PRIu64 " for the next put",
-                 limit == &m->host.max_bytes ? "max_bytes" : "max_events", *limit);
-    if (fits)
-        li_cqm_put_accepted(m, call);
-    else
-        li_cqm_put_refused(m, call);
+    li_model_say(m->log, "set the host's %s to %" PRIu64 " for the next put, which needs %" PRIu64,
+                 is_about_bytes ? "max_bytes" : "max_events", *limit, needed);
+    status = li_cqm_put(m, first, n);
     li_cqm_raise_limits(m);
+    if (fits && status != LI_OK)
+        li_cqm_check_own_limit(m, first, n);
+    if (!fits && !li_model_is_refusal(status))
+        li_model_expect(m->log, "put", status, LI_E_FULL);
 }
 
 #ifdef __cplusplus

@@ -164,11 +164,12 @@ static inline const li_cqm_pattern_step *li_cqm_opening(uint32_t seed)
           { LI_CQM_LOOK, 1, 1, 0 },
           { LI_CQM_WAIT, 999, 1, 0 },
           { LI_CQM_TAKE, 8, 1, 0 } },
-        /* a shutdown reaches its deadline */
+        /* a shutdown reaches its deadline, and the next run must accept an event */
         { { LI_CQM_PUT, 3, 1, 0 },
           { LI_CQM_TAKE, 3, 1, 0 },
           { LI_CQM_START, 3, 1, LI_CQM_ANY_LEASE },
           { LI_CQM_CRASH, 1, 1, LI_CQM_FLUSH_FIRST | LI_CQM_INTERRUPT_FIRST },
+          { LI_CQM_PUT, 1, 1, 0 },
           { LI_CQM_TAKE, 3, 1, 0 } },
         /* all lanes have events, and some are emptied */
         { { LI_CQM_PUT, 24, LI_CQM_NAMED_LANES, LI_CQM_KEYS | LI_CQM_CHANGES },

@@ -15,7 +15,8 @@ enum {
     LI_CQM_BATCH = 300, /* the most events of one put, take or ack */
     LI_CQM_LANES = 300,
     LI_CQM_NAMED_LANES = 12, /* the first lanes; the others are numbered */
-    LI_CQM_SURE_LANES = 3,   /* the other rules use this many, and a queue may refuse to create more */
+    LI_CQM_SURE_LANES = 3,   /* the rules of release 0.5 use this many lanes, */
+    LI_CQM_SURE_NAME = 8,    /* and names of this many bytes */
     LI_CQM_LANE_NUMBERS = 1 << 24,
     LI_CQM_NAME = 200,
     LI_CQM_STALE = 8,
@@ -110,6 +111,14 @@ static inline int li_cqm_is_ok(const li_cqm *m)
     return li_model_goes_on(m->log);
 }
 
+/* Like li_model_expect, for a call that adds no event. A full disk can refuse such a call too. */
+static inline int li_cqm_expect(li_cqm *m, const char *call, li_status status, li_status expected)
+{
+    if (status == LI_E_NOSPC && li_model_may_be_full(m->log))
+        li_model_stop_at_limit(m->log);
+    return li_model_expect(m->log, call, status, expected);
+}
+
 static inline int li_cqm_is_stored(const li_cqm_event *e)
 {
     return e->state == LI_CQM_WAITING || e->state == LI_CQM_LEASED;
@@ -132,11 +141,12 @@ static inline li_cqm_event *li_cqm_find(li_cqm *m, const li_id *id)
 
 /* ---- lanes */
 
-/* The names are prefixes of each other, differ only in case, or differ only in the last of 193 bytes. */
+/* An engine can produce each of these names. They are prefixes of each other, differ only in case, or differ only in
+ * the last byte of the longest function name (64 bytes) with the longest qualifier (128 bytes). */
 static inline void li_cqm_name_lane(li_cqm_lane *lane, uint32_t index)
 {
     static const char *const names[LI_CQM_NAMED_LANES] = {
-        "fn", "fn:10", "fn:1", "f", "Fn", "$records:archive://failed/a.b", NULL, NULL, "fn:$LATEST", "a-b", "a_b", "7"
+        "fn", "fn:10", "fn:1", "f", "Fn", "$records:0123456789abcdef", NULL, NULL, "fn:$LATEST", "a-b", "a_b", "7"
     };
 
     if (index >= LI_CQM_NAMED_LANES) {
@@ -153,19 +163,18 @@ static inline void li_cqm_name_lane(li_cqm_lane *lane, uint32_t index)
     snprintf(lane->label, sizeof lane->label, "\"%.32s\"", lane->name);
 }
 
-static inline int li_cqm_may_refuse_lane(const li_cqm *m, uint32_t index, li_status status)
+/* A queue may refuse a new lane with any error, except for the first few with short names. */
+static inline int li_cqm_may_refuse_lane(const li_cqm *m, const li_cqm_lane *lane)
 {
     uint32_t n_open = 0;
     uint32_t i;
 
-    if (m->lanes[index].is_open)
+    if (lane->is_open)
         return 0;
-    if (index >= LI_CQM_NAMED_LANES)
-        return 1;
     for (i = 0; i < LI_CQM_LANES; i++)
         if (m->lanes[i].is_open)
             n_open++;
-    return n_open >= LI_CQM_SURE_LANES && li_model_is_capacity_error(status);
+    return n_open >= LI_CQM_SURE_LANES || strlen(lane->name) > LI_CQM_SURE_NAME;
 }
 
 /* Asks the queue for the number of a lane. Returns 0 if the lane cannot be used. */
@@ -180,10 +189,12 @@ static inline int li_cqm_ask_lane(li_cqm *m, uint32_t index)
     memcpy(name, lane->name, sizeof name);
     status = m->ops.lane(m->queue.self, name, strlen(name), &number, NULL);
     memset(name, '?', sizeof name - 1);
-    if (status != LI_OK && !li_cqm_may_refuse_lane(m, index, status))
-        li_model_fail(m->log, "lane returned %s for the name %s", li_model_status(status), lane->label);
-    if (status != LI_OK)
+    if (status != LI_OK) {
+        if (!li_cqm_may_refuse_lane(m, lane))
+            li_model_fail(m->log, "lane returned %s for the name %s", li_model_status(status), lane->label);
+        m->log->n_refused++;
         return 0;
+    }
     if (number >= LI_CQM_LANE_NUMBERS)
         li_model_fail(m->log,
                       "lane returned the number %" PRIu32

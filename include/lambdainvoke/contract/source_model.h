@@ -86,6 +86,7 @@ static inline void li_cvm_put(li_cvm *m, uint32_t first_group, uint32_t n_groups
         if (status != LI_OK && m->n_records >= LI_CVM_BACKLOG) {
             li_model_say(m->log, "the environment refuses record %" PRIu32 ", so no more are put", m->n_records + 1);
             m->is_full = 1;
+            m->log->n_refused++;
             return;
         }
         li_model_expect(m->log, "the environment's put", status, LI_OK);
@@ -262,10 +263,14 @@ static inline uint32_t li_cvm_count_unfinished(const li_cvm *m)
     return n;
 }
 
-/* Returns how many records the steps may put. li_cvm_end adds one for each group, which count against n_many. */
-static inline uint32_t li_cvm_max_records(const li_contract_source_env *env)
+/* Returns how many records the steps may put, which is no more than the other rules do. The rule "steady" puts its
+ * default number only if it can count the source's memory. li_cvm_end adds a record for each group. */
+static inline uint32_t li_cvm_max_records(const li_cvm *m)
 {
-    if (env->n_many == 0)
+    const li_contract_source_env *env = m->t.env;
+    int is_memory_counted = env->memory || m->t.memory->made > 0;
+
+    if (env->n_many == 0 && is_memory_counted)
         return LI_CVM_RECORDS;
     if (env->n_many < LI_CVM_BACKLOG)
         return LI_CVM_BACKLOG - LI_CVM_GROUPS;
@@ -275,7 +280,7 @@ static inline uint32_t li_cvm_max_records(const li_contract_source_env *env)
 /* The environment need not hold more unfinished records than the other rules put. */
 static inline void li_cvm_step_put(li_cvm *m, const li_model_step *step)
 {
-    uint32_t left = li_model_min(step->count, li_cvm_max_records(m->t.env) - m->n_records);
+    uint32_t left = li_model_min(step->count, li_cvm_max_records(m) - m->n_records);
 
     while (left > 0 && !m->is_full && li_cvm_goes_on(m)) {
         uint32_t n = li_model_min(left, LI_CVM_BACKLOG);

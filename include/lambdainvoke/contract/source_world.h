@@ -74,8 +74,9 @@ typedef struct li_contract_source_env {
     li_contract_memory *memory;
     const char *arn;
     /* The number of records in the test "steady" (default: 100000). Records that the source retains count as growth.
-     * The test "model" puts up to 324 records into each new source. If n_many is lower, it puts up to n_many or 25,
-     * whichever is more. put may refuse any record after the first 25, and "model" then continues without more. */
+     * Set it to at least 324 to run all of the test "model", which puts up to that many records into each new source.
+     * With a lower value, "model" puts up to n_many or 25, whichever is more. With 0 it puts 25, unless the source's
+     * memory is counted. put may refuse any record after the first 25, and "model" then continues without more. */
     uint32_t n_many;
     uint32_t n_rounds; /* how often work is called before a test gives up; 0: 1000 */
     void *user;

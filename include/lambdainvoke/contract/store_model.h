@@ -1,8 +1,11 @@
 /* store_model.h - the rule "model" of li_contract_store: random writes, reads, reopenings and crashes, compared with a
  * model of a store.
  *
- * After a crash, the model requires each write that has returned, and each submit whose done was called. Of the other
- * submits the store may lose the last ones, but each only as a whole. */
+ * After a crash, the model requires each write that has returned, and each submit whose done was called. The store may
+ * keep or lose each other submit, but only as a whole.
+ *
+ * A store with limits may refuse a write or a submit, which must then change nothing. It must accept its first four
+ * small rows. */
 #ifndef LAMBDAINVOKE_CONTRACT_STORE_MODEL_H
 #define LAMBDAINVOKE_CONTRACT_STORE_MODEL_H
 
@@ -110,6 +113,7 @@ static inline li_csm_batch *li_csm_batch_new(li_csm *m, const char *call, const 
     uint32_t i;
 
     m->n_batches++;
+    li_model_add_load(m->log, step);
     batch->n = step->count;
     batch->changes = (li_csm_change *)li_model_alloc(m->log, batch->n * sizeof *batch->changes);
     batch->given = (li_store_change *)li_model_alloc(m->log, batch->n * sizeof *batch->given);
@@ -117,11 +121,8 @@ static inline li_csm_batch *li_csm_batch_new(li_csm *m, const char *call, const 
         return NULL;
     for (i = 0; i < batch->n; i++) {
         li_csm_change change = li_csm_choose_change(m, step, i);
-        uint32_t key_len = m->keys[change.key].len;
 
-        if (key_len > LI_CSM_SURE_KEY || change.row.len > LI_CSM_SURE_VALUE)
-            batch->may_be_refused = 1;
-        batch->n_bytes += strlen(li_csm_table(change.table)) + key_len + change.row.len + 3;
+        batch->n_bytes += strlen(li_csm_table(change.table)) + m->keys[change.key].len + change.row.len + 3;
         batch->changes[i] = change;
     }
     batch->bytes = (char *)li_model_alloc(m->log, batch->n_bytes);
@@ -132,17 +133,15 @@ static inline li_csm_batch *li_csm_batch_new(li_csm *m, const char *call, const 
     return batch;
 }
 
-/* Applies a batch to the model, unless the store was allowed to refuse it and did. A store may be full at any time,
- * because the other rules check the few rows that it must hold. */
+/* Applies a batch to the model, unless the store has refused it. */
 static inline void li_csm_apply(li_csm *m, const char *call, const li_csm_batch *batch, li_status status)
 {
     uint32_t i;
 
-    if (li_model_is_capacity_error(status) || (status != LI_OK && batch->may_be_refused)) {
-        li_model_say(m->log, "that %s fails with %s, so it must change nothing", call, li_model_status(status));
+    if (status != LI_OK) {
+        li_model_check_refusal(m->log, call, status);
         return;
     }
-    li_model_expect(m->log, call, status, LI_OK);
     for (i = 0; i < batch->n; i++)
         m->rows[batch->changes[i].table][batch->changes[i].key] = batch->changes[i].row;
 }
@@ -213,18 +212,6 @@ static inline void li_csm_submit(li_csm *m, const li_model_step *step)
     }
 }
 
-/* A store may combine submits into one write, and so refuse all of them because of one. */
-static inline void li_csm_share_refusal(li_csm *m, uint32_t first)
-{
-    uint32_t may_be_refused = 0;
-    uint32_t i;
-
-    for (i = first; i < m->n_batches; i++)
-        may_be_refused |= m->batches[i].may_be_refused;
-    for (i = first; i < m->n_batches; i++)
-        m->batches[i].may_be_refused = may_be_refused;
-}
-
 /* Writes a batch. The batches from first on were submitted before it, and must be done when the write returns. */
 static inline void li_csm_write(li_csm *m, const li_model_step *step, uint32_t first)
 {
@@ -234,7 +221,6 @@ static inline void li_csm_write(li_csm *m, const li_model_step *step, uint32_t f
     if (!batch)
         return;
     li_csm_done(batch, m->ops.write(m->store.self, batch->given, batch->n, NULL));
-    li_csm_share_refusal(m, first);
     for (i = first; i < m->n_batches; i++) {
         li_csm_batch *next = &m->batches[i];
 
@@ -250,34 +236,43 @@ static inline void li_csm_write(li_csm *m, const li_model_step *step, uint32_t f
     }
 }
 
-/* Looks for a number of submits that explains the tables after a crash, beginning with those that were done. */
+/* Returns whether the store has its sure rows and some of the batches from first on, for which kept has a bit each.
+ * Otherwise the log has the difference. */
+static inline int li_csm_has_kept(li_csm *m, uint32_t first, uint32_t kept)
+{
+    uint32_t i;
+
+    m->log->problem[0] = '\0';
+    memcpy(m->rows, m->sure_rows, sizeof m->rows);
+    for (i = 0; first + i < m->n_batches; i++)
+        if (kept & (1u << i))
+            li_csm_apply(m, "submit", &m->batches[first + i], LI_OK);
+    li_csm_check_tables(m);
+    return li_csm_is_ok(m);
+}
+
+/* Of the submits that were not done, any may be missing after the crash. A full store may have refused one, and
+ * written a later one. A failure reports the difference from keeping none of them. */
 static inline void li_csm_submit_and_crash(li_csm *m, const li_model_step *step)
 {
     uint32_t next = m->n_batches;
-    char problem[LI_MODEL_PROBLEM];
+    uint32_t n_unfinished;
+    uint32_t kept;
 
     li_csm_submit(m, step);
-    li_csm_share_refusal(m, next);
     for (; next < m->n_batches && li_csm_is_ok(m) && li_csm_count_done(&m->batches[next]) > 0; next++)
         li_csm_apply(m, "submit", &m->batches[next], m->batches[next].status);
-    li_model_say(m->log, "%" PRIu32 " of these submits have not called done", m->n_batches - next);
+    n_unfinished = m->n_batches - next;
+    li_model_say(m->log, "%" PRIu32 " of these submits have not called done", n_unfinished);
     if (li_csm_is_ok(m))
         li_csm_crash(m);
     if (!li_csm_is_ok(m))
         return;
-    li_csm_check_tables(m);
-    memcpy(problem, m->log->problem, sizeof problem);
-    for (; next < m->n_batches && !li_csm_is_ok(m); next++) {
-        const li_csm_batch *batch = &m->batches[next];
-
-        if (li_csm_count_done(batch) > 0 && li_model_is_capacity_error(batch->status))
-            continue;
-        m->log->problem[0] = '\0';
-        li_csm_apply(m, "submit", batch, LI_OK);
-        li_csm_check_tables(m);
-    }
-    if (!li_csm_is_ok(m))
-        memcpy(m->log->problem, problem, sizeof problem);
+    memcpy(m->sure_rows, m->rows, sizeof m->rows);
+    for (kept = (1u << n_unfinished) - 1; kept > 0; kept--)
+        if (li_csm_has_kept(m, next, kept))
+            return;
+    li_csm_has_kept(m, next, 0);
 }
 
 /* ---- sequences */
@@ -337,18 +332,24 @@ static inline li_model_step li_csm_random_step(uint64_t *random, uint32_t kind, 
     return step;
 }
 
-/* Each round ends with a crash. Some sequences begin with a table of more than 1024 rows. */
+/* A sequence begins with two writes that no store may refuse. Some go on with a table of more than 1024 rows. Each
+ * round of random steps ends with a crash. */
 static inline uint32_t li_csm_generate(uint32_t seed, li_model_step *steps)
 {
     static const uint8_t kinds[] = { LI_CSM_WRITE, LI_CSM_WRITE,  LI_CSM_WRITE, LI_CSM_WRITE,
                                      LI_CSM_WRITE, LI_CSM_SUBMIT, LI_CSM_GET,   LI_CSM_GET,
                                      LI_CSM_EACH,  LI_CSM_EACH,   LI_CSM_REOPEN };
+    static const uint8_t opening[] = { LI_CSM_WRITE, LI_CSM_REOPEN, LI_CSM_WRITE };
     uint64_t random = seed;
     uint32_t n_tables = li_model_min(1 + seed % 4 * 2, LI_CSM_TABLES);
-    uint32_t n = 0;
+    uint32_t n;
     uint32_t round;
     uint32_t i;
 
+    for (n = 0; n < LI_MODEL_COUNT(opening); n++) {
+        steps[n] = li_model_step_new(&random, opening[n], 1);
+        steps[n].options = 0;
+    }
     if (seed % 8 == 0) {
         steps[n] = li_model_step_new(&random, LI_CSM_WRITE, 1);
         steps[n].count = LI_CSM_KEYS - LI_CSM_ODD_KEYS;

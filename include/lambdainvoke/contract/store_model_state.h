@@ -24,8 +24,7 @@ enum {
     LI_CSM_ODD_KEYS = 24, /* the first keys; the others are numbered */
     LI_CSM_KEY = 552,
     LI_CSM_SUBMITS = 3,
-    LI_CSM_SURE_KEY = 256, /* a store may refuse longer keys and values, if it then changes nothing */
-    LI_CSM_SURE_VALUE = 262144,
+    LI_CSM_SURE_KEY = 256, /* a store may refuse even to look up a longer key */
     LI_CSM_VALUE = 1048577
 };
 
@@ -54,7 +53,7 @@ typedef struct li_csm_batch {
     char *bytes; /* all slices of given, none of which ends in NUL */
     size_t n_bytes;
     uint32_t n;
-    uint32_t may_be_refused;
+    uint32_t reserved;
     volatile uint32_t n_done; /* atomic */
     volatile li_status status;
 } li_csm_batch;
@@ -69,6 +68,7 @@ typedef struct li_csm {
     li_csm_key keys[LI_CSM_KEYS];
     const li_csm_key *sorted[LI_CSM_KEYS];
     li_csm_row rows[LI_CSM_TABLES][LI_CSM_KEYS];
+    li_csm_row sure_rows[LI_CSM_TABLES][LI_CSM_KEYS]; /* at a crash, without the submits that were not done */
     li_csm_batch batches[LI_MODEL_STEPS * (LI_CSM_SUBMITS + 1)];
     char expected[LI_CSM_VALUE + 7];
     uint32_t n_batches;

@@ -18,6 +18,7 @@
         ck_assert_str_eq(v.failed, "");                               \
         ck_assert_str_eq(v.not_claimed, (unclaimed));                 \
         ck_assert_uint_eq(c.n_passed, (passed));                      \
+        ck_assert_uint_eq(c.n_refused, 0);                            \
     } while (0)
 
 /* The rule, and only it, is run: it must fail. */

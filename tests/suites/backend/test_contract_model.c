@@ -73,7 +73,6 @@ static const planted_choice queue_mistakes[] = {
     { PLANTED_AT_ONCE, "little-endian-key" },
     { PLANTED_AT_ONCE, "lane-counter-restarts" },
     { PLANTED_AT_ONCE, "lane-prefix" },
-    { PLANTED_AT_ONCE, "at-most-2-lanes" },
     { PLANTED_AT_ONCE, "lane-number-is-a-hash" },
     { PLANTED_AT_ONCE, "next-due-not-restored" },
     { PLANTED_AT_ONCE, "lane-ignores-case" },
@@ -125,6 +124,8 @@ static const planted_choice queue_mistakes[] = {
     { PLANTED_AT_ONCE, "start-not-stored" },
     { PLANTED_AT_ONCE, "interrupt-does-nothing" },
     { PLANTED_DEFERRED, "claims-at-once" },
+    { PLANTED_AT_ONCE, "refuses-everything" },
+    { PLANTED_AT_ONCE, "refuses-after-crash" },
 };
 
 static const planted_choice store_mistakes[] = {
@@ -161,6 +162,8 @@ static const planted_choice store_mistakes[] = {
     { PLANTED_AT_ONCE, "each-has-one-page" },
     { PLANTED_AT_ONCE, "loads-first-1024" },
     { PLANTED_AT_ONCE, "open-truncates-file" },
+    { PLANTED_AT_ONCE, "refuses-everything" },
+    { PLANTED_AT_ONCE, "refuses-after-reopening" },
 };
 
 static const planted_choice source_mistakes[] = {
@@ -198,22 +201,16 @@ static const planted_choice correct_queues[] = {
     { PLANTED_AT_ONCE, "" },
     { PLANTED_DEFERRED, "" },
     { PLANTED_DEFERRED, "writes-before-flush" },
-    { PLANTED_AT_ONCE, "at-most-3-lanes" },
-    { PLANTED_DEFERRED, "at-most-8-lanes" },
-    { PLANTED_DEFERRED, "at-most-64-lanes" },
     { PLANTED_DEFERRED, "unordered" },
     { PLANTED_DEFERRED, "token-is-row" },
     { PLANTED_DEFERRED, "short-takes" },
     { PLANTED_DEFERRED, "resolve-clears-start" },
+    { PLANTED_AT_ONCE, "always-calls-note" },
 };
 
 static const planted_choice correct_stores[] = {
     { PLANTED_AT_ONCE, "" },
     { PLANTED_DEFERRED, "" },
-    { PLANTED_DEFERRED, "refuses-long-keys" },
-    { PLANTED_AT_ONCE, "at-most-8-rows" },
-    { PLANTED_DEFERRED, "at-most-8-rows" },
-    { PLANTED_DEFERRED, "values-of-256-bytes" },
     { PLANTED_DEFERRED, "writes-before-done" },
 };
 
@@ -226,6 +223,59 @@ static const planted_choice correct_sources[] = {
     { PLANTED_QUEUE, "no-traits" },
     { PLANTED_QUEUE, "holds-25-records" },
     { PLANTED_STREAM, "holds-25-records" },
+};
+
+typedef struct limited {
+    planted_choice choice;
+    planted_limits limits;
+} limited;
+
+static const limited correct_limited_queues[] = {
+    { { PLANTED_AT_ONCE, "" }, { .rows = 5 } },
+    { { PLANTED_DEFERRED, "" }, { .rows = 64, .status = LI_E_NOSPC } },
+    { { PLANTED_DEFERRED, "" }, { .rows = 1000 } },
+    { { PLANTED_AT_ONCE, "" }, { .rows = 16, .status = LI_E_NOSPC, .is_told_by_done = 1 } },
+    { { PLANTED_DEFERRED, "" }, { .rows = 16, .size = 256, .status = LI_E_IO, .is_told_by_done = 1 } },
+    { { PLANTED_DEFERRED, "" }, { .batch = 3, .status = LI_E_TOO_LARGE } },
+    { { PLANTED_AT_ONCE, "" }, { .size = 256, .status = LI_E_TOO_LARGE } },
+    { { PLANTED_AT_ONCE, "" }, { .name = 8, .status = LI_E_INVALID } },
+    { { PLANTED_DEFERRED, "" }, { .name = 128, .status = LI_E_TOO_LARGE } },
+    { { PLANTED_AT_ONCE, "" }, { .lanes = 3, .status = LI_E_INTERNAL } },
+    { { PLANTED_DEFERRED, "" }, { .lanes = 8 } },
+    { { PLANTED_DEFERRED, "" }, { .lanes = 64 } },
+    { { PLANTED_DEFERRED, "" }, { .leases = 5 } },
+    { { PLANTED_DEFERRED, "" }, { .leases = 16, .status = LI_E_NOMEM } },
+    { { PLANTED_AT_ONCE, "" }, { .writes = 10 } },
+};
+
+static const limited wrong_limited_queues[] = {
+    { { PLANTED_AT_ONCE, "" }, { .rows = 3 } },
+    { { PLANTED_AT_ONCE, "" }, { .lanes = 2 } },
+    { { PLANTED_AT_ONCE, "" }, { .name = 4 } },
+    { { PLANTED_AT_ONCE, "" }, { .leases = 2 } },
+    { { PLANTED_AT_ONCE, "" }, { .rows = 16, .status = LI_E_CONFLICT } },
+    { { PLANTED_DEFERRED, "refuses-everything" }, { .is_told_by_done = 1 } },
+    { { PLANTED_AT_ONCE, "own-limit-keeps-part" }, { .rows = 16 } },
+    { { PLANTED_DEFERRED, "own-limit-keeps-part" }, { .rows = 16, .is_told_by_done = 1 } },
+    { { PLANTED_AT_ONCE, "own-limit-drops-silently" }, { .rows = 1000 } },
+    { { PLANTED_AT_ONCE, "loads-first-100" }, { .rows = 200 } },
+    { { PLANTED_AT_ONCE, "counter-restarts" }, { .rows = 5, .name = 8 } },
+    { { PLANTED_AT_ONCE, "byte-limit-off-by-one" }, { .rows = 16 } },
+};
+
+static const limited correct_limited_stores[] = {
+    { { PLANTED_AT_ONCE, "" }, { .rows = 8, .status = LI_E_NOSPC } },
+    { { PLANTED_DEFERRED, "" }, { .rows = 8, .status = LI_E_IO } },
+    { { PLANTED_DEFERRED, "" }, { .name = 511, .status = LI_E_TOO_LARGE } },
+    { { PLANTED_DEFERRED, "" }, { .size = 256, .status = LI_E_INVALID } },
+    { { PLANTED_AT_ONCE, "" }, { .batch = 4 } },
+    { { PLANTED_DEFERRED, "writes-all-before-done" }, { .size = 256, .status = LI_E_NOSPC } },
+};
+
+static const limited wrong_limited_stores[] = {
+    { { PLANTED_AT_ONCE, "" }, { .rows = 8, .status = LI_E_CORRUPT } },
+    { { PLANTED_AT_ONCE, "full-drops-silently" }, { .rows = 8 } },
+    { { PLANTED_AT_ONCE, "removal-not-stored" }, { .rows = 16 } },
 };
 
 static char failure[10000];
@@ -247,6 +297,7 @@ static li_contract begin(planted_choice choice, const char *rule)
     li_contract c;
 
     planted = choice;
+    planted_limit = (planted_limits){ 0 };
     failure[0] = '\0';
     li_contract_init(&c, rule, keep_failure, NULL);
     return c;
@@ -287,6 +338,28 @@ START_TEST(test_rel_106_the_model_accepts_a_correct_queue)
 
     li_contract_queue(&c, &planted_queue_env);
     expect_passed(&c);
+    ck_assert_uint_eq(c.n_refused, 0);
+}
+END_TEST
+
+START_TEST(test_rel_106_the_model_accepts_a_queue_with_limits_and_counts_its_refusals)
+{
+    li_contract c = begin(correct_limited_queues[_i].choice, "model");
+
+    planted_limit = correct_limited_queues[_i].limits;
+    li_contract_queue(&c, &planted_queue_env);
+    expect_passed(&c);
+    ck_assert_uint_gt(c.n_refused, 0);
+}
+END_TEST
+
+START_TEST(test_rel_106_the_model_finds_a_mistake_in_a_queue_with_limits)
+{
+    li_contract c = begin_search(wrong_limited_queues[_i].choice);
+
+    planted_limit = wrong_limited_queues[_i].limits;
+    li_contract_queue(&c, &planted_queue_env);
+    expect_found(&c);
 }
 END_TEST
 
@@ -305,6 +378,28 @@ START_TEST(test_rel_106_the_model_accepts_a_correct_store)
 
     li_contract_store(&c, &planted_store_env);
     expect_passed(&c);
+    ck_assert_uint_eq(c.n_refused, 0);
+}
+END_TEST
+
+START_TEST(test_rel_106_the_model_accepts_a_store_with_limits_and_counts_its_refusals)
+{
+    li_contract c = begin(correct_limited_stores[_i].choice, "model");
+
+    planted_limit = correct_limited_stores[_i].limits;
+    li_contract_store(&c, &planted_store_env);
+    expect_passed(&c);
+    ck_assert_uint_gt(c.n_refused, 0);
+}
+END_TEST
+
+START_TEST(test_rel_106_the_model_finds_a_mistake_in_a_store_with_limits)
+{
+    li_contract c = begin_search(wrong_limited_stores[_i].choice);
+
+    planted_limit = wrong_limited_stores[_i].limits;
+    li_contract_store(&c, &planted_store_env);
+    expect_found(&c);
 }
 END_TEST
 
@@ -326,14 +421,51 @@ START_TEST(test_esm_360_the_model_accepts_a_correct_source)
 }
 END_TEST
 
-START_TEST(test_esm_360_the_model_puts_at_most_n_many_records)
+static const struct {
+    uint32_t n_many;
+    const char *fixture;
+} small_fixtures[] = {
+    { 0, "aborts-after-25-records" },
+    { 1, "aborts-after-25-records" },
+    { 30, "aborts-after-30-records" },
+};
+
+START_TEST(test_esm_360_the_model_puts_no_more_records_than_the_other_rules)
 {
-    li_contract c = begin((planted_choice){ PLANTED_QUEUE, "aborts-after-30-records" }, "model");
+    li_contract c = begin((planted_choice){ PLANTED_QUEUE, small_fixtures[_i].fixture }, NULL);
     li_contract_source_env env = planted_source_env;
 
-    env.n_many = _i == 0 ? 1 : 30;
+    env.n_many = small_fixtures[_i].n_many;
     li_contract_source(&c, &env);
-    expect_passed(&c);
+    ck_assert_str_eq(failure, "");
+}
+END_TEST
+
+START_TEST(test_esm_360_25_records_find_each_mistake_that_does_not_need_more)
+{
+    li_contract c = begin_search(source_mistakes[_i]);
+    li_contract_source_env env = planted_source_env;
+
+    env.n_many = 0;
+    li_contract_source(&c, &env);
+    if (is_planted("8-bit-position"))
+        expect_passed(&c);
+    else
+        expect_found(&c);
+}
+END_TEST
+
+START_TEST(test_esm_360_a_source_whose_memory_is_counted_gets_all_records)
+{
+    li_contract c = begin_search((planted_choice){ PLANTED_STREAM, "8-bit-position" });
+    li_contract_source_env env = planted_source_env;
+    li_contract_memory memory;
+
+    li_contract_memory_init(&memory);
+    env.memory = &memory;
+    env.n_many = 0;
+    li_contract_source(&c, &env);
+    expect_found(&c);
 }
 END_TEST
 
@@ -481,11 +613,23 @@ Suite *suite_contract_model(void)
 
     tcase_add_loop_test(tcase, test_rel_106_the_model_finds_a_mistake_in_a_queue, 0, COUNT(queue_mistakes));
     tcase_add_loop_test(tcase, test_rel_106_the_model_accepts_a_correct_queue, 0, COUNT(correct_queues));
+    tcase_add_loop_test(tcase, test_rel_106_the_model_accepts_a_queue_with_limits_and_counts_its_refusals, 0,
+                        COUNT(correct_limited_queues));
+    tcase_add_loop_test(tcase, test_rel_106_the_model_finds_a_mistake_in_a_queue_with_limits, 0,
+                        COUNT(wrong_limited_queues));
     tcase_add_loop_test(tcase, test_rel_106_the_model_finds_a_mistake_in_a_store, 0, COUNT(store_mistakes));
     tcase_add_loop_test(tcase, test_rel_106_the_model_accepts_a_correct_store, 0, COUNT(correct_stores));
+    tcase_add_loop_test(tcase, test_rel_106_the_model_accepts_a_store_with_limits_and_counts_its_refusals, 0,
+                        COUNT(correct_limited_stores));
+    tcase_add_loop_test(tcase, test_rel_106_the_model_finds_a_mistake_in_a_store_with_limits, 0,
+                        COUNT(wrong_limited_stores));
     tcase_add_loop_test(tcase, test_esm_360_the_model_finds_a_mistake_in_a_source, 0, COUNT(source_mistakes));
     tcase_add_loop_test(tcase, test_esm_360_the_model_accepts_a_correct_source, 0, COUNT(correct_sources));
-    tcase_add_loop_test(tcase, test_esm_360_the_model_puts_at_most_n_many_records, 0, 2);
+    tcase_add_loop_test(tcase, test_esm_360_the_model_puts_no_more_records_than_the_other_rules, 0,
+                        COUNT(small_fixtures));
+    tcase_add_loop_test(tcase, test_esm_360_25_records_find_each_mistake_that_does_not_need_more, 0,
+                        COUNT(source_mistakes));
+    tcase_add_test(tcase, test_esm_360_a_source_whose_memory_is_counted_gets_all_records);
     tcase_add_test(tcase, test_a_failure_shows_the_shortest_sequence_and_the_seed);
     tcase_add_test(tcase, test_the_seed_of_a_failure_replays_it);
     tcase_add_test(tcase, test_esm_360_a_polled_queue_whose_event_is_an_array_keeps_the_contract);

@@ -98,6 +98,7 @@ START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once");
     ck_assert_uint_eq(c.n_passed, 28);
+    ck_assert_uint_eq(c.n_refused, 0);
 }
 END_TEST
 
@@ -141,6 +142,7 @@ START_TEST(test_rel_20_postgres_store_keeps_the_contract)
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, "");
     ck_assert_uint_eq(c.n_passed, 11);
+    ck_assert_uint_eq(c.n_refused, 0);
 }
 END_TEST
 

@@ -46,6 +46,7 @@ static void keep_contract(uint64_t cache_bytes)
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once");
     ck_assert_uint_eq(c.n_passed, 27);
+    ck_assert_uint_eq(c.n_refused, 0);
 }
 
 START_TEST(test_rel_4_sqlite_queue_keeps_the_contract)
@@ -112,6 +113,7 @@ START_TEST(test_rel_20_sqlite_store_keeps_the_contract)
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, "");
     ck_assert_uint_eq(c.n_passed, 11);
+    ck_assert_uint_eq(c.n_refused, 0);
     env.user = (void *)(uintptr_t)"survives";
     li_contract_init(&c, "survives", note_verdict, &v);
     li_contract_store(&c, &env);
