@@ -17,7 +17,7 @@ struct li_api_response;
 
 enum { LI_API_ADMIN = 1 }; /* flags: routes under /_lambdainvoke/ other than health and metrics; loopback only is the host's duty */
 /* A flag of li_api_options: a function that the API or a template creates is bound to "poll:", unless a C handler is registered for it. A binding
- * in another language then takes its invocations with li_next. Since 0.3. */
+ * in another language then takes its invocations with li_next. On a virtual clock, this also turns on the setting poll.ahead. Since 0.3. */
 enum { LI_API_POLL = 2 };
 /* A flag of li_api_request for requests that the server itself makes. Such a request may use every route and needs no signature. A function that
  * it creates needs no Role. Its Code may be {"CodeSha256":"…"} to name a stored package, and the response to new code contains only that hash.

@@ -120,25 +120,29 @@ LI_API void li_invocation_set_memory_used(li_invocation *invocation, uint64_t by
 LI_API void li_invocation_retain(li_invocation *invocation);
 LI_API void li_invocation_release(li_invocation *invocation);
 
-/* Poll mode: take the next invocation of a function bound to "poll:". It is held by the caller until li_respond or
- * li_respond_error, and its time-out runs from now.
- *   name        plain name of the function
- *   wait_ms     real milliseconds to wait; 0: none. A driven engine is stepped meanwhile; with a virtual clock nothing
- *               is waited for
- *   invocation  out; NULL when none came in time (LI_OK)
- * Errors: LI_E_NOT_FOUND, LI_E_INVALID not a poll function; LI_E_CLOSED stopped; LI_E_MISUSE waiting inside a handler.
- * Threads: any number. Spec: INV-401, INV-402 in process. Since 0.1. */
+/* Poll mode: take the next invocation of a function that is bound to "poll:". The caller holds it until li_respond or li_respond_error,
+ * and its timeout runs from now.
+ *
+ * An event or a batch starts only when a caller takes it. Until then it waits in its queue or source, uses no attempt, and another process
+ * may run it. A synchronous call starts at once, and comes first. It times out if nobody takes it within limits.init_ms plus its timeout.
+ *   name        plain name of the function. Since 0.6, NULL stands for all functions in poll mode, which then take turns
+ *   wait_ms     real milliseconds to wait; 0: none. A driven engine is stepped meanwhile. With a virtual clock, this does not wait
+ *   invocation  out; NULL if none came in time (LI_OK)
+ * The call takes the event from the queue on this thread, so it may wait for a database even if wait_ms is 0.
+ * Errors: LI_E_NOT_FOUND; LI_E_INVALID the function is not in poll mode; LI_E_CLOSED the engine is stopping; LI_E_MISUSE waiting inside
+ * a handler. Threads: any number. Spec: INV-401, INV-402 in process. Since 0.1. */
 LI_API li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t wait_ms,
                          li_invocation **invocation);
 
-/* Wait for the next invocation as li_next does, but without blocking a thread.
+/* Wait for the next invocation as li_next does, but without blocking a thread. Each call takes one invocation.
  *   taken  called once, from any thread and possibly before this returns. It receives an invocation, or NULL when the engine is freed. It may
  *          call the engine
  * Errors: those of li_next; LI_E_NOMEM. After an error, taken is not called. Threads: any. Since 0.2. */
 LI_API li_status li_next_begin(li_engine *engine, const char *name, size_t name_len,
                                void (*taken)(void *user, li_invocation *invocation), void *user);
-/* Cancel the last li_next_begin that was made for this function with this user.
- * Errors: LI_E_NOT_FOUND taken has been called or is being called. Threads: any. Since 0.2. */
+/* Cancel a li_next_begin that was made with this name and this user.
+ * Errors: LI_E_NOT_FOUND taken has been called, or is about to be. It then receives NULL if the engine finds no work for it after all.
+ * Threads: any. Since 0.2. */
 LI_API li_status li_next_cancel(li_engine *engine, const char *name, size_t name_len, void *user);
 
 /* Answer one taken by li_next; the handle is gone afterwards, also on error.

@@ -82,6 +82,8 @@ li_status li_api_new(li_engine *engine, const li_api_options *options, li_api **
         return status;
     }
     lii_code_sweep(api);
+    if ((o.flags & LI_API_POLL) && li_clock_is_virtual(li_engine_get_clock(engine)))
+        li_config_set(engine, "poll.ahead", 1, NULL);
     *out = api;
     return LI_OK;
 }

@@ -56,10 +56,10 @@ static int clock_wait_external(void *user, uint64_t real_ms)
 
     pthread_mutex_lock(&engine->lock);
     before = atomic_load(&engine->external_ends);
-    while (atomic_load(&engine->external) > 0 && atomic_load(&engine->external_ends) == before)
+    while (li_engine_external(engine) > 0 && atomic_load(&engine->external_ends) == before)
         if (lii_os_cond_wait(&engine->changed, &engine->lock, until))
             break;
-    ended = atomic_load(&engine->external) == 0 || atomic_load(&engine->external_ends) != before;
+    ended = li_engine_external(engine) == 0 || atomic_load(&engine->external_ends) != before;
     pthread_mutex_unlock(&engine->lock);
     return ended;
 }
@@ -399,6 +399,8 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     if (status == LI_OK)
         status = lii_unsettled_init(engine);
     if (status == LI_OK)
+        status = lii_poll_init(engine);
+    if (status == LI_OK)
         status = start_parts(engine, &o, err);
     if (status != LI_OK) {
         lii_functions_free(engine);
@@ -504,6 +506,7 @@ static void take_apart(li_engine *engine)
     pthread_mutex_lock(&engine->lock);
     while (lii_heap_pop(&engine->locked.timers.heap))          /* none runs any more: a registry may free its own before another cancels one */
         continue;
+    lii_offers_clear_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     for (i = LII_REGISTRY_COUNT - 1; i >= 0; i--)
         if (engine->locked.registries.all[i])

@@ -28,9 +28,9 @@ int lii_engine_is_shared(const li_engine *engine);                       /* othe
 const atomic_llong *lii_engine_setting(li_engine *engine, const char *name);   /* for hot paths, instead of li_config_get; the name must exist */
 const li_codec *lii_engine_codec(const li_engine *engine);               /* may be NULL */
 li_zones *lii_engine_zones(const li_engine *engine);                     /* may be NULL */
-/* For how long the function may run that a name stands for. LI_E_NOT_FOUND: nobody can be called by it, since there is no such
- * function or it has no handler yet. */
-li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *timeout_ms);
+/* Gets the timeout of a function, and whether it is bound to "poll:". is_poll may be NULL. LI_E_NOT_FOUND: it cannot be invoked, because it
+ * does not exist or has no handler yet. */
+li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *timeout_ms, int *is_poll);
 /* Whether the engine shares its queue, and cannot run the function itself. May block. */
 int lii_function_is_for_others(li_engine *engine, const char *name);
 /* Say for how long the queues that a function reads hide messages; UINT64_MAX: it reads none. From then on it is refused a longer
@@ -190,6 +190,23 @@ typedef struct lii_timer {
 li_status lii_timer_set(li_engine *engine, lii_timer *timer, uint64_t due_ns);
 /* Not set any more, and (unless called from inside run itself) not running: its memory may go. */
 void lii_timer_cancel(li_engine *engine, lii_timer *timer);
+
+/* In poll mode, work that could start lists an offer, and waits for a caller (invocation/offer.c). The caller then runs the function
+ * of the offer's timer on its own thread, so that function must allow concurrent runs, and its timer must live as long as the engine.
+ * Each run must set the offer anew. Zero an offer at first. engine.lock guards its members. */
+typedef struct lii_offer {
+    struct lii_offer *next, *previous;
+    li_function *function;     /* NULL: it is not listed */
+    lii_timer *timer;
+    int is_stale;              /* the engine runs it soon, even without a caller */
+} lii_offer;
+
+/* The function of this name if its batches start only for a caller, or else NULL. */
+li_function *lii_function_pulled(li_engine *engine, const char *name);
+/* Lists the offer, or withdraws it if function is NULL. */
+void lii_offer_set(li_engine *engine, lii_offer *offer, li_function *function, lii_timer *timer);
+/* Whether this thread runs an offer for a caller who still needs an invocation of this function. */
+int lii_poll_has_caller(const li_function *function);
 
 /* The store of settings (store.h): write a change before it is seen. May block: with no lock that a handler or a step may
  * need. is_given: 0 when it is the engine's own in memory, which ends with the engine: what is in memory anyway need not go

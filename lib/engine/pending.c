@@ -1,6 +1,6 @@
 /* pending.c - li_engine_pending, with which a test finds out whether the engine will do anything more by itself.
  *
- * All future work has a timer or a running invocation. Timers that only wait for the outside, or that repeat for ever,
+ * All future work has a timer, an offer or a running invocation. Timers that only wait for the outside, or that repeat for ever,
  * are marked as passive. The events of a durable function wait for its timeouts too, so lib/durable says which
  * executions have work. */
 #include <stdio.h>
@@ -50,6 +50,7 @@ static void note_all_locked(listing *l, li_engine *engine, int knows_executions)
 {
     lii_heap_cursor at = { 0, NULL };
     const lii_heap_node *node;
+    const lii_offer *offer;
     li_function *function;
     size_t i = 0;
 
@@ -58,6 +59,9 @@ static void note_all_locked(listing *l, li_engine *engine, int knows_executions)
             note(l, function->name, "an invocation");
     while ((node = lii_heap_next(&engine->locked.timers.heap, &at)) != NULL)
         note_timer_locked(l, (const lii_timer *)(const void *)node, knows_executions);
+    for (offer = engine->locked.polls.first_offer; offer; offer = offer->next)
+        if (offer->timer->node.place == 0)
+            note_timer_locked(l, offer->timer, knows_executions);
     if (l->n == 0 && lii_has_work_locked(engine))
         note(l, "", "work that is due");
 }

@@ -34,6 +34,8 @@ int lii_has_work_locked(li_engine *engine)
         return 1;
     if (atomic_load(&engine->external) > 0 || engine->locked.suspects.first)
         return 1;
+    if (lii_phase(engine) != LII_PHASE_RUNNING && atomic_load(&engine->n_offers) > 0)
+        return 1; /* the beginning of a shutdown has withdrawn the offers that can wait */
     if (lii_timers_due_locked(engine) <= now_ns || lii_deadlines_due_locked(engine) <= now_ns)
         return 1;
     while ((function = lii_function_next_locked(engine, &i)) != NULL)
@@ -146,6 +148,7 @@ li_status li_engine_drain(li_engine *engine)
     if (lii_phase(engine) == LII_PHASE_RUNNING) {
         atomic_store(&engine->phase, LII_PHASE_DRAINING);
         lii_lanes_wake_locked(engine);
+        lii_offers_review_locked(engine);
         give_back_locked(engine);
     }
     has_work = lii_has_work_locked(engine);
@@ -169,6 +172,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     is_threaded = atomic_load(&engine->is_threaded);
     if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING) {
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
+        lii_offers_review_locked(engine);
         pthread_cond_broadcast(&engine->changed); /* for li_next */
     }
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {

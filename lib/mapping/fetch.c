@@ -275,6 +275,57 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
     return LI_OK;
 }
 
+/* ---- queues in poll mode, where a receive hides the messages and counts towards the dead-letter queue */
+
+/* Whether the queue can tell that a message is ready without receiving it. */
+static int can_peek(const lii_poller *p)
+{
+    return p->mapping->is_local && !lii_engine_is_shared(p->engine);
+}
+
+/* A virtual clock must stop exactly when a batch is due. If only the messages can tell that, they are received first. */
+static int must_receive_ahead(const lii_poller *p)
+{
+    int is_known = can_peek(p) && !p->mapping->filter && p->options.window_ms == 0;
+
+    return !is_known && li_clock_is_virtual(li_engine_get_clock(p->engine));
+}
+
+/* A fetch of no messages lets a local queue move those that have used up their receives to its dead-letter queue. */
+static li_status put_off(lii_partition *queue, uint64_t now_ms)
+{
+    lii_poller *p = queue->poller;
+    uint64_t ready_ms = now_ms;
+    lii_fetched *f;
+    li_status status;
+
+    if (can_peek(p)) {
+        status = call_source(queue, 0, 0, &f);
+        if (status != LI_OK)
+            return status;
+        release(p, f);
+        ready_ms = p->mapping->ops.next_ready_ms(p->mapping->source.self, &queue->lane);
+    }
+    queue->is_put_off = ready_ms <= lii_engine_steady_ms(p->engine);
+    queue->plan.ready_ms = queue->is_put_off ? UINT64_MAX : ready_ms;
+    p->has_put_off |= queue->is_put_off;
+    return LI_OK;
+}
+
+void lii_partitions_resume(lii_poller *p)
+{
+    lii_plan_partition *each;
+
+    for (each = p->has_put_off ? p->plan.first : NULL; each; each = each->next) {
+        if (lii_partition_of(each)->is_put_off)
+            each->ready_ms = 0;
+        lii_partition_of(each)->is_put_off = 0;
+    }
+    p->has_put_off = 0;
+}
+
+/* ---- the action */
+
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms)
 {
     lii_poller *p = partition->poller;
@@ -286,6 +337,10 @@ li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wante
 
     if (p->unsettled.len > 0) /* later messages would overtake those that could not be returned */
         return p->settle_status;
+    if (p->plan.lacks_caller && p->options.is_queue && !must_receive_ahead(p))
+        return put_off(partition, now_ms);
+    if (p->pulled && p->options.is_queue && wanted > p->options.batch_size)
+        wanted = p->options.batch_size; /* there is one caller */
     if (partition->is_astray && !p->options.is_scaled)
         status = lii_partition_start(partition);
     if (status == LI_OK)

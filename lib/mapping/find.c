@@ -73,7 +73,7 @@ static uint64_t visibility_ms(const li_mapping *m)
 {
     uint64_t timeout_ms = 0;
 
-    lii_function_timeout(m->engine, m->name, &timeout_ms);
+    lii_function_timeout(m->engine, m->name, &timeout_ms, NULL);
     timeout_ms *= VISIBILITY_BY_TIMEOUT;
     if (timeout_ms < VISIBLE_LEAST_MS)
         return VISIBLE_LEAST_MS;

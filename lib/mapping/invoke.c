@@ -425,7 +425,10 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     if (p->options.is_queue)
         lii_settle_extend_batch(b, now_ms);
     set_in_flight(b, 1);
-    start(b, lii_engine_now_ns(p->engine) + delay_ms * LI_MS_NS);
+    if (p->pulled && !b->reason)
+        invoke(b); /* its caller is on this thread */
+    else
+        start(b, lii_engine_now_ns(p->engine) + delay_ms * LI_MS_NS);
 }
 
 /* ---- ending */

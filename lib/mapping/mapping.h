@@ -59,6 +59,7 @@ struct li_mapping {
         int32_t is_open;               /* its source is */
         int32_t is_ended;              /* its source has failed for good; 2: and the journal has that */
         int32_t is_busy;               /* a turn is running */
+        int32_t is_offered;            /* offer is listed */
         int32_t is_again;              /* and another turn must follow */
         int32_t is_ready, has_partitions, has_revoked;     /* events that the source has posted */
         int32_t lacks_decoder;         /* it has a schema registry, but the engine has no decoder */
@@ -74,6 +75,7 @@ struct li_mapping {
         lii_heap_node visibility;      /* in function->visibility */
     } locked;
     lii_timer timer;
+    lii_offer offer;                   /* engine.lock: in poll mode, while a batch could start */
     lii_outage outage;                 /* of its source */
     li_source_host host;
     li_source_ops ops;

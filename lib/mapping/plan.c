@@ -343,7 +343,7 @@ int32_t lii_plan_next(lii_plan *p, uint64_t now_ms, lii_action *a)
     if (kind == LII_ACTION_WAIT)
         LII_ASSERT(a->at_ms > now_ms); /* otherwise the poller would spin */
     if (kind == LII_ACTION_INVOKE) {
-        LII_ASSERT(p->is_wanted && !p->is_held);
+        LII_ASSERT(p->is_wanted && !p->is_held && !p->lacks_caller);
         LII_ASSERT(a->n <= p->options.batch_size);
         LII_ASSERT(a->n > 0 || a->last_call != LII_LAST_NONE);
     }

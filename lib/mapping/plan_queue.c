@@ -124,7 +124,7 @@ int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms,
     must_start = is_due && (p->options.is_fifo || queue->n_fetches >= FETCHES_MOST);
     if (!gathering->cut.is_closed && !must_start && lii_is_due(queue->ready_ms, now_ms, a))
         return fetch(p, queue, room, a);
-    if (!is_due)
+    if (!is_due || lii_plan_awaits_caller(p))
         return 0;
     if (queue->spare)
         return start_batch(p, queue, now_ms, a);

@@ -159,6 +159,8 @@ static uint64_t carry_out(lii_poller *p, uint64_t now_ms)
             lii_records_release(p, p->plan.finished);
             p->plan.finished = NULL;
         }
+        p->plan.lacks_caller = p->pulled && !lii_poll_has_caller(p->pulled);
+        p->plan.wants_caller = 0;
         if (lii_plan_next(&p->plan, now_ms, &action) == LII_ACTION_WAIT)
             return action.at_ms;
         lii_poller_act(p, &action, now_ms);
@@ -204,15 +206,17 @@ typedef struct turn {
     uint32_t n_before; /* the batches that those mappings have in flight */
 } turn;
 
-/* Whether this server can invoke the function now. Updates p->timeout_ms. */
+/* Whether this server can invoke the function now. Updates p->timeout_ms and p->pulled. */
 static int can_invoke(lii_poller *p)
 {
     const li_mapping *m = p->mapping;
+    int is_poll;
 
     if (p->is_stopping)
         return 0;
-    if (lii_function_timeout(m->engine, m->name, &p->timeout_ms) != LI_OK)
+    if (lii_function_timeout(m->engine, m->name, &p->timeout_ms, &is_poll) != LI_OK)
         return 0;
+    p->pulled = is_poll ? lii_function_pulled(m->engine, m->name) : NULL;
     return !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
 }
 
@@ -241,6 +245,8 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
     li_status status;
     size_t n;
 
+    p->plan.wants_caller = 0;
+    lii_partitions_resume(p);
     if (t->is_wanted && is_early && !p->is_listed)
         return UINT64_MAX;
     p->plan.offset_ms = lii_engine_offset_ms(m->engine);
@@ -314,6 +320,20 @@ static uint64_t turn_locked(li_mapping *m)
     return due_ms;
 }
 
+/* function is NULL if no batch waits for a caller. */
+static void set_offer_locked(li_mapping *m, li_function *function)
+{
+    if (function || m->locked.is_offered)
+        lii_offer_set(m->engine, &m->offer, function, &m->timer);
+    m->locked.is_offered = function != NULL;
+}
+
+static li_function *awaited_function(const lii_poller *p)
+{
+    return p && (p->plan.wants_caller || p->has_put_off) ? p->pulled : NULL;
+}
+
+/* A caller in poll mode runs this too. If another thread has the turn, the offer is withdrawn until that has ended. */
 void lii_mapping_poll(lii_timer *timer)
 {
     li_mapping *m = timer->user;
@@ -325,6 +345,7 @@ void lii_mapping_poll(lii_timer *timer)
     pthread_mutex_lock(lock);
     if (!m->locked.is_live || m->locked.is_busy) {
         m->locked.is_again = m->locked.is_busy;
+        set_offer_locked(m, NULL);
         pthread_mutex_unlock(lock);
         return;
     }
@@ -332,6 +353,7 @@ void lii_mapping_poll(lii_timer *timer)
     do
         due_ms = turn_locked(m);
     while (m->locked.is_again);
+    set_offer_locked(m, m->locked.is_removed ? NULL : awaited_function(m->poller));
     is_over = m->locked.is_removed && m->locked.in_flight == 0;
     next = NULL;
     if (m->locked.is_removed && !is_over)

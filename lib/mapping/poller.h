@@ -91,6 +91,7 @@ typedef struct lii_partition {
     char id[LII_PARTITION_ID_MOST + 1];
     int32_t is_late; /* it appeared after the mapping had begun, so it is read from its first record (ESM-274) */
     int32_t is_listed;
+    int32_t is_put_off; /* a queue is not fetched from until the next turn, because that had no caller in poll mode */
     int32_t is_astray;  /* fetched records were lost, so it must be started again after the last one that it has */
     int32_t is_revoked; /* registry lock: until revoked_ms; the next turn tells the plan */
     uint64_t revoked_ms;
@@ -108,6 +109,8 @@ struct lii_poller {
     lii_polled_batch *answered, *last_answered; /* registry lock */
     li_source_position from;                    /* where the mapping begins */
     uint64_t timeout_ms;                        /* of the function, as of this turn */
+    li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
+    int32_t has_put_off;                        /* a partition is_put_off */
     lii_fetched *spare;                         /* memory for the next fetch, or NULL */
     lii_buf view;                               /* the metadata of the record that is being filtered */
     lii_done *done;                             /* done.c */
@@ -163,6 +166,7 @@ void lii_partition_stop(const lii_partition *partition);
 
 /* ---- fetch.c */
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
+void lii_partitions_resume(lii_poller *poller); /* the fetches that were put off are due again */
 void lii_records_release(lii_poller *poller, lii_plan_record *records); /* a list by next */
 void lii_retained_release(lii_poller *poller);                          /* no message is unsettled any more */
 

@@ -302,7 +302,7 @@ int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action 
         lii_is_due(slot->since_ms + p->options.window_ms, now_ms, a);
         return 0;
     }
-    if (p->n_running + p->n_before >= p->limit)
+    if (p->n_running + p->n_before >= p->limit || lii_plan_awaits_caller(p))
         return 0;
     return lii_slot_invoke(p, slot, a);
 }

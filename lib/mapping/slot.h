@@ -25,6 +25,14 @@ static inline int lii_is_due(uint64_t at_ms, uint64_t now_ms, lii_action *action
     return at_ms <= now_ms;
 }
 
+/* Whether a batch that could start must wait for a caller in poll mode. */
+static inline int lii_plan_awaits_caller(lii_plan *plan)
+{
+    if (plan->lacks_caller)
+        plan->wants_caller = 1;
+    return plan->lacks_caller;
+}
+
 /* ---- plan.c */
 void lii_plan_update_passing(lii_plan *plan, lii_plan_partition *partition);
 

@@ -63,6 +63,7 @@ static void show(const message *m, int64_t offset_ms, li_local_message *messages
     memcpy(out, &size, sizeof size);
 }
 
+/* With a max of 0, this only moves the first messages to the dead-letter queue if they have used up their receives. */
 static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max, li_local_message *messages)
 {
     int64_t offset_ms = lii_local_offset(queue);
@@ -81,7 +82,7 @@ static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max
     lii_local_show_due_locked(queue, now_ms);
     if (queue->locked.first_dedup)
         lii_local_dedup_expire_locked(queue, now_ms, &rows);
-    while (n < max && (next || queue->locked.ready.count > 0)) {
+    while ((n < max || max == 0) && (next || queue->locked.ready.count > 0)) {
         message *m = next ? next : lii_local_message_of(lii_heap_first(&queue->locked.ready)->node);
 
         /* As in SQS, a receive takes as many messages of one group as it can, which leaves the other groups to other consumers. */
@@ -91,7 +92,7 @@ static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max
             n_moved++;
             continue;
         }
-        if (receive_locked(queue, m, now_ms, timeout_ms) != LI_OK)
+        if (max == 0 || receive_locked(queue, m, now_ms, timeout_ms) != LI_OK)
             break;
         remember_locked(queue, last);
         last = m;

@@ -103,7 +103,9 @@
     X(idle_tenants, "env.idle_tenants", 100, 0, 1000000,                                                                                  \
       "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")          \
     X(delivery_queued, "delivery.queued", 0, 0, 1,                                                                                        \
-      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too")
+      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too") \
+    X(poll_ahead, "poll.ahead", 0, 0, 1,                                                                                                  \
+      "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

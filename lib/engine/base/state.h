@@ -210,7 +210,15 @@ struct li_engine {
             uint64_t n_waiting;
             int64_t is_running;
             lii_timer timer;
+            lii_offer offer;     /* the first one is of a poll function, and its turn has come */
+            uint64_t offered_ns; /* since when */
         } suspects;
+        struct {                 /* invocation/poll.c, offer.c */
+            lii_offer *first_offer, *last_offer;
+            li_invocation *first_waiting, *last_waiting;     /* they have begun without a caller */
+            struct lii_taker *takers;    /* those who wait for any function */
+            lii_timer timer;
+        } polls;
         struct {                 /* event/unsettled.c */
             struct lii_unsettled *first, *last;
             uint64_t n;          /* also counts those whose calls are being repeated, which are not in the list */
@@ -288,6 +296,7 @@ struct li_engine {
     atomic_ullong keeper_wakes_ns;   /* base/timers.h: when the timekeeper looks next by itself; 0: it is awake */
     atomic_ullong external;          /* invocation/invocation.c: held invocations */
     atomic_ullong external_ends;
+    atomic_ullong n_offers;          /* invocation/offer.c */
 
     struct {                         /* event/outcome.c: accepted events and how they ended */
         pthread_mutex_t lock;

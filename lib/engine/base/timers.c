@@ -490,5 +490,7 @@ void *lii_engine_registry(li_engine *engine, int which, void *(*make)(li_engine 
 
 uint64_t li_engine_external(li_engine *engine)
 {
-    return atomic_load(&engine->external);
+    uint64_t n = atomic_load(&engine->n_offers);     /* first, because a pull counts as external before it withdraws its offer */
+
+    return n + atomic_load(&engine->external);
 }

@@ -151,7 +151,7 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     inv->owner = c;
     if (c->stream)
         lii_stream_attach(c->stream, inv);
-    if (env->code->run_on == LI_RUN_WORKER && atomic_load(&engine->is_threaded)) {
+    if (env->code->run_on == LI_RUN_WORKER && atomic_load(&engine->is_threaded) && !(is_batch && lii_poll_has_caller(target->function))) {
         inv->is_on_worker = 1;
         if (!lii_job_add(inv)) {
             give_back(c, inv);

@@ -8,6 +8,7 @@
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
+#include "engine/invocation/poll.h"
 
 static LII_COLD void invalid_entrypoint(li_invocation *inv)
 {
@@ -125,49 +126,26 @@ static LII_COLD int go_pending(li_invocation *inv)
     return ready;
 }
 
+/* An invocation that has no caller yet, such as a synchronous call, waits for one as long as an init phase and a run may take together.
+ * Returns 1 if it has ended for lack of memory. */
 static LII_COLD int go_polling(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    li_function *function = inv->function;
     uint64_t patience = (uint64_t)LII_CONFIG(engine, init_ms) * LI_MS_NS;
-    int ready = 0;
 
     pthread_mutex_lock(&engine->lock);
     inv->was_pending = 1;
     lii_env_leave_locked(inv->env);
-    inv->polled = 1;
-    inv->next = NULL;
     inv->deadline_ns = inv->start_ns + patience + inv->code->timeout_ns;
     if (lii_invocation_watch_locked(inv, inv->deadline_ns) != LI_OK) {
         inv->out_of_memory = 1;
-        ready = 1;
-    } else {
-        if (function->locked.polls_last)
-            function->locked.polls_last->next = inv;
-        else
-            function->locked.polls_first = inv;
-        function->locked.polls_last = inv;
-        atomic_store(&inv->state, LII_INV_PENDING);
-        lii_hold_locked(inv);
-        pthread_cond_broadcast(&engine->changed);
+        pthread_mutex_unlock(&engine->lock);
+        return 1;
     }
-    pthread_mutex_unlock(&engine->lock);
-    lii_poll_give(function);
-    return ready;
-}
-
-static LII_COLD void poll_forget_locked(li_invocation *inv)
-{
-    li_function *function = inv->function;
-    li_invocation **link = &function->locked.polls_first, *last = NULL;
-
-    for (; *link; last = *link, link = &(*link)->next)
-        if (*link == inv) {
-            *link = inv->next;
-            if (function->locked.polls_last == inv)
-                function->locked.polls_last = last;
-            return;
-        }
+    atomic_store(&inv->state, LII_INV_PENDING);
+    lii_hold_locked(inv);
+    lii_poll_hand_over_locked(inv);
+    return 0;
 }
 
 /* Done, with simulated time to pass first. 1: no memory for the timer, or nobody could wait: it is ready now. */
@@ -542,14 +520,14 @@ static LII_COLD void outlive_timeout(li_invocation *inv)
 static LII_COLD void time_out_pending_locked(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    int is_waiting = inv->polled == 1, is_over;     /* for li_next: nobody works on it */
+    int is_waiting = inv->polled == LII_POLLED_WAITS, is_over;     /* for li_next: nobody works on it */
 
     abandon(inv);
     inv->end_ns = inv->deadline_ns;
     inv->is_telling = 1;
     lii_credit_give_locked(inv->function, inv->env);
     if (is_waiting)
-        poll_forget_locked(inv);
+        lii_poll_forget_locked(inv);
     lii_external_end_locked(inv);
     pthread_mutex_unlock(&engine->lock);
     lii_invocation_pin(inv);

@@ -17,6 +17,7 @@
 #define LII_ENGINE_EVENT_EVENT_H
 
 #include "engine/environment/environment.h"
+#include "engine/invocation/poll.h"
 
 enum { LII_BATCH = 32 };             /* events that a lane takes at once, at most */
 enum { LII_LOST_STARTS = 3,          /* an event whose process died so often in a row is poison */
@@ -38,6 +39,7 @@ struct lii_lane {                    /* engine.lock */
     uint32_t number;
     atomic_uint throttles;           /* in a row */
     atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
+    lii_offer offer;                 /* in poll mode, while an event is due */
     lii_event_config tombstone;      /* looked at while its function, version or alias is gone */
     struct {                         /* deleted.c */
         lii_timer timer;
@@ -147,7 +149,8 @@ void lii_keys_free(li_engine *engine);
 
 /* ---- lane.c */
 
-enum { LII_LANE_RUNS = 1, LII_LANE_GONE, LII_LANE_ZERO, LII_LANE_WAITS };    /* what can be done with a lane's events now */
+/* What can be done with a lane's events now. PULLED: they run, but each needs a caller in poll mode. */
+enum { LII_LANE_RUNS = 1, LII_LANE_GONE, LII_LANE_ZERO, LII_LANE_WAITS, LII_LANE_PULLED };
 
 li_status lii_lane_get_locked(li_function *function, const char *qualifier, lii_lane **out, li_error *err); /* made when missing */
 void lii_lane_run(lii_timer *timer);

@@ -162,6 +162,7 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
 {
     li_function *function = lane->function;
     lii_code *code = lii_code_locked(function, lane->qualifier);
+    int is_pulled;
 
     *max = LII_BATCH;
     if (lii_lane_is_parked_locked(lane, code))
@@ -182,8 +183,11 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
         return LII_LANE_WAITS;
     }
     lii_lane_unblock_locked(lane);
+    is_pulled = code->binding == LII_BIND_POLL && lii_code_is_pulled(lane->engine, code);
+    if (is_pulled && !lii_poll_has_caller(function))
+        return LII_LANE_PULLED;
     *max = batch_size(lane, lii_pool_make_room_locked(function, lii_version_locked(function, lane->qualifier, 0)));
-    return LII_LANE_RUNS;
+    return is_pulled ? LII_LANE_PULLED : LII_LANE_RUNS;
 }
 
 static uint64_t lease_end(const lii_lane *lane, uint64_t now_ms)
@@ -349,6 +353,41 @@ static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
     wake_if_free(lane);
 }
 
+/* Offers the lane's events if one is due. Another thread may have found a newer event meanwhile, so a look follows each withdrawal. */
+static LII_COLD void update_offer(lii_lane *lane)
+{
+    li_engine *engine = lane->engine;
+    uint64_t due_ms = engine->queue_ops.next_due(engine->queue, lane->number);
+
+    pthread_mutex_lock(&engine->lock);
+    if (due_ms <= lii_engine_steady_ms(engine))
+        lii_offer_add_locked(engine, &lane->offer, lane->function, &lane->timer);
+    else if (lii_offer_withdraw_locked(engine, &lane->offer))
+        lii_lane_arm_locked(lane, lii_now_ns(engine));
+    else if (due_ms != UINT64_MAX)
+        lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
+    pthread_mutex_unlock(&engine->lock);
+}
+
+/* In poll mode, a turn leases one event if it runs for a caller, and otherwise none. */
+static LII_COLD void pulled_turn(lii_lane *lane, uint64_t now_ms)
+{
+    li_engine *engine = lane->engine;
+    li_lease lease;
+    lii_batch batch = { lane, &lease, 0, 0, NULL };
+    li_status taken = LI_OK;
+
+    if (lii_poll_has_caller(lane->function))
+        taken = lii_queue_take(engine, lane->number, now_ms, lease_end(lane, now_ms), 1, &lease, &batch.n);
+    if (taken != LI_OK) {
+        lii_offer_set(engine, &lane->offer, NULL, NULL);
+        lii_lane_arm_again(lane, taken, now_ms);
+        return;
+    }
+    update_offer(lane);
+    lii_batch_run(&batch, LII_LANE_RUNS);
+}
+
 /* One turn of a lane. 1: another is to follow at once, since its worker holds it. */
 static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
 {
@@ -363,6 +402,8 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
     lii_lock_soon(&engine->lock);
     what = lane_begin_locked(lane, worker, *may_hold, now_ns, &max);
     is_held = worker && worker->held == lane;
+    if (lane->offer.function && (what != LII_LANE_PULLED || max == 0))
+        lii_offer_withdraw_locked(engine, &lane->offer);
     pthread_mutex_unlock(&engine->lock);
     if (what == LII_LANE_WAITS) {
         tell_parked(lane);
@@ -374,6 +415,10 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
     }
     if (max == 0) {
         turn_without_slot(lane, now_ms);
+        return 0;
+    }
+    if (what == LII_LANE_PULLED) {
+        pulled_turn(lane, now_ms);
         return 0;
     }
     if (is_held)
@@ -391,10 +436,11 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
     return is_held && (batch.n == 0 || worker->held == lane);
 }
 
+/* A pull may come from a handler, whose worker is busy with a batch of its own. */
 void lii_lane_run(lii_timer *timer)
 {
     lii_lane *lane = timer->user;
-    lii_thread *worker = lii_self && lii_self->engine == lane->engine ? lii_self : NULL;
+    lii_thread *worker = lii_self && lii_self->engine == lane->engine && !lii_poll_is_pulling() ? lii_self : NULL;
     int may_hold = worker && (lane->engine->queue_ops.caps & (LI_QUEUE_AT_ONCE | LI_QUEUE_SHARED)) == LI_QUEUE_AT_ONCE;
 
     lii_catch_up(lane->engine);

@@ -251,6 +251,7 @@ static li_status lease_in(lii_lane *lane, const li_id *id, void *user)
 /* A queue commits acknowledgements in its own time. A caller who is told that an event is gone must not see it again after a crash. */
 static li_status commit_removals(li_engine *engine, li_error *err)
 {
+    lii_offers_review(engine);
     if (engine->queue_ops.flush)
         engine->queue_ops.flush(engine->queue);
     return lii_queue_check(engine, NULL) == LI_E_IO ? lii_queue_check(engine, err) : LI_OK;

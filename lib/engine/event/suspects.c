@@ -7,7 +7,8 @@
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
-enum { LOOK_MS = 10 }; /* how often a suspect checks whether it is alone */
+enum { LOOK_MS = 10 };    /* how often a suspect checks whether it is alone */
+enum { OFFER_MS = 1000 }; /* how long it waits for a caller in poll mode, while it holds up the others */
 
 typedef struct lii_suspect {
     struct lii_suspect *next;
@@ -88,11 +89,33 @@ static void look_again_locked(li_engine *engine, int is_first)
     lii_timer_set_locked(engine, &engine->locked.suspects.timer, lii_now_ns(engine) + wait_ns);
 }
 
+static int lacks_caller_locked(const lii_lane *lane)
+{
+    const lii_code *code = lii_code_locked(lane->function, lane->qualifier);
+
+    return lii_code_is_pulled(lane->engine, code) && !lii_poll_has_caller(lane->function);
+}
+
+/* Returns 0 if the suspect has been offered for long enough. */
+static int offer_locked(li_engine *engine, const lii_suspect *s, int was_offered)
+{
+    uint64_t now_ns = lii_now_ns(engine);
+
+    if (!was_offered)
+        engine->locked.suspects.offered_ns = now_ns;
+    if (now_ns - engine->locked.suspects.offered_ns >= OFFER_MS * LI_MS_NS)
+        return 0;
+    lii_offer_add_locked(engine, &engine->locked.suspects.offer, s->lane->function, &engine->locked.suspects.timer);
+    look_again_locked(engine, 0);
+    return 1;
+}
+
 /* Takes the first suspect off the list if its turn has come. It must go back to the queue unless *may_start is 1. */
 static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
 {
     lii_suspect *s = engine->locked.suspects.first;
     int was_isolating = atomic_load(&engine->is_isolating);
+    int was_offered = lii_offer_withdraw_locked(engine, &engine->locked.suspects.offer);
 
     if (!s || engine->locked.suspects.is_running)
         return NULL;
@@ -100,6 +123,11 @@ static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
     if (*may_start && must_run_alone(&s->lease) && !isolate_locked(engine)) {
         look_again_locked(engine, !was_isolating);
         return NULL;
+    }
+    if (*may_start && lacks_caller_locked(s->lane)) {
+        if (offer_locked(engine, s, was_offered))
+            return NULL;
+        *may_start = 0;
     }
     engine->locked.suspects.first = s->next;
     if (!s->next)

@@ -276,7 +276,7 @@ uint32_t li_function_get_flags(li_engine *engine, const char *name, size_t name_
     return flags;
 }
 
-li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *timeout_ms)
+li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *timeout_ms, int *is_poll)
 {
     li_slice none = { NULL, 0 };
     lii_target_ref target;
@@ -291,6 +291,8 @@ li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *ti
         *timeout_ms = code->timeout_ms;
     else
         status = LI_E_NOT_FOUND;
+    if (is_poll)
+        *is_poll = code && code->binding == LII_BIND_POLL;
     pthread_mutex_unlock(&engine->lock);
     return status;
 }

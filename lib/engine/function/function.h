@@ -192,8 +192,6 @@ struct li_function {
         uint64_t rate_ns;            /* throttle.request_rate, of a reservation: when the bucket is full again */
         uint64_t scale_ns;           /* scaling.rate: when the budget of new environments is whole again */
         struct lii_taker *takers;    /* who waits by li_next_begin */
-        li_invocation *polls_first;  /* waiting for li_next */
-        li_invocation *polls_last;
         uint64_t modified_ms;
         char revision[40];
         uint64_t hidden_ms;          /* the queues that it reads hide messages for so long; UINT64_MAX: it reads none */

@@ -93,7 +93,7 @@ struct li_invocation {
     uint8_t has_id_text;
     uint8_t has_trace;
     uint8_t has_arn;
-    uint8_t polled;              /* 0 no, 1 waits for li_next, 2 handed out */
+    uint8_t polled;              /* LII_POLLED_* */
     uint8_t was_pending;
     uint8_t watched;             /* by the timekeeper, while the handler runs */
     uint8_t is_on_worker;        /* of a threaded engine: a time-out is told while the handler runs */
@@ -268,11 +268,6 @@ void lii_post_locked(li_invocation *invocation);       /* a worker's turn with i
 void lii_postpone_locked(li_invocation *invocation);   /* that second */
 void lii_hold_locked(li_invocation *invocation);
 void lii_external_end_locked(li_invocation *invocation);
-
-/* ---- poll.c */
-
-void lii_poll_give(li_function *function);   /* what waits to who waits for it */
-void lii_poll_end(li_function *function);    /* the engine is being freed */
 
 /* ---- payload.c */
 

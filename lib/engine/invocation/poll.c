@@ -1,8 +1,25 @@
-/* poll.c - poll mode: invocations for those who call us and cannot be called. */
+/* poll.c - the callers of poll mode: li_next, li_next_begin and their responses.
+ *
+ * A caller first gets an invocation that has begun without it, such as a synchronous call. Otherwise it pulls an offer
+ * (offer.c). A taker is a caller of li_next_begin. It has no thread, so the engine's timer polls.timer pulls for it. In this
+ * file, a function of NULL stands for any function. */
+#include "engine/invocation/poll.h"
+
 #include "base/cold.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
-#include "engine/invocation/invocation.h"
+
+typedef struct lii_taker {
+    struct lii_taker *next;
+    li_function *function;
+    void (*taken)(void *user, li_invocation *invocation);
+    void *user;
+    int is_served;    /* the timer is pulling for it */
+    int is_cancelled; /* while it was served */
+} lii_taker;
+
+/* This thread is in the callback of a taker. */
+static _Thread_local int is_telling;
 
 li_status li_respond(li_invocation *inv, const char *data, size_t len)
 {
@@ -32,90 +49,228 @@ li_status li_invocation_extend(li_invocation *inv, uint64_t ms)
     return status;
 }
 
-static li_invocation *poll_pop_locked(li_function *function)
-{
-    li_invocation *inv = function->locked.polls_first;
+/* ---- taking an invocation */
 
-    if (!inv)
-        return NULL;
-    function->locked.polls_first = inv->next;
-    if (!function->locked.polls_first)
-        function->locked.polls_last = NULL;
-    inv->next = NULL;
-    inv->polled = 2;
+/* The timeout counts from now. */
+static li_invocation *hand_out_locked(li_invocation *inv)
+{
+    inv->polled = LII_POLLED_TAKEN;
     inv->start_ns = lii_now_ns(inv->engine);
     inv->deadline_ns = inv->start_ns + inv->code->timeout_ns;
     lii_deadline_set_locked(inv->engine, &inv->deadline, inv->deadline_ns);
     return inv;
 }
 
-static uint64_t real_ms(void)
+LII_COLD void lii_poll_forget_locked(li_invocation *inv)
 {
-    return lii_os_now_ns() / LI_MS_NS;
+    li_engine *engine = inv->engine;
+    li_invocation **link = &engine->locked.polls.first_waiting;
+    li_invocation *previous = NULL;
+
+    for (; *link != inv; link = &(*link)->next)
+        previous = *link;
+    *link = inv->next;
+    if (engine->locked.polls.last_waiting == inv)
+        engine->locked.polls.last_waiting = previous;
+    inv->next = NULL;
 }
 
-static void wait_changed_locked(li_engine *engine, uint64_t ms)
+static li_invocation *take_waiting_locked(li_engine *engine, const li_function *function)
 {
-    lii_os_cond_wait(&engine->changed, &engine->lock, lii_os_after_ms(ms));
+    li_invocation *inv = engine->locked.polls.first_waiting;
+
+    while (inv && function && inv->function != function)
+        inv = inv->next;
+    if (!inv)
+        return NULL;
+    lii_poll_forget_locked(inv);
+    return hand_out_locked(inv);
+}
+
+static lii_offer *first_offer_locked(const li_engine *engine, const li_function *function)
+{
+    lii_offer *offer = engine->locked.polls.first_offer;
+
+    while (offer && function && offer->function != function)
+        offer = offer->next;
+    return offer;
+}
+
+/* Opens the lock while it pulls. A pull may start nothing, for example because its event has expired. */
+static li_invocation *take_locked(li_engine *engine, const li_function *function)
+{
+    li_invocation *inv = take_waiting_locked(engine, function);
+    lii_offer *offer;
+
+    while (!inv && (offer = first_offer_locked(engine, function)) != NULL) {
+        inv = lii_offer_pull_locked(engine, offer, 1);
+        if (!inv)
+            inv = take_waiting_locked(engine, function);
+    }
+    return inv;
 }
 
 static li_status find_locked(li_engine *engine, const char *name, size_t name_len, li_function **out)
 {
-    li_function *function = *out = lii_function_lookup_locked(engine, name, lii_len(name, name_len));
-
-    if (!function || !function->latest.locked.code)
+    *out = NULL;
+    if (!name)
+        return LI_OK;
+    *out = lii_function_lookup_locked(engine, name, lii_len(name, name_len));
+    if (!*out || !(*out)->latest.locked.code)
         return LI_E_NOT_FOUND;
-    return function->latest.locked.code->binding == LII_BIND_POLL ? LI_OK : LI_E_INVALID;
+    return (*out)->latest.locked.code->binding == LII_BIND_POLL ? LI_OK : LI_E_INVALID;
 }
 
-/* Who waits without a thread. */
-typedef struct lii_taker {
-    struct lii_taker *next;
-    void (*taken)(void *user, li_invocation *invocation);
-    void *user;
-} lii_taker;
-
-static void tell(li_function *function, lii_taker *taker, li_invocation *inv)
+static void note_start(li_invocation *inv)
 {
+    lii_journal(inv->engine, LI_STEP_START, &inv->id, inv->function->name, inv->attempt, "poll");
+}
+
+/* ---- takers */
+
+static lii_taker **takers_locked(li_engine *engine, li_function *function)
+{
+    return function ? &function->locked.takers : &engine->locked.polls.takers;
+}
+
+static lii_taker *first_free(lii_taker *taker)
+{
+    while (taker && taker->is_served)
+        taker = taker->next;
+    return taker;
+}
+
+static lii_taker *taker_for_locked(const li_function *function)
+{
+    lii_taker *taker = first_free(function->locked.takers);
+
+    return taker ? taker : first_free(function->engine->locked.polls.takers);
+}
+
+/* The link that points to a taker. With NULL, it is the end of the list. */
+static lii_taker **link_to_locked(li_engine *engine, li_function *function, const lii_taker *taker)
+{
+    lii_taker **link = takers_locked(engine, function);
+
+    while (*link != taker)
+        link = &(*link)->next;
+    return link;
+}
+
+static void unlink_locked(li_engine *engine, lii_taker *taker)
+{
+    *link_to_locked(engine, taker->function, taker) = taker->next;
+}
+
+static void tell(li_engine *engine, lii_taker *taker, li_invocation *inv)
+{
+    const lii_taker told = *taker;
+    int was_telling = is_telling;
+
+    lii_free(&engine->allocator, taker);
     if (inv)
-        lii_journal(function->engine, LI_STEP_START, &inv->id, function->name, inv->attempt, "poll");
-    taker->taken(taker->user, inv);
-    lii_free(&function->engine->allocator, taker);
+        note_start(inv);
+    is_telling = 1;
+    told.taken(told.user, inv);
+    is_telling = was_telling;
 }
 
-LII_COLD void lii_poll_give(li_function *function)
+LII_COLD void lii_poll_hand_over_locked(li_invocation *inv)
 {
-    li_engine *engine = function->engine;
+    li_engine *engine = inv->engine;
     lii_taker *taker = NULL;
-    li_invocation *inv;
 
-    do {
-        pthread_mutex_lock(&engine->lock);
-        taker = function->locked.takers;
-        inv = taker ? poll_pop_locked(function) : NULL;
-        if (inv)
-            function->locked.takers = taker->next;
-        pthread_mutex_unlock(&engine->lock);
-        if (inv)
-            tell(function, taker, inv);
-    } while (inv);
+    if (lii_poll_has_caller(inv->function)) {
+        lii_poll_fill(hand_out_locked(inv));
+    } else if ((taker = taker_for_locked(inv->function)) != NULL) {
+        unlink_locked(engine, taker);
+        hand_out_locked(inv);
+    } else {
+        inv->polled = LII_POLLED_WAITS;
+        LII_LIST_ADD(engine->locked.polls.first_waiting, engine->locked.polls.last_waiting, inv);
+        pthread_cond_broadcast(&engine->changed);
+    }
+    pthread_mutex_unlock(&engine->lock);
+    if (taker)
+        tell(engine, taker, inv);
 }
 
-LII_COLD void lii_poll_end(li_function *function)
+void lii_poll_serve_soon_locked(li_engine *engine)
 {
+    if (engine->locked.polls.timer.node.place == 0)
+        lii_timer_set_locked(engine, &engine->locked.polls.timer, lii_now_ns(engine)); /* promised, so it cannot fail */
+}
+
+/* Opens the lock. */
+static void serve_taker_locked(li_engine *engine, lii_taker *taker, lii_offer *offer)
+{
+    li_invocation *inv;
+    int is_over;
+
+    taker->is_served = 1;
+    inv = lii_offer_pull_locked(engine, offer, 1);
+    taker->is_served = 0;
+    if (!inv)
+        inv = take_waiting_locked(engine, taker->function);
+    is_over = inv || taker->is_cancelled;
+    if (is_over)
+        unlink_locked(engine, taker);
+    else
+        lii_poll_serve_soon_locked(engine); /* a run on another worker may have skipped this taker */
+    pthread_mutex_unlock(&engine->lock);
+    if (is_over)
+        tell(engine, taker, inv);
+}
+
+/* Each run pulls one offer that has a taker or is stale, so that other timers get their turn. */
+static void serve(lii_timer *timer)
+{
+    li_engine *engine = timer->user;
+    lii_taker *taker = NULL;
+    lii_offer *offer;
+
+    pthread_mutex_lock(&engine->lock);
+    for (offer = engine->locked.polls.first_offer; offer; offer = offer->next) {
+        taker = taker_for_locked(offer->function);
+        if (taker || offer->is_stale)
+            break;
+    }
+    if (offer)
+        lii_poll_serve_soon_locked(engine);
+    if (taker) {
+        serve_taker_locked(engine, taker, offer);
+        return;
+    }
+    if (offer)
+        lii_offer_pull_locked(engine, offer, 0);
+    pthread_mutex_unlock(&engine->lock);
+}
+
+li_status lii_poll_init(li_engine *engine)
+{
+    engine->locked.polls.timer.run = serve;
+    engine->locked.polls.timer.user = engine;
+    engine->locked.polls.timer.is_passive = 1; /* li_engine_pending counts the offers themselves */
+    return lii_timer_promise_locked(engine, &engine->locked.polls.timer);
+}
+
+LII_COLD void lii_poll_end(li_engine *engine, li_function *function)
+{
+    lii_taker **takers = takers_locked(engine, function);
     lii_taker *taker;
 
-    while ((taker = function->locked.takers) != NULL) {
-        function->locked.takers = taker->next;
-        tell(function, taker, NULL);
+    while ((taker = *takers) != NULL) {
+        *takers = taker->next;
+        tell(engine, taker, NULL);
     }
 }
 
+/* A callback that asks for the next invocation gets it from the timer, or the stack would grow with the backlog. */
 li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, void (*taken)(void *user, li_invocation *invocation),
                         void *user)
 {
-    lii_taker *taker, **link;
-    li_function *function;
+    li_invocation *inv = NULL;
+    lii_taker *taker;
     li_status status;
 
     if (lii_is_shut(engine))
@@ -124,43 +279,72 @@ li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, vo
     taker = lii_alloc(&engine->allocator, sizeof *taker);
     if (!taker)
         return LI_E_NOMEM;
-    *taker = (lii_taker){ NULL, taken, user };
+    *taker = (lii_taker){ .taken = taken, .user = user };
     pthread_mutex_lock(&engine->lock);
-    status = find_locked(engine, name, name_len, &function);
-    if (status == LI_OK) {
-        for (link = &function->locked.takers; *link; link = &(*link)->next) {
-        }
-        *link = taker;
-    }
-    pthread_mutex_unlock(&engine->lock);
-    if (status == LI_OK)
-        lii_poll_give(function);
-    else
+    status = find_locked(engine, name, name_len, &taker->function);
+    if (status != LI_OK) {
+        pthread_mutex_unlock(&engine->lock);
         lii_free(&engine->allocator, taker);
-    return status;
+        return status;
+    }
+    inv = is_telling ? take_waiting_locked(engine, taker->function) : take_locked(engine, taker->function);
+    if (!inv)
+        *link_to_locked(engine, taker->function, NULL) = taker;
+    if (!inv && first_offer_locked(engine, taker->function))
+        lii_poll_serve_soon_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+    if (inv)
+        tell(engine, taker, inv);
+    return LI_OK;
 }
 
+/* A taker that is being served may be about to get an event that has started, so its callback is still called. */
 li_status li_next_cancel(li_engine *engine, const char *name, size_t name_len, void *user)
 {
-    lii_taker **link, *taker = NULL;
-    li_function *function;
+    li_function *function = NULL;
+    lii_taker *taker = NULL;
 
     pthread_mutex_lock(&engine->lock);
-    function = lii_function_lookup_locked(engine, name, lii_len(name, name_len));
-    for (link = function ? &function->locked.takers : &taker; *link && (*link)->user != user;)
-        link = &(*link)->next;
-    taker = *link;
+    if (name)
+        function = lii_function_lookup_locked(engine, name, lii_len(name, name_len));
+    if (function || !name)
+        taker = *takers_locked(engine, function);
+    while (taker && (taker->user != user || taker->is_cancelled))
+        taker = taker->next;
+    if (taker && taker->is_served) {
+        taker->is_cancelled = 1;
+        taker = NULL;
+    }
     if (taker)
-        *link = taker->next;
+        unlink_locked(engine, taker);
     pthread_mutex_unlock(&engine->lock);
     lii_free(&engine->allocator, taker);
     return taker ? LI_OK : LI_E_NOT_FOUND;
 }
 
+/* ---- callers that block */
+
+/* A driven engine needs regular steps. */
+static void wait_locked(li_engine *engine, uint64_t until_ns, int is_driven)
+{
+    enum { STEP_MS = 20 };
+    uint64_t step_ns = is_driven ? lii_os_after_ms(STEP_MS) : until_ns;
+
+    lii_os_cond_wait(&engine->changed, &engine->lock, step_ns < until_ns ? step_ns : until_ns);
+}
+
+/* A stop may have ended before a caller who waited through it gets the lock. */
+static int is_closed_locked(const li_engine *engine, int was_driven)
+{
+    return lii_phase(engine) >= LII_PHASE_STOPPING || (!was_driven && !atomic_load(&engine->is_threaded));
+}
+
 li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t wait_ms, li_invocation **out)
 {
-    uint64_t until = real_ms() + wait_ms, now;
-    int driven = !atomic_load(&engine->is_threaded);
+    uint64_t until_ns = lii_os_after_ms(wait_ms);
+    int is_driven = !atomic_load(&engine->is_threaded);
+    int may_step = is_driven && !lii_inside(engine);
+    int had_offer;
     li_function *function;
     li_status status;
 
@@ -171,22 +355,28 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
         return LI_E_MISUSE;
     lii_note_running(engine, LII_HAS_HANDLERS);
     for (;;) {
-        while (driven && !lii_inside(engine) && lii_step(engine)) {
+        while (may_step && lii_step(engine)) {
         }
         pthread_mutex_lock(&engine->lock);
         status = find_locked(engine, name, name_len, &function);
-        if (status == LI_OK)
-            *out = poll_pop_locked(function);
-        now = real_ms();
-        if (status != LI_OK || *out || now >= until || (driven && engine->is_virtual) || lii_phase(engine) >= LII_PHASE_STOPPING)
+        had_offer = first_offer_locked(engine, function) != NULL;
+        if (status == LI_OK && (is_driven || atomic_load(&engine->is_threaded)))
+            *out = take_locked(engine, function);
+        if (status == LI_OK && !*out && is_closed_locked(engine, is_driven))
+            status = LI_E_CLOSED;
+        if (status != LI_OK || *out)
             break;
-        wait_changed_locked(engine, driven && until - now > 20 ? 20 : until - now);
+        if (may_step && had_offer) { /* a pull that started nothing may have led to other work, such as a retry */
+            pthread_mutex_unlock(&engine->lock);
+            continue;
+        }
+        if (lii_os_now_ns() >= until_ns || (is_driven && engine->is_virtual))
+            break;
+        wait_locked(engine, until_ns, is_driven);
         pthread_mutex_unlock(&engine->lock);
     }
     pthread_mutex_unlock(&engine->lock);
-    if (status == LI_OK && !*out && lii_phase(engine) >= LII_PHASE_STOPPING)
-        return LI_E_CLOSED;
     if (*out)
-        lii_journal(engine, LI_STEP_START, &(*out)->id, (*out)->function->name, (*out)->attempt, "poll");
+        note_start(*out);
     return status;
 }

@@ -91,6 +91,7 @@ void lii_functions_free(li_engine *engine)
     lii_table_slot *slot;
     size_t i = 0;
 
+    lii_poll_end(engine, NULL);
     while ((function = lii_function_next_locked(engine, &i)) != NULL) {
         lii_code *code = function->latest.locked.code;
         lii_env *retired = NULL;
@@ -100,7 +101,7 @@ void lii_functions_free(li_engine *engine)
         lii_versions_remove_locked(function, &retired);
         pthread_mutex_unlock(&engine->lock);
         lii_envs_retire_list(retired, LI_RETIRE_SPINDOWN);
-        lii_poll_end(function);
+        lii_poll_end(engine, function);
         lii_versions_free(function);
         lii_event_configs_free(function);
         lii_attributes_release(engine, function->locked.annotations);

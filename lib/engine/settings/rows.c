@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/shared.h"
+#include "engine/invocation/poll.h"
 #include "engine/settings/rows.h"
 #include "json/write.h"
 
@@ -27,8 +28,10 @@ void lii_settings_lock(li_engine *engine)
     pthread_mutex_lock(&engine->lock);
 }
 
+/* A change may end the wait of events or batches for a caller, for example by pausing their function. */
 void lii_settings_unlock(li_engine *engine)
 {
+    lii_offers_review_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     lii_follower_end_change(engine);
 }

@@ -158,7 +158,7 @@ static li_status local_fetch_items(void *self, const li_source_lane *lane, uint6
 {
     local_source *s = self;
     uint64_t hide = hide_ms(s, fetch->hold_ms), now_ms = s->host->now_ms(s->host->host);
-    li_local_message *messages = lii_calloc(s->allocator, fetch->max, sizeof *messages);
+    li_local_message *messages = lii_calloc(s->allocator, fetch->max > 0 ? fetch->max : 1, sizeof *messages);
     local_fetch *f = lii_zalloc(s->allocator, sizeof *f + fetch->max * sizeof f->records[0]);
     lii_local_loan loan = { .timeout_ms = hide, .max = messages && f ? fetch->max : 0, .is_held = 1 };
     li_status status = lii_local_queue_borrow(s->queue, &loan, messages);
