@@ -90,7 +90,7 @@ class Client(threading.Thread):
         if answer.status == 202:
             self.accepted[answer.getheader("x-amzn-RequestId")] = number
             host.accepted += 1
-        elif b"may run" in text:
+        elif b"may still run" in text or b"outcome unknown" in text:
             self.unknown += 1
         else:
             self.refused[number] = f"{answer.status} {text.decode()}"
