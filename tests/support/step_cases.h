@@ -68,6 +68,21 @@ START_TEST(test_a_step_back_puts_off_a_date_and_not_a_delay)
 }
 END_TEST
 
+START_TEST(test_a_step_past_a_date_and_back_leaves_a_paused_event_waiting)
+{
+    li_id dated;
+
+    rig_open();
+    ck_assert_int_eq(li_function_pause(rig.w.engine, "job", LI_Z, NULL), LI_OK);
+    dated = send_later(TODAY_MS + HOUR_MS, 0);
+    step_clock(DAY_MS);
+    run_what_is_due();
+    step_clock(-DAY_MS);
+    run_what_is_due();
+    check_about(due_of(dated), TODAY_MS + HOUR_MS);
+}
+END_TEST
+
 START_TEST(test_a_step_does_not_shorten_the_backoff_of_an_event_with_a_date)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -91,6 +106,7 @@ static void add_step_cases(TCase *tcase)
     tcase_add_test(tcase, test_rel_55_dates_follow_the_correction_of_a_boot_in_1970_and_delays_do_not);
     tcase_add_test(tcase, test_a_step_past_its_date_runs_an_event_and_does_not_expire_it);
     tcase_add_test(tcase, test_a_step_back_puts_off_a_date_and_not_a_delay);
+    tcase_add_test(tcase, test_a_step_past_a_date_and_back_leaves_a_paused_event_waiting);
     tcase_add_test(tcase, test_a_step_does_not_shorten_the_backoff_of_an_event_with_a_date);
 }
 

@@ -12,10 +12,11 @@ static int32_t add_candidate(void *ids, const li_event_header *header, int32_t i
     return lii_buf_add(ids, &header->id, sizeof header->id) != LI_OK;
 }
 
+/* An event whose date has passed stays due just after its acceptance, so that add_candidate finds it at a step back. */
 static li_status move_one(lii_lane *lane, const li_id *id, int64_t offset_ms)
 {
     li_event_header header;
-    uint64_t date_ms;
+    uint64_t date_ms, due_ms;
     li_lease lease;
     li_status status = lii_queue_take_id(lane, id, &lease);
 
@@ -25,7 +26,10 @@ static li_status move_one(lii_lane *lane, const li_id *id, int64_t offset_ms)
         return status;
     header = *lease.header;
     date_ms = lii_tail_date(lease.tail, header.tail_len);
-    lii_attempt_later(lane, lease.token, &header, lii_due_by_date(&header, date_ms, offset_ms));
+    due_ms = lii_due_by_date(&header, date_ms, offset_ms);
+    if (date_ms != 0 && due_ms == header.accepted_ms)
+        due_ms++;
+    lii_attempt_later(lane, lease.token, &header, due_ms);
     return LI_OK;
 }
 
