@@ -12,6 +12,7 @@ typedef struct row_change {
     int is_removal;
     li_function *function; /* NULL: its name is unknown */
     lii_env *retired;
+    int has_lost_handler; /* the function is now in poll mode */
 } row_change;
 
 /* Parses the row, and calls apply with the locks. Rows of a function that this engine has never had are ignored. */
@@ -29,6 +30,11 @@ static li_status run_change(row_change *c, const li_store_change *change, li_sta
     lii_settings_unlock(c->engine);
     lii_closures_end(c->engine);
     lii_envs_retire_list(c->retired, LI_RETIRE_UPDATED);
+    if (c->has_lost_handler)
+        lii_log(c->engine->logger, LI_LOG_WARN,
+                "%s: another process has bound the function to \"poll:\", so its handler no longer runs here; use the same "
+                "binding in all processes",
+                c->function->name);
     return status;
 }
 
@@ -70,6 +76,7 @@ static void replace_code_locked(row_change *c, lii_code *code)
     }
     if (!old)
         c->engine->locked.known.n_existing++;
+    c->has_lost_handler = old && old->binding == LII_BIND_C && old->handler.handler && code->binding == LII_BIND_POLL;
     function->latest.locked.code = code;
     function->was_removed = 0;
     atomic_store(&function->exists, 1);
