@@ -1,6 +1,8 @@
 /* combinations.c - one process of a job queue, which combinations.py controls. It uses only the public API.
  *
- *     worker NAME jobs|released WHERE WORKERS|loop|sender CLOCK_OFFSET_MS
+ *     worker NAME jobs|released WHERE [poll-]WORKERS|loop|sender CLOCK_OFFSET_MS
+ *
+ * With "poll-", the handlers run in poll mode, on that many threads of this program or in its event loop.
  *
  * It reads one command at a time from its standard input, and responds with a line "NAME ok ..." or "NAME error ...".
  * Handlers print "NAME start ..." and "NAME end ...". All processes print into one pipe, which orders their lines.
@@ -27,6 +29,7 @@
 #endif
 
 enum { MAX_WORDS = 8, MAX_JOBS = 4096, MAX_QUEUED = 80, TIMEOUT_MS = 1800000, BACKOFF_MS = 100 };
+enum { MAX_CALLERS = 4, CALL_WAIT_MS = 5000 };
 enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, N_RESULTS };
 
 static const char *const result_names[N_RESULTS] = { "", "ok", "fail", "refuse", "crash" };
@@ -36,12 +39,14 @@ static const char *process_name;
 static li_engine *engine;
 static li_error err = LI_ERROR_INIT; /* of the thread that executes commands */
 static int is_loop;
+static int is_poll_mode;
 static atomic_llong clock_offset_ms;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
 static int results[MAX_JOBS]; /* by the job's number; guarded by lock */
 static atomic_int is_stopping;
+static atomic_int is_closing; /* it is set earlier, and keeps callers from asking for more */
 
 /* Replaces libc's function for the whole process, so that the test can set the wall clock. */
 int clock_gettime(clockid_t id, struct timespec *now)
@@ -265,6 +270,7 @@ static li_status set_clock(char **words)
 static li_status stop(char **words)
 {
     (void)words;
+    is_closing = 1;
     li_engine_stop(engine, 0, NULL, NULL);
     pthread_mutex_lock(&lock);
     is_stopping = 1;
@@ -361,6 +367,29 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     return LI_FAILED;
 }
 
+/* ---- poll mode */
+
+/* Returns 0 if no job has come. A failure has completed the invocation already. */
+static int take_job(uint64_t wait_ms)
+{
+    li_invocation *invocation = NULL;
+    li_status status = li_next(engine, NULL, 0, wait_ms, &invocation);
+
+    if (status != LI_E_CLOSED)
+        must(status);
+    if (invocation && handle(invocation, NULL, NULL) == LI_DONE)
+        must(li_respond(invocation, NULL, 0));
+    return invocation != NULL;
+}
+
+static void *call_for_jobs(void *unused)
+{
+    (void)unused;
+    while (!is_closing)
+        take_job(CALL_WAIT_MS);
+    return NULL;
+}
+
 /* ---- the process */
 
 static void log_line(void *self, int32_t level, const char *text, size_t text_len)
@@ -440,10 +469,20 @@ static void register_function(const char *name)
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
 
     spec.name = li_z(name);
-    spec.handler = handle;
+    if (is_poll_mode)
+        spec.binding = li_z("poll:");
+    else
+        spec.handler = handle;
     spec.timeout_ms = TIMEOUT_MS;
     must(li_function_register(engine, &spec, NULL, &err));
     must(li_function_set_recursion(engine, name, LI_Z, LI_RECURSION_ALLOW, &err)); /* a loop sends from its handler */
+}
+
+static void run_due(void)
+{
+    must(li_engine_run_until_idle(engine, NULL));
+    while (is_poll_mode && !is_closing && take_job(0))
+        must(li_engine_run_until_idle(engine, NULL));
 }
 
 /* The engine runs only when its descriptor says so. A command does not make up for a wakeup that is missing. */
@@ -451,33 +490,47 @@ static void run_loop(void)
 {
     struct pollfd fds[] = { { li_engine_fd(engine), POLLIN, 0 }, { STDIN_FILENO, POLLIN, 0 } };
 
-    must(li_engine_run_until_idle(engine, NULL));
+    run_due();
     while (!is_stopping && poll(fds, 2, -1) > 0) {
         if (fds[1].revents)
             execute_command();
         if (fds[0].revents && !is_stopping)
-            must(li_engine_run_until_idle(engine, NULL));
+            run_due();
     }
 }
 
 int main(int argc, char **argv)
 {
+    pthread_t callers[MAX_CALLERS];
+    const char *mode;
+    long long n_threads, n_callers;
+
     if (argc != 6)
         return 2;
     process_name = argv[1];
-    is_loop = strcmp(argv[4], "loop") == 0;
+    is_poll_mode = strncmp(argv[4], "poll-", 5) == 0;
+    mode = is_poll_mode ? argv[4] + 5 : argv[4];
+    is_loop = strcmp(mode, "loop") == 0;
+    n_threads = number(mode);
+    n_callers = is_poll_mode ? n_threads : 0;
     clock_offset_ms = number(argv[5]);
     open_engine(argv[2], argv[3]);
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
         register_function(functions[i]);
-    if (number(argv[4]) > 0)
-        must(li_engine_start(engine, (uint32_t)number(argv[4]), &err));
+    if (n_threads > 0)
+        must(li_engine_start(engine, (uint32_t)n_threads, &err));
+    for (int i = 0; i < n_callers; i++)
+        must(pthread_create(&callers[i], NULL, call_for_jobs, NULL) == 0 ? LI_OK : LI_E_NOMEM);
     say("ok");
     if (is_loop)
         run_loop();
     while (!is_stopping)
         execute_command();
     must(li_engine_stop(engine, TIMEOUT_MS, NULL, NULL));
+    for (int i = 0; i < n_callers; i++)
+        pthread_join(callers[i], NULL);
+    if (n_callers > 0)
+        must(li_engine_run_until_idle(engine, NULL)); /* a caller may have taken a job after the stop */
     must(li_engine_free(engine));
     return 0;
 }

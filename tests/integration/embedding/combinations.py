@@ -40,6 +40,7 @@ IS_LMDB = os.environ.get("STORAGE") == "lmdb"
 
 STORAGES = ["lmdb"] if IS_LMDB else ["memory", "sqlite", "postgres", "sqlite", "postgres"]
 MODES = ["1", "2", "4", "4", "loop", "loop", "sender"]
+POLL_MODES = ["poll-1", "poll-2", "poll-4", "poll-loop", "poll-sender"]
 WAYS = ["released", "jobs" if (INCLUDE / "lambdainvoke/jobs.h").exists() else "released"]
 # The methods of combinations_faults.h. Those that end a lease come up more often.
 QUEUE_METHODS = ["lane", "put", "take", "take_id", "extend", "ack", "ack", "ack", "delay", "delay"]
@@ -125,7 +126,8 @@ class Cluster:
         name = f"p{len(self.modes) + 1}"
         self.note(f"    {name}: start as {mode}")
         self.modes[name] = mode
-        self.model.workers[name] = int({"loop": "1", "sender": "0"}.get(mode, mode))
+        threads = mode.removeprefix("poll-")
+        self.model.workers[name] = int({"loop": "1", "sender": "0"}.get(threads, threads))
         command = [self.program, name, self.way, self.where, mode, str(self.clock_offset_ms)]
         self.processes[name] = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=self.writer)
         self.response(name)
@@ -180,13 +182,15 @@ class Scenario:
         self.seed, self.storage, self.cluster, self.model = seed, storage, cluster, cluster.model
         self.random = random.Random(seed)
         self.schedules: list[Job] = []
+        # The processes of a queue share the binding of its functions, so all of them or none are in poll mode.
+        self.modes = POLL_MODES if seed % 3 == 1 else MODES
         # Only the library's own queues carry a step of the clock over a restart, so a seed on LMDB has just one of them.
         self.may_set_clock = storage != "lmdb" or seed % 5 == 0
         self.may_restart = not self.may_set_clock if storage == "lmdb" else storage != "memory"
 
     def run(self) -> None:
         steps = self.choose_steps()
-        modes = [mode for mode in MODES if mode != "sender" or self.may_restart]
+        modes = [mode for mode in self.modes if not mode.endswith("sender") or self.may_restart]
         for _ in range(self.random.randint(1, 3) if self.model.is_shared else 1):
             self.cluster.start(self.random.choice(modes))
         for function in self.model.functions:
@@ -285,7 +289,7 @@ class Scenario:
     def drain(self) -> None:
         """Let all jobs end, except the distant ones."""
         if not any(self.model.workers.values()):
-            self.restart(self.any_process(), "4")
+            self.restart(self.any_process(), self.modes[2])
         for function in self.model.functions:
             self.set_paused(function, 0)
         self.settle()
@@ -354,7 +358,7 @@ class Scenario:
 
     def kill(self, name: str, by_job: Job | None = None) -> None:
         self.cluster.kill(name, by_job)
-        self.start(self.cluster.modes[name] if by_job else self.random.choice(MODES))
+        self.start(self.cluster.modes[name] if by_job else self.random.choice(self.modes))
 
     def schedule(self) -> float:
         """Add a schedule that fires once, and return when that is by the monotonic clock."""
@@ -445,7 +449,7 @@ class Scenario:
         self.schedule()
 
     def step_restart(self) -> None:
-        self.restart(self.any_process(), self.random.choice(MODES))
+        self.restart(self.any_process(), self.random.choice(self.modes))
 
     def step_downtime(self) -> None:
         """No process runs when a schedule falls due."""
@@ -455,7 +459,7 @@ class Scenario:
             self.cluster.stop(name)
         time.sleep(max(0, due + 0.1 - time.monotonic()))
         for _ in names:
-            self.start(self.random.choice(MODES))
+            self.start(self.random.choice(self.modes))
 
     def step_kill(self) -> None:
         # A job that has its last chance would rightly be taken for poison.
@@ -489,7 +493,7 @@ class Scenario:
         elif step_s < 0 and self.storage == "sqlite" and self.random.random() < 0.5:
             self.cluster.stop(self.any_process())
             self.cluster.set_clock(offset_s)
-            self.start(self.random.choice(MODES))
+            self.start(self.random.choice(self.modes))
         else:
             self.cluster.set_clock(offset_s)
         self.send_later(self.new_job(), 0.2, is_dated=True)
