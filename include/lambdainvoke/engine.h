@@ -140,8 +140,8 @@ LI_API uint64_t li_engine_next_deadline(li_engine *engine);
  * Threads: any. Since 0.1. */
 LI_API int32_t li_engine_fd(li_engine *engine);
 
-/* Count what holds a virtual clock: the invocations of poll mode, those held by li_invocation_hold_clock, and each function or mapping whose
- * work is due and waits for li_next. Threads: any. */
+/* Count what holds a virtual clock: the invocations of poll mode, those held by li_invocation_hold_clock, and each function or mapping that
+ * may have due work for li_next. Threads: any. */
 LI_API uint64_t li_engine_external(li_engine *engine);
 
 /* The engine's clock, and the date in Unix milliseconds. The date follows the wall reading, except on a virtual clock (see

@@ -197,7 +197,8 @@ typedef struct li_source_change {
     void *user;
 } li_source_change;
 
-/* The engine's threads call these methods one at a time. The methods may use li_source_host, but no other function of the engine. lanes, start
+/* The engine calls these methods one at a time, from its threads or from li_next.
+ * The methods may use li_source_host, but no other function of the engine. lanes, start
  * and fetch must not block: talk to a server on your own thread, and post an event when it has responded. If one of these three fails, it must
  * change nothing, and it is called again within 8 seconds. Report the reason to users with host->state. The length of any text that a source
  * returns may be LI_Z.

@@ -1,6 +1,7 @@
 /* config.c - read and change settings by name. */
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
+#include "engine/invocation/poll.h"
 #include "engine/settings/rows.h"
 
 /* Texts apart from the numbers, found by their place: a pointer would cost its row a relocation, which is larger. */
@@ -298,6 +299,7 @@ li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_e
     lii_settings_begin(engine);          /* what was checked against the old value is there when it is written */
     status = set(engine, row, value, err);
     lii_settings_end(engine);
+    lii_offers_review(engine);           /* for poll.ahead */
     return status;
 }
 

@@ -198,7 +198,7 @@ typedef struct lii_offer {
     struct lii_offer *next, *previous;
     li_function *function;     /* NULL: it is not listed */
     lii_timer *timer;
-    int is_stale;              /* the engine runs it soon, even without a caller */
+    uint64_t n_reviews;        /* when it was last pulled; after another review, the engine runs it even without a caller */
 } lii_offer;
 
 /* The function of this name if its batches start only for a caller, or else NULL. */

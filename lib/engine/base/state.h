@@ -216,6 +216,7 @@ struct li_engine {
         struct {                 /* invocation/poll.c, offer.c */
             lii_offer *first_offer, *last_offer;
             li_invocation *first_waiting, *last_waiting;     /* they have begun without a caller */
+            uint64_t n_reviews;
             struct lii_taker *takers;    /* those who wait for any function */
             lii_timer timer;
         } polls;

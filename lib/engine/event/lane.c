@@ -360,7 +360,9 @@ static LII_COLD void update_offer(lii_lane *lane)
     uint64_t due_ms = engine->queue_ops.next_due(engine->queue, lane->number);
 
     pthread_mutex_lock(&engine->lock);
-    if (due_ms <= lii_engine_steady_ms(engine))
+    if (lane->is_stopped) /* by another turn meanwhile */
+        lii_offer_withdraw_locked(engine, &lane->offer);
+    else if (due_ms <= lii_engine_steady_ms(engine))
         lii_offer_add_locked(engine, &lane->offer, lane->function, &lane->timer);
     else if (lii_offer_withdraw_locked(engine, &lane->offer))
         lii_lane_arm_locked(lane, lii_now_ns(engine));

@@ -32,6 +32,7 @@ int lii_code_is_pulled(const li_engine *engine, const lii_code *code)
     return code && code->binding == LII_BIND_POLL && !must_start_ahead(engine, code);
 }
 
+/* With a reserved concurrency of 0, each batch is throttled, which needs no caller. */
 li_function *lii_function_pulled(li_engine *engine, const char *name)
 {
     lii_target_ref target;
@@ -40,7 +41,8 @@ li_function *lii_function_pulled(li_engine *engine, const char *name)
     if (lii_function_find(engine, name, LI_Z, lii_slice(NULL, 0), &target, NULL) != LI_OK)
         return NULL;
     pthread_mutex_lock(&engine->lock);
-    is_pulled = lii_code_is_pulled(engine, lii_code_locked(target.function, target.qualifier));
+    is_pulled = target.function->locked.reserved != 0 &&
+                lii_code_is_pulled(engine, lii_code_locked(target.function, target.qualifier));
     pthread_mutex_unlock(&engine->lock);
     return is_pulled ? target.function : NULL;
 }
@@ -65,6 +67,7 @@ static void unlink_locked(li_engine *engine, const lii_offer *offer)
         engine->locked.polls.last_offer = offer->previous;
 }
 
+/* The run that lists an offer may have begun before the last review, so a new offer can be stale too. */
 void lii_offer_add_locked(li_engine *engine, lii_offer *offer, li_function *function, lii_timer *timer)
 {
     if (offer->function == function)
@@ -75,7 +78,7 @@ void lii_offer_add_locked(li_engine *engine, lii_offer *offer, li_function *func
     append_locked(engine, offer);
     atomic_fetch_add(&engine->n_offers, 1);
     pthread_cond_broadcast(&engine->changed);
-    if (function->locked.takers || engine->locked.polls.takers)
+    if (function->locked.takers || engine->locked.polls.takers || lii_offer_is_stale_locked(engine, offer))
         lii_poll_serve_soon_locked(engine);
 }
 
@@ -85,7 +88,6 @@ int lii_offer_withdraw_locked(li_engine *engine, lii_offer *offer)
         return 0;
     unlink_locked(engine, offer);
     offer->function = NULL;
-    offer->is_stale = 0;
     atomic_fetch_sub(&engine->n_offers, 1);
     atomic_fetch_add(&engine->external_ends, 1);
     pthread_cond_broadcast(&engine->changed);
@@ -104,12 +106,9 @@ void lii_offer_set(li_engine *engine, lii_offer *offer, li_function *function, l
 
 void lii_offers_review_locked(li_engine *engine)
 {
-    lii_offer *offer = engine->locked.polls.first_offer;
-
-    if (offer)
+    engine->locked.polls.n_reviews++;
+    if (engine->locked.polls.first_offer)
         lii_poll_serve_soon_locked(engine);
-    for (; offer; offer = offer->next)
-        offer->is_stale = 1;
 }
 
 void lii_offers_review(li_engine *engine)
@@ -152,7 +151,7 @@ li_invocation *lii_offer_pull_locked(li_engine *engine, lii_offer *offer, int ha
     lii_frame frame;
 
     current = (pull){ has_caller ? offer->function : NULL, NULL, 1 };
-    offer->is_stale = 0;
+    offer->n_reviews = engine->locked.polls.n_reviews;
     unlink_locked(engine, offer);
     append_locked(engine, offer);
     atomic_fetch_add(&engine->external, 1);

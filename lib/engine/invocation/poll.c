@@ -232,7 +232,7 @@ static void serve(lii_timer *timer)
     pthread_mutex_lock(&engine->lock);
     for (offer = engine->locked.polls.first_offer; offer; offer = offer->next) {
         taker = taker_for_locked(offer->function);
-        if (taker || offer->is_stale)
+        if (taker || lii_offer_is_stale_locked(engine, offer))
             break;
     }
     if (offer)
@@ -265,11 +265,13 @@ LII_COLD void lii_poll_end(li_engine *engine, li_function *function)
     }
 }
 
-/* A callback that asks for the next invocation gets it from the timer, or the stack would grow with the backlog. */
+/* A pull may block, so it is left to the workers if there are any. It is also left to the timer inside a callback, or the stack
+ * would grow with the backlog. */
 li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, void (*taken)(void *user, li_invocation *invocation),
                         void *user)
 {
-    li_invocation *inv = NULL;
+    int may_pull = !is_telling && !atomic_load(&engine->is_threaded);
+    li_invocation *inv;
     lii_taker *taker;
     li_status status;
 
@@ -287,7 +289,7 @@ li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, vo
         lii_free(&engine->allocator, taker);
         return status;
     }
-    inv = is_telling ? take_waiting_locked(engine, taker->function) : take_locked(engine, taker->function);
+    inv = may_pull ? take_locked(engine, taker->function) : take_waiting_locked(engine, taker->function);
     if (!inv)
         *link_to_locked(engine, taker->function, NULL) = taker;
     if (!inv && first_offer_locked(engine, taker->function))

@@ -21,6 +21,11 @@ void lii_offers_review_locked(li_engine *engine);
 void lii_offers_review(li_engine *engine);
 void lii_offers_clear_locked(li_engine *engine);
 
+static inline int lii_offer_is_stale_locked(const li_engine *engine, const lii_offer *offer)
+{
+    return offer->n_reviews != engine->locked.polls.n_reviews;
+}
+
 /* Runs the offer's timer function on this thread, with the lock open. Returns the invocation that it has started for the
  * caller, or NULL. */
 li_invocation *lii_offer_pull_locked(li_engine *engine, lii_offer *offer, int has_caller);

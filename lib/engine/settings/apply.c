@@ -31,10 +31,11 @@ static li_status run_change(row_change *c, const li_store_change *change, li_sta
     lii_closures_end(c->engine);
     lii_envs_retire_list(c->retired, LI_RETIRE_UPDATED);
     if (c->has_lost_handler)
-        lii_log(c->engine->logger, LI_LOG_WARN,
-                "%s: another process has bound the function to \"poll:\", so its handler no longer runs here; use the same "
-                "binding in all processes",
-                c->function->name);
+        lii_log(
+            c->engine->logger, LI_LOG_WARN,
+            "%s: another process has bound the function to \"poll:\", so its handler no longer runs here; use the same "
+            "binding in all processes",
+            c->function->name);
     return status;
 }
 

@@ -214,8 +214,9 @@ END_TEST
 
 START_TEST(test_poll_ahead_starts_events_without_a_caller)
 {
-    OK(li_config_set(w.engine, "poll.ahead", 1, NULL));
     send_events("a", 2);
+    idle();
+    OK(li_config_set(w.engine, "poll.ahead", 1, NULL));
     idle();
     check_counts(0, 2);
     run_one("a", "a", 0);
@@ -400,6 +401,17 @@ START_TEST(test_a_message_reaches_its_dead_letter_queue_without_a_caller)
 }
 END_TEST
 
+START_TEST(test_batches_that_can_only_be_throttled_do_not_stop_the_clock)
+{
+    li_local_queue *queue = mapped_queue(1, 0);
+
+    ck_assert_uint_eq(held_ns(), LI_HOUR_NS);
+    OK(li_function_set_concurrency(w.engine, "a", LI_Z, 0, NULL));
+    ck_assert_uint_eq(held_ns(), 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
+}
+END_TEST
+
 START_TEST(test_the_clock_stops_at_the_end_of_a_batching_window)
 {
     mapped_queue(3, 5000);
@@ -448,6 +460,42 @@ START_TEST(test_a_stop_does_not_wait_for_work_that_nobody_has_taken)
     check_counts(295, 0);
     ck_assert_uint_eq(li_local_queue_visible(queue), 250);
     ck_assert_uint_eq(li_local_queue_count(queue), 250);
+}
+END_TEST
+
+static li_queue_ops real_queue;
+static atomic_int is_looking;
+
+/* Responds only when the stop has begun. */
+static uint64_t late_next_due(void *self, uint32_t lane)
+{
+    is_looking = 1;
+    while (!li_engine_is_stopping(w.engine))
+        sched_yield();
+    return real_queue.next_due(self, lane);
+}
+
+START_TEST(test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile)
+{
+    static li_queue_ops slow_queue;
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    world_free(&w);
+    w.clock = NULL;
+    is_looking = 0;
+    OK(li_queue_memory_new(NULL, &options.queue));
+    real_queue = *options.queue.ops;
+    slow_queue = real_queue;
+    slow_queue.next_due = late_next_due;
+    options.queue.ops = &slow_queue;
+    OK(li_engine_new(&w.engine, &options, NULL));
+    add_poll("a");
+    OK(li_engine_start(w.engine, 1, NULL));
+    send_events("a", 1);
+    while (!is_looking)
+        sched_yield();
+    OK(li_engine_stop(w.engine, 10000, NULL, NULL));
+    check_counts(1, 0);
 }
 END_TEST
 
@@ -552,9 +600,11 @@ Suite *suite_poll(void)
         test_a_wait_for_any_function_ends_by_a_cancel_or_with_the_engine,
         test_messages_are_received_only_for_a_caller,
         test_a_message_reaches_its_dead_letter_queue_without_a_caller,
+        test_batches_that_can_only_be_throttled_do_not_stop_the_clock,
         test_the_clock_stops_at_the_end_of_a_batching_window,
         test_a_batch_of_a_stream_starts_only_for_a_caller,
         test_a_stop_does_not_wait_for_work_that_nobody_has_taken,
+        test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile,
         test_callers_that_do_not_wait_get_the_whole_backlog,
         test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them,
         test_a_cancel_that_races_with_an_event_leaves_nothing_started,
