@@ -3,8 +3,8 @@
 # and .ci. The Node.js package gets ESLint and tsc. plain_c.py checks the C of the library, the examples and the guides.
 #
 # Without arguments, this checks the newer files that files.sh lists, the README and the guides. With `--since COMMIT`, it leaves out the
-# C and C++ files that have not changed and do not themselves include a changed header. `make lint-deps` installs the tools. Status 77
-# means that the check was skipped.
+# C and C++ files that have not changed and do not themselves include a header whose code has changed. `make lint-deps` installs the
+# tools. Status 77 means that the check was skipped.
 #
 # A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
 # checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share.
@@ -36,13 +36,29 @@ for tool in clang-tidy "$VENV/bin/ruff" "$VENV/bin/mypy" "$node_tools/.bin/eslin
     command -v "$tool" >/dev/null || { echo "$tool is missing: make lint-deps" >&2; exit 1; }
 done
 
-# Headers are matched by their base names. Includes are not followed, because every file reaches types.h, which changes with each release.
+code_of_header() # from the standard input, without comments and layout
+{
+    ${CC:-cc} -fpreprocessed -dD -E -P -w -x c - | tr -s ' \n' ' '
+}
+
+# A header counts as changed if the compiler cannot remove its comments, which only gcc does.
+headers_with_new_code() # a commit, the changed files
+{
+    for header in $(echo "$2" | grep -E '\.(h|hpp)$'); do
+        [ -f "$header" ] || continue
+        before=$(git show "$1:$header" 2>/dev/null | code_of_header 2>/dev/null)
+        [ -n "$before" ] && [ "$before" = "$(code_of_header <"$header")" ] || echo "$header"
+    done
+}
+
+# An include is matched by the header's name and, if it has one, its last folder. Includes are not followed, because every file reaches
+# types.h, which changes with each release.
 concerned_files() # a commit, files...
 {
     since=$1
     shift
     changed=$(git diff --name-only "$since" -- && git ls-files --others --exclude-standard) || return
-    includes=$(echo "$changed" | sed -nE 's,^(.*/)?([^/]*)\.(h|hpp)$,^#include [<"](.*/)?\2\\.\3[>"],p')
+    includes=$(headers_with_new_code "$since" "$changed" | sed -E 's,^(.*/)?([^/]*)/([^/]*)$,^#include [<"]((.*/)?(\2|[.][.])/)?\3[>"],')
     printf '%s\n' "$@" | grep -vE '\.(c|cc|h)$' || :
     printf '%s\n' "$@" | grep -xF "$changed" || :
     [ -z "$includes" ] || grep -lE "$includes" "$@" || :
