@@ -17,12 +17,15 @@ static struct {
     uint64_t takes_ms, last_ms;
 } f;
 
+/* AddressSanitizer's strstr would measure the whole event again for each of its records. */
 static int count(const char *event, const char *what)
 {
+    size_t len = strlen(what);
     int n = 0;
 
-    for (; (event = strstr(event, what)) != NULL; event++)
-        n++;
+    for (; *event != '\0'; event++)
+        if (*event == *what && strncmp(event, what, len) == 0)
+            n++;
     return n;
 }
 
