@@ -57,13 +57,25 @@ $(addprefix job/,$(SCRIPT_JOBS) $(LONG_JOBS)): job/%: all $(SINK)
 $(addprefix job/,$(LEFT_OUT_JOBS)): job/left-out/%:
 	$(RUN) $(call skip,$(subst ~, ,$(word $*,$(LEFT_OUT))))
 
-.PHONY: sanitized-programs
+# Each test is a fork, and LeakSanitizer reads all static data when it ends. Two things keep that data small: the suites of each folder are a
+# program of their own, and UBSan traps instead of describing the error. The trap has a stack trace, and `make check-ubsan` has the description.
+QUICK_SUITE_SRC := $(call suites,$(notdir $(filter suite/%,$(GROUP_quick))))
+folder_program = $(O)/tests/check-$(notdir $(patsubst %/,%,$(dir $(1))))
+FOLDER_PROGS := $(sort $(foreach source,$(QUICK_SUITE_SRC),$(call folder_program,$(source))))
+$(foreach source,$(QUICK_SUITE_SRC),$(eval $(call folder_program,$(source)): $(call objects,$(source))))
+$(O)/tests/support.a: $(call objects,$(TEST_HELP_SRC)) $(O)/sources | $(O)/tests/suites.h
+$(FOLDER_PROGS): $(call objects,tests/main.c $(WRAPPER_SRC)) $(O)/tests/support.a $(PARTS_A) $(CORE_A) | $(WORLDS) $(SINK) $(HOST)
+	$(call say,LD,$@)
+	$(Q)$(LINK) $(WRAPPED) -Wl,--as-needed -o $@ $(filter %.o,$^) $(O)/tests/support.a $(ALL_A) $(call pkg,libs,check)
+
+.PHONY: sanitized-programs quick-programs
+quick-programs: $(FOLDER_PROGS) $(OTHER_TESTS) $(FUZZ_TESTS)
 sanitized-programs:
-	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O1 -g1' check T='quick programs' EXCEPT= BUILD_ONLY=1
+	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O1 -g1 -fsanitize-undefined-trap-on-error' quick-programs
 job/sanitized/%: private SAN := address,undefined
 job/sanitized/%: private O := $(BUILD)/san-address-undefined
 $(addprefix job/,$(filter sanitized/suite/%,$(SANITIZED_JOBS))): job/sanitized/suite/%: sanitized-programs
-	$(RUN) $(O)/tests/check $*
+	$(RUN) $(call folder_program,$(call suites,$*)) $*
 $(addprefix job/,$(filter sanitized/program/%,$(SANITIZED_JOBS))): job/sanitized/program/%: sanitized-programs
 	$(RUN) $(O)/tests/$*
 

@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SUITE(topic) Suite *suite_##topic(void);
+/* The suites are weak symbols, because tests/jobs.mk also links programs that have only some of them. */
+#define SUITE(topic) __attribute__((weak)) Suite *suite_##topic(void);
 #include "suites.h"
 #undef SUITE
 
@@ -31,7 +32,7 @@ static int is_wanted(const char *name, int argc, char **argv)
     return argc == 1;
 }
 
-int32_t run_as_worker(const char *function);     /* test_workers.c starts this program again */
+__attribute__((weak)) int32_t run_as_worker(const char *function);     /* test_workers.c starts this program again */
 
 int main(int argc, char **argv)
 {
@@ -43,7 +44,7 @@ int main(int argc, char **argv)
         return run_as_worker(argv[2]);
     runner = srunner_create(NULL);
     for (t = topics; t->name != NULL; t++)
-        if (is_wanted(t->name, argc, argv)) {
+        if (t->suite != NULL && is_wanted(t->name, argc, argv)) {
             srunner_add_suite(runner, t->suite());
             n_suites++;
         }

@@ -36,9 +36,12 @@ PYTHON=$(command -v python3)
 export BUILD VENV GODIR PYTHON
 # A script that calls make is not a part of the make that runs it.
 unset MAKEFLAGS MFLAGS MAKELEVEL T EXCEPT
+# The tests use no network, and reading these certificates would double the start time of Node.js 20.
+unset NODE_EXTRA_CA_CERTS
 
 # Each test of a suite is a fork, which copies AddressSanitizer's quarantine. With 16 MB the suites take a seventh of the time.
-export ASAN_OPTIONS="${ASAN_OPTIONS:-quarantine_size_mb=16}"
+# The other options print a stack trace when UBSan traps.
+export ASAN_OPTIONS="${ASAN_OPTIONS:-quarantine_size_mb=16:handle_sigill=1:handle_sigtrap=1}"
 # A test that takes seconds can take a minute under a sanitizer on a slow disk.
 export CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-$([ -n "${SAN:-}" ] && echo 240 || echo 60)}"
 # Jobs share the processors, so a test may take several times as long as it does alone. The timeouts only have to catch a hang.

@@ -29,11 +29,12 @@ $(O)/obj/tests/main.o: $(O)/tests/suites.h
 $(call objects,$(call suites,postgres*)): MORE_CPPFLAGS := $(call pkg,cflags,libpq)
 $(call objects,$(call suites,mongo*)): MORE_CPPFLAGS := $(call pkg,cflags,$(MONGOC))
 
-# tests/support/count.c stands between the library and these.
-COUNTED := $(patsubst %,-Wl$(comma)--wrap=%,pthread_mutex_lock pthread_mutex_trylock malloc calloc realloc)
+# The linker sends the calls of these functions to the wrappers in these files.
+WRAPPER_SRC := tests/support/count.c tests/support/mark.c
+WRAPPED := $(patsubst %,-Wl$(comma)--wrap=%,pthread_mutex_lock pthread_mutex_trylock malloc calloc realloc _mark_point)
 $(O)/tests/check: $(call objects,tests/main.c $(TEST_SRC) $(TEST_HELP_SRC)) $(PARTS_A) $(CORE_A)
 	$(call say,LD,$@)
-	$(Q)mkdir -p $(@D) && $(LINK) $(COUNTED) -o $@ $(filter %.o,$^) $(ALL_A) $(call pkg,libs,check)
+	$(Q)mkdir -p $(@D) && $(LINK) $(WRAPPED) -o $@ $(filter %.o,$^) $(ALL_A) $(call pkg,libs,check)
 
 # What the host loads to be a world of tests/suites/*/test_worlds*.c.
 WORLDS := $(if $(HOST),$(O)/tests/worlds.so)
