@@ -5,7 +5,7 @@
  * With "poll-", the handlers run in poll mode, on that many threads of this program or in its event loop.
  *
  * It reads one command at a time from its standard input, and responds with a line "NAME ok ..." or "NAME error ...".
- * Handlers print "NAME start ..." and "NAME end ...". All processes print into one pipe, which orders their lines.
+ * Handlers print "NAME start ..." and "NAME end ...", and the destination "NAME record ID". All processes print into one pipe, which orders their lines.
  * A job's payload is a JSON string of its name and its kind. A quick job succeeds, a failing job fails, and any other
  * job waits until the command "release" gives it a result. */
 #include <lambdainvoke/lambdainvoke.h>
@@ -32,6 +32,8 @@ enum { MAX_WORDS = 8, MAX_JOBS = 4096, MAX_QUEUED = 80, TIMEOUT_MS = 1800000, BA
 enum { MAX_CALLERS = 4, CALL_WAIT_MS = 5000 };
 enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, N_RESULTS };
 
+#define DESTINATION "test:failures"
+
 static const char *const result_names[N_RESULTS] = { "", "ok", "fail", "refuse", "crash" };
 static const char *const functions[] = { "mail", "resize" };
 
@@ -40,6 +42,7 @@ static li_engine *engine;
 static li_error err = LI_ERROR_INIT; /* of the thread that executes commands */
 static int is_loop;
 static int is_poll_mode;
+static int has_destination;
 static atomic_llong clock_offset_ms;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -174,6 +177,8 @@ static li_status set_retries(char **words)
     config.backoff_ms = BACKOFF_MS;
     config.backoff_max_ms = BACKOFF_MS;
     config.jitter_percent = 0;
+    if (has_destination)
+        config.on_failure = li_z(DESTINATION);
     return li_event_config_put(engine, words[0], LI_Z, NULL, 0, &config, NULL, &err);
 }
 
@@ -367,6 +372,14 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     return LI_FAILED;
 }
 
+static void take_record(const li_record *record)
+{
+    char id[LI_ID_TEXT_SIZE];
+
+    li_id_format(&record->id, id);
+    say("record %s", id);
+}
+
 /* ---- poll mode */
 
 /* Returns 0 if no job has come. A failure has completed the invocation already. */
@@ -433,6 +446,16 @@ static void open_as_released(const li_part *part, const char *where)
 
 /* The condition lets this file compile with release 0.4, whose faults the test must find. */
 #ifdef LAMBDAINVOKE_JOBS_H
+/* Only a job queue keeps a destination's records through an I/O error, so only this way has a destination. */
+static void add_destination(void)
+{
+    const li_destination destination = { &faulty_destination, NULL };
+
+    must(li_destination_add(engine, DESTINATION, LI_Z, &destination, &err));
+    must(li_config_set(engine, "delivery.wait_ms", BACKOFF_MS, &err));
+    has_destination = 1;
+}
+
 /* This opens the storage as li_jobs_open would, in order to wrap it. */
 static void open_as_jobs(const li_part *part, const char *where)
 {
@@ -444,6 +467,7 @@ static void open_as_jobs(const li_part *part, const char *where)
         open_storage(part, where, &options);
     wrap_backends(&options);
     must(li_jobs_open(&engine, NULL, NULL, &logger, &options, &err));
+    add_destination();
 }
 #endif
 

@@ -43,8 +43,8 @@ MODES = ["1", "2", "4", "4", "loop", "loop", "sender"]
 POLL_MODES = ["poll-1", "poll-2", "poll-4", "poll-loop", "poll-sender"]
 WAYS = ["released", "jobs" if (INCLUDE / "lambdainvoke/jobs.h").exists() else "released"]
 # The methods of combinations_faults.h. Those that end a lease come up more often.
-QUEUE_METHODS = ["lane", "put", "take", "take_id", "extend", "ack", "ack", "ack", "delay", "delay"]
-OTHER_METHODS = ["get", "write", "write", "each", "changes", "lock", "next", "any", "any"]
+QUEUE_METHODS = ["lane", "put", "take", "take_id", "extend", "ack", "ack", "ack", "delay", "delay", "resolve"]
+OTHER_METHODS = ["get", "write", "write", "each", "changes", "lock", "next", "deliver", "any", "any"]
 N_STEPS = 40
 SEEDS_AT_ONCE = 6
 MAX_PENDING = 30  # with a backlog, this stays below MAX_QUEUED of combinations.c
@@ -91,11 +91,13 @@ class Cluster:
                 self.responses[name] = " ".join(words)
                 continue
             self.note(f"        {line}")
-            require(what in ("start", "end", "log"), f"a call has failed: {line}")
+            require(what in ("start", "end", "record", "log"), f"a call has failed: {line}")
             if what == "start":
                 self.model.started(name, int(words[0]), words[1], float(words[2]))
             if what == "end":
                 self.model.ended(name, int(words[0]), words[1], float(words[2]))
+            if what == "record":
+                self.model.recorded(words[0])
 
     def wait(self, condition: Callable[[], object], problem: Callable[[], str], exiting: str = "") -> None:
         deadline = time.monotonic() + PATIENCE_S
@@ -308,6 +310,11 @@ class Scenario:
                 may_have_failed_before = job.deaths and {"fail", "refuse"} & set(job.results)
                 require(failure or job.may_succeed(), f"{job} has failed, but is not listed")
                 require(not failure or job.may_fail() or may_have_failed_before, f"{job} has {failure}")
+                if failure and self.cluster.way == "jobs":
+                    self.await_record(job)
+
+    def await_record(self, job: Job) -> None:
+        self.cluster.wait(lambda: job.id in self.model.records, lambda: f"{job} has not reached its destination")
 
     # ---- actions
 

@@ -1,4 +1,4 @@
-/* combinations_faults.h - wraps the queue, the store and the retry policy of combinations.c, so that the command
+/* combinations_faults.h - wraps the queue, the store, the retry policy and the destination of combinations.c, so that the command
  * "faults" can make their calls fail, be slow, or take effect and then report LI_E_UNKNOWN. Only the vtables are
  * replaced, so the engine still sees that a queue and a store are one database. */
 #ifndef COMBINATIONS_FAULTS_H
@@ -165,7 +165,14 @@ static li_status faulty_extend(void *self, uint64_t token, uint64_t until_ms)
     return injected == LI_E_IO ? injected : result_of(injected, real_queue.extend(self, token, until_ms));
 }
 
-/* ---- the store and the retry policy */
+static li_status faulty_resolve(void *self, uint64_t token, int32_t outcome, const char *record, size_t record_len,
+                                li_queue_done done, void *user)
+{
+    return inject("resolve") != LI_OK ? LI_E_IO
+                                      : real_queue.resolve(self, token, outcome, record, record_len, done, user);
+}
+
+/* ---- the store, the retry policy and the destination */
 
 static li_status faulty_get(void *self, li_slice table, li_slice key,
                             void (*value)(void *user, const char *data, size_t len), void *user)
@@ -204,6 +211,26 @@ static li_status faulty_next(void *self, const li_retry_limits *limits, int32_t 
     return inject("next") != LI_OK ? LI_E_IO : li_retry_next(limits, fault, failures, age_ms, verdict, wait_ms);
 }
 
+static void take_record(const li_record *record);
+
+static li_status faulty_deliver(void *self, const li_record *record, li_destination_done done, void *user,
+                                li_error *err)
+{
+    li_status injected = inject("deliver");
+
+    (void)self;
+    (void)err;
+    if (injected == LI_E_IO)
+        return injected;
+    take_record(record);
+    done(user, injected);
+    return LI_OK;
+}
+
+static const li_destination_ops faulty_destination = {
+    sizeof faulty_destination, 1, 0, "faulty", faulty_deliver, NULL
+};
+
 /* The options must have a queue and a store. */
 static void wrap_backends(li_engine_options *options)
 {
@@ -219,6 +246,8 @@ static void wrap_backends(li_engine_options *options)
     faulty_queue.delay = faulty_delay;
     if (real_queue.extend)
         faulty_queue.extend = faulty_extend;
+    if (real_queue.resolve)
+        faulty_queue.resolve = faulty_resolve;
     options->queue.ops = &faulty_queue;
     real_store = *options->store.ops;
     faulty_store = real_store;

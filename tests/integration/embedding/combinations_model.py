@@ -82,6 +82,7 @@ class Model:
         self.functions = [Function("mail"), Function("resize")]
         self.jobs: dict[int, Job] = {}
         self.workers: dict[str, int] = {}  # of each living process
+        self.records: set[str] = set()  # the IDs that the destination for failures has received
         self.next_number = 1
         self.has_exact_clock = True  # a difference to the clock of a database is only an estimate
 
@@ -151,6 +152,11 @@ class Model:
             return
         job.running_in = ""
         job.earliest = now + BACKOFF_S if result == "fail" and self.has_exact_clock else 0.0
+
+    def recorded(self, id: str) -> None:
+        has_only_succeeded = any(job.id == id and set(job.results) == {"ok"} and not job.deaths for job in self.jobs.values())
+        require(not has_only_succeeded, f"the destination for failures has received job {id}, which has succeeded")
+        self.records.add(id)
 
     def died(self, process: str) -> None:
         del self.workers[process]
