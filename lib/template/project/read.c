@@ -2,6 +2,7 @@
  * one stack to another, and checks the names of the parameters. project.c calls it. */
 #include "base/error.h"
 #include "base/slice.h"
+#include "base/table.h"
 #include "template/project/stack_names.h"
 #include "template/reader.h"
 
@@ -13,11 +14,59 @@ typedef struct project_reader {
     lii_json_map *asked;      /* by the key of an SSM parameter: the Value that the caller has found, if any */
     uint32_t more_flags;      /* LI_TEMPLATE_* */
     const char *folder;       /* of the current template; the paths that it includes are relative to it */
-    char *included;           /* the text of the last one */
+    lii_table files;          /* a read_file by its path */
     int is_build;             /* the template is the output of `sam build`, whose files are not noted */
     int is_quiet;             /* problems are not added */
     int are_parameters_known; /* each template could be read as far as its Parameters */
 } project_reader;
+
+/* ---- files */
+
+typedef struct read_file {
+    char *text;
+    size_t len;
+    char path[];
+} read_file;
+
+/* The templates are read in several passes. Each file is read only once, because a save between two passes could hide a
+ * renamed stack, whose events would then be dropped. */
+static const char *read_once(project_reader *r, const char *path, size_t *len, const char **why)
+{
+    size_t path_len = strlen(path);
+    read_file *file = lii_table_get(&r->files, path, path_len);
+
+    if (file) {
+        *len = file->len;
+        return file->text;
+    }
+    file = lii_table_reserve(&r->files, 1) == LI_OK ? malloc(sizeof *file + path_len) : NULL;
+    if (!file) {
+        r->project->is_out_of_memory = 1;
+        *why = "out of memory";
+        return NULL;
+    }
+    file->text = lii_file_read(path, len, why);
+    if (!file->text) {
+        free(file);
+        return NULL;
+    }
+    file->len = *len;
+    memcpy(file->path, path, path_len);
+    lii_table_put(&r->files, file->path, path_len, file, NULL);
+    return file->text;
+}
+
+static void free_files(project_reader *r)
+{
+    const lii_table_slot *slot;
+    size_t i;
+
+    for (i = 0; (slot = lii_table_next(&r->files, &i)) != NULL; i++) {
+        free(((read_file *)slot->value)->text);
+        free(slot->value);
+    }
+    lii_table_fini(&r->files);
+}
 
 /* ---- one template */
 
@@ -43,9 +92,8 @@ static li_status include_file(void *user, const char *location, li_slice *text, 
         return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, "%s", why);
     if (!r->is_build)
         lii_project_note_file(r->project, real);
-    free(r->included);
-    text->ptr = r->included = lii_file_read(real, &text->len, &why);
-    if (!r->included)
+    text->ptr = read_once(r, real, &text->len, &why);
+    if (!text->ptr)
         return lii_error(err, LI_E_IO, LI_DETAIL_NONE, NULL, "%s", why);
     return LI_OK;
 }
@@ -99,8 +147,6 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
     if (status == LI_E_NOMEM)
         r->project->is_out_of_memory = 1;
     free((void *)parameters);
-    free(r->included);
-    r->included = NULL;
     return status;
 }
 
@@ -142,7 +188,7 @@ static li_template *read_template(project_reader *r, const char *path)
     li_status status = LI_E_IO;
     size_t len = 0;
     const char *why;
-    char *text = lii_file_read(path, &len, &why);
+    const char *text = read_once(r, path, &len, &why);
 
     if (text)
         status = read_text(r, text, len, &read, &err);
@@ -154,7 +200,6 @@ static li_template *read_template(project_reader *r, const char *path)
         else if (!read)
             lii_project_add_problem(r->project, 1, path, 0, 0, "%s", err.text);
     }
-    free(text);
     if (status == LI_OK)
         return read;
     li_template_free(read);
@@ -483,6 +528,7 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
     lii_names_open(p, input->names);
     if (p->is_out_of_memory)
         return;
+    lii_table_init(&r.files, &lii_malloc_allocator);
     if (input->find_parameter)
         r.asked = lii_json_map_new(NULL);
     match_stacks(&r);
@@ -509,4 +555,5 @@ void lii_project_read_templates(li_project *p, const li_project_options *options
     lii_json_map_free(p->exports);
     p->exports = NULL;
     lii_json_map_free(r.asked);
+    free_files(&r);
 }

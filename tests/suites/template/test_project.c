@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "base/private.h"
 #include "support/fixture.h"
 
 #define HEAD "Transform: AWS::Serverless-2016-10-31\nGlobals: {Function: {Handler: app.handler, Runtime: python3.13}}\nResources:\n"
@@ -746,6 +747,28 @@ START_TEST(test_a_stack_follows_the_one_whose_layer_it_imports)
 }
 END_TEST
 
+static const char *spoil_template(void *user, const char *name)
+{
+    (void)name;
+    ++*(int *)user;
+    save("template.yaml", "Resources: [");
+    return "value";
+}
+
+/* The parameter is looked up between two passes over the template. */
+START_TEST(test_a_save_during_a_read_does_not_mix_two_versions_of_a_template)
+{
+    const char *paths[] = { t.folder };
+    int n_saves = 0;
+    const li_private_project_input input = { paths, 1, spoil_template, &n_saves, NULL, NULL };
+
+    save("template.yaml", "Parameters: {P: {Type: 'AWS::SSM::Parameter::Value<String>', Default: /p}}\n" HEAD RESOURCE(
+                              "Jobs", "SQS::Queue", "QueueName: !Ref P"));
+    ck_assert_msg(li_private_project_read(&input, &t.options, &t.project, &t.err) == LI_OK, "%s", t.err.text);
+    ck_assert_int_eq(n_saves, 1);
+}
+END_TEST
+
 START_TEST(test_the_keys_of_environment_variables_are_those_of_the_sam_cli)
 {
     char path[2 * PATH_MAX];
@@ -803,6 +826,7 @@ Suite *suite_project(void)
     tcase_add_test(all, test_very_many_overrides_are_refused_for_their_size);
     tcase_add_test(all, test_a_stack_follows_the_one_whose_layer_it_imports);
     tcase_add_test(all, test_the_keys_of_environment_variables_are_those_of_the_sam_cli);
+    tcase_add_test(all, test_a_save_during_a_read_does_not_mix_two_versions_of_a_template);
     suite_add_tcase(suite, all);
     return suite;
 }
