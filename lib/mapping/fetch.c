@@ -308,7 +308,8 @@ static li_status put_off(lii_partition *queue, uint64_t now_ms)
     }
     queue->is_put_off = ready_ms <= lii_engine_steady_ms(p->engine);
     queue->plan.ready_ms = queue->is_put_off ? UINT64_MAX : ready_ms;
-    p->has_put_off |= queue->is_put_off;
+    if (queue->is_put_off)
+        p->has_put_off = 1;
     return LI_OK;
 }
 

@@ -9,7 +9,7 @@
 
 /* The pull that this thread is in. It has no pointer into the stack, which a longjmp could leave behind. */
 typedef struct pull {
-    const li_function *function; /* NULL: there is none, or it has no caller */
+    const li_function *function; /* NULL outside a pull, and in a pull without a caller */
     li_invocation *invocation;
     int is_running;
 } pull;
