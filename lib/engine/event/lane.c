@@ -87,7 +87,7 @@ LII_COLD void lii_lanes_free(li_engine *engine)
 
 /* ---- a lane's turn: what can be done with its events now, how many are taken at once, and when it looks again */
 
-enum { QUEUE_ERROR_WAIT_MS = 1000 };
+enum { QUEUE_ERROR_WAIT_MS = 1000, WITHHELD_WAIT_MS = 10 };
 
 /* Makes the lane look again at due_ms, or after a backoff if it could not take events. */
 void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms)
@@ -353,40 +353,55 @@ static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
     wake_if_free(lane);
 }
 
-/* Offers the lane's events if one is due. Another thread may have found a newer event meanwhile, so a look follows each withdrawal. */
-static LII_COLD void update_offer(lii_lane *lane)
+/* A failing queue names a later time whenever it is asked, and relies on a take when that time has come. A virtual clock would stop for
+ * that take, although the event may only have been cancelled. */
+static int is_take_owed_locked(const lii_lane *lane, uint64_t now_ms)
 {
-    li_engine *engine = lane->engine;
-    uint64_t due_ms = engine->queue_ops.next_due(engine->queue, lane->number);
-
-    pthread_mutex_lock(&engine->lock);
-    if (lane->is_stopped) /* by another turn meanwhile */
-        lii_offer_withdraw_locked(engine, &lane->offer);
-    else if (due_ms <= lii_engine_steady_ms(engine))
-        lii_offer_add_locked(engine, &lane->offer, lane->function, &lane->timer);
-    else if (lii_offer_withdraw_locked(engine, &lane->offer))
-        lii_lane_arm_locked(lane, lii_now_ns(engine));
-    else if (due_ms != UINT64_MAX)
-        lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
-    pthread_mutex_unlock(&engine->lock);
+    return !lane->engine->is_virtual && lane->owed_ms != 0 && lane->owed_ms <= now_ms;
 }
 
-/* In poll mode, a turn leases one event if it runs for a caller, and otherwise none. */
+/* Offers the lane's events if one is due. Another thread may have found a newer event meanwhile, so a look follows each withdrawal. */
+static LII_COLD void update_offer_locked(lii_lane *lane, uint64_t due_ms)
+{
+    li_engine *engine = lane->engine;
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+
+    if (lane->is_stopped) { /* by another turn meanwhile */
+        lii_offer_withdraw_locked(engine, &lane->offer);
+    } else if (due_ms <= now_ms || is_take_owed_locked(lane, now_ms)) {
+        lii_offer_add_locked(engine, &lane->offer, lane->function, &lane->timer);
+    } else if (lii_offer_withdraw_locked(engine, &lane->offer)) {
+        lii_lane_arm_locked(lane, lii_now_ns(engine));
+    } else if (due_ms != UINT64_MAX) {
+        lane->owed_ms = due_ms;
+        lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
+    }
+}
+
+/* In poll mode, a turn leases one event if it runs for a caller, and otherwise none. A queue may withhold a due event, for example at a
+ * limit on its leases. The lane then pauses, or the caller would never return. */
 static LII_COLD void pulled_turn(lii_lane *lane, uint64_t now_ms)
 {
     li_engine *engine = lane->engine;
+    int has_caller = lii_poll_has_caller(lane->function);
     li_lease lease;
     lii_batch batch = { lane, &lease, 0, 0, NULL };
     li_status taken = LI_OK;
+    uint64_t due_ms;
 
-    if (lii_poll_has_caller(lane->function))
+    if (has_caller)
         taken = lii_queue_take(engine, lane->number, now_ms, lease_end(lane, now_ms), 1, &lease, &batch.n);
-    if (taken != LI_OK) {
+    due_ms = taken == LI_OK ? engine->queue_ops.next_due(engine->queue, lane->number) : 0;
+    if (taken != LI_OK || (has_caller && batch.n == 0 && due_ms <= now_ms)) {
         lii_offer_set(engine, &lane->offer, NULL, NULL);
-        lii_lane_arm_again(lane, taken, now_ms);
+        lii_lane_arm_again(lane, taken, lii_engine_steady_ms(engine) + WITHHELD_WAIT_MS);
         return;
     }
-    update_offer(lane);
+    pthread_mutex_lock(&engine->lock);
+    if (has_caller)
+        lane->owed_ms = 0;
+    update_offer_locked(lane, due_ms);
+    pthread_mutex_unlock(&engine->lock);
     lii_batch_run(&batch, LII_LANE_RUNS);
 }
 

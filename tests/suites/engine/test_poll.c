@@ -464,7 +464,63 @@ START_TEST(test_a_stop_does_not_wait_for_work_that_nobody_has_taken)
 END_TEST
 
 static li_queue_ops real_queue;
-static atomic_int is_looking;
+static atomic_int is_looking, is_withholding;
+
+static li_status withholding_take(void *self, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max,
+                                  li_lease *leases, size_t *n)
+{
+    *n = 0;
+    return is_withholding ? LI_OK : real_queue.take(self, lane, now_ms, until_ms, max, leases, n);
+}
+
+/* Replaces the engine with one on the real clock. next_due may be NULL. */
+static void use_own_queue(uint64_t (*next_due)(void *self, uint32_t lane))
+{
+    static li_queue_ops own_queue;
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    world_free(&w);
+    w.clock = NULL;
+    is_looking = is_withholding = 0;
+    OK(li_queue_memory_new(NULL, &options.queue));
+    real_queue = *options.queue.ops;
+    own_queue = real_queue;
+    own_queue.take = withholding_take;
+    if (next_due)
+        own_queue.next_due = next_due;
+    options.queue.ops = &own_queue;
+    OK(li_engine_new(&w.engine, &options, NULL));
+    add_poll("a");
+}
+
+START_TEST(test_a_caller_returns_although_the_queue_withholds_a_due_event)
+{
+    use_own_queue(NULL);
+    is_withholding = 1;
+    send_events("a", 1);
+    ck_assert_ptr_null(take("a", 50));
+    is_withholding = 0;
+    run_one("a", "a", WAIT_MS);
+    idle();
+}
+END_TEST
+
+static uint64_t blind_next_due(void *self, uint32_t lane)
+{
+    (void)self;
+    (void)lane;
+    return li_engine_now_ms(w.engine) + 20;
+}
+
+START_TEST(test_a_queue_that_cannot_tell_what_is_due_gets_its_take)
+{
+    use_own_queue(blind_next_due);
+    send_events("a", 2);
+    run_one("a", "a", WAIT_MS);
+    run_one("a", "a", WAIT_MS);
+    idle();
+}
+END_TEST
 
 /* Responds only when the stop has begun. */
 static uint64_t late_next_due(void *self, uint32_t lane)
@@ -477,19 +533,7 @@ static uint64_t late_next_due(void *self, uint32_t lane)
 
 START_TEST(test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile)
 {
-    static li_queue_ops slow_queue;
-    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-
-    world_free(&w);
-    w.clock = NULL;
-    is_looking = 0;
-    OK(li_queue_memory_new(NULL, &options.queue));
-    real_queue = *options.queue.ops;
-    slow_queue = real_queue;
-    slow_queue.next_due = late_next_due;
-    options.queue.ops = &slow_queue;
-    OK(li_engine_new(&w.engine, &options, NULL));
-    add_poll("a");
+    use_own_queue(late_next_due);
     OK(li_engine_start(w.engine, 1, NULL));
     send_events("a", 1);
     while (!is_looking)
@@ -604,6 +648,8 @@ Suite *suite_poll(void)
         test_the_clock_stops_at_the_end_of_a_batching_window,
         test_a_batch_of_a_stream_starts_only_for_a_caller,
         test_a_stop_does_not_wait_for_work_that_nobody_has_taken,
+        test_a_caller_returns_although_the_queue_withholds_a_due_event,
+        test_a_queue_that_cannot_tell_what_is_due_gets_its_take,
         test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile,
         test_callers_that_do_not_wait_get_the_whole_backlog,
         test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them,
