@@ -18,12 +18,19 @@ static void count_deleted(li_mapping *m, size_t n)
     lii_mapping_measure(m, "DeletedEventCount", n);
 }
 
+/* Whether a settle needs no repetition, because it has succeeded or never will. */
+static int is_final(li_status status)
+{
+    return status == LI_OK || status == LI_E_NOT_FOUND || status == LI_E_STATE || status == LI_E_INVALID ||
+           status == LI_E_NOTSUP;
+}
+
 /* ---- a source with a change method, which calls one of the first three later, from any thread */
 
 static void settled(void *mapping, li_status status, size_t n_done)
 {
     (void)n_done;
-    lii_outage_note_response(&((li_mapping *)mapping)->outage, LII_METHOD_SETTLE, status);
+    lii_outage_note(&((li_mapping *)mapping)->outage, LII_METHOD_SETTLE, is_final(status) ? LI_OK : status);
 }
 
 static void deleted(void *mapping, li_status status, size_t n_done)
@@ -95,7 +102,7 @@ static li_status call_source(const lii_partition *queue, const li_item *const *i
 /* Starts the time limit for repetitions at the first failure, and ends it when the source works. Returns 1 for a failure. */
 static int note_result(lii_poller *p, li_status status)
 {
-    if (!lii_is_outage(status))
+    if (is_final(status))
         p->settle_until_ms = 0;
     else if (p->settle_until_ms == 0)
         p->settle_until_ms = lii_engine_steady_ms(p->engine) + LII_OUTAGE_MS;
@@ -120,8 +127,10 @@ static void remember(const lii_partition *queue, const li_item *const *items, si
 
     if (now_ms >= p->settle_until_ms)
         return;
-    if (p->unsettled.len == 0)
+    if (p->unsettled.len == 0) {
+        lii_buf_clear(&p->unsettled); /* it may have run out of memory before */
         wait_for_source(p, status, now_ms);
+    }
     for (size_t i = 0; i < n; i++) {
         const unsettled one = { queue, items[i], now_ms + delay_ms, kind };
 
