@@ -4,7 +4,6 @@
  *     lmdb FOLDER work         runs the jobs that are due, and exits */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "backends.h"
 
@@ -27,7 +26,6 @@ static li_status open_engine(const char *folder, li_engine **engine, li_error *e
     char path[4096];
     li_status status;
 
-    mkdir(folder, 0700); /* if this fails, the backends report why */
     snprintf(path, sizeof path, "%s/queue", folder);
     status = lmdb_queue_new(path, MAX_BYTES, &options.queue);
     if (status != LI_OK)

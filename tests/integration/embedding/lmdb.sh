@@ -23,6 +23,7 @@ expect() # the output, the arguments of the example
     got=$("$build/examples/lmdb" "$tmp/jobs" "$@" 2>&1) || :
     [ "$got" = "$wanted" ] || { echo "lmdb $* printed '$got', but must print '$wanted'"; exit 1; }
 }
+mkdir "$tmp/jobs"
 expect '' send 1
 expect '' send '{"to":"ada"}'
 expect 'job 1
