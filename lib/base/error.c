@@ -93,6 +93,13 @@ li_status lii_failed(li_error *err, li_status status)
     return lii_error(err, status, LI_DETAIL_NONE, NULL, "%s", li_strerror(status));
 }
 
+li_status lii_backend_failed(li_error *err, li_status status, const char *call)
+{
+    if (status == LI_OK || !err || !HAS(err, text) || err->text[0])
+        return status;
+    return lii_error(err, status, LI_DETAIL_NONE, NULL, "%s failed: %s", call, li_strerror(status));
+}
+
 li_status lii_no_memory(li_error *err, const char *what)
 {
     return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "out of memory while allocating %s", what);

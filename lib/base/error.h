@@ -18,6 +18,8 @@ li_status lii_blame(li_error *err, li_status status, int32_t detail, li_slice su
 
 /* With the text that the status has by itself. */
 li_status lii_failed(li_error *err, li_status status);
+/* Returns the status of a backend's call. After an error, it names the call in err if err has no text. */
+li_status lii_backend_failed(li_error *err, li_status status, const char *call);
 
 /* Where it is: after a lii_fail about a text. Lines and columns begin with 1; 0: there are none. */
 void lii_fail_at(li_error *err, uint64_t offset, uint32_t line, uint32_t column);

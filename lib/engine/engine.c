@@ -288,7 +288,7 @@ static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *er
     engine->sharing.settings_changed = lii_follower_wake;
     engine->sharing.idempotency_ms = idempotency_window_ms;
     if (status == LI_OK)
-        status = engine->queue_ops.open(engine->queue, &engine->queue_host, err);
+        status = lii_backend_failed(err, engine->queue_ops.open(engine->queue, &engine->queue_host, err), "the queue's open");
     if (status == LI_OK) {
         status = lii_messages_restore(engine, err);
         if (status == LI_OK)

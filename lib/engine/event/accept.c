@@ -455,9 +455,10 @@ static li_status call_queue(submission *s, li_error *err)
     li_engine *engine = s->engine;
     li_status status = engine->queue_ops.put(engine->queue, s->events, s->a->n, put_done, s->a, err);
 
-    if (status != LI_OK)
-        lii_queue_note_put(engine, status);
-    return status;
+    if (status == LI_OK)
+        return LI_OK;
+    lii_queue_note_put(engine, status);
+    return lii_backend_failed(err, status, "the queue's put");
 }
 
 /* All are checked and named: into the queue. What is left of the acceptance is the caller's. */

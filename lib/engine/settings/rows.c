@@ -453,7 +453,7 @@ li_status lii_store_open(li_engine *engine, li_error *err)
     engine->store_host.now_ms = store_now_ms;
     engine->store_host.engine = engine;
     engine->store_host.is_virtual = engine->is_virtual;
-    return engine->store_ops.open(engine->store, &engine->store_host, err);
+    return lii_backend_failed(err, engine->store_ops.open(engine->store, &engine->store_host, err), "the store's open");
 }
 
 int lii_store_is_given(const li_engine *engine)

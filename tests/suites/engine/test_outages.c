@@ -650,7 +650,7 @@ END_TEST
 
 START_TEST(test_rel_110_settle_is_given_up_after_30_seconds)
 {
-    fail_calls(_i ? "source.change" : "source.settle", ALWAYS, LI_E_IO);
+    fail_calls(_i ? "source.change" : "source.settle", ALWAYS, _i ? LI_E_IO : LI_E_FULL);
     OK(_i ? map_broker_with_change() : map_broker());
     advance_s(&w, 0);
     offer_record();
@@ -682,6 +682,16 @@ START_TEST(test_rel_110_settle_is_given_up_after_30_seconds)
 END_TEST
 
 /* ---- warnings and the health check */
+
+START_TEST(test_an_error_without_a_text_names_the_call)
+{
+    li_error err = LI_ERROR_INIT;
+
+    fail_calls("queue.put", ALWAYS, LI_E_NOSPC);
+    ck_assert_int_eq(li_invoke_event(w.engine, "f", LI_Z, "1", 1, NULL, NULL, &err), LI_E_NOSPC);
+    check_contains(err.text, "the queue's put failed: ");
+}
+END_TEST
 
 START_TEST(test_rel_110_a_put_without_memory_is_no_outage)
 {
@@ -869,6 +879,7 @@ Suite *suite_outages(void)
     tcase_add_loop_test(t, test_rel_110_cancel_and_purge_say_that_the_removal_is_pending, 0, 2);
     tcase_add_test(t, test_rel_110_a_lane_that_another_engine_has_filled_is_opened_later);
     tcase_add_test(t, test_rel_110_a_source_without_traits_is_fetched_although_settle_fails);
+    tcase_add_test(t, test_an_error_without_a_text_names_the_call);
     tcase_add_loop_test(t, test_rel_110_settle_is_given_up_after_30_seconds, 0, 2);
     tcase_add_test(t, test_rel_110_a_put_without_memory_is_no_outage);
     tcase_add_loop_test(t, test_rel_110_a_partition_that_is_gone_is_no_outage, 0, 4);
