@@ -21,8 +21,10 @@ static void count_deleted(li_mapping *m, size_t n)
 /* Whether a settle needs no repetition, because it has succeeded or never will. */
 static int is_final(li_status status)
 {
-    return status == LI_OK || status == LI_E_NOT_FOUND || status == LI_E_STATE || status == LI_E_INVALID ||
-           status == LI_E_NOTSUP;
+    int is_refused = status == LI_E_NOT_FOUND || status == LI_E_STATE || status == LI_E_INVALID ||
+                     status == LI_E_NOTSUP;
+
+    return status == LI_OK || is_refused;
 }
 
 /* ---- a source with a change method, which calls one of the first three later, from any thread */
