@@ -17,11 +17,24 @@
  *
  * The suites of queues, stores and sources end with the rule "model". It runs random sequences of calls, crashes and restarts, and compares
  * each result with a model. A failure reports the shortest sequence that was found, and its seed. The default seeds are fixed; the members seed and
- * n_seeds of li_contract select others. For a durable backend, set the environment's reopen_after_crash, or nothing that it stores is tested.
+ * n_seeds of li_contract select others.
  * A backend with limits may refuse new data, and the member n_refused counts those calls. To run all of the rule for a source, set the
  * environment's n_many to at least 324.
- * The rule "unlocked" checks that a queue or store does not hold its lock during a callback. These two rules always report a failure, but they
- * report and count a success only if li_contract_init has selected them by name. Since 0.6. */
+ *
+ * For a durable queue or store, set these three members of the environment, or the rules that need them do not run. For a store, li_store
+ * replaces li_queue.
+ *
+ *   reopen_after_crash  li_status (*)(void *user, li_queue *queue)
+ *   open_second         li_status (*)(void *user, li_queue *queue)
+ *   fail_writes         li_status (*)(void *user, int32_t is_failing)
+ *
+ * reopen_after_crash abandons the backend without flushing it, and replaces it with a new one on the same storage. open_second creates a second
+ * backend on the storage of the open one. The rule "one-owner" calls its open, which must fail unless the backend is shared, and its free.
+ * fail_writes makes all writes to the storage fail (1) or work again (0). The rule "write-errors" checks that a change that was reported as done
+ * meanwhile survives a crash, and that the backend recovers.
+ *
+ * The rule "unlocked" checks that a queue or store does not hold its lock during a callback. The rules "model", "one-owner", "write-errors" and
+ * "unlocked" always report a failure, but they report and count a success only if li_contract_init has selected them by name. Since 0.6. */
 #ifndef LAMBDAINVOKE_CONTRACT_H
 #define LAMBDAINVOKE_CONTRACT_H
 

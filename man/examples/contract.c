@@ -25,7 +25,7 @@ static void report(void *user, const char *suite, const char *rule, int32_t verd
 
 int main(void)
 {
-    li_contract_queue_env mine = { open_mine, NULL, close_mine, NULL, 0, 0 };
+    li_contract_queue_env mine = { .open = open_mine, .close = close_mine };
     li_contract c;
 
     li_contract_init(&c, NULL, report, NULL);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "mutants.h"
 
@@ -202,6 +203,8 @@ static li_status bad_delay(void *self, uint64_t token, const li_event_header *he
     bad_queue *q = self;
     li_event_header other = *header;
 
+    if (is(q, "acks-lost")) /* other threads have the event too, and read its header */
+        return LI_OK;
     if (is(q, "delay") || is(q, "keeps-counters"))
         other.starts = other.function_failures = 0;
     return q->in->delay(q->self, token, &other);
@@ -283,6 +286,8 @@ static void bad_start(void *self, uint64_t token, uint32_t starts)
 {
     bad_queue *q = self;
 
+    while (is(q, "start-hangs")) /* it waits for a reply that another thread has read from the connection */
+        pause();
     if (q->in->start && !is(q, "lost-starts"))
         q->in->start(q->self, token, starts);
 }

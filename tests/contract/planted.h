@@ -1,6 +1,6 @@
 /* planted.h - a durable queue, a durable store and a source, each of which can have one planted mistake.
  *
- * test_contract_model.c lists the mistakes, and checks that the rule "model" finds each of them. The disk of these
+ * test_contract_model.c lists the mistakes, and checks that the contracts find each of them. The disk of these
  * backends is memory that outlives them. They are for one thread, and only one of each kind may exist at a time. */
 #ifndef TESTS_CONTRACT_PLANTED_H
 #define TESTS_CONTRACT_PLANTED_H
@@ -53,6 +53,13 @@ static inline int is_planted(const char *name)
 {
     return planted.name[0] == name[0] && strcmp(planted.name, name) == 0;
 }
+
+/* The environments' fail_writes, and whether a write to the disk fails now. */
+li_status planted_fail_writes(void *user, int32_t is_failing);
+int planted_write_fails(void);
+
+/* Takes the lock of the disk, as open does, or returns LI_E_BUSY. */
+li_status planted_lock(int *is_locked);
 
 /* Returns a copy with one spare byte, and aborts if memory runs out. */
 char *planted_copy(const char *bytes, size_t len);

@@ -17,6 +17,8 @@ static struct {
     size_t n_keys;
 } disk;
 
+static int is_in_outage;
+
 char *planted_copy(const char *bytes, size_t len)
 {
     char *copy = calloc(1, len + 1);
@@ -28,6 +30,30 @@ char *planted_copy(const char *bytes, size_t len)
     return copy;
 }
 
+li_status planted_fail_writes(void *user, int32_t is_failing)
+{
+    (void)user;
+    if (is_failing || !is_planted("never-recovers"))
+        is_in_outage = is_failing;
+    return LI_OK;
+}
+
+int planted_write_fails(void)
+{
+    return is_in_outage;
+}
+
+li_status planted_lock(int *is_locked)
+{
+    if (!*is_locked) {
+        *is_locked = 1;
+        return LI_OK;
+    }
+    if (is_planted("refused-open-unlocks"))
+        *is_locked = 0;
+    return is_planted("no-lock") ? LI_OK : LI_E_BUSY;
+}
+
 void planted_disk_erase(void)
 {
     for (size_t i = 0; i < PLANTED_ROWS; i++) {
@@ -37,6 +63,7 @@ void planted_disk_erase(void)
     for (size_t i = 0; i < PLANTED_LANES; i++)
         free(disk.tables.lanes[i]);
     memset(&disk, 0, sizeof disk);
+    is_in_outage = 0;
 }
 
 /* ---- storing */
@@ -45,7 +72,7 @@ void planted_disk_add_lane(uint32_t number, const char *name)
 {
     size_t len = strlen(name);
 
-    if (is_planted("lane-names-not-stored"))
+    if (is_planted("lane-names-not-stored") || planted_write_fails())
         return;
     if (is_planted("lane-name-cut-at-128") && len > 128)
         len = 128;
@@ -102,6 +129,8 @@ void planted_disk_write(size_t index, const planted_row *row)
     planted_row *stored = &disk.tables.rows[index];
     size_t len = (size_t)row->header.payload_len + row->header.tail_len;
 
+    if (planted_write_fails() && !is_planted("refused-write-is-stored"))
+        return;
     if (row->is_removed) {
         remove_row(index);
         return;

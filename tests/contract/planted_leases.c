@@ -180,7 +180,7 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
     li_status status = LI_OK;
 
     (void)self;
-    if (is_disk_full())
+    if (is_disk_full() && !is_planted("full-still-acks"))
         return LI_E_NOSPC;
     for (size_t i = 0; i < n; i++) {
         planted_row *row = find_lease(tokens[i]);

@@ -82,11 +82,17 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     li_queue_stats stats;
 
     (void)err;
+    if (planted_lock(&q->is_locked) != LI_OK)
+        return LI_E_BUSY;
+    if (q->host) /* a second instance shares the state of the first */
+        return LI_OK;
     q->host = host;
     if (is_planted("always-calls-note"))
         host->note(host->engine, LI_QUEUE_NOTE_STATE, NULL, NULL, "opened");
     planted_disk_load(&q->t, host);
     queue_stats(self, UINT32_MAX, &stats);
+    if (is_planted("full-refuses-open") && stats.pending >= planted_limit.rows)
+        return LI_E_NOSPC;
     q->loaded_bytes = stats.bytes;
     q->next_row = is_planted("counter-is-count") ? (size_t)stats.pending : q->t.n_rows;
     if (is_planted("counter-restarts"))
@@ -117,6 +123,8 @@ static li_status queue_lane(void *self, const char *name, size_t len, uint32_t *
     if (planted_exceeds(i + 1, planted_limit.lanes) || planted_exceeds(len, planted_limit.name))
         return planted_refusal();
     if (i == q->t.n_lanes) {
+        if (planted_write_fails() && !is_planted("lane-ignores-write-errors") && !is_planted("ignores-write-errors"))
+            return LI_E_IO;
         i = q->next_lane++;
         free(q->t.lanes[i]);
         q->t.lanes[i] = planted_copy(name, len);
@@ -213,6 +221,13 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
         }
         return planted_queue_refuse(done, user);
     }
+    if (planted_write_fails() && !is_planted("ignores-write-errors")) {
+        if (is_planted("refused-write-is-stored")) {
+            add_row(&events[0]);
+            write_changes();
+        }
+        return LI_E_IO;
+    }
     if (is_planted("batch-stores-first-key"))
         planted_disk_add_key(&events[0].header, events[0].tail);
     for (size_t i = 0; i < (is_planted("8-bit-batch-size") ? n & 0xff : n); i++) {
@@ -275,6 +290,13 @@ static li_status env_open(void *user, li_queue *queue)
     return LI_OK;
 }
 
+static li_status env_open_second(void *user, li_queue *queue)
+{
+    (void)user;
+    *queue = (li_queue){ &q->ops, NULL };
+    return LI_OK;
+}
+
 static void env_close(void *user, li_queue *queue)
 {
     (void)user;
@@ -283,4 +305,8 @@ static void env_close(void *user, li_queue *queue)
     planted_disk_erase();
 }
 
-const li_contract_queue_env planted_queue_env = { env_open, env_open, env_close, NULL, 0, 0 };
+const li_contract_queue_env planted_queue_env = { .open = env_open,
+                                                  .reopen_after_crash = env_open,
+                                                  .close = env_close,
+                                                  .open_second = env_open_second,
+                                                  .fail_writes = planted_fail_writes };

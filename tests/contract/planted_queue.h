@@ -22,6 +22,7 @@ typedef struct planted_queue_state {
     planted_reply replies[128];
     size_t n_replies;
     size_t n_writes; /* acks and delays since open */
+    int is_locked;
     char shared_buffer[256];
 } planted_queue_state;
 

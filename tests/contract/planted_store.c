@@ -28,6 +28,7 @@ static rows memory;
 static submit submits[8];
 static size_t n_submits;
 static size_t n_loaded; /* rows, by the last open */
+static int is_locked;
 
 /* ---- rows */
 
@@ -106,6 +107,8 @@ static void apply(rows *r, const li_store_change *change)
 
 static void store_on_disk(li_store_change change)
 {
+    if (planted_write_fails())
+        return;
     if (is_planted("removal-not-stored") && change.is_removal)
         return;
     if (is_planted("update-not-stored") && !change.is_removal && find(&disk, change.table, change.key) < disk.n)
@@ -127,6 +130,8 @@ static void store_on_disk(li_store_change change)
 
 static int exceeds_limit(const li_store_change *changes, size_t n)
 {
+    int needs_space = is_planted("full-refuses-removals");
+
     if (is_planted("refuses-everything") || (is_planted("refuses-after-reopening") && n_loaded > 0))
         return 1;
     for (size_t i = 0; i < n; i++) {
@@ -134,12 +139,18 @@ static int exceeds_limit(const li_store_change *changes, size_t n)
             return 1;
         if (planted_exceeds(changes[i].value.len, planted_limit.size))
             return 1;
+        if (!changes[i].is_removal)
+            needs_space = 1;
     }
-    return planted_exceeds(n, planted_limit.batch) || planted_exceeds(memory.n + n, planted_limit.rows);
+    if (needs_space && planted_exceeds(memory.n + n, planted_limit.rows))
+        return 1;
+    return planted_exceeds(n, planted_limit.batch);
 }
 
 static li_status write_now(const li_store_change *changes, size_t n)
 {
+    if (planted_write_fails() && !is_planted("ignores-write-errors"))
+        return LI_E_IO;
     if (exceeds_limit(changes, n))
         return is_planted("full-drops-silently") ? LI_OK : planted_refusal();
     for (size_t i = 0; i < n; i++) {
@@ -277,6 +288,8 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
     (void)self;
     (void)host;
     (void)err;
+    if (planted_lock(&is_locked) != LI_OK)
+        return LI_E_BUSY;
     copy_rows(&memory, &disk, is_planted("loads-first-1024") ? 1024 : MAX_ROWS);
     n_loaded = memory.n;
     if (is_planted("open-truncates-file"))
@@ -287,11 +300,12 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
 static void store_close(void *self)
 {
     (void)self;
+    is_locked = 0;
     if (is_planted("stored-only-at-close"))
         copy_rows(&disk, &memory, MAX_ROWS);
 }
 
-static li_status env_open(void *user, li_store *store)
+static li_status env_open_second(void *user, li_store *store)
 {
     static const li_store_ops ops = { .size = sizeof ops,
                                       .version = 1,
@@ -305,9 +319,15 @@ static li_status env_open(void *user, li_store *store)
                                       .submit = store_submit };
 
     (void)user;
-    n_submits = 0;
     *store = (li_store){ &ops, NULL };
     return LI_OK;
+}
+
+static li_status env_open(void *user, li_store *store)
+{
+    n_submits = 0;
+    is_locked = 0;
+    return env_open_second(user, store);
 }
 
 static void env_close(void *user, li_store *store)
@@ -318,4 +338,8 @@ static void env_close(void *user, li_store *store)
     clear(&disk);
 }
 
-const li_contract_store_env planted_store_env = { env_open, env_open, env_close, NULL };
+const li_contract_store_env planted_store_env = { .open = env_open,
+                                                  .reopen_after_crash = env_open,
+                                                  .close = env_close,
+                                                  .open_second = env_open_second,
+                                                  .fail_writes = planted_fail_writes };

@@ -88,6 +88,13 @@ static inline void li_contract_end(li_contract *c)
         c->report(c->user, c->suite, c->rule, LI_CONTRACT_PASSED, "");
 }
 
+static inline void li_contract_not_claimed(li_contract *c)
+{
+    c->n_not_claimed++;
+    if (c->report)
+        c->report(c->user, c->suite, c->rule, LI_CONTRACT_NOT_CLAIMED, "");
+}
+
 /* Ends a rule that was added after release 0.5. Its success is reported and counted only if the rule was selected by name, because
  * released programs print and compare the number of passed rules. */
 static inline void li_contract_end_quietly(li_contract *c)
@@ -96,12 +103,19 @@ static inline void li_contract_end_quietly(li_contract *c)
         li_contract_end(c);
 }
 
-static inline void li_contract_not_claimed(li_contract *c)
+/* Like li_contract_begin, for such a rule that needs optional functions of the environment. Without them it is skipped, and counted as not
+ * claimed only if it was selected by name. */
+static inline int li_contract_begin_if(li_contract *c, const char *suite, const char *rule, int has_functions)
 {
-    c->n_not_claimed++;
-    if (c->report)
-        c->report(c->user, c->suite, c->rule, LI_CONTRACT_NOT_CLAIMED, "");
+    if (!li_contract_begin(c, suite, rule))
+        return 0;
+    if (!has_functions && c->only)
+        li_contract_not_claimed(c);
+    return has_functions;
 }
+
+/* After writes work again, a backend may fail this many calls, for example to reconnect. */
+enum { LI_CONTRACT_RECOVERY_CALLS = 10 };
 
 #define LI_CONTRACT_CHECK(c, claim)                   \
     do {                                              \

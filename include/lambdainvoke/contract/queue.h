@@ -1,7 +1,7 @@
 /* queue.h - the contract of li_queue: order, at least once, leases, counters, limits, any bytes, and what a crash leaves.
  *
  * What the suite needs to get at a queue, li_contract_queue_env, is in queue_world.h; its rules are in queue_running.h,
- * queue_bounds.h, queue_crash.h, queue_threads.h, queue_unique.h and queue_model.h. */
+ * queue_bounds.h, queue_crash.h, queue_storage.h, queue_threads.h, queue_unique.h and queue_model.h. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_H
 
@@ -9,6 +9,7 @@
 #include <lambdainvoke/contract/queue_crash.h>
 #include <lambdainvoke/contract/queue_model.h>
 #include <lambdainvoke/contract/queue_running.h>
+#include <lambdainvoke/contract/queue_storage.h>
 #include <lambdainvoke/contract/queue_threads.h>
 #include <lambdainvoke/contract/queue_unique.h>
 #include <lambdainvoke/contract/queue_world.h>
@@ -54,23 +55,32 @@ static inline void li_contract_queue(li_contract *c, const li_contract_queue_env
         { "keys-survive", li_cq_keys_survive },    /* idempotency keys are told at open while their window lasts */
         { "unique-keys", li_cq_unique_keys },      /* a key is taken until its event ends: LI_QUEUE_UNIQUE_KEYS */
     };
+    li_cq *t = (li_cq *)malloc(sizeof *t); /* a thread that hangs in the queue may use it after this function returns */
     size_t i;
-    li_cq t;
 
     for (i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         if (!li_contract_begin(c, "queue", rules[i].name))
             continue;
-        if (li_cq_open(&t, c, env)) {
-            if (i == 0 && !(t.queue.ops->caps & LI_QUEUE_ORDERED)) {
+        if (!t) {
+            li_contract_fail_with(c, "the test itself is out of memory");
+            return;
+        }
+        if (li_cq_open(t, c, env)) {
+            if (i == 0 && !(t->queue.ops->caps & LI_QUEUE_ORDERED)) {
                 li_contract_not_claimed(c);
                 c->has_failed = 1;
             } else {
-                rules[i].run(&t);
+                rules[i].run(t);
             }
         }
-        li_cq_close(&t);
+        if (t->is_hung)
+            return;
+        li_cq_close(t);
         li_contract_end(c);
     }
+    free(t);
+    li_cq_rule_one_owner(c, env);
+    li_cq_rule_write_errors(c, env);
     li_cq_rule_unlocked(c, env);
     li_cq_rule_model(c, env);
 }

@@ -5,8 +5,8 @@
  * return. The queue may keep or lose any other change, but a put only as a whole.
  *
  * A queue with limits may refuse a lane, a put or a resolve, which must then change nothing. It must accept three lanes
- * with short names, and its first four small events. If it runs out of leases or disk space in another call, the
- * sequence ends without a failure.
+ * with short names, and its first four small events. ack and open must work even if it is full. If it runs out of
+ * leases or disk space in another call, the sequence ends without a failure.
  *
  * This file plays the steps that queue_model_sequences.h chooses. The other queue_model_*.h files make the calls and
  * check the results. */

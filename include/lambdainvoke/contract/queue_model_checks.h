@@ -53,7 +53,9 @@ static inline void li_cqm_check_outcome(li_cqm *m, const char *call, const li_cq
 {
     if (lease->outcome == 0 && !e->is_outcome_required)
         return;
-    li_cqm_check_member(m, call, e, "outcome", (uint32_t)lease->outcome, (uint32_t)e->outcome);
+    if (lease->outcome != e->outcome)
+        li_model_fail(m->log, "%s returned event %" PRIu32 " with the outcome %s, but it must be %s", call, e->number,
+                      li_cqm_outcome_name(lease->outcome), li_cqm_outcome_name(e->outcome));
     if (li_cqm_is_ok(m) && !li_cqm_has_record(m, e, lease))
         li_model_fail(m->log, "%s returned event %" PRIu32 " with another record than resolve was given", call,
                       e->number);

@@ -98,13 +98,10 @@ static inline void li_cqm_init_host(li_cqm *m)
 
 static inline void li_cqm_open(li_cqm *m)
 {
-    size_t size = m->queue.ops->size;
-
-    memset(&m->ops, 0, sizeof m->ops);
-    memcpy(&m->ops, m->queue.ops, size < sizeof m->ops ? size : sizeof m->ops);
+    m->ops = li_cq_ops(&m->queue);
     m->last_key_ms = 0;
     m->is_opening = 1;
-    m->is_open = (uint32_t)li_cqm_expect(m, "open", m->ops.open(m->queue.self, &m->host, NULL), LI_OK);
+    m->is_open = (uint32_t)li_model_expect(m->log, "open", m->ops.open(m->queue.self, &m->host, NULL), LI_OK);
     m->is_opening = 0;
 }
 

@@ -260,13 +260,14 @@ static inline void li_cqm_step_ack(li_cqm *m, const li_model_step *step)
     if (has_stale)
         li_model_say(m->log, "ack a lease that has ended, and in the same call");
     li_model_say(m->log, "ack %s%s", n > 1 ? "in one call events" : "event", numbers);
-    li_cqm_expect(m, "ack", m->ops.ack(m->queue.self, tokens, n_stale + n), has_stale ? LI_E_NOT_FOUND : LI_OK);
+    li_model_expect(m->log, "ack", m->ops.ack(m->queue.self, tokens, n_stale + n), has_stale ? LI_E_NOT_FOUND : LI_OK);
 }
 
 /* Without LI_CQM_DELAYS the due time stays as it is, as after a throttle. */
 static inline void li_cqm_delay(li_cqm *m, li_cqm_event *e, const li_model_step *step)
 {
     li_event_header header = e->header;
+    li_status status;
 
     if (e->is_unflushed)
         li_cqm_flush(m); /* the model remembers only one older header */
@@ -291,7 +292,12 @@ static inline void li_cqm_delay(li_cqm *m, li_cqm_event *e, const li_model_step 
     li_model_say(m->log,
                  "delay event %" PRIu32 " with due_ms %" PRIu64 ", starts %d, function_failures %d, system_failures %d",
                  e->number, header.due_ms, header.starts, header.function_failures, header.system_failures);
-    li_cqm_expect(m, "delay", m->ops.delay(m->queue.self, e->lease.token, &header), LI_OK);
+    status = m->ops.delay(m->queue.self, e->lease.token, &header);
+    if (status == LI_E_NOSPC) {
+        li_model_say(m->log, "that delay fails with LI_E_NOSPC, so ack the event: a full queue must still delete");
+        li_model_expect(m->log, "ack", m->ops.ack(m->queue.self, &e->lease.token, 1), LI_OK);
+    }
+    li_cqm_expect(m, "delay", status, LI_OK);
     li_cqm_end_lease(m, e, LI_CQM_WAITING);
 }
 
@@ -326,7 +332,7 @@ static inline void li_cqm_step_stale(li_cqm *m, const li_model_step *step)
         li_cqm_expect(m, "delay", m->ops.delay(m->queue.self, token, &header), LI_E_NOT_FOUND);
     } else {
         li_model_say(m->log, "ack a lease that has ended");
-        li_cqm_expect(m, "ack", m->ops.ack(m->queue.self, &token, 1), LI_E_NOT_FOUND);
+        li_model_expect(m->log, "ack", m->ops.ack(m->queue.self, &token, 1), LI_E_NOT_FOUND);
     }
 }
 
@@ -387,8 +393,8 @@ static inline void li_cqm_step_resolve(li_cqm *m, const li_model_step *step)
     m->log->load += len;
     e->is_lost_starts_a_limit = 1; /* the handler has responded, so the queue may forget its starts */
     li_model_fill(m->tail, len, ~e->number);
-    li_model_say(m->log, "resolve event %" PRIu32 " with outcome %" PRId32 " and a record of %" PRIu32 " bytes",
-                 e->number, outcome, len);
+    li_model_say(m->log, "resolve event %" PRIu32 " with outcome %s and a record of %" PRIu32 " bytes", e->number,
+                 li_cqm_outcome_name(outcome), len);
     status =
         m->ops.resolve(m->queue.self, e->lease.token, outcome, m->tail, len, li_cqm_done, li_cqm_begin_call(m, 0, 0));
     memset(m->tail, '?', len);

@@ -119,21 +119,25 @@ static inline uint32_t li_cqm_add_batch(li_cqm *m, const li_model_step *step)
     return li_cqm_is_ok(m) ? m->n_events - first : 0;
 }
 
-static inline const char *li_cqm_key_text(const li_cqm_event *e)
+/* A large batch is not described event by event. The limit is higher if it has keys, because it then matters which
+ * events have the same key, and in which lanes. */
+static inline int li_cqm_is_summarized(const li_cqm *m, const li_cqm_call *call)
 {
-    if (e->key_tag == LI_TAIL_UNIQUE_KEY)
-        return " with a unique key";
-    return e->key_tag ? " with an idempotency key" : "";
+    uint32_t i;
+
+    for (i = 0; i < call->n; i++)
+        if (m->events[call->first + i].key_tag)
+            return call->n > 24;
+    return call->n > 3;
 }
 
-/* A large batch is not described event by event. */
 static inline void li_cqm_say_put(li_cqm *m, const li_cqm_call *call, const char *result)
 {
     const li_cqm_event *first = &m->events[call->first];
     const li_cqm_event *last = first + call->n - 1;
     const li_cqm_event *e;
 
-    if (call->n > 3) {
+    if (li_cqm_is_summarized(m, call)) {
         li_model_say(m->log,
                      "put events %" PRIu32 " to %" PRIu32
                      " in one call, the first into lane %s and the last into %s; %s",
@@ -143,14 +147,18 @@ static inline void li_cqm_say_put(li_cqm *m, const li_cqm_call *call, const char
     for (e = first; e <= last; e++) {
         const char *end = e == last ? result : "the same call goes on";
         char tail[64] = "";
+        char key[48] = "";
         char due[48] = "";
 
         if (e->header.tail_len > 0)
-            snprintf(tail, sizeof tail, ", tail of %" PRIu32 " bytes%s", e->header.tail_len, li_cqm_key_text(e));
+            snprintf(tail, sizeof tail, ", tail of %" PRIu32 " bytes", e->header.tail_len);
+        if (e->key_tag)
+            snprintf(key, sizeof key, " with %s key #%" PRIu32,
+                     e->key_tag == LI_TAIL_UNIQUE_KEY ? "unique" : "idempotency", e->key);
         if (e->header.due_ms > m->now_ms)
             snprintf(due, sizeof due, ", due in %" PRIu64 " ms", e->header.due_ms - m->now_ms);
-        li_model_say(m->log, "put event %" PRIu32 " into lane %s (payload of %" PRIu32 " bytes%s%s); %s", e->number,
-                     m->lanes[e->lane].label, e->header.payload_len, tail, due, end);
+        li_model_say(m->log, "put event %" PRIu32 " into lane %s (payload of %" PRIu32 " bytes%s%s%s); %s", e->number,
+                     m->lanes[e->lane].label, e->header.payload_len, tail, key, due, end);
     }
 }
 

@@ -111,12 +111,27 @@ static inline int li_cqm_is_ok(const li_cqm *m)
     return li_model_goes_on(m->log);
 }
 
-/* Like li_model_expect, for a call that adds no event. A full disk can refuse such a call too. */
+/* Like li_model_expect, for a call that adds no event. A full disk can refuse such a call too. This is
+ * not for ack and open, without which a full queue could never be emptied. */
 static inline int li_cqm_expect(li_cqm *m, const char *call, li_status status, li_status expected)
 {
     if (status == LI_E_NOSPC && li_model_may_be_full(m->log))
         li_model_stop_at_limit(m->log);
     return li_model_expect(m->log, call, status, expected);
+}
+
+static inline const char *li_cqm_outcome_name(int32_t outcome)
+{
+    switch (outcome) {
+    case 0:
+        return "0 (none)";
+    case LI_EVENT_SUCCEEDED:
+        return "LI_EVENT_SUCCEEDED";
+    case LI_EVENT_DELIVERED:
+        return "LI_EVENT_DELIVERED";
+    default:
+        return "(a value that resolve is never given)";
+    }
 }
 
 static inline int li_cqm_is_stored(const li_cqm_event *e)

@@ -20,6 +20,11 @@ typedef struct li_contract_queue_env {
     void *user;
     uint32_t max_payload;                                         /* bytes of the largest event to try; 0: 1 MiB */
     uint32_t reserved;                                            /* 0 */
+    /* Creates a second queue on the storage of the open one, or returns LI_E_BUSY. The suite calls its open and its free. NULL: the rule
+     * "one-owner" does not run. Since 0.6. */
+    li_status (*open_second)(void *user, li_queue *queue);
+    /* Makes all writes to the storage fail (1) or work again (0). NULL: the rule "write-errors" does not run. Since 0.6. */
+    li_status (*fail_writes)(void *user, int32_t is_failing);
 } li_contract_queue_env;
 
 /* One rule's world. */
@@ -43,6 +48,8 @@ typedef struct li_cq {
     uint64_t unique_id;        /* the event that was last reported to have the unique key of li_cq_put_unique */
     uint32_t unique_lane;      /* its lane */
     uint32_t n_unique;         /* reports of any unique key since open */
+    uint32_t is_hung;          /* a thread is stuck in the queue, so neither the queue nor this struct may be freed */
+    uint32_t reserved;
 } li_cq;
 
 static inline uint64_t li_cq_now(void *user)
@@ -156,6 +163,16 @@ static inline int li_cq_crash(li_cq *t)
     LI_CONTRACT_CHECK(t->c, t->env->reopen_after_crash(t->env->user, &t->queue) == LI_OK);
     t->is_open = 0;
     return !t->c->has_failed && li_cq_attach(t);
+}
+
+/* Returns the queue's table, with NULL for members that an older table lacks. */
+static inline li_queue_ops li_cq_ops(const li_queue *queue)
+{
+    li_queue_ops ops;
+
+    memset(&ops, 0, sizeof ops);
+    memcpy(&ops, queue->ops, queue->ops->size < sizeof ops ? queue->ops->size : sizeof ops);
+    return ops;
 }
 
 static inline void li_cq_flush(li_cq *t)

@@ -5,7 +5,7 @@
  * keep or lose each other submit, but only as a whole.
  *
  * A store with limits may refuse a write or a submit, which must then change nothing. It must accept its first four
- * small rows. */
+ * small rows, and a small batch that only removes rows. */
 #ifndef LAMBDAINVOKE_CONTRACT_STORE_MODEL_H
 #define LAMBDAINVOKE_CONTRACT_STORE_MODEL_H
 
@@ -133,12 +133,26 @@ static inline li_csm_batch *li_csm_batch_new(li_csm *m, const char *call, const 
     return batch;
 }
 
+/* A store may limit the size of a batch or a key. Otherwise it must accept removals, or it could never be emptied. */
+static inline int li_csm_is_small_removal(const li_csm *m, const li_csm_batch *batch)
+{
+    uint32_t i;
+
+    for (i = 0; i < batch->n; i++)
+        if (batch->changes[i].row.version != 0 || m->keys[batch->changes[i].key].len > LI_CSM_SURE_KEY)
+            return 0;
+    return batch->n <= LI_MODEL_SURE_LOAD;
+}
+
 /* Applies a batch to the model, unless the store has refused it. */
 static inline void li_csm_apply(li_csm *m, const char *call, const li_csm_batch *batch, li_status status)
 {
     uint32_t i;
 
     if (status != LI_OK) {
+        if (li_csm_is_small_removal(m, batch))
+            li_model_fail(m->log, "%s failed with %s, but even a full store must remove rows", call,
+                          li_model_status(status));
         li_model_check_refusal(m->log, call, status);
         return;
     }

@@ -1,6 +1,8 @@
 /* lmdb.c - runs the contracts on the backends of examples/lmdb, and checks the limits that LMDB adds. lmdb.sh runs it
  * in an empty folder, with the first and the last seed of the rule "model" as its arguments. */
 #include <lambdainvoke/contract.h>
+#include <signal.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "../../../examples/lmdb/backends.h"
@@ -67,6 +69,19 @@ static void close_store(void *user, li_store *store)
     remove_data();
 }
 
+/* With a file size limit of 0, each write to a file fails with EFBIG. */
+static li_status fail_writes(void *user, int32_t is_failing)
+{
+    struct rlimit limit;
+
+    (void)user;
+    signal(SIGXFSZ, SIG_IGN);
+    if (getrlimit(RLIMIT_FSIZE, &limit) != 0)
+        return LI_E_IO;
+    limit.rlim_cur = is_failing ? 0 : limit.rlim_max;
+    return setrlimit(RLIMIT_FSIZE, &limit) == 0 ? LI_OK : LI_E_IO;
+}
+
 static void report(void *user, const char *suite, const char *rule, int32_t verdict, const char *why)
 {
     (void)user;
@@ -78,8 +93,16 @@ static void report(void *user, const char *suite, const char *rule, int32_t verd
 
 static void check_contracts(uint32_t first_seed, uint32_t last_seed)
 {
-    li_contract_queue_env queue = { .open = open_queue, .reopen_after_crash = crash_queue, .close = close_queue };
-    li_contract_store_env store = { .open = open_store, .reopen_after_crash = crash_store, .close = close_store };
+    li_contract_queue_env queue = { .open = open_queue,
+                                    .reopen_after_crash = crash_queue,
+                                    .close = close_queue,
+                                    .open_second = open_queue,
+                                    .fail_writes = fail_writes };
+    li_contract_store_env store = { .open = open_store,
+                                    .reopen_after_crash = crash_store,
+                                    .close = close_store,
+                                    .open_second = open_store,
+                                    .fail_writes = fail_writes };
     li_contract c;
 
     li_contract_init(&c, NULL, report, NULL);

@@ -53,7 +53,7 @@ static void queue_close(void *user, li_queue *queue)
 
 START_TEST(test_inv_211_memory_queue_keeps_the_contract)
 {
-    li_contract_queue_env env = { memory_open, NULL, queue_close, NULL, 0, 0 };
+    li_contract_queue_env env = { .open = memory_open, .close = queue_close };
 
     EXPECT_KEPT(queue, &env, 20, " resolve survives keeps-counters acked-stays-away outcome-survives lost-starts keys-survive");
 }
@@ -64,7 +64,7 @@ static const char *const queue_rules[] = { "order", "copies", "done-once", "at-o
 
 START_TEST(test_inv_211_a_queue_that_breaks_a_rule_is_found)
 {
-    li_contract_queue_env env = { memory_open, NULL, queue_close, (void *)(uintptr_t)queue_rules[_i], 0, 0 };
+    li_contract_queue_env env = { .open = memory_open, .close = queue_close, .user = (void *)(uintptr_t)queue_rules[_i] };
 
     EXPECT_BROKEN(queue, &env, queue_rules[_i]);
 }
@@ -75,7 +75,7 @@ static const char *const endless[] = { "acks-lost", "never-told" };
 /* Of these no wait of the suite would end by itself. */
 START_TEST(test_inv_211_the_suite_ends_with_a_queue_that_never_does)
 {
-    li_contract_queue_env env = { memory_open, NULL, queue_close, (void *)(uintptr_t)endless[_i], 0, 0 };
+    li_contract_queue_env env = { .open = memory_open, .close = queue_close, .user = (void *)(uintptr_t)endless[_i] };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -106,7 +106,7 @@ static void store_close(void *user, li_store *store)
 
 START_TEST(test_rel_20_memory_store_keeps_the_contract)
 {
-    li_contract_store_env env = { store_open, NULL, store_close, NULL };
+    li_contract_store_env env = { .open = store_open, .close = store_close };
 
     EXPECT_KEPT(store, &env, 9, " submit survives");
 }
@@ -116,7 +116,7 @@ static const char *const store_rules[] = { "get", "replace", "remove", "order", 
 
 START_TEST(test_rel_20_a_store_that_breaks_a_rule_is_found)
 {
-    li_contract_store_env env = { store_open, NULL, store_close, (void *)(uintptr_t)store_rules[_i] };
+    li_contract_store_env env = { .open = store_open, .close = store_close, .user = (void *)(uintptr_t)store_rules[_i] };
 
     EXPECT_BROKEN(store, &env, store_rules[_i]);
 }

@@ -3,6 +3,7 @@
 #include "support/fixture.h"
 
 #define LI_CONTRACT_PROBE_SECONDS 1 /* only backends that block the probe meet it here */
+#define LI_CONTRACT_HANG_SECONDS 1 /* likewise */
 #include <lambdainvoke/contract.h>
 
 #include "contract/mutants.h"
@@ -245,7 +246,7 @@ static const limited correct_limited_queues[] = {
     { { PLANTED_DEFERRED, "" }, { .lanes = 64 } },
     { { PLANTED_DEFERRED, "" }, { .leases = 5 } },
     { { PLANTED_DEFERRED, "" }, { .leases = 16, .status = LI_E_NOMEM } },
-    { { PLANTED_AT_ONCE, "" }, { .writes = 10 } },
+    { { PLANTED_AT_ONCE, "full-still-acks" }, { .writes = 10 } },
 };
 
 static const limited wrong_limited_queues[] = {
@@ -253,6 +254,8 @@ static const limited wrong_limited_queues[] = {
     { { PLANTED_AT_ONCE, "" }, { .lanes = 2 } },
     { { PLANTED_AT_ONCE, "" }, { .name = 4 } },
     { { PLANTED_AT_ONCE, "" }, { .leases = 2 } },
+    { { PLANTED_AT_ONCE, "" }, { .writes = 10 } },
+    { { PLANTED_AT_ONCE, "full-refuses-open" }, { .rows = 16, .status = LI_E_NOSPC } },
     { { PLANTED_AT_ONCE, "" }, { .rows = 16, .status = LI_E_CONFLICT } },
     { { PLANTED_DEFERRED, "refuses-everything" }, { .is_told_by_done = 1 } },
     { { PLANTED_AT_ONCE, "own-limit-keeps-part" }, { .rows = 16 } },
@@ -276,6 +279,7 @@ static const limited wrong_limited_stores[] = {
     { { PLANTED_AT_ONCE, "" }, { .rows = 8, .status = LI_E_CORRUPT } },
     { { PLANTED_AT_ONCE, "full-drops-silently" }, { .rows = 8 } },
     { { PLANTED_AT_ONCE, "removal-not-stored" }, { .rows = 16 } },
+    { { PLANTED_AT_ONCE, "full-refuses-removals" }, { .rows = 8, .status = LI_E_NOSPC } },
 };
 
 static char failure[10000];
@@ -605,6 +609,92 @@ START_TEST(test_rel_106_a_store_that_calls_value_under_its_lock_is_found)
 }
 END_TEST
 
+static const struct {
+    const char *rule;
+    const char *mistake;
+    const char *queue_failure; /* NULL: the backend is correct */
+    const char *store_failure;
+} storage_cases[] = {
+    { "one-owner", "", NULL, NULL },
+    { "one-owner", "no-lock", "another queue has open", "another store has open" },
+    { "one-owner", "refused-open-unlocks", "another queue has open", "another store has open" },
+    { "write-errors", "", NULL, NULL },
+    { "write-errors", "ignores-write-errors", "is missing after failed writes", "is missing after failed writes" },
+    { "write-errors", "lane-ignores-write-errors", "is missing after failed writes", NULL },
+    { "write-errors", "refused-write-is-stored", "that put refused", NULL },
+    { "write-errors", "never-recovers", "still fails", "still fails" },
+};
+
+static void expect_verdict(const li_contract *c, const char *expected_failure)
+{
+    if (expected_failure)
+        check_contains(failure, expected_failure);
+    else
+        expect_passed(c);
+}
+
+START_TEST(test_rel_106_a_queue_has_one_owner_and_reports_failed_writes)
+{
+    li_contract c = begin((planted_choice){ PLANTED_DEFERRED, storage_cases[_i].mistake }, storage_cases[_i].rule);
+
+    li_contract_queue(&c, &planted_queue_env);
+    expect_verdict(&c, storage_cases[_i].queue_failure);
+}
+END_TEST
+
+START_TEST(test_rel_106_a_store_has_one_owner_and_reports_failed_writes)
+{
+    li_contract c = begin((planted_choice){ PLANTED_AT_ONCE, storage_cases[_i].mistake }, storage_cases[_i].rule);
+
+    li_contract_store(&c, &planted_store_env);
+    expect_verdict(&c, storage_cases[_i].store_failure);
+}
+END_TEST
+
+START_TEST(test_a_selected_rule_without_its_function_is_not_claimed)
+{
+    li_contract c = begin((planted_choice){ PLANTED_AT_ONCE, "no-lock" }, "one-owner");
+    li_contract_queue_env env = planted_queue_env;
+
+    env.open_second = NULL;
+    li_contract_queue(&c, &env);
+    ck_assert_uint_eq(c.n_not_claimed, 1);
+    ck_assert_uint_eq(c.n_passed + c.n_failed, 0);
+}
+END_TEST
+
+static li_status open_hanging_queue(void *user, li_queue *queue)
+{
+    (void)user;
+    ck_assert_int_eq(li_queue_memory_new(NULL, queue), LI_OK);
+    mutate_queue("start-hangs", queue);
+    return LI_OK;
+}
+
+START_TEST(test_rel_106_a_queue_whose_start_hangs_among_threads_is_reported)
+{
+    li_contract_queue_env env = { .open = open_hanging_queue, .close = free_queue };
+    li_contract c = begin((planted_choice){ PLANTED_AT_ONCE, "start-hangs" }, "threads");
+
+    li_contract_queue(&c, &env);
+    check_contains(failure, "a method hangs when several threads call the queue");
+}
+END_TEST
+
+START_TEST(test_a_failure_names_outcomes_and_shows_the_keys_of_a_batch)
+{
+    li_contract c = begin((planted_choice){ PLANTED_AT_ONCE, "outcome-not-stored" }, "model");
+
+    li_contract_queue(&c, &planted_queue_env);
+    check_contains(failure, "with the outcome 0 (none), but it must be LI_EVENT_");
+    check_contains(failure, "with outcome LI_EVENT_");
+
+    c = begin((planted_choice){ PLANTED_AT_ONCE, "keys-ignore-lane" }, "model");
+    li_contract_queue(&c, &planted_queue_env);
+    check_contains(failure, "with idempotency key #");
+}
+END_TEST
+
 Suite *suite_contract_model(void);
 Suite *suite_contract_model(void)
 {
@@ -638,6 +728,11 @@ Suite *suite_contract_model(void)
     tcase_add_test(tcase, test_the_json_check_accepts_any_value_and_nothing_else);
     tcase_add_test(tcase, test_rel_106_a_queue_that_calls_done_under_its_lock_is_found);
     tcase_add_test(tcase, test_rel_106_a_store_that_calls_value_under_its_lock_is_found);
+    tcase_add_loop_test(tcase, test_rel_106_a_queue_has_one_owner_and_reports_failed_writes, 0, COUNT(storage_cases));
+    tcase_add_loop_test(tcase, test_rel_106_a_store_has_one_owner_and_reports_failed_writes, 0, COUNT(storage_cases));
+    tcase_add_test(tcase, test_a_selected_rule_without_its_function_is_not_claimed);
+    tcase_add_test(tcase, test_rel_106_a_queue_whose_start_hangs_among_threads_is_reported);
+    tcase_add_test(tcase, test_a_failure_names_outcomes_and_shows_the_keys_of_a_batch);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -351,7 +351,7 @@ static void decorated_close(void *user, li_queue *queue)
 
 START_TEST(test_rel_106_a_decorated_queue_without_rules_keeps_the_contract)
 {
-    li_contract_queue_env env = { decorated_open, NULL, decorated_close, NULL, 0, 0 };
+    li_contract_queue_env env = { .open = decorated_open, .close = decorated_close };
     verdicts v = { "", "" };
     li_contract contract;
 
@@ -368,7 +368,7 @@ END_TEST
 
 START_TEST(test_rel_106_a_queue_that_forgets_fails_the_contract)
 {
-    li_contract_queue_env env = { decorated_open, NULL, decorated_close, NULL, 0, 0 };
+    li_contract_queue_env env = { .open = decorated_open, .close = decorated_close };
     li_fault_rule rule = LI_FAULT_RULE_INIT;
     verdicts v = { "", "" };
     li_contract contract;

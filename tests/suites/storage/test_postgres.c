@@ -88,7 +88,9 @@ static void queue_end(void *user, li_queue *queue)
 START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
 {
     lives w = { 0 };
-    li_contract_queue_env env = { queue_begin, queue_crash, queue_end, &w, 0, 0 };
+    li_contract_queue_env env = {
+        .open = queue_begin, .reopen_after_crash = queue_crash, .close = queue_end, .user = &w
+    };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -132,7 +134,9 @@ static void store_end(void *user, li_store *store)
 START_TEST(test_rel_20_postgres_store_keeps_the_contract)
 {
     lives w = { 0 };
-    li_contract_store_env env = { store_begin, store_crash, store_end, &w };
+    li_contract_store_env env = {
+        .open = store_begin, .reopen_after_crash = store_crash, .close = store_end, .user = &w
+    };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -191,7 +195,7 @@ static void end_host(void *user, li_queue *queue)
 START_TEST(test_rel_15_hosts_that_share_a_queue_keep_the_contract)
 {
     pair p = { 0, NULL };
-    li_contract_shared_env env = { { open_first, NULL, end_host, &p, 0, 0 }, join_first, 0, 0 };
+    li_contract_shared_env env = { { .open = open_first, .close = end_host, .user = &p }, join_first, 0, 0 };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -207,9 +211,10 @@ START_TEST(test_rel_15_a_shared_queue_that_breaks_a_rule_is_found)
     static const char *const rules[] = { "lanes-of-others", "lease-of-the-gone", "late-writes", "known-key",
                                          "unique-key-of-others" };
     pair p = { 0, rules[_i] };
-    li_contract_shared_env env = {
-        { open_first, NULL, end_host, &p, 0, 0 }, join_first, strcmp(rules[_i], "late-writes") == 0 ? 0 : 500, 0
-    };
+    li_contract_shared_env env = { { .open = open_first, .close = end_host, .user = &p },
+                                   join_first,
+                                   strcmp(rules[_i], "late-writes") == 0 ? 0 : 500,
+                                   0 };
     verdicts v = { "", "" };
     li_contract c;
 

@@ -36,7 +36,7 @@ static void env_close(void *user, li_queue *queue)
 
 static void keep_contract(uint64_t cache_bytes)
 {
-    li_contract_queue_env env = { env_open, env_crash, env_close, NULL, 0, 0 };
+    li_contract_queue_env env = { .open = env_open, .reopen_after_crash = env_crash, .close = env_close };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -66,7 +66,7 @@ static const char *const queue_rules[] = { "resolve", "survives", "keeps-counter
 
 START_TEST(test_rel_4_a_durable_queue_that_breaks_a_rule_is_found)
 {
-    li_contract_queue_env env = { env_open, env_crash, env_close, (void *)(uintptr_t)queue_rules[_i], 0, 0 };
+    li_contract_queue_env env = { .open = env_open, .reopen_after_crash = env_crash, .close = env_close, .user = (void *)(uintptr_t)queue_rules[_i] };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -104,7 +104,7 @@ static void store_env_close(void *user, li_store *store)
 
 START_TEST(test_rel_20_sqlite_store_keeps_the_contract)
 {
-    li_contract_store_env env = { store_env_open, store_env_crash, store_env_close, NULL };
+    li_contract_store_env env = { .open = store_env_open, .reopen_after_crash = store_env_crash, .close = store_env_close };
     verdicts v = { "", "" };
     li_contract c;
 
