@@ -18,6 +18,7 @@ static struct {
 } disk;
 
 static int is_in_outage;
+static int had_outage;
 
 char *planted_copy(const char *bytes, size_t len)
 {
@@ -33,14 +34,14 @@ char *planted_copy(const char *bytes, size_t len)
 li_status planted_fail_writes(void *user, int32_t is_failing)
 {
     (void)user;
-    if (is_failing || !is_planted("never-recovers"))
-        is_in_outage = is_failing;
+    is_in_outage = is_failing;
+    had_outage = 1;
     return LI_OK;
 }
 
 int planted_write_fails(void)
 {
-    return is_in_outage;
+    return is_in_outage || (had_outage && is_planted("never-recovers"));
 }
 
 li_status planted_lock(int *is_locked)
@@ -63,7 +64,7 @@ void planted_disk_erase(void)
     for (size_t i = 0; i < PLANTED_LANES; i++)
         free(disk.tables.lanes[i]);
     memset(&disk, 0, sizeof disk);
-    is_in_outage = 0;
+    had_outage = 0;
 }
 
 /* ---- storing */

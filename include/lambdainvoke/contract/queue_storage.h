@@ -46,7 +46,8 @@ static inline void li_cq_one_owner(li_cq *t)
     uint32_t ids = 1u << li_cq_put(t, t->lane, t->now_ms, "x", 1);
 
     li_cq_try_second(t);
-    li_cq_try_second(t);
+    if (!t->c->has_failed)
+        li_cq_try_second(t);
     if (t->c->has_failed)
         return;
     ids |= 1u << li_cq_put(t, t->lane, t->now_ms, "y", 1);

@@ -304,7 +304,8 @@ static inline void li_cs_rule_one_owner(li_contract *c, const li_contract_store_
     if (li_cs_open(&t, c, env) && (t.store.ops->caps & LI_STORE_DURABLE) && !li_cs_is_shared(t.store.ops)) {
         li_cs_write(&t, "a", "k", "v");
         li_cs_try_second(&t);
-        li_cs_try_second(&t);
+        if (!c->has_failed)
+            li_cs_try_second(&t);
         li_cs_write(&t, "a", "l", "w");
         LI_CONTRACT_CHECK(c, strcmp(li_cs_rows(&t, "a"), "k=v;l=w;") == 0);
     }
