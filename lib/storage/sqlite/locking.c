@@ -54,7 +54,7 @@ static int database_sync(sqlite3_file *file, int flags)
 
 static int database_size(sqlite3_file *file, sqlite3_int64 *size)
 {
-    lii_os_info info;
+    lii_os_info info = { 0 };
     int got = lii_os_fstat(database_fd(file), &info);
 
     if (got < 0)
