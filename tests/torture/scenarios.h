@@ -274,8 +274,16 @@ static void polled(run *r)
             i ? li_respond_error(invocation, "Bad", "luck") : li_respond(invocation, "[3]", 3);
         pass(r, 1);
     }
-    send(r, "polled", "{}");
+    TRY(r, li_invoke_begin(r->engine, "polled", LI_Z, "{}", LI_Z, NULL, answered, r));     /* nobody takes this call */
     pass(r, 60);
+    send(r, "polled", "{}");
+    for (i = 0; i < 3; i++) {    /* the event waits for a caller, also after an attempt that found no memory */
+        TRY(r, li_next(r->engine, NULL, 0, 0, &invocation));
+        if (invocation)
+            li_respond(invocation, "[3]", 3);
+        pass(r, 120);
+        r->memory.fail_at = 0;
+    }
 }
 
 static void ended(void *user, li_status status, const li_invoke_result *result, const li_error *err)
