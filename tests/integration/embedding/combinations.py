@@ -310,7 +310,8 @@ class Scenario:
                 may_have_failed_before = job.deaths and {"fail", "refuse"} & set(job.results)
                 require(failure or job.may_succeed(), f"{job} has failed, but is not listed")
                 require(not failure or job.may_fail() or may_have_failed_before, f"{job} has {failure}")
-                if failure and self.cluster.way == "jobs":
+                # A kill between storing a failure and sending its record lets the job run again, and it may then succeed.
+                if failure and not job.may_succeed() and self.cluster.way == "jobs":
                     self.await_record(job)
 
     def await_record(self, job: Job) -> None:
