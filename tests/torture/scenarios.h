@@ -277,7 +277,7 @@ static void polled(run *r)
     TRY(r, li_invoke_begin(r->engine, "polled", LI_Z, "{}", LI_Z, NULL, answered, r));     /* nobody takes this call */
     pass(r, 60);
     send(r, "polled", "{}");
-    for (i = 0; i < 3; i++) {    /* the event waits for a caller, also after an attempt that found no memory */
+    for (i = 0; i < 3; i++) {    /* the event waits for a caller, also after an allocation has failed */
         TRY(r, li_next(r->engine, NULL, 0, 0, &invocation));
         if (invocation)
             li_respond(invocation, "[3]", 3);
