@@ -40,7 +40,7 @@ struct lii_lane {                    /* engine.lock */
     atomic_uint throttles;           /* in a row */
     atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
     lii_offer offer;                 /* in poll mode, while an event is due */
-    uint64_t owed_ms;                /* in poll mode, a time that next_due has named since the last take; 0: none */
+    uint64_t owed_ms;                /* in poll mode, the earliest time that next_due has named since the last take; 0: none */
     lii_event_config tombstone;      /* looked at while its function, version or alias is gone */
     struct {                         /* deleted.c */
         lii_timer timer;

@@ -366,6 +366,8 @@ static LII_COLD void update_offer_locked(lii_lane *lane, uint64_t due_ms)
     li_engine *engine = lane->engine;
     uint64_t now_ms = lii_engine_steady_ms(engine);
 
+    if (due_ms == UINT64_MAX)
+        lane->owed_ms = 0;
     if (lane->is_stopped) { /* by another turn meanwhile */
         lii_offer_withdraw_locked(engine, &lane->offer);
     } else if (due_ms <= now_ms || is_take_owed_locked(lane, now_ms)) {
@@ -373,8 +375,9 @@ static LII_COLD void update_offer_locked(lii_lane *lane, uint64_t due_ms)
     } else if (lii_offer_withdraw_locked(engine, &lane->offer)) {
         lii_lane_arm_locked(lane, lii_now_ns(engine));
     } else if (due_ms != UINT64_MAX) {
-        lane->owed_ms = due_ms;
-        lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
+        if (engine->is_virtual || lane->owed_ms == 0 || due_ms < lane->owed_ms)
+            lane->owed_ms = due_ms;
+        lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, lane->owed_ms));
     }
 }
 

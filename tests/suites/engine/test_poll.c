@@ -522,6 +522,21 @@ START_TEST(test_a_queue_that_cannot_tell_what_is_due_gets_its_take)
 }
 END_TEST
 
+START_TEST(test_steady_sends_do_not_put_off_that_take)
+{
+    li_invocation *invocation = NULL;
+
+    use_own_queue(blind_next_due);
+    for (int i = 0; i < 1000 && !invocation; i++) {
+        send_events("a", 1);
+        invocation = take("a", 1);
+    }
+    ck_assert_ptr_nonnull(invocation);
+    OK(li_respond(invocation, NULL, 0));
+    idle();
+}
+END_TEST
+
 /* Responds only when the stop has begun. */
 static uint64_t late_next_due(void *self, uint32_t lane)
 {
@@ -650,6 +665,7 @@ Suite *suite_poll(void)
         test_a_stop_does_not_wait_for_work_that_nobody_has_taken,
         test_a_caller_returns_although_the_queue_withholds_a_due_event,
         test_a_queue_that_cannot_tell_what_is_due_gets_its_take,
+        test_steady_sends_do_not_put_off_that_take,
         test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile,
         test_callers_that_do_not_wait_get_the_whole_backlog,
         test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them,
