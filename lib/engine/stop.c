@@ -9,6 +9,8 @@
 
 /* Not every kind of work signals engine.changed when it ends: a call on the fast path takes no lock. */
 enum { POLL_MS = 5 };
+/* Callers in poll mode have left if they hold no invocation and take none for so long. */
+enum { QUIET_MS = 500 };
 
 /* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
 int lii_has_invocations_locked(li_function *function)
@@ -158,6 +160,46 @@ li_status li_engine_drain(li_engine *engine)
     return LI_OK;
 }
 
+/* The number of events in a queue in memory, if poll mode is in use. Otherwise 0. A leased event may not have been taken yet. */
+static uint64_t count_volatile_backlog(li_engine *engine)
+{
+    li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
+    int uses_poll_mode;
+
+    pthread_mutex_lock(&engine->lock);
+    uses_poll_mode = engine->locked.polls.first_offer || engine->locked.polls.n_taken > 0;
+    pthread_mutex_unlock(&engine->lock);
+    if (!uses_poll_mode || (engine->queue_ops.caps & LI_QUEUE_DURABLE))
+        return 0;
+    engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
+    return stats.pending + stats.leased;
+}
+
+/* Events in memory would be lost, so callers in poll mode may finish those that wait now, as long as they keep asking. */
+static void let_callers_finish(li_engine *engine, uint64_t deadline)
+{
+    uint64_t n_waiting = count_volatile_backlog(engine);
+    uint64_t quiet_ns = lii_os_after_ms(QUIET_MS);
+    uint64_t n_first, n_seen;
+
+    if (n_waiting == 0)
+        return;
+    li_engine_drain(engine);
+    pthread_mutex_lock(&engine->lock);
+    n_first = n_seen = engine->locked.polls.n_taken;
+    while (lii_has_work_locked(engine) && n_seen - n_first < n_waiting) {
+        uint64_t now = lii_os_now_ns();
+
+        if (now >= deadline || now >= quiet_ns)
+            break;
+        lii_os_cond_wait(&engine->changed, &engine->lock, lii_os_after_ms(POLL_MS));
+        if (atomic_load(&engine->external) > 0 || engine->locked.polls.n_taken != n_seen)
+            quiet_ns = lii_os_after_ms(QUIET_MS);
+        n_seen = engine->locked.polls.n_taken;
+    }
+    pthread_mutex_unlock(&engine->lock);
+}
+
 li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
                          void (*report)(void *user, const li_id *id, const char *function), void *user)
 {
@@ -168,6 +210,8 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
         return LI_E_INVALID;
     if (lii_is_forked(engine))
         return LI_E_FORKED;
+    if (deadline_ms > 0 && atomic_load(&engine->is_threaded) && !lii_inside(engine))
+        let_callers_finish(engine, deadline);
     pthread_mutex_lock(&engine->lock);
     is_threaded = atomic_load(&engine->is_threaded);
     if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING) {

@@ -217,6 +217,7 @@ struct li_engine {
             lii_offer *first_offer, *last_offer;
             li_invocation *first_waiting, *last_waiting;     /* they have begun without a caller */
             uint64_t n_reviews;
+            uint64_t n_taken;    /* invocations that callers have got */
             struct lii_taker *takers;    /* those who wait for any function */
             lii_timer timer;
         } polls;

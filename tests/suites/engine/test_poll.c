@@ -609,6 +609,23 @@ START_TEST(test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them)
 }
 END_TEST
 
+START_TEST(test_a_stop_lets_a_busy_caller_finish_the_events_in_memory)
+{
+    pthread_t caller;
+
+    use_real_clock(2);
+    n_done = 0;
+    send_events("a", 2 * N_EVENTS + 1);
+    run_one("a", "a", WAIT_MS);
+    ck_assert_int_eq(pthread_create(&caller, NULL, call_until_closed, NULL), 0);
+    while (n_done == 0)
+        sched_yield();
+    OK(li_engine_stop(w.engine, WAIT_MS, NULL, NULL));
+    check_counts(0, 0);
+    pthread_join(caller, NULL);
+}
+END_TEST
+
 static void take_once(void *user, li_invocation *invocation)
 {
     taker *t = user;
@@ -669,6 +686,7 @@ Suite *suite_poll(void)
         test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile,
         test_callers_that_do_not_wait_get_the_whole_backlog,
         test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them,
+        test_a_stop_lets_a_busy_caller_finish_the_events_in_memory,
         test_a_cancel_that_races_with_an_event_leaves_nothing_started,
     };
 
