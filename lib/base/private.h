@@ -187,11 +187,10 @@ LI_API const struct lii_diagnostic *li_private_project_get_diagnostic(const stru
 /* From now on, li_project_apply also passes each diagnostic to listener, which borrows it. */
 LI_API void li_private_project_listen(struct li_project *project,
                                       void (*listener)(void *user, const struct lii_diagnostic *d), void *user);
-/* The resources that functions refer to and whose types are not implemented, and the exports that lead to them. The
- * result is an object for the caller to delete, or NULL if memory ran out. A member is named by its key, and has Needs
- * (keys) and Functions (some names). A resource also has LogicalId, Type, Properties as plain values, and the Attributes
- * that are used. Needs, Functions and Attributes are objects, in which only the members' names matter. */
-LI_API struct cJSON *li_private_project_list_skipped(const struct li_project *project);
+struct lii_skipped;
+/* Takes the list of the resources that functions refer to and whose types are not implemented, and of the exports that
+ * lead to them. The caller frees it (base/skipped.h), and a second call finds none. Errors: LI_E_NOMEM. */
+LI_API li_status li_private_project_take_skipped(struct li_project *project, struct lii_skipped **chosen);
 /* The prefix of a parameter KEY.Ref=VALUE or KEY.ATTRIBUTE=VALUE, which replaces an invented value of such a resource. */
 #define LI_PRIVATE_EMULATOR_VALUE "Fn::Emulator:"
 /* The stacks of a project that was read without errors, and the names of their resources. Until it is deployed, the
@@ -404,7 +403,7 @@ typedef struct li_private_exchange {
 enum { LI_PRIVATE_TEMPLATE_OPEN_ENGINE = 1 << 16 };
 /* A flag of li_template_options: the calls include CreateStateMachine, for the service "states" of li_apply_options. */
 enum { LI_PRIVATE_TEMPLATE_STATE_MACHINES = 1 << 17 };
-/* Another: li_private_project_list_skipped will be called. */
+/* Another: li_private_project_take_skipped will be called. */
 enum { LI_PRIVATE_TEMPLATE_SKIPPED = 1 << 18 };
 /* A flag of li_apply_options: the engine stands in for a server of a cluster, and refuses what that would refuse. */
 enum { LI_PRIVATE_APPLY_CLUSTER = 1 << 16 };

@@ -43,7 +43,6 @@ static size_t measure(const li_template *t)
         size += size_of(p->out.text) + size_of(p->diagnostic.resource) + size_of(p->diagnostic.effect) +
                 size_of(p->diagnostic.remedy);
     }
-    size += size_of(t->skipped_json);
     return size + size_of(t->parameter_names) + size_of(t->import_names) + size_of(t->facts_json) + 1;
 }
 
@@ -92,7 +91,6 @@ void lii_template_keep(li_template *t)
     t->parameter_names = take(&texts, t->parameter_names);
     t->import_names = take(&texts, t->import_names);
     t->facts_json = take(&texts, t->facts_json);
-    t->skipped_json = take(&texts, t->skipped_json);
     lii_tree_fini(&t->tree);
     t->kept = calls;
     t->call_list = call_list;

@@ -5,6 +5,7 @@
 #include <lambdainvoke/template.h>
 
 #include "base/diagnostic.h"
+#include "base/skipped.h"
 
 /* A flag of li_template_options. Problems then name no options of lambdainvoked, and the caller checks for undeclared
  * parameters. */
@@ -104,9 +105,8 @@ const char *lii_template_get_imports(const li_template *t);
 /* The roles, policies and resources of a template, as the JSON list that li_private_roles_new takes. */
 const char *lii_template_get_facts(const li_template *t);
 
-/* With LI_PRIVATE_TEMPLATE_SKIPPED, a JSON object, and otherwise NULL. Its Nodes are the skipped resources and the
- * exports, as in li_private_project_list_skipped. Its Variables each have a Function, its Keys, a Name and Needs. */
-const char *lii_template_get_skipped(const li_template *t);
+/* Removes the next of the nodes that LI_PRIVATE_TEMPLATE_SKIPPED asks for, for the caller to free. NULL: none is left. */
+lii_skipped *lii_template_take_skipped(li_template *t);
 
 /* Convert any YAML document to JSON, for the caller to free. NULL: see why. */
 char *lii_yaml_to_json(const char *text, char *why, size_t size);

@@ -103,6 +103,7 @@ struct li_template {
     lii_node *nested_outputs;         /* stack ID → its Outputs */
     lii_call *calls, **last_call;
     lii_problem *problems, **last_problem;
+    lii_skipped *skipped, **last_skipped;
     void *kept; /* where call_list and problem_list are once all is read; NULL: in the tree */
     const li_template_call **call_list;
     const lii_problem **problem_list;
@@ -112,7 +113,6 @@ struct li_template {
     const char *import_names;     /* the same as JSON */
     lii_node *facts;              /* about permissions; see permission/permission.h */
     const char *facts_json;       /* the same */
-    const char *skipped_json;     /* as lii_template_get_skipped returns it */
     lii_node *managed;            /* its keys are the managed policies that facts has dealt with */
     const char *where;            /* "Hello: event Get", for what is said; NULL: nowhere special */
     lii_resource *asking;         /* whose values are looked at; NULL: references are not noted */

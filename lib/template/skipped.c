@@ -108,25 +108,57 @@ static lii_node *merged(li_template *t, const lii_node *map, const lii_node *mor
     return both;
 }
 
-static void describe_resource(li_template *t, lii_node *nodes, const lii_resource *r)
+/* The nodes outlive the template's tree, so they have memory of their own. */
+static void *allocate_lasting(li_template *t, size_t size)
 {
-    lii_node *node = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    void *memory = calloc(1, size);
+
+    if (!memory)
+        lii_tree_end(&t->tree, LI_E_NOMEM);
+    return memory;
+}
+
+static char *copy_lasting(li_template *t, const char *text)
+{
+    text = lii_unmark(t, text);
+    return memcpy(allocate_lasting(t, strlen(text) + 1), text, strlen(text));
+}
+
+static lii_skipped *add_skipped_node(li_template *t, const char *key, const lii_node *needs)
+{
+    lii_skipped *node = allocate_lasting(t, sizeof *node + needs->n * sizeof node->needs[0]);
+
+    *t->last_skipped = node;
+    t->last_skipped = &node->next;
+    node->key = copy_lasting(t, key);
+    for (const lii_node *each = needs->first; each; each = each->next)
+        node->needs[node->n_needs++].key = copy_lasting(t, each->key);
+    return node;
+}
+
+static void describe_resource(li_template *t, const lii_resource *r)
+{
     lii_node *needs = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     lii_node *properties = merged(t, evaluate(t, r->properties, needs), NULL);
+    lii_skipped *node;
 
     if (r->added_triggers)
         lii_tree_put(&t->tree, properties, "LambdaConfig",
                      merged(t, lii_tree_get(properties, "LambdaConfig"), r->added_triggers));
     add_needs(t, needs, r->edges); /* with those of DependsOn */
-    lii_tree_put_text(&t->tree, node, "LogicalId", r->id);
-    lii_tree_put_text(&t->tree, node, "Type", r->type);
-    lii_tree_put(&t->tree, node, "Properties", properties);
-    lii_tree_put(&t->tree, node, "Attributes", merged(t, r->asked_attributes, NULL));
-    lii_tree_put(&t->tree, node, "Needs", needs);
-    lii_tree_put(&t->tree, nodes, key_of(t, r), node);
+    node = add_skipped_node(t, key_of(t, r), needs);
+    node->kind = LII_SKIPPED_RESOURCE;
+    node->logical_id = copy_lasting(t, r->id);
+    node->type = copy_lasting(t, r->type);
+    node->properties = copy_lasting(t, lii_tree_json(&t->tree, properties));
+    if (!r->asked_attributes)
+        return;
+    node->attributes = (char **)allocate_lasting(t, r->asked_attributes->n * sizeof(char *));
+    for (const lii_node *each = r->asked_attributes->first; each; each = each->next)
+        node->attributes[node->n_attributes++] = copy_lasting(t, each->key);
 }
 
-static void describe_export(li_template *t, lii_node *nodes, const lii_node *output)
+static void describe_export(li_template *t, const lii_node *output)
 {
     const lii_node *condition = lii_tree_get(output, "Condition");
     const char *name;
@@ -140,13 +172,13 @@ static void describe_export(li_template *t, lii_node *nodes, const lii_node *out
     needs = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     evaluate(t, lii_tree_get(output, "Value"), needs);
     if (needs->n > 0)
-        lii_tree_put(&t->tree, lii_tree_put_map(&t->tree, nodes, key_of_export(t, name)), "Needs", needs);
+        add_skipped_node(t, key_of_export(t, name), needs)->kind = LII_SKIPPED_EXPORT;
 }
 
-static void describe_variable(li_template *t, lii_node *list, const lii_call *call, const char *name,
-                              const lii_node *expression)
+static void describe_variable(li_template *t, const lii_call *call, const char *name, const lii_node *expression)
 {
-    lii_node *needs, *variable;
+    lii_skipped *variable;
+    lii_node *needs;
 
     if (!expression || !expression->is_open)
         return;
@@ -154,59 +186,56 @@ static void describe_variable(li_template *t, lii_node *list, const lii_call *ca
     evaluate(t, expression, needs);
     if (needs->n == 0)
         return;
-    variable = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    lii_tree_put_text(&t->tree, variable, "Function", lii_resource_name(t, call->owner));
-    lii_tree_put_text(&t->tree, variable, "Keys", call->out.variable_keys);
-    lii_tree_put_text(&t->tree, variable, "Name", name);
-    lii_tree_put(&t->tree, variable, "Needs", needs);
-    lii_tree_add(&t->tree, list, variable);
+    variable = add_skipped_node(t, name, needs);
+    variable->kind = LII_SKIPPED_VARIABLE;
+    variable->function = copy_lasting(t, lii_resource_name(t, call->owner));
+    variable->variable_keys = copy_lasting(t, lii_call_variable_keys(&call->out.call));
 }
 
 /* If an intrinsic function gives all the variables, they count as one without a name. */
-static void describe_function(li_template *t, lii_node *list, const lii_call *call)
+static void describe_function(li_template *t, const lii_call *call)
 {
     const lii_node *environment = lii_tree_get(call->owner->properties, "Environment");
     const lii_node *variables = lii_tree_get(environment, "Variables");
     const lii_node *each = lii_tree_first_member(variables);
 
     if (!each || strncmp(each->key, "Fn::", strlen("Fn::")) == 0) {
-        describe_variable(t, list, call, "", environment);
+        describe_variable(t, call, "", environment);
         return;
     }
     for (; each; each = each->next)
-        describe_variable(t, list, call, each->key, each);
+        describe_variable(t, call, each->key, each);
 }
 
 /* All these values have been evaluated before, so their problems are known. */
 void lii_skipped_describe(li_template *t)
 {
-    lii_node *all, *nodes, *variables;
-
     if (!t->namer || !(t->options.flags & LI_PRIVATE_TEMPLATE_SKIPPED) || t->n_errors > 0)
         return;
-    nodes = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    variables = lii_tree_new(&t->tree, LII_LIST, NULL, NULL);
+    t->last_skipped = &t->skipped;
     t->is_quiet = 1;
     t->is_in_skipped_resource = 1;
     t->need = LII_TENTATIVE;
     for (const lii_resource *r = t->resources; r; r = r->next)
         if (lii_is_skipped(t, r))
-            describe_resource(t, nodes, r);
+            describe_resource(t, r);
     for (const lii_node *each = lii_tree_first_member(lii_tree_get(t->root, "Outputs")); each; each = each->next)
-        describe_export(t, nodes, each);
+        describe_export(t, each);
     for (const lii_call *call = t->calls; call; call = call->next)
         if (strcmp(call->out.call.name, "CreateFunction") == 0)
-            describe_function(t, variables, call);
+            describe_function(t, call);
     t->need = LII_REQUIRED;
     t->is_in_skipped_resource = 0;
     t->is_quiet = 0;
-    all = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    lii_tree_put(&t->tree, all, "Nodes", nodes);
-    lii_tree_put(&t->tree, all, "Variables", variables);
-    t->skipped_json = lii_unmark(t, lii_tree_json(&t->tree, all));
 }
 
-const char *lii_template_get_skipped(const li_template *t)
+lii_skipped *lii_template_take_skipped(li_template *t)
 {
-    return t->skipped_json;
+    lii_skipped *node = t->skipped;
+
+    if (node) {
+        t->skipped = node->next;
+        node->next = NULL;
+    }
+    return node;
 }

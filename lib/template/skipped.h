@@ -12,6 +12,6 @@ const char *lii_skipped_ref(li_template *t, const lii_resource *r);
 const char *lii_skipped_attribute(li_template *t, lii_resource *r, const char *attribute);
 /* Adds a trigger that SAM would write into the LambdaConfig of a user pool. */
 void lii_skipped_add_trigger(li_template *t, lii_resource *pool, const char *trigger, const lii_target *target);
-void lii_skipped_describe(li_template *t); /* sets t->skipped_json; call it last */
+void lii_skipped_describe(li_template *t); /* sets t->skipped; call it last */
 
 #endif

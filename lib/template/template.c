@@ -563,6 +563,7 @@ void li_template_free(li_template *read)
     if (!read)
         return;
     lii_tree_fini(&read->tree);
+    lii_skipped_free(read->skipped);
     lii_free(&lii_malloc_allocator, read->kept);
     lii_free(&lii_malloc_allocator, read);
 }

@@ -243,33 +243,28 @@ static int read_output(const stack_state *state, const char *attribute, char val
     return found && read_element(found, "OutputValue", value, OUTPUT_VALUE_SIZE);
 }
 
-static const cJSON *attributes_of(const emulator_stack *s)
-{
-    return cJSON_GetObjectItemCaseSensitive(s->resource, "Attributes");
-}
-
 /* The template has the outputs that the stack has already, and that of `added` unless it is NULL. */
-static char *write_template(const emulator_stack *s, const stack_state *state, const cJSON *added)
+static char *write_template(const emulator_stack *s, const stack_state *state, const char *added)
 {
     char key[OUTPUT_KEY_SIZE], value[OUTPUT_VALUE_SIZE];
     cJSON *template = cJSON_CreateObject();
     cJSON *resource = lii_doc_add_object(lii_doc_add_object(template, "Resources"), "Resource");
     cJSON *outputs = lii_doc_add_object(template, "Outputs");
-    const cJSON *attribute;
     char *text;
 
-    lii_doc_add_string(resource, "Type", member_text(s->resource, "Type"));
-    lii_doc_add_copy(resource, "Properties", cJSON_GetObjectItemCaseSensitive(s->resource, "Properties"));
+    lii_doc_add_string(resource, "Type", s->resource->type);
+    lii_doc_add(resource, "Properties", cJSON_Parse(s->resource->properties));
     lii_doc_add_string(lii_doc_add_object(lii_doc_add_object(outputs, "Ref"), "Value"), "Ref", "Resource");
-    cJSON_ArrayForEach(attribute, attributes_of(s)) {
+    for (size_t i = 0; i < s->resource->n_attributes; i++) {
+        const char *attribute = s->resource->attributes[i];
         cJSON *arguments;
 
-        if (attribute != added && !read_output(state, attribute->string, value))
+        if (attribute != added && !read_output(state, attribute, value))
             continue;
-        name_output(attribute->string, key);
+        name_output(attribute, key);
         arguments = lii_doc_add_array(lii_doc_add_object(lii_doc_add_object(outputs, key), "Value"), "Fn::GetAtt");
         lii_doc_append(arguments, cJSON_CreateString("Resource"));
-        lii_doc_append(arguments, cJSON_CreateString(attribute->string));
+        lii_doc_append(arguments, cJSON_CreateString(attribute));
     }
     text = cJSON_PrintUnformatted(template);
     cJSON_Delete(template);
@@ -280,16 +275,17 @@ static char *write_template(const emulator_stack *s, const stack_state *state, c
 static cJSON *read_outputs(const emulator_stack *s, const stack_state *state)
 {
     char value[OUTPUT_VALUE_SIZE];
-    const cJSON *attribute;
     cJSON *values;
 
     if (!read_output(state, "Ref", value))
         return NULL;
     values = cJSON_CreateObject();
     lii_doc_add_string(values, "Ref", value);
-    cJSON_ArrayForEach(attribute, attributes_of(s)) {
-        if (read_output(state, attribute->string, value) && value[0] != '[')
-            lii_doc_add_string(values, attribute->string, value);
+    for (size_t i = 0; i < s->resource->n_attributes; i++) {
+        const char *attribute = s->resource->attributes[i];
+
+        if (read_output(state, attribute, value) && value[0] != '[')
+            lii_doc_add_string(values, attribute, value);
     }
     return values;
 }
@@ -302,7 +298,7 @@ static int has_resource(const stack_state *state)
 }
 
 /* Another server may have created the stack meanwhile, which is as good. */
-static li_status send_template(emulator_stack *s, stack_state *state, const cJSON *added)
+static li_status send_template(emulator_stack *s, stack_state *state, const char *added)
 {
     char *template = write_template(s, state, added);
     li_status status = LI_E_NOMEM;
@@ -325,10 +321,10 @@ static li_status send_template(emulator_stack *s, stack_state *state, const cJSO
 static li_status add_attributes(emulator_stack *s, stack_state *state)
 {
     char value[OUTPUT_VALUE_SIZE];
-    const cJSON *attribute;
 
-    cJSON_ArrayForEach(attribute, attributes_of(s)) {
-        li_status status = read_output(state, attribute->string, value) ? LI_OK : send_template(s, state, attribute);
+    for (size_t i = 0; i < s->resource->n_attributes; i++) {
+        const char *attribute = s->resource->attributes[i];
+        li_status status = read_output(state, attribute, value) ? LI_OK : send_template(s, state, attribute);
 
         if (status != LI_OK && status != LI_E_INVALID)
             return status;

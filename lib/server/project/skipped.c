@@ -15,12 +15,12 @@
 #include "server/project/skipped.h"
 #include "server/project/warnings.h"
 
-enum { NAMES_IN_WARNING = 10, FUNCTIONS_IN_WARNING = 3, EXPORT_CHAIN_MAX = 4 };
+enum { NAMES_IN_WARNING = 10, FUNCTIONS_IN_WARNING = LII_SKIPPED_FUNCTIONS - 1, EXPORT_CHAIN_MAX = 4 };
 
 typedef struct skipped_resource {
-    const cJSON *node; /* in skipped.listed; NULL: the templates no longer need it */
-    cJSON *values;     /* its Ref and attributes; NULL: the emulator has given none */
-    uint64_t sent;     /* the hash of the definition that was sent last; 0: it must be sent again */
+    const lii_skipped *node; /* in skipped.listed; NULL: the templates no longer need it */
+    cJSON *values;           /* its Ref and attributes; NULL: the emulator has given none */
+    uint64_t sent;           /* the hash of the definition that was sent last; 0: it must be sent again */
     int is_due;
     int is_deployed;                /* since skipped_begin */
     int has_obstacle;               /* the options do not let the emulator create it */
@@ -30,8 +30,8 @@ typedef struct skipped_resource {
 } skipped_resource;
 
 static struct {
-    cJSON *listed;       /* the result of li_private_project_list_skipped */
-    lii_table resources; /* by their keys, with the exports between them */
+    lii_skipped *listed; /* the result of li_private_project_take_skipped */
+    lii_table resources; /* by their keys */
     cJSON *parameters;
     int has_changed; /* some values, since skipped_create last said so */
 } skipped = { .resources = { .allocator = &lii_malloc_allocator } };
@@ -50,16 +50,6 @@ static skipped_resource *next_skipped(size_t *at)
 static skipped_resource *find_skipped(const char *key)
 {
     return lii_table_get(&skipped.resources, key, strlen(key));
-}
-
-static const cJSON *node_member(const skipped_resource *r, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(r->node, name);
-}
-
-static int is_export(const skipped_resource *r)
-{
-    return !node_member(r, "Type");
 }
 
 /* Takes values, which may be NULL. */
@@ -132,16 +122,18 @@ static const char *find_obstacle(const server_context *context, const char *type
     return NULL;
 }
 
+static uint64_t hash_string(uint64_t hash, const char *text)
+{
+    return lii_fnv(hash, lii_piece(text, strlen(text) + 1));
+}
+
 /* The servers of a cluster may have the project in different folders. */
 static void name_stack(const project *proj, const li_project *p, skipped_resource *r)
 {
-    const char *parts[] = { proj->context->is_shared ? "" : li_project_get_folder(p), r->key,
-                            member_text(r->node, "Type") };
-    uint64_t hash = LII_FNV_START;
+    uint64_t hash = hash_string(LII_FNV_START, proj->context->is_shared ? "" : li_project_get_folder(p));
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-        hash = lii_fnv(hash, (li_slice){ parts[i], strlen(parts[i]) + 1 });
-    snprintf(r->stack, sizeof r->stack, "lambdainvoked-%.40s-%012llx", member_text(r->node, "LogicalId"),
+    hash = hash_string(hash_string(hash, r->key), r->node->type);
+    snprintf(r->stack, sizeof r->stack, "lambdainvoked-%.40s-%012llx", r->node->logical_id,
              (unsigned long long)(hash & 0xffffffffffffu));
     for (char *c = r->stack; *c; c++)
         if (!isalnum((unsigned char)*c))
@@ -152,15 +144,10 @@ static void name_stack(const project *proj, const li_project *p, skipped_resourc
 
 static uint64_t hash_definition(const skipped_resource *r)
 {
-    static const char *const members[] = { "Type", "Properties", "Attributes" };
-    uint64_t hash = LII_FNV_START;
+    uint64_t hash = hash_string(hash_string(LII_FNV_START, r->node->type), r->node->properties);
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
-        char *text = cJSON_PrintUnformatted(node_member(r, members[i]));
-
-        hash = lii_fnv(hash, lii_slice(text ? text : "", LI_Z));
-        cJSON_free(text);
-    }
+    for (size_t i = 0; i < r->node->n_attributes; i++)
+        hash = hash_string(hash, r->node->attributes[i]);
     return hash;
 }
 
@@ -195,19 +182,17 @@ static void drop_unlisted(void)
     }
 }
 
-static void take_node(const project *proj, const cJSON *node)
+static void take_node(const project *proj, const lii_skipped *node)
 {
-    skipped_resource *r = add_skipped(node->string);
+    skipped_resource *r = add_skipped(node->key);
     const char *obstacle;
 
     if (!r) {
-        log_line(LI_LOG_WARN, "%s is not created in the emulator: out of memory", node->string);
+        log_line(LI_LOG_WARN, "%s is not created in the emulator: out of memory", node->key);
         return;
     }
     r->node = node;
-    if (is_export(r))
-        return;
-    obstacle = find_obstacle(proj->context, member_text(node, "Type"));
+    obstacle = find_obstacle(proj->context, node->type);
     r->has_obstacle = obstacle != NULL;
     r->is_due = !obstacle && r->sent != hash_definition(r);
     if (obstacle)
@@ -227,15 +212,14 @@ void skipped_begin(void)
     }
 }
 
-int skipped_list(project *proj, const li_project *p)
+int skipped_list(project *proj, li_project *p)
 {
-    cJSON *listed = li_private_project_list_skipped(p);
+    lii_skipped *listed;
     skipped_resource *r;
-    const cJSON *node;
     size_t at = 0;
     int has_work = 0;
 
-    if (!listed) {
+    if (li_private_project_take_skipped(p, &listed) != LI_OK) {
         log_line(LI_LOG_WARN, "the template's resources are not created in the emulator: out of memory");
         return 0;
     }
@@ -243,11 +227,11 @@ int skipped_list(project *proj, const li_project *p)
         r->node = NULL;
         r->is_due = 0;
     }
-    cJSON_Delete(skipped.listed);
+    lii_skipped_free(skipped.listed);
     skipped.listed = listed;
-    cJSON_ArrayForEach(node, listed) {
-        take_node(proj, node);
-    }
+    for (const lii_skipped *node = listed; node; node = node->next)
+        if (node->kind == LII_SKIPPED_RESOURCE)
+            take_node(proj, node);
     for (at = 0; (r = next_skipped(&at)) != NULL;)
         if (r->is_due || (!r->node && r->values))
             has_work = 1;
@@ -262,7 +246,7 @@ int skipped_doubt(void)
 
     while ((r = next_skipped(&at)) != NULL) {
         r->sent = 0;
-        if (r->node && !is_export(r) && !r->has_obstacle)
+        if (r->node && !r->has_obstacle)
             has_any = 1;
     }
     return has_any;
@@ -273,7 +257,7 @@ int skipped_doubt(void)
 typedef struct invoked_job {
     proxies_job job;
     char logical_id[100];
-    char *properties;
+    char properties[];
 } invoked_job;
 
 static void run_invoked_job(proxies_job *job)
@@ -292,34 +276,28 @@ static void run_invoked_job(proxies_job *job)
             log_line(LI_LOG_WARN, "%s names the function %s, but the emulator cannot invoke it: %s", j->logical_id,
                      name, why);
     }
-    cJSON_free(j->properties);
     free(j);
 }
 
 static void create_proxies(const server_context *context, const char *url, const skipped_resource *r)
 {
-    const char *id = member_text(r->node, "LogicalId");
-    char *properties = cJSON_PrintUnformatted(node_member(r, "Properties"));
-    invoked_job *j = NULL;
+    const char *id = r->node->logical_id;
+    size_t size = strlen(r->node->properties) + 1;
+    invoked_job *j;
 
-    if (properties && !strstr(properties, ":function:")) {
-        cJSON_free(properties);
+    if (!strstr(r->node->properties, ":function:"))
         return;
-    }
     if (!endpoints_is_emulator(&context->options, url)) {
         log_line(LI_LOG_WARN, "%s names a function, but only the ministack of --emulator can invoke it", id);
-        cJSON_free(properties);
         return;
     }
-    if (properties)
-        j = malloc(sizeof *j);
+    j = malloc(sizeof *j + size);
     if (!j) {
         log_line(LI_LOG_WARN, "the functions of %s get no proxies in the emulator: out of memory", id);
-        cJSON_free(properties);
         return;
     }
     j->job.run = run_invoked_job;
-    j->properties = properties;
+    memcpy(j->properties, r->node->properties, size);
     snprintf(j->logical_id, sizeof j->logical_id, "%s", id);
     proxies_post(&j->job);
 }
@@ -327,16 +305,17 @@ static void create_proxies(const server_context *context, const char *url, const
 /* ---- creating */
 
 /* Whether the definition has an ID that may still change. */
-static int waits_for_another(const skipped_resource *r, int depth)
+static int waits_for_another(const lii_skipped *node, int depth)
 {
-    const cJSON *need;
+    for (size_t i = 0; i < node->n_needs; i++) {
+        const lii_skipped *other = node->needs[i].to;
+        const skipped_resource *r = find_skipped(node->needs[i].key);
 
-    cJSON_ArrayForEach(need, node_member(r, "Needs")) {
-        const skipped_resource *other = find_skipped(need->string);
-
-        if (!other || other == r)
+        if (!other || other == node)
             continue;
-        if (other->is_due || (is_export(other) && depth < EXPORT_CHAIN_MAX && waits_for_another(other, depth + 1)))
+        if (r && r->is_due)
+            return 1;
+        if (other->kind == LII_SKIPPED_EXPORT && depth < EXPORT_CHAIN_MAX && waits_for_another(other, depth + 1))
             return 1;
     }
     return 0;
@@ -378,7 +357,7 @@ static size_t deploy_ready(project *proj, const li_project *p)
     size_t at = 0;
 
     while ((r = next_skipped(&at)) != NULL) {
-        if (r->is_due && !waits_for_another(r, 0)) {
+        if (r->is_due && !waits_for_another(r->node, 0)) {
             deploy_skipped(proj, p, r);
             n++;
         }
@@ -440,17 +419,15 @@ static void add_missing(cJSON *missing, const skipped_resource *r)
 {
     const char *reason = r->reason[0] ? r->reason : "its references are circular, or too deep";
     cJSON *group = cJSON_GetObjectItemCaseSensitive(missing, reason);
-    const cJSON *function;
 
     if (!group) {
         group = lii_doc_add_object(missing, reason);
         lii_doc_add_object(group, "Ids");
         lii_doc_add_object(group, "Functions");
     }
-    add_to_set(cJSON_GetObjectItemCaseSensitive(group, "Ids"), member_text(r->node, "LogicalId"), NAMES_IN_WARNING);
-    cJSON_ArrayForEach(function, node_member(r, "Functions")) {
-        add_to_set(cJSON_GetObjectItemCaseSensitive(group, "Functions"), function->string, FUNCTIONS_IN_WARNING);
-    }
+    add_to_set(cJSON_GetObjectItemCaseSensitive(group, "Ids"), r->node->logical_id, NAMES_IN_WARNING);
+    for (size_t i = 0; i < r->node->n_functions; i++)
+        add_to_set(cJSON_GetObjectItemCaseSensitive(group, "Functions"), r->node->functions[i], FUNCTIONS_IN_WARNING);
 }
 
 static void warn_of_missing(project *proj, const cJSON *group)
@@ -477,28 +454,29 @@ static void warn_of_triggers(project *proj, const skipped_resource *r)
 {
     static const char never_invoked[] =
         "CustomEmailSender CustomSMSSender PostAuthentication PostConfirmation PreAuthentication UserMigration";
+    cJSON *properties = cJSON_Parse(r->node->properties);
     const cJSON *trigger;
 
-    cJSON_ArrayForEach(trigger, cJSON_GetObjectItemCaseSensitive(node_member(r, "Properties"), "LambdaConfig")) {
+    cJSON_ArrayForEach(trigger, cJSON_GetObjectItemCaseSensitive(properties, "LambdaConfig")) {
         if (trigger->string && lii_word_place(never_invoked, ' ', lii_slice(trigger->string, LI_Z)) >= 0)
             warnings_add(
                 proj,
                 "%s: the emulator does not invoke the trigger %s; send its event with `lambdainvoke trigger occur`",
-                member_text(r->node, "LogicalId"), trigger->string);
+                r->node->logical_id, trigger->string);
     }
+    cJSON_Delete(properties);
 }
 
 static void print_deployed(void)
 {
     cJSON *ids = cJSON_CreateObject();
-    const cJSON *node;
     char list[500];
 
-    cJSON_ArrayForEach(node, skipped.listed) {
-        const skipped_resource *r = find_skipped(node->string);
+    for (const lii_skipped *node = skipped.listed; node; node = node->next) {
+        const skipped_resource *r = find_skipped(node->key);
 
         if (r && r->is_deployed && r->values)
-            add_to_set(ids, member_text(node, "LogicalId"), NAMES_IN_WARNING);
+            add_to_set(ids, node->logical_id, NAMES_IN_WARNING);
     }
     write_set(ids, NAMES_IN_WARNING, list, sizeof list);
     if (list[0]) {
@@ -511,23 +489,22 @@ static void print_deployed(void)
 void skipped_end(project *proj)
 {
     cJSON *missing = cJSON_CreateObject();
-    const cJSON *node, *group;
+    const cJSON *group;
 
     drop_unlisted();
     print_deployed();
-    cJSON_ArrayForEach(node, skipped.listed) {
-        const skipped_resource *r = find_skipped(node->string);
-        const char *id = member_text(node, "LogicalId");
+    for (const lii_skipped *node = skipped.listed; node; node = node->next) {
+        const skipped_resource *r = find_skipped(node->key);
 
         if (r && r->values)
             warn_of_triggers(proj, r);
-        if (!r || is_export(r) || (!r->reason[0] && !r->is_due))
+        if (!r || (!r->reason[0] && !r->is_due))
             continue;
         if (r->values && r->reason[0]) {
             warnings_add(proj,
                          "%s keeps its previous definition in the emulator (%s). To create it again, without its "
                          "data, delete the stack %s there and save the template",
-                         id, r->reason, r->stack);
+                         node->logical_id, r->reason, r->stack);
             continue;
         }
         add_missing(missing, r);

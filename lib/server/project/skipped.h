@@ -3,6 +3,7 @@
 #ifndef SERVER_PROJECT_SKIPPED_H
 #define SERVER_PROJECT_SKIPPED_H
 
+#include "base/skipped.h"
 #include "server/project/project.h"
 
 /* ---- skipped.c. Each read of the templates for a deployment calls begin, then list and create in turn, then end. */
@@ -11,7 +12,7 @@
 const cJSON *skipped_get_parameters(void);
 void skipped_begin(void);
 /* Takes the resources that the templates need. Returns 1 if the emulator must be called for them. */
-int skipped_list(project *proj, const li_project *p);
+int skipped_list(project *proj, li_project *p);
 /* Creates or updates those resources. Returns 1 if IDs have changed, so that the templates must be read again. */
 int skipped_create(project *proj, const li_project *p);
 void skipped_discard(const char *why); /* all IDs; the templates have errors with them */
@@ -28,12 +29,12 @@ typedef struct emulator_stack {
     const server_context *context;
     const char *url;
     char name[128];
-    const cJSON *resource; /* a member of li_private_project_list_skipped */
+    const lii_skipped *resource;
     char reason[STACK_REASON_SIZE];
 } emulator_stack;
 
 /* Creates or updates the stack, and waits for that. If the resource exists, also after a failed update, *values has its
- * Ref and those of its Attributes that the emulator knows. Otherwise it is NULL. The caller deletes it.
+ * Ref and those of its attributes that the emulator knows. Otherwise it is NULL. The caller deletes it.
  * Errors, with stack->reason: LI_E_IO the emulator does not respond; LI_E_INVALID it has refused; LI_E_NOMEM. */
 li_status cloudformation_deploy(emulator_stack *stack, cJSON **values);
 

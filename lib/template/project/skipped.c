@@ -6,104 +6,90 @@
 #include "template/project/project.h"
 #include "template/reader.h"
 
-enum { NAMED_FUNCTIONS_MAX = 4 }; /* a warning names three, and says whether there are more */
 enum { EXPORT_CHAIN_MAX = 20 };
 
 typedef struct skipped_search {
-    lii_json_map *nodes; /* the resources and exports of all stacks, by their keys */
-    cJSON *variables;
-    cJSON *reached; /* the keys of the nodes that were found, in that order */
+    lii_pointers nodes; /* of all stacks */
+    lii_table by_key;   /* their resources and exports */
+    lii_skipped **end;  /* of the list of chosen nodes */
 } skipped_search;
 
-/* Moves the members of one object or array to the end of another. */
-static void move_members(cJSON *to, cJSON *from)
+static li_status collect_nodes(li_project *p, skipped_search *s)
 {
-    while (from && from->child)
-        lii_doc_append(to, cJSON_DetachItemViaPointer(from, from->child));
-}
-
-static void collect_stacks(const li_project *p, skipped_search *s)
-{
-    cJSON *nodes = cJSON_CreateObject();
+    lii_skipped *node;
 
     for (size_t i = 0; i < p->templates.n; i++) {
-        cJSON *stack = cJSON_Parse(lii_template_get_skipped(p->templates.items[i]));
-
-        if (!stack)
-            lii_doc_fail(s->reached, NULL);
-        move_members(nodes, lii_member(stack, "Nodes"));
-        move_members(s->variables, lii_member(stack, "Variables"));
-        cJSON_Delete(stack);
+        while ((node = lii_template_take_skipped(p->templates.items[i])) != NULL) {
+            if (!lii_project_append(p, &s->nodes, node)) {
+                lii_skipped_free(node);
+                return LI_E_NOMEM;
+            }
+            if (node->kind != LII_SKIPPED_VARIABLE &&
+                lii_table_put(&s->by_key, node->key, strlen(node->key), node, NULL) != LI_OK)
+                return LI_E_NOMEM;
+        }
     }
-    s->nodes = nodes ? lii_json_map_new(nodes) : NULL;
+    return LI_OK;
 }
 
-static cJSON *list_in(cJSON *node, const char *name)
+/* Types are AWS::SERVICE::NAME. Only a resource has one. */
+static int is_same_service(const char *type, const char *other)
 {
-    cJSON *list = lii_member(node, name);
-
-    return list ? list : lii_doc_add_object(node, name);
+    return type && other && strncmp(type, other, (size_t)(strrchr(type, ':') - type) + 1) == 0;
 }
 
-/* Types are AWS::SERVICE::NAME. An export has none. */
-static int is_same_service(const cJSON *one, const cJSON *other)
+static void link_needs(const skipped_search *s, lii_skipped *node)
 {
-    const char *type = lii_member_text(one, "Type");
-    const char *last_colon = strrchr(type, ':');
-
-    return last_colon && strncmp(type, lii_member_text(other, "Type"), (size_t)(last_colon - type) + 1) == 0;
-}
-
-static void add_dependents(skipped_search *s)
-{
-    const cJSON *node, *need;
-
-    cJSON_ArrayForEach(node, s->nodes->object) {
-        cJSON_ArrayForEach(need, lii_member(node, "Needs")) {
-            cJSON *needed = lii_json_map_get(s->nodes, need->string);
-
-            if (needed && is_same_service(node, needed))
-                lii_doc_add_string(list_in(needed, "Dependents"), node->string, "");
+    for (lii_skipped_need *need = node->needs; need < node->needs + node->n_needs; need++) {
+        need->from = node;
+        need->to = lii_table_get(&s->by_key, need->key, strlen(need->key));
+        if (need->to && is_same_service(node->type, need->to->type)) {
+            need->next_dependent = need->to->dependents;
+            need->to->dependents = need;
         }
     }
 }
 
-/* keys is an object whose members' names are those of nodes. */
-static void reach_nodes(skipped_search *s, const cJSON *keys)
+static void choose_node(skipped_search *s, lii_skipped *node)
 {
-    const cJSON *key;
-
-    cJSON_ArrayForEach(key, keys) {
-        cJSON *node = lii_json_map_get(s->nodes, key->string);
-
-        if (node && !lii_member(node, "Functions") && lii_doc_add_object(node, "Functions"))
-            lii_doc_append(s->reached, cJSON_CreateString(key->string));
-    }
+    if (!node || node->is_chosen)
+        return;
+    node->is_chosen = 1;
+    *s->end = node;
+    s->end = &node->next;
 }
 
-/* The function has the IDs of these nodes. An export passes on the IDs that it needs, and a resource does not. */
-static void add_function(skipped_search *s, const cJSON *keys, const char *function, int depth)
+/* Returns 0 if the node has this function already, or enough others. */
+static int note_function(lii_skipped *node, const char *function)
 {
-    const cJSON *key;
+    if (node->n_functions == LII_SKIPPED_FUNCTIONS)
+        return 0;
+    for (size_t i = 0; i < node->n_functions; i++)
+        if (strcmp(node->functions[i], function) == 0)
+            return 0;
+    snprintf(node->functions[node->n_functions++], sizeof node->functions[0], "%s", function);
+    return 1;
+}
 
-    reach_nodes(s, keys);
-    cJSON_ArrayForEach(key, keys) {
-        const cJSON *node = lii_json_map_get(s->nodes, key->string);
-        cJSON *functions = lii_member(node, "Functions");
+/* The function gets the IDs that `from` needs. An export passes on the IDs that it needs, and a resource does not. */
+static void add_function(skipped_search *s, const lii_skipped *from, const char *function, int depth)
+{
+    for (size_t i = 0; i < from->n_needs; i++) {
+        lii_skipped *node = from->needs[i].to;
 
-        if (!functions || lii_member(functions, function) || cJSON_GetArraySize(functions) >= NAMED_FUNCTIONS_MAX)
+        choose_node(s, node);
+        if (!node || !note_function(node, function))
             continue;
-        lii_doc_add_string(functions, function, "");
-        if (!lii_member(node, "Type") && depth < EXPORT_CHAIN_MAX)
-            add_function(s, lii_member(node, "Needs"), function, depth + 1);
+        if (node->kind == LII_SKIPPED_EXPORT && depth < EXPORT_CHAIN_MAX)
+            add_function(s, node, function, depth + 1);
     }
 }
 
 /* Whether the file of environment variables replaces the template's value. */
-static int is_overridden(const li_project *p, const cJSON *variable)
+static int is_overridden(const li_project *p, const lii_skipped *variable)
 {
-    const char *name = lii_member_text(variable, "Name");
-    const char *keys = lii_member_text(variable, "Keys");
+    const char *name = variable->key;
+    const char *keys = variable->variable_keys;
     char key[1000];
 
     if (lii_member(lii_member(p->variables, "Parameters"), name))
@@ -117,45 +103,39 @@ static int is_overridden(const li_project *p, const cJSON *variable)
     return 0;
 }
 
-static void search_nodes(const li_project *p, skipped_search *s)
+static void search_nodes(const li_project *p, skipped_search *s, lii_skipped *const *chosen)
 {
-    const cJSON *each;
+    for (size_t i = s->nodes.n; i > 0; i--) /* backwards, so that dependents are in the order of the templates */
+        link_needs(s, s->nodes.items[i - 1]);
+    for (size_t i = 0; i < s->nodes.n; i++) {
+        const lii_skipped *node = s->nodes.items[i];
 
-    cJSON_ArrayForEach(each, s->variables) {
-        if (!is_overridden(p, each))
-            add_function(s, lii_member(each, "Needs"), lii_member_text(each, "Function"), 0);
+        if (node->kind == LII_SKIPPED_VARIABLE && !is_overridden(p, node))
+            add_function(s, node, node->function, 0);
     }
-    cJSON_ArrayForEach(each, s->reached) { /* it grows meanwhile */
-        const cJSON *node = lii_json_map_get(s->nodes, each->valuestring);
-
-        reach_nodes(s, lii_member(node, "Needs"));
-        reach_nodes(s, lii_member(node, "Dependents"));
+    for (const lii_skipped *node = *chosen; node; node = node->next) { /* the list grows meanwhile */
+        for (size_t i = 0; i < node->n_needs; i++)
+            choose_node(s, node->needs[i].to);
+        for (const lii_skipped_need *need = node->dependents; need; need = need->next_dependent)
+            choose_node(s, need->from);
     }
 }
 
-cJSON *li_private_project_list_skipped(const li_project *p)
+li_status li_private_project_take_skipped(li_project *p, lii_skipped **chosen)
 {
-    skipped_search s = { NULL, cJSON_CreateArray(), cJSON_CreateArray() };
-    cJSON *chosen = cJSON_CreateObject();
-    const cJSON *key;
+    skipped_search s = { .by_key = { .allocator = &lii_malloc_allocator }, .end = chosen };
+    li_status status = collect_nodes(p, &s);
 
-    collect_stacks(p, &s);
-    if (s.nodes) {
-        add_dependents(&s);
-        search_nodes(p, &s);
+    *chosen = NULL;
+    if (status == LI_OK)
+        search_nodes(p, &s, chosen);
+    for (size_t i = 0; i < s.nodes.n; i++) {
+        lii_skipped *node = s.nodes.items[i];
+
+        if (!node->is_chosen)
+            lii_skipped_free(node);
     }
-    cJSON_ArrayForEach(key, s.reached) {
-        lii_doc_add_copy(chosen, key->valuestring, lii_json_map_get(s.nodes, key->valuestring));
-    }
-    if (!s.nodes || !lii_doc_is_complete(s.nodes->object))
-        lii_doc_fail(chosen, NULL);
-    if (!lii_doc_is_complete(s.variables) || !lii_doc_is_complete(s.reached))
-        lii_doc_fail(chosen, NULL);
-    lii_json_map_free(s.nodes);
-    cJSON_Delete(s.variables);
-    cJSON_Delete(s.reached);
-    if (lii_doc_is_complete(chosen))
-        return chosen;
-    cJSON_Delete(chosen);
-    return NULL;
+    lii_table_fini(&s.by_key);
+    free((void *)s.nodes.items);
+    return status;
 }
