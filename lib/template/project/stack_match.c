@@ -44,29 +44,29 @@ static void join_stacks(lii_named_stack *stack, lii_stored_stack *stored)
 
 static int is_candidate(const lii_stored_stack *stored, int is_removed)
 {
-    return !stored->is_matched && lii_is_removed(stored->traits) == is_removed;
+    return !stored->is_matched && stored->is_removed == is_removed;
 }
 
-/* Compares a trait of the templates without a match to a member of the stored stacks without one. */
-static lii_json_map *vote_on_trait(li_project *p, const char *trait, const char *member, int is_removed)
+/* Compares a trait of the templates without a match to a trait of the stored stacks without one. */
+static lii_json_map *vote_on_trait(li_project *p, lii_trait trait, lii_trait stored_trait, int is_removed)
 {
     const lii_stack_names *names = p->names;
     lii_json_map *map = lii_json_map_new(NULL);
     size_t i;
 
     for (i = 0; i < names->n_stacks; i++)
-        if (!names->stacks[i].stored && lii_member(names->stacks[i].traits, trait))
-            add_vote(p, map, lii_member_text(names->stacks[i].traits, trait), "New", i);
+        if (!names->stacks[i].stored && names->stacks[i].traits[trait][0])
+            add_vote(p, map, names->stacks[i].traits[trait], "New", i);
     for (i = 0; i < names->n_stored; i++)
         if (is_candidate(&names->stored[i], is_removed))
-            add_vote(p, map, lii_member_text(names->stored[i].traits, member), "Old", i);
+            add_vote(p, map, names->stored[i].traits[stored_trait], "Old", i);
     return map;
 }
 
 /* Returns the only stored stack with the template's value, or NULL. */
-static lii_stored_stack *find_partner(const li_project *p, const lii_json_map *map, size_t index, const char *trait)
+static lii_stored_stack *find_partner(const li_project *p, const lii_json_map *map, size_t index, lii_trait trait)
 {
-    const cJSON *votes = lii_json_map_get(map, lii_member_text(p->names->stacks[index].traits, trait));
+    const cJSON *votes = lii_json_map_get(map, p->names->stacks[index].traits[trait]);
     int old = read_vote(votes, "Old");
 
     if (old < 0 || read_vote(votes, "New") != (int)index)
@@ -76,11 +76,11 @@ static lii_stored_stack *find_partner(const li_project *p, const lii_json_map *m
 
 static void match_traits(li_project *p, int is_removed)
 {
-    static const char *const rounds[][2] = { { "Path", "Path" },
-                                             { "Configured", "Configured" },
-                                             { "Configured", "Name" },
-                                             { "Given", "Given" },
-                                             { "Derived", "Derived" } };
+    static const lii_trait rounds[][2] = { { LII_TRAIT_PATH, LII_TRAIT_PATH },
+                                           { LII_TRAIT_CONFIGURED, LII_TRAIT_CONFIGURED },
+                                           { LII_TRAIT_CONFIGURED, LII_TRAIT_NAME },
+                                           { LII_TRAIT_GIVEN, LII_TRAIT_GIVEN },
+                                           { LII_TRAIT_DERIVED, LII_TRAIT_DERIVED } };
     size_t round, i;
 
     for (round = 0; round < sizeof rounds / sizeof rounds[0]; round++) {
@@ -99,12 +99,12 @@ static void match_traits(li_project *p, int is_removed)
 /* Two folders may have changed places, or two samconfigs their names. */
 static void match_deployed_stacks(li_project *p)
 {
-    lii_json_map *by_name = vote_on_trait(p, "Configured", "Configured", 0);
+    lii_json_map *by_name = vote_on_trait(p, LII_TRAIT_CONFIGURED, LII_TRAIT_CONFIGURED, 0);
     size_t i;
 
     match_traits(p, 0);
     for (i = 0; i < p->names->n_stacks; i++) {
-        const lii_stored_stack *named = find_partner(p, by_name, i, "Configured");
+        const lii_stored_stack *named = find_partner(p, by_name, i, LII_TRAIT_CONFIGURED);
         const lii_stored_stack *found = p->names->stacks[i].stored;
 
         if (named && found && named != found)
@@ -112,7 +112,7 @@ static void match_deployed_stacks(li_project *p)
                                     "this template has the path of the deployed stack \"%s\", but the stack_name of "
                                     "\"%s\", so the server cannot tell which one it is. Deploy each change of a path "
                                     "or a stack_name by itself",
-                                    lii_member_text(found->traits, "Name"), lii_member_text(named->traits, "Name"));
+                                    found->traits[LII_TRAIT_NAME], named->traits[LII_TRAIT_NAME]);
     }
     lii_json_map_free(by_name);
 }
@@ -124,7 +124,7 @@ static void match_only_stack(lii_stack_names *names)
     size_t i;
 
     for (i = 0; i < names->n_stored; i++)
-        if (!lii_is_removed(names->stored[i].traits))
+        if (!names->stored[i].is_removed)
             only = merge_votes(only, (int)i);
     if (names->n_stacks == 1 && !names->stacks[0].stored && only >= 0)
         join_stacks(&names->stacks[0], &names->stored[only]);
@@ -193,7 +193,7 @@ static int find_similar(const lii_json_map *map, const lii_json_map *resources, 
 /* The template of a former stack may stay in the output folder of CDK. */
 static int is_gone(const li_project *p, const lii_stored_stack *stored)
 {
-    const char *path = lii_member_text(stored->traits, "Path");
+    const char *path = stored->traits[LII_TRAIT_PATH];
     size_t i;
 
     for (i = 0; i < p->n_roots; i++) {
@@ -238,7 +238,7 @@ static void match_renamed_stacks(li_project *p)
 static void refuse_stack(li_project *p, size_t index, int old)
 {
     const char *path = p->paths.items[index];
-    const cJSON *traits;
+    const char *const *traits;
 
     if (old == MANY_PARTNERS) {
         lii_project_add_problem(p, 1, path, 0, 0,
@@ -251,14 +251,13 @@ static void refuse_stack(li_project *p, size_t index, int old)
         lii_project_add_problem(p, 1, path, 0, 0,
                                 "the server cannot tell whether this is the deployed stack \"%s\" (%s), which has some "
                                 "of the same logical IDs. Rename, add or remove one stack at a time",
-                                lii_member_text(traits, "Name"), lii_member_text(traits, "Path"));
+                                traits[LII_TRAIT_NAME], traits[LII_TRAIT_PATH]);
     else
         lii_project_add_problem(p, 1, path, 0, 0,
                                 "the server cannot tell whether this is the deployed stack \"%s\" (%s), which has some "
                                 "of the same logical IDs. If it is, put stack_name = \"%s\" into its samconfig. If it "
                                 "is a new stack, deploy once with both templates, or with neither",
-                                lii_member_text(traits, "Name"), lii_member_text(traits, "Path"),
-                                lii_member_text(traits, "Name"));
+                                traits[LII_TRAIT_NAME], traits[LII_TRAIT_PATH], traits[LII_TRAIT_NAME]);
 }
 
 static void refuse_similar_stacks(li_project *p)

@@ -5,9 +5,11 @@
 #include "base/os.h"
 #include "template/project/stack_names.h"
 
-enum { DERIVED_SIZE = 100, REMOVED_MAX = 10000 };
+enum { REMOVED_MAX = 10000 };
 
 /* ---- traits */
+
+static const char *const trait_members[LII_N_TRAITS] = { "Path", "Given", "Configured", "Derived", "Name" };
 
 /* Returns the last part of the folder's path that is not the output folder of a tool, and its length in *len. */
 static const char *find_project_name(const char *folder, size_t *len)
@@ -36,21 +38,21 @@ static const char *file_name_of(const char *path)
 }
 
 /* Copies the characters that the name of a stack may have. */
-static void copy_stack_name(char name[DERIVED_SIZE], const char *source, size_t len)
+static void copy_stack_name(char name[LII_DERIVED_SIZE], const char *source, size_t len)
 {
     size_t n = 0;
     size_t i;
 
-    for (i = 0; i < len && n + 1 < DERIVED_SIZE; i++)
+    for (i = 0; i < len && n + 1 < LII_DERIVED_SIZE; i++)
         if (isalnum((unsigned char)source[i]) || (source[i] == '-' && n > 0))
             name[n++] = source[i];
     name[n] = '\0';
     if (n == 0)
-        snprintf(name, DERIVED_SIZE, "stack");
+        snprintf(name, LII_DERIVED_SIZE, "stack");
 }
 
 /* The name of the root's file without its extension, or that of its folder if a tool has chosen the file's name. */
-static void derive_root_name(const li_project *p, const lii_project_root *root, char name[DERIVED_SIZE])
+static void derive_root_name(const li_project *p, const lii_project_root *root, char name[LII_DERIVED_SIZE])
 {
     const char *source = file_name_of(p->paths.items[root->first]);
     size_t len = strcspn(source, ".");
@@ -61,24 +63,25 @@ static void derive_root_name(const li_project *p, const lii_project_root *root, 
 }
 
 /* The stacks of a CDK app share their root, so only their files tell them apart. */
-static cJSON *describe_traits(const li_project *p, const lii_project_root *root, const char *path)
+static void describe_traits(const li_project *p, lii_named_stack *stack, const char *path)
 {
+    const lii_project_root *root = stack->root;
     const char *file = file_name_of(path);
-    cJSON *traits = cJSON_CreateObject();
-    char text[2 * LII_PATH_SIZE];
 
-    lii_entry_set(traits, "Path", lii_path_resolve(path, text) ? path : text);
+    if (lii_path_resolve(path, stack->path))
+        snprintf(stack->path, sizeof stack->path, "%s", path);
     if (root->is_assembly) {
-        snprintf(text, sizeof text, "%s/%s", root->given, file);
-        lii_entry_set(traits, "Given", text);
-        copy_stack_name(text, file, strcspn(file, "."));
+        snprintf(stack->given, sizeof stack->given, "%s/%s", root->given, file);
+        copy_stack_name(stack->derived, file, strcspn(file, "."));
     } else {
-        lii_entry_set(traits, "Given", root->given);
-        lii_entry_set(traits, "Configured", root->config.chosen_name);
-        derive_root_name(p, root, text);
+        snprintf(stack->given, sizeof stack->given, "%s", root->given);
+        derive_root_name(p, root, stack->derived);
     }
-    lii_entry_set(traits, "Derived", text);
-    return traits;
+    stack->traits[LII_TRAIT_PATH] = stack->path;
+    stack->traits[LII_TRAIT_GIVEN] = stack->given;
+    stack->traits[LII_TRAIT_CONFIGURED] = root->is_assembly ? "" : root->config.chosen_name;
+    stack->traits[LII_TRAIT_DERIVED] = stack->derived;
+    stack->traits[LII_TRAIT_NAME] = stack->name;
 }
 
 /* ---- opening and freeing */
@@ -99,9 +102,7 @@ static void list_stacks(li_project *p)
         while (i >= root->end)
             root++;
         names->stacks[i].root = root;
-        names->stacks[i].traits = describe_traits(p, root, p->paths.items[i]);
-        if (!lii_doc_is_complete(names->stacks[i].traits))
-            p->is_out_of_memory = 1;
+        describe_traits(p, &names->stacks[i], p->paths.items[i]);
     }
 }
 
@@ -119,7 +120,10 @@ static void list_stored_stacks(li_project *p)
     cJSON_ArrayForEach(each, list) {
         lii_stored_stack *stored = &names->stored[names->n_stored++];
 
-        stored->traits = each;
+        for (size_t i = 0; i < LII_N_TRAITS; i++)
+            stored->traits[i] = lii_member_text(each, trait_members[i]);
+        stored->stack_name = lii_member_text(each, "StackName");
+        stored->is_removed = lii_is_removed(each);
         stored->resources = lii_json_map_new(cJSON_DetachItemFromObjectCaseSensitive(each, "Resources"));
         if (!stored->resources)
             p->is_out_of_memory = 1;
@@ -143,10 +147,8 @@ void lii_names_free(lii_stack_names *names)
 
     if (!names)
         return;
-    for (i = 0; i < names->n_stacks; i++) {
-        cJSON_Delete(names->stacks[i].traits);
+    for (i = 0; i < names->n_stacks; i++)
         lii_json_map_free(names->stacks[i].resources);
-    }
     for (i = 0; i < names->n_stored; i++)
         lii_json_map_free(names->stored[i].resources);
     lii_json_map_free(names->taken);
@@ -175,7 +177,7 @@ static lii_json_map *list_stack_names(li_project *p, const li_project_options *o
         if (strncmp(o->parameters[i], prefix, strlen(prefix)) == 0)
             take_stack_name(p, taken, o->parameters[i] + strlen(prefix));
     for (i = 0; i < p->names->n_stored; i++) {
-        const char *name = lii_member_text(p->names->stored[i].traits, "StackName");
+        const char *name = p->names->stored[i].stack_name;
 
         if (name[0] || p->names->stored[i].is_matched)
             take_stack_name(p, taken, name);
@@ -187,14 +189,14 @@ static lii_json_map *list_stack_names(li_project *p, const li_project_options *o
 static void name_root(li_project *p, lii_json_map *taken, const lii_project_root *root, char name[LII_STACK_NAME_SIZE])
 {
     const char *configured = root->config.chosen_name;
-    char derived[DERIVED_SIZE];
+    char derived[LII_DERIVED_SIZE];
     size_t i;
 
     for (i = root->first; i < root->end; i++) {
         const lii_stored_stack *stored = p->names->stacks[i].stored;
 
         if (stored) {
-            snprintf(name, LII_STACK_NAME_SIZE, "%s", lii_member_text(stored->traits, "StackName"));
+            snprintf(name, LII_STACK_NAME_SIZE, "%s", stored->stack_name);
             return;
         }
     }
@@ -213,13 +215,13 @@ static void name_root(li_project *p, lii_json_map *taken, const lii_project_root
 
 static void name_one_stack(lii_named_stack *stack, const char *root_name)
 {
-    const char *name = stack->stored ? lii_member_text(stack->stored->traits, "StackName") : root_name;
+    const char *name = stack->stored ? stack->stored->stack_name : root_name;
 
     snprintf(stack->stack_name, sizeof stack->stack_name, "%s", name);
     if (!name[0])
-        name = lii_member_text(stack->traits, "Configured");
+        name = stack->traits[LII_TRAIT_CONFIGURED];
     if (!name[0] || stack->root->is_assembly)
-        name = lii_member_text(stack->traits, "Derived");
+        name = stack->traits[LII_TRAIT_DERIVED];
     snprintf(stack->name, sizeof stack->name, "%s", name);
 }
 
@@ -304,21 +306,28 @@ static void add_removed(names_writer *w, cJSON *resources, const lii_stored_stac
     }
 }
 
+static cJSON *write_traits(const char *const traits[LII_N_TRAITS], const char *stack_name)
+{
+    cJSON *object = cJSON_CreateObject();
+
+    for (size_t i = 0; i < LII_N_TRAITS; i++)
+        lii_entry_set(object, trait_members[i], traits[i]);
+    lii_entry_set(object, "StackName", stack_name);
+    return object;
+}
+
 static void add_current_stack(names_writer *w, const lii_named_stack *stack)
 {
-    cJSON *object = lii_doc_append(w->list, cJSON_Duplicate(stack->traits, 1));
-    cJSON *resources;
+    cJSON *object = lii_doc_append(w->list, write_traits(stack->traits, stack->stack_name));
+    cJSON *resources = lii_doc_add_copy(object, "Resources", stack->resources->object);
 
-    lii_entry_set(object, "Name", stack->name);
-    lii_entry_set(object, "StackName", stack->stack_name);
-    resources = lii_doc_add_copy(object, "Resources", stack->resources->object);
     if (stack->stored)
         add_removed(w, resources, stack->stored, stack->resources);
 }
 
 static void add_removed_stack(names_writer *w, const lii_stored_stack *stored)
 {
-    cJSON *object = cJSON_Duplicate(stored->traits, 1);
+    cJSON *object = write_traits(stored->traits, stored->stack_name);
     cJSON *resources = lii_doc_add_object(object, "Resources");
 
     lii_entry_set(object, "IsRemoved", "1");

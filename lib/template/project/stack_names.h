@@ -4,31 +4,40 @@
  * A resource is known by its top-level stack and its key (reader.h). It gets the ID that is stored for the two. A new
  * resource gets its logical ID, or STACK-ID if that is taken. The stored form is this JSON:
  *
- *     {"Stacks": [{"Name": ..., "StackName": ..., TRAITS, "Resources": {KEY: {"Id": ..., "HasWork": ...}}}]}
+ *     {"Stacks": [{TRAITS, "StackName": ..., "Resources": {KEY: {"Id": ..., "HasWork": ...}}}]}
  *
  * HasWork marks a resource that can have events or data waiting. IsRemoved marks a stack or resource that the project
- * no longer has. The *traits* recognize a stack:
- *
- *     Path        the real path of its template       Given    its --template option
- *     Configured  the stack name in its samconfig     Derived  the name of its folder or file */
+ * no longer has. */
 #ifndef LII_TEMPLATE_STACK_NAMES_H
 #define LII_TEMPLATE_STACK_NAMES_H
 
 #include "template/project/project.h"
 #include "template/reader.h"
 
-enum { LII_STACK_NAME_SIZE = 150, LII_KEY_SIZE = 3000 };
+enum { LII_STACK_NAME_SIZE = 150, LII_DERIVED_SIZE = 100, LII_KEY_SIZE = 3000 };
+
+/* The traits recognize a stack. One that it lacks is "". */
+typedef enum lii_trait {
+    LII_TRAIT_PATH,       /* the real path of its template */
+    LII_TRAIT_GIVEN,      /* its --template option */
+    LII_TRAIT_CONFIGURED, /* the stack name in its samconfig */
+    LII_TRAIT_DERIVED,    /* the name of its folder or file */
+    LII_TRAIT_NAME,       /* its name in messages */
+    LII_N_TRAITS
+} lii_trait;
 
 typedef struct lii_stored_stack {
-    const cJSON *traits;     /* the stack's object, without its Resources */
-    lii_json_map *resources; /* by their keys */
-    int is_matched;
+    const char *traits[LII_N_TRAITS], *stack_name; /* in the document */
+    lii_json_map *resources;                       /* by their keys */
+    int is_removed, is_matched;
 } lii_stored_stack;
 
 /* One template of the project. */
 typedef struct lii_named_stack {
     lii_project_root *root;
-    cJSON *traits;
+    const char *traits[LII_N_TRAITS];
+    char path[LII_PATH_SIZE], given[2 * LII_PATH_SIZE], derived[LII_DERIVED_SIZE]; /* for the traits */
+
     lii_stored_stack *stored;             /* NULL: the stack is new */
     char name[LII_STACK_NAME_SIZE];       /* for messages, and before an ID that is taken */
     char stack_name[LII_STACK_NAME_SIZE]; /* AWS::StackName; "": the caller chooses it */
