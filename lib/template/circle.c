@@ -72,7 +72,7 @@ static void note_depends_on(li_template *t, lii_resource *from, const lii_resour
     const lii_node *each;
 
     t->asking = from;
-    t->need = lii_section_is_known(t, r->type) ? LII_REQUIRED : LII_OPTIONAL;
+    t->need = lii_section_is_known(r->type) ? LII_REQUIRED : LII_OPTIONAL;
     for (each = lii_tree_first_of(on); each; each = lii_tree_next_of(on, each))
         lii_depend(t, each);
     t->need = LII_REQUIRED;

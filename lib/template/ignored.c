@@ -100,7 +100,7 @@ void lii_ignored_warn(li_template *t)
         t->where = r->id;
         if (r->is_left_out)
             continue;
-        if (!lii_section_is_known(t, r->type) || (lii_is_state_machine(r->type) && !lii_creates_state_machines(t))) {
+        if (!lii_section_is_known(r->type) || (lii_is_state_machine(r->type) && !lii_creates_state_machines(t))) {
             warn_about_skipped(t, r);
             continue;
         }

@@ -2,88 +2,113 @@
  * unsupported. */
 #include "template/properties.h"
 
+#include <stdio.h>
 #include <strings.h>
 
+#include "base/os.h"
+#include "base/slice.h"
+#include "base/table.h"
 #include "template/sam.h"
 
-/* Copies the next word of a list. Returns NULL at its end. */
-static char *next_word(li_template *t, const char **words)
-{
-    size_t len = strcspn(*words, " ");
-    char *word = len ? lii_tree_copy(&t->tree, *words, len) : NULL;
+/* ---- the index of the sections. It is built once for the process, because that takes as long as reading a template. */
 
-    *words += len;
-    if (**words == ' ')
-        (*words)++;
-    return word;
+enum { SECTION_ROWS_MAX = 512 }; /* tests/house/properties.py checks that the table fits */
+
+typedef struct section_row {
+    li_slice section;
+    const lii_property_row *row;
+    struct section_row *next; /* of the same section */
+} section_row;
+
+static section_row section_rows[SECTION_ROWS_MAX];
+static section_row *section_slots[SECTION_ROWS_MAX]; /* a hash table of each section's first row */
+
+static section_row **find_section_slot(li_slice section)
+{
+    size_t i = (size_t)(lii_hash(section.ptr, section.len) % SECTION_ROWS_MAX);
+
+    while (section_slots[i] && !lii_slice_equal(section_slots[i]->section, section))
+        i = (i + 1) % SECTION_ROWS_MAX;
+    return &section_slots[i];
 }
 
-/* In an index, the text of a property is its kind, and its `state` is the number of its row. */
-static void index_names(li_template *t, lii_node *index, const char *names, int row)
+static void index_sections(void)
 {
-    char *name, *kind;
+    section_row *added = section_rows;
 
-    while ((name = next_word(t, &names)) != NULL) {
-        kind = strchr(name, '/');
-        if (kind)
-            *kind++ = '\0';
-        lii_tree_put_text(&t->tree, index, name, kind ? kind : "")->state = row;
-    }
-}
+    for (const lii_property_row *row = lii_property_rows; row->sections; row++) {
+        for (const char *word = row->sections; *word; word = lii_word_after(word)) {
+            section_row **end;
 
-/* Lists for each section the numbers of the rows of the property table that it has. */
-static void list_section_rows(li_template *t)
-{
-    lii_node row = { .kind = LII_NULL };
-
-    t->sections = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
-    for (; lii_property_rows[row.state].sections; row.state++) {
-        const char *sections = lii_property_rows[row.state].sections;
-        const char *name;
-
-        while ((name = next_word(t, &sections)) != NULL) {
-            lii_node *rows = lii_tree_get(t->sections, name);
-
-            if (!rows)
-                rows = lii_tree_put(&t->tree, t->sections, name, &(lii_node){ .kind = LII_LIST });
-            lii_tree_add(&t->tree, rows, &row);
+            *added = (section_row){ lii_piece(word, strcspn(word, " ")), row, NULL };
+            end = find_section_slot(added->section);
+            while (*end)
+                end = &(*end)->next;
+            *end = added++;
         }
     }
 }
 
-/* t->sections maps a section to the list of its rows, and after its first use to its index. */
-static const lii_node *find_section(li_template *t, const char *section)
+/* Returns the first row of a section, or NULL. */
+static const section_row *find_section(const char *section)
 {
-    lii_node *rows, *index, *each;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-    if (!t->sections)
-        list_section_rows(t);
-    rows = lii_tree_get(t->sections, section);
-    if (!lii_tree_is_list(rows))
-        return rows;
-    each = rows->first;
-    for (index = lii_tree_put_map(&t->tree, t->sections, rows->key); each; each = each->next)
-        index_names(t, index, lii_property_rows[each->state].names, each->state);
-    return index;
+    pthread_once(&once, index_sections);
+    return *find_section_slot(lii_slice(section, LI_Z));
 }
 
-int lii_section_is_known(li_template *t, const char *section)
+/* ---- properties */
+
+typedef struct known_property {
+    const lii_property_row *row; /* NULL: the section has no such property */
+    char kind;                   /* 0: any */
+} known_property;
+
+static known_property find_property(const section_row *rows, const char *name)
 {
-    return find_section(t, section) != NULL;
+    size_t len = strcspn(name, " /");
+    int is_word = len > 0 && !name[len];
+
+    for (; rows && is_word; rows = rows->next) {
+        const char *names = rows->row->names;
+
+        for (const char *at = strstr(names, name); at; at = strstr(at + len, name)) {
+            if (at > names && at[-1] != ' ')
+                continue;
+            if (at[len] == '/')
+                return (known_property){ rows->row, at[len + 1] };
+            if (at[len] == ' ' || !at[len])
+                return (known_property){ rows->row, 0 };
+        }
+    }
+    return (known_property){ NULL, 0 };
+}
+
+static const char *suggest_property(li_template *t, const section_row *rows, const char *name)
+{
+    char names[2000] = "";
+
+    for (size_t len = 0; rows && len < sizeof names; rows = rows->next)
+        len += (size_t)snprintf(names + len, sizeof names - len, "%s ", rows->row->names);
+    return lii_mean(t, name, names, NULL);
+}
+
+int lii_section_is_known(const char *section)
+{
+    return find_section(section) != NULL;
 }
 
 int lii_property_is_needed(li_template *t, const char *section, const char *name)
 {
-    const lii_node *index = find_section(t, section);
-    const lii_node *property = lii_tree_get(index, name);
-    lii_property_class class;
+    const section_row *rows = find_section(section);
+    const lii_property_row *row = find_property(rows, name).row;
 
     if (lii_is_state_machine(section)) /* the template runs without them */
         return 0;
-    if (!property) /* an unknown property of a known section */
-        return index != NULL;
-    class = lii_property_rows[property->state].class;
-    return class == LII_APPLIED || (class == LII_EMULATED && t->options.flags & LI_TEMPLATE_OTHER_SERVICES);
+    if (!row) /* an unknown property of a known section */
+        return rows != NULL;
+    return row->class == LII_APPLIED || (row->class == LII_EMULATED && t->options.flags & LI_TEMPLATE_OTHER_SERVICES);
 }
 
 static lii_node key_of(const lii_node *member)
@@ -124,28 +149,28 @@ static void check_kind(li_template *t, const lii_node *node, char kind)
 
 int lii_properties_check_names(li_template *t, const char *section, const lii_node *properties, const char *what)
 {
-    const lii_node *index = find_section(t, section);
-    const lii_node *each, *property;
+    const section_row *rows = find_section(section);
+    const lii_node *each;
     size_t n_errors = t->n_errors;
 
     if (!lii_tree_is_map(properties) || lii_is_intrinsic(properties))
         return 1;
     for (each = properties->first; each; each = each->next) {
         lii_node at = key_of(each);
+        known_property property = find_property(rows, each->key);
 
-        property = lii_tree_get(index, each->key);
-        if (property) {
-            check_kind(t, each, property->text[0]);
+        if (property.row) {
+            check_kind(t, each, property.kind);
         } else if (strncmp(each->key, "Fn::", 4) != 0) {
             /* an error is not repeated as a warning */
             int is_first = lii_first(t, "property %u:%u %s", at.line, at.column, each->key);
 
             if (what)
                 lii_wrong_at(t, &at, "%s has no property \"%.100s\"%s", what, each->key,
-                             lii_mean(t, each->key, NULL, index));
+                             suggest_property(t, rows, each->key));
             else if (is_first)
                 lii_warn_at(t, &at, "the unknown property \"%.100s\" is ignored%s", each->key,
-                            lii_mean(t, each->key, NULL, index));
+                            suggest_property(t, rows, each->key));
         }
     }
     return n_errors == t->n_errors;
@@ -180,24 +205,22 @@ static void warn_inside(li_template *t, const char *section, const lii_node *val
 
 void lii_properties_warn(li_template *t, const char *section, const lii_node *properties)
 {
-    const lii_node *index = find_section(t, section);
-    const lii_node *each, *property;
+    const section_row *rows = find_section(section);
+    const lii_node *each;
 
     for (each = lii_tree_first_member(properties); each; each = each->next) {
-        const lii_property_row *row;
+        const lii_property_row *row = find_property(rows, each->key).row;
         lii_node at = key_of(each);
         const char *inner;
 
-        property = lii_tree_get(index, each->key);
-        if (!property)
+        if (!row)
             continue;
-        row = &lii_property_rows[property->state];
         if (row->class == LII_UNSUPPORTED && !is_off(quiet_value(t, each)))
             lii_warn_at(t, &at, "%s is not supported: %s", each->key, row->advice);
         if (row->class != LII_APPLIED || lii_tree_is_scalar(each))
             continue;
         inner = lii_tree_format(&t->tree, "%s.%s", section, each->key);
-        if (find_section(t, inner))
+        if (find_section(inner))
             warn_inside(t, inner, quiet_value(t, each));
     }
 }

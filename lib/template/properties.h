@@ -26,7 +26,7 @@ typedef struct lii_property_row {
 extern const lii_property_row lii_property_rows[]; /* the last row has no sections */
 
 /* Whether a section is in the table, and so whether a resource type is supported. */
-int lii_section_is_known(li_template *t, const char *section);
+int lii_section_is_known(const char *section);
 /* Whether the value of a property is used. An unknown property of a known section may be a misspelling of one that
  * is. */
 int lii_property_is_needed(li_template *t, const char *section, const char *name);

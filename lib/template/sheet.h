@@ -96,7 +96,6 @@ struct li_template {
     lii_node *api_settings;           /* API ID → what lii_api_settings returns; NULL: nobody has asked yet */
     struct lii_api_route *preflights; /* the OPTIONS mocks that lii_cors_give adds */
     lii_node *api_resources;          /* API ID → logical ID; NULL: nobody has asked yet */
-    lii_node *sections;               /* the index of the property table; NULL: nobody has asked yet */
     lii_node *named_queues;           /* the QueueLogicalId of all events; NULL: nobody has asked yet */
     struct lii_nested *nested;        /* the files of nested stacks, the last one first */
     lii_node *nested_keys;            /* logical ID → key (reader.h), for the resources of nested stacks */

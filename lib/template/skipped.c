@@ -25,7 +25,7 @@ int lii_is_skipped(li_template *t, const lii_resource *r)
     service = r->type + strlen("AWS::");
     if (lii_word_place(own_services, ' ', lii_piece(service, strcspn(service, ":"))) >= 0)
         return 0;
-    return !lii_section_is_known(t, r->type) || strcmp(r->type, "AWS::Cognito::UserPool") == 0;
+    return !lii_section_is_known(r->type) || strcmp(r->type, "AWS::Cognito::UserPool") == 0;
 }
 
 static const char *key_of(li_template *t, const lii_resource *r)

@@ -224,7 +224,7 @@ static void read_resources(li_template *t)
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
         condition = lii_tree_get(r->at, "Condition");
-        t->need = lii_section_is_known(t, r->type) ? LII_REQUIRED : LII_OPTIONAL;
+        t->need = lii_section_is_known(r->type) ? LII_REQUIRED : LII_OPTIONAL;
         r->is_left_out = lii_tree_is_scalar(condition) && !lii_condition_named(t, condition->text, condition);
     }
     t->need = LII_REQUIRED;
@@ -278,7 +278,7 @@ static void check_values(li_template *t)
     t->need = LII_OPTIONAL;
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
-        t->is_in_skipped_resource = !lii_section_is_known(t, r->type);
+        t->is_in_skipped_resource = !lii_section_is_known(r->type);
         if (!r->is_left_out)
             settle_optional(t, r);
     }

@@ -64,6 +64,9 @@ def check_project(rows):
                 is_passed_on = section == "Globals" or f"{section}.{name}" in all_sections
                 if kind in ("APPLIED", "EMULATED") and name not in words and not is_passed_on:
                     yield f"{section}: {name} is classed as applied, but lib/template never mentions it"
+    capacity = int(re.search(r"SECTION_ROWS_MAX = (\d+)", code)[1])
+    if sum(len(row[0]) for row in rows) >= capacity:
+        yield "the table does not fit into its index: raise SECTION_ROWS_MAX in lib/template/properties.c"
     if manual_text(rows) != MANUAL.read_text():
         yield f"{MANUAL.name} is outdated: run python3 tests/house/properties.py --write"
 
