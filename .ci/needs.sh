@@ -166,7 +166,9 @@ delve=delve=1.26.0
 code_server=code-server=4.114.0 # VS Code 1.114
 chalice=chalice==1.34.0
 xray='aws-xray-sdk==2.16.0 wrapt==2.5.2'
-node_sdks='aws-sdk@2.1693.0 aws-xray-sdk-core@3.12.0' # the first is only read, never run
+node_sdks='aws-sdk@2.1693.0 aws-xray-sdk-core@3.12.0'
+node_early='@aws-sdk/client-s3@3.54.0 @aws-sdk/client-kinesis@3.53.0 @aws-sdk/s3-request-presigner@3.54.0 @aws-sdk/s3-presigned-post@3.54.0'
+old_boto3=boto3==1.20.54 # like those, it ignores AWS_ENDPOINT_URL
 toolkit='@aws-sdk/client-sts@3.693.0 @aws-sdk/client-cloudwatch-logs@3.682.0 @aws-sdk/client-lambda@3.975.0 adm-zip@0.5.10' # as in the AWS Toolkit for VS Code
 sam_cli=aws-sam-cli==1.170.0 # 340 MB, a minute
 s3_server=minio-server=2025.01.20.14.49.07
@@ -180,7 +182,7 @@ typescript@7.1.2 @types/node@26.6.12 $kinesis_server
 @aws/durable-execution-sdk-js@2.6.0 vitest@3.2.7 jest@30.5.2 esbuild@0.28.2 @middy/core@6.4.5 @types/aws-lambda@8.10.165 aws-sdk-client-mock@4.1.0
 @aws-sdk/client-dynamodb@3.1189.0 @aws-sdk/client-eventbridge@3.1178.0 @aws-sdk/client-kinesis@3.1186.0 @aws-sdk/client-s3@3.1194.0
 @aws-sdk/client-secrets-manager@3.1189.0 @aws-lambda-powertools/parameters@2.35.0 @aws-lambda-powertools/metrics@2.35.0 dynalite@4.0.0 nock@14.0.9
-@aws-sdk/lib-dynamodb@3.1186.0 @aws-lambda-powertools/idempotency@2.35.0"
+@aws-sdk/lib-dynamodb@3.1186.0 @aws-lambda-powertools/idempotency@2.35.0 @aws-sdk/s3-request-presigner@3.1184.0 @aws-sdk/s3-presigned-post@3.1184.0"
 node_libraries='@aws-lambda-powertools/logger@2.35.0 @opentelemetry/api@1.9.1 @opentelemetry/sdk-trace-node@2.12.2 ajv@8.21.0 axios@1.23.0 dayjs@1.11.23
 dotenv@18.0.10 drizzle-orm@0.45.4 express@5.3.0 graphql@16.15.0 ioredis@6.2.0 joi@18.3.2 jsonwebtoken@9.0.3 knex@3.3.0 lodash@4.18.1
 mongoose@9.13.7 msw@2.15.0 mysql2@3.27.0 pg@8.23.1 pino@10.4.0 prom-client@15.1.3 sequelize@6.37.8 serverless-http@4.0.0
@@ -532,6 +534,10 @@ case ${1:-} in
         node_packages node $node_needs
         # shellcheck disable=SC2086  # a list
         node_packages node-sdks $node_sdks
+        # shellcheck disable=SC2086  # a list
+        node_packages node-early $node_early
+        [ -d "$VENV/old-boto3" ] || "$VENV/bin/pip" install -q --disable-pip-version-check --no-warn-conflicts --target "$VENV/old-boto3" "$old_boto3" ||
+            echo "left out: $old_boto3"
         # shellcheck disable=SC2086  # a list
         node_packages node-libraries $node_libraries
         # shellcheck disable=SC2086  # a list

@@ -63,6 +63,9 @@ typedef struct server_options {
     const char *endpoint_keys;   /* file; NULL: none */
     const char *runtimes[MAX_RUNTIMES]; /* NAME=COMMAND */
     int n_runtimes;
+    const char *sdks[MAX_RUNTIMES];     /* RUNTIME=DIR with the real path, allocated until the server exits */
+    int n_sdks;
+    int no_sam_local;            /* 1: functions do not get AWS_SAM_LOCAL */
     int allow_code;              /* 1: code that came over the API is run */
     const char *layers[MAX_PARAMETERS];  /* ARN=PATH */
     int n_layers;

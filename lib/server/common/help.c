@@ -30,6 +30,7 @@ static const char *const help[] = {
     "  --api-listen ADDR:PORT   first port for API Gateway APIs; each API gets its own (default: 127.0.0.1:3000)\n"
     "  --aws-credentials        pass your AWS credentials to the functions, so that they can call real AWS\n"
     "  --strict                 treat warnings about the template as errors\n"
+    "  --no-sam-local           do not set AWS_SAM_LOCAL=true for the template's functions\n"
     "  --no-authorizers         serve all routes of the template without authorizers, API keys or policies\n"
     "  --permissions MODE       warn of what the template's roles do not allow, enforce them, or off (default: warn)\n"
     "  --dry-run                check the template, print the resulting API calls as JSON lines, and exit\n",
@@ -38,6 +39,7 @@ static const char *const help[] = {
     "Run and debug functions:\n"
     "  --allow-code             run code that is uploaded through the Lambda API\n"
     "  --runtime NAME=COMMAND * shell command that starts a runtime; NAME may be a pattern such as java*\n"
+    "  --sdk RUNTIME=DIR *      the last folder in which Python or Node.js functions look for packages, such as boto3\n"
     "  --layer ARN=PATH *       a folder or zip file with the contents of another account's layer\n"
     "  --no-mounts              run functions in their own folders, without /var/task, /opt and a private /tmp\n"
     "  --lenient                allow function code that fails on AWS, such as require() of an ES module,\n"

@@ -12,7 +12,7 @@
 #include "base/slice.h"
 #include "server/common/common.h"
 
-enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, LAYER, ATTACH, DEBUGGED, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ESBUILD, BUILD, ENDPOINT, EMULATOR, EMULATOR_CALLBACK, ENDPOINT_KEYS, PERMISSIONS, HELP, VERSION, NUMBER };
+enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, SDK, LAYER, ATTACH, DEBUGGED, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ESBUILD, BUILD, ENDPOINT, EMULATOR, EMULATOR_CALLBACK, ENDPOINT_KEYS, PERMISSIONS, HELP, VERSION, NUMBER };
 
 /* Options that are a number: NUMBER and its place here. */
 static const struct number {
@@ -186,6 +186,25 @@ static int take_debugged(server_options *o, const char *value)
     return take_repeated(o->debugged, &o->n_debugged, MAX_RUNTIMES, "--debug", NULL, value);
 }
 
+/* RUNTIME=DIR. Functions have other working directories, so the real path is stored. */
+static int take_sdk(server_options *o, const char *value)
+{
+    const char *path = strchr(value, '=');
+    int is_node = strncmp(value, "node", 4) == 0;
+    char real[PATH_MAX], *stored;
+    struct stat info;
+
+    if (!path || (!is_node && strncmp(value, "python", 6) != 0))
+        return refuse("--sdk must be RUNTIME=DIR, where RUNTIME begins with python or nodejs, but is", value);
+    if (!realpath(path + 1, real) || stat(real, &info) != 0 || !S_ISDIR(info.st_mode) || strchr(real, ':'))
+        return refuse("--sdk must name a folder that exists and has no colon in its path, but is", value);
+    if (is_node && strcmp(strrchr(real, '/'), "/node_modules") != 0)
+        return refuse("--sdk must name a node_modules folder for Node.js, but is", value);
+    if (asprintf(&stored, "%.*s=%s", (int)(path - value), value, real) < 0)
+        return refuse("out of memory for --sdk", value);
+    return take_repeated(o->sdks, &o->n_sdks, MAX_RUNTIMES, "--sdk", NULL, stored);
+}
+
 static int take_layer(server_options *o, const char *value)
 {
     const char *path = strchr(value, '=');
@@ -257,6 +276,8 @@ static int take(server_options *o, int option, const char *value)
         return take_repeated(o->modules, &o->n_modules, MAX_MODULES, "--handlers", NULL, value);
     case RUNTIME:
         return take_repeated(o->runtimes, &o->n_runtimes, MAX_RUNTIMES, "--runtime", "NAME=COMMAND", value);
+    case SDK:
+        return take_sdk(o, value);
     case LAYER:
         return take_layer(o, value);
     case TEMPLATE:
@@ -486,6 +507,8 @@ int options_read(server_options *o, int argc, char **argv)
         { "port-file", required_argument, NULL, PORT_FILE },
         { "handlers", required_argument, NULL, HANDLERS },
         { "runtime", required_argument, NULL, RUNTIME },
+        { "sdk", required_argument, NULL, SDK },
+        { "no-sam-local", no_argument, &o->no_sam_local, 1 },
         { "layer", required_argument, NULL, LAYER },
         { "lenient", no_argument, &o->is_lenient, 1 },
         { "no-mounts", no_argument, &o->no_mounts, 1 },

@@ -41,9 +41,7 @@ const char *command_advice(const char *output, size_t len)
           "Use an absolute import, and move modules from outside that folder into it or into a layer" },
         { "No module named debugpy", "--debug needs debugpy in the function's Python: run `pip install debugpy`" },
         { "No module named 'boto",
-          "AWS's Python runtime includes boto3, but lambdainvoked does not: run `pip install boto3`" },
-        { " '@aws-sdk/",
-          "AWS's Node.js runtime includes the AWS SDK, but lambdainvoked does not: install the missing package with `npm install -g`" }
+          "AWS's Python runtime includes boto3, but lambdainvoked does not: run `pip install boto3`" }
     };
     size_t i;
 
@@ -89,17 +87,21 @@ static const struct {
                   { "provided*", command_own, NULL, NULL },
                   { "go1.x", command_own, NULL, NULL } };
 
-const char *command_given(const server_options *o, const char *runtime)
+const char *command_find_option(const char *const *options, int n, const char *runtime)
 {
-    char name[100];
-    int i;
+    char pattern[100];
 
-    for (i = 0; i < o->n_runtimes; i++) {
-        snprintf(name, sizeof name, "%.*s", (int)strcspn(o->runtimes[i], "="), o->runtimes[i]);
-        if (fnmatch(name, runtime, 0) == 0)
-            return strchr(o->runtimes[i], '=') + 1;
+    for (int i = 0; i < n; i++) {
+        snprintf(pattern, sizeof pattern, "%.*s", (int)strcspn(options[i], "="), options[i]);
+        if (fnmatch(pattern, runtime, 0) == 0)
+            return strchr(options[i], '=') + 1;
     }
     return NULL;
+}
+
+const char *command_given(const server_options *o, const char *runtime)
+{
+    return command_find_option(o->runtimes, o->n_runtimes, runtime);
 }
 
 int command_is_in_package(const char *runtime)

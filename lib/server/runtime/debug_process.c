@@ -29,6 +29,7 @@ static void on_output(void *user, const char *text, size_t len)
     debug_session *s = user;
     const char *advice = command_advice(text, len);
 
+    sdk_advise(s->sessions->all, s->sdk, text, len);
     while (len > 0) {
         size_t n = process_take_notices(s->sessions->all, text, len);
 
@@ -91,6 +92,7 @@ static int spawn(debug_session *s, process_spec *of, char why[PATH_TEXT])
     li_process_options options;
     int result;
 
+    s->sdk = sdk_find(of);
     if (problem) {
         snprintf(why, PATH_TEXT, "%s", problem);
         return -1;

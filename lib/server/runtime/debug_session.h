@@ -37,6 +37,7 @@ struct debug_session {
     pthread_mutex_t process_lock; /* guards process; it is taken before the lock of the sessions */
     li_process *process;
     process_code code;
+    const char *_Atomic sdk; /* from sdk_find */
     const debugger *debugger;
     uint16_t port;
     uint64_t port_taken_ms; /* since when the port is in use; 0: it is not */

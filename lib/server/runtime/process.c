@@ -37,6 +37,7 @@ typedef struct environment {
     size_t n_extensions;
     uint16_t web_port;
     int is_python_or_node;
+    const char *sdk; /* from sdk_find */
     spare_name function; /* "": it can have no spare process */
     spare *spare;        /* has become the runtime's process; NULL: that is a new one */
     void (*close_port)(void *port);
@@ -234,8 +235,10 @@ static void on_output(void *user, const char *text, size_t len)
     environment *e = c->environment;
     const char *advice = NULL;
 
-    if (!c->name && (memmem(text, len, "Error", 5) || memmem(text, len, "Exception", 9)))
+    if (!c->name && (memmem(text, len, "Error", 5) || memmem(text, len, "Exception", 9))) {
         advice = command_advice(text, len);
+        sdk_advise(e->all, e->sdk, text, len);
+    }
     if (!c->name && e->is_python_or_node && freeze_is_debugger_output(text, len))
         freezer_turn_off(&e->freezer);
     while (len > 0) {
@@ -515,6 +518,7 @@ static environment *environment_new(const process_spec *of, const process_code *
     e->code = *code;
     e->names = names;
     e->n_extensions = n;
+    e->sdk = sdk_find(of);
     e->is_python_or_node = strncmp(of->runtime, "nodejs", 6) == 0 || strncmp(of->runtime, "python", 6) == 0;
     for (i = 0; i <= n; i++)
         e->children[i] = (child){ e, i > 0 ? names[i - 1] : NULL, NULL, 0, 0 };

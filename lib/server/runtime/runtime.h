@@ -384,6 +384,13 @@ int command_make(const process_spec *of, const char *extension, process_command 
 void command_free(process_command *command);
 /* Advice on an error that a runtime client prints without explaining it; NULL: the output has no such error. */
 const char *command_advice(const char *output, size_t len);
+/* The value of the first PATTERN=VALUE that matches a runtime; NULL: none does. */
+const char *command_find_option(const char *const *options, int n, const char *runtime);
+
+/* ---- sdk.c */
+const char *sdk_find(const process_spec *of); /* the function's folder of --sdk; NULL: it has none */
+/* If the output says that a package of the JavaScript SDK is missing, logs how to install it. folder is from sdk_find. */
+void sdk_advise(runtimes *all, const char *folder, const char *output, size_t len);
 
 /* ---- command_python.c, command_node.c, command_java.c: as command_make_arguments, which has created the list */
 int command_python(const process_spec *of, char ***arguments, char *why, size_t size);

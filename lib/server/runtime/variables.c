@@ -128,6 +128,7 @@ static void add_interpreter_folder(const process_spec *of, lii_buf *path)
 static char **set_paths(const process_spec *of, char **variables)
 {
     const char *opt = of->merged[0] ? of->opt : "";
+    const char *sdk = sdk_find(of);
     int is_node = strncmp(of->runtime, "nodejs", 6) == 0;
     int is_python = strncmp(of->runtime, "python", 6) == 0;
     char versioned[100];
@@ -158,6 +159,10 @@ static char **set_paths(const process_spec *of, char **variables)
         /* scripts/_lambdainvoke_start.py reads their .pth files */
         variables = set_path(variables, "_LAMBDAINVOKE_SITE_DIRS", &path);
     add_folder(&path, getenv("PYTHONPATH"), "");
+    if (is_python && sdk) { /* that script moves it behind the interpreter's own packages */
+        add_folder(&path, sdk, "");
+        variables = set(variables, "_LAMBDAINVOKE_SDK", sdk);
+    }
     variables = set_path(variables, "PYTHONPATH", &path);
 
     lii_buf_clear(&path);
@@ -173,8 +178,10 @@ static char **set_paths(const process_spec *of, char **variables)
         command_node_packages(of, packages);
     add_folder(&path, getenv("NODE_PATH"), "");
     add_folder(&path, packages, "");
-    if (is_node)
+    if (is_node) {
         add_folder(&path, of->task_root, "");
+        add_folder(&path, sdk, "");
+    }
     variables = set_path(variables, "NODE_PATH", &path);
     lii_buf_fini(&path);
     if (strncmp(of->runtime, "ruby", 4) == 0)
@@ -431,17 +438,18 @@ static char **set_defaults(const process_spec *of, char **variables)
 {
     variables = set_of_lambda(of, variables, 1);
     variables = set_paths(of, variables);
-    if (of->is_of_template) {
+    if (of->is_of_template && !of->context->options.no_sam_local)
         variables = set(variables, "AWS_SAM_LOCAL", "true");
-        /* two changes within a second look alike in its cache */
+    if (of->is_of_template) /* two changes within a second look alike in Python's cache */
         variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");
-    }
     if (of->debug_port && strncmp(of->runtime, "python", 6) == 0) /* so the editor opens the project's files */
         variables = set(variables, "PYDEVD_RESOLVE_SYMLINKS", "1");
     if (of->context->options.is_lenient)
         variables = set(variables, "_LAMBDAINVOKE_LENIENT", "1"); /* for the files of scripts/ */
     if (of->context->options.has_aws_credentials)
         variables = set_credential_paths(set_inherited(variables, 0));
+    else /* for scripts/redirect.cjs and its Python counterpart */
+        variables = set(variables, "LAMBDAINVOKE_PLACEHOLDER_KEY", credentials_key_of_functions(&of->context->options));
     if (of->ca_bundle) { /* it includes the certificates of an inherited AWS_CA_BUNDLE */
         variables = set(variables, "AWS_CA_BUNDLE", of->ca_bundle);
         variables = set(variables, "NODE_EXTRA_CA_CERTS", of->ca_bundle);

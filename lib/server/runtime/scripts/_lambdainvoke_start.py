@@ -9,6 +9,7 @@ import site
 import sys
 
 import _lambdainvoke_client as client    # before the function's modules can shadow those of the standard library
+import _lambdainvoke_redirect as redirect
 import _lambdainvoke_spare as spare
 
 TYPE_CHECKING = False    # importing typing would slow down every cold start
@@ -30,7 +31,8 @@ def check_version() -> None:
 
 
 def set_module_path(root: str) -> None:
-    """The code comes first. It and the layers are site directories, whose .pth files add folders ahead of the machine's own packages."""
+    """The code comes first. It and the layers are site directories, whose .pth files add folders ahead of the machine's own packages.
+    The folder of --sdk comes last."""
     sys.path[:] = [root] + [path for path in sys.path if path not in (root, os.path.dirname(__file__))]
     for folder in [root, *filter(None, os.environ.pop("_LAMBDAINVOKE_SITE_DIRS", "").split(":"))]:
         before = len(sys.path)
@@ -38,6 +40,8 @@ def set_module_path(root: str) -> None:
         added, sys.path[before:] = sys.path[before:], []
         at = sys.path.index(folder) + 1 if folder in sys.path else 1
         sys.path[at:at] = added
+    if sdk := os.environ.pop("_LAMBDAINVOKE_SDK", None):
+        sys.path[:] = [path for path in sys.path if path != sdk] + [sdk]
 
 
 def remove_shared_memory() -> None:
@@ -76,6 +80,7 @@ def main() -> None:
     if "_LAMBDAINVOKE_LENIENT" not in os.environ:
         remove_shared_memory()
     set_module_path(os.environ.get("LAMBDA_TASK_ROOT", os.getcwd()))
+    redirect.install()
     handler = os.environ["_HANDLER"]
     is_installed = not replay and has_awslambdaric()
     sys.path.append(os.path.join(os.path.dirname(__file__), "python"))    # modules of AWS's runtime, in case they are not installed

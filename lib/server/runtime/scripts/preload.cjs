@@ -7,9 +7,11 @@ const fs = require('node:fs')
 const Module = require('node:module')
 const path = require('node:path')
 const { pathToFileURL } = require('node:url')
+const { proxyHttp2 } = require('./http2.cjs')
 const { notify } = require('./notice.cjs')
 const { explainMissing, isModuleFolder, warnIfOutside } = require('./outside.cjs')
 const hooks = require('./resolve.cjs')
+require('./redirect.cjs')
 
 // Node queues whatever does not fit into a pipe, so a long line would be split by the response, or lost at an exit. Opening either stream
 // makes their common pipe non-blocking, so both are opened first. The streams of worker threads have no handles.
@@ -67,30 +69,6 @@ function watchRequire () {
       throw error
     }
   }
-}
-
-// The Kinesis client of the JavaScript SDK speaks only HTTP/2, and the server only HTTP/1.1. A connection to the server therefore goes to a
-// small proxy inside the process, on an abstract socket. node:http2 is always loaded, although that is a fifth of a cold start, because
-// before Node.js 22.15 no hook in this thread sees an ES module import it.
-function proxyHttp2 () {
-  const http2 = require('node:http2')
-  const { connect } = http2
-  const server = process.env.AWS_ENDPOINT_URL_LAMBDA
-  const plain = headers => Object.fromEntries(Object.entries(headers).filter(([name]) => !/^(:|connection$|keep-alive$|transfer-encoding$)/.test(name)))
-  let socket
-
-  function pass (request, response) {
-    const options = { method: request.method, agent: false, headers: { host: request.authority, ...plain(request.headers) } }
-    const forward = reply => reply.pipe(response.writeHead(reply.statusCode, plain(reply.headers)))
-    request.pipe(require('node:' + server.split(':')[0]).request(server + request.url, options, forward).on('error', error => response.destroy(error)))
-  }
-
-  http2.connect = (to, options, ...more) => {
-    if (!server || !(typeof to === 'string' || to instanceof URL) || new URL(to).origin !== new URL(server).origin || typeof options === 'function') return connect(to, options, ...more)
-    if (!socket) http2.createServer(pass).listen(socket = `\0lambdainvoke-${process.pid}${Math.random()}`).unref()
-    return connect(to, { ...options, createConnection: () => require('node:net').connect(socket) }, ...more)
-  }
-  Module.syncBuiltinESMExports()
 }
 
 // The runtime's script is the last argument, because wrapper scripts insert options before that. Version 3 of aws-lambda-ric wants one more.

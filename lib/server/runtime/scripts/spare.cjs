@@ -7,6 +7,7 @@ const fs = require('node:fs')
 // Loads what preload.cjs and the client will need. These modules read no file of the project, and none of the variables that arrive later.
 function loadAhead () {
   for (const name of ['http2', 'module', 'url', 'worker_threads']) require(`node:${name}`)
+  require('./http2.cjs')
   if (process.argv[1] !== `${__dirname}/client.cjs`) return
   for (const name of ['connection', 'console', 'stream', 'unfinished']) require(`./${name}.cjs`)
 }

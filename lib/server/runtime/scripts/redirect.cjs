@@ -1,0 +1,165 @@
+'use strict'
+// Sends a request for an AWS host to the local endpoint if it is signed with the placeholder key, which AWS would refuse. Requests with
+// another key or without a signature stay as they are. _lambdainvoke_redirect.py has the same rule for Python.
+//
+// preload.cjs loads this file. It also works alone, with `node --require`, so it must require no other script. It reads
+// LAMBDAINVOKE_PLACEHOLDER_KEY, AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_<SERVICE>.
+
+const http = require('node:http')
+const https = require('node:https')
+const Module = require('node:module')
+const { urlToHttpOptions } = require('node:url')
+
+const KEY = process.env.LAMBDAINVOKE_PLACEHOLDER_KEY
+const AWS_HOST = /\.(amazonaws\.com(\.cn)?|api\.aws)(:443)?$/i
+const BUCKET_IN_HOST = /^(.+)\.s3(?!-control)[.-]/
+
+// ---- the rule
+
+// Returns the service for which the placeholder key has signed a request, if it has. Only S3 still has signatures without a scope.
+function findSignedService (authorization, path = '') {
+  const query = new URLSearchParams(path.split('?')[1])
+  const scope = /Credential=([^,\s]+)/.exec(authorization)?.[1] ?? query.get('X-Amz-Credential')
+  if (scope) return scope.startsWith(`${KEY}/`) ? scope.split('/')[3] : undefined
+  const key = /^AWS ([^:]+):/.exec(authorization)?.[1] ?? query.get('AWSAccessKeyId')
+  return key === KEY ? 's3' : undefined
+}
+
+// Returns the local endpoint that replaces a host, and the path there. The path stays text, because URL would remove "../" from an S3 key.
+function findLocal (service, host, path) {
+  if (!service || !AWS_HOST.test(host)) return undefined
+  const url = process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] || process.env.AWS_ENDPOINT_URL
+  if (!url) return undefined
+  const endpoint = new URL(url)
+  if (AWS_HOST.test(endpoint.host)) return undefined
+  const bucket = service === 's3' && BUCKET_IN_HOST.exec(host)?.[1]
+  const prefix = endpoint.pathname.replace(/\/$/, '') + (bucket ? `/${bucket}` : '')
+  return { endpoint, path: prefix + path, url: endpoint.origin + prefix + path }
+}
+
+const findAuthorization = headers => Object.entries(headers ?? {}).find(([name]) => name.toLowerCase() === 'authorization')?.[1]
+const withoutHost = headers => Object.fromEntries(Object.entries(headers ?? {}).filter(([name]) => name.toLowerCase() !== 'host'))
+const hasPlaceholderKey = headers => findSignedService(findAuthorization(headers)) !== undefined
+
+// ---- requests
+
+// The arguments of http.request are a URL, options, or both.
+function readOptions ([first, second]) {
+  if (typeof first !== 'string' && !(first instanceof URL)) return first ?? {}
+  return { ...urlToHttpOptions(new URL(first)), ...second }
+}
+
+// name is "request" or "get". The caller's agent is left out, because it may be for another protocol or lead to a proxy.
+function redirectHttp (name) {
+  const originals = { 'http:': http[name], 'https:': https[name] }
+  for (const client of [http, https]) {
+    const original = client[name]
+    client[name] = function (...args) {
+      const options = readOptions(args)
+      const host = options.hostname || options.host
+      const path = options.path || '/'
+      const local = AWS_HOST.test(host) && findLocal(findSignedService(findAuthorization(options.headers), path), host, path)
+      if (!local) return original.apply(this, args)
+      const { method, signal, timeout } = options
+      const redirected = { method, signal, timeout, path: local.path, headers: withoutHost(options.headers) }
+      return originals[local.endpoint.protocol](local.endpoint, redirected, args.find(each => typeof each === 'function'))
+    }
+  }
+}
+
+function findLocalOfFetch (input, init) {
+  try {
+    const url = new URL(input.url ?? input)
+    if (!AWS_HOST.test(url.host)) return undefined
+    const path = url.pathname + url.search
+    const authorization = new Headers(init?.headers ?? input.headers).get('authorization')
+    return findLocal(findSignedService(authorization, path), url.host, path)
+  } catch {
+    return undefined // fetch reports its own invalid arguments
+  }
+}
+
+function redirectFetch () {
+  const original = globalThis.fetch
+  if (!original) return
+  globalThis.fetch = function fetch (input, init) {
+    const local = findLocalOfFetch(input, init)
+    if (!local) return original(input, init)
+    return original(local.url, input.url ? new Request(input, init) : init)
+  }
+}
+
+// ---- presigned URLs, which other programs use. Their signature includes the host, so the SDK must sign for the local one.
+
+function redirectSdk2 (loaded) {
+  const S3 = loaded.exports
+  for (const name of ['getSignedUrl', 'createPresignedPost']) {
+    const original = S3.prototype?.[name]
+    if (!original) continue
+    S3.prototype[name] = function (...args) {
+      const local = this.config.credentials?.accessKeyId === KEY && findLocal('s3', this.endpoint.host, '')
+      if (!local) return original.apply(this, args)
+      const client = Object.create(this)
+      client.config = Object.assign(Object.create(this.config), { s3ForcePathStyle: true, useAccelerateEndpoint: false })
+      client.setEndpoint(local.url)
+      return original.apply(client, args)
+    }
+  }
+}
+
+// Only the first signature shows which key the presigner has.
+function redirectPresigner (loaded) {
+  const prototype = loaded.exports.S3RequestPresigner?.prototype
+  if (!prototype) return
+  const original = prototype.presign
+  prototype.presign = async function (request, ...more) {
+    const signed = await original.call(this, request, ...more)
+    const local = signed.query?.['X-Amz-Credential']?.startsWith(`${KEY}/`) && findLocal('s3', request.hostname, request.path)
+    if (!local) return signed
+    const { protocol, host, hostname, port } = local.endpoint
+    const headers = { ...withoutHost(request.headers), host }
+    return original.call(this, { ...request, protocol, hostname, port: Number(port) || undefined, path: local.path, headers }, ...more)
+  }
+}
+
+// The signature of a form does not include the host.
+function redirectPresignedPost (loaded) {
+  const original = loaded.exports.createPresignedPost
+  async function createPresignedPost (...args) {
+    const post = await original(...args)
+    const { host, pathname } = new URL(post.url)
+    const local = post.fields['X-Amz-Credential'].startsWith(`${KEY}/`) && findLocal('s3', host, pathname)
+    return local ? { ...post, url: local.url } : post
+  }
+  loaded.exports = { ...loaded.exports, createPresignedPost }
+}
+
+const PRESIGNERS = [
+  [/\/aws-sdk\/clients\/s3\.js$/, redirectSdk2],
+  [/\/@aws-sdk\/s3-request-presigner\/dist[-/]cjs\/index\.js$/, redirectPresigner],
+  [/\/@aws-sdk\/s3-presigned-post\/dist[-/]cjs\/index\.js$/, redirectPresignedPost]
+]
+
+// A presigner inside a bundle is not seen here.
+function watchPresigners () {
+  const compile = Module.prototype._compile
+  Module.prototype._compile = function (source, file, ...more) {
+    const result = compile.call(this, source, file, ...more)
+    for (const [pattern, redirect] of PRESIGNERS) {
+      if (pattern.test(file)) redirect(this)
+    }
+    return result
+  }
+}
+
+if (KEY) {
+  redirectHttp('request')
+  redirectHttp('get')
+  redirectFetch()
+  watchPresigners()
+  Module.syncBuiltinESMExports()
+}
+
+const isKinesisHost = host => Boolean(KEY) && AWS_HOST.test(host) && /\bkinesis\b/.test(host)
+
+module.exports = { hasPlaceholderKey, isKinesisHost }
