@@ -95,6 +95,7 @@ typedef struct server_options {
     const char *config_env;      /* of samconfig */
     const char *codes[MAX_PARAMETERS];   /* ID=PATH */
     const char *builds[MAX_PARAMETERS];  /* [ID=]COMMAND */
+    int is_rebuild[MAX_PARAMETERS];      /* 1: that command is of --rebuild, so it has run before the start */
     const char *esbuild_options[MAX_PARAMETERS];
     int n_codes, n_builds, n_esbuild_options;
     int from_source;             /* 1: --from-source */

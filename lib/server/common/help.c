@@ -26,6 +26,7 @@ static const char *const help[] = {
     "  --esbuild OPTION *       give an option to esbuild for those entry files, such as --loader:.html=text\n"
     "  --build [ID=]COMMAND *   run a shell command at the start and when a file in this directory changes,\n"
     "                           such as 'cdk synth'; with a logical ID, it builds only that function or layer\n"
+    "  --rebuild [ID=]COMMAND * like --build, for a command that has just run: it does not run at the start\n"
     "  --poll MS                look for changed files at this interval, in shared folders that send no events\n"
     "  --api-listen ADDR:PORT   first port for API Gateway APIs; each API gets its own (default: 127.0.0.1:3000)\n"
     "  --aws-credentials        pass your AWS credentials to the functions, so that they can call real AWS\n"

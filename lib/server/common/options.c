@@ -12,7 +12,7 @@
 #include "base/slice.h"
 #include "server/common/common.h"
 
-enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, SDK, LAYER, ATTACH, DEBUGGED, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ESBUILD, BUILD, ENDPOINT, EMULATOR, EMULATOR_CALLBACK, ENDPOINT_KEYS, PERMISSIONS, HELP, VERSION, NUMBER };
+enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, SDK, LAYER, ATTACH, DEBUGGED, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ESBUILD, BUILD, REBUILD, ENDPOINT, EMULATOR, EMULATOR_CALLBACK, ENDPOINT_KEYS, PERMISSIONS, HELP, VERSION, NUMBER };
 
 /* Options that are a number: NUMBER and its place here. */
 static const struct number {
@@ -215,6 +215,15 @@ static int take_layer(server_options *o, const char *value)
     return take_repeated(o->layers, &o->n_layers, MAX_PARAMETERS, "--layer", "ARN=PATH", value);
 }
 
+static int take_build(server_options *o, const char *value, int is_rebuild)
+{
+    if (!value[0] || value[strlen(value) - 1] == '=')
+        return refuse(is_rebuild ? "--rebuild must be COMMAND or ID=COMMAND, but is" : "--build must be COMMAND or ID=COMMAND, but is", value);
+    if (o->n_builds < MAX_PARAMETERS)
+        o->is_rebuild[o->n_builds] = is_rebuild;
+    return take_repeated(o->builds, &o->n_builds, MAX_PARAMETERS, "--build", NULL, value);
+}
+
 /* A script may repeat the option that its caller gives too. */
 static int take_template(server_options *o, const char *path)
 {
@@ -299,9 +308,8 @@ static int take(server_options *o, int option, const char *value)
             return refuse("--esbuild must be an option of esbuild, such as --loader:.html=text, but is", value);
         return take_repeated(o->esbuild_options, &o->n_esbuild_options, MAX_PARAMETERS, "--esbuild", NULL, value);
     case BUILD:
-        if (!value[0] || value[strlen(value) - 1] == '=')
-            return refuse("--build must be COMMAND or ID=COMMAND, but is", value);
-        return take_repeated(o->builds, &o->n_builds, MAX_PARAMETERS, "--build", NULL, value);
+    case REBUILD:
+        return take_build(o, value, option == REBUILD);
     case ENDPOINT:
         return take_repeated(o->endpoints, &o->n_endpoints, MAX_ENDPOINTS, "--endpoint", "NAME=URI", value);
     case EMULATOR:
@@ -522,6 +530,7 @@ int options_read(server_options *o, int argc, char **argv)
         { "config-env", required_argument, NULL, CONFIG_ENV },
         { "code", required_argument, NULL, CODE },
         { "build", required_argument, NULL, BUILD },
+        { "rebuild", required_argument, NULL, REBUILD },
         { "from-source", no_argument, &o->from_source, 1 },
         { "esbuild", required_argument, NULL, ESBUILD },
         { "aws-credentials", no_argument, &o->has_aws_credentials, 1 },

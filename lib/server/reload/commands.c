@@ -219,12 +219,24 @@ static int count_commands(const pipeline *p)
     return p->commands ? p->commands->n : 0;
 }
 
+/* A command of --rebuild counts as one that has just succeeded. */
+static void skip_first_run(pipeline *p, build *b)
+{
+    b->result = BUILD_SUCCEEDED;
+    if (p->commands->edits.first_ns != 0)
+        return;
+    p->commands->edits.first_ns = sources_now_ns();
+    list_scripts(p);
+}
+
 void commands_read_ids(pipeline *p)
 {
     for (int i = 0; i < count_commands(p); i++) {
         command *c = &p->commands->each[i];
 
         read_id(p->proj, c);
+        if (p->proj->context->options.is_rebuild[i] && c->build.result == BUILD_NOT_RUN)
+            skip_first_run(p, &c->build);
         c->build.is_wanted = c->build.result == BUILD_NOT_RUN;
     }
 }
