@@ -184,6 +184,9 @@ LI_API li_status li_private_project_read(const li_private_project_input *input,
 struct lii_diagnostic;
 /* The diagnostic behind li_project_get_problem, or NULL after the last. */
 LI_API const struct lii_diagnostic *li_private_project_get_diagnostic(const struct li_project *project, size_t i);
+/* Why the last li_project_locate_code has found no code that can run. It has no place and no resource, and lives as long
+ * as that call's result. Its effect is NULL if there is no such problem. */
+LI_API const struct lii_diagnostic *li_private_project_get_code_problem(const struct li_project *project);
 /* From now on, li_project_apply also passes each diagnostic to listener, which borrows it. */
 LI_API void li_private_project_listen(struct li_project *project,
                                       void (*listener)(void *user, const struct lii_diagnostic *d), void *user);
@@ -255,6 +258,10 @@ static inline int lii_has_opening_advice(li_slice text)
 /* This engine serves the routes of templates without authorizers, API keys and unsupported protections. Nothing is
  * stored, so other engines still protect them. Call it before anything else reads the triggers. Errors: LI_E_NOMEM. */
 LI_API li_status li_private_routes_open(li_engine *engine);
+
+/* Events and records wait while can_run of their function's executor returns 0, as they do with a shared queue. Call it
+ * before the engine runs. */
+LI_API void li_private_engine_await_code(li_engine *engine);
 
 /* An invocation that has ended. Its texts live during the callback. */
 typedef struct li_private_invocation {
@@ -405,6 +412,12 @@ enum { LI_PRIVATE_TEMPLATE_OPEN_ENGINE = 1 << 16 };
 enum { LI_PRIVATE_TEMPLATE_STATE_MACHINES = 1 << 17 };
 /* Another: li_private_project_take_skipped will be called. */
 enum { LI_PRIVATE_TEMPLATE_SKIPPED = 1 << 18 };
+/* Another: a route is served without a request model that cannot be evaluated. */
+enum { LI_PRIVATE_TEMPLATE_KEEP_GOING = 1 << 20 };
+/* Another: each resource that only another service can provide gets a diagnostic. */
+enum { LI_PRIVATE_TEMPLATE_NO_EMULATOR = 1 << 21 };
+/* A flag of li_apply_options: functions start without a wrapper script that their layers lack. */
+enum { LI_PRIVATE_APPLY_KEEP_GOING = 1 << 21 };
 /* A flag of li_apply_options: the engine stands in for a server of a cluster, and refuses what that would refuse. */
 enum { LI_PRIVATE_APPLY_CLUSTER = 1 << 16 };
 /* A flag of li_apply_options: the templates are those of the last apply, which succeeded. Resources whose calls and code

@@ -454,7 +454,8 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
         tell_parked(lane);
         return 0;
     }
-    if ((engine->queue_ops.caps & LI_QUEUE_SHARED) && what == LII_LANE_RUNS && !lii_function_is_runnable(lane->function, lane->qualifier)) {
+    if (((engine->queue_ops.caps & LI_QUEUE_SHARED) || engine->awaits_code) && what == LII_LANE_RUNS &&
+        !lii_function_is_runnable(lane->function, lane->qualifier)) {
         lii_lane_arm_again(lane, LI_E_NOTSUP, now_ms);
         return 0;
     }
