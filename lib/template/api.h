@@ -44,6 +44,7 @@ typedef struct lii_api_route {
     const char *problem; /* why the integration or the validator cannot work; NULL: they can */
     const lii_node *problem_at;
     struct lii_api_route *next; /* in li_template.preflights */
+    const char *problem_remedy;
 } lii_api_route;
 
 static inline int lii_has_only_digits(const char *text)

@@ -40,6 +40,7 @@ void lii_api_problem(lii_api_route *route, const lii_node *at, const char *probl
         return;
     route->problem = problem;
     route->problem_at = at;
+    route->problem_remedy = "Change the route, or call its backend directly";
 }
 
 int lii_api_is_protected(const li_template *t, const lii_api_route *route)
@@ -318,16 +319,30 @@ void lii_api_use_schema(li_template *t, lii_api_route *route, const char *conten
         lii_tree_put(&t->tree, route->models, content_type, schema);
 }
 
+/* Returns a schema that accepts any JSON. Without one, the model of $default would apply to its content type. */
+static const lii_node *give_up_model(li_template *t, lii_api_route *route, const lii_node *at, const char *why)
+{
+    if (t->options.flags & LI_PRIVATE_TEMPLATE_KEEP_GOING) {
+        lii_api_warn(t, route, at,
+                     lii_tree_format(&t->tree, "%.*s, so %.200s is served without that model", REASON_MAX, why,
+                                     route_name(t, route)));
+    } else if (!route->problem) {
+        lii_api_problem(route, at, why);
+        route->problem_remedy = "To serve it without that model, use --keep-going";
+    }
+    return lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
+}
+
 void lii_api_use_model(li_template *t, lii_api_route *route, const char *content_type, const lii_node *name)
 {
     const lii_node *schema = lii_tree_get_named(lii_tree_get(route->settings, "models"), name);
+    int is_built_in = lii_tree_is(name, "Empty") || lii_tree_is(name, "Error");
 
+    if (!schema && route->validates_body && lii_tree_is_scalar(name) && !is_built_in)
+        schema = give_up_model(t, route, name,
+                               lii_tree_format(&t->tree, "the model \"%.100s\" is not in this template", name->text));
     if (schema)
         lii_api_use_schema(t, route, content_type, schema);
-    else if (route->validates_body && lii_tree_is_scalar(name) && !lii_tree_is(name, "Empty") &&
-             !lii_tree_is(name, "Error"))
-        lii_api_problem(route, name,
-                        lii_tree_format(&t->tree, "the model \"%.100s\" is not in this template", name->text));
 }
 
 /* Adds the models to `used` that a schema names with $ref. */
@@ -349,32 +364,45 @@ static void find_references(li_template *t, const lii_node *schema, const lii_no
         find_references(t, each, all, used);
 }
 
-static void put_validator(li_template *t, lii_api_route *route, lii_node *options)
+/* The models that a schema refers to, directly or through others. */
+static lii_node *find_used_models(li_template *t, const lii_api_route *route, const lii_node *schema)
 {
     const lii_node *all = lii_tree_get(route->settings, "models");
-    const lii_node *each;
+    lii_node *used = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
+
+    find_references(t, schema, all, used);
+    for (const lii_node *each = used->first; each; each = each->next) /* the list grows while it is read */
+        find_references(t, each, all, used);
+    return used;
+}
+
+/* Returns the model, or its replacement if it cannot be evaluated. */
+static const lii_node *check_model(li_template *t, lii_api_route *route, const lii_node *model)
+{
+    const char *schema = lii_tree_json(&t->tree, model);
+    const char *others = lii_tree_json(&t->tree, find_used_models(t, route, model));
     li_error err = LI_ERROR_INIT;
-    const char *others;
-    lii_node *used;
+
+    if (li_json_schema_check(schema, strlen(schema), others, strlen(others), &err) == LI_OK)
+        return model;
+    return give_up_model(
+        t, route, route->at,
+        lii_tree_format(&t->tree, "the request model for %.100s cannot be used: %s", model->key, err.text));
+}
+
+static void put_validator(li_template *t, lii_api_route *route, lii_node *options)
+{
+    lii_node *models, *used;
 
     if (route->validates_parameters && route->required)
         lii_tree_put(&t->tree, options, "requiredParameters", route->required);
     if (!route->validates_body || !lii_api_is_given(route->models))
         return;
-    used = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
-    find_references(t, route->models, all, used);
-    for (each = used->first; each; each = each->next) /* the list grows while it is read */
-        find_references(t, each, all, used);
-    others = lii_tree_json(&t->tree, used);
-    for (each = route->models->first; each; each = each->next) {
-        const char *schema = lii_tree_json(&t->tree, each);
-
-        if (li_json_schema_check(schema, strlen(schema), others, strlen(others), &err) != LI_OK)
-            lii_api_problem(
-                route, route->at,
-                lii_tree_format(&t->tree, "the request model for %.100s cannot be used: %s", each->key, err.text));
-    }
-    lii_tree_put(&t->tree, options, "requestModels", route->models);
+    models = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
+    for (const lii_node *each = route->models->first; each; each = each->next)
+        lii_tree_put(&t->tree, models, each->key, check_model(t, route, each));
+    used = find_used_models(t, route, models);
+    lii_tree_put(&t->tree, options, "requestModels", models);
     if (used->n > 0)
         lii_tree_put(&t->tree, options, "models", used);
 }
@@ -424,7 +452,8 @@ static void warn_if_not_served(li_template *t, const lii_api_route *route, const
     else if (route->problem)
         lii_api_warn_of_501(
             t, route, route->problem_at,
-            lii_tree_format(&t->tree, "%.*s, so %.200s responds with 501", REASON_MAX, route->problem, name), NULL);
+            lii_tree_format(&t->tree, "%.*s, so %.200s responds with 501", REASON_MAX, route->problem, name),
+            route->problem_remedy);
 }
 
 /* The message of the route's 501 response, or NULL if it is served. */
