@@ -9,11 +9,22 @@
 typedef enum lii_diagnostic_kind {
     LII_DIAGNOSTIC_NOTICE,
     LII_DIAGNOSTIC_WARNING,
+    LII_DIAGNOSTIC_ADVICE, /* a warning that --strict does not turn into an error */
     LII_DIAGNOSTIC_DENIAL, /* a warning that a role lacks a permission, which matters only if permissions are enforced */
     LII_DIAGNOSTIC_IMAGE,  /* a warning that a function runs only if someone else starts its runtime */
     LII_DIAGNOSTIC_BLOCKING, /* a warning that a function cannot run, or that a route cannot reach it */
     LII_DIAGNOSTIC_ERROR
 } lii_diagnostic_kind;
+
+/* The problems that a program can act on. Each comment names the diagnostic's subject. */
+typedef enum lii_diagnostic_code {
+    LII_PROBLEM_OTHER,
+    LII_PROBLEM_MISSING_CODE,      /* the path that is missing, or that lacks the handler's file */
+    LII_PROBLEM_NOT_BUILT,         /* the source folder that `sam build` would build */
+    LII_PROBLEM_MISSING_ESBUILD,   /* the source folder */
+    LII_PROBLEM_MISSING_PARAMETER, /* its name */
+    LII_PROBLEM_NEEDS_EMULATOR     /* the service, as --endpoint names it; NULL: not known */
+} lii_diagnostic_code;
 
 /* Each text except effect may be NULL. */
 typedef struct lii_diagnostic {
@@ -24,6 +35,9 @@ typedef struct lii_diagnostic {
     const char *resource; /* a logical ID, or a name such as "parameter Stage" */
     const char *effect;   /* what is wrong, and what follows from it */
     const char *remedy;   /* it is a sentence of its own if it begins with a capital */
+    lii_diagnostic_code code;
+    const char *subject;
+    const char *declaration; /* of a missing parameter, as JSON */
 } lii_diagnostic;
 
 enum { LII_DIAGNOSTIC_SIZE = 4096 };

@@ -1,5 +1,6 @@
 /* ignored.c - warns about what a template asks for and does not get: unknown and unsupported properties, and skipped
  * resources that would invoke a function on AWS. template.c calls it after all calls are made. */
+#include "base/private.h"
 #include "template/properties.h"
 #include "template/skipped.h"
 
@@ -92,6 +93,34 @@ static void warn_about_skipped(li_template *t, const lii_resource *r)
         lii_warn_at(t, &at, "%s%s", s->advice, option);
 }
 
+/* The Serverless Framework adds a bucket for its packages to every template, and no function uses that. */
+static void advise_emulator(li_template *t, const lii_resource *r)
+{
+    static const struct {
+        const char *type, *service;
+    } emulated[] = { { "AWS::DynamoDB::Table", "dynamodb" },
+                     { "AWS::DynamoDB::GlobalTable", "dynamodb" },
+                     { "AWS::Serverless::SimpleTable", "dynamodb" },
+                     { "AWS::S3::Bucket", "s3" },
+                     { "Custom::S3BucketNotifications", "s3" },
+                     { "Custom::S3", "s3" },
+                     { "AWS::SSM::Parameter", "ssm" },
+                     { "AWS::SecretsManager::Secret", "secretsmanager" },
+                     { "AWS::Serverless::StateMachine", "states" },
+                     { "AWS::StepFunctions::StateMachine", "states" } };
+    const lii_node at = { .line = r->at->key_line, .column = r->at->key_column };
+    lii_diagnostic d = { .kind = LII_DIAGNOSTIC_ADVICE,
+                         .code = LII_PROBLEM_NEEDS_EMULATOR,
+                         .effect = "only an emulator provides such a resource, so calls to it fail",
+                         .remedy = "start ministack and pass --emulator URL" };
+
+    for (size_t i = 0; i < sizeof emulated / sizeof emulated[0]; i++)
+        if (strcmp(r->type, emulated[i].type) == 0)
+            d.subject = emulated[i].service;
+    if (d.subject && strcmp(r->id, "ServerlessDeploymentBucket") != 0)
+        lii_report(t, &at, d);
+}
+
 void lii_ignored_warn(li_template *t)
 {
     const lii_resource *r;
@@ -100,6 +129,8 @@ void lii_ignored_warn(li_template *t)
         t->where = r->id;
         if (r->is_left_out)
             continue;
+        if (t->options.flags & LI_PRIVATE_TEMPLATE_NO_EMULATOR)
+            advise_emulator(t, r);
         if (!lii_section_is_known(r->type) || (lii_is_state_machine(r->type) && !lii_creates_state_machines(t))) {
             warn_about_skipped(t, r);
             continue;

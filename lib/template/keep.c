@@ -41,7 +41,7 @@ static size_t measure(const li_template *t)
         const lii_problem *p = t->problem_list[i];
 
         size += size_of(p->out.text) + size_of(p->diagnostic.resource) + size_of(p->diagnostic.effect) +
-                size_of(p->diagnostic.remedy);
+                size_of(p->diagnostic.remedy) + size_of(p->diagnostic.subject) + size_of(p->diagnostic.declaration);
     }
     return size + size_of(t->parameter_names) + size_of(t->import_names) + size_of(t->facts_json) + 1;
 }
@@ -86,6 +86,8 @@ void lii_template_keep(li_template *t)
         p->diagnostic.resource = take(&texts, p->diagnostic.resource);
         p->diagnostic.effect = take(&texts, p->diagnostic.effect);
         p->diagnostic.remedy = take(&texts, p->diagnostic.remedy);
+        p->diagnostic.subject = take(&texts, p->diagnostic.subject);
+        p->diagnostic.declaration = take(&texts, p->diagnostic.declaration);
         problem_list[i] = p;
     }
     t->parameter_names = take(&texts, t->parameter_names);

@@ -230,6 +230,7 @@ void lii_parameter_define(li_template *t, const lii_node *rules, const lii_node 
 
     t->where = lii_tree_format(&t->tree, "parameter %.100s", rules->key);
     lii_refusals_check_parameter(t, rules);
+    lii_tree_put(&t->tree, t->declarations, rules->key, rules);
     if (given) {
         given->line = rules->line;
         given->column = rules->column;
@@ -252,17 +253,39 @@ const char *lii_parameter_option(const li_template *t)
     return lii_is_for_server(t) ? "--parameter" : "the parameter";
 }
 
+/* A warning without an effect. Its remedy calls the parameter `shown`. */
+static lii_diagnostic describe_missing(li_template *t, const char *name, const char *shown)
+{
+    lii_diagnostic d = { .kind = LII_DIAGNOSTIC_WARNING, .code = LII_PROBLEM_MISSING_PARAMETER, .subject = name };
+    const lii_node *rules = lii_tree_get(t->declarations, name);
+
+    d.remedy = lii_tree_format(&t->tree, "pass %s %.100s=VALUE", lii_parameter_option(t), shown);
+    d.declaration = rules ? lii_tree_json(&t->tree, rules) : NULL;
+    return d;
+}
+
+static void report_unknown(li_template *t, const lii_node *at, const char *name)
+{
+    lii_diagnostic d = describe_missing(t, name, name);
+
+    d.effect = lii_tree_format(&t->tree, "the value of parameter %.100s is only available in AWS", name);
+    lii_report(t, at, d);
+}
+
 /* The text of the warning is the same for all parameters, so that the server can print them on one line. */
 static void report_missing(li_template *t, const lii_node *parameter, const char *name, int is_error)
 {
     const lii_included *included = t->included;
     const char *where = t->where;
     const char *excuse = is_error ? "" : ", but nothing that runs here needs one";
+    lii_diagnostic d = describe_missing(t, name, is_error ? name : "NAME");
 
+    if (is_error)
+        d.kind = LII_DIAGNOSTIC_ERROR;
+    d.effect = lii_tree_format(&t->tree, "it has no Default and no value%s", excuse);
     t->where = lii_tree_format(&t->tree, "parameter %.100s", name);
     t->included = NULL;
-    lii_say(t, is_error, parameter, "it has no Default and no value%s; pass %s %.100s=VALUE", excuse,
-            lii_parameter_option(t), is_error ? name : "NAME");
+    lii_report(t, parameter, d);
     t->included = included;
     t->where = where;
 }
@@ -278,8 +301,7 @@ lii_node *lii_parameter_value(li_template *t, lii_node *parameter, const lii_nod
         parameter = read_value(t, lii_tree_get(parameter, "Rules"), passed);
     if (parameter->state == KNOWN) {
         if (parameter->is_unknown && !passed && lii_first(t, "parameter %s", name))
-            lii_warn_at(t, at, "the value of parameter %.100s is only available in AWS; pass %s %.100s=VALUE", name,
-                        lii_parameter_option(t), name);
+            report_unknown(t, at, name);
         return parameter;
     }
     t->n_missing++;
@@ -295,6 +317,7 @@ void lii_parameters_read(li_template *t)
     const lii_node *each;
 
     t->values = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    t->declarations = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     read_given(t);
     for (each = lii_tree_first_member(t->parameters); each; each = each->next)
         lii_parameter_define(t, each, NULL);

@@ -62,17 +62,17 @@ static int is_wanted(const li_template *t, int is_error)
     return !t->is_quiet && t->n_problems < PROBLEMS_MAX;
 }
 
-void lii_diagnose(li_template *t, lii_diagnostic_kind kind, const lii_node *at, const char *effect, const char *remedy)
+void lii_report(li_template *t, const lii_node *at, lii_diagnostic d)
 {
     static const lii_node nowhere = { .line = 0 };
-    int is_error = kind == LII_DIAGNOSTIC_ERROR;
+    int is_error = d.kind == LII_DIAGNOSTIC_ERROR;
     const char *text, *mark;
     const lii_included *in;
     const lii_nested *file;
 
     if (!is_wanted(t, is_error))
         return;
-    text = lii_unmark(t, effect);
+    text = lii_unmark(t, d.effect);
     if (!at)
         at = &nowhere;
     for (in = t->included; in; in = in->outer) { /* it has the place of what includes it */
@@ -86,11 +86,16 @@ void lii_diagnose(li_template *t, lii_diagnostic_kind kind, const lii_node *at, 
     if (lii_tree_get(t->seen, mark)) /* one value can be asked for again */
         return;
     lii_tree_put_text(&t->tree, t->seen, mark, "");
-    add_problem(t, (lii_diagnostic){ .kind = kind,
-                                     .line = at->line,
-                                     .column = at->column,
-                                     .effect = text,
-                                     .remedy = lii_is_for_server(t) ? remedy : NULL });
+    d.line = at->line;
+    d.column = at->column;
+    d.effect = text;
+    add_problem(t, d);
+}
+
+void lii_diagnose(li_template *t, lii_diagnostic_kind kind, const lii_node *at, const char *effect, const char *remedy)
+{
+    lii_report(t, at,
+               (lii_diagnostic){ .kind = kind, .effect = effect, .remedy = lii_is_for_server(t) ? remedy : NULL });
 }
 
 void lii_say(li_template *t, int is_error, const lii_node *at, const char *format, ...)

@@ -84,8 +84,9 @@ struct li_template {
     const lii_namer *namer; /* NULL: the template is not part of a project */
     lii_node *root, *given; /* given: parameters from outside, by name */
     lii_node *parameters, *conditions, *mappings, *globals;
-    lii_node *values; /* of parameters, by name */
-    lii_node *seen;   /* what was said, warned of or is there already, once each */
+    lii_node *values;       /* of parameters, by name */
+    lii_node *declarations; /* of parameters, by name, with those of nested stacks */
+    lii_node *seen;         /* what was said, warned of or is there already, once each */
     lii_resource *resources, **last_resource;
     lii_resource *sorted;             /* the same, each after those that it depends on */
     lii_resource **index;             /* by the place that `ids` names */
@@ -152,6 +153,8 @@ void lii_say(li_template *t, int is_error, const lii_node *at, const char *forma
 #define lii_warn_at(t, at, ...) lii_say(t, 0, at, __VA_ARGS__)
 /* The same with any kind, and with a remedy that only the server's users get. */
 void lii_diagnose(li_template *t, lii_diagnostic_kind kind, const lii_node *at, const char *effect, const char *remedy);
+/* The same with a code. It fills in the place and the resource. The texts must live as long as the tree. */
+void lii_report(li_template *t, const lii_node *at, lii_diagnostic d);
 /* Reports a reference to something undefined, as t->need says. */
 void lii_missing_at(li_template *t, const lii_node *at, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* 1 the first time that it is asked for this. */

@@ -382,13 +382,21 @@ static int is_function(const lii_node *map)
                                                                    strncmp(map->first->key, "Fn::ForEach::", 13) != 0));
 }
 
+static void warn_of_dynamic_reference(li_template *t, const lii_node *node)
+{
+    lii_diagnostic d = { .kind = LII_DIAGNOSTIC_WARNING, .code = LII_PROBLEM_NEEDS_EMULATOR };
+
+    d.effect = lii_tree_format(&t->tree, "the dynamic reference %.200s is left unchanged", node->text);
+    d.remedy = "use --emulator to resolve it";
+    lii_report(t, node, d);
+}
+
 /* Secrets and parameters that are looked up while AWS deploys. */
 static lii_node *take_scalar(li_template *t, const lii_node *node)
 {
     if (!node->is_unknown) {
         if (!(t->options.flags & LI_TEMPLATE_OTHER_SERVICES) && lii_first(t, "resolve %s", node->text))
-            lii_warn_at(t, node, "the dynamic reference %.200s is left unchanged; use --emulator to resolve it",
-                        node->text);
+            warn_of_dynamic_reference(t, node);
         return lii_unknown(t, node, node->text);
     }
     return (lii_node *)(size_t)node;

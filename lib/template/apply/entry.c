@@ -174,6 +174,8 @@ void lii_apply_tell_caller(const li_apply_options *options, size_t index, const 
 void lii_apply_diagnose(lii_apply *a, lii_diagnostic_kind kind, const char *effect, const char *remedy)
 {
     lii_diagnostic d = { .kind = kind, .effect = effect, .remedy = remedy };
+    /* the server lists these anew for each deployment */
+    int is_listed = kind == LII_DIAGNOSTIC_BLOCKING && a->options->flags & LI_PRIVATE_APPLY_KEEP_CHANGES;
     char text[LII_DIAGNOSTIC_SIZE];
 
     if (a->is_waiting) /* the call is repeated */
@@ -185,7 +187,7 @@ void lii_apply_diagnose(lii_apply *a, lii_diagnostic_kind kind, const char *effe
     lii_diagnostic_format(&d, text);
     if (kind == LII_DIAGNOSTIC_ERROR && a->n_errors++ == 0)
         lii_error(a->err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "line %u: %s", d.line, text);
-    if (kind != LII_DIAGNOSTIC_ERROR && kind != LII_DIAGNOSTIC_NOTICE) {
+    if (kind != LII_DIAGNOSTIC_ERROR && kind != LII_DIAGNOSTIC_NOTICE && !is_listed) {
         if (lii_json_map_get(a->stack->reported, text))
             return;
         lii_apply_note(a, a->stack->reported, text);

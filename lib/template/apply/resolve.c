@@ -266,14 +266,19 @@ static void warn_of_missing_layer(lii_apply *a, const char *arn, const cJSON *in
 {
     const cJSON *variables = lii_member(lii_member(input, "Environment"), "Variables");
     int has_wrapper = strncmp(lii_member_text(variables, "AWS_LAMBDA_EXEC_WRAPPER"), "/opt/", 5) == 0;
+    int is_blocking = has_wrapper && !(a->options->flags & LI_PRIVATE_APPLY_KEEP_GOING);
+    const char *result = "runs without it";
     char effect[500];
     const char *remedy = "install the layer's packages beside the function, or add a LayerVersion with a local copy";
 
     if (a->options->has_layer)
         remedy = "give a local copy with --layer ARN=PATH";
-    snprintf(effect, sizeof effect, "the layer %.300s is not in this template, so the function %s without it", arn,
-             has_wrapper ? "may not find its AWS_LAMBDA_EXEC_WRAPPER" : "runs");
-    lii_apply_diagnose(a, has_wrapper ? LII_DIAGNOSTIC_BLOCKING : LII_DIAGNOSTIC_WARNING, effect, remedy);
+    if (is_blocking)
+        result = "may not find its AWS_LAMBDA_EXEC_WRAPPER without it";
+    else if (has_wrapper)
+        result = "runs without it, and without its AWS_LAMBDA_EXEC_WRAPPER unless another layer has that";
+    snprintf(effect, sizeof effect, "the layer %.300s is not in this template, so the function %s", arn, result);
+    lii_apply_diagnose(a, is_blocking ? LII_DIAGNOSTIC_BLOCKING : LII_DIAGNOSTIC_WARNING, effect, remedy);
 }
 
 /* Whether the engine has exactly this layer version, from the template or from a client. */

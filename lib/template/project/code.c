@@ -21,6 +21,19 @@ static void put_text(char *out, size_t size, const char *text)
     out[len] = '\0';
 }
 
+static void note_code_problem(li_project *p, lii_diagnostic_code code, const char *subject, const char *effect,
+                              const char *remedy)
+{
+    p->location.problem = (lii_diagnostic){
+        .kind = LII_DIAGNOSTIC_BLOCKING, .code = code, .subject = subject, .effect = effect, .remedy = remedy
+    };
+}
+
+const lii_diagnostic *li_private_project_get_code_problem(const li_project *p)
+{
+    return &p->location.problem;
+}
+
 /* A path in a template is relative to the template's folder. */
 static const char *make_absolute(const li_project *p, const char *path, char out[2 * LII_PATH_SIZE])
 {
@@ -234,10 +247,13 @@ static void choose_folder(const code_search *search)
         snprintf(location->packages, sizeof location->packages, "%.*s%s", LII_PATH_SIZE - 20, build, packages);
     else if (is_built_by_sam(search) && has_packages(&p->source, language[0]))
         location->code.note = "run `sam build` to install its dependencies";
-    if (location->code.is_unbuilt)
-        snprintf(location->missing, sizeof location->missing,
-                 "%.255s is not built: run `sam build` in the template's directory%s", search->id,
-                 lii_project_option_name(p, ", or give your own build command with --build", ""));
+    if (!location->code.is_unbuilt)
+        return;
+    note_code_problem(p, LII_PROBLEM_NOT_BUILT, p->source.real, "the function is not built",
+                      "run `sam build` in the template's directory, or give your own build command with --build");
+    snprintf(location->missing, sizeof location->missing,
+             "%.255s is not built: run `sam build` in the template's directory%s", search->id,
+             lii_project_option_name(p, ", or give your own build command with --build", ""));
 }
 
 /* ---- a path */
@@ -283,6 +299,17 @@ static int is_entry_file(const code_search *search, const char *path)
     return 0;
 }
 
+/* rest follows the path in the message. */
+static li_status refuse_code_path(const code_search *search, const char *uri, const char *joint, const char *rest)
+{
+    lii_code_location *location = &search->project->location;
+
+    snprintf(location->missing, sizeof location->missing, "CodeUri %.280s%s%s", uri, joint, rest);
+    note_code_problem(search->project, LII_PROBLEM_MISSING_CODE, location->path, location->missing,
+                      "Build the code, or pass --build COMMAND or --code LOGICAL_ID=PATH");
+    return lii_error(search->err, LI_E_NOT_FOUND, LI_DETAIL_NONE, uri, "%s", location->missing);
+}
+
 static li_status locate_path(const code_search *search, const char *uri)
 {
     lii_code_location *location = &search->project->location;
@@ -291,20 +318,23 @@ static li_status locate_path(const code_search *search, const char *uri)
 
     put_text(location->name, sizeof location->name, uri);
     if (why)
-        return lii_error(search->err, LI_E_NOT_FOUND, LI_DETAIL_NONE, uri, "CodeUri %s: %s", uri, why);
-    if (!s->info.is_folder && is_entry_file(search, uri))
+        return refuse_code_path(search, uri, ": ", why);
+    if (!s->info.is_folder && is_entry_file(search, uri)) {
+        note_code_problem(search->project, LII_PROBLEM_OTHER, NULL,
+                          "an entry file is bundled only for a Node.js function, and not in a cluster",
+                          "give --code a folder or a zip file");
         snprintf(location->missing, sizeof location->missing,
                  "%.255s is not built: an entry file is bundled only for a Node.js function, and not in a cluster",
                  search->id);
+    }
     /* `sam deploy` zips a source file; here it runs from its folder */
     if (!s->info.is_folder && (is_source_file(uri) || location->missing[0])) {
         *strrchr(location->path, '/') = '\0';
         why = find_source(s, location->path);
     }
     if (why || (!s->info.is_folder && !lii_file_begins_with(s->real, "PK")))
-        return lii_error(search->err, LI_E_NOT_FOUND, LI_DETAIL_NONE, uri,
-                         "CodeUri %s must be a directory or a zip file; give the directory that contains this file",
-                         uri);
+        return refuse_code_path(search, uri, " ",
+                                "must be a directory or a zip file; give the directory that contains this file");
     if (s->info.is_folder) {
         choose_folder(search);
     } else {
@@ -327,6 +357,10 @@ static li_status locate_stored(const code_search *search)
     if (key[0] && lii_project_find_asset(p, name)[0])
         return locate_path(search, lii_project_find_asset(p, name));
     put_text(p->location.name, sizeof p->location.name, "S3");
+    note_code_problem(p, LII_PROBLEM_OTHER, NULL,
+                      search->is_layer ? "The layer is in S3, so functions run without it"
+                                       : "The code of the function is in S3",
+                      "Give a local copy with --code LOGICAL_ID=PATH");
     snprintf(p->location.missing, sizeof p->location.missing, "The code of %.255s is in S3%s", search->id,
              lii_project_option_name(p, ". Give a local copy with --code LOGICAL_ID=PATH", ""));
     return LI_OK;
@@ -354,6 +388,7 @@ static li_status locate(const code_search *search)
 static void clear_location(lii_code_location *l)
 {
     l->path[0] = l->folder[0] = l->packages[0] = l->name[0] = l->missing[0] = '\0';
+    l->problem = (lii_diagnostic){ .effect = NULL };
     l->code = (li_project_code){ .size = sizeof l->code,
                                  .path = l->path,
                                  .source = "",

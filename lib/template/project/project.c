@@ -59,7 +59,7 @@ void lii_project_add_diagnostic(li_project *p, const lii_diagnostic *given)
     char whole[LII_DIAGNOSTIC_SIZE];
     lii_diagnostic d = *given;
     const char *text = lii_diagnostic_format(&d, whole);
-    const char **texts[] = { &text, &d.file, &d.resource, &d.effect, &d.remedy };
+    const char **texts[] = { &text, &d.file, &d.resource, &d.effect, &d.remedy, &d.subject, &d.declaration };
     int is_error = d.kind == LII_DIAGNOSTIC_ERROR;
     project_problem *problem;
 
@@ -86,7 +86,8 @@ void lii_project_add_problem(li_project *p, int is_error, const char *file, uint
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    lii_project_add_diagnostic(p, &(lii_diagnostic){ kind, line, column, file, NULL, text, NULL });
+    lii_project_add_diagnostic(
+        p, &(lii_diagnostic){ .kind = kind, .line = line, .column = column, .file = file, .effect = text });
 }
 
 void lii_project_drop_problems(li_project *p, size_t n_kept)

@@ -32,6 +32,7 @@ typedef struct lii_code_source {
 typedef struct lii_code_location {
     li_project_code code;
     char path[2 * LII_PATH_SIZE], folder[LII_PATH_SIZE], packages[LII_PATH_SIZE], name[LII_PATH_SIZE], missing[400];
+    lii_diagnostic problem; /* li_private_project_get_code_problem */
 } lii_code_location;
 
 /* The settings of samconfig. */
