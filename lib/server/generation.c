@@ -185,6 +185,8 @@ static li_status make_engine(server *s, generation *g, int is_rehearsal, li_erro
         status = li_engine_new(&g->engine, &options, err);
     if (status == LI_OK && !is_rehearsal)
         invocation_log_attach(&s->context, g->engine);
+    if (status == LI_OK && s->context.options.keeps_going)
+        li_private_engine_await_code(g->engine);
     if (status == LI_OK && s->context.options.no_authorizers)
         status = li_private_routes_open(g->engine);
     if (status == LI_OK)

@@ -128,7 +128,7 @@ int main(int argc, char **argv)
                   .accept_lock = PTHREAD_MUTEX_INITIALIZER },
         .websockets = { .http = &s.http },
         .project = { .context = &s.context, .runtimes = &s.runtimes, .http = &s.http, .websockets = &s.websockets,
-                     .prepared = { .allocator = &lii_malloc_allocator } },
+                     .prepared = { .allocator = &lii_malloc_allocator }, .has_esbuild = reload_has_esbuild },
     };
     server_options *o = &s.context.options;
     int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(o, argc, argv);

@@ -106,6 +106,8 @@ typedef struct server_options {
     int no_authorizers;          /* 1: all routes of the template are open */
     int permissions;             /* PERMISSIONS_* */
     int is_strict;               /* 1: warnings about the template are errors */
+    int keeps_going;             /* 1: --keep-going */
+    int has_full_summary;        /* 1: --full-summary */
     int dry_run;                 /* 1: what the template comes to is printed, and that is all */
     unsigned max_processes;      /* of functions, at once */
     unsigned workers;
@@ -160,6 +162,7 @@ typedef struct server_context {
     _Atomic int shutdown_phase;  /* 0, or SHUTDOWN_* after a signal */
     pthread_mutex_t lock;        /* guards current. The two loops read it without the lock: one replaces it, and the other frees it */
     generation *_Atomic current;
+    char *problems;              /* for the web console, as JSON (project/problems.c); NULL: none. lock guards it */
 } server_context;
 
 /* Return the current generation. It stays valid until the caller decrements its n_requests. */

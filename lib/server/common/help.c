@@ -30,6 +30,8 @@ static const char *const help[] = {
     "  --poll MS                look for changed files at this interval, in shared folders that send no events\n"
     "  --api-listen ADDR:PORT   first port for API Gateway APIs; each API gets its own (default: 127.0.0.1:3000)\n"
     "  --aws-credentials        pass your AWS credentials to the functions, so that they can call real AWS\n"
+    "  --keep-going             start even if code is missing; the events of those functions wait for it\n"
+    "  --full-summary           list every function and route at the start, even if there are more than 20 functions\n"
     "  --strict                 treat warnings about the template as errors\n"
     "  --no-sam-local           do not set AWS_SAM_LOCAL=true for the template's functions\n"
     "  --no-authorizers         serve all routes of the template without authorizers, API keys or policies\n"

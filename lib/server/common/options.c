@@ -496,6 +496,12 @@ static int check(const server_options *o)
         return refuse("--debug needs --template FILE or --allow-code", NULL);
     if (o->n_debugged > 0 && o->queue && strncmp(o->queue, "postgres", 8) == 0)
         return refuse("--debug cannot be used with PostgreSQL, because the server's leases would expire at a breakpoint", NULL);
+    if (!o->template && o->keeps_going)
+        return refuse("--keep-going needs --template FILE", NULL);
+    if (o->keeps_going && o->queue && strncmp(o->queue, "postgres", 8) == 0 && !o->data)
+        return refuse("--keep-going cannot be used in a cluster, where missing code would replace that of the other servers", NULL);
+    if (!o->template && o->has_full_summary)
+        return refuse("--full-summary needs --template FILE", NULL);
     if (!o->template && o->poll_ms > 0)
         return refuse("--poll needs --template FILE", NULL);
     if (!o->template && (o->dry_run || o->is_strict || o->n_parameters > 0))
@@ -537,6 +543,8 @@ int options_read(server_options *o, int argc, char **argv)
         { "no-authorizers", no_argument, &o->no_authorizers, 1 },
         { "permissions", required_argument, NULL, PERMISSIONS },
         { "strict", no_argument, &o->is_strict, 1 },
+        { "keep-going", no_argument, &o->keeps_going, 1 },
+        { "full-summary", no_argument, &o->has_full_summary, 1 },
         { "dry-run", no_argument, &o->dry_run, 1 },
         { "clock", required_argument, NULL, CLOCK },
         { "queue", required_argument, NULL, QUEUE },

@@ -9,6 +9,7 @@
 #include "server/project/deploy.h"
 #include "server/project/deployed_names.h"
 #include "server/project/old_sdk.h"
+#include "server/project/problems.h"
 #include "server/project/warnings.h"
 #include "server/runtime/debug.h"
 
@@ -54,6 +55,17 @@ static int is_strict(const deployment *d)
     return o->is_strict;
 }
 
+/* The library passes on only the text of the code callback's error. */
+static void explain_refused_code(const deployment *d, lii_diagnostic *error)
+{
+    error->code = d->problem.code;
+    error->subject = d->problem.subject;
+    error->remedy = d->problem.remedy;
+    if (!d->proj->context->options.is_strict && !d->proj->context->is_shared)
+        error->remedy =
+            "Build the code, pass --build COMMAND or --code LOGICAL_ID=PATH, or run the other functions with --keep-going";
+}
+
 static void report(void *user, const lii_diagnostic *given)
 {
     deployment *d = user;
@@ -64,6 +76,12 @@ static void report(void *user, const lii_diagnostic *given)
     int is_only_apply = o->dry_run && o->n_endpoints == 0;
     int is_for_the_real_apply = d->mode >= DEPLOY_TRIAL && !is_refusing && !is_only_apply;
 
+    if (given->kind == LII_DIAGNOSTIC_BLOCKING && !is_refusing && deploy_is_checking(d)) {
+        warnings_report_lasting(d->proj, given);
+        return;
+    }
+    if (given->kind == LII_DIAGNOSTIC_ERROR && d->refused_id && given->resource == d->refused_id)
+        explain_refused_code(d, &problem);
     if (is_for_the_real_apply && given->kind != LII_DIAGNOSTIC_ERROR)
         return;
     if (given->kind == LII_DIAGNOSTIC_NOTICE) {
@@ -138,6 +156,8 @@ static li_apply_options choose_options(deployment *d)
         options.flags |= LI_APPLY_ENFORCE_PERMISSIONS;
     if (context->options.permissions == PERMISSIONS_OFF)
         options.flags |= LI_APPLY_NO_PERMISSIONS;
+    if (context->options.keeps_going)
+        options.flags |= LI_PRIVATE_APPLY_KEEP_GOING;
     if (d->proj->is_recreating)
         options.flags |= LI_APPLY_RECREATE;
     if (d->mode == DEPLOY_CODE && d->proj->is_complete)
@@ -160,13 +180,18 @@ li_status deploy_to(project *proj, generation *g, deploy_mode mode, li_error *er
     d->has_begun = 0;
     d->is_unsaved = 0;
     d->n_warnings = 0;
+    d->refused_id = NULL;
     lii_zip_init(&d->package, &lii_malloc_allocator);
     d->packed[0] = '\0';
     lii_table_init(&d->checked_code, &lii_malloc_allocator);
     options = choose_options(d);
     li_private_project_listen(proj->templates, report, d);
+    if (deploy_is_checking(d))
+        problems_begin(proj);
     status = li_project_apply(proj->templates, g->stack, &options, err);
     deploy_end_sending(d);
+    if (deploy_is_checking(d))
+        problems_publish(proj);
     warnings_end_deployment(proj, mode, status);
     old_sdk_forget(&d->checked_code);
     if (status == LI_OK && is_strict(d) && d->n_warnings > 0)

@@ -12,7 +12,6 @@
 #include "base/file.h"
 #include "server/project/deploy.h"
 #include "server/project/old_sdk.h"
-#include "server/project/warnings.h"
 #include "server/runtime/debug.h"
 
 void deploy_name_origin(const li_project_code *location, char origin[DEPLOY_ORIGIN_SIZE])
@@ -120,6 +119,29 @@ li_status deploy_locate_code(project *proj, const li_template_call *call, const 
     return LI_OK;
 }
 
+/* Gives a path that does not exist a location without code, if the options allow that. A dry run cannot know what the
+ * commands of --build would write. */
+static li_status excuse_missing_code(deployment *d, const li_template_call *call, li_error *err)
+{
+    const server_options *o = &d->proj->context->options;
+    int may_be_built = o->dry_run && o->n_builds > 0;
+
+    if (o->is_strict || !(o->keeps_going || may_be_built))
+        return LI_E_NOT_FOUND;
+    *err = (li_error)LI_ERROR_INIT;
+    d->problem.resource = call->logical_id;
+    d->location = (li_project_code){ .size = sizeof d->location,
+                                     .path = d->problem.subject,
+                                     .source = "",
+                                     .folder = "",
+                                     .packages = "",
+                                     .zip = "",
+                                     .missing = lii_diagnostic_format(&d->problem, d->missing),
+                                     .name = d->problem.subject,
+                                     .note = "missing" };
+    return LI_OK;
+}
+
 /* The project's files are not looked at for code that a build has prepared, because the next build may have failed. */
 static li_status locate_code(deployment *d, const li_template_call *call, const char *input, li_error *err)
 {
@@ -133,10 +155,14 @@ static li_status locate_code(deployment *d, const li_template_call *call, const 
     d->is_bundle = prepared && prepared->is_bundle;
     if (prepared && prepared->is_built) {
         d->location = prepared->location;
+        d->problem = prepared->problem;
         snprintf(d->origin, sizeof d->origin, "%s", prepared->origin);
     } else {
         li_status status = deploy_locate_code(d->proj, call, input, &d->location, err);
 
+        d->problem = *li_private_project_get_code_problem(d->proj->templates);
+        if (status == LI_E_NOT_FOUND)
+            status = excuse_missing_code(d, call, err);
         if (status != LI_OK)
             return status;
         deploy_name_origin(&d->location, d->origin);
@@ -241,7 +267,7 @@ static li_status find_code(deployment *d, const li_template_call *call, const ch
 
     if (status != LI_OK)
         return status;
-    note = location->missing[0] ? location->missing : location->note;
+    note = location->missing[0] && location->missing != d->missing ? location->missing : location->note;
     if (note[0])
         snprintf(d->description, sizeof d->description, "%s (%s)", location->name, note);
     else
@@ -275,86 +301,6 @@ void deploy_end_sending(deployment *d)
     d->is_sending = 0;
 }
 
-/* A dry run is also used to check a template whose code is not built yet, or is not at hand. */
-static li_status excuse_missing_code(deployment *d, const li_template_call *call, li_stack_code *code, li_error *err)
-{
-    const server_options *o = &d->proj->context->options;
-    char effect[sizeof err->text + 100];
-
-    if (!o->dry_run || o->is_strict)
-        return LI_E_NOT_FOUND;
-    snprintf(effect, sizeof effect, "%s; the server does not start without this code", err->text);
-    warnings_report(d->proj, &(lii_diagnostic){ .kind = LII_DIAGNOSTIC_WARNING,
-                                                .file = template_label(o),
-                                                .resource = call->logical_id,
-                                                .effect = effect });
-    code->version = "missing";
-    return LI_OK;
-}
-
-static int is_attached(const server_options *o, const char *function)
-{
-    size_t len = strlen(function);
-    int i;
-
-    for (i = 0; i < o->n_attached; i++)
-        if (strncmp(o->attached[i], function, len) == 0 && o->attached[i][len] == '=')
-            return 1;
-    return 0;
-}
-
-/* The usual name of an interpreter is looked for first, because that is quick. */
-static int has_interpreter(const process_spec *of)
-{
-    char path[PATH_TEXT];
-
-    if (strncmp(of->runtime, "python3", 7) == 0)
-        return machine_find("python3", path) || command_find_python(of, path);
-    if (strncmp(of->runtime, "nodejs", 6) == 0)
-        return machine_find("node", path) || command_find_node(of, path);
-    if (strncmp(of->runtime, "java", 4) == 0)
-        return machine_find("java", path) || command_find_java(of, path);
-    return 0;
-}
-
-/* why receives the error that an invocation would get. */
-static int lacks_command(const deployment *d, const char *runtime, char *why, size_t size)
-{
-    const process_spec of = { .all = d->proj->runtimes,
-                              .context = d->proj->context,
-                              .runtime = runtime,
-                              .handler = "",
-                              .folder = d->location.folder,
-                              .is_of_template = 1 };
-    char **arguments;
-    int is_missing;
-
-    if (command_is_in_package(runtime) || command_given(&of.context->options, runtime) || has_interpreter(&of))
-        return 0;
-    is_missing = command_make_arguments(&of, &arguments, why, size) != 0;
-    list_free(arguments);
-    return is_missing;
-}
-
-/* Warns if the function lacks its code, or a command that starts its runtime. Reading the template has warned of a
- * container image. */
-static void check_runnable(const deployment *d, const li_template_call *call, const char *input)
-{
-    const server_options *o = &d->proj->context->options;
-    cJSON *members = cJSON_Parse(input);
-    const char *runtime = member_text(members, "Runtime");
-    const char *handler = member_text(members, "Handler");
-    int is_c_handler = handler[0] == 'c' && handler[1] == ':';
-    int needs_process = runtime[0] && !is_c_handler && !is_attached(o, member_text(members, "FunctionName"));
-    char why[400];
-
-    if (needs_process && d->location.missing[0])
-        warnings_report_blocked(d->proj, call, d->location.missing);
-    else if (needs_process && lacks_command(d, runtime, why, sizeof why))
-        warnings_report_blocked(d->proj, call, why);
-    cJSON_Delete(members);
-}
-
 /* A function can be invoked as soon as it has its new package, but the package's hash is known only afterwards. A
  * process that does not know the hash therefore waits for deploy_lock. */
 li_status deploy_begin_sending(void *user, const li_template_call *call, const char *input, li_stack_code *code,
@@ -365,10 +311,9 @@ li_status deploy_begin_sending(void *user, const li_template_call *call, const c
 
     deploy_end_sending(d); /* the previous function has failed */
     status = find_code(d, call, input, code, err);
-    if (status == LI_OK && d->mode < DEPLOY_TRIAL && strcmp(call->name, "CreateFunction") == 0)
-        check_runnable(d, call, input);
-    if (status == LI_E_NOT_FOUND)
-        status = excuse_missing_code(d, call, code, err);
+    d->refused_id = status == LI_E_NOT_FOUND ? call->logical_id : NULL;
+    if (status == LI_OK && deploy_is_checking(d))
+        deploy_check(d, call, input);
     if (status == LI_OK && d->mode < DEPLOY_TRIAL) {
         pthread_mutex_lock(&d->proj->runtimes->deploy_lock);
         d->is_sending = 1;
@@ -379,7 +324,7 @@ li_status deploy_begin_sending(void *user, const li_template_call *call, const c
 li_status deploy_allow_code(void *user, const li_stack_resource *resource)
 {
     deployment *d = user;
-    li_status status = d->mode < DEPLOY_TRIAL ? allow_key(d, resource->id) : LI_OK;
+    li_status status = deploy_is_checking(d) ? allow_key(d, resource->id) : LI_OK;
 
     deploy_end_sending(d);
     if (d->mode < DEPLOY_CODE || (d->mode == DEPLOY_CODE && d->is_changed))

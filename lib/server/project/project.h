@@ -10,6 +10,8 @@
 
 #include <lambdainvoke/project.h>
 
+#include "base/diagnostic.h"
+#include "base/intern.h"
 #include "base/private.h"
 #include "base/zip.h"
 #include "server/project/printed.h"
@@ -41,6 +43,7 @@ typedef struct prepared_code {
     int is_bundle;            /* as in local_code */
     li_project_code location; /* the output of its last successful build, or why there is none */
     const char *origin;       /* names the location in the code's version, because its paths differ after a restart */
+    lii_diagnostic problem;   /* why location.missing is set */
 } prepared_code;
 
 /* Groups of equal warnings, in the order of their first members. Begin with zeros. */
@@ -57,6 +60,13 @@ typedef struct project_warnings {
     int is_started; /* the first summary has been printed */
 } project_warnings;
 
+/* The state of problems.c, about the last deployment. Begin with zeros. */
+typedef struct project_problems {
+    cJSON *document;    /* for the web console; NULL outside a deployment */
+    lii_intern texts;   /* of its problems */
+    lii_intern stopped; /* the names of the functions that cannot run */
+} project_problems;
+
 typedef struct project {
     server_context *context;
     runtimes *runtimes;
@@ -68,11 +78,14 @@ typedef struct project {
     /* renews prepared, after template_replace; may be NULL */
     void (*prepare_again)(void *user);
     void *prepare_user;
+    /* for a dry run: whether a start would find esbuild for a source folder */
+    int (*has_esbuild)(const struct project *proj, const char *source);
     int is_recreating;               /* during template_recreate */
     int is_complete;                 /* the last deployment has succeeded */
     const generation *tried_against; /* during a trial, the running engine; otherwise NULL */
     int is_upgrade_due;              /* opening the stored data will close it to the release that wrote it */
     project_warnings warnings;
+    project_problems problems;
     cJSON *ssm_values;    /* the last value that was read of each SSM parameter; may be NULL */
     int lacks_ssm_values; /* the emulator may have other values than the last read had */
     identity identity;    /* the options point to its values */
@@ -103,6 +116,9 @@ const char *deploy_find_given_code(const project *proj, const char *id); /* the 
 li_status deploy_locate_code(project *proj, const li_template_call *call, const char *input, li_project_code *location,
                              li_error *err);
 void deploy_name_origin(const li_project_code *location, char origin[DEPLOY_ORIGIN_SIZE]); /* as in prepared_code */
+
+/* ---- deploy_check.c */
+lii_diagnostic deploy_describe_missing_esbuild(const char *source, char remedy[LII_DIAGNOSTIC_SIZE]);
 
 /* ---- identity.c */
 /* Sets stack_name, region and account in the options. It reads stored data, but changes nothing. Returns 0 or -1. */

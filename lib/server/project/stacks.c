@@ -128,6 +128,10 @@ static li_status read_with_options(const server_options *o, project *proj, const
         options.template_flags |= LI_TEMPLATE_VALID_BUCKET_NAMES;
     if (endpoints_is_emulator(o, endpoints_find(o, "states")))
         options.template_flags |= LI_PRIVATE_TEMPLATE_STATE_MACHINES;
+    if (!o->emulator && !o->has_aws_credentials)
+        options.template_flags |= LI_PRIVATE_TEMPLATE_NO_EMULATOR;
+    if (o->keeps_going)
+        options.template_flags |= LI_PRIVATE_TEMPLATE_KEEP_GOING;
     if (o->no_authorizers)
         options.template_flags |= LI_PRIVATE_TEMPLATE_OPEN_ENGINE;
     options.flags = LI_PROJECT_COMMAND_LINE | flags;
@@ -195,7 +199,7 @@ static li_project *read_project(project *proj, const char *endpoint, uint32_t fl
     if (status == LI_OK && endpoint)
         status = create_skipped(proj, endpoint, &p, &err);
     if (!p)
-        fprintf(stderr, "%s: error: %s\n", template_label(o), err.text);
+        warnings_add_error(proj, err.text);
     if (status == LI_OK && flags & LI_PROJECT_CONFIG_ONLY) /* the next read prints the warnings */
         return p;
     if (!(flags & LI_PROJECT_CONFIG_ONLY))
@@ -302,6 +306,7 @@ int template_print(project *proj, generation *stored)
     li_project_free(p);
     if (fflush(stdout) != 0 || is_refused)
         return 1;
+    warnings_end_start(proj);
     return 0;
 }
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/private.h"
-#include "server/project/project.h"
+#include "server/project/warnings.h"
 
 #define ANY_FUNCTION "lambdainvoke-trial"
 
@@ -117,10 +117,13 @@ static void close_trial(trial *t)
 
 static void refuse(trial *t, const char *what, const char *name, const char *why)
 {
-    fprintf(stderr,
-            "%s: error: the template conflicts with the %s %s, which was created through the API: %s. Change the "
-            "template, or delete that resource\n",
-            template_label(&t->proj->context->options), what, name, why);
+    char text[1000];
+
+    snprintf(text, sizeof text,
+             "the template conflicts with the %s %s, which was created through the API: %s. Change the "
+             "template, or delete that resource",
+             what, name, why);
+    warnings_add_error(t->proj, text);
     t->n_errors++;
 }
 
@@ -320,7 +323,7 @@ static li_status run_trial(project *proj, const generation *running, deploy_mode
     if (status == LI_OK && mode == DEPLOY_TRIAL_WITH_SERVICES)
         status = endpoints_connect(o, t.g.engine, parts, parts_list(o, parts), &err);
     if (status != LI_OK)
-        fprintf(stderr, "%s: error: %s\n", template_label(o), err.text[0] ? err.text : li_strerror(status));
+        warnings_add_error(proj, err.text[0] ? err.text : li_strerror(status));
     if (status == LI_OK && running)
         li_private_stack_set_original(t.g.stack, running->stack);
     proj->tried_against = running;
@@ -330,19 +333,18 @@ static li_status run_trial(project *proj, const generation *running, deploy_mode
     if (status == LI_OK && running && mode == DEPLOY_TRIAL)
         status = check_conflicts(&t, running->stack);
     if (status == LI_E_NOMEM)
-        fprintf(stderr, "%s: error: out of memory\n", template_label(o));
+        warnings_add_error(proj, "out of memory");
     close_trial(&t);
     return status;
 }
 
 int template_try_alone(project *proj, generation *running)
 {
-    const server_options *o = &proj->context->options;
     li_error err = LI_ERROR_INIT;
     li_status status = running ? record_load(proj, running, &err) : LI_OK;
 
     if (status != LI_OK) {
-        fprintf(stderr, "%s: error: %s\n", template_label(o), err.text);
+        warnings_add_error(proj, err.text);
         return -1;
     }
     return run_trial(proj, running, DEPLOY_TRIAL) == LI_OK ? 0 : -1;

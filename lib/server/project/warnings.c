@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/slice.h"
+#include "server/project/problems.h"
 #include "server/project/warnings.h"
 
 enum { NAMES_SHOWN = 5 };
@@ -150,30 +151,19 @@ static void print_blocking(project *proj)
 {
     if (proj->warnings.blocking.first)
         fputs("These problems stop functions from running:\n", stderr);
-    print_warnings(&proj->warnings.blocking, 1);
+    print_warnings(&proj->warnings.blocking, !proj->context->options.dry_run);
 }
 
 /* ---- one problem */
 
-/* An image may have a runtime that --attach connects. */
-static int is_blocking(const project *proj, lii_diagnostic_kind kind)
-{
-    const server_options *o = &proj->context->options;
-
-    if (o->dry_run)
-        return 0;
-    if (kind == LII_DIAGNOSTIC_IMAGE)
-        return o->n_attached == 0;
-    return kind == LII_DIAGNOSTIC_BLOCKING;
-}
-
 /* An error is never grouped, because each one must be fixed at its own line. */
 void warnings_report(project *proj, const lii_diagnostic *problem)
 {
+    problems_print_json(proj, problem);
     if (problem->kind == LII_DIAGNOSTIC_ERROR) {
         print_warnings(&proj->warnings.held, 0);
         print_alone(problem);
-    } else if (is_blocking(proj, problem->kind)) {
+    } else if (problems_is_blocking(proj, problem)) {
         hold_warning(&proj->warnings.blocking, problem);
     } else {
         hold_warning(&proj->warnings.held, problem);
@@ -192,6 +182,13 @@ static int is_template(const li_project *p, const char *file)
     return path != NULL;
 }
 
+static int has_endpoint_for(const project *proj, const lii_diagnostic *problem)
+{
+    int names_service = problem->code == LII_PROBLEM_NEEDS_EMULATOR && problem->subject;
+
+    return names_service && endpoints_find(&proj->context->options, problem->subject);
+}
+
 /* With --strict, the warnings about templates are errors. A reload prints only the warnings that are new. The line of a
  * warning does not count for that, because an edit above it moves it. */
 size_t warnings_print_problems(project *proj, const li_project *p)
@@ -206,9 +203,11 @@ size_t warnings_print_problems(project *proj, const li_project *p)
     for (i = 0; (found = li_private_project_get_diagnostic(p, i)) != NULL; i++) {
         lii_diagnostic problem = *found;
         int is_new = printed_is_new(&w->of_reading, problem.file, lii_diagnostic_format(found, text));
-        int is_waiting = !w->is_started && is_blocking(proj, problem.kind);
+        int is_waiting = !w->is_started && problems_is_blocking(proj, found);
 
-        if (proj->context->options.is_strict && is_template(p, problem.file))
+        if (has_endpoint_for(proj, found))
+            continue;
+        if (proj->context->options.is_strict && found->kind != LII_DIAGNOSTIC_ADVICE && is_template(p, problem.file))
             problem.kind = LII_DIAGNOSTIC_ERROR;
         if (problem.kind == LII_DIAGNOSTIC_ERROR)
             n_errors++;
@@ -237,53 +236,24 @@ void warnings_add(project *proj, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    problems_print_json(proj, &problem);
     if (printed_is_new(&proj->warnings.added, problem.file, text))
         print_alone(&problem);
 }
 
+void warnings_add_error(project *proj, const char *text)
+{
+    const char *file = template_label(&proj->context->options);
+
+    warnings_report(proj, &(lii_diagnostic){ .kind = LII_DIAGNOSTIC_ERROR, .file = file, .effect = text });
+}
+
 /* ---- deploying them */
 
-static const char *find_file(const project *proj, const li_template_call *call)
+void warnings_report_lasting(project *proj, const lii_diagnostic *problem)
 {
-    const li_template *t;
-    size_t i, k;
-
-    if (!li_project_get_template(proj->templates, 1))
-        return li_project_get_path(proj->templates, 0);
-    for (i = 0; (t = li_project_get_template(proj->templates, i)) != NULL; i++)
-        for (k = 0; li_template_get_call(t, k); k++)
-            if (li_template_get_call(t, k) == call)
-                return li_project_get_path(proj->templates, i);
-    return template_label(&proj->context->options);
-}
-
-/* The first place at which a text has the word, or NULL. A part of a path is not a word. */
-static const char *find_word(const char *text, const char *word)
-{
-    const char *at = strstr(text, word);
-
-    while (at && !((at == text || at[-1] == ' ') && at[strlen(word)] == ' '))
-        at = strstr(at + 1, word);
-    return at;
-}
-
-/* The logical ID moves to the front, so that the texts of several functions are equal. */
-void warnings_report_blocked(project *proj, const li_template_call *call, const char *why)
-{
-    const char *id = find_word(why, call->logical_id);
-    char text[2 * PATH_MAX];
-    lii_diagnostic problem = {
-        .kind = LII_DIAGNOSTIC_BLOCKING, .line = call->line, .resource = call->logical_id, .effect = why
-    };
-
-    if (id) {
-        snprintf(text, sizeof text, "%.*sthe function%s", (int)(id - why), why, id + strlen(call->logical_id));
-        problem.effect = text;
-    }
-    if (!printed_is_new(&proj->warnings.of_code, call->logical_id, problem.effect))
-        return;
-    problem.file = find_file(proj, call);
-    hold_warning(&proj->warnings.blocking, &problem);
+    if (problems_add(proj, problem) && printed_is_new(&proj->warnings.of_code, problem->resource, problem->effect))
+        warnings_report(proj, problem);
 }
 
 /* A start that fails prints no summary, so nothing waits for it. */

@@ -11,11 +11,13 @@ size_t warnings_print_problems(project *proj, const li_project *p);
 /* Adds a warning about the templates as a whole. Call it after they were read, and before they are deployed. */
 void warnings_add(project *proj, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+void warnings_add_error(project *proj, const char *text); /* about the templates as a whole */
+
 /* ---- during a deployment */
 
 void warnings_report(project *proj, const lii_diagnostic *problem);
-/* why says what stops the function from running, and what to do. It may contain the function's logical ID. */
-void warnings_report_blocked(project *proj, const li_template_call *call, const char *why);
+/* For a problem that each deployment finds again, which is printed only if it is new. */
+void warnings_report_lasting(project *proj, const lii_diagnostic *problem);
 void warnings_end_deployment(project *proj, deploy_mode mode, li_status status); /* prints what was reported */
 
 #endif

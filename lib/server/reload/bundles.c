@@ -36,14 +36,21 @@ static void skip_node_wrapper(char path[PATH_TEXT])
 }
 
 /* In a container, the project's packages may have been installed for the platform of its host. */
-static int find_esbuild(const project *proj, const bundle *b, char path[PATH_TEXT])
+static int find_esbuild(const project *proj, const char *source, char path[PATH_TEXT])
 {
     static const char name[] = "node_modules/.bin/esbuild";
 
     if (proj->context->options.is_container && machine_find("esbuild", path))
         return 1;
-    return sources_find_above(b->source, name, path) ||
+    return sources_find_above(source, name, path) ||
            sources_find_above(li_project_get_folder(proj->templates), name, path) || machine_find("esbuild", path);
+}
+
+int reload_has_esbuild(const project *proj, const char *source)
+{
+    char path[PATH_TEXT];
+
+    return find_esbuild(proj, source, path);
 }
 
 /* With a source root, the source map has the project's paths, wherever the bundle is mounted. A debugger outside the
@@ -72,7 +79,7 @@ static int start_bundle(pipeline *p, build *self)
     bundle *b = (bundle *)self;
     char esbuild[PATH_TEXT];
 
-    b->has_esbuild = find_esbuild(p->proj, b, esbuild);
+    b->has_esbuild = find_esbuild(p->proj, b->source, esbuild);
     if (!b->has_esbuild && b->has_output)
         log_line(LI_LOG_WARN,
                  "%s runs old code, because esbuild was not found: run `npm install --save-dev esbuild` in %s", b->name,

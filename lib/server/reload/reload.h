@@ -17,6 +17,8 @@ int reload_prepare(pipeline *p);
 
 void reload_watch_code(pipeline *p); /* after the first deployment, and before any client can learn of it */
 
+int reload_has_esbuild(const project *proj, const char *source); /* as project.has_esbuild */
+
 /* For the main loop. */
 int reload_begin(pipeline *p);      /* returns a descriptor to poll, or -1 */
 void reload_read(pipeline *p);      /* when that descriptor is readable */

@@ -34,22 +34,32 @@ static void set_built(unit *u, const li_project_code *location, const li_project
     u->code.is_built = 1;
 }
 
+/* Keeps why the unit has no code. Returns the error of its invocations. */
+static const char *set_problem(unit *u, lii_diagnostic problem)
+{
+    char text[LII_DIAGNOSTIC_SIZE];
+
+    problem.kind = LII_DIAGNOSTIC_BLOCKING;
+    problem.resource = u->id;
+    problem.effect = unit_keep(u, problem.effect);
+    problem.remedy = unit_keep(u, problem.remedy);
+    if (problem.subject)
+        problem.subject = unit_keep(u, problem.subject);
+    u->code.problem = problem;
+    return unit_keep(u, lii_diagnostic_format(&problem, text));
+}
+
 /* ---- a bundle */
 
 static void explain_missing_bundle(unit_draft *d, const bundle *b)
 {
-    char why[PATH_TEXT + 400];
+    lii_diagnostic problem = { .effect = "the function is not built, because esbuild has failed",
+                               .remedy = "see the server's output, and run `npm install` if packages are missing" };
+    char remedy[LII_DIAGNOSTIC_SIZE];
 
-    if (b->has_esbuild)
-        snprintf(why, sizeof why,
-                 "%.255s is not built, because esbuild has failed: see the server's output, and run `npm install` if "
-                 "packages are missing",
-                 d->unit->id);
-    else
-        snprintf(why, sizeof why,
-                 "%.255s is not built, because esbuild was not found: run `npm install --save-dev esbuild` in %s",
-                 d->unit->id, b->source);
-    d->location.missing = why;
+    if (!b->has_esbuild)
+        problem = deploy_describe_missing_esbuild(b->source, remedy);
+    d->location.missing = set_problem(d->unit, problem);
     set_built(d->unit, &d->location, &d->location);
     d->unit->lacks_build = 1;
     d->unit->lacks_esbuild = !b->has_esbuild;
@@ -219,18 +229,18 @@ static void use_command_output(pipeline *p, unit_draft *d, const coverage *comma
 static void explain_failed_command(unit_draft *d)
 {
     unit *u = d->unit;
-    char why[400];
+    const lii_diagnostic problem = { .effect = "the code is not built, because its command has failed",
+                                     .remedy = "see the server's output" };
     li_project_code location = { .size = sizeof location,
                                  .path = u->path,
                                  .source = "",
                                  .folder = "",
                                  .packages = "",
                                  .zip = "",
-                                 .missing = why,
+                                 .missing = set_problem(u, problem),
                                  .name = "--build",
                                  .note = "" };
 
-    snprintf(why, sizeof why, "%.255s is not built, because its command has failed: see the server's output", u->id);
     set_built(u, &location, &location);
     u->lacks_build = 1;
     u->code.is_changed = 0;
@@ -308,18 +318,23 @@ static int locate_code(pipeline *p, unit_draft *d, li_error *err)
     return 1;
 }
 
-/* Code that is missing now is still watched where it was, and the deployment reports it. Returns 0 if the previous unit
+/* Code that is missing is still watched, and the deployment reports it. Returns 0 if the previous unit
  * stays. A bundle is another one if its arguments have changed. */
 int unit_choose_code(pipeline *p, unit_draft *d)
 {
     unit *u = d->unit;
     li_error err = LI_ERROR_INIT;
     int is_located = locate_code(p, d, &err);
+    const lii_diagnostic *problem = li_private_project_get_code_problem(p->proj->templates);
     const bundle *b = is_located ? find_bundle(p, d) : NULL;
     coverage commands;
 
+    if (is_located && d->location.missing[0] && problem->effect)
+        set_problem(u, *problem);
     if (is_located)
         set_location(p, d);
+    else if (err.status == LI_E_NOT_FOUND && p->proj->context->options.keeps_going)
+        u->path = unit_keep(u, problem->subject);
     else if (d->previous)
         u->path = unit_keep(u, d->previous->path);
     if (is_located && !u->path[0]) /* it is in the template, or in S3 */

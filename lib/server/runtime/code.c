@@ -36,15 +36,16 @@ int local_code_add(runtimes *all, const char *key, const local_code *code)
     c->subfolder = append(&room, code->subfolder);
     c->is_bundle = code->is_bundle;
     pthread_mutex_lock(&all->process_lock);
-    /* a package names its folder, so equal keys have equal folders */
     known = lii_table_get(&all->local_codes, key, strlen(key));
-    if (known) {
+    c->replaced = known;
+    /* A package names its folder. But after a reset, a layer gets the ARN that it had while it was missing. */
+    if (known && strcmp(known->missing, c->missing) == 0) {
         free(c);
         c = known;
     }
     c->epoch = all->code_epoch;
     c->has_outside_link = LINKS_UNCHECKED;
-    if (!known)
+    if (c != known)
         status = lii_table_put(&all->local_codes, key, strlen(key), c, NULL);
     if (status != LI_OK)
         free(c);
@@ -180,6 +181,7 @@ static const char *find_bundled_handler(const char *folder, const char *handler)
 static const char *find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
 {
     const local_code *named = await_local_code(all, member_text(of->attributes, "CodeSha256"));
+    const local_code *missing_layer = local_code_find_missing_layer(all, of->attributes);
     int is_local = has_own_folder(all, named);
 
     of->all = all;
@@ -193,6 +195,8 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
         return "Running uploaded code is disabled: start lambdainvoked with --allow-code";
     if (named && named->missing[0])
         return named->missing;
+    if (missing_layer)
+        return missing_layer->missing;
     if (strcmp(member_text(of->attributes, "PackageType"), "Image") == 0)
         return "Container images are not supported: deploy the function as a zip file";
     if (!is_local && open_code(all, member_text(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
@@ -225,6 +229,26 @@ static int needs_surroundings(runtimes *all, const process_spec *of)
            (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
 }
 
+/* A wrapper script usually belongs to a monitoring layer that only AWS has. The attributes are the process's own copy. */
+static void drop_missing_wrapper(process_spec *of, li_runtime *log)
+{
+    cJSON *environment = cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment");
+    cJSON *variables = cJSON_GetObjectItemCaseSensitive(environment, "Variables");
+    const char *wrapper = member_text(variables, "AWS_LAMBDA_EXEC_WRAPPER");
+    char path[2 * PATH_TEXT], text[500];
+
+    if (strncmp(wrapper, "/opt/", 5) != 0 || command_is_in_package(of->runtime))
+        return;
+    snprintf(path, sizeof path, "%s/%s", of->merged, wrapper + 5);
+    if (of->merged[0] && access(path, F_OK) == 0)
+        return;
+    snprintf(text, sizeof text,
+             "No layer has the wrapper script %.300s, so the function runs without it (--keep-going)\n", wrapper);
+    if (log)
+        li_runtime_log(log, text, LI_Z);
+    cJSON_DeleteItemFromObjectCaseSensitive(variables, "AWS_LAMBDA_EXEC_WRAPPER");
+}
+
 const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
 {
     const char *why = find_code(all, of, code, log, err);
@@ -243,6 +267,8 @@ const char *process_open_code(runtimes *all, process_spec *of, process_code *cod
     snprintf(code->scripts, sizeof code->scripts, "%.4000s/runtime", scratch);
     of->runtime_dir = of->scripts = code->scripts;
     of->opt = of->merged = code->tree ? layer_tree_path(code->tree) : "";
+    if (all->context->options.keeps_going)
+        drop_missing_wrapper(of, log);
     if (!mounts_are_available(all))
         return NULL;
     code->temp = temp_folder_take(all, of, err);
@@ -267,7 +293,7 @@ void process_close_code(runtimes *all, process_code *code)
     temp_folder_release(all, code->temp);
 }
 
-/* ---- whether this server of a cluster can run it */
+/* ---- whether this server can run it */
 
 /* The package of a template's folder only names that folder (project/deploy_code.c). */
 static int is_placeholder(const char *folder)
@@ -287,7 +313,8 @@ static int is_placeholder(const char *folder)
 
 /* A container image or a package without its executable would fail on every server, so this one takes the events and
  * lets them fail. */
-int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
+static int can_run_in_cluster(runtimes *all, const li_function_info *function, const char *json, size_t len,
+                              li_error *why)
 {
     cJSON *attributes = cJSON_ParseWithLength(json, len);
     process_spec of = { .attributes = attributes, .address = "", .initialization = "", .info = *function };
@@ -298,7 +325,7 @@ int32_t process_can_run(void *user, const li_function_info *function, const char
     const char *reason = NULL;
 
     if (strcmp(member_text(attributes, "PackageType"), "Image") != 0)
-        reason = find_code(user, &of, &code, NULL, &err);
+        reason = find_code(all, &of, &code, NULL, &err);
     if (!reason && of.folder && code.code && is_placeholder(of.folder))
         reason = "Its code is a folder of a template that this server was not started with";
     else if (!reason && of.folder && !command_is_in_package(of.runtime) &&
@@ -306,7 +333,31 @@ int32_t process_can_run(void *user, const li_function_info *function, const char
         reason = text;
     snprintf(why->text, sizeof why->text, "%.*s", (int)sizeof why->text - 1, reason ? reason : "");
     list_free(arguments);
-    process_close_code(user, &code);
+    process_close_code(all, &code);
     cJSON_Delete(attributes);
     return reason == NULL;
+}
+
+/* A build creates its folder before the handler's file, so the folder alone is not enough. */
+static int has_all_code(runtimes *all, const char *json, size_t len, li_error *why)
+{
+    cJSON *attributes = cJSON_ParseWithLength(json, len);
+    const local_code *named = await_local_code(all, member_text(attributes, "CodeSha256"));
+    int is_missing = local_code_find_missing_layer(all, attributes) != NULL;
+
+    if (named && (named->missing[0] || local_code_lacks_handler(all, named, attributes)))
+        is_missing = 1;
+    if (is_missing)
+        snprintf(why->text, sizeof why->text, "its code or a layer is missing");
+    cJSON_Delete(attributes);
+    return !is_missing;
+}
+
+int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
+{
+    runtimes *all = user;
+
+    if (all->context->options.keeps_going)
+        return has_all_code(all, json, len, why);
+    return can_run_in_cluster(all, function, json, len, why);
 }

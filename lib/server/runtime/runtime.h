@@ -37,6 +37,7 @@ typedef struct local_code {
     int is_bundle;          /* the server has built it with esbuild */
     _Atomic unsigned epoch; /* of runtimes, when it was last added */
     _Atomic int has_outside_link; /* a link in the folder leads out of it; or LINKS_UNCHECKED */
+    struct local_code *replaced;  /* the previous one with its key, which a process may still use; NULL: none */
 } local_code;
 
 enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
@@ -153,6 +154,11 @@ void runtimes_serve_daemon(runtimes *all); /* makes the thread call it soon */
  * the result is 0. */
 int runtimes_step_aside(runtimes *all);
 void runtimes_come_back(runtimes *all);
+
+/* ---- missing.c. function is the input of CreateFunction, or a function's attributes. */
+const local_code *local_code_find_missing_layer(runtimes *all, const cJSON *function); /* NULL: none is missing */
+int local_code_lacks_handler(runtimes *all, const local_code *code,
+                             const cJSON *function); /* 0 also if it cannot tell */
 
 /* ---- code.c */
 int local_code_add(runtimes *all, const char *key, const local_code *code); /* copies both; -1: out of memory */

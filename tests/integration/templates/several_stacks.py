@@ -103,7 +103,7 @@ def test_a_warning_is_printed_once(project: Project) -> None:
     project.change("template.yaml", "Timeout: 25", "Timeout: 24")
     project.wait("^Worker: python")
     warnings = [line for line in project.seen if re.search(r"template.yaml:\S* warning", line)]
-    assert len(warnings) == 2 and "parameter Absent is only available in AWS" in warnings[0], warnings
+    assert len(warnings) == 3 and "parameter Absent is only available in AWS" in warnings[0], warnings
 
 
 def test_the_messages_of_a_later_stack_are_stored(project: Project) -> None:
@@ -234,7 +234,7 @@ def test_messages_do_not_blame_the_first_template() -> None:
     queue = "Resources:\n  Jobs: {Type: AWS::SQS::Queue}\n"
     project = Project({"template.yaml": queue, "a.yaml": queue, "b.yaml": WORKER % ""})
     run = run_once(project, "--dry-run")
-    assert re.search("^templates: warning: Worker: .*does not start without this code", run.stderr, re.M), run
+    assert re.search(r"b\.yaml:\d+: error: Worker: .*--keep-going", run.stderr, re.M), run
     project.more = "--template", project.path("a.yaml"), "--code", "Absent=."
     with project:
         assert "templates: warning: --code Absent" in project.process.read_log()
