@@ -1,6 +1,6 @@
 /* summary.c - prints the summary of a project, at the start and after a template is saved. It lists each function with
  * its code, its triggers and a command that invokes it, and then the outputs. After a save it lists only what has
- * changed. */
+ * changed. If that is more than FUNCTIONS_LISTED functions, it prints only their number and the URLs of the APIs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,9 @@
 
 #include "server/common/cluster_url.h"
 #include "base/private.h"
-#include "server/project/project.h"
+#include "server/project/problems.h"
+
+enum { FUNCTIONS_LISTED = 20 };
 
 static printed_set summary_items; /* of the last summary */
 
@@ -168,6 +170,8 @@ static void print_trigger(const project *proj, const char *address, const char *
         printf("%s", kind);
     if (strcmp(member_text(input, "State"), "DISABLED") == 0)
         printf(" (disabled)");
+    if (problems_is_stopped(proj, member_text(input, "FunctionName")))
+        printf(" (its function cannot run)");
     putchar('\n');
 }
 
@@ -254,7 +258,13 @@ static void print_invoker(const project *proj, const char *address, const cJSON 
         print_mapping(proj, address, member_text(input, "EventSourceArn"));
 }
 
-static void print_function(const project *proj, const char *address, const cJSON *item)
+static int has_news(const cJSON *function)
+{
+    return member_text(function, "IsChanged")[0] || cJSON_GetObjectItemCaseSensitive(function, "Invokers")->child;
+}
+
+/* With is_short it prints nothing, but the next summary still knows the function. */
+static void print_function(const project *proj, const char *address, const cJSON *item, int is_short)
 {
     const cJSON *input = cJSON_GetObjectItemCaseSensitive(item, "Input");
     const cJSON *invokers = cJSON_GetObjectItemCaseSensitive(item, "Invokers");
@@ -266,12 +276,13 @@ static void print_function(const project *proj, const char *address, const cJSON
                      info.flags & LI_FUNCTION_DURABLE;
     int has_new_command = printed_is_new(&summary_items, name, is_durable ? "durable command" : "command");
 
-    if (!member_text(item, "IsChanged")[0] && !invokers->child)
+    if (is_short || !has_news(item))
         return;
     if (strncmp(handler, "c:", 2) == 0)
         printf("%s: C handler %s\n", name, handler + 2);
     else
-        printf("%s: %s from %s\n", name, member_text(input, "Runtime"), member_text(item, "Description"));
+        printf("%s: %s from %s%s\n", name, member_text(input, "Runtime"), member_text(item, "Description"),
+               problems_is_stopped(proj, name) ? " (cannot run)" : "");
     cJSON_ArrayForEach(invoker, invokers)
         print_invoker(proj, address, invoker);
     if (!has_new_command)
@@ -301,6 +312,69 @@ static void print_output(const project *proj, const cJSON *item)
     lii_buf_fini(&value);
 }
 
+/* ---- the short form */
+
+static int is_too_long(const project *proj, const listing *all)
+{
+    const cJSON *item;
+    int n = 0;
+
+    cJSON_ArrayForEach(item, all->functions) {
+        if (has_news(item))
+            n++;
+    }
+    return n > FUNCTIONS_LISTED && !proj->context->options.has_full_summary;
+}
+
+static void print_api(const project *proj, const li_template_call *call)
+{
+    cJSON *input = cJSON_Parse(call->input);
+    const api_port *port = api_ports_find(proj->http, member_text(input, "ApiId"));
+    const char *scheme = strcmp(member_text(input, "Kind"), "apigw-ws") == 0 ? "ws" : "http";
+
+    if (port && port->fd >= 0)
+        printf("API %s: %s%s\n", call->logical_id, scheme, port->address + strlen("http"));
+    else
+        printf("API %s is unavailable: %s\n", call->logical_id, websocket_missing());
+    cJSON_Delete(input);
+}
+
+static void print_overview(const project *proj, const listing *all)
+{
+    size_t n_stopped = proj->problems.stopped.table.count;
+    const li_template_call *call;
+    const li_template *t;
+
+    printf("The project has %d functions", cJSON_GetArraySize(all->functions));
+    if (n_stopped > 0)
+        printf(", of which %zu cannot run", n_stopped);
+    printf(". To list them with their routes and all outputs, pass --full-summary.\n");
+    printf("    curl -d '{}' %s/2015-03-31/functions/NAME/invocations\n", proj->context->url);
+    for (size_t i = 0; (t = li_project_get_template(proj->templates, i)) != NULL; i++)
+        for (size_t k = 0; (call = li_template_get_call(t, k)) != NULL; k++)
+            if (strcmp(call->name, "CreateApi") == 0)
+                print_api(proj, call);
+}
+
+static int is_url_output(const cJSON *item)
+{
+    return strstr(member_text(cJSON_GetObjectItemCaseSensitive(item, "Input"), "Value"), "://") != NULL;
+}
+
+/* ---- the summary */
+
+static void print_other_resources(const project *proj, const listing *all)
+{
+    const cJSON *item;
+
+    cJSON_ArrayForEach(item, all->state_machines)
+        print_state_machine(proj, cJSON_GetObjectItemCaseSensitive(item, "Input"));
+    if (all->routes && all->routes->child)
+        printf("Routes without a function:\n");
+    cJSON_ArrayForEach(item, all->routes)
+        print_trigger(proj, proj->context->url, "", cJSON_GetObjectItemCaseSensitive(item, "Input"));
+}
+
 void project_print_summary(const project *proj, int is_reload)
 {
     listing all = { .functions = cJSON_CreateArray(),
@@ -309,25 +383,27 @@ void project_print_summary(const project *proj, int is_reload)
                     .state_machines = cJSON_CreateArray(),
                     .outputs = cJSON_CreateArray() };
     const cJSON *item;
+    int is_short;
 
     if (!is_reload)
         printed_end_pass(&summary_items); /* an empty pass, so that everything is new */
     lii_table_init(&all.by_name, &lii_malloc_allocator);
     li_stack_each(proj->context->current->stack, list_resource, &all);
     give_invokers(&all);
+    is_short = is_too_long(proj, &all);
     cJSON_ArrayForEach(item, all.functions)
-        print_function(proj, proj->context->url, item);
-    cJSON_ArrayForEach(item, all.state_machines)
-        print_state_machine(proj, cJSON_GetObjectItemCaseSensitive(item, "Input"));
-    if (all.routes && all.routes->child)
-        printf("Routes without a function:\n");
-    cJSON_ArrayForEach(item, all.routes)
-        print_trigger(proj, proj->context->url, "", cJSON_GetObjectItemCaseSensitive(item, "Input"));
+        print_function(proj, proj->context->url, item, is_short);
+    if (is_short)
+        print_overview(proj, &all);
+    else
+        print_other_resources(proj, &all);
     if (all.has_jwt && printed_is_new(&summary_items, "", "JWT"))
         printf(
             "Note: JWT and Cognito authorizers check a token's form, expiry, issuer, audience and scopes, but signatures are not verified.\n");
-    cJSON_ArrayForEach(item, all.outputs)
-        print_output(proj, item);
+    cJSON_ArrayForEach(item, all.outputs) {
+        if (!is_short || is_url_output(item))
+            print_output(proj, item);
+    }
     fflush(stdout);
     printed_end_pass(&summary_items);
     lii_table_fini(&all.by_name);
