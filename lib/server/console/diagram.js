@@ -1,7 +1,9 @@
 // diagram.js - the Application view. Below the routes, it draws the sources, functions and destinations as a graph with live counts,
 // with the tables and buckets that functions use. Events flow from the top down, and each connected part of the application is a drawing of its own.
+// A large application is drawn one function at a time, with its neighbors.
 
 const NODE = { width: 176, height: 44, line: 16, gap_x: 20, gap_y: 36, lane: 24, most: 300, least_zoom: 0.75 };
+const FUNCTIONS_DRAWN = 20; // with more, the diagram begins with one of them
 const SERVICES = { sqs: "SQS", sns: "SNS", s3: "S3", dynamodb: "DynamoDB", kinesis: "Kinesis", events: "EventBridge", "execute-api": "API Gateway" };
 const LINK_LABELS = { "on-success": "on success", "on-failure": "on failure", "dead-letter": "dead letters", read: "reads", write: "writes", allowed: "may use" };
 
@@ -84,6 +86,29 @@ function connected_parts(nodes) {
   return parts.sort((a, b) => b.length - a.length);
 }
 
+// A function, the nodes next to it, and those that feed its sources or read its destinations. The other edges are removed.
+function neighborhood(center) {
+  const beyond = (side, end) => {
+    const resources = center[side].map((e) => e[end]).filter((node) => !node.counts);
+    return resources.flatMap((node) => node[side]);
+  };
+  const edges = new Set([...center.ins, ...center.outs, ...beyond("ins", "from"), ...beyond("outs", "to")]),
+    nodes = new Set([center, ...[...edges].flatMap((e) => [e.from, e.to])]);
+  for (const node of nodes) for (const side of ["ins", "outs"]) node[side] = node[side].filter((e) => edges.has(e));
+  return [...nodes];
+}
+
+// The address names a function, or ALL. Otherwise a large application begins with the function that has the most edges.
+function choose_center(nodes) {
+  const functions = nodes.filter((node) => node.counts),
+    named = functions.find((node) => node.name === state.detail),
+    degree = (node) => node.ins.length + node.outs.length;
+  if (named || state.detail === ALL || functions.length <= FUNCTIONS_DRAWN) return named;
+  const center = functions.reduce((best, node) => (degree(node) > degree(best) ? node : best));
+  state.detail = center.name; // it stays when another function gets new edges
+  return center;
+}
+
 // ---- the layout
 
 // Each node gets a level below all that send to it. An edge that closes a cycle is marked, and is left out of that.
@@ -156,15 +181,16 @@ function edge_shape(e, lane_x) {
 
 function node_box(node) {
   const f = node.counts,
+    stopped = f && is_stopped(node.name),
     counts = f && [
-      plural(f.Invocations, "call"),
+      stopped ? el("span", { className: "bad" }, "cannot run") : plural(f.Invocations, "call"),
       f.Errors > 0 && el("span", { className: "bad" }, ` · ${plural(f.Errors, "error")}`),
       f.Waiting > 0 && el("span", { className: "warn" }, ` · ${f.Waiting} waiting`),
       f.Throttles > 0 && el("span", { className: "warn" }, ` · ${f.Throttles} throttled`),
     ];
   const box = el(
     f ? "a" : "div",
-    { className: "node" + (f?.Errors > 0 ? " failing" : ""), href: f && `#/${node.name}/invocations` },
+    { className: "node" + (f?.Errors > 0 || stopped ? " failing" : ""), href: f && `#/${node.name}/invocations` },
     el("b", {}, node.short_name),
     small(counts ?? [node.label, node.note && ` · ${node.note}`]),
   );
@@ -221,19 +247,39 @@ function fit_parts(diagram) {
   }
 }
 
+// New options would close the list while it is open, so they are replaced only if the functions have changed.
+function fill_picker(picker, chosen) {
+  const names = [ALL, ...state.functions.map((f) => f.FunctionName)],
+    label = (name) => (name === ALL ? "All functions" : `${short_function(name)} and its neighbors`);
+  if (names.join() !== [...picker.options].map((option) => option.value).join())
+    fill(picker, names.map((value) => el("option", { value }, label(value))));
+  if (picker.value !== chosen) picker.value = chosen;
+}
+
 async function application_view() {
   const load = async () => {
     const [{ Triggers: triggers }, { Links: links }, { Queues: queues }, { Apis: apis }] = await Promise.all(
       ["triggers", "links", "queues", "apis"].map((p) => get(own + p)),
     );
-    return { functions: state.functions, triggers, links, queues, apis };
+    return { functions: state.functions, problems: state.problems, center: state.detail, triggers, links, queues, apis };
   };
   const routes = el("section", { ariaLabel: "Routes" });
+  const picker = el("select", {
+    id: "center",
+    onchange() {
+      state.detail = this.value;
+      history.replaceState(null, "", `#/${ALL}/application/${this.value}`);
+      diagram.poll();
+    },
+  });
   const diagram = polled(el("div", { id: "diagram" }), load, (data) => {
-    const nodes = application_graph(data),
+    const all = application_graph(data),
+      center = choose_center(all),
+      nodes = center ? neighborhood(center) : all,
       scrolled = $(".scroll", routes)?.scrollTop ?? 0;
     let n = 0;
     const parts = connected_parts(nodes).filter((part) => n + part.length <= NODE.most && (n += part.length));
+    fill_picker(picker, center?.name ?? ALL);
     fill(routes, routes_table(data.triggers, data.apis));
     $(".scroll", routes)?.scrollTo(0, scrolled);
     fill(
@@ -246,5 +292,6 @@ async function application_view() {
   });
   new ResizeObserver(() => requestAnimationFrame(() => fit_parts(diagram))).observe(diagram);
   await diagram.poll();
-  return [routes, line(small("Select a function to see its invocations. An arrow for a call in a function's code appears once the function has made that call.")), diagram];
+  const help = "Select a function to see its invocations. An arrow for a call in a function's code appears once the function has made that call.";
+  return [problems_section(), routes, line(el("label", { htmlFor: "center" }, "Diagram"), picker, small(help)), diagram];
 }

@@ -67,6 +67,7 @@ function list_functions() {
           },
           el("span", {}, short_function(f.FunctionName)),
           f.Waiting + f.Running > 0 && el("small", { title: "Pending or running events" }, String(f.Waiting + f.Running)),
+          stopped_mark(f.FunctionName),
           f.IsPaused && el("small", { className: "warn" }, "paused"),
         ),
       ),
@@ -166,6 +167,7 @@ async function draw() {
     el("a", { id: "back", href: "#/" }, "‹ Functions"),
     el("h1", {}, name),
     el("div", { id: "head" }, flow),
+    problems_section(name),
     el("nav", { className: "tabs", ariaLabel: "Views" }, tabs),
     el("div", { id: "view" }, content),
   );
@@ -270,6 +272,7 @@ async function look() {
   try {
     await clock();
     is_stale = (await journal()) || is_stale;
+    is_stale = (await load_problems()) || is_stale;
     $("#gone").hidden = true;
     if (!is_held) for (const e of document.querySelectorAll("[data-polled]")) await e.poll();
     if (!is_stale || is_held) return;

@@ -18,6 +18,15 @@ function base_url_of(t, ports) {
   return t.Kind === "apigw-ws" ? url.replace(/^http/, "ws") : url;
 }
 
+// The trigger of a route whose protection is not supported says so even if --no-authorizers has opened it.
+function route_status(t, name) {
+  const refusal = t.Options.unsupported,
+    is_opened = state.problems.OpeningAdvice && refusal?.endsWith(state.problems.OpeningAdvice);
+  if (t.State === "DISABLED") return el("span", { className: "warn" }, "disabled");
+  if (refusal && !is_opened) return el("small", { className: "bad", title: refusal }, "responds with 501");
+  return stopped_mark(name?.split(":")[0]) || small(plural(t.Deliveries, "request"));
+}
+
 // The link of a route with parameters has 1 for each, and nothing for a greedy one.
 function route_row({ trigger: t, method, path, base }) {
   const is_socket = t.Kind === "apigw-ws",
@@ -29,7 +38,7 @@ function route_row({ trigger: t, method, path, base }) {
     td(method),
     mono(method === "GET" || method === "ANY" ? el("a", { href: base + example, target: "_blank", rel: "noreferrer" }, address) : address),
     mono(name ? el("a", { href: `#/${name.split(":")[0]}/invocations`, title: name }, short_function(name)) : small("no function")),
-    td(t.State === "DISABLED" ? el("span", { className: "warn" }, "disabled") : small(plural(t.Deliveries, "request"))),
+    td(route_status(t, name)),
     td(!is_socket && button("Try", try_route, { className: "plain", ariaLabel: `Try ${method} ${path}` })),
   );
 }

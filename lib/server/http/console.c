@@ -1,5 +1,6 @@
 /* console.c - serves the web console at /. It is one HTML document that the build embeds from ../console, and it gets
- * its data from the API, except for the ports of the template's APIs, which only the server knows. request.c calls this file before it hands a request to the API. */
+ * its data from the API, except for the ports of the template's APIs and its problems, which only the server
+ * knows. request.c calls this file before it hands a request to the API. */
 #include <string.h>
 #include <strings.h>
 
@@ -9,6 +10,7 @@
 
 static const char tag[] = "\"" PAGE_TAG "\"";
 static const char apis_path[] = "/_lambdainvoke/apis";
+static const char problems_path[] = "/_lambdainvoke/problems";
 static const char closed[] =
     "lambdainvoked serves the Lambda API at this address. Start it with --admin to enable the web console.\n";
 
@@ -23,9 +25,10 @@ static int is_own_name(const char *name)
     return strncasecmp(name, "localhost", 9) == 0 && (name[9] == '\0' || name[9] == ':');
 }
 
-static int is_for_apis(const request *r)
+static int is_for_data(const request *r)
 {
-    return r->http->context->options.admin && strcmp(r->target, apis_path) == 0;
+    return r->http->context->options.admin &&
+           (strcmp(r->target, apis_path) == 0 || strcmp(r->target, problems_path) == 0);
 }
 
 /* A client of AWS that lists buckets asks here, too, and signs it. */
@@ -34,7 +37,7 @@ int console_is_requested(const request *r, const char *method)
     int is_root = r->target[0] == '/' && (r->target[1] == '\0' || r->target[1] == '?');
     int is_read = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
 
-    if (!is_read || (!is_root && !is_for_apis(r)) ||
+    if (!is_read || (!is_root && !is_for_data(r)) ||
         MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Authorization"))
         return 0;
     return is_own_name(MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Host"));
@@ -79,13 +82,25 @@ static char *print_apis(http_server *h)
     return text;
 }
 
-static enum MHD_Result send_apis(request *r)
+static struct MHD_Response *copy_to_response(const char *text)
 {
-    char *text = print_apis(r->http);
+    return MHD_create_response_from_buffer(strlen(text), (void *)(uintptr_t)text, MHD_RESPMEM_MUST_COPY);
+}
 
-    if (text)
-        r->response = MHD_create_response_from_buffer(strlen(text), text, MHD_RESPMEM_MUST_COPY);
-    cJSON_free(text);
+static enum MHD_Result send_data(request *r)
+{
+    server_context *context = r->http->context;
+
+    if (strcmp(r->target, apis_path) == 0) {
+        char *text = print_apis(r->http);
+
+        r->response = text ? copy_to_response(text) : NULL;
+        cJSON_free(text);
+    } else {
+        pthread_mutex_lock(&context->lock);
+        r->response = copy_to_response(context->problems ? context->problems : "{\"Problems\":[],\"Stopped\":{}}");
+        pthread_mutex_unlock(&context->lock);
+    }
     if (r->response)
         add_headers(r->response, "application/json");
     r->status = 200;
@@ -120,7 +135,7 @@ static enum MHD_Result send_page(request *r)
 
 enum MHD_Result console_send(request *r)
 {
-    if (is_for_apis(r))
-        return send_apis(r);
+    if (is_for_data(r))
+        return send_data(r);
     return send_page(r);
 }

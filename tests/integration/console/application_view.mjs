@@ -1,8 +1,9 @@
 // Uses the web console in Chromium, after application_view.py has sent its requests. Each step waits for what it wants to see.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import puppeteer from "puppeteer-core";
 
-const [chromium, server, api] = process.argv.slice(2),
+const [chromium, server, api, large_server, large_folder] = process.argv.slice(2),
   errors = [];
 const browser = await puppeteer.launch({
   executablePath: chromium,
@@ -117,6 +118,28 @@ async function check_names() {
   assert.ok(stages.every((label) => label.length <= 29 && /^(dev|qa)-.*(create|cancel)$/.test(label)), stages.join());
 }
 
+async function check_large_application() {
+  await page.setViewport({ width: 1440, height: 900 });
+  await page.goto(large_server);
+  await sees("#problems", "F1template.yaml:5CodeUri <img src=x>: No such file or directoryBuild the code");
+  await sees("#routes tr", "/f1F1cannot run");
+  await sees("#routes tr", "/f2F2responds with 501");
+  assert.deepEqual(await texts("a.node b"), ["F5", "F6"]);
+  await page.waitForFunction(() => document.querySelector("#main").scrollWidth <= document.querySelector("#main").clientWidth);
+  await shoot("large");
+  await page.select("#center", "@");
+  await page.waitForFunction(() => document.querySelectorAll("a.node").length === 70);
+  await page.select("#center", "F1");
+  await page.waitForFunction(() => document.querySelectorAll("a.node").length === 1);
+  await sees("a.node.failing", "cannot run");
+  await click("a.node");
+  await sees("h2", "1 problem");
+  await sees("#functions", "F1cannot run");
+  await shoot("stopped");
+  fs.cpSync(large_folder + "src", large_folder + "<img src=x>", { recursive: true });
+  await page.waitForFunction(() => !document.querySelector("#problems, #functions .bad"));
+}
+
 try {
   await check_application();
   await check_journal();
@@ -124,6 +147,7 @@ try {
   await check_request();
   await check_route_form();
   await check_names();
+  await check_large_application();
   assert.deepEqual(errors, []);
 } finally {
   await browser.close();

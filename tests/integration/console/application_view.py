@@ -130,6 +130,19 @@ def check_links(p):
                        ("Invoice", "SendMail")}, parents
 
 
+def large_application():
+    """F1 lacks its code, the route of F2 is not supported, and F5 sends its failures to F6."""
+    def properties(i):
+        auth = ", Auth: {Authorizer: AWS_IAM}" if i == 2 else ""
+        queue = ", B: {Type: SQS, Properties: {Queue: !GetAtt Dead.Arn}}" if i == 6 else ""
+        dead = "DeadLetterQueue: {Type: SQS, TargetArn: !GetAtt Dead.Arn}, " if i == 5 else ""
+        return (f"Runtime: python3.11, Handler: plain.ok, CodeUri: '{'<img src=x>' if i == 1 else 'src'}', {dead}"
+                f"Events: {{A: {{Type: Api, Properties: {{Path: /f{i}, Method: get{auth}}}}}{queue}}}")
+
+    functions = "".join(f"  F{i}: {{Type: AWS::Serverless::Function, Properties: {{{properties(i)}}}}}\n" for i in range(70))
+    return {**FILES, "template.yaml": "Transform: AWS::Serverless-2016-10-31\nResources:\n  Dead: {Type: AWS::SQS::Queue}\n" + functions}
+
+
 def main():
     chromium = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
     python_xray, node_xray = os.path.join(VENV, "xray"), os.path.join(VENV, "node-sdks", "node_modules")
@@ -140,13 +153,14 @@ def main():
     storage = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Storage)
     threading.Thread(target=storage.serve_forever, daemon=True).start()
     url = f"http://127.0.0.1:{storage.server_port}"
-    with Project(FILES, "--emulator", url) as p:
+    with Project(FILES, "--emulator", url) as p, Project(large_application(), "--keep-going") as large:
         api = run_requests(p)
         check_links(p)
         os.makedirs(p.path(".browser"))
         os.symlink(NODE, p.path(".browser/node_modules"))
         script = shutil.copy("console/application_view.mjs", p.path(".browser"))
-        subprocess.run(["node", script, chromium, p.host.url, api], check=True, timeout=300, env={**os.environ, "HOME": p.path(".browser")})
+        subprocess.run(["node", script, chromium, p.host.url, api, large.host.url, large.path("")],
+                       check=True, timeout=300, env={**os.environ, "HOME": p.path(".browser")})
     print("the console shows the application")
 
 
