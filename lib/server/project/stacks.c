@@ -121,7 +121,7 @@ static li_status read_with_options(const server_options *o, project *proj, const
     options.parameters = parameters;
     options.config_env = o->config_env;
     options.env_file = o->env_vars;
-    options.template_flags = endpoint ? LI_PRIVATE_TEMPLATE_SKIPPED : 0;
+    options.template_flags = endpoint || o->dry_run ? LI_PRIVATE_TEMPLATE_SKIPPED : 0;
     if (o->n_endpoints > 0)
         options.template_flags |= LI_TEMPLATE_OTHER_SERVICES;
     if (endpoints_find(o, "s3"))
@@ -276,6 +276,34 @@ static void warn_of_build_options(project *proj)
         warnings_add(proj, "--esbuild" NOT_IN_DRY_RUN);
 }
 
+/* A start warns of these resources when it cannot create them, but a dry run creates nothing. */
+static void warn_of_skipped(project *proj)
+{
+    const server_options *o = &proj->context->options;
+    lii_diagnostic problem = {
+        .kind = LII_DIAGNOSTIC_ADVICE,
+        .code = LII_PROBLEM_NEEDS_EMULATOR,
+        .subject = "cloudformation",
+        .file = template_label(o),
+        .effect = "only an emulator creates such a resource, so functions may get IDs that do not exist",
+        .remedy = "start ministack and pass --emulator URL"
+    };
+    lii_skipped *listed;
+
+    if (endpoints_find(o, problem.subject))
+        return;
+    if (li_private_project_take_skipped(proj->templates, &listed) != LI_OK) {
+        warnings_add(proj, "out of memory: a resource that needs an emulator may have no warning");
+        return;
+    }
+    for (const lii_skipped *node = listed; node; node = node->next) {
+        problem.resource = node->logical_id;
+        if (node->kind == LII_SKIPPED_RESOURCE)
+            warnings_report(proj, &problem);
+    }
+    lii_skipped_free(listed);
+}
+
 int template_print(project *proj, generation *stored)
 {
     const li_template_call *call;
@@ -288,6 +316,7 @@ int template_print(project *proj, generation *stored)
     if (!p)
         return 1;
     proj->templates = p;
+    warn_of_skipped(proj);
     is_refused = template_try(proj, stored) != 0;
     while ((call = template_next(p, &at)) != NULL) {
         printf("{\"Call\":\"%s\"", call->name);

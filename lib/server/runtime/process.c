@@ -37,7 +37,7 @@ typedef struct environment {
     size_t n_extensions;
     uint16_t web_port;
     int is_python_or_node;
-    const char *sdk; /* from sdk_find */
+    const char *sdk;     /* from sdk_find */
     spare_name function; /* "": it can have no spare process */
     spare *spare;        /* has become the runtime's process; NULL: that is a new one */
     void (*close_port)(void *port);

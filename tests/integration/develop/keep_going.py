@@ -134,6 +134,8 @@ def check_emulator():
         assert p.find("warning: (.*): only an emulator .*--emulator") == "Notes, Files"
         assert needs(p) == ["Notes", "Files"] and needs(p, "--endpoint", "s3=" + p.host.url) == ["Notes"] and needs(p, "--emulator", p.host.url) == []
     assert needs(Project(files(F=function(Environment={"Variables": {"KEY": "{{resolve:ssm:key}}"}})))) == ["F"]
+    assert needs(Project(files(Pool=resource("Cognito::UserPool"), Alarm=resource("CloudWatch::Alarm"),
+                               F=function(Environment={"Variables": {"POOL": {"Ref": "Pool"}}})))) == ["Pool"]
 
 
 def check_models_and_wrappers():
