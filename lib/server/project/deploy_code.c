@@ -273,8 +273,6 @@ static li_status find_code(deployment *d, const li_template_call *call, const ch
     else
         snprintf(d->description, sizeof d->description, "%s", location->name);
     code->description = d->description;
-    if (location->is_inline && d->mode < DEPLOY_CODE)
-        old_sdk_check_inline(d->proj, call);
     if (location->is_inline)
         return LI_OK;
     if (d->proj->context->is_shared && d->mode < DEPLOY_TRIAL && !location->missing[0]) {

@@ -1,33 +1,19 @@
-"""The server warns of an AWS SDK that ignores AWS_ENDPOINT_URL, and of no other. No function is invoked, so no SDK runs."""
+"""The server warns of a Go or Java SDK that ignores AWS_ENDPOINT_URL, and of no other. No function is invoked, so no SDK runs."""
 import os
 import re
 import shutil
 import subprocess
 import zipfile
 
-from project import NODE, VENV, Project
+from harness import reserve_port
+from project import Project
 from serve import skip
 
-OLD_NODE = os.path.join(VENV, "node-sdks", "node_modules")
-ESBUILD = os.path.join(NODE, ".bin", "esbuild")
-CLIENT = "node_modules/@aws-sdk/client-s3/package.json"
 POM = "META-INF/maven/software.amazon.awssdk/sdk-core/pom.properties"
 
 # By logical ID: the runtime or None for a layer, the files, and the beginning of the warning or None.
 CASES = {
-    "OldPython": ("python3.12", {"botocore/__init__.py": "__version__ = '1.30.1'\n"}, "botocore 1.30.1 (botocore/__init__.py)"),
-    "OlderPython": ("python3.12", {"botocore/__init__.py": '__version__ = "1.9.0"\n'}, "botocore 1.9.0 (botocore/__init__.py)"),
-    "NewPython": ("python3.12", {"botocore/__init__.py": "__version__ = '1.31.0'\n"}, None),
-    "PythonLayer": (None, {"python/lib/python3.12/site-packages/botocore/__init__.py": "__version__ = '1.13.50'\n"},
-                    "botocore 1.13.50 (python/lib/python3.12/site-packages/botocore/__init__.py)"),
-    "Required": ("nodejs22.x", {"lib/db.js": "const DynamoDB = require('aws-sdk/clients/dynamodb')\n"}, "aws-sdk 2 (lib/db.js)"),
-    "Imported": ("nodejs22.x", {"app.mjs": 'import AWS from "aws-sdk"\n'}, "aws-sdk 2 (app.mjs)"),
-    "Mentioned": ("nodejs22.x", {"app.js": "// const AWS = require('aws-sdk')\nrequire('@aws-sdk/client-s3'); require('aws-sdk-client-mock'); log('aws-sdk')\n",
-                                 "app.test.js": "require('aws-sdk')\n", "node_modules/tool/index.js": "require('aws-sdk')\n"}, None),
-    "OldClient": ("nodejs22.x", {CLIENT: '{"name": "@aws-sdk/client-s3", "version": "3.427.0"}'}, f"@aws-sdk/client-* 3.427.0 ({CLIENT})"),
-    "NewClient": ("nodejs22.x", {CLIENT: '{"version":"3.1000.0"}', "node_modules/@aws-sdk/types/package.json": '{"version": "3.1.0"}'}, None),
-    "BundledClient": ("nodejs22.x", {"app.js": 'var p={name:"@aws-sdk/client-s3",description:"AWS SDK S3 Client",version:"3.54.0"}'},
-                      "@aws-sdk/client-* 3.54.0 (app.js)"),
+    "Redirected": ("nodejs22.x", {"app.js": "require('aws-sdk')\n"}, None),
     "OldJar": ("java21", {"lib/sdk-core-2.20.162.jar": ""}, "sdk-core 2.20.162 (sdk-core-2.20.162.jar)"),
     "NewJar": ("java21", {"lib/sdk-core-2.28.1.jar": "", "lib/aws-lambda-java-core-1.2.3.jar": ""}, None),
     "JavaLayer": (None, {"java/lib/com.amazonaws.aws-java-sdk-core-1.12.1.jar": ""}, "aws-java-sdk-core 1.12.1 (com.amazonaws.aws-java-sdk-core-1.12.1.jar)"),
@@ -57,22 +43,13 @@ def warnings_of(p):
 
 
 def main():
-    if not shutil.which("go") or not os.path.exists(ESBUILD) or not os.path.isdir(os.path.join(OLD_NODE, "aws-sdk")):
-        skip("go, esbuild or aws-sdk is missing: make all-deps")
+    if not shutil.which("go"):
+        skip("go is missing: make all-deps")
     p = Project({f"{name}/{file}": text for name, (_, files, _) in CASES.items() for file, text in files.items()})
     template = "Transform: AWS::Serverless-2016-10-31\nResources:\n" + "".join(resource(name, case[0], name) for name, case in CASES.items())
     expected = [(name, case[2]) for name, case in CASES.items() if case[2]]
 
-    template += resource("SameFolder", "python3.12", "OldPython")
-    template += "  Inline: {Type: 'AWS::Serverless::Function', Properties: {Runtime: nodejs22.x, Handler: index.handler, InlineCode: 'require(\"aws-sdk\")'}}\n"
-    template += "  Plain: {Type: 'AWS::Lambda::Function', Properties: {Runtime: nodejs22.x, Handler: index.handler, Role: 'arn:aws:iam::000000000000:role/r',\n"
-    template += "                                                    Code: {ZipFile: 'require(\"aws-sdk\")'}}}\n"
-    expected += [("Inline", "aws-sdk 2 (inline code)"), ("Plain", "aws-sdk 2 (inline code)")]
-
-    subprocess.run([ESBUILD, os.path.join(OLD_NODE, "aws-sdk/clients/sqs.js"), "--bundle", "--minify", "--platform=node", "--log-level=error",
-                    "--outfile=" + p.path("Bundle/app.js")], check=True)
-    template += resource("Bundle", "nodejs22.x", "Bundle")
-    expected.append(("Bundle", "aws-sdk 2.1693.0 (app.js)"))
+    template += resource("SameFolder", "java21", "OldJar")
 
     with zipfile.ZipFile(p.path("shaded.jar"), "w", zipfile.ZIP_DEFLATED) as jar:
         jar.writestr(POM, "artifactId=sdk-core\ngroupId=software.amazon.awssdk\nversion=2.28.0\n")
@@ -84,7 +61,7 @@ def main():
     expected += [("GoOne", "github.com/aws/aws-sdk-go v1.55.5 (bootstrap)"), ("OldGo", config + " v1.9.0 (bootstrap)")]
 
     # Each folder gives the same result as a zip file.
-    runtimes = {**{name: case[0] for name, case in CASES.items()}, "Bundle": "nodejs22.x", "GoOne": "provided.al2023", "NewGo": "provided.al2023"}
+    runtimes = {**{name: case[0] for name, case in CASES.items()}, "GoOne": "provided.al2023", "NewGo": "provided.al2023"}
     for name, runtime in runtimes.items():
         shutil.make_archive(p.path(name), "zip", p.path(name))
         template += resource(name + "Zip", runtime, name + ".zip")
@@ -93,11 +70,14 @@ def main():
     p.save("template.yaml", template)
     with p:
         assert warnings_of(p) == sorted(expected), p.seen
-        p.save("template.yaml", template + resource("Added", "python3.12", "NewPython"))
-        p.wait("^Added: python3.12")
-        p.change("NewPython/botocore/__init__.py", "1.31.0", "1.29.0")
-        p.wait("NewPython: code reloaded")
-        assert warnings_of(p) == sorted(expected + [("NewPython", "botocore 1.29.0 (botocore/__init__.py)")]), p.seen
+        p.save("template.yaml", template + resource("Added", "java21", "NewJar"))
+        p.wait("^Added: java21")
+        assert warnings_of(p) == sorted(expected), p.seen
+        assert "calls your AWS account" not in p.host.read_log()
+
+    inline = "Transform: AWS::Serverless-2016-10-31\nResources:\n" + resource("Inline", "nodejs22.x", "x").replace("CodeUri", "InlineCode")
+    with Project({"template.yaml": inline}, "--aws-credentials", "--emulator", f"http://127.0.0.1:{reserve_port()}") as p:
+        assert "calls your AWS account" in p.host.read_log()
     print("each old SDK is reported once")
 
 
