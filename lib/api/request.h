@@ -30,6 +30,7 @@
 
 #include "api/shelf.h"
 #include "api/unpack.h"
+#include "base/notices.h"
 #include "base/buf.h"
 #include "base/percent.h"
 #include "base/private.h"
@@ -79,6 +80,7 @@ struct li_api {
         struct lii_finding *first, **last;
         lii_table by_key;
         const li_logger *logger; /* may be NULL */
+        notice_set notices;      /* aws/notice.c */
     } findings;
 };
 

@@ -14,6 +14,7 @@ typedef enum lii_protocol { LII_AWS_JSON, LII_AWS_QUERY, LII_AWS_REST } lii_prot
 typedef struct lii_aws_call {
     lii_request *request;
     char service[40];   /* as requests are signed for it: "sqs" */
+    char region[40];    /* of the signature; "": it names none */
     char operation[80]; /* "" where the path says it */
     lii_protocol protocol;
     int has_form;     /* in the query protocol: the body has parameters too, and not only the URL */
@@ -44,6 +45,10 @@ typedef struct lii_aws_error {
     const char *code;
     char text[400];
 } lii_aws_error;
+
+/* ---- notice.c */
+void lii_aws_notice(li_api *api, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void lii_aws_check_region(const lii_aws_call *call); /* logs a call for another region than the engine's */
 
 /* ---- parameters.c */
 enum { LII_AWS_BATCH_MAX = 10, LII_AWS_SHOWN = 40, LII_AWS_TRACE = 1024 };

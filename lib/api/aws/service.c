@@ -27,21 +27,26 @@ static li_slice scope_part(li_slice text, int number)
     return lii_slice(NULL, 0);
 }
 
-/* Whom the client has signed for, in a header or in the query; "": it does not say. */
-static void read_service(const lii_request *request, char *out, size_t size)
+static void copy_scope(lii_aws_call *call, li_slice credential)
 {
+    lii_aws_copy_text(call->region, sizeof call->region, scope_part(credential, 2));
+    lii_aws_copy_text(call->service, sizeof call->service, scope_part(credential, 3));
+}
+
+/* Reads the service and the region for which the client has signed, in a header or in the query. */
+static void read_signed_scope(lii_aws_call *call)
+{
+    const lii_request *request = call->request;
     li_slice header = lii_request_header(request, "Authorization");
     const char *mark = header.ptr ? lii_memmem(header.ptr, header.len, "Credential=", 11) : NULL;
     char credential[300] = "";
 
     if (mark)
-        lii_aws_copy_text(out, size,
-                          scope_part(lii_slice(mark + 11, header.len - (size_t)(mark + 11 - header.ptr)), 3));
+        copy_scope(call, lii_slice(mark + 11, header.len - (size_t)(mark + 11 - header.ptr)));
     else if (lii_request_query(request, "X-Amz-Credential", credential, sizeof credential) == 1)
-        lii_aws_copy_text(out, size, scope_part(lii_slice(credential, strlen(credential)), 3));
+        copy_scope(call, lii_slice(credential, strlen(credential)));
     else if (lii_request_query(request, "AWSAccessKeyId", credential, sizeof credential) == 1)
-        lii_aws_copy_text(out, size,
-                          LII_S("s3")); /* a URL with signature version 2, which boto3 still presigns by default */
+        strcpy(call->service, "s3"); /* a URL with signature version 2, which boto3 still presigns by default */
 }
 
 /* Action=SendMessage in a form. */
@@ -134,7 +139,7 @@ int lii_aws_read_call(lii_request *request, lii_aws_call *call)
 
     memset(call, 0, sizeof *call);
     call->request = request;
-    read_service(request, call->service, sizeof call->service);
+    read_signed_scope(call);
     call->protocol = LII_AWS_REST;
     call->has_form = type.len >= 33 && strncasecmp(type.ptr, "application/x-www-form-urlencoded", 33) == 0;
     call->accepts_json = lii_slice_is(lii_request_header(request, "Accept"), "application/json");
@@ -208,13 +213,16 @@ static void refuse_unimplemented(const lii_aws_call *call)
     const char *space = call->operation[0] ? " " : "";
     const char *emulator = "--emulator URL or ";
     int is_shared = strcmp(call->service, "logs") == 0 || strcmp(call->service, "sts") == 0;
+    char text[400];
 
     if (find(call, NULL) && !is_shared) /* an emulator does not take over a local service */
         emulator = "";
-    lii_aws_refuse(call, 501, "NotImplemented",
-                   "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start "
-                   "lambdainvoked with %s--endpoint %s=URL",
-                   call->service, space, call->operation, emulator, call->service);
+    snprintf(text, sizeof text,
+             "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start "
+             "lambdainvoked with %s--endpoint %s=URL",
+             call->service, space, call->operation, emulator, call->service);
+    lii_aws_notice(call->request->api, "%s", text);
+    lii_aws_refuse(call, 501, "NotImplemented", "%s", text);
 }
 
 static void run(lii_request *request)
@@ -229,9 +237,14 @@ static void run(lii_request *request)
     if (operation || lii_aws_is_forwarded(&call))
         why = lii_signature_refusal(request, call.service, &code);
     if (why) {
+        lii_aws_notice(request->api,
+                       "A call to %s was refused with %s. With --auth sigv4, a client needs a key of this server, its "
+                       "region, and its URL as the endpoint",
+                       call.service, code);
         lii_aws_refuse(&call, 403, code, "%s", why);
         return;
     }
+    lii_aws_check_region(&call);
     if (lii_aws_is_forwarded(&call) && !(operation && strcmp(call.service, "logs") == 0 && lii_logs_is_local(&call))) {
         lii_aws_forward(&call);
         return;

@@ -2,10 +2,12 @@
  *
  * An operation that is built leaves this table for the one in its own file. tests/integration/api/deployment.py
  * compares the tables with the API model of the SDKs. */
-#include "api/request.h"
+#include "api/aws/aws.h"
 
 static void missing(lii_request *request)
 {
+    lii_aws_notice(request->api, "lambda %s is not implemented by this server, so test that call on AWS",
+                   request->operation);
     lii_reply_error(request, 501, "NotImplementedException", "Service", "%s is not implemented.", request->operation);
 }
 

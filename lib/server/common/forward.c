@@ -33,13 +33,39 @@ int forward_is_wanted(const server_context *context, const char *service)
     return find_url(context, service) != NULL;
 }
 
+/* The endpoints whose last request has failed, so that an outage is logged once. They point into the options. */
+static struct {
+    pthread_mutex_t lock;
+    const char *urls[MAX_ENDPOINTS + 1];
+    int n;
+} failing = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+/* Returns whether the endpoint was failing before. */
+static int set_failing(const char *url, int is_failing)
+{
+    int was_failing;
+    int i = 0;
+
+    pthread_mutex_lock(&failing.lock);
+    while (i < failing.n && strcmp(failing.urls[i], url) != 0)
+        i++;
+    was_failing = i < failing.n;
+    if (was_failing && !is_failing)
+        failing.urls[i] = failing.urls[--failing.n];
+    if (!was_failing && is_failing && failing.n <= MAX_ENDPOINTS)
+        failing.urls[failing.n++] = url;
+    pthread_mutex_unlock(&failing.lock);
+    return was_failing;
+}
+
 static void fail(const char *url, li_slice why, li_api_respond respond, void *user)
 {
     li_api_response response = { .size = sizeof response };
     char text[600];
 
     snprintf(text, sizeof text, "Cannot forward the request to the emulator at %s: %.*s", url, (int)why.len, why.ptr);
-    log_line(LI_LOG_WARN, "%s", text);
+    if (!set_failing(url, 1))
+        log_line(LI_LOG_WARN, "%s. Check that it is running, and the URL of --emulator or --endpoint", text);
     response.body = (li_slice){ text, strlen(text) };
     respond(user, &response);
 }
@@ -50,6 +76,8 @@ static void pass_on(void *user, const li_api_response *response)
 
     if (response->status == 200 && f->is_sync_execution)
         state_machines_take_response(response->body);
+    if (response->status != 0 && response->status != 503) /* this server responds with 503 if the URL is its own */
+        set_failing(f->url, 0);
     if (response->status == 0)
         fail(f->url, response->body, f->respond, f->user);
     else

@@ -17,9 +17,9 @@
 
 #include <lambdainvoke/process.h>
 
+#include "base/notices.h"
 #include "base/buf.h"
 #include "server/common/common.h"
-#include "server/runtime/notices.h"
 
 typedef struct runtime_connection runtime_connection;
 

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "server/runtime/notices.h"
+#include "base/notices.h"
 
 static notice_set set;
 

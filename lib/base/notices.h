@@ -1,7 +1,7 @@
-/* notices.h - remembers which notices the server has logged, so that machine.c logs each only once. Runtime processes
- * can report any number of different notices, so only the hashes of the newest ones are stored. */
-#ifndef SERVER_NOTICES_H
-#define SERVER_NOTICES_H
+/* notices.h - remembers which notices the server or its API has logged, so that each is logged only once. Functions can
+ * cause any number of different notices, so only the hashes of the newest ones are stored. */
+#ifndef LII_BASE_NOTICES_H
+#define LII_BASE_NOTICES_H
 
 #include <string.h>
 
