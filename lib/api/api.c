@@ -21,7 +21,7 @@
 #define ADMIN(X)                                                                                             \
     X(host) X(limit) X(journal) X(metrics) X(event) X(outcome) X(backlog) X(queue) X(stream) X(table) X(destination) X(trigger) \
     X(occurrence) X(bucket) X(fault) X(overview) X(sample) X(execution) X(invocation) X(invocation_detail) X(link) \
-    X(permission) X(findings)
+    X(permission) X(findings) X(token)
 
 #define DECLARE(file) extern const lii_route lii_##file##_routes[];
 #define TABLE(file) lii_##file##_routes,

@@ -457,6 +457,10 @@ LI_API void li_private_preflight_preview(li_engine *engine, const char *kind, co
 
 enum { LI_PRIVATE_FUNCTION_SIZE = 264 };
 
+/* The core: whether the route that would take a request has a JWT or Cognito authorizer. */
+LI_API int32_t li_private_route_needs_token(li_engine *engine, const char *kind,
+                                            const struct li_http_occurrence *request);
+
 /* The core: the function of the route that would take a request, as the route names it. "": no route does. */
 LI_API void li_private_route_find_function(li_engine *engine, const char *kind,
                                            const struct li_http_occurrence *request,

@@ -19,6 +19,7 @@ typedef struct cli_command {
 extern const cli_command cli_event;
 extern const cli_command cli_invoke;
 extern const cli_command cli_trigger;
+extern const cli_command cli_token;
 extern const cli_command cli_schedule;
 extern const cli_command cli_match;
 extern const cli_command cli_queue;

@@ -13,6 +13,7 @@ enum { MESSAGE = 16384 };
 static const cli_command *const commands[] = {
     &cli_invoke,
     &cli_trigger,
+    &cli_token,
     &cli_durable,
     &cli_event,
     &cli_schedule,

@@ -63,18 +63,40 @@ void li_private_preflight_preview(li_engine *engine, const char *kind, const li_
     lii_buf_fini(&a.body);
 }
 
-void li_private_route_find_function(li_engine *engine, const char *kind, const li_http_occurrence *request,
-                                    char function[LI_PRIVATE_FUNCTION_SIZE])
+/* The route that would take a request, for the caller to release; NULL: none would. */
+static li_trigger *find_taking_route(li_engine *engine, const char *kind, const li_http_occurrence *request)
 {
     lii_occurrence o = { .engine = engine };
     li_trigger *t = NULL;
 
-    function[0] = '\0';
     if (lii_kind_find(engine, lii_slice(kind, LI_Z), &o.kind, NULL) != LI_OK)
-        return;
-    if (lii_http_keep(&o, request, NULL) == LI_OK && lii_occurrence_taker(&o, &t) == LI_OK && t)
-        snprintf(function, LI_PRIVATE_FUNCTION_SIZE, "%.*s", (int)t->function.len, t->function.ptr);
-    if (t)
-        lii_trigger_release(t);
+        return NULL;
+    if (lii_http_keep(&o, request, NULL) == LI_OK)
+        lii_occurrence_taker(&o, &t);
     lii_http_forget(&o);
+    return t;
+}
+
+void li_private_route_find_function(li_engine *engine, const char *kind, const li_http_occurrence *request,
+                                    char function[LI_PRIVATE_FUNCTION_SIZE])
+{
+    li_trigger *t = find_taking_route(engine, kind, request);
+
+    function[0] = '\0';
+    if (!t)
+        return;
+    snprintf(function, LI_PRIVATE_FUNCTION_SIZE, "%.*s", (int)t->function.len, t->function.ptr);
+    lii_trigger_release(t);
+}
+
+int32_t li_private_route_needs_token(li_engine *engine, const char *kind, const li_http_occurrence *request)
+{
+    li_trigger *t = find_taking_route(engine, kind, request);
+    int32_t needs_token;
+
+    if (!t)
+        return 0;
+    needs_token = lii_option_json(t, "jwt").type != LII_JSON_NONE;
+    lii_trigger_release(t);
+    return needs_token;
 }

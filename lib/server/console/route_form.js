@@ -49,8 +49,37 @@ function route_response({ response, text, ms }) {
   ];
 }
 
+// Puts a token where the authorizer's identity source looks for it, in place of an earlier one.
+function place_token(controls, source, token) {
+  const [, place, name] = /(header|querystring)\.(.+)$/.exec(source) ?? [];
+  if (!name) throw new Error(`The authorizer reads its token from ${source}, which a request cannot set.`);
+  if (place === "header") {
+    const others = controls.headers.value.split("\n").filter((each) => each.trim() && each.split(":")[0].trim().toLowerCase() !== name.toLowerCase());
+    controls.headers.value = [...others, `${name}: ${token}`].join("\n");
+    return;
+  }
+  const [path, query] = controls.path.value.split(/\?(.*)/),
+    parameters = new URLSearchParams(query);
+  parameters.set(name, token);
+  controls.path.value = `${path}?${parameters}`;
+}
+
+// The field of a route with a JWT or Cognito authorizer. Its button does what `lambdainvoke token` does.
+function token_field(trigger) {
+  const { apiId, jwt, routeKey = "$default" } = trigger.Options,
+    route = trigger.Kind === "apigw-rest" ? route_of(trigger).join(" ") : routeKey,
+    claims = el("input", { name: "claims", value: '{"email": "user@example.com"}', className: "mono", ariaLabel: "Claims", size: 40, spellcheck: false });
+  const add = async () => {
+    const given = read(claims.value || "{}");
+    if (given === undefined) throw new Error('The claims must be JSON, such as {"sub": "ada"}.');
+    const { Token } = await ask("POST", "/_lambdainvoke/token", { ApiId: apiId, Route: route, Claims: given });
+    place_token(claims.form.elements, jwt.identitySource, Token);
+  };
+  return ["Claims", el("div", {}, line(claims, button("Add token", add, { name: "token" }))), "This route needs a token. The server adds the issuer, audience and scopes"];
+}
+
 // prefix is the path of the API on the server's own port, and path an example for the route.
-function open_route_form({ method, route, prefix, path, name }) {
+function open_route_form({ method, route, prefix, path, name, trigger }) {
   const key = `${method} ${prefix}${route}`,
     has_body = /^(POST|PUT|PATCH|ANY)$/.test(method),
     first = { method: method === "ANY" ? "POST" : method, path, headers: has_body ? "Content-Type: application/json" : "", body: has_body ? "{}" : "" },
@@ -63,6 +92,7 @@ function open_route_form({ method, route, prefix, path, name }) {
     ["Headers", el("textarea", { name: "headers", value: draft.headers, rows: 2, spellcheck: false }), "One NAME: VALUE on each line"],
     ["Body", editor("  ", { name: "body", value: draft.body, rows: 6 })],
   ];
+  if (trigger.Options.jwt) fields.splice(2, 0, token_field(trigger));
   const submit = async (controls) => {
     const request = Object.fromEntries(Object.keys(first).map((field) => [field, controls[field].value]));
     route_drafts.set(key, request);

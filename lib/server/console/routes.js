@@ -33,7 +33,7 @@ function route_row({ trigger: t, method, path, base }) {
     example = path.replace(/\{[^}]*\+\}/, "").replace(/\{[^}]*\}/g, "1"),
     address = is_socket ? [small(base, " "), path] : [small(base), path],
     name = t.FunctionName && (t.FunctionName.startsWith("arn:") ? resource_name(t.FunctionName) : t.FunctionName),
-    try_route = () => open_route_form({ method, route: path, prefix: prefix_of(t), path: example, name: name?.split(":")[0] });
+    try_route = () => open_route_form({ trigger: t, method, route: path, prefix: prefix_of(t), path: example, name: name?.split(":")[0] });
   return tr(
     td(method),
     mono(method === "GET" || method === "ANY" ? el("a", { href: base + example, target: "_blank", rel: "noreferrer" }, address) : address),

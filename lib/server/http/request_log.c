@@ -1,5 +1,6 @@
 /* request_log.c - logs one line for each request to an API, a load balancer or a function URL. If no route matches, the
- * line also has the nearest routes and a hint about the stage. answer.c calls it, on any thread. */
+ * line also has the nearest routes and a hint about the stage. After a 401, it says how to get a token.
+ * answer.c calls it, on any thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -172,6 +173,29 @@ static void write_advice(li_engine *engine, const li_private_exchange *x, lii_bu
         lii_buf_addf(out, "%s%s", i == 0 ? ". Nearest routes: " : ", ", s.nearest[i].text);
 }
 
+static int needs_token(li_engine *engine, const li_private_exchange *x)
+{
+    li_http_occurrence o = LI_HTTP_OCCURRENCE_INIT;
+
+    if (x->response.status != 401 || x->function[0] || !x->api[0])
+        return 0;
+    o.method = li_z(x->method);
+    o.target = li_z(x->path);
+    o.api_id = li_z(x->api);
+    if (x->stage[0])
+        o.stage = li_z(x->stage);
+    return li_private_route_needs_token(engine, "apigw-rest", &o) ||
+           li_private_route_needs_token(engine, "apigw-http", &o);
+}
+
+static void write_token_advice(const char *url, lii_buf *out)
+{
+    lii_buf_add_z(out, ". To get a token, run `lambdainvoke token");
+    if (strcmp(url, "http://127.0.0.1:9001") != 0)
+        lii_buf_addf(out, " --endpoint %s", url);
+    lii_buf_add_byte(out, '`');
+}
+
 int request_log_write(const request *r, const li_private_exchange *x)
 {
     int level = r->http->context->options.template ? LI_LOG_INFO : LI_LOG_DEBUG;
@@ -185,6 +209,8 @@ int request_log_write(const request *r, const li_private_exchange *x)
                  x->is_unmatched ? "no route" : function, (unsigned long long)(x->duration_ns / 1000000));
     if (x->is_unmatched && x->api[0])
         write_advice(r->generation->engine, x, &line);
+    if (needs_token(r->generation->engine, x))
+        write_token_advice(r->http->context->url, &line);
     if (line.status == LI_OK)
         log_always(level, line.data, line.len);
     lii_buf_fini(&line);

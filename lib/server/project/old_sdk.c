@@ -254,9 +254,10 @@ static int has_endpoint_url(const project *proj)
 static void warn_of_real_credentials(project *proj)
 {
     if (proj->context->options.has_aws_credentials)
-        machine_notice(proj->runtimes, LI_LOG_WARN,
-                       "With --aws-credentials, an SDK that ignores AWS_ENDPOINT_URL calls your AWS account and not the "
-                       "emulator. Use boto3 1.28.0 or @aws-sdk/client-* 3.428.0 or later, and no aws-sdk 2");
+        machine_notice(
+            proj->runtimes, LI_LOG_WARN,
+            "With --aws-credentials, an SDK that ignores AWS_ENDPOINT_URL calls your AWS account and not the "
+            "emulator. Use boto3 1.28.0 or @aws-sdk/client-* 3.428.0 or later, and no aws-sdk 2");
 }
 
 void old_sdk_check(project *proj, const li_stack_resource *resource, const li_project_code *location, lii_table *seen)
