@@ -182,6 +182,9 @@ LI_API li_status li_private_project_read(const li_private_project_input *input,
                                          const struct li_project_options *options, struct li_project **project,
                                          li_error *err);
 struct lii_diagnostic;
+struct li_template;
+/* The roles, policies and resources of a template, as the JSON list that li_private_roles_new takes. */
+LI_API const char *li_private_template_get_facts(const struct li_template *t);
 /* The diagnostic behind li_project_get_problem, or NULL after the last. */
 LI_API const struct lii_diagnostic *li_private_project_get_diagnostic(const struct li_project *project, size_t i);
 /* Why the last li_project_locate_code has found no code that can run. It has no place and no resource, and lives as long

@@ -102,9 +102,6 @@ const char *lii_template_get_parameters(const li_template *t);
 /* A JSON object whose keys are the exports that a template has imported, or NULL if there are none. */
 const char *lii_template_get_imports(const li_template *t);
 
-/* The roles, policies and resources of a template, as the JSON list that li_private_roles_new takes. */
-const char *lii_template_get_facts(const li_template *t);
-
 /* Removes the next of the nodes that LI_PRIVATE_TEMPLATE_SKIPPED asks for, for the caller to free. NULL: none is left. */
 lii_skipped *lii_template_take_skipped(li_template *t);
 

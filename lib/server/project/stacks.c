@@ -332,6 +332,8 @@ int template_print(project *proj, generation *stored)
             printf(",\"Code\":%s", call->code);
         puts("}");
     }
+    for (size_t i = 0; proj->context->options.keeps_going && li_project_get_template(p, i); i++)
+        printf("{\"Permissions\":%s}\n", li_private_template_get_facts(li_project_get_template(p, i)));
     li_project_free(p);
     if (fflush(stdout) != 0 || is_refused)
         return 1;

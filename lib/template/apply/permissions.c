@@ -38,7 +38,7 @@ static li_private_roles *index_roles(const lii_apply *a)
         const char *separator = lii_os_last_separator(path);
 
         facts[i].file = separator ? separator + 1 : path;
-        facts[i].json = lii_template_get_facts(a->templates[i]);
+        facts[i].json = li_private_template_get_facts(a->templates[i]);
     }
     roles = li_private_roles_new(a->stack->engine, facts, a->n_templates);
     free(facts);

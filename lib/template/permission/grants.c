@@ -545,7 +545,7 @@ void lii_permissions_read(li_template *t)
     t->is_in_skipped_resource = 0;
 }
 
-const char *lii_template_get_facts(const li_template *t)
+const char *li_private_template_get_facts(const li_template *t)
 {
     return t && t->facts_json ? t->facts_json : "[]";
 }
