@@ -85,17 +85,20 @@ static void show_trigger(void *user, const li_trigger_info *info)
     *(cJSON **)user = shown;
 }
 
-/* A function's other tags are a client's, and stay in any case. */
+/* Turns the response of GetFunction or GetFunctionConfiguration into the configuration with the template's tags. A
+ * function's other tags are a client's, and stay in any case. */
 static cJSON *take_configuration(cJSON *function, const cJSON *input)
 {
-    cJSON *shown = cJSON_DetachItemFromObjectCaseSensitive(function, "Configuration");
+    cJSON *inner = cJSON_DetachItemFromObjectCaseSensitive(function, "Configuration");
+    cJSON *shown = inner ? inner : function;
     cJSON *tags = lii_doc_add_object(shown, "Tags");
     const cJSON *tag;
 
     cJSON_ArrayForEach(tag, lii_member(input, "Tags")) {
         lii_doc_add_string(tags, tag->string, lii_member_text(lii_member(function, "Tags"), tag->string));
     }
-    cJSON_Delete(function);
+    if (inner)
+        cJSON_Delete(function);
     return shown;
 }
 
@@ -111,11 +114,14 @@ static cJSON *ask_api(lii_apply *a, const lii_apply_operation *op, const cJSON *
                                             "StateTransitionReason",
                                             "Status",
                                             "StatusReason" };
+    const char *route = op->read;
     lii_apply_response r;
     size_t i;
 
+    if (is_call(entry, "CreateFunction") && !lii_member(input, "Tags")) /* GetFunction takes longer */
+        route = "GET /2015-03-31/functions/{FunctionName}/configuration";
     /* A function without reserved concurrency has an empty object. */
-    if (lii_apply_request(a, op->read, input, lii_member_text(entry, "Id"), &r) != 0 || !r.body || !r.body->child) {
+    if (lii_apply_request(a, route, input, lii_member_text(entry, "Id"), &r) != 0 || !r.body || !r.body->child) {
         cJSON_Delete(r.body);
         return NULL;
     }
