@@ -60,7 +60,7 @@ static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
     if (!of->is_of_template || o->is_container)
         return 0;
     folder = scratch_find_original(of->all, of->folder);
-    for (i = 0; i < o->n_templates; i++)
+    for (i = 0; o->n_templates > 1 && i < o->n_templates; i++)
         if (is_in_folder_of(o->templates[i], folder) && find_venv_of(folder, o->templates[i], out))
             return 1;
     return o->template && find_venv_of(folder, o->template, out);
@@ -135,16 +135,35 @@ static void link_bytecode_cache(const char *scripts)
         log_line(LI_LOG_DEBUG, "cannot link %s to the cache %s: %s", link, folder, strerror(errno));
 }
 
+/* A deployment asks for each of its functions, and a search of PATH makes dozens of system calls. Its result is
+ * therefore reused for a moment. A process always starts with a new search. */
 int command_find_python(const process_spec *of, char out[PATH_TEXT])
 {
-    return find_project_venv(of, out) || find_on_path(of, out);
+    enum { REUSE_MS = 100 };
+    static _Thread_local struct {
+        char runtime[32], path[PATH_TEXT];
+        uint64_t expiry_ms;
+    } last;
+
+    if (find_project_venv(of, out))
+        return 1;
+    if (strcmp(last.runtime, of->runtime) == 0 && clock_ms(CLOCK_MONOTONIC) < last.expiry_ms) {
+        snprintf(out, PATH_TEXT, "%s", last.path);
+        return 1;
+    }
+    if (!find_on_path(of, out))
+        return 0;
+    snprintf(last.runtime, sizeof last.runtime, "%s", of->runtime);
+    snprintf(last.path, sizeof last.path, "%s", out);
+    last.expiry_ms = clock_ms(CLOCK_MONOTONIC) + REUSE_MS;
+    return 1;
 }
 
 int command_python(const process_spec *of, char ***arguments, char *why, size_t size)
 {
     char python[PATH_TEXT];
 
-    if (!command_find_python(of, python)) {
+    if (!find_project_venv(of, python) && !find_on_path(of, python)) {
         snprintf(why, size,
                  "python3 was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'",
                  of->runtime);
