@@ -9,6 +9,7 @@
 
 typedef struct service {
     const cJSON *state, *settings;
+    const cJSON *function; /* the settings of the one that is looked for; may be NULL */
     char output[PATH_MAX]; /* the folder with the state file */
     char folder[PATH_MAX];
 } service;
@@ -61,11 +62,44 @@ static const cJSON *find_options(const service *of)
     return member(of, member(of, of->settings, "build"), "esbuild");
 }
 
-static int has_bundler(const service *of)
+typedef enum service_builder {
+    NO_BUILDER,
+    BUILT_IN_ESBUILD,
+    ESBUILD_PLUGIN,
+    WEBPACK_PLUGIN,
+    TYPESCRIPT_PLUGIN
+} service_builder;
+
+/* The rules of the Serverless Framework 4, in its order. */
+static int uses_built_in_esbuild(const service *of, int is_typescript)
 {
-    if (cJSON_IsObject(find_options(of)))
-        return 1;
-    return has_plugin(of, "esbuild") || has_plugin(of, "webpack") || has_plugin(of, "serverless-bundle");
+    const cJSON *of_service = member(of, of->settings, "build");
+    const cJSON *options = member(of, of_service, "esbuild");
+    const char *of_function = member_text(of->function, "build");
+
+    if (cJSON_IsFalse(options))
+        return 0;
+    if (of_function[0])
+        return strcmp(of_function, "esbuild") == 0;
+    if (cJSON_IsString(of_service))
+        return strcmp(of_service->valuestring, "esbuild") == 0;
+    if (cJSON_IsObject(of_service))
+        return cJSON_IsTrue(options) || cJSON_IsObject(options);
+    return is_typescript;
+}
+
+/* Returns the tool with which `serverless package` builds the function's handler. */
+static service_builder find_builder(const service *of, const char *handler)
+{
+    int is_typescript = sources_has_extension(handler, SOURCES_TYPESCRIPT);
+
+    if (has_plugin(of, "esbuild"))
+        return cJSON_IsTrue(member(of, of->function, "skipEsbuild")) ? NO_BUILDER : ESBUILD_PLUGIN;
+    if (has_plugin(of, "webpack") || has_plugin(of, "serverless-bundle"))
+        return WEBPACK_PLUGIN;
+    if (has_plugin(of, "typescript") && is_typescript && !cJSON_IsObject(find_options(of)))
+        return TYPESCRIPT_PLUGIN;
+    return uses_built_in_esbuild(of, is_typescript) ? BUILT_IN_ESBUILD : NO_BUILDER;
 }
 
 /* Frameworks such as NestJS would start, and then lack the types of their parameters. */
@@ -94,8 +128,10 @@ static int is_module(const service *of)
     cJSON *package;
     int is;
 
-    if (format[0] || has_plugin(of, "esbuild"))
+    if (format[0])
         return strcmp(format, "esm") == 0;
+    if (has_plugin(of, "esbuild"))
+        return strcmp(member_text(find_options(of), "platform"), "neutral") == 0;
     snprintf(path, sizeof path, "%s/package.json", of->folder);
     package = read_json_file(path);
     is = strcmp(member_text(package, "type"), "module") == 0;
@@ -132,6 +168,7 @@ static int has_scripted_options(const service *of)
 static void use_entry(source_search *s, const service *of, const char *entry)
 {
     function_source *found = s->found;
+    service_builder builder = find_builder(of, entry);
 
     if (!s->given[0] && has_scripted_options(of)) {
         from_source_refuse(s, "a script sets its esbuild options or plugins; --code bundles its entry without those");
@@ -145,12 +182,13 @@ static void use_entry(source_search *s, const service *of, const char *entry)
     snprintf(found->folder, sizeof found->folder, "%s", of->folder);
     snprintf(found->beside, sizeof found->beside, "%s", of->folder);
     found->arguments = list_add(list_add(found->arguments, "--external:aws-sdk"), "--external:@aws-sdk/*");
-    if (has_plugin(of, "typescript") && !has_bundler(of)) /* it only compiles, and deploys node_modules */
+    if (builder == TYPESCRIPT_PLUGIN) /* it only compiles, and deploys node_modules */
         found->arguments = list_add(found->arguments, "--packages=external");
     found->arguments = add_options(found->arguments, of);
     s->is_module = is_module(of);
-    s->needs_require = !has_plugin(of, "esbuild");
-    if (has_plugin(of, "webpack") || has_plugin(of, "serverless-bundle"))
+    s->needs_require = builder != ESBUILD_PLUGIN &&
+                       builder != BUILT_IN_ESBUILD; /* those add only a configured banner */
+    if (builder == WEBPACK_PLUGIN)
         found->caveat = "built with esbuild; webpack's options apply only if --esbuild repeats them";
     else if (has_scripted_options(of))
         found->caveat = "built with esbuild; the options of its script apply only if --esbuild repeats them";
@@ -158,21 +196,21 @@ static void use_entry(source_search *s, const service *of, const char *entry)
 
 /* ---- a folder */
 
-/* With serverless-python-requirements, a function may have a folder of its own. "": it has none. */
-static const char *find_module_folder(const source_search *s, const service *of)
+static const cJSON *find_function_settings(const source_search *s, const service *of)
 {
     const cJSON *each;
 
     cJSON_ArrayForEach(each, member(of, of->settings, "functions"))
         if (strcmp(member_text(follow_reference(of, each), "name"), member_text(s->input, "FunctionName")) == 0)
-            return member_text(follow_reference(of, each), "module");
-    return "";
+            return follow_reference(of, each);
+    return NULL;
 }
 
-/* That plugin leaves the dependencies in the output folder. */
+/* With serverless-python-requirements, a function may have a folder of its own, and its dependencies are in
+ * the output folder. */
 static void search_function(source_search *s, const service *of)
 {
-    const char *module = find_module_folder(s, of);
+    const char *module = member_text(of->function, "module");
     char path[2 * PATH_MAX + 20], folder[PATH_MAX], handler[PATH_MAX];
 
     snprintf(path, sizeof path, "%s/%.4000s", of->folder, module);
@@ -180,8 +218,10 @@ static void search_function(source_search *s, const service *of)
         use_entry(s, of, s->given);
     } else if (!realpath(path, folder) || !from_source_find_handler(s, folder, handler)) {
         from_source_refuse(s, "its handler is no script in %.1000s", of->folder);
-    } else if (s->is_node && (has_bundler(of) || sources_has_extension(handler, SOURCES_TYPESCRIPT))) {
+    } else if (s->is_node && find_builder(of, handler) != NO_BUILDER) {
         use_entry(s, of, handler);
+    } else if (sources_has_extension(handler, SOURCES_TYPESCRIPT)) {
+        from_source_refuse(s, "its settings turn esbuild off; --code bundles its entry anyway");
     } else {
         strcpy(s->found->folder, folder);
         snprintf(path, sizeof path, "%s/%.4000s/requirements", of->output, module);
@@ -221,6 +261,7 @@ int from_source_search_serverless(source_search *s)
     state = read_json_file(path);
     of.state = state;
     of.settings = member(&of, state, "service");
+    of.function = find_function_settings(s, &of);
     if (of.settings && s->module[0])
         search_function(s, &of);
     else if (of.settings)

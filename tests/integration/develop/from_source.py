@@ -286,6 +286,42 @@ def test_serverless_with_a_compiler() -> None:
         assert result(p, "shop-dev-app") == "page"
 
 
+def test_serverless_settings_that_decide_the_build() -> None:
+    """Version 4 needs an account, so version 3 packages the service once, and each case then edits its state file."""
+    functions = {name: {"handler": f"{name}.handler"} for name in ("plain", "typed")}
+    code = "export const handler = async () => typeof __dirname"
+    files = {"package.json": '{"type": "module"}', "plain.js": code, "typed.ts": code}
+    packaged = serverless_project({"functions": functions, "package": {"excludeDevDependencies": False}}, files)
+    subprocess.run(["node", f"{FRAMEWORKS}/serverless/bin/serverless.js", "package"], cwd=packaged.folder.name, check=True, capture_output=True)
+    built, source, refused = "(built with esbuild)", "(source)", "turn esbuild off"
+    plugin = {"plugins": ["serverless-esbuild"]}
+    for of_service, of_functions, plain, typed, dirname in (
+            ({}, {}, source, built, "undefined"),
+            ({"build": "esbuild"}, {}, built, built, "undefined"),
+            ({"build": {"esbuild": True}}, {}, built, built, None),
+            ({"build": {"esbuild": {"banner": {"js": "const __dirname = 1;"}}}}, {}, built, built, "number"),
+            ({}, {"build": "esbuild"}, built, built, None),
+            ({"build": {"esbuild": {}}}, {"build": "other"}, source, refused, None),
+            ({"build": {"esbuild": False}}, {"build": "esbuild"}, source, refused, None),
+            ({**plugin, "build": {"esbuild": False}}, {}, built, built, "string"),
+            ({**plugin, "custom": {"esbuild": {"platform": "neutral"}}}, {}, built, built, "undefined"),
+            (plugin, {"skipEsbuild": True}, source, refused, None)):
+        p = install_esbuild(project(files, "--from-source"))
+        p.template = ".serverless"
+        shutil.copytree(packaged.path(".serverless"), p.path(".serverless"))
+        with open(p.path(".serverless/serverless-state.json")) as file:
+            state = json.load(file)
+        state["service"].update(of_service)
+        for settings in state["service"]["functions"].values():
+            settings.update(of_functions)
+        p.save(".serverless/serverless-state.json", json.dumps(state))
+        with p:
+            case = of_service, of_functions, p.process.read_log()
+            assert plain in p.find(r"^shop-dev-plain: \S+ from (.*)"), case
+            assert typed in p.find(r"^shop-dev-typed: \S+ from (.*)"), case
+            assert dirname is None or result(p, "shop-dev-typed") == dirname, case
+
+
 def test_an_entry_file_of_code() -> None:
     resources = {"Typed": function("old", "nodejs22.x"), "Other": function("old", "nodejs22.x"), "Own": function("old", "nodejs22.x"), "Python": function("old")}
     files = {**SOURCES, "template.yaml": template(**resources), "old/app.js": "", "other/main.js": "export const handler = async () => 'other'",
@@ -328,6 +364,7 @@ def main() -> None:
     test_serverless_without_a_bundler()
     test_serverless_with_a_compiler()
     test_serverless_with_esbuild()
+    test_serverless_settings_that_decide_the_build()
     test_a_cdk_app_in_the_folder_of_a_function()
     test_a_failed_command_holds_back_no_source()
     test_a_module_has_dirname_only_if_its_banner_has()
