@@ -3,6 +3,8 @@
  * references to them. */
 #include "template/external.h"
 
+#include "template/existing_bucket.h"
+
 static void make_bucket(li_template *t, lii_resource *r, const char *name)
 {
     lii_node *input;
@@ -53,9 +55,11 @@ void lii_external_calls(li_template *t)
             lii_copy(t, input, NULL, r->properties, "GenerateSecretString");
         }
     }
-    for (r = t->resources; r; r = r->next) { /* CDK's notifications of a bucket that is outside the template */
+    for (r = t->resources; r; r = r->next) { /* the frameworks' notifications of a bucket outside the template */
+        int is_notification = strcmp(r->type, "Custom::S3BucketNotifications") == 0 || lii_is_existing_bucket(r);
+
         t->where = r->id;
-        if (!r->is_left_out && strcmp(r->type, "Custom::S3BucketNotifications") == 0)
+        if (!r->is_left_out && is_notification)
             make_bucket(t, r, lii_tree_text(lii_value(t, r->properties), "BucketName"));
     }
     t->where = NULL;

@@ -1,6 +1,7 @@
 /* ignored.c - warns about what a template asks for and does not get: unknown and unsupported properties, and skipped
  * resources that would invoke a function on AWS. template.c calls it after all calls are made. */
 #include "base/private.h"
+#include "template/existing_bucket.h"
 #include "template/properties.h"
 #include "template/skipped.h"
 
@@ -127,7 +128,7 @@ void lii_ignored_warn(li_template *t)
 
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
-        if (r->is_left_out)
+        if (r->is_left_out || lii_is_existing_bucket(r))
             continue;
         if (t->options.flags & LI_PRIVATE_TEMPLATE_NO_EMULATOR)
             advise_emulator(t, r);

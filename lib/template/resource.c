@@ -1,4 +1,5 @@
 /* resource.c - CloudFormation's resources: the calls that each comes to. All others are skipped, and say why. */
+#include "template/existing_bucket.h"
 #include "template/messaging.h"
 #include "template/sam.h"
 #include "template/types.h"
@@ -348,6 +349,8 @@ void lii_resource_calls(li_template *t, lii_resource *r)
             m = &makers[i];
     if (m && m->make)
         m->make(t, r);
+    else if (lii_is_existing_bucket(r))
+        lii_make_existing_bucket(t, r);
     if (r->n_calls == 0 && !lii_is_api(r->type)) /* whose routes may be other resources */
         lii_skip(t, r, m && m->reason ? m->reason : reason_for(r));
 }

@@ -1,5 +1,6 @@
 /* template.c - a template is read: its sections in their order, then each resource; and what is said about it. */
 #include "base/format/names.h"
+#include "template/existing_bucket.h"
 #include "template/external.h"
 #include "template/messaging.h"
 #include "template/nested.h"
@@ -229,7 +230,8 @@ static void read_resources(li_template *t)
     }
     t->need = LII_REQUIRED;
     for (r = t->resources; r; r = r->next)
-        if (r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0 && !r->is_left_out) {
+        if (r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0 && !r->is_left_out &&
+            !lii_is_existing_bucket_helper(r)) {
             const char *name;
 
             t->where = r->id;
@@ -358,6 +360,8 @@ static void make_calls_in_turn(li_template *t, lii_resource *r, int turn)
     } else if (is_function && turn == TURN_FUNCTIONS) {
         if (is_sam_function)
             lii_sam_function(t, r);
+        else if (lii_is_existing_bucket_helper(r))
+            lii_skip(t, r, "it only sets up the events of existing buckets, which become triggers without it");
         else
             lii_function(t, r, r->properties);
     } else if (lii_is_stack(r->type)) {
