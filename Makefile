@@ -197,12 +197,14 @@ $(O)/lambdainvoke.pc: private ABOUT := The invocation semantics of AWS Lambda as
 
 include lib/server/server.mk
 include lib/cli/cli.mk
+include lib/launcher/launcher.mk
 include examples/examples.mk
 
 # What is not made for want of a package, a word each: ~ stands for a space.
 missing = ~($(subst $(space),~,$(strip $(1)))~is~missing)
 LEFT_OUT := $(strip $(foreach p,$(PARTS),$(if $(call part_lacks,$(p)),liblambdainvoke-$(p)$(call missing,$(call part_lacks,$(p))))) \
 	$(if $(HAVE_MHD),,lambdainvoked$(call missing,libmicrohttpd)) \
+	$(if $(HAVE_PYTHON),,lambdainvoke~dev$(call missing,python3)) \
 	$(if $(HAVE_CURL),,the~commands~of~lambdainvoke~that~talk~to~a~server$(call missing,libcurl)) \
 	$(if $(HAVE_WSLAY),,WebSocket~APIs$(call missing,libwslay~nettle~or~gnutls)) \
 	$(if $(HAVE_CODE),,code~over~the~api$(call missing,nettle~or~minizip)) \
@@ -261,7 +263,7 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	    cp -P --remove-destination $$so $$so.$(SOVERSION) $(D_LIB) || exit 1; done
 	$(Q)install -m 644 $(patsubst %,$(O)/%,$(PC_NAMES)) $(D_LIB)/pkgconfig
 	$(Q)install -m 644 $(CMAKE_FILES) $(D_LIB)/cmake/lambdainvoke
-	$(Q)install -m 755 $(HOST) $(CLI) $(D_BIN)
+	$(Q)install -m 755 $(HOST) $(CLI) $(LAUNCHER) $(D_BIN)
 	$(if $(D_UNIT),$(Q)mkdir -p $(D_UNIT) && sed 's|@BINDIR@|$(BINDIR)|' lib/packaging/lambdainvoked.service > $(D_UNIT)/lambdainvoked.service)
 	$(Q)mkdir -p $(D_GUIDE) && install -m 644 $(GUIDE_FILES) $(D_GUIDE)
 	$(Q)for page in $(MAN); do s=$${page##*.}; install -m 644 $$page $(D_MAN)/man$$s || exit 1; \
@@ -269,7 +271,7 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 
 uninstall: ## remove what install put there
 	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A) $(MERGED_LINKS)) $(SO_NAMES)) \
-	    $(patsubst %,$(D_LIB)/pkgconfig/%,$(PC_NAMES)) $(patsubst $(O)/%,$(D_LIB)/cmake/lambdainvoke/%,$(CMAKE_FILES)) $(D_BIN)/lambdainvoked $(D_BIN)/lambdainvoke \
+	    $(patsubst %,$(D_LIB)/pkgconfig/%,$(PC_NAMES)) $(patsubst $(O)/%,$(D_LIB)/cmake/lambdainvoke/%,$(CMAKE_FILES)) $(D_BIN)/lambdainvoked $(D_BIN)/lambdainvoke $(D_BIN)/lambdainvoke-dev \
 	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT)) $(patsubst man/guide/%,$(D_GUIDE)/%,$(GUIDE_FILES))
 	$(Q)for page in $(MAN); do s=$${page##*.}; rm -f $(D_MAN)/man$$s/$${page##*/}; \
 	    for f in $$($(call man_links,$$page)); do rm -f $(D_MAN)/man$$s/$$f.$$s; done; done

@@ -83,6 +83,7 @@ for file in "$@"; do
         tests/* | bench/* | .ci/*.h) ;;
         *.c | *.h | *.md) plain="$plain $file" ;;
         examples/python/src/lambdainvoke/*.py) packages="$packages examples/python/src/lambdainvoke" ;;
+        lib/launcher/*.py) packages="$packages lib/launcher/lambdainvoke_dev" ;;
         lib/*.py | .ci/*.py) packages="$packages $file" ;;
     esac
 done

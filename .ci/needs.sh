@@ -27,6 +27,7 @@ librdkafka-dev      pkg-config --exists rdkafka
 librabbitmq-dev     pkg-config --exists librabbitmq
 libqpid-proton11-dev  pkg-config --exists libqpid-proton
 libmongoc-dev       pkg-config --exists mongoc2 || pkg-config --exists libmongoc-1.0
+python3             command -v python3
 curl                command -v curl
 '
 # Without apt, the build goes on if one of these is missing. It leaves out the feature in the second column.
@@ -42,6 +43,7 @@ librdkafka-dev      the connector for Kafka
 librabbitmq-dev     the connector for RabbitMQ
 libqpid-proton11-dev  the connector for ActiveMQ
 libmongoc-dev       the connector for DocumentDB and MongoDB
+python3             the command `lambdainvoke dev`
 curl                the example requests
 '
 # The names of required packages for dnf, apk and pacman. They have not been tested on those systems.
@@ -316,6 +318,12 @@ maven_packages() # folder, a list of GROUP:ARTIFACT:VERSION: their jars and thos
         { rm -rf "$to"; echo "left out: $1"; }
 }
 
+launcher_cache() # what `lambdainvoke dev` installs, with its own code; tests have their own Serverless Framework
+{
+    XDG_CACHE_HOME=$(cd "$VENV" && pwd -P)/cache PYTHONPATH=lib/launcher PIP_QUIET=1 npm_config_loglevel=error "$VENV/bin/python" -B -c \
+        'from lambdainvoke_dev.cache import *; Installer(has_consent=True).provide(MINISTACK, BOTO3, ESBUILD, SDK_2, SDK_3)'
+}
+
 unpack_rabbitmq() # into $VENV, because installing Debian's packages would enable two services that listen on every address
 {
     to=$VENV/rabbitmq
@@ -549,6 +557,7 @@ case ${1:-} in
         node_packages serverless-plugins $serverless_plugins
         # shellcheck disable=SC2086  # a list
         node_packages frameworks $frameworks &
+        launcher_cache &
         sh .ci/readme-install.sh &
         compiled_functions &
         cpp_runtime_library

@@ -9,8 +9,9 @@
 
 enum { MESSAGE = 16384 };
 
-/* In the order of --help: first the commands that contact a server, and from cli_event on those that do not. */
+/* In the order of --help: first dev, then the commands that contact a server, and from cli_event on those that do not. */
 static const cli_command *const commands[] = {
+    &cli_dev,
     &cli_invoke,
     &cli_trigger,
     &cli_token,
@@ -76,8 +77,9 @@ static int help(void)
 
     printf("usage: lambdainvoke COMMAND [argument ...]\n"
            "       lambdainvoke --help | --version\n\n"
-           "Commands for a running lambdainvoked server:\n");
-    for (i = 0; commands[i] != NULL; i++)
+           "  %-10s %s\n\n"
+           "Commands for a running lambdainvoked server:\n", cli_dev.name, cli_dev.summary);
+    for (i = 1; commands[i] != NULL; i++)
         printf("%s  %-10s %s\n", commands[i] == &cli_event ? "\nCommands that need no server:\n" : "", commands[i]->name, commands[i]->summary);
     printf("\nExample:\n"
            "  lambdainvoke event s3 put | lambdainvoke invoke thumbnail --payload-file -\n\n"

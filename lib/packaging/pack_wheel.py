@@ -50,7 +50,7 @@ def write_wheel(folder: Path, stem: str, tag: str, contents: dict[str, bytes], a
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)    # its fixed date makes the wheel reproducible
-            entry.external_attr = (0o100755 if data.startswith(b"\x7fELF") or name.endswith(".so") else 0o100644) << 16
+            entry.external_attr = (0o100755 if data.startswith((b"\x7fELF", b"#!")) or name.endswith(".so") else 0o100644) << 16
             archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     print(wheel)
 

@@ -23,7 +23,7 @@ expect() # the exit status, a pattern for the first line, a command
     exit 1
 }
 
-for name in cc c++ curl; do tool $name :; done
+for name in cc c++ curl python3; do tool $name :; done
 tool nproc 'echo 7'
 tool second-make 'echo "$*"'
 tool pkg-config '[ "$2" != rdkafka ]'

@@ -1,6 +1,6 @@
 """Packs the server, the CLI and every shared library that they need, except glibc, into the wheel lambdainvoke-server. server-wheel.mk calls it.
 
-pack.py VERSION GLIBC FOLDER FILE...    FILE is a program, or a library of ours that the server loads with dlopen
+pack.py VERSION GLIBC FOLDER SCRIPT FILE...    SCRIPT is lambdainvoke-dev. FILE is a program, or a library of ours that the server loads with dlopen
 
 The third-party libraries are taken from this machine, which must run Debian or a derivative, because dpkg finds their licences.
 """
@@ -74,10 +74,10 @@ def collect_licenses(libraries: dict[str, Path]) -> dict[str, bytes]:
     return licenses | {"SOURCES": sources.encode(), "LICENSE": (HERE.parents[2] / "LICENSE").read_bytes()}
 
 
-def pack(version: str, glibc: str, folder: Path, given: list[Path]) -> None:
+def pack(version: str, glibc: str, folder: Path, script: Path, given: list[Path]) -> None:
     libraries = {name: path for file in given for name, path in find_libraries(file).items()}
     third_party = {name: path for name, path in libraries.items() if not name.startswith("liblambdainvoke")}
-    files = {f"{PACKAGE}/__init__.py": (HERE / "launcher.py").read_bytes()}
+    files = {f"{PACKAGE}/__init__.py": (HERE / "launcher.py").read_bytes(), f"{PACKAGE}/bin/{script.name}": script.read_bytes()}
     for name, path in sorted((libraries | {file.name: file for file in given}).items()):
         check_glibc(path, glibc)
         files[f"{PACKAGE}/{'lib' if '.so' in name else 'bin'}/{name}"] = path.read_bytes() if name in third_party else relocate(path)
@@ -90,4 +90,4 @@ def pack(version: str, glibc: str, folder: Path, given: list[Path]) -> None:
 
 
 if __name__ == "__main__":
-    pack(sys.argv[1], sys.argv[2], Path(sys.argv[3]), [Path(file) for file in sys.argv[4:]])
+    pack(sys.argv[1], sys.argv[2], Path(sys.argv[3]), Path(sys.argv[4]), [Path(file) for file in sys.argv[5:]])

@@ -10,5 +10,5 @@ SERVER_WHEEL_LACKS = $(strip $(filter-out $(PARTS_MADE),$(SERVER_WHEEL_PARTS)) $
 .PHONY: server-wheel
 server-wheel: $(HOST) $(CLI) $(PARTS_SO) ## a wheel with the server, the CLI and their libraries, for pip install on Linux; in build/wheels
 	@[ -z '$(SERVER_WHEEL_LACKS)' ] || { echo 'the server would lack $(SERVER_WHEEL_LACKS): make deps'; exit 1; }
-	$(Q)PYTHONPATH=lib/packaging $(PYTHON) -B lib/packaging/server-wheel/pack.py $(VERSION) $(SERVER_GLIBC) $(WHEEL_DIR) $(HOST) $(CLI) \
+	$(Q)PYTHONPATH=lib/packaging $(PYTHON) -B lib/packaging/server-wheel/pack.py $(VERSION) $(SERVER_GLIBC) $(WHEEL_DIR) $(LAUNCHER) $(HOST) $(CLI) \
 	    $(addsuffix .$(SOVERSION),$(call part_so,$(SERVER_WHEEL_PARTS)))

@@ -1,0 +1,163 @@
+"""The launcher's steps: find the project, build it, ask the server what it needs, provide that, and start the server."""
+
+from __future__ import annotations
+
+import contextlib
+import fnmatch
+import os
+import re
+import shlex
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from . import cache, cdk, placeholders, ports, processes, serverless
+from .build import Build
+from .dry_run import DryRun
+from .emulator import Emulator
+from .find import Kind, find
+from .options import Options, read
+from .terminal import Refusal, indent, say
+
+FIRST_PORT = 9001
+CHECK_INTERVAL_S = 0.2
+FIRST_NODE_WITH_SDK_3 = 18
+
+
+def check_server_options(options: Options) -> None:
+    """Finds a mistyped option before the build, which may take minutes. The server prints the error."""
+    command = [processes.find_beside("lambdainvoked"), *options.server, "--version"]
+    status = subprocess.call(command, stdout=subprocess.DEVNULL)
+    if status != 0:
+        sys.exit(status)
+
+
+def fill_parameters(chosen: list[str], options: Options) -> tuple[list[str], DryRun]:
+    """Returns the options with placeholders, and the dry run with them. One value may reveal the need for another."""
+    values: dict[str, str] = {}
+    while True:
+        parameters = [word for name, value in values.items() for word in ("--parameter", f"{name}={value}")]
+        found = DryRun([*chosen, *parameters, *options.server])
+        n_before = len(values)
+        for problem in found.list_problems("missing-parameter"):
+            value = placeholders.choose(problem["Subject"], problem["Declaration"])
+            if problem["Problem"] == "error" and value is not None:
+                values.setdefault(problem["Subject"], value)
+        if len(values) == n_before:
+            return parameters, found
+
+
+def find_sdk(runtime: str, options: Options) -> cache.Package | None:
+    """Returns the SDK that AWS's runtime of this name contains, unless the user gives one."""
+    if any(fnmatch.fnmatchcase(runtime, given.partition("=")[0]) for given in options.values("--sdk")):
+        return None
+    if node := re.match(r"nodejs(\d+)", runtime):
+        return cache.SDK_3 if int(node[1]) >= FIRST_NODE_WITH_SDK_3 else cache.SDK_2
+    return cache.BOTO3 if runtime.startswith("python") else None
+
+
+def provide(found: DryRun, options: Options, installer: cache.Installer, emulator: Emulator) -> list[str]:
+    """Installs and starts what the functions need, and returns the server options for it."""
+    sdks = {runtime: sdk for runtime in found.list_runtimes() if (sdk := find_sdk(runtime, options))}
+    starts_emulator = emulator.can_start() and (options.wants_emulator or found.needs_emulator())
+    packages = list(sdks.values())
+    if starts_emulator:
+        packages.append(cache.MINISTACK)
+    if found.list_problems("missing-esbuild"):
+        packages.append(cache.ESBUILD)
+    installer.provide(*packages)
+    if starts_emulator:
+        emulator.start()
+    emulator.stop_listening()
+    chosen = emulator.list_server_options()
+    for runtime, sdk in sdks.items():
+        if sdk.is_installed():
+            chosen += ["--sdk", f"{runtime}={sdk.path}"]
+    return chosen
+
+
+def choose_listener(options: Options) -> list[str]:
+    """The server refuses --admin on other addresses than loopback."""
+    addresses = filter(None, (options.value("--listen"), options.value("--api-listen")))
+    is_local = all(address.startswith(("127.", "localhost:", "[::1]:")) for address in addresses)
+    chosen = ["--admin"] if is_local else []
+    if options.has("--listen"):
+        return chosen
+    with ports.listen(FIRST_PORT) as listener:
+        address = f"{ports.ADDRESS}:{listener.getsockname()[1]}"
+    if is_local:
+        say(f"the web console will be at {'https' if options.has('--tls-cert') else 'http'}://{address}")
+    return [*chosen, "--listen", address]
+
+
+def choose_options(options: Options, installer: cache.Installer, emulator: Emulator) -> list[str]:
+    """With --template, the user has done the framework's work."""
+    project = None if options.has("--template") else find(Path(options.path or "."))
+    if options.stage and (not project or project.kind is Kind.SAM):
+        raise Refusal("--stage is for CDK and the Serverless Framework. For a template, use --config-env", 2)
+    if project:
+        say(f"found the {project.kind.value} {project.file}")
+    build = Build(project, options, installer, emulator) if project else None
+    chosen = build.make_template() if build else []
+    parameters, found = fill_parameters(chosen, options)
+    if build:
+        build.make_code(found)
+        chosen += build.list_server_options()
+    chosen += provide(found, options, installer, emulator)
+    if parameters:
+        advice = "Set them with --parameter NAME=VALUE, or with parameter_overrides in samconfig.toml"
+        say(f"warning: these parameters have no value, and get placeholders. {advice}:" + indent(parameters[1::2]))
+    if not options.joins_cluster():
+        chosen.append("--keep-going")
+    return [*chosen, *parameters, "--no-sam-local", *choose_listener(options)]
+
+
+def serve(chosen: list[str], options: Options, emulator: Emulator) -> int:
+    """Prints the server's command line, and runs it. The user's options come last, so they take precedence."""
+    command = [processes.name_beside("lambdainvoked"), *chosen]
+    shown = shlex.join([*command, *options.without_secrets()])
+    environment = dict(os.environ)
+    if cache.ESBUILD.is_installed():
+        programs = str(cache.ESBUILD.path / ".bin")
+        environment["PATH"] = os.pathsep.join([*os.get_exec_path(), programs])
+        shown = f"PATH=$PATH:{shlex.quote(programs)} {shown}"
+    say(f"starting the server:\n    {shown}")
+    with processes.started([*command, *options.server], env=environment) as server:
+        processes.on_stop_signal(lambda number, _: server.send_signal(number))
+        while server.poll() is None:
+            emulator.check()
+            time.sleep(CHECK_INTERVAL_S)
+    return server.returncode if server.returncode >= 0 else 128 - server.returncode
+
+
+def synthesize(options: Options) -> int:
+    project = find(Path(options.path or "."))
+    if project.kind is Kind.SAM:
+        raise Refusal(f"--synth is for CDK and the Serverless Framework, but {project.file} is a template", 2)
+    return cdk.synthesize(project, options) if project.kind is Kind.CDK else serverless.package(project, options)
+
+
+def launch(arguments: list[str]) -> int:
+    if cdk.AS_DOCKER in os.environ:
+        return cdk.stand_in_for_docker(arguments)
+    options = read(arguments)
+    check_server_options(options)
+    if options.only_synthesizes:
+        return synthesize(options)
+    installer = cache.Installer(options.has_consent)
+    with contextlib.ExitStack() as children:
+        emulator = Emulator(options, installer, children)
+        return serve(choose_options(options, installer, emulator), options, emulator)
+
+
+def main() -> None:
+    processes.on_stop_signal(lambda number, _: sys.exit(128 + number))
+    try:
+        sys.exit(launch(sys.argv[1:]))
+    except Refusal as refusal:
+        say(f"error: {refusal}")
+        sys.exit(refusal.status)
+    except OSError as error:
+        say(f"error: {error}")
+        sys.exit(1)

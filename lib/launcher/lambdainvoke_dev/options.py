@@ -1,0 +1,76 @@
+"""Reads the command line. lib/cli/dev.c has its --help. Each word that is not the launcher's goes to the server."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from .terminal import Refusal
+
+# The values of these options may be URIs with a password.
+SECRET = ("--queue", "--endpoint")
+
+
+@dataclass
+class Options:
+    path: str | None = None
+    stage: str | None = None
+    has_consent: bool = False
+    wants_emulator: bool = False
+    only_synthesizes: bool = False
+    server: list[str] = field(default_factory=list)
+
+    def has(self, *names: str) -> bool:
+        """Whether one of these server options is given."""
+        return any(word.partition("=")[0] in names for word in self.server)
+
+    def values(self, name: str) -> list[str]:
+        """Returns the values of a server option, which may be given as `--name VALUE` or as `--name=VALUE`."""
+        found = []
+        for index, word in enumerate(self.server):
+            if word == name:
+                found += self.server[index + 1 : index + 2]
+            elif word.startswith(f"{name}="):
+                found.append(word.partition("=")[2])
+        return found
+
+    def value(self, name: str) -> str | None:
+        values = self.values(name)
+        return values[-1] if values else None
+
+    def joins_cluster(self) -> bool:
+        return (self.value("--queue") or "").startswith("postgres")
+
+    def without_secrets(self) -> list[str]:
+        shown = []
+        for index, word in enumerate(self.server):
+            name, is_joined, _ = word.partition("=")
+            if is_joined and name in SECRET:
+                word = f"{name}=..."
+            elif index > 0 and self.server[index - 1] in SECRET:
+                word = "..."
+            shown.append(word)
+        return shown
+
+
+def read(arguments: list[str]) -> Options:
+    options = Options()
+    words = iter(arguments)
+    for word in words:
+        name, is_joined, value = word.partition("=")
+        if word in ("--yes", "-y"):
+            options.has_consent = True
+        elif word == "--with-emulator":
+            options.wants_emulator = True
+        elif word == "--synth":
+            options.only_synthesizes = True
+        elif name == "--stage":
+            options.stage = value if is_joined else next(words, "")
+        elif word.startswith("-") or options.server or options.path:
+            options.server.append(word)
+        else:
+            options.path = word
+    if options.stage is not None and options.stage[:1] in ("", "-"):
+        raise Refusal("--stage needs a name, as in --stage dev", 2)
+    if options.has("--template") and options.path:
+        raise Refusal(f"give either {options.path} or --template, because each names the project", 2)
+    return options
