@@ -18,6 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "integration"))
 from harness import WaitError, wait_until
+from launcher_cache import link_launcher_cache  # noqa: E402
 
 BUILD = Path(os.environ["BUILD"]).resolve()
 VENV = Path(os.environ["VENV"]).resolve()
@@ -89,6 +90,7 @@ class Terminal:
         self.top, self.log = top, top / "background.log"
         self.log.touch()
         (top / "home").mkdir()
+        link_launcher_cache(top / "home/.cache")
         self.shell = subprocess.Popen(["bash", "--norc"], stdin=subprocess.PIPE, text=True, cwd=top / "home", env=environment(top / "home"))
 
     def run(self, command):

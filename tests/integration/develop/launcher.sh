@@ -1,0 +1,4 @@
+# `lambdainvoke dev` finds a template, provides what it needs, and leaves no process
+cd "$(dirname "$0")/.." || exit 1
+unshare -rn true 2>/dev/null || { echo 'network namespaces are not allowed here'; exit 77; }
+exec unshare -rn sh -c 'ip link set lo up && exec "$0" -m develop.launcher' "${PYTHON:-python3}"

@@ -1,0 +1,77 @@
+"""`lambdainvoke dev` with the real CDK and Serverless Framework. The project has no esbuild, Docker or credentials."""
+
+import json
+import os
+from pathlib import Path
+
+from develop.launcher import Folder, invoke, run_all
+from harness import wait_until
+from serve import skip
+
+FRAMEWORKS = Path(os.environ["VENV"], "frameworks/node_modules").resolve()
+
+APP = """
+const cdk = require("aws-cdk-lib");
+const { Code, Function, LayerVersion, Runtime } = cdk.aws_lambda;
+const app = new cdk.App();
+const timeout = cdk.Duration.seconds(100);
+new cdk.Stack(new cdk.Stage(app, "Prod"), "Empty");
+const env = { account: process.env.CDK_DEFAULT_ACCOUNT, region: "eu-west-1" };
+const stack = new cdk.Stack(new cdk.Stage(app, "Dev"), "Shop", { env });
+const inDocker = (to) => ({ bundling: { image: Runtime.PYTHON_3_13.bundlingImage, command: ["cp", "-r", ".", to] } });
+cdk.aws_route53.HostedZone.fromLookup(stack, "Zone", { domainName: "example.com" });
+new Function(stack, "Report", {
+  functionName: "report", runtime: Runtime.PYTHON_3_13, handler: "app.handler", timeout,
+  code: Code.fromAsset("../report", inDocker("/asset-output")),
+  layers: [new LayerVersion(stack, "Shared", { code: Code.fromAsset("../shared", inDocker("/asset-output/python")) })],
+  environment: { TEAM: app.node.getContext("team") },
+});
+new cdk.aws_lambda_nodejs.NodejsFunction(stack, "Stock", { functionName: "stock", entry: "stock.ts", runtime: Runtime.NODEJS_22_X, timeout });
+"""
+
+SERVICE = """
+service: shop
+provider: {name: aws, runtime: nodejs20.x, profile: production, timeout: 100, environment: {ACCOUNT: "${aws:accountId}"}}
+functions: {hello: {handler: index.handler}}
+"""
+
+
+def with_frameworks(files):
+    folder = Folder(files)
+    (folder.path / "node_modules").symlink_to(FRAMEWORKS)
+    folder.env |= {"HOME": str(folder.top), "CDK_VALIDATION": "false", "AWS_PROFILE": "mine"}
+    return folder
+
+
+def a_cdk_app_needs_no_docker_and_no_account():
+    folder = with_frameworks({
+        "infra/cdk.json": json.dumps({"app": "node dist/app.js", "context": {"team": "blue"}}),
+        "infra/package.json": json.dumps({"scripts": {"build": "mkdir -p dist && cp app.js dist"}}),
+        "infra/package-lock.json": "{}",
+        "infra/app.js": APP,
+        "infra/stock.ts": "export const handler = async (): Promise<number> => 12;",
+        "report/app.py": "import os, words\ndef handler(e, c): return [words.HELLO, os.environ['TEAM'], os.environ['AWS_REGION']]",
+        "shared/words.py": "HELLO = 'hello'"})
+    said = folder.run(status=2)
+    assert "--stage Prod" in said and "--stage Dev" in said, said
+    with folder.start("--stage", "Dev") as dev:
+        assert "hosted-zone:account=000000000000" in dev.read_log()
+        assert invoke(dev, "report") == ["hello", "blue", "eu-west-1"]
+        folder.save("infra/stock.ts", "export const handler = async (): Promise<number> => 11;")
+        wait_until("the new handler", lambda: invoke(dev, "stock") == 11)
+        assert "Building:" not in dev.read_log(), dev.read_log()
+        folder.save("infra/cdk.json", json.dumps({"app": "node dist/app.js", "context": {"team": "red"}}))
+        wait_until("the new context", lambda: invoke(dev, "report")[1] == "red")
+    assert os.listdir(folder.path / "infra/cdk.out") == ["lambdainvoke"]  # `cdk deploy` finds none of these assets
+
+
+def serverless_package_asks_the_emulator():
+    folder = with_frameworks({"api/serverless.yml": SERVICE, "api/index.js": "exports.handler = async () => process.env.ACCOUNT"})
+    with folder.start("--stage", "qa", "--account", "123456789012") as dev:
+        assert invoke(dev, "shop-qa-hello") == "123456789012"
+
+
+if __name__ == "__main__":
+    if not (FRAMEWORKS / "aws-cdk-lib").is_dir():
+        skip("CDK and the Serverless Framework are missing: make all-deps")
+    run_all(a_cdk_app_needs_no_docker_and_no_account, serverless_package_asks_the_emulator)
