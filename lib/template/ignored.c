@@ -128,10 +128,12 @@ void lii_ignored_warn(li_template *t)
 
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
-        if (r->is_left_out || lii_is_existing_bucket(r))
+        if (r->is_left_out)
             continue;
         if (t->options.flags & LI_PRIVATE_TEMPLATE_NO_EMULATOR)
             advise_emulator(t, r);
+        if (lii_is_existing_bucket(r))
+            continue;
         if (!lii_section_is_known(r->type) || (lii_is_state_machine(r->type) && !lii_creates_state_machines(t))) {
             warn_about_skipped(t, r);
             continue;
