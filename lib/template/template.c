@@ -203,6 +203,11 @@ static void skip_generated(li_template *t, const lii_node *function)
                     function->key);
 }
 
+static int is_function_resource(const lii_resource *r)
+{
+    return r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0;
+}
+
 static void read_resources(li_template *t)
 {
     lii_node *resources = section(t, "Resources");
@@ -230,8 +235,7 @@ static void read_resources(li_template *t)
     }
     t->need = LII_REQUIRED;
     for (r = t->resources; r; r = r->next)
-        if (r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0 && !r->is_left_out &&
-            !lii_is_existing_bucket_helper(r)) {
+        if (is_function_resource(r) && !r->is_left_out && !lii_is_existing_bucket_helper(r)) {
             const char *name;
 
             t->where = r->id;
@@ -349,7 +353,7 @@ static int turn_of(const lii_resource *r)
 
 static void make_calls_in_turn(li_template *t, lii_resource *r, int turn)
 {
-    int is_function = r->of && r->of->name && strcmp(r->of->name, "FunctionName") == 0;
+    int is_function = is_function_resource(r);
     int is_sam_function = strcmp(r->type, "AWS::Serverless::Function") == 0;
 
     if (r->is_left_out) {
