@@ -259,9 +259,9 @@ static char *write_template(const emulator_stack *s, const stack_state *state, c
         const char *attribute = s->resource->attributes[i];
         cJSON *arguments;
 
+        name_output(attribute, key);
         if (attribute != added && !read_output(state, attribute, value))
             continue;
-        name_output(attribute, key);
         arguments = lii_doc_add_array(lii_doc_add_object(lii_doc_add_object(outputs, key), "Value"), "Fn::GetAtt");
         lii_doc_append(arguments, cJSON_CreateString("Resource"));
         lii_doc_append(arguments, cJSON_CreateString(attribute));
