@@ -386,7 +386,7 @@ static const lii_node *check_model(li_template *t, lii_api_route *route, const l
     if (li_json_schema_check(schema, strlen(schema), others, strlen(others), &err) == LI_OK)
         return model;
     return give_up_model(
-        t, route, route->at,
+        t, route, NULL,
         lii_tree_format(&t->tree, "the request model for %.100s cannot be used: %s", model->key, err.text));
 }
 
