@@ -191,7 +191,7 @@ static void hold(const server_context *context, const char *service, const li_ap
 void forward_send(const server_context *context, const char *service, const li_api_request *request,
                   li_api_respond respond, void *user)
 {
-    const char *url = find_url(context, service);
+    const char *url = endpoints_find(&context->options, service); /* forward_is_wanted has accepted it */
     /* A template's user pool may have triggers whose proxies are still being created. */
     int is_for_pool = strcmp(service, "cognito-idp") == 0 && lii_measured(request->body).len > 0;
     int has_triggers = is_for_pool || triggers_are_in(service, request);
