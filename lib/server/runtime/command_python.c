@@ -169,7 +169,7 @@ int command_python(const process_spec *of, char ***arguments, char *why, size_t 
                  of->runtime);
         return -1;
     }
-    if (of->scripts)
+    if (of->scripts && of->scripts[0])
         link_bytecode_cache(of->scripts);
     *arguments = list_add(*arguments, "%s", python);
     if (of->debug_port) { /* debugpy cannot stop in frozen modules */
