@@ -408,9 +408,10 @@ static void read_ever_built(pipeline *p)
 static int await_repair(pipeline *p)
 {
     const server_context *context = p->proj->context;
+    int can_lose_retries = context->is_persistent && !context->options.keeps_going;
     const char *why;
 
-    while (context->is_persistent && (why = units_find_unbuilt(p, p->ever_built)) != NULL) {
+    while (can_lose_retries && (why = units_find_unbuilt(p, p->ever_built)) != NULL) {
         if (context->is_shared) {
             log_line(LI_LOG_ERROR, "%s. The server did not start, so the cluster keeps its code", why);
             return 1;
