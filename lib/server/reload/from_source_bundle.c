@@ -187,6 +187,8 @@ static char **list_externals(const bundle_text *b, const char *files)
         }
     }
     set_clear(&seen);
+    if (!strstr(files, "node_modules/@aws-sdk/")) /* CDK's default, which also covers the imports of later saves */
+        externals = list_add(externals, "--external:@aws-sdk/*");
     return externals;
 }
 
