@@ -77,13 +77,12 @@ class Build:
         if self._given:
             return
         missing = [problem["Subject"] for problem in found.list_problems("missing-code")]
-        if self._run_scripts(missing):
-            self._require(self._run_framework())
-            self._remember_scripts()
         unbuilt = [problem["Subject"] for problem in found.list_problems("not-built")]
-        if unbuilt and self._project.kind is Kind.SAM and shutil.which("sam"):
-            unbuilt = [str(self._project.file)]
-        if self._run_scripts(unbuilt):
+        can_use_sam = bool(unbuilt) and self._project.kind is Kind.SAM and shutil.which("sam") is not None
+        is_built_by_sam = can_use_sam and self._run_scripts([str(self._project.file)])
+        if self._run_scripts(missing if is_built_by_sam else missing + unbuilt):
+            self._require(self._run_framework())
+        if self._scripts:
             self._remember_scripts()
 
     def list_server_options(self) -> list[str]:
