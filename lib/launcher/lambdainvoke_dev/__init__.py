@@ -9,7 +9,7 @@ directory, prints it, and starts it. It uses only the standard library of Python
     serverless.py    packages a service of the Serverless Framework
     tools.py         the environment of those two frameworks
     dry_run.py       asks the server what the project needs
-    placeholders.py  values for parameters that have none
+    placeholders.py  values for parameters that have none; placeholders.cjs does the same for a service's variables
     cache.py         installs the emulator, the SDKs and missing tools
     emulator.py      starts ministack
     ports.py         chooses free ports

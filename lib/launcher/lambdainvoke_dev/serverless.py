@@ -32,6 +32,7 @@ def package(project: Project, options: Options) -> int:
     environment = tools.make_environment(project.folder, emulator)
     environment.setdefault("SLS_TELEMETRY_DISABLED", "1")
     environment.setdefault("SLS_NOTIFICATIONS_MODE", "off")
+    tools.preload(environment, "placeholders.cjs")
     if _knows_old_require():
         tools.add_node_option(environment, OLD_REQUIRE)
     command = ["serverless", "package", "--config", project.file.name]

@@ -43,6 +43,12 @@ def add_node_option(environment: dict[str, str], option: str) -> None:
     environment["NODE_OPTIONS"] = f"{environment.get('NODE_OPTIONS', '')} {option}".strip()
 
 
+def preload(environment: dict[str, str], script: str) -> None:
+    """Has Node.js load a script of this package. It cannot read the launcher's zip file, so it gets a copy."""
+    copy = cache.store(script, pkgutil.get_data(__name__, script) or b"")
+    add_node_option(environment, f"--require {json.dumps(str(copy), ensure_ascii=False)}")
+
+
 def make_environment(folder: Path, emulator: str | None) -> dict[str, str]:
     """With an emulator, calls for AWS go there, and the user's credentials are out of the SDKs' sight."""
     environment = os.environ | {"PATH": make_path(folder)}
@@ -51,8 +57,7 @@ def make_environment(folder: Path, emulator: str | None) -> dict[str, str]:
     for name in ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_SDK_LOAD_CONFIG"):
         environment.pop(name, None)
     profile = f"[{PROFILE}]\naws_access_key_id = {KEY}\naws_secret_access_key = {KEY}\n"
-    redirect = cache.store("redirect.cjs", pkgutil.get_data(__name__, "redirect.cjs") or b"")
-    add_node_option(environment, f"--require {json.dumps(str(redirect), ensure_ascii=False)}")
+    preload(environment, "redirect.cjs")
     return environment | {
         "AWS_ENDPOINT_URL": emulator,
         "AWS_ACCESS_KEY_ID": KEY,

@@ -32,7 +32,10 @@ new cdk.aws_lambda_nodejs.NodejsFunction(stack, "Stock", { functionName: "stock"
 SERVICE = """
 service: shop
 provider: {name: aws, runtime: nodejs20.x, profile: production, timeout: 100, environment: {ACCOUNT: "${aws:accountId}"}}
-functions: {hello: {handler: index.handler}}
+functions:
+  hello:
+    handler: index.handler
+    environment: {VALUES: "${env:API_KEY} ${env:GIVEN} ${env:OTHER, 'default'} ${ssm:/${sls:stage}/db}"}
 """
 
 
@@ -57,8 +60,8 @@ def a_cdk_app_needs_no_docker_and_no_account():
     with folder.start("--stage", "Dev") as dev:
         assert "hosted-zone:account=000000000000" in dev.read_log()
         assert invoke(dev, "report") == ["hello", "blue", "eu-west-1"]
-        folder.save("infra/stock.ts", "export const handler = async (): Promise<number> => 11;")
-        wait_until("the new handler", lambda: invoke(dev, "stock") == 11)
+        folder.save("infra/stock.ts", "import { SQS } from '@aws-sdk/client-sqs'; export const handler = async () => SQS.name;")
+        wait_until("the new handler", lambda: invoke(dev, "stock") == "SQS")
         assert "Building:" not in dev.read_log(), dev.read_log()
         folder.save("infra/cdk.json", json.dumps({"app": "node dist/app.js", "context": {"team": "red"}}))
         wait_until("the new context", lambda: invoke(dev, "report")[1] == "red")
@@ -66,9 +69,12 @@ def a_cdk_app_needs_no_docker_and_no_account():
 
 
 def serverless_package_asks_the_emulator():
-    folder = with_frameworks({"api/serverless.yml": SERVICE, "api/index.js": "exports.handler = async () => process.env.ACCOUNT"})
+    folder = with_frameworks({"api/serverless.yml": SERVICE, "api/index.js": "exports.handler = async () => process.env"})
+    folder.env["GIVEN"] = "given"
     with folder.start("--stage", "qa", "--account", "123456789012") as dev:
-        assert invoke(dev, "shop-qa-hello") == "123456789012"
+        variables = invoke(dev, "shop-qa-hello")
+        assert [variables["ACCOUNT"], variables["VALUES"]] == ["123456789012", "fake-apikey given default fake-qadb"], variables
+        assert "\n    ${env:API_KEY} = fake-apikey\n    ${ssm:/qa/db} = fake-qadb\n" in dev.read_log(), dev.read_log()
 
 
 if __name__ == "__main__":
