@@ -42,7 +42,10 @@ for path in documents + pages:
         check(Path(f"man/{name}.{section}").exists() or (section == "3" and name in functions), path, f"{name}({section})")
     for name in re.findall(r"\bguide/([a-z-]+\.md)", text):
         check(Path("man/guide", name).exists(), path, name)
-bad += [f"README.md does not list {guide}" for guide in sorted(Path("man/guide").glob("*.md")) if f"({guide})" not in Path("README.md").read_text()]
+guides = [page for page in sorted(Path("man/guide").glob("*.md")) if not page.name.endswith("-reference.md")]
+bad += [f"README.md does not list {guide}" for guide in guides if f"({guide})" not in Path("README.md").read_text()]
+in_guides = "".join(guide.read_text() for guide in guides)
+bad += [f"no guide links to {page}" for page in sorted(Path("man/guide").glob("*-reference.md")) if f"]({page.name}" not in in_guides]
 print("\n".join(bad) or f"{n} links in {len(documents) + len(pages)} documents")
 sys.exit(bool(bad))
 END
