@@ -269,7 +269,7 @@ func TestABatchCallLosesItsLastEntry(t *testing.T) {
 	contains(t, responses[2], `"FailedRecordCount":1`, `"Records":[{"ErrorCode":"ProvisionedThroughputExceededException"`)
 
 	responses, _ = exploreRequest(t, "error", "sns", "", "Action=PublishBatch&PublishBatchRequestEntries.member.1.Id=a")
-	contains(t, responses[2], "<PublishBatchResult><Successful></Successful><Failed><member><Id>a</Id>", "<Code>Throttled</Code>")
+	contains(t, responses[2], "<PublishBatchResult><Successful></Successful><Failed><member><Id>a</Id>", "<Code>Throttling</Code>")
 
 	responses, sent := exploreRequest(t, "error", "dynamodb", "DynamoDB_20120810.BatchWriteItem", `{"RequestItems":{"t":[1],"u":[2]}}`)
 	equal(t, []string{sent[1], responses[2]}, []string{`{"RequestItems":{"t":[1]}}`, `{"UnprocessedItems":{"u":[2]}}`})

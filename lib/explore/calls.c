@@ -8,32 +8,44 @@ typedef struct sdk_service {
     const char *throttling_code;
     int32_t http_status;
     const char *batch_operation; /* succeeds although some of its entries fail */
+    const char *operations;      /* that the row is for, separated by spaces; NULL: all */
 } sdk_service;
 
-/* The last row is for all other services. */
+static const char sms_operations[] =
+    "CheckIfPhoneNumberIsOptedOut CreateSMSSandboxPhoneNumber DeleteSMSSandboxPhoneNumber GetSMSAttributes "
+    "GetSMSSandboxAccountStatus ListOriginationNumbers ListPhoneNumbersOptedOut ListSMSSandboxPhoneNumbers "
+    "OptInPhoneNumber SetSMSAttributes VerifySMSSandboxPhoneNumber";
+
+/* The first row that fits applies. The last row is for all other calls. */
 static const sdk_service sdk_services[] = {
-    { "dynamodb", "ProvisionedThroughputExceededException", 400, "BatchWriteItem" },
-    { "events", "ThrottlingException", 400, "PutEvents" },
-    { "kinesis", "ProvisionedThroughputExceededException", 400, "PutRecords" },
-    { "lambda", "TooManyRequestsException", 429, NULL },
-    { "s3", "SlowDown", 503, NULL },
-    { "sns", "Throttled", 429, "PublishBatch" },
-    { "sqs", "RequestThrottled", 400, "SendMessageBatch" },
-    { "", "ThrottlingException", 400, NULL },
+    { "dynamodb", "ProvisionedThroughputExceededException", 400, "BatchWriteItem", NULL },
+    { "events", "ThrottlingException", 400, "PutEvents", NULL },
+    { "firehose", "ServiceUnavailableException", 500, NULL, "PutRecord PutRecordBatch" },
+    { "kinesis", "ProvisionedThroughputExceededException", 400, "PutRecords", NULL },
+    { "lambda", "TooManyRequestsException", 429, NULL, NULL },
+    { "s3", "SlowDown", 503, NULL, NULL },
+    { "sns", "Throttled", 429, NULL, sms_operations },
+    { "sns", "Throttling", 400, "PublishBatch", NULL },
+    { "sqs", "RequestThrottled", 400, "SendMessageBatch", NULL },
+    { "", "ThrottlingException", 400, NULL, NULL },
 };
 
-static const sdk_service *find_sdk_service(const char *name)
+static const sdk_service *find_sdk_service(const char *name, const char *operation)
 {
-    const sdk_service *s = sdk_services;
+    const sdk_service *s;
 
-    while (s->name[0] && strcmp(s->name, name) != 0)
-        s++;
+    for (s = sdk_services; s->name[0]; s++) {
+        if (strcmp(s->name, name) != 0)
+            continue;
+        if (!s->operations || lii_word_place(s->operations, ' ', lii_slice(operation, LI_Z)) >= 0)
+            break;
+    }
     return s;
 }
 
-const char *lii_sdk_throttling_code(const char *service)
+const char *lii_sdk_throttling_code(const lii_sdk_request *r)
 {
-    return find_sdk_service(service)->throttling_code;
+    return find_sdk_service(r->service, r->operation)->throttling_code;
 }
 
 uint32_t li_explore_sdk_faults(const char *service, const char *operation, const char **throttling_code,
@@ -44,7 +56,7 @@ uint32_t li_explore_sdk_faults(const char *service, const char *operation, const
 
     if (!service || !operation)
         return 0;
-    s = find_sdk_service(service);
+    s = find_sdk_service(service, operation);
     if (throttling_code)
         *throttling_code = s->throttling_code;
     if (http_status)
@@ -77,7 +89,7 @@ static uint32_t list_sdk_faults(const lii_sdk_state *state, const lii_sdk_reques
 static void write_throttling(const lii_sdk_request *r, lii_buf *out)
 {
     static const char xml[] = "%s<Error><Code>%s</Code><Message>" THROTTLING_MESSAGE "</Message></Error>%s";
-    const sdk_service *s = find_sdk_service(r->service);
+    const sdk_service *s = find_sdk_service(r->service, r->operation);
     const char *code = s->throttling_code;
     char headers[200] = "\"content-type\":\"text/xml\"";
     lii_buf body;

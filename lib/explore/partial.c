@@ -70,9 +70,9 @@ static void write_all_but_last(lii_buf *out, lii_json_value list)
     close_after_comma(out, ']');
 }
 
-static const char *get_entry_code(const batch_call *b)
+static const char *get_entry_code(const batch_call *b, const lii_sdk_request *r)
 {
-    return b->code ? b->code : lii_sdk_throttling_code(b->service);
+    return b->code ? b->code : lii_sdk_throttling_code(r);
 }
 
 /* ---- a list of entries in JSON */
@@ -96,13 +96,12 @@ static void amend_counted(const batch_call *b, const lii_sdk_request *r, const l
     char changed[64];
     int64_t n_failed = 0;
 
-    (void)r;
     snprintf(changed, sizeof changed, "%s %s", b->results, b->counter);
     lii_json_i64(lii_sdk_member(response->output, b->counter), &n_failed);
     lii_sdk_open_without(out, response->output, changed);
     lii_buf_addf(out, "\"%s\":%llu,\"%s\":", b->counter, (unsigned long long)n_failed + 1, b->results);
     open_list(out, lii_sdk_member(response->output, b->results));
-    lii_buf_addf(out, "{\"ErrorCode\":\"%s\",\"ErrorMessage\":\"" ENTRY_MESSAGE "\"}]}", get_entry_code(b));
+    lii_buf_addf(out, "{\"ErrorCode\":\"%s\",\"ErrorMessage\":\"" ENTRY_MESSAGE "\"}]}", get_entry_code(b, r));
 }
 
 static void amend_sqs(const batch_call *b, const lii_sdk_request *r, const lii_sdk_response *response, lii_buf *out)
@@ -115,7 +114,7 @@ static void amend_sqs(const batch_call *b, const lii_sdk_request *r, const lii_s
         lii_buf_add_z(out, "\"Successful\":[],");
     lii_buf_add_z(out, "\"Failed\":");
     open_list(out, lii_sdk_member(response->output, "Failed"));
-    lii_buf_addf(out, "{\"SenderFault\":false,\"Code\":\"%s\",\"Message\":\"" ENTRY_MESSAGE "\"", get_entry_code(b));
+    lii_buf_addf(out, "{\"SenderFault\":false,\"Code\":\"%s\",\"Message\":\"" ENTRY_MESSAGE "\"", get_entry_code(b, r));
     if (lii_sdk_member(last, "Id").type == LII_JSON_STRING) {
         lii_buf_add_z(out, ",\"Id\":");
         lii_sdk_add_value(out, lii_sdk_member(last, "Id"));
@@ -293,7 +292,7 @@ static void write_form_rest(const batch_call *b, const lii_sdk_request *r, lii_b
 static void add_xml_contents(lii_buf *out, const char *xml, const char *name)
 {
     const char *start, *end;
-    char tag[40];
+    char tag[128];
 
     snprintf(tag, sizeof tag, "</%s>", name);
     end = strstr(xml, tag);
@@ -310,7 +309,7 @@ static void add_xml_failure(const batch_call *b, const lii_sdk_request *r, const
     li_slice id = LII_S("");
 
     find_last_form_entry(b, r, &id);
-    lii_buf_addf(out, "<%s><Id>%.*s</Id><Code>%s</Code>", element, (int)id.len, id.ptr, get_entry_code(b));
+    lii_buf_addf(out, "<%s><Id>%.*s</Id><Code>%s</Code>", element, (int)id.len, id.ptr, get_entry_code(b, r));
     lii_buf_addf(out, "<Message>" ENTRY_MESSAGE "</Message><SenderFault>false</SenderFault></%s>", element);
 }
 
@@ -328,12 +327,15 @@ static void amend_sns(const batch_call *b, const lii_sdk_request *r, const lii_s
 
 static void amend_sqs_xml(const batch_call *b, const lii_sdk_request *r, const lii_sdk_response *response, lii_buf *out)
 {
-    lii_buf_add_z(out, "<SendMessageBatchResponse><SendMessageBatchResult>");
-    add_xml_contents(out, response->body.data, "SendMessageBatchResult");
+    char result[sizeof r->operation + sizeof "Result"];
+
+    snprintf(result, sizeof result, "%sResult", r->operation);
+    lii_buf_addf(out, "<%sResponse><%s>", r->operation, result);
+    add_xml_contents(out, response->body.data, result);
     add_xml_failure(b, r, "BatchResultErrorEntry", out);
-    lii_buf_add_z(out, "</SendMessageBatchResult><ResponseMetadata>");
+    lii_buf_addf(out, "</%s><ResponseMetadata>", result);
     add_xml_contents(out, response->body.data, "ResponseMetadata");
-    lii_buf_add_z(out, "</ResponseMetadata></SendMessageBatchResponse>");
+    lii_buf_addf(out, "</ResponseMetadata></%sResponse>", r->operation);
 }
 
 /* ---- S3's DeleteObjects takes XML */
@@ -394,7 +396,7 @@ static const batch_call batch_calls[] = {
     { "events", "PutEvents", LI_EXPLORE_ENTRY_ERROR, count_listed, 1, write_listed_rest, amend_counted, "Entries",
       "Entries", "FailedEntryCount", NULL },
     { "firehose", "PutRecordBatch", LII_EXPLORE_PARTIAL_ENTRY, count_listed, 1, write_listed_rest, amend_counted,
-      "Records", "RequestResponses", "FailedPutCount", "ServiceUnavailableException" },
+      "Records", "RequestResponses", "FailedPutCount", NULL },
     { "kinesis", "PutRecords", LI_EXPLORE_ENTRY_ERROR, count_listed, 1, write_listed_rest, amend_counted, "Records",
       "Records", "FailedRecordCount", NULL },
     { "s3", "DeleteObjects POST Post", LII_EXPLORE_PARTIAL_ENTRY, count_objects, 1, write_objects_rest, amend_objects,
@@ -405,6 +407,12 @@ static const batch_call batch_calls[] = {
       "SendMessageBatchRequestEntry.", NULL, NULL, NULL },
     { "sqs", "SendMessageBatch", LI_EXPLORE_ENTRY_ERROR, count_listed, 1, write_listed_rest, amend_sqs, "Entries", NULL,
       NULL, NULL },
+    { "sqs", "DeleteMessageBatch", LII_EXPLORE_PARTIAL_ENTRY, count_form_entries, 1, write_form_rest, amend_sqs_xml,
+      "DeleteMessageBatchRequestEntry.", NULL, NULL, NULL },
+    { "sqs", "ChangeMessageVisibilityBatch", LII_EXPLORE_PARTIAL_ENTRY, count_form_entries, 1, write_form_rest,
+      amend_sqs_xml, "ChangeMessageVisibilityBatchRequestEntry.", NULL, NULL, NULL },
+    { "sqs", "DeleteMessageBatch ChangeMessageVisibilityBatch", LII_EXPLORE_PARTIAL_ENTRY, count_listed, 1,
+      write_listed_rest, amend_sqs, "Entries", NULL, NULL, NULL },
 };
 
 static const batch_call *find_batch_call(const lii_sdk_request *r)

@@ -108,7 +108,7 @@ static inline lii_json_value lii_sdk_no_value(void)
 
 /* ---- calls.c */
 
-const char *lii_sdk_throttling_code(const char *service);
+const char *lii_sdk_throttling_code(const lii_sdk_request *r);
 /* Appends the members of the reply to Announce. */
 li_status lii_sdk_announce(lii_sdk_state *state, li_invocation *invocation, lii_json_value message, lii_buf *out);
 

@@ -13,6 +13,7 @@ from unittest.mock import patch
 import boto3
 import pytest
 from boto3.dynamodb.conditions import Attr, Key
+from botocore.exceptions import ClientError
 from botocore.stub import Stubber
 from moto import mock_aws
 
@@ -282,6 +283,44 @@ def test_firehose_loses_its_last_record():
         (b"ab", 0, [None, None]),
         (b"a", 1, [None, "ServiceUnavailableException"]),
     ]
+
+
+@pytest.mark.parametrize(
+    "service, call, code",
+    [
+        ("sns", lambda sns: sns.publish(PhoneNumber="+15555550100", Message="m"), "Throttling"),
+        ("sns", lambda sns: sns.get_sms_attributes(), "Throttled"),
+        ("firehose", lambda hose: hose.put_record(DeliveryStreamName="s", Record={"Data": "a"}), "ServiceUnavailableException"),
+        ("firehose", lambda hose: hose.list_delivery_streams(), "ThrottlingException"),
+    ],
+)  # fmt: skip
+def test_a_throttled_call_has_the_error_of_its_operation(service, call, code):
+    def handler(event, context):
+        try:
+            call(boto3.client(service))
+        except ClientError as error:
+            return error.response["Error"]["Code"]
+
+    assert observe(lambda engine, _: run_event(engine, handler), only="error")[1:] == [[code]]
+
+
+@pytest.mark.parametrize(
+    "operation, more", [("delete_message_batch", {}), ("change_message_visibility_batch", {"VisibilityTimeout": 5})]
+)
+def test_the_last_message_is_not_deleted_or_changed(operation, more):
+    def test(engine, table):
+        def handler(event, context):
+            messages = sqs.receive_message(QueueUrl=queue.url, MaxNumberOfMessages=2)["Messages"]
+            entries = [{"Id": one["Body"], "ReceiptHandle": one["ReceiptHandle"], **more} for one in messages]
+            response = getattr(sqs, operation)(QueueUrl=queue.url, Entries=entries)
+            return ["".join(one["Id"] for one in response.get(name, [])) for name in ("Successful", "Failed")]
+
+        sqs, queue = boto3.client("sqs"), engine.queue("q")
+        queue.send("a")
+        queue.send("b")
+        return run_event(engine, handler)[0]
+
+    assert observe(test, only="partial_failure") == [["ab", ""], ["a", "b"]]
 
 
 def test_unprocessed_keys_can_be_read_again():
