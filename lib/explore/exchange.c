@@ -1,8 +1,9 @@
 /* exchange.c - li_private_explore_sdk, which leads each sending of an SDK call through its steps (sdk.h).
  *
  * It also honours idempotency tokens. On AWS, a request with the token of an earlier one gets that one's response and
- * has no effect, but emulators ignore tokens. */
+ * has no effect, but emulators ignore tokens. DynamoDB refuses such a transaction if its other parameters differ. */
 #include "base/base64.h"
+#include "base/hash.h"
 #include "base/md5.h"
 #include "explore/sdk.h"
 
@@ -13,6 +14,7 @@ enum {
 
 typedef struct kept_response {
     uint64_t at_ms;
+    uint64_t input_hash; /* of a transaction; otherwise 0 */
     size_t key_len;
     lii_buf text; /* the key, and then the member Response */
 } kept_response;
@@ -136,6 +138,44 @@ void lii_exchange_end(lii_exchange *e)
 
 /* ---- idempotency tokens */
 
+/* The order of an object's members does not count, because Go's SDK writes those of an item in a random one. */
+static uint64_t hash_parameter(uint64_t path, lii_json_value value)
+{
+    uint64_t sum = lii_fnv(path, lii_piece(value.ptr, 1));
+    lii_json_value name, member;
+    size_t at = 0;
+
+    if (value.type != LII_JSON_OBJECT && value.type != LII_JSON_ARRAY) {
+        sum = lii_fnv(path, lii_piece(value.ptr, value.len));
+        return sum * (sum >> 32 | 1); /* otherwise, changes in the last digits of two values could cancel out */
+    }
+    while (value.type == LII_JSON_ARRAY && lii_json_next(value, &at, NULL, &member))
+        sum = hash_parameter(sum, member);
+    while (value.type == LII_JSON_OBJECT && lii_json_next(value, &at, &name, &member))
+        sum += hash_parameter(lii_fnv(path, lii_piece(name.ptr, name.len)), member);
+    return sum;
+}
+
+static uint64_t hash_transaction(const lii_sdk_request *r)
+{
+    if (!lii_sdk_is(r, "dynamodb", "TransactWriteItems ExecuteTransaction") || r->input.type != LII_JSON_OBJECT)
+        return 0;
+    return hash_parameter(LII_FNV_START, r->input);
+}
+
+static void write_parameter_mismatch(lii_buf *out)
+{
+    lii_buf body;
+
+    lii_buf_init(&body, &lii_malloc_allocator);
+    lii_buf_add_z(&body, "{\"__type\":\"com.amazonaws.dynamodb.v20120810#IdempotentParameterMismatchException\","
+                         "\"Message\":\"A request of the last 10 minutes had the same ClientRequestToken and other "
+                         "parameters\"}");
+    lii_sdk_write_response(out, 400, lii_sdk_no_value(), "\"content-type\":\"application/x-amz-json-1.0\"", &body);
+    lii_buf_fini(&body);
+}
+
+/* Returns whether the request repeats a token. The exchange then has its result. */
 static int take_earlier_response(lii_exchange *e)
 {
     const kept_response *kept = NULL;
@@ -150,7 +190,10 @@ static int take_earlier_response(lii_exchange *e)
     if (strcmp(e->request.service, "dynamodb") == 0 &&
         lii_engine_steady_ms(e->state->engine) - kept->at_ms > DYNAMODB_TOKEN_LIFE_MS)
         return 0;
-    lii_buf_add(&e->result, kept->text.data + kept->key_len, kept->text.len - kept->key_len);
+    if (kept->input_hash != hash_transaction(&e->request))
+        write_parameter_mismatch(&e->result);
+    else
+        lii_buf_add(&e->result, kept->text.data + kept->key_len, kept->text.len - kept->key_len);
     return 1;
 }
 
@@ -167,6 +210,7 @@ static void keep_response(lii_exchange *e, const lii_sdk_response *response)
         return;
     }
     kept->at_ms = lii_engine_steady_ms(e->state->engine);
+    kept->input_hash = hash_transaction(&e->request);
     lii_buf_init(&kept->text, &lii_malloc_allocator);
     lii_sdk_find_token(&e->request, &kept->text);
     kept->key_len = kept->text.len;

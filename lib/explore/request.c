@@ -111,8 +111,35 @@ int lii_sdk_next_pair(li_slice *rest, li_slice *name, li_slice *value)
 
 /* ---- idempotency tokens */
 
+/* The names that only one service's model marks as idempotencyToken. Marked members that name a resource or a session
+ * are left out, because different calls share them: Athena's query IDs, AgentCore's session ID, and Elemental
+ * Inference's associatedResourceName. */
+static const struct {
+    const char *services; /* as in the model and as in a signature */
+    const char *names;
+} own_token_names[] = {
+    { "chime-sdk-messaging chime", "callbackid" },
+    { "cloudformation", "operationid" },
+    { "codeguruprofiler codeguru-profiler", "profiletoken" },
+    { "efs elasticfilesystem", "creationtoken" },
+    { "schemas", "clienttokenid" },
+    { "servicecatalog", "executetoken provisiontoken terminatetoken updatetoken" },
+    { "servicediscovery", "updaterrequestid" },
+    { "wickr", "xclienttoken" },
+};
+
+static int is_own_token_name(const char *service, li_slice name)
+{
+    size_t i;
+
+    for (i = 0; i < sizeof own_token_names / sizeof own_token_names[0]; i++)
+        if (lii_word_place(own_token_names[i].services, ' ', lii_slice(service, LI_Z)) >= 0)
+            return lii_word_place(own_token_names[i].names, ' ', name) >= 0;
+    return 0;
+}
+
 /* Case and hyphens do not count, and a header may begin with x-amz- or x-amzn-. */
-static int is_token_name(li_slice name)
+static int is_token_name(const char *service, li_slice name)
 {
     static const char names[] = "clienttoken clientrequesttoken idempotencytoken idempotencykey requestid "
                                 "creatorrequestid requesttoken callerreference";
@@ -126,28 +153,29 @@ static int is_token_name(li_slice name)
             plain[len++] = lii_ascii_to_lower(name.ptr[i]);
     if (len > 5 && memcmp(plain, "xamz", 4) == 0)
         start = plain[4] == 'n' ? 5 : 4;
-    return lii_word_place(names, ' ', lii_piece(plain + start, len - start)) >= 0;
+    name = lii_piece(plain + start, len - start);
+    return lii_word_place(names, ' ', name) >= 0 || is_own_token_name(service, name);
 }
 
-static int find_token_member(lii_json_value object, li_slice *token)
+static int find_token_member(const char *service, lii_json_value object, li_slice *token)
 {
     lii_json_value key, value;
     size_t at = 0;
 
     while (object.type == LII_JSON_OBJECT && lii_json_next(object, &at, &key, &value)) {
         *token = lii_piece(value.ptr, value.len);
-        if (value.type == LII_JSON_STRING && is_token_name(lii_piece(key.ptr + 1, key.len - 2)))
+        if (value.type == LII_JSON_STRING && is_token_name(service, lii_piece(key.ptr + 1, key.len - 2)))
             return 1;
     }
     return 0;
 }
 
-static int find_token_pair(li_slice form, li_slice *token)
+static int find_token_pair(const char *service, li_slice form, li_slice *token)
 {
     li_slice name;
 
     while (lii_sdk_next_pair(&form, &name, token))
-        if (is_token_name(name))
+        if (is_token_name(service, name))
             return 1;
     return 0;
 }
@@ -160,8 +188,8 @@ static int find_token_in_body(const lii_sdk_request *r, li_slice *token)
     if (!is_rpc && has_any_prefix(r->service, users_body_prefixes, n_prefixes))
         return 0;
     if (r->is_form)
-        return find_token_pair(lii_piece(r->body.data, r->body.len), token);
-    return find_token_member(r->input, token);
+        return find_token_pair(r->service, lii_piece(r->body.data, r->body.len), token);
+    return find_token_member(r->service, r->input, token);
 }
 
 int lii_sdk_find_token(const lii_sdk_request *r, lii_buf *key)
@@ -171,8 +199,8 @@ int lii_sdk_find_token(const lii_sdk_request *r, lii_buf *key)
 
     if (lii_sdk_only_reads(r->operation))
         return 0;
-    if (!find_token_in_body(r, &token) && !find_token_member(r->headers, &token) &&
-        !find_token_pair(lii_slice(query ? query + 1 : "", LI_Z), &token))
+    if (!find_token_in_body(r, &token) && !find_token_member(r->service, r->headers, &token) &&
+        !find_token_pair(r->service, lii_slice(query ? query + 1 : "", LI_Z), &token))
         return 0;
     if (!key)
         return 1;

@@ -265,6 +265,31 @@ def test_a_topic_delivers_twice_only_to_a_queue_that_a_function_reads():
     assert observe(test, only="topic_duplicate") == [(1, 1), (2, 1)]
 
 
+@pytest.mark.parametrize(
+    "second, expected", [({"b": 2, "a": 1}, None), ({"a": 2, "b": 1}, "refused"), ({"a": 1}, "refused")]
+)
+def test_a_repeated_token_needs_the_same_parameters_in_any_order(second, expected):
+    def test(engine, table):
+        def handler(event, context):
+            for item in {"a": 1, "b": 2}, second:
+                put = {"Put": {"TableName": "things", "Item": {"id": "x", **item}}}
+                try:
+                    table.meta.client.transact_write_items(TransactItems=[put], ClientRequestToken="7")
+                except table.meta.client.exceptions.IdempotentParameterMismatchException:
+                    return "refused"
+
+        return run_event(engine, handler), table.scan()["Items"]
+
+    assert observe(test, scenarios=1) == [([expected], [{"id": "x", "a": 1, "b": 2}])]
+
+
+def test_a_call_with_a_services_own_name_for_its_token_is_not_resent():
+    def test(engine, table):
+        return run_event(engine, lambda *_: boto3.client("efs").create_file_system()["NumberOfMountTargets"])
+
+    assert observe(test, only="resend") == [[0]]
+
+
 # ---- partial failures
 
 
