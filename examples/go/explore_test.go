@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -112,7 +113,7 @@ func TestExploreFindsABugAndItsTokenReplaysIt(t *testing.T) {
 		batchSize   int
 		fault, said string
 	}{
-		{appendLetter, 1, "crash", "consumer crashes after its call change (explore_test.go:30)"},
+		{appendLetter, 1, "crash", "consumer crashes after its call change (explore_test.go:31)"},
 		{swallow, 1, "error", "is throttled in its call change"},
 		{readThenWrite, 1, "delay", "waits long for its call change"},
 		{checkThenAppend, 1, "duplicate", "gets a batch twice at the same time"},
@@ -367,6 +368,8 @@ func TestAnHTTPRequestThatChangesSomethingGetsFaults(t *testing.T) {
 				request, _ := http.NewRequestWithContext(ctx, method, "https://pay.example/charges", strings.NewReader("paid;"))
 				if _, err := engine.Client().Do(request); os.IsTimeout(err) && errors.Is(err, context.DeadlineExceeded) {
 					log += "timeout;"
+				} else if errors.Is(err, syscall.ECONNREFUSED) {
+					log += "refused;"
 				}
 				if engine.Now().Sub(start) == 500*time.Millisecond {
 					log += "late;"
@@ -377,7 +380,7 @@ func TestAnHTTPRequestThatChangesSomethingGetsFaults(t *testing.T) {
 		})
 		return logs
 	}
-	for fault, log := range map[string]string{"http_crash": "paid;paid;", "http_delay": "paid;late;", "lost_response": "paid;timeout;"} {
+	for fault, log := range map[string]string{"http_crash": "paid;paid;", "http_delay": "paid;late;", "http_error": "refused;", "lost_response": "paid;timeout;"} {
 		equal(t, explore("POST", fault), []string{"paid;", log})
 		equal(t, explore("GET", fault), []string{"paid;"})
 	}

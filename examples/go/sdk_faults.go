@@ -8,10 +8,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
+	"syscall"
 )
 
 var attemptsInHeader = regexp.MustCompile(`attempt=(\d+);.*max=(\d+)`)
@@ -64,6 +66,9 @@ func (e *Engine) roundTripWithFaults(request *http.Request) (response *http.Resp
 	if err != nil {
 		return nil, finalError{err}
 	}
+	if step.Fault == throttle && c.described.Service == "" {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("%w (injected by lambdainvoke)", syscall.ECONNREFUSED)}
+	}
 	if step.Fault == throttle {
 		return nil, finalError{step.Error}
 	}
@@ -87,7 +92,7 @@ func (c *sdkCall) announce(a *attempt) (step sdkStep, err error) {
 	e, method := c.engine, orDefault(c.request.Method, "GET")
 	service, isOurs := route(c.request)
 	if service == "" {
-		step.Fault, err = e.announce(a, crash|delay|lostResponse, func(where string, possible fault) (fault, error) {
+		step.Fault, err = e.announce(a, crash|throttle|delay|lostResponse, func(where string, possible fault) (fault, error) {
 			return a.announceHTTP(method, c.request.URL.Hostname(), where, possible), nil
 		})
 		return step, err

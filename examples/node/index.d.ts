@@ -392,6 +392,7 @@ export type Fault =
   | 'lost_response'
   | 'http_crash'
   | 'http_delay'
+  | 'http_error'
   | 'late_duplicate'
   | 'topic_duplicate'
   | 'partial_failure'

@@ -102,7 +102,7 @@ LI_API li_status li_private_triggers_deploy(li_engine *engine, const li_private_
 /* Fill bytes with values that are the same in each scenario. Returns 0 if the handler is to get real random ones instead. */
 LI_API int li_private_explorer_random(li_explorer *explorer, unsigned char *bytes, size_t n);
 /* li_explore_call for an HTTP request that is not the AWS SDK's. host has no port, which may differ between runs. possible may
- * have LI_EXPLORE_CRASH, LI_EXPLORE_DELAY and LI_EXPLORE_LOST_RESPONSE. A method that only reads gets no fault. */
+ * have LI_EXPLORE_CRASH, _ERROR, _DELAY and _LOST_RESPONSE. A method that only reads gets no fault. */
 LI_API uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host,
                                         const char *where, uint32_t possible);
 /* Choose and carry out the faults of a handler's call of an AWS SDK. Only one thread at a time may call this for an engine.

@@ -61,6 +61,7 @@ enum {
     LII_EXPLORE_HTTP_CRASH = 1 << 19,
     LII_EXPLORE_HTTP_DELAY = 1 << 20,
     LII_EXPLORE_STALE_CHECK = 1 << 21, /* a stale read that counts only if it makes its invocation change something */
+    LII_EXPLORE_HTTP_ERROR = 1 << 22,
     LII_EXPLORE_EXTRA = 1 << 30 /* no fault: release 0.4 did not have this point, so its tokens do not count it */
 };
 /* Flags of a call that delivers a batch, which only an engine that explores accepts. */

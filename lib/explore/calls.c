@@ -152,6 +152,8 @@ uint32_t li_private_explore_http(li_invocation *invocation, const char *method, 
         faults |= LII_EXPLORE_HTTP_CRASH;
     if (possible & LI_EXPLORE_DELAY)
         faults |= LII_EXPLORE_HTTP_DELAY;
+    if (possible & LI_EXPLORE_ERROR)
+        faults |= LII_EXPLORE_HTTP_ERROR;
     snprintf(what, sizeof what, "%.20s %.100s", method, host);
     return lii_explore_announce(invocation, what, where, faults);
 }

@@ -51,7 +51,7 @@ def real_server():
 
 @contextlib.contextmanager
 def with_responses():
-    with responses.RequestsMock() as mock:
+    with responses.RequestsMock(assert_all_requests_are_fired=False) as mock:
         mock.post(MOCKED)
         yield MOCKED, lambda: len(mock.calls)
 
@@ -65,7 +65,7 @@ def with_requests_mock():
 
 @contextlib.contextmanager
 def with_respx():
-    with respx.mock() as mock:
+    with respx.mock(assert_all_called=False) as mock:
         route = mock.post(MOCKED)
         yield MOCKED, lambda: route.call_count
 
@@ -98,6 +98,15 @@ CLIENTS = {
     "urllib": (lambda url: urllib.request.urlopen(url, b"1").close(), TimeoutError),
     "aiohttp": (lambda url: asyncio.run(post_with_aiohttp(url)), aiohttp.ClientError),
 }
+REFUSALS = {
+    "requests": requests.ConnectionError,
+    "prepared": requests.ConnectionError,
+    "httpx": httpx.ConnectError,
+    "async httpx": httpx.ConnectError,
+    "urllib3": urllib3.exceptions.MaxRetryError,
+    "urllib": urllib.error.URLError,
+    "aiohttp": aiohttp.ClientConnectorError,
+}
 MOCKS = [
     ("requests", with_responses),
     ("requests", with_requests_mock),
@@ -113,13 +122,15 @@ def no_proxy(monkeypatch):
 
 
 @pytest.mark.parametrize("client, server", [*((name, real_server) for name in CLIENTS), *MOCKS])
-def test_a_request_crashes_waits_or_loses_its_response(client, server):
+def test_a_request_crashes_waits_loses_its_response_or_is_refused(client, server):
     post, timeout = CLIENTS[client]
 
     def test():
         def handler(event, context):
             try:
                 post(url)
+            except REFUSALS[client] as error:
+                return "refused" if "Connection refused" in str(error) else str(error)
             except timeout:
                 return "lost"
             return "paid"
@@ -131,8 +142,24 @@ def test_a_request_crashes_waits_or_loses_its_response(client, server):
             seen.append(([run.result for run in function.runs], count(), function.runs[0].duration_ms >= 500))
 
     seen = []
-    explore(test, only="lost_response, http_crash, http_delay")
-    assert seen == [(["paid"], 1, False), (["lost"], 1, False), ([None, "paid"], 2, False), (["paid"], 1, True)]
+    explore(test, only="lost_response, http_crash, http_delay, http_error")
+    assert seen == [(["paid"], 1, False), (["lost"], 1, False), ([None, "paid"], 2, False), (["paid"], 1, True), (["refused"], 0, False)]
+
+
+def test_a_swallowed_refusal_is_a_bug_but_one_that_the_caller_sees_is_not():
+    def test(*swallowed):
+        def handler(event, context):
+            with contextlib.suppress(*swallowed):
+                requests.post(url)
+
+        with with_requests_mock() as (url, count), Engine() as engine:
+            engine.function("pay", handler).invoke()
+            assert count() == 1
+
+    assert explore(test).is_complete
+    assert explore(lambda: test(OSError), skip="error").is_complete
+    with pytest.raises(AssertionError, match="(?s)pay cannot connect.*http_error: pay: POST payments.test"):
+        explore(lambda: test(OSError))
 
 
 def test_a_read_a_request_of_the_test_and_one_of_the_sdk_are_no_points():
@@ -146,7 +173,7 @@ def test_a_read_a_request_of_the_test_and_one_of_the_sdk_are_no_points():
             engine.function("f", handler).invoke()
             assert count() == 2
 
-    assert explore(test, only="lost_response, http_crash, http_delay").n_scenarios == 1
+    assert explore(test, only="lost_response, http_crash, http_delay, http_error").n_scenarios == 1
 
 
 def test_a_function_that_boto3_invokes_has_points_and_old_tokens_do_not_count_them():

@@ -59,7 +59,7 @@ const SERVERS = {
 }
 
 function testHttp(serverName, clientName) {
-  test(`${clientName} with ${serverName}: a request takes effect before a crash or a lost response, and after a delay`, async () => {
+  test(`${clientName} with ${serverName}: a request takes effect before a crash or a lost response, after a delay, and not if it is refused`, async () => {
     const seen = []
     async function body(scenario) {
       const { engine } = scenario
@@ -79,8 +79,8 @@ function testHttp(serverName, clientName) {
       const [{ result, error, log }] = f.runs
       seen.push(`${times} ${error?.errorType ?? result}${log}`)
     }
-    await explore(body, { only: ['http_crash', 'http_delay', 'lost_response'] })
-    assert.deepEqual(seen.sort(), ['0 ECONNRESET', '0 Runtime.ExitError', '0 paid', '500 paid'])
+    await explore(body, { only: ['http_crash', 'http_delay', 'http_error', 'lost_response'] })
+    assert.deepEqual(seen.sort(), [' ECONNREFUSED', '0 ECONNRESET', '0 Runtime.ExitError', '0 paid', '500 paid'])
   })
 }
 
@@ -120,7 +120,7 @@ test("reads, the SDK's requests and the test's are not announced, and the hooks 
     await scenario.engine.settle()
     for (const client of Object.values(CLIENTS)) await client(url, 'k')
   }
-  assert.equal((await explore(body, { only: ['http_crash', 'http_delay', 'lost_response'] })).nScenarios, 1)
+  assert.equal((await explore(body, { only: ['http_crash', 'http_delay', 'http_error', 'lost_response'] })).nScenarios, 1)
   assert.deepEqual(hooked(), before)
 })
 

@@ -32,6 +32,7 @@ static const struct {
     { "lost_response", LI_EXPLORE_LOST_RESPONSE, 'l', "resend" },
     { "http_crash", LII_EXPLORE_HTTP_CRASH, 'm', "crash" },
     { "http_delay", LII_EXPLORE_HTTP_DELAY, 'v', "delay" },
+    { "http_error", LII_EXPLORE_HTTP_ERROR, 'g', "error" },
     { "late_duplicate", LII_EXPLORE_LATE_DUPLICATE, 'a', "duplicate" },
     { "topic_duplicate", LII_EXPLORE_TOPIC_DUPLICATE, 'u', "duplicate" },
     { "partial_failure", LII_EXPLORE_PARTIAL_ENTRY, 'n', "error" },
@@ -62,8 +63,8 @@ li_status lii_faults_of_names(const char *names, const char *option, int with_va
             return lii_error(
                 err, LI_E_INVALID, LI_DETAIL_NONE, option,
                 "%s has the unknown fault \"%.*s\"; the faults are duplicate, crash, resend, error, delay, "
-                "cold_start, batching, stale_read, lost_response, http_crash, http_delay, late_duplicate, "
-                "topic_duplicate and partial_failure",
+                "cold_start, batching, stale_read, lost_response, http_crash, http_delay, http_error, "
+                "late_duplicate, topic_duplicate and partial_failure",
                 option, (int)(len < 30 ? len : 30), names);
         *faults |= named;
         names += len;

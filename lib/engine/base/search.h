@@ -128,7 +128,7 @@ struct li_explorer {
     lii_trial trial;
 
     lii_buf scenarios;   /* of lii_scenario, in the order in which they run; at most max_scenarios */
-    lii_buf later;       /* of lii_later_scenario, that follow from the current run; at most max_scenarios */
+    lii_buf later;       /* of lii_later_scenario, that follow from the current run; at most twice that */
     size_t n_kept;       /* scenarios; the rest follow from the current run, and stay only if it passes */
     uint32_t n_tried;    /* scenarios */
     uint64_t n_left_out; /* for the budget */

@@ -7,7 +7,7 @@
 #include "base/slice.h"
 #include "engine/base/search.h"
 
-enum { FIRST_LATER_FAULT = LI_EXPLORE_LOST_RESPONSE, POINT_TEXT_SIZE = 208 };
+enum { FIRST_LATER_FAULT = LI_EXPLORE_LOST_RESPONSE, FIRST_FAULT_OF_0_6 = LII_EXPLORE_HTTP_ERROR, POINT_TEXT_SIZE = 208 };
 
 static int is_current(const li_explorer *x, uint32_t serial)
 {
@@ -53,7 +53,7 @@ static void add_later(li_explorer *x, const lii_scenario *scenario, const lii_po
         later.reader = *reader->id;
         later.function = hash_function_name(reader->function);
     }
-    if (count_later(x) < x->max_scenarios)
+    if (count_later(x) < 2 * (size_t)x->max_scenarios)
         lii_buf_add(&x->later, &later, sizeof later);
     else
         x->n_noted++;
@@ -141,13 +141,23 @@ static void add_waiting_scenario(li_explorer *x, lii_later_scenario *later)
     add_scenario(x, &later->scenario);
 }
 
+static int ends_with_newest_fault(const lii_scenario *scenario)
+{
+    return scenario->choices[scenario->n - 1].fault >= FIRST_FAULT_OF_0_6;
+}
+
+/* The newest faults come last, so that the others keep their share of the budget. They are at most half of the list. */
 void lii_trial_end_locked(li_explorer *x)
 {
     size_t i;
 
     compare_with_first_run(x, "the test ended");
     for (i = 0; i < count_later(x); i++)
-        add_waiting_scenario(x, get_later(x, i));
+        if (!ends_with_newest_fault(&get_later(x, i)->scenario))
+            add_waiting_scenario(x, get_later(x, i));
+    for (i = 0; i < count_later(x); i++)
+        if (ends_with_newest_fault(&get_later(x, i)->scenario))
+            add_waiting_scenario(x, get_later(x, i));
 }
 
 /* ---- points */

@@ -74,6 +74,7 @@ static const struct {
     { LII_EXPLORE_FUNCTION_ERROR, "gets a function error from", ", which itself succeeds" },
     { LII_EXPLORE_HTTP_CRASH, "crashes after", "" },
     { LII_EXPLORE_HTTP_DELAY, "waits long for", ", so that others overtake it" },
+    { LII_EXPLORE_HTTP_ERROR, "cannot connect in", ", which has no effect" },
 };
 
 static void write_sentence(const lii_point *p, uint32_t fault, char sentence[LII_SENTENCE_SIZE])
@@ -135,7 +136,7 @@ enum {
     FAULTS_THAT_CRASH = LI_EXPLORE_CRASH | LII_EXPLORE_HTTP_CRASH,
     /* A handler may notice one of these and go on, so they are also tried while a caller waits. */
     FAULTS_TO_HANDLE = LI_EXPLORE_LOST_RESPONSE | LII_EXPLORE_PARTIAL_ENTRY | LII_EXPLORE_CANCELLED |
-        LII_EXPLORE_FUNCTION_ERROR
+        LII_EXPLORE_FUNCTION_ERROR | LII_EXPLORE_HTTP_ERROR
 };
 
 static int has_explore_flag(const li_invocation *inv, uint32_t flag)
@@ -175,6 +176,8 @@ static uint32_t to_public_fault(uint32_t fault)
         return LI_EXPLORE_CRASH;
     if (fault == LII_EXPLORE_HTTP_DELAY)
         return LI_EXPLORE_DELAY;
+    if (fault == LII_EXPLORE_HTTP_ERROR)
+        return LI_EXPLORE_ERROR;
     if (fault == LII_EXPLORE_STALE_CHECK)
         return LII_EXPLORE_STALE_READ;
     return fault == LII_EXPLORE_PARTIAL_ENTRY ? LI_EXPLORE_ENTRY_ERROR : fault;

@@ -17,6 +17,7 @@ const fetching = new AsyncLocalStorage() // true below an announced fetch, which
 
 const injected = (message, code) => Object.assign(new Error(`${message} (injected by lambdainvoke)`), { code })
 const hangUp = () => injected('socket hang up', 'ECONNRESET')
+const refusal = () => Object.assign(injected('connect ECONNREFUSED', 'ECONNREFUSED'), { syscall: 'connect' })
 
 function findExplored() {
   const invocation = running.getStore()?.invocation
@@ -54,7 +55,7 @@ const isForAws = header => Boolean(header('amz-sdk-invocation-id')) || /^AWS4-/.
 
 function announceHttp(invocation, method, host, signal) {
   const { addon, faults } = invocation.driver
-  const possible = CRASH | LOST_RESPONSE | faults.offerDelay(invocation, signal)
+  const possible = CRASH | ERROR | LOST_RESPONSE | faults.offerDelay(invocation, signal)
   return addon.announceHttp(invocation.handle, method.toUpperCase(), host, faults.locate(), possible)
 }
 
@@ -83,6 +84,7 @@ function onFetch(usual, self, args) {
   const request = invocation && readFetch(args[0], args[1])
   if (!request) return usual.apply(self, args)
   const fault = announceHttp(invocation, request.method, request.hostname, request.signal)
+  if (fault === ERROR) return Promise.reject(new TypeError('fetch failed', { cause: refusal() }))
   const work = () => fetching.run(true, () => usual.apply(self, args))
   return fault ? carryOut(invocation, fault, work, loseFetch) : work()
 }
@@ -117,6 +119,12 @@ function onSocket(usual, request, args) {
   const invocation = !failure && !fetching.getStore() && findExplored()
   const isAnnounced = invocation && !isForAws(name => request.getHeader(name))
   const fault = isAnnounced ? announceHttp(invocation, request.method, request.host) : 0
+  if (fault === ERROR) {
+    const error = refusal()
+    socket.on('error', () => {}) // a mock's socket emits it before the request listens
+    request.destroy(error)
+    return usual.call(request, socket, error)
+  }
   if (fault === DELAY) return void giveSocketLate(invocation, socket, error => usual.call(request, socket, error))
   const { emit } = request
   if (fault)

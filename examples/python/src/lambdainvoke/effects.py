@@ -4,13 +4,15 @@ Each HTTP client is wrapped above the place where its mocks take over, so that a
 
 from __future__ import annotations
 
+import errno
 import functools
 import importlib
 import inspect
 import sys
 from contextlib import contextmanager, nullcontext, suppress
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Awaitable, Callable, ContextManager, Iterator, TypeVar
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Callable, ContextManager, Iterator, TypeVar
 from urllib.parse import urlsplit
 
 from . import hooks
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 __tracebackhide__ = True
 T = TypeVar("T")
 _LOST = "The response was lost (injected by lambdainvoke)"
+_REFUSED = "Connection refused (injected by lambdainvoke)"
 # The run whose call is under way. One client may call another, and only the outermost one counts.
 _announcer: ContextVar[Activity | None] = ContextVar("lambdainvoke's announced call", default=None)
 
@@ -122,7 +125,10 @@ def side_effect(name: str) -> Iterator[None]:
 # ---- HTTP clients
 
 
-def _requesting(method: str, url: object, make_timeout: Callable[[], Exception]) -> ContextManager[None]:
+def _requesting(
+    method: str, url: object, make_timeout: Callable[[], Exception], make_refusal: Callable[[OSError], Exception]
+) -> ContextManager[None]:
+    """The two functions return the client's own errors for a lost response and for a refused connection."""
     point = find_point()
     if point is None or point.is_inside_call():
         return nullcontext()
@@ -130,8 +136,10 @@ def _requesting(method: str, url: object, make_timeout: Callable[[], Exception])
     with suppress(ValueError):  # the client reports a wrong URL
         host = urlsplit(str(url)).hostname or ""
     point.note(lambda: f"{method} {host}")
-    possible = lib.LI_EXPLORE_CRASH | lib.LI_EXPLORE_LOST_RESPONSE | point.delay
+    possible = lib.LI_EXPLORE_CRASH | lib.LI_EXPLORE_ERROR | lib.LI_EXPLORE_LOST_RESPONSE | point.delay
     fault = lib.li_private_explore_http(point.handle, *_encode(method, host, point.line), possible)
+    if fault == lib.LI_EXPLORE_ERROR:
+        raise make_refusal(ConnectionRefusedError(errno.ECONNREFUSED, _REFUSED))
     return point.carrying_out(fault, make_timeout)
 
 
@@ -149,12 +157,15 @@ def _wrap_requests(requests: Any) -> None:
     def make_timeout() -> Any:
         return requests.ReadTimeout(_LOST)
 
+    def make_refusal(cause: OSError) -> Any:
+        return requests.ConnectionError(cause)
+
     def request(original: Any, session: object, method: str, url: object, *args: object, **keywords: object) -> object:
-        with _requesting(method, url, make_timeout):
+        with _requesting(method, url, make_timeout, make_refusal):
             return original(session, method, url, *args, **keywords)
 
     def send(original: Any, session: object, request: Any, **keywords: object) -> object:
-        with _requesting(getattr(request, "method", "GET"), getattr(request, "url", ""), make_timeout):
+        with _requesting(getattr(request, "method", "GET"), getattr(request, "url", ""), make_timeout, make_refusal):
             return original(session, request, **keywords)
 
     _wrap_method(requests, "Session", "request", request)
@@ -162,12 +173,20 @@ def _wrap_requests(requests: Any) -> None:
 
 
 def _wrap_httpx(httpx: Any) -> None:
+    def sending(request: Any) -> ContextManager[None]:
+        return _requesting(
+            request.method,
+            request.url,
+            lambda: httpx.ReadTimeout(_LOST, request=request),
+            lambda cause: httpx.ConnectError(str(cause), request=request),
+        )
+
     def send(original: Any, client: object, request: Any, **keywords: object) -> object:
-        with _requesting(request.method, request.url, lambda: httpx.ReadTimeout(_LOST, request=request)):
+        with sending(request):
             return original(client, request, **keywords)
 
     async def send_async(original: Any, client: object, request: Any, **keywords: object) -> object:
-        with _requesting(request.method, request.url, lambda: httpx.ReadTimeout(_LOST, request=request)):
+        with sending(request):
             return await original(client, request, **keywords)
 
     _wrap_method(httpx, "Client", "send", send)
@@ -176,7 +195,14 @@ def _wrap_httpx(httpx: Any) -> None:
 
 def _wrap_urllib3(urllib3: Any) -> None:
     def urlopen(original: Any, pool: Any, method: str, url: str, *args: object, **keywords: object) -> object:
-        with _requesting(method, f"//{pool.host}", lambda: urllib3.exceptions.ReadTimeoutError(pool, url, _LOST)):
+        def make_refusal(cause: OSError) -> Any:
+            """urllib3 wraps the error unless its retries are turned off."""
+            error = errors.NewConnectionError(pool, str(cause))
+            retries = pool.retries if keywords.get("retries") is None else keywords["retries"]
+            return error if getattr(retries, "total", retries) is False else errors.MaxRetryError(pool, url, error)
+
+        errors = urllib3.exceptions
+        with _requesting(method, f"//{pool.host}", lambda: errors.ReadTimeoutError(pool, url, _LOST), make_refusal):
             return original(pool, method, url, *args, **keywords)
 
     _wrap_method(urllib3, "HTTPConnectionPool", "urlopen", urlopen)
@@ -189,7 +215,7 @@ def _wrap_urllib(module: Any) -> None:
         method = "GET" if isinstance(fullurl, str) else fullurl.get_method()
         if data is not None and not getattr(fullurl, "method", None):
             method = "POST"
-        with _requesting(method, getattr(fullurl, "full_url", fullurl), lambda: TimeoutError(_LOST)):
+        with _requesting(method, getattr(fullurl, "full_url", fullurl), lambda: TimeoutError(_LOST), module.URLError):
             return original(opener, fullurl, data, *args, **more)
 
     _wrap_method(module, "OpenerDirector", "open", open_url)
@@ -198,8 +224,13 @@ def _wrap_urllib(module: Any) -> None:
 def _wrap_aiohttp(aiohttp: Any) -> None:
     """A method returns an object that can be awaited or entered, and that is made of a coroutine."""
 
-    async def wait_for(sending: Awaitable[object], method: str, url: object) -> object:
-        with _requesting(method, url, lambda: aiohttp.ServerTimeoutError(_LOST)):
+    async def wait_for(sending: Any, method: str, url: object) -> object:
+        def make_refusal(cause: OSError) -> Any:
+            sending.close()  # it is never awaited
+            parts = urlsplit(str(url))
+            return aiohttp.ClientConnectorError(SimpleNamespace(host=parts.hostname, port=parts.port, ssl=True), cause)
+
+        with _requesting(method, url, lambda: aiohttp.ServerTimeoutError(_LOST), make_refusal):
             return await sending
 
     def watch(sending: Any, method: str, url: object) -> object:
