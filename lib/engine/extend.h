@@ -62,6 +62,10 @@ enum {
     LII_EXPLORE_HTTP_DELAY = 1 << 20,
     LII_EXPLORE_STALE_CHECK = 1 << 21, /* a stale read that counts only if it makes its invocation change something */
     LII_EXPLORE_HTTP_ERROR = 1 << 22,
+    LII_EXPLORE_STALE_ALL = 1 << 23, /* a stale read that misses all recent writes */
+    LII_EXPLORE_STALE_ALL_CHECK = 1 << 24,
+    LII_EXPLORE_STALE_READS = LII_EXPLORE_STALE_READ | LII_EXPLORE_STALE_ALL,
+    LII_EXPLORE_STALE_CHECKS = LII_EXPLORE_STALE_CHECK | LII_EXPLORE_STALE_ALL_CHECK,
     LII_EXPLORE_EXTRA = 1 << 30 /* no fault: release 0.4 did not have this point, so its tokens do not count it */
 };
 /* Flags of a call that delivers a batch, which only an engine that explores accepts. */

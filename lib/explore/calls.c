@@ -80,8 +80,8 @@ static uint32_t list_sdk_faults(const lii_sdk_state *state, const lii_sdk_reques
     faults &= (uint32_t)feasible & ~(uint32_t)LI_EXPLORE_ENTRY_ERROR;
     if (lii_sdk_find_token(r, NULL))
         faults &= ~(uint32_t)LI_EXPLORE_RESEND;
-    if (!is_real && lii_stale_is_possible(state, r))
-        faults |= LII_EXPLORE_STALE_READ;
+    if (!is_real)
+        faults |= lii_stale_faults(state, r);
     return faults | lii_partial_fault(r);
 }
 

@@ -280,7 +280,7 @@ static void take_first_step(lii_exchange *e)
         lii_exchange_end(e);
     } else if (take_earlier_response(e)) {
         lii_exchange_end(e);
-    } else if (e->fault == LII_EXPLORE_STALE_READ) {
+    } else if (e->fault & LII_EXPLORE_STALE_READS) {
         lii_stale_read(e);
     } else if (lii_stale_note_writes(e)) {
         lii_stale_read_images(e, send_call);

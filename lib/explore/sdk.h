@@ -16,6 +16,8 @@
 
 #define LII_INJECTED " (injected by lambdainvoke)" /* ends the message of an error */
 
+enum { LII_STALE_TRIES_MAX = 25 }; /* the writes that a stale read undoes */
+
 typedef struct lii_sdk_request {
     char service[64];
     char operation[96];
@@ -68,6 +70,8 @@ struct lii_exchange {
     /* stale.c */
     size_t first_write, end_write, at_write; /* indexes of state->writes */
     uint32_t n_tries;
+    size_t undone[LII_STALE_TRIES_MAX]; /* indexes of the writes to restore, newest first */
+    uint32_t n_undone;
     void (*after_images)(lii_exchange *e);
     lii_buf fresh; /* the items of the read's true response */
 };
@@ -131,7 +135,7 @@ void lii_partial_amend(const lii_sdk_request *r, const lii_sdk_response *respons
 
 /* ---- stale.c */
 
-int lii_stale_is_possible(const lii_sdk_state *state, const lii_sdk_request *r);
+uint32_t lii_stale_faults(const lii_sdk_state *state, const lii_sdk_request *r); /* those that the request allows */
 /* Remembers the items that the exchange's request writes. Returns whether their images must be read. */
 int lii_stale_note_writes(lii_exchange *e);
 /* Reads those items. The first call of an exchange gives their images before the write, and the second those after it. */

@@ -1,4 +1,4 @@
-/* stale.c - makes a read of DynamoDB miss a recent write, as one that is not strongly consistent may (sdk.h).
+/* stale.c - makes a read of DynamoDB miss recent writes, as one that is not strongly consistent may (sdk.h).
  *
  * The emulator computes the stale response itself: the old item is put back, the read is repeated, and the new item is
  * restored. So indexes, filters, projections and limits need no code here. The old items are read before each write,
@@ -8,8 +8,7 @@
 enum {
     STALE_MS = 1000,
     STALE_WRITES_MAX = 20000,   /* that an engine remembers; later ones are never missed */
-    STALE_CANDIDATES_MAX = 100, /* the newest writes that a read looks at */
-    STALE_TRIES_MAX = 25        /* those that it undoes, until one changes its response */
+    STALE_CANDIDATES_MAX = 100 /* the newest writes that a read looks at */
 };
 
 static size_t count_item_writes(const lii_sdk_state *state)
@@ -111,7 +110,7 @@ int lii_stale_note_writes(lii_exchange *e)
         note_listed_writes(e->state, lii_sdk_no_value(), lii_sdk_member(r->input, "TransactItems"));
     while (lii_sdk_is(r, "dynamodb", "BatchWriteItem") && lii_json_next(tables, &at, &table, &list))
         note_listed_writes(e->state, table, list);
-    if (lii_explore_awaits(e->state->engine, LII_EXPLORE_STALE_READ | LII_EXPLORE_STALE_CHECK))
+    if (lii_explore_awaits(e->state->engine, LII_EXPLORE_STALE_READS | LII_EXPLORE_STALE_CHECKS))
         e->end_write = count_item_writes(e->state);
     return e->end_write > e->first_write;
 }
@@ -304,14 +303,16 @@ static int find_missed_write(const lii_sdk_state *state, const lii_sdk_request *
     return 0;
 }
 
-int lii_stale_is_possible(const lii_sdk_state *state, const lii_sdk_request *r)
+uint32_t lii_stale_faults(const lii_sdk_state *state, const lii_sdk_request *r)
 {
     size_t at = count_item_writes(state);
 
-    return lii_sdk_is(r, "dynamodb", "GetItem BatchGetItem Query Scan") && find_missed_write(state, r, &at);
+    if (!lii_sdk_is(r, "dynamodb", "GetItem BatchGetItem Query Scan") || !find_missed_write(state, r, &at))
+        return 0;
+    return find_missed_write(state, r, &at) ? LII_EXPLORE_STALE_READS : LII_EXPLORE_STALE_READ;
 }
 
-/* ---- the stale read. It misses the newest write that changes its items. */
+/* ---- the stale read. It misses the newest write that changes its items, or all with LII_EXPLORE_STALE_ALL. */
 
 static void try_older_write(lii_exchange *e);
 
@@ -326,13 +327,17 @@ static void write_found_items(const lii_sdk_response *response, lii_buf *out)
             lii_sdk_add_value(out, lii_sdk_member(response->output, names[i]));
 }
 
-static void take_restored(lii_exchange *e, const lii_sdk_response *response)
+static void restore_next_write(lii_exchange *e, const lii_sdk_response *response)
 {
     (void)response;
-    if (e->result.len > 0)
+    if (e->n_undone > 0) {
+        e->at_write = e->undone[--e->n_undone];
+        ask_to_store(e, &get_current_write(e)->after, restore_next_write);
+    } else if (e->result.len > 0 || e->fault == LII_EXPLORE_STALE_ALL) {
         lii_exchange_end(e);
-    else
+    } else {
         try_older_write(e);
+    }
 }
 
 static void take_stale(lii_exchange *e, const lii_sdk_response *response)
@@ -345,13 +350,17 @@ static void take_stale(lii_exchange *e, const lii_sdk_response *response)
         !lii_slice_equal(lii_piece(items.data, items.len), lii_piece(e->fresh.data, e->fresh.len)))
         lii_sdk_write_response(&e->result, 200, response->headers, "", &response->body);
     lii_buf_fini(&items);
-    ask_to_store(e, &get_current_write(e)->after, take_restored);
+    restore_next_write(e, response);
 }
 
 static void take_undone(lii_exchange *e, const lii_sdk_response *response)
 {
     (void)response;
-    lii_exchange_ask(e, e->request.operation, &e->request.body, take_stale);
+    e->undone[e->n_undone++] = e->at_write;
+    if (e->fault == LII_EXPLORE_STALE_ALL)
+        try_older_write(e);
+    else
+        lii_exchange_ask(e, e->request.operation, &e->request.body, take_stale);
 }
 
 /* If the item has changed again, the newer write is the test's, or has been tried. */
@@ -375,14 +384,17 @@ static int has_changed_item(const lii_item_write *w)
 
 static void try_older_write(lii_exchange *e)
 {
-    while (e->n_tries < STALE_TRIES_MAX && find_missed_write(e->state, &e->request, &e->at_write)) {
+    while (e->n_tries < LII_STALE_TRIES_MAX && find_missed_write(e->state, &e->request, &e->at_write)) {
         if (!has_changed_item(get_current_write(e)))
             continue;
         e->n_tries++;
         ask_for_item(e, take_current);
         return;
     }
-    lii_exchange_end(e);
+    if (e->n_undone > 0)
+        lii_exchange_ask(e, e->request.operation, &e->request.body, take_stale);
+    else
+        lii_exchange_end(e);
 }
 
 static void take_fresh(lii_exchange *e, const lii_sdk_response *response)

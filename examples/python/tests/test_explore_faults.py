@@ -69,9 +69,9 @@ READS = {
     "deleted item": (lambda table: "Item" in table.get_item(Key={"id": "gone"}), [False, True]),
     "index": (
         lambda table: list_ids(table.query(IndexName="by_state", KeyConditionExpression=Key("state").eq("open"))["Items"]),
-        [[], ["a"]],
+        [[], ["a"], ["a"]],
     ),
-    "count": (lambda table: table.scan(Select="COUNT", FilterExpression=Attr("n").exists())["Count"], [2, 1]),
+    "count": (lambda table: table.scan(Select="COUNT", FilterExpression=Attr("n").exists())["Count"], [2, 1, 0]),
     "batch": (
         lambda table: list_ids(table.meta.client.batch_get_item(RequestItems={"things": {"Keys": [{"id": "b"}, {"id": "old"}]}})["Responses"]["things"]),
         [["b", "old"], ["old"]],
@@ -107,6 +107,21 @@ def test_a_read_misses_the_newest_write_that_concerns_it_and_the_table_stays_who
         return result
 
     assert observe(test, only="stale_read") == expected
+
+
+def test_a_read_may_miss_both_writes_of_an_item():
+    def test(engine, table):
+        def read():
+            return table.get_item(Key={"id": "a"}).get("Item", {}).get("state")
+
+        def handler(event, context):
+            table.put_item(Item={"id": "a", "state": "open"})
+            table.put_item(Item={"id": "a", "state": "closed"})
+            return read()
+
+        return *run_event(engine, handler), read()
+
+    assert observe(test, only="stale_read") == [("closed", "closed"), ("open", "closed"), (None, "closed")]
 
 
 def test_a_write_of_a_second_ago_is_not_missed():

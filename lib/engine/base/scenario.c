@@ -29,6 +29,8 @@ static const struct {
     { "batching", LII_EXPLORE_SCATTER, 'h', "" },
     { "stale_read", LII_EXPLORE_STALE_READ, 't', "" },
     { "stale_read", LII_EXPLORE_STALE_CHECK, 'q', "" },
+    { "stale_read", LII_EXPLORE_STALE_ALL, 'i', "" },
+    { "stale_read", LII_EXPLORE_STALE_ALL_CHECK, 'j', "" },
     { "lost_response", LI_EXPLORE_LOST_RESPONSE, 'l', "resend" },
     { "http_crash", LII_EXPLORE_HTTP_CRASH, 'm', "crash" },
     { "http_delay", LII_EXPLORE_HTTP_DELAY, 'v', "delay" },

@@ -69,7 +69,7 @@ static void add_scenarios(li_explorer *x, const lii_point *p, lii_injection choi
         if (!(possible & choice.fault))
             continue;
         scenario.choices[scenario.n - 1] = choice;
-        if (choice.fault == LII_EXPLORE_STALE_READ && p->may_only_answer)
+        if ((choice.fault & LII_EXPLORE_STALE_READS) && p->may_only_answer)
             add_later(x, &scenario, p);
         else if (choice.is_extra || choice.fault >= FIRST_LATER_FAULT)
             add_later(x, &scenario, NULL);
@@ -132,11 +132,13 @@ static void compare_with_first_run(li_explorer *x, const char *text)
  * times, the stale read is tried to see whether it then does. */
 static void add_waiting_scenario(li_explorer *x, lii_later_scenario *later)
 {
+    uint32_t *fault = &later->scenario.choices[later->scenario.n - 1].fault;
+
     if (later->needs_write) {
         x->has_spared_answer = 1;
         if (!is_writer(&x->trial, later->function))
             return;
-        later->scenario.choices[later->scenario.n - 1].fault = LII_EXPLORE_STALE_CHECK;
+        *fault = *fault == LII_EXPLORE_STALE_ALL ? LII_EXPLORE_STALE_ALL_CHECK : LII_EXPLORE_STALE_CHECK;
     }
     add_scenario(x, &later->scenario);
 }
@@ -196,7 +198,7 @@ static uint32_t ask_locked(li_explorer *x, const lii_point *p, uint32_t possible
     if (next->point != here.point || next->is_extra != here.is_extra)
         return 0;
     if (possible & LII_EXPLORE_STALE_READ)
-        possible |= LII_EXPLORE_STALE_CHECK;
+        possible |= LII_EXPLORE_STALE_CHECKS;
     t->has_strayed = next->hash != here.hash || !(next->fault & possible);
     if (t->has_strayed)
         return 0;

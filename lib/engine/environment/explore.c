@@ -67,6 +67,8 @@ static const struct {
     { LI_EXPLORE_LOST_RESPONSE, "gets no response to", ", although it took effect" },
     { LII_EXPLORE_STALE_READ, "misses a write of the last second in", ", which is not strongly consistent" },
     { LII_EXPLORE_STALE_CHECK, "misses a write of the last second in", ", which is not strongly consistent" },
+    { LII_EXPLORE_STALE_ALL, "misses all writes of the last second in", ", which is not strongly consistent" },
+    { LII_EXPLORE_STALE_ALL_CHECK, "misses all writes of the last second in", ", which is not strongly consistent" },
     { LII_EXPLORE_LATE_DUPLICATE, "gets", " again, after the test's next step" },
     { LII_EXPLORE_TOPIC_DUPLICATE, "gets", " twice, with different message IDs" },
     { LII_EXPLORE_PARTIAL_ENTRY, "has one entry fail in", ", which itself succeeds" },
@@ -148,7 +150,7 @@ static int has_explore_flag(const li_invocation *inv, uint32_t flag)
  * error, and the engine does not know whether anyone waits for it. */
 static uint32_t faults_of_call(const li_invocation *inv)
 {
-    uint32_t faults = LI_EXPLORE_RESEND | LII_EXPLORE_STALE_READ | LII_EXPLORE_EXTRA;
+    uint32_t faults = LI_EXPLORE_RESEND | LII_EXPLORE_STALE_READS | LII_EXPLORE_EXTRA;
     int is_durable = (inv->code->flags & LI_FUNCTION_DURABLE) != 0;
 
     if (!(inv->delivery & LII_DELIVERY_TIGHT))
@@ -180,6 +182,8 @@ static uint32_t to_public_fault(uint32_t fault)
         return LI_EXPLORE_ERROR;
     if (fault == LII_EXPLORE_STALE_CHECK)
         return LII_EXPLORE_STALE_READ;
+    if (fault == LII_EXPLORE_STALE_ALL_CHECK)
+        return LII_EXPLORE_STALE_ALL;
     return fault == LII_EXPLORE_PARTIAL_ENTRY ? LI_EXPLORE_ENTRY_ERROR : fault;
 }
 
@@ -229,7 +233,7 @@ uint32_t lii_explore_announce(li_invocation *inv, const char *what, const char *
     fault = ask_explorer(inv->engine, &p, possible);
     if ((fault & FAULTS_TO_HANDLE) && p.has_caller && !has_explore_flag(inv, LI_EXPLORE_SYNCHRONOUS))
         inv->delivery |= LII_DELIVERY_MAY_TELL;
-    if (fault == LII_EXPLORE_STALE_CHECK)
+    if (fault & LII_EXPLORE_STALE_CHECKS)
         inv->delivery |= LII_DELIVERY_CHECKS;
     if (fault)
         return to_public_fault(fault);
