@@ -410,7 +410,7 @@ export interface ExploreOptions {
   staleAnswers?: boolean
   /** Go on after a failure, and report each distinct finding once. */
   allFindings?: boolean
-  /** Findings that do not fail the test, as a failure prints them, such as `crash: Notify: ses SendEmail`. */
+  /** Findings that do not fail the test, as a failure prints them, such as `crash: Notify: ses SendEmail`. Append ` (app.js:12)` or ` => message` to narrow one. */
   accept?: string | string[]
   /** The token of the only scenario to run (default: the environment variable `LAMBDAINVOKE_REPLAY`). */
   replay?: string

@@ -62,6 +62,7 @@ typedef struct li_private_bridge li_private_bridge;
 li_status li_private_bridge_new(li_engine *engine, li_api *api, li_private_bridge **bridge);
 void li_private_bridge_free(li_private_bridge *bridge);
 li_status li_private_bridge_call(li_private_bridge *bridge, const char *message, const li_writer *reply, li_error *err);
+void li_private_explorer_message(li_explorer *explorer, const char *message);
 int li_private_explorer_random(li_explorer *explorer, unsigned char *bytes, size_t n);
 uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host, const char *where, uint32_t possible);
 li_status li_private_explore_sdk(li_engine *engine, li_invocation *invocation, const char *message, const li_writer *reply);

@@ -99,6 +99,8 @@ LI_API li_status li_private_triggers_deploy(li_engine *engine, const li_private_
 
 /* ---- the core: the faults of an explored test, for the packages. The Python and Go packages repeat these declarations. */
 
+/* Pass the message of the test's failure before li_explorer_end, for the accepted findings that end with " => text". */
+LI_API void li_private_explorer_message(li_explorer *explorer, const char *message);
 /* Fill bytes with values that are the same in each scenario. Returns 0 if the handler is to get real random ones instead. */
 LI_API int li_private_explorer_random(li_explorer *explorer, unsigned char *bytes, size_t n);
 /* li_explore_call for an HTTP request that is not the AWS SDK's. host has no port, which may differ between runs. possible may

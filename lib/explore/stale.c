@@ -7,7 +7,7 @@
 
 enum {
     STALE_MS = 1000,
-    STALE_WRITES_MAX = 20000,   /* that an engine remembers; later ones are never missed */
+    STALE_WRITES_MAX = 20000,  /* that an engine remembers; later ones are never missed */
     STALE_CANDIDATES_MAX = 100 /* the newest writes that a read looks at */
 };
 

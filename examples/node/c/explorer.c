@@ -34,11 +34,14 @@ CALL(explorer_next, "explorerNext")
     push_number(li_explorer_next(pointer(0)));
 }
 
-/* (explorer, has passed) */
+/* (explorer, has passed, message of the failure) */
 CALL(explorer_end, "explorerEnd")
 {
     BEGIN;
+    li_slice message = text(&c, 2);
 
+    if (message.ptr)
+        li_private_explorer_message(pointer(0), message.ptr);
     finish(&c, li_explorer_end(pointer(0), number(1) != 0), NULL);
 }
 

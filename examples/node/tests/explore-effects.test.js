@@ -120,7 +120,10 @@ test("reads, the SDK's requests and the test's are not announced, and the hooks 
     await scenario.engine.settle()
     for (const client of Object.values(CLIENTS)) await client(url, 'k')
   }
-  assert.equal((await explore(body, { only: ['http_crash', 'http_delay', 'http_error', 'lost_response'] })).nScenarios, 1)
+  assert.equal(
+    (await explore(body, { only: ['http_crash', 'http_delay', 'http_error', 'lost_response'] })).nScenarios,
+    1
+  )
   assert.deepEqual(hooked(), before)
 })
 
@@ -150,6 +153,27 @@ test('outside an explored handler, sideEffect only calls its function', async ()
     sideEffect(() => 7),
     /the name of a side effect is a string/
   )
+})
+
+test('a narrowed finding does not hide another call or failure', async () => {
+  async function body({ engine }) {
+    const n = { logs: 0, charges: 0 }
+    async function handler() {
+      await sideEffect('write', () => n.logs++)
+      await sideEffect('write', () => n.charges++)
+    }
+    engine.function('f', handler).send()
+    await engine.settle()
+    assert.equal(n.charges, 1, 'charged twice')
+    assert.equal(n.logs, 1, 'logged twice')
+  }
+  const search = accept => explore(body, { only: 'crash', accept })
+  const [, byLine] = (await search('crash: f: write')).text.match(/To narrow it, accept "(.*)"/)
+  for (const harmless of [byLine, 'crash: f: write => logged']) {
+    const { message, findings } = await search(harmless).catch(error => error)
+    assert.match(message, /^charged twice/)
+    assert.match((await search([harmless, ...findings])).text, /with an accepted finding.$/)
+  }
 })
 
 // ---- random values

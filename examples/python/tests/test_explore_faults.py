@@ -584,6 +584,40 @@ def test_a_wrong_finding_is_refused(accept, said):
         explore(mail_twice, accept=accept)
 
 
+def log_and_charge():
+    with Engine() as engine:
+        logs, charges = [], []
+
+        def handler(event, context):
+            with side_effect("write"):
+                logs.append(1)
+            with side_effect("write"):
+                charges.append(1)
+
+        run_event(engine, handler)
+        assert len(charges) == 1, "charged twice"
+        assert len(logs) == 1, "logged twice"
+
+
+def at_line(offset):
+    return f"test_explore_faults.py:{log_and_charge.__code__.co_firstlineno + offset})"
+
+
+@pytest.mark.parametrize("harmless, bug", [("(" + at_line(5), at_line(7)), ("=> logged", "=> charged twice")])
+def test_a_narrowed_finding_does_not_hide_another_call_or_failure(harmless, bug):
+    assert at_line(5) in explore(log_and_charge, only="crash", accept="crash: work: write").text
+    with pytest.raises(AssertionError, match="^charged twice") as caught:
+        explore(log_and_charge, only="crash", accept=f"crash: work: write {harmless}")
+    accept = json.loads(caught.value.__notes__[-1].rpartition("accept=")[2])
+    assert accept[1].endswith(bug)
+    assert explore(log_and_charge, only="crash", accept=accept).text.endswith("with an accepted finding.")
+
+
+@pytest.mark.lambda_explore(only="crash", accept="crash: work: write => twice")
+def test_the_marker_accepts_a_finding_by_its_message():
+    log_and_charge()
+
+
 # ---- random values
 
 

@@ -230,10 +230,10 @@ static void end_failed(li_explorer *x)
     } else if (is_dead_by_design(x)) {
         x->n_excused++;
     } else if (accepted) {
-        accepted->has_occurred = 1;
+        lii_finding_note_occurrence(accepted, t);
         x->n_accepted++;
     } else if (!lii_findings_match(&x->findings, t)) {
-        lii_finding_of_trial(t, &x->failing);
+        lii_finding_of_trial(x, &x->failing);
         x->failing.number = x->n_tried;
         x->phase = LII_SEARCH_CONTROL;
     }

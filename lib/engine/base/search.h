@@ -18,7 +18,10 @@ enum {
     LII_WRITERS_MAX = 256,
     LII_SCENARIO_TOKEN_SIZE = 64,
     LII_FINDING_PART_SIZE = 232,
-    LII_FINDING_SIZE = LII_SCENARIO_FAULTS_MAX * (LII_FINDING_PART_SIZE + 3),
+    LII_CALL_LINE_SIZE = 201,
+    LII_TEST_MESSAGE_SIZE = 512,
+    LII_FINDING_SIZE = LII_SCENARIO_FAULTS_MAX * (LII_FINDING_PART_SIZE + LII_CALL_LINE_SIZE + 6) +
+        LII_TEST_MESSAGE_SIZE,
     LII_FINDINGS_MAX = 100 /* of a search, and again that are accepted */
 };
 
@@ -69,6 +72,7 @@ typedef enum lii_search_phase {
 typedef struct lii_fault_texts {
     char sentences[LII_SCENARIO_FAULTS_MAX][LII_SENTENCE_SIZE];
     char parts[LII_SCENARIO_FAULTS_MAX][LII_FINDING_PART_SIZE]; /* of a finding: "crash: Notify: ses SendEmail" */
+    char lines[LII_SCENARIO_FAULTS_MAX][LII_CALL_LINE_SIZE];    /* of their calls: "app.py:12", or "" */
 } lii_fault_texts;
 
 /* What has happened in a run. A scenario's counts are compared with those of the run without faults. */
@@ -95,15 +99,17 @@ typedef struct lii_trial {
     uint32_t n_writers;
     lii_fault_texts texts;
     lii_random random;
-    int has_drawn;                      /* from random */
-    size_t compared;                    /* bytes of first_points */
-    char difference[LII_SENTENCE_SIZE]; /* the first one from the first run; "": none */
+    int has_drawn;                       /* from random */
+    size_t compared;                     /* bytes of first_points */
+    char difference[LII_SENTENCE_SIZE];  /* the first one from the first run; "": none */
+    char message[LII_TEST_MESSAGE_SIZE]; /* the start of the test's failure, if a package has passed it */
 } lii_trial;
 
 typedef struct lii_search_finding {
-    char text[LII_FINDING_SIZE]; /* its parts, with " + " between them */
-    int has_occurred;            /* of an accepted one */
-    uint32_t number;             /* of its scenario, from 1 */
+    char text[LII_FINDING_SIZE];       /* its parts, with " + " between them */
+    int has_occurred;                  /* of an accepted one */
+    char lines[2][LII_CALL_LINE_SIZE]; /* the first two at which an accepted one has occurred */
+    uint32_t number;                   /* of its scenario, from 1 */
     lii_scenario scenario;
     lii_fault_texts texts;
 } lii_search_finding;
@@ -170,7 +176,8 @@ void lii_trial_end_locked(li_explorer *x); /* compares the end of the run, and a
 li_status lii_findings_accept(li_explorer *x, const char *lines, li_error *err);
 /* The first finding of a list whose faults are all among those of the trial, or NULL. */
 lii_search_finding *lii_findings_match(const lii_buf *list, const lii_trial *t);
-void lii_finding_of_trial(const lii_trial *t, lii_search_finding *finding);
+void lii_finding_of_trial(const li_explorer *x, lii_search_finding *finding);
+void lii_finding_note_occurrence(lii_search_finding *accepted, const lii_trial *t);
 
 static inline size_t lii_findings_count(const lii_buf *list)
 {

@@ -60,6 +60,10 @@ static void write_accepted(li_explorer *x)
         if (!f->has_occurred)
             lii_buf_addf(&x->text, " The accepted finding \"%s\" %s.", f->text,
                          count_not_run(x) == 0 ? "no longer occurs" : "did not occur in those that ran");
+        if (f->lines[1][0])
+            lii_buf_addf(&x->text,
+                         " One accepted finding covers the calls at %s and %s. To narrow it, accept \"%s (%s)\".",
+                         f->lines[0], f->lines[1], f->text, f->lines[0]);
     }
 }
 

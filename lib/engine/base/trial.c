@@ -7,7 +7,11 @@
 #include "base/slice.h"
 #include "engine/base/search.h"
 
-enum { FIRST_LATER_FAULT = LI_EXPLORE_LOST_RESPONSE, FIRST_FAULT_OF_0_6 = LII_EXPLORE_HTTP_ERROR, POINT_TEXT_SIZE = 208 };
+enum {
+    FIRST_LATER_FAULT = LI_EXPLORE_LOST_RESPONSE,
+    FIRST_FAULT_OF_0_6 = LII_EXPLORE_HTTP_ERROR,
+    POINT_TEXT_SIZE = 208
+};
 
 static int is_current(const li_explorer *x, uint32_t serial)
 {
@@ -239,6 +243,7 @@ void lii_search_describe(li_explorer *x, uint32_t choice, const lii_point *p, co
     snprintf(t->texts.parts[choice], LII_FINDING_PART_SIZE, "%s: %.*s: %.100s%s", lii_fault_name(fault),
              (int)function.len, function.ptr, p->what, qualify_finding(fault));
     t->texts.parts[choice][strcspn(t->texts.parts[choice], "\r\n")] = '\0';
+    snprintf(t->texts.lines[choice], LII_CALL_LINE_SIZE, "%s", p->where ? p->where : "");
     if (p->id)
         t->overlapping[choice] = *p->id;
     pthread_mutex_unlock(&x->lock);
@@ -326,6 +331,20 @@ void lii_search_note_told(li_explorer *x, uint32_t serial)
     pthread_mutex_lock(&x->lock);
     if (is_current(x, serial))
         x->trial.has_told_caller = 1;
+    pthread_mutex_unlock(&x->lock);
+}
+
+void li_private_explorer_message(li_explorer *x, const char *message)
+{
+    size_t len = strlen(message);
+
+    if (len >= LII_TEST_MESSAGE_SIZE)
+        len = LII_TEST_MESSAGE_SIZE - 1;
+    while (len > 0 && ((unsigned char)message[len] & 0xC0) == 0x80) /* inside a character */
+        len--;
+    pthread_mutex_lock(&x->lock);
+    memcpy(x->trial.message, message, len);
+    x->trial.message[len] = '\0';
     pthread_mutex_unlock(&x->lock);
 }
 

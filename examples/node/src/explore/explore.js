@@ -3,6 +3,7 @@
 // explore() runs a test once for each fault that can happen on AWS. The library has the search (lambdainvoke-explore(3)), faults.js carries out
 // the faults of the SDK's calls and effects.js those of others, and turns.js keeps their order the same in each run.
 
+const { stripVTControlCharacters } = require('node:util')
 const { hookHttp } = require('./effects.js')
 const { Engine } = require('../engine/engine.js')
 const { LambdaError, refusing, theirs, trapError } = require('../engine/errors.js')
@@ -26,12 +27,15 @@ const MAX_REPORTS = 5 // a failure shows those of the last so many engines
 
 const join = (list, separator) => (Array.isArray(list) ? list.join(separator) : list)
 
+// jest colours its messages.
+const messageOf = error => (typeof error?.message === 'string' ? stripVTControlCharacters(error.message) : '')
+
 // One run of the test. Each engine that is created in its asynchronous context adds itself.
 class Scenario {
   engines = []
   hasEnded = false
   hasDrawn = false // a handler has had repeated random values
-  needsLines = false // the report may name its calls
+  needsLines = false // the report or an accepted finding may name its calls
   beforeRun = hookHttp
   failure = undefined // { error }
   #cleanUps = []
@@ -113,9 +117,9 @@ async function search(test, options, current) {
       if (current && runner.hasEnded(current))
         throw new LambdaError('LI_E_CLOSED', 'the test has ended before its exploration. Raise its timeout')
       const scenario = new Scenario(lease, explorer, what === SHOW)
-      scenario.needsLines = scenario.isShown || Boolean(options.allFindings)
+      scenario.needsLines = scenario.isShown || Boolean(options.allFindings || accept)
       await runScenario(scenario, test, options, current, hasFirstFailed === undefined)
-      refusing(() => addon.explorerEnd(explorer, +!scenario.failure))
+      refusing(() => addon.explorerEnd(explorer, +!scenario.failure, messageOf(scenario.failure?.error)))
       // After such a failure, the library begins again with real random values.
       if (!(scenario.failure && scenario.hasDrawn)) hasFirstFailed ??= Boolean(scenario.failure)
       if (scenario.failure) failed = scenario

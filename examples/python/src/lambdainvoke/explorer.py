@@ -109,8 +109,8 @@ class Explorer:
 
     @property
     def needs_lines(self) -> bool:
-        """Whether the report may have the current scenario's calls."""
-        return self.is_last or self._lists_all
+        """Whether the report or an accepted finding may name the current scenario's calls."""
+        return self.is_last or self._lists_all or bool(self._accepted)
 
     def draw(self, n: int) -> bytes | None:
         """Random bytes that are the same in each scenario. None: handlers are to get real ones."""
@@ -139,6 +139,11 @@ class Explorer:
         """The library begins the sentence of a fault with the function's name, but the timeline has its logical ID."""
         names = {name: function.logical_id for name, function in self._functions.items()}
         return _NAME_IN_FAULT.sub(lambda match: match[1] + names.get(match[2], match[2]), text)
+
+    def note_failure(self, error: BaseException) -> None:
+        """An accepted finding may name a part of the message."""
+        if self._accepted:
+            lib.li_private_explorer_message(self._handle, str(error).encode(errors="replace"))
 
     def end(self, has_passed: bool) -> None:
         if self._is_suspect is None:
@@ -182,7 +187,7 @@ def explore(test: Callable[[], object], **options: Any) -> Exploration:
     only, skip     names of faults, such as "crash"; the guide to exploring lists them
     synchronous    True: also inject crashes and errors into invocations whose result goes straight to the test
     all_findings   True: go on after a failure, and list each distinct finding once
-    accept         findings that do not fail the test, as a report prints them
+    accept         findings that do not fail the test, as a report prints them; " (app.py:12)" or " => message" narrows one
     stale_answers  True: also make reads stale in a synchronous invocation that changes nothing
     replay         the token of the only scenario to run
     """
@@ -196,6 +201,7 @@ def explore(test: Callable[[], object], **options: Any) -> Exploration:
             raise
         except BaseException as error:  # pytest.fail() raises no Exception
             errors[:] = [error]
+            explorer.note_failure(error)
             explorer.end(False)
         else:
             explorer.end(True)

@@ -66,6 +66,8 @@ class Search:
         call = pytest.CallInfo.from_call(lambda: hook(item=item, **more), when, reraise=interrupts)
         report: pytest.TestReport = item.ihook.pytest_runtest_makereport(item=item, call=call)
         if call.excinfo is not None and not (self._first and call.excinfo.errisinstance(pytest.skip.Exception)):
+            if not self._has_failed:
+                self._explorer.note_failure(call.excinfo.value)
             self._has_failed = True
         return report
 
