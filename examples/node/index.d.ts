@@ -426,7 +426,7 @@ export interface Scenario {
 }
 
 export interface Exploration {
-  /** `unstable`: the test does something different when it runs again, so nothing can be concluded. It counts as skipped, except under jest. */
+  /** `unstable`: the test does something different when it runs again, so nothing can be concluded. It counts as skipped, but a concurrent test of jest fails. */
   verdict: 'passes' | 'unstable'
   text: string
   nScenarios: number

@@ -115,6 +115,12 @@ const jestRunner = {
   // jest's console would add a stack trace.
   tell: (test, text) => process.stderr.write(`${jestNameOf(test)}: ${text}\n`),
 
+  // jest sets the status at the end of the test, and then reads it for the result.
+  skip(test) {
+    const get = () => (test.errors.length > 0 ? 'done' : 'skip')
+    Object.defineProperty(test, 'status', { get, set() {}, configurable: true })
+  },
+
   onFailure({ errors }, report) {
     const { push } = errors
     let isShown = false
@@ -286,11 +292,11 @@ module.exports = {
   // Shows a text although the test passes.
   tell: (test, text) => (test ? runner.tell(test, text) : console.log(text)),
 
-  // Has a test count as skipped, unless it still fails. jest cannot skip a test that has begun.
+  // Has a test count as skipped, unless it still fails. jest does not say which of its concurrent tests is running, so such a test fails.
   skip(test, text) {
-    const canSkip = test && runner !== jestRunner
-    this.tell(test, canSkip ? text : `WARNING: THIS TEST WAS NOT EXPLORED, although it counts as passed.\n${text}`)
-    if (canSkip) runner.skip(test, text)
+    if (runner === jestRunner && (!test || test.concurrent)) throw new Error(text)
+    this.tell(test, test ? text : `WARNING: THIS TEST WAS NOT EXPLORED, although it counts as passed.\n${text}`)
+    if (test) runner.skip(test, text)
   },
 
   prepare() {
