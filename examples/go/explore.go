@@ -68,7 +68,7 @@ func ExploreWithConfig(t testing.TB, config ExploreConfig, test func(t testing.T
 		if s == first && s.Skipped() {
 			t.Skip(s.reason)
 		}
-		if err := search.end(!s.Failed()); err != nil {
+		if err := search.end(!s.Failed(), s.onlyMessage()); err != nil {
 			t.Fatalf("lambdainvoke: %v", err)
 		}
 	}
@@ -106,6 +106,8 @@ type scenario struct {
 	cleanups             []func()
 	hasFailed, isSkipped bool
 	reason               string // of a skip
+	message              string // of the last failure
+	nMessages            int
 }
 
 func (s *scenario) run(test func(testing.TB)) {
@@ -194,7 +196,20 @@ func (s *scenario) Logf(format string, args ...any) {
 func (s *scenario) Error(args ...any) {
 	s.TB.Helper()
 	s.Log(args...)
-	s.Fail()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hasFailed, s.message = true, strings.TrimSpace(fmt.Sprintln(args...))
+	s.nMessages++
+}
+
+// onlyMessage is empty after several failures, so that accepting one of them does not hide the others.
+func (s *scenario) onlyMessage() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.nMessages > 1 {
+		return ""
+	}
+	return s.message
 }
 
 func (s *scenario) Errorf(format string, args ...any) {
@@ -204,7 +219,7 @@ func (s *scenario) Errorf(format string, args ...any) {
 
 func (s *scenario) Fatal(args ...any) {
 	s.TB.Helper()
-	s.Log(args...)
+	s.Error(args...)
 	s.FailNow()
 }
 

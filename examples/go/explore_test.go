@@ -385,3 +385,18 @@ func TestAnHTTPRequestThatChangesSomethingGetsFaults(t *testing.T) {
 		equal(t, explore("GET", fault), []string{"paid;"})
 	}
 }
+
+func TestAFindingIsAcceptedByItsMessage(t *testing.T) {
+	config := lambdainvoke.ExploreConfig{Only: []string{"crash"}, Accept: []string{"crash: f: mail => 2 mails"}}
+	result := lambdainvoke.ExploreWithConfig(t, config, func(t testing.TB) {
+		engine, n := lambdainvoke.New(t), 0
+		engine.FunctionWithConfig("f", func(ctx context.Context) error {
+			return lambdainvoke.SideEffect(ctx, "mail", func() error { n++; return nil })
+		}, patient).Send(nil)
+		engine.Settle()
+		if n != 1 {
+			t.Fatalf("sent %d mails", n)
+		}
+	})
+	contains(t, result.Text, "In 1 of them, the test failed with an accepted finding")
+}

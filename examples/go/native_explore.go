@@ -8,6 +8,7 @@ package lambdainvoke
 extern li_status goWrite(void *user, char *data, size_t len);
 
 // These are private exports of the library, which lib/base/private.h describes.
+void li_private_explorer_message(li_explorer *explorer, const char *message);
 uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host, const char *where, uint32_t possible);
 li_status li_private_explore_sdk(li_engine *engine, li_invocation *invocation, const char *message, const li_writer *reply);
 */
@@ -92,10 +93,13 @@ func (s *search) attach(n *native) error {
 	return check(C.li_explorer_attach(s.handle, n.engine, detail), detail)
 }
 
-func (s *search) end(hasPassed bool) error {
+func (s *search) end(hasPassed bool, message string) error {
 	if hasPassed {
 		return check(C.li_explorer_end(s.handle, 1), nil)
 	}
+	var texts scratch
+	defer texts.free()
+	C.li_private_explorer_message(s.handle, texts.text(message))
 	return check(C.li_explorer_end(s.handle, 0), nil)
 }
 

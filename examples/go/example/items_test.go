@@ -156,7 +156,8 @@ func TestAReadMissesAWriteUnlessItIsConsistent(t *testing.T) {
 		strong, strongErr := readColor(ctx, db, true)
 		return weak + " " + strong, errors.Join(err, weakErr, strongErr)
 	}}
-	exploreItems(t, only("stale_read"), work, `["blue blue"] blue [INSERT MODIFY]`, `["red blue"] blue [INSERT MODIFY]`)
+	exploreItems(t, only("stale_read"), work, `["blue blue"] blue [INSERT MODIFY]`, `["red blue"] blue [INSERT MODIFY]`,
+		`["none blue"] blue [INSERT MODIFY]`)
 }
 
 func TestAGlobalIndexMissesANewItem(t *testing.T) {
