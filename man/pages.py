@@ -7,6 +7,9 @@ import re
 import subprocess
 import sys
 
+sys.dont_write_bytecode = True
+import comments  # noqa: E402
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OUT = sys.argv[1] if len(sys.argv) > 1 else os.path.join(ROOT, "man")
 DATE = "December 26, 2026"
@@ -20,6 +23,11 @@ NAME = re.compile(r"(li_\w+)\(")
 def read(*path):
     with open(os.path.join(ROOT, *path), encoding="utf-8") as f:
         return f.read()
+
+
+RULES = dict(line.split("\t")[::2] for line in read("man", "semantics.tsv").splitlines() if not line.startswith("#"))
+ERROR_TEXTS = dict(re.findall(r'X\((LI_E_\w+), -?\d+, "([^"]+)"\)', read("include", "lambdainvoke", "status.h")))
+RULES_IN_PLACE_MAX = 6
 
 
 def escape(text):
@@ -51,7 +59,7 @@ def blocks(lines):
             out.append(("end", ""))
         elif re.match(r"(Errors|Threads|Spec|Returns|Since|Error)\b.{0,12}[:.]", text) and indent < 2:
             out.append(("label", text))
-        elif out and out[-1][0] == "label" and indent >= 2:
+        elif out and out[-1][0] == "label" and (indent >= 2 or not out[-1][1].endswith(".")):
             out[-1] = ("label", out[-1][1] + " " + text)
         elif indent >= 2 and out and out[-1][0] == "items" and indent > out[-1][2] + 4:
             name, said = out[-1][1][-1]
@@ -70,21 +78,62 @@ def blocks(lines):
     return [b for b in out if b[0] != "end"]
 
 
+def error_list(heading: str, text: str) -> list[str]:
+    """A code without an explanation gets the text of li_strerror."""
+    items, after = comments.read_errors(text)
+    page = [escape(heading) + ":", ".Bl -bullet -compact"]
+    for codes, said in items:
+        if len(codes) == 1 and said[:1] in ("", "("):
+            said = ERROR_TEXTS[codes[0]] + " " + said
+        page += [".It", *([".Er " + " , ".join(codes) + " :"] if codes else []), *fill(said)]
+    return page + [".El"] + ([".Pp", *fill(after)] if after else [])
+
+
+def paragraphs(text: str) -> list[str]:
+    page: list[str] = []
+    for part in comments.split_paragraphs(text):
+        errors = re.fullmatch(r"(Errors\b[^:.]{0,60}): (.*LI_E_.*)", part)
+        page += [".Pp", *(error_list(errors[1], errors[2]) if errors else fill(part))]
+    return page
+
+
+def rule_list(ids: list[str]) -> list[str]:
+    return [".Bl -bullet -compact", *[line for id_ in ids for line in (".It", *fill(RULES[id_]))], ".El"]
+
+
+def guarantees(text: str, at_the_end: list[str]) -> list[str]:
+    """Quotes the rules that a text cites. A long list would hide the next function, so it is added to at_the_end."""
+    ids = comments.cited_rules(text, RULES)
+    if len(ids) > RULES_IN_PLACE_MAX:
+        at_the_end += ids
+        return [".Pp", "The section", ".Sx STANDARDS", "lists the guarantees."]
+    return [".Pp", "Guarantees:", *rule_list(ids)] if ids else []
+
+
+def declaration(text: str) -> list[str]:
+    """C code that fits the page, followed by its comments as a list."""
+    page = [".Bd -literal", *map(escape, comments.bare_declaration(text).split("\n")), ".Ed"]
+    items = []
+    for names, texts in comments.read_members(text):
+        said = described([line for comment in texts for line in (*comment_lines(comment), "")])
+        if said:
+            items += [".It Va " + names.replace(",", " ,"), *said]
+    if "{" not in text and "/*" in text:
+        return page + paragraphs(" ".join(comment_lines(text[text.index("/*"):text.rindex("*/") + 2])))
+    return page + ([".Bl -tag -width 4n", *items, ".El"] if items else [])
+
+
 def described(lines):
     page = []
     for block in blocks(lines):
-        if page:
-            page.append(".Pp")
         if block[0] == "items":
-            if page and page[-1] == ".Pp":
-                page.pop()
             page += [".Bl -tag -width %s -offset indent -compact" % max((n.replace(" ", "x") for n, _ in block[1]), key=len)]
             for name, text in block[1]:
-                page += [".It Fa " + escape(name).replace(",", " ,"), *fill(text)]
+                page += [".It Fa " + escape(name).replace(",", " ,"), *fill(comments.without_citations(text))]
             page += [".El"]
         else:
-            page += fill(block[1])
-    return page
+            page += paragraphs(block[1])
+    return page[1:] if page[:1] == [".Pp"] else page
 
 
 class Group:
@@ -92,6 +141,7 @@ class Group:
 
     def __init__(self, lines=()):
         self.lines, self.items = list(lines), []
+        self.remarks = {}           # a declaration -> the comment that follows it on its line
 
     def texts(self, *kinds):
         return [text for kind, text in self.items if kind in kinds]
@@ -133,6 +183,8 @@ class Header:
             if kind == "comment":
                 start = self.source.rfind("\n", 0, match.start()) + 1
                 if self.source[start:match.start()].strip():
+                    if not gap.strip() and self.groups and self.groups[-1].items:
+                        self.groups[-1].remarks[self.groups[-1].items[-1][1]] = " " + text
                     continue
                 if self.top is None:
                     self.top = comment_lines(text)
@@ -198,19 +250,25 @@ def table(text):
     return page + [".El"]
 
 
-def body(header):
-    page = described(header.opening())
+def body(header, rules_at_the_end):
+    """A function's prototype precedes its comment, and a type follows it."""
+    page = described(header.opening()) + guarantees(" ".join(header.top), rules_at_the_end)
     for group in header.groups:
         if not group.lines and not group.texts("type", "enum", "table"):
             continue
-        page += [".Ss " + group.title(), *described(group.lines)]
+        page += [".Ss " + group.title()]
+        for text in group.texts("function", "inline"):
+            if NAME.search(text)[1] + "()" in group.title() or text.startswith("static"):
+                page += declaration(text.replace("static inline ", "").rstrip(";") + ";" + group.remarks.get(text, ""))
+        said = described(group.lines)
+        page += [".Pp", *said] if said and not page[-1].startswith(".Ss") else said
         for kind, text in group.items:
             if kind == "table":
                 page += table(text)
             elif kind in ("type", "enum"):
-                page += literal(text)
-            elif kind == "inline":
-                page += literal(text.replace("static inline ", "") + ";")
+                page += declaration(text + group.remarks.get(text, ""))
+        cited = [*group.lines, *group.texts("type", "enum"), *group.remarks.values()]
+        page += guarantees(re.sub(r"\n\s*\*", " ", " ".join(cited)), rules_at_the_end)
         for name in (n for n in group.functions() if n.endswith("_init") and group.texts("type")):
             page += [".Pp", ".Fn %s" % name, "sets the same defaults as the INIT macro, for languages that cannot use C macros."]
     return page
@@ -279,7 +337,8 @@ def page_of(header, texts):
     page += [".Nd " + escape(header.summary()), ".Sh LIBRARY", library, ".Sh SYNOPSIS", ".In lambdainvoke/%s.h" % topic]
     for prototype in header.prototypes():
         page += synopsis(prototype)
-    page += [".Sh DESCRIPTION", *body(header), *(metric_names() if topic == "metrics" else []), ".Sh RETURN VALUES"]
+    ids = []
+    page += [".Sh DESCRIPTION", *body(header, ids), *(metric_names() if topic == "metrics" else []), ".Sh RETURN VALUES"]
     if any(p.startswith("li_status ") for p in header.prototypes()):
         page += ["Functions of type", ".Vt li_status", "return", ".Dv LI_OK", "or one of the errors below.",
                  "A call that fails changes neither its output arguments nor the engine, unless its description says otherwise."]
@@ -290,10 +349,13 @@ def page_of(header, texts):
     page += [".Sh EXAMPLES", *example(("man", "examples", topic + ".c"), output_of(topic)), ".Sh ERRORS", *errors(header, texts)]
     near = sorted(set(re.findall(r"#include <lambdainvoke/(\w+)\.h>", header.source)) - {topic, "types"})
     page += [".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", *[".Xr lambdainvoke-%s 3 ," % n for n in near], ".Xr lambdainvoked 8"]
-    ids = sorted(set(re.findall(ID, header.source)), key=lambda i: (i[:3], int(i[4:])))
     page += [".Sh STANDARDS", "The library follows the AWS Lambda Developer Guide and the Lambda API reference.",
-             *([".Xr lambdainvoke-semantics 7", "explains the statements", ", ".join(ids) + "."] if ids else []), *history(names), ".Sh CAVEATS",
+             ".Xr lambdainvoke-semantics 7", "names the test of each guarantee.",
+             *([".Pp", *rule_list(list(dict.fromkeys(ids)))] if ids else []), *history(names), ".Sh CAVEATS",
              "Initialize a struct that begins with a size member with its INIT macro.", "Functions reject a struct whose size is invalid."]
+    left = re.search(".*%s.*" % ID, "\n".join(page[:page.index(".Sh EXAMPLES")]))
+    if left:
+        sys.exit("include/lambdainvoke/%s.h: put the rule in parentheses, or add it to PHRASES in man/comments.py: %s" % (topic, left[0]))
     return page
 
 
@@ -373,7 +435,7 @@ def sorted_functions(headers: dict[str, "Header"]) -> list[str]:
     unknown = (superseded | for_servers) - {name for topic in application_topics for name in headers[topic].names()}
     if unplaced or unknown:
         sys.exit("man/pages.py: correct the lists of lambdainvoke(3) for %s" % ", ".join(sorted(unplaced | unknown)))
-    lines = [".Sh FUNCTIONS FOR APPLICATIONS", *fill("A job queue needs about twenty of these, which the guide job-queue.md shows.")]
+    lines = [".Sh FUNCTIONS FOR APPLICATIONS", *fill("Most programs need about twenty of these, which the guide embedding-c.md lists.")]
     lines += page_list(FOR_APPLICATIONS, headers, superseded | for_servers)
     lines += [".Sh FUNCTIONS FOR SERVERS AND BINDINGS"]
     lines += fill("These serve lambdainvoked, the packages for other languages, and your own backends. In addition, each struct that has an "
@@ -402,7 +464,8 @@ def map_page(headers):
                           "Strings and payloads are passed as a pointer and a length. Pass LI_Z as the length of a NUL-terminated string."),
              ".Pp", *fill("The task guides, beginning with embedding-c.md, are installed in share/doc/lambdainvoke/guide.")]
     page += [".Ss Threads", *fill("Functions may be called from any thread unless their description says otherwise. "
-             "Only one thread at a time may run an engine that has no worker threads. The library holds no lock while it calls your code."),
+             "Only one thread at a time may run an engine that has no worker threads. The library holds no lock while it calls a handler. "
+             "A few callbacks, such as that of li_local_queue_peek_each, run under a lock, and their descriptions say so."),
              ".Ss Guarantees", *fill("Every accepted event ends in exactly one of three ways: it succeeds, it is delivered to a destination "
              "or dead-letter queue, or it is dropped. A dropped event is counted in a metric, and the journal gives the reason. "
              "The default queue keeps events in memory, so they are lost when the process ends. With liblambdainvoke-sqlite or "
@@ -656,11 +719,10 @@ def write(name, page):
 
 
 def main():
-    texts = dict(re.findall(r'X\((LI_E_\w+), -?\d+, "([^"]+)"\)', read("include", "lambdainvoke", "status.h")))
     topics = sorted(f[:-2] for f in os.listdir(os.path.join(ROOT, "include", "lambdainvoke")) if f.endswith(".h") and f != "lambdainvoke.h")
     headers = [Header(topic) for topic in topics]
     for header in headers:
-        write("lambdainvoke-%s.3" % header.topic, page_of(header, texts))
+        write("lambdainvoke-%s.3" % header.topic, page_of(header, ERROR_TEXTS))
     write("lambdainvoke.3", map_page(headers))
     write("lambdainvoke-limits.7", limits_page())
     operations_page()
