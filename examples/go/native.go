@@ -120,6 +120,7 @@ func (n *native) open(region, account string) error {
 	options.region, options.account = n.memory.slice(region), n.memory.slice(account)
 	C.li_api_options_init(&apiOptions, C.sizeof_li_api_options)
 	apiOptions.flags = C.LI_API_POLL | C.LI_API_ADMIN
+	apiOptions.allowed_hosts = n.memory.slice(sqsHost(region))
 	if status == C.LI_OK {
 		status = C.li_engine_new(&engine, &options, detail)
 	}

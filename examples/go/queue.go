@@ -42,7 +42,7 @@ func (e *Engine) Queue(name string) *Queue {
 // QueueWithConfig is Queue with settings.
 func (e *Engine) QueueWithConfig(name string, config QueueConfig) *Queue {
 	e.t.Helper()
-	q := &Queue{Name: name, ARN: e.arn("sqs", name), URL: "http://localhost/" + e.config.Account + "/" + name, engine: e}
+	q := &Queue{Name: name, ARN: e.arn("sqs", name), URL: "https://" + sqsHost(e.config.Region) + "/" + e.config.Account + "/" + name, engine: e}
 	settings := map[string]string{"VisibilityTimeout": fmt.Sprint(orDefault(config.VisibilityTimeout, 30*time.Second).Seconds())}
 	if q.isFIFO() {
 		settings["FifoQueue"] = "true"
@@ -99,4 +99,9 @@ func (f *Function) OnQueue(q *Queue, config MappingConfig) *Function {
 	}
 	f.engine.mustCall("/2015-03-31/event-source-mappings/", nil, mapping)
 	return f
+}
+
+// sqsHost is the host in the URLs of queues. The AWS SDK for Go sends a request to its endpoint, whatever that URL is.
+func sqsHost(region string) string {
+	return "sqs." + region + ".amazonaws.com"
 }

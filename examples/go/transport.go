@@ -137,6 +137,9 @@ func (e *Engine) exchange(ctx context.Context, method, target string, header htt
 	var response *http.Response
 	endWait := func() {}
 	header.Set("Host", "localhost")
+	if match := signedFor.FindStringSubmatch(header.Get("Authorization")); match != nil && match[1] == "sqs" {
+		header.Set("Host", sqsHost(e.config.Region))
+	}
 	caller, _ := ctx.Value(callerKey{}).(string)
 	err := e.native.handle(method, target, header, body, caller, func(given *http.Response) {
 		response = given

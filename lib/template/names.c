@@ -8,13 +8,15 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/queue_url.h"
+
 /* A text of types.c with its letters filled in. */
 static const char *fill(li_template *t, const char *format, size_t len, const char *name)
 {
     const char *c;
     const char *end = format + len;
     const char *value;
-    size_t need = 1;
+    size_t need = sizeof "https";
     char *out, *to, *from;
 
     for (c = format; c < end; c++)
@@ -35,6 +37,8 @@ static const char *fill(li_template *t, const char *format, size_t len, const ch
             value = t->options.account;
         else if (*c == 'h')
             value = t->options.endpoint;
+        else if (*c == 's')
+            value = lii_queue_url_scheme(t->options.endpoint, strlen(t->options.endpoint), "http");
         else
             value = name;
         for (from = to; *value; value++)

@@ -3,7 +3,7 @@
 
 #define ARN(service, rest) "arn:aws:" service ":%r:%a:" rest
 #define FUNCTION ARN("lambda", "function:%n")
-#define QUEUE "http://%h/%a/%n"
+#define QUEUE "%s://%h/%a/%n" /* %s is the scheme of that host */
 #define TABLE "Arn=" ARN("dynamodb", "table/%n") "|StreamArn=" ARN("dynamodb", "table/%n/stream/2026-01-01T00:00:00.000")
 #define HTTP_API "ApiId=%l|ApiEndpoint=https://%l.execute-api.%r.amazonaws.com"
 

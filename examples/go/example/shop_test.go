@@ -95,3 +95,16 @@ func TestALongPollTakesVirtualTime(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestAQueueHasTheURLThatItHasOnAWS(t *testing.T) {
+	engine := lambdainvoke.New(t)
+	queue := engine.Queue("jobs")
+	client := sqs.NewFromConfig(aws.Config{Region: "us-east-1", HTTPClient: engine.Client()})
+	found, err := client.GetQueueUrl(context.Background(), &sqs.GetQueueUrlInput{QueueName: &queue.Name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if *found.QueueUrl != queue.URL || !strings.HasPrefix(queue.URL, "https://sqs.us-east-1.amazonaws.com/") {
+		t.Fatalf("the URLs are %s and %s", *found.QueueUrl, queue.URL)
+	}
+}

@@ -340,3 +340,16 @@ def test_tenants_have_their_own_module_state(lambda_engine, tmp_path):
     assert isolated.invoke(tenant="b") == ["b", "b"]
     with pytest.raises(Error, match="Add a valid tenant ID"):
         isolated.invoke()
+
+
+def test_a_queue_has_the_url_that_it_has_on_aws(lambda_engine, tmp_path):
+    (tmp_path / "template.yaml").write_text(
+        "Resources: {Jobs: {Type: AWS::SQS::Queue}}\nOutputs: {Url: {Value: !Ref Jobs}}"
+    )
+    app = lambda_engine.load(tmp_path)
+    jobs, sqs = app.queues["Jobs"], boto3.client("sqs")
+    url = f"https://sqs.us-east-1.amazonaws.com/000000000000/{jobs.name}"
+    assert url == app.outputs["Url"] == jobs.url == sqs.get_queue_url(QueueName=jobs.name)["QueueUrl"]
+    for each in (url, f"http://localhost/000000000000/{jobs.name}"):
+        sqs.send_message(QueueUrl=each, MessageBody="job")
+    assert jobs.messages == ["job", "job"]

@@ -1,6 +1,7 @@
 /* sqs.c - the SQS API on the engine's local queues: the table of operations, their errors, batches, and the operations
  * that list, purge and delete queues. service.c routes requests here, and sqs.h names the other files. */
 #include "api/aws/sqs.h"
+#include "base/queue_url.h"
 
 #include <stdio.h>
 
@@ -104,9 +105,10 @@ li_local_queue *lii_sqs_queue(const lii_aws_call *call, const cJSON *body)
 void lii_sqs_write_url(const lii_aws_call *call, const char *name, lii_json_writer *w)
 {
     const lii_request *request = call->request;
+    const char *scheme = lii_queue_url_scheme(request->host.ptr, request->host.len, lii_request_scheme(request));
     char url[500];
 
-    snprintf(url, sizeof url, "%s://%.*s/%s/%s", lii_request_scheme(request), LII_TEXT_OF(request->host),
+    snprintf(url, sizeof url, "%s://%.*s/%s/%s", scheme, LII_TEXT_OF(request->host),
              li_engine_get_account(request->engine), name);
     lii_json_string(w, url, LI_Z);
 }

@@ -94,10 +94,12 @@ static li_status read_with(lii_bridge *b, const lii_buf *parameters, li_error *e
     const char *path = lii_member_text(b->settings, "Path");
     li_private_project_input input = { .paths = &path, .n_paths = 1, .user = b };
     li_project_options options = LI_PROJECT_OPTIONS_INIT;
+    char sqs_host[100];
 
     options.account = li_engine_get_account(b->engine);
     options.region = li_engine_get_region(b->engine);
-    options.endpoint = cJSON_GetStringValue(lii_member(b->settings, "Endpoint"));
+    snprintf(sqs_host, sizeof sqs_host, "sqs.%s.amazonaws.com", options.region);
+    options.endpoint = sqs_host;
     options.parameters = (const char *const *)(const void *)parameters->data;
     options.n_parameters = parameters->len / sizeof(char *);
     if (cJSON_IsTrue(lii_member(b->settings, "NoAuthorizers")))

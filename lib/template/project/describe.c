@@ -2,6 +2,7 @@
  * calls of the templates say which resources there are, and the stack's entries say what became of them. */
 #include <lambdainvoke/sources.h>
 
+#include "base/queue_url.h"
 #include "template/project/project.h"
 
 static const struct resource_kind {
@@ -159,11 +160,13 @@ static void add_stream_arn(description *d, cJSON *resource, const char *table, c
 static void add_url(description *d, cJSON *resource, const char *type, const char *name, const cJSON *input)
 {
     const char *stage = lii_member_text(input, "Stage");
+    const char *host = d->project->endpoint;
     char url[1000] = "";
     size_t len;
 
     if (strcmp(type, "queue") == 0)
-        snprintf(url, sizeof url, "http://%s/%s/%s", d->project->endpoint, d->project->account, name);
+        snprintf(url, sizeof url, "%s://%s/%s/%s", lii_queue_url_scheme(host, strlen(host), "http"), host,
+                 d->project->account, name);
     else if (strcmp(type, "api") == 0)
         snprintf(url, sizeof url, "/_aws/execute-api/%s/%s", name, stage[0] ? stage : "$default");
     else if (strcmp(type, "function") == 0)

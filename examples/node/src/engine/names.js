@@ -11,9 +11,6 @@ const ACCOUNT = '000000000000'
 const sqsHostOf = ({ region }) => `sqs.${region}.amazonaws.com`
 const arnOf = ({ region }, service, resource) => `arn:aws:${service}:${region}:${ACCOUNT}:${resource}`
 
-// The library writes queue URLs with http. The SDK warns about a URL that differs from its endpoint.
-const withQueueUrls = (engine, text) => text.replaceAll(`http://${sqsHostOf(engine)}/`, `https://${sqsHostOf(engine)}/`)
-
 function listOf(names) {
   const all = [...names]
   return all.length === 0
@@ -60,4 +57,4 @@ function hide(object, properties = {}) {
     Object.defineProperty(object, name, { value, writable: true, enumerable: false })
 }
 
-module.exports = { ACCOUNT, DEFAULT_REGION, arnOf, collection, hide, listOf, notFound, sqsHostOf, withQueueUrls }
+module.exports = { ACCOUNT, DEFAULT_REGION, arnOf, collection, hide, listOf, notFound, sqsHostOf }

@@ -7,7 +7,7 @@ const { LambdaError } = require('../engine/errors.js')
 const { LambdaFunction } = require('../engine/function.js')
 const { Http, httpOf } = require('../engine/http.js')
 const { Queue, Stream, Table, Topic } = require('../engine/messaging.js')
-const { collection, hide, notFound, sqsHostOf } = require('../engine/names.js')
+const { collection, hide, notFound } = require('../engine/names.js')
 const { PATH, need } = require('../engine/options.js')
 const { fromModule, inMessage, toModule } = require('../wasm/paths.js')
 const { Source, pathOf, templateSource, variablesOf } = require('../modules/source.js')
@@ -57,7 +57,6 @@ async function applyProject(engine, path, { parameters = {}, authorizers = true,
   const Read = {
     Path: toModule(path),
     Parameters: Object.entries(parameters).map(([name, value]) => `${name}=${value}`),
-    Endpoint: sqsHostOf(engine),
     NoAuthorizers: !authorizers,
     Permissions: permissions,
     Emulator: bridge.emulator && 'server'

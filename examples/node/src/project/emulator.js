@@ -5,7 +5,6 @@
 
 const { toBuffer } = require('../engine/api.js')
 const { refusing } = require('../engine/errors.js')
-const { withQueueUrls } = require('../engine/names.js')
 const {
   clock: { real },
   scope: { outside },
@@ -97,7 +96,7 @@ class Bridge {
     const directory = message.Read || message.Apply ? toModule(process.cwd()) : undefined
     let text = ''
     const keep = piece => (text = piece)
-    const parse = () => JSON.parse(text.startsWith('{"Request"') ? text : withQueueUrls(this.#engine, text))
+    const parse = () => JSON.parse(text)
     try {
       refusing(() => addon.bridge(world, JSON.stringify(message), keep, directory), inMessage)
     } catch (error) {

@@ -9,7 +9,6 @@ const { addInherited, conditionsOf } = require('./conditions.js')
 const { checkHandler } = require('./handler.js')
 const { FAILED, Invocation, failsTest } = require('./invocation.js')
 const coldStart = require('../modules/cold-start.js')
-const { withQueueUrls } = require('../engine/names.js')
 const {
   httpPatches,
   patches,
@@ -48,7 +47,7 @@ class Environment {
   // The arguments after the function are what the engine says about its version.
   constructor(fn, id, version, memory, timeoutMs, attributes, initializationType, lambdaVariables) {
     const { _source: source } = fn
-    const settings = JSON.parse(withQueueUrls(fn._engine, attributes))
+    const settings = JSON.parse(attributes)
     const reserved = Object.fromEntries(lambdaVariables.filter(([, , isDefault]) => !isDefault))
     this.fn = fn
     this.version = version

@@ -275,6 +275,14 @@ class Core:
         self.n_inputs += current() is None
         self.note(text)
 
+    @property
+    def sqs_host(self) -> str:
+        return f"sqs.{self.region}.amazonaws.com"
+
+    def is_motos_queue(self, name: str) -> bool:
+        """Without a template, moto's queue takes precedence over the engine's."""
+        return not self.is_loaded and moto.has_queue(name)
+
     def fail_the_test(self, error: BaseException) -> None:
         """The error is raised when control returns to the test."""
         self.failure = self.failure or error
@@ -429,7 +437,7 @@ class Core:
     def get_api(self) -> CData:
         if self._api == ffi.NULL:
             api = ffi.new("li_api **")
-            check(lib.li_api_new(self.open(), new_struct("li_api_options"), api))
+            check(lib.li_api_new(self.open(), new_struct("li_api_options", allowed_hosts=self.sqs_host), api))
             self._api = api[0]
         return self._api
 

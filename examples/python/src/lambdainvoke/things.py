@@ -116,8 +116,14 @@ class Queue(Resource):
 
     def __init__(self, engine: Core, name: str, handle: CData) -> None:
         super().__init__(engine, name, f"{engine.arn('sqs')}:{name}")
-        self.url = f"http://localhost/{engine.account}/{name}"
         self._handle = handle
+
+    @property
+    def url(self) -> str:
+        """It has AWS's form, unless that would mean moto's queue of the same name."""
+        engine = self._engine
+        origin = "http://localhost" if engine.is_motos_queue(self.name) else f"https://{engine.sqs_host}"
+        return f"{origin}/{engine.account}/{self.name}"
 
     def send(
         self,
