@@ -52,6 +52,8 @@ extern "Python" li_status lambdainvoke_write(void *user, const char *data, size_
 extern "Python" li_status lambdainvoke_zone(void *self, const char *zone, void (*give)(void *user, const void *data, size_t len), void *user);
 void lambdainvoke_redirect_add(int i, const char *name, int is_lock, void *owner, void *replacement, void *found);
 void lambdainvoke_redirect(int is_on);
+struct lambdainvoke_guard { volatile int n_ticks, most_ticks, is_over; };
+void lambdainvoke_guard_run(struct lambdainvoke_guard *guard, int tick_us, int descriptor);
 li_status lambdainvoke_check(li_api *api, const char *target, const char *headers, size_t size, const char *body, size_t len, void *user);
 """
 # The functions of lib/base/private.h that the package calls. lambdainvoke.h does not declare them.

@@ -4,6 +4,8 @@
  * Most of it redirects built-in functions and methods for redirects.py. Assigning to time.sleep would miss `from time import
  * sleep`, and the methods of a lock cannot be assigned at all. So this changes the entry in the method table of the
  * module or type, which every reference to the function shares. */
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lambdainvoke.h"
@@ -175,6 +177,47 @@ static void lambdainvoke_redirect(int is_on)
         if (redirects[i].entry)
             redirects[i].entry->ml_meth = is_on ? redirects[i].trampoline : redirects[i].copy.ml_meth;
     PyGILState_Release(state);
+}
+
+/* ---- the last step of hangs.py, which must work without the GIL */
+
+struct lambdainvoke_guard {
+    volatile int n_ticks;    /* since the watching thread last had the GIL */
+    volatile int most_ticks; /* 0: no handler runs */
+    volatile int is_over;
+};
+
+static void abort_hanging_run(int descriptor)
+{
+    FILE *out = fdopen(descriptor, "w");
+
+    if (out) {
+        fputs("\nlambdainvoke: a handler hangs in native code that holds the GIL, so the process ends. "
+              "If it needs longer, raise its timeout or LAMBDAINVOKE_HANG_SECONDS.\n",
+              out);
+        fflush(out);
+    }
+    abort();
+}
+
+/* The body of a thread. Waiting for a lock that it holds itself is a sleep on every system. */
+static void lambdainvoke_guard_run(struct lambdainvoke_guard *guard, int tick_us, int descriptor)
+{
+    PyThread_type_lock lock = PyThread_allocate_lock();
+
+    if (!lock)
+        return;
+    PyThread_acquire_lock(lock, WAIT_LOCK);
+    while (!guard->is_over) {
+        int most_ticks = guard->most_ticks;
+
+        guard->n_ticks = most_ticks > 0 ? guard->n_ticks + 1 : 0;
+        if (guard->n_ticks > most_ticks)
+            abort_hanging_run(descriptor);
+        PyThread_acquire_lock_timed(lock, tick_us, 0);
+    }
+    PyThread_release_lock(lock);
+    PyThread_free_lock(lock);
 }
 
 /* ---- the check of an SDK call. It is here because filling the request through cffi would take a tenth of the call. */

@@ -3,6 +3,7 @@ findings in the summary. pytest finds it in the installed package. The library i
 
 from __future__ import annotations
 
+import os
 import sys
 from typing import TYPE_CHECKING, Any, Generator, Iterator
 
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
 
 _WRONG_MARKER = pytest.StashKey[str]()
 _FINDINGS = pytest.StashKey[dict[str, str]]()  # of pytest-xdist's workers
+real_stderr = 2  # for hangs.py: a descriptor that pytest does not capture
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -23,6 +25,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    global real_stderr
+    if real_stderr == 2:
+        real_stderr = os.dup(2)
     config.addinivalue_line(
         "markers",
         "lambda_explore(faults=, scenarios=, only=, skip=, synchronous=, all_findings=, accept=, stale_answers=): "

@@ -13,8 +13,8 @@ import pytest
 from lambdainvoke import Engine, Error, private
 
 SOURCES = sorted(Path(private.__file__).parent.glob("*.py"))
-# A documented method of named tuples, a function of Windows's C library, and a cache that botocore can do without.
-HARMLESS = {"_replace", "_tzset", "_alias_name_cache"}
+# Documented functions of named tuples and of os, a function of Windows's C library, and a cache that botocore can do without.
+HARMLESS = {"_replace", "_exit", "_tzset", "_alias_name_cache"}
 
 
 def is_own(attribute):

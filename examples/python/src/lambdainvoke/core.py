@@ -14,7 +14,7 @@ from contextlib import ExitStack, closing, nullcontext
 from types import FrameType
 from typing import Any, Callable, ContextManager, Mapping, NamedTuple
 
-from . import children, clock, executor, hooks, loggers, loops, moto, powertools, sdk, surroundings, threads
+from . import children, clock, executor, hangs, hooks, loggers, loops, moto, powertools, sdk, surroundings, threads
 from ._lambdainvoke import ffi, lib
 from .activity import current, list_open_engines, need_no_handler, open_engines, scheduled
 from .bridge import Bridge
@@ -118,6 +118,7 @@ class Core:
         if not self.is_real:
             children.install()
             clock.install()
+            hangs.install()
             loggers.install()
             loops.install()
             self.cleanups.callback(powertools.forget_parameters, dict(powertools.get_parameter_providers()))
@@ -126,6 +127,7 @@ class Core:
         open_engines[:] = [ref for ref in open_engines if ref() not in (self, None)]
         if not open_engines:
             clock.uninstall()
+            hangs.uninstall()
             hooks.remove_all()
             uninstall_finder()
 

@@ -17,7 +17,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from . import clock, effects, loggers, output, packages, powertools, restrictions, sdk
+from . import clock, effects, hangs, loggers, output, packages, powertools, restrictions, sdk
 from ._lambdainvoke import lib
 from .activity import Activity, TimedOut
 from .children import Children
@@ -26,6 +26,7 @@ from .connections import Connections
 from .loops import Loops
 from .patches import Patches, release_fakes
 from .strands import Group, MainStrand
+from .thread_locals import ThreadLocals
 from .threads import Pools
 from .variables import IsolatedVariables, LambdaVariables, StrictVariables, Variables
 
@@ -82,6 +83,7 @@ class Environment:
         self.strands = Group(self.engine.elapsed_ns)
         self.loops = Loops()
         self.pools = Pools()
+        self.thread_locals = ThreadLocals()
         self.connections = Connections()
         self.children = Children()
         self.rules: restrictions.Rules | None = None
@@ -140,6 +142,8 @@ class Environment:
         self.is_cold = False
         self._variables.set_trace(trace)
         self.uptime.begin_run()
+        if self.is_isolated:
+            self.thread_locals.begin_run()
         for strand in self.strands.members:
             strand.activity = activity
 
@@ -224,6 +228,7 @@ class Environment:
         self._variables.enter()
         self.loggers.enter()
         self.loops.enter()
+        self.thread_locals.swap()
         self._powertools.swap()
         if self._modules is not None:
             _tzset()
@@ -239,6 +244,7 @@ class Environment:
             self._modules.leave()
             self._swap_folders()
         self._powertools.swap()
+        self.thread_locals.swap()
         self.loops.leave()
         self.loggers.leave()
         self._variables.leave()
@@ -257,6 +263,7 @@ class Environment:
 
 
 def _switch_to(environment: Environment | None) -> None:
+    hangs.watch(environment)
     if _Process.present is not None:
         _Process.present._take_away()
     _Process.present = environment

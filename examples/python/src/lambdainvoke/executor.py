@@ -182,6 +182,8 @@ class Invocation:
                     self._search.succeed()
                 self._start_ns = self._engine.elapsed_ns()
                 activity.deadline_ns = self._start_ns + environment.timeout_ns
+            if environment.is_isolated and self._main is not None:
+                environment.thread_locals.hold(self._main, self._run.is_cold)
             activity.request_id = self._run.request_id
             result = environment.handler(read(self._run.payload), Context(self._handle, activity))
             if inspect.isawaitable(result):

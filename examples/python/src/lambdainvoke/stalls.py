@@ -17,6 +17,7 @@ from contextlib import ExitStack, contextmanager
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Iterator
 
+from . import hangs
 from .activity import scheduled
 from .clock import real_sleep
 from .connections import Connections
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
 __tracebackhide__ = True
 _TICK_S = 0.05
 _STALL_S = 1.0  # a slow server must not change the order of runs. A run that was blocked before gets only one tick
-_DEBUGGERS = ("bdb", "pydevd", "_pydevd_bundle")
 _REFUSE_CALLBACKS = ("copy_expert", "copy_from", "copy_to", "lobject")
 _NO_DRIVERS = ("http", "httpcore", "subprocess", "urllib3")  # a run that waits in these keeps its turn
 
@@ -75,6 +75,7 @@ class _Watch:
         self._next_signal_s = 0.0
 
     def _let_others_go_on(self, _: int, frame: FrameType | None) -> None:
+        hangs.interrupt()
         strand, wake_ns = scheduled(), self._engine.scheduler.find_next_wake_ns()
         if self._is_over or not isinstance(strand, MainStrand) or wake_ns is None:
             return
@@ -106,7 +107,7 @@ class _Watch:
         if idle_s < (_TICK_S if self._invocation.was_blocked else _STALL_S):
             return
         frame = sys._current_frames().get(self._thread)
-        if is_called_by(_DEBUGGERS, frame):
+        if is_called_by(hangs.DEBUGGERS, frame):
             return
         if idle_s >= max(PATIENCE_S, self._invocation.environment.timeout_ns / 1e9):
             return self._give_up(idle_s, frame)
