@@ -86,7 +86,8 @@ LI_API li_status li_project_apply(li_project *project, li_stack *stack, const li
  *   Routes      the routes of an API, such as "POST /orders"
  *   StreamArn   the ARN of a table's stream
  *   Code        for a function or layer, an object with Folder, Packages, Source, Zip and Missing as in
- *               li_project_code, and with Inline, BuildMethod and EntryPoints from the template
+ *               li_project_code, and with Inline, BuildMethod and EntryPoints from the template. EsbuildOptions lists
+ *               the options that `sam build` passes to esbuild
  * The argument stack is the one that the project was applied to. If it is NULL, no resource is created, and references
  * are not resolved.
  * Errors: those of the writer; LI_E_NOMEM. Since 0.3. */

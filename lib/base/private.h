@@ -313,6 +313,15 @@ typedef li_status (*li_private_service)(void *user, const char *service, const c
 LI_API li_status li_private_ssm_read(li_private_service service, void *user, const char *name, char **value,
                                      li_error *err);
 
+/* Append to an array the arguments that `sam build` passes to esbuild. code is that of a function's call, and source is
+ * its folder. If handler is NULL, the entry points are left out. Check the array with lii_doc_is_complete. */
+struct cJSON;
+LI_API void li_private_esbuild_add_arguments(struct cJSON *arguments, const struct cJSON *code, const char *handler,
+                                             const char *source);
+/* The same for one option of esbuild's JavaScript API, such as keepNames. */
+LI_API void li_private_esbuild_add_api_option(struct cJSON *arguments, const char *key, const struct cJSON *option,
+                                              const char *source);
+
 /* A bridge loads projects into an engine, and turns the writes to an emulator into events. Free it after the engine.
  * Only one thread at a time may use it. The Python and Go packages repeat these declarations. */
 typedef struct li_private_bridge li_private_bridge;

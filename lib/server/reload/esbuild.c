@@ -1,10 +1,8 @@
-/* esbuild.c - turns a function's BuildProperties into arguments of esbuild, by the rules of `sam build`, and reads from
- * the results which files a bundle is made of. bundles.c calls it. */
-#include <ctype.h>
+/* esbuild.c - gets the arguments of esbuild from the library, and reads from esbuild's results which files a bundle is
+ * made of. bundles.c calls it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "server/reload/pipeline.h"
 
@@ -32,155 +30,33 @@ int esbuild_is_same_version(const char *script, const char *program)
 
 /* ---- the arguments */
 
-/* The prefix keeps a name from being read as an option. A name without an extension means TypeScript first. */
-static char **add_entry_point(char **arguments, const char *source, const char *name, size_t len)
-{
-    const char *prefix = name[0] == '/' ? "" : "./";
-    const char *slash = memrchr(name, '/', len);
-    const char *file = slash ? slash : name;
-    char path[2 * PATH_TEXT];
-
-    if (memchr(file, '.', len - (size_t)(file - name)))
-        return list_add(arguments, "%s%.*s", prefix, (int)len, name);
-    snprintf(path, sizeof path, "%s/%.*s.js", source, (int)len, name);
-    if (access(path, F_OK) == 0) {
-        path[strlen(path) - 2] = 't';
-        if (access(path, F_OK) != 0)
-            return list_add(arguments, "%s%.*s.js", prefix, (int)len, name);
-    }
-    return list_add(arguments, "%s%.*s.ts", prefix, (int)len, name);
-}
-
-static char **add_entry_points(char **arguments, const cJSON *list, const char *handler, const char *source)
+/* Takes the array. */
+static char **add_array(char **arguments, cJSON *array)
 {
     const cJSON *each;
 
-    if (cJSON_GetArraySize(list) == 0) {
-        if (strncmp(handler, "./", 2) == 0)
-            handler += 2;
-        return add_entry_point(arguments, source, handler, strcspn(handler, "."));
-    }
-    cJSON_ArrayForEach(each, list)
-        if (cJSON_IsString(each))
-            arguments = add_entry_point(arguments, source, each->valuestring, strlen(each->valuestring));
+    if (!lii_doc_is_complete(array))
+        arguments = list_add_all(arguments, NULL);
+    cJSON_ArrayForEach(each, array)
+        arguments = list_add(arguments, "%s", each->valuestring);
+    cJSON_Delete(array);
     return arguments;
 }
 
-/* OutExtension becomes out-extension. */
-static void name_option(const char *property, char out[200])
-{
-    size_t n = 0;
-
-    for (; *property && n < 197; property++) {
-        if (isupper((unsigned char)*property) && n > 0)
-            out[n++] = '-';
-        out[n++] = (char)(*property == '_' ? '-' : tolower((unsigned char)*property));
-    }
-    out[n] = '\0';
-}
-
-/* `sam build` sets the first three itself, and the next two are not for esbuild. The last two would never end. */
-static int is_passed_on(const char *option)
-{
-    static const char *const others[] = {
-        "bundle", "platform", "outdir", "entry-points", "use-npm-ci", "watch", "serve"
-    };
-    size_t i;
-
-    for (i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (strcmp(option, others[i]) == 0)
-            return 0;
-    return 1;
-}
-
-/* For `sam build`, the external ./node_modules/ with a star stands for the dependencies of package.json. */
-static char **add_dependencies(char **arguments, const char *source)
-{
-    char path[PATH_TEXT];
-    cJSON *package = sources_find_above(source, "package.json", path) ? read_json_file(path) : NULL;
-    const cJSON *each;
-
-    cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(package, "dependencies"))
-        if (each->string)
-            arguments = list_add(arguments, "--external:%s", each->string);
-    cJSON_Delete(package);
-    return arguments;
-}
-
-/* A value of any other type is passed as JSON, so that esbuild reports it. */
-static char **add_value(char **arguments, const char *option, char separator, const cJSON *value)
-{
-    char *text;
-
-    if (cJSON_IsString(value))
-        return list_add(arguments, "--%s%c%s", option, separator, value->valuestring);
-    text = cJSON_PrintUnformatted(value);
-    arguments = text ? list_add(arguments, "--%s%c%s", option, separator, text) : list_add_all(arguments, NULL);
-    cJSON_free(text);
-    return arguments;
-}
-
-static char **add_property(char **arguments, const char *name, const cJSON *property, const char *source)
-{
-    const cJSON *each;
-    char option[200];
-
-    name_option(name, option);
-    if (!is_passed_on(option) || cJSON_IsFalse(property))
-        return arguments;
-    if (cJSON_IsTrue(property))
-        return list_add(arguments, "--%s", option);
-    if (!cJSON_IsArray(property))
-        return add_value(arguments, option, '=', property);
-    cJSON_ArrayForEach(each, property) {
-        int is_all = cJSON_IsString(each) && strcmp(each->valuestring, "./node_modules/*") == 0;
-
-        if (is_all && strcmp(option, "external") == 0)
-            arguments = add_dependencies(arguments, source);
-        else
-            arguments = add_value(arguments, option, ':', each);
-    }
-    return arguments;
-}
-
-/* On the command line, an object becomes an option for each member, and two lists become words with commas. */
 char **esbuild_add_api_option(char **arguments, const char *key, const cJSON *option, const char *source)
 {
-    int is_joined = strcmp(key, "mainFields") == 0 || strcmp(key, "conditions") == 0;
-    char name[200], words[1000] = "";
-    const cJSON *each;
+    cJSON *array = cJSON_CreateArray();
 
-    name_option(key, name);
-    if (!is_joined && !cJSON_IsObject(option))
-        return add_property(arguments, key, option, source);
-    cJSON_ArrayForEach(each, option) {
-        size_t len = strlen(words);
-
-        if (is_joined && cJSON_IsString(each)) {
-            snprintf(words + len, sizeof words - len, "%s%s", len > 0 ? "," : "", each->valuestring);
-        } else if (!is_joined && !cJSON_IsNull(each)) {
-            snprintf(words, sizeof words, "%s:%s", name, each->string);
-            arguments = add_value(arguments, words, '=', each);
-        }
-    }
-    return is_joined ? list_add(arguments, "--%s=%s", name, words) : arguments;
+    li_private_esbuild_add_api_option(array, key, option, source);
+    return add_array(arguments, array);
 }
 
-/* Of two equal options, esbuild takes the later one. */
 char **esbuild_make_arguments(const cJSON *code, const cJSON *input, const char *source)
 {
-    const cJSON *properties = cJSON_GetObjectItemCaseSensitive(code, "BuildProperties");
-    const cJSON *entry_points = cJSON_GetObjectItemCaseSensitive(code, "EntryPoints");
-    char **arguments = add_entry_points(list_new(), entry_points, member_text(input, "Handler"), source);
-    const cJSON *each;
+    cJSON *array = cJSON_CreateArray();
 
-    arguments = list_add(list_add(arguments, "--bundle"), "--platform=node");
-    arguments = list_add(list_add(arguments, "--target=es2020"), "--format=cjs");
-    if (!cJSON_GetObjectItem(properties, "Minify"))
-        arguments = list_add(arguments, "--minify");
-    cJSON_ArrayForEach(each, properties)
-        arguments = add_property(arguments, each->string, each, source);
-    return arguments;
+    li_private_esbuild_add_arguments(array, code, member_text(input, "Handler"), source);
+    return add_array(list_new(), array);
 }
 
 /* ---- the settings */

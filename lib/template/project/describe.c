@@ -116,6 +116,9 @@ static void add_code(description *d, cJSON *resource, const li_template_call *ca
     add_string(d, code, "Missing", found->missing);
     add_string(d, code, "Inline", lii_inline_code(given));
     add_string(d, code, "BuildMethod", lii_member_text(given, "BuildMethod"));
+    if (strcmp(lii_member_text(given, "BuildMethod"), "esbuild") == 0)
+        li_private_esbuild_add_arguments(add_item(d, code, "EsbuildOptions", cJSON_CreateArray()), given, NULL,
+                                         found->source);
     if (cJSON_IsArray(lii_member(given, "EntryPoints")))
         add_item(d, code, "EntryPoints", cJSON_DetachItemFromObjectCaseSensitive(given, "EntryPoints"));
     cJSON_Delete(given);
