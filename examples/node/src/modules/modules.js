@@ -17,7 +17,7 @@ const { exportsOf, link, namesOfMocks } = require('./mocks.js')
 const { isCopied, readManifest } = require('./packages.js')
 const { noteSource } = require('../process/globals.js')
 const { relyOn } = require('../process/private-apis.js')
-const { fileOf } = require('../process/wrap.js')
+const { callersOf, fileOf } = require('../process/wrap.js')
 const powertools = require('../process/powertools.js')
 const hooks = require('./resolve.js')
 const { loadingShared, outside, running } = require('../process/scope.js')
@@ -46,6 +46,7 @@ function isModule(file) {
 class Code {
   static #count = 0
   entry = undefined // the file of the handler's module
+  bundle = undefined // the text that is evaluated in its place
   #caches = new Map()
   #modules = new Map() // by file, for the test's mocks
   #admitted = new Set()
@@ -258,6 +259,21 @@ function checkRequire(code, module, file) {
   throw Object.assign(new Error(message), { code: 'ERR_REQUIRE_ESM' })
 }
 
+let justResolved // the result of Module._resolveFilename, until the next look into the cache
+
+// An import of CommonJS puts the modules that it re-exports into the cache, before they are evaluated. require has a shortcut for a
+// name that it has resolved before, as in an earlier environment, and would take such a module for a circular dependency there.
+// So the shortcut does not find it.
+function findInCache(shared, key) {
+  const isResolved = key === justResolved
+  justResolved = undefined
+  const own = ownCache(shared, key)
+  if (!own) return shared[key]
+  const module = own.get(key)
+  if (isResolved || !module || module.loaded || module.parent) return module
+  return callersOf(findInCache, 1)[0] === 'node:internal/modules/cjs/loader' ? undefined : module
+}
+
 let isRequireRedirected = false
 
 function redirectRequire() {
@@ -268,10 +284,7 @@ function redirectRequire() {
   if (!relyOn(hasLoader, 'Module._cache, Module._resolveFilename and Module._extensions', 'Node.js')) return
   cachesOfTest.set('require', { find: file => shared[file], keys: () => Object.keys(shared) })
   Module._cache = new Proxy(shared, {
-    get(_, key) {
-      const own = ownCache(shared, key)
-      return own ? own.get(key) : shared[key]
-    },
+    get: findInCache,
     set(_, key, module) {
       noteModule(key, module, false)
       if (!ownCache(shared, key)?.set(key, module)) return Reflect.set(shared, key, module)
@@ -283,7 +296,7 @@ function redirectRequire() {
       return own ? own.delete(key) || true : Reflect.deleteProperty(shared, key)
     }
   })
-  Module._resolveFilename = function (request, parent, isMain, options, ...rest) {
+  function resolveInCode(request, parent, isMain, options, ...rest) {
     const places = running.getStore()?.code?.places
     if (!places || !parent?.filename || options?.paths)
       return resolveFilename.call(this, request, parent, isMain, options, ...rest)
@@ -298,6 +311,10 @@ function redirectRequire() {
       folder ? { ...options, paths: [folder] } : options,
       ...rest
     )
+  }
+  Module._resolveFilename = function (...args) {
+    justResolved = resolveInCode.apply(this, args)
+    return justResolved
   }
   const loadJs = Module._extensions['.js']
   Module._extensions['.js'] = function (module, file) {
@@ -380,6 +397,7 @@ async function importWithMocks(file, graph) {
 async function load(file, asModule, text) {
   if (text === undefined) return asModule ? importEntry(file) : Module.createRequire(file)(file)
   noteSource(text)
+  running.getStore().code.bundle = text
   process.setSourceMapsEnabled(true)
   if (!asModule) {
     const module = Object.assign(new Module(file), { filename: file, paths: Module._nodeModulePaths(dirname(file)) })

@@ -7,10 +7,11 @@ const { existsSync, readFileSync, readdirSync, realpathSync, statSync, writeFile
 const { createRequire } = require('node:module')
 const { basename, dirname, extname, join, relative, resolve } = require('node:path')
 const { fileURLToPath } = require('node:url')
-const { findCopies } = require('./copies.js')
+const { findCopies, isBuildOutput } = require('./copies.js')
 const { SetupError } = require('../engine/errors.js')
 const { listOf } = require('../engine/names.js')
 const {
+  DeployedBuild,
   bundle,
   modules,
   realm,
@@ -31,12 +32,20 @@ const shown = path => outside(() => relative('.', path)) || '.'
 
 const { isModule } = modules
 
+// Whether Node has refused an import of a package that esbuild would accept.
+const isFormatMismatch = error =>
+  /^ERR_(REQUIRE_(ESM|ASYNC_MODULE)|MODULE_NOT_FOUND|UNSUPPORTED_DIR_IMPORT|PACKAGE_PATH_NOT_EXPORTED)$/.test(
+    error?.code
+  ) || /^Named export |does not provide an export named/.test(error?.message)
+
 class Source {
   note = undefined // for the report
   #located
   #found
   #usesNode = false
   #bundled
+  #deployed
+  #bundlesPackages = false
   #graph
   #mayHaveCopy // see copies.js
   #warnings = new Set()
@@ -131,6 +140,7 @@ class Source {
     const { code, conditions } = running.getStore()
     code.entry = file
     if (conditions && !needsBuild) code.places.roots = code.folders
+    if (conditions && this.#locate().code.EsbuildOptions && !isBuildOutput(file)) await this.#buildAsDeployed()
     const { exports } = await this.#evaluate()
     const handler = findHandler(exports, names, conditions?.hasCallbacks, code.isModule(file) && !needsBuild)
     if (typeof handler === 'function') return handler
@@ -150,16 +160,54 @@ class Source {
   // Warns once of each spy that does not reach the running environment, whose handler would run the real code unnoticed.
   warnOfMissedMocks() {
     if (!this.#mayHaveCopy) return
-    const { code, environment } = running.getStore()
+    const { code } = running.getStore()
     for (const { name, file } of outside(() => code.findMissedMocks(this.#mayHaveCopy))) {
       const text =
         `runs a bundle or a copy of its source (${shown(this.#found.file)}), so the test's spy on ${name} of ${shown(file)} ` +
         'does not apply, and the real code runs if the handler calls it. ' +
         "Load the source instead, as in engine.function(name, 'app.handler', { code: 'src' }), with vitest or jest for TypeScript"
-      if (this.#warnings.has(text)) continue
-      this.#warnings.add(text)
-      environment.note(text)
-      outside(() => realm.process.emitWarning(`${this.name} ${text}`, 'LambdaInvokeWarning'))
+      this.#warn(text)
+    }
+  }
+
+  #warn(text) {
+    if (this.#warnings.has(text)) return
+    this.#warnings.add(text)
+    running.getStore().environment.note(text)
+    outside(() => realm.process.emitWarning(`${this.name} ${text}`, 'LambdaInvokeWarning'))
+  }
+
+  // Builds a function whose BuildMethod is esbuild, and decides whether the test runner may load its source.
+  async #buildAsDeployed() {
+    const { file } = this.#found
+    const { code } = this.#locate()
+    const { environment } = running.getStore()
+    const esbuild = outside(() => modules.findTool('esbuild', file))
+    if (!esbuild) return environment.note('was not built with its BuildProperties, because esbuild is not installed')
+    this.#deployed ??= new DeployedBuild(esbuild, file, code.Source ?? code.Folder, code.EsbuildOptions)
+    const { reason, note } = await work.holding('esbuild', this.#deployed.plan())
+    if (note) environment.note(note)
+    if (!reason) return
+    this.#usesNode = true
+    if (runner.loads(true)) this.#warn(`runs as a bundle, without ${runner.name}'s module mocks, because it ${reason}`)
+    else environment.note(reason)
+  }
+
+  async #evaluateDeployed() {
+    const { file } = this.#found
+    const built = this.#bundlesPackages ? this.#deployed.withPackages() : this.#deployed.plan().then(plan => plan.text)
+    const text = await work.holding('esbuild', built)
+    this.#mayHaveCopy ??= findCopies(file, text)
+    try {
+      return await modules.load(file, this.#deployed.isModule, text)
+    } catch (error) {
+      if (!isFormatMismatch(error) || text === (await work.holding('esbuild', this.#deployed.withPackages())))
+        throw error
+      this.#bundlesPackages = true
+      running
+        .getStore()
+        .environment.note(`has its packages in its bundle, where spies do not apply: ${error.message.split('\n')[0]}`)
+      return this.#evaluateDeployed()
     }
   }
 
@@ -205,6 +253,7 @@ class Source {
     const { file, path, needsBuild } = this.#found
     const { code: own, conditions, driver } = running.getStore()
     if (conditions) conditions.process = realm.process
+    if (this.#deployed) return this.#evaluateDeployed()
     if (!needsBuild && !own.isModule(file)) return modules.load(file, false)
     if (!needsBuild) {
       const graph = await work.holding('an import', (this.#graph ??= outside(() => modules.findGraph(file, driver))))

@@ -11,7 +11,7 @@ const { isAbsolute, resolve } = require('node:path')
 const { fileURLToPath } = require('node:url')
 const { isWithin } = require('../modules/resolve.js')
 const { running } = require('./scope.js')
-const { callersOf, isRunner } = require('./wrap.js')
+const { callersOf, isMock, isRunner } = require('./wrap.js')
 
 // What each function does with its first arguments: r reads a path, w writes it, o opens it with the flags that follow, and - is no path.
 const USES = {
@@ -90,8 +90,18 @@ function registerChildren(wrappers) {
   }
 }
 
+// graceful-fs puts a cache around process.cwd and fills it at once, which would give one directory to the test and all handlers.
+// So the wrapper takes its place back when another function calls it from there.
+function registerCwd(wrappers, process) {
+  wrappers.around(process, 'cwd', (usual, self, _, wrapper) => {
+    const isCovered = self === process && process.cwd !== wrapper && process.cwd !== usual
+    if (isCovered && !isMock(process.cwd)) process.cwd = wrapper
+    return conditions()?.cwd ?? usual.call(self)
+  })
+}
+
 function register(wrappers, realm) {
-  wrappers.around(realm.process, 'cwd', (usual, self) => conditions()?.cwd ?? usual.call(self))
+  registerCwd(wrappers, realm.process)
   wrappers.around(realm.process, 'chdir', (usual, self, args) => {
     if (!conditions()) return usual.apply(self, args)
     conditions().cwd = fs.realpathSync(args[0])

@@ -6,6 +6,7 @@
 
 const { syncBuiltinESMExports } = require('node:module')
 const { bundle } = require('../modules/bundle.js')
+const { DeployedBuild } = require('../modules/deployed.js')
 const belongings = require('./belongings.js')
 const clock = require('../time/clock.js')
 const files = require('./files.js')
@@ -96,6 +97,7 @@ module.exports = {
   globals,
   privateApis,
   bundle,
+  DeployedBuild,
   clock,
   httpPatches,
   modules,

@@ -5,17 +5,32 @@
 
 const fs = require('node:fs')
 const util = require('node:util')
+const { findOwnPart } = require('../modules/copies.js')
 const { running } = require('./scope.js')
-const { callersOf, isLibrary } = require('./wrap.js')
+const { callersOf, fileOf, isLibrary } = require('./wrap.js')
 
 const targets = new WeakMap() // the real object behind each view
 const withFallback = new WeakSet()
 
-// Powertools sets this variable when it is imported, also by the test. In a bundle, its code cannot be told from the project's.
+// Powertools sets this variable when it is imported, also by the test.
 const SET_BY_POWERTOOLS = 'AWS_SDK_UA_APP_ID'
 
+const ownParts = new WeakMap() // by function, a Map from files to the words of their own part
+
+// In a bundle, a read counts as the project's if the project's part has the variable's name.
+function isReadByProject({ code, environment: { fn } }, name, caller = '') {
+  if (isLibrary(caller)) return false
+  if (!ownParts.has(fn)) ownParts.set(fn, new Map())
+  const parts = ownParts.get(fn)
+  const file = fileOf(caller)
+  if (!parts.has(file) && fs.existsSync(file))
+    parts.set(file, findOwnPart((file === code?.entry && code.bundle) || fs.readFileSync(file, 'utf8'))?.split(/\W+/))
+  return parts.get(file)?.includes(name) ?? true
+}
+
 function explainHidden(scope, name, trap) {
-  if (typeof name !== 'string' || name === SET_BY_POWERTOOLS || isLibrary(callersOf(trap, 1)[0])) return
+  if (typeof name !== 'string' || name === SET_BY_POWERTOOLS || !isReadByProject(scope, name, callersOf(trap, 1)[0]))
+    return
   scope.environment.note(
     `read the environment variable ${name}, which only the test has. Add it to the template, or pass it in the option env`
   )

@@ -2,7 +2,7 @@
 // load(file), and its spy(owner, name, fake), which returns a function that restores the method.
 'use strict'
 
-const { existsSync } = require('node:fs')
+const { existsSync, readFileSync } = require('node:fs')
 const { tmpdir } = require('node:os')
 const { basename, join } = require('node:path')
 const { setTimeout: sleep } = require('node:timers/promises')
@@ -140,6 +140,75 @@ function conditions(test, equal) {
     equal(await withVariable('AWS_SDK_UA_APP_ID', 'PT/NO-OP/2.0.0/PTEnv/NA', () => f.invoke()), null)
     equal(engine.report().includes('AWS_SDK_UA_APP_ID'), false)
   })
+
+  test('the report does not ask for a variable that only a bundled package has read', async engine => {
+    const ofPackage = '// node_modules/p/index.js\nvar home = process.env.OF_PACKAGE\n'
+    const bundle = named(engine, {
+      'a.js': `${ofPackage}// src/b.js\nexports.handler = async () => process.env.ONLY_HERE`
+    })
+    const minified = named(engine, { 'a.js': `exports.handler=async()=>process.env.OF_PACKAGE${';0'.repeat(600)}` })
+    for (const f of [bundle, minified])
+      await withVariable('OF_PACKAGE', 'a', () => withVariable('ONLY_HERE', 'a', () => f.invoke()))
+    equal(
+      engine
+        .report()
+        .match(/(?<=environment variable )\w+/g)
+        .join(),
+      'ONLY_HERE'
+    )
+  })
+
+  test('graceful-fs does not keep the working directory of a handler', async engine => {
+    const before = process.cwd()
+    const files = {
+      'a.js': "require('./polyfills.js'); exports.handler = async () => process.cwd()",
+      'polyfills.js': readFileSync(require.resolve('graceful-fs/polyfills.js'), 'utf8')
+    }
+    for (const f of [named(engine, files), named(engine, files)])
+      equal([await f.invoke(), process.cwd()], [f.code, before])
+  })
+
+  test('each cold start gets the names that CommonJS re-exports', async engine => {
+    const { code } = named(engine, {
+      'a.mjs': "import all from './index.cjs'; export const handler = async () => all.next()",
+      'index.cjs':
+        "const __exportStar = (from, to) => Object.assign(to, from);\n__exportStar(require('./next.cjs'), exports)",
+      'next.cjs': 'let n = 0; exports.next = () => ++n'
+    })
+    for (const name of 'abc') equal(await engine.function(name, 'a.handler', { code }).invoke(), 1)
+  })
+
+  const esm = { Format: 'esm', OutExtension: ['.js=.mjs'] }
+  const Banner = ["js=import { createRequire } from 'module'; const require = createRequire(import.meta.url);"]
+  for (const [name, BuildProperties, source, expected] of [
+    ['a loader', { Loader: ['.html=text'] }, "import value from './page.html'", /^ok$/],
+    ['no loader', {}, "import value from './page.html'", /No loader is configured/],
+    ['a definition', { Define: ['STAGE="a=b"'], MainFields: 'module,main' }, 'const value = STAGE', /^a=b$/],
+    ['an unknown option', { Wrong: true }, 'const value = 1', /Invalid option.*wrong/],
+    ['await in CommonJS', {}, 'const value = await 1', /Top-level await/],
+    ['require in an ES module', esm, "import value from 'old'", /Dynamic require of "node:util"/],
+    ['require with a banner', { ...esm, Banner }, "import value from 'old'", /^ok$/],
+    ['an external package', { ...esm, External: ['old'] }, "import value from 'old'", /^ok$/],
+    ['require that is not reached', esm, "import lazy from 'lazy'; const { value } = lazy", /^ok$/],
+    ['an ES module named .js', { Format: 'esm' }, 'const value = 1', /Unexpected token 'export'/],
+    ['a package that is an ES module', {}, "import value from 'new/index.mjs'", /^ok$/]
+  ]) {
+    test(`BuildProperties: ${name}`, async engine => {
+      const Properties = { Runtime: 'nodejs22.x', CodeUri: 'src', Handler: 'a.handler' }
+      const F = { Type: 'AWS::Serverless::Function', Metadata: { BuildMethod: 'esbuild', BuildProperties }, Properties }
+      const folder = project({
+        'template.json': { Transform: 'AWS::Serverless-2016-10-31', Resources: { F } },
+        'src/a.ts': `${source}\nexport const handler = async (): Promise<unknown> => value`,
+        'src/page.html': 'ok',
+        'src/node_modules/old/index.js': "module.exports = require('node:util').format('%s', 'ok')",
+        'src/node_modules/lazy/index.js': "Object.assign(exports, { value: 'ok', later: () => require('node:util') })",
+        'src/node_modules/new/index.mjs': "export default 'ok'"
+      })
+      const call = await (await engine.load(join(folder, 'template.json'))).functions.F.call()
+      const outcome = String(call.error?.errorMessage ?? call.payload)
+      equal(expected.test(outcome) || outcome, true)
+    })
+  }
 
   test('the working directory is the folder of the code, also for handlers that overlap', async engine => {
     const handler = `const fs = require('fs')
