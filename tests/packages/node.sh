@@ -14,7 +14,7 @@ trap 'for moto in $motos; do kill "$moto"; done; rm -rf "$tmp"' EXIT
 ln -s "$(cd "$modules" && pwd)" "$tmp/node_modules" # the projects below find the tools here
 modules=$tmp/node_modules
 export NO_COLOR=1 RULES=$PWD/tests/data/rules.json
-export HANDLERS="$PWD/tests/data/handlers.json" GUIDE="$PWD/man/guide/testing-node.md"
+export HANDLERS="$PWD/tests/data/handlers.json" GUIDE="$PWD/man/guide/testing-node-reference.md"
 [ ! -d "$VENV/node-libraries/node_modules/pg" ] || LIBRARIES=$(cd "$VENV/node-libraries/node_modules" && pwd)
 for folder in ${PG_BIN:-/usr/lib/postgresql/*/bin}; do [ ! -x "$folder/postgres" ] || PG_BIN=$folder; done
 export LIBRARIES PG_BIN # tests are skipped without them
