@@ -189,7 +189,7 @@ function conditions(test, equal) {
     ['require in an ES module', esm, "import value from 'old'", /Dynamic require of "node:util"/],
     ['require with a banner', { ...esm, Banner }, "import value from 'old'", /^ok$/],
     ['an external package', { ...esm, External: ['old'] }, "import value from 'old'", /^ok$/],
-    ['require that is not reached', esm, "import lazy from 'lazy'; const { value } = lazy", /^ok$/],
+    ['require that is not reached', esm, "import { value } from 'late'", /^ok$/],
     ['an ES module named .js', { Format: 'esm' }, 'const value = 1', /Unexpected token 'export'/],
     ['a package that is an ES module', {}, "import value from 'new/index.mjs'", /^ok$/]
   ]) {
@@ -201,7 +201,7 @@ function conditions(test, equal) {
         'src/a.ts': `${source}\nexport const handler = async (): Promise<unknown> => value`,
         'src/page.html': 'ok',
         'src/node_modules/old/index.js': "module.exports = require('node:util').format('%s', 'ok')",
-        'src/node_modules/lazy/index.js': "Object.assign(exports, { value: 'ok', later: () => require('node:util') })",
+        'src/node_modules/late/index.js': "Object.assign(exports, { value: 'ok', later: () => require('node:util') })",
         'src/node_modules/new/index.mjs': "export default 'ok'"
       })
       const call = await (await engine.load(join(folder, 'template.json'))).functions.F.call()
