@@ -89,17 +89,73 @@ static int is_simple_method(li_slice method)
     return lii_word_place("GET HEAD POST", ' ', method) >= 0;
 }
 
+static int has_unsafe_byte(const char *value)
+{
+    for (; *value; value++)
+        if (((unsigned char)*value < ' ' && *value != '\t') || strchr("\"():<>?@[\\]{}\x7f", *value))
+            return 1;
+    return 0;
+}
+
+static int is_form_or_text(const char *value)
+{
+    li_slice type = lii_piece(value, strcspn(value, "; \t"));
+    const char *rest = value + type.len + strspn(value + type.len, " \t");
+
+    if (*rest && *rest != ';')
+        return 0;
+    return is_named_as(type, "text/plain") || is_named_as(type, "multipart/form-data") ||
+           is_named_as(type, "application/x-www-form-urlencoded");
+}
+
+/* bytes=FIRST-LAST or bytes=FIRST- */
+static int is_simple_range(const char *value)
+{
+    static const char unit[] = "bytes=", digits[] = "0123456789";
+    const char *first, *last;
+    size_t len;
+
+    if (strncmp(value, unit, strlen(unit)) != 0)
+        return 0;
+    first = value + strlen(unit);
+    len = strspn(first, digits);
+    if (len == 0 || first[len] != '-')
+        return 0;
+    last = first + len + 1;
+    if (last[strspn(last, digits)] != '\0')
+        return 0;
+    return !*last || strtoull(first, NULL, 10) <= strtoull(last, NULL, 10);
+}
+
+/* The standard's "CORS-safelisted request-header". */
+static int is_safelisted(li_slice name, li_slice given)
+{
+    enum { SAFELISTED_LEN_MAX = 128 };
+    static const char of_languages[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz *,-.;=";
+    char value[SAFELISTED_LEN_MAX + 1] = "";
+
+    if (given.len > SAFELISTED_LEN_MAX)
+        return 0;
+    if (given.len > 0)
+        memcpy(value, given.ptr, given.len);
+    if (is_named_as(name, "accept"))
+        return !has_unsafe_byte(value);
+    if (is_named_as(name, "accept-language") || is_named_as(name, "content-language"))
+        return value[strspn(value, of_languages)] == '\0';
+    if (is_named_as(name, "content-type"))
+        return !has_unsafe_byte(value) && is_form_or_text(value);
+    return is_named_as(name, "range") && is_simple_range(value);
+}
+
 /* Whether a header is safelisted, or is one that the browser or a proxy sets and a page cannot. */
 static int is_simple_header(li_slice name, li_slice value)
 {
-    li_slice others = LII_S("accept,accept-language,content-language,range,accept-charset,accept-encoding,connection,"
-                            "content-length,cookie,date,dnt,expect,host,keep-alive,origin,priority,referer,te,"
-                            "transfer-encoding,upgrade,user-agent,via");
+    li_slice others = LII_S("accept-charset,accept-encoding,connection,content-length,cookie,date,dnt,expect,host,"
+                            "keep-alive,origin,priority,referer,te,transfer-encoding,upgrade,user-agent,via");
     li_slice other;
 
-    if (is_named_as(name, "content-type"))
-        return begins_as(value, "text/plain") || begins_as(value, "multipart/form-data") ||
-               begins_as(value, "application/x-www-form-urlencoded");
+    if (is_safelisted(name, value))
+        return 1;
     while (take_list_item(&others, &other))
         if (other.len == name.len && strncasecmp(other.ptr, name.ptr, name.len) == 0)
             return 1;
@@ -230,7 +286,8 @@ static void report_refusal(lii_request *request, const char *which, const lii_bu
     if (why->status != LI_OK)
         return;
     lii_finding_text_init(&finding);
-    lii_buf_addf(&finding.key, "%s %s %.*s", page->name, which, (int)why->len, why->data);
+    finding.kind = LII_FINDING_CORS;
+    lii_buf_addf(&finding.key, "%s %s %.*s", page->route, which, (int)why->len, why->data);
     lii_buf_addf(&finding.text, "a browser would refuse %s from %s", page->name, page->origin);
     lii_buf_addf(&finding.advice, "%s %.*s. %s", which, (int)why->len, why->data, remedy);
     lii_finding_add(request->api, &finding, NULL, request->is_described ? &request->exchange.id : NULL);

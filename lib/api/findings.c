@@ -8,14 +8,18 @@
 
 enum { FINDINGS_MAX = 1000, FINDING_SIZE = 2000 };
 
+static const char *const finding_kinds[LII_FINDING_KINDS] = { "permission", "outside-resource", "cors" };
+
 typedef struct lii_finding {
     struct lii_finding *next;
     const char *text, *advice;
+    int kind;
     char key[]; /* the other two follow it */
 } lii_finding;
 
 void lii_finding_text_init(lii_finding_text *finding)
 {
+    finding->kind = LII_FINDING_PERMISSION;
     lii_buf_init(&finding->key, &lii_malloc_allocator);
     lii_buf_init(&finding->text, &lii_malloc_allocator);
     lii_buf_init(&finding->advice, &lii_malloc_allocator);
@@ -28,8 +32,7 @@ void lii_finding_text_fini(lii_finding_text *finding)
     lii_buf_fini(&finding->advice);
 }
 
-/* A finding quotes names from requests, which must not break a line of the log. */
-static void replace_controls(char *text)
+void lii_finding_clean(char *text)
 {
     for (; *text; text++)
         if ((unsigned char)*text < ' ' || *text == '\x7f')
@@ -42,7 +45,7 @@ li_status lii_finding_text_format(const lii_finding_text *finding, char *out, si
         return LI_E_NOMEM;
     snprintf(out, size, LII_FINDING "%.*s. %.*s", (int)finding->text.len, finding->text.data, (int)finding->advice.len,
              finding->advice.data);
-    replace_controls(out);
+    lii_finding_clean(out);
     return LI_OK;
 }
 
@@ -51,7 +54,7 @@ static char *copy_finding_part(char *to, const lii_buf *part)
 {
     memcpy(to, part->data, part->len);
     to[part->len] = '\0';
-    replace_controls(to);
+    lii_finding_clean(to);
     return to + part->len + 1;
 }
 
@@ -61,7 +64,7 @@ static int keep_finding_locked(li_api *api, const lii_finding_text *given)
     lii_finding *finding;
     char *text, *advice;
 
-    if (api->findings.by_key.count >= FINDINGS_MAX)
+    if (api->findings.n_kept[given->kind] >= FINDINGS_MAX)
         return 0;
     finding =
         lii_zalloc(&lii_malloc_allocator, sizeof *finding + given->key.len + given->text.len + given->advice.len + 3);
@@ -70,6 +73,7 @@ static int keep_finding_locked(li_api *api, const lii_finding_text *given)
     text = copy_finding_part(finding->key, &given->key);
     advice = copy_finding_part(text, &given->text);
     copy_finding_part(advice, &given->advice);
+    finding->kind = given->kind;
     finding->text = text;
     finding->advice = advice;
     if (lii_table_get(&api->findings.by_key, finding->key, given->key.len) ||
@@ -77,6 +81,7 @@ static int keep_finding_locked(li_api *api, const lii_finding_text *given)
         lii_free(&lii_malloc_allocator, finding);
         return 0;
     }
+    api->findings.n_kept[given->kind]++;
     *api->findings.last = finding;
     api->findings.last = &finding->next;
     return 1;
@@ -92,12 +97,14 @@ void lii_finding_add(li_api *api, const lii_finding_text *finding, const char *t
         return;
     pthread_mutex_lock(&api->findings.lock);
     is_new = keep_finding_locked(api, finding);
-    is_last = is_new && api->findings.by_key.count == FINDINGS_MAX;
+    is_last = is_new && api->findings.n_kept[finding->kind] == FINDINGS_MAX;
     pthread_mutex_unlock(&api->findings.lock);
     if (is_new)
         lii_log(api->findings.logger, LI_LOG_WARN, "%s", line);
     if (is_last)
-        lii_log(api->findings.logger, LI_LOG_WARN, "there are %d findings, so no more are logged", FINDINGS_MAX);
+        lii_log(api->findings.logger, LI_LOG_WARN,
+                "there are %d findings of the kind %s, so no more of them are logged", FINDINGS_MAX,
+                finding_kinds[finding->kind]);
     if (id)
         entry.id = *id;
     entry.text = lii_slice(line, LI_Z);
@@ -155,6 +162,7 @@ static void list_findings(lii_request *request)
         }
         lii_json_open(&w, '{');
         lii_json_member_string(&w, "Key", finding->key, LI_Z);
+        lii_json_member_string(&w, "Kind", finding_kinds[finding->kind], LI_Z);
         lii_json_member_string(&w, "Text", finding->text, LI_Z);
         lii_json_member_string(&w, "Advice", finding->advice, LI_Z);
         lii_json_close(&w, '}');

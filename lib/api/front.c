@@ -192,8 +192,10 @@ static li_status begin(lii_request *request, li_slice target, li_slice name, con
     o.send = lii_integration_send;
     o.stream = stream;
     o.user = request;
-    if (rooted.status == LI_OK && lii_browser_begin(request, target))
+    if (rooted.status == LI_OK && lii_browser_begin(request, target)) {
+        li_private_route_find_id(request->engine, api->kind, &o, request->page.route);
         check_preflight(request, api->kind, &o);
+    }
     status = rooted.status == LI_OK ? li_http_occur_begin(request->engine, api->kind, LI_Z, &o, answered, request, err) : LI_E_NOMEM;
     lii_buf_fini(&rooted);
     return status;

@@ -40,6 +40,10 @@
 
 enum { LII_REQUEST_PARTS = 8, LII_REQUEST_HEADERS = 100 };
 
+/* The result of a call is the highest of those of its needs. */
+enum { LII_CALL_ALLOWED, LII_CALL_UNJUDGED, LII_CALL_REFUSED, LII_CALL_RESULTS };
+enum { LII_FINDING_PERMISSION, LII_FINDING_OUTSIDE, LII_FINDING_CORS, LII_FINDING_KINDS };
+
 struct li_api {
     li_engine *engine;
     li_api_options options;
@@ -74,11 +78,14 @@ struct li_api {
         li_private_roles *roles; /* of each stack, the newest first */
         atomic_int is_on;        /* there are roles */
         char scope[160];         /* in the signature of a function's request; "": requests are not checked */
+        uint64_t n_calls[LII_CALL_RESULTS];
+        struct lii_unjudged *unjudged;
     } checks;
     struct {                     /* findings.c */
         pthread_mutex_t lock;
         struct lii_finding *first, **last;
         lii_table by_key;
+        size_t n_kept[LII_FINDING_KINDS];
         const li_logger *logger; /* may be NULL */
         notice_set notices;      /* aws/notice.c */
     } findings;
@@ -91,9 +98,18 @@ enum { LII_ORIGIN_API = 0, LII_ORIGIN_SHARED, LII_ORIGIN_OWN };
 typedef struct lii_browser_request {
     char origin[300];
     char name[420];                 /* METHOD /path */
+    char route[LI_PRIVATE_ROUTE_SIZE]; /* the same for all paths of a route or a function URL */
     li_slice method;                /* that the page wants to use; valid only until the operation returns */
     int has_credentials;
 } lii_browser_request;
+
+/* What permission/check.c remembers of a function's request for an object of S3, until its response. */
+typedef struct lii_object_read {
+    uint32_t lineage;
+    int result;                     /* LII_CALL_*, as it was counted */
+    char bucket[100];               /* its ARN */
+    char trace[200];
+} lii_object_read;
 
 typedef struct lii_request {
     lii_buf path;                   /* decoded parts, each ending in NUL */
@@ -117,6 +133,7 @@ typedef struct lii_request {
     int is_head;                    /* the method is HEAD */
     int is_described;               /* exchange and begun_ns are set */
     int is_cross_origin;            /* page is set, and the response is to be checked */
+    int reads_object;               /* object is set */
     int is_of_proxy;                /* an invocation by ministack, which sees a function error only in the status */
     int is_gateway_stream;          /* url/stream.c streams the response for a REST API, not for a function URL */
     li_status cause;                /* for li_api_response */
@@ -127,6 +144,7 @@ typedef struct lii_request {
     char url_function[72];          /* the function of a function URL, for the log */
     li_private_exchange exchange;
     lii_browser_request page;
+    lii_object_read object;
     uint64_t begun_ns;
     struct {
         const char *name;

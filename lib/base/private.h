@@ -471,6 +471,11 @@ LI_API void li_private_preflight_preview(li_engine *engine, const char *kind, co
 
 enum { LI_PRIVATE_FUNCTION_SIZE = 264 };
 
+/* The core: the ID of the trigger that would take a request. "": none does. */
+enum { LI_PRIVATE_ROUTE_SIZE = 104 };
+LI_API void li_private_route_find_id(li_engine *engine, const char *kind, const struct li_http_occurrence *request,
+                                     char id[LI_PRIVATE_ROUTE_SIZE]);
+
 /* The core: whether the route that would take a request has a JWT or Cognito authorizer. */
 LI_API int32_t li_private_route_needs_token(li_engine *engine, const char *kind,
                                             const struct li_http_occurrence *request);
@@ -486,6 +491,9 @@ LI_API void li_private_api_find_function(struct li_api *api, const struct li_api
                                          char function[LI_PRIVATE_FUNCTION_SIZE]);
 
 /* liblambdainvoke-api: the roles and policies of a stack. api/permission/permission.h describes the facts. */
+#define LII_ANY_ROLE "any role"
+#define LII_ANY_FUNCTION "any function"
+#define LII_UNREAD_STACKS "unread stacks"
 typedef struct li_private_roles li_private_roles;
 typedef struct li_private_facts {
     const char *file; /* the name of the template, or "" */
@@ -494,11 +502,14 @@ typedef struct li_private_facts {
 /* The facts are copied. NULL: out of memory. */
 LI_API li_private_roles *li_private_roles_new(li_engine *engine, const li_private_facts *templates, size_t n);
 LI_API void li_private_roles_free(li_private_roles *roles);
-/* Judge the needs of a template's call. Errors: LI_E_DENIED, and text has the finding; LI_E_NOMEM. */
-LI_API li_status li_private_roles_check(const li_private_roles *roles, const char *needs, char *text, size_t size);
+/* Judge the needs of a template's call. The roles remember those that cannot be judged. api, which may be NULL, gets the
+ * findings that are never enforced. Errors: LI_E_DENIED, and text has the finding; LI_E_NOMEM. */
+LI_API li_status li_private_roles_check(li_private_roles *roles, struct li_api *api, const char *needs, char *text,
+                                        size_t size);
+enum { LII_ROLES_WARN, LII_ROLES_ENFORCE, LII_ROLES_STRICT };
 /* From now on, the API checks calls against these roles, which it takes. They replace the owner's earlier ones, and any
  * that have one of their functions. roles may be NULL. */
-LI_API void li_private_api_give_roles(struct li_api *api, const void *owner, li_private_roles *roles, int is_enforced);
+LI_API void li_private_api_give_roles(struct li_api *api, const void *owner, li_private_roles *roles, int mode);
 /* For the server: log the findings, and check each request that is signed with this key, which may be NULL. Call it before
  * the first request. */
 LI_API void li_private_api_check_requests(struct li_api *api, const char *access_key, const li_logger *logger);

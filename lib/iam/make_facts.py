@@ -42,7 +42,9 @@ REST_ACTIONS = {
     "bedrock-runtime": {"Converse": "InvokeModel", "ConverseStream": "InvokeModelWithResponseStream"},
     "lambda": {"Invoke": "InvokeFunction", "InvokeWithResponseStream": "InvokeFunction", "InvokeAsync": ""},
     "polly": {},
-    "sesv2": {"SendEmail": "SendEmail SendRawEmail SendTemplatedEmail", "SendBulkEmail": ""},
+    "rds-data": {},
+    "scheduler": {},
+    "sesv2": {"SendEmail": "SendEmail SendRawEmail SendTemplatedEmail", "SendBulkEmail": "SendBulkEmail SendBulkTemplatedEmail"},
 }
 
 MANAGED = """
@@ -217,8 +219,7 @@ def list_routes(modules: Path, session: Any) -> Iterator[str]:
             http = model.operation_model(name).http
             names = others.get(name, name if name in actions else "").split()
             is_of_other_resource = service == "lambda" and "/functions/{FunctionName}" not in http["requestUri"]
-            is_rare = service == "sesv2" and name not in others
-            if not names or is_of_other_resource or is_rare or "?" in http["requestUri"]:
+            if not names or is_of_other_resource or "?" in http["requestUri"]:
                 continue
             route = http["method"] + " " + re.sub(r"\{\w+\}", "{}", http["requestUri"].rstrip("/"))
             yield format_row(model.signing_name, route, " ".join(f"{prefix_of(service)}:{one}" for one in names))

@@ -89,6 +89,18 @@ void li_private_route_find_function(li_engine *engine, const char *kind, const l
     lii_trigger_release(t);
 }
 
+void li_private_route_find_id(li_engine *engine, const char *kind, const li_http_occurrence *request,
+                              char id[LI_PRIVATE_ROUTE_SIZE])
+{
+    li_trigger *t = find_taking_route(engine, kind, request);
+
+    id[0] = '\0';
+    if (!t)
+        return;
+    snprintf(id, LI_PRIVATE_ROUTE_SIZE, "%s", t->id);
+    lii_trigger_release(t);
+}
+
 int32_t li_private_route_needs_token(li_engine *engine, const char *kind, const li_http_occurrence *request)
 {
     li_trigger *t = find_taking_route(engine, kind, request);

@@ -244,6 +244,8 @@ lii_target lii_target_read(li_template *t, const lii_node *value)
     if (!text && (lii_looks_like_arn(value->text, LI_Z) || strchr(value->text, '/')))
         return target;
     text = text ? text + 10 : value->text;
+    if (text == value->text && strncmp(text, "function:", 9) == 0 && !lii_tree_get(t->functions, "function"))
+        text += 9; /* each part before the name is optional */
     end = text + strcspn(text, "/");
     mark = memchr(text, ':', (size_t)(end - text));
     target.name = lii_tree_copy(&t->tree, text, (size_t)((mark ? mark : end) - text));

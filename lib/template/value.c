@@ -167,6 +167,7 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
     result = text_node(t, at, out.data);
     result->is_unknown = is_unknown;
     result->is_given = is_given;
+    result->spells_secret = c[0] && strstr(pattern->text, ":secret:");
     return result;
 }
 
@@ -179,6 +180,7 @@ static lii_node *take_join(li_template *t, const lii_node *args, const lii_node 
     lii_node *result;
     int is_unknown = 0;
     int is_given = 0;
+    int spells_secret = 0;
 
     if (!list)
         return lii_unknown(t, at, "");
@@ -193,6 +195,7 @@ static lii_node *take_join(li_template *t, const lii_node *args, const lii_node 
         const char *piece = as_text(t, item);
 
         add(t, &out, piece, strlen(piece));
+        spells_secret = strncmp(piece, ":secret:", strlen(":secret:")) == 0;
         if (item->next)
             add(t, &out, between, strlen(between));
         if (item->is_unknown)
@@ -201,6 +204,7 @@ static lii_node *take_join(li_template *t, const lii_node *args, const lii_node 
             is_given = 1;
     }
     result = text_node(t, at, out.data);
+    result->spells_secret = spells_secret;
     result->is_unknown = is_unknown;
     result->is_given = is_given;
     return result;

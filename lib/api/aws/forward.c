@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "api/aws/forward.h"
+#include "api/permission/permission.h"
 
 static void pass_on(void *user, const li_api_response *response)
 {
@@ -30,7 +31,7 @@ static void respond(void *user, const li_api_response *response)
 
     if (response->status == 0)
         lii_aws_refuse(call, 503, "ServiceUnavailable", "%.*s", (int)response->body.len, response->body.ptr);
-    else
+    else if (response->status != 404 || !lii_permissions_deny_missing(call))
         pass_on(call->request, response);
     lii_free(&lii_malloc_allocator, call);
 }

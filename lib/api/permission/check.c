@@ -21,7 +21,7 @@ static int shares_function(const li_private_roles *a, const li_private_roles *b)
     return 0;
 }
 
-void li_private_api_give_roles(li_api *api, const void *owner, li_private_roles *roles, int is_enforced)
+void li_private_api_give_roles(li_api *api, const void *owner, li_private_roles *roles, int mode)
 {
     li_private_roles **link = &api->checks.roles;
 
@@ -38,7 +38,7 @@ void li_private_api_give_roles(li_api *api, const void *owner, li_private_roles 
     }
     if (roles) {
         roles->owner = owner;
-        roles->is_enforced = is_enforced;
+        roles->mode = mode;
         roles->older = api->checks.roles;
         api->checks.roles = roles;
     }
@@ -48,8 +48,10 @@ void li_private_api_give_roles(li_api *api, const void *owner, li_private_roles 
 
 void lii_permissions_free(li_api *api)
 {
+    lii_permissions_log_summary(api);
+    lii_unjudged_free(api->checks.unjudged);
     while (api->checks.roles)
-        li_private_api_give_roles(api, api->checks.roles->owner, NULL, 0);
+        li_private_api_give_roles(api, api->checks.roles->owner, NULL, LII_ROLES_WARN);
 }
 
 static uint32_t lineage_of_function(li_engine *engine, const char *name)
@@ -64,30 +66,92 @@ static uint32_t lineage_of_function(li_engine *engine, const char *name)
 /* ---- one call */
 
 typedef struct call_check {
-    const lii_entity *function;
+    uint32_t lineage;
+    lii_doubt doubt;  /* why the role does not decide this call, if it does not */
+    int is_repeated;  /* it has been counted and reported before */
+    int is_unsent;    /* it cannot be made to fail */
+    const char *note; /* for its findings, or NULL */
     char trace[LII_AWS_TRACE];
-    int is_refused;
-    char denial[LII_DENIAL_TEXT]; /* for the first need that is refused */
+    /* The check sets the rest. */
+    const lii_entity *function;
+    int n_needs;
+    int result; /* LII_CALL_* */
+    int has_finding;
+    char subject[LII_SUBJECT_SIZE]; /* the last one that was not judged */
+    char denial[LII_DENIAL_TEXT];   /* "": the call goes on */
 } call_check;
+
+static void raise_result(call_check *check, int result)
+{
+    if (result > check->result)
+        check->result = result;
+}
+
+/* The needs of a batch often have the same subject, which is then counted once. */
+static void note_unjudged(lii_sdk_call *call, const lii_need *need, lii_doubt doubt, li_slice cause)
+{
+    call_check *check = call->user;
+    char subject[LII_SUBJECT_SIZE];
+
+    raise_result(check, LII_CALL_UNJUDGED);
+    lii_need_write_subject(need, cause, subject);
+    if (check->is_repeated || strcmp(subject, check->subject) == 0)
+        return;
+    memcpy(check->subject, subject, strlen(subject) + 1);
+    lii_unjudged_add(&call->aws.request->api->checks.unjudged, doubt, subject, 1);
+    if (call->roles && call->roles->mode == LII_ROLES_STRICT && !check->denial[0])
+        snprintf(check->denial, sizeof check->denial,
+                 "Permissions are strict, and this call was not judged: %s. %.220s", subject, lii_doubt_text(doubt));
+}
+
+/* For a call whose needs are not all known. */
+static void note_unjudged_call(lii_sdk_call *call, li_slice who, lii_doubt doubt)
+{
+    li_slice operation = call->aws.operation[0] ? lii_slice(call->aws.operation, LI_Z) : call->method;
+    lii_need need = { .who = who, .resources = { call->aws.operation[0] ? LII_S("") : call->path } };
+    char name[LII_SUBJECT_SIZE];
+
+    snprintf(name, sizeof name, "%s:%.*s", call->aws.service, LII_TEXT_OF(operation));
+    need.actions = lii_slice(name, LI_Z);
+    note_unjudged(call, &need, doubt, LII_S(""));
+}
+
+static void remember_object(lii_request *request, const call_check *check, li_slice arn)
+{
+    lii_object_read *object = &request->object;
+
+    request->reads_object = 1;
+    object->lineage = check->lineage;
+    lii_aws_copy_text(object->bucket, sizeof object->bucket, lii_arn_owner(arn));
+    lii_aws_copy_text(object->trace, sizeof object->trace, lii_slice(check->trace, LI_Z));
+}
 
 static void check_need(lii_sdk_call *call, lii_need *need)
 {
+    li_api *api = call->aws.request->api;
     call_check *check = call->user;
-    lii_iam_verdict verdict;
-    lii_finding_text finding;
+    lii_judgement judged;
+    int is_refused;
 
     need->who = check->function->id;
     need->role = check->function->role;
-    verdict = lii_need_judge(call->roles, need);
-    if (verdict != LII_IAM_NOT_ALLOWED && verdict != LII_IAM_DENIED)
+    need->names = check->function->names;
+    need->stacks = api->checks.roles;
+    judged = lii_need_judge(call->roles, need);
+    is_refused = lii_is_refusal(judged.verdict);
+    check->n_needs++;
+    if (call->reads_object)
+        remember_object(call->aws.request, check, need->resources[0]);
+    if (judged.doubt)
+        note_unjudged(call, need, judged.doubt, judged.cause);
+    if (is_refused)
+        raise_result(check, LII_CALL_REFUSED);
+    if (check->is_repeated || !(is_refused || judged.is_suspect))
         return;
-    if (!check->is_refused)
-        lii_denial_write(call, need, verdict, check->denial);
-    check->is_refused = 1;
-    lii_finding_text_init(&finding);
-    lii_need_explain(call->roles, need, verdict, &finding);
-    lii_finding_add(call->aws.request->api, &finding, lii_aws_trace(&call->aws, check->trace), NULL);
-    lii_finding_text_fini(&finding);
+    if (is_refused && call->roles->mode != LII_ROLES_WARN && !check->denial[0])
+        lii_denial_write(call, need, judged.verdict, check->denial);
+    check->has_finding = 1;
+    lii_need_report(api, call->roles, need, judged.verdict, check->trace[0] ? check->trace : NULL, check->note);
 }
 
 static void split_target(lii_sdk_call *call, li_slice target)
@@ -119,55 +183,85 @@ void lii_sdk_call_read(lii_request *request, li_slice target, lii_sdk_call *call
     read_sdk_call(request, call);
 }
 
-/* Stacks that are applied one after the other have separate indexes. */
-static int is_extended_elsewhere(const li_api *api, const li_private_roles *own, li_slice role)
+/* Prepares the call for check_need. Returns 0 if no template has the function. */
+static int find_caller_locked(lii_sdk_call *call, call_check *check)
 {
-    const li_private_roles *other;
-
-    for (other = api->checks.roles; other; other = other->older) {
-        const lii_entity *entity = lii_table_get(&other->entities, role.ptr, role.len);
-
-        if (other != own && entity && !entity->is_declared)
+    call->take = check_need;
+    call->user = check;
+    for (call->roles = call->aws.request->api->checks.roles; call->roles; call->roles = call->roles->older) {
+        check->function = lii_table_get(&call->roles->by_lineage, (const char *)&check->lineage, sizeof check->lineage);
+        if (check->function)
             return 1;
     }
     return 0;
 }
 
-enum { CALL_ALLOWED, CALL_REPORTED, CALL_DENIED };
+/* GetCallerIdentity needs no permission. */
+static void judge_call_locked(lii_sdk_call *call, call_check *check)
+{
+    if (strcmp(call->aws.service, "sts") == 0 && strcmp(call->aws.operation, "GetCallerIdentity") == 0)
+        return;
+    call->doubt = check->doubt;
+    if (!call->doubt)
+        lii_call_list_needs(call);
+    if (!call->doubt && check->n_needs == 0)
+        call->doubt = LII_DOUBT_OPERATION;
+    if (call->doubt && check->result != LII_CALL_REFUSED)
+        note_unjudged_call(call, check->function->id, call->doubt);
+}
 
-/* After CALL_DENIED, the request has its response. call has the method, the host, the path and the query. */
-static int check_call(lii_request *request, uint32_t lineage, lii_sdk_call *call)
+/* Returns 1 if it has responded with a denial. call has the method, the host, the path and the query. */
+static int check_call(lii_request *request, lii_sdk_call *call, call_check *check)
 {
     li_api *api = request->api;
-    const li_private_roles *roles;
-    call_check check;
-    int is_enforced = 0;
 
-    check.is_refused = 0;
     read_sdk_call(request, call);
-    call->take = check_need;
-    call->user = &check;
+    lii_aws_trace(&call->aws, check->trace);
     pthread_mutex_lock(&api->checks.lock);
-    for (roles = api->checks.roles; roles; roles = roles->older) {
-        check.function = lii_table_get(&roles->by_lineage, (const char *)&lineage, sizeof lineage);
-        if (!check.function)
-            continue;
-        call->roles = roles;
-        is_enforced = roles->is_enforced;
-        if (!is_extended_elsewhere(api, roles, check.function->role))
-            lii_call_list_needs(call);
-        break;
-    }
+    if (find_caller_locked(call, check))
+        judge_call_locked(call, check);
+    else if (check->doubt == LII_DOUBT_CALLER)
+        note_unjudged_call(call, LII_S("a function"), check->doubt);
+    if (!check->is_repeated && (check->function || check->doubt == LII_DOUBT_CALLER))
+        api->checks.n_calls[check->result]++;
     pthread_mutex_unlock(&api->checks.lock);
-    call->roles = NULL;
-    call->user = NULL;
-    if (!check.is_refused)
-        return CALL_ALLOWED;
-    if (!is_enforced)
-        return CALL_REPORTED;
+    request->object.result = check->result;
+    if (!check->denial[0] || check->is_unsent)
+        return 0;
     lii_reply_header(request, "X-Lambdainvoke-Finding", "denied", LI_Z);
-    lii_denial_respond(call, check.denial);
-    return CALL_DENIED;
+    lii_denial_respond(call, check->denial);
+    return 1;
+}
+
+/* S3 reveals that a key is missing only to a caller that may list the bucket. The call has been counted, so its count
+ * moves if this need makes its result worse. The request's own bytes may be gone. */
+int lii_permissions_deny_missing(const lii_aws_call *aws)
+{
+    lii_request *request = aws->request;
+    const lii_object_read *object = &request->object;
+    uint64_t *n_calls = request->api->checks.n_calls;
+    call_check check = { .note = "Without it, S3 responds to a missing key with 403 AccessDenied, and not with 404." };
+    lii_sdk_call call = { .aws = *aws };
+
+    if (!request->reads_object || object->result == LII_CALL_REFUSED)
+        return 0;
+    check.lineage = object->lineage;
+    check.result = object->result;
+    snprintf(check.trace, sizeof check.trace, "%s", object->trace);
+    pthread_mutex_lock(&request->api->checks.lock);
+    if (object->bucket[0] && find_caller_locked(&call, &check))
+        lii_call_need(&call, "s3:ListBucket", object->bucket, NULL);
+    if (n_calls[object->result] > 0) {
+        n_calls[object->result]--;
+        n_calls[check.result]++;
+    }
+    pthread_mutex_unlock(&request->api->checks.lock);
+    if (check.has_finding || check.denial[0])
+        lii_reply_header(request, "X-Lambdainvoke-Finding", check.denial[0] ? "denied" : "reported", LI_Z);
+    if (!check.denial[0])
+        return 0;
+    lii_aws_refuse(aws, 403, "AccessDenied", "%s", check.denial);
+    return 1;
 }
 
 /* ---- on the server */
@@ -212,20 +306,48 @@ int lii_sdk_call_is_signed(lii_request *request)
 int lii_permissions_deny(lii_request *request)
 {
     lii_sdk_call call = { .method = request->given.method, .host = request->host };
-    uint32_t lineage;
+    call_check check;
+    uint32_t lineage = 0;
+    int is_named;
 
+    if (!lii_request_header(request, "Authorization").ptr)
+        return 0;
+    is_named = read_lineage(request, "User-Agent", "app/" LII_APP_ID, &lineage);
+    if ((!is_named && !has_function_key(request)) || !lii_sdk_call_is_signed(request))
+        return 0;
+    check = (call_check){ .lineage = lineage };
     if (!has_function_key(request))
-        return 0;
-    if (!read_lineage(request, "User-Agent", "app/" LII_APP_ID, &lineage) &&
-        !read_lineage(request, "X-Amzn-Trace-Id", "Lineage=1:", &lineage))
-        return 0;
-    if (!lii_sdk_call_is_signed(request))
-        return 0;
+        check.doubt = LII_DOUBT_CREDENTIALS;
+    else if (!is_named && !read_lineage(request, "X-Amzn-Trace-Id", "Lineage=1:", &check.lineage))
+        check.doubt = LII_DOUBT_CALLER;
     split_target(&call, request->given.target);
-    return check_call(request, lineage, &call) == CALL_DENIED;
+    return check_call(request, &call, &check);
 }
 
 /* ---- in a package */
+
+/* The header X-Lambdainvoke-Case says what only the package can see. Returns 0 if it is not valid. */
+static int read_call_case(const lii_request *request, call_check *check)
+{
+    li_slice name = lii_request_header(request, "X-Lambdainvoke-Case");
+
+    if (!name.ptr)
+        return 1;
+    if (lii_slice_is(name, "other-credentials")) {
+        check->doubt = LII_DOUBT_CREDENTIALS;
+    } else if (lii_slice_is(name, "stubbed")) {
+        check->doubt = LII_DOUBT_MOCK;
+        check->is_unsent = 1;
+    } else if (lii_slice_is(name, "presigned")) {
+        check->note = "A presigned URL has the permissions of the function that signs it.";
+        check->is_unsent = 1;
+    } else if (lii_slice_is(name, "not-found")) {
+        check->is_repeated = 1;
+    } else {
+        return 0;
+    }
+    return 1;
+}
 
 /* The header X-Lambdainvoke-Call has "METHOD URL". The other headers and the body are those of the SDK's request. */
 static void check_described_call(lii_request *request)
@@ -233,9 +355,14 @@ static void check_described_call(lii_request *request)
     li_slice line = lii_request_header(request, "X-Lambdainvoke-Call");
     const char *scheme_end = line.len > 0 ? lii_memmem(line.ptr, line.len, "://", 3) : NULL;
     lii_sdk_call call = { .method = lii_first_word(line) };
+    call_check check = { .lineage = lineage_of_function(request->engine, request->parts[0].ptr) };
     li_slice rest;
-    int result;
 
+    if (!read_call_case(request, &check)) {
+        lii_reply_invalid(request,
+                          "The header X-Lambdainvoke-Case must be other-credentials, stubbed, presigned or not-found.");
+        return;
+    }
     if (!scheme_end) {
         lii_reply_invalid(request, "The header X-Lambdainvoke-Call must have the method and the URL of the request.");
         return;
@@ -245,14 +372,17 @@ static void check_described_call(lii_request *request)
     while (call.host.len < rest.len && rest.ptr[call.host.len] != '/' && rest.ptr[call.host.len] != '?')
         call.host.len++;
     split_target(&call, lii_piece(rest.ptr + call.host.len, rest.len - call.host.len));
-    result = check_call(request, lineage_of_function(request->engine, request->parts[0].ptr), &call);
-    if (result == CALL_DENIED)
+    if (check_call(request, &call, &check))
         return;
-    if (result == CALL_REPORTED)
+    if (check.is_repeated && lii_permissions_deny_missing(&call.aws))
+        return;
+    if (check.has_finding)
         lii_reply_header(request, "X-Lambdainvoke-Finding", "reported", LI_Z);
     lii_reply_empty(request, 204);
 }
 
-const lii_route lii_permission_routes[] = { { "POST", "/_lambdainvoke/permissions/{}", "permissions",
-                                              check_described_call, 32 * LII_DOCUMENT, LII_ADMIN },
-                                            LII_ROUTES_END };
+const lii_route lii_permission_routes[] = {
+    { "POST", "/_lambdainvoke/permissions/{}", "permissions", check_described_call, 32 * LII_DOCUMENT, LII_ADMIN },
+    { "GET", "/_lambdainvoke/permissions", "permissions", lii_permissions_summarize, LII_DOCUMENT, LII_ADMIN },
+    LII_ROUTES_END
+};

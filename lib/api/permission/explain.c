@@ -40,6 +40,8 @@ static void write_reference(const li_private_roles *roles, li_slice arn, li_slic
     else
         lii_buf_addf(out, "!Sub \"arn:aws:%.*s:${AWS::Region}:${AWS::AccountId}:%.*s", LII_TEXT_OF(parts.service),
                      LII_TEXT_OF(short_name(owner)));
+    if (!entity && lii_slice_is(parts.service, "secretsmanager"))
+        rest = LII_S("-*");
     lii_buf_addf(out, "%.*s\"", LII_TEXT_OF(rest));
 }
 
@@ -88,6 +90,8 @@ static void advise_role(const li_private_roles *roles, const lii_need *need, lii
     lii_role_each_statement(role, list_resources, &others);
     if (others.n == 0)
         lii_buf_add_z(out, "does not allow that action");
+    if (verdict == LII_IAM_UNKNOWN)
+        lii_buf_add_z(out, ". The resource is outside the template, and its own policy might allow the call");
     lii_buf_addf(out, ". Add: {Effect: Allow, Action: %.*s, Resource: ", LII_TEXT_OF(others.request.action));
     write_reference(roles, need->resources[0], role->file, out);
     lii_buf_add_byte(out, '}');
@@ -168,13 +172,18 @@ static void advise_service(const li_private_roles *roles, const lii_need *need, 
         advise_policy(roles, need, out);
 }
 
-void lii_need_explain(const li_private_roles *roles, const lii_need *need, lii_iam_verdict verdict,
-                      lii_finding_text *out)
+/* The objects of a bucket are not told apart. */
+static li_slice subject_of(li_slice resource)
+{
+    return lii_arn_is_of(resource.ptr, resource.len, "s3") ? lii_arn_owner(resource) : resource;
+}
+
+static void explain_need(const li_private_roles *roles, const lii_need *need, lii_iam_verdict verdict,
+                         lii_finding_text *out)
 {
     li_slice action = lii_first_word(need->actions);
     li_slice resource = need->resources[0];
-    int is_object = lii_arn_is_of(resource.ptr, resource.len, "s3");
-    li_slice subject = is_object ? lii_arn_owner(resource) : resource;
+    li_slice subject = subject_of(resource);
 
     lii_buf_addf(&out->key, "%.*s %.*s %.*s", LII_TEXT_OF(need->who), LII_TEXT_OF(action), LII_TEXT_OF(subject));
     lii_buf_addf(&out->text, "%.*s may not call %.*s", LII_TEXT_OF(need->who), LII_TEXT_OF(action));
@@ -190,10 +199,45 @@ void lii_need_explain(const li_private_roles *roles, const lii_need *need, lii_i
         advise_role(roles, need, verdict, &out->advice);
 }
 
+void lii_need_report(li_api *api, const li_private_roles *roles, const lii_need *need, lii_iam_verdict verdict,
+                     const char *trace, const char *note)
+{
+    lii_finding_text finding;
+
+    lii_finding_text_init(&finding);
+    if (verdict == LII_IAM_UNKNOWN)
+        finding.kind = LII_FINDING_OUTSIDE;
+    if (note)
+        lii_buf_addf(&finding.advice, "%s ", note);
+    explain_need(roles, need, verdict, &finding);
+    lii_finding_add(api, &finding, trace, NULL);
+    lii_finding_text_fini(&finding);
+}
+
+static void add_to_subject(char out[LII_SUBJECT_SIZE], const char *before, li_slice text)
+{
+    size_t len = strlen(out);
+
+    if (text.len > 0)
+        snprintf(out + len, LII_SUBJECT_SIZE - len, "%s%.*s", before, LII_TEXT_OF(short_name(text)));
+}
+
+void lii_need_write_subject(const lii_need *need, li_slice cause, char out[LII_SUBJECT_SIZE])
+{
+    out[0] = '\0';
+    add_to_subject(out, "", need->who);
+    add_to_subject(out, ": ", lii_first_word(need->actions));
+    add_to_subject(out, " on ", subject_of(need->resources[0]));
+    add_to_subject(out, " for ", need->sources[0]);
+    add_to_subject(out, " for ", need->purpose);
+    add_to_subject(out, ", with ", cause);
+    lii_finding_clean(out);
+}
+
 /* ---- the needs of a template's call */
 
-/* All the actions of such a need are required. */
-static int explain_written_need(const li_private_roles *roles, lii_json_value written, lii_finding_text *out)
+/* All the actions of such a need are required. Returns 1 if one is refused. */
+static int explain_written_need(li_private_roles *roles, li_api *api, lii_json_value written, lii_finding_text *out)
 {
     li_slice rest = lii_fact_text(written, "Action");
     lii_need need = { .who = lii_fact_text(written, "Who"),
@@ -204,21 +248,28 @@ static int explain_written_need(const li_private_roles *roles, lii_json_value wr
                       .purpose = lii_fact_text(written, "Purpose") };
 
     for (;;) {
-        lii_iam_verdict verdict;
+        char subject[LII_SUBJECT_SIZE];
+        lii_judgement judged;
 
         need.actions = lii_first_word(rest);
-        verdict = lii_need_judge(roles, &need);
-        if (verdict == LII_IAM_NOT_ALLOWED || verdict == LII_IAM_DENIED) {
-            lii_need_explain(roles, &need, verdict, out);
+        judged = lii_need_judge(roles, &need);
+        if (lii_is_refusal(judged.verdict)) {
+            explain_need(roles, &need, judged.verdict, out);
             return 1;
         }
+        if (judged.doubt) {
+            lii_need_write_subject(&need, judged.cause, subject);
+            lii_unjudged_add(&roles->unjudged, judged.doubt, subject, 0);
+        }
+        if (judged.is_suspect && api)
+            lii_need_report(api, roles, &need, judged.verdict, NULL, NULL);
         if (need.actions.len == rest.len)
             return 0;
         rest = lii_piece(rest.ptr + need.actions.len + 1, rest.len - need.actions.len - 1);
     }
 }
 
-li_status li_private_roles_check(const li_private_roles *roles, const char *needs, char *text, size_t size)
+li_status li_private_roles_check(li_private_roles *roles, li_api *api, const char *needs, char *text, size_t size)
 {
     lii_json_value list = lii_json_root(needs, strlen(needs));
     li_status status = LI_OK;
@@ -230,7 +281,7 @@ li_status li_private_roles_check(const li_private_roles *roles, const char *need
         return LI_OK;
     lii_finding_text_init(&finding);
     while (status == LI_OK && lii_json_next(list, &at, NULL, &need))
-        if (explain_written_need(roles, need, &finding))
+        if (explain_written_need(roles, api, need, &finding))
             status = lii_finding_text_format(&finding, text, size) == LI_OK ? LI_E_DENIED : LI_E_NOMEM;
     lii_finding_text_fini(&finding);
     return status;

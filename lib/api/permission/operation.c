@@ -9,11 +9,25 @@
 
 enum { NAME_SIZE_MAX = 1024 };
 
+/* For an action that is checked alone. The bodies of the others have the application's own data. */
+static int passes_role(const lii_sdk_call *call, li_slice action)
+{
+    static const char always[] = "ecs:RunTask ecs:StartTask scheduler:CreateSchedule scheduler:UpdateSchedule";
+    static const char member[] = "RoleArn\":";
+    li_slice body = call->aws.request->given.body;
+
+    if (lii_word_place(always, ' ', action) >= 0)
+        return 1;
+    return body.len > 0 && lii_memmem(body.ptr, body.len, member, strlen(member)) != NULL;
+}
+
 void lii_call_need(lii_sdk_call *call, const char *actions, const char *arn, const char *other)
 {
     lii_need need = { .actions = lii_slice(actions, LI_Z),
                       .resources = { lii_slice(arn, LI_Z), lii_slice(other, LI_Z) } };
 
+    if (!arn[0] && passes_role(call, need.actions))
+        call->doubt = LII_DOUBT_PASSED_ROLE;
     call->take(call, &need);
 }
 
@@ -39,26 +53,32 @@ static void need_secret(lii_sdk_call *call, const char *action, const char *name
 {
     static const char suffix[] = "-AbCdEf";
     char arn[LII_NEED_ARN], whole[LII_NEED_ARN + sizeof suffix];
+    int has_suffix;
     size_t len;
 
     write_arn(call, "secret:", name, arn);
     len = strlen(arn);
-    if (!is_declared(call, arn, len) && len > strlen(suffix) && arn[len - strlen(suffix)] == '-' &&
-        lii_looks_like_arn(name, LI_Z))
+    has_suffix = lii_looks_like_arn(name, LI_Z) && len > strlen(suffix) && arn[len - strlen(suffix)] == '-';
+    if (has_suffix && !is_declared(call, arn, len)) {
         arn[len - strlen(suffix)] = '\0';
+        lii_call_need(call, action, arn, name);
+        return;
+    }
     snprintf(whole, sizeof whole, "%s%s", arn, suffix);
     lii_call_need(call, action, arn, whole);
 }
 
-/* A name may end in a version or a label. A path may be allowed with or without its last slash. AWS's public parameters
+/* A name may end in a version or a label. A path that ends in a slash may be allowed with or without it. AWS's public parameters
  * and its references to secrets have rules of their own. */
 static void need_parameter(lii_sdk_call *call, const char *action, const char *name)
 {
     char plain[NAME_SIZE_MAX], arn[LII_NEED_ARN], other[LII_NEED_ARN + 1];
     size_t len;
 
-    if (lii_looks_like_arn(name, LI_Z) || strncmp(name, "/aws/", strlen("/aws/")) == 0)
+    if (lii_looks_like_arn(name, LI_Z) || strncmp(name, "/aws/", strlen("/aws/")) == 0) {
+        call->doubt = LII_DOUBT_OPERATION;
         return;
+    }
     if (name[0] == '/')
         name++;
     len = strcspn(name, ":");
@@ -67,7 +87,7 @@ static void need_parameter(lii_sdk_call *call, const char *action, const char *n
     snprintf(plain, sizeof plain, "%.*s", (int)len, name);
     write_arn(call, "parameter/", plain, arn);
     snprintf(other, sizeof other, "%s/", arn);
-    lii_call_need(call, action, arn, strstr(action, "ByPath") ? other : NULL);
+    lii_call_need(call, action, arn, strstr(action, "ByPath") && name[len] == '/' ? other : NULL);
 }
 
 /* A policy may name a state machine with or without its version or alias. */
@@ -234,6 +254,20 @@ static void need_buses(lii_sdk_call *call, lii_json_value body, const char *acti
             need_resource(call, action, "default");
 }
 
+static void need_all_resources(lii_sdk_call *call, lii_json_value body, const char *action)
+{
+    (void)body;
+    lii_call_need(call, action, "*", NULL);
+}
+
+/* The secrets that a filter selects are not known. */
+static void need_secrets(lii_sdk_call *call, lii_json_value body, const char *action)
+{
+    lii_call_need(call, action, "", NULL);
+    if (need_member(call, body, "SecretIdList", "secretsmanager:GetSecretValue") == 0)
+        call->doubt = LII_DOUBT_OPERATION;
+}
+
 typedef struct special_operation {
     const char *service, *name, *action;
     void (*need)(lii_sdk_call *call, lii_json_value body, const char *action);
@@ -252,6 +286,12 @@ static const special_operation special_operations[] = {
     { "sns", "Publish", "sns:Publish", need_publish },
     { "sns", "PublishBatch", "sns:Publish", need_publish },
     { "events", "PutEvents", "events:PutEvents", need_buses },
+    { "dynamodb", "ListTables", "dynamodb:ListTables", need_all_resources },
+    { "kinesis", "ListStreams", "kinesis:ListStreams", need_all_resources },
+    { "secretsmanager", "ListSecrets", "secretsmanager:ListSecrets", need_all_resources },
+    { "sns", "ListTopics", "sns:ListTopics", need_all_resources },
+    { "sqs", "ListQueues", "sqs:ListQueues", need_all_resources },
+    { "secretsmanager", "BatchGetSecretValue", "secretsmanager:BatchGetSecretValue", need_secrets },
 };
 
 /* ---- services that name the operation */
@@ -373,6 +413,24 @@ static void need_connections(lii_sdk_call *call)
     lii_call_need(call, "execute-api:ManageConnections", is_declared(call, arn, strlen(arn) - 2) ? arn : "", NULL);
 }
 
+/* In SES's second API, the action of SendEmail depends on the content. Where it is not certain, any of `all` is enough. */
+static const char *choose_email_actions(li_slice body, const char *all)
+{
+    lii_json_value content, simple;
+
+    if (lii_json_check(body.ptr, body.len, LII_JSON_DEPTH, NULL) != 0)
+        return all;
+    content = lii_json_get(lii_json_root(body.ptr, body.len), "Content", LI_Z);
+    simple = lii_json_get(content, "Simple", LI_Z);
+    if (lii_json_get(content, "Raw", LI_Z).type == LII_JSON_OBJECT)
+        return "ses:SendRawEmail";
+    if (lii_json_get(content, "Template", LI_Z).type == LII_JSON_OBJECT)
+        return "ses:SendTemplatedEmail ses:SendEmail";
+    if (simple.type == LII_JSON_OBJECT && lii_json_get(simple, "Attachments", LI_Z).type == LII_JSON_NONE)
+        return "ses:SendEmail";
+    return all;
+}
+
 static void need_route(lii_sdk_call *call)
 {
     const lii_route_row *row;
@@ -383,6 +441,8 @@ static void need_route(lii_sdk_call *call)
             continue;
         if (strcmp(row->name, "lambda") == 0)
             need_function(call, row->actions, first);
+        else if (strcmp(row->route, "POST /v2/email/outbound-emails") == 0)
+            lii_call_need(call, choose_email_actions(call->aws.request->given.body, row->actions), "", NULL);
         else
             lii_call_need(call, row->actions, "", NULL);
         return;

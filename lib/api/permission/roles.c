@@ -6,10 +6,6 @@
 #include "base/crc.h"
 #include "base/format/names.h"
 
-/* Each need is compared with all statements of its role and its resource, so one with more counts as unknown. AWS's limits
- * on the size of policies allow fewer. */
-enum { GRANT_ITEMS_MAX = 200 };
-
 /* No name or ARN has a character that JSON escapes. */
 li_slice lii_fact_text(lii_json_value fact, const char *name)
 {
@@ -50,7 +46,7 @@ li_slice lii_arn_owner(li_slice arn)
 
 int lii_entity_is_known(const lii_entity *entity)
 {
-    return entity->is_declared && entity->n_items <= GRANT_ITEMS_MAX;
+    return entity->is_declared && entity->n_items <= LII_GRANT_ITEMS_MAX;
 }
 
 const lii_entity *lii_entity_find(const li_private_roles *roles, li_slice arn)
@@ -82,7 +78,7 @@ static li_status add_grant_item(lii_entity *entity, lii_json_value statement, co
 {
     lii_grant_item *item;
 
-    if (++entity->n_items > GRANT_ITEMS_MAX)
+    if (++entity->n_items > LII_GRANT_ITEMS_MAX)
         return LI_OK;
     item = lii_alloc(&lii_malloc_allocator, sizeof *item);
     if (!item)
@@ -100,6 +96,7 @@ static li_status declare_function(li_private_roles *roles, lii_entity *function,
 {
     function->id = lii_fact_text(fact, "Id");
     function->role = lii_fact_text(fact, "Role");
+    function->names = lii_json_get(fact, "Names", LI_Z);
     function->lineage = lii_crc32(function->arn.ptr, function->arn.len);
     return lii_table_put(&roles->by_lineage, (const char *)&function->lineage, sizeof function->lineage, function,
                          NULL);
@@ -117,6 +114,8 @@ static li_status add_fact(li_private_roles *roles, lii_json_value fact, li_slice
         return LI_E_NOMEM;
     if (lii_slice_is(kind, "Statement"))
         return add_grant_item(entity, statement, NULL);
+    if (lii_slice_is(kind, "Unread"))
+        return add_grant_item(entity, lii_json_get(fact, "Names", LI_Z), NULL);
     if (lii_slice_is(kind, "Function"))
         return declare_function(roles, entity, fact);
     if (lii_slice_is(kind, "Attachment")) {
@@ -130,6 +129,7 @@ static li_status add_fact(li_private_roles *roles, lii_json_value fact, li_slice
     } else {
         entity->is_declared = 1;
         entity->is_generated = lii_fact_text(fact, "IsGenerated").len > 0;
+        entity->has_key = lii_fact_text(fact, "HasKey").len > 0;
         entity->sub = lii_fact_text(fact, "Sub");
         entity->line = lii_fact_text(fact, "Line");
         entity->file = lii_fact_text(fact, "File").len > 0 ? lii_fact_text(fact, "File") : file;
@@ -201,6 +201,7 @@ void li_private_roles_free(li_private_roles *roles)
         }
         lii_free(&lii_malloc_allocator, entity);
     }
+    lii_unjudged_free(roles->unjudged);
     lii_table_fini(&roles->entities);
     lii_table_fini(&roles->by_lineage);
     lii_buf_fini(&roles->text);

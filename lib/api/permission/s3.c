@@ -36,7 +36,7 @@ static const s3_operation s3_operations[] = {
     { "GET", 0, "tagging", "s3:GetBucketTagging", NULL },
     { "GET", 0, "notification", "s3:GetBucketNotification", NULL },
     { "PUT", 0, "notification", "s3:PutBucketNotification", NULL },
-    { "POST", 0, "delete", "s3:DeleteObject s3:DeleteObjectVersion", NULL },
+    { "POST", 0, "delete", "s3:DeleteObject", NULL },
 };
 
 /* Parameters that do not select the operation. */
@@ -144,18 +144,27 @@ int lii_s3_next_key(li_slice body, size_t *at, li_slice *key)
     return 1;
 }
 
-/* A key with an XML entity is not checked. */
-static void need_each_key(lii_sdk_call *call, const char *actions, const char *bucket_arn)
+/* Each <Object> has a key, and may have a version. A key with an XML entity is not judged. */
+static void need_each_key(lii_sdk_call *call, const char *bucket_arn)
 {
+    static const char end_tag[] = "</Object>", version_tag[] = "<VersionId>";
+    li_slice rest = call->aws.request->given.body;
     char arn[2 * LII_NEED_ARN];
-    size_t at = 0;
-    li_slice key;
+    const char *end;
 
-    while (lii_s3_next_key(call->aws.request->given.body, &at, &key)) {
-        if (key.len >= LII_NEED_ARN || memchr(key.ptr, '&', key.len))
+    while (rest.len > 0 && (end = lii_memmem(rest.ptr, rest.len, end_tag, strlen(end_tag))) != NULL) {
+        li_slice object = lii_piece(rest.ptr, (size_t)(end - rest.ptr) + strlen(end_tag));
+        int is_version = lii_memmem(object.ptr, object.len, version_tag, strlen(version_tag)) != NULL;
+        size_t at = 0;
+        li_slice key;
+
+        rest = lii_piece(rest.ptr + object.len, rest.len - object.len);
+        if (!lii_s3_next_key(object, &at, &key) || key.len >= LII_NEED_ARN || memchr(key.ptr, '&', key.len)) {
+            call->doubt = LII_DOUBT_OPERATION;
             continue;
+        }
         snprintf(arn, sizeof arn, "%s/%.*s", bucket_arn, (int)key.len, key.ptr);
-        lii_call_need(call, actions, arn, NULL);
+        lii_call_need(call, is_version ? "s3:DeleteObjectVersion" : "s3:DeleteObject", arn, NULL);
     }
 }
 
@@ -198,10 +207,14 @@ void lii_s3_list_needs(lii_sdk_call *call)
     if (!actions)
         return;
     if (strcmp(operation->subresource, "delete") == 0) {
-        need_each_key(call, actions, arn);
+        need_each_key(call, arn);
         return;
     }
+    call->reads_object = strcmp(actions, "s3:GetObject") == 0 && !lii_slice_is(call->method, "POST");
     lii_call_need(call, actions, arn, NULL);
+    if (strcmp(operation->subresource, "attributes") == 0)
+        lii_call_need(call, has_version(call->query) ? "s3:GetObjectVersionAttributes" : "s3:GetObjectAttributes", arn,
+                      NULL);
     if (strcmp(actions, "s3:PutObject") == 0)
         need_for_upload(call, arn);
 }

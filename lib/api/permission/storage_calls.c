@@ -26,7 +26,8 @@ static void record_need(lii_sdk_call *call, lii_need *need)
     li_history_entry entry = { .size = sizeof entry, .kind = LI_HISTORY_SEND, .parent_trace = recorded->trace };
     char name[100];
 
-    if (owner.len == 0 || lii_slice_is(owner, recorded->last) || recorded->n_entries == CALL_RESOURCES_MAX)
+    if (!lii_looks_like_arn(owner.ptr, owner.len) || lii_slice_is(owner, recorded->last) ||
+        recorded->n_entries == CALL_RESOURCES_MAX)
         return;
     recorded->n_entries++;
     snprintf(recorded->last, sizeof recorded->last, "%.*s", LII_TEXT_OF(owner));

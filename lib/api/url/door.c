@@ -147,8 +147,10 @@ static int is_refused(lii_request *request, const lii_url *url)
 
 static void serve_url(lii_request *request, const lii_url *url, li_slice rest)
 {
-    if (lii_browser_begin(request, rest))
+    if (lii_browser_begin(request, rest)) {
+        snprintf(request->page.route, sizeof request->page.route, "%s", url->id);
         lii_url_check_preflight(request, url);
+    }
     if (lii_url_preflight(request, url)) /* browsers do not sign it */
         return;
     if (is_refused(request, url))

@@ -100,7 +100,7 @@ async function invocation_list() {
     list.poll();
   };
   await list.poll();
-  return [el("div", { className: "row" }, status, request), list];
+  return [el("div", { className: "row" }, status, request), permissions_section(), list];
 }
 
 // ---- payloads and logs

@@ -4,9 +4,18 @@
 #include "template/apply/apply.h"
 #include "template/reader.h"
 
+static int mode_of_roles(const lii_apply *a)
+{
+    if (a->options->flags & LI_APPLY_NO_PERMISSIONS)
+        return LII_ROLES_WARN;
+    if (a->options->flags & LI_APPLY_STRICT_PERMISSIONS)
+        return LII_ROLES_STRICT;
+    return a->options->flags & LI_APPLY_ENFORCE_PERMISSIONS ? LII_ROLES_ENFORCE : LII_ROLES_WARN;
+}
+
 static int is_enforcing(const lii_apply *a)
 {
-    return (a->options->flags & LI_APPLY_ENFORCE_PERMISSIONS) && !(a->options->flags & LI_APPLY_NO_PERMISSIONS);
+    return mode_of_roles(a) != LII_ROLES_WARN;
 }
 
 static void write_call_key(const li_template_call *call, char key[32])
@@ -45,10 +54,11 @@ static li_private_roles *index_roles(const lii_apply *a)
     return roles;
 }
 
-static void check_needs(lii_apply *a, const li_private_roles *roles)
+static void check_needs(lii_apply *a, li_private_roles *roles)
 {
     const char *needs = lii_call_needs(a->call);
-    li_status status = needs ? li_private_roles_check(roles, needs, a->why, sizeof a->why) : LI_OK;
+    li_api *api = a->options->flags & LI_APPLY_NO_PERMISSIONS ? NULL : a->stack->api;
+    li_status status = needs ? li_private_roles_check(roles, api, needs, a->why, sizeof a->why) : LI_OK;
     char key[32];
 
     if (status == LI_E_NOMEM)
@@ -78,7 +88,7 @@ void lii_apply_permissions(lii_apply *a)
         li_private_roles_free(roles);
         roles = NULL;
     }
-    li_private_api_give_roles(a->stack->api, a->stack, roles, is_enforcing(a));
+    li_private_api_give_roles(a->stack->api, a->stack, roles, mode_of_roles(a));
 }
 
 void lii_apply_note_verdict(lii_apply *a, const char *key)

@@ -138,7 +138,7 @@ const lii_policy_row lii_managed_policies[] = {
     { "AmazonEC2ReadOnlyAccess", "cloudwatch:ListMetrics cloudwatch:GetMetricStatistics cloudwatch:Describe*", "*", 0 },
     { "AmazonElasticFileSystemClientFullAccess", "", "", 0 },
     { "AmazonElasticFileSystemClientReadWriteAccess", "", "", 0 },
-    { "AmazonEventBridgeFullAccess", "events:*", "*", 0 },
+    { "AmazonEventBridgeFullAccess", "events:* scheduler:*", "*", 0 },
     { "AmazonEventBridgeFullAccess",
       "secretsmanager:CreateSecret secretsmanager:UpdateSecret secretsmanager:DeleteSecret "
       "secretsmanager:GetSecretValue secretsmanager:PutSecretValue",
@@ -159,7 +159,9 @@ const lii_policy_row lii_managed_policies[] = {
       "arn:aws:secretsmanager:*:*:secret:rds-db-credentials/*",
       0 },
     { "AmazonRDSDataFullAccess",
-      "secretsmanager:CreateSecret secretsmanager:ListSecrets secretsmanager:GetRandomPassword",
+      "rds-data:ExecuteSql rds-data:ExecuteStatement rds-data:BatchExecuteStatement rds-data:BeginTransaction "
+      "rds-data:CommitTransaction rds-data:RollbackTransaction secretsmanager:CreateSecret "
+      "secretsmanager:ListSecrets secretsmanager:GetRandomPassword",
       "*",
       0 },
     { "AmazonRekognitionFullAccess", "rekognition:*", "*", 0 },

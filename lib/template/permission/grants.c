@@ -1,4 +1,7 @@
 /* grants.c - turns the roles, policies and resources of a template into facts. template.c calls it. */
+#include <strings.h>
+
+#include "base/crc.h"
 #include "base/format/names.h"
 #include "base/slice.h"
 #include "template/nested.h"
@@ -46,11 +49,42 @@ lii_node *lii_fact_add(li_template *t, const char *kind, const char *arn, const 
     return fact;
 }
 
+/* Adds each segment of each text below value, so that a name is also found in an ARN, a URL or a list. */
+static void add_names(li_template *t, lii_node *names, const lii_node *value)
+{
+    static const char separators[] = ":/, ";
+    const lii_node *each;
+    const char *rest;
+
+    if (!value)
+        return;
+    for (each = value->first; each; each = each->next)
+        add_names(t, names, each);
+    for (rest = lii_tree_text_or(value, ""); *rest; rest += strspn(rest, separators)) {
+        size_t len = strcspn(rest, separators);
+
+        lii_tree_put_text(&t->tree, names, lii_tree_format(&t->tree, "%08x", (unsigned)lii_crc32(rest, len)), "");
+        rest += len;
+    }
+}
+
 /* ---- statements */
 
 static lii_node unknown_node(void)
 {
     return lii_tree_node(LII_NULL, "null", NULL);
+}
+
+/* On AWS, a secret's ARN ends in a hyphen and six random characters, so one that is spelled out without them matches
+ * nothing. Here it would equal the result of Ref. The remark prevents that, and appears in the finding. */
+static const char *text_in_policy(li_template *t, const lii_node *value)
+{
+    const char *hyphen = strrchr(value->text, '-');
+    int may_have_suffix = (hyphen && strlen(hyphen) == strlen("-AbCdEf")) || strpbrk(value->text, "*?$");
+
+    if (!value->spells_secret || may_have_suffix)
+        return value->text;
+    return lii_tree_format(&t->tree, "%s (which lacks the random suffix)", value->text);
 }
 
 /* A copy in which null replaces each value that only AWS knows. */
@@ -60,7 +94,7 @@ static lii_node without_placeholders(li_template *t, const lii_node *value)
     lii_node copy;
 
     if (lii_tree_is_scalar(value))
-        return lii_is_known_text(value) ? lii_tree_node(LII_TEXT, value->text, NULL) : unknown_node();
+        return lii_is_known_text(value) ? lii_tree_node(LII_TEXT, text_in_policy(t, value), NULL) : unknown_node();
     if (value->is_unknown)
         return unknown_node();
     copy = lii_tree_node(value->kind, NULL, NULL);
@@ -166,7 +200,7 @@ static const char *fill_parameters(li_template *t, const char *words, const lii_
 
         if (!lii_is_known_text(value))
             return NULL;
-        done = lii_tree_format(&t->tree, "%s%.*s%s", done, (int)(begin - rest), rest, value->text);
+        done = lii_tree_format(&t->tree, "%s%.*s%s", done, (int)(begin - rest), rest, text_in_policy(t, value));
         rest = end + 1;
     }
     return lii_tree_format(&t->tree, "%s%s", done, rest);
@@ -222,10 +256,9 @@ void lii_grant_managed(li_template *t, const char *role, const lii_node *policy)
 /* ---- IAM's resources */
 
 /* A grant for a role or a function that only AWS knows may be for any of the template's. */
-static void note_grantee(li_template *t, const lii_node *name)
+static int is_unknown_grantee(const lii_node *name)
 {
-    if (name && (name->is_unknown || (lii_tree_is_scalar(name) && strstr(name->text, "{{resolve:"))))
-        t->is_partial = 1;
+    return name && (name->is_unknown || (lii_tree_is_scalar(name) && strstr(name->text, "{{resolve:")));
 }
 
 static void read_role(li_template *t, lii_resource *r, const lii_node *properties)
@@ -233,9 +266,11 @@ static void read_role(li_template *t, lii_resource *r, const lii_node *propertie
     const char *arn = lii_role_arn(t, lii_resource_name(t, r));
     const lii_node *managed = lii_tree_get(properties, "ManagedPolicyArns");
     const lii_node *policies = lii_tree_get(properties, "Policies");
+    lii_node *fact = lii_fact_add(t, "Role", arn, r->at);
     const lii_node *each;
 
-    lii_fact_add(t, "Role", arn, r->at);
+    if (!lii_tree_get(properties, "RoleName"))
+        lii_tree_put_text(&t->tree, fact, "IsGenerated", "1");
     for (each = lii_tree_first_of(managed); each; each = lii_tree_next_of(managed, each))
         lii_grant_managed(t, arn, each);
     for (each = lii_tree_first_of(policies); each; each = lii_tree_next_of(policies, each))
@@ -250,17 +285,20 @@ static void read_identity_policy(li_template *t, lii_resource *r, const lii_node
     const char *name = r->of ? lii_resource_name(t, r) : lii_unique_id(t, r->id);
     const char *arn = lii_resource_arn(t, r->of ? r->of->ref : "arn:aws:iam::%a:inline/%n", name);
     const lii_node *roles = lii_tree_get_either(properties, "Roles", "RoleName");
+    int is_for_any = is_unknown_grantee(roles);
     const lii_node *each;
 
     lii_fact_add(t, "Policy", arn, NULL);
     lii_grant_document(t, arn, lii_tree_get(properties, "PolicyDocument"), 1);
-    note_grantee(t, roles);
     for (each = lii_tree_first_of(roles); each; each = lii_tree_next_of(roles, each)) {
-        note_grantee(t, each);
-        if (lii_tree_is_scalar(each))
+        if (is_unknown_grantee(each))
+            is_for_any = 1;
+        else if (lii_tree_is_scalar(each))
             lii_tree_put_text(&t->tree, lii_fact_add(t, "Attachment", lii_role_arn(t, each->text), NULL), "Policy",
                               arn);
     }
+    if (is_for_any)
+        lii_tree_put_text(&t->tree, lii_fact_add(t, "Attachment", LII_ANY_ROLE, NULL), "Policy", arn);
 }
 
 const char *lii_role_of(li_template *t, lii_resource *function)
@@ -280,6 +318,7 @@ static void read_function_role(li_template *t, lii_resource *r)
 
     lii_tree_put_text(&t->tree, fact, "Id", r->id);
     lii_tree_put_text(&t->tree, fact, "Role", lii_role_of(t, r));
+    add_names(t, lii_tree_put_map(&t->tree, fact, "Names"), lii_value_get(t, r->properties, "Environment"));
     if (strcmp(r->type, "AWS::Serverless::Function") == 0)
         lii_sam_grants(t, r);
 }
@@ -297,19 +336,18 @@ static void read_permission(li_template *t, const lii_node *properties)
     lii_target target = lii_target_read(t, lii_tree_get(properties, "FunctionName"));
     const lii_node *action = lii_tree_get(properties, "Action");
     const lii_node *principal = lii_tree_get(properties, "Principal");
+    int is_for_any = !target.function && is_unknown_grantee(lii_tree_get(properties, "FunctionName"));
     const char *arn, *kind;
     lii_node *statement, *conditions;
 
-    if (!target.function)
-        note_grantee(t, lii_tree_get(properties, "FunctionName"));
-    if (!target.name)
+    if (!target.name && !is_for_any)
         return;
-    arn = lii_function_arn_of(t, target.name, target.qualifier);
+    arn = is_for_any ? LII_ANY_FUNCTION : lii_function_arn_of(t, target.name, target.qualifier);
     if (!lii_is_known_text(action) || !lii_is_known_text(principal)) {
         lii_grant_unknown(t, arn);
         return;
     }
-    statement = lii_grant_actions(t, arn, action->text, arn);
+    statement = lii_grant_actions(t, arn, action->text, is_for_any ? "*" : arn);
     kind = strchr(principal->text, '.') && !lii_looks_like_arn(principal->text, LI_Z) ? "Service" : "AWS";
     lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, statement, "Principal"), kind, principal->text);
     conditions = lii_tree_put_map(&t->tree, statement, "Condition");
@@ -406,6 +444,23 @@ static const char *sub_of(li_template *t, lii_resource *r, const checked_type *t
     return lii_resource_arn(t, has_slash ? SUB_OF("ssm", "parameter${%n}") : type->sub, written_id(t, r));
 }
 
+/* Whether the properties, as they are written, name a KMS key. One that AWS manages needs no permission in a role. */
+static int has_customer_key(li_template *t, const lii_node *properties)
+{
+    const lii_node *each;
+
+    for (each = properties ? properties->first : NULL; each; each = each->next) {
+        const char *key = properties->kind == LII_MAP ? each->key : "";
+        int is_key = strcasecmp(key, "KmsMasterKeyId") == 0 || strcmp(key, "KmsKeyId") == 0 ||
+                     strcmp(key, "KeyId") == 0;
+        const char *id = is_key ? lii_tree_text_or(lii_value(t, each), "") : "";
+
+        if ((id[0] && !strstr(id, "alias/aws/")) || has_customer_key(t, each))
+            return 1;
+    }
+    return 0;
+}
+
 /* A resource whose name only AWS knows counts as one outside the template. */
 static void read_checked(li_template *t, lii_resource *r, const checked_type *type)
 {
@@ -420,6 +475,9 @@ static void read_checked(li_template *t, lii_resource *r, const checked_type *ty
     lii_tree_put_text(&t->tree, fact, "Sub", sub_of(t, r, type));
     if (r->of->name && (!name || !name->text[0]))
         lii_tree_put_text(&t->tree, fact, "IsGenerated", "1");
+    if (!lii_arn_is_of(arn, LI_Z, "lambda") && !lii_arn_is_of(arn, LI_Z, "states") &&
+        has_customer_key(t, r->properties))
+        lii_tree_put_text(&t->tree, fact, "HasKey", "1");
     if (policy)
         read_own_policy(t, arn, policy);
 }
@@ -481,14 +539,18 @@ static int is_unread_stack(const li_template *t, const lii_resource *r)
     return file == NULL;
 }
 
-/* A module, a macro or a file that is not included may add to any role, and so may a stack that gets one. */
-static int may_hide_grants(const li_template *t, const lii_resource *r)
+/* A module, a macro or a file that is not included may add to any role. A stack must know the role's name. */
+static void note_hidden_grants(li_template *t, const lii_resource *r)
 {
-    if (strstr(r->type, "::MODULE"))
-        return 1;
-    if (lii_tree_get(r->at, "Fn::Transform") || lii_tree_get(r->properties, "Fn::Transform"))
-        return 1;
-    return is_unread_stack(t, r) && lii_tree_get(r->properties, "Parameters");
+    int is_transformed = lii_tree_get(r->at, "Fn::Transform") || lii_tree_get(r->properties, "Fn::Transform");
+    lii_node *fact;
+
+    if (is_transformed || strstr(r->type, "::MODULE"))
+        t->is_partial = 1;
+    if (!is_unread_stack(t, r) || !lii_tree_get(r->properties, "Parameters"))
+        return;
+    fact = lii_fact_add(t, "Unread", LII_UNREAD_STACKS, NULL);
+    add_names(t, lii_tree_put_map(&t->tree, fact, "Names"), lii_value_get(t, r->properties, "Parameters"));
 }
 
 static void read_grants_of(li_template *t, lii_resource *r)
@@ -507,8 +569,7 @@ static void read_grants_of(li_template *t, lii_resource *r)
         read_identity_policy(t, r, lii_value(t, r->properties));
     else if (strcmp(r->type, "AWS::Lambda::Permission") == 0)
         read_permission(t, lii_value(t, r->properties));
-    if (may_hide_grants(t, r))
-        t->is_partial = 1;
+    note_hidden_grants(t, r);
     for (i = 0; i < sizeof policy_types / sizeof *policy_types; i++)
         if (strcmp(policy_types[i].type, r->type) == 0)
             read_resource_policy(t, &policy_types[i], lii_value(t, r->properties));

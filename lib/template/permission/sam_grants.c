@@ -102,7 +102,7 @@ static void generate_role(li_template *t, const lii_resource *function, const ch
     int is_durable = lii_tree_get(properties, "DurableConfig") != NULL;
     const lii_node *each;
 
-    lii_fact_add(t, "Role", role, written ? written : function->at);
+    lii_tree_put_text(&t->tree, lii_fact_add(t, "Role", role, written ? written : function->at), "IsGenerated", "1");
     grant_named(t, role, is_durable ? "AWSLambdaBasicDurableExecutionRolePolicy" : "AWSLambdaBasicExecutionRole");
     for (each = lii_tree_first_of(policies); each; each = lii_tree_next_of(policies, each))
         if (each->kind != LII_NULL)

@@ -147,6 +147,11 @@ typedef struct sdk_call {
 #define GET_KEY(id) JSON_CALL("secretsmanager", "GetSecretValue", "{\"SecretId\":\"" id "\"}")
 #define JOBS_ALLOW(principal) \
     RESOURCE("P", "SQS::QueuePolicy", "Queues: [!Ref Jobs], PolicyDocument: {Statement: {Effect: Allow, Action: 'sqs:*', Principal: {AWS: '" principal "'}}}")
+#define PUT_NOTE JSON_CALL("dynamodb", "PutItem", "{\"TableName\":\"notes\"}")
+#define SEND_EMAIL(kind) { "ses", "POST https://aws/v2/email/outbound-emails", "", "{\"Content\":{\"" kind "\":{}}}" }
+#define GET_PATH(path) JSON_CALL("ssm", "GetParametersByPath", "{\"Path\":\"" path "\"}")
+#define FOR_IMPORTED(action) RESOURCE("P", "IAM::Policy", "Roles: [!ImportValue r], PolicyDocument: {Statement: " ALLOW(action, "'*'") "}")
+#define UNREAD(value) RESOURCE("App", "Serverless::Application", "Location: {ApplicationId: a}, Parameters: {A: " value "}")
 #define INVOKE(name) { "lambda", "POST https://aws/2015-03-31/functions/" name, "", "{}" }
 
 static int check_call(const sdk_call *call)
@@ -200,12 +205,35 @@ static const struct {
     { WORKER("") RESOURCE("Bus", "Events::EventBus", "Name: bus"), JSON_CALL("events", "PutEvents", "{\"Entries\":[{\"EventBusName\":\"bus\"}]}"), "on event-bus/bus" },
     { WORKER("") RESOURCE("P", "SSM::Parameter", "Name: !Sub '/${AWS::StackName}/a'"), JSON_CALL("ssm", "GetParameter", "{\"Name\":\"/local/a\"}"), ":parameter${P}" },
     { WORKER("") RESOURCE("P", "SSM::Parameter", "Name: a"), JSON_CALL("ssm", "GetParameter", "{\"Name\":\"a\"}"), ":parameter/${P}" },
+    { MAY(ALLOW("'*'", "!Sub 'arn:aws:secretsmanager:${AWS::Region}:${AWS::AccountId}:secret:key'")), GET_KEY("key"), "lacks the random suffix" },
+    { MAY(ALLOW("'*'", "!Join ['', ['arn:aws:secretsmanager:us-east-1:', !Ref 'AWS::AccountId', ':secret:key']]")), GET_KEY("key"), "lacks the random suffix" },
+    { MAY(ALLOW("'*'", "!Sub '${Key}'")), GET_KEY("key"), NULL },
+    { MAY(ALLOW("'*'", "'arn:aws:ssm:*:*:parameter/app/*'")), GET_PATH("/app"), "on parameter/app" },
+    { MAY(ALLOW("'*'", "'arn:aws:ssm:*:*:parameter/app/*'")), GET_PATH("/app/"), NULL },
+    { MAY(ALLOW("'*'", "!GetAtt Orders.Arn")), JSON_CALL("dynamodb", "ListTables", "{}"), "ListTables on *" },
+    { MAY(ALLOW("'*'", "'arn:aws:dynamodb:*:*:table/*'")), JSON_CALL("dynamodb", "ListTables", "{}"), NULL },
+    { MAY(ALLOW("ses:SendEmail", "'*'")), SEND_EMAIL("Simple"), NULL },
+    { MAY(ALLOW("ses:SendEmail", "'*'")), SEND_EMAIL("Raw"), "call ses:SendRawEmail" },
+    { MAY(ALLOW("ses:SendRawEmail", "'*'")), SEND_EMAIL("Simple"), "call ses:SendEmail" },
+    { WORKER(""), { "ses", "GET https://aws/v2/email/templates/a", "", "" }, "ses:GetEmailTemplate" },
+    { WORKER(""), { "scheduler", "POST https://aws/schedules/a", "", "{}" }, "scheduler:CreateSchedule" },
+    /* something unknown that cannot allow the call */
+    { WORKER("") FOR_IMPORTED("'s3:*'"), GET_ORDER, "GetItem" },
+    { WORKER("") RESOURCE("P", "Lambda::Permission", "FunctionName: !ImportValue f, Action: 'lambda:*', Principal: '*'"), GET_ORDER, "GetItem" },
+    { WORKER("") UNREAD("small"), GET_ORDER, "GetItem" },
+    /* outside the template */
+    { WORKER("Policies: [DynamoDBReadPolicy: {TableName: notes}]"), PUT_NOTE, "its own policy might allow" },
+    { WORKER("Environment: {Variables: {TABLE: notes}}"), PUT_NOTE, "its own policy might allow" },
+    { WORKER("Environment: {Variables: {TABLE: notes}}, Policies: [DynamoDBCrudPolicy: {TableName: other}]"), PUT_NOTE, NULL },
     /* S3 */
+    { MAY(ALLOW("s3:PutObject", "!Sub '${Files.Arn}/?.txt'")), S3_CALL("PUT http://h/files/%C3%BC.txt", "", ""), NULL },
+    { MAY(ALLOW("s3:GetObject", "'*'")), S3_CALL("GET http://h/files/a?attributes", "", ""), "s3:GetObjectAttributes" },
+    { MAY(ALLOW("s3:DeleteObject", "'*'")), S3_CALL("POST http://h/files?delete", "", "<Object><VersionId>1</VersionId><Key>a</Key></Object>"), "s3:DeleteObjectVersion" },
     { MAY(ALLOW("'s3:*'", "!Sub '${Files.Arn}/*'")), S3_CALL("GET https://files.s3.amazonaws.com/?list-type=2", "", ""), "s3:ListBucket on files" },
     { MAY(ALLOW("'s3:*'", "!GetAtt Files.Arn")), S3_CALL("HEAD http://localhost:1/files/a%20b", "", ""), "s3:GetObject on files/a b" },
     { MAY(ALLOW("s3:PutObject", "!Sub '${Files.Arn}/*'")), S3_CALL("PUT http://h/files/a?partNumber=1&uploadId=1", "", ""), NULL },
     { MAY(ALLOW("s3:PutObject", "!Sub '${Files.Arn}/*'")), S3_CALL("PUT http://h/files/a", "x-amz-copy-source: files/b\n", ""), "s3:GetObject on files/b" },
-    { MAY(ALLOW("s3:DeleteObject", "!Sub '${Files.Arn}/a*'")), S3_CALL("POST http://h/files?delete", "", "<Key>a</Key><Key>b</Key>"), "on files/b" },
+    { MAY(ALLOW("s3:DeleteObject", "!Sub '${Files.Arn}/a*'")), S3_CALL("POST http://h/files?delete", "", "<Object><Key>a</Key></Object><Object><Key>b</Key></Object>"), "on files/b" },
     { WORKER(""), S3_CALL("GET http://h/files/a%0Ab", "", ""), "on files/a?b" },
     /* where the statements come from */
     { WORKER("Policies: AmazonDynamoDBReadOnlyAccess"), GET_ORDER, NULL },
@@ -246,7 +274,7 @@ static const struct {
     { MAY("{Effect: Allow, Action: '*', Resource: '*', Condition: {StringEquals: {'aws:SourceVpc': a}}}"), GET_ORDER, NULL },
     { MAY(ALLOW("'*'", "'*'") ", {Effect: Deny, Action: '*', Resource: '*', Condition: {Bool: {'aws:SecureTransport': false}}}"), GET_ORDER, NULL },
     { WORKER(""), JSON_CALL("dynamodb", "GetItem", "{\"TableName\":\"Elsewhere\"}"), NULL },
-    { WORKER(""), JSON_CALL("events", "PutEvents", "{\"Entries\":[{}]}"), NULL },
+    { WORKER(""), JSON_CALL("events", "PutEvents", "{\"Entries\":[{}]}"), "might allow" },
     { WORKER(""), JSON_CALL("dynamodb", "ExecuteStatement", "{}"), NULL },
     { WORKER(""), JSON_CALL("dynamodb", "GetItem", "{\"TableName\":"), NULL },
     { WORKER(""), FORM_CALL("sts", "Action=GetCallerIdentity"), NULL },
@@ -267,6 +295,79 @@ START_TEST(test_a_call_is_a_finding_only_if_aws_would_certainly_refuse_it)
         HAS(findings(), calls[_i].finding);
     else
         ck_assert_str_eq(findings(), NO_FINDINGS);
+}
+END_TEST
+
+static const char *summary(void)
+{
+    ck_assert_int_eq(send_request("GET", "/_lambdainvoke/permissions", "", ""), 200);
+    return t.response;
+}
+
+/* clang-format off */
+static const struct {
+    const char *resources;
+    sdk_call call;
+    const char *reason;
+} unjudged[] = {
+    { WORKER(""), PUT_NOTE, "the resource is outside" },
+    { WORKER("Policies: [DynamoDBReadPolicy: {TableName: notes}]"), PUT_NOTE, "Worker: dynamodb:PutItem on table/notes" },
+    { WORKER("Role: 'arn:aws:iam::111122223333:role/a'"), GET_ORDER, "The role is outside" },
+    { WORKER("Policies: Ours"), GET_ORDER, "table/Orders, with Ours" },
+    { MAY(ALLOW("'*'", "!ImportValue table")), GET_ORDER, "a value that only AWS" },
+    { MAY(ALLOW("'*'", "'arn:aws:dynamodb:*:*:table/shop-*'")), GET_ORDER, "may match only on AWS" },
+    { MAY("{Effect: Allow, Action: '*', Resource: '*', Condition: {Bool: {a: true}}}"), GET_ORDER, "a condition" },
+    { MAY(ALLOW("'*'", "'*'") ", {Effect: Deny, Action: '*', Resource: '*', Condition: {Bool: {a: true}}}"), GET_ORDER, "a condition" },
+    { WORKER("") FOR_IMPORTED("'dynamodb:*'"), GET_ORDER, "A grant could allow it" },
+    { WORKER("") UNREAD("!GetAtt WorkerRole.Arn"), GET_ORDER, "was not read" },
+    { ROLE("RoleName: known") UNREAD("small"), GET_ORDER, "was not read" },
+    { MAY(ALLOW("'*'", "'arn:aws:ses:*:*:identity/a'")), SEND_EMAIL("Simple"), "not compared" },
+    { MAY(ALLOW("'sqs:*'", "'*'")) RESOURCE("Q", "SQS::Queue", "KmsMasterKeyId: a"), JSON_CALL("sqs", "SendMessage", "{\"QueueUrl\":\"Q\"}"), "KMS key" },
+    { MAY(ALLOW("'ecs:*'", "'*'")), JSON_CALL("ecs", "RunTask", "{}"), "iam:PassRole" },
+    { WORKER(""), JSON_CALL("glue", "GetJob", "{}"), "Worker: glue:GetJob" },
+    { WORKER(""), S3_CALL("GET http://h/files/a", "X-Lambdainvoke-Case: other-credentials\n", ""), "other credentials" },
+};
+/* clang-format on */
+
+START_TEST(test_a_call_that_is_not_judged_is_listed_and_fails_only_if_permissions_are_strict)
+{
+    char text[3000];
+
+    snprintf(text, sizeof text, HEAD STORES "%s", unjudged[_i].resources);
+    apply(text, LI_APPLY_ENFORCE_PERMISSIONS);
+    ck_assert_int_eq(check_call(&unjudged[_i].call), 204);
+    HAS(summary(), "Permissions: 0 calls allowed, 1 not judged");
+    HAS(summary(), unjudged[_i].reason);
+    apply(text, LI_APPLY_STRICT_PERMISSIONS);
+    ck_assert_int_ge(check_call(&unjudged[_i].call), 400);
+    HAS(t.response, unjudged[_i].reason);
+}
+END_TEST
+
+START_TEST(test_a_missing_key_needs_the_permission_to_list_the_bucket)
+{
+    const sdk_call get = S3_CALL("GET http://h/files/a", "", "");
+    const sdk_call missing = S3_CALL("GET http://h/files/a", "X-Lambdainvoke-Case: not-found\n", "");
+
+    apply(HEAD STORES WORKER("Policies: AmazonS3ReadOnlyAccess"), LI_APPLY_STRICT_PERMISSIONS);
+    ck_assert_int_eq(check_call(&get), 204);
+    ck_assert_int_eq(check_call(&missing), 204);
+    apply(HEAD STORES MAY(ALLOW("s3:GetObject", "'*'")), LI_APPLY_ENFORCE_PERMISSIONS);
+    ck_assert_int_eq(check_call(&get), 204);
+    ck_assert_int_eq(check_call(&missing), 403);
+    HAS(findings(), "s3:ListBucket on files");
+    HAS(summary(), "1 call allowed, 1 not allowed, 0 not judged");
+}
+END_TEST
+
+START_TEST(test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced)
+{
+    apply(HEAD WORKER("") RESOURCE("M", "Lambda::EventSourceMapping",
+                                   "FunctionName: !Ref Worker, EventSourceArn: '" ARN_OF("sqs", "far") "'"),
+          LI_APPLY_STRICT_PERMISSIONS);
+    ck_assert_str_eq(t.warnings, "");
+    HAS(findings(), "its own policy might allow");
+    HAS(summary(), "sqs:ReceiveMessage on far for its event source mapping");
 }
 END_TEST
 
@@ -358,6 +459,10 @@ static const struct {
     { RESOURCE("Site", "Serverless::Api", "StageName: !Ref AWS::Region") WORKER("Events: {A: {Type: Api, Properties: {RestApiId: !Ref Site, Path: /a, Method: put}}}")
       "  Late: {Type: 'AWS::SNS::Topic', DependsOn: SiteStage}\n", NULL },
     { TO_WORKER PERMIT("!Ref Worker", "sns", ""), NULL },
+    { TO_WORKER PERMIT("!Sub 'function:${Worker}'", "sns", ""), NULL },
+    { SUBSCRIBE("lambda", "!Ref Other.Alias") PERMIT("!Sub 'function:${Other}:live'", "sns", ""), NULL },
+    { TO_WORKER PERMIT("!ImportValue f", "sns", ""), NULL },
+    { TO_WORKER PERMIT("!ImportValue f", "s3", ""), "No AWS::Lambda::Permission matches" },
     { TO_WORKER PERMIT("!GetAtt Worker.Arn", "sns", ", SourceArn: !Ref News, SourceAccount: '111122223333'"), NULL },
     { TO_WORKER PERMIT("!Ref Worker", "sns", ", SourceArn: !GetAtt Jobs.Arn"), "No AWS::Lambda::Permission matches" },
     { TO_WORKER PERMIT("!Ref Worker", "s3", ""), "No AWS::Lambda::Permission matches" },
@@ -509,6 +614,7 @@ END_TEST
         WORKER("Events: {A: {Type: Api, Properties: {RestApiId: !Ref Site, Path: /a, Method: put}}}")
 #define PAGE "Origin: https://shop.example\n"
 #define OPEN "Cors: {AllowOrigin: \"'*'\", AllowHeaders: \"'X-One'\"}"
+#define BYTES_43 "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define KEYS ", Auth: {ApiKeyRequired: true}"
 
 /* clang-format off */
@@ -519,6 +625,13 @@ static const struct {
     { SITE(OPEN), PAGE, "https://other.example", "The response has \\\"Access-Control-Allow-Origin: https://other.example" },
     { SITE(OPEN), PAGE "X-Two: 1\n", "*", "lacks x-two in Access-Control-Allow-Headers" },
     { SITE(OPEN), PAGE "Cookie: a=1\n", "*", "a request with cookies" },
+    { SITE(OPEN), PAGE "Content-Type: Text/Plain ; charset=utf-8\nRange: bytes=5-\nAccept: */*\nAccept-Language: en-US\n", "*", NULL },
+    { SITE(OPEN), PAGE "Content-Type: text/plain; charset=\"utf-8\"\n", "*", "lacks content-type" },
+    { SITE(OPEN), PAGE "Content-Type: text/plainer\n", "*", "lacks content-type" },
+    { SITE(OPEN), PAGE "Accept: \"a\"\n", "*", "lacks accept" },
+    { SITE(OPEN), PAGE "Accept: " BYTES_43 BYTES_43 BYTES_43 "\n", "*", "lacks accept" },
+    { SITE(OPEN), PAGE "Accept-Language: en_US\n", "*", "lacks accept-language" },
+    { SITE(OPEN), PAGE "Range: bytes=-500\n", "*", "lacks range" },
     { SITE(OPEN KEYS), PAGE, "*", "its preflight (OPTIONS) has the status 401" },
     { SITE(""), PAGE, "*", "its preflight (OPTIONS) has the status 403" },
     { SITE(""), "", "*", NULL },
@@ -543,6 +656,29 @@ START_TEST(test_a_request_that_a_browser_would_refuse_is_a_finding)
 }
 END_TEST
 
+START_TEST(test_the_paths_of_a_route_share_a_finding_and_no_kind_crowds_out_another)
+{
+    char text[100];
+    const sdk_call call = JSON_CALL("ssm", "GetParameter", text);
+    int i;
+
+    apply(HEAD WORKER("Events: {A: {Type: HttpApi, Properties: {Path: '/a/{id}', Method: get}}, "
+                      "B: {Type: HttpApi, Properties: {Path: /b, Method: get}}}"),
+          0);
+    for (i = 0; i < 1010; i++) {
+        snprintf(text, sizeof text, "{\"Name\":\"p%d\"}", i);
+        check_call(&call);
+    }
+    send_request("GET", "/_aws/execute-api/serverlesshttpapi/$default/a/1", PAGE, "");
+    send_request("GET", "/_aws/execute-api/serverlesshttpapi/$default/a/2", PAGE, "");
+    send_request("GET", "/_aws/execute-api/serverlesshttpapi/$default/b", PAGE, "");
+    send_request("GET", "/_lambdainvoke/findings?Skip=1000", "", "");
+    HAS(t.response, "GET /a/1 from");
+    HAS(t.response, "GET /b from");
+    ck_assert(!strstr(t.response, "/a/2") && !strstr(t.response, "ssm"));
+}
+END_TEST
+
 #define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
 
 Suite *suite_permissions(void);
@@ -561,6 +697,11 @@ Suite *suite_permissions(void)
     tcase_add_test(all, test_a_trigger_without_a_permission_fires_unless_permissions_are_enforced);
     tcase_add_test(all, test_policy_enforce_lets_the_permitted_triggers_of_a_template_through);
     tcase_add_loop_test(all, test_a_request_that_a_browser_would_refuse_is_a_finding, 0, COUNT(pages));
+    tcase_add_loop_test(all, test_a_call_that_is_not_judged_is_listed_and_fails_only_if_permissions_are_strict, 0,
+                        COUNT(unjudged));
+    tcase_add_test(all, test_a_missing_key_needs_the_permission_to_list_the_bucket);
+    tcase_add_test(all, test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced);
+    tcase_add_test(all, test_the_paths_of_a_route_share_a_finding_and_no_kind_crowds_out_another);
     suite_add_tcase(suite, all);
     return suite;
 }
