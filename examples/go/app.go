@@ -103,6 +103,9 @@ func (e *Engine) LoadWithConfig(path string, handlers Handlers, config LoadConfi
 			f.isChecked = config.Permissions != PermissionsOff
 		}
 		e.findings.addApp(app)
+		if err := e.collectFindings(""); err != nil {
+			return err
+		}
 		app.apis = listAPIs(resources)
 		for _, id := range sortedKeys(handlers) {
 			f, err := find(app, app.functions, "function", id)

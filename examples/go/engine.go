@@ -106,8 +106,9 @@ func (e *Engine) close() {
 		}
 		e.changed.Wait()
 	}
-	e.native.close()
 	e.findings.print()
+	e.printPermissions()
+	e.native.close()
 	if e.emulator != nil {
 		e.emulator.transport.CloseIdleConnections()
 	}

@@ -23,6 +23,8 @@ const (
 	PermissionsWarn Permissions = "warn"
 	// PermissionsEnforce also denies it: the call fails with the service's error, or the trigger does not fire.
 	PermissionsEnforce Permissions = "enforce"
+	// PermissionsStrict is like PermissionsEnforce, and also denies the calls that cannot be judged.
+	PermissionsStrict Permissions = "strict"
 	// PermissionsOff checks neither permissions nor CORS.
 	PermissionsOff Permissions = "off"
 )
@@ -47,10 +49,10 @@ type findings struct {
 
 func (p Permissions) check() error {
 	switch p {
-	case "", PermissionsWarn, PermissionsEnforce, PermissionsOff:
+	case "", PermissionsWarn, PermissionsEnforce, PermissionsStrict, PermissionsOff:
 		return nil
 	}
-	return fmt.Errorf(`Permissions must be "warn", "enforce" or "off", but is %q`, p)
+	return fmt.Errorf(`Permissions must be "warn", "enforce" or "off", or else "strict", but is %q`, p)
 }
 
 func (f *findings) addApp(app *App) {
@@ -72,6 +74,31 @@ func (f *findings) print() {
 	}
 	if len(texts) > 0 {
 		fmt.Fprintf(os.Stderr, "%s\n%s\n", strings.TrimSpace(findingPrefix), strings.Join(texts, "\n\n"))
+	}
+}
+
+// printPermissions says what was checked, if permissions are enforced. An explored test has many engines, so it shows each text once.
+// The caller holds the lock.
+func (e *Engine) printPermissions() {
+	if len(e.findings.apps) == 0 {
+		return
+	}
+	var summary struct {
+		IsEnforced bool
+		Text       string
+	}
+	response, err := e.exchange(context.Background(), "GET", "/_lambdainvoke/permissions", http.Header{}, nil)
+	if err == nil {
+		err = json.NewDecoder(response.Body).Decode(&summary)
+	}
+	if err != nil {
+		e.t.Logf("lambdainvoke: cannot read the summary of permissions: %v", err)
+	}
+	if !summary.IsEnforced {
+		return
+	}
+	if _, isPrinted := printedFindings.LoadOrStore(e.t.Name()+summary.Text, true); !isPrinted {
+		fmt.Fprint(os.Stderr, summary.Text)
 	}
 }
 
@@ -101,10 +128,14 @@ func (e *Engine) collectFindings(place string) error {
 }
 
 // checkPermission returns the service's error if permissions are enforced and the sender's role does not allow the request. Otherwise it
-// returns the request to send, whose body is unread.
-func (e *Engine) checkPermission(request *http.Request, service string) (*http.Request, *http.Response, error) {
-	if service == "" || otherKey.MatchString(request.Header.Get("Authorization")) {
+// returns the request to send, whose body is unread. specialCase is "", or a value for the header X-Lambdainvoke-Case.
+func (e *Engine) checkPermission(request *http.Request, service, specialCase string) (*http.Request, *http.Response, error) {
+	hasOtherKey := otherKey.MatchString(request.Header.Get("Authorization"))
+	if service == "" || (hasOtherKey && specialCase != "") {
 		return request, nil, nil
+	}
+	if hasOtherKey {
+		specialCase = "other-credentials"
 	}
 	sender := e.senderOf(request.Context())
 	if sender == nil || !sender.function.isChecked {
@@ -117,6 +148,9 @@ func (e *Engine) checkPermission(request *http.Request, service string) (*http.R
 	header := request.Header.Clone()
 	header.Set("Authorization", orDefault(header.Get("Authorization"), e.authorization(service)))
 	header.Set("X-Lambdainvoke-Call", orDefault(request.Method, "GET")+" "+request.URL.String())
+	if specialCase != "" {
+		header.Set("X-Lambdainvoke-Case", specialCase)
+	}
 	var denial *http.Response
 	err = e.locked(func() error {
 		response, err := e.exchange(context.Background(), "POST", "/_lambdainvoke/permissions/"+sender.function.Name, header, body)
@@ -132,6 +166,27 @@ func (e *Engine) checkPermission(request *http.Request, service string) (*http.R
 		request.Body.Close()
 	}
 	return request, denial, err
+}
+
+// checkMissing returns the response, or the error with which S3 conceals a missing key from a role that may not list the bucket.
+func (e *Engine) checkMissing(request *http.Request, service string, response *http.Response) (*http.Response, error) {
+	if service != "s3" || response.StatusCode != http.StatusNotFound || request.Method == "POST" {
+		return response, nil
+	}
+	_, denial, err := e.checkPermission(request, service, "not-found")
+	if err == nil && denial == nil {
+		return response, nil
+	}
+	if response.Body != nil {
+		response.Body.Close()
+	}
+	if err != nil {
+		return nil, finalError{err}
+	}
+	if request.Method == "HEAD" {
+		denial.Body = http.NoBody
+	}
+	return denial, nil
 }
 
 // copyPostedBody leaves the body of other methods alone, because that is an object, and names no resource.

@@ -41,13 +41,18 @@ func (e *Engine) roundTrip(request *http.Request) (response *http.Response, err 
 	header := http.Header{}
 	maps.Copy(header, request.Header)
 	service, isOurs := route(request)
-	request, denial, err := e.checkPermission(request, service)
+	request, denial, err := e.checkPermission(request, service, "")
 	if err != nil {
 		return nil, finalError{err}
 	}
 	if denial != nil {
 		return denial, nil
 	}
+	defer func() {
+		if err == nil && response != nil {
+			response, err = e.checkMissing(request, service, response)
+		}
+	}()
 	emulator := e.emulatorFor(service, isOurs)
 	if !isOurs && emulator == nil && e.config.Fallback != nil {
 		return e.config.Fallback.RoundTrip(request)

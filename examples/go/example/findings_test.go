@@ -14,6 +14,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"lambdainvoke"
@@ -105,5 +106,35 @@ func TestAFindingIsPrintedOnceAlthoughTheTestPasses(t *testing.T) {
 	output, err := exec.Command(os.Args[0], "-test.run=^TestPermissions$").CombinedOutput()
 	if err != nil || strings.Count(string(output), "This would fail on AWS:\n  Bare may not call") != 1 {
 		t.Errorf("%v:\n%s", err, output)
+	}
+	if !strings.Contains(string(output), "Permissions: 0 calls allowed, 2 not judged\n  The call has other credentials") {
+		t.Errorf("no summary:\n%s", output)
+	}
+}
+
+const readerResources = `
+  Files: {Type: AWS::S3::Bucket}
+  Reading:
+    Type: AWS::IAM::Policy
+    Properties: {Roles: [!Ref BareRole], PolicyDocument: {Statement: {Effect: Allow, Action: "s3:GetObject", Resource: "*"}}}
+`
+
+func TestAMissingKeyNeedsThePermissionToList(t *testing.T) {
+	engine := lambdainvoke.NewWithConfig(t, lambdainvoke.Config{Fallback: http.NewFileTransport(http.Dir(t.TempDir()))})
+	path := filepath.Join(t.TempDir(), "template.yaml")
+	if err := os.WriteFile(path, []byte(rolesTemplate+readerResources), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var failure error
+	read := func(ctx context.Context) {
+		config := aws.Config{Region: "us-east-1", HTTPClient: engine.Client(), Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")}
+		_, failure = s3.NewFromConfig(config).GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String("files"), Key: aws.String("absent")})
+	}
+	app := engine.LoadWithConfig(path, lambdainvoke.Handlers{"Bare": read, "Granted": read}, lambdainvoke.LoadConfig{Permissions: lambdainvoke.PermissionsStrict})
+	if _, err := app.Function("Bare").Invoke(nil); err != nil {
+		t.Fatal(err)
+	}
+	if failure == nil || !strings.Contains(failure.Error(), "not authorized to perform: s3:ListBucket") {
+		t.Fatal(failure)
 	}
 }

@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict')
 const { spawnSync } = require('node:child_process')
 const { mkdtempSync, rmSync, writeFileSync } = require('node:fs')
+const { createServer } = require('node:http')
 const { join } = require('node:path')
 const { afterEach, beforeEach, test } = require('node:test')
 const { Engine } = require('lambdainvoke')
@@ -28,6 +29,12 @@ Resources:
 `
 const UNSUBSCRIBED = `
   News: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: lambda, Endpoint: !GetAtt Bare.Arn}]}}
+`
+const READER = `
+  Files: {Type: AWS::S3::Bucket}
+  Reading:
+    Type: AWS::IAM::Policy
+    Properties: {Roles: [!Ref BareRole], PolicyDocument: {Statement: {Effect: Allow, Action: "s3:GetObject", Resource: "*"}}}
 `
 const PAGE = { headers: { Origin: 'https://shop.example' } }
 let engine, folder
@@ -75,6 +82,24 @@ test('an allowed call and one with other keys get no finding', async () => {
   assert.deepEqual([app.warnings, app.queues.Jobs.messages.length], [[], 2])
 })
 
+test('strict permissions deny a call that is not judged', async () => {
+  const { Granted } = (await load({ permissions: 'strict' })).functions
+  await Granted.invoke()
+  const credentials = { accessKeyId: 'ASIAOTHER', secretAccessKey: 'other' }
+  await assert.rejects(Granted.invoke({ credentials }), /was not judged/)
+})
+
+test('a missing key needs the permission to list the bucket', async t => {
+  const { S3Client, GetObjectCommand } = require('@aws-sdk/client-s3')
+  const server = createServer((_, response) => response.writeHead(404, { connection: 'close' }).end())
+  await new Promise(resolve => server.listen(0, '127.0.0.1', resolve))
+  t.after(() => server.close())
+  const endpoint = `http://127.0.0.1:${server.address().port}`
+  const Bare = () => new S3Client({ endpoint }).send(new GetObjectCommand({ Bucket: 'files', Key: 'absent' }))
+  const app = await load({ permissions: 'enforce', handlers: { Bare } }, READER)
+  await assert.rejects(app.functions.Bare.invoke(), /not authorized to perform: s3:ListBucket/)
+})
+
 test('a function in handlers has the role of the one that it replaces', async () => {
   const { handler } = require(join(folder, 'work.js'))
   const app = await load({ permissions: 'enforce', handlers: { Bare: handler, Granted: handler } })
@@ -114,6 +139,10 @@ const CASES = `for (const n of [1, 2]) test('case ' + n, async () => {
   const engine = new Engine()
   await (await engine.load(FOLDER)).functions.Bare.invoke()
   engine.close()
+  const enforcing = new Engine()
+  const { Granted } = (await enforcing.load(FOLDER, { permissions: 'enforce' })).functions
+  await Granted.invoke({ credentials: { accessKeyId: 'ASIAOTHER', secretAccessKey: 'other' } })
+  enforcing.close()
 })`
 const binOf = (name, file) => join(require.resolve(`${name}/package.json`), '..', file)
 const REQUIRE = "const { Engine } = require('lambdainvoke')"
@@ -130,7 +159,7 @@ const RUNNERS = {
 for (const [name, [file, imports, listArguments]] of Object.entries(RUNNERS)) {
   test(`${name} prints each finding once, although all tests pass`, () => {
     writeFileSync(join(folder, 'template.yaml'), TEMPLATE + UNSUBSCRIBED)
-    writeFileSync(join(folder, file), `${imports}\n${CASES.replace('FOLDER', JSON.stringify(folder))}`)
+    writeFileSync(join(folder, file), `${imports}\n${CASES.replaceAll('FOLDER', JSON.stringify(folder))}`)
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined }
     const { status, stdout, stderr } = spawnSync(process.execPath, listArguments(), {
       cwd: folder,
@@ -140,5 +169,7 @@ for (const [name, [file, imports, listArguments]] of Object.entries(RUNNERS)) {
     const count = text => (stdout + stderr).split(text).length - 1
     assert.equal(status, 0, stdout + stderr)
     assert.deepEqual([count('Bare may not call'), count('sns.amazonaws.com may not')], [1, 1], stdout + stderr)
+    const summary = `Permissions: 0 calls allowed, ${name === 'node:test' ? 2 : 1} not judged`
+    assert.deepEqual([count(summary), count('Granted: sqs:SendMessage')], [1, 1], stdout + stderr)
   })
 }

@@ -101,6 +101,8 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
     """A worker of pytest-xdist hands its findings over. They have their own section, so they leave the summary of warnings."""
     if hasattr(session.config, "workeroutput"):
         session.config.workeroutput["lambda_findings"] = _take_findings()
+        if summary := sys.modules.get("lambdainvoke.permission_summary"):
+            session.config.workeroutput["lambda_permissions"] = summary.take()
     stats = getattr(session.config.pluginmanager.get_plugin("terminalreporter"), "stats", {})
     others = [report for report in stats.pop("warnings", []) if ": RefusedTemplate: " not in report.message]
     if others:
@@ -111,6 +113,10 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 def pytest_testnodedown(node: Any) -> None:
     found = getattr(node, "workeroutput", {}).get("lambda_findings", {})
     node.config.stash.setdefault(_FINDINGS, {}).update(found)
+    if summary := getattr(node, "workeroutput", {}).get("lambda_permissions"):
+        from lambdainvoke import permission_summary
+
+        permission_summary.add(summary)
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
@@ -120,6 +126,9 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
 
         terminalreporter.section("lambdainvoke", yellow=True)
         terminalreporter.line(format_findings(found.values()))
+    summary = sys.modules.get("lambdainvoke.permission_summary")
+    if summary and (text := summary.take_text()):
+        terminalreporter.line(text)
     _summarize_exploring(terminalreporter)
 
 

@@ -54,6 +54,18 @@ CODE = """
     def upload():
         boto3.client("s3").upload_fileobj(io.BytesIO(b"a"), os.environ["FILES"], "a b")
 
+    def read_missing():
+        boto3.client("s3").get_object(Bucket=os.environ["FILES"], Key="absent")
+
+    def presign():
+        return boto3.client("s3").generate_presigned_url("put_object", {"Bucket": os.environ["FILES"], "Key": "a"})
+
+    def ask_stub():
+        from botocore.stub import Stubber
+        with Stubber(boto3.client("sqs")) as stub:
+            stub.add_response("list_queues", {})
+            stub.client.list_queues()
+
     def compute():
         end = time.thread_time() + 1.6
         while time.thread_time() < end:
@@ -259,3 +271,51 @@ def test_each_finding_is_printed_once_although_all_tests_pass(save, options):
     assert "4 passed" in output and "warning" not in output
     texts = "would fail on AWS", "Bare may not call", "sns.amazonaws.com may not", "cannot have the key"
     assert [output.count(text) for text in texts] == [1] * 4
+
+
+READER = """
+      Reading:
+        Type: AWS::IAM::Policy
+        Properties: {Roles: [!Ref BareRole], PolicyDocument: {Statement: {Effect: Allow, Action: "s3:GetObject", Resource: "*"}}}
+"""
+UNJUDGED = """
+    import pytest
+
+    @pytest.mark.parametrize("call", ["send", "send", "send_as_another", "send_as_another", "ask_stub"])
+    def test_it(lambda_engine, call):
+        lambda_engine.load("template.yaml", permissions="enforce").functions["Granted"].invoke({"do": call})
+"""
+
+
+@pytest.mark.parametrize("permissions, code", [("warn", "NoSuchKey"), ("enforce", "AccessDenied")])
+def test_a_missing_key_needs_the_permission_to_list(load, permissions, code):
+    app = load(READER, permissions=permissions)
+    assert "(NoSuchKey)" in app.functions["Granted"].call({"do": "read_missing"}).error["errorMessage"]
+    assert f"({code})" in app.functions["Bare"].call({"do": "read_missing"}).error["errorMessage"]
+    [warning] = app.warnings
+    assert "Bare may not call s3:ListBucket" in warning
+
+
+def test_a_presigned_url_is_checked_when_it_is_signed(load):
+    app = load(permissions="enforce")
+    for name in "Bare", "Granted":
+        assert app.functions[name].invoke({"do": "presign"}).startswith("https://")
+    [warning] = app.warnings
+    assert "Bare may not call s3:PutObject" in warning
+
+
+def test_strict_permissions_deny_a_call_that_is_not_judged(load):
+    granted = load(permissions="strict").functions["Granted"]
+    granted.invoke({"do": "send"})
+    assert "was not judged" in granted.call({"do": "send_as_another"}).error["errorMessage"]
+
+
+@pytest.mark.parametrize("options", [[], ["-n", "2"]])
+def test_an_enforced_run_ends_with_one_summary(save, options):
+    if options:
+        pytest.importorskip("xdist")
+    result = run(save({**FILES, "test_it.py": UNJUDGED}), "-m", "pytest", "-q", *options)
+    assert (result.stdout + result.stderr).count("Permissions: ") == 1
+    assert "Permissions: 2 calls allowed, 3 not judged" in result.stdout
+    assert "Granted: sqs:SendMessage (2 times)" in result.stdout
+    assert "Granted: sqs:ListQueues" in result.stdout

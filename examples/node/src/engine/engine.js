@@ -301,6 +301,7 @@ class Engine {
   // Ends the engine with all that is in it. Handlers that wait are forgotten.
   close() {
     if (this._driver.isOpen) {
+      this._findings.close()
       this.#lastReport = prepareReport(this)
       this.#end(() => this._driver.close())
     }

@@ -60,7 +60,7 @@ const OPTIONS = {
     env: SCALARS,
     authorizers: BOOLEAN,
     region: TEXT,
-    permissions: oneOf('warn', 'enforce', 'off'),
+    permissions: oneOf('warn', 'enforce', 'off', 'strict'),
     strict: BOOLEAN
   },
   function: {

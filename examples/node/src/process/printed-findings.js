@@ -1,13 +1,15 @@
 'use strict'
 
-// Prints each finding once for the process. outer.js loads this file, so that the test files of one worker of jest share it.
+// Prints each finding once for the process, and the summary of permissions.
+// outer.js loads this file, so that the test files of one worker of jest share it.
 
 const { outside } = require('./scope.js')
 
 const PREFIX = 'This would fail on AWS: ' // as the library writes it
-const MAX_FINDINGS = 1000
+const MAX_FINDINGS = 1000 // of each kind
+const MAX_SUBJECTS = 50 // for each reason, as in the library
 
-const keys = new Set()
+const keysByKind = new Map()
 const waiting = []
 
 function print() {
@@ -15,13 +17,52 @@ function print() {
   process.stderr.write(`${PREFIX.trimEnd()}\n${texts.join('\n\n')}\n`)
 }
 
+function isNew(kind, key) {
+  const keys = keysByKind.get(kind) ?? new Set()
+  if (keys.has(key) || keys.size === MAX_FINDINGS) return false
+  keysByKind.set(kind, keys.add(key))
+  return true
+}
+
 // jest and vitest end their workers without the event 'exit', so there a finding cannot wait for it.
-function add(key, text, mayWait) {
-  if (keys.has(key) || keys.size === MAX_FINDINGS) return
-  keys.add(key)
+function add(kind, key, text, mayWait) {
+  if (!isNew(kind, key)) return
   waiting.push(text)
   if (!mayWait) outside(print)
   else if (waiting.length === 1) outside(() => process.once('exit', print))
 }
 
-module.exports = { PREFIX, add }
+// ---- the summary
+
+const calls = { Allowed: 0, NotAllowed: 0, NotJudged: 0 }
+const unjudged = new Map() // counts, by reason and subject
+let hasSummary = false
+
+function printSummary() {
+  const allowed = calls.Allowed === 1 ? '1 call' : `${calls.Allowed} calls`
+  const refused = calls.NotAllowed > 0 ? `, ${calls.NotAllowed} not allowed` : ''
+  const lines = [`Permissions: ${allowed} allowed${refused}, ${calls.NotJudged} not judged`]
+  for (const [reason, counts] of unjudged) {
+    lines.push(`  ${reason}`)
+    for (const [subject, n] of counts) lines.push(n > 1 ? `    ${subject} (${n} times)` : `    ${subject}`)
+  }
+  process.stderr.write(`${lines.join('\n')}\n`)
+}
+
+// summary is the library's, for one engine. If it cannot wait for the others, it is printed unless an equal one has been.
+function addSummary(summary, mayWait) {
+  if (!mayWait) {
+    if (isNew('summary', summary.Text)) outside(() => process.stderr.write(summary.Text))
+    return
+  }
+  if (!hasSummary) outside(() => process.once('exit', printSummary))
+  hasSummary = true
+  for (const result of Object.keys(calls)) calls[result] += summary[result]
+  for (const { Reason, Subject, Count } of summary.Unjudged) {
+    const counts = unjudged.get(Reason) ?? new Map()
+    const subject = counts.has(Subject) || counts.size < MAX_SUBJECTS ? Subject : 'and others'
+    unjudged.set(Reason, counts.set(subject, (counts.get(subject) ?? 0) + Count))
+  }
+}
+
+module.exports = { PREFIX, add, addSummary }

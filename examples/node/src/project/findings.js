@@ -9,7 +9,7 @@ const { headerOf, targetOf } = require('../sdk/send.js')
 const { findLine } = require('../explore/faults.js')
 
 const { PREFIX } = printedFindings
-const print = (key, text) => printedFindings.add(key, text, runner.name === 'Node')
+const print = (kind, key, text) => printedFindings.add(kind, key, text, runner.name === 'Node')
 
 // A client with other keys, such as those of an assumed role, has other permissions. Call this in the handler's scope.
 function hasFunctionKey(request) {
@@ -23,6 +23,7 @@ class Findings {
   #api
   #lists = [] // the warnings of each app
   #nRead = 0
+  #isEnforced = false
 
   constructor(api) {
     this.#api = api
@@ -32,25 +33,45 @@ class Findings {
     this.#lists.push(warnings)
     for (const text of warnings.filter(each => each.includes('would fail on AWS'))) {
       this.texts.push(text)
-      print(text, text.replace(PREFIX, ''))
+      print('template', text, text.replace(PREFIX, ''))
     }
+    this.collect()
+    this.#isEnforced = this.#read('permissions').IsEnforced
+  }
+
+  close() {
+    if (this.#isEnforced) printedFindings.addSummary(this.#read('permissions'), runner.name === 'Node')
+  }
+
+  #read(route) {
+    return JSON.parse(this.#api.exchange('GET', `/_lambdainvoke/${route}`, []).body.toString())
   }
 
   // Reads the library's new findings. place is the line that has caused them.
   collect(place = '') {
-    for (const { Key, Text, Advice } of this.#api.ask('GET', `/_lambdainvoke/findings?Skip=${this.#nRead}`).Findings) {
+    for (const { Kind, Key, Text, Advice } of this.#read(`findings?Skip=${this.#nRead}`).Findings) {
       const text = place ? `${Text} (${place})` : Text
       this.#nRead++
       for (const list of [this.texts, ...this.#lists]) list.push(`${PREFIX}${text}. ${Advice}`)
-      print(Key, `${text}.\n${Advice}`)
+      print(Kind, Key, `${text}.\n${Advice}`)
     }
   }
 
   // Returns the service's error if permissions are enforced and the role does not allow the request.
   checkRequest(fn, request) {
-    if (!hasFunctionKey(request)) return undefined
+    if (!headerOf(request, 'authorization')) return undefined // an unsigned request needs no role
+    return this.#ask(fn, request, hasFunctionKey(request) ? undefined : 'other-credentials')
+  }
+
+  // The same after the request has got the status 404, which S3 may conceal.
+  checkMissing(fn, request) {
+    return hasFunctionKey(request) ? this.#ask(fn, request, 'not-found') : undefined
+  }
+
+  #ask(fn, request, specialCase) {
     const { method, hostname, body } = request
     const headers = Object.entries(request.headers).filter(([name]) => !/^(host|:.*)$/i.test(name))
+    if (specialCase) headers.push(['x-lambdainvoke-case', specialCase])
     const isInMemory = typeof body === 'string' || ArrayBuffer.isView(body)
     const response = this.#api.exchange(
       'POST',

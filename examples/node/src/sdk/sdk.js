@@ -193,7 +193,12 @@ class Sdk {
     const denial = fn?._isChecked && fn._engine._findings.checkRequest(fn, request)
     if (denial) return toSdk(withHeaderObject(denial))
     const faked = askFake && sdkHooks.isAwsHost(request.hostname) && !this.owns(request) && (await askFake(request))
-    return faked || this.#deliver(request, abortSignal, usual)
+    const result = faked || (await this.#deliver(request, abortSignal, usual))
+    const isMissing = fn?._isChecked && result.response?.statusCode === 404 && fn._engine._driver.isOpen
+    const concealed = isMissing && fn._engine._findings.checkMissing(fn, request)
+    if (!concealed) return result
+    result.response.body?.resume?.()
+    return toSdk(withHeaderObject(request.method === 'HEAD' ? { ...concealed, body: Buffer.alloc(0) } : concealed))
   }
 
   // The library's own requests begin here, because neither the role nor the test's fakes apply to them.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 __tracebackhide__ = True
-Permissions = Literal["warn", "enforce", "off"]
+Permissions = Literal["warn", "enforce", "strict", "off"]
 _NOT_NOTED = ("AWS::IAM::", "AWS::Logs::LogGroup")
 _IS_IRRELEVANT = "it does not affect function invocations"
 _IS_FOREIGN_LAYER = "is not in this template, so the function runs without it"
@@ -101,7 +101,9 @@ class App:
         permissions: Permissions = "warn",
     ) -> None:
         if permissions not in get_args(Permissions):
-            raise Error("LI_E_INVALID", f'permissions must be "warn", "enforce" or "off", not {permissions!r}')
+            raise Error(
+                "LI_E_INVALID", f'permissions must be "warn", "enforce" or "off", or else "strict", not {permissions!r}'
+            )
         if not isinstance(authorizers, bool):
             raise TypeError(f"authorizers must be True or False, not {authorizers!r}")
         self.engine = engine
@@ -153,7 +155,7 @@ class App:
         self.buses.setdefault("default", engine.bus())
         self.http: Http = AnyApi(core, list(self.apis.values()) or self._urls)
         core.history.notes += self._list_notes()
-        core.findings.add_app(self.warnings)
+        core.findings.add_app(self.warnings, permissions in ("enforce", "strict"))
         findings.tell_pytest(map(format_problem, written["Problems"]))
 
     def _list_notes(self) -> list[str]:

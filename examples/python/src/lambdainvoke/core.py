@@ -420,6 +420,8 @@ class Core:
         if self.handle and not self.is_real:
             lib.li_local_queue_end_polls(self.handle)
             lib.li_engine_run_until_idle(self.handle, ffi.NULL)  # what was cancelled just now ends
+        if self._api:
+            self.findings.close()
         engine, own_clock, api = self.handle, self.clock, self._api
         self.handle = self.clock = self._api = ffi.NULL
         status = (lib.li_api_free(api) or lib.li_engine_free(engine)) if is_stopped else lib.LI_E_BUSY

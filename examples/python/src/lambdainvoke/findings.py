@@ -7,9 +7,10 @@ import atexit
 import os
 import sys
 import warnings
+from collections import Counter
 from typing import TYPE_CHECKING, Iterable
 
-from . import api
+from . import api, permission_summary
 
 if TYPE_CHECKING:
     from .core import Core
@@ -17,9 +18,10 @@ if TYPE_CHECKING:
 __tracebackhide__ = True
 PREFIX = "This would fail on AWS: "  # as the library writes it
 _MARK = "would fail on AWS"  # in each warning about a template that is a finding
-_KEPT = 1000
+_KEPT = 1000  # of each kind
 
 _found: dict[str, str] = {}  # the texts of all engines that are not yet printed, by their keys
+_n_found: Counter[str] = Counter()  # by kind
 
 
 class RefusedTemplate(UserWarning):
@@ -33,9 +35,10 @@ def tell_pytest(problems: Iterable[str]) -> None:
             warnings.showwarning(RefusedTemplate(text), RefusedTemplate, __file__, 0)
 
 
-def _keep(key: str, text: str) -> None:
-    if len(_found) < _KEPT:
-        _found.setdefault(key, text)
+def _keep(kind: str, key: str, text: str) -> None:
+    if key not in _found and _n_found[kind] < _KEPT:
+        _n_found[kind] += 1
+        _found[key] = text
 
 
 class Findings:
@@ -46,22 +49,29 @@ class Findings:
         self._engine = engine
         self._lists: list[list[str]] = []  # the warnings of each app
         self._keys: set[str] = set()
+        self._is_enforced = False
         self._n_read = 0  # of the library's
 
-    def add_app(self, app_warnings: list[str]) -> None:
+    def add_app(self, app_warnings: list[str], is_enforced: bool) -> None:
         """A missing permission is no Python warning, because a filter or `recwarn` would then change the result of a test."""
         self.folder = os.getcwd()
         self._lists.append(app_warnings)
         for text in app_warnings:
             if _MARK in text:
-                _keep(text, text.replace(PREFIX, "", 1))
+                _keep("template", text, text.replace(PREFIX, "", 1))
+        self._is_enforced |= is_enforced
+        self.collect()
 
-    def add(self, key: str, text: str, advice: str) -> None:
+    def close(self) -> None:
+        if self._is_enforced:
+            permission_summary.add(api.ask_as_host(self._engine, "/_lambdainvoke/permissions").json())
+
+    def add(self, key: str, text: str, advice: str, kind: str = "size") -> None:
         """Of the findings with one key, only the first counts."""
         if key in self._keys:
             return
         self._keys.add(key)
-        _keep(key, f"{text}.\n{advice}")
+        _keep(kind, key, f"{text}.\n{advice}")
         warning = f"{PREFIX}{text}. {advice}"
         self._engine.history.notes.append(f"Warning: {warning}")
         for app_warnings in self._lists:
@@ -72,13 +82,14 @@ class Findings:
         target = f"/_lambdainvoke/findings?Skip={self._n_read}"
         for one in api.ask_as_host(self._engine, target).json()["Findings"]:
             self._n_read += 1
-            self.add(one["Key"], f"{one['Text']} ({place})" if place else one["Text"], one["Advice"])
+            self.add(one["Key"], f"{one['Text']} ({place})" if place else one["Text"], one["Advice"], one["Kind"])
 
 
 def take() -> dict[str, str]:
     """The findings that are not yet printed. The caller prints them."""
     found = dict(_found)
     _found.clear()
+    _n_found.clear()
     return found
 
 

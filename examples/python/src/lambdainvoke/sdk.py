@@ -225,6 +225,8 @@ def _list_fakes(emitter: Any, event: str) -> list[Callable[..., object]]:
 
 def _emit(emit: Callable[..., Any], emitter: Any, event_name: str, **keywords: Any) -> object:
     """A request that the function's role does not allow reaches nobody, if permissions are enforced."""
+    if event_name.startswith(permissions.WATCHED_EVENTS) and open_engines and (caller := current()):
+        permissions.watch_event(caller.activity.environment.function, event_name, keywords)
     if not event_name.startswith("before-send.") or not open_engines:
         return emit(emitter, event_name, **keywords)
     strand, request, given = current(), keywords["request"], given_response.get()
