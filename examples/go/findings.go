@@ -23,8 +23,8 @@ const (
 	PermissionsWarn Permissions = "warn"
 	// PermissionsEnforce also denies it: the call fails with the service's error, or the trigger does not fire.
 	PermissionsEnforce Permissions = "enforce"
-	// PermissionsStrict is like PermissionsEnforce, and also denies the calls that cannot be judged.
-	PermissionsStrict Permissions = "strict"
+	// PermissionsEnforceAll is like PermissionsEnforce, and also denies the calls that cannot be judged.
+	PermissionsEnforceAll Permissions = "enforce-all"
 	// PermissionsOff checks neither permissions nor CORS.
 	PermissionsOff Permissions = "off"
 )
@@ -49,10 +49,10 @@ type findings struct {
 
 func (p Permissions) check() error {
 	switch p {
-	case "", PermissionsWarn, PermissionsEnforce, PermissionsStrict, PermissionsOff:
+	case "", PermissionsWarn, PermissionsEnforce, PermissionsEnforceAll, PermissionsOff:
 		return nil
 	}
-	return fmt.Errorf(`Permissions must be "warn", "enforce" or "off", or else "strict", but is %q`, p)
+	return fmt.Errorf(`Permissions must be "warn", "enforce" or "off", or else "enforce-all", but is %q`, p)
 }
 
 func (f *findings) addApp(app *App) {

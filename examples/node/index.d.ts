@@ -272,7 +272,7 @@ export interface LoadOptions {
   /** The engine's region, if `load` is its first call (default: that of samconfig, or else us-east-1). */
   region?: string
   /** 'warn' (the default) reports what the template's roles and policies do not allow, 'enforce' also denies it, and 'off' checks nothing. */
-  permissions?: 'warn' | 'enforce' | 'strict' | 'off'
+  permissions?: 'warn' | 'enforce' | 'enforce-all' | 'off'
   /** Whether the template's handlers run under AWS's conditions (default: true). */
   strict?: boolean
 }

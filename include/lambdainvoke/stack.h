@@ -66,7 +66,7 @@ enum { LI_APPLY_ONLY_STACK = 4 };
 enum { LI_APPLY_ENFORCE_PERMISSIONS = 8, LI_APPLY_NO_PERMISSIONS = 16 };
 /* A flag of li_apply_options: like LI_APPLY_ENFORCE_PERMISSIONS, but an SDK call also fails if the templates do not show
  * whether AWS would allow it. Since 0.6. */
-enum { LI_APPLY_STRICT_PERMISSIONS = 32 };
+enum { LI_APPLY_ENFORCE_ALL_PERMISSIONS = 32 };
 
 typedef struct li_apply_options {
     size_t size;

@@ -506,7 +506,7 @@ LI_API void li_private_roles_free(li_private_roles *roles);
  * findings that are never enforced. Errors: LI_E_DENIED, and text has the finding; LI_E_NOMEM. */
 LI_API li_status li_private_roles_check(li_private_roles *roles, struct li_api *api, const char *needs, char *text,
                                         size_t size);
-enum { LII_ROLES_WARN, LII_ROLES_ENFORCE, LII_ROLES_STRICT };
+enum { LII_ROLES_WARN, LII_ROLES_ENFORCE, LII_ROLES_ENFORCE_ALL };
 /* From now on, the API checks calls against these roles, which it takes. They replace the owner's earlier ones, and any
  * that have one of their functions. roles may be NULL. */
 LI_API void li_private_api_give_roles(struct li_api *api, const void *owner, li_private_roles *roles, int mode);

@@ -130,7 +130,7 @@ func TestAMissingKeyNeedsThePermissionToList(t *testing.T) {
 		config := aws.Config{Region: "us-east-1", HTTPClient: engine.Client(), Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")}
 		_, failure = s3.NewFromConfig(config).GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String("files"), Key: aws.String("absent")})
 	}
-	app := engine.LoadWithConfig(path, lambdainvoke.Handlers{"Bare": read, "Granted": read}, lambdainvoke.LoadConfig{Permissions: lambdainvoke.PermissionsStrict})
+	app := engine.LoadWithConfig(path, lambdainvoke.Handlers{"Bare": read, "Granted": read}, lambdainvoke.LoadConfig{Permissions: lambdainvoke.PermissionsEnforceAll})
 	if _, err := app.Function("Bare").Invoke(nil); err != nil {
 		t.Fatal(err)
 	}

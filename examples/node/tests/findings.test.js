@@ -82,8 +82,8 @@ test('an allowed call and one with other keys get no finding', async () => {
   assert.deepEqual([app.warnings, app.queues.Jobs.messages.length], [[], 2])
 })
 
-test('strict permissions deny a call that is not judged', async () => {
-  const { Granted } = (await load({ permissions: 'strict' })).functions
+test('enforce-all denies a call that is not judged', async () => {
+  const { Granted } = (await load({ permissions: 'enforce-all' })).functions
   await Granted.invoke()
   const credentials = { accessKeyId: 'ASIAOTHER', secretAccessKey: 'other' }
   await assert.rejects(Granted.invoke({ credentials }), /was not judged/)

@@ -304,8 +304,8 @@ def test_a_presigned_url_is_checked_when_it_is_signed(load):
     assert "Bare may not call s3:PutObject" in warning
 
 
-def test_strict_permissions_deny_a_call_that_is_not_judged(load):
-    granted = load(permissions="strict").functions["Granted"]
+def test_enforce_all_denies_a_call_that_is_not_judged(load):
+    granted = load(permissions="enforce-all").functions["Granted"]
     granted.invoke({"do": "send"})
     assert "was not judged" in granted.call({"do": "send_as_another"}).error["errorMessage"]
 

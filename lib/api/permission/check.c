@@ -99,9 +99,9 @@ static void note_unjudged(lii_sdk_call *call, const lii_need *need, lii_doubt do
         return;
     memcpy(check->subject, subject, strlen(subject) + 1);
     lii_unjudged_add(&call->aws.request->api->checks.unjudged, doubt, subject, 1);
-    if (call->roles && call->roles->mode == LII_ROLES_STRICT && !check->denial[0])
-        snprintf(check->denial, sizeof check->denial,
-                 "Permissions are strict, and this call was not judged: %s. %.220s", subject, lii_doubt_text(doubt));
+    if (call->roles && call->roles->mode == LII_ROLES_ENFORCE_ALL && !check->denial[0])
+        snprintf(check->denial, sizeof check->denial, "enforce-all denies a call that was not judged: %s. %.220s",
+                 subject, lii_doubt_text(doubt));
 }
 
 /* For a call whose needs are not all known. */

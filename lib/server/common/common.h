@@ -105,7 +105,7 @@ typedef struct server_options {
     uint16_t first_api_port;     /* from this port on; 0: any */
     int no_authorizers;          /* 1: all routes of the template are open */
     int permissions;             /* PERMISSIONS_* */
-    int denies_unjudged;         /* --permissions strict, which is also PERMISSIONS_ENFORCE */
+    int denies_unjudged;         /* --permissions enforce-all, which is also PERMISSIONS_ENFORCE */
     int is_strict;               /* 1: warnings about the template are errors */
     int keeps_going;             /* 1: --keep-going */
     int has_full_summary;        /* 1: --full-summary */

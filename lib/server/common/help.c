@@ -35,7 +35,7 @@ static const char *const help[] = {
     "  --strict                 treat warnings about the template as errors\n"
     "  --no-sam-local           do not set AWS_SAM_LOCAL=true for the template's functions\n"
     "  --no-authorizers         serve all routes of the template without authorizers, API keys or policies\n"
-    "  --permissions MODE       check the template's roles: warn, enforce, strict or off (default: warn)\n"
+    "  --permissions MODE       check the template's roles: warn, enforce, enforce-all or off (default: warn)\n"
     "  --dry-run                check the template, print the resulting API calls as JSON lines, and exit\n",
 
     "\n"

@@ -155,7 +155,7 @@ static li_apply_options choose_options(deployment *d)
     if (context->options.permissions == PERMISSIONS_ENFORCE)
         options.flags |= LI_APPLY_ENFORCE_PERMISSIONS;
     if (context->options.denies_unjudged)
-        options.flags |= LI_APPLY_STRICT_PERMISSIONS;
+        options.flags |= LI_APPLY_ENFORCE_ALL_PERMISSIONS;
     if (context->options.permissions == PERMISSIONS_OFF)
         options.flags |= LI_APPLY_NO_PERMISSIONS;
     if (context->options.keeps_going)

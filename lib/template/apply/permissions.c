@@ -8,8 +8,8 @@ static int mode_of_roles(const lii_apply *a)
 {
     if (a->options->flags & LI_APPLY_NO_PERMISSIONS)
         return LII_ROLES_WARN;
-    if (a->options->flags & LI_APPLY_STRICT_PERMISSIONS)
-        return LII_ROLES_STRICT;
+    if (a->options->flags & LI_APPLY_ENFORCE_ALL_PERMISSIONS)
+        return LII_ROLES_ENFORCE_ALL;
     return a->options->flags & LI_APPLY_ENFORCE_PERMISSIONS ? LII_ROLES_ENFORCE : LII_ROLES_WARN;
 }
 

@@ -207,8 +207,8 @@ static uint32_t read_permission_flags(const lii_bridge *b)
 
     if (strcmp(mode, "enforce") == 0)
         return LI_APPLY_ENFORCE_PERMISSIONS;
-    if (strcmp(mode, "strict") == 0)
-        return LI_APPLY_STRICT_PERMISSIONS;
+    if (strcmp(mode, "enforce-all") == 0)
+        return LI_APPLY_ENFORCE_ALL_PERMISSIONS;
     return strcmp(mode, "off") == 0 ? LI_APPLY_NO_PERMISSIONS : 0;
 }
 

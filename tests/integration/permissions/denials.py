@@ -103,10 +103,10 @@ def test_an_enforced_role_fails_the_call_until_the_template_allows_it(emulator):
         wait_until("the new role", lambda: invoke(project) == {**ERRORS, "sqs": "done"})
 
 
-def test_strict_permissions_deny_what_is_not_judged_and_the_log_ends_with_a_summary(emulator):
+def test_enforce_all_denies_what_is_not_judged_and_the_log_ends_with_a_summary(emulator):
     app = APP.replace('"init": AT_INIT,', '"init": AT_INIT, "missing": attempt("s3", "get_object", Bucket="files", Key="absent"),')
     template = TEMPLATE.replace("Policies: [", "Policies: [Statement: [{Effect: Allow, Action: 's3:GetObject', Resource: '*'}], ")
-    with Project({"template.yaml": template, "app.py": app}, "--emulator", emulator.url, "--permissions", "strict") as project:
+    with Project({"template.yaml": template, "app.py": app}, "--emulator", emulator.url, "--permissions", "enforce-all") as project:
         assert invoke(project) == {**ERRORS, "other keys": [403, "AccessDenied"], "missing": [403, "AccessDenied"]}
         project.host.process.terminate()
         project.host.process.wait()
@@ -162,7 +162,7 @@ def main():
     try:
         test_a_finding_is_logged_once_and_shown_at_each_invocation(emulator)
         test_an_enforced_role_fails_the_call_until_the_template_allows_it(emulator)
-        test_strict_permissions_deny_what_is_not_judged_and_the_log_ends_with_a_summary(emulator)
+        test_enforce_all_denies_what_is_not_judged_and_the_log_ends_with_a_summary(emulator)
         test_the_check_can_be_turned_off(emulator)
         test_a_wrong_signature_is_refused_before_the_role_is_asked(emulator)
         test_the_check_adds_no_signature_check_to_dynamodb(emulator)

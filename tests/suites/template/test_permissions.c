@@ -329,7 +329,7 @@ static const struct {
 };
 /* clang-format on */
 
-START_TEST(test_a_call_that_is_not_judged_is_listed_and_fails_only_if_permissions_are_strict)
+START_TEST(test_a_call_that_is_not_judged_is_listed_and_fails_only_with_enforce_all)
 {
     char text[3000];
 
@@ -338,7 +338,7 @@ START_TEST(test_a_call_that_is_not_judged_is_listed_and_fails_only_if_permission
     ck_assert_int_eq(check_call(&unjudged[_i].call), 204);
     HAS(summary(), "Permissions: 0 calls allowed, 1 not judged");
     HAS(summary(), unjudged[_i].reason);
-    apply(text, LI_APPLY_STRICT_PERMISSIONS);
+    apply(text, LI_APPLY_ENFORCE_ALL_PERMISSIONS);
     ck_assert_int_ge(check_call(&unjudged[_i].call), 400);
     HAS(t.response, unjudged[_i].reason);
 }
@@ -349,7 +349,7 @@ START_TEST(test_a_missing_key_needs_the_permission_to_list_the_bucket)
     const sdk_call get = S3_CALL("GET http://h/files/a", "", "");
     const sdk_call missing = S3_CALL("GET http://h/files/a", "X-Lambdainvoke-Case: not-found\n", "");
 
-    apply(HEAD STORES WORKER("Policies: AmazonS3ReadOnlyAccess"), LI_APPLY_STRICT_PERMISSIONS);
+    apply(HEAD STORES WORKER("Policies: AmazonS3ReadOnlyAccess"), LI_APPLY_ENFORCE_ALL_PERMISSIONS);
     ck_assert_int_eq(check_call(&get), 204);
     ck_assert_int_eq(check_call(&missing), 204);
     apply(HEAD STORES MAY(ALLOW("s3:GetObject", "'*'")), LI_APPLY_ENFORCE_PERMISSIONS);
@@ -364,7 +364,7 @@ START_TEST(test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced)
 {
     apply(HEAD WORKER("") RESOURCE("M", "Lambda::EventSourceMapping",
                                    "FunctionName: !Ref Worker, EventSourceArn: '" ARN_OF("sqs", "far") "'"),
-          LI_APPLY_STRICT_PERMISSIONS);
+          LI_APPLY_ENFORCE_ALL_PERMISSIONS);
     ck_assert_str_eq(t.warnings, "");
     HAS(findings(), "its own policy might allow");
     HAS(summary(), "sqs:ReceiveMessage on far for its event source mapping");
@@ -697,7 +697,7 @@ Suite *suite_permissions(void)
     tcase_add_test(all, test_a_trigger_without_a_permission_fires_unless_permissions_are_enforced);
     tcase_add_test(all, test_policy_enforce_lets_the_permitted_triggers_of_a_template_through);
     tcase_add_loop_test(all, test_a_request_that_a_browser_would_refuse_is_a_finding, 0, COUNT(pages));
-    tcase_add_loop_test(all, test_a_call_that_is_not_judged_is_listed_and_fails_only_if_permissions_are_strict, 0,
+    tcase_add_loop_test(all, test_a_call_that_is_not_judged_is_listed_and_fails_only_with_enforce_all, 0,
                         COUNT(unjudged));
     tcase_add_test(all, test_a_missing_key_needs_the_permission_to_list_the_bucket);
     tcase_add_test(all, test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced);

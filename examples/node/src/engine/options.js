@@ -60,7 +60,7 @@ const OPTIONS = {
     env: SCALARS,
     authorizers: BOOLEAN,
     region: TEXT,
-    permissions: oneOf('warn', 'enforce', 'off', 'strict'),
+    permissions: oneOf('warn', 'enforce', 'off', 'enforce-all'),
     strict: BOOLEAN
   },
   function: {

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 __tracebackhide__ = True
-Permissions = Literal["warn", "enforce", "strict", "off"]
+Permissions = Literal["warn", "enforce", "enforce-all", "off"]
 _NOT_NOTED = ("AWS::IAM::", "AWS::Logs::LogGroup")
 _IS_IRRELEVANT = "it does not affect function invocations"
 _IS_FOREIGN_LAYER = "is not in this template, so the function runs without it"
@@ -102,7 +102,8 @@ class App:
     ) -> None:
         if permissions not in get_args(Permissions):
             raise Error(
-                "LI_E_INVALID", f'permissions must be "warn", "enforce" or "off", or else "strict", not {permissions!r}'
+                "LI_E_INVALID",
+                f'permissions must be "warn", "enforce" or "off", or else "enforce-all", not {permissions!r}',
             )
         if not isinstance(authorizers, bool):
             raise TypeError(f"authorizers must be True or False, not {authorizers!r}")
@@ -155,7 +156,7 @@ class App:
         self.buses.setdefault("default", engine.bus())
         self.http: Http = AnyApi(core, list(self.apis.values()) or self._urls)
         core.history.notes += self._list_notes()
-        core.findings.add_app(self.warnings, permissions in ("enforce", "strict"))
+        core.findings.add_app(self.warnings, permissions in ("enforce", "enforce-all"))
         findings.tell_pytest(map(format_problem, written["Problems"]))
 
     def _list_notes(self) -> list[str]:

@@ -94,7 +94,7 @@ class Engine:
         authorizers  False serves all routes without authorizers, API keys and IAM authorization
         strict       False: handlers see the test's variables and modules, and may do what fails on AWS
         permissions  "warn" reports what the template's roles and policies do not allow, "enforce" also denies it,
-                     "strict" also denies the calls that cannot be judged, and "off" checks nothing
+                     "enforce-all" also denies the calls that cannot be judged, and "off" checks nothing
         If this is the engine's first use, its region is AWS_DEFAULT_REGION, or else that of samconfig.
         """
         core, path = self._core, os.fspath(path)
