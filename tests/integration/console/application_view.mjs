@@ -60,6 +60,9 @@ async function check_invocations() {
   await sees("#invocations", "HTTP 404GET /orders/<b>8");
   await sees("#invocations", "HTTP 502 · KeyErrorDELETE /orders/7");
   await sees("#invocations", "HTTP 201POST /orders");
+  await sees("details[aria-label=Permissions] summary", "not judged");
+  await click("details[aria-label=Permissions] summary");
+  await sees("#unjudged", "dynamodb:GetItem on table/customers");
   await shoot("list");
   await click("#invocations a");
   await sees("pre[aria-label=Log]", "{not JSON");
