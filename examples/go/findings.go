@@ -86,6 +86,9 @@ func (e *Engine) printPermissions() {
 	var summary struct {
 		IsEnforced bool
 		Text       string
+		Allowed    int
+		NotAllowed int
+		Unjudged   []struct{}
 	}
 	response, err := e.exchange(context.Background(), "GET", "/_lambdainvoke/permissions", http.Header{}, nil)
 	if err == nil {
@@ -94,7 +97,7 @@ func (e *Engine) printPermissions() {
 	if err != nil {
 		e.t.Logf("lambdainvoke: cannot read the summary of permissions: %v", err)
 	}
-	if !summary.IsEnforced {
+	if !summary.IsEnforced || summary.Allowed+summary.NotAllowed+len(summary.Unjudged) == 0 {
 		return
 	}
 	if _, isPrinted := printedFindings.LoadOrStore(e.t.Name()+summary.Text, true); !isPrinted {
