@@ -138,7 +138,7 @@ int main(int argc, char **argv)
     if (exit_status >= 0)
         return exit_status;
     log_open(o->log_level, o->is_log_json);
-    if (o->permissions == PERMISSIONS_ENFORCE && o->has_aws_credentials)
+    if (o->permissions >= PERMISSIONS_ENFORCE && o->has_aws_credentials)
         log_line(LI_LOG_WARN, "with --aws-credentials, functions call with your own keys, so --permissions enforce checks only triggers");
     classify_storage(&s.context);
     walk_leave_out_storage(o);

@@ -37,7 +37,7 @@ enum { SHUTDOWN_DRAINING = 1,    /* only running handlers are served */
        SHUTDOWN_CLOSED };        /* the listener is closed */
 
 /* The parsed command line. Its strings point into argv. */
-enum { PERMISSIONS_WARN, PERMISSIONS_ENFORCE, PERMISSIONS_OFF };
+enum { PERMISSIONS_WARN, PERMISSIONS_OFF, PERMISSIONS_ENFORCE, PERMISSIONS_ENFORCE_ALL }; /* those that enforce come last */
 
 typedef struct server_options {
     char address[64];
@@ -105,7 +105,6 @@ typedef struct server_options {
     uint16_t first_api_port;     /* from this port on; 0: any */
     int no_authorizers;          /* 1: all routes of the template are open */
     int permissions;             /* PERMISSIONS_* */
-    int denies_unjudged;         /* --permissions enforce-all, which is also PERMISSIONS_ENFORCE */
     int is_strict;               /* 1: warnings about the template are errors */
     int keeps_going;             /* 1: --keep-going */
     int has_full_summary;        /* 1: --full-summary */

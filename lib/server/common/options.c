@@ -328,8 +328,7 @@ static int take(server_options *o, int option, const char *value)
         o->clock = find_word(clocks, value);
         return o->clock >= 0 ? 0 : refuse("--clock must be real, virtual or virtual-auto, but is", value);
     case PERMISSIONS:
-        o->denies_unjudged = strcmp(value, "enforce-all") == 0;
-        o->permissions = o->denies_unjudged ? PERMISSIONS_ENFORCE : lii_word_place("warn enforce off", ' ', lii_slice(value, LI_Z));
+        o->permissions = lii_word_place("warn off enforce enforce-all", ' ', lii_slice(value, LI_Z));
         return o->permissions >= 0 ? 0 : refuse("--permissions must be warn, enforce, enforce-all or off, but is", value);
     case QUEUE:
         o->queue = value;

@@ -71,7 +71,7 @@ static void report(void *user, const lii_diagnostic *given)
     deployment *d = user;
     const server_options *o = &d->proj->context->options;
     lii_diagnostic problem = *given;
-    int is_harmless = given->kind == LII_DIAGNOSTIC_DENIAL && o->permissions != PERMISSIONS_ENFORCE;
+    int is_harmless = given->kind == LII_DIAGNOSTIC_DENIAL && o->permissions < PERMISSIONS_ENFORCE;
     int is_refusing = is_strict(d) && !is_harmless;
     int is_only_apply = o->dry_run && o->n_endpoints == 0;
     int is_for_the_real_apply = d->mode >= DEPLOY_TRIAL && !is_refusing && !is_only_apply;
@@ -154,7 +154,7 @@ static li_apply_options choose_options(deployment *d)
         options.flags |= LI_PRIVATE_APPLY_KEEP_CHANGES;
     if (context->options.permissions == PERMISSIONS_ENFORCE)
         options.flags |= LI_APPLY_ENFORCE_PERMISSIONS;
-    if (context->options.denies_unjudged)
+    if (context->options.permissions == PERMISSIONS_ENFORCE_ALL)
         options.flags |= LI_APPLY_ENFORCE_ALL_PERMISSIONS;
     if (context->options.permissions == PERMISSIONS_OFF)
         options.flags |= LI_APPLY_NO_PERMISSIONS;

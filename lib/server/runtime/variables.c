@@ -199,7 +199,7 @@ static int passes_server(const process_spec *of, const char *endpoint)
 
     if (!of->is_of_template || o->has_aws_credentials || o->permissions == PERMISSIONS_OFF || endpoints_is_aws(uri))
         return 0;
-    if (o->permissions == PERMISSIONS_ENFORCE)
+    if (o->permissions >= PERMISSIONS_ENFORCE)
         return 1;
     if (o->is_signed || o->tls_cert)
         return 0;
