@@ -33,12 +33,14 @@ Resources:
   Web:
     Type: AWS::Serverless::Function
     Properties:
-      FunctionUrlConfig: {AuthType: NONE, Cors: {AllowOrigins: ["*"], AllowMethods: [GET, PUT], AllowHeaders: [authorization]}}
       Events:
 """
+URL_CONFIG = "{AuthType: NONE, Cors: {AllowOrigins: ['*'], AllowMethods: [GET, PUT], AllowHeaders: [authorization]}}"
 APIS = {"Bare": "Api", "Any": "Api", "Own": "Api", "Keyed": "Api", "Http": "HttpApi"}
 METHODS = ("GET", "PUT", "DELETE")
-HEADERS = ({}, {"Content-Type": "application/json"}, {"Content-Type": "text/plain"}, {"X-One": "1"}, {"Authorization": "a"})
+HEADERS = ({}, {"Content-Type": "application/json"}, {"Content-Type": "text/plain"}, {"X-One": "1"}, {"Authorization": "a"},
+           {"Content-Type": 'text/plain; charset="utf-8"'}, {"Accept-Language": "en_US"}, {"Accept": "a" * 129}, {"Range": "bytes=-500"},
+           {"Range": "bytes=0-"})
 
 
 class Page(http.server.BaseHTTPRequestHandler):
@@ -51,21 +53,35 @@ class Page(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def write_template(origin):
-    events = [f"        {api}{method}: {{Type: {kind}, Properties: {{{'RestApiId' if kind == 'Api' else 'ApiId'}: !Ref {api}, "
-              f"Path: '/{{id}}', Method: {method}}}}}\n" for api, kind in APIS.items() for method in METHODS]
-    return TEMPLATE.replace("[PAGE]", f"['{origin}']").replace("PAGE", origin) + "".join(events)
-
-
-def list_requests(host, origin):
-    """Each has a path of its own, and so a finding of its own."""
-    url = json.loads(host.call("GET", "/2021-10-31/functions/Web/url")[2])["FunctionUrl"]
-    bases = [f"/_aws/execute-api/{api.lower()}/{'a' if kind == 'Api' else '$default'}/" for api, kind in APIS.items()]
-    bases.append(url[url.index("/_aws"):])
+def list_requests(origin):
+    """The API None stands for a function URL."""
     responses = ("", "Origin=*", f"Origin={origin}&Credentials=true", f"Origin={origin}/")
-    cases = itertools.product(bases, METHODS, HEADERS, responses, (False, True))
-    return [{"base": base, "query": query, "method": method, "headers": headers, "hasCookie": has_cookie}
-            for i, (base, method, headers, query, has_cookie) in enumerate(cases) if i % 3 == 0]
+    cases = itertools.product([*APIS, None], METHODS, HEADERS, responses, (False, True))
+    return [{"api": api, "query": query, "method": method, "headers": headers, "hasCookie": has_cookie}
+            for i, (api, method, headers, query, has_cookie) in enumerate(cases) if i % 7 == 0]
+
+
+def write_template(origin):
+    """Each request has a route or a function URL of its own, and so a finding of its own."""
+    events, functions = [], []
+    for (i, request), sender in itertools.product(enumerate(list_requests(origin)), ("test", "page")):
+        api, name = request["api"], f"{sender}{i}"
+        if api is None:
+            functions.append(f"  {name}: {{Type: AWS::Serverless::Function, Properties: {{FunctionUrlConfig: {URL_CONFIG}}}}}\n")
+            continue
+        key = "RestApiId" if APIS[api] == "Api" else "ApiId"
+        events.append(f"        {name}: {{Type: {APIS[api]}, Properties: {{{key}: !Ref {api}, Path: /{name}, Method: {request['method']}}}}}\n")
+    return TEMPLATE.replace("[PAGE]", f"['{origin}']").replace("PAGE", origin) + "".join(events + functions)
+
+
+def find_target(host, request, name):
+    api = request["api"]
+    if api is None:
+        url = json.loads(host.call("GET", f"/2021-10-31/functions/{name}/url")[2])["FunctionUrl"]
+        base = url[url.index("/_aws"):]
+    else:
+        base = f"/_aws/execute-api/{api.lower()}/{'a' if APIS[api] == 'Api' else '$default'}/"
+    return f"{base}{name}?{request['query']}"
 
 
 def fetch_in_chromium(chromium, origin, requests):
@@ -78,11 +94,11 @@ def fetch_in_chromium(chromium, origin, requests):
 
 
 def compare(chromium, host, origin):
-    requests = list_requests(host, origin)
+    requests = list_requests(origin)
     for i, request in enumerate(requests):
-        request["url"] = f"{host.url}{request['base']}page{i}?{request['query']}"
+        request["url"] = host.url + find_target(host, request, f"page{i}")
         cookie = {"Cookie": "a=1"} if request["hasCookie"] else {}
-        host.call(request["method"], f"{request['base']}test{i}?{request['query']}", None, {"Origin": origin, **request["headers"], **cookie})
+        host.call(request["method"], find_target(host, request, f"test{i}"), None, {"Origin": origin, **request["headers"], **cookie})
     accepted = fetch_in_chromium(chromium, origin, requests)
     findings = " ".join(one["Text"] for one in json.loads(host.call("GET", "/_lambdainvoke/findings")[2])["Findings"])
     for i, request in enumerate(requests):
