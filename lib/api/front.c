@@ -137,6 +137,17 @@ static void take_preflight(void *user, const li_trigger_answer *response)
     lii_browser_check_preflight(check->request, &check->names, response);
 }
 
+/* A browser's preflight belongs to the route of the method that it asks for. */
+static void note_route(lii_request *request, const char *kind, const li_http_occurrence *sent)
+{
+    li_http_occurrence o = *sent;
+
+    if (request->page.method.len > 0)
+        o.method = request->page.method;
+    o.body = LII_S("");
+    li_private_route_find_id(request->engine, kind, &o, request->page.route);
+}
+
 /* A load balancer sends every preflight to its function, so only an API's can be checked. */
 static void check_preflight(lii_request *request, const char *kind, const li_http_occurrence *sent)
 {
@@ -193,7 +204,7 @@ static li_status begin(lii_request *request, li_slice target, li_slice name, con
     o.stream = stream;
     o.user = request;
     if (rooted.status == LI_OK && lii_browser_begin(request, target)) {
-        li_private_route_find_id(request->engine, api->kind, &o, request->page.route);
+        note_route(request, api->kind, &o);
         check_preflight(request, api->kind, &o);
     }
     status = rooted.status == LI_OK ? li_http_occur_begin(request->engine, api->kind, LI_Z, &o, answered, request, err) : LI_E_NOMEM;
