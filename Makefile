@@ -11,10 +11,10 @@
 
 ifneq ($(shell uname -s),Linux)
 $(error This Makefile is for Linux. Run the server in a container (man/guide/containers.md), build the library with CMake \
-(man/guide/embedding-c.md), or install the Python package with `pip install ./examples/python`)
+(man/guide/platforms-reference.md), or install the Python package with `pip install ./examples/python`)
 endif
 ifeq ($(filter undefine,$(.FEATURES)),)
-$(error GNU make $(MAKE_VERSION) is too old. Use 3.82 or later, or build the library with CMake (man/guide/embedding-c.md))
+$(error GNU make $(MAKE_VERSION) is too old. Use 3.82 or later, or build the library with CMake (man/guide/platforms-reference.md))
 endif
 
 BUILD ?= build
@@ -43,10 +43,13 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-DEPS := deps test-deps lint-deps all-deps platform-deps broker-deps release-deps
+DEPS := deps site-deps test-deps lint-deps all-deps platform-deps broker-deps release-deps
 .PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
+
+site-deps: ## Zensical and mandoc, for `make site`
+	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh site
 
 test-deps: ## deps, and what `make check` needs
 	@sh .ci/needs.sh test
@@ -253,7 +256,7 @@ SO_NAMES := $(foreach l,$(notdir $(INSTALLED_SO)),$(l) $(l).$(SOVERSION) $(l).$(
 # A page's functions are the names of its NAME section; each gets a link to the page.
 man_links = sed -n '/^.Sh NAME/,/^.Sh LIBRARY/s/^\.Nm \(li_[a-z0-9_]*\).*/\1/p' $(1)
 
-.PHONY: install uninstall man dist clean help
+.PHONY: install uninstall man site dist clean help
 install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put before it)
 	@mkdir -p $(D_INCLUDE)/lambdainvoke/contract $(D_LIB)/pkgconfig $(D_LIB)/cmake/lambdainvoke $(D_BIN) $(D_MANS)
 	$(Q)for h in $(patsubst include/%,%,$(HEADERS)); do install -m 644 include/$$h $(D_INCLUDE)/$$h || exit 1; done
@@ -282,6 +285,11 @@ uninstall: ## remove what install put there
 
 man: $(CLI) ## make the manual pages again from the headers and man/examples
 	BUILD='$(O)' $(PYTHON) man/pages.py
+
+site: ## the guides and the manual pages as HTML with a search, in build/site; needs site-deps
+	@[ -x $(VENV)/zensical/bin/zensical ] && command -v mandoc >/dev/null || { echo 'Zensical or mandoc is missing: make site-deps'; exit 1; }
+	$(Q)$(PYTHON) man/site/build.py $(VENV)/zensical/bin/zensical $(BUILD)/site
+	@echo 'To read it at http://127.0.0.1:8000, run: python3 -m http.server --bind 127.0.0.1 --directory $(BUILD)/site'
 
 dist: ## a reproducible archive of the committed sources
 	@[ "$$(git rev-parse --show-toplevel 2>/dev/null)" = "$$(pwd -P)" ] || { echo 'make dist archives what is committed: it needs the git repository'; exit 1; }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# needs.sh build|test|lint|all|node|release|platforms|brokers|kafka|crates|vscode - install what `make`, `make check`, the linters, every other test,
+# needs.sh build|test|lint|all|node|release|platforms|brokers|kafka|crates|vscode|site - install what `make`, `make check`, the linters, every other test,
 # `make node`, `make release`, the cross builds, `make check-brokers` or `make check-kafka-logins` need. Debian's packages are installed as root or
 # through sudo; without either, or without apt, the script prints the command. Anything that is already there is left alone.
 # `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
@@ -79,6 +79,11 @@ libevent-dev        pkg-config --exists libevent
 libssl-dev          pkg-config --exists libcrypto
 libglib2.0-dev      pkg-config --exists glib-2.0
 '
+site_needs='
+mandoc              command -v mandoc
+python3-venv        python3 -c "import ensurepip"
+'
+zensical=zensical==0.1.6
 prettier=prettier@3.10.3
 node_linters='eslint@10.17.0 typescript@7.1.2 @types/node@26.6.12'
 clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
@@ -490,6 +495,7 @@ case ${1:-} in
         conda_program mongodb mongod "$mongo_server"
         python_program ministack "$aws_server"
         node_packages node "$kinesis_server" ;;
+    site) : "${VENV:?}"; packages "$site_needs"; python_program zensical "$zensical" ;;
     wheel-tests) wheel_tests ;;
     release) : "${VENV:?}"
         command -v micromamba >/dev/null || { echo 'please install micromamba, which fetches the Python headers for the wheels' >&2; exit 1; }
@@ -528,6 +534,7 @@ case ${1:-} in
         python_program ministack "$aws_server"
         python_program sam "$sam_cli"
         python_program chalice "$chalice"
+        python_program zensical "$zensical"
         conda_program delve dlv "$delve"
         [ -d "$VENV/debugpy" ] || "$VENV/bin/pip" install -q --disable-pip-version-check --target "$VENV/debugpy" "$debugpy" || echo "left out: $debugpy"
         [ -d "$VENV/aioboto3" ] || "$VENV/bin/pip" install -q --disable-pip-version-check --no-warn-conflicts --target "$VENV/aioboto3" "$async_sdk" ||
