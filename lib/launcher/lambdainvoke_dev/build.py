@@ -28,7 +28,7 @@ def _in_folder(folder: Path, command: str) -> str:
 
 def _read_script(folder: Path) -> str | None:
     """Returns the command for the `build` script of package.json, or for the target `build` of a Makefile."""
-    if "build" in tools.read_json(folder / "package.json").get("scripts", {}):
+    if "build" in tools.read_section(folder / "package.json", "scripts"):
         return _in_folder(folder, "npm run build")
     makefile = folder / "Makefile"
     if makefile.is_file() and re.search(rb"^build *:(?!=)", makefile.read_bytes(), re.MULTILINE):

@@ -29,9 +29,9 @@ def _read_context(project: Project) -> dict[str, Any]:
     """Later sources take precedence, as with CDK's command line. CDK_CONTEXT_JSON stands for its --context."""
     return {
         **DEFAULT_CONTEXT,
-        **tools.read_json(Path.home() / ".cdk.json").get("context", {}),
+        **tools.read_section(Path.home() / ".cdk.json", "context"),
         **tools.read_json(project.folder / "cdk.context.json"),
-        **tools.read_json(project.file).get("context", {}),
+        **tools.read_section(project.file, "context"),
         **tools.parse_json(os.environ.get("CDK_CONTEXT_JSON", ""), "CDK_CONTEXT_JSON"),
     }
 

@@ -20,6 +20,14 @@ def read_json(file: Path) -> dict[str, Any]:
     return parse_json(file.read_bytes(), str(file)) if file.is_file() else {}
 
 
+def read_section(file: Path, name: str) -> dict[str, Any]:
+    """Returns an object in a JSON file. A missing or null one counts as empty."""
+    section = read_json(file).get(name) or {}
+    if not isinstance(section, dict):
+        raise Refusal(f'"{name}" in {file} must be a JSON object')
+    return section
+
+
 def parse_json(text: str | bytes, origin: str) -> dict[str, Any]:
     try:
         document = json.loads(text) if text.strip() else {}

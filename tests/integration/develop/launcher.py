@@ -215,6 +215,11 @@ def a_failed_installation_prints_commands_that_work():
     assert "--sdk" in folder.run("--dry-run")
 
 
+def odd_settings_cause_no_traceback():
+    Folder({"template.json": template(Late=function(None, CodeUri="dist")), "package.json": '{"scripts": null}'}).run("--dry-run")
+    assert '"context" in cdk.json must be' in Folder({"cdk.json": '{"app": "true", "context": [1]}'}).run("--synth", status=1)
+
+
 def run_all(*cases):
     if len(list(INSTALLED.glob("*/installed"))) < 5:
         skip("the launcher's packages are missing: make all-deps")
@@ -226,4 +231,5 @@ def run_all(*cases):
 if __name__ == "__main__":
     run_all(two_projects_run_at_once_and_leave_no_process, a_build_ends_with_the_launcher, the_printed_line_works_and_options_win,
             the_project_nearest_the_top_wins, placeholders_fit_their_constraints, missing_code_is_built_at_each_start_and_save,
-            nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work)
+            nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work,
+            odd_settings_cause_no_traceback)
