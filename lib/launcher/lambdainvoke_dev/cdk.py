@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -42,7 +43,7 @@ def _read_command(project: Project) -> str:
     if not app or not isinstance(app, str):
         raise Refusal(f'{project.file} must name the app\'s command, as in "app": "node app.js"')
     if app.endswith(".js") and os.path.isfile(project.folder / app):
-        app = f"node {app}"
+        app = shlex.join(["node", app])
     return f"({settings['build']}) && {app}" if settings.get("build") else app
 
 

@@ -220,6 +220,10 @@ def odd_settings_cause_no_traceback():
     assert '"context" in cdk.json must be' in Folder({"cdk.json": '{"app": "true", "context": [1]}'}).run("--synth", status=1)
 
 
+def the_file_of_a_cdk_app_is_quoted():
+    Folder({"cdk.json": '{"app": "my app.js"}', "my app.js": ""}).run("--synth")
+
+
 def run_all(*cases):
     if len(list(INSTALLED.glob("*/installed"))) < 5:
         skip("the launcher's packages are missing: make all-deps")
@@ -232,4 +236,5 @@ if __name__ == "__main__":
     run_all(two_projects_run_at_once_and_leave_no_process, a_build_ends_with_the_launcher, the_printed_line_works_and_options_win,
             the_project_nearest_the_top_wins, placeholders_fit_their_constraints, missing_code_is_built_at_each_start_and_save,
             nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work,
-            odd_settings_cause_no_traceback)
+            odd_settings_cause_no_traceback,
+            the_file_of_a_cdk_app_is_quoted)
