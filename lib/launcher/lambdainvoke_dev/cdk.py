@@ -23,6 +23,7 @@ from .terminal import Refusal, choose, format_variables, indent, say
 OUTPUT = "cdk.out/lambdainvoke"
 NEEDS_ESBUILD = "needs-esbuild"  # a file in OUTPUT
 AS_DOCKER = "LAMBDAINVOKE_AS_DOCKER"  # an environment variable
+VARIABLE_BYTES_MAX = 130_000  # Linux allows 128 KiB, including the name
 DEFAULT_CONTEXT = {"aws:cdk:enable-path-metadata": True, "aws:cdk:enable-asset-metadata": True}
 
 
@@ -35,6 +36,17 @@ def _read_context(project: Project) -> dict[str, Any]:
         **tools.read_section(project.file, "context"),
         **tools.parse_json(os.environ.get("CDK_CONTEXT_JSON", ""), "CDK_CONTEXT_JSON"),
     }
+
+
+def _pass_context(project: Project, output: Path) -> dict[str, str]:
+    """Returns the environment variable for the context. Only a large one goes into a file, which old apps ignore."""
+    text = json.dumps(_read_context(project))
+    if len(text) <= VARIABLE_BYTES_MAX:
+        return {"CDK_CONTEXT_JSON": text}
+    output.mkdir(parents=True, exist_ok=True)
+    file = output / "context.json"
+    file.write_text(text)
+    return {"CONTEXT_OVERFLOW_LOCATION_ENV": str(file)}
 
 
 def _read_command(project: Project) -> str:
@@ -58,7 +70,7 @@ def synthesize(project: Project, options: Options) -> int:
     }
     say(format_variables(variables) + command)
     environment = tools.make_environment(project.folder, options.value("--emulator")) | variables
-    environment["CDK_CONTEXT_JSON"] = json.dumps(_read_context(project))
+    environment |= _pass_context(project, output)
     environment.setdefault("CDK_DOCKER", processes.find_beside("lambdainvoke-dev"))
     environment[AS_DOCKER] = "1"
     return subprocess.call(command, shell=True, cwd=project.folder, env=environment)

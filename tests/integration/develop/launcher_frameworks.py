@@ -63,7 +63,7 @@ def a_cdk_app_needs_no_docker_and_no_account():
         folder.save("infra/stock.ts", "import { SQS } from '@aws-sdk/client-sqs'; export const handler = async () => SQS.name;")
         wait_until("the new handler", lambda: invoke(dev, "stock") == "SQS")
         assert "Building:" not in dev.read_log(), dev.read_log()
-        folder.save("infra/cdk.json", json.dumps({"app": "node dist/app.js", "context": {"team": "red"}}))
+        folder.save("infra/cdk.json", json.dumps({"app": "node dist/app.js", "context": {"team": "red", "large": "x" * 140_000}}))
         wait_until("the new context", lambda: invoke(dev, "report")[1] == "red")
     assert os.listdir(folder.path / "infra/cdk.out") == ["lambdainvoke"]  # `cdk deploy` finds none of these assets
 
