@@ -30,7 +30,8 @@ class DryRun:
         with processes.started(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as child:
             output, _ = child.communicate()
         lines = output.decode(errors="surrogateescape").split("\n")
-        self._items: list[dict[str, Any]] = [json.loads(line) for line in lines if line.startswith("{")]
+        # A decimal number stays text, because the allowed value 3.10 is not 3.1.
+        self._items = [json.loads(line, parse_float=str) for line in lines if line.startswith("{")]
 
     def list_problems(self, code: str) -> list[dict[str, Any]]:
         return [item for item in self._items if "Problem" in item and item.get("Code") == code]

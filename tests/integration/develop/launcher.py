@@ -224,6 +224,11 @@ def the_file_of_a_cdk_app_is_quoted():
     Folder({"cdk.json": '{"app": "my app.js"}', "my app.js": ""}).run("--synth")
 
 
+def a_placeholder_keeps_its_digits():
+    text = template({"Python": {"Type": "String", "AllowedValues": [3.11]}}, F=function("pass", Description={"Ref": "Python"}))
+    assert "Python=3.10" in Folder({"template.json": text.replace("3.11", "3.10")}).run("--dry-run")
+
+
 def run_all(*cases):
     if len(list(INSTALLED.glob("*/installed"))) < 5:
         skip("the launcher's packages are missing: make all-deps")
@@ -237,4 +242,5 @@ if __name__ == "__main__":
             the_project_nearest_the_top_wins, placeholders_fit_their_constraints, missing_code_is_built_at_each_start_and_save,
             nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work,
             odd_settings_cause_no_traceback,
-            the_file_of_a_cdk_app_is_quoted)
+            the_file_of_a_cdk_app_is_quoted,
+            a_placeholder_keeps_its_digits)
