@@ -61,7 +61,7 @@ class _Example:
 
 def _list_candidates(name: str, pattern: str, least: int, most: int) -> Iterator[str]:
     """Values differ by the parameter's name, because two resources must not get the same one."""
-    word = name.lower()[-NAME_MAX:]
+    word = re.sub("[^a-z0-9]", "", name.lower())[-NAME_MAX:]  # in a nested stack, the name is a path
     for text in (f"fake-{word}", f"fake{word}", "fake@example.com", "Fake1!pw", "Fake1pwd"):
         yield text.ljust(least, "x")[:most]
     parser = importlib.import_module("re._parser" if sys.version_info >= (3, 11) else "sre_parse")

@@ -229,6 +229,12 @@ def a_placeholder_keeps_its_digits():
     assert "Python=3.10" in Folder({"template.json": text.replace("3.11", "3.10")}).run("--dry-run")
 
 
+def a_nested_placeholder_is_a_valid_name():
+    child = template({"Name": {"Type": "String"}}, F=function("pass", FunctionName={"Ref": "Name"}))
+    root = template(Child={"Type": "AWS::Serverless::Application", "Properties": {"Location": "child.json"}})
+    assert "Child/Name=fake-childname" in Folder({"template.json": root, "child.json": child}).run("--dry-run")
+
+
 def run_all(*cases):
     if len(list(INSTALLED.glob("*/installed"))) < 5:
         skip("the launcher's packages are missing: make all-deps")
@@ -243,4 +249,5 @@ if __name__ == "__main__":
             nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work,
             odd_settings_cause_no_traceback,
             the_file_of_a_cdk_app_is_quoted,
-            a_placeholder_keeps_its_digits)
+            a_placeholder_keeps_its_digits,
+            a_nested_placeholder_is_a_valid_name)
