@@ -13,7 +13,8 @@ static lii_version *version_or_latest_locked(li_function *function, uint64_t num
     return lii_version_number_locked(function, number);
 }
 
-/* A yes holds until the version changes. A no is logged once, and asked again each time. */
+/* A yes holds until the version changes. A no is logged once, and asked again each time. A server that waits for code
+ * always asks about a published version, which does not change when its folder is deleted. */
 static int is_version_runnable_locked(li_function *function, uint64_t number)
 {
     li_engine *engine = function->engine;
@@ -22,13 +23,14 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     li_function_info info = { .size = sizeof info };
     li_error why = LI_ERROR_INIT;
     li_slice attributes = LII_S("{}");
+    int may_lose_code = engine->awaits_code && number != 0;
     int can_run;
     int is_news = 0;
 
     if (!code || code->binding != LII_BIND_EXECUTOR || !code->handler.executor.can_run)
         return 1;
     lii_describe_locked(version, code, &info);
-    if (version->locked.is_runnable && strcmp(version->locked.checked, info.revision_id) == 0)
+    if (!may_lose_code && version->locked.is_runnable && strcmp(version->locked.checked, info.revision_id) == 0)
         return 1;
     lii_code_retain(code);
     pthread_mutex_unlock(&engine->lock);

@@ -229,6 +229,84 @@ static int needs_surroundings(runtimes *all, const process_spec *of)
            (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
 }
 
+/* The package of a template's folder only names that folder (project/deploy_code.c). */
+static int is_placeholder(const char *folder)
+{
+    char path[PATH_TEXT];
+    char text[sizeof PLACEHOLDER_TEXT] = "";
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/README", folder);
+    file = fopen(path, "re");
+    if (!file)
+        return 0;
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
+    fclose(file);
+    return strcmp(text, PLACEHOLDER_TEXT) == 0;
+}
+
+/* A build creates its folder before the handler's file, so the folder alone is not enough. */
+static int is_incomplete(runtimes *all, const local_code *named, const cJSON *attributes)
+{
+    return named->missing[0] || local_code_lacks_handler(all, named, attributes);
+}
+
+/* A version from a previous run may name a folder that this run does not know. */
+static int version_lacks_code(runtimes *all, const cJSON *attributes)
+{
+    const char *hash = member_text(attributes, "CodeSha256");
+    const local_code *named = await_local_code(all, hash);
+    li_api_code *package;
+    int has_no_files;
+
+    if (named)
+        return is_incomplete(all, named, attributes);
+    if (!is_of_a_template(all, attributes) || open_code(all, hash, &package, NULL) != LI_OK)
+        return 0;
+    has_no_files = is_placeholder(li_api_code_get_path(package));
+    li_api_code_close(package);
+    return has_no_files;
+}
+
+typedef struct replaced_attribute {
+    cJSON *attributes;
+    const char *name;
+} replaced_attribute;
+
+static void replace_attribute(void *user, const char *json, size_t len)
+{
+    const replaced_attribute *to = user;
+    cJSON *from = cJSON_ParseWithLength(json, len);
+    cJSON *value = cJSON_DetachItemFromObjectCaseSensitive(from, to->name);
+
+    if (from)
+        cJSON_DeleteItemFromObjectCaseSensitive(to->attributes, to->name);
+    if (value)
+        lii_doc_add(to->attributes, to->name, value);
+    cJSON_Delete(from);
+}
+
+static void copy_from_latest(runtimes *all, const char *function, cJSON *attributes, const char *name)
+{
+    replaced_attribute to = { attributes, name };
+    generation *g = generation_take(all->context);
+
+    li_function_get_attributes(g->engine, function, LI_Z, NULL, 0, replace_attribute, &to, NULL);
+    g->n_requests--;
+}
+
+/* A published version never changes, and a durable execution stays with its version. With --keep-going, a version that
+ * lacks its code or a layer therefore uses those of $LATEST. */
+void process_complete_version(runtimes *all, const li_function_info *function, cJSON *attributes)
+{
+    if (!all->context->options.keeps_going || strcmp(function->version, "$LATEST") == 0)
+        return;
+    if (local_code_find_missing_layer(all, attributes))
+        copy_from_latest(all, function->name, attributes, "Layers");
+    if (version_lacks_code(all, attributes))
+        copy_from_latest(all, function->name, attributes, "CodeSha256");
+}
+
 /* A wrapper script usually belongs to a monitoring layer that only AWS has. The attributes are the process's own copy. */
 static void drop_missing_wrapper(process_spec *of, li_runtime *log)
 {
@@ -295,22 +373,6 @@ void process_close_code(runtimes *all, process_code *code)
 
 /* ---- whether this server can run it */
 
-/* The package of a template's folder only names that folder (project/deploy_code.c). */
-static int is_placeholder(const char *folder)
-{
-    char path[PATH_TEXT];
-    char text[sizeof PLACEHOLDER_TEXT] = "";
-    FILE *file;
-
-    snprintf(path, sizeof path, "%s/README", folder);
-    file = fopen(path, "re");
-    if (!file)
-        return 0;
-    text[fread(text, 1, sizeof text - 1, file)] = '\0';
-    fclose(file);
-    return strcmp(text, PLACEHOLDER_TEXT) == 0;
-}
-
 /* A container image or a package without its executable would fail on every server, so this one takes the events and
  * lets them fail. */
 static int can_run_in_cluster(runtimes *all, const li_function_info *function, const char *json, size_t len,
@@ -338,14 +400,16 @@ static int can_run_in_cluster(runtimes *all, const li_function_info *function, c
     return reason == NULL;
 }
 
-/* A build creates its folder before the handler's file, so the folder alone is not enough. */
-static int has_all_code(runtimes *all, const char *json, size_t len, li_error *why)
+static int has_all_code(runtimes *all, const li_function_info *function, const char *json, size_t len, li_error *why)
 {
     cJSON *attributes = cJSON_ParseWithLength(json, len);
-    const local_code *named = await_local_code(all, member_text(attributes, "CodeSha256"));
-    int is_missing = local_code_find_missing_layer(all, attributes) != NULL;
+    const local_code *named;
+    int is_missing;
 
-    if (named && (named->missing[0] || local_code_lacks_handler(all, named, attributes)))
+    process_complete_version(all, function, attributes);
+    named = await_local_code(all, member_text(attributes, "CodeSha256"));
+    is_missing = local_code_find_missing_layer(all, attributes) != NULL;
+    if (named && is_incomplete(all, named, attributes))
         is_missing = 1;
     if (is_missing)
         snprintf(why->text, sizeof why->text, "its code or a layer is missing");
@@ -358,6 +422,6 @@ int32_t process_can_run(void *user, const li_function_info *function, const char
     runtimes *all = user;
 
     if (all->context->options.keeps_going)
-        return has_all_code(all, json, len, why);
+        return has_all_code(all, function, json, len, why);
     return can_run_in_cluster(all, function, json, len, why);
 }

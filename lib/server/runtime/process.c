@@ -607,6 +607,7 @@ int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const c
     }
     li_init_describe(init, &of.info);
     of.log_stream = li_init_get_log_stream(init);
+    process_complete_version(all, &of.info, attributes);
     verdict = start(all, runtime, init, &of, out);
     cJSON_Delete(attributes);
     return verdict;

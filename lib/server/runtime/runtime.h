@@ -287,6 +287,7 @@ void list_free(char **list);
 /* ---- code.c */
 #define PLACEHOLDER_TEXT "This is run from "            /* how the README in the package of a template's folder begins */
 int32_t process_can_run(void *all, const li_function_info *function, const char *attributes, size_t len, li_error *why);
+void process_complete_version(runtimes *all, const li_function_info *function, cJSON *attributes);
 /* Find the code by the function's attributes, merge its layers and create its /tmp. Returns NULL, or why the function
  * cannot run. Missing layers are logged to `log`, if given. */
 const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err);

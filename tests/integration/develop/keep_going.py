@@ -94,6 +94,39 @@ def check_events_wait():
         p.wait("Later: CodeUri out/dist: No such file")
 
 
+def check_versions_wait():
+    """A durable execution stays with its version, although the alias moves on when the code appears."""
+    code = "def handler(event, context):\n    return {'Status': 'SUCCEEDED', 'Result': '1'}\n"
+    durable = {"DurableConfig": {"ExecutionTimeout": 900_000}, "AutoPublishAlias": "live"}
+    p = Project(files(Later=function("dist", **durable), Layered=function(Layers=[{"Ref": "Shared"}], **durable),
+                      Shared=resource("Serverless::LayerVersion", ContentUri="layer")) | {"src/app.py": code}, clock="virtual")
+    p.more = ["--keep-going", "--data", p.path(".data")]
+
+    def advance():
+        admin(p, "clock", {"advance_ms": 5000})
+        return [each["Status"] for each in admin(p, "invocations")["Invocations"]]
+
+    def send(*names):
+        for name in names:
+            assert p.host.invoke(name, X_Amz_Invocation_Type="Event")[0] == 202
+
+    with p:
+        send("Later:live", "Layered:live")
+        assert advance() == []
+        p.save("dist/app.py", code)
+        p.save("layer/python/shared.py", "")
+        wait_until("both executions", lambda: advance() == ["success"] * 2, server=p.process)
+        shutil.rmtree(p.path("dist"))
+        wait_until("the missing code", lambda: admin(p, "problems")["Stopped"], server=p.process)
+        send("Later:2", "Later:live")
+        assert advance() == ["success"] * 2
+    with p:
+        assert advance() == []
+    p.save("dist/app.py", code)
+    with p:
+        wait_until("the stored executions", lambda: advance() == ["success"], server=p.process)
+
+
 def check_list():
     project = files(Gone=function("dist"), Typo=function(Handler="ap.handler"), Gem=function(Runtime="ruby3.3"), Far=function("s3://a/b.zip"),
                     Made=function(Runtime="provided.al2023") | {"Metadata": {"BuildMethod": "makefile"}}, Bare=function(Runtime="provided.al2023"),
@@ -186,6 +219,7 @@ check_esbuild()
 check_parameters()
 check_emulator()
 check_events_wait()
+check_versions_wait()
 check_models_and_wrappers()
 check_summary()
 print("a project runs as far as it can, and says what is missing")
