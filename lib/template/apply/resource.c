@@ -2,6 +2,8 @@
  * Lambda API, for apply.c.
  *
  * A request replaces the whole resource, so a property that the template has dropped gets its default. */
+#include <lambdainvoke/durable.h>
+
 #include "template/apply/apply.h"
 
 /* Whether the resource needs no request: it is as the template has it, or keeps changes made through the API. */
@@ -20,17 +22,44 @@ static int can_stay(lii_apply *a, const cJSON *entry, const cJSON *input)
 
 /* ---- versions */
 
+typedef struct execution_search {
+    const char *version;
+    int is_found;
+} execution_search;
+
+static void note_open_execution(void *user, const li_durable_info *info)
+{
+    execution_search *search = user;
+
+    if (info->end_ms == 0 && strcmp(info->version.ptr, search->version) == 0)
+        search->is_found = 1;
+}
+
+/* Deleting a version stops its durable executions. If they cannot be listed, there may be one. */
+static int has_open_execution(li_engine *engine, const char *function, const char *version)
+{
+    li_function_info info = { .size = sizeof info };
+    execution_search search = { version, 0 };
+
+    if (li_function_describe(engine, function, LI_Z, version, LI_Z, &info, NULL) != LI_OK)
+        return 0;
+    if (!(info.flags & LI_FUNCTION_DURABLE))
+        return 0;
+    return li_durable_each(engine, info.name, LI_Z, 0, note_open_execution, &search, NULL) != LI_OK || search.is_found;
+}
+
 /* Two versions are kept: the newest, and the previous one, on which invocations may still be running. An older one
- * stays if a trigger, a mapping or an alias names it; the API checks the last. */
+ * stays if a durable execution, a trigger, a mapping or an alias uses it; the API checks the last. */
 static void forget_version(lii_apply *a, cJSON *entry, const cJSON *input, const char *newest)
 {
+    const char *function = lii_member_text(input, "FunctionName");
     const char *old = lii_member_text(entry, "Older");
     int is_old = old[0] && strcmp(old, lii_member_text(entry, "Id")) != 0 && strcmp(old, newest) != 0;
     cJSON *which = cJSON_Duplicate(input, 1);
     lii_apply_response r;
 
     lii_doc_add_string(which, "Qualifier", old);
-    if (is_old && !lii_apply_is_invoked(a, lii_member_text(input, "FunctionName"), old)) {
+    if (is_old && !lii_apply_is_invoked(a, function, old) && !has_open_execution(a->stack->engine, function, old)) {
         lii_apply_request(a, "DELETE /2015-03-31/functions/{FunctionName}{?Qualifier}", which, "", &r);
         cJSON_Delete(r.body);
     }

@@ -124,7 +124,7 @@ def check_versions_wait():
         assert advance() == []
     p.save("dist/app.py", code)
     with p:
-        wait_until("the stored executions", lambda: advance() == ["success"], server=p.process)
+        wait_until("the stored executions", lambda: advance() == ["success"] * 2, server=p.process)
 
 
 def check_list():
