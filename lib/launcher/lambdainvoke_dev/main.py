@@ -28,6 +28,8 @@ FIRST_NODE_WITH_SDK_3 = 18
 def check_server_options(options: Options) -> None:
     """Finds a mistyped option before the build, which may take minutes. The server prints the error."""
     command = [processes.find_beside("lambdainvoked"), *options.server, "--version"]
+    if options.has("--version"):
+        sys.exit(subprocess.call(command))
     status = subprocess.call(command, stdout=subprocess.DEVNULL)
     if status != 0:
         sys.exit(status)
@@ -79,8 +81,7 @@ def provide(found: DryRun, options: Options, installer: cache.Installer, emulato
 
 def choose_listener(options: Options) -> list[str]:
     """The server refuses --admin on other addresses than loopback."""
-    addresses = filter(None, (options.value("--listen"), options.value("--api-listen")))
-    is_local = all(address.startswith(("127.", "localhost:", "[::1]:")) for address in addresses)
+    is_local = options.is_local()
     chosen = ["--admin"] if is_local else []
     if options.has("--listen"):
         return chosen
@@ -101,6 +102,9 @@ def choose_options(options: Options, installer: cache.Installer, emulator: Emula
     build = Build(project, options, installer, emulator) if project else None
     chosen = build.make_template() if build else []
     parameters, found = fill_parameters(chosen, options)
+    if parameters and not options.is_local():
+        problem = "placeholders are predictable, so a server on a network does not get them. Set these with --parameter:"
+        raise Refusal(problem + indent([each.partition("=")[0] for each in parameters[1::2]]))
     if build:
         build.make_code(found)
         chosen += build.list_server_options()

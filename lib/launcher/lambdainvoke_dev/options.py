@@ -37,8 +37,12 @@ class Options:
         values = self.values(name)
         return values[-1] if values else None
 
+    def is_local(self) -> bool:
+        addresses = filter(None, (self.value("--listen"), self.value("--api-listen")))
+        return all(address.startswith(("127.", "localhost:", "[::1]:")) for address in addresses)
+
     def joins_cluster(self) -> bool:
-        return (self.value("--queue") or "").startswith("postgres")
+        return (self.value("--queue") or "").startswith("postgres") and not self.has("--data")
 
     def without_secrets(self) -> list[str]:
         shown = []

@@ -175,6 +175,7 @@ def placeholders_fit_their_constraints():
     assert sorted(listed.split()) == sorted(f"P{index}={values[f'P{index}']}" for index in range(len(rules)))
     assert [values[name] for name in ("PGiven", "PConfig", "PDefault")] == ["g", "c", "d"]
     assert values["P0"] != values["P1"]
+    assert "placeholders are predictable" in folder.run("--dry-run", "--api-listen", "0.0.0.0:3000", "--no-auth", status=1)
     parameters["P0"] |= {"AllowedPattern": "a{9}", "MaxLength": 3}
     folder.save("template.json", template(parameters, Show=show))
     assert "--parameter P0=VALUE" in folder.run(status=1)
