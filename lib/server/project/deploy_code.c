@@ -119,15 +119,16 @@ li_status deploy_locate_code(project *proj, const li_template_call *call, const 
     return LI_OK;
 }
 
-/* Gives a path that does not exist a location without code, if the options allow that. A dry run cannot know what the
- * commands of --build would write. */
+/* Gives a path that does not exist a location without code, if the options allow that. Users check templates with a
+ * dry run before they build the code, so it only warns that a start would fail. */
 static li_status excuse_missing_code(deployment *d, const li_template_call *call, li_error *err)
 {
     const server_options *o = &d->proj->context->options;
-    int may_be_built = o->dry_run && o->n_builds > 0;
 
-    if (o->is_strict || !(o->keeps_going || may_be_built))
+    if (o->is_strict || !(o->keeps_going || o->dry_run))
         return LI_E_NOT_FOUND;
+    if (!o->keeps_going && o->n_builds == 0)
+        d->proj->would_refuse_code = 1;
     *err = (li_error)LI_ERROR_INIT;
     d->problem.resource = call->logical_id;
     d->location = (li_project_code){ .size = sizeof d->location,

@@ -80,6 +80,7 @@ typedef struct project {
     void *prepare_user;
     /* for a dry run: whether a start would find esbuild for a source folder */
     int (*has_esbuild)(const struct project *proj, const char *source);
+    int would_refuse_code;           /* a dry run has found missing code, for which a start fails */
     int is_recreating;               /* during template_recreate */
     int is_complete;                 /* the last deployment has succeeded */
     const generation *tried_against; /* during a trial, the running engine; otherwise NULL */

@@ -338,6 +338,9 @@ int template_print(project *proj, generation *stored)
     if (fflush(stdout) != 0 || is_refused)
         return 1;
     warnings_end_start(proj);
+    if (proj->would_refuse_code)
+        warnings_add(proj, "a start would fail, because code is missing. Pass --keep-going to run the other functions, "
+                           "or --strict to make this dry run fail too");
     return 0;
 }
 

@@ -53,7 +53,10 @@ def check_refusal():
     for missing in function("dist"), resource("Serverless::LayerVersion", ContentUri="layer.zip"):
         p = Project(files(Ready=function(), Later=missing))
         start, dry = run(p), run(p, "--dry-run")
-        assert start.returncode == dry.returncode == 1 and dry.stderr in start.stderr, (start, dry)
+        strict = run(p, "--dry-run", "--strict")
+        assert start.returncode == strict.returncode == 1 and strict.stderr in start.stderr, (start, strict)
+        assert dry.returncode == 0 and "a start would fail" in dry.stderr.splitlines()[-1], dry  # 0.5 exits with 0 too
+        assert "a start would fail" not in run(p, "--dry-run", "--keep-going").stderr
         assert all(option in dry.stderr for option in ("--build", "--code", "--keep-going")) and '"Problem"' not in dry.stdout, dry
         assert run(p, "--dry-run", "--build", "make").returncode == run(p, "--dry-run", "--keep-going").returncode == 0
         assert [(x["Problem"], x["Code"]) for x in dry_run(p, "--strict")] == [("error", "missing-code")]

@@ -10,7 +10,6 @@ trap 'rm -rf "$tmp"' EXIT
 # refuse them for that reason, and still print the expected calls.
 cat >"$tmp/lambdainvoked" <<'END'
 #!/bin/sh
-set -- "$@" --build true # the templates come without their code
 case $* in
 */sam-function_with_event_filtering.yaml*) reason='Invalid filter pattern definition' ;;
 */sam-function_event_conditions.yaml*) reason='the configuration overlaps' ;;
