@@ -182,7 +182,7 @@ static void lambdainvoke_redirect(int is_on)
 /* ---- the last step of hangs.py, which must work without the GIL */
 
 struct lambdainvoke_guard {
-    volatile int n_ticks;    /* since the watching thread last had the GIL */
+    volatile int n_ticks;    /* since the watching thread last had the GIL; -1: the guard has not started */
     volatile int most_ticks; /* 0: no handler runs */
     volatile int is_over;
 };
@@ -205,6 +205,7 @@ static void lambdainvoke_guard_run(struct lambdainvoke_guard *guard, int tick_us
 {
     PyThread_type_lock lock = PyThread_allocate_lock();
 
+    guard->n_ticks = 0;
     if (!lock)
         return;
     PyThread_acquire_lock(lock, WAIT_LOCK);

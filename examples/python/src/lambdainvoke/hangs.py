@@ -86,8 +86,10 @@ class _Watchdog:
     def __init__(self) -> None:
         self.allowance_s = 0
         self.turn: _Turn | None = None
-        self.guard = ffi.new("struct lambdainvoke_guard *")
+        self.guard = ffi.new("struct lambdainvoke_guard *", {"n_ticks": -1})
         _thread.start_new_thread(lib.lambdainvoke_guard_run, (self.guard, int(_TICK_S * 1e6), _find_stderr()))
+        while self.guard.n_ticks < 0:  # the thread needs the GIL to start, and a handler may never release that
+            real_sleep(0.0001)
         _thread.start_new_thread(self._run, ())
 
     def _run(self) -> None:
