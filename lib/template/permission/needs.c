@@ -114,31 +114,39 @@ static const trigger_caller *find_caller(const char *kind)
     return NULL;
 }
 
-/* The source of a REST API's route is known in full only if all its requests have the same method and path, and the
- * template names its stage. */
-static const char *find_source(li_template *t, const trigger_caller *caller, const lii_node *options)
+/* The ARN of a REST API's route, or NULL if the template does not name its stage. Each part that differs between
+ * requests has a *, so that only a wildcard matches it. */
+static const char *find_route_arn(li_template *t, const lii_node *options)
 {
-    const char *name = lii_tree_text(options, caller->option);
+    const char *name = lii_tree_text(options, "apiId");
     const char *stage = lii_tree_text(options, "stage");
     const char *method = lii_tree_text(options, "method");
     const char *path = lii_tree_text(options, "path");
-    int is_literal = method && path && strcmp(method, "ANY") != 0 && !strchr(path, '{');
+    int is_rest_route = stage && method && path;
+    char *pattern, *brace;
 
-    if (!name)
+    if (!name || !is_rest_route || !lii_tree_get(lii_api_settings(t, name), "stage"))
         return NULL;
-    if (!is_literal || !stage || !lii_tree_get(lii_api_settings(t, name), "stage"))
-        return lii_resource_arn(t, caller->source, name);
-    name = lii_tree_format(&t->tree, "%s/%s/%s%s", name, stage, method, path);
+    pattern = lii_tree_copy(&t->tree, path, strlen(path));
+    for (brace = strchr(pattern, '{'); brace; brace = strchr(brace, '{'))
+        *brace = '*';
+    name = lii_tree_format(&t->tree, "%s/%s/%s%s", name, stage, strcmp(method, "ANY") == 0 ? "*" : method, pattern);
     return lii_resource_arn(t, "arn:aws:execute-api:%r:%a:%n", name);
 }
 
-/* The ARN of a rule on another bus than the default one has the name of the bus, but Fn::GetAtt leaves that out here. */
+/* A permission may cover only some requests of a route with variables, so the whole API is its first source. The ARN of
+ * a rule on another bus than the default one has the name of the bus, but Fn::GetAtt leaves that out here. */
 static void put_sources(li_template *t, lii_node *need, const trigger_caller *caller, const lii_node *options)
 {
     const char *bus = lii_tree_text(options, "bus");
     const char *rule = lii_tree_text(options, "ruleName");
+    const char *name = lii_tree_text(options, caller->option);
+    const char *route = find_route_arn(t, options);
 
-    lii_tree_put_text(&t->tree, need, "Source", find_source(t, caller, options));
+    if (name)
+        lii_tree_put_text(&t->tree, need, "Source", lii_resource_arn(t, caller->source, name));
+    if (route)
+        lii_tree_put_text(&t->tree, need, strchr(route, '*') ? "OtherSource" : "Source", route);
     if (!bus || !rule)
         return;
     if (lii_looks_like_arn(bus, LI_Z) && strchr(bus, '/'))
