@@ -458,6 +458,8 @@ lii_judgement lii_need_judge(const li_private_roles *roles, const lii_need *need
     lii_judgement best = { .verdict = LII_IAM_NOT_ALLOWED };
     li_slice rest = need->actions;
 
+    if (need->actions.len == 0)
+        return in_doubt(LII_DOUBT_SERVICE, LII_S(""));
     if (need->service.len == 0 && !lii_entity_find(roles, need->role))
         return in_doubt(role && role->is_declared ? LII_DOUBT_SIZE : LII_DOUBT_OUTSIDE_ROLE, need->role);
     for (;;) {

@@ -236,7 +236,7 @@ void lii_need_write_subject(const lii_need *need, li_slice cause, char out[LII_S
 
 /* ---- the needs of a template's call */
 
-/* All the actions of such a need are required. Returns 1 if one is refused. */
+/* All the actions of such a need are required, unless it has IsUncertain. Returns 1 if one is refused. */
 static int explain_written_need(li_private_roles *roles, li_api *api, lii_json_value written, lii_finding_text *out)
 {
     li_slice rest = lii_fact_text(written, "Action");
@@ -246,6 +246,7 @@ static int explain_written_need(li_private_roles *roles, li_api *api, lii_json_v
                       .resources = { lii_fact_text(written, "Resource") },
                       .sources = { lii_fact_text(written, "Source"), lii_fact_text(written, "OtherSource") },
                       .purpose = lii_fact_text(written, "Purpose") };
+    int is_uncertain = lii_fact_text(written, "IsUncertain").len > 0;
 
     for (;;) {
         char subject[LII_SUBJECT_SIZE];
@@ -253,6 +254,8 @@ static int explain_written_need(li_private_roles *roles, li_api *api, lii_json_v
 
         need.actions = lii_first_word(rest);
         judged = lii_need_judge(roles, &need);
+        if (is_uncertain && (lii_is_refusal(judged.verdict) || judged.is_suspect))
+            judged = (lii_judgement){ .verdict = LII_IAM_UNKNOWN, .doubt = LII_DOUBT_UNCERTAIN };
         if (lii_is_refusal(judged.verdict)) {
             explain_need(roles, &need, judged.verdict, out);
             return 1;

@@ -58,6 +58,8 @@ typedef enum lii_doubt {
     LII_DOUBT_CREDENTIALS,
     LII_DOUBT_MOCK,
     LII_DOUBT_CALLER,
+    LII_DOUBT_SERVICE,
+    LII_DOUBT_UNCERTAIN,
     LII_DOUBTS
 } lii_doubt;
 
@@ -119,7 +121,7 @@ li_slice lii_fact_text(lii_json_value fact, const char *name); /* without its qu
 typedef struct lii_need {
     li_slice who;           /* for the finding */
     li_slice role, service; /* one of these asks. The service "*" is the public */
-    li_slice actions;       /* separated by spaces; any one is enough */
+    li_slice actions;       /* separated by spaces; any one is enough. Empty: they are not known */
     /* Either ARN is enough, and the second may be empty. If the first is empty too, the action is checked alone.
      * It is "*" for an action that cannot be limited to a resource. */
     li_slice resources[2];

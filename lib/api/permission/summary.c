@@ -17,7 +17,8 @@ static const char *const doubt_texts[LII_DOUBTS] = {
     [LII_DOUBT_POLICY] = "The role has a managed policy that is not known here. "
                          "Declare that policy in the project, or allow the action in the role itself.",
     [LII_DOUBT_VALUE] = "A statement has a value that only AWS can resolve. "
-                        "Give that import or parameter a value, or load the stack that exports it.",
+                        "Give that import or parameter a value, or load the stack that exports it. "
+                        "Replace a dynamic reference with a parameter.",
     [LII_DOUBT_NAME] = "A statement may match only on AWS, where names, the account and the region differ. "
                        "Build its ARN with !Ref, !GetAtt, AWS::AccountId and AWS::Region.",
     [LII_DOUBT_CONDITION] = "A statement has a condition that is not evaluated here. "
@@ -47,6 +48,10 @@ static const char *const doubt_texts[LII_DOUBTS] = {
                        "Let the engine, moto or an emulator answer it.",
     [LII_DOUBT_CALLER] = "The request does not show which function has sent it. "
                          "Use a current AWS SDK, and do not set its application ID.",
+    [LII_DOUBT_SERVICE] = "A resource makes calls on AWS that are not checked here. "
+                          "Compare them with its role, or with the policy of its target.",
+    [LII_DOUBT_UNCERTAIN] = "The role lacks an action that AWS documents, but may not require. "
+                            "Allow it in the role.",
 };
 
 const char *lii_doubt_text(lii_doubt doubt)

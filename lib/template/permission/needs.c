@@ -1,9 +1,12 @@
 /* needs.c - notes with each call what AWS must be allowed to do for it: a service invokes a function or sends to a queue,
- * and Lambda reads an event source or sends to a destination with the function's role. grants.c calls it, and
- * api/permission/permission.h describes a need. */
+ * and Lambda reads an event source or sends to a destination with the function's role. A resource that is not run
+ * here has its needs with its call Skip. grants.c calls it, and api/permission/permission.h describes a need. */
+#include <strings.h>
+
 #include "base/format/names.h"
 #include "base/slice.h"
 #include "template/api.h"
+#include "template/nested.h"
 #include "template/permission/permission.h"
 
 static const char *delivery_action(const char *arn)
@@ -30,21 +33,39 @@ static lii_node *add_need(li_template *t, lii_node *needs, const char *action, c
     return need;
 }
 
+/* A need without an action is only listed in the summary. */
+static void add_unchecked(li_template *t, lii_node *needs, const lii_resource *r, const char *what)
+{
+    lii_tree_put_text(&t->tree, add_need(t, needs, NULL, NULL), "Who",
+                      lii_tree_format(&t->tree, "%s: %s", r->id, what));
+}
+
+static void need_with_role(li_template *t, lii_node *needs, const char *who, const lii_node *role, const char *actions,
+                           const char *resource)
+{
+    lii_node *need = add_need(t, needs, actions, resource);
+
+    lii_tree_put_text(&t->tree, need, "Who", who);
+    lii_tree_put_text(&t->tree, need, "Role", lii_tree_text_or(role, ""));
+}
+
 /* ---- what Lambda does for a function */
 
-static void need_for_function(li_template *t, lii_node *needs, const lii_node *input, const char *action,
-                              const char *resource, const char *purpose)
+/* Returns NULL if the function or its role is not known. */
+static lii_node *need_for_function(li_template *t, lii_node *needs, const lii_node *input, const char *action,
+                                   const char *resource, const char *purpose)
 {
     lii_target target = lii_target_read(t, lii_tree_get(input, "FunctionName"));
     const char *role = target.function ? lii_role_of(t, target.function) : NULL;
     lii_node *need;
 
     if (!role)
-        return;
+        return NULL;
     need = add_need(t, needs, action, resource);
     lii_tree_put_text(&t->tree, need, "Role", role);
     lii_tree_put_text(&t->tree, need, "Who", target.function->id);
     lii_tree_put_text(&t->tree, need, "Purpose", purpose);
+    return need;
 }
 
 static void need_destination(li_template *t, lii_node *needs, const lii_node *input, const char *arn,
@@ -68,19 +89,33 @@ static void need_destinations(li_template *t, lii_node *needs, const lii_node *i
 }
 
 /* Kinesis also needs one of two actions that describe a stream, and a consumer needs others. Those are not checked. */
-static void need_source(li_template *t, lii_node *needs, const lii_node *input)
+static const char *polling_actions(const char *arn)
 {
-    const char *arn = lii_tree_text(input, "EventSourceArn");
-    const char *actions = "";
-
     if (lii_arn_is_of(arn, LI_Z, "sqs"))
-        actions = "sqs:ReceiveMessage sqs:DeleteMessage sqs:GetQueueAttributes";
-    else if (lii_arn_is_of(arn, LI_Z, "dynamodb"))
-        actions = "dynamodb:GetRecords dynamodb:GetShardIterator dynamodb:DescribeStream";
-    else if (lii_arn_is_of(arn, LI_Z, "kinesis") && !strstr(arn, "/consumer/"))
-        actions = "kinesis:GetRecords kinesis:GetShardIterator";
-    if (actions[0])
-        need_for_function(t, needs, input, actions, arn, "its event source mapping");
+        return "sqs:ReceiveMessage sqs:DeleteMessage sqs:GetQueueAttributes";
+    if (lii_arn_is_of(arn, LI_Z, "dynamodb"))
+        return "dynamodb:GetRecords dynamodb:GetShardIterator dynamodb:DescribeStream";
+    if (lii_arn_is_of(arn, LI_Z, "kinesis") && !strstr(arn, "/consumer/"))
+        return "kinesis:GetRecords kinesis:GetShardIterator";
+    return NULL;
+}
+
+/* AWS lists ListStreams among the permissions for a table's stream, but it is not certain that Lambda calls it. */
+static void need_source(li_template *t, lii_node *needs, const lii_call *call)
+{
+    const char *arn = lii_tree_text(call->input, "EventSourceArn");
+    const char *actions = polling_actions(arn);
+    const char *purpose = "its event source mapping";
+    lii_node *need;
+
+    if (!actions) {
+        add_unchecked(t, needs, call->owner, "the reads of its event source");
+        return;
+    }
+    if (!need_for_function(t, needs, call->input, actions, arn, purpose) || !lii_arn_is_of(arn, LI_Z, "dynamodb"))
+        return;
+    need = need_for_function(t, needs, call->input, "dynamodb:ListStreams", arn, purpose);
+    lii_tree_put_text(&t->tree, need, "IsUncertain", "1");
 }
 
 /* ---- what a service does for a trigger */
@@ -189,26 +224,47 @@ static void need_trigger(li_template *t, lii_node *needs, const lii_call *call)
         put_sources(t, need, caller, lii_tree_get(call->input, "Options"));
 }
 
-/* An HTTP API calls a service with the role of its integration. A name that a request chooses is that of no resource in
- * the template, and so counts as allowed. */
-static void need_integration(li_template *t, lii_node *needs, const lii_call *call)
+/* The ARN to which an HTTP API sends, or NULL. A name that a request chooses is that of no resource in the template, and
+ * so counts as allowed. */
+static const char *find_http_api_target(li_template *t, const lii_node *options)
 {
     static const char subtypes[] = "SQS-SendMessage Kinesis-PutRecord EventBridge-PutEvents";
     static const char *const targets[][2] = { { "QueueUrl", "arn:aws:sqs:%r:%a:%n" },
                                               { "StreamName", "arn:aws:kinesis:%r:%a:stream/%n" },
                                               { "EventBusName", "arn:aws:events:%r:%a:event-bus/%n" } };
-    const lii_node *options = lii_tree_get(call->input, "Options");
     int place = lii_word_place(subtypes, ' ', lii_slice(lii_tree_text(options, "integrationSubtype"), LI_Z));
     const char *name = place < 0 ? NULL : lii_tree_text(lii_tree_get(options, "requestParameters"), targets[place][0]);
-    const char *arn;
-    lii_node *need;
 
-    if (!name || !call->role)
+    if (!name)
+        return NULL;
+    return lii_resource_arn(t, targets[place][1], strchr(name, '/') ? strrchr(name, '/') + 1 : name);
+}
+
+/* The ARN of the queue to which a REST API sends, or NULL. The URI ends in its name, and a template has the action. */
+static const char *find_rest_api_queue(li_template *t, const lii_node *options)
+{
+    static const char action[] = "Action=SendMessage";
+    const char *uri = lii_tree_text_or(lii_tree_get(options, "uri"), "");
+    const lii_node *body = lii_tree_first_member(lii_tree_get(options, "requestTemplates"));
+
+    if (!strstr(uri, ":sqs:path/") || strncmp(lii_tree_text_or(body, ""), action, strlen(action)) != 0)
+        return NULL;
+    return lii_resource_arn(t, "arn:aws:sqs:%r:%a:%n", strrchr(uri, '/') + 1);
+}
+
+/* An API calls a service with the role of its integration. */
+static void need_integration(li_template *t, lii_node *needs, const lii_call *call)
+{
+    const lii_node *options = lii_tree_get(call->input, "Options");
+    const char *arn = lii_tree_get(options, "uri") ? find_rest_api_queue(t, options) : find_http_api_target(t, options);
+    const char *action = delivery_action(arn);
+
+    if (!call->role)
         return;
-    arn = lii_resource_arn(t, targets[place][1], strchr(name, '/') ? strrchr(name, '/') + 1 : name);
-    need = add_need(t, needs, delivery_action(arn), arn);
-    lii_tree_put_text(&t->tree, need, "Who", "apigateway.amazonaws.com");
-    lii_tree_put_text(&t->tree, need, "Role", lii_tree_text_or(call->role, ""));
+    if (action)
+        need_with_role(t, needs, "apigateway.amazonaws.com", call->role, action, arn);
+    else
+        add_unchecked(t, needs, call->owner, "the calls of a service integration");
 }
 
 static void need_public_url(li_template *t, lii_node *needs, const lii_node *input)
@@ -222,6 +278,86 @@ static void need_public_url(li_template *t, lii_node *needs, const lii_node *inp
     lii_tree_put_text(&t->tree, need, "Who", "the public");
     lii_tree_put_text(&t->tree, need, "Service", "*");
 }
+
+/* ---- resources that are not run here */
+
+/* Whether a key at any depth ends in the suffix, in any case. */
+static int has_key_ending(const lii_node *node, const char *suffix)
+{
+    const lii_node *each;
+
+    for (each = lii_tree_first_child(node); each; each = each->next) {
+        size_t len = lii_tree_is_map(node) ? strlen(each->key) : 0;
+
+        if (len >= strlen(suffix) && strcasecmp(each->key + len - strlen(suffix), suffix) == 0)
+            return 1;
+        if (has_key_ending(each, suffix))
+            return 1;
+    }
+    return 0;
+}
+
+/* A pipe writes to Kinesis in batches, which have another action. */
+static void need_pipe(li_template *t, lii_node *needs, const lii_resource *r)
+{
+    static const char *const steps[] = { "Source", "Enrichment", "Target" };
+    const lii_node *role = lii_value_get(t, r->properties, "RoleArn");
+    size_t i;
+
+    for (i = 0; i < sizeof steps / sizeof *steps; i++) {
+        const lii_node *given = lii_value_get(t, r->properties, steps[i]);
+        const char *arn = lii_is_known_text(given) ? given->text : "";
+        const char *actions = i == 0 ? polling_actions(arn) : delivery_action(arn);
+        int writes_stream = i > 0 && lii_arn_is_of(arn, LI_Z, "kinesis");
+
+        if (actions && !writes_stream)
+            need_with_role(t, needs, r->id, role, actions, arn);
+        else if (given)
+            add_unchecked(t, needs, r, lii_tree_format(&t->tree, "the calls of its %s", steps[i]));
+    }
+    if (has_key_ending(r->properties, "DeadLetterConfig"))
+        add_unchecked(t, needs, r, "the messages to its dead-letter queue");
+}
+
+/* For a receipt rule or an event destination. A topic's default policy may allow SES, so topics are not judged. */
+static void need_ses(li_template *t, lii_node *needs, const lii_resource *r)
+{
+    const lii_node *actions = lii_tree_get(lii_value_get(t, r->properties, "Rule"), "Actions");
+    const lii_node *each;
+
+    for (each = lii_tree_first_item(actions); each; each = each->next) {
+        const char *function = lii_tree_text(lii_tree_get(each, "LambdaAction"), "FunctionArn");
+        lii_node *need;
+
+        if (!function)
+            continue;
+        need = add_need(t, needs, "lambda:InvokeFunction", function);
+        lii_tree_put_text(&t->tree, need, "Who", "ses.amazonaws.com");
+        lii_tree_put_text(&t->tree, need, "Service", "ses.amazonaws.com");
+    }
+    if (has_key_ending(r->properties, "TopicArn") || has_key_ending(r->properties, "S3Action"))
+        add_unchecked(t, needs, r, "its deliveries to a topic or bucket");
+}
+
+/* The roles of the omitted types only write logs, or are CDK's own. A stack only passes a role on. */
+static void need_skipped(li_template *t, lii_node *needs, const lii_resource *r)
+{
+    static const char omitted[] =
+        "AWS::ApiGateway::Account Custom::LogRetention Custom::S3AutoDeleteObjects Custom::VpcRestrictDefaultSG";
+
+    if (r->is_left_out || lii_is_stack(r->type) || lii_word_place(omitted, ' ', lii_slice(r->type, LI_Z)) >= 0)
+        return;
+    if (strncmp(r->type, "AWS::SES::", strlen("AWS::SES::")) == 0)
+        need_ses(t, needs, r);
+    if (strcmp(r->type, "AWS::Pipes::Pipe") == 0)
+        need_pipe(t, needs, r);
+    else if (lii_tree_get(r->properties, "ServiceToken"))
+        add_unchecked(t, needs, r, "the calls of its provider");
+    else if (lii_is_state_machine(r->type) || has_key_ending(r->properties, "RoleArn"))
+        add_unchecked(t, needs, r, "the calls with its role");
+}
+
+/* ---- any call */
 
 /* SAM adds the permission for each event of a function, unless the event names a role. */
 static int is_permitted_by_sam(const lii_call *call)
@@ -244,8 +380,10 @@ void lii_needs_note(li_template *t, lii_call *call)
     } else if (strcmp(name, "PutFunctionEventInvokeConfig") == 0) {
         need_destinations(t, &needs, input);
     } else if (strcmp(name, "CreateEventSourceMapping") == 0) {
-        need_source(t, &needs, input);
+        need_source(t, &needs, call);
         need_destinations(t, &needs, input);
+    } else if (strcmp(name, "Skip") == 0 || strcmp(name, "CreateStateMachine") == 0) {
+        need_skipped(t, &needs, call->owner);
     } else if (strcmp(name, "AddRoute") == 0) {
         need_integration(t, &needs, call);
     } else if (strcmp(name, "CreateFunctionUrlConfig") == 0 && !is_permitted_by_sam(call)) {

@@ -534,6 +534,66 @@ START_TEST(test_a_template_is_a_finding_only_if_it_would_certainly_fail_on_aws)
 }
 END_TEST
 
+/* clang-format off */
+#define ROLE_THAT_MAY(actions) ROLE("Policies: [{PolicyName: a, PolicyDocument: {Statement: [" ALLOW("[" actions "]", "'*'") "]}}]")
+#define PIPE(more) RESOURCE("Pipe", "Pipes::Pipe", "RoleArn: !GetAtt Role.Arn, Source: !GetAtt Jobs.Arn, " more)
+#define RECEIPT(action) RESOURCE("Mail", "SES::ReceiptRule", "Rule: {Actions: [" action "]}")
+#define MAIL_TO_WORKER WORKER("") RECEIPT("LambdaAction: {FunctionArn: !GetAtt Worker.Arn}")
+#define ITEM_ROUTE(integration)                                                                                       \
+    RESOURCE("Api", "Serverless::Api", "StageName: live, DefinitionBody: {swagger: '2.0', paths: {'/a/{id}': {get: "  \
+             "{x-amazon-apigateway-integration: {httpMethod: POST, " integration "}}}}}")
+#define ITEM_PERMITTED(source)                                                                                        \
+    WORKER("") PERMIT("!Ref Worker", "apigateway", ", SourceArn: '" ARN_OF("execute-api", "api" source) "'")          \
+    ITEM_ROUTE("type: aws_proxy, uri: !Sub 'arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/${Worker.Arn}/invocations'")
+#define ITEM_TO_QUEUE(action)                                                                                         \
+    ITEM_ROUTE("type: aws, credentials: !GetAtt Role.Arn, uri: 'arn:aws:apigateway:us-east-1:sqs:path/000000000000/Jobs', " \
+               "requestTemplates: {application/json: 'Action=" action "'}, responses: {default: {statusCode: '200'}}")
+#define TABLE_MAPPING                                                                                                 \
+    RESOURCE("Log", "DynamoDB::Table", "KeySchema: [{AttributeName: id, KeyType: HASH}], BillingMode: PAY_PER_REQUEST, " \
+             "AttributeDefinitions: [{AttributeName: id, AttributeType: S}], StreamSpecification: {StreamViewType: KEYS_ONLY}") \
+    RESOURCE("M", "Lambda::EventSourceMapping", "FunctionName: !Ref Worker, EventSourceArn: !GetAtt Log.StreamArn, StartingPosition: LATEST")
+
+static const struct {
+    const char *resources, *finding, *listed;
+} service_calls[] = {
+    { ROLE_THAT_MAY("'sqs:*', 'sns:*'") PIPE("Target: !Ref News"), NULL, NULL },
+    { ROLE_THAT_MAY("'sns:*'") PIPE("Target: !Ref News"), "Pipe may not call sqs:ReceiveMessage on Jobs", NULL },
+    { ROLE_THAT_MAY("'sqs:*'") PIPE("Target: !Ref News"), "Pipe may not call sns:Publish on News", NULL },
+    { ROLE_THAT_MAY("'sqs:*'") PIPE("Enrichment: !GetAtt Other.Arn"), "lambda:InvokeFunction on function:Other", NULL },
+    { ROLE_THAT_MAY("'sqs:*'") PIPE("Target: '" ARN_OF("kinesis", "stream/a") "'"), NULL, "Pipe: the calls of its Target" },
+    { MAIL_TO_WORKER, "ses.amazonaws.com may not call lambda:InvokeFunction", NULL },
+    { MAIL_TO_WORKER PERMIT("!Ref Worker", "ses", ""), NULL, NULL },
+    { RECEIPT("SNSAction: {TopicArn: !Ref News}"), NULL, "Mail: its deliveries" },
+    { ROLE_THAT_MAY("sqs:SendMessage") ITEM_TO_QUEUE("SendMessage"), NULL, NULL },
+    { ROLE("") ITEM_TO_QUEUE("SendMessage"), "apigateway.amazonaws.com may not call sqs:SendMessage on Jobs", NULL },
+    { ROLE("") ITEM_TO_QUEUE("ReceiveMessage"), NULL, "Api: the calls of a service integration" },
+    { RESOURCE("Flow", "Serverless::StateMachine", "DefinitionUri: a.json"), NULL, "Flow: the calls with its role" },
+    { ROLE("") RESOURCE("Hose", "KinesisFirehose::DeliveryStream", "S3DestinationConfiguration: {RoleARN: !GetAtt Role.Arn}"), NULL, "Hose: the calls with its role" },
+    { RESOURCE("Seed", "CloudFormation::CustomResource", "ServiceToken: !GetAtt Other.Arn"), NULL, "Seed: the calls of its provider" },
+    { ROLE("") RESOURCE("Logs", "ApiGateway::Account", "CloudWatchRoleArn: !GetAtt Role.Arn"), NULL, NULL },
+    { "  Seed: {Type: 'Custom::Seed', Condition: Never, Properties: {ServiceToken: a}}\nConditions: {Never: !Equals [a, b]}\n", NULL, NULL },
+    { ROLE_THAT_MAY("'dynamodb:*'") TABLE_MAPPING, NULL, NULL },
+    { ROLE_THAT_MAY("'dynamodb:Get*', dynamodb:DescribeStream") TABLE_MAPPING, NULL, "Worker: dynamodb:ListStreams" },
+    { ITEM_PERMITTED("/live/GET/a/*"), NULL, NULL },
+    { ITEM_PERMITTED("/live/GET/a/7"), NULL, "limited to a source" },
+};
+/* clang-format on */
+
+START_TEST(test_the_calls_of_a_service_are_judged_or_listed)
+{
+    const char *listed = service_calls[_i].listed;
+    char text[3000];
+
+    snprintf(text, sizeof text, HEAD STORES "%s", service_calls[_i].resources);
+    apply(text, 0);
+    if (service_calls[_i].finding)
+        HAS(t.warnings, service_calls[_i].finding);
+    else
+        ck_assert_str_eq(t.warnings, "");
+    HAS(summary(), listed ? listed : "\"Unjudged\":[]");
+}
+END_TEST
+
 START_TEST(test_a_macro_may_change_anything)
 {
     apply("Transform: [AWS::Serverless-2016-10-31, Ours]\nGlobals: {Function: {Handler: a.b, Runtime: python3.13}}\n"
@@ -700,6 +760,7 @@ Suite *suite_permissions(void)
     tcase_add_loop_test(all, test_a_call_that_is_not_judged_is_listed_and_fails_only_with_enforce_all, 0,
                         COUNT(unjudged));
     tcase_add_test(all, test_a_missing_key_needs_the_permission_to_list_the_bucket);
+    tcase_add_loop_test(all, test_the_calls_of_a_service_are_judged_or_listed, 0, COUNT(service_calls));
     tcase_add_test(all, test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced);
     tcase_add_test(all, test_the_paths_of_a_route_share_a_finding_and_no_kind_crowds_out_another);
     suite_add_tcase(suite, all);
