@@ -413,7 +413,8 @@ START_TEST(test_the_description_says_where_each_code_is)
     ck_assert_str_eq(member("Stored", "Code"), "{\"Missing\":\"The code of Stored is in S3\"}");
     ck_assert_str_eq(member("Image", "Code"), "{\"Missing\":\"Image is a container image\"}");
     HAS(member("Bundled", "Code"), "\"Source\":\"~/src\",\"Missing\":\"Bundled is not built");
-    HAS(member("Bundled", "Code"), "\"BuildMethod\":\"esbuild\",\"EntryPoints\":[\"app.ts\"]");
+    HAS(member("Bundled", "Code"), "\"BuildMethod\":\"esbuild\",\"EsbuildOptions\":[\"--bundle\",");
+    HAS(member("Bundled", "Code"), "\"EntryPoints\":[\"app.ts\"]");
     ck_assert_str_eq(member("Layer", "Code"),
                      "{\"Folder\":\"~/layer\",\"Source\":\"~/layer\",\"BuildMethod\":\"python3.13\"}");
     ck_assert_str_eq(member("Layer", "Arn"), "arn:aws:lambda:us-east-1:000000000000:layer:Layer:1");
