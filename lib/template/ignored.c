@@ -113,7 +113,7 @@ static void advise_emulator(li_template *t, const lii_resource *r)
     lii_diagnostic d = { .kind = LII_DIAGNOSTIC_ADVICE,
                          .code = LII_PROBLEM_NEEDS_EMULATOR,
                          .effect = "only an emulator provides such a resource, so calls to it fail",
-                         .remedy = "start ministack and pass --emulator URL" };
+                         .remedy = "start again with `lambdainvoke dev`, or run ministack and pass --emulator URL" };
 
     for (size_t i = 0; i < sizeof emulated / sizeof emulated[0]; i++)
         if (strcmp(r->type, emulated[i].type) == 0)

@@ -277,7 +277,7 @@ static int take(server_options *o, int option, const char *value)
     case LISTEN:
         return read_listen(o->address, &o->port, value) == 0 ? 0 : refuse("--listen must be ADDRESS:PORT, but is", value);
     case PORT:                   /* would be short for --port-file */
-        return refuse("--port is not an option; give the port with --listen, as in --listen 127.0.0.1:3000", NULL);
+        return refuse("--port is not an option; give the port with --listen, as in --listen 127.0.0.1:9002, or that of API Gateway with --api-listen", NULL);
     case PORT_FILE:
         o->port_file = value;
         return 0;

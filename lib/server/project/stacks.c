@@ -286,7 +286,7 @@ static void warn_of_skipped(project *proj)
         .subject = "cloudformation",
         .file = template_label(o),
         .effect = "only an emulator creates such a resource, so functions may get IDs that do not exist",
-        .remedy = "start ministack and pass --emulator URL"
+        .remedy = "start again with `lambdainvoke dev`, or run ministack and pass --emulator URL"
     };
     lii_skipped *listed;
 

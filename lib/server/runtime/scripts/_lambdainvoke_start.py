@@ -27,7 +27,7 @@ def check_version() -> None:
     version = "%d.%d" % sys.version_info[:2]
     if wanted.startswith("python3.") and wanted != "python" + version:
         notify("warning", f"{wanted} functions run on Python {version} ({sys.executable}). "
-                          f"To match AWS, put {wanted} on PATH, or create the virtual environment with it")
+                          f"To match AWS, put {wanted} on PATH, and create any virtual environment with it")
 
 
 def set_module_path(root: str) -> None:
