@@ -27,7 +27,7 @@ const cli_command cli_dev = {
     "dev", "[PATH] [option ...] [server option ...]", "run the SAM, CDK or Serverless Framework project in this folder",
     "Finds and builds the project, starts an emulator if it needs one, and runs it with hot reload and the web console.\n"
     "It prints the lambdainvoked command line that it has chosen. Any option of lambdainvoked may follow, and takes\n"
-    "precedence.\n\n"
+    "precedence. To run several stacks together, repeat --template FILE.\n\n"
     "  PATH              the project's folder, or its template, cdk.json or serverless.yml (default: this folder)\n"
     "  -y, --yes         install the emulator, the AWS SDKs and missing tools into the cache without asking\n"
     "  --stage NAME      the stage of a CDK app or of a Serverless Framework service\n"

@@ -1,5 +1,5 @@
 """The launcher, `lambdainvoke dev`. It chooses a command line of lambdainvoked for the project in the working
-directory, prints it, and starts it. It uses only the standard library of Python 3.10, which ministack needs too.
+directory, prints it, and starts it. It uses only the standard library of Python 3.9.
 
     main.py          the steps, in their order
     options.py       the command line

@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import itertools
 import os
 import shlex
 import shutil
+import subprocess
 import sys
 from dataclasses import dataclass
 from pathlib import Path
 
 from . import processes
 from .terminal import ask, can_ask, indent, say
+
+OLDEST_PYTHON = 10  # the minor version that ministack and boto3 need
 
 
 def folder() -> Path:
@@ -60,20 +64,32 @@ class Package:
         return (self.folder / "installed").exists()
 
 
+def _find_python() -> str:
+    """Returns a Python for ministack and boto3. The first one on PATH may be older, to match the project's runtime.
+
+    It is outside any virtual environment, because that of a project may be deleted.
+    """
+    ask_path = f"import os, sys; sys.version_info >= (3, {OLDEST_PYTHON}) and print(os.path.realpath(sys.executable))"
+    names = ("python3", "python3.[1-9][0-9]")
+    others = (str(each) for place in os.get_exec_path() for name in names for each in Path(place).glob(name))
+    for python in filter(shutil.which, itertools.chain([sys.executable], others)):
+        if path := subprocess.run([python, "-c", ask_path], capture_output=True, text=True).stdout.strip():
+            return path
+    return f"python3.{OLDEST_PYTHON}"
+
+
 class PythonProgram(Package):
-    @property
-    def folder(self) -> Path:
-        """A virtual environment works only with the version of Python that has created it."""
-        return Path(f"{super().folder}-python3.{sys.version_info.minor}")
+    def is_installed(self) -> bool:
+        """An upgrade of the system may have removed the Python to which the virtual environment links."""
+        return super().is_installed() and (self.folder / "bin/python").exists()
 
     @property
     def path(self) -> Path:
         return self.folder / "bin" / self.name
 
     def list_steps(self) -> list[list[str]]:
-        python = os.path.realpath(sys.executable)  # a project's virtual environment may be deleted
         pip = [str(self.folder / "bin/pip"), "install", "--disable-pip-version-check"]
-        return [[python, "-m", "venv", str(self.folder)], [*pip, *self.pins]]
+        return [[_find_python(), "-m", "venv", "--clear", str(self.folder)], [*pip, *self.pins]]
 
 
 class PythonLibrary(PythonProgram):

@@ -24,7 +24,11 @@ OUTPUT = "cdk.out/lambdainvoke"
 NEEDS_ESBUILD = "needs-esbuild"  # a file in OUTPUT
 AS_DOCKER = "LAMBDAINVOKE_AS_DOCKER"  # an environment variable
 VARIABLE_BYTES_MAX = 130_000  # Linux allows 128 KiB, including the name
-DEFAULT_CONTEXT = {"aws:cdk:enable-path-metadata": True, "aws:cdk:enable-asset-metadata": True}
+DEFAULT_CONTEXT = {
+    "aws:cdk:enable-path-metadata": True,
+    "aws:cdk:enable-asset-metadata": True,
+    "@aws-cdk/core:newStyleStackSynthesis": True,  # otherwise CDK 1 has parameters that only its command line can fill
+}
 
 
 def _read_context(project: Project) -> dict[str, Any]:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import enum
 import os
 import re
+import shlex
 from dataclasses import dataclass
 from pathlib import Path
 
-from .terminal import Refusal, choose
+from .terminal import Refusal, choose, say
 
 DEPTH_MAX = 5
 FOLDERS_MAX = 10_000
@@ -17,7 +18,9 @@ NOT_SEARCHED = {"node_modules", "cdk.out", "site-packages", "vendor", "__pycache
 SERVICE_FILES = [f"serverless.{suffix}" for suffix in ("yml", "yaml", "json", "js", "cjs", "mjs", "ts")]
 TEMPLATE_FILES = ["template.yaml", "template.yml", "template.json"]
 TEMPLATE_SUFFIXES = (".yaml", ".yml", ".json", ".template")
-RUNNABLE_TYPE = re.compile(rb"Type['\"]?\s*:\s*['\"]?AWS::(Serverless::|Lambda::Function|CloudFormation::Stack\b)")
+RUNNABLE_TYPE = re.compile(
+    rb"(Type|Transform)['\"]?\s*:\s*['\"]?AWS::(Serverless|Lambda::Function|CloudFormation::Stack\b)"
+)
 
 
 class Kind(enum.Enum):
@@ -77,6 +80,13 @@ def _is_searched(entry: Path) -> bool:
     return entry.name not in NOT_SEARCHED and os.path.isdir(entry) and not entry.is_symlink()
 
 
+def _choose_project(files: list[str]) -> Project:
+    if all(Project(Path(file)).kind is Kind.SAM for file in files):
+        together = shlex.join(word for file in files for word in ("--template", file))
+        say(f"if these templates are the stacks of one application, run them together:\n    lambdainvoke dev {together}")
+    return Project(Path(choose("there are several projects", files, "lambdainvoke dev")))
+
+
 def find(path: Path) -> Project:
     if not path.exists():
         raise Refusal(f"{path} does not exist; give a project's folder, or its template, cdk.json or serverless.yml", 2)
@@ -86,7 +96,7 @@ def find(path: Path) -> Project:
     for _ in range(DEPTH_MAX):
         files = [str(file) for folder in level for file in _find_in(folder)]
         if len(files) > 1:
-            return Project(Path(choose("there are several projects", files, "lambdainvoke dev")))
+            return _choose_project(files)
         if files:
             return Project(Path(files[0]))
         level = [entry for folder in level for entry in _list(folder) if _is_searched(entry)]

@@ -9,7 +9,6 @@ import re
 import shlex
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from . import cache, cdk, placeholders, ports, processes, serverless
@@ -71,7 +70,6 @@ def provide(found: DryRun, options: Options, installer: cache.Installer, emulato
     installer.provide(*packages)
     if starts_emulator:
         emulator.start()
-    emulator.stop_listening()
     chosen = emulator.list_server_options()
     for runtime, sdk in sdks.items():
         if sdk.is_installed():
@@ -83,12 +81,16 @@ def choose_listener(options: Options) -> list[str]:
     """The server refuses --admin on other addresses than loopback."""
     is_local = options.is_local()
     chosen = ["--admin"] if is_local else []
-    if options.has("--listen"):
+    if options.has("--listen", "--dry-run"):
         return chosen
     with ports.listen(FIRST_PORT) as listener:
-        address = f"{ports.ADDRESS}:{listener.getsockname()[1]}"
+        port = listener.getsockname()[1]
+    address = f"{ports.ADDRESS}:{port}"
+    url = f"{'https' if options.has('--tls-cert') else 'http'}://{address}"
     if is_local:
-        say(f"the web console will be at {'https' if options.has('--tls-cert') else 'http'}://{address}")
+        say(f"the web console will be at {url}")
+    if port != FIRST_PORT:
+        say(f"port {FIRST_PORT} is in use, so commands such as `lambdainvoke invoke` need --endpoint {url}")
     return [*chosen, "--listen", address]
 
 
@@ -109,8 +111,13 @@ def choose_options(options: Options, installer: cache.Installer, emulator: Emula
         build.make_code(found)
         chosen += build.list_server_options()
     chosen += provide(found, options, installer, emulator)
+    is_template = not project or project.kind is Kind.SAM
+    if is_template:  # only a framework knows the emulator's URL, and may call it after a save
+        emulator.stop_listening()
     if parameters:
-        advice = "Set them with --parameter NAME=VALUE, or with parameter_overrides in samconfig.toml"
+        advice = "Set them with --parameter NAME=VALUE"
+        if is_template:
+            advice += ", or with parameter_overrides in samconfig.toml"
         say(f"warning: these parameters have no value, and get placeholders. {advice}:" + indent(parameters[1::2]))
     if not options.joins_cluster():
         chosen.append("--keep-going")
@@ -131,8 +138,12 @@ def serve(chosen: list[str], options: Options, emulator: Emulator) -> int:
         processes.on_stop_signal(lambda number, _: server.send_signal(number))
         while server.poll() is None:
             emulator.check()
-            time.sleep(CHECK_INTERVAL_S)
-    return server.returncode if server.returncode >= 0 else 128 - server.returncode
+            if emulator.is_called(CHECK_INTERVAL_S):
+                say("warning: the build now calls an AWS service. Start this command again, to get the emulator")
+                emulator.stop_listening()
+    if server.returncode < 0:
+        raise Refusal(f"the server was ended by signal {-server.returncode}", 128 - server.returncode)
+    return server.returncode
 
 
 def synthesize(options: Options) -> int:

@@ -112,6 +112,7 @@ def two_projects_run_at_once_and_leave_no_process():
         assert [invoke(a, "Count"), invoke(a, "Old"), invoke(b, "Count")] == [1, 1, 0]
         assert b"<html" in urllib.request.urlopen(b.wait_for_log(r"console will be at (\S+)")[1]).read()
         assert sum("ministack" in each for each in list_other_processes()) == 2
+        assert (a.read_log() + b.read_log()).count("need --endpoint http://127.0.0.1:9002") == 1
         assert a.stop(signal.SIGINT) == 0
         assert sum("ministack" in each for each in list_other_processes()) == 1
         b.stop(signal.SIGKILL)
@@ -153,7 +154,8 @@ def the_project_nearest_the_top_wins():
     assert "--template a/template.json" in folder.run("--dry-run")
     folder.save("b c/stack.yml", HELLO.encode("utf-16"))
     assert "dev a/template.json\n    lambdainvoke dev 'b c/stack.yml'" in folder.run(status=2)
-    assert "--template 'b c/stack.yml'" in folder.converse("7\n2\n", "--dry-run")
+    assert "lambdainvoke dev --template a/template.json --template 'b c/stack.yml'\n" in folder.run(status=2)
+    assert "lambdainvoked --template 'b c/stack.yml'" in folder.converse("7\n2\n", "--dry-run")
     assert "--template a/template.json" in folder.run("a", "--dry-run")
 
 
