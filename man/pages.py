@@ -141,7 +141,17 @@ class Group:
 
     def __init__(self, lines=()):
         self.lines, self.items = list(lines), []
+        self.heading = ""
+        if self.lines and self.lines[0].lstrip().startswith("---- "):
+            self.read_divider()
         self.remarks = {}           # a declaration -> the comment that follows it on its line
+
+    def read_divider(self) -> None:
+        """A comment that begins with dashes opens a part of the header. Its first phrase is the heading."""
+        text = self.lines[0].lstrip(" -")
+        text = text[0].upper() + text[1:]
+        self.heading = re.split("[.,:]", text)[0]
+        self.lines[0] = "" if text == self.heading else text
 
     def texts(self, *kinds):
         return [text for kind, text in self.items if kind in kinds]
@@ -256,7 +266,10 @@ def body(header, rules_at_the_end):
     for group in header.groups:
         if not group.lines and not group.texts("type", "enum", "table"):
             continue
-        page += [".Ss " + group.title()]
+        if group.heading:
+            page += [".Ss " + group.heading]
+        if group.items or not group.heading:
+            page += [".Ss " + group.title()]
         for text in group.texts("function", "inline"):
             if NAME.search(text)[1] + "()" in group.title() or text.startswith("static"):
                 page += declaration(text.replace("static inline ", "").rstrip(";") + ";" + group.remarks.get(text, ""))
