@@ -460,8 +460,8 @@ def sorted_functions(headers: dict[str, "Header"]) -> list[str]:
         if names:
             lines += [".It Xr lambdainvoke-%s 3" % topic, *function_list(names)]
     lines += [".El", ".Sh SUPERSEDED FUNCTIONS", *fill("These keep working, but new programs do not need them.")]
-    for names, advice in SUPERSEDED:
-        lines += [".Pp", *fill(advice), *function_list(prefixed(names))]
+    for old_names, advice in SUPERSEDED:
+        lines += [".Pp", *fill(advice), *function_list(prefixed(old_names))]
     return lines
 
 
@@ -503,8 +503,8 @@ def constant(path: str, name: str) -> int:
     name, _, place = name.partition(":")
     text = read(path).replace("\\\n", " ")
     if place:
-        return int(re.findall(r"(\d+)u", re.search(rf"#define {name} (.*)", text)[1])[int(place) - 1])
-    number, shift = re.search(rf"\b{name} (?:= |UINT64_C\()?(\d+)(?: << (\d+))?", text).groups()
+        return int(re.findall(r"(\d+)u", re.findall(rf"#define {name} (.*)", text)[0])[int(place) - 1])
+    number, shift = re.findall(rf"\b{name} (?:= |UINT64_C\()?(\d+)(?: << (\d+))?", text)[0]
     return int(number) << int(shift or 0)
 
 
