@@ -26,6 +26,7 @@ COPIED = (".png", ".svg", ".css")
 CODE_OR_LINK = re.compile(r"^```.*?^```$|`[^`\n]*`|\]\((?!https?:)(?P<file>[^)\s#]+)", re.S | re.M)
 NAME = re.compile(r"\b(?:lambdainvoke[a-z_-]*\([1-8]\)|li_\w+|[a-z-]+\.md\b)")
 TAG = re.compile(r"(<!--.*?-->|<[^>]*>)", re.S)
+OPTION = re.compile(r'<dt>(?P<text><code class="Fl">(?P<name>--[\w-]+).*?)</dt>', re.S)
 OTHER_PAGES = ["examples/README.md", "bench/README.md", "CHANGELOG.md", "lib/README.md", "tests/README.md", "RELEASING.md"]
 STYLE = "man/site/manual.css"
 SETTINGS = {
@@ -38,7 +39,7 @@ SETTINGS = {
         "features": ["content.code.copy", "navigation.footer", "navigation.prune", "search.highlight"],
         "palette": [{"media": "(prefers-color-scheme: light)", "scheme": "default"}, {"media": "(prefers-color-scheme: dark)", "scheme": "slate"}],
     },
-    "markdown_extensions": ["attr_list", "tables", "pymdownx.highlight", "pymdownx.superfences", {"toc": {"permalink": True}}],
+    "markdown_extensions": ["attr_list", "tables", "pymdownx.highlight", "pymdownx.superfences", {"toc": {"permalink": True, "toc_depth": 3}}],
 }
 
 targets: dict[str, str] = {}  # the URL of each function, type and page, by its name
@@ -65,6 +66,20 @@ def list_manual_pages(*patterns: str) -> list[dict[str, str]]:
     return [{name_manual_page(path): f"{path}.md"} for pattern in patterns for path in list_paths(f"man/{pattern}")]
 
 
+def list_references() -> list[dict[str, str]]:
+    """Sorts the pages by their subjects, which are their titles without the word "reference"."""
+    pages = {}
+    for path in list_paths("man/guide/*-reference.md"):
+        title = read(path).partition("\n")[0]
+        subject = re.sub(r"^# (Reference(:| for) (the )?)?|: reference$", "", title)
+        pages[(subject[0].upper() + subject[1:]).replace("`", "")] = path
+    return [{subject: pages[subject]} for subject in sorted(pages, key=str.lower)]
+
+
+def list_headers() -> list[dict[str, str]]:
+    return [{Path(path).stem.removeprefix("lambdainvoke-") + ".h": f"{path}.md"} for path in list_paths("man/lambdainvoke-*.3")]
+
+
 def list_guides() -> Iterator[dict[str, Any]]:
     table = read("README.md").partition("\n## Guides\n")[2].partition("\n## ")[0]
     for task, links in re.findall(r"^\| (.*?) \| (\[.*)", table, re.M):
@@ -75,11 +90,16 @@ def make_navigation() -> list[dict[str, Any]]:
     return [
         {"Home": "README.md"},
         *list_guides(),
-        {"Rules and limits": list_paths("man/guide/*-reference.md")},
+        {"Rules and limits": list_references()},
         {"Commands and formats": list_manual_pages("*.[18]", "*.[57]")},
-        {"C reference": list_manual_pages("lambdainvoke.3", "lambdainvoke-*.3")},
+        {"C reference": list_manual_pages("lambdainvoke.3") + list_headers()},
         {"The project": OTHER_PAGES},
     ]
+
+
+def make_option_heading(term: re.Match[str]) -> str:
+    """An option needs a heading to have a URL, and to be a result of the search."""
+    return f'<dt><h4 id="{term["name"]}">{term["text"]}</h4></dt>'
 
 
 def convert_manual_page(path: str) -> str:
@@ -99,6 +119,8 @@ def convert_manual_page(path: str) -> str:
             title = ", ".join(f"`{name}`" for name in title.split(", "))
         targets.update({name: f"{path}.html#{anchor}" for name in names})
         content = re.sub(r' id="[^"]*"', "", content)
+        if path.endswith(".8"):
+            content = OPTION.sub(make_option_heading, content)
         page += f'\n{"#" * (int(level) + 1)} {title} {{ id="{anchor}" }}\n\n<div class="manual">{content}</div>\n'
     return page
 
