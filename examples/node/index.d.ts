@@ -273,6 +273,8 @@ export interface LoadOptions {
   region?: string
   /** 'warn' (the default) reports what the template's roles and policies do not allow, 'enforce' also denies it, and 'off' checks nothing. */
   permissions?: 'warn' | 'enforce' | 'enforce-all' | 'off'
+  /** true: functions that esbuild builds run as bundles, without module mocks. false: no warning if vitest or jest loads their source. */
+  bundle?: boolean
   /** Whether the template's handlers run under AWS's conditions (default: true). */
   strict?: boolean
 }

@@ -61,6 +61,7 @@ const OPTIONS = {
     authorizers: BOOLEAN,
     region: TEXT,
     permissions: oneOf('warn', 'enforce', 'off', 'enforce-all'),
+    bundle: BOOLEAN,
     strict: BOOLEAN
   },
   function: {

@@ -9,7 +9,7 @@ const { running } = require('../process/scope.js')
 
 const REPEATED = ['drop', 'external', 'inject', 'pure']
 const WITH_COMMAS = ['conditions', 'dropLabels', 'mainFields', 'resolveExtensions', 'target']
-const CHANGING_CODE = ['alias', 'define', 'drop', 'dropLabels', 'inject', 'loader'] // a test runner does not know of these
+const CHANGING_CODE = ['alias', 'define', 'drop', 'dropLabels', 'inject', 'loader'] // a test runner has its own
 const ONLY_FOR_OUTPUT = /^(analyze|color|lineLimit|logLimit|mangle|metafile|minify|reserveProps|source|splitting)/
 const MAX_CHECKED = 100
 
@@ -93,10 +93,11 @@ class DeployedBuild {
     const given = CHANGING_CODE.filter(name => this.#options[name])
     if (plan.reason || given.length === 0) return plan
     const without = await this.#build(Object.fromEntries(given.map(name => [name, undefined]))).catch(() => '')
-    return without === text ? plan : { ...plan, reason: `depends on its BuildProperties (${given.join(', ')})` }
+    return without === text ? plan : { ...plan, needed: given.join(', ') }
   }
 
-  // Resolves to { text, reason, note }, or rejects if `sam build` would fail. reason says why a test runner cannot run the source instead.
+  // Resolves to { text, reason, note, needed }, or rejects if `sam build` would fail. reason says why a test runner cannot run the source
+  // instead. needed lists the options that change the code.
   plan() {
     return (this.#plan ??= running.run(undefined, () => this.#makePlan()))
   }

@@ -40,12 +40,14 @@ const isFormatMismatch = error =>
 
 class Source {
   note = undefined // for the report
+  wantsBundle = undefined // the option bundle of load
   #located
   #found
   #usesNode = false
   #bundled
   #deployed
   #bundlesPackages = false
+  #neededOptions // see DeployedBuild.plan
   #graph
   #mayHaveCopy // see copies.js
   #warnings = new Set()
@@ -183,14 +185,27 @@ class Source {
     const { code } = this.#locate()
     const { environment } = running.getStore()
     const esbuild = outside(() => modules.findTool('esbuild', file))
+    if (!esbuild && this.wantsBundle)
+      throw new SetupError(`${this.name}: the option bundle needs esbuild (npm install --save-dev esbuild)`)
     if (!esbuild) return environment.note('was not built with its BuildProperties, because esbuild is not installed')
     this.#deployed ??= new DeployedBuild(esbuild, file, code.Source ?? code.Folder, code.EsbuildOptions)
-    const { reason, note } = await work.holding('esbuild', this.#deployed.plan())
+    const { reason, note, needed } = await work.holding('esbuild', this.#deployed.plan())
     if (note) environment.note(note)
+    this.#neededOptions = needed
+    if (this.wantsBundle) this.#usesNode = true
     if (!reason) return
     this.#usesNode = true
     if (runner.loads(true)) this.#warn(`runs as a bundle, without ${runner.name}'s module mocks, because it ${reason}`)
     else environment.note(reason)
+  }
+
+  // The runner's configuration may have the same options, which cannot be seen here.
+  #warnOfNeededOptions() {
+    if (!this.#neededOptions || this.wantsBundle !== undefined) return
+    this.#warn(
+      `depends on its BuildProperties (${this.#neededOptions}), but ${runner.name} has loaded its source without them. ` +
+        `Pass bundle: true to load to apply them without module mocks, or configure ${runner.name} alike and pass bundle: false`
+    )
   }
 
   async #evaluateDeployed() {
@@ -219,9 +234,12 @@ class Source {
     let refusal
     if (!this.#usesNode && runner.loads(isModule(file) || needsBuild)) {
       try {
-        return { exports: await runner.load(file) }
+        const exports = await runner.load(file)
+        this.#warnOfNeededOptions()
+        return { exports }
       } catch (error) {
-        if (!runner.isRefusal(error)) throw error
+        const lacksOptions = this.#neededOptions && /^(Reference|Syntax|Rollup)Error$/.test(error?.name)
+        if (!lacksOptions && !runner.isRefusal(error)) throw error
         refusal = error
       }
     }

@@ -81,7 +81,7 @@ function checkHandlers(handlers, { Resources, Aliases }) {
 }
 
 class App {
-  constructor(engine, project, { handlers = {}, env = {}, strict, permissions }) {
+  constructor(engine, project, { handlers = {}, env = {}, strict, permissions, bundle }) {
     this.skipped = project.Skipped.map(({ LogicalId, Type, Reason }) => ({
       logicalId: LogicalId,
       type: Type,
@@ -109,6 +109,7 @@ class App {
           ? this.#function(resource, fakes, layers, {
               variables: variablesOf(env),
               strict,
+              bundle,
               isChecked: permissions !== 'off'
             })
           : this.#resource(resource)
@@ -135,9 +136,10 @@ class App {
     return this.engine.advance(time)
   }
 
-  #function(resource, fakes, layers, options) {
+  #function(resource, fakes, layers, { bundle, ...options }) {
     const { LogicalId: logicalId, Name: name, Url: url } = resource
     const source = fakes.get(logicalId) ?? templateSource(this.engine, resource, layers)
+    if (source instanceof Source) source.wantsBundle = bundle
     if (source instanceof Source && source.problem)
       this.skipped.push({ logicalId, type: 'AWS::Lambda::Function', reason: source.problem })
     return this.engine._add('functions', new LambdaFunction(this.engine, name, source, { ...options, logicalId, url }))
@@ -168,6 +170,7 @@ class App {
 async function loadApp(engine, path, options) {
   need('the path', PATH, path)
   const { strict = true } = options
+  if (options.bundle && !strict) throw new TypeError('load: bundle: true cannot be combined with strict: false')
   engine._driver.check()
   const region =
     options.region ?? (strict && engine._driver.addon.findRegion(toModule(pathOf(path)), toModule(process.cwd())))

@@ -30,3 +30,16 @@ test('jest.mock applies to a handler that the engine loads', async () => {
   require('../shop/src/counter/tariff.js').price.mockReturnValue(5)
   expect(await engine.function('f', 'quote.handler', { code: join(__dirname, '../shop/src/counter') }).invoke()).toBe(5)
 })
+
+for (const bundle of [undefined, true])
+  test(`BuildProperties: a module mock applies unless bundle is true, and it is ${bundle}`, async () => {
+    const template = require('./project.js').builtProject(
+      { Define: ['process.env.STAGE="prod"'] },
+      {
+        'src/a.js': "exports.handler = async () => require('./pay.js').pay()",
+        'src/pay.js': 'exports.pay = () => process.env.STAGE'
+      }
+    )
+    jest.doMock(template.replace('template.json', 'src/pay.js'), () => ({ pay: () => 'mocked' }))
+    expect(await (await engine.load(template, { bundle })).functions.F.invoke()).toBe(bundle ? 'prod' : 'mocked')
+  })

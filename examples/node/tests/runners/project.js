@@ -22,4 +22,12 @@ function projectWithLibraries(files) {
   return folder
 }
 
-module.exports = { project, projectWithLibraries }
+// Returns the path of a template whose function F is built by esbuild from src/a.ts or src/a.js.
+function builtProject(BuildProperties, files) {
+  const Properties = { Runtime: 'nodejs22.x', CodeUri: 'src', Handler: 'a.handler' }
+  const F = { Type: 'AWS::Serverless::Function', Metadata: { BuildMethod: 'esbuild', BuildProperties }, Properties }
+  const template = { Transform: 'AWS::Serverless-2016-10-31', Resources: { F } }
+  return join(project({ 'template.json': template, ...files }), 'template.json')
+}
+
+module.exports = { builtProject, project, projectWithLibraries }

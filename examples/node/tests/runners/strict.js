@@ -9,7 +9,7 @@ const { setTimeout: sleep } = require('node:timers/promises')
 const { runInThisContext } = require('node:vm')
 const { GetSecretValueCommand, SecretsManagerClient } = require('@aws-sdk/client-secrets-manager')
 const { SQSClient, SendMessageCommand } = require('@aws-sdk/client-sqs')
-const { project } = require('./project.js')
+const { builtProject, project } = require('./project.js')
 
 const realProcess = runInThisContext('process') // jest gives a test a copy
 
@@ -194,17 +194,14 @@ function conditions(test, equal) {
     ['a package that is an ES module', {}, "import value from 'new/index.mjs'", /^ok$/]
   ]) {
     test(`BuildProperties: ${name}`, async engine => {
-      const Properties = { Runtime: 'nodejs22.x', CodeUri: 'src', Handler: 'a.handler' }
-      const F = { Type: 'AWS::Serverless::Function', Metadata: { BuildMethod: 'esbuild', BuildProperties }, Properties }
-      const folder = project({
-        'template.json': { Transform: 'AWS::Serverless-2016-10-31', Resources: { F } },
+      const template = builtProject(BuildProperties, {
         'src/a.ts': `${source}\nexport const handler = async (): Promise<unknown> => value`,
         'src/page.html': 'ok',
         'src/node_modules/old/index.js': "module.exports = require('node:util').format('%s', 'ok')",
         'src/node_modules/late/index.js': "Object.assign(exports, { value: 'ok', later: () => require('node:util') })",
         'src/node_modules/new/index.mjs': "export default 'ok'"
       })
-      const call = await (await engine.load(join(folder, 'template.json'))).functions.F.call()
+      const call = await (await engine.load(template)).functions.F.call()
       const outcome = String(call.error?.errorMessage ?? call.payload)
       equal(expected.test(outcome) || outcome, true)
     })

@@ -77,3 +77,16 @@ test('an import through vitest holds the clock', async ({ engine }) => {
     .call()
   expect([call.payload, call.durationMs]).toEqual([4, 0])
 })
+
+for (const bundle of [undefined, true])
+  test(`BuildProperties: a module mock applies unless bundle is true, and it is ${bundle}`, async ({ engine }) => {
+    const template = require('./project.js').builtProject(
+      { Define: ['process.env.STAGE="prod"'] },
+      {
+        'src/a.js': "import { pay } from './pay.js'; export const handler = async () => pay()",
+        'src/pay.js': 'export const pay = () => process.env.STAGE'
+      }
+    )
+    vi.doMock(template.replace('template.json', 'src/pay.js'), () => ({ pay: () => 'mocked' }))
+    expect(await (await engine.load(template, { bundle })).functions.F.invoke()).toBe(bundle ? 'prod' : 'mocked')
+  })
