@@ -353,3 +353,14 @@ def test_a_queue_has_the_url_that_it_has_on_aws(lambda_engine, tmp_path):
     for each in (url, f"http://localhost/000000000000/{jobs.name}"):
         sqs.send_message(QueueUrl=each, MessageBody="job")
     assert jobs.messages == ["job", "job"]
+
+
+@pytest.mark.parametrize("account", [None, "000000000000"])
+def test_a_url_keeps_its_queue_when_moto_gets_one_of_the_same_name(account):
+    with mock_aws(), Engine(account=account) as engine:
+        jobs, sqs = engine.queue("jobs"), boto3.client("sqs")
+        url = jobs.url
+        assert sqs.get_queue_url(QueueName="jobs")["QueueUrl"] == url
+        sqs.send_message(QueueUrl=sqs.create_queue(QueueName="jobs")["QueueUrl"], MessageBody="for moto")
+        sqs.send_message(QueueUrl=url, MessageBody="for the engine")
+        assert (jobs.url, jobs.messages) == (url, ["for the engine"])

@@ -281,9 +281,12 @@ class Core:
     def sqs_host(self) -> str:
         return f"sqs.{self.region}.amazonaws.com"
 
-    def is_motos_queue(self, name: str) -> bool:
-        """Without a template, moto's queue takes precedence over the engine's."""
-        return not self.is_loaded and moto.has_queue(name)
+    @property
+    def queue_url_prefix(self) -> str:
+        """Without a template, AWS's form in moto's account is left to moto, which may get a queue of the same name at any time."""
+        is_motos = not self.is_loaded and "moto.core.models" in sys.modules and self.account == moto.get_account()
+        origin = "http://localhost" if is_motos else f"https://{self.sqs_host}"
+        return f"{origin}/{self.account}/"
 
     def fail_the_test(self, error: BaseException) -> None:
         """The error is raised when control returns to the test."""

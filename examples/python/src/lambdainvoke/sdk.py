@@ -121,7 +121,8 @@ def _has(engine: Core, service: str, path: str, body: bytes) -> bool | None:
         return None
     if service == "sqs":
         queue = re.split("[:/]", name)[-1]
-        is_motos = not name.startswith("http://localhost/") and engine.is_motos_queue(queue)
+        is_own_url = name.startswith(("http://localhost/", engine.queue_url_prefix))
+        is_motos = not is_own_url and not engine.is_loaded and moto.has_queue(queue)
         return not is_motos and _finds(lib.li_local_queue_find, engine, queue, ffi.new("li_local_queue **"))
     if service == "kinesis":
         return _finds(lib.li_local_stream_get, engine, name.rpartition("/")[2], ffi.new("li_local_stream **"))
@@ -160,7 +161,7 @@ def _ask(engine: Core, service: str, operation: str, request: Any) -> api.Respon
     # The API finds the service in the signature's scope, and a client may not sign.
     scope = f"AWS4-HMAC-SHA256 Credential=testing/20260101/{engine.region}/{_SERVICES[service]}/aws4_request"
     headers = [
-        ("Host", engine.sqs_host if service == "sqs" else "localhost"),
+        ("Host", urlsplit(engine.queue_url_prefix).netloc if service == "sqs" else "localhost"),
         ("Authorization", scope),
         *((name, value) for name, value in request.headers.items() if name.lower() not in left_out),
     ]

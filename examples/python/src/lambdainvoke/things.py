@@ -120,10 +120,7 @@ class Queue(Resource):
 
     @property
     def url(self) -> str:
-        """It has AWS's form, unless that would mean moto's queue of the same name."""
-        engine = self._engine
-        origin = "http://localhost" if engine.is_motos_queue(self.name) else f"https://{engine.sqs_host}"
-        return f"{origin}/{engine.account}/{self.name}"
+        return self._engine.queue_url_prefix + self.name
 
     def send(
         self,
