@@ -17,6 +17,7 @@ const { DEFAULT_REGION, collection, hide, sqsHostOf } = require('./names.js')
 const { TEXT, checked, need } = require('./options.js')
 const {
   clock: { real },
+  hangs,
   patches,
   powertools,
   scope: { currentScenario, outside },
@@ -79,6 +80,7 @@ class Engine {
   constructor(options = {}) {
     const { realTime = false, start, copyPackages = [] } = checked('Engine', options)
     const startMs = startOf(start)
+    if (!realTime) hangs.install(process.env)
     const scenario = currentScenario()
     const onTrap = (cause, isUnattended) => this.#abort(trapError(cause), isUnattended)
     const { addon, release } = scenario ? scenario.lease.share(onTrap) : wasm.acquire(onTrap)

@@ -11,6 +11,7 @@ const belongings = require('./belongings.js')
 const clock = require('../time/clock.js')
 const files = require('./files.js')
 const globals = require('./globals.js')
+const hangs = require('./hangs.js')
 const httpPatches = require('./http-patches.js')
 const invokeStore = require('../runtime/invoke-store.js')
 const localTime = require('../time/local-time.js')
@@ -95,6 +96,7 @@ module.exports = {
   patches: { apply, close, open, prepare, refresh, release, retain },
   belongings,
   globals,
+  hangs,
   privateApis,
   bundle,
   DeployedBuild,

@@ -17,6 +17,7 @@ const { isLogged, jsonLine, textLine, valuesOfError } = require('./log-format.js
 const {
   clock: { real },
   globals: { runIn },
+  hangs,
   httpPatches,
   powertools,
   privateApis,
@@ -67,6 +68,7 @@ class Invocation {
     this.run = run
     this.tenantId = tenantId
     this.startedAt = this.driver.now()
+    if (!this.driver.isReal) hangs.beginRun(run.function, environment.timeoutMs)
   }
 
   // Returns the response, PENDING or FAILED. A handler that is not loaded yet is a promise.
@@ -292,6 +294,7 @@ class Invocation {
     const now = this.driver.now()
     if (this.busyUntil > now) this.driver.addon.simulate(this.handle, this.busyUntil - this.startedAt)
     this.run.durationMs = (Math.max(now, this.busyUntil) - this.startedAt) / 1e6
+    if (!this.driver.isReal && !this.hasEnded) hangs.endRun()
     this.hasEnded = true
     this.wasCutOff = this.scope.hasEnded
     this.scope.invocation = this.environment.invocation = undefined
