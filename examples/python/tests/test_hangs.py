@@ -65,6 +65,22 @@ def test_a_wrong_allowance_is_refused(monkeypatch):
         lambdainvoke.Engine()
 
 
+GREEN_THREADS = """
+import _thread, lambdainvoke
+
+def start(function, args):
+    function(*args)
+
+start.__module__ = "gevent.thread"
+_thread.start_new_thread = start
+lambdainvoke.Engine().close()
+"""
+
+
+def test_the_guard_does_not_take_the_only_thread_of_gevent():
+    subprocess.run([sys.executable, "-c", GREEN_THREADS], check=True, timeout=300)
+
+
 SESSIONS = """
 import threading
 

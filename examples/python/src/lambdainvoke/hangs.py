@@ -161,11 +161,12 @@ def _replace_handler(is_installing: bool) -> None:
 
 
 def install() -> None:
-    """The debugger of an IDE stops all threads, so nothing is watched under it."""
+    """Nothing is watched under an IDE's debugger, which stops all threads, or after gevent has turned threads into greenlets."""
     text = os.environ.get(_VARIABLE) or "30"
     if not text.isdecimal() or len(text) > 6:
         raise Error("LI_E_INVALID", f"{_VARIABLE} must be a whole number between 0 and 999999, but is {text!r}")
-    allowance_s = 0 if "pydevd" in sys.modules else int(text)
+    is_green = str(getattr(_thread.start_new_thread, "__module__", "")).startswith(("gevent.", "eventlet."))
+    allowance_s = 0 if is_green or "pydevd" in sys.modules else int(text)
     with _Watchdog.lock:
         if not allowance_s and _Watchdog.present is None:
             return
