@@ -65,6 +65,14 @@ def test_a_wrong_allowance_is_refused(monkeypatch):
         lambdainvoke.Engine()
 
 
+def test_the_waits_of_a_debugger_take_no_virtual_time(lambda_engine, monkeypatch):
+    monkeypatch.setitem(sys.modules, "_pydevd_bundle", sys)
+    pause = compile("import threading, time; time.sleep(0.01); threading.Event().wait(0.01)", "pydevd.py", "exec")
+    function = lambda_engine.function("f", lambda event, context: exec(pause, {}))
+    function.invoke()
+    assert function.runs[0].duration_ms == 0
+
+
 GREEN_THREADS = """
 import _thread, lambdainvoke
 

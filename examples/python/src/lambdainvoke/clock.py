@@ -20,7 +20,7 @@ import time_machine
 
 from . import redirects
 from .activity import Activity, list_open_engines, scheduled
-from .frames import find_caller, package_of
+from .frames import find_caller, is_debugger_waiting, package_of
 
 if TYPE_CHECKING:
     from .core import Core
@@ -105,8 +105,8 @@ def _redirect_reading(name: str) -> Callable[[], float]:
 
 
 def _sleep(seconds: float) -> None:
-    strand = scheduled()
-    if strand is None or package_of(sys._getframe().f_back) in _REAL_TIME_MODULES:
+    strand, caller = scheduled(), sys._getframe().f_back
+    if strand is None or package_of(caller) in _REAL_TIME_MODULES or is_debugger_waiting(caller):
         real_sleep(seconds)
     elif not seconds > 0:
         if not seconds >= -2 * TICK_NS / 1e9:  # in sleep(end - now()), the reading itself may have passed the end

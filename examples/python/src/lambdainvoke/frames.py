@@ -38,6 +38,12 @@ def is_called_by(packages: Container[str], frame: FrameType | None) -> bool:
     return frame is not None
 
 
+def is_debugger_waiting(frame: FrameType | None) -> bool:
+    """Whether the caller of a sleep or a lock is the debugger of VS Code or PyCharm, which waits on the handler's thread."""
+    caller = find_caller(frame, ("threading", "queue")) if "_pydevd_bundle" in sys.modules else None
+    return caller is not None and os.path.basename(caller.f_code.co_filename).startswith("pydevd")
+
+
 def _is_library(frame: FrameType) -> bool:
     return "site-packages" in frame.f_code.co_filename or "dist-packages" in frame.f_code.co_filename
 

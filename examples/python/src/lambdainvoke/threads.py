@@ -14,7 +14,7 @@ from weakref import WeakKeyDictionary, WeakSet
 
 from . import hooks, redirects
 from .activity import TimedOut, current, running, scheduled
-from .frames import find_caller
+from .frames import find_caller, is_debugger_waiting
 from .strands import NEVER, Strand, ThreadStrand, to_ns
 
 __tracebackhide__ = True
@@ -52,7 +52,7 @@ def _redirect_lock(kind: type, is_free: Callable[[Any], bool]) -> None:
             strand.skipped_ns += ns + 1
             ns = 0
         while not real_acquire(lock, False):
-            if strand.is_free:
+            if strand.is_free or is_debugger_waiting(sys._getframe().f_back):
                 return real_acquire(lock, blocking, timeout)
             if not strand.wait(lambda: is_free(lock), ns) and not strand.is_free:
                 return False
