@@ -8,7 +8,7 @@ import lambdainvoke
 import pytest
 
 HANGING = """
-import ctypes, os, time
+import ctypes, os, sys, time
 
 def lock_twice(library):
     mutex = ctypes.create_string_buffer(128)
@@ -34,6 +34,11 @@ CASES = {
     "while True: sum(range(9))": ["f hangs", "in sleeper", "1 failed, 1 passed"],
     "lock_twice(ctypes.CDLL)": ["f hangs", "in sleeper", "cannot be interrupted"],
     "lock_twice(ctypes.PyDLL)": ["holds the GIL"],
+    # A debugger that attaches late stops the watching thread, as holding the GIL does.
+    "sys.modules['_pydevd_bundle'] = sys; ctypes.CDLL(None).sleep(2); ctypes.PyDLL(None).sleep(12); 1 / 0": [
+        "ZeroDivisionError",
+        "1 failed, 1 passed",
+    ],
 }
 
 

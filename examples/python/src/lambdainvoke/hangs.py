@@ -52,6 +52,11 @@ def _find_stderr() -> int:
     return int(getattr(sys.modules.get("lambdainvoke_pytest"), "real_stderr", 2))
 
 
+def _has_ide_debugger() -> bool:
+    """It may attach at any time, and stops all threads of Python, so nothing is watched under it."""
+    return "_pydevd_bundle" in sys.modules
+
+
 def _is_in_debugger() -> bool:
     return any(is_called_by(DEBUGGERS, frame) for frame in sys._current_frames().values())
 
@@ -97,6 +102,8 @@ class _Watchdog:
             before_s = time.process_time()
             real_sleep(_TICK_S)
             self.guard.n_ticks = 0
+            if _has_ide_debugger():
+                watch(None)
             self._look(self.turn, time.process_time() - before_s < _TICK_S / 20)
             with self.lock:
                 if not open_engines:
@@ -139,7 +146,7 @@ def watch(environment: Environment | None) -> None:
     watchdog = _Watchdog.present
     if watchdog is None:
         return
-    if environment is None or not watchdog.allowance_s:
+    if environment is None or not watchdog.allowance_s or _has_ide_debugger():
         watchdog.turn, watchdog.guard.most_ticks = None, 0
         return
     turn = watchdog.turn = _Turn(environment)
@@ -161,12 +168,12 @@ def _replace_handler(is_installing: bool) -> None:
 
 
 def install() -> None:
-    """Nothing is watched under an IDE's debugger, which stops all threads, or after gevent has turned threads into greenlets."""
+    """Nothing is watched after gevent has turned threads into greenlets."""
     text = os.environ.get(_VARIABLE) or "30"
     if not text.isdecimal() or len(text) > 6:
         raise Error("LI_E_INVALID", f"{_VARIABLE} must be a whole number between 0 and 999999, but is {text!r}")
     is_green = str(getattr(_thread.start_new_thread, "__module__", "")).startswith(("gevent.", "eventlet."))
-    allowance_s = 0 if is_green or "pydevd" in sys.modules else int(text)
+    allowance_s = 0 if is_green else int(text)
     with _Watchdog.lock:
         if not allowance_s and _Watchdog.present is None:
             return
