@@ -14,6 +14,12 @@ PHRASES = {
     "a key as INV-235": "the key that Lambda gives it",
     "INV-219's time lines": "Lambda's retry times",
 }
+# In their header, these functions follow a comment that is not about them.
+OWN_COMMENTS = {
+    "li_invocation_get_deadline_ms": "Get the time at which the invocation times out, or the milliseconds until then. Threads: those of the handler.",
+    "li_invocation_get_engine": "Get the engine that runs the invocation. Threads: those of the handler.",
+}
+SELF_EVIDENT_CODES = {"LI_E_NOMEM", "LI_E_NOT_FOUND"}
 CODES = r"LI_E_\w+(?:(?:, | or | and )LI_E_\w+)*"
 OTHERS = r"(?:errors|those|the others|the errors) of |as li_|what the "
 CODE_COLUMNS = 72
@@ -68,6 +74,10 @@ def read_errors(text: str) -> tuple[list[tuple[list[str], str]], str]:
         if not said or re.fullmatch(r"\([^()]*\)", said):  # a remark in parentheses is about the last code
             items += [([name], "") for name in names[:-1]]
             names = names[-1:]
+        elif SELF_EVIDENT_CODES.intersection(names[:-1]):  # in "A, B cause: effect", they share only the effect
+            effect = said.partition(": ")[2]
+            items += [([name], f"({effect})" if effect else "") for name in names[:-1]]
+            names = names[-1:]
         items.append((names, said))
     return items, " ".join(after)
 
@@ -109,4 +119,17 @@ def read_members(text: str) -> list[tuple[str, list[str]]]:
             waiting.append(comment)
         else:
             members[-1][1].append(comment)
-    return [(names, comments) for names, comments in members if comments]
+    return [(names, comments) for names, comments in _join_pairs(members, text) if comments]
+
+
+def _join_pairs(members: list[tuple[str, list[str]]], text: str) -> list[tuple[str, list[str]]]:
+    """A method without a comment shares the one before it if that names it, as with lock and unlock."""
+    joined = members[:1]
+    for name, comments in members[1:]:
+        previous, shared = joined[-1]
+        is_method = f"(*{name})" in text
+        if is_method and not comments and re.search(rf"\b{name}\b", " ".join(shared)):
+            joined[-1] = (f"{previous}, {name}", shared)
+        else:
+            joined.append((name, comments))
+    return joined

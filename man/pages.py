@@ -85,7 +85,8 @@ def error_list(heading: str, text: str) -> list[str]:
     for codes, said in items:
         if len(codes) == 1 and said[:1] in ("", "("):
             said = ERROR_TEXTS[codes[0]] + " " + said
-        page += [".It", *([".Er " + " , ".join(codes) + " :"] if codes else []), *fill(said)]
+        colon = "" if said.startswith("and ") else " :"
+        page += [".It", *([".Er " + " , ".join(codes) + colon] if codes else []), *fill(said)]
     return page + [".El"] + ([".Pp", *fill(after)] if after else [])
 
 
@@ -98,7 +99,8 @@ def paragraphs(text: str) -> list[str]:
 
 
 def rule_list(ids: list[str]) -> list[str]:
-    return [".Bl -bullet -compact", *[line for id_ in ids for line in (".It", *fill(RULES[id_]))], ".El"]
+    texts = dict.fromkeys(RULES[id_] for id_ in ids)  # rules with one test may share their text
+    return [".Bl -bullet -compact", *[line for text in texts for line in (".It", *fill(text))], ".El"]
 
 
 def guarantees(text: str, at_the_end: list[str]) -> list[str]:
@@ -107,7 +109,7 @@ def guarantees(text: str, at_the_end: list[str]) -> list[str]:
     if len(ids) > RULES_IN_PLACE_MAX:
         at_the_end += ids
         return [".Pp", "The section", ".Sx STANDARDS", "lists the guarantees."]
-    return [".Pp", "Guarantees:", *rule_list(ids)] if ids else []
+    return [".Pp", "Related guarantees:", *rule_list(ids)] if ids else []
 
 
 def declaration(text: str) -> list[str]:
@@ -209,6 +211,8 @@ class Header:
                 text = re.sub(r"\s+", " ", text.replace("LI_API ", "")).strip()
                 if not NAME.search(text):
                     continue
+                if own := comments.OWN_COMMENTS.get(NAME.search(text)[1]):
+                    self.groups.append(Group([own]))
             self.groups[-1].items.append((kind, re.sub(r"[ \t]+$", "", text, flags=re.M)))
         for group in self.groups:
             bare = [name for name in group.functions() if not group.lines and not name.endswith("_init")]
@@ -364,7 +368,7 @@ def page_of(header, texts):
     page += [".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", *[".Xr lambdainvoke-%s 3 ," % n for n in near], ".Xr lambdainvoked 8"]
     page += [".Sh STANDARDS", "The library follows the AWS Lambda Developer Guide and the Lambda API reference.",
              ".Xr lambdainvoke-semantics 7", "names the test of each guarantee.",
-             *([".Pp", *rule_list(list(dict.fromkeys(ids)))] if ids else []), *history(names), ".Sh CAVEATS",
+             *([".Pp", *rule_list(ids)] if ids else []), *history(names), ".Sh CAVEATS",
              "Initialize a struct that begins with a size member with its INIT macro.", "Functions reject a struct whose size is invalid."]
     left = re.search(".*%s.*" % ID, "\n".join(page[:page.index(".Sh EXAMPLES")]))
     if left:
