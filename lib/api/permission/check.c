@@ -135,7 +135,6 @@ static void check_need(lii_sdk_call *call, lii_need *need)
 
     need->who = check->function->id;
     need->role = check->function->role;
-    need->names = check->function->names;
     need->stacks = api->checks.roles;
     judged = lii_need_judge(call->roles, need);
     is_refused = lii_is_refusal(judged.verdict);

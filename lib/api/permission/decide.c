@@ -357,13 +357,12 @@ static void search_statement(void *user, lii_json_value statement)
     }
 }
 
-/* Whether the role, and not the resource's own policy, is evidently meant to give access. If the role has the action for
- * another resource, a test may have put this one in its place. */
+/* Whether the role names the resource, and so is evidently meant to give the access. A role that does not may rightly
+ * rely on the resource's own policy, as for a public bucket. */
 static int is_suspect(const li_private_roles *roles, const lii_need *need, const lii_iam_request *request)
 {
     const lii_entity *role = lii_entity_find(roles, need->role);
     li_slice owner = lii_arn_owner(need->resources[0]);
-    lii_iam_request anywhere = { .action = request->action };
     naming_search search = { .is_named = 0 };
 
     if (!role || lii_arn_parse(owner.ptr, owner.len, &search.owner) != 0)
@@ -371,12 +370,7 @@ static int is_suspect(const li_private_roles *roles, const lii_need *need, const
     if (may_allow(find_mentioned(roles, owner), request))
         return 0;
     lii_role_each_statement(role, search_statement, &search);
-    if (search.is_named)
-        return 1;
-    if (may_allow(role, &anywhere))
-        return 0;
-    return need->purpose.len > 0 || is_among_names(need->names, owner) ||
-           lii_slice_is(search.owner.resource, "event-bus/default");
+    return search.is_named;
 }
 
 /* ---- the verdict */

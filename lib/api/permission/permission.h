@@ -11,7 +11,7 @@
  *   storage_calls.c   tells the web console which tables and buckets a function uses
  *
  * A *fact* is a JSON object that template/permission/ writes. It has a Kind, and the Arn of what it is about:
- *   Function     Id is its logical ID, Role the ARN of its role, and Names has those in its environment variables
+ *   Function     Id is its logical ID, and Role the ARN of its role
  *   Role         a role whose policies are all in the templates; it is declared at Line, of File if that is nested.
  *                With IsGenerated, AWS would choose another name
  *   Policy       a managed or inline policy. For one of AWS's, Arn is the name
@@ -90,7 +90,6 @@ typedef struct lii_entity {
     int is_declared; /* a template has it, so all its statements are known */
     int is_generated;
     int has_key;
-    lii_json_value names;               /* of a function */
     li_slice id, role, sub, file, line; /* as in the facts; empty if they have none */
     lii_grant_item *first, *last;
     size_t n_items;
@@ -127,7 +126,6 @@ typedef struct lii_need {
     li_slice resources[2];
     li_slice sources[2];  /* the same for the source of a service; empty: not known. One that ends in * is a prefix */
     li_slice purpose;     /* what Lambda needs it for; empty if the function itself asks */
-    lii_json_value names; /* those of the function that asks, if one does */
     const li_private_roles *stacks; /* all that have been applied; may be NULL */
 } lii_need;
 

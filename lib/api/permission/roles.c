@@ -96,7 +96,6 @@ static li_status declare_function(li_private_roles *roles, lii_entity *function,
 {
     function->id = lii_fact_text(fact, "Id");
     function->role = lii_fact_text(fact, "Role");
-    function->names = lii_json_get(fact, "Names", LI_Z);
     function->lineage = lii_crc32(function->arn.ptr, function->arn.len);
     return lii_table_put(&roles->by_lineage, (const char *)&function->lineage, sizeof function->lineage, function,
                          NULL);

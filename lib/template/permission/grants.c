@@ -318,7 +318,6 @@ static void read_function_role(li_template *t, lii_resource *r)
 
     lii_tree_put_text(&t->tree, fact, "Id", r->id);
     lii_tree_put_text(&t->tree, fact, "Role", lii_role_of(t, r));
-    add_names(t, lii_tree_put_map(&t->tree, fact, "Names"), lii_value_get(t, r->properties, "Environment"));
     if (strcmp(r->type, "AWS::Serverless::Function") == 0)
         lii_sam_grants(t, r);
 }

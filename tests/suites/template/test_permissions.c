@@ -223,7 +223,8 @@ static const struct {
     { WORKER("") UNREAD("small"), GET_ORDER, "GetItem" },
     /* outside the template */
     { WORKER("Policies: [DynamoDBReadPolicy: {TableName: notes}]"), PUT_NOTE, "its own policy might allow" },
-    { WORKER("Environment: {Variables: {TABLE: notes}}"), PUT_NOTE, "its own policy might allow" },
+    { WORKER("Environment: {Variables: {TABLE: notes}}"), PUT_NOTE, NULL },
+    { WORKER("Environment: {Variables: {BUCKET: public}}"), S3_CALL("GET http://h/public/a", "", ""), NULL },
     { WORKER("Environment: {Variables: {TABLE: notes}}, Policies: [DynamoDBCrudPolicy: {TableName: other}]"), PUT_NOTE, NULL },
     /* S3 */
     { MAY(ALLOW("s3:PutObject", "!Sub '${Files.Arn}/?.txt'")), S3_CALL("PUT http://h/files/%C3%BC.txt", "", ""), NULL },
@@ -274,7 +275,7 @@ static const struct {
     { MAY("{Effect: Allow, Action: '*', Resource: '*', Condition: {StringEquals: {'aws:SourceVpc': a}}}"), GET_ORDER, NULL },
     { MAY(ALLOW("'*'", "'*'") ", {Effect: Deny, Action: '*', Resource: '*', Condition: {Bool: {'aws:SecureTransport': false}}}"), GET_ORDER, NULL },
     { WORKER(""), JSON_CALL("dynamodb", "GetItem", "{\"TableName\":\"Elsewhere\"}"), NULL },
-    { WORKER(""), JSON_CALL("events", "PutEvents", "{\"Entries\":[{}]}"), "might allow" },
+    { WORKER(""), JSON_CALL("events", "PutEvents", "{\"Entries\":[{}]}"), NULL },
     { WORKER(""), JSON_CALL("dynamodb", "ExecuteStatement", "{}"), NULL },
     { WORKER(""), JSON_CALL("dynamodb", "GetItem", "{\"TableName\":"), NULL },
     { WORKER(""), FORM_CALL("sts", "Action=GetCallerIdentity"), NULL },
@@ -366,7 +367,7 @@ START_TEST(test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced)
                                    "FunctionName: !Ref Worker, EventSourceArn: '" ARN_OF("sqs", "far") "'"),
           LI_APPLY_ENFORCE_ALL_PERMISSIONS);
     ck_assert_str_eq(t.warnings, "");
-    HAS(findings(), "its own policy might allow");
+    ck_assert_str_eq(findings(), NO_FINDINGS);
     HAS(summary(), "sqs:ReceiveMessage on far for its event source mapping");
 }
 END_TEST
