@@ -85,6 +85,16 @@ static li_slice find_condition_key(const lii_iam_request *request, lii_json_valu
     return lii_piece(NULL, 0);
 }
 
+/* These prefixes make no difference for a key with exactly one value. */
+static const char *skip_set_operator(const char *name)
+{
+    size_t len = strcspn(name, ":");
+
+    if (name[len] && lii_word_place("ForAllValues ForAnyValue", ' ', lii_piece(name, len)) >= 0)
+        return name + len + 1;
+    return name;
+}
+
 /* A key that the request lacks matches no value, so only a negated operator is true for it. */
 static lii_iam_match match_condition(lii_json_value operator_name, li_slice actual, lii_json_value values,
                                      const lii_iam_request *request)
@@ -92,7 +102,7 @@ static lii_iam_match match_condition(lii_json_value operator_name, li_slice actu
     static const char suffix[] = "IfExists";
     const condition_operator *found;
     lii_iam_match match = LII_IAM_NO;
-    char name[40];
+    char name[60];
     size_t len = lii_json_text(operator_name, name, sizeof name);
     int is_optional;
 
@@ -104,7 +114,7 @@ static lii_iam_match match_condition(lii_json_value operator_name, li_slice actu
     is_optional = len > strlen(suffix) && strcmp(name + len - strlen(suffix), suffix) == 0;
     if (is_optional)
         name[len - strlen(suffix)] = '\0';
-    found = find_condition_operator(name);
+    found = find_condition_operator(actual.ptr ? skip_set_operator(name) : name);
     if (!found)
         return LII_IAM_MAYBE;
     if (!actual.ptr && is_optional)

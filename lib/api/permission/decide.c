@@ -167,8 +167,10 @@ static int may_match_on_aws(const void *user, li_slice pattern, li_slice text)
         return may_match_all(pattern);
     if (lii_looks_like_arn(text.ptr, text.len))
         return may_match_arn(roles, pattern, text);
+    if (!has_text(text, domain)) /* the value of a condition's key */
+        return has_placeholder(roles, text) || has_placeholder(roles, pattern) || has_text(text, LII_S("{{resolve:"));
     /* logs.eu-west-1.amazonaws.com is logs.amazonaws.com */
-    return has_text(text, domain) && begin_alike(pattern, lii_piece(text.ptr, text.len - domain.len + 1));
+    return begin_alike(pattern, lii_piece(text.ptr, text.len - domain.len + 1));
 }
 
 /* For an action that is checked alone, and so has no resource. */
@@ -425,6 +427,8 @@ static lii_judgement judge_action(const li_private_roles *roles, const lii_need 
                            { "aws:SourceAccount", account },
                            { "aws:SourceOwner", account },
                            { "aws:SecureTransport", LII_S("true") },
+                           { "events:source", need->event_source },
+                           { "events:detail-type", need->detail_type },
                            { NULL, { NULL, 0 } } };
     lii_iam_request request = { .action = action, .service = need->service, .role = need->role };
     lii_judgement best = { .verdict = LII_IAM_NOT_ALLOWED };

@@ -24,7 +24,8 @@ static int passes_role(const lii_sdk_call *call, li_slice action)
 void lii_call_need(lii_sdk_call *call, const char *actions, const char *arn, const char *other)
 {
     lii_need need = { .actions = lii_slice(actions, LI_Z),
-                      .resources = { lii_slice(arn, LI_Z), lii_slice(other, LI_Z) } };
+                      .resources = { lii_slice(arn, LI_Z), lii_slice(other, LI_Z) },
+ .event_source = call->event_source, .detail_type = call->detail_type };
 
     if (!arn[0] && passes_role(call, need.actions))
         call->doubt = LII_DOUBT_PASSED_ROLE;
@@ -243,15 +244,34 @@ static void need_publish(lii_sdk_call *call, lii_json_value body, const char *ac
         lii_call_need(call, action, "", NULL);
 }
 
-static void need_buses(lii_sdk_call *call, lii_json_value body, const char *action)
+/* The value that all entries have for a member, or {NULL, 0}. */
+static li_slice read_common_member(lii_json_value entries, const char *member, char value[NAME_SIZE_MAX])
 {
-    lii_json_value entries = lii_json_get(body, "Entries", LI_Z);
     lii_json_value entry;
     size_t at = 0;
 
+    if (!lii_iam_next(entries, &at, &entry) || !read_name_value(lii_json_get(entry, member, LI_Z), value))
+        return lii_piece(NULL, 0);
+    while (lii_iam_next(entries, &at, &entry))
+        if (!lii_json_text_is(lii_json_get(entry, member, LI_Z), value, LI_Z))
+            return lii_piece(NULL, 0);
+    return lii_slice(value, LI_Z);
+}
+
+/* It is not certain how AWS applies a condition to entries that differ, so the key is then unknown. */
+static void need_buses(lii_sdk_call *call, lii_json_value body, const char *action)
+{
+    lii_json_value entries = lii_json_get(body, "Entries", LI_Z);
+    char source[NAME_SIZE_MAX], detail_type[NAME_SIZE_MAX];
+    lii_json_value entry;
+    size_t at = 0;
+
+    call->event_source = read_common_member(entries, "Source", source);
+    call->detail_type = read_common_member(entries, "DetailType", detail_type);
     while (lii_iam_next(entries, &at, &entry))
         if (need_member(call, entry, "EventBusName", action) == 0)
             need_resource(call, action, "default");
+    call->event_source = call->detail_type = lii_piece(NULL, 0);
 }
 
 static void need_all_resources(lii_sdk_call *call, lii_json_value body, const char *action)

@@ -126,6 +126,7 @@ typedef struct lii_need {
     li_slice resources[2];
     li_slice sources[2];  /* the same for the source of a service; empty: not known. One that ends in * is a prefix */
     li_slice purpose;     /* what Lambda needs it for; empty if the function itself asks */
+    li_slice event_source, detail_type; /* of PutEvents; {NULL, 0}: not known */
     const li_private_roles *stacks; /* all that have been applied; may be NULL */
 } lii_need;
 
@@ -167,7 +168,8 @@ typedef struct lii_sdk_call {
     const li_private_roles *roles;
     lii_aws_call aws; /* its request has the headers and the body */
     li_slice method, host, path, query;
-    /* Receives each need. Only its actions and resources are set. */
+    li_slice event_source, detail_type; /* for its needs */
+    /* Receives each need. Only what the request shows is set. */
     void (*take)(struct lii_sdk_call *call, lii_need *need);
     void *user;
     lii_doubt doubt;  /* set if the call has needs that were not listed */

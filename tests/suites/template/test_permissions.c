@@ -152,6 +152,9 @@ typedef struct sdk_call {
 #define GET_PATH(path) JSON_CALL("ssm", "GetParametersByPath", "{\"Path\":\"" path "\"}")
 #define FOR_IMPORTED(action) RESOURCE("P", "IAM::Policy", "Roles: [!ImportValue r], PolicyDocument: {Statement: " ALLOW(action, "'*'") "}")
 #define UNREAD(value) RESOURCE("App", "Serverless::Application", "Location: {ApplicationId: a}, Parameters: {A: " value "}")
+#define BUS_IF(condition) RESOURCE("Bus", "Events::EventBus", "Name: bus") MAY("{Effect: Allow, Action: 'events:*', Resource: '*', Condition: {" condition "}}")
+#define BUS_ENTRY(source) "{\"EventBusName\":\"bus\",\"Source\":\"" source "\",\"DetailType\":\"Paid\"}"
+#define PUT_EVENTS(entries) JSON_CALL("events", "PutEvents", "{\"Entries\":[" entries "]}")
 #define INVOKE(name) { "lambda", "POST https://aws/2015-03-31/functions/" name, "", "{}" }
 
 static int check_call(const sdk_call *call)
@@ -221,6 +224,11 @@ static const struct {
     { WORKER("") FOR_IMPORTED("'s3:*'"), GET_ORDER, "GetItem" },
     { WORKER("") RESOURCE("P", "Lambda::Permission", "FunctionName: !ImportValue f, Action: 'lambda:*', Principal: '*'"), GET_ORDER, "GetItem" },
     { WORKER("") UNREAD("small"), GET_ORDER, "GetItem" },
+    /* conditions on events */
+    { BUS_IF("StringEquals: {'events:source': a, 'events:detail-type': [Sent, Paid]}"), PUT_EVENTS(BUS_ENTRY("a")), NULL },
+    { BUS_IF("StringEquals: {'events:source': a}"), PUT_EVENTS(BUS_ENTRY("b")), "events:PutEvents" },
+    { BUS_IF("'ForAllValues:StringLike': {'events:detail-type': 'S*'}"), PUT_EVENTS(BUS_ENTRY("a") "," BUS_ENTRY("b")), "events:PutEvents" },
+    { BUS_IF("StringEquals: {'events:source': !Ref 'AWS::StackName'}"), PUT_EVENTS(BUS_ENTRY("shop")), NULL },
     /* outside the template */
     { WORKER("Policies: [DynamoDBReadPolicy: {TableName: notes}]"), PUT_NOTE, "its own policy might allow" },
     { WORKER("Environment: {Variables: {TABLE: notes}}"), PUT_NOTE, NULL },
@@ -311,6 +319,7 @@ static const struct {
     sdk_call call;
     const char *reason;
 } unjudged[] = {
+    { BUS_IF("StringEquals: {'events:source': a}"), PUT_EVENTS(BUS_ENTRY("a") "," BUS_ENTRY("b")), "a condition" },
     { WORKER(""), PUT_NOTE, "the resource is outside" },
     { WORKER("Policies: [DynamoDBReadPolicy: {TableName: notes}]"), PUT_NOTE, "Worker: dynamodb:PutItem on table/notes" },
     { WORKER("Role: 'arn:aws:iam::111122223333:role/a'"), GET_ORDER, "The role is outside" },
