@@ -171,6 +171,17 @@ func (e *Engine) checkPermission(request *http.Request, service, specialCase str
 	return request, denial, err
 }
 
+// checkResponse lets the library look for presigned URLs in a function's response, because presigning sends no request. The caller holds the lock.
+func (e *Engine) checkResponse(f *Function, response []byte) error {
+	if !f.isChecked || !bytes.Contains(response, []byte("X-Amz-Credential")) {
+		return nil
+	}
+	if _, err := e.exchange(context.Background(), "POST", "/_lambdainvoke/permissions/"+f.Name+"/response", http.Header{}, response); err != nil {
+		return err
+	}
+	return e.collectFindings("")
+}
+
 // checkMissing returns the response, or the error with which S3 conceals a missing key from a role that may not list the bucket.
 func (e *Engine) checkMissing(request *http.Request, service string, response *http.Response) (*http.Response, error) {
 	if service != "s3" || response.StatusCode != http.StatusNotFound || request.Method == "POST" {

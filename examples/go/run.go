@@ -179,6 +179,9 @@ func (e *Engine) finish(a *attempt, result []byte, failure *FunctionError, isLat
 		a.run.Err = &FunctionError{Type: "Runtime.ExitError", Message: "the scenario injects a crash", cause: errCrashed}
 		return
 	}
+	if err := e.checkResponse(a.function, result); err != nil {
+		e.fatal = err
+	}
 	response := result
 	if failure != nil {
 		response, _ = json.Marshal(failure)

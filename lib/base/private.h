@@ -513,6 +513,8 @@ LI_API void li_private_api_give_roles(struct li_api *api, const void *owner, li_
 /* For the server: log the findings, and check each request that is signed with this key, which may be NULL. Call it before
  * the first request. */
 LI_API void li_private_api_check_requests(struct li_api *api, const char *access_key, const li_logger *logger);
+/* The API checks the presigned URLs in the responses of these runtimes. Call this again with NULL before you free it. */
+LI_API void li_private_runtimes_check_responses(struct li_runtimes *runtimes, struct li_api *api);
 /* The API knows the requests of a function by its AWS_SDK_UA_APP_ID: this, and the CRC-32 of its ARN as %08x. */
 #define LII_APP_ID "lambdainvoke-"
 

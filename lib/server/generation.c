@@ -275,6 +275,8 @@ static li_status make_api(server *s, generation *g)
         li_private_api_set_packer(g->api, download_folder);
     if (status == LI_OK)
         li_private_api_check_requests(g->api, credentials_key_of_functions(&s->context.options), log_of_engine());
+    if (status == LI_OK && g->runtimes && s->context.options.template)
+        li_private_runtimes_check_responses(g->runtimes, g->api);
     return status;
 }
 
@@ -412,6 +414,8 @@ generation *generation_new(server *s)
 int generation_free(server *s, generation *g, uint64_t deadline_ms)
 {
     follow_stop(&s->follower);
+    if (g->runtimes)
+        li_private_runtimes_check_responses(g->runtimes, NULL);
     if (li_api_free(g->api) != LI_OK)
         return 0;
     g->api = NULL;

@@ -138,3 +138,21 @@ func TestAMissingKeyNeedsThePermissionToList(t *testing.T) {
 		t.Fatal(failure)
 	}
 }
+
+func TestAPresignedURLInAResponseIsJudged(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "template.yaml")
+	if err := os.WriteFile(path, []byte(rolesTemplate+readerResources), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	sign := func(ctx context.Context) (any, error) {
+		client := s3.NewFromConfig(aws.Config{Region: "us-east-1", Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")})
+		return s3.NewPresignClient(client).PresignPutObject(ctx, &s3.PutObjectInput{Bucket: aws.String("files"), Key: aws.String("a")})
+	}
+	app := lambdainvoke.New(t).Load(path, lambdainvoke.Handlers{"Bare": sign, "Granted": sign})
+	if _, err := app.Function("Bare").Invoke(nil); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(strings.Join(app.Warnings, " "), "Bare may not call s3:PutObject on files/a") {
+		t.Errorf("the warnings are %q", app.Warnings)
+	}
+}

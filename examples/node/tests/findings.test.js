@@ -82,6 +82,18 @@ test('an allowed call and one with other keys get no finding', async () => {
   assert.deepEqual([app.warnings, app.queues.Jobs.messages.length], [[], 2])
 })
 
+test('a presigned URL in a response is judged, and never denied', async () => {
+  const code = `const s3 = require('@aws-sdk/client-s3')
+const { getSignedUrl } = require('@aws-sdk/s3-request-presigner')
+exports.handler = ({ name }) => getSignedUrl(new s3.S3Client(), new s3[name]({ Bucket: 'files', Key: 'a' }))`
+  writeFileSync(join(folder, 'work.js'), code)
+  const app = await load({ permissions: 'enforce' }, READER)
+  await app.functions.Bare.invoke({ name: 'GetObjectCommand' })
+  assert.doesNotMatch(app.warnings.join(), /may not call/)
+  await app.functions.Bare.invoke({ name: 'PutObjectCommand' })
+  assert.match(app.warnings.join(), /Bare may not call s3:PutObject on files\/a/)
+})
+
 test('enforce-all denies a call that is not judged', async () => {
   const { Granted } = (await load({ permissions: 'enforce-all' })).functions
   await Granted.invoke()

@@ -54,7 +54,7 @@ void lii_permissions_free(li_api *api)
         li_private_api_give_roles(api, api->checks.roles->owner, NULL, LII_ROLES_WARN);
 }
 
-static uint32_t lineage_of_function(li_engine *engine, const char *name)
+uint32_t lii_lineage_of_function(li_engine *engine, const char *name)
 {
     char arn[300];
 
@@ -159,6 +159,14 @@ static void split_target(lii_sdk_call *call, li_slice target)
 
     call->path = mark ? lii_piece(target.ptr, (size_t)(mark - target.ptr)) : target;
     call->query = mark ? lii_piece(mark + 1, target.len - call->path.len - 1) : LII_S("");
+}
+
+void lii_sdk_call_split_url(lii_sdk_call *call, li_slice url)
+{
+    call->host = lii_piece(url.ptr, 0);
+    while (call->host.len < url.len && url.ptr[call->host.len] != '/' && url.ptr[call->host.len] != '?')
+        call->host.len++;
+    split_target(call, lii_piece(url.ptr + call->host.len, url.len - call->host.len));
 }
 
 /* Smithy's RPC protocol has the operation at the end of the path. */
@@ -338,7 +346,7 @@ static int read_call_case(const lii_request *request, call_check *check)
         check->doubt = LII_DOUBT_MOCK;
         check->is_unsent = 1;
     } else if (lii_slice_is(name, "presigned")) {
-        check->note = "A presigned URL has the permissions of the function that signs it.";
+        check->note = LII_PRESIGNED_NOTE;
         check->is_unsent = 1;
     } else if (lii_slice_is(name, "not-found")) {
         check->is_repeated = 1;
@@ -354,7 +362,7 @@ static void check_described_call(lii_request *request)
     li_slice line = lii_request_header(request, "X-Lambdainvoke-Call");
     const char *scheme_end = line.len > 0 ? lii_memmem(line.ptr, line.len, "://", 3) : NULL;
     lii_sdk_call call = { .method = lii_first_word(line) };
-    call_check check = { .lineage = lineage_of_function(request->engine, request->parts[0].ptr) };
+    call_check check = { .lineage = lii_lineage_of_function(request->engine, request->parts[0].ptr) };
     li_slice rest;
 
     if (!read_call_case(request, &check)) {
@@ -367,10 +375,7 @@ static void check_described_call(lii_request *request)
         return;
     }
     rest = lii_piece(scheme_end + 3, (size_t)(line.ptr + line.len - scheme_end) - 3);
-    call.host = lii_piece(rest.ptr, 0);
-    while (call.host.len < rest.len && rest.ptr[call.host.len] != '/' && rest.ptr[call.host.len] != '?')
-        call.host.len++;
-    split_target(&call, lii_piece(rest.ptr + call.host.len, rest.len - call.host.len));
+    lii_sdk_call_split_url(&call, rest);
     if (check_call(request, &call, &check))
         return;
     if (check.is_repeated && lii_permissions_deny_missing(&call.aws))
@@ -380,7 +385,15 @@ static void check_described_call(lii_request *request)
     lii_reply_empty(request, 204);
 }
 
+static void check_given_response(lii_request *request)
+{
+    lii_presigned_check(request->api, request->parts[0].ptr, request->given.body);
+    lii_reply_empty(request, 204);
+}
+
 const lii_route lii_permission_routes[] = {
+    { "POST", "/_lambdainvoke/permissions/{}/response", "permissions", check_given_response, 32 * LII_DOCUMENT,
+      LII_ADMIN },
     { "POST", "/_lambdainvoke/permissions/{}", "permissions", check_described_call, 32 * LII_DOCUMENT, LII_ADMIN },
     { "GET", "/_lambdainvoke/permissions", "permissions", lii_permissions_summarize, LII_DOCUMENT, LII_ADMIN },
     LII_ROUTES_END

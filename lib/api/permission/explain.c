@@ -71,6 +71,8 @@ static void list_resources(void *user, lii_json_value statement)
             lii_buf_add_z(others->out, "...");
         else
             lii_buf_addf(others->out, "%.*s", LII_TEXT_OF(short_name(lii_piece(each.ptr + 1, each.len - 2))));
+        if (others->n < SHOWN_MAX && lii_json_get(statement, "Condition", LI_Z).type != LII_JSON_NONE)
+            lii_buf_add_z(others->out, " under a condition");
     }
 }
 

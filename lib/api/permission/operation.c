@@ -25,7 +25,8 @@ void lii_call_need(lii_sdk_call *call, const char *actions, const char *arn, con
 {
     lii_need need = { .actions = lii_slice(actions, LI_Z),
                       .resources = { lii_slice(arn, LI_Z), lii_slice(other, LI_Z) },
- .event_source = call->event_source, .detail_type = call->detail_type };
+                      .event_source = call->event_source,
+                      .detail_type = call->detail_type };
 
     if (!arn[0] && passes_role(call, need.actions))
         call->doubt = LII_DOUBT_PASSED_ROLE;

@@ -7,6 +7,7 @@
  *   operation.c       turns the request of an SDK into needs; s3.c does so for S3, and aws_operations.c has AWS's data
  *   denial.c          responds with the service's own error
  *   check.c           finds the function that makes a request, and joins these steps
+ *   presigned.c       checks the presigned URLs in a function's response
  *   summary.c         counts the calls, and lists those that were not judged
  *   storage_calls.c   tells the web console which tables and buckets a function uses
  *
@@ -60,6 +61,8 @@ typedef enum lii_doubt {
     LII_DOUBT_CALLER,
     LII_DOUBT_SERVICE,
     LII_DOUBT_UNCERTAIN,
+    LII_DOUBT_PRESIGNED,
+    LII_DOUBT_SIGNER,
     LII_DOUBTS
 } lii_doubt;
 
@@ -124,10 +127,10 @@ typedef struct lii_need {
     /* Either ARN is enough, and the second may be empty. If the first is empty too, the action is checked alone.
      * It is "*" for an action that cannot be limited to a resource. */
     li_slice resources[2];
-    li_slice sources[2];  /* the same for the source of a service; empty: not known. One that ends in * is a prefix */
-    li_slice purpose;     /* what Lambda needs it for; empty if the function itself asks */
+    li_slice sources[2]; /* the same for the source of a service; empty: not known. One that ends in * is a prefix */
+    li_slice purpose;    /* what Lambda needs it for; empty if the function itself asks */
     li_slice event_source, detail_type; /* of PutEvents; {NULL, 0}: not known */
-    const li_private_roles *stacks; /* all that have been applied; may be NULL */
+    const li_private_roles *stacks;     /* all that have been applied; may be NULL */
 } lii_need;
 
 typedef struct lii_judgement {
@@ -178,6 +181,7 @@ typedef struct lii_sdk_call {
 
 void lii_call_list_needs(lii_sdk_call *call); /* none for an operation that is not known */
 void lii_s3_list_needs(lii_sdk_call *call);
+int lii_s3_write_arn(const lii_sdk_call *call, char arn[LII_NEED_ARN]); /* of its host and path; 0: it does not fit */
 /* For these two files. other may be NULL, and arn is "" for an action alone. */
 void lii_call_need(lii_sdk_call *call, const char *actions, const char *arn, const char *other);
 /* Finds the text of the next <Key> in the body of DeleteObjects, as it is written. *at is 0 at first. */
@@ -215,7 +219,15 @@ int lii_permissions_deny(lii_request *request);
 int lii_permissions_deny_missing(const lii_aws_call *aws);
 void lii_permissions_free(li_api *api);
 void lii_sdk_call_read(lii_request *request, li_slice target, lii_sdk_call *call); /* sets aws, path and query */
-int lii_sdk_call_is_signed(lii_request *request); /* correctly, or the API needs no signature */
+int lii_sdk_call_is_signed(lii_request *request);              /* correctly, or the API needs no signature */
+void lii_sdk_call_split_url(lii_sdk_call *call, li_slice url); /* sets host, path and query; url has no scheme */
+uint32_t lii_lineage_of_function(li_engine *engine, const char *name);
+
+/* ---- presigned.c */
+
+#define LII_PRESIGNED_NOTE "A presigned URL has the permissions of the function that signs it."
+int lii_presigned_is_in(li_slice text);
+void lii_presigned_check(li_api *api, const char *name, li_slice response); /* name is that of the function */
 
 /* ---- storage_calls.c */
 

@@ -102,6 +102,11 @@ static int write_object_arn(li_slice bucket, li_slice path, char arn[LII_NEED_AR
     return lii_percent_decode(path, 0, arn + len, LII_NEED_ARN - len) >= 0;
 }
 
+int lii_s3_write_arn(const lii_sdk_call *call, char arn[LII_NEED_ARN])
+{
+    return write_object_arn(bucket_of_host(call->host), call->path, arn);
+}
+
 static void need_copy_source(lii_sdk_call *call)
 {
     li_slice source = lii_request_header(call->aws.request, "x-amz-copy-source");
@@ -190,7 +195,7 @@ void lii_s3_list_needs(lii_sdk_call *call)
     char arn[LII_NEED_ARN];
     char *slash;
 
-    if (!write_object_arn(bucket_of_host(call->host), call->path, arn))
+    if (!lii_s3_write_arn(call, arn))
         return;
     slash = strchr(arn, '/');
     if (slash && !slash[1])

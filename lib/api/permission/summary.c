@@ -52,6 +52,10 @@ static const char *const doubt_texts[LII_DOUBTS] = {
                           "Compare them with its role, or with the policy of its target.",
     [LII_DOUBT_UNCERTAIN] = "The role lacks an action that AWS documents, but may not require. "
                             "Allow it in the role.",
+    [LII_DOUBT_PRESIGNED] = "A response has a presigned URL or form whose action or signer is not known here. "
+                            "Make sure that the signer's role allows its use.",
+    [LII_DOUBT_SIGNER] = "A function returns a presigned URL that its role does not allow, but another function's may. "
+                         "If it signs that URL itself, allow the action in its role.",
 };
 
 const char *lii_doubt_text(lii_doubt doubt)

@@ -1,6 +1,7 @@
 /* request.c - a request of a runtime, from its head to its answer (INV-402..412). */
 #include <stdio.h>
 
+#include "api/permission/permission.h"
 #include "api/request.h"
 #include "api/runtime/extension.h"
 #include "api/ticks.h"
@@ -328,6 +329,20 @@ static int fails_behind(li_runtime_request *request, li_invocation *inv, const l
     return 1;
 }
 
+/* The lock keeps the API from being freed. */
+static void check_presigned_urls(li_runtimes *runtimes, const li_invocation *inv, li_slice response)
+{
+    li_api *api;
+
+    if (!atomic_load(&runtimes->checking_api) || !lii_presigned_is_in(response))
+        return;
+    pthread_mutex_lock(&runtimes->lock);
+    api = atomic_load(&runtimes->checking_api);
+    if (api)
+        lii_presigned_check(api, li_invocation_get_function_name(inv), response);
+    pthread_mutex_unlock(&runtimes->lock);
+}
+
 static void succeed(li_runtime_request *request, li_invocation *inv)
 {
     size_t len;
@@ -338,6 +353,7 @@ static void succeed(li_runtime_request *request, li_invocation *inv)
         li_invocation_respond(inv, NULL, 0);
         return;
     }
+    check_presigned_urls(request->runtime->runtimes, inv, lii_piece(request->body.data, request->body.len));
     data = lii_buf_take(&request->body, &len);
     if (data)
         li_invocation_respond_give(inv, data, len, release_body, NULL);

@@ -153,6 +153,13 @@ void lii_runtime_advance_locked(li_runtime *runtime)
         lii_host_ready_locked(runtime);
 }
 
+void li_private_runtimes_check_responses(li_runtimes *runtimes, li_api *api)
+{
+    pthread_mutex_lock(&runtimes->lock);
+    atomic_store(&runtimes->checking_api, api);
+    pthread_mutex_unlock(&runtimes->lock);
+}
+
 void li_private_runtime_watch_idle(li_runtime *runtime, void (*on_idle)(void *user, int is_idle), void *user)
 {
     pthread_mutex_lock(&runtime->runtimes->lock);

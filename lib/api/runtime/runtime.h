@@ -58,6 +58,7 @@ struct li_runtimes {
     /* of li_private_runtimes_log_shutdown; either may be NULL */
     const li_logger *shutdown_logger;
     li_engine *shutdown_engine;
+    li_api *_Atomic checking_api; /* of li_private_runtimes_check_responses; may be NULL */
 };
 
 struct li_runtime {

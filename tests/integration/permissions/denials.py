@@ -95,6 +95,18 @@ def test_a_finding_is_logged_once_and_shown_at_each_invocation(emulator):
             assert len(findings) == N_DENIED - 1, findings      # the init phase has no trace
 
 
+def test_the_presigned_urls_in_a_response_are_judged_or_listed(emulator):
+    app = """import boto3
+def handler(event, context):
+    url = boto3.client("s3").generate_presigned_url("get_object", {"Bucket": "files", "Key": "a"})
+    return [url, url + "&x-id=GetObject"]
+"""
+    with Project({"template.yaml": TEMPLATE, "app.py": app}, "--emulator", emulator.url) as project:
+        invoke(project)
+        project.wait("Store may not call s3:GetObject on files/a")
+        assert "1 not allowed, 1 not judged\n  A response has a presigned URL" in read(project, "permissions")["Text"]
+
+
 def test_an_enforced_role_fails_the_call_until_the_template_allows_it(emulator):
     with run(emulator, "--permissions", "enforce") as project:
         assert invoke(project) == ERRORS

@@ -226,7 +226,7 @@ static const struct {
     { WORKER("") UNREAD("small"), GET_ORDER, "GetItem" },
     /* conditions on events */
     { BUS_IF("StringEquals: {'events:source': a, 'events:detail-type': [Sent, Paid]}"), PUT_EVENTS(BUS_ENTRY("a")), NULL },
-    { BUS_IF("StringEquals: {'events:source': a}"), PUT_EVENTS(BUS_ENTRY("b")), "events:PutEvents" },
+    { BUS_IF("StringEquals: {'events:source': a}"), PUT_EVENTS(BUS_ENTRY("b")), "only on * under a condition" },
     { BUS_IF("'ForAllValues:StringLike': {'events:detail-type': 'S*'}"), PUT_EVENTS(BUS_ENTRY("a") "," BUS_ENTRY("b")), "events:PutEvents" },
     { BUS_IF("StringEquals: {'events:source': !Ref 'AWS::StackName'}"), PUT_EVENTS(BUS_ENTRY("shop")), NULL },
     /* outside the template */
@@ -351,6 +351,34 @@ START_TEST(test_a_call_that_is_not_judged_is_listed_and_fails_only_with_enforce_
     apply(text, LI_APPLY_ENFORCE_ALL_PERMISSIONS);
     ck_assert_int_ge(check_call(&unjudged[_i].call), 400);
     HAS(t.response, unjudged[_i].reason);
+}
+END_TEST
+
+/* clang-format off */
+#define SIGNED(rest) "\"https://files.s3.amazonaws.com/a?X-Amz-Credential=" rest "\""
+
+static const struct {
+    const char *resources, *response, *summary;
+} presigned[] = {
+    { MAY(ALLOW("s3:GetObject", "'*'")), "[" SIGNED("a&x-id=GetObject") "," SIGNED("a\\u0026x-id=PutObject") "]", "1 call allowed, 1 not allowed, 0 not" },
+    { WORKER("") RESOURCE("Signer", "Serverless::Function", "Policies: AmazonS3FullAccess"), SIGNED("a&x-id=GetObject"), "another function's may" },
+    { WORKER(""), SIGNED("a"), "presigned URL or form" },
+    { WORKER(""), SIGNED("ASIA1&x-id=GetObject"), "presigned URL or form" },
+    { WORKER(""), SIGNED("a&versionId=1&x-id=GetObject"), "presigned URL or form" },
+    { WORKER(""), "{\"fields\":{\"x-amz-credential\":\"a\"}}", "presigned URL or form" },
+    { WORKER(""), "https://files.s3.amazonaws.com/a?x-id=GetObject", "0 calls allowed, 0 not judged" },
+};
+/* clang-format on */
+
+START_TEST(test_a_presigned_url_in_a_response_is_judged_or_listed)
+{
+    char text[3000];
+
+    snprintf(text, sizeof text, HEAD STORES "%s", presigned[_i].resources);
+    apply(text, LI_APPLY_ENFORCE_ALL_PERMISSIONS);
+    ck_assert_int_eq(send_request("POST", "/_lambdainvoke/permissions/Worker/response", "", presigned[_i].response),
+                     204);
+    HAS(summary(), presigned[_i].summary);
 }
 END_TEST
 
@@ -771,6 +799,7 @@ Suite *suite_permissions(void)
                         COUNT(unjudged));
     tcase_add_test(all, test_a_missing_key_needs_the_permission_to_list_the_bucket);
     tcase_add_loop_test(all, test_the_calls_of_a_service_are_judged_or_listed, 0, COUNT(service_calls));
+    tcase_add_loop_test(all, test_a_presigned_url_in_a_response_is_judged_or_listed, 0, COUNT(presigned));
     tcase_add_test(all, test_a_mapping_of_an_outside_queue_is_listed_and_not_enforced);
     tcase_add_test(all, test_the_paths_of_a_route_share_a_finding_and_no_kind_crowds_out_another);
     suite_add_tcase(suite, all);

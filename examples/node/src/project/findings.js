@@ -68,6 +68,13 @@ class Findings {
     return hasFunctionKey(request) ? this.#ask(fn, request, 'not-found') : undefined
   }
 
+  // Presigning sends no request, so the library looks for such URLs in the function's response.
+  checkResponse(fn, text) {
+    if (!/X-Amz-Credential|AWSAccessKeyId/i.test(text)) return
+    this.#api.exchange('POST', `/_lambdainvoke/permissions/${fn.name}/response`, [], toBuffer(text))
+    this.collect()
+  }
+
   #ask(fn, request, specialCase) {
     const { method, hostname, body } = request
     const headers = Object.entries(request.headers).filter(([name]) => !/^(host|:.*)$/i.test(name))

@@ -302,6 +302,8 @@ class Invocation {
   }
 
   #succeed(text) {
+    const { fn } = this.environment
+    if (fn._isChecked) fn._engine._findings.checkResponse(fn, text)
     Run.respond(this.run, this.chunks ? Buffer.concat(this.chunks).toString() : text)
     this.#end()
     return text
