@@ -169,19 +169,22 @@ static const char *find_route_arn(li_template *t, const lii_node *options)
     return lii_resource_arn(t, "arn:aws:execute-api:%r:%a:%n", name);
 }
 
-/* A permission may cover only some requests of a route with variables, so the whole API is its first source. The ARN of
- * a rule on another bus than the default one has the name of the bus, but Fn::GetAtt leaves that out here. */
+/* A permission may cover only some requests of a route with variables, so its first source is the prefix before them.
+ * The ARN of a rule on another bus than the default one has the name of the bus, but Fn::GetAtt leaves that out here. */
 static void put_sources(li_template *t, lii_node *need, const trigger_caller *caller, const lii_node *options)
 {
     const char *bus = lii_tree_text(options, "bus");
     const char *rule = lii_tree_text(options, "ruleName");
     const char *name = lii_tree_text(options, caller->option);
     const char *route = find_route_arn(t, options);
+    const char *variable = route ? strchr(route, '*') : NULL;
 
-    if (name)
-        lii_tree_put_text(&t->tree, need, "Source", lii_resource_arn(t, caller->source, name));
-    if (route)
-        lii_tree_put_text(&t->tree, need, strchr(route, '*') ? "OtherSource" : "Source", route);
+    if (variable) {
+        lii_tree_put_text(&t->tree, need, "Source", lii_tree_copy(&t->tree, route, (size_t)(variable - route) + 1));
+        lii_tree_put_text(&t->tree, need, "OtherSource", route);
+    } else if (name) {
+        lii_tree_put_text(&t->tree, need, "Source", route ? route : lii_resource_arn(t, caller->source, name));
+    }
     if (!bus || !rule)
         return;
     if (lii_looks_like_arn(bus, LI_Z) && strchr(bus, '/'))

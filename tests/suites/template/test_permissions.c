@@ -613,6 +613,8 @@ static const struct {
     { ROLE_THAT_MAY("'dynamodb:*'") TABLE_MAPPING, NULL, NULL },
     { ROLE_THAT_MAY("'dynamodb:Get*', dynamodb:DescribeStream") TABLE_MAPPING, NULL, "Worker: dynamodb:ListStreams" },
     { ITEM_PERMITTED("/live/GET/a/*"), NULL, NULL },
+    { ITEM_PERMITTED("/*/GET/a/*"), NULL, NULL },
+    { ITEM_PERMITTED("/test-invoke-stage/GET/a/*"), "for api/live/GET/a/*", NULL },
     { ITEM_PERMITTED("/live/GET/a/7"), NULL, "limited to a source" },
 };
 /* clang-format on */
