@@ -3,6 +3,7 @@ package lambdainvoke
 // This file collects what works in a test and would fail on AWS, and asks the library whether a function's role allows a request.
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -182,9 +183,26 @@ func (e *Engine) checkResponse(f *Function, response []byte) error {
 	return e.collectFindings("")
 }
 
+// lacksBucket looks at the start of an error's body, and leaves all of it for the SDK.
+func lacksBucket(response *http.Response) bool {
+	if response.Body == nil {
+		return false
+	}
+	reader := bufio.NewReader(response.Body)
+	response.Body = struct {
+		io.Reader
+		io.Closer
+	}{reader, response.Body}
+	start, _ := reader.Peek(512) // a shorter body is no error here
+	return bytes.Contains(start, []byte("<Code>NoSuchBucket<"))
+}
+
 // checkMissing returns the response, or the error with which S3 conceals a missing key from a role that may not list the bucket.
 func (e *Engine) checkMissing(request *http.Request, service string, response *http.Response) (*http.Response, error) {
 	if service != "s3" || response.StatusCode != http.StatusNotFound || request.Method == "POST" {
+		return response, nil
+	}
+	if lacksBucket(response) {
 		return response, nil
 	}
 	_, denial, err := e.checkPermission(request, service, "not-found")

@@ -103,13 +103,16 @@ test('enforce-all denies a call that is not judged', async () => {
 
 test('a missing key needs the permission to list the bucket', async t => {
   const { S3Client, GetObjectCommand } = require('@aws-sdk/client-s3')
-  const server = createServer((_, response) => response.writeHead(404, { connection: 'close' }).end())
+  let body = ''
+  const server = createServer((_, response) => response.writeHead(404, { connection: 'close' }).end(body))
   await new Promise(resolve => server.listen(0, '127.0.0.1', resolve))
   t.after(() => server.close())
   const endpoint = `http://127.0.0.1:${server.address().port}`
   const Bare = () => new S3Client({ endpoint }).send(new GetObjectCommand({ Bucket: 'files', Key: 'absent' }))
   const app = await load({ permissions: 'enforce', handlers: { Bare } }, READER)
   await assert.rejects(app.functions.Bare.invoke(), /not authorized to perform: s3:ListBucket/)
+  body = '<Error><Code>NoSuchBucket</Code><Message>no such bucket</Message></Error>'
+  await assert.rejects(app.functions.Bare.invoke(), /no such bucket/)
 })
 
 test('a function in handlers has the role of the one that it replaces', async () => {

@@ -296,6 +296,13 @@ def test_a_missing_key_needs_the_permission_to_list(load, permissions, code):
     assert "Bare may not call s3:ListBucket" in warning
 
 
+def test_a_missing_bucket_is_not_concealed(load):
+    app = load(READER, permissions="enforce")
+    boto3.client("s3").delete_bucket(Bucket="files")
+    assert "(NoSuchBucket)" in app.functions["Bare"].call({"do": "read_missing"}).error["errorMessage"]
+    assert app.warnings == []
+
+
 def test_a_presigned_url_is_checked_when_it_is_signed(load):
     app = load(permissions="enforce")
     for name in "Bare", "Granted":

@@ -24,6 +24,16 @@ static void pass_on(void *user, const li_api_response *response)
     lii_reply_raw(request, response->status, type, response->body.ptr, response->body.len);
 }
 
+/* S3 does not conceal that a bucket is missing. */
+static int is_missing_key(const li_api_response *response)
+{
+    static const char code[] = "<Code>NoSuchBucket<";
+
+    if (response->status != 404)
+        return 0;
+    return response->body.len == 0 || !lii_memmem(response->body.ptr, response->body.len, code, sizeof code - 1);
+}
+
 /* The call is copied, because the response comes later. */
 static void respond(void *user, const li_api_response *response)
 {
@@ -31,7 +41,7 @@ static void respond(void *user, const li_api_response *response)
 
     if (response->status == 0)
         lii_aws_refuse(call, 503, "ServiceUnavailable", "%.*s", (int)response->body.len, response->body.ptr);
-    else if (response->status != 404 || !lii_permissions_deny_missing(call))
+    else if (!is_missing_key(response) || !lii_permissions_deny_missing(call))
         pass_on(call->request, response);
     lii_free(&lii_malloc_allocator, call);
 }

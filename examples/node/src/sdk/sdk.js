@@ -94,6 +94,14 @@ const toSdk = ({ status, headers, body }) => ({
   response: { statusCode: status, headers, body: Readable.from([body], { objectMode: false }) }
 })
 
+// S3 does not conceal that a bucket is missing. A body that is a stream is read, so the SDK gets a copy.
+async function lacksBucket(response) {
+  if (!(response.body instanceof Readable)) return false
+  const body = Buffer.concat((await response.body.toArray()).map(chunk => Buffer.from(chunk)))
+  response.body = Readable.from([body], { objectMode: false })
+  return body.includes('<Code>NoSuchBucket<')
+}
+
 const sendAlone = async request => toSdk(await send(request))
 
 // The library's API has pairs of a name and a value.
@@ -194,7 +202,8 @@ class Sdk {
     if (denial) return toSdk(withHeaderObject(denial))
     const faked = askFake && sdkHooks.isAwsHost(request.hostname) && !this.owns(request) && (await askFake(request))
     const result = faked || (await this.#deliver(request, abortSignal, usual))
-    const isMissing = fn?._isChecked && result.response?.statusCode === 404 && fn._engine._driver.isOpen
+    const isNotFound = fn?._isChecked && result.response?.statusCode === 404 && serviceOf(request) === 's3'
+    const isMissing = isNotFound && !(await lacksBucket(result.response)) && fn._engine._driver.isOpen
     const concealed = isMissing && fn._engine._findings.checkMissing(fn, request)
     if (!concealed) return result
     result.response.body?.resume?.()

@@ -86,6 +86,8 @@ def _check_presigned(function: Definition, keywords: dict[str, Any]) -> None:
 
 def _check_missing(function: Definition, method: str, parsed: dict[str, Any]) -> None:
     """botocore is about to raise the error in parsed. The response to HEAD has no body, and so no code."""
+    if parsed.get("Error", {}).get("Code") == "NoSuchBucket":
+        return
     texts = _last_read.get()
     denial = _ask(function, [*texts, "X-Lambdainvoke-Case", "not-found"]) if texts else None
     if denial is None:
