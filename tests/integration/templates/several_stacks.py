@@ -234,7 +234,7 @@ def test_messages_do_not_blame_the_first_template() -> None:
     queue = "Resources:\n  Jobs: {Type: AWS::SQS::Queue}\n"
     project = Project({"template.yaml": queue, "a.yaml": queue, "b.yaml": WORKER % ""})
     run = run_once(project, "--dry-run")
-    assert re.search(r"b\.yaml:\d+: error: Worker: .*--keep-going", run.stderr, re.M), run
+    assert re.search(r"b\.yaml:\d+: warning: Worker: .*--build", run.stderr, re.M), run
     project.more = "--template", project.path("a.yaml"), "--code", "Absent=."
     with project:
         assert "templates: warning: --code Absent" in project.process.read_log()
