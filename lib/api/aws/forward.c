@@ -4,6 +4,7 @@
 
 #include "api/aws/forward.h"
 #include "api/permission/permission.h"
+#include "base/os.h"
 
 static void pass_on(void *user, const li_api_response *response)
 {
