@@ -278,6 +278,7 @@ void lii_runtime_fail_unlock(li_runtime *runtime)
     li_invocation_release(inv);
 }
 
+/* Waiting guests get the error document before the process is stopped, because its exit would fail them first. */
 void lii_runtime_init_failed(li_runtime *runtime, li_slice document)
 {
     li_runtime *founder = NULL;
@@ -285,8 +286,10 @@ void lii_runtime_init_failed(li_runtime *runtime, li_slice document)
     if (runtime->shared)
         founder = lii_host_take_founder(runtime);
     li_runtime_retain(runtime);
+    if (runtime->shared && document.len > 0)
+        lii_host_fail_guests(runtime, document);
     lii_runtime_over(runtime, LI_RETIRE_FAILURE);
-    if (runtime->shared)
+    if (runtime->shared) /* now no more can join */
         lii_host_fail_guests(runtime, document);
     if (founder)
         lii_runtime_over(founder, LI_RETIRE_FAILURE);
