@@ -72,7 +72,7 @@ struct lii_unjudged {
     char subject[LII_SUBJECT_SIZE];
 };
 
-/* The subjects above the limit share one item. A subject is lost if there is no memory for it. */
+/* The subjects above the limit share one item. A subject is lost if memory runs out. */
 void lii_unjudged_add(lii_unjudged **list, lii_doubt doubt, const char *subject, uint64_t n_calls)
 {
     lii_unjudged *item;
