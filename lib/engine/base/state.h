@@ -368,8 +368,7 @@ struct li_engine {
         atomic_ullong mb, read_ns;
     } peak;
 
-    lii_os_wakeup wakeup;            /* base/timers.c, to the end; fd -1: not asked for */
-    uint64_t fd_armed_ns;
+    lii_os_wakeup wakeup;            /* base/timers.c; fd -1: not asked for */
 };
 
 /* Whether this process is a fork of the one that made the engine: nothing of it is to be touched then (REL-48). */

@@ -37,20 +37,24 @@ void lii_fd_signal_locked(li_engine *engine)
         lii_os_wakeup_signal(&engine->wakeup);
 }
 
-static void fd_arm_locked(li_engine *engine, uint64_t due, uint64_t now)
+/* Makes the descriptor unreadable until due_ns. The timer is set even if that time has not changed, because it may
+ * have expired since the caller read the clock, and draining discards the expiry. */
+static void fd_rearm_locked(li_engine *engine, uint64_t due_ns)
 {
-    const uint64_t year = 365 * 24 * LI_HOUR_NS;
+    const uint64_t never = 0;
+    uint64_t now_ns;
 
-    if (engine->wakeup.fd < 0 || engine->is_virtual || engine->fd_armed_ns == due)
+    if (engine->wakeup.fd < 0)
         return;
-    engine->fd_armed_ns = due;
-    lii_os_wakeup_set(&engine->wakeup, due == LI_NEVER ? 0 : due <= now ? 1 : due - now < year ? due - now : year);
-}
-
-static void fd_drain_locked(li_engine *engine)
-{
-    if (engine->wakeup.fd >= 0)
-        lii_os_wakeup_drain(&engine->wakeup);
+    lii_os_wakeup_drain(&engine->wakeup);
+    if (engine->is_virtual)
+        return;
+    if (due_ns == LI_NEVER) {
+        lii_os_wakeup_set(&engine->wakeup, never);
+        return;
+    }
+    now_ns = lii_now_ns(engine);
+    lii_os_wakeup_set(&engine->wakeup, due_ns > now_ns ? due_ns - now_ns : 1);
 }
 
 int32_t li_engine_fd(li_engine *engine)
@@ -61,10 +65,8 @@ int32_t li_engine_fd(li_engine *engine)
         return LI_E_FORKED;
     lii_note_running(engine, LII_IS_STEPPED);
     pthread_mutex_lock(&engine->lock);
-    if (engine->wakeup.fd < 0) {
+    if (engine->wakeup.fd < 0)
         got = lii_os_wakeup_open(&engine->wakeup);
-        engine->fd_armed_ns = LI_NEVER;
-    }
     fd = engine->wakeup.fd;
     pthread_mutex_unlock(&engine->lock);
     if (got == -ENOTSUP)         /* this call has no li_error */
@@ -313,10 +315,8 @@ int lii_step(li_engine *engine)
         engine->locked.timers.stepping--;
         ran = 1;
     }
-    if (next_due_locked(engine) > now) {
-        fd_drain_locked(engine);
-        fd_arm_locked(engine, next_step_locked(engine, now), now);
-    }
+    if (next_due_locked(engine) > now)
+        fd_rearm_locked(engine, next_step_locked(engine, now));
     pthread_mutex_unlock(&engine->lock);
     return ran;
 }

@@ -821,6 +821,38 @@ START_TEST(test_a_driven_engine_on_the_real_clock_is_woken_through_its_descripto
 }
 END_TEST
 
+static void note_run(lii_timer *timer)
+{
+    *(int *)timer->user = 1;
+}
+
+static void sleep_past(lii_timer *timer)
+{
+    const uint64_t *due_ns = timer->user;
+
+    while (lii_engine_now_ns(engine) < *due_ns + 20 * LI_MS_NS)
+        usleep(1000);
+}
+
+START_TEST(test_a_timer_that_expires_during_a_step_still_wakes_the_descriptor)
+{
+    struct pollfd ready = { li_engine_fd(engine), POLLIN, 0 };
+    uint64_t due_ns = lii_engine_now_ns(engine) + 100 * LI_MS_NS;
+    int has_run = 0;
+    lii_timer later = { .run = note_run, .user = &has_run };
+    lii_timer slow = { .run = sleep_past, .user = &due_ns };
+
+    ck_assert_int_eq(lii_timer_set(engine, &later, due_ns), LI_OK);
+    ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
+    ck_assert_int_eq(lii_timer_set(engine, &slow, 0), LI_OK);
+    do {
+        ck_assert_msg(poll(&ready, 1, 30000) == 1, "a timer is due, but the descriptor is not readable");
+        ck_assert_int_eq(li_engine_step(engine, NULL), LI_OK);
+    } while (!has_run);
+    lii_timer_cancel(engine, &slow);
+}
+END_TEST
+
 /* lii_timer_cancel unsets the timer and begins its wait under one lock, so this returns only while it waits. */
 static void run_until_cancelled(lii_timer *timer)
 {
@@ -883,6 +915,7 @@ Suite *suite_threads(void)
     tcase_add_test(t, test_rel_50_two_updates_of_one_function_at_once_are_both_there);
     tcase_add_test(t, test_inv_301_a_reservation_of_a_function_that_goes_is_not_kept);
     tcase_add_test(t, test_a_driven_engine_on_the_real_clock_is_woken_through_its_descriptor);
+    tcase_add_test(t, test_a_timer_that_expires_during_a_step_still_wakes_the_descriptor);
     tcase_add_test(t, test_another_thread_can_cancel_a_running_timer_of_a_driven_engine);
     suite_add_tcase(suite, t);
     return suite;
