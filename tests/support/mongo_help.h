@@ -28,6 +28,7 @@ typedef struct mongo {
     int forgets;                    /* and so many more, one just before each stream is opened */
     int cursors[1000], n_cursors;   /* where each stands */
     int hides_log;
+    int truncations; /* this many reads of the oplog fail, because its oldest entry is deleted meanwhile */
     /* atomic, as cuts and n_watched: a code of the server's: every stream gets it; 0: none; -136: 136 in the sense of
      * CappedPositionLost */
     int refuse;
@@ -130,7 +131,7 @@ static bson_t *mongo_watch(mongo *m, const bson_t *command)
 }
 
 /* The oldest entry of the log. */
-static bson_t *mongo_find(const mongo *m, const bson_t *command)
+static bson_t *mongo_find(mongo *m, const bson_t *command)
 {
     bson_iter_t at, order;
 
@@ -138,6 +139,11 @@ static bson_t *mongo_find(const mongo *m, const bson_t *command)
               bson_iter_as_int64(&order) == 1);
     if (m->hides_log)
         return mongo_error(13);
+    if (m->truncations > 0) {
+        m->truncations--;
+        m->first++;
+        return mongo_error(-136);
+    }
     return BCON_NEW("cursor", "{", "id", BCON_INT64(0), "ns", "local.oplog.rs", "firstBatch", "[", "{", "ts",
                     BCON_TIMESTAMP(MONGO_BEGAN + m->first, 1), "}", "]", "}", "ok", BCON_DOUBLE(1));
 }

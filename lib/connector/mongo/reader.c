@@ -267,7 +267,8 @@ static void read_stream(lii_mongo *s, size_t most, round_of *r)
         add_checkpoint(s, r);
 }
 
-/* late_ms is the time that LATEST stands for if the server did not respond then, and otherwise 0. */
+/* Finds the first checkpoint. If the server truncates its oplog during the query, the next round asks again.
+ * late_ms is the time that LATEST stands for if the server did not respond then, and otherwise 0. */
 static void begin_checkpoint(lii_mongo *s, int32_t position, uint64_t late_ms, round_of *r)
 {
     char *checkpoint;
@@ -279,7 +280,7 @@ static void begin_checkpoint(lii_mongo *s, int32_t position, uint64_t late_ms, r
     else
         checkpoint = lii_mongo_end(s, &r->error);
     r->is_failed = !checkpoint;
-    if (checkpoint)
+    if (checkpoint && !is_lost(&r->error))
         add(s, r, lii_mongo_checkpoint_new(s->server->allocator, checkpoint));
     lii_free(s->server->allocator, checkpoint);
 }

@@ -147,19 +147,24 @@ START_TEST(test_esm_164_a_mapping_is_of_a_collection_or_a_database_and_may_ask_f
 }
 END_TEST
 
-/* When the oldest thing was that the server still knows. */
+/* Returns the time of the oplog's oldest entry, or 0 if the server deleted that entry during the query. */
 static time_t oldest(void)
 {
+    enum { CAPPED_POSITION_LOST = 136 };
     mongoc_collection_t *log = mongoc_client_get_collection(there.client, "local", "oplog.rs");
     bson_t *first = BCON_NEW("sort", "{", "$natural", BCON_INT32(1), "}", "limit", BCON_INT64(1)),
            all = BSON_INITIALIZER;
     mongoc_cursor_t *found = mongoc_collection_find_with_opts(log, &all, first, NULL);
     uint32_t seconds = 0, increment;
     const bson_t *entry;
+    bson_error_t error = { 0 };
     bson_iter_t at;
 
-    ck_assert(mongoc_cursor_next(found, &entry) && bson_iter_init_find(&at, entry, "ts"));
-    bson_iter_timestamp(&at, &seconds, &increment);
+    if (mongoc_cursor_next(found, &entry) && bson_iter_init_find(&at, entry, "ts"))
+        bson_iter_timestamp(&at, &seconds, &increment);
+    else
+        ck_assert_msg(mongoc_cursor_error(found, &error) && error.code == CAPPED_POSITION_LOST,
+                      "the oplog cannot be read: %s", error.message);
     mongoc_cursor_destroy(found);
     bson_destroy(first);
     mongoc_collection_destroy(log);

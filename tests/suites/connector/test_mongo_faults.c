@@ -65,6 +65,15 @@ START_TEST(test_esm_321_a_server_that_forgets_its_oldest_change_before_it_is_rea
 }
 END_TEST
 
+START_TEST(test_esm_321_an_oplog_that_is_truncated_during_the_search_for_its_start_is_read_again)
+{
+    insert(0, 10);
+    there.truncations = 2;
+    ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
+    check_ids(2, 10);
+}
+END_TEST
+
 START_TEST(test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_disables_the_mapping)
 {
     li_mapping_info info = { .size = sizeof info };
@@ -151,6 +160,7 @@ Suite *suite_mongo_faults(void)
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_gs_33_a_server_that_refuses_and_breaks_off_loses_nothing);
     tcase_add_test(t, test_esm_321_a_server_that_does_not_answer_at_first_is_still_read_from_its_oldest_change);
+    tcase_add_test(t, test_esm_321_an_oplog_that_is_truncated_during_the_search_for_its_start_is_read_again);
     tcase_add_test(t, test_esm_321_a_server_that_forgets_its_oldest_change_before_it_is_read_has_another_one);
     tcase_add_test(t, test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_disables_the_mapping);
     tcase_add_test(t, test_esm_163_error_136_is_retried_if_change_streams_are_not_enabled_yet);
