@@ -91,7 +91,8 @@ class WalAndLoop(unittest.TestCase):
     def kill_at(self, step: int) -> bool:
         """Returns False if the worker has finished before that step."""
         worker = self.start(KILL_AT=step)
-        wait_until("the end", lambda: worker.poll() or self.rows() == self.receipts() == 0, interval_s=0.002)
+        wait_until(lambda: f"a kill at step {step}, or an empty outbox: {self.logged()}",
+                   lambda: worker.poll() or self.rows() == self.receipts() == 0, interval_s=0.002)
         worker.communicate()
         self.assertIn(worker.returncode, (0, -signal.SIGKILL), self.logged())
         return worker.returncode != 0
