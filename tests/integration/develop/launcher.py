@@ -218,6 +218,18 @@ def a_failed_installation_prints_commands_that_work():
     assert "--sdk" in folder.run("--dry-run")
 
 
+def an_old_python_on_the_path_installs_nothing():
+    """The first Python on PATH claims to be 3.9, which is too old for boto3 and ministack."""
+    folder = Folder({"template.json": HELLO}, has_cache=False)
+    [packages] = folder.top.glob("venv/lib/*/site-packages")
+    (packages / "old.pth").write_text("import sys; sys.version_info = (3, 9, 0)")
+    newer = folder.top.resolve() / "newer"
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", "--copies", newer], check=True)
+    folder.env["PATH"] = f"{folder.top}/venv/bin:{newer}/bin:{os.environ['PATH']}"
+    said = folder.run("--dry-run")
+    assert f"{newer}/bin/python3 -m venv" in said, said
+
+
 def odd_settings_cause_no_traceback():
     Folder({"template.json": template(Late=function(None, CodeUri="dist")), "package.json": '{"scripts": null}'}).run("--dry-run")
     assert '"context" in cdk.json must be' in Folder({"cdk.json": '{"app": "true", "context": [1]}'}).run("--synth", status=1)
@@ -250,6 +262,7 @@ if __name__ == "__main__":
     run_all(two_projects_run_at_once_and_leave_no_process, a_build_ends_with_the_launcher, the_printed_line_works_and_options_win,
             the_project_nearest_the_top_wins, placeholders_fit_their_constraints, missing_code_is_built_at_each_start_and_save,
             nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work,
+            an_old_python_on_the_path_installs_nothing,
             odd_settings_cause_no_traceback,
             the_file_of_a_cdk_app_is_quoted,
             a_placeholder_keeps_its_digits,

@@ -77,7 +77,17 @@ def serverless_package_asks_the_emulator():
         assert "\n    ${env:API_KEY} = fake-apikey\n    ${ssm:/qa/db} = fake-qadb\n" in dev.read_log(), dev.read_log()
 
 
+def a_first_call_to_aws_after_a_save_gets_advice():
+    service = "service: shop\nprovider: {name: aws, runtime: nodejs20.x}\nfunctions: {hello: {handler: index.handler}}\n"
+    folder = with_frameworks({"api/serverless.yml": service, "api/index.js": "exports.handler = async () => 1"})
+    with folder.start() as dev:
+        assert "starting the emulator" not in dev.read_log(), dev.read_log()
+        folder.save("api/serverless.yml", SERVICE)
+        dev.wait_for_log("the build now calls an AWS service")
+
+
 if __name__ == "__main__":
     if not (FRAMEWORKS / "aws-cdk-lib").is_dir():
         skip("CDK and the Serverless Framework are missing: make all-deps")
-    run_all(a_cdk_app_needs_no_docker_and_no_account, serverless_package_asks_the_emulator)
+    run_all(a_cdk_app_needs_no_docker_and_no_account, serverless_package_asks_the_emulator,
+            a_first_call_to_aws_after_a_save_gets_advice)
