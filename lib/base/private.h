@@ -206,6 +206,10 @@ LI_API li_status li_private_project_take_skipped(struct li_project *project, str
 LI_API char *li_private_project_print_names(const struct li_project *project, int is_deployed);
 /* The real path of the templates' folder for the path at index i, or NULL after the last. first_template may be NULL. */
 LI_API const char *li_private_project_get_root(const struct li_project *project, size_t i, const char **first_template);
+/* The path of the template that has this call, which must have code. */
+struct li_template_call;
+LI_API const char *li_private_project_get_call_path(const struct li_project *project,
+                                                    const struct li_template_call *call);
 
 /* Call visit with each row of these tables, whose names are separated by commas. The database is not changed, and its
  * schema is not upgraded. *schema receives the schema's version, or 0 if there are no tables that can be read. */

@@ -7,25 +7,11 @@
 #include "server/project/problems.h"
 #include "server/project/warnings.h"
 
-static const char *find_file(const project *proj, const li_template_call *call)
-{
-    const li_template *t;
-    size_t i, k;
-
-    if (!li_project_get_template(proj->templates, 1))
-        return li_project_get_path(proj->templates, 0);
-    for (i = 0; (t = li_project_get_template(proj->templates, i)) != NULL; i++)
-        for (k = 0; li_template_get_call(t, k); k++)
-            if (li_template_get_call(t, k) == call)
-                return li_project_get_path(proj->templates, i);
-    return template_label(&proj->context->options);
-}
-
 /* function is the name of the function that the problem stops, or "". */
 static void report_problem(const deployment *d, const li_template_call *call, const char *function,
                            lii_diagnostic problem)
 {
-    problem.file = find_file(d->proj, call);
+    problem.file = li_private_project_get_call_path(d->proj->templates, call);
     problem.line = call->line;
     problem.resource = call->logical_id;
     if (function[0])

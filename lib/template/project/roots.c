@@ -148,14 +148,25 @@ static void write_address(char key[KEY_SIZE], const li_template_call *call)
     snprintf(key, KEY_SIZE, "%p", (const void *)call);
 }
 
-lii_project_root *lii_roots_find(const li_project *p, const li_template_call *call)
+/* member is "Root" or "Template". */
+static int find_owner_index(const li_project *p, const li_template_call *call, const char *member)
 {
     char key[KEY_SIZE];
     const cJSON *index;
 
     write_address(key, call);
-    index = lii_member(lii_json_map_get(p->owners, key), "Index");
-    return &p->roots[index ? index->valueint : 0];
+    index = lii_member(lii_json_map_get(p->owners, key), member);
+    return index ? index->valueint : 0;
+}
+
+lii_project_root *lii_roots_find(const li_project *p, const li_template_call *call)
+{
+    return &p->roots[find_owner_index(p, call, "Root")];
+}
+
+const char *li_private_project_get_call_path(const li_project *p, const li_template_call *call)
+{
+    return p->paths.items[find_owner_index(p, call, "Template")];
 }
 
 /* The member that has the name of the call's resource. NULL: several stacks may have this call. */
@@ -205,12 +216,15 @@ static void claim_name(li_project *p, lii_json_map *names, size_t template, cons
     cJSON_Delete(input);
 }
 
-static void note_owner(li_project *p, const li_template_call *call)
+static void note_owner(li_project *p, size_t template, const li_template_call *call)
 {
     char key[KEY_SIZE];
+    cJSON *owner;
 
     write_address(key, call);
-    if (!lii_doc_add_number(lii_json_map_add(p->owners, key), "Index", (double)(p->root - p->roots)))
+    owner = lii_json_map_add(p->owners, key);
+    if (!lii_doc_add_number(owner, "Root", (double)(p->root - p->roots)) ||
+        !lii_doc_add_number(owner, "Template", (double)template))
         p->is_out_of_memory = 1;
 }
 
@@ -228,8 +242,8 @@ void lii_roots_index_calls(li_project *p)
         while (at.template >= p->root->end)
             p->root++;
         claim_name(p, names, at.template, call);
-        if (call->code && p->root != p->roots)
-            note_owner(p, call);
+        if (call->code && at.template > 0)
+            note_owner(p, at.template, call);
     }
     lii_json_map_free(names);
 }
