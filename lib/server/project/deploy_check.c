@@ -122,53 +122,41 @@ static int is_attached(const server_options *o, const char *function)
     return 0;
 }
 
-/* The usual name of an interpreter is looked for first, because that is quick. */
-static int has_interpreter(const process_spec *of)
+/* Returns why no process of the runtime can start, or NULL. The usual name of an interpreter is looked for first,
+ * because that is quick. */
+static const char *find_missing_command(const process_spec *of)
 {
     char path[PATH_TEXT];
 
+    if (command_is_in_package(of->runtime) || command_given(&of->context->options, of->runtime))
+        return NULL;
     if (strncmp(of->runtime, "python3", 7) == 0)
-        return machine_find("python3", path) || command_find_python(of, path);
+        return machine_find("python3", path) || command_find_python(of, path) ? NULL : "python3 was not found on PATH";
     if (strncmp(of->runtime, "nodejs", 6) == 0)
-        return machine_find("node", path) || command_find_node(of, path);
+        return machine_find("node", path) || command_find_node(of, path) ? NULL : "node was not found on PATH";
     if (strncmp(of->runtime, "java", 4) == 0)
-        return machine_find("java", path) || command_find_java(of, path);
-    return 0;
+        return machine_find("java", path) || command_find_java(of, path) ? NULL : "java was not found on PATH";
+    return "No command is configured";
 }
 
-/* why receives the error that an invocation would get. */
-static int lacks_command(const deployment *d, const char *runtime, char *why, size_t size)
+static void check_command(const deployment *d, const li_template_call *call, const cJSON *input)
 {
     const process_spec of = { .all = d->proj->runtimes,
                               .context = d->proj->context,
-                              .runtime = runtime,
+                              .runtime = member_text(input, "Runtime"),
                               .handler = "",
                               .folder = d->location.folder,
                               .is_of_template = 1 };
-    char **arguments;
-    int is_missing;
+    const char *why = find_missing_command(&of);
+    char effect[200], remedy[300];
+    const lii_diagnostic problem = { .kind = LII_DIAGNOSTIC_BLOCKING, .effect = effect, .remedy = remedy };
 
-    if (command_is_in_package(runtime) || command_given(&of.context->options, runtime) || has_interpreter(&of))
-        return 0;
-    is_missing = command_make_arguments(&of, &arguments, why, size) != 0;
-    list_free(arguments);
-    return is_missing;
-}
-
-/* An invocation's error has its advice after a colon. */
-static void check_command(const deployment *d, const li_template_call *call, const cJSON *input)
-{
-    char why[400];
-    lii_diagnostic problem = { .kind = LII_DIAGNOSTIC_BLOCKING, .effect = why };
-    char *colon;
-
-    if (!lacks_command(d, member_text(input, "Runtime"), why, sizeof why))
+    if (!why)
         return;
-    colon = strstr(why, ": ");
-    if (colon) {
-        *colon = '\0';
-        problem.remedy = colon + 2;
-    }
+    snprintf(effect, sizeof effect, "%s for the runtime %.100s", why, of.runtime);
+    snprintf(remedy, sizeof remedy,
+             "set it up as the guide runtimes-and-debugging.md describes, or pass --runtime '%.100s=COMMAND'",
+             of.runtime);
     report_problem(d, call, member_text(input, "FunctionName"), problem);
 }
 
