@@ -430,7 +430,7 @@ enum { LI_PRIVATE_TEMPLATE_OPEN_ENGINE = 1 << 16 };
 enum { LI_PRIVATE_TEMPLATE_STATE_MACHINES = 1 << 17 };
 /* Another: li_private_project_take_skipped will be called. */
 enum { LI_PRIVATE_TEMPLATE_SKIPPED = 1 << 18 };
-/* Another: a route is served without a request model that cannot be evaluated. */
+/* Another: a route is served without a request validator or model that cannot be evaluated. */
 enum { LI_PRIVATE_TEMPLATE_KEEP_GOING = 1 << 20 };
 /* Another: each resource that only another service can provide gets a diagnostic. */
 enum { LI_PRIVATE_TEMPLATE_NO_EMULATOR = 1 << 21 };

@@ -128,6 +128,8 @@ void lii_api_unsupported_protection(lii_api_route *route, const lii_node *at, co
 void lii_api_need_iam(const li_template *t, lii_api_route *route, const lii_node *at);
 /* Only the first problem of a route is reported. */
 void lii_api_problem(lii_api_route *route, const lii_node *at, const char *problem);
+/* A part of request validation, such as a "model", is unusable. That is a problem, or a warning with --keep-going. */
+void lii_api_skip_check(li_template *t, lii_api_route *route, const lii_node *at, const char *check, const char *why);
 /* name is method.request.LOCATION.NAME. */
 void lii_api_require(li_template *t, lii_api_route *route, const char *name);
 /* Uses a model of the API, or a schema, for a content type. */

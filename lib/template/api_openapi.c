@@ -38,16 +38,21 @@ const lii_node *lii_openapi_resolve(li_template *t, const lii_node *body, const 
     return node;
 }
 
-/* The same, and a reference that leads nowhere is a problem of the route. */
-static const lii_node *resolve(li_template *t, lii_api_route *route, const lii_node *node)
+/* The same, and it reports a reference that leads nowhere. check is as for lii_api_skip_check, or NULL if the route
+ * cannot work without the node. */
+static const lii_node *resolve(li_template *t, lii_api_route *route, const lii_node *node, const char *check)
 {
     const lii_node *found = lii_openapi_resolve(t, lii_tree_get(route->settings, "body"), node);
+    const char *why;
 
-    if (node && !found)
-        lii_api_problem(route, node,
-                        lii_tree_format(&t->tree, "the $ref \"%.200s\" is not in the API's definition",
-                                        lii_tree_text(node, "$ref")));
-    return found;
+    if (found || !node)
+        return found;
+    why = lii_tree_format(&t->tree, "the $ref \"%.200s\" is not in the API's definition", lii_tree_text(node, "$ref"));
+    if (check)
+        lii_api_skip_check(t, route, node, check, why);
+    else
+        lii_api_problem(route, node, why);
+    return NULL;
 }
 
 /* ---- security */
@@ -167,7 +172,7 @@ static void read_parameters(li_template *t, lii_api_route *route, const lii_node
     const char *location, *name;
 
     for (each = lii_tree_first_child(list); each; each = each->next) {
-        parameter = resolve(t, route, each);
+        parameter = resolve(t, route, each, "parameter's check");
         location = lii_tree_text(parameter, "in");
         name = lii_tree_text(parameter, "name");
         if (location && strcmp(location, "body") == 0) {
@@ -186,20 +191,19 @@ static void read_parameters(li_template *t, lii_api_route *route, const lii_node
 static void read_validation(li_template *t, lii_api_route *route, const lii_node *const owners[N_OWNERS])
 {
     const lii_node *name = inherited(owners, EXTENSION "request-validator");
-    const lii_node *each;
+    const lii_node *request_body, *each;
     const lii_node *validator =
         lii_tree_get_named(lii_tree_get(owners[OWNER_BODY], EXTENSION "request-validators"), name);
 
     if (lii_tree_is_scalar(name) && !validator)
-        lii_api_problem(route, name,
-                        lii_tree_format(&t->tree, "the request validator \"%.100s\" is not defined", name->text));
+        lii_api_skip_check(t, route, name, "validator",
+                           lii_tree_format(&t->tree, "the request validator \"%.100s\" is not defined", name->text));
     route->validates_body = lii_api_is_on(lii_tree_get(validator, "validateRequestBody"));
     route->validates_parameters = lii_api_is_on(lii_tree_get(validator, "validateRequestParameters"));
     read_parameters(t, route, owners, lii_tree_get(owners[OWNER_PATH], "parameters"));
     read_parameters(t, route, owners, lii_tree_get(owners[OWNER_OPERATION], "parameters"));
-    for (each = lii_tree_first_member(
-             lii_tree_get(resolve(t, route, lii_tree_get(owners[OWNER_OPERATION], "requestBody")), "content"));
-         each; each = each->next)
+    request_body = resolve(t, route, lii_tree_get(owners[OWNER_OPERATION], "requestBody"), "model");
+    for (each = lii_tree_first_member(lii_tree_get(request_body, "content")); each; each = each->next)
         lii_api_use_schema(t, route, each->key, lii_tree_get(each, "schema"));
 }
 
@@ -253,7 +257,7 @@ static void add_operation(li_template *t, lii_resource *api, const char *kind, c
         route = lii_api_route_new(t, api, operation, kind, lii_api_id(t, api), method, path);
     lii_first(t, "operation %s %s", route.api, lii_api_event_key(t, method, path));
     route.file = lii_tree_get(route.settings, "file");
-    route.integration = resolve(t, &route, integration);
+    route.integration = resolve(t, &route, integration, NULL);
     lii_openapi_operation(t, &route);
     lii_sam_route_settings(t, &route,
                            lii_tree_get(lii_tree_get(route.settings, "events"), lii_api_event_key(t, method, path)));

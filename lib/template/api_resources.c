@@ -127,7 +127,7 @@ static void read_validation(li_template *t, lii_api_route *route, const lii_node
     const lii_node *validator = referred_properties(t, lii_api_text(p, "RequestValidatorId"), ":RequestValidator");
 
     if (id && !validator)
-        lii_api_problem(route, id, "the request validator is not in this template");
+        lii_api_skip_check(t, route, id, "validator", "the request validator is not in this template");
     route->validates_body = lii_api_is_on(lii_api_get(validator, "ValidateRequestBody"));
     route->validates_parameters = lii_api_is_on(lii_api_get(validator, "ValidateRequestParameters"));
     for (each = lii_tree_first_member(lii_api_get(p, "RequestParameters")); each; each = each->next)

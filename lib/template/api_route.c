@@ -319,17 +319,22 @@ void lii_api_use_schema(li_template *t, lii_api_route *route, const char *conten
         lii_tree_put(&t->tree, route->models, content_type, schema);
 }
 
-/* Returns a schema that accepts any JSON. Without one, the model of $default would apply to its content type. */
-static const lii_node *give_up_model(li_template *t, lii_api_route *route, const lii_node *at, const char *why)
+void lii_api_skip_check(li_template *t, lii_api_route *route, const lii_node *at, const char *check, const char *why)
 {
     if (t->options.flags & LI_PRIVATE_TEMPLATE_KEEP_GOING) {
         lii_api_warn(t, route, at,
-                     lii_tree_format(&t->tree, "%.*s, so %.200s is served without that model", REASON_MAX, why,
-                                     route_name(t, route)));
+                     lii_tree_format(&t->tree, "%.*s, so %.200s is served without that %s", REASON_MAX, why,
+                                     route_name(t, route), check));
     } else if (!route->problem) {
         lii_api_problem(route, at, why);
-        route->problem_remedy = "To serve it without that model, use --keep-going";
+        route->problem_remedy = lii_tree_format(&t->tree, "To serve it without that %s, use --keep-going", check);
     }
+}
+
+/* Returns a schema that accepts any JSON. Without one, the model of $default would apply to its content type. */
+static const lii_node *give_up_model(li_template *t, lii_api_route *route, const lii_node *at, const char *why)
+{
+    lii_api_skip_check(t, route, at, "model", why);
     return lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
 }
 

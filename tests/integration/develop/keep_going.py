@@ -205,6 +205,25 @@ def check_models_and_wrappers():
         p.wait("the wrapper has run")
 
 
+def check_undefined_validation():
+    uri = {"Fn::Sub": "arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/${F.Arn}/invocations"}
+    validator, absent = "x-amazon-apigateway-request-validator", {"$ref": "#/absent"}
+    operations = {"/validator": {validator: "absent"}, "/body": {"requestBody": absent}, "/parameter": {"parameters": [absent]},
+                  "/others": {"parameters": [absent, {"in": "query", "name": "a", "required": True}]},
+                  "/guarded": {validator: "absent", "security": [{"absent": []}]}}
+    proxy = {"x-amazon-apigateway-integration": {"type": "aws_proxy", "httpMethod": "POST", "uri": uri}}
+    body = {"openapi": "3.0.1", validator: "all", validator + "s": {"all": {"validateRequestBody": True, "validateRequestParameters": True}},
+            "paths": {path: {"get": operation | proxy} for path, operation in operations.items()}}
+    method = resource("ApiGateway::Method", RestApiId={"Ref": "Api"}, ResourceId={"Fn::GetAtt": "Api.RootResourceId"}, HttpMethod="GET",
+                      RequestValidatorId="absent", Integration={"Type": "AWS_PROXY", "IntegrationHttpMethod": "POST", "Uri": uri})
+    project = files(F=function(), Api=resource("Serverless::Api", StageName="a", DefinitionBody=body), Root=method)
+    for options, expected in ([], [501] * 6), (["--keep-going"], [200, 200, 200, 200, 400, 501]):
+        with Project(project, *options) as p:
+            api = p.find("GET (http.*)/validator")
+            assert [get(api + path)[0] for path in ("/", *operations)] == expected, p.seen
+            assert p.find('("absent" is not defined.* without that validator)')
+
+
 def check_summary():
     project = files(**{f"F{i}": function("src" if i else "dist", Events=event("Api", Path=f"/f{i}", Method="get")) for i in range(70)})
     with Project(project, "--keep-going") as p:
@@ -224,5 +243,6 @@ check_emulator()
 check_events_wait()
 check_versions_wait()
 check_models_and_wrappers()
+check_undefined_validation()
 check_summary()
 print("a project runs as far as it can, and says what is missing")
