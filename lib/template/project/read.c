@@ -18,6 +18,7 @@ typedef struct project_reader {
     int is_build;             /* the template is the output of `sam build`, whose files are not noted */
     int is_quiet;             /* problems are not added */
     int are_parameters_known; /* each template could be read as far as its Parameters */
+    size_t n_broken;          /* the templates that export nothing, because they have errors */
 } project_reader;
 
 /* ---- files */
@@ -156,8 +157,10 @@ static void take_diagnostic(li_project *p, const char *path, lii_diagnostic d)
     lii_project_add_diagnostic(p, &d);
 }
 
-static void take_results(project_reader *r, const char *path, const li_template *read)
+/* While another template has errors, its exports are missing, so the warnings of this one may be false. */
+static void take_results(project_reader *r, const char *path, const li_template *read, int is_broken)
 {
+    int is_other_broken = is_broken ? r->n_broken > 1 : r->n_broken > 0;
     const char *declared = lii_template_get_parameters(read);
     cJSON *names = NULL;
     const lii_diagnostic *problem;
@@ -165,7 +168,8 @@ static void take_results(project_reader *r, const char *path, const li_template 
     size_t i;
 
     for (i = 0; (problem = lii_template_get_diagnostic(read, i)) != NULL; i++)
-        take_diagnostic(r->project, path, *problem);
+        if (problem->kind == LII_DIAGNOSTIC_ERROR || !is_other_broken)
+            take_diagnostic(r->project, path, *problem);
     if (declared && lii_doc_parse(declared, strlen(declared), &names) == LI_E_NOMEM)
         r->project->is_out_of_memory = 1;
     if (!names)
@@ -191,7 +195,7 @@ static li_template *read_template(project_reader *r, const char *path)
         status = read_text(r, text, len, &read, &err);
     if (!r->is_quiet) {
         lii_project_note_file(r->project, path);
-        take_results(r, path, read);
+        take_results(r, path, read, status != LI_OK);
         if (!text)
             lii_project_add_problem(r->project, 1, "", 0, 0, "%s: %s", path, why);
         else if (!read)
@@ -403,10 +407,13 @@ static void read_exports(project_reader *r)
     for (round = 0; round <= paths->n && !is_stable; round++) {
         cJSON *exports = cJSON_CreateArray();
         lii_json_map *wanted = lii_json_map_new(NULL);
+        size_t n_broken = 0;
 
         for (i = 0; i < paths->n; i++) {
             li_template *read = read_next(r, i);
 
+            if (!read)
+                n_broken++;
             if (paths->n > 1)
                 add_exports(exports, read);
             note_wanted(r, wanted, read);
@@ -421,6 +428,7 @@ static void read_exports(project_reader *r)
             is_stable = cJSON_Compare(exports, r->exports, 1);
         else
             is_stable = cJSON_GetArraySize(exports) == 0;
+        r->n_broken = is_stable ? n_broken : 0; /* otherwise the next read may succeed */
         cJSON_Delete(r->exports);
         r->exports = exports;
         index_exports(r);

@@ -106,6 +106,16 @@ def test_a_warning_is_printed_once(project: Project) -> None:
     assert len(warnings) == 3 and "parameter Absent is only available in AWS" in warnings[0], warnings
 
 
+def test_a_broken_stack_causes_no_warnings_in_others(project: Project) -> None:
+    before = len(project.seen)
+    project.change("back/template.yaml", "Outputs:", "Outputs: [")
+    project.wait("reload failed")
+    assert not any("warning" in line for line in project.seen[before:]), project.seen[before:]
+    project.change("template.yaml", "Unheard:", "Unseen:")
+    project.change("back/template.yaml", "Outputs: [", "Outputs:")
+    project.wait('unknown template section "Unseen"')
+
+
 def test_the_messages_of_a_later_stack_are_stored(project: Project) -> None:
     project.change("back/template.yaml", "Jobs.Arn}", "Jobs.Arn, Enabled: false}")
     with project:
@@ -309,6 +319,7 @@ def main() -> None:
         test_values_pass_between_stacks(project)
         test_a_later_stack_is_reloaded(project)
         test_a_warning_is_printed_once(project)
+        test_a_broken_stack_causes_no_warnings_in_others(project)
     test_the_messages_of_a_later_stack_are_stored(project)
     print("several stacks run in one server, share their values, and are reloaded and stored")
 
