@@ -15,15 +15,18 @@ typedef struct lii_skipped_need {
 } lii_skipped_need;
 
 typedef struct lii_skipped {
-    enum { LII_SKIPPED_RESOURCE, LII_SKIPPED_EXPORT, LII_SKIPPED_VARIABLE } kind;
+    /* A stored value is that of an SSM parameter or a secret, and its key is the logical ID. */
+    enum { LII_SKIPPED_RESOURCE, LII_SKIPPED_EXPORT, LII_SKIPPED_VARIABLE, LII_SKIPPED_STORED_VALUE } kind;
     struct lii_skipped *next;
     char *key;                            /* of an environment variable: its name, or "" for all of a function's */
     char *function, *variable_keys;       /* of a variable; see lii_full_call */
     char *logical_id, *type, *properties; /* of a resource; the properties are JSON without intrinsic functions */
     char **attributes;                    /* those of a resource that the templates use */
     size_t n_attributes;
+    unsigned line; /* of a stored value */
 
     /* The search sets these. */
+    size_t template_index;
     int is_chosen;
     lii_skipped_need *dependents;              /* the references from resources of the same service */
     char functions[LII_SKIPPED_FUNCTIONS][80]; /* some of those that get its IDs */

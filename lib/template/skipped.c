@@ -207,6 +207,19 @@ static void describe_function(li_template *t, const lii_call *call)
         describe_variable(t, call, each->key, each);
 }
 
+static void describe_stored_value(li_template *t, const lii_call *call, const char *property)
+{
+    lii_node *needs = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+    lii_skipped *value;
+
+    evaluate(t, lii_tree_get(call->owner->properties, property), needs);
+    if (needs->n == 0)
+        return;
+    value = add_skipped_node(t, call->out.call.logical_id, needs);
+    value->kind = LII_SKIPPED_STORED_VALUE;
+    value->line = call->out.call.line;
+}
+
 /* All these values have been evaluated before, so their problems are known. */
 void lii_skipped_describe(li_template *t)
 {
@@ -224,6 +237,10 @@ void lii_skipped_describe(li_template *t)
     for (const lii_call *call = t->calls; call; call = call->next)
         if (strcmp(call->out.call.name, "CreateFunction") == 0)
             describe_function(t, call);
+        else if (strcmp(call->out.call.name, "PutParameter") == 0)
+            describe_stored_value(t, call, "Value");
+        else if (strcmp(call->out.call.name, "CreateSecret") == 0)
+            describe_stored_value(t, call, "SecretString");
     t->need = LII_REQUIRED;
     t->is_in_skipped_resource = 0;
     t->is_quiet = 0;

@@ -24,8 +24,10 @@ static li_status collect_nodes(li_project *p, skipped_search *s)
                 lii_skipped_free(node);
                 return LI_E_NOMEM;
             }
-            if (node->kind != LII_SKIPPED_VARIABLE &&
-                lii_table_put(&s->by_key, node->key, strlen(node->key), node, NULL) != LI_OK)
+            node->template_index = i;
+            if (node->kind == LII_SKIPPED_VARIABLE || node->kind == LII_SKIPPED_STORED_VALUE)
+                continue;
+            if (lii_table_put(&s->by_key, node->key, strlen(node->key), node, NULL) != LI_OK)
                 return LI_E_NOMEM;
         }
     }
@@ -121,6 +123,43 @@ static void search_nodes(const li_project *p, skipped_search *s, lii_skipped *co
     }
 }
 
+/* Returns a resource that `from` needs and that was not chosen, or NULL. It follows at most one import. */
+static const lii_skipped *find_unchosen(const lii_skipped *from)
+{
+    for (size_t i = 0; i < from->n_needs; i++) {
+        const lii_skipped *node = from->needs[i].to;
+
+        if (node && node->kind == LII_SKIPPED_EXPORT && from->kind != LII_SKIPPED_EXPORT)
+            node = find_unchosen(node);
+        if (node && node->kind == LII_SKIPPED_RESOURCE && !node->is_chosen)
+            return node;
+    }
+    return NULL;
+}
+
+/* A stored value does not cause a resource to be created. Many are meant for other deployments, and name networks or
+ * databases, which are slow to create. */
+static void warn_of_invented_id(li_project *p, const lii_skipped *node)
+{
+    const lii_skipped *missing = node->kind == LII_SKIPPED_STORED_VALUE ? find_unchosen(node) : NULL;
+    char effect[400];
+    const lii_diagnostic problem = {
+        .kind = LII_DIAGNOSTIC_ADVICE,
+        .file = p->paths.items[node->template_index],
+        .line = node->line,
+        .resource = node->key,
+        .effect = effect,
+        .remedy = "To have the emulator create that resource, give a function an environment variable with its Ref"
+    };
+
+    if (!missing)
+        return;
+    snprintf(effect, sizeof effect, "its value refers to %.255s, which is not created, so it has an invented ID",
+             missing->logical_id);
+    lii_project_add_diagnostic(p, &problem);
+    p->n_read_problems = p->problems.n; /* otherwise the next apply would drop it */
+}
+
 li_status li_private_project_take_skipped(li_project *p, lii_skipped **chosen)
 {
     skipped_search s = { .by_key = { .allocator = &lii_malloc_allocator }, .end = chosen };
@@ -129,6 +168,8 @@ li_status li_private_project_take_skipped(li_project *p, lii_skipped **chosen)
     *chosen = NULL;
     if (status == LI_OK)
         search_nodes(p, &s, chosen);
+    for (size_t i = 0; i < s.nodes.n; i++)
+        warn_of_invented_id(p, s.nodes.items[i]);
     for (size_t i = 0; i < s.nodes.n; i++) {
         lii_skipped *node = s.nodes.items[i];
 

@@ -1,10 +1,11 @@
 """ministack's CloudFormation creates the resources that functions refer to and that lambdainvoked does not implement."""
 import json
 import os
+import re
 import subprocess
 import urllib.request
 
-from aws.whole_ministack import WholeMinistack, client
+from aws.whole_ministack import SERVICES, WholeMinistack, client
 from harness import wait_until
 from project import Project
 from serve import BUILD
@@ -232,6 +233,24 @@ def test_one_resource_fails_alone(emulator):
         assert emulator.client("cognito-idp").describe_user_pool_client(UserPoolId=variables(p)["POOL"], ClientId=variables(p)["CLIENT"])
 
 
+def test_a_stored_id_of_a_missing_resource_has_a_warning(emulator):
+    template = SMALL + """  Hidden: {Type: AWS::Cognito::UserPool}
+  Real: {Type: AWS::SSM::Parameter, Properties: {Type: String, Value: !Ref Pool, Description: !Ref Hidden}}
+  Invented: {Type: AWS::SSM::Parameter, Properties: {Type: String, Value: !Ref Hidden}}
+  Secret: {Type: AWS::SecretsManager::Secret, Properties: {SecretString: !ImportValue key}}
+"""
+    keys = "Resources:\n  Key: {Type: AWS::KMS::Key}\nOutputs:\n  Key: {Value: !Ref Key, Export: {Name: key}}\n"
+    project = project_of(template, **{"keys.yaml": keys})
+    project.more = ("--emulator", emulator.url, "--template", project.path("keys.yaml"), "--strict")
+    with project as p:
+        found = re.findall(r"template.yaml:(\d+): warning: (.*): its value refers to (\w+)", "\n".join(p.seen))
+        assert found == [("9", "Invented", "Hidden"), ("10", "Secret", "Key")], p.seen
+        p.change("template.yaml", "APP_POOL: !Ref Pool", "APP_POOL: !Ref Hidden")
+        p.wait("Real: its value refers to Pool")
+        pool = variables(p)["POOL"]
+        assert emulator.client("ssm").get_parameter(Name="Invented")["Parameter"]["Value"] == pool and users(emulator, pool) == []
+
+
 def expect_invented_id(reason, *options):
     with project_of(SMALL, *options) as p:
         [warning] = warnings_of_missing(p)
@@ -266,9 +285,10 @@ def test_an_emulator_that_starts_late_or_lacks_cloudformation(emulator):
 
 
 def main():
-    emulator = WholeMinistack()
+    emulator = WholeMinistack(SERVICES + ",dynamodb,secretsmanager")
     try:
         for test in (test_an_application, test_references_through_nested_stacks_and_exports, test_one_resource_fails_alone,
+                     test_a_stored_id_of_a_missing_resource_has_a_warning,
                      test_options_that_create_nothing, test_an_emulator_that_starts_late_or_lacks_cloudformation):
             test(emulator)
     finally:
