@@ -434,6 +434,8 @@ enum { LI_PRIVATE_TEMPLATE_SKIPPED = 1 << 18 };
 enum { LI_PRIVATE_TEMPLATE_KEEP_GOING = 1 << 20 };
 /* Another: each resource that only another service can provide gets a diagnostic. */
 enum { LI_PRIVATE_TEMPLATE_NO_EMULATOR = 1 << 21 };
+/* Another: a table that is named after a logical ID of fewer than three characters gets the suffix "-table". */
+enum { LI_PRIVATE_TEMPLATE_VALID_TABLE_NAMES = 1 << 22 };
 /* A flag of li_apply_options: functions start without a wrapper script that their layers lack. */
 enum { LI_PRIVATE_APPLY_KEEP_GOING = 1 << 21 };
 /* A flag of li_apply_options: the engine stands in for a server of a cluster, and refuses what that would refuse. */

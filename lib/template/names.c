@@ -127,14 +127,19 @@ const char *lii_topic_rule_name(li_template *t, const char *id)
     return name;
 }
 
-/* Without S3, the short name stays, because tests that were written for release 0.4 send their events to it. */
-static int is_too_short(const li_template *t, const lii_resource *r, const char *name)
+/* S3 and DynamoDB refuse a short name. It stays unless the caller asks, because released programs send their events
+ * to such a bucket, and moto accepts such a table. */
+static const char *lengthen(li_template *t, const lii_resource *r, const char *name)
 {
-    enum { BUCKET_NAME_MIN = 3 };
+    enum { NAME_LEN_MIN = 3 };
 
-    if (!(t->options.flags & LI_TEMPLATE_VALID_BUCKET_NAMES))
-        return 0;
-    return strcmp(r->type, "AWS::S3::Bucket") == 0 && strlen(name) < BUCKET_NAME_MIN;
+    if (strlen(name) >= NAME_LEN_MIN || !r->of->name)
+        return name;
+    if (t->options.flags & LI_TEMPLATE_VALID_BUCKET_NAMES && strcmp(r->of->name, "BucketName") == 0)
+        return lii_tree_format(&t->tree, "%s-bucket", name);
+    if (t->options.flags & LI_PRIVATE_TEMPLATE_VALID_TABLE_NAMES && strcmp(r->of->name, "TableName") == 0)
+        return lii_tree_format(&t->tree, "%s-table", name);
+    return name;
 }
 
 static const char *find_name(li_template *t, lii_resource *r)
@@ -158,8 +163,7 @@ static const char *find_name(li_template *t, lii_resource *r)
     name = lii_shorten(t, name, longest_name(r, is_fifo));
     if (is_fifo)
         return lii_tree_format(&t->tree, "%s.fifo", name);
-    if (is_too_short(t, r, name))
-        name = lii_tree_format(&t->tree, "%s-bucket", name);
+    name = lengthen(t, r, name);
     if (r->of->flags & LII_LOWER)
         return fill(t, "%l", 2, name);
     return name;

@@ -132,6 +132,8 @@ static li_status read_with_options(const server_options *o, project *proj, const
         options.template_flags |= LI_PRIVATE_TEMPLATE_NO_EMULATOR;
     if (o->keeps_going)
         options.template_flags |= LI_PRIVATE_TEMPLATE_KEEP_GOING;
+    if (o->keeps_going && endpoints_find(o, "dynamodb"))
+        options.template_flags |= LI_PRIVATE_TEMPLATE_VALID_TABLE_NAMES;
     if (o->no_authorizers)
         options.template_flags |= LI_PRIVATE_TEMPLATE_OPEN_ENGINE;
     options.flags = LI_PROJECT_COMMAND_LINE | flags;

@@ -251,6 +251,15 @@ def test_a_stored_id_of_a_missing_resource_has_a_warning(emulator):
         assert emulator.client("ssm").get_parameter(Name="Invented")["Parameter"]["Value"] == pool and users(emulator, pool) == []
 
 
+def test_a_short_table_name(emulator):
+    template = HEAD + "  Db: {Type: AWS::Serverless::SimpleTable}\n  Log: {Type: AWS::Serverless::SimpleTable}\n" + JOIN % "APP_DB: !Ref Db"
+    with project_of(template, "--emulator", emulator.url, "--keep-going") as p:
+        assert variables(p) == {"DB": "Db-table"} and emulator.client("dynamodb").list_tables()["TableNames"] == ["Db-table", "Log"]
+    for options in ["--emulator", emulator.url], ["--keep-going"]:
+        with project_of(template, *options) as p:
+            assert variables(p) == {"DB": "Db"}
+
+
 def expect_invented_id(reason, *options):
     with project_of(SMALL, *options) as p:
         [warning] = warnings_of_missing(p)
@@ -288,7 +297,7 @@ def main():
     emulator = WholeMinistack(SERVICES + ",dynamodb,secretsmanager")
     try:
         for test in (test_an_application, test_references_through_nested_stacks_and_exports, test_one_resource_fails_alone,
-                     test_a_stored_id_of_a_missing_resource_has_a_warning,
+                     test_a_stored_id_of_a_missing_resource_has_a_warning, test_a_short_table_name,
                      test_options_that_create_nothing, test_an_emulator_that_starts_late_or_lacks_cloudformation):
             test(emulator)
     finally:
