@@ -438,7 +438,8 @@ static void warn_of_missing(project *proj, const cJSON *group)
     char id_list[500], function_list[500];
 
     if (!proj->context->options.emulator)
-        remedy = "Start ministack and pass --emulator URL, or set those environment variables with --env-vars FILE";
+        remedy = "Start again with `lambdainvoke dev`, run ministack and pass --emulator URL, "
+                 "or set those environment variables with --env-vars FILE";
     write_set(ids, NAMES_IN_WARNING, id_list, sizeof id_list);
     write_set(cJSON_GetObjectItemCaseSensitive(group, "Functions"), FUNCTIONS_IN_WARNING, function_list,
               sizeof function_list);

@@ -269,7 +269,7 @@ def expect_invented_id(reason, *options):
 
 def test_options_that_create_nothing(emulator):
     before = stacks(emulator)
-    expect_invented_id("Start ministack and pass --emulator URL", "--strict")
+    expect_invented_id("`lambdainvoke dev`, run ministack and pass --emulator URL", "--strict")
     expect_invented_id("the same endpoint", "--emulator", emulator.url, "--endpoint", f"cognito-idp={emulator.url}/other")
     like_aws = f"http://cloudformation.amazonaws.com:x@127.0.0.1:{emulator.port}"  # if the guard fails, the request stays here
     expect_invented_id("real AWS", "--emulator", emulator.url, "--endpoint", f"cloudformation={like_aws}", "--create-in-aws")
