@@ -147,6 +147,14 @@ def check_list():
         assert p.find("^Typo: (.*)").endswith("(cannot run)") and b"200" in p.host.invoke("Fine")[2]
 
 
+def check_interpreter():
+    p = Project(files(F=function()))
+    bare = {"PATH": p.path("src")}
+    [problem] = dry_run(p, env=bare)
+    assert "python3 was not found" in problem["Effect"] and "--runtime 'python3.13=COMMAND'" in problem["Remedy"], problem
+    assert dry_run(p, "--runtime", "python*=true", env=bare) == []
+
+
 def check_esbuild():
     p = Project(files(Typed=function(Runtime="nodejs22.x") | {"Metadata": {"BuildMethod": "esbuild"}}))
     assert [x["Code"] for x in dry_run(p, env={"PATH": p.path("src")}) if x["Subject"]] == ["missing-esbuild"]
@@ -237,6 +245,7 @@ def check_summary():
 
 check_refusal()
 check_list()
+check_interpreter()
 check_esbuild()
 check_parameters()
 check_emulator()
