@@ -188,7 +188,7 @@ static li_template *read_template(project_reader *r, const char *path)
     li_template *read = NULL;
     li_status status = LI_E_IO;
     size_t len = 0;
-    const char *why;
+    const char *why = "";
     const char *text = read_once(r, path, &len, &why);
 
     if (text)
