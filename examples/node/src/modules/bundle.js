@@ -2,14 +2,18 @@
 
 // Compiles a handler with the project's own esbuild, for source.js and deployed.js. Packages stay outside the bundle, so that a test can mock them.
 
+const { isBuiltin } = require('node:module')
 const { dirname } = require('node:path')
 const { running } = require('../process/scope.js')
 
 const PLUGIN = 'packages-outside'
 
+const isOfPackage = path => /node_modules.*\.([cm]?js|node)$/.test(path)
+
 // A plugin that leaves to Node the packages that cannot be found, and the files for which isOutside is true. The paths of tsconfig.json
-// look like packages, so each name is resolved first.
-const keepOutside = isOutside => ({
+// look like packages, so each name is resolved first. requireName may name a function of the bundle that then loads them in place
+// of an import statement, except for those that the options make external.
+const keepOutside = (isOutside, requireName) => ({
   name: PLUGIN,
   setup(build) {
     const aliases = Object.keys(build.initialOptions.alias ?? {})
@@ -17,8 +21,13 @@ const keepOutside = isOutside => ({
       const isAlias = aliases.some(alias => `${path}/`.startsWith(`${alias}/`))
       if (kind === 'entry-point' || pluginData === PLUGIN || isAlias) return undefined
       const found = await build.resolve(path, { kind, resolveDir, importer, pluginData: PLUGIN })
-      return found.path && !found.external && !isOutside(found.path) ? { path: found.path } : { path, external: true }
+      if (found.path && !found.external && !isOutside(found.path)) return { path: found.path }
+      const isRequired = requireName && kind === 'import-statement' && (!found.external || isBuiltin(path))
+      return isRequired ? { path: `${path}.cjs`, namespace: PLUGIN, pluginData: path } : { path, external: true }
     })
+    build.onLoad({ filter: /^/, namespace: PLUGIN }, ({ pluginData }) => ({
+      contents: `module.exports = ${requireName}(${JSON.stringify(pluginData)})`
+    }))
   }
 })
 
@@ -27,7 +36,7 @@ async function build(esbuild, file, options) {
   try {
     const { outputFiles } = await esbuild.build({
       sourcemap: 'inline',
-      plugins: [keepOutside(path => /node_modules.*\.([cm]?js|node)$/.test(path))],
+      plugins: [keepOutside(isOfPackage)],
       ...options,
       entryPoints: [file],
       outdir: dirname(file),
@@ -53,4 +62,4 @@ async function compile(esbuild, file, format) {
 const bundle = (esbuild, file, isModule) =>
   running.run(undefined, () => compile(esbuild, file, isModule ? 'esm' : 'cjs'))
 
-module.exports = { build, bundle, keepOutside }
+module.exports = { build, bundle, isOfPackage, keepOutside }

@@ -3,7 +3,8 @@
 // Builds a function with the options that `sam build` passes to esbuild, and tells source.js what to run. The library has the rule for
 // those options. A test's mocks do not reach into a bundle, so as little is bundled as gives the behavior of the deployed function.
 
-const { build, keepOutside } = require('./bundle.js')
+const { dirname } = require('node:path')
+const { build, isOfPackage, keepOutside } = require('./bundle.js')
 const { isAlwaysShared, packageOf } = require('./packages.js')
 const { running } = require('../process/scope.js')
 
@@ -12,6 +13,8 @@ const WITH_COMMAS = ['conditions', 'dropLabels', 'mainFields', 'resolveExtension
 const CHANGING_CODE = ['alias', 'define', 'drop', 'dropLabels', 'inject', 'loader'] // a test runner has its own
 const ONLY_FOR_OUTPUT = /^(analyze|color|lineLimit|logLimit|mangle|metafile|minify|reserveProps|source|splitting)/
 const MAX_CHECKED = 100
+const REQUIRE = '__lambdainvokeRequire'
+const DEFINE_REQUIRE = `import { createRequire as ${REQUIRE}Of } from 'node:module'; const ${REQUIRE} = ${REQUIRE}Of(import.meta.url);`
 
 // Turns options of esbuild's command line into those of its API, which alone takes plugins.
 function toApiOptions(flags) {
@@ -53,6 +56,7 @@ class DeployedBuild {
   #file
   #options
   #plan
+  #withoutPackages
   #withPackages
 
   constructor(esbuild, file, folder, flags) {
@@ -102,10 +106,42 @@ class DeployedBuild {
     return (this.#plan ??= running.run(undefined, () => this.#makePlan()))
   }
 
-  // Resolves to the text of a bundle for a function whose packages Node cannot load in the bundle's format.
-  withPackages() {
+  #bannerAfter(text) {
+    return { js: `${text}\n${this.#options.banner?.js ?? ''}` }
+  }
+
+  // An ES module that has the variables of CommonJS, and no import.meta.
+  #buildImporting() {
+    const [file, folder] = [this.#file, dirname(this.#file)].map(path => JSON.stringify(path))
+    const variables = `var require = ${REQUIRE}, __filename = ${file}, __dirname = ${folder};`
+    const supported = { ...this.#options.supported, 'import-meta': false }
+    return this.#build({ format: 'esm', supported, banner: this.#bannerAfter(DEFINE_REQUIRE + variables) })
+  }
+
+  #buildRequiring() {
+    return this.#build({ plugins: [keepOutside(isOfPackage, REQUIRE)], banner: this.#bannerAfter(DEFINE_REQUIRE) })
+  }
+
+  async #buildLikeSource(isSourceModule) {
+    const { text, reason } = await this.plan()
+    if (reason || isSourceModule === this.isModule) return { text, isModule: this.isModule }
+    if (isSourceModule) return { text: await this.#buildImporting(), isModule: true }
+    if (/^export \* from/m.test(text)) return { text, isModule: true } // only import can pass on a package's exports
+    const canBeCommonJs = await this.#build({ format: 'cjs' }).catch(() => false) // not with a top-level await
+    return { text: canBeCommonJs ? await this.#buildRequiring() : text, isModule: true }
+  }
+
+  // Resolves to { text, isModule }. import and require may give different instances of a package, and only the test's has its spies.
+  // So the bundle loads packages as its source would, whatever its Format is.
+  withoutPackages(isSourceModule) {
+    return (this.#withoutPackages ??= running.run(undefined, () => this.#buildLikeSource(isSourceModule)))
+  }
+
+  // The same for a function whose packages Node cannot load that way.
+  async withPackages() {
     const plugins = [keepOutside(file => isAlwaysShared(packageOf(file)?.name))]
-    return (this.#withPackages ??= running.run(undefined, () => this.#build({ plugins })))
+    this.#withPackages ??= running.run(undefined, () => this.#build({ plugins }))
+    return { text: await this.#withPackages, isModule: this.isModule }
   }
 }
 

@@ -32,11 +32,11 @@ const shown = path => outside(() => relative('.', path)) || '.'
 
 const { isModule } = modules
 
-// Whether Node has refused an import of a package that esbuild would accept.
+// Whether Node has refused an import or an export that esbuild would accept.
 const isFormatMismatch = error =>
   /^ERR_(REQUIRE_(ESM|ASYNC_MODULE)|MODULE_NOT_FOUND|UNSUPPORTED_DIR_IMPORT|PACKAGE_PATH_NOT_EXPORTED)$/.test(
     error?.code
-  ) || /^Named export |does not provide an export named/.test(error?.message)
+  ) || /^Named export |does not provide an export named|^(module|exports) is not defined/.test(error?.message)
 
 class Source {
   note = undefined // for the report
@@ -210,13 +210,13 @@ class Source {
 
   async #evaluateDeployed() {
     const { file } = this.#found
-    const built = this.#bundlesPackages ? this.#deployed.withPackages() : this.#deployed.plan().then(plan => plan.text)
-    const text = await work.holding('esbuild', built)
+    const built = this.#bundlesPackages ? this.#deployed.withPackages() : this.#deployed.withoutPackages(isModule(file))
+    const { text, isModule: asModule } = await work.holding('esbuild', built)
     this.#mayHaveCopy ??= findCopies(file, text)
     try {
-      return await modules.load(file, this.#deployed.isModule, text)
+      return await modules.load(file, asModule, text)
     } catch (error) {
-      if (!isFormatMismatch(error) || text === (await work.holding('esbuild', this.#deployed.withPackages())))
+      if (!isFormatMismatch(error) || text === (await work.holding('esbuild', this.#deployed.withPackages())).text)
         throw error
       this.#bundlesPackages = true
       running
