@@ -9,6 +9,12 @@ import pytest
 
 HANGING = """
 import ctypes, os, sys, time
+from lambdainvoke import hangs
+
+def attach_debugger():
+    sys.modules["_pydevd_bundle"] = sys
+    while hangs._Watchdog.present.guard.most_ticks:
+        ctypes.CDLL(None).usleep(10000)
 
 def lock_twice(library):
     mutex = ctypes.create_string_buffer(128)
@@ -35,7 +41,7 @@ CASES = {
     "lock_twice(ctypes.CDLL)": ["f hangs", "in sleeper", "cannot be interrupted"],
     "lock_twice(ctypes.PyDLL)": ["holds the GIL"],
     # A debugger that attaches late stops the watching thread, as holding the GIL does.
-    "sys.modules['_pydevd_bundle'] = sys; ctypes.CDLL(None).sleep(2); ctypes.PyDLL(None).sleep(12); 1 / 0": [
+    "attach_debugger(); ctypes.PyDLL(None).sleep(12); 1 / 0": [
         "ZeroDivisionError",
         "1 failed, 1 passed",
     ],
