@@ -61,8 +61,9 @@ static const char *read_presigned_url(li_slice word, char arn[LII_NEED_ARN])
     return lii_s3_write_arn(&call, arn) ? find_presigned_action(call.query) : NULL;
 }
 
-/* All functions sign with the same key here, and a function may pass on the URL of another. */
-static int may_any_function_sign(lii_need need)
+/* All functions sign with the same key here, and a function may pass on the URL of another. For a bucket outside
+ * the template, only the roles are compared. */
+static int may_any_function_sign(lii_need need, int is_outside)
 {
     const li_private_roles *roles;
     const lii_table_slot *slot;
@@ -71,12 +72,19 @@ static int may_any_function_sign(lii_need need)
     for (roles = need.stacks; roles; roles = roles->older)
         for (i = 0; (slot = lii_table_next(&roles->by_lineage, &i)) != NULL; i++) {
             const lii_entity *function = slot->value;
+            lii_judgement judged;
 
             need.role = function->role;
-            if (!lii_is_refusal(lii_need_judge(roles, &need).verdict))
+            judged = lii_need_judge(roles, &need);
+            if (!lii_is_refusal(judged.verdict) && !(is_outside && judged.doubt == LII_DOUBT_OUTSIDE_RESOURCE))
                 return 1;
         }
     return 0;
+}
+
+static int is_presigned_finding(lii_judgement judged)
+{
+    return lii_is_refusal(judged.verdict) || judged.is_suspect;
 }
 
 /* Returns LII_CALL_*. A word that is not a readable URL is listed as not judged. */
@@ -92,14 +100,14 @@ static int judge_presigned_locked(li_api *api, const li_private_roles *roles, co
         need.resources[0] = lii_slice(arn, LI_Z);
         judged = lii_need_judge(roles, &need);
     }
-    if (lii_is_refusal(judged.verdict) && may_any_function_sign(need))
+    if (is_presigned_finding(judged) && may_any_function_sign(need, judged.is_suspect))
         judged = (lii_judgement){ .verdict = LII_IAM_UNKNOWN, .doubt = LII_DOUBT_SIGNER };
     if (judged.verdict == LII_IAM_ALLOWED)
         return LII_CALL_ALLOWED;
-    if (lii_is_refusal(judged.verdict)) {
+    if (is_presigned_finding(judged))
         lii_need_report(api, roles, &need, judged.verdict, NULL, LII_PRESIGNED_NOTE);
+    if (lii_is_refusal(judged.verdict))
         return LII_CALL_REFUSED;
-    }
     lii_need_write_subject(&need, judged.cause, subject);
     lii_unjudged_add(&api->checks.unjudged, judged.doubt, subject, 1);
     return LII_CALL_UNJUDGED;
