@@ -30,7 +30,11 @@ const (
 	PermissionsOff Permissions = "off"
 )
 
-const findingPrefix = "This would fail on AWS: " // as the library writes it
+// The library writes the same prefixes.
+const (
+	findingPrefix   = "This would fail on AWS: "
+	uncertainPrefix = "This might fail on AWS: "
+)
 
 var (
 	// The test creates a handler's clients, and its made-up keys stand for the function's. A key in the form of AWS's, such as that of an
@@ -39,7 +43,14 @@ var (
 	printedFindings sync.Map // the keys of those that any engine has printed
 )
 
-type finding struct{ Key, Text, Advice string }
+type finding struct{ Kind, Key, Text, Advice string }
+
+func (f finding) prefix() string {
+	if f.Kind == "outside-resource" {
+		return uncertainPrefix
+	}
+	return findingPrefix
+}
 
 // findings has those of one engine.
 type findings struct {
@@ -67,14 +78,22 @@ func (f *findings) addApp(app *App) {
 
 // print shows each finding once for the process, even if the test passes.
 func (f *findings) print() {
+	f.printSection(findingPrefix)
+	f.printSection(uncertainPrefix)
+}
+
+func (f *findings) printSection(prefix string) {
 	var texts []string
 	for _, one := range f.all {
+		if one.prefix() != prefix {
+			continue
+		}
 		if _, isPrinted := printedFindings.LoadOrStore(one.Key, true); !isPrinted {
 			texts = append(texts, strings.TrimSuffix("  "+one.Text+"\n  "+one.Advice, "\n  "))
 		}
 	}
 	if len(texts) > 0 {
-		fmt.Fprintf(os.Stderr, "%s\n%s\n", strings.TrimSpace(findingPrefix), strings.Join(texts, "\n\n"))
+		fmt.Fprintf(os.Stderr, "%s\n%s\n", strings.TrimSpace(prefix), strings.Join(texts, "\n\n"))
 	}
 }
 
@@ -108,7 +127,7 @@ func (e *Engine) printPermissions() {
 
 // collectFindings reads the library's new findings. place is the line that has caused them. The caller holds the lock.
 func (e *Engine) collectFindings(place string) error {
-	target := fmt.Sprintf("/_lambdainvoke/findings?Skip=%d", e.findings.nRead)
+	target := fmt.Sprintf("/_lambdainvoke/findings?All=true&Skip=%d", e.findings.nRead)
 	response, err := e.exchange(context.Background(), "GET", target, http.Header{}, nil)
 	if err != nil {
 		return err
@@ -124,6 +143,9 @@ func (e *Engine) collectFindings(place string) error {
 		one.Text += "."
 		e.findings.nRead++
 		e.findings.all = append(e.findings.all, one)
+		if one.prefix() == uncertainPrefix {
+			continue // the template may be correct
+		}
 		for _, app := range e.findings.apps {
 			app.Warnings = append(app.Warnings, findingPrefix+one.Text+" "+one.Advice)
 		}

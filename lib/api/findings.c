@@ -41,9 +41,11 @@ void lii_finding_clean(char *text)
 
 li_status lii_finding_text_format(const lii_finding_text *finding, char *out, size_t size)
 {
+    const char *prefix = finding->kind == LII_FINDING_OUTSIDE ? "This might fail on AWS: " : LII_FINDING;
+
     if (finding->key.status != LI_OK || finding->text.status != LI_OK || finding->advice.status != LI_OK)
         return LI_E_NOMEM;
-    snprintf(out, size, LII_FINDING "%.*s. %.*s", (int)finding->text.len, finding->text.data, (int)finding->advice.len,
+    snprintf(out, size, "%s%.*s. %.*s", prefix, (int)finding->text.len, finding->text.data, (int)finding->advice.len,
              finding->advice.data);
     lii_finding_clean(out);
     return LI_OK;
@@ -139,12 +141,14 @@ void lii_findings_close(li_api *api)
     pthread_mutex_destroy(&api->checks.lock);
 }
 
-/* The query parameter Skip leaves out the findings that the client has already read. */
+/* The query parameter Skip leaves out the findings that the client has already read. Those of outside resources need
+ * All=true, because a client may expect an empty list for a correct template. */
 static void list_findings(lii_request *request)
 {
     li_api *api = request->api;
     const lii_finding *finding;
     char text[16] = "0";
+    char all[8] = "false";
     unsigned long n_skipped;
     lii_json_writer w;
 
@@ -152,10 +156,17 @@ static void list_findings(lii_request *request)
         lii_reply_invalid(request, "Skip must be the number of findings to leave out.");
         return;
     }
+    if (lii_request_query(request, "All", all, sizeof all) < 0 ||
+        lii_word_place("false true", ' ', lii_slice(all, LI_Z)) < 0) {
+        lii_reply_invalid(request, "All must be true or false.");
+        return;
+    }
     n_skipped = strtoul(text, NULL, 10);
     lii_reply_list(request, &w, "Findings");
     pthread_mutex_lock(&api->findings.lock);
     for (finding = api->findings.first; finding; finding = finding->next) {
+        if (finding->kind == LII_FINDING_OUTSIDE && strcmp(all, "true") != 0)
+            continue;
         if (n_skipped > 0) {
             n_skipped--;
             continue;

@@ -103,9 +103,12 @@ func TestARequestThatABrowserWouldRefuseIsAFinding(t *testing.T) {
 }
 
 func TestAFindingIsPrintedOnceAlthoughTheTestPasses(t *testing.T) {
-	output, err := exec.Command(os.Args[0], "-test.run=^TestPermissions$").CombinedOutput()
+	output, err := exec.Command(os.Args[0], "-test.run=^Test(Permissions|AnOutsideResourceCausesNoWarning)$").CombinedOutput()
 	if err != nil || strings.Count(string(output), "This would fail on AWS:\n  Bare may not call") != 1 {
 		t.Errorf("%v:\n%s", err, output)
+	}
+	if !strings.Contains(string(output), "This might fail on AWS:\n  Bare may not call s3:DeleteObject on far") {
+		t.Errorf("no finding for the outside bucket:\n%s", output)
 	}
 	if !strings.Contains(string(output), "Permissions: 0 calls allowed, 2 not judged\n  The call has other credentials") {
 		t.Errorf("no summary:\n%s", output)
@@ -136,6 +139,23 @@ func TestAMissingKeyNeedsThePermissionToList(t *testing.T) {
 	}
 	if failure == nil || !strings.Contains(failure.Error(), "not authorized to perform: s3:ListBucket") {
 		t.Fatal(failure)
+	}
+}
+
+func TestAnOutsideResourceCausesNoWarning(t *testing.T) {
+	engine := lambdainvoke.NewWithConfig(t, lambdainvoke.Config{Fallback: http.NewFileTransport(http.Dir(t.TempDir()))})
+	path := filepath.Join(t.TempDir(), "template.yaml")
+	reading := strings.Replace(readerResources, `"*"`, `"arn:aws:s3:::far/*"`, 1)
+	if err := os.WriteFile(path, []byte(rolesTemplate+reading), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	remove := func(ctx context.Context) {
+		config := aws.Config{Region: "us-east-1", HTTPClient: engine.Client(), Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")}
+		_, _ = s3.NewFromConfig(config).DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String("far"), Key: aws.String("a")})
+	}
+	app := engine.Load(path, lambdainvoke.Handlers{"Bare": remove, "Granted": remove})
+	if _, err := app.Function("Bare").Invoke(nil); err != nil || len(app.Warnings) > 0 {
+		t.Errorf("%v, and the warnings %q", err, app.Warnings)
 	}
 }
 

@@ -82,6 +82,21 @@ test('an allowed call and one with other keys get no finding', async () => {
   assert.deepEqual([app.warnings, app.queues.Jobs.messages.length], [[], 2])
 })
 
+test('a finding for an outside resource is printed, and is no warning', () => {
+  const reading = READER.replace('s3:GetObject", Resource: "*', 'sqs:GetQueueUrl", Resource: "arn:aws:sqs:*:*:far')
+  writeFileSync(join(folder, 'template.yaml'), TEMPLATE + reading)
+  const program = `const engine = new (require('lambdainvoke').Engine)()
+    engine.load('.', { permissions: 'enforce', env: { JOBS: engine.queue('far').url } }).then(async app => {
+      await app.functions.Bare.invoke()
+      console.log(app.warnings.length, engine.report().includes('This might fail on AWS: Bare'))
+      engine.close()
+    })`
+  const { stdout, stderr } = spawnSync(process.execPath, ['-e', program], { cwd: folder, encoding: 'utf8' })
+  assert.equal(stdout, '0 true\n', stderr)
+  assert.match(stderr, /^This might fail on AWS:\n {2}Bare may not call sqs:SendMessage on far/m)
+  assert.doesNotMatch(stderr, /would fail/)
+})
+
 test('a presigned URL in a response is judged, and never denied', async () => {
   const code = `const s3 = require('@aws-sdk/client-s3')
 const { getSignedUrl } = require('@aws-sdk/s3-request-presigner')

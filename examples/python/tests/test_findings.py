@@ -8,7 +8,7 @@ from unittest import mock
 import boto3
 import pytest
 from botocore.exceptions import ClientError
-from lambdainvoke import Error
+from lambdainvoke import Error, findings
 from moto import mock_aws
 
 TEMPLATE = """
@@ -109,7 +109,7 @@ def load(lambda_engine, save, monkeypatch):
 
     with mock_aws():
         yield load
-    sys.modules["lambdainvoke.findings"].take()
+    findings.take()
 
 
 @pytest.mark.parametrize("call", CALLS)
@@ -294,6 +294,17 @@ def test_a_missing_key_needs_the_permission_to_list(load, permissions, code):
     assert f"({code})" in app.functions["Bare"].call({"do": "read_missing"}).error["errorMessage"]
     [warning] = app.warnings
     assert "Bare may not call s3:ListBucket" in warning
+
+
+def test_a_finding_for_an_outside_resource_is_printed_and_is_no_warning(load):
+    reading = READER.replace('"*"', '"arn:aws:s3:::far/*"')
+    app = load(reading, permissions="enforce", env={"FILES": "far"})
+    boto3.client("s3").create_bucket(Bucket="far")
+    app.functions["Bare"].invoke({"do": "upload"})
+    assert app.warnings == []
+    assert "This might fail on AWS: Bare" in app.engine.report()
+    printed = findings.format_findings(findings.take().values())
+    assert "This might fail on AWS:\n  Bare may not call s3:PutObject on far" in printed
 
 
 def test_a_missing_bucket_is_not_concealed(load):

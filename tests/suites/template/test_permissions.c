@@ -126,7 +126,7 @@ static int send_request(const char *method, const char *target, const char *head
 
 static const char *findings(void)
 {
-    ck_assert_int_eq(send_request("GET", "/_lambdainvoke/findings", "", ""), 200);
+    ck_assert_int_eq(send_request("GET", "/_lambdainvoke/findings?All=true", "", ""), 200);
     return t.response;
 }
 
@@ -379,6 +379,28 @@ START_TEST(test_a_presigned_url_in_a_response_is_judged_or_listed)
     ck_assert_int_eq(send_request("POST", "/_lambdainvoke/permissions/Worker/response", "", presigned[_i].response),
                      204);
     HAS(summary(), presigned[_i].summary);
+}
+END_TEST
+
+START_TEST(test_a_finding_for_an_outside_resource_is_listed_on_request)
+{
+    const sdk_call put = PUT_NOTE;
+
+    apply(HEAD WORKER("Policies: [DynamoDBReadPolicy: {TableName: notes}]"), 0);
+    ck_assert_int_eq(check_call(&put), 204);
+    HAS(findings(), "outside-resource");
+    ck_assert_int_eq(send_request("GET", "/_lambdainvoke/findings", "", ""), 200);
+    ck_assert_str_eq(t.response, NO_FINDINGS);
+    ck_assert_int_eq(send_request("GET", "/_lambdainvoke/findings?All=yes", "", ""), 400);
+}
+END_TEST
+
+START_TEST(test_a_presigned_url_of_an_outside_bucket_can_be_a_finding)
+{
+    apply(HEAD MAY(ALLOW("s3:GetObject", "'arn:aws:s3:::files/*'")), 0);
+    send_request("POST", "/_lambdainvoke/permissions/Worker/response", "", SIGNED("a&x-id=PutObject"));
+    HAS(findings(), "its own policy might allow");
+    HAS(summary(), "0 calls allowed, 1 not judged");
 }
 END_TEST
 
@@ -799,6 +821,8 @@ Suite *suite_permissions(void)
     tcase_add_loop_test(all, test_a_request_that_a_browser_would_refuse_is_a_finding, 0, COUNT(pages));
     tcase_add_loop_test(all, test_a_call_that_is_not_judged_is_listed_and_fails_only_with_enforce_all, 0,
                         COUNT(unjudged));
+    tcase_add_test(all, test_a_finding_for_an_outside_resource_is_listed_on_request);
+    tcase_add_test(all, test_a_presigned_url_of_an_outside_bucket_can_be_a_finding);
     tcase_add_test(all, test_a_missing_key_needs_the_permission_to_list_the_bucket);
     tcase_add_loop_test(all, test_the_calls_of_a_service_are_judged_or_listed, 0, COUNT(service_calls));
     tcase_add_loop_test(all, test_a_presigned_url_in_a_response_is_judged_or_listed, 0, COUNT(presigned));

@@ -6,15 +6,21 @@
 const { outside } = require('./scope.js')
 
 const PREFIX = 'This would fail on AWS: ' // as the library writes it
+const UNCERTAIN_PREFIX = 'This might fail on AWS: '
 const MAX_FINDINGS = 1000 // of each kind
 const MAX_SUBJECTS = 50 // for each reason, as in the library
 
 const keysByKind = new Map()
 const waiting = []
 
+const prefixOf = kind => (kind === 'outside-resource' ? UNCERTAIN_PREFIX : PREFIX)
+
 function print() {
-  const texts = waiting.splice(0).map(text => text.replace(/^/gm, '  '))
-  process.stderr.write(`${PREFIX.trimEnd()}\n${texts.join('\n\n')}\n`)
+  const all = waiting.splice(0)
+  for (const prefix of [PREFIX, UNCERTAIN_PREFIX]) {
+    const texts = all.filter(({ kind }) => prefixOf(kind) === prefix).map(({ text }) => text.replace(/^/gm, '  '))
+    if (texts.length > 0) process.stderr.write(`${prefix.trimEnd()}\n${texts.join('\n\n')}\n`)
+  }
 }
 
 function isNew(kind, key) {
@@ -27,7 +33,7 @@ function isNew(kind, key) {
 // jest and vitest end their workers without the event 'exit', so there a finding cannot wait for it.
 function add(kind, key, text, mayWait) {
   if (!isNew(kind, key)) return
-  waiting.push(text)
+  waiting.push({ kind, text })
   if (!mayWait) outside(print)
   else if (waiting.length === 1) outside(() => process.once('exit', print))
 }
@@ -65,4 +71,4 @@ function addSummary(summary, mayWait) {
   }
 }
 
-module.exports = { PREFIX, add, addSummary }
+module.exports = { PREFIX, add, addSummary, prefixOf }

@@ -8,7 +8,7 @@ const { printedFindings } = require('../process/outer.js')
 const { headerOf, targetOf } = require('../sdk/send.js')
 const { findLine } = require('../explore/faults.js')
 
-const { PREFIX } = printedFindings
+const { PREFIX, prefixOf } = printedFindings
 const print = (kind, key, text) => printedFindings.add(kind, key, text, runner.name === 'Node')
 
 // A client with other keys, such as those of an assumed role, has other permissions. Call this in the handler's scope.
@@ -47,12 +47,15 @@ class Findings {
     return JSON.parse(this.#api.exchange('GET', `/_lambdainvoke/${route}`, []).body.toString())
   }
 
-  // Reads the library's new findings. place is the line that has caused them.
+  // Reads the library's new findings. place is the line that has caused them. An uncertain one is no warning, because the
+  // template may be correct.
   collect(place = '') {
-    for (const { Kind, Key, Text, Advice } of this.#read(`findings?Skip=${this.#nRead}`).Findings) {
+    for (const { Kind, Key, Text, Advice } of this.#read(`findings?All=true&Skip=${this.#nRead}`).Findings) {
       const text = place ? `${Text} (${place})` : Text
+      const prefix = prefixOf(Kind)
+      const warnings = prefix === PREFIX ? this.#lists : []
       this.#nRead++
-      for (const list of [this.texts, ...this.#lists]) list.push(`${PREFIX}${text}. ${Advice}`)
+      for (const list of [this.texts, ...warnings]) list.push(`${prefix}${text}. ${Advice}`)
       print(Kind, Key, `${text}.\n${Advice}`)
     }
   }

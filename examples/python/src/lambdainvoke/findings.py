@@ -8,7 +8,7 @@ import os
 import sys
 import warnings
 from collections import Counter
-from typing import TYPE_CHECKING, Iterable
+from typing import TYPE_CHECKING, Collection, Iterable
 
 from . import api, permission_summary
 
@@ -17,10 +17,11 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True
 PREFIX = "This would fail on AWS: "  # as the library writes it
+_UNCERTAIN_PREFIX = "This might fail on AWS: "
 _MARK = "would fail on AWS"  # in each warning about a template that is a finding
 _KEPT = 1000  # of each kind
 
-_found: dict[str, str] = {}  # the texts of all engines that are not yet printed, by their keys
+_found: dict[str, str] = {}  # the texts of all engines that are not yet printed, with their prefixes, by their keys
 _n_found: Counter[str] = Counter()  # by kind
 
 
@@ -58,7 +59,7 @@ class Findings:
         self._lists.append(app_warnings)
         for text in app_warnings:
             if _MARK in text:
-                _keep("template", text, text.replace(PREFIX, "", 1))
+                _keep("template", text, PREFIX + text.replace(PREFIX, "", 1))
         self._is_enforced |= is_enforced
         self.collect()
 
@@ -67,19 +68,23 @@ class Findings:
             permission_summary.add(api.ask_as_host(self._engine, "/_lambdainvoke/permissions").json())
 
     def add(self, key: str, text: str, advice: str, kind: str = "size") -> None:
-        """Of the findings with one key, only the first counts."""
+        """Of the findings with one key, only the first counts. An uncertain one is no warning, because the template may be correct."""
         if key in self._keys:
             return
         self._keys.add(key)
-        _keep(kind, key, f"{text}.\n{advice}")
-        warning = f"{PREFIX}{text}. {advice}"
+        is_uncertain = kind == "outside-resource"
+        prefix = _UNCERTAIN_PREFIX if is_uncertain else PREFIX
+        _keep(kind, key, f"{prefix}{text}.\n{advice}")
+        warning = f"{prefix}{text}. {advice}"
         self._engine.history.notes.append(f"Warning: {warning}")
+        if is_uncertain:
+            return
         for app_warnings in self._lists:
             app_warnings.append(warning)
 
     def collect(self, place: str = "") -> None:
         """Read the library's new findings. place is the line that has caused them."""
-        target = f"/_lambdainvoke/findings?Skip={self._n_read}"
+        target = f"/_lambdainvoke/findings?All=true&Skip={self._n_read}"
         for one in api.ask_as_host(self._engine, target).json()["Findings"]:
             self._n_read += 1
             self.add(one["Key"], f"{one['Text']} ({place})" if place else one["Text"], one["Advice"], one["Kind"])
@@ -93,8 +98,13 @@ def take() -> dict[str, str]:
     return found
 
 
-def format_findings(texts: Iterable[str]) -> str:
-    return PREFIX.rstrip() + "\n" + "\n\n".join("  " + text.replace("\n", "\n  ") for text in texts)
+def format_findings(texts: Collection[str]) -> str:
+    sections = []
+    for prefix in PREFIX, _UNCERTAIN_PREFIX:
+        own = [text.removeprefix(prefix).replace("\n", "\n  ") for text in texts if text.startswith(prefix)]
+        if own:
+            sections.append(prefix.rstrip() + "\n  " + "\n\n  ".join(own))
+    return "\n".join(sections)
 
 
 @atexit.register
