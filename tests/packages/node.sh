@@ -93,6 +93,7 @@ run_runners()
     run_explored 'passed | 2 skipped' "$modules/.bin/vitest" run runners/explore.vitest.spec.mjs
     export TMPDIR="$tmp" # for jest's cache, also in the replay
     run_explored 'Tests: *1 failed, 1 skipped' "$modules/.bin/jest" runners/explore.jest.spec.js
+    quiet "$modules/.bin/jest" runners/concurrent.jest.spec.js
     run_runner '^# fail 1$' node --test --test-reporter=tap runners/node.js
     run_runner 'Tests  *1 failed | [0-9]* passed' "$modules/.bin/vitest" run runners/vitest.spec.mjs
     run_runner 'Tests:  *1 failed, [0-9]* passed' node --experimental-vm-modules "$modules/.bin/jest" --cacheDirectory "$tmp/jest" runners/jest.spec.js
