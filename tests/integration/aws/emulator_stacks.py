@@ -247,8 +247,9 @@ def test_a_stored_id_of_a_missing_resource_has_a_warning(emulator):
         assert found == [("9", "Invented", "Hidden"), ("10", "Secret", "Key")], p.seen
         p.change("template.yaml", "APP_POOL: !Ref Pool", "APP_POOL: !Ref Hidden")
         p.wait("Real: its value refers to Pool")
-        pool = variables(p)["POOL"]
-        assert emulator.client("ssm").get_parameter(Name="Invented")["Parameter"]["Value"] == pool and users(emulator, pool) == []
+        ssm = emulator.client("ssm")
+        wait_until("the new pool's ID", lambda: ssm.get_parameter(Name="Invented")["Parameter"]["Value"] == variables(p)["POOL"])
+        assert users(emulator, variables(p)["POOL"]) == []
 
 
 def test_a_short_table_name(emulator):
