@@ -1,0 +1,54 @@
+/* destination.h - the registered destinations, and the records that wait for them in the queue. event.h describes the
+ * folder. */
+#ifndef LII_ENGINE_EVENT_DESTINATION_H
+#define LII_ENGINE_EVENT_DESTINATION_H
+
+#include "engine/event/lane.h"
+
+/* ---- targets.c: destinations and local queues by target */
+
+struct lii_target_entry {
+    li_destination_ops ops;
+    void *self;
+    atomic_uint refs;
+    atomic_uint failures;        /* of puts, in a row */
+    atomic_ullong in_flight;     /* puts without an answer */
+    atomic_ullong taken;
+    atomic_ullong refused;
+    lii_outage outage;
+    char target[];
+};
+
+int lii_destination_exists(li_engine *engine, const char *target, size_t len);
+li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, void *self); /* before there are any */
+void lii_resources_free(li_engine *engine);
+
+/* A try of a target, as the fault plan has it: LI_OK, or its answer; *delay_ns says how much later it comes. */
+li_status lii_fault_delivers(li_engine *engine, const char *function, const char *target, const li_id *id, uint64_t *delay_ns);
+enum { LII_RECORD_ERROR_SIZE = 256 };
+
+/* The destination's own description of its failure, or else the given text. */
+static inline const char *lii_record_error_or(const li_record *record, const char *text)
+{
+    return record->error && record->error[0] ? record->error : text;
+}
+
+/* Counts, journals and logs that a record is lost. lane and starts describe its event, for the journal. */
+void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts, uint32_t n_attempts,
+                          const char *why);
+/* Count a put in the destination's backlog, and its result. The first returns 0 if the backlog is full (REL-64). */
+int lii_destination_enter(li_engine *engine, lii_target_entry *entry);
+void lii_destination_leave(lii_target_entry *entry, li_status status);
+
+/* ---- undelivered.c: records that wait in the queue. extend.h has the functions that add them */
+
+int lii_undelivered_is_lane(const char *name);
+li_status lii_undelivered_recover(li_engine *engine, const char *name, li_error *err); /* the queue has a lane of this name */
+void lii_undelivered_wake_locked(li_engine *engine, uint32_t lane);                    /* ignores the lanes of events */
+void lii_undelivered_wake_all_locked(li_engine *engine);
+li_queue_stats lii_undelivered_counts_locked(li_engine *engine);                       /* sets only pending and leased */
+li_queue_stats lii_events_in_queue(li_engine *engine);                                 /* the queue's counts without these */
+void lii_undelivered_discard_all(li_engine *engine);                                   /* while the engine is being freed */
+void lii_undelivered_free(li_engine *engine);
+
+#endif

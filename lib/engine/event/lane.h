@@ -1,0 +1,145 @@
+/* lane.h - the lanes of the queue, and what decides when their events may start. event.h describes the folder. */
+#ifndef LII_ENGINE_EVENT_LANE_H
+#define LII_ENGINE_EVENT_LANE_H
+
+#include "engine/environment/environment.h"
+#include "engine/invocation/poll.h"
+
+enum { LII_BATCH = 32 };             /* events that a lane takes at once, at most */
+enum { LII_HELD = 0 };               /* of armed_ns: sooner than any time */
+
+struct lii_lane {                    /* engine.lock */
+    lii_lane *next;                  /* of the function */
+    li_function *function;
+    li_engine *engine;
+    lii_timer timer;
+    lii_heap_node ready;             /* priority.c */
+    char apart[64];                  /* from what its worker writes */
+    atomic_ullong armed_ns;          /* LI_NEVER: not; LII_HELD: a worker will look without that; written under engine.lock */
+    char apart_too[64];
+    uint64_t blocked_until_ns;       /* the throttle ladder */
+    lii_lane *next_blocked;          /* of engine.blocked_first, async.throttle = wake */
+    uint32_t number;
+    atomic_uint throttles;           /* in a row */
+    atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
+    lii_offer offer;                 /* in poll mode, while an event is due */
+    uint64_t owed_ms;                /* in poll mode, the earliest time that next_due has named since the last take; 0: none */
+    uint64_t n_last_takes;           /* in poll mode, how many events callers may still take during a stop */
+    lii_event_config tombstone;      /* looked at while its function, version or alias is gone */
+    struct {                         /* deleted.c */
+        lii_timer timer;
+        uint64_t n_queued;           /* when it was deleted */
+        uint64_t n_dropped;          /* and not logged yet */
+        int64_t is_scheduled;        /* the timer is set or runs */
+    } deleted;
+    uint64_t n_refused;              /* delivery.c: its deliveries that wait in memory, because the queue or the store has refused them */
+    uint64_t n_expiring;             /* unsettled.c: its unsettled leases that could not be extended; it takes no events meanwhile */
+    int32_t is_blocked;
+    int32_t is_stopped;              /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
+    int32_t is_recovered;        /* its events were there at open; until its function is known they are parked; 2: that was said */
+    char qualifier[136];             /* as requested; "" for none */
+    char name[216];                  /* NAME or NAME:QUALIFIER */
+};
+
+/* The counts of a lane, without oldest_accepted_ms, for which the queue might have to look at every event. */
+static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
+{
+    li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
+
+    lane->engine->queue_ops.stats(lane->engine->queue, lane->number, &stats);
+    return stats;
+}
+
+/* The queue's take, with its result noted for the health check. */
+static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
+                                       size_t *n)
+{
+    li_status status = engine->queue_ops.take(engine->queue, lane, now_ms, until_ms, max, leases, n);
+
+    return lii_outage_note(&engine->outages.queue, LII_METHOD_TAKE, status);
+}
+
+/* Notes the result of a put. A queue that has a check method reports those failures itself. LI_E_NOMEM is neither a failure
+ * nor a recovery, because one event that finds no memory must not take a server out of its load balancer. */
+static inline void lii_queue_note_put(li_engine *engine, li_status status)
+{
+    if (status == LI_OK || (status != LI_E_NOMEM && !engine->queue_ops.check))
+        lii_outage_note_response(&engine->outages.queue, LII_METHOD_PUT, status);
+}
+
+/* ---- lane.c */
+
+/* What can be done with a lane's events now. PULLED: they run, but each needs a caller in poll mode. */
+enum { LII_LANE_RUNS = 1, LII_LANE_GONE, LII_LANE_ZERO, LII_LANE_WAITS, LII_LANE_PULLED };
+
+li_status lii_lane_get_locked(li_function *function, const char *qualifier, lii_lane **out, li_error *err); /* made when missing */
+void lii_lane_run(lii_timer *timer);
+void lii_lane_run_chosen(lii_lane *lane);                     /* for priority.c; it calls lii_lane_has_taken */
+void lii_lane_arm_locked(lii_lane *lane, uint64_t due_ns);    /* let it look then, or before */
+void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms);    /* after a look that ended with this status */
+void lii_lane_let_go_locked(lii_thread *worker);              /* of the lane that it holds, which is to be armed or looked at again */
+void lii_lane_block_locked(lii_lane *lane);                   /* async.throttle_wake: until a slot is released */
+void lii_lane_unblock_locked(lii_lane *lane);
+int lii_lane_is_patient(const lii_lane *lane);                /* its events wait for a slot, and are not throttled */
+void lii_lane_await_slot(lii_lane *lane);                     /* for such a lane, when no slot is free */
+int lii_lane_may_start_locked(const lii_lane *lane);          /* no pause and no shutdown keeps its events from starting */
+int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
+const lii_event_config *lii_event_config_locked(const lii_lane *lane);
+void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */
+void lii_last_takes_set_locked(li_engine *engine, int are_allowed); /* untaken.c: sets n_last_takes of all lanes */
+void lii_lanes_free(li_engine *engine);
+extern const lii_slot_users lii_lane_slot_users;
+
+/* Note how long a handler of the lane ran, smoothed: a hint for the size of a batch. */
+static inline void lii_lane_ran(lii_lane *lane, uint64_t took_ns)
+{
+    atomic_store_explicit(&lane->typical_ns,
+                          (atomic_load_explicit(&lane->typical_ns, memory_order_relaxed) * 7 + took_ns) / 8, memory_order_relaxed);
+}
+
+/* ---- priority.c, rate_limit.c */
+
+li_status lii_priority_set(li_function *function, int32_t priority);
+/* Queues a lane whose time has come for its turn. Returns 0 if memory ran out. */
+int lii_lane_ready_locked(lii_lane *lane);
+void lii_lane_has_taken(li_engine *engine);                         /* the chosen lane lets the next one be chosen */
+li_status lii_rate_limit_set(li_function *function, size_t n, uint64_t period_ms); /* n 0: none */
+/* How many events may start now, up to max. If none may, *at_ns is when one may. */
+size_t lii_rate_allows_locked(const li_function *function, uint64_t now_ns, size_t max, uint64_t *at_ns);
+int lii_rate_count_start(li_function *function);                    /* returns 0 if the limit does not allow it */
+
+/* ---- manage.c */
+
+/* Calls try() with each lane that may hold the event, until it returns something other than LI_E_NOT_FOUND. *state is that of its
+ * outcome, or 0. */
+li_status lii_lanes_try(li_engine *engine, const li_id *id, li_status (*try)(lii_lane *lane, const li_id *id, void *user), void *user,
+                        int32_t *state);
+li_status lii_event_missing(const li_id *id, int32_t state, li_error *err); /* LI_E_NOT_FOUND with the reason */
+lii_lane *lii_lane_next(li_function *function, const lii_lane *after); /* in order of qualifier; NULL: none */
+/* Opens the function's lanes that other processes have created since the queue last reported them. */
+li_status lii_lanes_open(li_engine *engine, const char *function, li_error *err);
+/* Waits until the queue has stored the ends of leases. */
+li_status lii_queue_commit(li_engine *engine, li_error *err);
+
+/* ---- deleted.c: the events of a function, version or alias that was deleted */
+
+void lii_deleted_count_locked(li_function *function); /* it is being deleted, and is still paused if it was */
+void lii_deleted_begin(li_function *function, const char *qualifier); /* it was deleted just now; qualifier NULL: the whole function */
+void lii_deleted_found(lii_lane *lane);              /* an attempt has not found it */
+void lii_deleted_dropped_locked(lii_lane *lane);     /* count an event for the log */
+
+/* ---- queue_host.c: what a durable queue needs of the engine */
+
+/* Whether the queue is shared, and this thread may wait for its database. */
+int lii_queue_may_ask_others(const li_engine *engine);
+/* Finds the lane of an event that another process has sent. header gets what lii_sharing_ops.locate fills in. */
+li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *header, lii_lane **lane);
+void lii_queue_host_init(li_engine *engine);
+void lii_queue_changed(li_engine *engine);                      /* after put, ack, delay, resolve: a driven engine flushes */
+void lii_queue_wake_locked(li_engine *engine, uint32_t lane);   /* the lane of events or records with this number looks at the queue */
+li_status lii_queue_check(li_engine *engine, li_error *err);    /* the queue's own part of li_engine_check */
+/* Call take_id and extend, and note the result for the health check. The leases have no end. */
+li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease);
+li_status lii_queue_extend(li_engine *engine, uint64_t token);
+
+#endif

@@ -1,0 +1,115 @@
+/* outcome.h - the end of an event: its outcome, its invocation record and its place among the failed events. event.h
+ * describes the folder. */
+#ifndef LII_ENGINE_EVENT_OUTCOME_H
+#define LII_ENGINE_EVENT_OUTCOME_H
+
+#include "base/format/failed.h"
+#include "engine/event/lease.h"
+
+/* How an event ends. */
+typedef struct lii_ending {
+    lii_lane *lane;
+    li_event_header header;
+    uint64_t token;
+    const char *payload;         /* of the event */
+    size_t payload_len;
+    int32_t condition;
+    int32_t drop_reason;         /* when nothing takes it */
+    int32_t status_code;         /* 0: none */
+    int32_t function_error;
+    int32_t has_response;
+    int32_t is_empty;            /* the handler gave nothing */
+    const char *version;         /* NULL: nothing ran */
+    const char *response;
+    size_t response_len;
+    const char *error_message;   /* for the dead letter; NULL: from the response */
+    li_invocation *invocation;   /* whose trace the record carries on; NULL: trace is the event's own */
+    li_slice trace;
+    const li_event_header *leased; /* as it was taken, where header has counted on; NULL: header */
+    char tenant[LI_TENANT_MAX + 1]; /* for a redrive; "": none */
+    int is_execution;            /* a durable execution, although its header no longer says so */
+    const char *tail;            /* it lives as long as the payload */
+} lii_ending;
+
+void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload);
+void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and tail */
+
+/* ---- postponed.c: when memory runs out while an event ends */
+
+li_status lii_postponed_init(li_engine *engine);
+void lii_postponed_add(const lii_ending *ending);
+
+/* ---- delivery.c, record.c */
+
+void lii_delivery_begin(li_engine *engine, const lii_ending *ending);
+void lii_delivery_begin_again(lii_lane *lane, const li_lease *lease); /* its outcome was written before a crash */
+li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uint64_t time_ms, uint32_t count, int is_raw,
+                          lii_buf *out);
+void lii_record_error_message(const lii_ending *ending, char *out, size_t out_size);
+/* Whether the lane must start no events, because their records would pile up in memory. It is woken when one of its refused records ends. */
+int lii_deliveries_block_lane_locked(const lii_lane *lane);
+/* Returns the events whose records the queue has refused to it, so that a shutdown does not wait for their retries. */
+void lii_deliveries_give_back(li_engine *engine);
+uint64_t lii_deliveries_held_locked(li_engine *engine); /* the number of those events */
+
+/* ---- failed.c: events that have failed for good, in the store */
+
+int lii_failed_is_kept(const li_engine *engine, const lii_ending *ending);
+typedef struct lii_failed_rows {
+    li_id id;
+    size_t payload_len;
+    lii_buf row, input;
+} lii_failed_rows;
+li_status lii_failed_encode(const lii_ending *ending, lii_failed_rows *rows); /* call lii_failed_rows_fini also after an error */
+void lii_failed_note_error(const lii_ending *ending); /* gives the queue the last error of an event that is retried */
+li_status lii_failed_write(li_engine *engine, const lii_failed_rows *rows);
+void lii_failed_rows_fini(lii_failed_rows *rows);
+/* A failed event that is read from the store. Initialize input.bytes, and free it. */
+typedef struct lii_failed_event {
+    lii_failed_row row;
+    lii_failed_input input;
+    li_status input_status;
+} lii_failed_event;
+li_status lii_failed_read(li_engine *engine, const char *key, lii_failed_event *event);
+/* The position of a failed event in its function's list. */
+typedef struct lii_failed_position {
+    uint64_t failed_ms;
+    char key[LI_ID_TEXT_SIZE];
+} lii_failed_position;
+/* These do what the store's methods count_failed and list_failed do, also if it lacks them. The first may then report a function
+ * several times. The second adds a lii_failed_position for each event. */
+li_status lii_failed_count(li_engine *engine, void (*each)(void *user, li_slice function, uint64_t n), void *user);
+li_status lii_failed_page(li_engine *engine, const char *function, const lii_failed_position *before, size_t max, lii_buf *positions);
+/* If the event is not stored, this fails with the error `otherwise`. */
+li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, int *is_duplicate, li_error *err);
+
+/* ---- outcome.c */
+
+void lii_outcome_accepted(li_engine *engine, const li_id *ids, lii_lane *const *lanes, size_t n,
+                          uint64_t accepted_ms); /* remembered before the put */
+void lii_outcome_started(const li_invocation *invocation, uint64_t start_ms);
+void lii_outcome_throttled(li_engine *engine, const li_id *id);
+void lii_outcome_attempt_end(li_engine *engine, const li_event_header *header, uint64_t end_ms, int32_t status_code,
+                             int32_t function_error, int32_t state);
+void lii_outcome_ended(li_engine *engine, const li_event_header *header, int32_t state, int32_t condition,
+                       int32_t drop_reason, uint64_t ended_ms, const char *record, size_t record_len);
+/* Returns the status of the queue's ack. */
+li_status lii_outcome_final(li_engine *engine, const lii_ending *ending, int32_t state, int32_t drop_reason, const char *record,
+                            size_t record_len);
+/* Ends a leased event that nobody wants any more, without a record. */
+li_status lii_event_drop(lii_lane *lane, const li_event_header *header, uint64_t token, int32_t drop_reason);
+void lii_outcome_counted(li_engine *engine, int32_t state, uint64_t n);
+void lii_outcome_forget(li_engine *engine, const li_id *id);
+lii_lane *lii_outcome_lane(li_engine *engine, const li_id *id, int32_t *state); /* and its state; NULL: nothing is remembered */
+void lii_outcome_keep(li_engine *engine, const lii_ending *ending); /* the payload of a failed event, for a redrive */
+/* Take a kept payload, once. The tenant ID follows it as a string. LI_E_NOT_FOUND, or LI_E_STATE with its detail. The caller frees it, or gives it back. */
+li_status lii_outcome_payload_take(li_engine *engine, const li_id *id, lii_lane **lane, char **payload, size_t *len,
+                                   li_error *err);
+void lii_outcome_payload_give(li_engine *engine, const li_id *id, char *payload, size_t len);
+int32_t lii_outcome_recover(void *lane, const li_event_header *header, int32_t is_leased); /* it waits since an earlier life */
+void lii_outcomes_save(li_engine *engine);               /* at the end, for the next life */
+void lii_outcome_restore(li_engine *engine, li_slice key, li_slice value);   /* what was saved: a row of the table "outcome" */
+li_status lii_outcomes_new(li_engine *engine);
+void lii_outcomes_free(li_engine *engine);
+
+#endif
