@@ -1,5 +1,5 @@
 # make dist: the committed sources in a repository, and an error elsewhere, as in what it made.
-[ "$(git rev-parse --show-toplevel 2>/dev/null)" = "$(pwd -P)" ] || { echo 'not in its git repository'; exit 77; }
+[ "$(git rev-parse --show-toplevel 2>/dev/null)" = "$(pwd -P)" ] || { echo 'git is missing, or does not accept this folder as a repository'; exit 77; }
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 dist() # in a directory

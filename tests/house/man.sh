@@ -55,9 +55,8 @@ PYTHONDONTWRITEBYTECODE=1 "${PYTHON:-python3}" man/pages.py "$tmp" || exit 1
 for page in "$tmp"/*; do
     diff "man/${page##*/}" "$page" >"$tmp/diff" || { echo "man/${page##*/} is not what the headers say: make man"; head -20 "$tmp/diff"; exit 1; }
 done
-if [ -e .git ]; then
-    marked=$(git check-attr linguist-generated man/*.[1-8] | sed -n 's|^man/\(.*\): linguist-generated: set$|\1|p')
-    wrong=$({ echo "$marked"; ls "$tmp"; } | grep -vx diff | sort | uniq -u)
-    [ -z "$wrong" ] || { echo ".gitattributes must mark exactly the generated pages, but is wrong about: $wrong"; exit 1; }
-fi
+# The shell expands the patterns, because git may be missing, or may refuse a clone that another user owns.
+marked=$(for page in $(sed -n 's/ linguist-generated$//p' .gitattributes); do echo "${page#man/}"; done)
+wrong=$({ echo "$marked"; ls "$tmp"; } | grep -vx diff | sort | uniq -u)
+[ -z "$wrong" ] || { echo ".gitattributes must mark exactly the generated pages, but is wrong about: $wrong"; exit 1; }
 echo "$(ls man/*.[1-8] | wc -l) pages"

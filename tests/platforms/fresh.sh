@@ -59,7 +59,8 @@ if [ ! -d "$root" ]; then
     cp /etc/hosts "$root/etc"
     # pip trusts the same certificates as this machine, which may reach the registry through a mirror.
     cp /etc/ssl/certs/ca-certificates.crt "$root/etc/trusted.pem"
-    git archive --prefix=clone/ HEAD | tar -x -C "$root$home"
+    # The system has a clone but no git, like a container into which a clone is mounted.
+    git clone -q --depth 1 "file://$PWD" "$root$home/clone"
     chroot "$root" chown -R user: $home
 fi
 
