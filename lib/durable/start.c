@@ -1,4 +1,5 @@
 /* start.c - an execution begins: its rows, and then its event. */
+#include "base/sends.h"
 #include "durable/live.h"
 #include "json/scan.h"
 
@@ -319,6 +320,8 @@ li_status li_durable_start(li_engine *engine, const char *name, size_t name_len,
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context", LI_Z,
                         "client context must have at most %lld bytes as base64", (long long)most);
     status = lii_json_validate(given.ptr, given.len, err);
+    if (status == LI_OK && o.patience_ms == 0)
+        status = lii_sends_check("the start of a durable execution", err);
     if (status != LI_OK)
         return status;
     return lii_durable_begin(r, NULL, "", lii_slice(name, name_len), given, &o, arn, err);

@@ -1,6 +1,7 @@
 /* occur.c - occurrences on their way in: JSON checked against what its kind has to say. */
 #include "base/base64.h"
 #include "base/options.h"
+#include "base/sends.h"
 #include "trigger/trigger.h"
 
 static li_status begin(li_engine *engine, const char *kind, size_t kind_len, const char *text, size_t text_len,
@@ -24,6 +25,8 @@ static li_status begin(li_engine *engine, const char *kind, size_t kind_len, con
     status = lii_object_read(text, lii_len(text, text_len), "occurrence", LI_DETAIL_OCCURRENCE, &object, err);
     if (status == LI_OK && !(k->code && k->code->is_event && k->code->is_event(object)))
         status = lii_shape_check(object, k->members, !(k->flags & LII_KIND_OPEN), "occurrence", LI_DETAIL_OCCURRENCE, err);
+    if (status == LI_OK && (k->type == LI_EVENT || !done || done == lii_published)) /* nobody waits for a response */
+        status = lii_sends_check("a source event", err);
     if (status == LI_OK && k->code && k->code->begin)
         return k->code->begin(engine, object, done, user, n_matched, err);
     if (status == LI_OK)

@@ -6,6 +6,7 @@
 #include "base/options.h"
 #include "base/percent.h"
 #include "base/random.h"
+#include "base/sends.h"
 #include "base/time.h"
 #include "trigger/forward.h"
 
@@ -370,6 +371,8 @@ li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uin
     status = lii_engine_check_fork(engine, err);
     if (status == LI_OK)
         status = lii_options_read(&s3, sizeof s3, occurrence, "li_s3_occurrence", err);
+    if (status == LI_OK)
+        status = lii_sends_check("a source event", err);
     if (status == LI_OK)
         status = lii_occasion_new(engine, &lii_s3_kind, NULL, 0, &o, err);
     if (status != LI_OK)

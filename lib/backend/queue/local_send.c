@@ -8,6 +8,7 @@
 #include "base/list.h"
 #include "base/options.h"
 #include "base/random.h"
+#include "base/sends.h"
 #include "base/sha256.h"
 #include "base/slice.h"
 
@@ -82,7 +83,10 @@ static li_status prepare_fifo(const li_local_queue *q, prepared *p)
 static li_status prepare(li_local_queue *q, const li_local_send *given, prepared *p)
 {
     li_local_send *send = &p->send;
+    li_status status = lii_sends_check("a message", NULL);
 
+    if (status != LI_OK)
+        return status;
     if (*q->host.mark == 0)
         return LI_E_FORKED;
     *send = *given;

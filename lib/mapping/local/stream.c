@@ -1,5 +1,6 @@
 /* stream.c - creates local streams, appends and trims their records, and splits and merges their shards. Programs and
  * the admin API call the li_local_stream functions. topic.c uses the same code for Kafka topics. */
+#include "base/sends.h"
 #include "mapping/local/stream.h"
 
 #include "base/dates.h"
@@ -392,9 +393,12 @@ lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
 li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put)
 {
     uint64_t *last = s->kind->is_topic ? &shard->sequence : &s->sequence;
-    lii_stream_record *r = record_new(s, shard, key, data, *last + 1, lii_engine_steady_ms(s->engine));
-    li_status status;
+    lii_stream_record *r;
+    li_status status = lii_sends_check("a record", NULL);
 
+    if (status != LI_OK)
+        return status;
+    r = record_new(s, shard, key, data, *last + 1, lii_engine_steady_ms(s->engine));
     lii_stream_trim_locked(s);
     if (r)
         status = free_capacity_locked(s, size_of(r));

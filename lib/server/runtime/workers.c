@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/error.h"
+#include "base/private.h"
 #include "server/runtime/runtime.h"
 
 /* The handler of a symbol of a module; the same one serves all generations. */
@@ -141,6 +143,19 @@ void workers_free(runtimes *all)
 
 /* ---- there: lambdainvoked --worker FILE SYMBOL NAME */
 
+/* Several kinds of send have no li_error, so the reason also goes to the function's log. */
+static li_status refuse(const char *what, li_error *err)
+{
+    char text[200];
+
+    snprintf(text, sizeof text,
+             "a handler cannot send %s from its own process, because the server would not get it. "
+             "Start the server without --handlers-in-processes, or call its HTTP API",
+             what);
+    dprintf(STDOUT_FILENO, "%s\n", text);
+    return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, "%s", text);
+}
+
 int worker_run(char **argv)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
@@ -160,6 +175,8 @@ int worker_run(char **argv)
         li_config_set(engine, "local_queues.auto", 1, NULL);
         status = module(engine, &err);
     }
+    if (status == LI_OK) /* the module's own sends have succeeded, and were also made when the server loaded it */
+        li_private_sends_refuse(engine, refuse);
     snprintf(binding, sizeof binding, "c:%s", argv[3]);
     spec.name = li_z(argv[4]);
     spec.binding = li_z(binding);
