@@ -345,6 +345,7 @@ const char *process_open_code(runtimes *all, process_spec *of, process_code *cod
     snprintf(code->scripts, sizeof code->scripts, "%.4000s/runtime", scratch);
     of->runtime_dir = of->scripts = code->scripts;
     of->opt = of->merged = code->tree ? layer_tree_path(code->tree) : "";
+    profiles_check_variables(all, of);
     if (all->context->options.keeps_going)
         drop_missing_wrapper(of, log);
     if (!mounts_are_available(all))

@@ -29,6 +29,7 @@ static void on_output(void *user, const char *text, size_t len)
     debug_session *s = user;
     const char *advice = command_advice(text, len);
 
+    profiles_check_output(s->sessions->all, text, len);
     sdk_advise(s->sessions->all, s->sdk, text, len);
     while (len > 0) {
         size_t n = process_take_notices(s->sessions->all, text, len);

@@ -239,6 +239,7 @@ static void on_output(void *user, const char *text, size_t len)
         advice = command_advice(text, len);
         sdk_advise(e->all, e->sdk, text, len);
     }
+    profiles_check_output(e->all, text, len);
     if (!c->name && e->is_python_or_node && freeze_is_debugger_output(text, len))
         freezer_turn_off(&e->freezer);
     while (len > 0) {

@@ -394,6 +394,10 @@ const char *command_advice(const char *output, size_t len);
 /* The value of the first PATTERN=VALUE that matches a runtime; NULL: none does. */
 const char *command_find_option(const char *const *options, int n, const char *runtime);
 
+/* ---- profiles.c: each warns once if a function names a hidden profile */
+void profiles_check_variables(runtimes *all, const process_spec *of);
+void profiles_check_output(runtimes *all, const char *output, size_t len);
+
 /* ---- sdk.c */
 const char *sdk_find(const process_spec *of); /* the function's folder of --sdk; NULL: it has none */
 /* If the output says that a package of the JavaScript SDK is missing, logs how to install it. folder is from sdk_find. */

@@ -433,6 +433,18 @@ static char **set_of_lambda(const process_spec *of, char **variables, int32_t is
     return s.variables;
 }
 
+/* Leaving HOME out does not hide ~/.aws, because the SDKs then find the home folder in the user database. An SDK that
+ * misses a profile goes on to the role of the EC2 instance. */
+static char **hide_identity(const process_spec *of, char **variables)
+{
+    variables = set(variables, "AWS_SHARED_CREDENTIALS_FILE", "/dev/null");
+    variables = set(variables, "AWS_CONFIG_FILE", "/dev/null");
+    variables = set(variables, "BOTO_CONFIG", "/dev/null");
+    variables = set(variables, "AWS_EC2_METADATA_DISABLED", "true");
+    /* for scripts/redirect.cjs and its Python counterpart */
+    return set(variables, "LAMBDAINVOKE_PLACEHOLDER_KEY", credentials_key_of_functions(&of->context->options));
+}
+
 /* Defaults that a function may change. */
 static char **set_defaults(const process_spec *of, char **variables)
 {
@@ -448,8 +460,8 @@ static char **set_defaults(const process_spec *of, char **variables)
         variables = set(variables, "_LAMBDAINVOKE_LENIENT", "1"); /* for the files of scripts/ */
     if (of->context->options.has_aws_credentials)
         variables = set_credential_paths(set_inherited(variables, 0));
-    else /* for scripts/redirect.cjs and its Python counterpart */
-        variables = set(variables, "LAMBDAINVOKE_PLACEHOLDER_KEY", credentials_key_of_functions(&of->context->options));
+    else
+        variables = hide_identity(of, variables);
     if (of->ca_bundle) { /* it includes the certificates of an inherited AWS_CA_BUNDLE */
         variables = set(variables, "AWS_CA_BUNDLE", of->ca_bundle);
         variables = set(variables, "NODE_EXTRA_CA_CERTS", of->ca_bundle);
