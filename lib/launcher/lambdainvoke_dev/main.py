@@ -34,6 +34,20 @@ def check_server_options(options: Options) -> None:
         sys.exit(status)
 
 
+def check_stray_arguments(options: Options) -> None:
+    """Finds a path after a server option. Only the server knows which of its options take a value, so it is asked:
+    it accepts the words before a stray argument, and refuses those before a value."""
+    for index, word in enumerate(options.server):
+        if word.startswith("-"):
+            continue
+        # An option that lacks its value takes --version for it, and the unknown option then ends the server.
+        command = [processes.find_beside("lambdainvoked"), *options.server[:index], "--version", "--unknown"]
+        if subprocess.call(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) == 0:
+            shown = word if os.path.exists(word) else "that is no option's value"  # it may be a URI with a password
+            advice = "The project's path comes first: lambdainvoke dev PATH [option ...]"
+            raise Refusal(f"unexpected argument {shown}. {advice}", 2)
+
+
 def fill_parameters(chosen: list[str], options: Options) -> tuple[list[str], DryRun]:
     """Returns the options with placeholders, and the dry run with them. One value may reveal the need for another."""
     values: dict[str, str] = {}
@@ -158,6 +172,7 @@ def launch(arguments: list[str]) -> int:
         return cdk.stand_in_for_docker(arguments)
     options = read(arguments)
     check_server_options(options)
+    check_stray_arguments(options)
     if options.only_synthesizes:
         return synthesize(options)
     installer = cache.Installer(options.has_consent)

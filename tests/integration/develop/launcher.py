@@ -139,6 +139,9 @@ def the_printed_line_works_and_options_win():
         assert invoke(server, "Hello") == "hello"
         assert "listens on http://127.0.0.1:9555" in server.read_log()
     assert "found the" not in folder.run("--lisen", "x", status=2)
+    for words in (["--dry-run", "."], ["--region", "eu-west-1", "."], [".", "amqp://me:hunter2@host"]):
+        said = folder.run(*words, status=2)
+        assert "path comes first" in said and "found the" not in said and "hunter2" not in said, said
     assert "hunter2" not in folder.run("--dry-run", "--endpoint", "rabbitmq=amqp://me:hunter2@127.0.0.1:1")
     folder.save("template.json", NOTES)
     assert "starting the emulator" not in folder.run("--dry-run", "--emulator=http://127.0.0.1:1")
