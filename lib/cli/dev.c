@@ -32,7 +32,8 @@ const cli_command cli_dev = {
     "  -y, --yes         install the emulator, the AWS SDKs and missing tools into the cache without asking\n"
     "  --stage NAME      the stage of a CDK app or of a Serverless Framework service\n"
     "  --with-emulator   start the emulator even if the template shows no need for it\n"
-    "  --synth           only have CDK or the Serverless Framework write its template\n\n"
+    "  --synth           only have CDK or the Serverless Framework write its template\n"
+    "  --without-aws CMD  only run the shell command CMD, with your AWS identity hidden as from a build script\n\n"
     "Example:\n"
     "  lambdainvoke dev --parameter Stage=test --debug Hello\n",
     run

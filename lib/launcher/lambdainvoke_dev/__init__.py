@@ -6,12 +6,13 @@ directory, prints it, and starts it. It uses only the standard library of Python
     find.py          finds the project
     build.py         runs the framework and the project's build scripts
     cdk.py           synthesizes a CDK app without Docker
-    serverless.py    packages a service of the Serverless Framework
+    serverless.py    packages a service of the Serverless Framework; dashboard.cjs turns off its Dashboard
     tools.py         the environment of those two frameworks
+    identity.py      hides the user's AWS identity
     dry_run.py       asks the server what the project needs
     placeholders.py  values for parameters that have none; placeholders.cjs does the same for a service's variables
     cache.py         installs the emulator, the SDKs and missing tools
-    emulator.py      starts ministack
+    emulator.py      starts ministack, through guarded_ministack.py
     ports.py         chooses free ports
     processes.py     child processes that end with the launcher
     terminal.py      messages and questions

@@ -10,7 +10,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from . import cache, cdk, processes, serverless, tools
+from . import cache, cdk, identity, processes, serverless, tools
 from .dry_run import DryRun
 from .emulator import Emulator
 from .find import Kind, Project
@@ -86,8 +86,20 @@ class Build:
             self._remember_scripts()
 
     def list_server_options(self) -> list[str]:
-        commands = [] if self._given else [*self._scripts, *self._list_framework_commands()]
+        commands = [] if self._given else [*map(self._wrap_script, self._scripts), *self._list_framework_commands()]
         return [word for command in commands for word in ("--rebuild", command)]
+
+    def _wrap_script(self, command: str) -> str:
+        """The command itself hides the user's AWS identity, because the server repeats it in its own environment."""
+        if identity.is_asked_for(self._options):
+            return command
+        return shlex.join([processes.name_beside("lambdainvoke"), "dev", "--without-aws", command])
+
+    def _make_sam_command(self, template: Path) -> str:
+        words = ["SAM_CLI_TELEMETRY=0", "sam", "build", "--template", template.name]
+        if not identity.is_asked_for(self._options):
+            words += ["--profile", identity.PROFILE]  # samconfig.toml may name a hidden one
+        return shlex.join(words)
 
     def _list_framework_commands(self) -> list[str]:
         if self._project.kind is Kind.SAM:
@@ -98,6 +110,8 @@ class Build:
         for name, value in values.items():
             if value:
                 words += [name, value]
+        if identity.is_asked_for(self._options):
+            words.append("--aws-credentials")
         return [shlex.join(words)]
 
     def _run_framework(self) -> bool:
@@ -128,7 +142,7 @@ class Build:
         """Returns the nearest build script at or above a path, within the project. A template's is `sam build`."""
         project = self._project
         if path == project.file.resolve():
-            return path, _in_folder(project.folder, f"sam build --template {shlex.quote(path.name)}")
+            return path, _in_folder(project.folder, self._make_sam_command(path))
         for folder in (path, *path.parents):
             is_in_project = folder.is_relative_to(Path.cwd()) or folder.is_relative_to(project.folder.resolve())
             is_copy = "cdk.out" in folder.parts
@@ -143,8 +157,10 @@ class Build:
             if command in self._tried:
                 continue
             self._tried.add(command)
-            if not self._run(command):
+            if not self._run(self._wrap_script(command)):
                 say(f"warning: `{command}` has failed, so it does not run after a save. Fix it, and start again")
+                if not identity.is_asked_for(self._options):
+                    say(f"if it needs your AWS credentials, pass --aws-credentials, or --build {shlex.quote(command)}")
                 continue
             self._scripts.append(command)
             self._folders.append(str(folder))

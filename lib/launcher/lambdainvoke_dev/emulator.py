@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import select
+import shlex
 import socket
 import subprocess
 import tempfile
 import time
 
-from . import cache, ports, processes
+from . import cache, identity, ports, processes, tools
 from .options import Options
 from .terminal import Refusal, format_variables, say
 
 FIRST_PORT = 4566
 START_TIMEOUT_S = 120
 LOG_TAIL_BYTES = 4000
+# ministack gets only these variables of the shell. It obeys common names, and would send real mail to SMTP_HOST.
+INHERITED = re.compile(r"PATH|LD_LIBRARY_PATH|TMPDIR|TZ|LANG|(LC|SSL_CERT|DOCKER|MINISTACK)_\w+")
 
 
 class Emulator:
@@ -30,7 +34,7 @@ class Emulator:
         self._process: subprocess.Popen[bytes] | None = None
         self._log = children.enter_context(tempfile.TemporaryFile("a+b"))
         self.url = options.value("--emulator")
-        uses_aws = options.has("--aws", "--aws-credentials") and not options.wants_emulator
+        uses_aws = identity.is_asked_for(options) and not options.wants_emulator
         if not self.url and not uses_aws:
             self._listener = ports.listen(FIRST_PORT)
             self.url = f"http://{ports.ADDRESS}:{self._listener.getsockname()[1]}"
@@ -66,12 +70,13 @@ class Emulator:
         }
         if account := self._options.value("--account"):
             variables["MINISTACK_ACCOUNT_ID"] = account
-        program = str(cache.MINISTACK.path)
-        say(f"starting the emulator, whose data ends with this command:\n    {format_variables(variables)}{program}")
-        environment = os.environ | variables
-        environment.pop("PYTHONPATH", None)  # the project's packages must not replace those of ministack
+        command = [str(cache.MINISTACK.folder / "bin/python"), "-I", tools.unpack("guarded_ministack.py")]
+        shown = format_variables(variables) + shlex.join(command)
+        say(f"starting the emulator, whose data ends with this command:\n    {shown}")
+        inherited = {name: value for name, value in os.environ.items() if INHERITED.fullmatch(name)}
+        environment = identity.hide(inherited) | variables
         self._process = self._children.enter_context(
-            processes.started([program], cwd="/", env=environment, stdout=self._log, stderr=self._log)
+            processes.started(command, cwd="/", env=environment, stdout=self._log, stderr=self._log)
         )
         self._wait_for(port)
         return True

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from . import cache, cdk, placeholders, ports, processes, serverless
+from . import cache, cdk, identity, placeholders, ports, processes, serverless
 from .build import Build
 from .dry_run import DryRun
 from .emulator import Emulator
@@ -171,6 +171,8 @@ def launch(arguments: list[str]) -> int:
     if cdk.AS_DOCKER in os.environ:
         return cdk.stand_in_for_docker(arguments)
     options = read(arguments)
+    if options.script:
+        return subprocess.call(options.script, shell=True, env=identity.hide(os.environ))
     check_server_options(options)
     check_stray_arguments(options)
     if options.only_synthesizes:

@@ -17,6 +17,7 @@ class Options:
     has_consent: bool = False
     wants_emulator: bool = False
     only_synthesizes: bool = False
+    script: str | None = None
     server: list[str] = field(default_factory=list)
 
     def has(self, *names: str) -> bool:
@@ -69,12 +70,16 @@ def read(arguments: list[str]) -> Options:
             options.only_synthesizes = True
         elif name == "--stage":
             options.stage = value if is_joined else next(words, "")
+        elif name == "--without-aws":
+            options.script = value if is_joined else next(words, "")
         elif word.startswith("-") or options.server or options.path:
             options.server.append(word)
         else:
             options.path = word
     if options.stage is not None and options.stage[:1] in ("", "-"):
         raise Refusal("--stage needs a name, as in --stage dev", 2)
+    if options.script is not None and (not options.script or options != Options(script=options.script)):
+        raise Refusal("--without-aws needs one command and no other argument, as in --without-aws 'make build'", 2)
     if options.has("--template") and options.path:
         raise Refusal(f"give either {options.path} or --template, because each names the project", 2)
     return options

@@ -6,7 +6,7 @@ const Module = require('node:module')
 const path = require('node:path')
 
 const PARSER = '/serverless/lib/configuration/variables/parse.js'
-const OUTSIDE_SOURCES = ['env', 'opt', 'param', 'ssm', 'cf']
+const OUTSIDE_SOURCES = ['env', 'opt', 'param', 'output', 'ssm', 'cf']
 const NAME_MAX = 24
 
 const used = new Map()

@@ -6,7 +6,7 @@ import shlex
 import shutil
 import subprocess
 
-from . import tools
+from . import identity, tools
 from .find import Project
 from .options import Options
 from .terminal import Refusal, say
@@ -28,16 +28,16 @@ def _knows_old_require() -> bool:
 def package(project: Project, options: Options) -> int:
     if not is_installed(project):
         raise Refusal(f"the Serverless Framework was not found; run `npm install serverless@3` in {project.folder}")
-    emulator = options.value("--emulator")
-    environment = tools.make_environment(project.folder, emulator)
+    environment = tools.make_environment(project.folder, options)
     environment.setdefault("SLS_TELEMETRY_DISABLED", "1")
     environment.setdefault("SLS_NOTIFICATIONS_MODE", "off")
     tools.preload(environment, "placeholders.cjs")
     if _knows_old_require():
         tools.add_node_option(environment, OLD_REQUIRE)
     command = ["serverless", "package", "--config", project.file.name]
-    if emulator:
-        command += ["--aws-profile", tools.PROFILE]  # it takes precedence over provider.profile
+    if identity.is_hidden_from_framework(options):
+        tools.preload(environment, "dashboard.cjs")
+        command += ["--aws-profile", identity.PROFILE]  # it takes precedence over provider.profile
     if options.stage:
         command += ["--stage", options.stage]
     if region := options.value("--region"):

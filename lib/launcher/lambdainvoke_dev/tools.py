@@ -8,11 +8,9 @@ import pkgutil
 from pathlib import Path
 from typing import Any
 
-from . import cache
+from . import cache, identity
+from .options import Options
 from .terminal import Refusal
-
-KEY = "test"  # the emulator's access key, and also its secret
-PROFILE = "lambdainvoke"
 
 
 def read_json(file: Path) -> dict[str, Any]:
@@ -51,27 +49,23 @@ def add_node_option(environment: dict[str, str], option: str) -> None:
     environment["NODE_OPTIONS"] = f"{environment.get('NODE_OPTIONS', '')} {option}".strip()
 
 
+def unpack(script: str) -> str:
+    """Returns the path of a copy of this package's script, because other programs cannot read the launcher's zip file."""
+    return str(cache.store(script, pkgutil.get_data(__name__, script) or b""))
+
+
 def preload(environment: dict[str, str], script: str) -> None:
-    """Has Node.js load a script of this package. It cannot read the launcher's zip file, so it gets a copy."""
-    copy = cache.store(script, pkgutil.get_data(__name__, script) or b"")
-    add_node_option(environment, f"--require {json.dumps(str(copy), ensure_ascii=False)}")
+    """Has Node.js load a script of this package."""
+    add_node_option(environment, f"--require {json.dumps(unpack(script), ensure_ascii=False)}")
 
 
-def make_environment(folder: Path, emulator: str | None) -> dict[str, str]:
-    """With an emulator, calls for AWS go there, and the user's credentials are out of the SDKs' sight."""
+def make_environment(folder: Path, options: Options) -> dict[str, str]:
+    """Unless the framework may use the user's AWS identity, its calls for AWS go to the emulator or are refused."""
     environment = os.environ | {"PATH": make_path(folder)}
-    if not emulator:
+    if not identity.is_hidden_from_framework(options):
         return environment
-    for name in ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_SDK_LOAD_CONFIG"):
-        environment.pop(name, None)
-    profile = f"[{PROFILE}]\naws_access_key_id = {KEY}\naws_secret_access_key = {KEY}\n"
+    environment = identity.hide(environment)
+    if emulator := options.value("--emulator"):
+        environment["AWS_ENDPOINT_URL"] = emulator
     preload(environment, "redirect.cjs")
-    return environment | {
-        "AWS_ENDPOINT_URL": emulator,
-        "AWS_ACCESS_KEY_ID": KEY,
-        "AWS_SECRET_ACCESS_KEY": KEY,
-        "AWS_SHARED_CREDENTIALS_FILE": str(cache.store("credentials", profile.encode())),
-        "AWS_CONFIG_FILE": os.devnull,
-        "AWS_EC2_METADATA_DISABLED": "true",
-        "LAMBDAINVOKE_PLACEHOLDER_KEY": KEY,
-    }
+    return environment | {"LAMBDAINVOKE_PLACEHOLDER_KEY": identity.KEY, "_LAMBDAINVOKE_IS_BUILD": "1"}

@@ -3,7 +3,7 @@
 // another key or without a signature stay as they are. _lambdainvoke_redirect.py has the same rule for Python.
 //
 // preload.cjs loads this file. It also works alone, with `node --require`, so it must require no other script. It reads
-// LAMBDAINVOKE_PLACEHOLDER_KEY, AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_<SERVICE>.
+// LAMBDAINVOKE_PLACEHOLDER_KEY, AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_<SERVICE>. The launcher also sets _LAMBDAINVOKE_IS_BUILD.
 
 const http = require('node:http')
 const https = require('node:https')
@@ -41,6 +41,12 @@ const findAuthorization = headers => Object.entries(headers ?? {}).find(([name])
 const withoutHost = headers => Object.fromEntries(Object.entries(headers ?? {}).filter(([name]) => name.toLowerCase() !== 'host'))
 const hasPlaceholderKey = headers => findSignedService(findAuthorization(headers)) !== undefined
 
+// A framework's plugin may have a key from elsewhere. Presigned URLs pass, because registries redirect downloads to them.
+function refuseInBuild (host, authorization) {
+  if (!process.env._LAMBDAINVOKE_IS_BUILD || !AWS_HOST.test(host) || !/^AWS/.test(authorization)) return
+  throw new Error(`lambdainvoke dev has refused the build's signed request for ${host}. To call AWS, pass --aws-credentials and no emulator`)
+}
+
 // ---- requests
 
 // The arguments of http.request are a URL, options, or both.
@@ -59,7 +65,10 @@ function redirectHttp (name) {
       const host = options.hostname || options.host
       const path = options.path || '/'
       const local = AWS_HOST.test(host) && findLocal(findSignedService(findAuthorization(options.headers), path), host, path)
-      if (!local) return original.apply(this, args)
+      if (!local) {
+        refuseInBuild(host, findAuthorization(options.headers))
+        return original.apply(this, args)
+      }
       const { method, signal, timeout } = options
       const redirected = { method, signal, timeout, path: local.path, headers: withoutHost(options.headers) }
       return originals[local.endpoint.protocol](local.endpoint, redirected, args.find(each => typeof each === 'function'))

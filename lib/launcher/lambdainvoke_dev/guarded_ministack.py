@@ -1,0 +1,74 @@
+"""Runs ministack so that another site's web page reaches only S3 and the sign-in pages of Cognito.
+
+ministack responds to every origin, and several of its services run the code that they are sent. emulator.py starts
+this file with ministack's Python. It uses private functions of the version in cache.py, because only ministack's own
+router knows which service a request reaches.
+"""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import re
+from typing import Any
+
+LOCAL_HOST = r"(?:127(?:\.\d{1,3}){3}|\[::1\]|(?:[\w.-]+\.)?localhost)(?::(?P<port>\d+))?"
+VIA_SERVER = "1.1 lambdainvoke"  # LI_AWS_RELAY_VIA
+REASON = (
+    "lambdainvoke dev lets other sites' web pages use only S3 in its emulator. Use localhost or 127.0.0.1 for both the "
+    "page and the emulator, or run your own emulator with --emulator URL."
+)
+
+ministack: Any = importlib.import_module("ministack.app")
+usual_app = ministack.app
+usual_route = ministack._handle_post_body_shortcuts
+
+
+def is_trusted(headers: dict[str, str]) -> bool:
+    """Whether a request comes from a program, or from a page of another server on this machine."""
+    is_host_checked = headers.get("via") == VIA_SERVER  # browsers let no page set Via
+    if not is_host_checked and not re.fullmatch(LOCAL_HOST, headers.get("host", "").lower()):
+        return False  # a site may have rebound its name to 127.0.0.1
+    if "origin" not in headers:
+        return "sec-fetch-site" not in headers
+    page = re.fullmatch(f"https?://{LOCAL_HOST}", headers["origin"])
+    return page is not None and page["port"] != os.environ["GATEWAY_PORT"]  # any site can upload a page to S3
+
+
+def refuse() -> tuple[int, dict[str, str], bytes]:
+    error = {"__type": "AccessDeniedException", "message": REASON}
+    return 403, {"Content-Type": "application/json"}, json.dumps(error).encode()
+
+
+async def route(method: str, path: str, headers: dict[str, str], body: bytes, query: object, request_id: str) -> object:
+    """ministack calls this before any service, and goes on only if it returns None."""
+    request = method, path, headers, body, query
+    if is_trusted(headers):
+        return await usual_route(*request, request_id)
+    if response := await ministack._handle_cognito_body_request(*request):
+        return ministack._with_data_plane_headers(response, request_id)
+    if response := await ministack._handle_s3_vhost_request(headers.get("host", ""), path, method, headers, body, query):
+        return ministack._with_data_plane_headers(response, request_id, include_s3_id=True)
+    if ministack.detect_service(method, path, headers, ministack._routing_params(*request)) == "s3":
+        return await ministack._dispatch_service_request(*request, request_id)
+    return refuse()
+
+
+async def app(scope: dict[str, Any], receive: Any, send: Any) -> None:
+    """Guards WebSockets and ministack's own routes, which come before `route`. The address bar may open the latter."""
+    headers = {name.decode("latin-1").lower(): value.decode("latin-1") for name, value in scope.get("headers", [])}
+    if scope["type"] == "lifespan" or is_trusted(headers):
+        await usual_app(scope, receive, send)
+    elif scope["type"] == "websocket":
+        await send({"type": "websocket.close"})
+    elif scope["path"].startswith("/_") and headers.get("sec-fetch-site") != "none":
+        await ministack._send_response(send, *refuse())
+    else:
+        await usual_app(scope, receive, send)
+
+
+if __name__ == "__main__":
+    ministack.app = app
+    ministack._handle_post_body_shortcuts = route
+    ministack.main()
