@@ -329,3 +329,22 @@ func TestConcurrentInvocations(t *testing.T) {
 	engine.Settle()
 	equal(t, len(g.Runs()), 50)
 }
+
+func TestAHandlerDoesNotSeeTheProfilesOfTheDeveloper(t *testing.T) {
+	names := []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"}
+	for _, name := range names {
+		t.Setenv(name, "mine")
+	}
+	var seen []string
+	config := patient
+	config.Env = map[string]string{"AWS_CONFIG_FILE": "given"}
+	_, err := lambdainvoke.New(t).FunctionWithConfig("show", func() {
+		for _, name := range names {
+			seen = append(seen, os.Getenv(name))
+		}
+	}, config).Invoke(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	equal(t, seen, []string{"testing", "", "given", os.DevNull})
+}

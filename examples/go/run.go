@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -198,9 +199,22 @@ func (e *Engine) finish(a *attempt, result []byte, failure *FunctionError, isLat
 	}
 	if failure != nil {
 		a.run.Err = failure
+		if strings.Contains(failure.Message, "failed to get shared config profile") {
+			e.t.Logf("lambdainvoke: %s does not see the profiles in ~/.aws, unless you give it the environment variables "+
+				"AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE", a.function.Name)
+		}
 	} else {
 		a.run.Result = result
 	}
+}
+
+// withoutProfiles hides ~/.aws from a handler, because a profile that its code names takes precedence over the placeholder key.
+var withoutProfiles = map[string]string{
+	"AWS_PROFILE":                 "",
+	"AWS_DEFAULT_PROFILE":         "",
+	"AWS_CONFIG_FILE":             os.DevNull,
+	"AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
+	"AWS_EC2_METADATA_DISABLED":   "true",
 }
 
 func (e *Engine) environment(a *attempt) map[string]string {
@@ -210,6 +224,7 @@ func (e *Engine) environment(a *attempt) map[string]string {
 		"AWS_SESSION_TOKEN":     "testing",
 		"_X_AMZN_TRACE_ID":      a.trace,
 	}
+	maps.Copy(env, withoutProfiles)
 	if e.endpoint != "" {
 		env["AWS_ENDPOINT_URL"] = e.endpoint
 	}
