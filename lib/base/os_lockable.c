@@ -25,6 +25,8 @@ struct lii_os_lockable {
     lii_os_lockable *next;
     lockable_mapping *mappings;
     const volatile unsigned char *mark; /* reads 0 in a child that still shares the parent's open file description */
+    void *companion;
+    void (*close_companion)(void *);
     dev_t device;
     ino_t inode;
     int fd;
@@ -248,6 +250,17 @@ int lii_os_lockable_open(const char *path, int flags, const lii_os_lockable *lik
     return got;
 }
 
+void lii_os_lockable_set_companion(lii_os_lockable *file, void *companion, void (*close_companion)(void *))
+{
+    file->close_companion = close_companion;
+    file->companion = companion;
+}
+
+void *lii_os_lockable_companion(const lii_os_lockable *file)
+{
+    return file->companion;
+}
+
 int lii_os_lockable_fd(const lii_os_lockable *file)
 {
     return file->fd;
@@ -279,6 +292,7 @@ static int try_to_close_locked(lii_os_lockable *file)
 
         if (spare) { /* somebody was faster, so the guard cannot be closed either */
             *spare = *file;
+            spare->companion = NULL;
             spare->fd = guard;
             spare->access = O_RDWR;
             spare->next = file->next;
@@ -286,6 +300,8 @@ static int try_to_close_locked(lii_os_lockable *file)
         }
         return 0;
     }
+    if (file->companion)
+        file->close_companion(file->companion);
     close(file->fd);
     if (guard >= 0)
         close(guard);
@@ -410,6 +426,19 @@ int lii_os_lockable_open(const char *path, int flags, const lii_os_lockable *lik
 void lii_os_lockable_close(lii_os_lockable *file)
 {
     (void)file;
+}
+
+void lii_os_lockable_set_companion(lii_os_lockable *file, void *companion, void (*close_companion)(void *))
+{
+    (void)file;
+    (void)companion;
+    (void)close_companion;
+}
+
+void *lii_os_lockable_companion(const lii_os_lockable *file)
+{
+    (void)file;
+    return NULL;
 }
 
 int lii_os_lockable_fd(const lii_os_lockable *file)

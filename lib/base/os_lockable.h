@@ -32,6 +32,11 @@ int lii_os_lockable_open(const char *path, int flags, const lii_os_lockable *lik
  * next open of that file reuses it, and each later close of any file tries again. NULL is fine. */
 void lii_os_lockable_close(lii_os_lockable *file);
 
+/* A companion is an object with another descriptor of the same file, whose close would drop locks too. It stays with
+ * the file's descriptor, also when that is reused, and is closed with it. A file has at most one. */
+void lii_os_lockable_set_companion(lii_os_lockable *file, void *companion, void (*close_companion)(void *));
+void *lii_os_lockable_companion(const lii_os_lockable *file); /* or NULL */
+
 int lii_os_lockable_fd(const lii_os_lockable *file); /* for reading and writing; the caller must not close it */
 int lii_os_lockable_is_at(const lii_os_lockable *file, const char *path);
 

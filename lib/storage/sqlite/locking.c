@@ -111,29 +111,28 @@ static int lock_to_read(lii_sq_locked_file *f)
         return rc;
     rc = lock_shared_range(f, LII_OS_SHARED);
     lock_bytes(f, LII_OS_UNLOCKED, LII_SQ_PENDING_BYTE, 1);
+    if (rc != SQLITE_OK)
+        return rc;
+    rc = lii_sq_probe_database(f, SQLITE_LOCK_SHARED);
+    if (rc != SQLITE_OK)
+        lock_shared_range(f, LII_OS_UNLOCKED);
     return rc;
 }
 
-/* An application that opens and closes its database as a plain file loses its locks in the kernel. If it shares our copy
- * of SQLite, "unix" still has them in memory, and they must be respected. The caller holds the exclusive lock, so the
- * kernel refuses any other. If a request is granted, or is refused without a system call, the answer came from memory.
- * Closing the probe drops nothing, because nobody else can have a lock. */
-static int is_locked_in_memory(lii_sq_locked_file *f)
+static int lock_to_reserve(lii_sq_locked_file *f)
 {
-    sqlite3_vfs *below = f->vfs->below;
-    sqlite3_file *probe = (sqlite3_file *)(void *)(f + 1);
-    int is_refused_by_kernel;
+    int rc = lock_bytes(f, LII_OS_EXCLUSIVE, LII_SQ_RESERVED_BYTE, 1);
 
-    if (!lii_os_lockable_is_at(f->database, f->path))
-        return 0;
-    if (below->xOpen(below, f->path, probe, SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_READONLY, NULL) != SQLITE_OK)
-        return 0;
-    errno = 0;
-    is_refused_by_kernel = probe->pMethods->xLock(probe, SQLITE_LOCK_SHARED) != SQLITE_OK && errno != 0;
-    probe->pMethods->xClose(probe);
-    return !is_refused_by_kernel;
+    if (rc != SQLITE_OK)
+        return rc;
+    rc = lii_sq_probe_database(f, SQLITE_LOCK_RESERVED);
+    if (rc != SQLITE_OK)
+        lock_bytes(f, LII_OS_UNLOCKED, LII_SQ_RESERVED_BYTE, 1);
+    return rc;
 }
 
+/* An outbox also probes before it locks. A writer that has lost its locks takes a shared one when it ends, and would
+ * get an I/O error if we held the exclusive lock at that moment. */
 static int lock_to_write(lii_sq_locked_file *f)
 {
     int rc;
@@ -144,11 +143,15 @@ static int lock_to_write(lii_sq_locked_file *f)
             return rc;
         f->level = SQLITE_LOCK_PENDING;
     }
-    rc = lock_shared_range(f, LII_OS_EXCLUSIVE);
-    if (rc != SQLITE_OK || !is_locked_in_memory(f))
+    rc = f->vfs->is_for_outbox ? lii_sq_probe_database(f, SQLITE_LOCK_EXCLUSIVE) : SQLITE_OK;
+    if (rc == SQLITE_OK)
+        rc = lock_shared_range(f, LII_OS_EXCLUSIVE);
+    if (rc != SQLITE_OK)
         return rc;
-    lock_shared_range(f, LII_OS_SHARED);
-    return SQLITE_BUSY;
+    rc = lii_sq_probe_database(f, SQLITE_LOCK_EXCLUSIVE);
+    if (rc != SQLITE_OK)
+        lock_shared_range(f, LII_OS_SHARED);
+    return rc;
 }
 
 static int database_lock(sqlite3_file *file, int level)
@@ -161,7 +164,7 @@ static int database_lock(sqlite3_file *file, int level)
     if (level == SQLITE_LOCK_SHARED)
         rc = lock_to_read(f);
     else if (level == SQLITE_LOCK_RESERVED)
-        rc = lock_bytes(f, LII_OS_EXCLUSIVE, LII_SQ_RESERVED_BYTE, 1);
+        rc = lock_to_reserve(f);
     else
         rc = lock_to_write(f);
     if (rc == SQLITE_OK)
@@ -258,9 +261,10 @@ const char *lii_sq_locking_begin(lii_sq_locking *locking, const char *wanted)
     lii_io_read(&locking->io, NULL, NULL);
     snprintf(locking->name, sizeof locking->name, "lambdainvoke-locking-%p", (void *)locking);
     locking->below = below;
+    locking->is_debug_build = sqlite3_compileoption_used("DEBUG");
     locking->vfs = (sqlite3_vfs){
         .iVersion = 1,
-        .szOsFile = (int)sizeof(lii_sq_locked_file) + below->szOsFile, /* the rest is for is_locked_in_memory */
+        .szOsFile = (int)sizeof(lii_sq_locked_file) + below->szOsFile, /* enough for either kind of file */
         .mxPathname = below->mxPathname,
         .zName = locking->name,
         .xOpen = locking_open,

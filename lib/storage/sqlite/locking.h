@@ -3,7 +3,8 @@
  * It follows the same locking protocol, so it works beside any other user of the database. But it locks through
  * base/os_lockable.h: a second copy of SQLite in this process is excluded as another process is, no close elsewhere in
  * the process drops our locks, and we drop nobody else's. Journals and the write-ahead log carry no locks, and are left
- * to "unix". locking.c has the database file, and locking_shm.c has the WAL index (FILE-shm). */
+ * to "unix". locking.c has the database file, locking_shm.c has the WAL index (FILE-shm), and locking_probe.c finds the
+ * locks that the application has lost. */
 #ifndef LII_STORAGE_SQLITE_LOCKING_H
 #define LII_STORAGE_SQLITE_LOCKING_H
 
@@ -26,6 +27,8 @@ typedef struct lii_sq_locking {
     sqlite3_vfs *below; /* NULL: not registered */
     lii_io io;
     int takes_no_locks; /* for reading a file that nobody has open */
+    int is_for_outbox;  /* the application writes the file too, so every lock is probed, not just the exclusive one */
+    int is_debug_build; /* of SQLite */
     char name[48];
 } lii_sq_locking;
 
@@ -38,14 +41,15 @@ int lii_sq_locking_is_exposed(const lii_sq_locking *locking);
 
 void lii_sq_locking_end(lii_sq_locking *locking); /* after the connections are closed; a zeroed struct is fine */
 
-/* ---- shared by the two files */
+/* ---- shared by the three files */
 
 typedef struct lii_sq_locked_file {
     sqlite3_file file;
     lii_sq_locking *vfs;
     const char *path; /* SQLite's, which outlives the file */
     lii_os_lockable *database;
-    int level; /* SQLITE_LOCK_NONE, and so on */
+    sqlite3_file *probe; /* belongs to `database`; NULL until it is needed */
+    int level;           /* SQLITE_LOCK_NONE, and so on */
     lii_os_lockable *shm;
     char *shm_path;
     int is_shm_read_only;
@@ -73,5 +77,13 @@ int lii_sq_shm_map(sqlite3_file *file, int region, int size, int may_grow, void 
 int lii_sq_shm_lock(sqlite3_file *file, int first, int n, int flags);
 void lii_sq_shm_barrier(sqlite3_file *file);
 int lii_sq_shm_unmap(sqlite3_file *file, int should_delete);
+
+/* These follow a lock that the kernel has granted, and take the arguments of xLock and xShmLock. They return
+ * SQLITE_BUSY if "unix" has a conflicting lock in memory. */
+int lii_sq_probe_database(lii_sq_locked_file *f, int level);
+int lii_sq_probe_shm(lii_sq_locked_file *f, int first, int n, int flags);
+
+/* Finds out whether "unix" has the index open. The caller holds the exclusive lock on the byte that its users lock. */
+int lii_sq_probe_shm_users(lii_sq_locked_file *f, int *has_users);
 
 #endif

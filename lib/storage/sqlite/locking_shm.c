@@ -21,20 +21,30 @@ static int open_shm(lii_sq_locked_file *f)
 
 /* An index that nobody uses may be left from a crash. Without its header, SQLite builds it again from the log. "unix"
  * truncates the file instead, which would raise SIGBUS in a connection that has lost its locks but still maps it. */
-static int invalidate_shm(lii_sq_locked_file *f)
+static int erase_shm_header(lii_sq_locked_file *f)
 {
     static const char zeros[SHM_HEADER_BYTES];
-    int got;
+    int got = lii_io_pwrite(&f->vfs->io, lii_os_lockable_fd(f->shm), zeros, sizeof zeros, 0);
+
+    return got < 0 ? lii_sq_system_error(got, SQLITE_IOERR_SHMOPEN) : SQLITE_OK;
+}
+
+/* The kernel knows no user of the index, but the application may be one that has lost its locks. */
+static int invalidate_unused_shm(lii_sq_locked_file *f)
+{
+    int has_users;
+    int rc;
 
     if (f->is_shm_read_only)
         return SQLITE_READONLY_CANTINIT;
     if (lii_os_lockable_set(f->shm, LII_OS_EXCLUSIVE, SHM_ATTACHED_BYTE, 1) < 0)
         return SQLITE_BUSY;
-    got = lii_io_pwrite(&f->vfs->io, lii_os_lockable_fd(f->shm), zeros, sizeof zeros, 0);
-    if (got == 0)
-        return SQLITE_OK;
-    lii_os_lockable_set(f->shm, LII_OS_UNLOCKED, SHM_ATTACHED_BYTE, 1);
-    return lii_sq_system_error(got, SQLITE_IOERR_SHMOPEN);
+    rc = lii_sq_probe_shm_users(f, &has_users);
+    if (rc == SQLITE_OK && !has_users)
+        rc = erase_shm_header(f);
+    if (rc != SQLITE_OK)
+        lii_os_lockable_set(f->shm, LII_OS_UNLOCKED, SHM_ATTACHED_BYTE, 1);
+    return rc;
 }
 
 static int lock_attached_byte(lii_sq_locked_file *f)
@@ -63,7 +73,7 @@ static int attach_shm(lii_sq_locked_file *f)
     if (other == LII_OS_EXCLUSIVE)
         return SQLITE_BUSY;
     if (other == LII_OS_UNLOCKED)
-        rc = invalidate_shm(f);
+        rc = invalidate_unused_shm(f);
     if (rc != SQLITE_OK)
         return rc;
     return lock_attached_byte(f);
@@ -113,7 +123,12 @@ int lii_sq_shm_lock(sqlite3_file *file, int first, int n, int flags)
         return rc;
     if (lii_os_lockable_set(f->shm, type, SHM_FIRST_LOCK + (uint64_t)first, (uint64_t)n) < 0)
         return SQLITE_BUSY;
-    return SQLITE_OK;
+    if (type == LII_OS_UNLOCKED)
+        return SQLITE_OK;
+    rc = lii_sq_probe_shm(f, first, n, flags);
+    if (rc != SQLITE_OK)
+        lii_os_lockable_set(f->shm, LII_OS_UNLOCKED, SHM_FIRST_LOCK + (uint64_t)first, (uint64_t)n);
+    return rc;
 }
 
 void lii_sq_shm_barrier(sqlite3_file *file)

@@ -365,6 +365,7 @@ static li_status start_outbox(lii_outbox *box, li_slice path, li_error *err)
     if (status != LI_OK)
         return status;
     snprintf(box->wal_path, sizeof box->wal_path, "%s-wal", box->path);
+    box->locking.is_for_outbox = 1;
     box->vfs = lii_sq_locking_begin(&box->locking, NULL);
     if (lii_sq_locking_is_exposed(&box->locking))
         li_part_log(box->engine, LI_LOG_WARN,

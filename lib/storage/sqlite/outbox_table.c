@@ -157,8 +157,7 @@ li_status lii_outbox_connect(lii_outbox *box, li_error *err)
 
 /* ---- transactions */
 
-/* With a rollback journal, the exclusive lock must come before the journal is touched, because only that lock notices
- * an application whose own locks were dropped (locking.c). */
+/* With a rollback journal, this waits for readers before the work is done, instead of at the commit. */
 static int begin_writing(lii_outbox *box)
 {
     return sqlite3_exec(box->q->outbox_db, "BEGIN EXCLUSIVE", NULL, NULL, NULL);

@@ -133,6 +133,49 @@ static const char *run_sql(const char *sql)
     return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK ? "ok" : sqlite3_errmsg(db);
 }
 
+/* Takes or releases exclusive locks on all read marks of the WAL index, which SQLite itself holds only for a moment. */
+static const char *lock_read_marks(const char *how)
+{
+    enum { FIRST_READ_MARK = 3, READ_MARKS = 5 };
+    int flags = SQLITE_SHM_EXCLUSIVE | (strcmp(how, "lock") == 0 ? SQLITE_SHM_LOCK : SQLITE_SHM_UNLOCK);
+    sqlite3_file *file;
+
+    sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+    return file->pMethods->xShmLock(file, FIRST_READ_MARK, READ_MARKS, flags) == SQLITE_OK ? "ok" : "failed";
+}
+
+static int skip_sleep(sqlite3_vfs *vfs, int microseconds)
+{
+    (void)vfs;
+    return microseconds;
+}
+
+/* SQLite tries for ten seconds to get a read mark. */
+static const char *never_sleep(const char *unused)
+{
+    (void)unused;
+    sqlite3_vfs_find("unix")->xSleep = skip_sleep;
+    return "ok";
+}
+
+/* Runs a checkpoint through the VFS that was registered last, which is the outbox's. The outbox itself does so only
+ * with a recent SQLite. */
+static const char *checkpoint_as_outbox(const char *path)
+{
+    sqlite3 *other;
+    int n_frames = 0;
+    int n_copied = 0;
+    int rc;
+
+    sqlite3_open_v2(path, &other, SQLITE_OPEN_READWRITE, sqlite3_vfs_find(NULL)->pNext->zName);
+    sqlite3_exec(other, "SELECT * FROM orders", NULL, NULL, NULL);
+    rc = sqlite3_wal_checkpoint_v2(other, "main", SQLITE_CHECKPOINT_PASSIVE, &n_frames, &n_copied);
+    sqlite3_close(other);
+    if (rc != SQLITE_OK)
+        return sqlite3_errstr(rc);
+    return n_copied == n_frames ? "ok" : "partial";
+}
+
 static const char *hold_commit(const char *name)
 {
     snprintf(held_file, sizeof held_file, "%s", name);
@@ -200,11 +243,12 @@ static const struct {
     const char *name;
     const char *(*run)(const char *argument);
 } commands[] = {
-    { "queue", open_queue },         { "engine", new_engine },   { "free", free_engine },
-    { "start", start_workers },      { "send", send_job },       { "run", run_jobs },
-    { "check", check_file },         { "connect", connect_to },  { "sql", run_sql },
-    { "hold", hold_commit },         { "stray", close_stray },   { "fork", fork_child },
-    { "daemon", continue_in_child }, { "copies", count_copies }, { "vfs", set_default_vfs },
+    { "queue", open_queue },         { "engine", new_engine },     { "free", free_engine },
+    { "start", start_workers },      { "send", send_job },         { "run", run_jobs },
+    { "check", check_file },         { "connect", connect_to },    { "sql", run_sql },
+    { "hold", hold_commit },         { "stray", close_stray },     { "fork", fork_child },
+    { "daemon", continue_in_child }, { "copies", count_copies },   { "vfs", set_default_vfs },
+    { "marks", lock_read_marks },    { "sleepless", never_sleep }, { "checkpoint", checkpoint_as_outbox },
 };
 
 static const char *run_command(const char *name, const char *argument)

@@ -140,6 +140,14 @@ class Outbox(Application):
         self.do("sql COMMIT")
         self.check_after_a_kill([1, 2])
 
+    def test_our_reads_spare_the_applications_read_lock(self) -> None:
+        self.do("sql INSERT INTO orders VALUES (1); BEGIN; SELECT * FROM orders")
+        for command in "run", "free":
+            self.do(command)
+            with self.connect() as db:
+                is_checkpoint_blocked = db.execute("PRAGMA wal_checkpoint(RESTART)").fetchone()[0]
+            self.assertTrue(is_checkpoint_blocked if self.journal == "WAL" else self.is_locked())
+
     def test_our_lock_survives_a_stray_close(self) -> None:
         self.stop_in_a_commit()
         self.do("stray", "connect")
@@ -232,7 +240,7 @@ class OutboxWithOneCopy(Outbox):
 
     def test_a_stray_close_does_not_let_us_into_the_applications_transaction(self) -> None:
         self.outside(order(1))
-        self.do(f"sql BEGIN IMMEDIATE; {order(2)}", "stray app.db", "run")
+        self.do(f"sql BEGIN IMMEDIATE; {order(2)}", "stray", "run")
         self.assertEqual(self.jobs(), [])
         self.do("sql COMMIT")
         self.check_after_a_kill([1, 2])
@@ -240,7 +248,7 @@ class OutboxWithOneCopy(Outbox):
     def test_a_stray_close_does_not_let_us_roll_back_the_applications_commit(self) -> None:
         self.do("hold app.db")
         self.assertEqual(self.ask(f"sql BEGIN IMMEDIATE; {order(1)}; COMMIT"), "held")
-        self.do("stray app.db", "run", "go")
+        self.do("stray", "run", "go")
         self.check_after_a_kill([1])
 
     def test_a_stray_close_does_not_let_us_delete_the_applications_log(self) -> None:
@@ -251,6 +259,61 @@ class OutboxWithOneCopy(Outbox):
 
 class OutboxWithOneCopyAndJournal(OutboxWithOneCopy):
     journal = "DELETE"
+
+    def test_a_stray_close_does_not_let_us_write_under_a_reader(self) -> None:
+        self.do(f"sql {order(1)}; BEGIN; SELECT * FROM orders", "stray", "run")
+        self.assertEqual(self.jobs(), [])
+        self.do("sql COMMIT")
+        self.check_after_a_kill([1])
+
+    def test_a_stray_close_does_not_let_us_read_an_unfinished_commit(self) -> None:
+        self.do("sql PRAGMA journal_mode = MEMORY", "hold app.db")
+        self.assertEqual(self.ask("sql ALTER TABLE lambdainvoke_outbox RENAME TO away"), "held")
+        self.do("stray", "run", "go", "sql ALTER TABLE away RENAME TO lambdainvoke_outbox")
+        self.check_after_a_kill([])
+
+    def test_creating_our_table_after_a_stray_close_spares_the_applications_journal(self) -> None:
+        self.do("free", "sql DROP TABLE lambdainvoke_outbox; BEGIN; INSERT INTO orders VALUES (1)", "stray")
+        journal = (self.folder / "app.db-journal").read_bytes()
+        self.do("queue jobs.db", "engine app.db")
+        self.assertEqual((self.folder / "app.db-journal").read_bytes(), journal)
+
+
+class LostIndexLocks(Application):
+    """The application shares our copy of SQLite, and a stray close has dropped its locks on the WAL index."""
+
+    copies = 1
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.do("sleepless", "queue jobs.db", "engine app.db", "connect app.db", f"sql {order(1)}")
+
+    def test_a_reader_lets_us_write_and_keeps_its_snapshot(self) -> None:
+        self.do("sql BEGIN; SELECT * FROM orders", "stray", "run")
+        self.assertEqual(self.jobs(), [1])
+        self.assertEqual(self.ask("checkpoint app.db"), "partial")
+        self.do("sql COMMIT", "checkpoint app.db")
+
+    def test_a_checkpoint_excludes_ours(self) -> None:
+        self.do("hold app.db")
+        self.assertEqual(self.ask("sql PRAGMA wal_checkpoint"), "held")
+        self.do("stray")
+        self.assertEqual(self.ask("checkpoint app.db"), LOCKED)
+        self.do("go", "checkpoint app.db")
+
+    def test_locked_read_marks_exclude_our_reads(self) -> None:
+        self.do("sql PRAGMA wal_checkpoint", "marks lock", "stray", "run")
+        self.assertEqual(self.jobs(), [])
+        self.do("marks unlock", "free", "queue jobs.db", "engine app.db", "run")
+        self.assertEqual(self.jobs(), [1])
+
+    def test_attaching_does_not_reset_an_index_that_is_in_use(self) -> None:
+        self.do("free", f"sql BEGIN IMMEDIATE; {order(2)}", "stray")
+        header = (self.folder / "app.db-shm").read_bytes()[:96]
+        self.do("queue jobs.db", "engine app.db")
+        self.assertEqual((self.folder / "app.db-shm").read_bytes()[:96], header)
+        self.do("sql COMMIT", "run")
+        self.assertEqual(self.jobs(), [1, 2])
 
 
 class WriteAheadLog(Application):
