@@ -269,6 +269,10 @@ int lii_os_lock(int file);
 int lii_os_is_locked(const char *path);                   /* by lii_os_lock */
 int lii_os_is_byte_locked(const char *path, uint64_t at); /* as SQLite locks */
 
+#ifdef LII_OS_LINUX
+int lii_os_has_ofd_locks(void); /* whether the kernel knows F_OFD_SETLK */
+#endif
+
 /* lii_os_lock for a short time, which only on Linux others can tell from the usual lock. */
 #ifdef LII_OS_LINUX
 int lii_os_lock_briefly(int file);

@@ -296,14 +296,43 @@ int lii_os_disk_space(int file, uint64_t *total, uint64_t *available)
     return 0;
 }
 
+/* flock has no query, so this holds a shared lock for a moment. */
+static int is_flocked(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int is_locked;
+
+    if (fd < 0)
+        return 0;
+    is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    close(fd);
+    return is_locked;
+}
+
 #ifdef LII_OS_LINUX
 
-#define GET_LOCK F_OFD_GETLK     /* it sees the locks of this process too */
+/* Any descriptor shows whether the kernel knows the command. If F_GETLK fails too, the failure has another cause. */
+int lii_os_has_ofd_locks(void)
+{
+    struct flock range = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
+    int fd = open("/", O_RDONLY | O_CLOEXEC);
+    int is_unknown;
+
+    if (fd < 0)
+        return 1;
+    is_unknown = fcntl(fd, F_OFD_GETLK, &range) != 0 && errno == EINVAL && fcntl(fd, F_GETLK, &range) == 0;
+    close(fd);
+    return !is_unknown;
+}
+
+#define GET_LOCK (lii_os_has_ofd_locks() ? F_OFD_GETLK : F_GETLK) /* the first sees the locks of this process too */
 
 static int lock_first_bytes(int file, off_t n)
 {
     struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = n };
 
+    if (!lii_os_has_ofd_locks())
+        return result_of(flock(file, LOCK_EX | LOCK_NB));
     if (fcntl(file, F_OFD_SETLK, &lock) == 0)
         return 0;
     return errno == EACCES ? -EAGAIN : -errno;
@@ -321,7 +350,7 @@ int lii_os_lock_briefly(int file)
 
 int lii_os_is_locked(const char *path)
 {
-    return lii_os_is_byte_locked(path, 0);
+    return lii_os_has_ofd_locks() ? lii_os_is_byte_locked(path, 0) : is_flocked(path);
 }
 
 #else
@@ -333,17 +362,9 @@ int lii_os_lock(int file)
     return result_of(flock(file, LOCK_EX | LOCK_NB));
 }
 
-/* flock has no query, so this holds a shared lock for a moment. */
 int lii_os_is_locked(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    int is_locked;
-
-    if (fd < 0)
-        return 0;
-    is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    close(fd);
-    return is_locked;
+    return is_flocked(path);
 }
 
 #endif

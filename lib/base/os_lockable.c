@@ -131,6 +131,11 @@ static void register_fork_handlers(void)
 
 /* ---- locks */
 
+int lii_os_has_lockables(void)
+{
+    return lii_os_has_ofd_locks();
+}
+
 static int set_range(int fd, int type, uint64_t at, uint64_t len)
 {
     static const short types[] = { [LII_OS_UNLOCKED] = F_UNLCK,
@@ -413,6 +418,11 @@ int lii_os_lockable_map(lii_os_lockable *file, uint64_t at, size_t len, int may_
 }
 
 #else
+
+int lii_os_has_lockables(void)
+{
+    return 0;
+}
 
 int lii_os_lockable_open(const char *path, int flags, const lii_os_lockable *like, lii_os_lockable **out)
 {

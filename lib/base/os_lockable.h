@@ -12,13 +12,14 @@
 #include "base/os.h"
 
 /* Windows needs no lockable files, because its locks belong to a handle. */
-#if defined LII_OS_LINUX
-enum { LII_OS_HAS_LOCKABLES = 1, LII_OS_HAS_PROCESS_LOCKS = 1 };
-#elif defined LII_OS_WINDOWS
-enum { LII_OS_HAS_LOCKABLES = 0, LII_OS_HAS_PROCESS_LOCKS = 0 };
+#ifdef LII_OS_WINDOWS
+enum { LII_OS_HAS_PROCESS_LOCKS = 0 };
 #else
-enum { LII_OS_HAS_LOCKABLES = 0, LII_OS_HAS_PROCESS_LOCKS = 1 };
+enum { LII_OS_HAS_PROCESS_LOCKS = 1 };
 #endif
+
+/* Whether this system has lockable files. Linux has them since 3.15, but an emulation of it may not. */
+int lii_os_has_lockables(void);
 
 enum { LII_OS_UNLOCKED, LII_OS_SHARED, LII_OS_EXCLUSIVE };
 

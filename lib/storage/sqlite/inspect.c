@@ -106,7 +106,7 @@ static int has_connection(const char *path)
     lii_os_lockable *file;
     int type;
 
-    if (!LII_OS_HAS_LOCKABLES)
+    if (!lii_os_has_lockables())
         return lii_os_is_byte_locked(path, LII_SQ_SHARED_FIRST);
     if (lii_os_lockable_open(path, O_RDONLY, NULL, &file) < 0)
         return 0;

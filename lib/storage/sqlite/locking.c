@@ -256,14 +256,14 @@ const char *lii_sq_locking_begin(lii_sq_locking *locking, const char *wanted)
 {
     sqlite3_vfs *below = sqlite3_vfs_find(wanted);
 
-    if (!LII_OS_HAS_LOCKABLES || !below || strcmp(below->zName, "unix") != 0)
+    if (!lii_os_has_lockables() || !below || strcmp(below->zName, "unix") != 0)
         return wanted;
     lii_io_read(&locking->io, NULL, NULL);
     snprintf(locking->name, sizeof locking->name, "lambdainvoke-locking-%p", (void *)locking);
     locking->below = below;
     locking->is_debug_build = sqlite3_compileoption_used("DEBUG");
     locking->vfs = (sqlite3_vfs){
-        .iVersion = 1,
+        .iVersion = 2,
         .szOsFile = (int)sizeof(lii_sq_locked_file) + below->szOsFile, /* enough for either kind of file */
         .mxPathname = below->mxPathname,
         .zName = locking->name,
@@ -276,6 +276,7 @@ const char *lii_sq_locking_begin(lii_sq_locking *locking, const char *wanted)
         .xSleep = below->xSleep,
         .xCurrentTime = below->xCurrentTime,
         .xGetLastError = below->xGetLastError,
+        .xCurrentTimeInt64 = below->xCurrentTimeInt64, /* SQLITE_OMIT_DEPRECATED leaves out xCurrentTime */
     };
     sqlite3_vfs_register(&locking->vfs, 0); /* it fails only if sqlite3_vfs_find does */
     return locking->name;

@@ -102,7 +102,7 @@ int lii_sq_descriptor_open(lii_sq *q, int access, lii_os_lockable **file)
     int got;
 
     *file = NULL;
-    if (!LII_OS_HAS_LOCKABLES || q->vfs)
+    if (!lii_os_has_lockables() || q->vfs)
         return lii_io_open(&q->io, q->path, access | O_NONBLOCK, 0); /* a pipe in its place does not wait */
     got = lii_os_lockable_open(q->path, access, NULL, file);
     return got < 0 ? got : lii_os_lockable_fd(*file);

@@ -2,9 +2,11 @@
  * own. It reads one command from each line, and prints one line in response. */
 #include <dirent.h>
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sqlite3.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +21,7 @@ static li_engine_options options;
 static li_engine *engine;
 static sqlite3 *db;
 static char held_file[100];
+static int is_old_kernel;
 
 static void serve(void);
 
@@ -41,6 +44,37 @@ int fdatasync(int fd)
 int fsync(int fd)
 {
     return fdatasync(fd);
+}
+
+/* This replaces libc's function, so that "old-kernel" can take the open file description locks away. */
+int fcntl64(int fd, int command, ...)
+{
+    va_list arguments;
+    void *argument;
+
+    va_start(arguments, command);
+    argument = va_arg(arguments, void *);
+    va_end(arguments);
+    if (is_old_kernel && (command == F_OFD_GETLK || command == F_OFD_SETLK)) {
+        errno = EINVAL;
+        return -1;
+    }
+    return (int)syscall(SYS_fcntl, fd, command, argument);
+}
+
+static const char *imitate_old_kernel(const char *unused)
+{
+    (void)unused;
+    is_old_kernel = 1;
+    return "ok";
+}
+
+/* Makes "unix" what it is with SQLITE_OMIT_DEPRECATED. */
+static const char *omit_deprecated(const char *unused)
+{
+    (void)unused;
+    sqlite3_vfs_find("unix")->xCurrentTime = NULL;
+    return "ok";
 }
 
 static int32_t record(li_invocation *invocation, void *environment, void *user)
@@ -243,12 +277,26 @@ static const struct {
     const char *name;
     const char *(*run)(const char *argument);
 } commands[] = {
-    { "queue", open_queue },         { "engine", new_engine },     { "free", free_engine },
-    { "start", start_workers },      { "send", send_job },         { "run", run_jobs },
-    { "check", check_file },         { "connect", connect_to },    { "sql", run_sql },
-    { "hold", hold_commit },         { "stray", close_stray },     { "fork", fork_child },
-    { "daemon", continue_in_child }, { "copies", count_copies },   { "vfs", set_default_vfs },
-    { "marks", lock_read_marks },    { "sleepless", never_sleep }, { "checkpoint", checkpoint_as_outbox },
+    { "queue", open_queue },
+    { "engine", new_engine },
+    { "free", free_engine },
+    { "start", start_workers },
+    { "send", send_job },
+    { "run", run_jobs },
+    { "check", check_file },
+    { "connect", connect_to },
+    { "sql", run_sql },
+    { "hold", hold_commit },
+    { "stray", close_stray },
+    { "fork", fork_child },
+    { "daemon", continue_in_child },
+    { "copies", count_copies },
+    { "vfs", set_default_vfs },
+    { "marks", lock_read_marks },
+    { "sleepless", never_sleep },
+    { "checkpoint", checkpoint_as_outbox },
+    { "old-kernel", imitate_old_kernel },
+    { "omit-deprecated", omit_deprecated },
 };
 
 static const char *run_command(const char *name, const char *argument)

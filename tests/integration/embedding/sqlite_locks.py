@@ -405,11 +405,27 @@ class QueueFile(Application):
         self.assertEqual(self.ask("queue jobs.db"), "LI_E_BUSY")
 
 
-class OwnVfs(Application):
+class OtherSystems(Application):
     copies = 1
 
+    def test_a_trigger_gets_the_time_without_sqlites_deprecated_method(self) -> None:
+        self.do("omit-deprecated", "queue jobs.db", "engine app.db")
+        action = "INSERT INTO orders VALUES (strftime('%s', 'now'))"
+        self.outside(f"CREATE TRIGGER moved AFTER DELETE ON lambdainvoke_outbox BEGIN {action}; END; {order(1)}")
+        self.do("run")
+        self.assertGreater(self.value("SELECT max(id) FROM orders"), 1_000_000_000)
+
     def test_a_vfs_that_cannot_be_protected_works_with_a_warning(self) -> None:
-        self.do("vfs mine", "queue jobs.db", "engine app.db", "send 1", "run")
+        self.check_warnings_after("vfs mine")
+
+    def test_a_kernel_with_only_posix_locks_works_with_a_warning(self) -> None:
+        self.check_warnings_after("old-kernel")
+        self.start()
+        self.do("old-kernel")
+        self.assertEqual(self.ask("queue jobs.db"), "LI_E_BUSY")
+
+    def check_warnings_after(self, command: str) -> None:
+        self.do(command, "queue jobs.db", "engine app.db", "send 1", "run", "check jobs.db")
         self.assertEqual(self.jobs(), [1])
         warnings = (self.folder / "log").read_text().splitlines()
         self.assertEqual(len(warnings), 2)
