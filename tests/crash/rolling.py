@@ -1,4 +1,4 @@
-"""rolling.py RELEASE - a rolling upgrade under load: three servers of release 0.2, 0.3, 0.4 or 0.5 are replaced one at a time, and nothing that they
+"""rolling.py RELEASE - a rolling upgrade under load: three servers of release 0.2 or later are replaced one at a time, and nothing that they
 acknowledged is lost. Afterwards, release 0.2 is refused, and a later release can take the cluster over again.
 
 It builds the release from the repository's history, or takes the folder of its build from RELEASE_BUILD."""
@@ -21,7 +21,7 @@ from harness import ServerProcess, WaitError, reserve_port, wait_until
 from interchangeable import FUNCTIONS, Client, Ledger
 from serve import BUILD, skip
 
-COMMITS = {"0.2": "31459ab", "0.3": "680b9a8", "0.4": "0b745bf", "0.5": "968b6a6"}
+COMMITS = {"0.2": "31459ab", "0.3": "680b9a8", "0.4": "0b745bf", "0.5": "968b6a6", "0.6": "c64a00a"}
 RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.2"
 
 

@@ -1,4 +1,5 @@
-"""A job queue of release 0.5 works beside a new one in PostgreSQL, and both open the same SQLite file in turn.
+"""rolling_jobs.py RELEASE - a job queue of release 0.5 or later works beside a new one in PostgreSQL, and both open
+the same SQLite file in turn.
 
 The processes are those of integration/embedding/combinations.py, compiled for either release, and its model checks
 every start. Like rolling.py, this builds the release, or takes the folder of its build from RELEASE_BUILD."""
@@ -17,6 +18,7 @@ from embedding.combinations_cluster import Cluster
 from embedding.combinations_model import Job
 from rolling import build_release
 
+RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.5"
 KEY = ("replace", "k")
 
 
@@ -103,8 +105,15 @@ def check_postgres(both: Releases, db: Database) -> None:
     predecessor = both.send(old, "slow", ("unique", "k"))
     predecessor.key = KEY
     other = both.send(old, "slow")
-    check_tables_that_stay(both, db)
-    assert db.ask("SELECT version FROM lambdainvoke.meta") == "5"
+    if RELEASE == "0.5":
+        check_tables_that_stay(both, db)
+        assert db.ask("SELECT version FROM lambdainvoke.meta") == "5"
+    else:
+        new = both.start("new", "1")
+        both.leave_last_error(new)
+        both.compare_with_model(old)
+        both.cluster.stop(new)
+        both.scenario.set_paused(both.function, 0)
 
     sender = both.start("new", "sender")
     assert db.ask("SELECT version FROM lambdainvoke.meta") == "6"
@@ -143,7 +152,7 @@ def check_sqlite(both: Releases) -> None:
 
 
 def main() -> None:
-    old_build = Path(os.environ.get("RELEASE_BUILD") or build_release("0.5")).resolve()
+    old_build = Path(os.environ.get("RELEASE_BUILD") or build_release(RELEASE)).resolve()
     with tempfile.TemporaryDirectory() as folder, database("-c", "fsync=off") as db:
         compile_program(Path(folder, "old"), old_build)
         compile_program(Path(folder, "new"), BUILD)
@@ -151,7 +160,7 @@ def main() -> None:
             check_sqlite(both)
         with releases(folder, "postgres", db.uri()) as both:
             check_postgres(both, db)
-    print("the job queues of release 0.5 and of today work on the same storage")
+    print(f"the job queues of release {RELEASE} and of today work on the same storage")
 
 
 if __name__ == "__main__":
