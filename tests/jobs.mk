@@ -115,6 +115,16 @@ $(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(GUIDES)/python-flags $(shell find e
 	    CC=false $(PIP) install --no-deps --target $@ $(PYTHON_DIST)/*.whl; \
 	else echo 'left out: the Python package for the tests, because build, cffi or setuptools is missing: make all-deps'; fi
 
+# The last release's tests of the packages run on today's packages.
+RELEASED_JOBS := $(addprefix released/,go node python python_shop)
+.PHONY: $(addprefix job/,$(RELEASED_JOBS))
+$(addprefix job/,$(RELEASED_JOBS)): job/released/%: all
+	$(RUN) sh tests/compat/tools/packages.sh $*
+job/released/go: guide-prefix
+job/released/node: export CAN_BUILD_NODE := $(CAN_BUILD_NODE)
+job/released/node: $(if $(CAN_BUILD_NODE),node)
+job/released/python job/released/python_shop: $(GUIDES)/python
+
 # ---- the targets
 
 # Many tests wait for a process, a socket or the disk, so two jobs for each processor keep the machine busy. make -jN takes precedence.
@@ -150,7 +160,7 @@ run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status
 	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
-.PHONY: check check-integration check-servers check-packages check-guides check-all
+.PHONY: check check-integration check-servers check-packages check-released check-guides check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
 	+@$(call run_jobs,$(call chosen,$(GROUP_quick) $(if $(T),$(filter suite/%,$(GROUP_servers)))))
 
@@ -162,6 +172,9 @@ check-servers: ## the tests that start real servers or wait for the disk; T=NAME
 
 check-packages: ## the packages for Python, Node, Debian and CMake, and the single file; T=NAME
 	+@$(call run_jobs,$(call chosen,$(GROUP_packages)))
+
+check-released: ## the last release's tests of the Python, Node and Go packages, with today's packages; T=NAME
+	+@$(call run_jobs,$(call chosen,$(RELEASED_JOBS)))
 
 check-guides: ## the commands of the README and of the guides in man/guide; T=NAME
 	+@$(call run_jobs,$(call chosen,$(GUIDE_JOBS)))
