@@ -161,8 +161,10 @@ typedef struct li_queue_host {
 
 enum {
     LI_QUEUE_NOTE_STATE = 1,      /* something about the queue itself: recovered, read-only, full, working again */
-    LI_QUEUE_NOTE_QUARANTINED = 2, /* an accepted event cannot be read: it is set aside and counts as dropped */
-    LI_QUEUE_NOTE_WARNING = 3     /* like STATE, but logged as a warning, even from inside open */
+    LI_QUEUE_NOTE_QUARANTINED = 2, /* an accepted event was read and found damaged: it is set aside and counts as dropped */
+    LI_QUEUE_NOTE_WARNING = 3,    /* like STATE, but logged as a warning, even from inside open */
+    LI_QUEUE_NOTE_UNREADABLE = 4, /* a read has failed, and its event waits. This shows as an outage for 30 seconds. Since 0.7 */
+    LI_QUEUE_NOTE_READABLE = 5    /* that outage is over. Since 0.7 */
 };
 
 /* Called once for each put that returned LI_OK, perhaps before it returns, from any thread. status says whether the

@@ -13,7 +13,7 @@
 
 #include <lambdainvoke/engine.h>
 
-/* The methods of all vtables that can fail after open. LII_METHOD_STATE is a source's own report (li_source_host.state). */
+/* The methods of all vtables that can fail after open. LII_METHOD_STATE is a source's or a queue's own report. */
 typedef enum lii_method {
     LII_METHOD_PUT,
     LII_METHOD_LANE,

@@ -35,6 +35,14 @@ static void queue_note(void *user, int32_t what, const li_id *id, const char *la
 {
     li_engine *engine = user;
 
+    if (what == LI_QUEUE_NOTE_UNREADABLE) {
+        lii_outage_fail(&engine->outages.queue, LII_METHOD_STATE, LI_E_IO, why);
+        return;
+    }
+    if (what == LI_QUEUE_NOTE_READABLE) {
+        lii_outage_note(&engine->outages.queue, LII_METHOD_STATE, LI_OK);
+        return;
+    }
     if (what != LI_QUEUE_NOTE_QUARANTINED) {
         lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, why);
         lii_log(engine->logger, engine->is_open || what == LI_QUEUE_NOTE_WARNING ? LI_LOG_WARN : LI_LOG_INFO, "queue: %s", why);
