@@ -45,12 +45,12 @@ static li_status prepare_for(lii_sq *q, const char *sql, li_slice bytes, sqlite3
 
     if (rc == SQLITE_OK)
         rc = sqlite3_bind_blob(*st, 1, bytes.len ? bytes.ptr : "", (int)bytes.len, SQLITE_TRANSIENT);
-    return lii_sq_status(rc);
+    return lii_sq_read_status(rc);
 }
 
 static li_status status_of_step(int rc)
 {
-    return rc == SQLITE_DONE || rc == SQLITE_ROW ? LI_OK : lii_sq_status(rc);
+    return rc == SQLITE_DONE || rc == SQLITE_ROW ? LI_OK : lii_sq_read_status(rc);
 }
 
 /* ---- counting. It reads the table in order, because SQLite would look up the row of each entry of the index. */

@@ -36,6 +36,14 @@ li_status lii_sq_status(int rc)
     }
 }
 
+/* SQLite also reports SQLITE_CORRUPT when a read fails with EIO. */
+li_status lii_sq_read_status(int rc)
+{
+    li_status status = lii_sq_status(rc);
+
+    return status == LI_E_CORRUPT ? LI_E_IO : status;
+}
+
 li_status lii_sq_error(lii_sq *q, sqlite3 *db, const char *doing, li_error *err)
 {
     int rc = sqlite3_extended_errcode(db), why = sqlite3_system_errno(db);

@@ -57,7 +57,12 @@ static int frames_read(sqlite3_file *file, void *data, int len, sqlite3_int64 at
 
     if (rc != SQLITE_OK)
         return rc;
-    return frames_of(file)->below->xRead(file, data, len, at);
+    rc = frames_of(file)->below->xRead(file, data, len, at);
+#ifdef SQLITE_IOERR_CORRUPTFS
+    if (rc == SQLITE_IOERR_CORRUPTFS) /* EIO, which would become SQLITE_CORRUPT and make the queue read-only */
+        return SQLITE_IOERR_READ;
+#endif
+    return rc;
 }
 
 static int frames_truncate(sqlite3_file *file, sqlite3_int64 len)

@@ -108,7 +108,7 @@ static li_status visit(lii_sq *q, const seen *event, li_queue_visitor each, void
     if (rc == SQLITE_ROW)
         status = visit_row(q, st, event, each, user);
     else
-        status = rc == SQLITE_DONE ? LI_E_NOT_FOUND : lii_sq_status(rc);
+        status = rc == SQLITE_DONE ? LI_E_NOT_FOUND : lii_sq_read_status(rc);
     sqlite3_reset(st);
     pthread_mutex_unlock(&q->read.lock);
     return status;

@@ -412,7 +412,7 @@ li_status lii_sq_load(lii_sq *q, li_error *err)
     return status;
 }
 
-li_status lii_sq_read_data(lii_sq *q, lii_sq_event *e, char *out)
+static li_status read_data_once(lii_sq *q, lii_sq_event *e, char *out)
 {
     sqlite3_stmt *st = q->read.event;
     size_t len = lii_sq_bytes(e);
@@ -431,9 +431,19 @@ li_status lii_sq_read_data(lii_sq *q, lii_sq_event *e, char *out)
             memcpy(out, sqlite3_column_blob(st, 1), len);
         status = LI_OK;
     } else if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
-        status = lii_sq_status(rc);
+        status = lii_sq_read_status(rc);
     }
     sqlite3_reset(st);
+    if (status != LI_OK)         /* so that the next read goes to the disk */
+        sqlite3_db_release_memory(q->read.reader);
     pthread_mutex_unlock(&q->read.lock);
     return status;
+}
+
+/* A wrong row is read a second time, because SQLite fills a short read with zeros and reports no error. */
+li_status lii_sq_read_data(lii_sq *q, lii_sq_event *e, char *out)
+{
+    li_status status = read_data_once(q, e, out);
+
+    return status == LI_E_CORRUPT ? read_data_once(q, e, out) : status;
 }

@@ -7,6 +7,7 @@
 #include "storage/sqlite/sqlite.h"
 
 enum { FIRST_SLOTS = 64, MAX_BYTES = 1000000000 };
+enum { REREAD_MS = 5000, MAX_POSTPONED = 1024 }; /* how long an unreadable event waits, and how many of them one take passes over */
 
 /* ---- leases */
 
@@ -283,7 +284,7 @@ static void fill_lease(lii_sq_event *e, li_lease *lease)
     lease->lost_starts = e->lost;
 }
 
-/* The bytes cannot be read: the row is set aside, the event counts as dropped. With the lock; it is opened for a moment. */
+/* Moves a damaged row to the quarantine. Its event counts as dropped. The lock is opened for a moment. */
 static void set_aside_locked(lii_sq *q, lii_sq_event *e)
 {
     lii_sq_request *r = lii_calloc(&q->allocator, 1, sizeof *r);
@@ -312,7 +313,30 @@ static void set_aside_locked(lii_sq *q, lii_sq_event *e)
     pthread_mutex_lock(&q->lock);
 }
 
-/* Bytes that are only on disk. LI_OK; LI_E_NOT_FOUND set aside; else the lease was given back. */
+/* Reports each failed read to the host, and the recovery when no unreadable event is left. The lock is opened for that. */
+static void note_read_locked(lii_sq *q, lii_sq_event *e, int has_failed)
+{
+    int had_failed = (e->flags & LII_SQ_UNREADABLE) != 0;
+
+    if (has_failed && !had_failed) {
+        e->flags |= LII_SQ_UNREADABLE;
+        q->locked.n_unreadable++;
+    } else if (had_failed && !has_failed) {
+        e->flags &= (uint8_t)~LII_SQ_UNREADABLE;
+        q->locked.n_unreadable--;
+    }
+    if (!q->host->note || !(has_failed || (had_failed && q->locked.n_unreadable == 0)))
+        return;
+    pthread_mutex_unlock(&q->lock);
+    if (has_failed)
+        q->host->note(q->host->engine, LI_QUEUE_NOTE_UNREADABLE, NULL, NULL, "an event cannot be read from the disk, and waits until it can");
+    else
+        q->host->note(q->host->engine, LI_QUEUE_NOTE_READABLE, NULL, NULL, "all events can be read again");
+    pthread_mutex_lock(&q->lock);
+}
+
+/* Reads the bytes of a leased event if they are only on disk. LI_E_NOT_FOUND: they are damaged, and the event is gone. After any other
+ * error, the event waits again. */
 static li_status load_locked(lii_sq *q, lii_sq_event *e)
 {
     size_t len = lii_sq_bytes(e);
@@ -327,6 +351,8 @@ static li_status load_locked(lii_sq *q, lii_sq_event *e)
     if (data)
         status = lii_sq_read_data(q, e, data);
     pthread_mutex_lock(&q->lock);
+    if (status != LI_E_NOMEM)
+        note_read_locked(q, e, status != LI_OK && status != LI_E_CORRUPT);
     e->flags &= (uint8_t)~LII_SQ_LOADING;
     if (status == LI_OK) {
         e->data = data;
@@ -334,7 +360,7 @@ static li_status load_locked(lii_sq *q, lii_sq_event *e)
         return LI_OK;
     }
     lii_free(&q->allocator, data);
-    if (status == LI_E_CORRUPT || status == LI_E_IO) {
+    if (status == LI_E_CORRUPT) {
         set_aside_locked(q, e);
         return LI_E_NOT_FOUND;
     }
@@ -343,6 +369,16 @@ static li_status load_locked(lii_sq *q, lii_sq_event *e)
     return status;
 }
 
+/* The new time needs no commit, because a restart may as well try the event at once. */
+static void postpone_locked(lii_sq *q, lii_sq_event *e)
+{
+    lii_set_remove(&q->locked.lanes[e->header.lane].events, &e->node);
+    e->header.due_ms = q->host->now_ms(q->host->engine) + REREAD_MS;
+    lii_sq_wait_locked(q, e);
+}
+
+/* After one failed read, an event keeps its place and the take fails. After a second one, it and further unreadable events are postponed, so
+ * that they do not block the lane. */
 static li_status take_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
                              size_t *n)
 {
@@ -350,6 +386,7 @@ static li_status take_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms, uint
     lii_sq_event *e;
     uint64_t token;
     uint32_t number = (uint32_t)(lane - q->locked.lanes);
+    int n_postponed = 0, may_postpone = 0;
 
     if (now_ms != UINT64_MAX)    /* all that wait; what is leased stays so */
         expire_locked(q, lane, now_ms);
@@ -357,11 +394,17 @@ static li_status take_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms, uint
         e = lii_sq_event_at(lane->events.first);
         if (slot_reserve_locked(q) != LI_OK || lii_heap_reserve(&lane->leased, 1) != LI_OK)
             return *n > 0 ? LI_OK : LI_E_NOMEM;
+        if ((e->flags & LII_SQ_UNREADABLE) && now_ms != UINT64_MAX)
+            may_postpone = 1;
         token = lease_begin_locked(q, e, until_ms);
         status = load_locked(q, e);
         lane = &q->locked.lanes[number];     /* the lock may have been open */
         if (status == LI_E_NOT_FOUND)
             continue;
+        if (status == LI_E_IO && may_postpone && n_postponed++ < MAX_POSTPONED) {
+            postpone_locked(q, e);
+            continue;
+        }
         if (status != LI_OK)
             return *n > 0 ? LI_OK : status;
         fill_lease(e, &leases[*n]);

@@ -74,7 +74,8 @@ enum {
     LII_SQ_STATE_ROW = 4,        /* has a row in state */
     LII_SQ_OUTCOME_ROW = 8,      /* has a row in outcome */
     LII_SQ_LEASED = 16,
-    LII_SQ_LOADING = 32          /* its bytes are being read: the lease does not end meanwhile */
+    LII_SQ_LOADING = 32,         /* its bytes are being read: the lease does not end meanwhile */
+    LII_SQ_UNREADABLE = 64       /* the last read of its bytes has failed */
 };
 
 struct lii_sq_event {
@@ -292,6 +293,7 @@ typedef struct lii_sq {
         uint64_t events;         /* waiting, leased and being put */
         uint64_t bytes;
         uint64_t cached;         /* of bytes: in memory */
+        uint64_t n_unreadable;   /* events with LII_SQ_UNREADABLE */
         lii_sq_request *first;
         lii_sq_request *last;
         lii_sq_event *dirty_first;
@@ -342,6 +344,7 @@ int lii_sq_state_read(const lii_sq *q, const unsigned char *head, size_t head_le
 
 /* ---- file.c */
 li_status lii_sq_status(int rc);
+li_status lii_sq_read_status(int rc);         /* the same, but never LI_E_CORRUPT, which is for a row that was read and is wrong */
 li_status lii_sq_error(lii_sq *q, sqlite3 *db, const char *doing, li_error *err);
 li_status lii_sq_run(sqlite3 *db, const char *sql);
 void lii_sq_cache(lii_sq *q, int kb);
@@ -428,7 +431,7 @@ void lii_sq_abandon(void *self);
 
 /* ---- load.c */
 li_status lii_sq_load(lii_sq *q, li_error *err);
-li_status lii_sq_read_data(lii_sq *q, lii_sq_event *event, char *out); /* LI_E_CORRUPT, LI_E_IO */
+li_status lii_sq_read_data(lii_sq *q, lii_sq_event *event, char *out); /* LI_E_CORRUPT: it was read, and is wrong */
 
 /* ---- write.c: with db.lock. SQLite's status; *is_late: it failed in COMMIT, where only the disk knows what is there */
 int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late);

@@ -45,7 +45,7 @@ static li_status prepare(lii_sq *q, const char *sql, li_slice table, li_slice ke
     int rc = sqlite3_prepare_v2(q->read.reader, sql, -1, st, NULL);
 
     if (rc != SQLITE_OK)
-        return lii_sq_status(rc);
+        return lii_sq_read_status(rc);
     sqlite3_bind_blob(*st, 1, table.len ? table.ptr : "", (int)table.len, SQLITE_STATIC);
     if (key.ptr)
         sqlite3_bind_blob(*st, 2, key.len ? key.ptr : "", (int)key.len, SQLITE_STATIC);
@@ -77,7 +77,7 @@ static li_status store_get(void *self, li_slice table, li_slice key,
             else if ((copy = lii_copy_text(&q->allocator, found.ptr, len)) == NULL)
                 status = LI_E_NOMEM;
         } else {
-            status = rc == SQLITE_DONE ? LI_E_NOT_FOUND : lii_sq_status(rc);
+            status = rc == SQLITE_DONE ? LI_E_NOT_FOUND : lii_sq_read_status(rc);
         }
         sqlite3_finalize(st);
     }
@@ -122,7 +122,7 @@ static li_status read_rows(lii_sq *q, li_slice table, lii_buf *rows, size_t *n_d
                 ++*n_damaged;
         }
         if (status == LI_OK && rc != SQLITE_DONE)
-            status = lii_sq_status(rc);
+            status = lii_sq_read_status(rc);
         sqlite3_finalize(st);
     }
     pthread_mutex_unlock(&q->read.lock);

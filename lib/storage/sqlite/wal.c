@@ -15,8 +15,19 @@ typedef struct wal {
     unsigned char salts[8];
     uint32_t sum[2];             /* of the frame before, as it is stored */
     int follows_old;             /* that frame was of an older log, or of none */
+    int read_error;              /* a negative number of errno.h; 0: none */
     unsigned char *frame;
 } wal;
+
+/* A failed read must not pass for the end of the log, because a log that seems to be another file's is removed. */
+static int64_t read_log(wal *w, unsigned char *out, size_t len, uint64_t at)
+{
+    int64_t n = lii_io_pread(w->io, w->fd, out, len, at);
+
+    if (n < 0)
+        w->read_error = (int)n;
+    return n;
+}
 
 static uint32_t word(const wal *w, const unsigned char *p)
 {
@@ -38,7 +49,7 @@ static int begin(wal *w)
     unsigned char h[WAL_HEADER];
     uint32_t sum[2] = { 0, 0 };
 
-    if (lii_io_pread(w->io, w->fd, h, sizeof h, 0) != (int64_t)sizeof h)
+    if (read_log(w, h, sizeof h, 0) != (int64_t)sizeof h)
         return HEADER_NONE;
     w->is_big = (int)(h[3] & 1);
     memcpy(w->salts, h + 16, 8);
@@ -59,7 +70,7 @@ static const unsigned char no_salts[8];
 static int next(wal *w, uint64_t number, int *is_commit)
 {
     size_t len = FRAME_HEADER + w->page_bytes;
-    int64_t n = lii_io_pread(w->io, w->fd, w->frame, len, WAL_HEADER + number * len);
+    int64_t n = read_log(w, w->frame, len, WAL_HEADER + number * len);
     uint32_t sum[2] = { w->sum[0], w->sum[1] };
     int is_good, is_ours;
 
@@ -179,5 +190,7 @@ li_status lii_sq_log_scan(const lii_io *io, const char *path, uint32_t page_byte
         lii_free(allocator, w.frame);
     }
     lii_io_close(io, w.fd);
+    if (w.read_error)
+        return lii_fail(err, lii_io_status(w.read_error), LI_DETAIL_SQLITE_FILE, path, LI_Z, "%s: %s", path, strerror(-w.read_error));
     return status;
 }

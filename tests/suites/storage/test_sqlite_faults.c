@@ -142,6 +142,8 @@ static void put_one(const li_queue *q, uint32_t lane, int number, size_t len)
 
 static li_error last_error = LI_ERROR_INIT;
 
+static int is_uncached;          /* each take reads its payloads from the disk */
+
 enum { ON_A_GOOD_DISK = 0, ON_THE_DISK = 1 };
 
 static li_status open_with(li_queue *q, int which, int32_t sync)
@@ -152,6 +154,8 @@ static li_status open_with(li_queue *q, int which, int32_t sync)
 
     o.path = li_z(path);
     o.sync = sync;
+    if (is_uncached)
+        o.cache_bytes = 0;
     if (which == ON_THE_DISK) {
         ck_assert_int_eq(li_faulty_io(disk, NULL, &io), LI_OK);
         o.io = &io;
@@ -291,6 +295,7 @@ static const struct {
     { "pwrite", ENOSPC, 1, 20 },
     { "pwrite", DONE_AND_REFUSED, 0, 20 },
     { "pread", EIO, 0, 2 },
+    { "pread", EIO, 1, 2 },
     { "pread", EINTR, 0, 2 },
     { "pread", SHORT, 0, 2 },
     { "fdatasync", EIO, 0, 10 },
@@ -324,6 +329,19 @@ START_TEST(test_rel_26_rel_27_rel_102_a_failing_disk_loses_nothing_that_was_acce
     tally->there += there;
     if (strcmp(faults[_i].method, "fdatasync") == 0 && faults[_i].error != EINTR)
         ck_assert_int_gt(unknown, 0);
+}
+END_TEST
+
+/* The cache changes only what is read, so the other methods are left out. */
+START_TEST(test_rel_26_failing_reads_lose_nothing_without_a_cache)
+{
+    int unknown = 0, there = 0;
+
+    is_uncached = 1;
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++)
+        if (strcmp(faults[i].method, "pread") == 0)
+            ck_assert_int_gt(run_all("pread", faults[i].error, faults[i].stays, &unknown, &there), faults[i].least);
+    is_uncached = 0;
 }
 END_TEST
 
@@ -626,6 +644,7 @@ Suite *suite_sqlite_faults(void)
                         (int)(sizeof faults / sizeof faults[0]));
     tcase_add_loop_test(tcase, test_rel_30_a_disk_that_fails_while_a_file_is_brought_to_a_newer_schema_leaves_all_of_it, 0,
                         (int)(sizeof kinds / sizeof kinds[0]));
+    tcase_add_test(tcase, test_rel_26_failing_reads_lose_nothing_without_a_cache);
     tcase_add_test(tcase, test_rel_32_an_acceptance_is_on_the_disk_unless_a_weaker_mode_is_asked_for);
     tcase_add_test(tcase, test_rel_32_what_a_commit_accepts_is_one_write_and_one_sync);
     tcase_add_test(tcase, test_rel_32_a_commit_of_any_size_is_accepted);

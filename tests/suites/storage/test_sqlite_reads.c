@@ -1,0 +1,206 @@
+/* test_sqlite_reads.c - an engine whose SQLite file is intact, but cannot always be read. */
+#include "support/jobs.h"
+
+#include <errno.h>
+#include <sqlite3.h>
+
+#include "support/place.h"
+
+enum { JOB_BYTES = 20000, MARK_BYTES = 2000 };
+
+static char bad_digit;     /* the pages in the middle of this payload cannot be read; 0: none */
+static int is_short;       /* one such read ends in zeros instead, as a short one does */
+static int reads_to_error; /* the read that counts this down to 0 fails */
+static int n_warnings;
+
+static int64_t read_or_fail(void *self, int32_t file, void *data, size_t len, uint64_t at)
+{
+    int64_t n = li_io_system()->ops->pread(self, file, data, len, at);
+    char mark[MARK_BYTES];
+
+    if (--reads_to_error == 0)
+        return -EIO;
+    memset(mark, bad_digit, sizeof mark);
+    if (!bad_digit || n < 2 * MARK_BYTES || memcmp((char *)data + 4, mark, sizeof mark) != 0)
+        return n;
+    if (!is_short)
+        return -EIO;
+    bad_digit = 0;
+    memset((char *)data + MARK_BYTES, 0, len - MARK_BYTES);
+    return n;
+}
+
+static void count_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    (void)text;
+    (void)len;
+    if (level <= LI_LOG_WARN)
+        n_warnings++;
+}
+
+static li_status open_number(int number, li_engine_options *options)
+{
+    static li_io_ops ops;
+    li_sqlite_options file = LI_SQLITE_OPTIONS_INIT;
+    const li_io io = { &ops, li_io_system()->self };
+
+    ops = *li_io_system()->ops;
+    ops.pread = read_or_fail;
+    file.path = li_z(file_of(number, ""));
+    file.io = &io;
+    file.cache_bytes = 0;
+    file.page_bytes = 4096;
+    file.sync = LI_SYNC_NONE;
+    return li_sqlite_open(&file, &options->queue, &options->store, &why);
+}
+
+static void open_file(li_engine_options *options)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, 0, "count", count_warning };
+    static const li_logger logger = { &ops, NULL };
+
+    options->logger = &logger;
+    ck_assert_int_eq(open_number(1, options), LI_OK);
+}
+
+static void set_up(void)
+{
+    set_up_place();
+    open_storage = open_file;
+    set_up_jobs();
+    bad_digit = 0;
+    is_short = reads_to_error = n_warnings = 0;
+}
+
+static void tear_down(void)
+{
+    tear_down_jobs();
+    tear_down_place();
+}
+
+static li_id send_digit(char digit)
+{
+    static char payload[JOB_BYTES + 1];
+
+    memset(payload, digit, JOB_BYTES);
+    return submit("scripted", payload, NULL);
+}
+
+START_TEST(test_rel_22_rel_110_unreadable_jobs_wait_and_show_while_the_others_run)
+{
+    li_id first = send_digit('1');
+
+    for (int i = 1; i < 20; i++)
+        send_digit('1');
+    send_digit('2');
+    bad_digit = '1';
+    advance_s(&w, 2);
+    ck_assert_int_eq(w.script.runs, 1);
+    ck_assert_int_eq(li_event_cancel(w.engine, &first, &why), LI_E_IO);
+    advance_s(&w, 2 * MINUTE_S);
+    send_digit('3');
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 2);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    ck_assert_int_eq(li_engine_check(w.engine, &why), LI_OK);
+    ck_assert_int_eq(n_warnings, 1);
+
+    bad_digit = 0;
+    advance_s(&w, 6);
+    ck_assert_int_eq(w.script.runs, 22);
+    ck_assert_int_eq(outcome_of(first).starts, 1);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_OK);
+}
+END_TEST
+
+START_TEST(test_rel_26_a_row_that_is_wrong_only_once_is_not_damaged)
+{
+    send_digit('1');
+    bad_digit = '1';
+    is_short = 1;
+    advance_s(&w, 1);
+    ck_assert_int_eq(bad_digit, 0);
+    ck_assert_int_eq(w.script.runs, 1);
+}
+END_TEST
+
+/* The copy is that of a killed process, so its job is only in the write-ahead log. */
+START_TEST(test_rel_26_a_read_error_at_the_start_is_not_taken_for_a_missing_log)
+{
+    submit("scripted", "{}", NULL);
+    for (int n = 1; reads_to_error <= 0; n++) {
+        li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+        li_sqlite_report report = LI_SQLITE_REPORT_INIT;
+        li_status status;
+
+        freeze(1, 2);
+        reads_to_error = n;
+        status = open_number(2, &options);
+        if (status == LI_OK) {
+            options.queue.ops->free(options.queue.self);
+            options.store.ops->free(options.store.self);
+        } else {
+            ck_assert_msg(why.detail != LI_DETAIL_SQLITE_WAL, "read %d: %s", n, why.text);
+        }
+        ck_assert_int_eq(li_sqlite_check(file_of(2, ""), LI_Z, &report, NULL, NULL, &why), LI_OK);
+        ck_assert_uint_eq(report.events, 1);
+    }
+    reads_to_error = 0;
+}
+END_TEST
+
+static ssize_t fail_with_eio(int file, void *data, size_t len, off_t at)
+{
+    (void)file;
+    (void)data;
+    (void)len;
+    (void)at;
+    errno = EIO;
+    return -1;
+}
+
+static void ignore_value(void *user, const char *data, size_t len)
+{
+    (void)user;
+    (void)data;
+    (void)len;
+}
+
+/* SQLite's own VFS reads the log here, and reports EIO as corruption. Durable executions and schedules pass over a
+ * row that the store calls damaged. */
+START_TEST(test_rel_26_the_store_does_not_call_an_unreadable_row_damaged)
+{
+    const li_store_change row = { .table = { "t", 1 }, .key = { "k", 1 }, .value = { "{}", 2 } };
+    li_sqlite_options file = LI_SQLITE_OPTIONS_INIT;
+    sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
+    li_store store;
+
+    file.path = li_z(file_of(2, ""));
+    ck_assert_int_eq(li_sqlite_open(&file, NULL, &store, &why), LI_OK);
+    ck_assert_int_eq(store.ops->write(store.self, &row, 1, &why), LI_OK);
+    vfs->xSetSystemCall(vfs, "pread", (sqlite3_syscall_ptr)fail_with_eio);
+    vfs->xSetSystemCall(vfs, "pread64", (sqlite3_syscall_ptr)fail_with_eio);
+    ck_assert_int_eq(store.ops->get(store.self, row.table, row.key, ignore_value, NULL), LI_E_IO);
+    vfs->xSetSystemCall(vfs, NULL, NULL);
+    ck_assert_int_eq(store.ops->get(store.self, row.table, row.key, ignore_value, NULL), LI_OK);
+    store.ops->free(store.self);
+}
+END_TEST
+
+Suite *suite_sqlite_reads(void);
+
+Suite *suite_sqlite_reads(void)
+{
+    Suite *suite = suite_create("sqlite_reads");
+    TCase *tcase = tcase_create("reads");
+
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, test_rel_22_rel_110_unreadable_jobs_wait_and_show_while_the_others_run);
+    tcase_add_test(tcase, test_rel_26_a_row_that_is_wrong_only_once_is_not_damaged);
+    tcase_add_test(tcase, test_rel_26_a_read_error_at_the_start_is_not_taken_for_a_missing_log);
+    tcase_add_test(tcase, test_rel_26_the_store_does_not_call_an_unreadable_row_damaged);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
