@@ -279,7 +279,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT coalesce((SELECT n_dead_tup FROM pg_stat_all_tables WHERE relid = '@.event'::regclass), 0)::bigint, "
         "coalesce(extract(epoch FROM now() - o.xact_start), 0)::bigint, coalesce(o.pid, 0)::bigint, "
         "convert_to(regexp_replace(format('session %s (%s, user %s) has kept its transaction open for over a minute: ended events cannot be cleaned "
-        "away, and every host gets slower', o.pid, o.application_name, o.usename), '[^ -~]|[\"\\\\]', '?', 'g'), 'UTF8') "
+        "away, and every host gets slower', o.pid, o.application_name, o.usename), E'[^ -~]|[\"\\\\\\\\]', '?', 'g'), 'UTF8') "
         "FROM (SELECT) AS one LEFT JOIN (SELECT pid, application_name, usename, xact_start " OLDEST_SNAPSHOT
         ") AS o ON true",
     [LII_PG_LAST_CHANGE] = LAST_CHANGE,

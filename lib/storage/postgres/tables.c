@@ -565,7 +565,7 @@ static void name_blocker(lii_pg *q, char *out, size_t size)
 {
     char *sql = lii_pg_sql_text(
         q, "SELECT regexp_replace(format('session %s (%s, user %s)', a.pid, a.application_name, a.usename), "
-           "'[^ -~]|[\"\\\\]', '?', 'g') FROM pg_locks l JOIN pg_class c ON c.oid = l.relation "
+           "E'[^ -~]|[\"\\\\\\\\]', '?', 'g') FROM pg_locks l JOIN pg_class c ON c.oid = l.relation "
            "JOIN pg_stat_activity a ON a.pid = l.pid AND a.datid = l.database "
            "WHERE l.granted AND c.relnamespace = '@'::regnamespace AND a.datname = current_database() "
            "ORDER BY (a.xact_start > now() - interval '5 seconds') IS TRUE, a.xact_start LIMIT 1");

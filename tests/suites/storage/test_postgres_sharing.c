@@ -566,7 +566,10 @@ START_TEST(test_a_process_starts_during_a_long_dump_and_names_its_session)
 
     make_old_tables(3);
     dump = lock_like_pg_dump();
+    pg_ask(&server,
+           "ALTER ROLE test SET standard_conforming_strings = off"); /* the query for the name has backslashes */
     open_worker(&one, LOOP);
+    pg_ask(&server, "ALTER ROLE test RESET standard_conforming_strings");
     snprintf(session, sizeof session, "because session %d (pg_dump, user test) has locked them", PQbackendPID(dump));
     ck_assert_msg(has_logged(&one, session), "%s", one.log);
     send_after(&one, 0);
