@@ -45,7 +45,8 @@ enum {
     LI_TAIL_DELAY = 5,           /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
     LI_TAIL_UNIQUE_KEY = 6,      /* since 0.4 */
     LI_TAIL_DATE = 7,            /* a uint64_t: the not_before_ms of an event that follows the wall clock. Since 0.5 */
-    LI_TAIL_REPLACE = 8          /* one byte, always the first entry: the event was sent with LI_INVOKE_REPLACE. Since 0.6 */
+    LI_TAIL_REPLACE = 8,         /* one byte, always the first entry: the event was sent with LI_INVOKE_REPLACE. Since 0.6 */
+    LI_TAIL_ORIGIN = 9           /* two uint64_t: the first_sent_ms and sequence of the failed job that this event retries. Since 0.7 */
 };
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */

@@ -105,6 +105,8 @@ enum { LII_TURNS = 254 };                /* function_failures of such an event: 
 enum { LII_INVOKE_TURNS = 1 << 16 };
 /* A flag of li_event_submit, only while the engine is observed: the event gets request_id as its ID. */
 enum { LII_INVOKE_EVENT_WITH_ID = 1 << 21 };
+/* An event with a key gets its client_context, which events do not otherwise use, as the tail LI_TAIL_ORIGIN. */
+enum { LII_INVOKE_REDRIVE = 1 << 22 };
 int lii_engine_is_observed(const li_engine *engine);     /* li_private_observer_set */
 typedef struct lii_turns {
     /* Somebody calls a durable function: done is told the end of the execution that begins, or after a quarter of an hour that there is

@@ -197,6 +197,8 @@ static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, 
         add_tail(tails, LI_TAIL_DELAY, lii_piece((const char *)&delay_ms, sizeof delay_ms), &header->tail_len);
     if (has_date)
         add_tail(tails, LI_TAIL_DATE, lii_piece((const char *)&o->not_before_ms, sizeof o->not_before_ms), &header->tail_len);
+    if (o->flags & LII_INVOKE_REDRIVE)
+        add_tail(tails, LI_TAIL_ORIGIN, o->client_context, &header->tail_len);
     add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), &header->tail_len);
     add_tail(tails, LI_TAIL_UNIQUE_KEY, lii_measured(o->unique_key), &header->tail_len);
     return tails->status;

@@ -10,6 +10,7 @@
 /* li_event_submit_batch. Unless n_queued is NULL, the caller sets it to n, and it has lost the duplicates when on_accepted is called. */
 li_status lii_accept_batch(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
                            li_event_accepted on_accepted, void *user, li_error *err);
+void lii_accept_wait(li_engine *engine, const uint64_t *counter, uint64_t seen); /* until on_accepted has moved the counter */
 /* Take one event by the fast path. 0: nothing has happened, accept.c is to handle it. */
 int lii_accept_fast(li_engine *engine, const li_event_request *request, li_id *id, li_event_accepted on_accepted, void *user);
 /* Tell what became of an event that a queue took at once, when it did not simply take it. */

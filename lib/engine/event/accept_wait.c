@@ -39,7 +39,7 @@ static void flush_locked(li_engine *engine)
 
 /* Waits until an answer of the queue has moved a counter that engine.lock guards. The queue of a driven engine answers
  * only when it is flushed. With threads, it may answer during the flush, or later from a thread of its own. */
-static void wait_for_queue(li_engine *engine, const uint64_t *counter, uint64_t seen)
+void lii_accept_wait(li_engine *engine, const uint64_t *counter, uint64_t seen)
 {
     int has_flushed = 0;
 
@@ -111,7 +111,7 @@ static li_status submit_unique(accept_waiter *w, li_error *err)
             engine->queue_ops.flush(engine->queue);
         if (w->n > 1 && engine->sharing.ops && n_tries > 1)
             pause_before_retry(engine);
-        wait_for_queue(engine, &engine->locked.keys.n_settled, seen);
+        lii_accept_wait(engine, &engine->locked.keys.n_settled, seen);
     }
 }
 
@@ -143,7 +143,7 @@ li_status li_invoke_events(li_engine *engine, const li_event_request *requests, 
         status = submit(&w, err);
     if (status != LI_OK)
         return status;
-    wait_for_queue(engine, &w.n_answers, 0);
+    lii_accept_wait(engine, &w.n_answers, 0);
     if (w.status != LI_OK)
         return explain_refusal(engine, w.status, err);
     if (ids)
