@@ -116,10 +116,12 @@ typedef struct li_job {
     const char *error_type;    /* of the last failed attempt; "" before the first */
     const char *error_message; /* its first 1024 bytes */
     uint64_t accepted_ms;
-    uint64_t due_ms;    /* when its next attempt is due, or the running one was; 0 for a failed job */
-    uint64_t failed_ms; /* when the last failed attempt ended; 0 before the first */
-    uint32_t attempts;  /* those that have ended */
-    int32_t state;      /* LI_JOB_* */
+    uint64_t due_ms;        /* when its next attempt is due, or the running one was; 0 for a failed job */
+    uint64_t failed_ms;     /* when the last failed attempt ended; 0 before the first */
+    uint32_t attempts;      /* those that have ended */
+    int32_t state;          /* LI_JOB_* */
+    uint64_t first_sent_ms; /* of a failed job: when it was sent, before any redrive; otherwise 0. Since 0.7 */
+    uint64_t sequence;      /* orders the failed jobs that have the same first_sent_ms. Since 0.7 */
 } li_job;
 
 typedef void (*li_job_visitor)(void *user, const li_job *job);
@@ -154,6 +156,28 @@ LI_API li_status li_job_run_now(li_engine *engine, const li_id *id, li_error *er
  *   was_running  out, may be NULL: 1 if the job was running
  * Errors: LI_E_STATE the job has ended; the others of li_event_cancel; those of the store. Threads: any. Since 0.6. */
 LI_API li_status li_job_cancel(li_engine *engine, const li_id *id, int32_t *was_running, li_error *err);
+
+/* The result of li_jobs_retry_all for one job. */
+typedef struct li_retried_job {
+    size_t size;
+    li_id id;
+    li_id new_id;          /* of the job that was queued; all zeros after an error */
+    const li_error *error; /* why the job stays among the failed jobs; NULL: it has left them */
+    int32_t is_replaced;   /* 1: it was deleted, because new_id is a newer job with its unique key */
+    uint32_t reserved;
+} li_retried_job;
+
+typedef void (*li_retried_job_visitor)(void *user, const li_retried_job *job);
+
+/* Queue all failed jobs again, as li_event_redrive does, in the order of their first sends and 100 at a time. Of the
+ * failed jobs with one unique key, only the newest is queued, and the others are deleted after that. A job that cannot
+ * be queued stays, with the older ones of its key, and the call goes on. A job that fails again is not retried twice.
+ *   name  a function's name without a qualifier; NULL: all functions
+ *   each  gets the result of each job
+ * Errors: those of li_jobs_count, li_jobs_list and the store. The jobs of the last batch may then be both queued and
+ *         listed; repeat the call. Threads: any. Since 0.7. */
+LI_API li_status li_jobs_retry_all(li_engine *engine, const char *name, li_retried_job_visitor each, void *user,
+                                   li_error *err);
 
 #ifdef __cplusplus
 }

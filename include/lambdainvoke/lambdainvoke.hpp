@@ -598,6 +598,14 @@ struct job_counts {
     uint64_t failed; /* for good; cancelled and purged events count too */
 };
 
+/* A copy of an li_retried_job. */
+struct retried_job {
+    li_id id;
+    li_id new_id;
+    bool is_replaced;
+    std::optional<error> failure; /* why it stays among the failed jobs */
+};
+
 /* A copy of an li_failed_event. */
 struct failed_event {
     li_id id;
@@ -1134,13 +1142,38 @@ class engine
         return events;
     }
 
-    /* Sends a failed event again, and returns the new event's ID. */
+    /* Sends a failed event again, and returns the new event's ID. It throws if a pending job has its unique key. */
     li_id redrive(const li_id &id)
     {
         li_error detail = LI_ERROR_INIT;
         li_id again;
         check(li_event_redrive(get(), &id, &again, &detail), &detail);
         return again;
+    }
+
+    /* Sends the failed jobs of one function or of all again, oldest first, and of each unique key only the newest.
+     * Returns the result of each; see li_jobs_retry_all. */
+    std::vector<retried_job> retry_all(const std::string &name = {})
+    {
+        struct listing {
+            std::vector<retried_job> jobs;
+            std::exception_ptr failure;
+        } list;
+        const auto next = [](void *user, const li_retried_job *job) noexcept {
+            auto &to = *static_cast<listing *>(user);
+            try {
+                to.jobs.push_back({ job->id, job->new_id, job->is_replaced != 0, std::nullopt });
+                if (job->error)
+                    to.jobs.back().failure.emplace(job->error->status, job->error);
+            } catch (...) {
+                to.failure = std::current_exception();
+            }
+        };
+        li_error detail = LI_ERROR_INIT;
+        check(li_jobs_retry_all(get(), name.empty() ? nullptr : name.c_str(), next, &list, &detail), &detail);
+        if (list.failure)
+            std::rethrow_exception(list.failure);
+        return std::move(list.jobs);
     }
 
     /* Deletes a failed event. */

@@ -69,6 +69,23 @@ LI_API li_status li_private_control_listen(li_engine *engine, const char *file, 
 struct lii_buf;
 LI_API li_status li_private_control_call(li_engine *engine, const char *request, size_t len, struct lii_buf *response);
 
+/* li_jobs_retry_all in steps, for a queue that is reached through such requests (control/retry.c). */
+typedef struct lii_retry_run lii_retry_run;
+typedef struct lii_retry_client {
+    /* Sets the response only on success. It must live until the next call. */
+    li_status (*send)(void *sender, li_slice request, li_slice *response, li_error *err);
+    void *sender;
+    const li_allocator *allocator;
+} lii_retry_client;
+/* Collects these jobs. Without IDs, it collects the failed jobs of the function, or of all if that is NULL. Free *run also after an error. */
+LI_API li_status li_private_retry_begin(const lii_retry_client *client, const char *function, const li_id *ids,
+                                        size_t n_ids, lii_retry_run **run, li_error *err);
+/* Retries the next batch. Repeat it until it sets *is_done or fails. */
+struct li_retried_job;
+LI_API li_status li_private_retry_step(lii_retry_run *run, void (*each)(void *user, const struct li_retried_job *job),
+                                       void *user, int *is_done, li_error *err);
+LI_API void li_private_retry_free(lii_retry_run *run);
+
 /* liblambdainvoke-sqlite: as li_sqlite_open, for a short time. A process that opens the file meanwhile waits for it. */
 LI_API li_status li_private_sqlite_visit(const char *path, li_queue *queue, li_store *store, li_error *err);
 /* liblambdainvoke-postgres: as li_part_open, but it neither creates nor upgrades the tables. */

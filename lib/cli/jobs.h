@@ -4,6 +4,7 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
+#include "base/private.h"
 #include "cli/cli.h"
 #include "cli/durable.h"
 
@@ -37,6 +38,7 @@ void jobs_client_release(jobs_client *c);       /* the next request opens the qu
 /* Send a request to the program that has the queue, or else carry it out here. An error means that c->response has no
  * response, and c->err says why. */
 li_status jobs_send(jobs_client *c, const char *request, size_t len);
+lii_retry_client jobs_retry_client(jobs_client *c); /* for li_private_retry_begin */
 /* Returns the response, which lives until the next request. Its type is NONE after an error, which is printed. */
 lii_json_value jobs_try(jobs_client *c, jobs_request request);
 /* The same, but a response with `error` is an error too. */
@@ -59,6 +61,9 @@ typedef struct jobs_change {
 
 /* Prints a line for each job, and returns the exit status. A job that cannot be changed does not stop the others. */
 int jobs_apply(jobs_client *c, jobs_change *change);
+int jobs_retry(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids); /* the same; these IDs replace its own */
+/* Closes the file if the output is blocked, so that a pager does not keep it from a program that starts. */
+void jobs_await_output(jobs_client *c);
 
 /* ---- jobs_print.c. Each takes a response. */
 

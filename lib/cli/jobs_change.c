@@ -1,7 +1,7 @@
 /* jobs_change.c - applies one operation to several jobs, for `lambdainvoke jobs` and `lambdainvoke failed`.
  *
- * Each job is a request of its own, so that no request holds up a program or its other clients. --all first collects
- * the IDs, so a job that fails again meanwhile is not retried twice. */
+ * control/retry.c plans a retry. For the other operations, each job is a request of its own, so that no request holds up
+ * a program or its other clients. */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,14 +19,7 @@ typedef struct failed_job {
 
 static void print_change(const char *op, const char *id, lii_json_value response)
 {
-    char new_id[LI_ID_TEXT_SIZE];
-
-    jobs_text(response, "new_id", new_id, sizeof new_id);
-    if (cli_member(response, "duplicate").type == LII_JSON_TRUE)
-        printf("%s discarded, because the pending job %s has its unique key\n", id, new_id);
-    else if (strcmp(op, "retry") == 0)
-        printf("%s queued again as %s\n", id, new_id);
-    else if (strcmp(op, "discard") == 0)
+    if (strcmp(op, "discard") == 0)
         printf("%s discarded\n", id);
     else if (strcmp(op, "run-now") == 0)
         printf("%s is due now\n", id);
@@ -36,12 +29,12 @@ static void print_change(const char *op, const char *id, lii_json_value response
         printf("%s cancelled\n", id);
 }
 
-static int report_error(const jobs_client *c, const char *op, const char *id, lii_json_value error)
+static int report_error(const jobs_client *c, const char *op, const char *id, li_error error)
 {
-    int64_t detail = jobs_number(error, "detail");
+    int32_t detail = error.detail;
     int is_for_failed = strcmp(op, "retry") == 0 || strcmp(op, "discard") == 0;
     const char *advice = "";
-    char message[sizeof c->err.text];
+    char *message = error.text;
 
     if (strcmp(c->command, "jobs") == 0 && is_for_failed)
         advice = "; for a job that waits, use run-now or cancel";
@@ -51,16 +44,25 @@ static int report_error(const jobs_client *c, const char *op, const char *id, li
         advice = "; for a failed job, use retry or discard";
     else if (detail != LI_DETAIL_EVENT_RUNS)
         advice = "";
-    cli_tame(jobs_text(error, "message", message, sizeof message));
+    cli_tame(message);
     if (strstr(message, id))
         return cli_fail(c->command, "%s%s", message, advice);
     return cli_fail(c->command, "%s: %s%s", id, message, advice);
 }
 
-/* A pager must not keep the file from a program that starts. */
-static int is_output_blocked(void)
+static li_error read_error(lii_json_value member)
 {
-    return poll(&(struct pollfd){ STDOUT_FILENO, POLLOUT, 0 }, 1, PAGER_MS) == 0;
+    li_error error = LI_ERROR_INIT;
+
+    error.detail = (int32_t)jobs_number(member, "detail");
+    jobs_text(member, "message", error.text, sizeof error.text);
+    return error;
+}
+
+void jobs_await_output(jobs_client *c)
+{
+    if (jobs_client_has_file(c) && poll(&(struct pollfd){ STDOUT_FILENO, POLLOUT, 0 }, 1, PAGER_MS) == 0)
+        jobs_client_release(c);
 }
 
 /* Returns 0 if the queue cannot be reached. */
@@ -69,12 +71,11 @@ static int change_job(jobs_client *c, jobs_change *change, const char *id, int *
     lii_json_value response = jobs_try(c, (jobs_request){ .op = change->op, .id = id });
 
     change->n_tried++;
-    if (jobs_client_has_file(c) && is_output_blocked())
-        jobs_client_release(c);
+    jobs_await_output(c);
     if (response.type == LII_JSON_NONE)
         *status = CLI_FAILED;
     else if (cli_member(response, "error").type != LII_JSON_NONE)
-        *status = report_error(c, change->op, id, cli_member(response, "error"));
+        *status = report_error(c, change->op, id, read_error(cli_member(response, "error")));
     else if (change->is_json)
         jobs_print_json(response);
     else
@@ -160,18 +161,79 @@ static int change_all(jobs_client *c, jobs_change *change)
     return status;
 }
 
-int jobs_apply(jobs_client *c, jobs_change *change)
+typedef struct retry_report {
+    jobs_client *client;
+    jobs_change *change;
+    int status;
+} retry_report;
+
+static void print_retry(void *user, const li_retried_job *job)
 {
-    int status = change->n_ids == 0 ? change_all(c, change) : CLI_OK;
+    retry_report *report = user;
+    char new_id[LI_ID_TEXT_SIZE];
+    char id[LI_ID_TEXT_SIZE];
 
-    for (int i = 0; i < change->n_ids; i++) {
+    li_id_format(&job->id, id);
+    li_id_format(&job->new_id, new_id);
+    report->change->n_tried++;
+    jobs_await_output(report->client);
+    if (job->error)
+        report->status = report_error(report->client, "retry", id, *job->error);
+    else if (report->change->is_json)
+        printf("{\"id\":\"%s\",\"new_id\":\"%s\",\"duplicate\":%s}\n", id, new_id, job->is_replaced ? "true" : "false");
+    else if (job->is_replaced)
+        printf("%s discarded, because the newer job %s has its unique key\n", id, new_id);
+    else
+        printf("%s queued again as %s\n", id, new_id);
+    fflush(stdout);
+}
+
+int jobs_retry(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids)
+{
+    const lii_retry_client client = jobs_retry_client(c);
+    retry_report report = { c, change, CLI_OK };
+    li_error err = LI_ERROR_INIT;
+    lii_retry_run *run;
+    li_status status = li_private_retry_begin(&client, change->function, ids, n_ids, &run, &err);
+    int is_done = 0;
+
+    while (status == LI_OK && !is_done)
+        status = li_private_retry_step(run, print_retry, &report, &is_done, &err);
+    li_private_retry_free(run);
+    cli_tame(err.text);
+    return status == LI_OK ? report.status : cli_fail(c->command, "%s", err.text);
+}
+
+static int change_each(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids)
+{
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < n_ids; i++) {
         char text[LI_ID_TEXT_SIZE];
-        li_id id = { { 0 } };
 
-        li_id_parse(change->ids[i], LI_Z, &id);
-        li_id_format(&id, text);
+        li_id_format(&ids[i], text);
         if (!change_job(c, change, text, &status))
             break;
     }
+    return status;
+}
+
+int jobs_apply(jobs_client *c, jobs_change *change)
+{
+    size_t n_ids = (size_t)change->n_ids;
+    li_id *ids = calloc(n_ids + 1, sizeof *ids);
+    int status;
+
+    if (!ids)
+        return cli_fail(c->command, "out of memory");
+    for (size_t i = 0; i < n_ids; i++)
+        li_id_parse(change->ids[i], LI_Z, &ids[i]);
+    if (strcmp(change->op, "retry") == 0)
+        status = jobs_retry(c, change, ids, n_ids);
+    else if (n_ids == 0)
+        status = change_all(c, change);
+    else
+        status = change_each(c, change, ids, n_ids);
+    free(ids);
     return status;
 }

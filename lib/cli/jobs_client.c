@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "base/os.h"
 #include "base/private.h"
+#include "base/slice.h"
 #include "cli/jobs.h"
 #include "cli/queue.h"
 #include "json/write.h"
@@ -185,6 +186,23 @@ li_status jobs_send(jobs_client *c, const char *request, size_t len)
     if (li_private_control_call(c->engine, request, len, &c->response) != LI_OK)
         return lii_no_memory(&c->err, "the response");
     return LI_OK;
+}
+
+static li_status send_for_retry(void *sender, li_slice request, li_slice *response, li_error *err)
+{
+    jobs_client *c = sender;
+    li_status status = jobs_send(c, request.ptr, request.len);
+
+    if (status == LI_OK)
+        *response = lii_piece(c->response.data, c->response.len);
+    else
+        *err = c->err;
+    return status;
+}
+
+lii_retry_client jobs_retry_client(jobs_client *c)
+{
+    return (lii_retry_client){ send_for_retry, c, &lii_malloc_allocator };
 }
 
 /* ---- requests and responses */

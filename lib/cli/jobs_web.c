@@ -18,6 +18,7 @@
 #include "base/private.h"
 #include "base/random.h"
 #include "jobs_page.h"
+#include "json/write.h"
 
 enum {
     TOKEN_BYTES = 16,
@@ -30,6 +31,8 @@ typedef struct page_server {
     jobs_client *client;
     char token[2 * TOKEN_BYTES + 1];
     uint64_t close_ns;
+    lii_retry_run *retry; /* of the last "Retry all", until it ends */
+    int64_t n_retries;    /* its number */
 } page_server;
 
 typedef struct page_body {
@@ -96,6 +99,83 @@ static const char *name_source(const jobs_client *c)
     return jobs_client_has_file(c) ? "file" : "database";
 }
 
+static void write_retried(void *out, const li_retried_job *job)
+{
+    char id[LI_ID_TEXT_SIZE];
+
+    li_id_format(&job->id, id);
+    lii_json_open(out, '{');
+    lii_json_member_string(out, "id", id, LI_Z);
+    lii_json_key(out, "duplicate");
+    lii_json_bool(out, job->is_replaced);
+    if (job->error)
+        lii_json_member_string(out, "reason", job->error->text, LI_Z);
+    lii_json_close(out, '}');
+}
+
+/* Writes the response for the next batch. Its member `run` is 0 after the last one. */
+static li_status retry_batch(page_server *s, lii_buf *response, int *is_done, li_error *err)
+{
+    lii_json_writer out;
+    li_status status;
+
+    lii_json_begin(&out, response);
+    lii_json_open(&out, '{');
+    lii_json_key(&out, "results");
+    lii_json_open(&out, '[');
+    status = li_private_retry_step(s->retry, write_retried, &out, is_done, err);
+    lii_json_close(&out, ']');
+    lii_json_member_u64(&out, "run", *is_done ? 0 : (uint64_t)s->n_retries);
+    lii_json_close(&out, '}');
+    return status == LI_OK ? response->status : status;
+}
+
+/* The operation retry-all is this file's own. It begins with a `function`, and goes on with the `run` of its response. */
+static enum MHD_Result retry_all(page_server *s, struct MHD_Connection *connection, lii_json_value request)
+{
+    const lii_retry_client client = jobs_retry_client(s->client);
+    int64_t run = jobs_number(request, "run");
+    li_error err = LI_ERROR_INIT;
+    li_status status = LI_OK;
+    enum MHD_Result result;
+    char function[100];
+    lii_buf response;
+    int is_done = 0;
+
+    if (!jobs_text(request, "function", function, sizeof function)[0])
+        return refuse(connection, 400, "The function is missing.");
+    if (run != 0 && (run != s->n_retries || !s->retry))
+        return refuse(connection, 409, "This retry has stopped, because another window has begun one.");
+    if (run == 0) {
+        li_private_retry_free(s->retry);
+        s->n_retries++;
+        status = li_private_retry_begin(&client, function, NULL, 0, &s->retry, &err);
+    }
+    lii_buf_init(&response, &lii_malloc_allocator);
+    if (status == LI_OK)
+        status = retry_batch(s, &response, &is_done, &err);
+    if (status != LI_OK || is_done) {
+        li_private_retry_free(s->retry);
+        s->retry = NULL;
+    }
+    s->close_ns = lii_os_after_ms(LINGER_MS);
+    if (status == LI_OK)
+        result = respond(connection, 200, "application/json", lii_piece(response.data, response.len),
+                         name_source(s->client));
+    else
+        result = refuse(connection, 503, err.text[0] ? err.text : li_strerror(status));
+    lii_buf_fini(&response);
+    return result;
+}
+
+static int is_retry_all(const page_body *body)
+{
+    char op[16];
+
+    return lii_json_check(body->text, body->len, LII_JSON_DEPTH, NULL) == 0 &&
+           strcmp(jobs_text(lii_json_root(body->text, body->len), "op", op, sizeof op), "retry-all") == 0;
+}
+
 static enum MHD_Result pass_on(page_server *s, struct MHD_Connection *connection, page_body *body)
 {
     jobs_client *c = s->client;
@@ -142,6 +222,8 @@ static enum MHD_Result serve_request(void *user, struct MHD_Connection *connecti
     (void)version;
     if (!body)
         return begin_request(user, connection, url, method, state);
+    if (*len == 0 && is_retry_all(body))
+        return retry_all(user, connection, lii_json_root(body->text, body->len));
     if (*len == 0)
         return pass_on(user, connection, body);
     if (*len > sizeof body->text - body->len)
@@ -213,6 +295,7 @@ int jobs_serve_page(jobs_client *c, unsigned port)
         serve_until_signal(&s, daemon);
     }
     MHD_stop_daemon(daemon);
+    li_private_retry_free(s.retry);
     return status;
 }
 

@@ -8,6 +8,9 @@
  *     run-now, discard          id                              id
  *     cancel                    id                              id, was_running
  *     retry                     id                              id, new_id, duplicate
+ *     retry-batch               ids                             results, each with new_id or error
+ *     queue-batch               ids                             the same, but the jobs also stay among the failed
+ *     discard-batch             ids
  *     pause, resume             function                        function, paused
  *
  * A failure has only `error`, with status, detail and message. Bytes that are not UTF-8 are in NAME_base64 instead of
@@ -17,6 +20,7 @@
 
 #include "base/base64.h"
 #include "base/error.h"
+#include "base/format/failed.h"
 #include "base/private.h"
 #include "base/slice.h"
 #include "base/utf8.h"
@@ -34,6 +38,8 @@ typedef struct control_request {
     char cursor[MEMBER_SIZE];
     char id_text[MEMBER_SIZE];
     li_id id;
+    li_id ids[LII_FAILED_BATCH];
+    size_t n_ids;
     int64_t limit;
     int64_t n_jobs; /* in the response */
     lii_json_writer out;
@@ -85,6 +91,16 @@ static void put_control_bytes(control_request *r, const char *name, li_slice byt
     lii_buf_add_byte(r->out.out, '"');
 }
 
+static void put_control_error(control_request *r, li_status status, const li_error *err)
+{
+    lii_json_key(&r->out, "error");
+    lii_json_open(&r->out, '{');
+    put_control_text(r, "status", li_status_name(status));
+    lii_json_member_u64(&r->out, "detail", (uint64_t)err->detail);
+    put_control_text(r, "message", err->text[0] ? err->text : li_strerror(status));
+    lii_json_close(&r->out, '}');
+}
+
 /* The preview of a text may end inside a character, which must not make it look binary. */
 static li_slice shown_payload(const li_job *job)
 {
@@ -108,6 +124,10 @@ static void put_control_job(void *user, const li_job *job)
     put_control_time(r, "accepted_ms", job->accepted_ms);
     put_control_time(r, "due_ms", job->due_ms);
     put_control_time(r, "failed_ms", job->failed_ms);
+    if (job->state == LI_JOB_FAILED) {
+        lii_json_member_u64(&r->out, "first_sent_ms", job->first_sent_ms);
+        lii_json_member_u64(&r->out, "sequence", job->sequence);
+    }
     put_control_bytes(r, "unique_key", job->unique_key);
     put_control_bytes(r, "error_type", lii_slice(job->error_type, LI_Z));
     put_control_bytes(r, "error_message", lii_slice(job->error_message, LI_Z));
@@ -271,13 +291,43 @@ static li_status control_cancel(control_request *r)
 static li_status control_retry(control_request *r)
 {
     li_id new_id = { { 0 } };
-    int is_duplicate = 0;
-    li_status status = lii_event_redrive(r->engine, &r->id, &new_id, &is_duplicate, &r->err);
+    li_status status = li_event_redrive(r->engine, &r->id, &new_id, &r->err);
 
     put_control_id(r, "id", &r->id);
     put_control_id(r, "new_id", &new_id);
-    put_control_flag(r, "duplicate", is_duplicate);
+    put_control_flag(r, "duplicate", 0); /* release 0.6 deleted a job whose key was taken */
     return status;
+}
+
+static li_status control_retry_batch(control_request *r)
+{
+    const li_allocator *allocator = lii_engine_allocator(r->engine);
+    lii_redrive *events = lii_calloc(allocator, LII_FAILED_BATCH, sizeof *events);
+    li_status status;
+
+    if (!events)
+        return lii_no_memory(&r->err, "a batch of jobs");
+    for (size_t i = 0; i < r->n_ids; i++)
+        events[i].id = r->ids[i];
+    status = lii_failed_redrive_batch(r->engine, events, r->n_ids, strcmp(r->op, "queue-batch") == 0, &r->err);
+    lii_json_key(&r->out, "results");
+    lii_json_open(&r->out, '[');
+    for (size_t i = 0; i < r->n_ids; i++) {
+        lii_json_open(&r->out, '{');
+        if (events[i].error.status == LI_OK)
+            put_control_id(r, "new_id", &events[i].new_id);
+        else
+            put_control_error(r, events[i].error.status, &events[i].error);
+        lii_json_close(&r->out, '}');
+    }
+    lii_json_close(&r->out, ']');
+    lii_free(allocator, events);
+    return status;
+}
+
+static li_status control_discard_batch(control_request *r)
+{
+    return lii_failed_remove(r->engine, r->ids, r->n_ids, &r->err);
 }
 
 static li_status control_discard(control_request *r)
@@ -309,6 +359,19 @@ static li_status refuse_unknown_control(control_request *r, const char *kind, co
                      name);
 }
 
+static li_status read_control_ids(control_request *r, lii_json_value ids)
+{
+    int is_valid = ids.type == LII_JSON_ARRAY;
+    lii_json_value id;
+
+    for (size_t at = 0; is_valid && lii_json_next(ids, &at, NULL, &id);)
+        is_valid = id.type == LII_JSON_STRING && r->n_ids < LII_FAILED_BATCH &&
+                   li_id_parse(id.ptr + 1, id.len - 2, &r->ids[r->n_ids++]) == LI_OK;
+    if (is_valid && r->n_ids > 0)
+        return LI_OK;
+    return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, "ids", "ids must be a list of 1 to %d jobs' IDs", LII_FAILED_BATCH);
+}
+
 static li_status read_control_member(control_request *r, lii_json_value key, lii_json_value value)
 {
     const struct {
@@ -321,6 +384,8 @@ static li_status read_control_member(control_request *r, lii_json_value key, lii
     char name[MEMBER_SIZE] = "";
 
     lii_json_text(key, name, sizeof name - 1);
+    if (strcmp(name, "ids") == 0)
+        return read_control_ids(r, value);
     if (strcmp(name, "limit") == 0) {
         if (value.type == LII_JSON_NUMBER && lii_json_i64(value, &r->limit) == 0 && r->limit >= 1 &&
             r->limit <= LI_EVENT_PAGE)
@@ -366,6 +431,7 @@ static li_status run_control_request(control_request *r)
         { "count", control_count, 0 },     { "list", control_list, 0 },     { "show", control_show, 1 },
         { "run-now", control_run_now, 1 }, { "cancel", control_cancel, 1 }, { "retry", control_retry, 1 },
         { "discard", control_discard, 1 }, { "pause", control_pause, 0 },   { "resume", control_resume, 0 },
+{ "retry-batch", control_retry_batch, 0 }, { "queue-batch", control_retry_batch, 0 }, { "discard-batch", control_discard_batch, 0 },
     };
 
     for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
@@ -392,12 +458,7 @@ li_status li_private_control_call(li_engine *engine, const char *request, size_t
         lii_buf_clear(response);
         lii_json_begin(&r.out, response);
         lii_json_open(&r.out, '{');
-        lii_json_key(&r.out, "error");
-        lii_json_open(&r.out, '{');
-        put_control_text(&r, "status", li_status_name(status));
-        lii_json_member_u64(&r.out, "detail", (uint64_t)r.err.detail);
-        put_control_text(&r, "message", r.err.text[0] ? r.err.text : li_strerror(status));
-        lii_json_close(&r.out, '}');
+        put_control_error(&r, status, &r.err);
     }
     lii_json_close(&r.out, '}');
     return lii_buf_add_byte(response, '\n');

@@ -259,8 +259,15 @@ enum { LII_REGISTRY_BUSES = 0, LII_REGISTRY_TRIGGERS = 1, LII_REGISTRY_MAPPINGS 
        LII_REGISTRY_DURABLE = 8, LII_REGISTRY_TOPICS = 9, LII_REGISTRY_POLLS = 10, LII_REGISTRY_FEEDER = 11,
        LII_REGISTRY_VERDICTS = 12, LII_REGISTRY_CONTROL = 13, LII_REGISTRY_COUNT = 14 };
 
-/* li_event_redrive. It sets *is_duplicate to 1 if nothing was queued because another event has the unique key. */
-li_status lii_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, int *is_duplicate, li_error *err);
+/* The next two take up to LII_FAILED_BATCH failed events (base/format/failed.h). */
+typedef struct lii_redrive {
+    li_id id;
+    li_id new_id;   /* out */
+    li_error error; /* out; its status is LI_OK if the event was queued */
+} lii_redrive;
+/* li_event_redrive for each, in order. With keeps, they also stay among the failed events. After an error, they may be both queued and listed. */
+li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, int keeps, li_error *err);
+li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err); /* in one write; an unknown ID is no error */
 
 /* The first member of LII_REGISTRY_CONTROL, whose thread calls the engine without the application's knowledge. */
 typedef struct lii_controller {

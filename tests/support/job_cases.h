@@ -268,6 +268,102 @@ START_TEST(test_a_redriven_event_keeps_its_unique_key)
 }
 END_TEST
 
+static struct {
+    int is_repaired;
+    int n_run;
+    int run[200];
+    int n_replaced;
+    int n_left;
+} retried;
+
+static int32_t fail_until_repaired(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+
+    (void)environment;
+    (void)user;
+    if (!retried.is_repaired) {
+        li_invocation_no_retry(invocation);
+        return LI_FAILED;
+    }
+    retried.run[retried.n_run++] = atoi(payload + 1);
+    return LI_DONE;
+}
+
+static void count_retried(void *user, const li_retried_job *job)
+{
+    (void)user;
+    retried.n_replaced += job->is_replaced;
+    if (job->error)
+        retried.n_left++;
+    advance_s(&w, 0); /* as a fast worker would, this frees the keys between the batches */
+}
+
+static li_id send_number(int number, const char *key, uint64_t delay_ms)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    char payload[16];
+    li_id id;
+
+    snprintf(payload, sizeof payload, "[%d]", number);
+    if (key)
+        options.unique_key = li_z(key);
+    options.delay_ms = delay_ms;
+    id = submit("publish", payload, &options);
+    advance_s(&w, 0);
+    return id;
+}
+
+/* All jobs are sent in one millisecond. Both those that return and those of the key fill more than a batch. */
+START_TEST(test_retry_all_goes_oldest_first_and_ends_a_key_with_its_newest_payload)
+{
+    enum { N = 103 };
+    li_id oldest;
+
+    memset(&retried, 0, sizeof retried);
+    add_function(w.engine, "publish", fail_until_repaired, NULL);
+    oldest = send_number(-1, "k", 0);
+    for (int i = 0; i < N; i++) {
+        send_number(i, NULL, 0);
+        send_number(i + 1, "k", 0);
+    }
+    advance_s(&w, 1);
+    ck_assert_int_eq(li_event_redrive(w.engine, &oldest, NULL, &why),
+                     LI_OK); /* it fails again, and is still the oldest */
+    advance_s(&w, 1);
+    retried.is_repaired = 1;
+    ck_assert_int_eq(li_jobs_retry_all(w.engine, NULL, count_retried, NULL, &why), LI_OK);
+    ck_assert_int_eq(retried.n_run, N + 1);
+    for (int i = 0; i <= N; i++)
+        ck_assert_int_eq(retried.run[i], i);
+    ck_assert_int_eq(retried.n_replaced, N);
+    ck_assert_str_eq(failed_events(NULL), "");
+}
+END_TEST
+
+START_TEST(test_failed_jobs_stay_while_a_pending_job_has_their_key)
+{
+    li_id failed;
+    li_id pending;
+
+    memset(&retried, 0, sizeof retried);
+    add_function(w.engine, "publish", fail_until_repaired, NULL);
+    send_number(1, "k", 0);
+    failed = send_number(2, "k", 0);
+    pending = send_number(3, "k", 1000);
+    retried.is_repaired = 1;
+    ck_assert_int_eq(li_event_redrive(w.engine, &failed, NULL, &why), LI_E_CONFLICT);
+    ck_assert_int_eq(li_jobs_retry_all(w.engine, "publish", count_retried, NULL, &why), LI_OK);
+    ck_assert_int_eq(retried.n_left, 2);
+    ck_assert_int_eq(li_event_cancel(w.engine, &pending, &why), LI_OK);
+    ck_assert_int_eq(li_jobs_retry_all(w.engine, "publish", count_retried, NULL, &why), LI_OK);
+    ck_assert_int_eq(retried.n_replaced, 1);
+    ck_assert_int_eq(retried.n_run, 1);
+    ck_assert_int_eq(retried.run[0], 2);
+}
+END_TEST
+
 static li_status refuse_record(void *self, const li_record *record, li_destination_done done, void *user,
                                li_error *error)
 {
@@ -339,6 +435,8 @@ static inline void add_job_cases(TCase *tcase)
     tcase_add_test(tcase,
                    test_failed_events_are_listed_with_their_last_error_and_redriven_or_discarded_after_a_restart);
     tcase_add_test(tcase, test_a_redriven_event_keeps_its_unique_key);
+    tcase_add_test(tcase, test_retry_all_goes_oldest_first_and_ends_a_key_with_its_newest_payload);
+    tcase_add_test(tcase, test_failed_jobs_stay_while_a_pending_job_has_their_key);
     tcase_add_test(tcase, test_a_redrive_loses_no_event_that_still_has_its_unique_key);
     tcase_add_test(tcase, test_the_oldest_failed_events_are_discarded_at_either_limit);
 }

@@ -1,7 +1,10 @@
 /* failed.c - writes and reads the rows of a failed event (failed.h). */
 #include "base/format/failed.h"
 
+#include <lambdainvoke/queue.h>
+
 #include "base/base64.h"
+#include "base/tail.h"
 #include "json/scan.h"
 #include "json/write.h"
 
@@ -51,6 +54,12 @@ li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out)
     lii_json_member_u64(&w, "payloadBytes", row->payload_len);
     lii_json_member_u64(&w, "attempts", row->attempts);
     lii_json_member_u64(&w, "condition", (uint64_t)row->condition);
+    if (row->origin.sequence > 0) {
+        lii_json_member_u64(&w, "firstSentMs", row->origin.first_sent_ms);
+        lii_json_member_u64(&w, "sequence", row->origin.sequence);
+    }
+    if (row->not_before_ms > 0)
+        lii_json_member_u64(&w, "notBeforeMs", row->not_before_ms);
     lii_json_close(&w, '}');
     return out->status;
 }
@@ -68,6 +77,20 @@ void lii_failed_row_read(li_slice value, lii_failed_row *row)
     row->payload_len = read_number(root, "payloadBytes");
     row->attempts = (uint32_t)read_number(root, "attempts");
     row->condition = (int32_t)read_number(root, "condition");
+    row->not_before_ms = read_number(root, "notBeforeMs");
+    row->origin = (lii_failed_origin){ read_number(root, "firstSentMs"), read_number(root, "sequence") };
+    if (row->origin.sequence == 0)
+        row->origin = (lii_failed_origin){ row->accepted_ms, row->failed_ms * LII_FAILED_PER_MS };
+}
+
+int lii_failed_origin_find(const char *tail, uint32_t tail_len, lii_failed_origin *origin)
+{
+    li_slice found = lii_tail_seek(tail, tail ? tail_len : 0, LI_TAIL_ORIGIN);
+
+    if (found.len != sizeof *origin)
+        return 0;
+    memcpy(origin, found.ptr, sizeof *origin);
+    return 1;
 }
 
 static void write_base64(lii_json_writer *w, const char *name, li_slice bytes)

@@ -14,6 +14,19 @@
 #define LII_FAILED_PAYLOADS "failed-payload"
 
 enum { LII_FAILED_FUNCTION_SIZE = 72 };
+enum {
+    LII_FAILED_BATCH = 100
+}; /* events that are retried or removed at once; their IDs fit into one control request */
+enum { LII_FAILED_PER_MS = 1000 };
+
+/* A job's place in the order of sends. It stays the same when the job is retried and fails again. */
+typedef struct lii_failed_origin {
+    uint64_t first_sent_ms;
+    uint64_t sequence; /* at least LII_FAILED_PER_MS times the time of its first final failure */
+} lii_failed_origin;
+
+/* Returns 0, and leaves *origin alone, unless the tail is that of a retried job. */
+int lii_failed_origin_find(const char *tail, uint32_t tail_len, lii_failed_origin *origin);
 
 /* A row of the table "failed", or the last error of an event that waits (li_queue_ops.note_error). A member that is
  * missing in a damaged row is empty or 0. The stores' indexes rely on the order of the members (list_failed). */
@@ -25,6 +38,8 @@ typedef struct lii_failed_row {
     uint64_t accepted_ms;
     uint64_t failed_ms;
     uint64_t payload_len;
+    lii_failed_origin origin; /* for a row from before 0.7, it is derived from the times above */
+    uint64_t not_before_ms;   /* of a delayed job from the quarantine; otherwise 0 */
     uint32_t attempts;
     int32_t condition;
 } lii_failed_row;

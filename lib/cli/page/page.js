@@ -64,32 +64,53 @@ function actions({ id, state: jobState }) {
   ];
 }
 
-// The pages go from newer to older failures, so a job that fails again meanwhile is not met twice.
-// A job that the queue refuses to change does not stop the others.
-async function changeAll(op, name, word) {
-  let cursor = "";
-  let n = 0;
+// These two yield the results of each request. A job that the queue refuses to change has a reason, and does not stop the others.
+async function* retryAll(name) {
+  let step = { run: 0 };
+  do {
+    step = await call({ op: "retry-all", function: name, run: step.run });
+    yield step.results;
+  } while (step.run);
+}
+
+async function* discardAll(name) {
+  let page = { cursor: "" };
+  do {
+    page = await call({ op: "list", function: name, state: "failed", cursor: page.cursor, limit: 1000 });
+    for (const { id } of page.jobs) {
+      try {
+        yield [await call({ op: "discard", id })];
+      } catch (error) {
+        if (!error.status) throw error;
+        yield [{ id, reason: error.message }];
+      }
+    }
+  } while (page.cursor);
+}
+
+async function changeAll(steps, name, word) {
+  const n = { changed: 0, replaced: 0, left: 0 };
   let refusal = "";
   view.isChangingAll = true;
   const stop = plain("Stop", () => (view.isChangingAll = false));
   fill($("#bulk"), stop);
   try {
-    do {
-      const page = await call({ op: "list", function: name, state: "failed", cursor, limit: 1000 });
-      for (const { id } of page.jobs) {
-        if (!view.isChangingAll) return;
-        try {
-          const result = await call({ op, id });
-          if (result.duplicate) refusal = `${id}: ${describeRetry(result)}`;
-          else n++;
-        } catch (error) {
-          if (!error.status) throw error;
-          refusal = `${id}: ${error.message}`;
-        }
-        fill($("#done"), `${word} ${plural(n, "job")} of ${name}. `, el("span", { className: "bad" }, refusal));
+    for await (const results of steps(name)) {
+      for (const { id, reason, duplicate } of results) {
+        if (reason) {
+          n.left++;
+          refusal ||= `${id}: ${reason}`;
+        } else if (duplicate) n.replaced++;
+        else n.changed++;
       }
-      cursor = page.cursor;
-    } while (cursor);
+      fill(
+        $("#done"),
+        `${word} ${plural(n.changed, "job")} of ${name}. `,
+        n.replaced > 0 && `Discarded ${plural(n.replaced, "older job")} with their keys. `,
+        n.left > 0 && el("span", { className: "bad" }, `Left ${plural(n.left, "job")}. ${refusal}`),
+      );
+      if (!view.isChangingAll) return;
+    }
   } catch (error) {
     $("#done").append(" ", el("span", { className: "bad" }, error.message));
   } finally {
@@ -185,8 +206,8 @@ function showJobs(counts, page) {
       $("#bulk"),
       view.state === "failed" &&
         total > 0 && [
-          careful("Retry all", () => changeAll("retry", counts.function, "Retried")),
-          careful("Discard all", () => changeAll("discard", counts.function, "Discarded")),
+          careful("Retry all", () => changeAll(retryAll, counts.function, "Retried")),
+          careful("Discard all", () => changeAll(discardAll, counts.function, "Discarded")),
         ],
     );
   fill(

@@ -330,6 +330,7 @@ struct li_engine {
             int64_t bytes;
             int64_t was_checked;
         } failed;
+        uint64_t failed_sequence;    /* the last lii_failed_origin.sequence */
         /* relaxed: in driven mode one thread changes them; in threaded mode they are exact when nothing runs */
         atomic_ullong accepted;
         char apart[64];              /* those who accept from those who end */

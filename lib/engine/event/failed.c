@@ -1,5 +1,5 @@
 /* failed.c - keeps events that have failed for good in the engine's store, if the setting failed.events asks for it,
- * and lists, redrives and discards them. delivery.c calls it before such an event leaves the queue.
+ * and lists and discards them. delivery.c calls it before such an event leaves the queue.
  *
  * The engine has no copy of these rows, so engines that share a store all see the same list. To enforce the limits,
  * it reads the list again each time it has added a tenth of either limit. */
@@ -256,9 +256,28 @@ static void describe_error(const lii_ending *e, char *out, size_t out_size)
         snprintf(out, out_size, "the function's reserved concurrency is 0");
 }
 
-static li_status write_row(const lii_ending *e, lii_buf *out)
+/* The jobs of one key fail in the order of their sends, so a count of failures orders those of one millisecond. */
+static lii_failed_origin origin_of(const lii_ending *e)
 {
-    lii_failed_row row = { .condition = e->condition };
+    li_engine *engine = e->lane->engine;
+    uint64_t now_ms = li_engine_now_ms(engine);
+    lii_failed_origin origin = { lii_engine_date_of(engine, e->header.accepted_ms), now_ms * LII_FAILED_PER_MS };
+
+    if (lii_failed_origin_find(e->tail, e->header.tail_len, &origin))
+        return origin;
+    if (origin.first_sent_ms > now_ms) /* a delayed job of PostgreSQL's `submit` that was run early */
+        origin.first_sent_ms = now_ms;
+    pthread_mutex_lock(&engine->outcomes.lock);
+    if (origin.sequence <= engine->outcomes.failed_sequence)
+        origin.sequence = engine->outcomes.failed_sequence + 1;
+    engine->outcomes.failed_sequence = origin.sequence;
+    pthread_mutex_unlock(&engine->outcomes.lock);
+    return origin;
+}
+
+static li_status write_row(const lii_ending *e, lii_failed_origin origin, lii_buf *out)
+{
+    lii_failed_row row = { .condition = e->condition, .origin = origin };
 
     snprintf(row.function, sizeof row.function, "%s", e->lane->function->name);
     snprintf(row.qualifier, sizeof row.qualifier, "%s", e->lane->qualifier);
@@ -283,7 +302,7 @@ li_status lii_failed_encode(const lii_ending *e, lii_failed_rows *rows)
     rows->payload_len = e->payload_len;
     lii_buf_init(&rows->row, allocator);
     lii_buf_init(&rows->input, allocator);
-    status = write_row(e, &rows->row);
+    status = write_row(e, origin_of(e), &rows->row);
     if (status != LI_OK)
         return status;
     return lii_failed_input_write(payload, lii_slice(e->tenant, LI_Z), unique_key, &rows->input);
@@ -297,7 +316,7 @@ void lii_failed_note_error(const lii_ending *e)
     if (!engine->queue_ops.note_error)
         return;
     lii_buf_init(&row, &engine->allocator);
-    if (write_row(e, &row) == LI_OK)
+    if (write_row(e, (lii_failed_origin){ 0, 0 }, &row) == LI_OK)
         engine->queue_ops.note_error(engine->queue, e->token, row.data, row.len);
     lii_buf_fini(&row);
 }
@@ -356,7 +375,7 @@ li_status lii_failed_read(li_engine *engine, const char *key, lii_failed_event *
     return status == LI_OK ? event->input_status : status;
 }
 
-static li_status cannot_read(li_status status, const char *key, li_error *err)
+li_status lii_failed_cannot_read(li_status status, const char *key, li_error *err)
 {
     return lii_error(err, status, LI_DETAIL_NONE, key, "cannot read the failed event %s: %s", key, li_strerror(status));
 }
@@ -404,78 +423,25 @@ li_status li_event_each_failed(li_engine *engine, const char *name, size_t name_
         if (read == LI_OK && tell(entries[i].key, &stored, each, user) != 0)
             break;
         if (read != LI_OK && read != LI_E_NOT_FOUND) /* not found: it was redriven or discarded meanwhile */
-            status = cannot_read(read, entries[i].key, err);
+            status = lii_failed_cannot_read(read, entries[i].key, err);
     }
     lii_buf_fini(&stored.input.bytes);
     lii_free(&engine->allocator, entries);
     return status;
 }
 
-static li_status remove_event(li_engine *engine, const char *key, li_error *err)
+li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err)
 {
-    li_store_change changes[2];
+    li_store_change changes[2 * LII_FAILED_BATCH];
+    char keys[LII_FAILED_BATCH][LI_ID_TEXT_SIZE];
 
-    set_removals(changes, key);
-    return write_rows(engine, changes, 2, err);
-}
-
-/* The key makes one event of two redrives at once, and of one that is repeated after a crash. */
-static li_status submit_again(li_engine *engine, const char *key, const lii_failed_event *stored, li_id *new_id,
-                              int *is_duplicate, li_error *err)
-{
-    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
-    li_event_request request = LI_EVENT_REQUEST_INIT;
-    const lii_failed_input *input = &stored->input;
-    char redrive_key[LI_ID_TEXT_SIZE + 8];
-    size_t n_queued = 1;
-    li_status status;
-
-    snprintf(redrive_key, sizeof redrive_key, LII_REDRIVE_KEY "%s", key);
-    if (input->unique_key.ptr)
-        options.unique_key = input->unique_key;
-    else
-        options.idempotency_key = lii_slice(redrive_key, LI_Z);
-    if (stored->row.qualifier[0])
-        options.qualifier = lii_slice(stored->row.qualifier, LI_Z);
-    options.tenant = input->tenant;
-    options.flags = LI_INVOKE_TRUSTED;
-    request.name = lii_slice(stored->row.function, LI_Z);
-    request.payload = lii_piece(input->bytes.data, input->payload.len);
-    request.options = &options;
-    status = li_invoke_events(engine, &request, 1, new_id, &n_queued, err);
-    *is_duplicate = input->unique_key.ptr && n_queued == 0;
-    return status;
-}
-
-li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id,
-                             int *is_duplicate, li_error *err)
-{
-    char key[LI_ID_TEXT_SIZE];
-    lii_failed_event stored;
-    li_status status;
-    li_id queued;
-
-    li_id_format(id, key);
-    lii_buf_init(&stored.input.bytes, &engine->allocator);
-    status = lii_failed_read(engine, key, &stored);
-    if (status == LI_OK) {
-        status = submit_again(engine, key, &stored, &queued, is_duplicate, err);
-    } else if (status == LI_E_NOT_FOUND) {
-        lii_options_write(err, otherwise, sizeof *otherwise);
-        status = otherwise->status;
-    } else {
-        cannot_read(status, key, err);
+    if (n == 0)
+        return LI_OK;
+    for (size_t i = 0; i < n; i++) {
+        li_id_format(&ids[i], keys[i]);
+        set_removals(&changes[2 * i], keys[i]);
     }
-    lii_buf_fini(&stored.input.bytes);
-    if (status != LI_OK)
-        return status;
-    /* An event is listed before it leaves the queue. Until then it has its unique key, so nothing was queued. */
-    if (memcmp(&queued, id, sizeof queued) == 0)
-        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_RUNS, key,
-                         "the event is still in the queue and holds its unique key; try again when it has ended");
-    if (new_id)
-        *new_id = queued;
-    return remove_event(engine, key, err);
+    return write_rows(engine, changes, 2 * n, err);
 }
 
 li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err)
@@ -493,6 +459,6 @@ li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err)
     if (status == LI_E_NOT_FOUND)
         return lii_error(err, status, LI_DETAIL_EVENT_NOT_FOUND, key, "event %s is not among the failed events", key);
     if (status != LI_OK && status != LI_E_CORRUPT)
-        return cannot_read(status, key, err);
-    return remove_event(engine, key, err);
+        return lii_failed_cannot_read(status, key, err);
+    return lii_failed_remove(engine, id, 1, err);
 }

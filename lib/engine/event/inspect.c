@@ -296,7 +296,9 @@ static li_status add_failed(job_list *list, const char *key)
                                 .accepted_ms = stored.row.accepted_ms,
                                 .failed_ms = stored.row.failed_ms,
                                 .attempts = stored.row.attempts,
-                                .state = LI_JOB_FAILED });
+                                .state = LI_JOB_FAILED,
+                                .first_sent_ms = stored.row.origin.first_sent_ms,
+                                .sequence = stored.row.origin.sequence });
     lii_buf_fini(&stored.input.bytes);
     return status;
 }

@@ -361,7 +361,7 @@ li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms)
     return status;
 }
 
-li_status lii_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, int *is_duplicate, li_error *err)
+li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err)
 {
     li_invoke_options o = LI_INVOKE_OPTIONS_INIT;
     li_error not_in_memory = LI_ERROR_INIT;
@@ -376,7 +376,7 @@ li_status lii_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, i
         return lii_shut(engine, err);
     status = lii_outcome_payload_take(engine, id, &lane, &payload, &len, &not_in_memory);
     if (status != LI_OK)
-        return lii_failed_redrive(engine, id, &not_in_memory, new_id, is_duplicate, err);
+        return lii_failed_redrive(engine, id, &not_in_memory, new_id, err);
     if (lane->qualifier[0])
         o.qualifier = lii_slice(lane->qualifier, LI_Z);
     if (payload[len])
@@ -388,13 +388,6 @@ li_status lii_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, i
     else
         lii_outcome_payload_give(engine, id, payload, len);
     return status;
-}
-
-li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err)
-{
-    int is_duplicate;
-
-    return lii_event_redrive(engine, id, new_id, &is_duplicate, err);
 }
 
 /* ---- a function's events */

@@ -80,8 +80,9 @@ typedef struct lii_failed_position {
  * several times. The second adds a lii_failed_position for each event. */
 li_status lii_failed_count(li_engine *engine, void (*each)(void *user, li_slice function, uint64_t n), void *user);
 li_status lii_failed_page(li_engine *engine, const char *function, const lii_failed_position *before, size_t max, lii_buf *positions);
-/* If the event is not stored, this fails with the error `otherwise`. */
-li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, int *is_duplicate, li_error *err);
+li_status lii_failed_cannot_read(li_status status, const char *key, li_error *err); /* describes an error of lii_failed_read */
+/* redrive.c. If the event is not stored, this fails with the error `otherwise`. */
+li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, li_error *err);
 
 /* ---- outcome.c */
 

@@ -82,13 +82,13 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* An event whose key another host has accepted is not put a second time. $12: older keys are over. */
     [LII_PG_PUT_KEYED] =
         "WITH e AS MATERIALIZED (SELECT * FROM unnest($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
-        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) AS e (lane, id, accepted, due, "
-        "starts, failures, throttles, sum, payload, tail, key)), "
+        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) WITH ORDINALITY AS e (lane, id, accepted, due, "
+        "starts, failures, throttles, sum, payload, tail, key, n)), "
         "k AS (INSERT INTO @.idempotency AS i SELECT DISTINCT ON (lane, key) lane, key, id, accepted FROM e "
         "ORDER BY lane, key, accepted DESC ON CONFLICT (lane, key) DO UPDATE SET id = excluded.id, accepted = excluded.accepted "
         "WHERE i.accepted < $12::bigint RETURNING id) "
         "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
-        "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail FROM e WHERE id IN (SELECT id FROM k)",
+        "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail FROM e WHERE id IN (SELECT id FROM k) ORDER BY n",
     /* Those of its keys that another host was first to put. A statement of its own: it sees what the one before waited
      * for. The rows are sorted by our IDs, which commit.c searches. */
     [LII_PG_KNOWN_KEYS] =

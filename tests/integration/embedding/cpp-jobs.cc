@@ -46,6 +46,23 @@ static void long_chains_need_allow_recursion()
     expect_error("not found", [&] { jobs.allow_recursion("typo"); });
 }
 
+static void retry_all_reports_each_job()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    const auto keyed = lambdainvoke::send_options().unique_key("k");
+    jobs.function("publish", [](std::string_view) { throw lambdainvoke::no_retry("down"); });
+    for (const char *version : { "1", "2" }) {
+        jobs.send("publish", version, keyed);
+        jobs.run();
+    }
+    const li_id pending = jobs.send("publish", "3", keyed);
+    assert(jobs.retry_all().at(0).failure->status() == LI_E_CONFLICT);
+    jobs.cancel(pending);
+    const auto results = jobs.retry_all("publish");
+    assert(results.size() == 2 && !results[0].failure && results[1].is_replaced);
+    assert(jobs.get_job(results[0].new_id).payload == "2");
+}
+
 static void ids_convert_to_text_and_back()
 {
     lambdainvoke::engine jobs;
@@ -294,6 +311,7 @@ static void priorities_and_rate_limits_order_the_starts()
 int main()
 try {
     long_chains_need_allow_recursion();
+    retry_all_reports_each_job();
     ids_convert_to_text_and_back();
     errors_say_what_to_do();
     a_virtual_clock_does_not_go_back();

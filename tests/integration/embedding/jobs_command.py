@@ -66,8 +66,24 @@ class WithWorkers(QueueCase):
     def test_a_retry_says_when_another_job_has_the_key(self) -> None:
         program = self.program if self.is_running else self.launch("listen")
         program.send("invoice", key=b"\xfe", delay_ms=HOUR_MS)
-        lines = self.jobs("retry", "--all")
+        self.jobs("pause", "invoice")
+        lines = self.jobs("retry", "--all", status=1)
         self.assertEqual((lines.count("queued again"), lines.count("has its unique key")), (4, 1))
+        (left,) = self.ids("invoice", "failed")
+        self.assertIn("stays among the failed", self.command("failed", "retry", self.where, left, status=1))
+        self.assertEqual(self.ids("invoice", "failed"), [left])
+
+    def test_jobs_return_oldest_first_and_of_a_key_the_newest(self) -> None:
+        self.jobs("discard", "--all")
+        program = self.program if self.is_running else self.launch("listen", "start")
+        for payload, key in (b"1", b"z"), (b"2", b""), (b"3", b"z"), (b"4", b"a"), (b"5", b""):
+            self.fail_invoice(program, payload, key)
+        self.jobs("pause", "invoice")
+        if not self.is_running:
+            program.stop()
+        chosen = ["--all"] if self.workers else self.ids("invoice", "failed")
+        self.assertEqual(self.jobs("retry", *chosen).count("discarded, because the newer job"), 1)
+        self.assertEqual([job["payload"] for job in self.json("list", "--function", "invoice")["jobs"]], list("2345"))
 
     def test_jobs_are_repaired(self) -> None:
         first, second, _ = self.ids("mail", "scheduled")
@@ -238,6 +254,8 @@ class Socket(QueueCase):
             self.connect(request)
         for garbage in b"\xff\0", b"[]", b'{"op":1}', b'{"op":"cancel"}', b'{"op":"list","limit":1e9}', b"[" * 3000:
             self.assertIn("error", json.loads(self.exchange(garbage + b"\n")), garbage)
+        for ids in [], [1], [""], UNKNOWN_ID, [UNKNOWN_ID] * 101:
+            self.assertIn(b"ids must be", self.exchange(json.dumps({"op": "retry-batch", "ids": ids}).encode() + b"\n"))
         for newer in b'{"op":"purge"}\n', b'{"op":"count","tag":"a"}\n':
             self.assertIn(b"upgrade it", self.exchange(newer))
         self.assertEqual(self.exchange(b"x" * 20000), b"")

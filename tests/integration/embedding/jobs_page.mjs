@@ -70,20 +70,14 @@ try {
   await shows("#states", "Failed 59");
   await press("#jobs", "Discard", 2);
   await shows("#states", "Failed 58");
-  await page.evaluate(() => {
-    const { fetch } = globalThis;
-    globalThis.fetch = (path, request) => {
-      if (!request.body.includes('"retry"')) return fetch(path, request);
-      globalThis.fetch = fetch;
-      return Response.json({ error: { status: "LI_E_CORRUPT", message: "it is damaged" } });
-    };
-  });
   await press("#bulk", "Retry all", 2);
-  await shows("#done", "Retried 57 jobs");
-  await shows("#done", "it is damaged");
+  await shows("#done", "Retried 55 jobs");
+  await shows("#done", "Discarded 2 older jobs");
+  await shows("#done", "has its unique key");
   await shows("#pager", "1–1 of 1");
-  await press("#bulk", "Retry all", 2);
-  await shows("#states", "Due 59");
+  await press("#bulk", "Discard all", 2);
+  await shows("#states", "Failed 0");
+  await shows("#states", "Due 56");
 
   process.kill(Number(program), "SIGKILL");
   await shows("#source", "No program is running");

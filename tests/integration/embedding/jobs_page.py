@@ -59,7 +59,10 @@ class Page(QueueCase):
         program.send("mail", n=100000)
         program.send("mail", "<img src=x onerror=document.title='ran'>\u202e".encode(), delay_ms=HOUR_MS)
         program.send("webhook", n=12)
-        program.send("invoice", n=60)
+        for key in b"taken", b"k", b"k", b"k":
+            self.fail_invoice(program, key=key)
+        program.send("invoice", key=b"taken", delay_ms=HOUR_MS)
+        program.send("invoice", n=56)
         program.send("export")
         self.await_count("export", "running", 1)
         self.await_count("invoice", "failed", 60)

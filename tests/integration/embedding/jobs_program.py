@@ -93,3 +93,10 @@ class QueueCase(unittest.TestCase):
 
     def await_count(self, function: str, state: str, n: int) -> None:
         wait_until(f"{function} has {n} {state} jobs", lambda: self.counts(function)[state] == n)
+
+    def fail_invoice(self, program: Program, payload: bytes = b"", key: bytes = b"") -> None:
+        """Sends a job, and waits until it has failed and has left the queue."""
+        n_failed = self.counts("invoice")["failed"]
+        program.send("invoice", payload, key=key)
+        self.await_count("invoice", "failed", n_failed + 1)
+        self.await_count("invoice", "running", 0)
