@@ -57,7 +57,7 @@ typedef struct li_sqlite_options {
     const char *vfs;             /* SQLite's name of a VFS; borrowed for the call; NULL: the default one */
     uint64_t cache_bytes;        /* payloads kept in memory; default 16 MiB */
     uint64_t quota_bytes;        /* pages in use beyond: accepts are refused with LI_E_NOSPC, the rest goes on; 0: no quota */
-    uint64_t retention_ms;       /* damaged rows that were set aside are kept so long; default 14 days */
+    uint64_t retention_ms;       /* how long the quarantine keeps damaged rows (default: 14 days); intact ones stay */
     uint32_t sync_interval_ms;   /* of LI_SYNC_INTERVAL; default 1000 */
     int32_t sync;                /* LI_SYNC_*; default LI_SYNC_FULL */
     int32_t check;               /* LI_SQLITE_CHECK_* */
@@ -116,7 +116,7 @@ typedef struct li_sqlite_report {
     uint64_t events;         /* that can be read */
     uint64_t bytes;          /* of their payloads */
     uint64_t damaged;        /* rows whose sum is wrong */
-    uint64_t quarantined;    /* rows set aside earlier */
+    uint64_t quarantined;    /* rows in the quarantine, which an export leaves out */
     uint64_t settings;       /* rows of the store */
     uint64_t torn_frames;    /* at the end of the WAL: written and never committed, or lost with a crash of the machine */
     uint64_t file_bytes;
@@ -129,7 +129,8 @@ LI_API li_status li_sqlite_report_init(li_sqlite_report *report, size_t size);
 /* Look a file over without changing it: its structure and every row.
  *   path     borrowed; path_len may be LI_Z      report  out, also on LI_E_CORRUPT as far as it came
  *   say      called with each finding, a line of text without its end; may be NULL
- * Errors: LI_E_NOT_FOUND; LI_E_CORRUPT something is damaged (say has said what); LI_E_NOTSUP newer; LI_E_IO, LI_E_NOMEM.
+ * Errors: LI_E_NOT_FOUND; LI_E_CORRUPT something is damaged, or the quarantine has intact events (say has said what);
+ *         LI_E_NOTSUP newer; LI_E_IO, LI_E_NOMEM.
  * Threads: any; also while another process has the file open. Spec: REL-22, REL-23. Since 0.1. */
 LI_API li_status li_sqlite_check(const char *path, size_t path_len, li_sqlite_report *report,
                                  void (*say)(void *user, const char *line), void *user, li_error *err);

@@ -1,6 +1,6 @@
 /* sharing.h - the private interface between an engine on a real clock and a queue that processes share, which is the one
  * in PostgreSQL. The engine passes it as li_queue_host.internal, and the queue fills in its half when it opens. The other
- * queues use only its member dates. */
+ * queues use only its members dates and quarantine. */
 #ifndef LII_BASE_SHARING_H
 #define LII_BASE_SHARING_H
 
@@ -10,6 +10,7 @@
 #include <lambdainvoke/event.h>
 
 #include "base/dates.h"
+#include "base/quarantine.h"
 
 typedef struct lii_sharing_ops {
     /* The engine is complete (1), or is about to be freed (0). In between, the queue sends heartbeats and reports what
@@ -44,12 +45,18 @@ typedef struct lii_sharing {
     void *self;
 
     lii_dates dates;
+    lii_quarantine quarantine;
 } lii_sharing;
 
-/* NULL: the clock is virtual, or the host is no engine. */
+/* These two return NULL if the clock is virtual, or the host is no engine. */
+static inline lii_sharing *lii_sharing_of(const li_queue_host *host)
+{
+    return host && host->size > offsetof(li_queue_host, internal) ? host->internal : NULL;
+}
+
 static inline lii_dates *lii_dates_of(const li_queue_host *host)
 {
-    lii_sharing *sharing = host && host->size > offsetof(li_queue_host, internal) ? host->internal : NULL;
+    lii_sharing *sharing = lii_sharing_of(host);
 
     return sharing ? &sharing->dates : NULL;
 }

@@ -9,7 +9,7 @@
 static const char command[] = "jobs";
 
 /* The options and words that a subcommand takes. */
-enum { FUNCTION = 1, PAGE = 2, JSON = 4, ALL = 8, PORT = 16, ONE_ID = 32, IDS = 64, NAME = 128 };
+enum { FUNCTION = 1, PAGE = 2, JSON = 4, ALL = 8, PORT = 16, ONE_ID = 32, IDS = 64, NAME = 128, QUARANTINE = 256 };
 
 typedef struct subcommand {
     const char *name;
@@ -45,6 +45,8 @@ static const subcommand subcommands[] = {
     { "cancel", JSON | IDS, NULL },
     { "retry", JSON | IDS | ALL, NULL },
     { "discard", JSON | IDS | ALL, NULL },
+    { "quarantine", JSON | QUARANTINE, NULL },
+    { "restore", JSON | IDS | ALL | QUARANTINE, NULL },
     { "web", PORT, NULL },
 };
 
@@ -73,7 +75,9 @@ static int check_options(arguments *a)
     int takes = a->subcommand->takes;
 
     if (a->is_all && !(takes & ALL))
-        return cli_usage(command, "--all applies only to retry and discard", NULL);
+        return cli_usage(command, "--all applies only to retry, discard and restore", NULL);
+    if (r->function && (takes & QUARANTINE))
+        return cli_usage(command, "--function does not apply to the quarantine", NULL);
     if (r->function && !(takes & FUNCTION) && !a->is_all)
         return cli_usage(command, "--function applies only to count, list and --all", NULL);
     if ((r->state || r->cursor || a->limit) && !(takes & PAGE))
@@ -119,7 +123,7 @@ static int change_jobs(jobs_client *c, const arguments *a)
     jobs_change change = { a->request.op, a->words, a->n_words, a->request.function, a->is_json, 0 };
     int status = jobs_apply(c, &change);
 
-    if (status == CLI_OK && change.n_tried == 0)
+    if (status == CLI_OK && change.n_tried == 0 && !(a->subcommand->takes & QUARANTINE))
         fprintf(stderr, "No failed jobs.\n");
     return status;
 }
@@ -148,6 +152,8 @@ static int run_subcommand(jobs_client *c, const arguments *a)
         return CLI_FAILED;
     if (a->subcommand->takes & IDS)
         return change_jobs(c, a);
+    if (a->subcommand->takes & QUARANTINE)
+        return jobs_list_quarantine(c, a->is_json);
     response = jobs_ask(c, a->request);
     jobs_client_release(c);
     if (response.type == LII_JSON_NONE)
@@ -208,16 +214,18 @@ const cli_command cli_jobs = {
     "  retry ID ...          queue failed jobs again, oldest first, each with a new ID and new retries; of those\n"
     "                        with one unique key, the newest is queued and the others are deleted\n"
     "  discard ID ...        delete failed jobs\n"
+    "  quarantine            print the jobs that were set aside as damaged, and which of them are intact\n"
+    "  restore ID ...        queue intact jobs of the quarantine again, as retry does\n"
     "  pause FUNCTION        start no more jobs of this function\n"
     "  resume FUNCTION       start them again\n"
     "  web                   serve a page for all of this on 127.0.0.1 until Ctrl-C, and print its secret URL\n"
     "\n"
-    "  --json                print JSON: one line, or one for each changed job\n"
+    "  --json                print JSON: one line, or one for each changed or quarantined job\n"
     "  --function NAME       count, list, --all: only the jobs of this function\n"
     "  --state STATE         list: only due, scheduled, retrying, running or failed jobs\n"
     "  --limit N             list: the jobs on a page, up to 1000 (default: 50)\n"
     "  --cursor CURSOR       list: continue after the page that printed this cursor\n"
-    "  --all                 retry, discard: all failed jobs, instead of IDs\n"
+    "  --all                 retry, discard: all failed jobs, instead of IDs; restore: the whole quarantine\n"
     "  --port PORT           web: the port (default: any free one)\n"
     "\n"
     "A program that has FILE open must call li_sqlite_control_listen, or listen() in C++. Only the file's owner and root\n"

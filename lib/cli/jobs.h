@@ -28,6 +28,8 @@ typedef struct jobs_request {
     const char *cursor;
     const char *id;
     unsigned limit;
+    const li_id *ids;
+    size_t n_ids;
 } jobs_request;
 
 void jobs_client_init(jobs_client *c, const char *command, const char *uri);
@@ -51,7 +53,7 @@ int64_t jobs_number(lii_json_value object, const char *name); /* 0 if it is miss
 /* ---- jobs_change.c */
 
 typedef struct jobs_change {
-    const char *op; /* run-now, cancel, retry or discard */
+    const char *op; /* run-now, cancel, retry, restore or discard */
     char **ids;
     int n_ids;            /* 0: all failed jobs */
     const char *function; /* of those; NULL: all functions */
@@ -61,9 +63,15 @@ typedef struct jobs_change {
 
 /* Prints a line for each job, and returns the exit status. A job that cannot be changed does not stop the others. */
 int jobs_apply(jobs_client *c, jobs_change *change);
-int jobs_retry(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids); /* the same; these IDs replace its own */
+int jobs_retry(jobs_client *c, jobs_change *change, const li_id *ids,
+               size_t n_ids); /* the same; these IDs replace its own */
 /* Closes the file if the output is blocked, so that a pager does not keep it from a program that starts. */
 void jobs_await_output(jobs_client *c);
+
+/* ---- jobs_quarantine.c. Both return the exit status. */
+
+int jobs_list_quarantine(jobs_client *c, int is_json);
+int jobs_restore(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids); /* without IDs: all rows */
 
 /* ---- jobs_print.c. Each takes a response. */
 

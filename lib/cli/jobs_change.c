@@ -87,7 +87,7 @@ static int change_job(jobs_client *c, jobs_change *change, const char *id, int *
 static int collect_pages(jobs_client *c, const char *function, lii_buf *jobs)
 {
     char cursor[2 * LI_JOBS_CURSOR_SIZE] = "";
-    jobs_request request = { "list", function, "failed", cursor, NULL, LI_EVENT_PAGE };
+    jobs_request request = { "list", function, "failed", cursor, NULL, LI_EVENT_PAGE, NULL, 0 };
 
     do {
         lii_json_value page = jobs_ask(c, request);
@@ -230,6 +230,8 @@ int jobs_apply(jobs_client *c, jobs_change *change)
         li_id_parse(change->ids[i], LI_Z, &ids[i]);
     if (strcmp(change->op, "retry") == 0)
         status = jobs_retry(c, change, ids, n_ids);
+    else if (strcmp(change->op, "restore") == 0)
+        status = jobs_restore(c, change, ids, n_ids);
     else if (n_ids == 0)
         status = change_all(c, change);
     else

@@ -213,6 +213,19 @@ static void add_member(lii_json_writer *w, const char *name, const char *text)
         lii_json_member_string(w, name, text, strlen(text));
 }
 
+static void add_ids(lii_json_writer *w, const li_id *ids, size_t n)
+{
+    lii_json_key(w, "ids");
+    lii_json_open(w, '[');
+    for (size_t i = 0; i < n; i++) {
+        char text[LI_ID_TEXT_SIZE];
+
+        li_id_format(&ids[i], text);
+        lii_json_string(w, text, LI_Z);
+    }
+    lii_json_close(w, ']');
+}
+
 lii_json_value jobs_try(jobs_client *c, jobs_request request)
 {
     lii_json_writer w;
@@ -227,6 +240,8 @@ lii_json_value jobs_try(jobs_client *c, jobs_request request)
     add_member(&w, "state", request.state);
     add_member(&w, "cursor", request.cursor);
     add_member(&w, "id", request.id);
+    if (request.n_ids > 0)
+        add_ids(&w, request.ids, request.n_ids);
     if (request.limit > 0)
         lii_json_member_u64(&w, "limit", request.limit);
     lii_json_close(&w, '}');

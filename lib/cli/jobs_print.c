@@ -89,6 +89,11 @@ void jobs_print_counts(lii_json_value response)
             format_span(now_ms - oldest_ms, age);
         printf("  %10s  %s\n", age, cli_member(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
     }
+    if (jobs_number(response, "quarantined") > 0)
+        printf("\nQuarantined jobs: %" PRId64 ". The subcommand `quarantine` lists them.\n",
+               jobs_number(response, "quarantined"));
+    else if (cli_member(response, "quarantined").type == LII_JSON_NULL)
+        fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
 }
 
 static int has_text(lii_json_value job, const char *name)

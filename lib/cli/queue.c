@@ -171,6 +171,17 @@ static int export(const char *uri)
 {
     li_error err = LI_ERROR_INIT;
 
+#ifdef CLI_SQLITE
+    if (!queue_is_database(uri)) {
+        li_sqlite_report r = LI_SQLITE_REPORT_INIT;
+        li_status status = li_sqlite_export(queue_file_of(uri), LI_Z, &r, write_text, NULL, &err);
+
+        if (r.quarantined > 0)
+            fprintf(stderr, "The export leaves out %llu quarantined events; see `lambdainvoke jobs FILE quarantine`.\n",
+                    (unsigned long long)r.quarantined);
+        return end(status, &err);
+    }
+#endif
     return end(queue_export(uri, write_text, NULL, &err), &err);
 }
 
@@ -205,6 +216,7 @@ const cli_command cli_queue = {
     "Example, which moves events and settings from SQLite to PostgreSQL:\n"
     "  lambdainvoke queue export data/lambdainvoke.db | lambdainvoke queue import postgresql://localhost/lambda\n"
     "\n"
-    "Exit status: 0 on success, 1 on failure or if check or export finds damaged data, 2 for a usage error.\n",
+    "Exit status: 0 on success, 1 on failure or if check or export finds damaged data, 2 for a usage error.\n"
+    "check also exits with 1 if the quarantine has intact events, which `lambdainvoke jobs` can restore.\n",
     run
 };

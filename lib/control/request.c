@@ -2,7 +2,7 @@
  * `lambdainvoke jobs` when it opens the queue itself.
  *
  *     op                        members                         response
- *     count                     function?                       now_ms, functions
+ *     count                     function?                       now_ms, functions, quarantined
  *     list                      function? state? limit? cursor? now_ms, jobs, cursor, is_unknown
  *     show                      id                              now_ms, job
  *     run-now, discard          id                              id
@@ -11,11 +11,15 @@
  *     retry-batch               ids                             results, each with new_id or error
  *     queue-batch               ids                             the same, but the jobs also stay among the failed
  *     discard-batch             ids
+ *     quarantine                cursor? ids?                    rows, cursor
+ *     restore                   cursor? ids?                    the same; the intact jobs are now among the failed
  *     pause, resume             function                        function, paused
  *
  * A failure has only `error`, with status, detail and message. Bytes that are not UTF-8 are in NAME_base64 instead of
  * NAME. The command and the library may be of different releases, so members are added but never changed. An unknown
  * operation or member is refused, because ignoring a filter could change the wrong jobs. */
+#include <stdlib.h>
+
 #include <lambdainvoke/lambdainvoke.h>
 
 #include "base/base64.h"
@@ -255,12 +259,18 @@ static li_status control_list(control_request *r)
 
 static li_status control_count(control_request *r)
 {
+    uint64_t n_quarantined;
     li_status status;
 
     lii_json_key(&r->out, "functions");
     lii_json_open(&r->out, '[');
     status = li_jobs_count(r->engine, r->function[0] ? r->function : NULL, put_control_counts, r, &r->err);
     lii_json_close(&r->out, ']');
+    lii_json_key(&r->out, "quarantined"); /* null if it cannot be read, which must not hide the other counts */
+    if (status == LI_OK && lii_quarantine_count(r->engine, &n_quarantined) == LI_OK)
+        lii_json_u64(&r->out, n_quarantined);
+    else
+        lii_json_null(&r->out);
     put_control_time(r, "now_ms", li_engine_now_ms(r->engine));
     return status;
 }
@@ -336,6 +346,60 @@ static li_status control_discard(control_request *r)
     return li_event_discard(r->engine, &r->id, &r->err);
 }
 
+static int is_id_chosen(const control_request *r, const li_id *id)
+{
+    for (size_t i = 0; i < r->n_ids; i++)
+        if (memcmp(&r->ids[i], id, sizeof *id) == 0)
+            return 1;
+    return r->n_ids == 0;
+}
+
+/* Writes a row of the quarantine, and returns whether to restore it. */
+static int put_quarantined(void *user, const lii_quarantined *row, lii_quarantined_kind kind)
+{
+    static const char *const kinds[] = { "job", "record", "execution" };
+    const li_event_header *header = &row->event.header;
+    li_job job = { .payload = { row->event.payload, header->payload_len }, .payload_len = header->payload_len };
+    control_request *r = user;
+
+    r->n_jobs++;
+    snprintf(r->cursor, sizeof r->cursor, "%llu", (unsigned long long)row->row);
+    if (!is_id_chosen(r, &header->id))
+        return 0;
+    if (job.payload.len > LI_QUEUE_PREVIEW)
+        job.payload.len = LI_QUEUE_PREVIEW;
+    lii_json_open(&r->out, '{');
+    put_control_id(r, "id", &header->id);
+    lii_json_member_string(&r->out, "function", row->lane.ptr, row->lane.len);
+    put_control_time(r, "quarantined_ms", lii_engine_date_of(r->engine, row->at_ms));
+    put_control_flag(r, "intact", row->is_intact);
+    if (row->is_intact) {
+        put_control_text(r, "kind", kinds[kind]);
+        lii_json_member_u64(&r->out, "payload_bytes", job.payload_len);
+        put_control_bytes(r, "payload", shown_payload(&job));
+    }
+    lii_json_close(&r->out, '}');
+    return strcmp(r->op, "restore") == 0;
+}
+
+static li_status control_quarantine(control_request *r)
+{
+    char *end;
+    uint64_t after = strtoull(r->cursor, &end, 10);
+    li_status status;
+
+    if (*end || after > INT64_MAX)
+        return refuse_control_member(r, "cursor", "that of the previous page", r->cursor);
+    if (r->function[0] || r->id_text[0] || r->state[0])
+        return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, "only ids can choose rows of the quarantine");
+    lii_json_key(&r->out, "rows");
+    lii_json_open(&r->out, '[');
+    status = lii_quarantine_page(r->engine, after, put_quarantined, r, &r->err);
+    lii_json_close(&r->out, ']');
+    put_control_text(r, "cursor", r->n_jobs == LII_FAILED_BATCH ? r->cursor : "");
+    return status;
+}
+
 static li_status control_pause(control_request *r)
 {
     put_control_text(r, "function", r->function);
@@ -369,7 +433,8 @@ static li_status read_control_ids(control_request *r, lii_json_value ids)
                    li_id_parse(id.ptr + 1, id.len - 2, &r->ids[r->n_ids++]) == LI_OK;
     if (is_valid && r->n_ids > 0)
         return LI_OK;
-    return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, "ids", "ids must be a list of 1 to %d jobs' IDs", LII_FAILED_BATCH);
+    return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, "ids", "ids must be a list of 1 to %d jobs' IDs",
+                     LII_FAILED_BATCH);
 }
 
 static li_status read_control_member(control_request *r, lii_json_value key, lii_json_value value)
@@ -428,10 +493,20 @@ static li_status run_control_request(control_request *r)
         li_status (*run)(control_request *r);
         int needs_id;
     } operations[] = {
-        { "count", control_count, 0 },     { "list", control_list, 0 },     { "show", control_show, 1 },
-        { "run-now", control_run_now, 1 }, { "cancel", control_cancel, 1 }, { "retry", control_retry, 1 },
-        { "discard", control_discard, 1 }, { "pause", control_pause, 0 },   { "resume", control_resume, 0 },
-{ "retry-batch", control_retry_batch, 0 }, { "queue-batch", control_retry_batch, 0 }, { "discard-batch", control_discard_batch, 0 },
+        { "count", control_count, 0 },
+        { "list", control_list, 0 },
+        { "show", control_show, 1 },
+        { "run-now", control_run_now, 1 },
+        { "cancel", control_cancel, 1 },
+        { "retry", control_retry, 1 },
+        { "discard", control_discard, 1 },
+        { "pause", control_pause, 0 },
+        { "resume", control_resume, 0 },
+        { "retry-batch", control_retry_batch, 0 },
+        { "queue-batch", control_retry_batch, 0 },
+        { "discard-batch", control_discard_batch, 0 },
+        { "quarantine", control_quarantine, 0 },
+        { "restore", control_quarantine, 0 },
     };
 
     for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {

@@ -8,6 +8,7 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
+#include "base/quarantine.h"
 #include "base/buf.h"
 #include "base/heap.h"
 #include "engine/base/outage.h"
@@ -268,6 +269,10 @@ typedef struct lii_redrive {
 /* li_event_redrive for each, in order. With keeps, they also stay among the failed events. After an error, they may be both queued and listed. */
 li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, int keeps, li_error *err);
 li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err); /* in one write; an unknown ID is no error */
+li_status lii_quarantine_count(li_engine *engine, uint64_t *n);
+/* Visits up to LII_FAILED_BATCH rows of the quarantine, and restores the intact ones for which choose returns 1 (event/quarantine.c). */
+typedef int (*lii_quarantine_chooser)(void *user, const lii_quarantined *row, lii_quarantined_kind kind);
+li_status lii_quarantine_page(li_engine *engine, uint64_t after, lii_quarantine_chooser choose, void *user, li_error *err);
 
 /* The first member of LII_REGISTRY_CONTROL, whose thread calls the engine without the application's knowledge. */
 typedef struct lii_controller {

@@ -228,7 +228,7 @@ function refreshLater(ms) {
 }
 
 async function load(turn) {
-  const { functions, now_ms } = await call({ op: "count" });
+  const { functions, now_ms, quarantined } = await call({ op: "count" });
   if (turn !== view.turn) return;
   const counts = functions.find((f) => f.function === view.name) ?? functions.find((f) => STATES.some((s) => f[s])) ?? functions[0];
   view.name = counts?.function ?? "";
@@ -238,6 +238,8 @@ async function load(turn) {
     headings("Function", ...STATES.map(capital), "Oldest due", ""),
     functions.map((f) => countsRow(f, now_ms)),
   );
+  $("#quarantine").hidden = !quarantined;
+  $("#quarantine").textContent = `Quarantined jobs: ${quarantined}. To list them, run: lambdainvoke jobs FILE quarantine`;
   $("#source").textContent = SOURCES[view.source];
   if (!counts) return fill($("#pager"), small("This queue has no functions yet."));
   const page = await call({ op: "list", function: view.name, state: view.state, cursor: view.cursors.at(-1), limit: PAGE_JOBS });

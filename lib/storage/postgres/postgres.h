@@ -86,7 +86,8 @@ enum {
     X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(OLD_OUTCOME) X(VERSION) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST) \
-    X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED)
+    X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
+    X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -586,6 +587,7 @@ void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r);
 void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* one event less, in what we count */
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why);
 extern const li_queue_ops lii_pg_queue_ops;
+lii_quarantine lii_pg_quarantine(lii_pg *q); /* quarantine.c */
 
 /* ---- lanes.c; those that ask hold keep.lock */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);

@@ -505,6 +505,7 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
         q->sharing->self = q;
         q->sharing->dates.follow = lii_pg_follow_dates;
         q->sharing->dates.self = q;
+        q->sharing->quarantine = lii_pg_quarantine(q);
     }
     return LI_OK;
 }

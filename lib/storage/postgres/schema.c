@@ -118,6 +118,11 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_ASIDE] =
         "WITH e AS (DELETE FROM @.event WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[]) RETURNING *) "
         "INSERT INTO @.aside (" ALL_COLUMNS ") SELECT " ALL_COLUMNS " FROM e",
+    [LII_PG_COUNT_ASIDE] = "SELECT count(*) FROM @.aside",
+    [LII_PG_LIST_ASIDE] =
+        "SELECT key, (extract(epoch FROM at) * 1000)::bigint, (SELECT name FROM @.lane l WHERE l.id = a.lane), id, accepted, due, "
+        "failures::bigint, sum::bigint, payload, tail FROM @.aside a WHERE key > $1::bigint ORDER BY key LIMIT $2::bigint",
+    [LII_PG_REMOVE_ASIDE] = "DELETE FROM @.aside WHERE key = ANY($1::bigint[])",
     /* The last change of a row counts. $4 has 1 where other hosts need not know, $5 who owns the row; $6 is who
      * asks. */
     [LII_PG_SETTINGS] =

@@ -244,6 +244,24 @@ static void check_structure(inspector *in)
         say(in, "structure: %s", sqlite3_errmsg(in->db));
 }
 
+static void count_intact(void *n, const lii_quarantined *row)
+{
+    if (row->is_intact)
+        ++*(uint64_t *)n;
+}
+
+/* The damaged rows of the quarantine are only counted, because nothing is left to do about them. */
+static void check_quarantine(inspector *in)
+{
+    uint64_t n_intact = 0;
+    li_status status = lii_sq_quarantine_walk(&in->q, in->db, 0, SIZE_MAX, count_intact, &n_intact);
+
+    if (status != LI_OK)
+        say(in, "quarantine: %s", li_strerror(status));
+    if (n_intact > 0)
+        say(in, "quarantine: %llu events are intact and do not run; use: lambdainvoke jobs FILE restore --all", (unsigned long long)n_intact);
+}
+
 /* ---- rows: from the first on, and where that ends in damage, from the last back */
 
 static const char row_sql[] = "SELECT e.seq, e.head, e.data, s.head, o.record, o.outcome FROM event e LEFT JOIN state s ON s.seq = e.seq "
@@ -430,6 +448,7 @@ li_status li_sqlite_check(const char *path, size_t path_len, li_sqlite_report *r
         report_log(&in);
         read_clock(&in);
         check_structure(&in);
+        check_quarantine(&in);
         status = each_event(&in);
         if (status == LI_OK)
             status = each_setting(&in);

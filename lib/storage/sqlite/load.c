@@ -16,6 +16,7 @@ typedef struct loader {
     lost_start *marks;           /* in order of seq */
     size_t n_marks;
     lii_buf damaged;             /* uint64_t seq, one each */
+    uint64_t n_intact;           /* rows of the quarantine that can be restored */
     uint64_t max_seq;
     uint64_t now_ms;
     const lii_dates *dates;      /* NULL: there are no steps of the clock to follow */
@@ -270,7 +271,7 @@ static li_status take_lane(loader *l, sqlite3_stmt *st)
     return status == LI_OK && number != id ? LI_E_CORRUPT : status;
 }
 
-/* Damaged events move to the quarantine: they are kept for a person to look at, and do not come back. */
+/* Damaged events move to the quarantine (quarantine.c). */
 static li_status set_aside(loader *l)
 {
     lii_sq *q = l->q;
@@ -296,16 +297,6 @@ static li_status set_aside(loader *l)
     return status;
 }
 
-static li_status forget_old(loader *l)
-{
-    uint64_t keep_ms = l->q->options.retention_ms;
-    char sql[120];
-
-    snprintf(sql, sizeof sql, "DELETE FROM quarantine WHERE at_ms < %llu",
-             (unsigned long long)(l->now_ms > keep_ms ? l->now_ms - keep_ms : 0));
-    return lii_sq_run(l->q->db.writer, sql);
-}
-
 static li_status load(loader *l, li_error *err)
 {
     lii_sq *q = l->q;
@@ -320,7 +311,7 @@ static li_status load(loader *l, li_error *err)
     l->dates = lii_dates_of(q->host);
     if (l->dates)
         l->offset_ms = l->dates->offset_ms(q->host->engine);
-    if (forget_old(l) != LI_OK)
+    if (lii_sq_quarantine_open(q, l->now_ms, &l->n_intact) != LI_OK)
         return lii_sq_error(q, q->db.writer, "opening it", err);
     status = each_row(q, "SELECT id, name, sum FROM lane ORDER BY id", take_lane, l, err);
     if (status == LI_OK)
@@ -374,6 +365,9 @@ static void tell(loader *l)
         q->host->note(q->host->engine, LI_QUEUE_NOTE_WARNING, NULL, NULL,
                       "this process must not open or copy the queue's files, or use them with a second copy of SQLite; "
                       "with this system or VFS, that drops their locks and can lose events");
+    if (q->host->note && l->n_intact > 0)
+        q->host->note(q->host->engine, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                      "the quarantine has intact events; to run them, use: lambdainvoke jobs FILE restore --all");
     if (q->torn_frames > 0) {
         snprintf(q->notes[0], sizeof q->notes[0], "recovered: %llu frames at the end of the log were never committed",
                  (unsigned long long)q->torn_frames);

@@ -147,6 +147,8 @@ typedef struct lii_sq_request {
     size_t record_len;
     const li_store_change *changes; /* WRITE, SUBMIT: the caller's, who has them until the answer */
     const li_store_change *receipt; /* PUT: a row of the store that is committed together with the events; may be NULL */
+    const uint64_t *restored;    /* WRITE: rows that leave the quarantine */
+    size_t n_restored;
     size_t n;                    /* of changes, or events */
     lii_sq_event *events[];      /* PUT */
 } lii_sq_request;
@@ -485,7 +487,13 @@ li_status lii_sq_count_failed(void *self, void (*each)(void *user, li_slice func
 li_status lii_sq_list_failed(void *self, li_slice function, uint64_t before_ms, li_slice before_key, size_t max,
                              int32_t (*each)(void *user, li_slice key, li_slice value), void *user);
 
+/* ---- quarantine.c */
+li_status lii_sq_quarantine_open(lii_sq *q, uint64_t now_ms, uint64_t *n_intact); /* while loading; deletes the old damaged rows */
+li_status lii_sq_quarantine_walk(const lii_sq *q, sqlite3 *db, uint64_t after, size_t max, lii_quarantined_visitor each, void *user);
+int lii_sq_quarantine_delete(lii_sq *q, const uint64_t *rows, size_t n); /* in a transaction; returns SQLite's status */
+
 /* ---- queue.c, store.c */
+li_status lii_sq_write_and_wait(lii_sq *q, lii_sq_request *request); /* commits an LII_SQ_WRITE, and frees it */
 void lii_sq_remove_locked(lii_sq *q, lii_sq_event *event); /* ends its lease, as ack does */
 li_slice lii_sq_column(sqlite3_stmt *st, int i);           /* its bytes; ptr is never NULL */
 /* Checks a row with the columns key, value and sum. crc is that of its table's name. */

@@ -186,16 +186,14 @@ static lii_sq_request *request_new(lii_sq *q, int32_t kind, const li_store_chang
     return r;
 }
 
-static li_status store_write(void *self, const li_store_change *changes, size_t n, li_error *err)
+li_status lii_sq_write_and_wait(lii_sq *q, lii_sq_request *r)
 {
-    lii_sq *q = self;
     waiter w = { LI_OK, 0 };
-    lii_sq_request *r = request_new(q, LII_SQ_WRITE, changes, n, written, &w);
     uint64_t mine;
     uint32_t seen;
 
-    if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for %zu setting changes", n);
+    r->done = written;
+    r->user = &w;
     atomic_fetch_add(&q->idle.n_writing, 1);
     pthread_mutex_lock(&q->lock);
     lii_sq_ask_locked(q, r);
@@ -218,10 +216,22 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     pthread_mutex_lock(&q->lock);
     atomic_fetch_sub(&q->idle.n_writing, 1);
     pthread_mutex_unlock(&q->lock);
-    if (w.status == LI_OK)
+    return w.status;
+}
+
+static li_status store_write(void *self, const li_store_change *changes, size_t n, li_error *err)
+{
+    lii_sq *q = self;
+    lii_sq_request *r = request_new(q, LII_SQ_WRITE, changes, n, NULL, NULL);
+    li_status status;
+
+    if (!r)
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for %zu setting changes", n);
+    status = lii_sq_write_and_wait(q, r);
+    if (status == LI_OK)
         return LI_OK;
-    return lii_fail(err, w.status, w.status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
-                    "%s: a setting change could not be written: %s", q->path, li_strerror(w.status));
+    return lii_fail(err, status, status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
+                    "%s: a setting change could not be written: %s", q->path, li_strerror(status));
 }
 
 /* The committer writes it, or the flush of our queue. Without a queue that the same engine has, nobody would. */

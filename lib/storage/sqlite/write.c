@@ -207,6 +207,7 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late)
         rc = r->status != LI_OK            ? SQLITE_OK
              : r->kind == LII_SQ_PUT       ? write_put(q, r)
              : r->kind == LII_SQ_RESOLVE   ? write_outcome(q, r)
+             : r->n_restored > 0           ? lii_sq_quarantine_delete(q, r->restored, r->n_restored)
              : r->kind != LII_SQ_SET_ASIDE ? write_settings(q, r->changes, r->n)
                                            : set_aside(q, r);
     if (rc == SQLITE_OK)

@@ -13,7 +13,7 @@ import unittest
 from pathlib import Path
 
 from database import database
-from embedding.jobs_program import BUILD, HOUR_MS, QueueCase, build_program
+from embedding.jobs_program import BUILD, HOUR_MS, Program, QueueCase, build_program
 from harness import wait_until
 from serve import skip_part
 
@@ -42,6 +42,54 @@ class WithWorkers(QueueCase):
     def create_queue(self) -> str:
         return self.where
 
+    def restart_paused(self, program: Program, function: str) -> Program:
+        """With PostgreSQL, a running program would notice the pause only a moment later."""
+        if program.process.returncode is None:
+            program.stop()
+        self.jobs("pause", function)
+        return self.launch("listen", "start")
+
+    def quarantine_mail(self, damaged: bytes) -> None:
+        """Sets all waiting jobs aside as releases before 0.7 did after a read error, long ago, and damages one."""
+        with contextlib.closing(sqlite3.connect(self.where)) as file, file:
+            file.execute("INSERT INTO quarantine SELECT seq, 1, 'sum', head, data FROM event")
+            file.execute("UPDATE quarantine SET data = x'00', at_ms = unixepoch() * 1000 WHERE data = ?", [damaged])
+            file.execute("INSERT INTO quarantine VALUES (9999, 1, 'sum', NULL, NULL)")  # it has expired
+            file.execute("DELETE FROM event")
+        self.assertIn("events are intact", self.command("queue", "check", self.where, status=1))
+        self.assertIn("quarantined events", self.command("queue", "export", self.where))
+
+    def test_the_quarantine_is_shown_and_restored(self) -> None:
+        program = self.restart_paused(self.program, "mail")
+        self.jobs("cancel", *self.ids("webhook", "retrying"))
+        program.send("mail", n=120)
+        program.send("mail", b"broken")
+        program.send("mail", HOSTILE.encode(), key=b"k")
+        program.stop()
+        self.quarantine_mail(b"broken")
+        program = self.launch("listen", "start")
+        program.send("mail", key=b"k", delay_ms=HOUR_MS)
+        if not self.is_running:
+            program.stop()
+
+        self.assertIn("Quarantined jobs: 125", self.jobs())
+        self.assertNotIn("\x1b", self.jobs("quarantine"))
+        rows = [json.loads(line) for line in self.jobs("quarantine", "--json").splitlines()]
+        self.assertEqual([row["intact"] for row in rows], [True] * 123 + [False, True])
+        output = self.jobs("restore", rows[0]["id"], UNKNOWN_ID, status=1)
+        self.assertEqual((output.count("queued again"), output.count("not in the quarantine")), (1, 1))
+        self.assertEqual(self.jobs("restore", "--all", status=1).count("queued again"), 122)
+        self.assertRegex(self.jobs(), r"\nmail +120 +4 +0 +0 +1 ")
+        self.assertRegex(self.jobs("quarantine"), f"PAYLOAD\n{rows[123]['id']} +mail .* damaged\n$")
+        due = [job["payload"] for job in self.json("list", "--state", "due", "--limit", "200")["jobs"]]
+        self.assertEqual(due, [f'{{"order": {i}}}' for i in range(1, 121)])
+
+        if not self.is_running:
+            self.assertIn("1 quarantined", self.command("queue", "check", self.where))
+            program = self.launch("listen", "start")
+        self.jobs("resume", "mail")
+        wait_until("they have run", lambda: program.ask("listen") and len(program.ran) == 120)
+
     def test_jobs_are_counted_listed_and_shown(self) -> None:
         self.assertRegex(self.jobs(), r"\nmail +0 +3 +0 +0 +0 +- +no\n")
         pages = [self.json("list", "--limit", "2")]
@@ -64,9 +112,8 @@ class WithWorkers(QueueCase):
         self.assertIn("cursor must be", self.jobs("list", "--cursor", "mail:", status=1))
 
     def test_a_retry_says_when_another_job_has_the_key(self) -> None:
-        program = self.program if self.is_running else self.launch("listen")
+        program = self.restart_paused(self.program, "invoice")
         program.send("invoice", key=b"\xfe", delay_ms=HOUR_MS)
-        self.jobs("pause", "invoice")
         lines = self.jobs("retry", "--all", status=1)
         self.assertEqual((lines.count("queued again"), lines.count("has its unique key")), (4, 1))
         (left,) = self.ids("invoice", "failed")
@@ -78,7 +125,7 @@ class WithWorkers(QueueCase):
         program = self.program if self.is_running else self.launch("listen", "start")
         for payload, key in (b"1", b"z"), (b"2", b""), (b"3", b"z"), (b"4", b"a"), (b"5", b""):
             self.fail_invoice(program, payload, key)
-        self.jobs("pause", "invoice")
+        program = self.restart_paused(program, "invoice")
         if not self.is_running:
             program.stop()
         chosen = ["--all"] if self.workers else self.ids("invoice", "failed")
@@ -146,6 +193,13 @@ class WithPostgres(WithWorkers):
             WithPostgres.db = self.enterClassContext(database("-c", "fsync=off"))
         self.schema = self.id().split("_")[-1]
         return self.db.uri(f"?schema={self.schema}&password=sesame")
+
+    def quarantine_mail(self, damaged: bytes) -> None:
+        columns = "key, due, accepted, lease, lane, throttles, id, sum, starts, failures, lost, outcome, is_entered, payload, tail"
+        self.db.ask(
+            f"SET search_path = {self.schema}; INSERT INTO aside ({columns}) SELECT {columns} FROM event; "
+            f"DELETE FROM event; UPDATE aside SET payload = 'x' WHERE payload = '{damaged.decode()}'"
+        )
 
     def test_tables_are_neither_created_nor_upgraded(self) -> None:
         self.program.stop()
