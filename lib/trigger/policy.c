@@ -220,8 +220,11 @@ static void *policies_make(li_engine *engine)
         return NULL;
     }
     lii_table_init(&p->locked.by_name, p->allocator);
-    if (lii_store_is_given(engine))
-        lii_store_each(engine, LII_S(table), load_row, p);
+    /* Without the stored statements, the next change of a policy would overwrite them. */
+    if (lii_store_is_given(engine) && lii_store_each(engine, LII_S(table), load_row, p) != LI_OK) {
+        policies_free(p);
+        return NULL;
+    }
     lii_registry_removed(engine, LII_REGISTRY_POLICIES, function_removed);
     return p;
 }
@@ -258,7 +261,9 @@ static li_status policies_of(li_engine *engine, policies **p, li_error *err)
                               : lii_is_null(err, "engine or callback");
 
     *p = status == LI_OK ? policies_get(engine) : NULL;
-    return status != LI_OK || *p ? status : lii_no_memory(err, "policies");
+    if (status != LI_OK || *p)
+        return status;
+    return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot load the policies: out of memory, or the store cannot be read");
 }
 
 static li_status policy_name(li_engine *engine, const char *name, size_t name_len, const char *qualifier,

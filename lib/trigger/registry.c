@@ -345,7 +345,9 @@ li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err)
                               : lii_is_null(err, "engine");
 
     *r = status == LI_OK ? lii_triggers_get(engine) : NULL;
-    return status != LI_OK || *r ? status : lii_no_memory(err, "a trigger");
+    if (status != LI_OK || *r)
+        return status;
+    return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot load the triggers: out of memory, or the store cannot be read");
 }
 
 li_status lii_trigger_missing(const char *id, size_t len, li_error *err)

@@ -188,8 +188,10 @@ static int32_t load_row(void *user, li_slice key, li_slice value)
 li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user)
 {
     loading l = { engine, take, user, LI_OK, 0 };
+    li_status status = lii_store_is_given(engine) ? lii_store_each(engine, LII_S(table), load_row, &l) : LI_OK;
 
-    if (lii_store_is_given(engine) && lii_store_each(engine, LII_S(table), load_row, &l) != LI_OK)
-        lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");
-    return l.status;
+    if (status == LI_OK)
+        return l.status;
+    lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");
+    return status;               /* so that they are read again */
 }

@@ -12,6 +12,8 @@ static char bad_digit;     /* the pages in the middle of this payload cannot be 
 static int is_short;       /* one such read ends in zeros instead, as a short one does */
 static int reads_to_error; /* the read that counts this down to 0 fails */
 static int n_warnings;
+static int is_store_down;
+static const li_store_ops *real_store;
 
 static int64_t read_or_fail(void *self, int32_t file, void *data, size_t len, uint64_t at)
 {
@@ -55,19 +57,30 @@ static li_status open_number(int number, li_engine_options *options)
     return li_sqlite_open(&file, &options->queue, &options->store, &why);
 }
 
-static void open_file(li_engine_options *options)
+static li_status each_or_fail(void *self, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value),
+                              void *user)
 {
+    return is_store_down ? LI_E_IO : real_store->each(self, table, each, user);
+}
+
+static void open_unreliable(li_engine_options *options)
+{
+    static li_store_ops store;
     static const li_logger_ops ops = { sizeof ops, 1, 0, "count", count_warning };
     static const li_logger logger = { &ops, NULL };
 
     options->logger = &logger;
     ck_assert_int_eq(open_number(1, options), LI_OK);
+    real_store = options->store.ops;
+    store = *real_store;
+    store.each = each_or_fail;
+    options->store.ops = &store;
 }
 
 static void set_up(void)
 {
     set_up_place();
-    open_storage = open_file;
+    open_storage = open_unreliable;
     set_up_jobs();
     bad_digit = 0;
     is_short = reads_to_error = n_warnings = 0;
@@ -188,6 +201,37 @@ START_TEST(test_rel_26_the_store_does_not_call_an_unreadable_row_damaged)
 }
 END_TEST
 
+static li_status allow_s3(const char *statement_id)
+{
+    li_permission permission = LI_PERMISSION_INIT;
+
+    permission.statement_id = li_z(statement_id);
+    permission.action = li_z("lambda:InvokeFunction");
+    permission.principal = li_z("s3.amazonaws.com");
+    return li_permission_add(w.engine, "scripted", LI_Z, NULL, 0, &permission, NULL, NULL, &why);
+}
+
+START_TEST(test_rel_110_schedules_and_policies_are_read_again_after_an_error)
+{
+    li_trigger_spec schedule = LI_TRIGGER_SPEC_INIT;
+
+    schedule.id = li_z("hourly");
+    schedule.kind = li_z("schedule");
+    schedule.function = li_z("scripted");
+    schedule.options = li_z("{\"name\": \"hourly\", \"expression\": \"rate(1 hour)\"}");
+    ck_assert_msg(li_trigger_add(w.engine, &schedule, NULL, &why) == LI_OK, "%s", why.text);
+    ck_assert_int_eq(allow_s3("first"), LI_OK);
+    restart();
+    is_store_down = 1;
+    ck_assert_int_ne(allow_s3("second"), LI_OK);
+    advance_s(&w, 3);
+    is_store_down = 0;
+    advance_s(&w, HOUR_S);
+    ck_assert_int_ge(w.script.runs, 1);
+    ck_assert_int_eq(allow_s3("first"), LI_E_CONFLICT);
+}
+END_TEST
+
 Suite *suite_sqlite_reads(void);
 
 Suite *suite_sqlite_reads(void)
@@ -201,6 +245,7 @@ Suite *suite_sqlite_reads(void)
     tcase_add_test(tcase, test_rel_26_a_row_that_is_wrong_only_once_is_not_damaged);
     tcase_add_test(tcase, test_rel_26_a_read_error_at_the_start_is_not_taken_for_a_missing_log);
     tcase_add_test(tcase, test_rel_26_the_store_does_not_call_an_unreadable_row_damaged);
+    tcase_add_test(tcase, test_rel_110_schedules_and_policies_are_read_again_after_an_error);
     suite_add_tcase(suite, tcase);
     return suite;
 }
