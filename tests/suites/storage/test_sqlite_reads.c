@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <sqlite3.h>
 
+#include "base/buf.h"
+#include "base/private.h"
 #include "support/place.h"
 
 enum { JOB_BYTES = 20000, MARK_BYTES = 2000 };
@@ -232,6 +234,57 @@ START_TEST(test_rel_110_schedules_and_policies_are_read_again_after_an_error)
 }
 END_TEST
 
+static li_status answer_record(void *status, const li_record *record)
+{
+    (void)record;
+    return *(li_status *)status;
+}
+
+static uint64_t count_stored(uint64_t n_quarantined)
+{
+    li_sqlite_report report = LI_SQLITE_REPORT_INIT;
+
+    li_sqlite_check(file_of(2, ""), LI_Z, &report, NULL, NULL, NULL);
+    ck_assert_uint_eq(report.quarantined, n_quarantined);
+    return report.events;
+}
+
+/* jobs_command.py restores jobs. */
+START_TEST(test_rel_26_a_record_for_a_destination_is_restored_from_the_quarantine)
+{
+    static const char set_aside[] = "INSERT INTO quarantine SELECT seq, 1, 'sum', head, data FROM event; "
+                                    "DELETE FROM event; DELETE FROM state";
+    static const char restore[] = "{\"op\": \"restore\"}";
+    static li_status answer = LI_E_BUSY;
+    static world real;
+    li_destination destination;
+    lii_buf response;
+    sqlite3 *db;
+
+    ck_assert_int_eq(li_jobs_open(&real.engine, li_part_sqlite(), file_of(2, ""), NULL, NULL, &why), LI_OK);
+    add_function(real.engine, "scripted", scripted, &real.script);
+    ck_assert_int_eq(li_destination_callback_new(answer_record, &answer, &destination), LI_OK);
+    ck_assert_int_eq(li_destination_add(real.engine, "app://done", LI_Z, &destination, &why), LI_OK);
+    configure(&real, "scripted", 0, -1, "app://done", NULL);
+    send_event(&real, "scripted", "{}");
+    ck_assert_int_eq(li_engine_run_until_idle(real.engine, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(real.engine), LI_OK);
+    ck_assert_int_eq(sqlite3_open(file_of(2, ""), &db), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_exec(db, set_aside, NULL, NULL, NULL), SQLITE_OK);
+    sqlite3_close(db);
+    ck_assert_uint_eq(count_stored(1), 0);
+
+    ck_assert_int_eq(li_jobs_open(&real.engine, li_part_sqlite(), file_of(2, ""), NULL, NULL, &why), LI_OK);
+    lii_buf_init(&response, &lii_malloc_allocator);
+    ck_assert_int_eq(li_private_control_call(real.engine, restore, strlen(restore), &response), LI_OK);
+    lii_buf_add_byte(&response, '\0');
+    check_contains(response.data, "\"kind\":\"record\"");
+    lii_buf_fini(&response);
+    ck_assert_int_eq(li_engine_free(real.engine), LI_OK);
+    ck_assert_uint_eq(count_stored(0), 1);
+}
+END_TEST
+
 Suite *suite_sqlite_reads(void);
 
 Suite *suite_sqlite_reads(void)
@@ -246,6 +299,7 @@ Suite *suite_sqlite_reads(void)
     tcase_add_test(tcase, test_rel_26_a_read_error_at_the_start_is_not_taken_for_a_missing_log);
     tcase_add_test(tcase, test_rel_26_the_store_does_not_call_an_unreadable_row_damaged);
     tcase_add_test(tcase, test_rel_110_schedules_and_policies_are_read_again_after_an_error);
+    tcase_add_test(tcase, test_rel_26_a_record_for_a_destination_is_restored_from_the_quarantine);
     suite_add_tcase(suite, tcase);
     return suite;
 }
