@@ -318,6 +318,37 @@ def test_the_developers_profile_does_not_log_in(save, monkeypatch, no_sockets, p
     assert profile != "process" or session.get_credentials().access_key == "real"
 
 
+REAL_KEY = "AKIA" + "INVENTED" * 2
+
+
+@pytest.mark.parametrize("profile", [None, "work"])
+@pytest.mark.parametrize("key, used", [(REAL_KEY, "testing"), ("minioadmin", "minioadmin")])
+def test_a_real_key_signs_nothing_before_use_network(monkeypatch, save, profile, key, used):
+    folder = save({"credentials": f"[work]\naws_access_key_id = {key}\naws_secret_access_key = invented"})
+    monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(folder / "credentials"))
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", key)
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "invented")
+    early = boto3.Session(profile_name=profile).client("s3", "us-east-1")
+    with Engine() as engine:
+        session = boto3.Session(profile_name=profile)
+        assert session.get_credentials().access_key == used
+        assert used in early.generate_presigned_url("get_object", {"Bucket": "files", "Key": "a"})
+        engine.use_network()
+        assert session.get_credentials().access_key == key
+
+
+def test_a_handler_does_not_inherit_a_real_key(monkeypatch, lambda_engine, save):
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", REAL_KEY)
+    template = """
+        Transform: AWS::Serverless-2016-10-31
+        Resources:
+          Show: {Type: AWS::Serverless::Function, Properties: {Runtime: python3.13, Handler: show.handler, CodeUri: .}}
+    """
+    code = "import os\ndef handler(event, context): return os.environ['AWS_ACCESS_KEY_ID']"
+    app = lambda_engine.load(save({"template.yaml": template, "show.py": code}))
+    assert app["Show"].invoke({}) == "testing"
+
+
 def test_a_client_has_a_region_before_the_engine_is_used(monkeypatch, tmp_path):
     monkeypatch.delenv("AWS_DEFAULT_REGION", raising=False)
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "none"))

@@ -1,9 +1,10 @@
-"""Keeps botocore from logging in while an engine is open. A role, SSO or `credential_process` in the developer's profile would call AWS,
+"""Keeps botocore from the developer's AWS identity while an engine is open. A role, SSO or `credential_process` in a profile would call AWS,
 or run a program. sdk.py installs this."""
 
 from __future__ import annotations
 
 import importlib
+import re
 from typing import Any, Awaitable, Callable
 
 from . import hooks
@@ -18,6 +19,18 @@ def uses_network() -> bool:
     """Whether requests may go to AWS."""
     engines = list_open_engines()
     return not engines or any(engine.uses_network for engine in engines)
+
+
+def is_key_of_aws(key: str) -> bool:
+    """Whether an access key has the form of a real one. Any other is harmless, and an emulator may check it."""
+    return re.fullmatch(r"A[KS]IA[A-Z0-9]{16,}", key) is not None
+
+
+def are_the_developers(keys: object) -> bool:
+    """Whether botocore has found a real key in the environment or in a profile. Reading its properties could refresh it."""
+    members = getattr(keys, "__dict__", {})
+    key = members.get("access_key") or members.get("_access_key") or ""
+    return members.get("method") in _STATIC_SOURCES and is_key_of_aws(key)
 
 
 def make_placeholder(is_async: bool) -> object:
@@ -45,12 +58,14 @@ def _list_static_sources(resolver: Any) -> list[Any]:
 
 
 def _load(load: Callable[[object], object], resolver: object) -> object:
-    """Static keys are harmless, and an emulator may check them."""
+    """A real key could reach AWS in a presigned URL, or through another HTTP client."""
     if uses_network():
         return load(resolver)
     found = next(filter(None, (provider.load() for provider in _list_static_sources(resolver))), None)
     is_of_the_handler = found is not None and found.access_key == PLACEHOLDER and current() is not None
-    return _Postponed(lambda: load(resolver)) if found is None or is_of_the_handler else found
+    if found is None or is_of_the_handler or are_the_developers(found):
+        return _Postponed(lambda: load(resolver))
+    return found
 
 
 async def _load_async(load: Callable[[object], Awaitable[object]], resolver: object) -> object:
@@ -58,7 +73,7 @@ async def _load_async(load: Callable[[object], Awaitable[object]], resolver: obj
         return await load(resolver)
     for provider in _list_static_sources(resolver):
         found = await provider.load()
-        if found is not None:
+        if found is not None and not are_the_developers(found):
             return found
     return make_placeholder(True)
 

@@ -17,7 +17,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from . import clock, effects, hangs, loggers, output, packages, powertools, restrictions, sdk
+from . import clock, credentials, effects, hangs, loggers, output, packages, powertools, restrictions, sdk
 from ._lambdainvoke import lib
 from .activity import Activity, TimedOut
 from .children import Children
@@ -119,8 +119,10 @@ class Environment:
     def _make_variables(self, code: Code) -> Variables:
         defaults, given = self._given_variables
         uses_network = self.engine.uses_network
+        key = os.environ.get("AWS_ACCESS_KEY_ID")
+        has_test_key = key is not None and not credentials.is_key_of_aws(key)
         own = {
-            **({} if uses_network or "AWS_ACCESS_KEY_ID" in os.environ else _CREDENTIALS),
+            **({} if uses_network or has_test_key else _CREDENTIALS),
             "LAMBDA_TASK_ROOT": code.folder,
             "TZ": "UTC",
             "TMPDIR": self.engine.get_temporary_folder(),

@@ -323,12 +323,13 @@ async def _send_async(send: Callable[..., Awaitable[object]], endpoint: object, 
 
 def _prepare_signing(signer: Any, request: Any, is_async: bool) -> tuple[object, ContextManager[None]]:
     """A real server checks the date of a signature. A request that stays here gets placeholder keys, unless its client has static ones:
-    a client from before the engine may have none, or be about to refresh them."""
+    a client from before the engine may have none, have the developer's, or be about to refresh them."""
     if not open_engines:
         return signer, nullcontext()
     is_leaving = credentials.uses_network() or not network.is_aws(request.url)
     would_refresh = not is_leaving and inspect.getattr_static(signer._credentials, "refresh_needed", None) is not None
-    if signer._credentials is None or would_refresh:
+    is_hidden = not is_leaving and credentials.are_the_developers(signer._credentials)
+    if signer._credentials is None or would_refresh or is_hidden:
         signer = copy.copy(signer)
         signer._credentials = credentials.make_placeholder(is_async)
     return signer, clock.real_date() if is_leaving else nullcontext()
