@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict')
 const { once } = require('node:events')
-const { mkdtempSync, readFileSync, rmSync } = require('node:fs')
+const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require('node:fs')
 const http = require('node:http')
 const { Socket } = require('node:net')
 const { tmpdir } = require('node:os')
@@ -293,6 +293,32 @@ test('dynalite has the tables, and the warnings say what it lacks', async t => {
   assert.match(app.warnings.join('\n'), /Orders: the emulator has no streams/)
   assert.match(app.warnings.join('\n'), /Uploads: .* does not have CreateBucket/)
   assert.match((await engine.load(project(SECRETS))).warnings.join('\n'), /Given: .* does not have CreateSecret/)
+})
+
+test("a handler has the developer's key and profile only after useNetwork", async t => {
+  const key = 'AKIA' + 'INVENTED'.repeat(2)
+  const folder = mkdtempSync(join(tmpdir(), 'identity-'))
+  const file = join(folder, 'credentials')
+  writeFileSync(file, `[work]\naws_access_key_id = ${key}\naws_secret_access_key = invented\n`)
+  engine.close()
+  const before = process.env
+  process.env = { ...before, AWS_ACCESS_KEY_ID: key, AWS_SECRET_ACCESS_KEY: 'x', AWS_SHARED_CREDENTIALS_FILE: file }
+  t.after(() => {
+    process.env = before
+    rmSync(folder, { recursive: true })
+  })
+  engine = new Engine()
+  forbidSockets()
+  await new SQS({ profile: 'work' }).config.credentials() // the SDK reads the file once, for all handlers
+  const findKey = async () => (await new SQS().config.credentials()).accessKeyId
+  const findKeys = async prefix => [
+    await engine.function(`${prefix}-plain`, findKey).invoke({}),
+    await engine.function(`${prefix}-variable`, findKey, { env: { AWS_PROFILE: 'work' } }).invoke({})
+  ]
+  assert.deepEqual(await findKeys('hidden'), ['testing', 'testing'])
+  engine.useNetwork()
+  assert.deepEqual(await findKeys('asked'), [key, key])
+  engine.close()
 })
 
 test("no host of AWS's partitions is reached", async () => {

@@ -165,7 +165,7 @@ class Environment {
   #makeVariables(settings, reserved) {
     const { fn } = this
     const region = (typeof fn._source === 'function' && !fn.logicalId && process.env.AWS_REGION) || fn._engine.region // a test may have set its own
-    return Object.assign(
+    const variables = Object.assign(
       Object.create(OF_INVOCATION),
       credentials(),
       !settings.Runtime && { AWS_EXECUTION_ENV: `AWS_Lambda_nodejs${parseInt(process.versions.node)}.x` },
@@ -175,6 +175,11 @@ class Environment {
       settings.Environment?.Variables,
       fn._variables
     )
+    if (variables.AWS_PROFILE && fn._engine._driver.sdk.isIntercepting) {
+      this.note('has AWS_PROFILE, which is hidden until the test calls engine.useNetwork()')
+      variables.AWS_PROFILE = undefined // the SDK ranks it above the placeholder key
+    }
+    return variables
   }
 }
 

@@ -24,15 +24,20 @@ function credentials() {
   }
 }
 
+// A real key could reach AWS in a presigned URL, or from a child process. Any other is harmless, and an emulator may check it.
+function hideRealKey() {
+  if (!/^A[KS]IA[A-Z0-9]{16,}$/.test(process.env.AWS_ACCESS_KEY_ID)) return {}
+  return { AWS_ACCESS_KEY_ID: 'testing', AWS_SECRET_ACCESS_KEY: 'testing', AWS_SESSION_TOKEN: undefined }
+}
+
 // The test's own clients need these, too, while an engine is open.
 const defaults = {
   nUsers: 0,
 
   add(region) {
     if (this.nUsers++ > 0) return
-    this.changes = Object.entries({ ...credentials(), AWS_REGION: process.env.AWS_REGION || region }).map(
-      ([name, value]) => [name, process.env[name], value]
-    )
+    const variables = { ...credentials(), ...hideRealKey(), AWS_REGION: process.env.AWS_REGION || region }
+    this.changes = Object.entries(variables).map(([name, value]) => [name, process.env[name], value])
     for (const [name, , value] of this.changes) this.set(name, value)
   },
 
