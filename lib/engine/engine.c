@@ -517,6 +517,7 @@ static void take_apart(li_engine *engine)
     lii_clock_detach(engine->clock, &engine->clock_user);
     if (engine->queue_ops.flush)
         engine->queue_ops.flush(engine->queue);     /* who waits for an acceptance, a trigger perhaps, is there still */
+    lii_sendings_abandon(engine);
     pthread_mutex_lock(&engine->lock);
     while (lii_heap_pop(&engine->locked.timers.heap))          /* none runs any more: a registry may free its own before another cancels one */
         continue;

@@ -161,17 +161,6 @@ li_status lii_destination_put(const lii_target_entry *entry, const li_record *re
 /* Records the result of a put for the log and the health check. n_attempts counts the record's attempts, including this one. It is 0 for a
  * message, which is not sent again. */
 void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts);
-/* Whether a put that has failed with this status may succeed later. Unlike li_status_is_retryable, this includes I/O errors and timeouts. */
-int lii_destination_error_is_transient(li_status status);
-
-/* With the setting delivery.queued, a record that its destination cannot take now waits in the engine's queue (event/undelivered.c).
- * n_attempts counts the attempts that have failed, and is at least 1. is_missing means that lii_destination_find has failed. */
-int lii_undelivered_is_on(const li_engine *engine);
-int lii_undelivered_is_retried(const li_engine *engine, li_status status, int is_missing, uint32_t n_attempts);
-uint64_t lii_undelivered_wait_ms(const li_engine *engine, uint32_t n_attempts);
-/* Like lii_destination_put, but done reports whether the queue has stored the record. refusal is the destination's last status. */
-li_status lii_undelivered_add(li_engine *engine, const li_record *record, uint32_t n_attempts, li_status refusal,
-                              li_destination_done done, void *user);
 
 /* resolve provides the destinations of a layer above, such as local topics. It is asked for an ARN that has no registered destination. */
 typedef li_status (*lii_resolver)(li_engine *engine, const char *target, li_destination *destination);
@@ -198,6 +187,57 @@ typedef struct lii_timer {
 li_status lii_timer_set(li_engine *engine, lii_timer *timer, uint64_t due_ns);
 /* Not set any more, and (unless called from inside run itself) not running: its memory may go. */
 void lii_timer_cancel(li_engine *engine, lii_timer *timer);
+
+/* The sender of records (event/sender.c). Functions, triggers and mappings send all their records through it. */
+typedef enum lii_send_result {
+    LII_SEND_TAKEN,     /* by the destination, or with delivery.queued by the engine's queue */
+    LII_SEND_RETRY,     /* the owner sends it again after wait_ms */
+    LII_SEND_UNQUEUED,  /* the same, because the engine's queue has refused it too. This can go on for days */
+    LII_SEND_DISCARDED, /* it gets no more attempts, and the owner reports the loss */
+    LII_SEND_ABANDONED  /* the engine is being freed. The owner may only log and free its memory */
+} lii_send_result;
+
+/* Why an attempt has not reached the destination. */
+typedef enum lii_obstacle { LII_OBSTACLE_NONE, LII_OBSTACLE_FAULT, LII_OBSTACLE_MISSING, LII_OBSTACLE_BACKLOG } lii_obstacle;
+
+typedef struct lii_sending lii_sending;
+
+/* The callbacks are called without a lock. */
+typedef struct lii_sending_owner {
+    void (*done)(lii_sending *sending, lii_send_result result); /* once for each lii_send, perhaps before that returns */
+    void (*attempting)(lii_sending *sending);                   /* before each attempt, when obstacle is set; may be NULL */
+    int is_queue;   /* its records are in the engine's queue already */
+    int is_mapping; /* any error is retried (ESM-205), and a full backlog only makes the shard wait */
+} lii_sending_owner;
+
+enum { LII_RECORD_ERROR_SIZE = 784, LII_RECORD_ATTRIBUTES_MAX = 10 };
+
+/* A record on its way. Its owner embeds it, and uses it only between done and the next lii_send. */
+struct lii_sending {
+    li_record record;      /* the owner fills it in, except for size and error. target must end in a NUL */
+    uint32_t n_attempts;   /* that have failed; the owner may set it */
+    li_status status;      /* of the last attempt */
+    lii_obstacle obstacle; /* of the last attempt */
+    uint64_t wait_ms;
+    li_engine *engine;
+    /* The other members are the sender's. */
+    const lii_sending_owner *owner;
+    lii_sending *next, *previous; /* engine.lock */
+    int state;                    /* engine.lock */
+    li_status response;           /* engine.lock */
+    lii_target_entry *entry;      /* while the destination has the record */
+    lii_timer timer;
+    char error[LII_RECORD_ERROR_SIZE];
+};
+
+/* sending must be zeroed. This fails only with LI_E_NOMEM, and lii_sending_fini is allowed then too. */
+li_status lii_sending_init(lii_sending *sending, li_engine *engine, const lii_sending_owner *owner);
+void lii_sending_fini(lii_sending *sending);
+void lii_send(lii_sending *sending);       /* makes one attempt, on this thread */
+void lii_send_again(lii_sending *sending); /* makes one after wait_ms, on a timer */
+const char *lii_sending_why(const lii_sending *sending); /* describes the last failure */
+int lii_sendings_are_too_many(li_engine *engine);        /* more than limits.deliveries */
+int lii_undelivered_is_on(const li_engine *engine);      /* the setting delivery.queued */
 
 /* In poll mode, work that could start lists an offer, and waits for a caller (invocation/offer.c). The caller then runs the function
  * of the offer's timer on its own thread, so that function must allow concurrent runs, and its timer must live as long as the engine.

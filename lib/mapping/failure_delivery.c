@@ -1,57 +1,44 @@
-/* failure_delivery.c - sends the failure records of a discarded batch to its on-failure destination, and posts the
- * batch when all have a result. invoke.c calls it. A destination may report its result while the engine is being freed,
- * so the state of a delivery can outlive its batch. With delivery.queued, the engine's queue takes the records that the
- * destination could not. */
+/* failure_delivery.c - hands the failure records of a discarded batch to the engine's sender, and posts the batch when
+ * all have a result. invoke.c calls it for each attempt, so that the records of a retry stay in order. A destination
+ * may respond while the engine is being freed, so the state of a delivery can outlive its batch. */
 #include "mapping/poller.h"
 
 #include <stdio.h>
 
-/* A failure record whose result is awaited. */
-typedef struct awaited {
+enum { NO_MEMORY_WAIT_MS = 1000 };
+
+typedef struct outgoing {
+    lii_sending sending; /* first, so that its callback can find the rest */
     lii_delivery_state *delivery;
-    size_t i; /* in the batch's failure_records */
-    li_record record;
     li_record_attribute key;
-} awaited;
+} outgoing;
 
 struct lii_delivery_state {
     const li_allocator *allocator;
-    pthread_mutex_t lock;    /* guards the members below */
-    lii_polled_batch *batch; /* NULL: it was detached, and text has taken over its records */
-    size_t n_left;           /* results that are still due */
-    lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
     char function[sizeof((li_mapping *)0)->info.function];
     char name[sizeof((li_mapping *)0)->info.function];
     char uuid[LI_ID_TEXT_SIZE];
-    char error[LII_PROBLEM - 16]; /* li_record.error of the first record */
-    awaited answers[];
+    size_t n_records;
+    pthread_mutex_t lock;    /* guards the next three members */
+    lii_polled_batch *batch; /* NULL: it was detached, and text has taken over its records */
+    size_t n_left;           /* results that are still due */
+    lii_buf text;
+    outgoing records[]; /* in the order of the batch's failure_records */
 };
 
 static void delivery_free(lii_delivery_state *delivery)
 {
+    for (size_t i = 0; i < delivery->n_records; i++)
+        lii_sending_fini(&delivery->records[i].sending);
     pthread_mutex_destroy(&delivery->lock);
     lii_buf_fini(&delivery->text);
     lii_free(delivery->allocator, delivery);
 }
 
-static lii_delivery_state *delivery_new(lii_polled_batch *batch, size_t n)
+static int needs_attempt(lii_send_result result)
 {
-    const lii_poller *p = batch->poller;
-    lii_delivery_state *delivery = lii_calloc(p->allocator, 1, sizeof *delivery + n * sizeof delivery->answers[0]);
-
-    if (!delivery)
-        return NULL;
-    delivery->allocator = p->allocator;
-    delivery->batch = batch;
-    delivery->n_left = n;
-    pthread_mutex_init(&delivery->lock, NULL);
-    lii_buf_init(&delivery->text, p->allocator);
-    snprintf(delivery->target, sizeof delivery->target, "%s", p->mapping->options.on_failure);
-    snprintf(delivery->function, sizeof delivery->function, "%s", p->mapping->info.function);
-    snprintf(delivery->name, sizeof delivery->name, "%s", p->mapping->name);
-    memcpy(delivery->uuid, p->mapping->info.uuid, sizeof delivery->uuid);
-    return delivery;
+    return result == LII_SEND_RETRY || result == LII_SEND_UNQUEUED;
 }
 
 static void show_error(li_mapping *m, const char *error)
@@ -62,30 +49,36 @@ static void show_error(li_mapping *m, const char *error)
     pthread_mutex_unlock(&m->registry->lock);
 }
 
-/* The last result posts the batch. */
-static void answered(void *user, li_status status)
+static void note_result(lii_polled_batch *batch, const outgoing *o, lii_send_result result)
 {
-    const awaited *a = user;
-    lii_delivery_state *delivery = a->delivery;
+    const lii_sending *s = &o->sending;
+
+    batch->failure_records[o - o->delivery->records].result = result;
+    if (s->status != LI_OK && s->record.error[0])
+        show_error(batch->poller->mapping, s->record.error);
+    if (result == LII_SEND_DISCARDED)
+        batch->status = s->status;
+    else if (result != LII_SEND_TAKEN)
+        batch->resend_ms = s->wait_ms; /* an abandoned record thus stays in its source */
+}
+
+/* The last result posts the batch. */
+static void sent(lii_sending *sending, lii_send_result result)
+{
+    const outgoing *o = (const outgoing *)(void *)sending;
+    lii_delivery_state *delivery = o->delivery;
     lii_polled_batch *batch;
     int is_last;
 
+    if (result == LII_SEND_ABANDONED && sending->status == LI_OK)
+        result = LII_SEND_TAKEN;
     pthread_mutex_lock(&delivery->lock);
     batch = delivery->batch;
     is_last = --delivery->n_left == 0;
-    if (batch && batch->target && batch->refusal == LI_OK)
-        lii_destination_note(batch->target, status,
-                             lii_undelivered_is_on(batch->poller->engine) ? batch->tries + 1 : 0);
-    if (batch) {
-        batch->failure_records[a->i].is_sent = status == LI_OK;
-        if (status != LI_OK &&
-            !lii_destination_error_is_transient(batch->status)) /* a reason to retry takes precedence */
-            batch->status = status;
-        if (status != LI_OK && a == delivery->answers && delivery->error[0])
-            show_error(batch->poller->mapping, delivery->error);
-        if (is_last)
-            lii_batch_post(batch);
-    }
+    if (batch)
+        note_result(batch, o, result);
+    if (batch && is_last)
+        lii_batch_post(batch);
     pthread_mutex_unlock(&delivery->lock);
     if (!batch && is_last)
         delivery_free(delivery);
@@ -111,75 +104,82 @@ void lii_failure_records_detach(lii_polled_batch *batch)
         delivery_free(delivery);
 }
 
-static void send_record(const lii_polled_batch *batch, awaited *a)
+static li_status outgoing_init(lii_delivery_state *delivery, size_t i)
 {
-    const lii_failure_record *failure_record = &batch->failure_records[a->i];
-    const lii_poller *p = batch->poller;
+    static const lii_sending_owner owner = { .done = sent, .is_mapping = 1 };
+    const lii_polled_batch *batch = delivery->batch;
+    const lii_failure_record *failure_record = &batch->failure_records[i];
     li_slice more = lii_slice(batch->text.data + failure_record->at + failure_record->len, failure_record->more);
-    li_status status = batch->status;
-    li_record *record = &a->record;
+    outgoing *o = &delivery->records[i];
+    li_record *record = &o->sending.record;
 
-    record->size = sizeof *record;
+    o->delivery = delivery;
     record->kind = LI_RECORD_DESTINATION;
     record->id = batch->id;
-    record->time_ms = li_engine_now_ms(p->engine);
-    record->target = lii_slice(a->delivery->target, LI_Z);
-    record->function_name = lii_slice(a->delivery->name, strcspn(a->delivery->name, ":"));
-    record->function_arn = lii_slice(a->delivery->function, LI_Z);
-    record->mapping = lii_slice(a->delivery->uuid, LI_Z);
+    record->time_ms = li_engine_now_ms(batch->poller->engine);
+    record->target = lii_slice(delivery->target, LI_Z);
+    record->function_name = lii_slice(delivery->name, strcspn(delivery->name, ":"));
+    record->function_arn = lii_slice(delivery->function, LI_Z);
+    record->mapping = lii_slice(delivery->uuid, LI_Z);
     record->body = lii_slice(batch->text.data + failure_record->at, failure_record->len);
-    if (a == a->delivery->answers) {
-        record->error = a->delivery->error;
-        record->error_size = sizeof a->delivery->error;
-    }
     if (failure_record->has_key) {
-        a->key.name = lii_slice("key", 3);
-        a->key.type = lii_slice("Binary", 6);
-        a->key.value = more;
-        record->attributes = &a->key;
+        o->key = (li_record_attribute){ LII_S("key"), LII_S("Binary"), more };
+        record->attributes = &o->key;
         record->n_attributes = 1;
     } else {
         record->folder = more;
     }
-    if (batch->refusal != LI_OK)
-        status = lii_undelivered_add(p->engine, record, batch->tries, batch->refusal, answered, a);
-    else if (batch->target)
-        status = lii_destination_put(batch->target, record, answered, a);
-    if (status != LI_OK)
-        answered(a, status);
+    return lii_sending_init(&o->sending, batch->poller->engine, &owner);
+}
+
+/* Returns NULL if memory runs out. */
+static lii_delivery_state *delivery_new(lii_polled_batch *batch)
+{
+    const lii_poller *p = batch->poller;
+    size_t n = batch->n_failure_records;
+    lii_delivery_state *delivery = lii_calloc(p->allocator, 1, sizeof *delivery + n * sizeof delivery->records[0]);
+
+    if (!delivery)
+        return NULL;
+    delivery->allocator = p->allocator;
+    delivery->batch = batch;
+    delivery->n_records = n;
+    pthread_mutex_init(&delivery->lock, NULL);
+    lii_buf_init(&delivery->text, p->allocator);
+    snprintf(delivery->target, sizeof delivery->target, "%s", p->mapping->options.on_failure);
+    snprintf(delivery->function, sizeof delivery->function, "%s", p->mapping->info.function);
+    snprintf(delivery->name, sizeof delivery->name, "%s", p->mapping->name);
+    memcpy(delivery->uuid, p->mapping->info.uuid, sizeof delivery->uuid);
+    for (size_t i = 0; i < n; i++)
+        if (outgoing_init(delivery, i) != LI_OK) {
+            delivery_free(delivery);
+            return NULL;
+        }
+    return delivery;
 }
 
 /* After the last result the batch belongs to the mapping's turn again, and must not be touched here. */
 void lii_failure_records_send(lii_polled_batch *batch)
 {
-    size_t i;
     size_t n = 0;
-    size_t k = 0;
-    lii_delivery_state *delivery;
 
-    lii_failure_records_detach(batch); /* from the previous attempt */
-    for (i = 0; i < batch->n_failure_records; i++)
-        if (!batch->failure_records[i].is_sent)
+    if (!batch->delivery) {
+        batch->delivery = delivery_new(batch);
+        batch->status = LI_OK;
+    }
+    batch->resend_ms = batch->delivery ? UINT64_MAX : NO_MEMORY_WAIT_MS;
+    for (size_t i = 0; batch->delivery && i < batch->n_failure_records; i++)
+        if (needs_attempt(batch->failure_records[i].result))
             n++;
-    delivery = delivery_new(batch, n);
-    batch->delivery = delivery;
-    batch->status = LI_OK;
-    if (!delivery) {
-        batch->status = LI_E_NOMEM;
+    if (n == 0) {
         lii_batch_post(batch);
         return;
     }
-    if (!batch->target && batch->refusal == LI_OK)
-        batch->target =
-            lii_destination_find(batch->poller->engine, batch->poller->mapping->options.on_failure, &batch->status);
-    for (i = 0; k < n; i++) {
-        awaited *a = &delivery->answers[k];
-
-        if (batch->failure_records[i].is_sent)
+    batch->delivery->n_left = n;
+    for (size_t i = 0; n > 0; i++) {
+        if (!needs_attempt(batch->failure_records[i].result))
             continue;
-        k++;
-        a->delivery = delivery;
-        a->i = i;
-        send_record(batch, a);
+        n--;
+        lii_send(&batch->delivery->records[i].sending);
     }
 }

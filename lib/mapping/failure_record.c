@@ -172,6 +172,7 @@ li_status lii_failure_records_write(lii_polled_batch *batch)
     for (i = 0; status == LI_OK && i < batch->n_failure_records; i++) {
         lii_failure_record *failure_record = &batch->failure_records[i];
 
+        failure_record->result = LII_SEND_RETRY;
         failure_record->at = batch->text.len;
         status = write_record(batch, i, is_each ? 1 : batch->n);
         failure_record->len = batch->text.len - failure_record->at;

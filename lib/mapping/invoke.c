@@ -9,7 +9,7 @@
 #include "base/private.h"
 #include "base/table.h"
 
-enum { TRIES_MOST = 3, BACKOFF_MS = 1000, CAUSES_MAX = 100 };
+enum { CAUSES_MAX = 100 };
 
 /* ---- on the batch's timer */
 
@@ -207,10 +207,7 @@ static void clear(lii_polled_batch *b)
     if (b->reason) {
         lii_failure_records_detach(b);
         lii_free(p->allocator, b->failure_records);
-        if (b->target)
-            lii_destination_release(p->engine, b->target);
         b->failure_records = NULL;
-        b->target = NULL;
     }
     lii_free(p->allocator, b->items);
     b->items = NULL;
@@ -336,7 +333,7 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
     size_t n = is_delivered ? b->n : 0;
 
     for (i = 0; !is_delivered && b->failure_records && i < b->n_failure_records; i++)
-        if (b->failure_records[i].is_sent)
+        if (b->failure_records[i].result == LII_SEND_TAKEN)
             n++;
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
     lii_explore_note_dead_letters(p->engine, n);
@@ -385,8 +382,6 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     b->attempts = a->attempts;
     b->reason = a->reason;
     b->last_call = a->n == 0 ? b->slot.last_call : LII_LAST_NONE;
-    b->tries = 0;
-    b->refusal = LI_OK;
     b->lacks_process = 0;
     b->is_repeated = 0;
     fault = explore_start(b);
@@ -470,36 +465,14 @@ static int explore_duplicate(lii_polled_batch *b)
     return 1;
 }
 
-/* Starts another attempt for failure records that were not taken. Returns 0 if there is to be none. With delivery.queued they go to the
- * engine's queue, so that their shard does not wait for the destination. They wait here only if the queue refuses them too. */
-static int retry_failure_records(lii_polled_batch *b, uint64_t now_ms)
-{
-    li_engine *engine = b->poller->engine;
-    int is_transient = !b->target || lii_destination_error_is_transient(b->status);
-    uint64_t wait_ms = 0;
-
-    if (b->refusal != LI_OK) {
-        b->refusal = LI_OK;
-        wait_ms = lii_undelivered_wait_ms(engine, b->tries);
-    } else if (is_transient && lii_undelivered_is_on(engine)) {
-        if (!lii_undelivered_is_retried(engine, b->status, !b->target, ++b->tries))
-            return 0;
-        b->refusal = b->status;
-    } else {
-        if (++b->tries >= TRIES_MOST)
-            return 0;
-        wait_ms = b->tries * BACKOFF_MS;
-    }
-    start(b, lii_engine_ns_of_ms(engine, now_ms + wait_ms));
-    return 1;
-}
-
 void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
 {
     const lii_poller *p = b->poller;
 
-    if (b->reason && b->status != LI_OK && retry_failure_records(b, now_ms))
+    if (b->reason && b->resend_ms != UINT64_MAX) {
+        start(b, lii_engine_ns_of_ms(p->engine, now_ms + b->resend_ms));
         return;
+    }
     if (explore_duplicate(b))
         return;
     set_in_flight(b, 0);

@@ -41,7 +41,7 @@ struct lii_fetched {
 typedef struct lii_failure_record {
     size_t at, len, more;
     int32_t has_key;
-    int32_t is_sent;
+    lii_send_result result; /* of its last attempt; LII_SEND_RETRY before the first */
 } lii_failure_record;
 
 /* A slot, and the invocation or the delivery of failure records that it is busy with. */
@@ -64,11 +64,9 @@ typedef struct lii_polled_batch {
     lii_buf state; /* the state of the tumbling window in the response */
     lii_failure_record *failure_records;
     size_t n_failure_records;
-    lii_target_entry *target;     /* the on-failure destination */
     lii_delivery_state *delivery; /* NULL: no failure records are being delivered */
     uint32_t attempts;
-    uint32_t tries;         /* to deliver the failure records */
-    li_status refusal;      /* not LI_OK: the destination has failed so, and the records now go to the engine's queue */
+    uint64_t resend_ms;     /* the wait before some failure records are sent again; UINT64_MAX: none is */
     int32_t reason;         /* LII_DISCARD_*; 0: it is an invocation */
     int32_t last_call;      /* LII_LAST_* */
     li_status status;       /* of the invocation or the delivery */
@@ -230,7 +228,7 @@ void lii_done_free(lii_poller *poller);
 
 /* ---- failure_record.c, failure_delivery.c */
 li_status lii_failure_records_write(lii_polled_batch *batch);
-/* those that are unsent; the batch is posted when all have a result */
+/* Makes an attempt for those that need one. The batch is posted when all have a result. */
 void lii_failure_records_send(lii_polled_batch *batch);
 void lii_failure_records_detach(lii_polled_batch *batch); /* results that are still due no longer reach the batch */
 

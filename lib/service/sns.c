@@ -25,7 +25,7 @@ static void finish(li_trigger *t)
     li_pattern_free(t->state);
 }
 
-static li_status redrive(li_trigger *t, const lii_occurrence *o, li_slice event, lii_direct_done done, void *user);
+static void redrive(li_trigger *t, const lii_occurrence *o, li_slice event);
 
 static li_status check_endpoint(const li_trigger *t, li_error *err)
 {
@@ -439,7 +439,9 @@ static li_status send_to(li_trigger *t, const char *option, const lii_occurrence
         status = copy_attributes(m, attributes, &bytes);
         record.n_attributes = status == LI_OK ? m->n_attributes : 0;
     }
-    if (status == LI_OK || strcmp(option, "deadLetterArn") == 0)
+    if (strcmp(option, "deadLetterArn") == 0)
+        lii_dead_letter_forward(t, &record);
+    else if (status == LI_OK)
         status = lii_forward(t->engine, &record, done, user);
     lii_buf_fini(&bytes);
     return status;
@@ -475,9 +477,9 @@ static li_status direct(li_trigger *t, const lii_occurrence *o, li_slice event, 
     return send_to(t, "targetArn", o, event, done, user);
 }
 
-static li_status redrive(li_trigger *t, const lii_occurrence *o, li_slice event, lii_direct_done done, void *user)
+static void redrive(li_trigger *t, const lii_occurrence *o, li_slice event)
 {
-    return send_to(t, "deadLetterArn", o, event, done, user);
+    send_to(t, "deadLetterArn", o, event, NULL, NULL);
 }
 
 /* ---- a topic as a destination or a target */

@@ -68,36 +68,45 @@ static li_slice copy_text(char **at, li_slice text)
     return copy;
 }
 
-static forwarding *forwarding_new(li_engine *engine, const li_record *m)
+size_t lii_message_size(const li_record *m)
 {
     size_t size = m->target.len + m->body.len + m->trace.len + m->group.len + m->deduplication_id.len + 5;
-    size_t i;
-    forwarding *f;
-    char *at;
 
-    for (i = 0; i < m->n_attributes; i++)
+    for (size_t i = 0; i < m->n_attributes; i++)
         size += sizeof *m->attributes + m->attributes[i].name.len + m->attributes[i].type.len +
                 m->attributes[i].value.len + 3;
-    f = lii_alloc(lii_engine_allocator(engine), sizeof *f + size);
+    return size;
+}
+
+void lii_message_copy(li_record *copy, li_record_attribute *memory, const li_record *m)
+{
+    char *at = (char *)(memory + m->n_attributes);
+
+    copy->target = copy_text(&at, m->target);
+    copy->body = copy_text(&at, m->body);
+    copy->trace = copy_text(&at, m->trace);
+    copy->group = copy_text(&at, m->group);
+    copy->deduplication_id = copy_text(&at, m->deduplication_id);
+    copy->attributes = memory;
+    copy->n_attributes = m->n_attributes;
+    for (size_t i = 0; i < m->n_attributes; i++) {
+        memory[i].name = copy_text(&at, m->attributes[i].name);
+        memory[i].type = copy_text(&at, m->attributes[i].type);
+        memory[i].value = copy_text(&at, m->attributes[i].value);
+    }
+}
+
+static forwarding *forwarding_new(li_engine *engine, const li_record *m)
+{
+    forwarding *f = lii_alloc(lii_engine_allocator(engine), sizeof *f + lii_message_size(m));
+
     if (!f)
         return NULL;
     *f = (forwarding){ .engine = engine,
                        .record = { .size = sizeof f->record, .kind = LI_RECORD_MESSAGE, .is_success = 1 } };
-    at = (char *)(f->attributes + m->n_attributes);
     lii_engine_new_id(engine, &f->record.id);
     f->record.time_ms = li_engine_now_ms(engine);
-    f->record.target = copy_text(&at, m->target);
-    f->record.body = copy_text(&at, m->body);
-    f->record.trace = copy_text(&at, m->trace);
-    f->record.group = copy_text(&at, m->group);
-    f->record.deduplication_id = copy_text(&at, m->deduplication_id);
-    f->record.attributes = f->attributes;
-    f->record.n_attributes = m->n_attributes;
-    for (i = 0; i < m->n_attributes; i++) {
-        f->attributes[i].name = copy_text(&at, m->attributes[i].name);
-        f->attributes[i].type = copy_text(&at, m->attributes[i].type);
-        f->attributes[i].value = copy_text(&at, m->attributes[i].value);
-    }
+    lii_message_copy(&f->record, f->attributes, m);
     return f;
 }
 

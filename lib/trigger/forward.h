@@ -17,6 +17,11 @@ li_status lii_target_check(const li_trigger *t, const char *services, li_error *
 /* Send a message to its target. The record is copied. Only its target, body, attributes, trace, group and deduplication
  * ID are read. After LI_OK, done is called when the target has stored the message or refused it. */
 li_status lii_forward(li_engine *engine, const li_record *message, lii_direct_done done, void *user);
+/* Copies those members of a message into memory of lii_message_size bytes. */
+size_t lii_message_size(const li_record *message);
+void lii_message_copy(li_record *copy, li_record_attribute *memory, const li_record *message);
+/* Sends such a message as a dead letter of the trigger, with retries (dead_letter.c). */
+void lii_dead_letter_forward(li_trigger *t, const li_record *message);
 /* A direct hook: the event is the message, for the options targetArn, and messageGroupId or partitionKey. */
 li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out,
                             lii_direct_done done, void *user);

@@ -74,7 +74,7 @@ struct li_trigger {
     lii_heap_node due;           /* registry lock; of schedules */
     void *state;                 /* of kind->code */
     /* Sends an event to the dead-letter queue in place of kind->code->dead_letter. prepare may set it. */
-    li_status (*redrive)(li_trigger *t, const lii_occurrence *o, li_slice event, lii_direct_done done, void *user);
+    void (*redrive)(li_trigger *t, const lii_occurrence *o, li_slice event);
     li_slice function;           /* as given */
     li_slice options;            /* as given */
     lii_value *values;           /* by the place of the field in kind->fields */
@@ -326,9 +326,6 @@ void lii_deliveries_free(lii_triggers *triggers);    /* those that wait */
 enum { LII_ANSWER_HEADERS = 96 };
 /* The answer of a kind without rules of its own: the document when it has the row's shape. */
 void lii_reaction_plain(const li_trigger *t, li_status status, const li_invoke_result *result, lii_reaction *answer);
-/* The service has given up: what it had goes to the dead-letter queue of option deadLetterArn, if there is one. */
-void lii_dead_letter_send(li_trigger *t, const lii_occurrence *o, li_status status, uint32_t attempts,
-                          const lii_buf *event);
 /* Told to the logger and the journal, and shown with the trigger from now on. */
 void lii_trigger_warn(li_trigger *t, const char *warning);
 /* What has become of a delivery: a word, or with a status a failure that counts. */
@@ -336,6 +333,11 @@ void lii_trigger_ended(li_trigger *t, const char *word);
 void lii_trigger_failed(li_trigger *t, li_status status);
 /* Does it invoke a function from inside an invocation of that function? Then it is warned of (TRG-40). */
 void lii_trigger_watch(li_trigger *t);
+
+/* ---- dead_letter.c */
+/* The service has given up: what it had goes to the dead-letter queue of option deadLetterArn, if there is one. */
+void lii_dead_letter_send(li_trigger *t, const lii_occurrence *o, li_status status, uint32_t attempts,
+                          const lii_buf *event);
 /* A record of these bytes to the destination that an option names, if it does. */
 void lii_letter_send(li_trigger *t, const char *option, li_slice body);
 

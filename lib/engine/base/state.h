@@ -299,6 +299,10 @@ struct li_engine {
             lii_thread threads[LII_THREADS];
         } workers;
         uint64_t deliveries;     /* event/delivery.c: records on their way */
+        struct {                 /* event/sender.c */
+            lii_sending *first;
+            uint64_t n;
+        } sendings;
         lii_table record_lanes;  /* event/undelivered.c: by their numbers in the queue */
         int64_t n_awaited;       /* stop.c: callers that wait for the end of a durable execution */
         li_metrics sums;         /* all rooms add to it */

@@ -23,25 +23,19 @@ int lii_destination_exists(li_engine *engine, const char *target, size_t len);
 li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, void *self); /* before there are any */
 void lii_resources_free(li_engine *engine);
 
-/* A try of a target, as the fault plan has it: LI_OK, or its answer; *delay_ns says how much later it comes. */
-li_status lii_fault_delivers(li_engine *engine, const char *function, const char *target, const li_id *id, uint64_t *delay_ns);
-enum { LII_RECORD_ERROR_SIZE = 256 };
-
-/* The destination's own description of its failure, or else the given text. */
-static inline const char *lii_record_error_or(const li_record *record, const char *text)
-{
-    return record->error && record->error[0] ? record->error : text;
-}
+/* ---- sender.c; extend.h has its other functions */
 
 /* Counts, journals and logs that a record is lost. lane and starts describe its event, for the journal. */
 void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts, uint32_t n_attempts,
                           const char *why);
-/* Count a put in the destination's backlog, and its result. The first returns 0 if the backlog is full (REL-64). */
-int lii_destination_enter(li_engine *engine, lii_target_entry *entry);
-void lii_destination_leave(lii_target_entry *entry, li_status status);
+/* The name of the record's function, which lives as long as the engine; "" if there is no such function. */
+const char *lii_record_function(li_engine *engine, const li_record *record);
+void lii_sendings_abandon(li_engine *engine); /* while it is being freed, before its registries */
 
-/* ---- undelivered.c: records that wait in the queue. extend.h has the functions that add them */
+/* ---- undelivered.c: records that wait in the queue */
 
+/* Like lii_destination_put, but done reports whether the queue has stored the record, which is due after wait_ms. */
+li_status lii_undelivered_add(const lii_sending *sending, li_destination_done done, void *user);
 int lii_undelivered_is_lane(const char *name);
 li_status lii_undelivered_recover(li_engine *engine, const char *name, li_error *err); /* the queue has a lane of this name */
 void lii_undelivered_wake_locked(li_engine *engine, uint32_t lane);                    /* ignores the lanes of events */

@@ -6,7 +6,8 @@
  *   accept.c     check, name and put; the caller is told when the queue has it
  *   lane.c       when slots are free, lease as many events as can start
  *   attempt.c    run one; lii_attempt_done asks retry.c: lii_attempt_later puts it back, lii_attempt_end ends it
- *   delivery.c   lii_delivery_begin hands the record to a destination or the dead-letter queue, and tries again if it must
+ *   ending.c     lii_delivery_begin stores a failed event, and finds its destination and its dead-letter queue
+ *   delivery.c   stores the outcome, sends the records through sender.c, and tries again if it must
  *                (with delivery.queued, undelivered.c does that, and the event ends meanwhile)
  *   outcome.c    lii_outcome_final writes the last state, counts it, and lets the event leave the queue
  *   unsettled.c  repeats the ack or delay that ends a lease, if the queue fails

@@ -31,6 +31,11 @@ typedef struct lii_ending {
     const char *tail;            /* it lives as long as the payload */
 } lii_ending;
 
+static inline int lii_ending_is_success(const lii_ending *ending)
+{
+    return ending->condition == LI_CONDITION_SUCCESS;
+}
+
 void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload);
 void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and tail */
 
@@ -39,18 +44,13 @@ void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets it
 li_status lii_postponed_init(li_engine *engine);
 void lii_postponed_add(const lii_ending *ending);
 
-/* ---- delivery.c, record.c */
+/* ---- ending.c, record.c */
 
 void lii_delivery_begin(li_engine *engine, const lii_ending *ending);
 void lii_delivery_begin_again(lii_lane *lane, const li_lease *lease); /* its outcome was written before a crash */
-li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uint64_t time_ms, uint32_t count, int is_raw,
+li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uint64_t time_ms, int is_raw,
                           lii_buf *out);
 void lii_record_error_message(const lii_ending *ending, char *out, size_t out_size);
-/* Whether the lane must start no events, because their records would pile up in memory. It is woken when one of its refused records ends. */
-int lii_deliveries_block_lane_locked(const lii_lane *lane);
-/* Returns the events whose records the queue has refused to it, so that a shutdown does not wait for their retries. */
-void lii_deliveries_give_back(li_engine *engine);
-uint64_t lii_deliveries_held_locked(li_engine *engine); /* the number of those events */
 
 /* ---- failed.c: events that have failed for good, in the store */
 
@@ -83,6 +83,31 @@ li_status lii_failed_page(li_engine *engine, const char *function, const lii_fai
 li_status lii_failed_cannot_read(li_status status, const char *key, li_error *err); /* describes an error of lii_failed_read */
 /* redrive.c. If the event is not stored, this fails with the error `otherwise`. */
 li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, li_error *err);
+
+/* ---- delivery.c */
+
+typedef struct lii_ending_targets {
+    char on_result[520];         /* "": none, as for the next */
+    char dead_letter[520];
+    int is_raw;                  /* the function's payloads need not be JSON */
+} lii_ending_targets;
+
+static inline int lii_has_targets(const lii_ending_targets *targets)
+{
+    return targets->on_result[0] || targets->dead_letter[0];
+}
+
+/* extended is the result of extending the lease. resolved is the lease if the queue has the outcome already, or else NULL.
+ * After an error, nothing has happened. */
+li_status lii_delivery_start(const lii_ending *ending, const lii_ending_targets *targets, li_status extended, const li_lease *resolved);
+/* The same for a failed event that the store has refused. It takes over the rows. */
+li_status lii_delivery_start_storing(const lii_ending *ending, const lii_ending_targets *targets, li_status extended,
+                                     const lii_failed_rows *rows);
+/* Whether the lane must start no events, because their records would pile up in memory. It is woken when one of its refused records ends. */
+int lii_deliveries_block_lane_locked(const lii_lane *lane);
+/* Returns the events whose records the queue has refused to it, so that a shutdown does not wait for their retries. */
+void lii_deliveries_give_back(li_engine *engine);
+uint64_t lii_deliveries_held_locked(li_engine *engine); /* the number of those events */
 
 /* ---- outcome.c */
 

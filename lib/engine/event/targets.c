@@ -47,25 +47,6 @@ li_status lii_destination_put(const lii_target_entry *entry, const li_record *re
     return entry->ops.put(entry->self, record, done, user, NULL);
 }
 
-/* With delivery.queued, undelivered.c logs the outage of a record's destination, or lii_record_discarded the loss of the record. The
- * next attempt may be hours away, and the health check shows the failure until then. */
-void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts)
-{
-    const li_engine *engine = entry->outage.engine;
-    int is_logged = n_attempts > 0 && (lii_undelivered_is_on(engine) || !li_status_is_retryable(status));
-
-    if (!lii_is_outage(status)) {
-        lii_outage_note(&entry->outage, LII_METHOD_PUT, LI_OK);
-        return;
-    }
-    if (is_logged)
-        lii_outage_show(&entry->outage, LII_METHOD_PUT, status);
-    else
-        lii_outage_fail(&entry->outage, LII_METHOD_PUT, status, NULL);
-    if (n_attempts > 0 && lii_undelivered_is_retried(engine, status, 0, n_attempts))
-        lii_outage_prolong(&entry->outage, LII_METHOD_PUT, lii_undelivered_wait_ms(engine, n_attempts));
-}
-
 int lii_destination_is_external(const lii_target_entry *entry)
 {
     return (entry->ops.caps & LI_DESTINATION_DURABLE) != 0;

@@ -1,5 +1,5 @@
 /* undelivered.c - keeps the records that a destination could not take in the engine's queue, and sends them again. The
- * setting delivery.queued turns this on. delivery.c, mappings and triggers add a record after its first attempt.
+ * setting delivery.queued turns this on. sender.c adds a record after its first attempt.
  *
  * A record is an entry of its own in the queue, so its event can end and free its unique key. It is as durable as an
  * event, counts toward limits.queued_events, and holds no lease while it waits. Its body is the entry's payload, its
@@ -10,7 +10,6 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "base/backoff.h"
 #include "base/hash.h"
 #include "base/invariant.h"
 #include "base/log.h"
@@ -23,7 +22,6 @@
 #define LANE_PREFIX "$records:"
 
 enum {
-    WAIT_MAX_MS = 86400000,
     BUSY_WAIT_MS = 1000,        /* after an error of the queue, or while the destination's backlog is full */
     MISSING_WAIT_MS = 10000,    /* while this process lacks the destination */
     LEFT_TO_OTHERS_MS = 3600000 /* how long a due record waits for a process that has its destination */
@@ -34,11 +32,12 @@ enum { TAG_FACTS = 256, TAG_FIRST_TEXT = 257, TAG_FIRST_ATTRIBUTE = 512 };
 
 /* The members of li_record that are stored, in the order of their tags. */
 static const size_t texts[] = {
-    offsetof(li_record, target), offsetof(li_record, function_name), offsetof(li_record, function_arn),
-    offsetof(li_record, trace),  offsetof(li_record, folder),        offsetof(li_record, mapping),
+    offsetof(li_record, target), offsetof(li_record, function_name),    offsetof(li_record, function_arn),
+    offsetof(li_record, trace),  offsetof(li_record, folder),           offsetof(li_record, mapping),
+    offsetof(li_record, group),  offsetof(li_record, deduplication_id),
 };
 
-enum { N_TEXTS = sizeof texts / sizeof texts[0], ATTRIBUTES_MAX = 8 };
+enum { N_TEXTS = sizeof texts / sizeof texts[0], ATTRIBUTES_MAX = LII_RECORD_ATTRIBUTES_MAX };
 
 typedef struct facts {
     li_id id;
@@ -61,34 +60,15 @@ typedef struct record_lane {
 
 /* A leased record, until its destination has responded. */
 typedef struct attempt {
+    lii_sending sending; /* first, so that its callbacks can find the attempt */
     record_lane *lane;
-    lii_timer timer;
     li_lease lease;
-    li_record record;
     li_record_attribute attributes[ATTRIBUTES_MAX];
-    char error[LII_RECORD_ERROR_SIZE];
-    lii_target_entry *entry;
-    li_status status;
 } attempt;
-
-/* ---- rules */
-
-/* An engine that is being freed runs no more timers, and its queue may be closed. */
-int lii_undelivered_is_retried(const li_engine *engine, li_status status, int is_missing, uint32_t n_attempts)
-{
-    if (engine->is_freeing || n_attempts >= LII_CONFIG(engine, delivery_attempts))
-        return 0;
-    return is_missing || lii_destination_error_is_transient(status);
-}
 
 int lii_undelivered_is_on(const li_engine *engine)
 {
     return LII_CONFIG(engine, delivery_queued) != 0;
-}
-
-uint64_t lii_undelivered_wait_ms(const li_engine *engine, uint32_t n_attempts)
-{
-    return lii_backoff((uint64_t)LII_CONFIG(engine, delivery_wait_ms), WAIT_MAX_MS, n_attempts - 1);
 }
 
 /* ---- the stored form */
@@ -331,21 +311,19 @@ static int set_failing(record_lane *lane, int is_failing)
 }
 
 /* An outage is logged once, and not for each record. */
-static void warn_of_outage(record_lane *lane, const li_record *record, li_status status)
+static void warn_of_outage(record_lane *lane, const lii_sending *sending)
 {
     if (set_failing(lane, 1))
         lii_log(lane->engine->logger, LI_LOG_WARN,
                 "%.*s: cannot send a record to %.*s, so its records wait in the queue for a retry: %s",
-                LII_TEXT(record->function_name), LII_TEXT(record->target),
-                lii_record_error_or(record, li_strerror(status)));
+                LII_TEXT(sending->record.function_name), LII_TEXT(sending->record.target), lii_sending_why(sending));
 }
 
 /* ---- adding a record */
 
 typedef struct addition {
     record_lane *lane;
-    const li_record *record;
-    li_status refusal;
+    const lii_sending *sending;
     uint64_t due_ms;
     li_destination_done done;
     void *user;
@@ -358,26 +336,27 @@ static void added(void *user, li_status status)
     lii_free(&a.lane->engine->allocator, user);
     lii_queue_note_put(a.lane->engine, status);
     if (status == LI_OK)
-        warn_of_outage(a.lane, a.record, a.refusal);
+        warn_of_outage(a.lane, a.sending);
     if (status == LI_OK || status == LI_E_UNKNOWN)
         arm(a.lane, a.due_ms);
     a.done(a.user, status);
 }
 
-static li_status put(li_engine *engine, addition *a, uint32_t n_attempts)
+static li_status put(li_engine *engine, addition *a)
 {
-    li_queue_event event = { .payload = a->record->body.ptr };
+    const li_record *record = &a->sending->record;
+    li_queue_event event = { .payload = record->body.ptr };
     lii_buf tail;
     li_status status;
 
     lii_buf_init(&tail, &engine->allocator);
-    status = write_tail(a->record, &tail);
+    status = write_tail(record, &tail);
     lii_engine_new_id(engine, &event.header.id);
     event.header.accepted_ms = lii_engine_steady_ms(engine);
-    event.header.due_ms = event.header.accepted_ms + lii_undelivered_wait_ms(engine, n_attempts);
+    event.header.due_ms = event.header.accepted_ms + a->sending->wait_ms;
     event.header.lane = a->lane->number;
-    event.header.system_failures = (uint16_t)n_attempts;
-    event.header.payload_len = (uint32_t)a->record->body.len;
+    event.header.system_failures = (uint16_t)a->sending->n_attempts;
+    event.header.payload_len = (uint32_t)record->body.len;
     event.header.tail_len = (uint32_t)tail.len;
     event.tail = tail.data;
     a->due_ms = event.header.due_ms;
@@ -387,23 +366,24 @@ static li_status put(li_engine *engine, addition *a, uint32_t n_attempts)
     return status;
 }
 
-li_status lii_undelivered_add(li_engine *engine, const li_record *record, uint32_t n_attempts, li_status refusal,
-                              li_destination_done done, void *user)
+li_status lii_undelivered_add(const lii_sending *sending, li_destination_done done, void *user)
 {
+    li_engine *engine = sending->engine;
     char name[sizeof LANE_PREFIX + 16];
     record_lane *lane;
     addition *a;
     li_status status;
 
-    snprintf(name, sizeof name, LANE_PREFIX "%016llx", (unsigned long long)lii_fnv(LII_FNV_START, record->target));
+    snprintf(name, sizeof name, LANE_PREFIX "%016llx",
+             (unsigned long long)lii_fnv(LII_FNV_START, sending->record.target));
     status = get_lane(engine, name, &lane);
     if (status != LI_OK)
         return status;
     a = lii_alloc(&engine->allocator, sizeof *a);
     if (!a)
         return LI_E_NOMEM;
-    *a = (addition){ lane, record, refusal, 0, done, user };
-    status = put(engine, a, n_attempts);
+    *a = (addition){ lane, sending, 0, done, user };
+    status = put(engine, a);
     if (status != LI_OK) {
         lii_free(&engine->allocator, a);
         lii_queue_note_put(engine, status);
@@ -447,79 +427,6 @@ static void remove_record(li_engine *engine, const li_lease *lease)
     lii_queue_changed(engine);
 }
 
-/* The journal keeps only a pointer to the name, and the record's copy ends with its lease. A function's own name lives as
- * long as the engine. */
-static const char *journal_name(li_engine *engine, const li_record *record)
-{
-    const li_function *function;
-
-    pthread_mutex_lock(&engine->lock);
-    function = lii_function_lookup_locked(engine, record->function_name.ptr, record->function_name.len);
-    pthread_mutex_unlock(&engine->lock);
-    return function ? function->name : "";
-}
-
-static void attempt_free(attempt *a)
-{
-    li_engine *engine = a->lane->engine;
-
-    if (a->entry)
-        lii_destination_release(engine, a->entry);
-    pthread_mutex_lock(&engine->lock);
-    lii_timer_release_locked(engine, &a->timer);
-    pthread_mutex_unlock(&engine->lock);
-    lii_free(&engine->allocator, a);
-    lii_engine_count_delivery(engine, -1);
-}
-
-static void settle(attempt *a, li_status status, int is_missing)
-{
-    li_engine *engine = a->lane->engine;
-    uint32_t n_attempts = a->lease.header->system_failures + 1u;
-
-    if (status == LI_OK) {
-        set_failing(a->lane, 0);
-        remove_record(engine, &a->lease);
-    } else if (lii_undelivered_is_retried(engine, status, is_missing, n_attempts)) {
-        uint64_t due_ms = lii_engine_steady_ms(engine) + lii_undelivered_wait_ms(engine, n_attempts);
-
-        warn_of_outage(a->lane, &a->record, status);
-        put_back(a->lane, &a->lease, n_attempts, due_ms);
-    } else {
-        lii_record_discarded(engine, &a->record, journal_name(engine, &a->record), 0, n_attempts, li_strerror(status));
-        remove_record(engine, &a->lease);
-    }
-    attempt_free(a);
-}
-
-static void run_result(lii_timer *timer)
-{
-    attempt *a = timer->user;
-
-    lii_destination_leave(a->entry, a->status);
-    lii_destination_note(a->entry, a->status, a->lease.header->system_failures + 1u);
-    settle(a, a->status, 0);
-}
-
-static void run_later(attempt *a, void (*run)(lii_timer *timer), uint64_t delay_ns)
-{
-    li_engine *engine = a->lane->engine;
-
-    a->timer.run = run;
-    lii_timer_set(engine, &a->timer, lii_now_ns(engine) + delay_ns); /* it is promised, so this cannot fail */
-}
-
-/* A destination calls this from any thread, perhaps with its own locks, so the engine goes on in a timer. */
-static void responded(void *user, li_status status)
-{
-    attempt *a = user;
-
-    a->status = status;
-    run_later(a, run_result, 0);
-}
-
-/* ---- the start of an attempt */
-
 /* Whether a record whose destination this process lacks waits for another process, without using up an attempt. */
 static int is_left_to_others(const attempt *a)
 {
@@ -531,93 +438,83 @@ static int is_left_to_others(const attempt *a)
            lii_engine_steady_ms(engine) < a->lease.header->due_ms + LEFT_TO_OTHERS_MS;
 }
 
-static void lacks_destination(attempt *a, li_status status)
+static void leave_to_others(const attempt *a)
 {
-    if (!is_left_to_others(a)) {
-        settle(a, status, 1);
-        return;
-    }
+    const li_record *record = &a->sending.record;
+
     if (set_failing(a->lane, 1))
         lii_log(a->lane->engine->logger, LI_LOG_WARN,
                 "%s: this process has no destination %s; its records stay queued for a process that has it",
-                a->record.function_name.ptr, a->record.target.ptr);
+                record->function_name.ptr, record->target.ptr);
     postpone(a->lane, &a->lease, MISSING_WAIT_MS);
-    attempt_free(a);
 }
 
-static void send_record(lii_timer *timer)
+static void settle(const attempt *a, lii_send_result result)
 {
-    attempt *a = timer->user;
-    li_engine *engine = a->lane->engine;
-    const li_record *record = &a->record;
-    const char *what = record->kind == LI_RECORD_DEAD_LETTER ? "dead-letter" : "destination";
-    li_status status;
-    lii_target_entry *entry = lii_destination_find(engine, record->target.ptr, &status);
+    const lii_sending *s = &a->sending;
+    li_engine *engine = s->engine;
 
-    a->entry = entry;
-    if (!entry) {
-        lacks_destination(a, status);
-        return;
-    }
-    if (!lii_destination_enter(engine, entry)) {
+    if (s->obstacle == LII_OBSTACLE_BACKLOG) {
         postpone(a->lane, &a->lease, BUSY_WAIT_MS);
-        attempt_free(a);
-        return;
+    } else if (s->obstacle == LII_OBSTACLE_MISSING && is_left_to_others(a)) {
+        leave_to_others(a);
+    } else if (result == LII_SEND_TAKEN) {
+        set_failing(a->lane, 0);
+        remove_record(engine, &a->lease);
+    } else if (result == LII_SEND_RETRY) {
+        warn_of_outage(a->lane, s);
+        put_back(a->lane, &a->lease, s->n_attempts, lii_engine_steady_ms(engine) + s->wait_ms);
+    } else {
+        LII_ASSERT(result == LII_SEND_DISCARDED);
+        lii_record_discarded(engine, &s->record, lii_record_function(engine, &s->record), 0, s->n_attempts,
+                             lii_sending_why(s));
+        remove_record(engine, &a->lease);
     }
-    lii_journal(engine, LI_STEP_DELIVERING, &record->id, journal_name(engine, record), 0, what);
-    lii_history_step(engine, LI_STEP_DELIVERING, &record->id, record->function_name.ptr, what, record->target.ptr);
-    atomic_fetch_add(&entry->refs, 1); /* another worker may end the attempt before put returns */
-    status = lii_destination_put(entry, record, responded, a);
-    if (status != LI_OK)
-        responded(a, status);
-    lii_destination_release(engine, entry);
 }
 
-/* Returns NULL if memory runs out. */
-static attempt *attempt_new(record_lane *lane, const li_lease *lease)
+static void end_attempt(lii_sending *sending, lii_send_result result)
 {
-    li_engine *engine = lane->engine;
-    attempt *a = lii_zalloc(&engine->allocator, sizeof *a);
-    li_status status;
+    attempt *a = (attempt *)(void *)sending;
+    li_engine *engine = sending->engine;
 
-    if (!a)
-        return NULL;
-    pthread_mutex_lock(&engine->lock);
-    status = lii_timer_promise_locked(engine, &a->timer);
-    pthread_mutex_unlock(&engine->lock);
-    if (status != LI_OK) {
-        lii_free(&engine->allocator, a);
-        return NULL;
-    }
-    a->lane = lane;
-    a->timer.user = a;
-    a->timer.is_once = 1;
-    a->lease = *lease;
-    read_record(lease, &a->record, a->attributes);
-    a->record.error = a->error;
-    a->record.error_size = sizeof a->error;
-    lii_engine_count_delivery(engine, 1);
-    return a;
+    if (result != LII_SEND_ABANDONED)
+        settle(a, result);
+    lii_sending_fini(sending);
+    lii_free(&engine->allocator, a);
+    lii_engine_count_delivery(engine, -1);
+}
+
+/* ---- the start of an attempt */
+
+static void note_attempt(lii_sending *sending)
+{
+    li_engine *engine = sending->engine;
+    const li_record *record = &sending->record;
+    const char *what = record->kind == LI_RECORD_DEAD_LETTER ? "dead-letter" : "destination";
+
+    if (sending->obstacle != LII_OBSTACLE_NONE)
+        return;
+    lii_journal(engine, LI_STEP_DELIVERING, &record->id, lii_record_function(engine, record), 0, what);
+    lii_history_step(engine, LI_STEP_DELIVERING, &record->id, record->function_name.ptr, what, record->target.ptr);
 }
 
 static void begin_attempt(record_lane *lane, const li_lease *lease)
 {
-    attempt *a = attempt_new(lane, lease);
-    uint64_t delay_ns;
-    li_status status;
+    static const lii_sending_owner owner = { .done = end_attempt, .attempting = note_attempt, .is_queue = 1 };
+    li_engine *engine = lane->engine;
+    attempt *a = lii_zalloc(&engine->allocator, sizeof *a);
 
-    if (!a) {
+    if (!a || lii_sending_init(&a->sending, engine, &owner) != LI_OK) {
+        lii_free(&engine->allocator, a);
         postpone(lane, lease, BUSY_WAIT_MS);
         return;
     }
-    status =
-        lii_fault_delivers(lane->engine, a->record.function_name.ptr, a->record.target.ptr, &a->record.id, &delay_ns);
-    if (status != LI_OK)
-        settle(a, status, 0);
-    else if (delay_ns > 0)
-        run_later(a, send_record, delay_ns);
-    else
-        send_record(&a->timer);
+    a->lane = lane;
+    a->lease = *lease;
+    read_record(lease, &a->sending.record, a->attributes);
+    a->sending.n_attempts = lease->header->system_failures;
+    lii_engine_count_delivery(engine, 1);
+    lii_send(&a->sending);
 }
 
 /* Returns 1 if the caller may send a record now. Otherwise the lane is woken when the obstacle has gone. */
@@ -682,7 +579,7 @@ static void discard_lane(const record_lane *lane)
 
     while (lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK && n == 1) {
         read_record(&lease, &record, attributes);
-        lii_record_discarded(engine, &record, journal_name(engine, &record), 0, lease.header->system_failures,
+        lii_record_discarded(engine, &record, lii_record_function(engine, &record), 0, lease.header->system_failures,
                              "the engine was freed, and its queue is in memory");
         engine->queue_ops.ack(engine->queue, &lease.token, 1);
     }
