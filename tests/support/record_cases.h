@@ -389,6 +389,76 @@ START_TEST(test_a_busy_engine_that_is_not_freed_keeps_its_refused_records)
 }
 END_TEST
 
+/* ---- an event whose outcome an earlier run has stored */
+
+static inline void cancel_resolved(li_id id)
+{
+    int32_t was_running = 0;
+
+    ck_assert_int_eq(li_event_cancel(w.engine, &id, &why), LI_E_STATE);
+    MUST(li_job_cancel(w.engine, &id, &was_running, &why));
+    ck_assert(was_running);
+}
+
+static inline void purge_resolved(li_id id)
+{
+    uint64_t n_purged = 0;
+
+    (void)id;
+    submit("scripted", "{}", NULL);
+    MUST(li_function_purge(w.engine, "scripted", LI_Z, NULL, 0, &n_purged, &why));
+    ck_assert_uint_eq(n_purged, 1);
+}
+
+static inline void ignore_result(void *user, li_status status, const li_invoke_result *result, const li_error *err)
+{
+    (void)user;
+    (void)result;
+    (void)err;
+    ck_assert_int_eq(status, LI_OK);
+}
+
+/* A job queue does not throttle, so this opens a plain engine. A call takes its only slot. */
+static inline void throttle_resolved(li_id id)
+{
+    (void)id;
+    restart();
+    add_ledger();
+    configure(&w, "scripted", 0, 60, LEDGER, LEDGER);
+    MUST(li_function_set_concurrency(w.engine, "scripted", LI_Z, 1, &why));
+    MUST(li_function_pause(w.engine, "scripted", LI_Z, &why));
+    w.script.takes_ms = 10000;
+    MUST(li_invoke_begin(w.engine, "scripted", LI_Z, "{}", LI_Z, NULL, ignore_result, NULL));
+    advance_s(&w, 1);
+    w.script.runs--;
+    MUST(li_function_resume(w.engine, "scripted", LI_Z, &why));
+}
+
+START_TEST(test_rel_7_a_succeeded_event_gets_no_second_outcome)
+{
+    static void (*const takers[])(li_id id) = { cancel_resolved, purge_resolved, throttle_resolved };
+    li_id id;
+
+    begin_outage(LI_E_IO);
+    MUST(li_config_set(w.engine, "limits.queued_events", 1, &why));
+    id = submit("scripted", "{}", NULL);
+    advance_s(&w, HOUR_S);
+    reopen_job_queue();
+    ledger.status = LI_OK;
+    takers[_i](id);
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+    check_contains(ledger.last, "\"condition\":\"Success\"");
+    ck_assert_int_eq(w.script.runs, 1);
+}
+END_TEST
+
+/* For a queue that stores outcomes. */
+static inline void add_resolved_cases(TCase *tcase)
+{
+    tcase_add_loop_test(tcase, test_rel_7_a_succeeded_event_gets_no_second_outcome, 0, 3);
+}
+
 static inline void add_record_cases(TCase *tcase)
 {
     tcase_add_loop_test(tcase, test_a_record_outlasts_an_outage_and_a_restart, 0, 4);

@@ -29,16 +29,6 @@ LII_COLD void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event
     ending->payload_len = header->payload_len;
 }
 
-LII_COLD void lii_ending_read_tail(lii_ending *ending, const li_lease *lease)
-{
-    li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
-
-    ending->trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
-    ending->tail = lease->tail;
-    if (tenant.len > 0)
-        snprintf(ending->tenant, sizeof ending->tenant, "%.*s", LII_TEXT(tenant));
-}
-
 LII_COLD void lii_lease_lost(lii_lane *lane, const li_event_header *header)
 {
     li_engine *engine = lane->engine;
@@ -119,12 +109,8 @@ static LII_COLD void turn_done(li_invocation *inv, uint64_t end_ms)
 /* Drops an event that was cancelled or replaced while it was leased. Returns 1 if it has. */
 static LII_COLD int drop_if_withdrawn(lii_lane *lane, const li_event_header *header, uint64_t token)
 {
-    int32_t reason = LI_DROP_NONE;
+    int32_t reason = lii_event_withdrawal(lane->engine, header);
 
-    if (lii_is_cancelled(lane->engine, &header->id))
-        reason = LI_DROP_CANCELLED;
-    else if (header->tail_len > 0 && lii_key_is_replaced(lane->engine, &header->id))
-        reason = LI_DROP_REPLACED;
     if (reason != LI_DROP_NONE)
         lii_event_drop(lane, header, token, reason);
     return reason != LI_DROP_NONE;
@@ -231,8 +217,8 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
     lii_outcome_attempt_end(engine, &header, now_ms, 404, LI_FUNCTION_ERROR_NONE,
                             verdict == LI_VERDICT_RETRY ? LI_EVENT_WAITING : LI_EVENT_RUNNING);
     lii_function_arn(lane->function, lane->qualifier[0] ? lane->qualifier : "$LATEST", message + 20, sizeof message - 20);
-    lii_ending_init(&ending, lane, &header, lease->token, lease->payload);
-    lii_ending_read_tail(&ending, lease);
+    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_FAIL);
+    ending.header = header;
     ending.status_code = 404;
     ending.error_message = message;
     if (verdict == LI_VERDICT_RETRY) {
@@ -253,8 +239,7 @@ static LII_COLD void end_zero(lii_lane *lane, const li_lease *lease)
 {
     lii_ending ending;
 
-    lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    lii_ending_read_tail(&ending, lease);
+    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_FAIL);
     ending.condition = LI_CONDITION_ZERO_CONCURRENCY;
     ending.drop_reason = LI_DROP_ZERO_CONCURRENCY;
     lii_delivery_begin(lane->engine, &ending);
@@ -264,8 +249,7 @@ static LII_COLD void end_too_old(lii_lane *lane, const li_lease *lease, int32_t 
 {
     lii_ending ending;
 
-    lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    lii_ending_read_tail(&ending, lease);
+    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_FAIL);
     ending.condition = LI_CONDITION_EVENT_AGE_EXCEEDED;
     ending.drop_reason = LI_DROP_EVENT_AGE;
     ending.status_code = status_code;
@@ -274,45 +258,13 @@ static LII_COLD void end_too_old(lii_lane *lane, const li_lease *lease, int32_t 
     lii_delivery_begin(lane->engine, &ending);
 }
 
-/* Its attempts are over, and no handler's answer is there to tell: this one is. */
-static LII_COLD void end_unanswered(lii_lane *lane, const li_lease *lease, int32_t drop_reason, const char *response)
-{
-    lii_ending ending;
-
-    lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    lii_ending_read_tail(&ending, lease);
-    ending.condition = LI_CONDITION_RETRIES_EXHAUSTED;
-    ending.drop_reason = drop_reason;
-    ending.status_code = 200;
-    ending.version = "$LATEST";
-    ending.function_error = LI_FUNCTION_ERROR_UNHANDLED;
-    ending.has_response = 1;
-    ending.response = response;
-    ending.response_len = strlen(response);
-    lii_delivery_begin(lane->engine, &ending);
-}
-
-/* Its last attempt ran out of time when there was no memory for its end (postponed.c). */
-static LII_COLD void end_failed(lii_lane *lane, const li_lease *lease)
-{
-    end_unanswered(lane, lease, LI_DROP_RETRIES_EXHAUSTED, "{\"errorType\":\"Sandbox.Timedout\",\"errorMessage\":\"Task timed out\"}");
-}
-
-/* The process has died three times while the event ran, and the last time no other event was running (suspects.c, REL-11). */
-static LII_COLD void end_poison(lii_lane *lane, const li_lease *lease)
-{
-    end_unanswered(lane, lease, LI_DROP_POISON,
-                   "{\"errorType\":\"Runtime.ExitError\",\"errorMessage\":\"the process ended while it ran\"}");
-}
-
 /* The next round of a loop: straight to the failure path (INV-262). */
 static LII_COLD void end_recursion(lii_lane *lane, const li_lease *lease)
 {
     lii_ending ending;
 
     lii_recursion_count(lane->function, &lease->header->id);
-    lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    lii_ending_read_tail(&ending, lease);
+    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_FAIL);
     ending.condition = LI_CONDITION_RETRIES_EXHAUSTED;
     ending.drop_reason = LI_DROP_RECURSION;
     ending.status_code = 400;
@@ -402,10 +354,6 @@ static LII_COLD int end_unstarted(lii_lane *lane, const li_lease *lease, uint64_
             return 1;
         }
     }
-    if (lease->header->function_failures == LII_FAILED_FOR_GOOD) {
-        end_failed(lane, lease);
-        return 1;
-    }
     if (lii_recursion_stops(lane->function, trace)) {
         end_recursion(lane, lease);
         return 1;
@@ -416,14 +364,13 @@ static LII_COLD int end_unstarted(lii_lane *lane, const li_lease *lease, uint64_
 /* No environment could be had. 0: no slot is free, and the lane waits. */
 static LII_COLD int attempt_refused(lii_lane *lane, const li_lease *lease, li_status status, int32_t detail)
 {
-    li_event_header header = *lease->header;
     lii_retry_rules rules;
 
     if (status == LI_E_NOT_FOUND) {       /* removed since the lane looked: it looks again */
-        lii_attempt_later(lane, lease->token, &header, header.due_ms);
+        lii_lease_give_back(lane, lease);
     } else if (status == LI_E_THROTTLED && lii_lane_is_patient(lane)) {
         lii_lane_await_slot(lane);
-        lii_attempt_later(lane, lease->token, &header, header.due_ms);
+        lii_lease_give_back(lane, lease);
         return 0;
     } else if (status == LI_E_THROTTLED) { /* another took the slot since the lane looked */
         lii_retry_rules_of(lane, &rules);
@@ -503,24 +450,22 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, vo
     int32_t detail = LI_DETAIL_NONE;
     li_status status;
 
-    if (drop_if_withdrawn(lane, lease->header, lease->token) || end_unstarted(lane, lease, now_ms, trace))
+    if (end_unstarted(lane, lease, now_ms, trace))
         return NOT_STARTED;
     if (lease->header->tail_len > 0 && lii_awaits_predecessor(lane, lease))
         return NOT_STARTED;
     if (lii_fault_armed(lane->engine, LII_FAULTS_EXPLORE) && is_delayed(lane, lease, now_ms))
         return NOT_STARTED;
     status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), tenant, 1, &env, &detail);
-    if (status == LI_E_NOT_FOUND && lease->header->function_failures == LII_TURNS) {
+    if (status == LI_E_NOT_FOUND && lii_lease_stored_state(lease) == LII_LEASE_EXECUTION) {
         attempt_gone(lane, lease);
         return NOT_STARTED;
     }
     if (status != LI_OK)
         return attempt_refused(lane, lease, status, detail) ? NOT_STARTED : NO_SLOT;
     if (!lii_rate_count_start(lane->function)) { /* another worker was first since the lane looked */
-        li_event_header header = *lease->header;
-
         lii_env_release(env);
-        lii_attempt_later(lane, lease->token, &header, header.due_ms);
+        lii_lease_give_back(lane, lease);
         return NO_SLOT;
     }
     return attempt_start(lane, lease, env, now_ms, trace, done);
@@ -528,12 +473,13 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, vo
 
 LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease)
 {
-    return attempt(lane, lease, lii_suspect_done) == STARTED;
+    return !lii_lease_end_if_over(lane, lease) && attempt(lane, lease, lii_suspect_done) == STARTED;
 }
 
 /* ---- all that a lane took at once */
 
-/* No slot is free: the head climbs the ladder for the lane; heads that cannot live so long end (INV-206, INV-224). */
+/* No slot is free, so the first event that needs one is throttled, and its lane backs off. Events that would expire meanwhile end now
+ * (INV-206, INV-224). */
 LII_COLD void lii_lane_throttled(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
@@ -545,7 +491,7 @@ LII_COLD void lii_lane_throttled(lii_lane *lane)
 
     lii_retry_rules_of(lane, &rules);
     while ((taken = lii_queue_take(engine, lane->number, now_ms, UINT64_MAX, 1, &lease, &n)) == LI_OK && n == 1)
-        if (throttle(lane, &lease, &rules, 0))
+        if (!lii_lease_end_if_over(lane, &lease) && throttle(lane, &lease, &rules, 0))
             return;
     lii_lane_arm_again(lane, taken, engine->queue_ops.next_due(engine->queue, lane->number));
 }
@@ -555,17 +501,8 @@ LII_COLD void lii_batch_give_back(lii_batch *batch)
     size_t i, n = batch->n;
 
     batch->n = batch->at + 1;
-    for (i = batch->n; i < n; i++) {
-        li_event_header header = *batch->leases[i].header;
-
-        lii_attempt_later(batch->lane, batch->leases[i].token, &header, header.due_ms);
-    }
-}
-
-static LII_COLD void fail_unless_withdrawn(lii_lane *lane, const li_lease *lease, void (*fail)(lii_lane *lane, const li_lease *lease))
-{
-    if (!drop_if_withdrawn(lane, lease->header, lease->token))
-        fail(lane, lease);
+    for (i = batch->n; i < n; i++)
+        lii_lease_give_back(batch->lane, &batch->leases[i]);
 }
 
 void lii_batch_run(lii_batch *batch, int what)
@@ -578,24 +515,18 @@ void lii_batch_run(lii_batch *batch, int what)
     for (; batch->at < batch->n; batch->at++) {
         const li_lease *lease = &batch->leases[batch->at];
 
-        if (lease->outcome != 0) {
-            lii_delivery_begin_again(lane, lease);
-        } else if (lease->lost_starts >= (lease->header->function_failures == LII_TURNS ? LII_LOST_TURNS : LII_LOST_STARTS)) {
-            fail_unless_withdrawn(lane, lease, end_poison);
-        } else if (what == LII_LANE_GONE && lease->header->function_failures != LII_TURNS) {
-            fail_unless_withdrawn(lane, lease, attempt_gone);
-        } else if (what == LII_LANE_ZERO) {
-            fail_unless_withdrawn(lane, lease, end_zero);
-        } else if (has_slots && lii_batch_goes_on(batch)) {
-            if (lii_is_suspect(lane, lease))
-                lii_suspect_add(lane, lease);
-            else
-                has_slots = attempt(lane, lease, lii_attempt_done) != NO_SLOT;
-        } else {                 /* behind one that found none: as it was */
-            li_event_header header = *lease->header;
-
-            lii_attempt_later(lane, lease->token, &header, header.due_ms);
-        }
+        if (lii_lease_end_if_over(lane, lease))
+            continue;
+        if (what == LII_LANE_GONE && lii_lease_stored_state(lease) != LII_LEASE_EXECUTION)
+            attempt_gone(lane, lease);
+        else if (what == LII_LANE_ZERO)
+            end_zero(lane, lease);
+        else if (!has_slots || !lii_batch_goes_on(batch))
+            lii_lease_give_back(lane, lease);
+        else if (lii_is_suspect(lane, lease))
+            lii_suspect_add(lane, lease);
+        else
+            has_slots = attempt(lane, lease, lii_attempt_done) != NO_SLOT;
     }
 }
 

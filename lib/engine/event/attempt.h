@@ -56,6 +56,7 @@ void lii_attempt_done(li_invocation *invocation);    /* on_settled of an event: 
 /* Count one more start of the event, by this invocation. */
 static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const li_lease *lease)
 {
+    LII_ASSERT(lii_lease_allows(lease, LII_MOVE_START));
     inv->header = *lease->header;
     if (inv->header.starts < 255)
         inv->header.starts++;

@@ -203,8 +203,7 @@ static int run_one(fast *f, const li_lease *lease)
     uint64_t took_ns;
     int32_t verdict;
 
-    if (f->now_ms > lease->header->accepted_ms + AGE_MIN_MS || !asks_little(f->lane) || lease->outcome != 0 ||
-        lease->lost_starts > 0 || lease->header->function_failures == LII_FAILED_FOR_GOOD ||
+    if (f->now_ms > lease->header->accepted_ms + AGE_MIN_MS || !asks_little(f->lane) || lii_lease_stored_state(lease) != LII_LEASE_READY ||
         (lease->header->tail_len && !has_plain_tail(f->lane, lease)))
         return 0;
     if (f->n_done > 0 && f->now_ns - f->first_done_ns > LI_MS_NS)

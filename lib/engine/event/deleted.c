@@ -40,59 +40,26 @@ static int must_discard(const lii_lane *lane)
 
 /* ---- discarding */
 
-typedef struct kept_event {
-    uint64_t token;
-    li_event_header header;
-} kept_event;
-
-static void give_back(lii_lane *lane, kept_event event)
-{
-    lii_attempt_later(lane, event.token, &event.header, event.header.due_ms);
-}
-
-/* A durable execution outlives its alias, and an event with an outcome only waits for its delivery. */
-static int must_keep(const li_lease *lease)
-{
-    return lease->header->function_failures == LII_TURNS || lease->outcome != 0;
-}
-
-static void discard(lii_lane *lane, const li_lease *lease)
+/* A durable execution outlives its alias. */
+static li_status discard(lii_lane *lane, const li_lease *lease)
 {
     lii_ending ending;
 
-    lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    lii_ending_read_tail(&ending, lease);
+    if (!must_discard(lane)) {
+        lii_lease_give_back(lane, lease);
+        return LI_E_CONFLICT;
+    }
+    if (lii_lease_end_if_over(lane, lease))
+        return LI_OK;
+    if (lii_lease_stored_state(lease) == LII_LEASE_EXECUTION)
+        return LI_E_STATE;
+    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_FAIL);
     ending.status_code = 404;
     ending.error_message = "Function not found";
     ending.condition = LI_CONDITION_RETRIES_EXHAUSTED;
     ending.drop_reason = LI_DROP_FUNCTION_DELETED;
     lii_delivery_begin(lane->engine, &ending);
-}
-
-/* Takes the next events, whenever they are due. Those that must be kept stay leased and are added to kept, or they
- * would be taken again. Returns 0 when there is no more to do. */
-static int discard_some(lii_lane *lane, lii_buf *kept)
-{
-    li_engine *engine = lane->engine;
-    li_lease leases[LII_BATCH];
-    size_t i;
-    size_t n = 0;
-    int is_still_deleted;
-
-    if (lii_buf_reserve(kept, LII_BATCH * sizeof(kept_event)) != LI_OK)
-        return 0;
-    if (lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, LII_BATCH, leases, &n) != LI_OK)
-        return 0;
-    is_still_deleted = must_discard(lane);
-    for (i = 0; i < n; i++) {
-        kept_event event = { leases[i].token, *leases[i].header };
-
-        if (is_still_deleted && !must_keep(&leases[i]))
-            discard(lane, &leases[i]);
-        else
-            lii_buf_add(kept, &event, sizeof event);
-    }
-    return n > 0 && is_still_deleted;
+    return LI_OK;
 }
 
 /* After an error, the remaining events end by their retries. */
@@ -100,28 +67,15 @@ static void discard_all(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
     li_status (*refresh)(li_engine *engine, li_error *err) = atomic_load(&engine->refresh);
-    li_queue_stats stats = { sizeof stats, 0, 0, 0, 0 };
-    kept_event event;
-    lii_buf kept;
-    size_t at;
-    uint64_t n_rounds;
+    uint64_t n_discarded = 0;
 
     if (!must_discard(lane))
         return;
     /* another server of a cluster may have created the function again */
     if (refresh && refresh(engine, NULL) != LI_OK)
         return;
-    /* events come back if the queue cannot remove them, so the rounds are limited */
-    engine->queue_ops.stats(engine->queue, lane->number, &stats);
-    n_rounds = stats.pending + ROUNDS_SPARE;
-    lii_buf_init(&kept, &engine->allocator);
-    while (n_rounds > 0 && discard_some(lane, &kept))
-        n_rounds--;
-    for (at = 0; at < kept.len; at += sizeof event) {
-        memcpy(&event, kept.data + at, sizeof event);
-        give_back(lane, event);
-    }
-    lii_buf_fini(&kept);
+    /* events come back if the queue cannot remove them, so their number is limited */
+    lii_lane_sweep(lane, (lii_lane_counts(lane).pending + ROUNDS_SPARE) * LII_BATCH, discard, &n_discarded);
 }
 
 static void timer_run(lii_timer *timer)

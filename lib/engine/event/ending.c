@@ -181,13 +181,7 @@ void lii_delivery_begin_again(lii_lane *lane, const li_lease *lease)
 {
     lii_ending ending;
 
-    memset(&ending, 0, sizeof ending);
-    ending.lane = lane;
-    ending.header = *lease->header;
-    ending.token = lease->token;
-    ending.payload = lease->payload;
-    ending.payload_len = lease->header->payload_len;
-    lii_ending_read_tail(&ending, lease);
+    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_DELIVER);
     read_record(&ending, lease);
     finish(lane->engine, &ending, lease);
 }

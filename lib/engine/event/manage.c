@@ -238,15 +238,17 @@ void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user,
 
 /* ---- cancelling, sending again */
 
-static li_status lease_in(lii_lane *lane, const li_id *id, void *user)
-{
-    lii_ending *ending = user;
+typedef struct leased {
+    lii_lane *lane;
     li_lease lease;
-    li_status status = lii_queue_take_id(lane, id, &lease);
+} leased;
 
-    if (status == LI_OK)
-        lii_ending_init(ending, lane, lease.header, lease.token, lease.payload);
-    return status;
+static li_status lease_waiting_in(lii_lane *lane, const li_id *id, void *user)
+{
+    leased *found = user;
+
+    found->lane = lane;
+    return lii_lease_waiting(lane, id, &found->lease);
 }
 
 /* A queue commits acknowledgements in its own time. A caller who is told that an event is gone must not see it again after a crash. */
@@ -269,7 +271,7 @@ static li_status removal_is_pending(const li_id *id, li_status status, li_error 
 }
 
 /* Leases a waiting event for a public function, or says why it cannot. */
-static li_status lease_by_id(li_engine *engine, const li_id *id, lii_ending *found, li_error *err)
+static li_status lease_by_id(li_engine *engine, const li_id *id, leased *found, li_error *err)
 {
     char text[LI_ID_TEXT_SIZE];
     li_status status;
@@ -281,7 +283,7 @@ static li_status lease_by_id(li_engine *engine, const li_id *id, lii_ending *fou
         return lii_shut(engine, err);
     if (!engine->queue_ops.take_id)
         return cannot("lease an event by its id", err);
-    status = lii_lanes_try(engine, id, lease_in, found, &state);
+    status = lii_lanes_try(engine, id, lease_waiting_in, found, &state);
     if (status == LI_OK)
         return LI_OK;
     li_id_format(id, text);
@@ -296,12 +298,12 @@ static li_status lease_by_id(li_engine *engine, const li_id *id, lii_ending *fou
 
 li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
 {
-    lii_ending found = { 0 };
+    leased found = { 0 };
     li_status status = lease_by_id(engine, id, &found, err);
 
     if (status != LI_OK)
         return status;
-    status = lii_event_drop(found.lane, &found.header, found.token, LI_DROP_CANCELLED);
+    status = lii_lease_drop(found.lane, &found.lease, LI_DROP_CANCELLED);
     return lii_lease_has_ended(status) ? lii_queue_commit(engine, err) : removal_is_pending(id, status, err);
 }
 
@@ -317,12 +319,13 @@ static int32_t go_before(void *user, const li_event_header *header, int32_t is_l
 
 li_status li_job_run_now(li_engine *engine, const li_id *id, li_error *err)
 {
-    lii_ending found = { 0 };
+    leased found = { 0 };
     li_status status = lease_by_id(engine, id, &found, err);
-    lii_lease_end end = { .lane = found.lane, .token = found.token, .header = found.header };
+    lii_lease_end end = { .lane = found.lane, .token = found.lease.token };
 
     if (status != LI_OK)
         return status;
+    end.header = *found.lease.header;
     if (end.header.due_ms > lii_engine_steady_ms(engine))
         end.header.due_ms = lii_engine_steady_ms(engine);
     if (engine->queue_ops.each)
@@ -347,15 +350,25 @@ static int has_unsettled_leases(li_engine *engine)
     return has_some;
 }
 
+static li_status move_in(lii_lane *lane, const li_id *id, void *due_ms)
+{
+    li_event_header header;
+    li_lease lease;
+    li_status status = lii_queue_take_id(lane, id, &lease);
+
+    if (status != LI_OK)
+        return status;
+    header = *lease.header;
+    lii_attempt_later(lane, lease.token, &header, *(const uint64_t *)due_ms);
+    return LI_OK;
+}
+
 /* After LI_E_STATE the caller tries again at once, which would be a busy loop while the queue cannot end the lease. */
 li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms)
 {
-    lii_ending found;
     int32_t state;
-    li_status status = engine->queue_ops.take_id ? lii_lanes_try(engine, id, lease_in, &found, &state) : LI_E_NOTSUP;
+    li_status status = engine->queue_ops.take_id ? lii_lanes_try(engine, id, move_in, &due_ms, &state) : LI_E_NOTSUP;
 
-    if (status == LI_OK)
-        lii_attempt_later(found.lane, found.token, &found.header, due_ms);
     if (status == LI_E_STATE && has_unsettled_leases(engine))
         return LI_E_BUSY;
     return status;
@@ -392,6 +405,11 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
 
 /* ---- a function's events */
 
+static li_status purge_one(lii_lane *lane, const li_lease *lease)
+{
+    return lii_lease_has_ended(lii_lease_drop(lane, lease, LI_DROP_PURGED)) ? LI_OK : LI_E_UNKNOWN;
+}
+
 /* Drops at most as many events as the lane has now, so that a fast sender cannot keep the purge going. The usual count of a shared queue may
  * be some seconds old. Returns LI_E_UNKNOWN if the queue could not remove some of them; those are removed later. */
 static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
@@ -402,24 +420,7 @@ static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
 
     if (lii_queue_may_ask_others(engine))
         status = engine->sharing.ops->count_lane(engine->sharing.self, lane->number, &left);
-    while (left > 0 && status == LI_OK) {
-        li_lease leases[LII_BATCH];
-        size_t n = 0, i;
-
-        status = lii_queue_take(engine, lane->number, UINT64_MAX, UINT64_MAX, left < LII_BATCH ? (size_t)left : LII_BATCH, leases, &n);
-        if (status != LI_OK || n == 0)
-            break;
-        for (i = 0; i < n; i++) {
-            lii_ending ending;
-
-            lii_ending_init(&ending, lane, leases[i].header, leases[i].token, leases[i].payload);
-            if (!lii_lease_has_ended(lii_outcome_final(engine, &ending, LI_EVENT_DROPPED, LI_DROP_PURGED, NULL, 0)))
-                status = LI_E_UNKNOWN;
-        }
-        left -= n;
-        *n_purged += n;
-    }
-    return status;
+    return status == LI_OK ? lii_lane_sweep(lane, left, purge_one, n_purged) : status;
 }
 
 li_status li_function_purge(li_engine *engine, const char *name, size_t name_len, const char *qualifier,

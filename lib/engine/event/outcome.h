@@ -37,7 +37,8 @@ static inline int lii_ending_is_success(const lii_ending *ending)
 }
 
 void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload);
-void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace, tenant and tail */
+/* For an event that ends without an attempt. move is LII_MOVE_FAIL or LII_MOVE_DELIVER. */
+void lii_ending_of_lease(lii_ending *ending, lii_lane *lane, const li_lease *lease, lii_lease_move move);
 
 /* ---- postponed.c: when memory runs out while an event ends */
 

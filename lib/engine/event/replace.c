@@ -34,25 +34,6 @@ li_status lii_replace_check(const li_engine *engine, const li_invoke_options *o,
     return LI_OK;
 }
 
-static void give_back(lii_lane *lane, const li_lease *lease)
-{
-    li_event_header header = *lease->header;
-
-    lii_attempt_later(lane, lease->token, &header, header.due_ms);
-}
-
-/* Leases an event that waits for an attempt. One whose handler has finished, and whose record is still to be
- * delivered, gives LI_E_STATE as a running one does. */
-static li_status lease_waiting(lii_lane *lane, const li_id *id, li_lease *lease)
-{
-    li_status status = lii_queue_take_id(lane, id, lease);
-
-    if (status != LI_OK || lease->outcome == 0)
-        return status;
-    give_back(lane, lease);
-    return LI_E_STATE;
-}
-
 /* ---- sending */
 
 li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_replacement *replacement)
@@ -65,7 +46,7 @@ li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_repla
         return LI_OK;
     if (lii_is_cancelled(lane->engine, &id)) /* after a crash it waits, and the request would drop the new payload */
         return LI_OK;
-    status = lease_waiting(lane, &id, &lease);
+    status = lii_lease_waiting(lane, &id, &lease);
     if (status != LI_OK)
         return status == LI_E_STATE || status == LI_E_NOT_FOUND ? LI_OK : status;
     *replacement = (lii_replacement){ lane, lease.token, *lease.header };
@@ -85,10 +66,10 @@ void lii_replacement_undo(lii_replacement *replacement)
 static int remove_predecessor(lii_lane *lane, const li_id *id)
 {
     li_lease lease;
-    li_status status = lease_waiting(lane, id, &lease);
+    li_status status = lii_lease_waiting(lane, id, &lease);
 
     if (status == LI_OK)
-        lii_event_drop(lane, lease.header, lease.token, LI_DROP_REPLACED);
+        lii_lease_drop(lane, &lease, lii_is_cancelled(lane->engine, id) ? LI_DROP_CANCELLED : LI_DROP_REPLACED);
     else if (status == LI_E_NOT_FOUND)
         lii_unique_key_release(lane->engine, id);
     return status == LI_OK || status == LI_E_NOT_FOUND;

@@ -28,7 +28,7 @@ int lii_is_suspect(lii_lane *lane, const li_lease *lease)
     const lii_code *code;
     int is_suspect;
 
-    if (lease->lost_starts == 0 || lease->header->function_failures == LII_TURNS)
+    if (lii_lease_stored_state(lease) != LII_LEASE_SUSPECT)
         return 0;
     pthread_mutex_lock(&lane->engine->lock);
     code = lii_code_locked(lane->function, lane->qualifier);

@@ -185,6 +185,7 @@ Suite *suite_postgres_jobs(void)
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
     add_record_cases(tcase);
+    add_resolved_cases(tcase);
     add_threaded_cases(tcase);
     tcase_add_test(tcase, test_a_process_without_the_destination_leaves_a_record_to_others);
     tcase_add_test(tcase, test_a_unique_key_is_shared_by_engines_and_freed_by_the_one_that_ends_its_event);

@@ -201,6 +201,7 @@ Suite *suite_sqlite_jobs(void)
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
     add_record_cases(tcase);
+    add_resolved_cases(tcase);
     add_threaded_cases(tcase);
     tcase_add_test(tcase, test_the_failure_record_of_a_mapping_waits_without_blocking_its_shard);
     tcase_add_loop_test(tcase, test_a_shutdown_during_an_outage_neither_waits_nor_loses_the_record, 0, 2);
