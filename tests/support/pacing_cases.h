@@ -179,6 +179,28 @@ START_TEST(test_a_cancelled_successor_gives_the_key_back_to_the_running_job)
 }
 END_TEST
 
+START_TEST(test_a_job_that_is_sent_after_a_cancel_runs_when_the_cancelled_one_has_ended)
+{
+    li_id first, second;
+
+    add_slow();
+    first = replace("1", 0);
+    run_due();
+    DONE(li_job_cancel(w.engine, &first, NULL, &why));
+    second = submit_unique("slow", "k");
+    ck_assert(!is_same(first, second));
+    ck_assert(is_same(second, submit_unique("slow", "k")));
+    advance_s(&w, 5);
+    ck_assert_str_eq(pending.payloads, "1 ");
+    end_slow(_i);
+    ck_assert_str_eq(pending.payloads, "1 {} ");
+    ck_assert_int_eq(outcome_of(first).drop_reason, _i ? LI_DROP_CANCELLED : LI_DROP_NONE);
+    ck_assert(!li_invocation_is_cancelled(pending.invocation));
+    end_slow(0);
+    ck_assert_str_eq(counts_of("slow"), "slow 0 0 0 0 0 -1s\n");
+}
+END_TEST
+
 START_TEST(test_a_send_that_replaces_needs_a_key_and_no_batch)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -294,6 +316,7 @@ static inline void add_pacing_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_successor_keeps_its_own_time_and_can_be_cancelled);
     tcase_add_test(tcase, test_a_successor_that_is_run_now_still_waits_for_the_running_job);
     tcase_add_test(tcase, test_a_cancelled_successor_gives_the_key_back_to_the_running_job);
+    tcase_add_loop_test(tcase, test_a_job_that_is_sent_after_a_cancel_runs_when_the_cancelled_one_has_ended, 0, 2);
     tcase_add_test(tcase, test_a_send_that_replaces_needs_a_key_and_no_batch);
     tcase_add_test(tcase, test_due_jobs_of_a_higher_priority_start_first);
     tcase_add_test(tcase, test_a_caller_in_poll_mode_gets_the_highest_priority_first);

@@ -2,7 +2,8 @@
  *
  * An idempotency key is remembered for a window after its event was accepted (REL-18). A unique key is remembered until its event ends. With a
  * shared queue, another engine may end that event, so the engine remembers a unique key only while the event is being accepted, and leaves the
- * rest to the queue. A send with LI_INVOKE_REPLACE takes a key over from the event that has it (replace.c). */
+ * rest to the queue. A send with LI_INVOKE_REPLACE takes a key over from the event that has it (replace.c), and so does any send
+ * if that event was cancelled. */
 #include <string.h>
 
 #include "base/cold.h"
@@ -336,6 +337,14 @@ static li_status take_locked(li_engine *engine, lii_key *key, li_error *err)
     return status == LI_OK ? LI_OK : lii_no_memory(err, "an event's key");
 }
 
+/* Whether an event becomes the successor of the one that has its key, and not a duplicate. */
+static int takes_over_locked(li_engine *engine, const li_queue_event *event, const lii_key *known)
+{
+    if (lii_tail_find(event->tail, event->header.tail_len, LI_TAIL_REPLACE).ptr)
+        return 1;
+    return known->is_unique && lii_is_cancelled_locked(engine, &known->id);
+}
+
 li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t place, li_id *id, lii_key **claims, int *is_known, li_error *err)
 {
     const li_event_header *header = &event->header;
@@ -359,7 +368,7 @@ li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t p
     if (known && known->is_pending && !is_claimed(*claims, known)) {
         status = lii_error(err, LI_E_BUSY, LI_DETAIL_IDEMPOTENCY_BUSY, mine->is_unique ? "unique_key" : "idempotency_key",
                            "another event with this %s key is still being accepted", mine->is_unique ? "unique" : "idempotency");
-    } else if (known && !lii_tail_find(event->tail, header->tail_len, LI_TAIL_REPLACE).ptr) {
+    } else if (known && !takes_over_locked(engine, event, known)) {
         *is_known = 1;
         *id = known->id;
     } else if ((status = take_locked(engine, mine, err)) == LI_OK) {

@@ -170,6 +170,11 @@ uint64_t li_invocation_remaining_ms(const li_invocation *inv)
     return now >= inv->deadline_ns ? 0 : (inv->deadline_ns - now) / LI_MS_NS;
 }
 
+int lii_is_cancelled_locked(li_engine *engine, const li_id *id)
+{
+    return lii_table_get(&engine->locked.cancelled.ids, (const char *)id->bytes, sizeof id->bytes) != NULL;
+}
+
 int lii_is_cancelled(li_engine *engine, const li_id *id)
 {
     int is_cancelled;
@@ -177,7 +182,7 @@ int lii_is_cancelled(li_engine *engine, const li_id *id)
     if (!(lii_detours(engine) & LII_DETOUR_CANCELS))
         return 0;
     pthread_mutex_lock(&engine->lock);
-    is_cancelled = lii_table_get(&engine->locked.cancelled.ids, (const char *)id->bytes, sizeof id->bytes) != NULL;
+    is_cancelled = lii_is_cancelled_locked(engine, id);
     pthread_mutex_unlock(&engine->lock);
     return is_cancelled;
 }

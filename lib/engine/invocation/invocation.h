@@ -256,6 +256,7 @@ static inline void lii_guard_unlock(li_invocation *invocation)
 li_invocation *lii_invocation_new(li_engine *engine);
 void lii_invocation_free(li_invocation *invocation);
 int lii_is_cancelled(li_engine *engine, const li_id *id);      /* by li_job_cancel, while it ran; it takes engine.lock */
+int lii_is_cancelled_locked(li_engine *engine, const li_id *id);
 void lii_invocation_drop_response(li_invocation *invocation);
 void lii_invocation_drop_given(li_invocation *invocation);     /* only the buffer of li_invocation_respond_give */
 

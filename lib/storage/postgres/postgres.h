@@ -49,7 +49,7 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 6,      /* version of the tables */
+    LII_PG_SCHEMA = 7,      /* version of the tables */
     LII_PG_USABLE = 3,      /* the lowest version that a host or an export can use without an upgrade */
     LII_PG_HAS_UNIQUE = 4,  /* the first version with unique keys */
     LII_PG_HAS_FAILURE = 5, /* the first version with the table failure and with mark_writer() */

@@ -284,6 +284,50 @@ static const char replacing[] =
     "    END LOOP;\n"
     "END $$;\n";
 
+#define IS_CANCELLED \
+    "EXISTS (SELECT FROM @.setting WHERE tab = 'shared-cancelled' AND key = convert_to(o.id::text, 'UTF8') AND value IS NOT NULL)"
+/* A role that may only call submit() needs no further grants for these triggers. */
+#define AS_OWNER "SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off"
+
+/* An event whose key belongs to a cancelled one becomes its successor, as if it replaced it. Triggers do this, so that it
+ * holds for submit() and for older releases too.
+ *
+ * The application's transaction must not lock the cancelled event for long, because its worker's commits would wait. So an
+ * event of submit(), which has no sum, is stored without its key, and takes that from its tail at the commit. If another
+ * event has taken the key by then, it is a duplicate after all. */
+static const char after_cancel[] =
+    "CREATE OR REPLACE FUNCTION @.follow_cancelled() RETURNS trigger LANGUAGE plpgsql " AS_OWNER " AS $$ BEGIN\n"
+    "    PERFORM FROM @.event o WHERE o.unique_key = NEW.unique_key AND o.lane + 0 = NEW.lane AND " IS_CANCELLED ";\n"
+    "    IF FOUND AND NEW.sum IS NULL THEN\n"
+    "        NEW.unique_key := NULL;\n"
+    "    ELSIF FOUND THEN\n"
+    "        UPDATE @.event o SET unique_key = NULL, successor = NEW.key\n"
+    "            WHERE o.unique_key = NEW.unique_key AND o.lane + 0 = NEW.lane AND " IS_CANCELLED ";\n"
+    "        NEW.due := NEW.due + FOUND::int * " PARKED ";\n"
+    "    END IF;\n"
+    "    RETURN NEW;\n"
+    "END $$;\n"
+    "CREATE OR REPLACE FUNCTION @.take_key() RETURNS trigger LANGUAGE plpgsql " AS_OWNER " AS $$\n"
+    "DECLARE\n"
+    "    wanted bytea := substring(NEW.tail FROM 9);\n"
+    "BEGIN\n"
+    "    UPDATE @.event o SET unique_key = NULL, successor = NEW.key\n"
+    "        WHERE o.unique_key = wanted AND o.lane + 0 = NEW.lane AND " IS_CANCELLED ";\n"
+    "    UPDATE @.event SET unique_key = wanted, due = due + FOUND::int * " PARKED " WHERE key = NEW.key;\n"
+    "    RETURN NULL;\n"
+    "EXCEPTION WHEN unique_violation THEN\n"
+    "    DELETE FROM @.event WHERE key = NEW.key;\n"
+    "    RETURN NULL;\n"
+    "END $$;\n"
+    "REVOKE ALL ON FUNCTION @.follow_cancelled, @.take_key FROM PUBLIC;\n"
+    "DROP TRIGGER IF EXISTS follow_cancelled ON @.event;\n"
+    "CREATE TRIGGER follow_cancelled BEFORE INSERT ON @.event FOR EACH ROW\n"
+    "    WHEN (NEW.unique_key IS NOT NULL) EXECUTE FUNCTION @.follow_cancelled();\n"
+    "DROP TRIGGER IF EXISTS take_key ON @.event;\n"
+    "CREATE CONSTRAINT TRIGGER take_key AFTER INSERT ON @.event DEFERRABLE INITIALLY DEFERRED FOR EACH ROW\n"
+    "    WHEN (NEW.sum IS NULL AND NEW.unique_key IS NULL AND substring(NEW.tail FOR 2) = decode('0600', 'hex'))\n"
+    "    EXECUTE FUNCTION @.take_key();\n";
+
 /* Only events that have failed are in it, and a take does not change its columns. */
 static const char retrying_index[] =
     "CREATE INDEX IF NOT EXISTS event_retrying ON @.event (lane, due, key) WHERE failures > 0;\n";
@@ -365,6 +409,8 @@ static const struct {
     { 6, replacing },
     { 6, retrying_index },
     { 6, "UPDATE @.meta SET version = 6 WHERE version < 6;\n" },
+    { 7, after_cancel },
+    { 7, "UPDATE @.meta SET version = 7 WHERE version < 7;\n" },
     { 0, failed_index } /* it locks another table, so add_index creates it */
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
@@ -580,8 +626,10 @@ static void name_blocker(lii_pg *q, char *out, size_t size)
 /* Prepares the warning of a host that runs on older tables. */
 static void keep_old_tables(lii_pg *q, const char *why)
 {
-    const char *lost = "sends that replace a job";
+    const char *lost = "sends that follow a cancelled job with their key";
 
+    if (q->version < LII_PG_HAS_REPLACE)
+        lost = "sends that replace a job";
     if (q->version < LII_PG_HAS_FAILURE)
         lost = "outcomes of other processes' events and sends that replace a job";
     if (q->version < LII_PG_HAS_UNIQUE)

@@ -167,11 +167,12 @@ class Model:
         for holder in holders:
             if holder.id == id:
                 require(lasts or not holder.is_gone, f"{holder} has ended, but its key is still taken")
+                require(lasts or not holder.is_cancelled, f"{job} is a duplicate of the cancelled {holder}")
                 require(not job.id, f"{job} has started, although it is a duplicate of {holder}")
                 del self.jobs[job.number]
                 return
         for holder in holders:
-            has_ended = holder.may_be_over() or holder.is_gone or holder.may_repeat
+            has_ended = holder.may_be_over() or holder.is_gone or holder.may_repeat or holder.is_withdrawn
             require(has_ended and not lasts, f"{job} was queued, although {holder} has its key")
         job.id = id
 
@@ -264,7 +265,8 @@ class Model:
             return job.kind in ("quick", "failing")
         if job.is_distant or job.is_optional:
             return False
-        if job.key[0] == "replace" and any(o.number < job.number and not o.is_gone for o in self.with_key_of(job)):
+        earlier = [other for other in self.with_key_of(job) if other.number < job.number and not other.is_gone]
+        if any(job.key[0] == "replace" or other.is_withdrawn for other in earlier):
             return False
         if job.function.paused or len(running) >= sum(self.workers.values()):
             return False

@@ -92,6 +92,44 @@ START_TEST(test_a_process_without_the_destination_leaves_a_record_to_others)
 }
 END_TEST
 
+static void run_sql(PGconn *session, const char *sql)
+{
+    PGresult *result = PQexec(session, sql);
+
+    ck_assert_str_eq(PQresultErrorMessage(result), "");
+    PQclear(result);
+}
+
+/* The cancelled job ends after the application's commit, or before it. The database has the real time. */
+START_TEST(test_a_job_that_sql_submits_after_a_cancel_runs_once_and_blocks_no_worker)
+{
+    PGconn *application = PQconnectdb(pg_uri(&server, ""));
+    li_id first;
+
+    add_slow();
+    first = submit_unique("slow", "k");
+    run_due();
+    DONE(li_job_cancel(w.engine, &first, NULL, &why));
+    run_sql(application, "SET client_min_messages = error; DROP ROLE IF EXISTS web; CREATE ROLE web; GRANT USAGE ON SCHEMA lambdainvoke TO web; "
+                         "GRANT SELECT, INSERT ON lambdainvoke.event, lambdainvoke.lane TO web; SET ROLE web");
+    run_sql(application, "BEGIN; SELECT lambdainvoke.submit('slow', n::text::json, '1999-12-01' - now(), 'k') FROM generate_series(2, 3) n");
+    if (_i == 0)
+        end_slow(1);
+    run_sql(application, "COMMIT");
+    PQfinish(application);
+    if (_i == 1) {
+        ck_assert_str_eq(pg_ask(&server, "SELECT count(successor) || ' ' || count(*) FROM lambdainvoke.event"), "1 2");
+        end_slow(1);
+    }
+    restart();
+    add_slow();
+    advance_s(&w, 1);
+    ck_assert_str_eq(pending.payloads, "2 ");
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(unique_key) || ' ' || count(*) FROM lambdainvoke.event"), "1 1");
+    end_slow(0);
+}
+END_TEST
+
 static li_status count_line(void *n, const char *text, size_t text_len)
 {
     (void)text;
@@ -106,7 +144,7 @@ START_TEST(test_the_tables_of_release_0_3_are_upgraded_by_an_engine_but_not_by_a
 
     submit("scripted", "{}", NULL);
     ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
-    pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key; "
+    pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key CASCADE; "
                     "UPDATE lambdainvoke.meta SET version = 3");
     ck_assert_msg(li_postgres_export(pg_uri(&server, ""), LI_Z, count_line, &n_lines, &why) == LI_OK, "%s", why.text);
     ck_assert_int_gt(n_lines, 0);
@@ -195,6 +233,7 @@ Suite *suite_postgres_jobs(void)
     tcase_add_test(tcase, test_a_send_does_not_replace_a_job_that_is_about_to_be_cancelled);
     tcase_add_test(tcase, test_a_cancelled_job_is_not_kept_as_failed_after_its_third_crash);
     tcase_add_test(tcase, test_two_processes_can_cancel_the_same_running_job);
+    tcase_add_loop_test(tcase, test_a_job_that_sql_submits_after_a_cancel_runs_once_and_blocks_no_worker, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -458,7 +458,7 @@ static void make_old_tables(int version)
                     "DROP FUNCTION lambdainvoke.mark_writer, lambdainvoke.submit(text, json, interval, text); "
                     "UPDATE lambdainvoke.meta SET version = 4");
     if (version == 3)
-        pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key; "
+        pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key CASCADE; "
                         "UPDATE lambdainvoke.meta SET version = 3");
     ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), version);
     pg_ask(&server, "CREATE ROLE guest LOGIN");
@@ -555,7 +555,7 @@ START_TEST(test_an_upgrade_that_waits_for_a_dump_lets_events_pass_and_then_succe
     ck_assert_uint_eq(strlen(pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}')")), 36);
     PQfinish(dump);
     pthread_join(starter, NULL);
-    ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), 6);
+    ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), 7);
 }
 END_TEST
 
