@@ -111,6 +111,10 @@ int lii_os_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t
  * (REL-49). Its stack has at least 8 MiB. Returns 0, or a positive number of errno.h. */
 int lii_spawn(pthread_t *thread, void *(*main)(void *), void *argument);
 
+/* A number for the calling thread, and whether the thread with such a number has ended. Only Linux can tell that. */
+uint64_t lii_os_thread_id(void);
+int lii_os_thread_has_ended(uint64_t id);
+
 /* A counter whose next increment many threads wait for. On Linux it is a futex: with a condition, the threads that wake
  * would queue for its mutex. */
 typedef struct lii_os_counter {

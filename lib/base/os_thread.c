@@ -5,8 +5,42 @@
 #include <signal.h>
 #endif
 #ifdef LII_OS_LINUX
+#include <errno.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#endif
+
+/* ---- other threads */
+
+#ifdef LII_OS_LINUX
+
+uint64_t lii_os_thread_id(void)
+{
+    return (uint64_t)syscall(SYS_gettid);
+}
+
+int lii_os_thread_has_ended(uint64_t id)
+{
+    const int no_signal = 0;
+
+    return syscall(SYS_tgkill, getpid(), (pid_t)id, no_signal) != 0 && errno == ESRCH;
+}
+
+#else
+
+uint64_t lii_os_thread_id(void)
+{
+    static _Thread_local char mark;
+
+    return (uint64_t)(uintptr_t)&mark;
+}
+
+int lii_os_thread_has_ended(uint64_t id)
+{
+    (void)id;
+    return 0;
+}
+
 #endif
 
 /* ---- timed waits */

@@ -9,8 +9,6 @@
 
 /* Not every kind of work signals engine.changed when it ends: a call on the fast path takes no lock. */
 enum { POLL_MS = 5 };
-/* Callers in poll mode have left if they hold no invocation and take none for so long. */
-enum { QUIET_MS = 500, MIN_QUIET_MS = 50 };
 
 /* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
 int lii_has_invocations_locked(li_function *function)
@@ -46,14 +44,6 @@ int lii_has_work_locked(li_engine *engine)
     return 0;
 }
 
-/* A stop without callers must not use up its deadline. A very short deadline is that of a loop, which calls again. */
-static uint64_t choose_quiet_ms(uint64_t deadline_ms)
-{
-    uint64_t half_ms = deadline_ms / 2;
-
-    return half_ms >= MIN_QUIET_MS && half_ms < QUIET_MS ? half_ms : QUIET_MS;
-}
-
 static void note_activity_locked(li_engine *engine)
 {
     engine->locked.polls.active_ns = lii_os_now_ns();
@@ -67,24 +57,25 @@ static void allow_last_takes_locked(li_engine *engine, int are_allowed)
     lii_offers_review_locked(engine);
 }
 
-static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t quiet_ms)
+static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t deadline_ms)
 {
     if (!engine->locked.polls.has_last_takes)
         return;
     if (atomic_load(&engine->external) > 0 || atomic_load(&engine->external_ends) != engine->locked.polls.n_ends)
         note_activity_locked(engine);
-    else if (lii_os_now_ns() - engine->locked.polls.active_ns >= quiet_ms * LI_MS_NS)
+    else if (lii_callers_have_left_locked(engine, (lii_os_now_ns() - engine->locked.polls.active_ns) / LI_MS_NS,
+                                          deadline_ms))
         allow_last_takes_locked(engine, 0);
 }
 
 /* Returns 0 if there is still work at the deadline. */
-static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t quiet_ms)
+static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t deadline_ms)
 {
     while (lii_phase(engine) == LII_PHASE_STOPPING && lii_has_work_locked(engine)) {
         uint64_t now = lii_os_now_ns();
         uint64_t next = now + POLL_MS * LI_MS_NS;
 
-        end_last_takes_if_quiet_locked(engine, quiet_ms);
+        end_last_takes_if_quiet_locked(engine, deadline_ms);
         if (now >= deadline)
             return 0;
         lii_os_cond_wait(&engine->changed, &engine->lock, next < deadline ? next : deadline);
@@ -205,7 +196,6 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
                          void (*report)(void *user, const li_id *id, const char *function), void *user)
 {
     uint64_t deadline = lii_os_after_ms(deadline_ms);
-    uint64_t quiet_ms = choose_quiet_ms(deadline_ms);
     int is_threaded, is_stopped;
 
     if (!engine)
@@ -224,7 +214,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     }
     give_back_locked(engine);
     if (is_threaded)
-        is_stopped = wait_until_idle_locked(engine, deadline, quiet_ms) && lii_workers_end_locked(engine, deadline);
+        is_stopped = wait_until_idle_locked(engine, deadline, deadline_ms) && lii_workers_end_locked(engine, deadline);
     else
         is_stopped = !lii_has_work_locked(engine);
     if (is_stopped) {

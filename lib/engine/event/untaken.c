@@ -87,3 +87,36 @@ void lii_last_takes_set_locked(li_engine *engine, int are_allowed)
             lane->n_last_takes = count_free_slots_locked(lane->function);
     }
 }
+
+static uint64_t longest_timeout_ms_locked(const li_engine *engine)
+{
+    uint64_t longest_ns = 0;
+
+    for (size_t i = 0; i < engine->locked.lanes.n; i++) {
+        const lii_lane *lane = engine->locked.lanes.by_number[i];
+        const lii_code *code = lane && lane->offer.function ? lii_code_locked(lane->function, lane->qualifier) : NULL;
+
+        if (code && code->timeout_ns > longest_ns)
+            longest_ns = code->timeout_ns;
+    }
+    return longest_ns / LI_MS_NS;
+}
+
+/* A caller may pause for as long as the function's timeout. A stop does not wait for callers whose threads have ended, and
+ * succeeds within a long deadline in which nobody has asked. A short deadline may be that of a loop, which calls again, and
+ * which may take events itself in between. */
+int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t deadline_ms)
+{
+    enum { QUIET_MS = 500, LOOP_MS = 100, LONG_MS = 1000 };
+    int is_loop = deadline_ms < LOOP_MS;
+    int is_long = deadline_ms > LONG_MS;
+    int awaits_first_caller = is_long && engine->locked.polls.callers[0] == 0;
+
+    if (idle_ms < (is_loop || is_long ? QUIET_MS : deadline_ms / 2))
+        return 0;
+    if (is_long && idle_ms >= deadline_ms - QUIET_MS)
+        return 1;
+    if (idle_ms >= longest_timeout_ms_locked(engine))
+        return 1;
+    return !awaits_first_caller && !lii_poll_has_live_caller_locked(engine, is_loop);
+}

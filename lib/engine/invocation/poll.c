@@ -137,6 +137,39 @@ static void note_start(li_invocation *inv)
     lii_journal(inv->engine, LI_STEP_START, &inv->id, inv->function->name, inv->attempt, "poll");
 }
 
+/* ---- the threads of the callers, for li_engine_stop */
+
+enum { N_CALLERS = sizeof((li_engine *)NULL)->locked.polls.callers / sizeof(uint64_t) };
+
+static void note_caller_locked(li_engine *engine)
+{
+    static _Thread_local uint64_t noted_serial = UINT64_MAX;
+    static _Thread_local uint64_t self;
+    uint64_t *callers = engine->locked.polls.callers;
+
+    if (lii_inside(engine))
+        return;
+    if (noted_serial != engine->serial) /* a forked child has another ID, and another engine */
+        self = lii_os_thread_id();
+    noted_serial = engine->serial;
+    for (size_t i = 0; i < N_CALLERS; i++)
+        if (callers[i] == self)
+            return;
+    memmove(callers + 1, callers, (N_CALLERS - 1) * sizeof *callers);
+    callers[0] = self;
+}
+
+int lii_poll_has_live_caller_locked(const li_engine *engine, int counts_self)
+{
+    const uint64_t *callers = engine->locked.polls.callers;
+    uint64_t self = lii_os_thread_id();
+
+    for (size_t i = 0; i < N_CALLERS && callers[i] != 0; i++)
+        if (callers[i] == self ? counts_self : !lii_os_thread_has_ended(callers[i]))
+            return 1;
+    return 0;
+}
+
 /* ---- takers */
 
 static lii_taker **takers_locked(li_engine *engine, li_function *function)
@@ -294,6 +327,7 @@ li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, vo
         return LI_E_NOMEM;
     *taker = (lii_taker){ .taken = taken, .user = user };
     pthread_mutex_lock(&engine->lock);
+    note_caller_locked(engine);
     status = find_locked(engine, name, name_len, &taker->function);
     if (status != LI_OK) {
         pthread_mutex_unlock(&engine->lock);
@@ -381,6 +415,7 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
         while (may_step && lii_step(engine)) {
         }
         pthread_mutex_lock(&engine->lock);
+        note_caller_locked(engine);
         status = find_locked(engine, name, name_len, &function);
         had_offer = first_offer_locked(engine, function) != NULL;
         if (status == LI_OK && (is_driven || atomic_load(&engine->is_threaded)))

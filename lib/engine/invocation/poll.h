@@ -34,6 +34,8 @@ void lii_poll_fill(li_invocation *invocation); /* only if lii_poll_has_caller */
 
 /* ---- poll.c */
 
+/* Whether a thread that has asked for an invocation still exists. */
+int lii_poll_has_live_caller_locked(const li_engine *engine, int counts_self);
 li_status lii_poll_init(li_engine *engine);
 /* Gives a pending invocation to a caller, or lets it wait for one. Opens the lock. */
 void lii_poll_hand_over_locked(li_invocation *invocation);

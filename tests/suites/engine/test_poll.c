@@ -567,6 +567,7 @@ START_TEST(test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile)
 {
     use_own_queue(late_next_due);
     OK(li_engine_start(w.engine, 1, NULL));
+    ck_assert_ptr_null(take("a", 0));
     send_events("a", 1);
     while (!is_looking)
         sched_yield();
@@ -651,6 +652,38 @@ START_TEST(test_callers_finish_the_events_in_memory_while_a_stop_refuses_new_one
 }
 END_TEST
 
+static void *take_with_pauses(void *n_wanted)
+{
+    const struct timespec pause = { .tv_nsec = 700 * LI_MS_NS };
+    li_invocation *invocation;
+
+    while (n_done < *(const int *)n_wanted) {
+        nanosleep(&pause, NULL);
+        if (li_next(w.engine, "a", LI_Z, WAIT_MS, &invocation) != LI_OK || !invocation)
+            break;
+        li_respond(invocation, NULL, 0);
+        n_done++;
+    }
+    return NULL;
+}
+
+START_TEST(test_a_stop_waits_for_a_caller_that_pauses_until_its_thread_ends)
+{
+    int n_wanted = 2;
+    pthread_t caller;
+
+    use_real_clock(2);
+    n_done = 0;
+    send_events("a", n_wanted + 1);
+    ck_assert_int_eq(pthread_create(&caller, NULL, take_with_pauses, &n_wanted), 0);
+    while (li_engine_external(w.engine) == 0)
+        sched_yield();
+    OK(li_engine_stop(w.engine, 3600000, NULL, NULL));
+    pthread_join(caller, NULL);
+    ck_assert_int_eq(n_done, n_wanted);
+}
+END_TEST
+
 START_TEST(test_a_stop_hands_out_no_more_events_than_could_run_at_once)
 {
     li_invocation *invocation;
@@ -731,6 +764,7 @@ Suite *suite_poll(void)
         test_callers_that_do_not_wait_get_the_whole_backlog,
         test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them,
         test_callers_finish_the_events_in_memory_while_a_stop_refuses_new_ones,
+        test_a_stop_waits_for_a_caller_that_pauses_until_its_thread_ends,
         test_a_stop_hands_out_no_more_events_than_could_run_at_once,
         test_a_cancel_that_races_with_an_event_leaves_nothing_started,
     };
