@@ -110,9 +110,13 @@ START_TEST(test_a_job_that_sql_submits_after_a_cancel_runs_once_and_blocks_no_wo
     first = submit_unique("slow", "k");
     run_due();
     DONE(li_job_cancel(w.engine, &first, NULL, &why));
-    run_sql(application, "SET client_min_messages = error; DROP ROLE IF EXISTS web; CREATE ROLE web; GRANT USAGE ON SCHEMA lambdainvoke TO web; "
-                         "GRANT SELECT, INSERT ON lambdainvoke.event, lambdainvoke.lane TO web; SET ROLE web");
-    run_sql(application, "BEGIN; SELECT lambdainvoke.submit('slow', n::text::json, '1999-12-01' - now(), 'k') FROM generate_series(2, 3) n");
+    run_sql(
+        application,
+        "SET client_min_messages = error; DROP ROLE IF EXISTS web; CREATE ROLE web; GRANT USAGE ON SCHEMA lambdainvoke TO web; "
+        "GRANT SELECT, INSERT ON lambdainvoke.event, lambdainvoke.lane TO web; SET ROLE web");
+    run_sql(
+        application,
+        "BEGIN; SELECT lambdainvoke.submit('slow', n::text::json, '1999-12-01' - now(), 'k') FROM generate_series(2, 3) n");
     if (_i == 0)
         end_slow(1);
     run_sql(application, "COMMIT");
@@ -121,10 +125,11 @@ START_TEST(test_a_job_that_sql_submits_after_a_cancel_runs_once_and_blocks_no_wo
         ck_assert_str_eq(pg_ask(&server, "SELECT count(successor) || ' ' || count(*) FROM lambdainvoke.event"), "1 2");
         end_slow(1);
     }
-    restart();
-    add_slow();
-    advance_s(&w, 1);
-    ck_assert_str_eq(pending.payloads, "2 ");
+    while (strcmp(pending.payloads, "{} ") == 0) {
+        usleep(10000);
+        advance_s(&w, 1);
+    }
+    ck_assert_str_eq(pending.payloads, "{} 2 ");
     ck_assert_str_eq(pg_ask(&server, "SELECT count(unique_key) || ' ' || count(*) FROM lambdainvoke.event"), "1 1");
     end_slow(0);
 }

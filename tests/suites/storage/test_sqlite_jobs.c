@@ -1,6 +1,7 @@
 /* test_sqlite_jobs.c - the cases of job_cases.h with the queue and the store in an SQLite file. */
 #include "support/job_cases.h"
 
+#include <sqlite3.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -29,6 +30,38 @@ static void tear_down(void)
     tear_down_jobs();
     tear_down_place();
 }
+
+START_TEST(test_an_outbox_row_runs_after_its_keys_job_was_cancelled)
+{
+    sqlite3 *application;
+    li_engine_options real_clock = LI_ENGINE_OPTIONS_INIT;
+    li_id first;
+
+    MUST(li_engine_free(w.engine));
+    open_sqlite(&real_clock);
+    MUST(li_engine_new(&w.engine, &real_clock, &why));
+    add_slow();
+    MUST(li_sqlite_outbox_attach(w.engine, file_of(2, ""), LI_Z, &why));
+    first = submit_unique("slow", "k");
+    run_due();
+    MUST(li_job_cancel(w.engine, &first, NULL, &why));
+    ck_assert_int_eq(sqlite3_open(file_of(2, ""), &application), SQLITE_OK);
+    sqlite3_busy_timeout(application, 60000);
+    ck_assert_int_eq(
+        sqlite3_exec(application,
+                     "INSERT INTO lambdainvoke_outbox(function, payload, unique_key) VALUES('slow', '2', 'k')", NULL,
+                     NULL, NULL),
+        SQLITE_OK);
+    sqlite3_close(application);
+    while (strcmp(pages_of("slow", LI_JOB_SCHEDULED, 9), "2 |") != 0) {
+        usleep(1000);
+        run_due();
+    }
+    end_slow(1);
+    ck_assert_str_eq(pending.payloads, "{} 2 ");
+    end_slow(0);
+}
+END_TEST
 
 START_TEST(test_the_failure_record_of_a_mapping_waits_without_blocking_its_shard)
 {
@@ -202,6 +235,7 @@ Suite *suite_sqlite_jobs(void)
     add_pacing_cases(tcase);
     add_record_cases(tcase);
     add_resolved_cases(tcase);
+    tcase_add_test(tcase, test_an_outbox_row_runs_after_its_keys_job_was_cancelled);
     add_threaded_cases(tcase);
     tcase_add_test(tcase, test_the_failure_record_of_a_mapping_waits_without_blocking_its_shard);
     tcase_add_loop_test(tcase, test_a_shutdown_during_an_outage_neither_waits_nor_loses_the_record, 0, 2);
