@@ -110,7 +110,7 @@ int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t d
     enum { QUIET_MS = 500, LOOP_MS = 100, LONG_MS = 1000 };
     int is_loop = deadline_ms < LOOP_MS;
     int is_long = deadline_ms > LONG_MS;
-    int awaits_first_caller = is_long && engine->locked.polls.callers[0] == 0;
+    int awaits_first_caller = is_long && !lii_poll_has_had_caller_locked(engine);
 
     if (idle_ms < (is_loop || is_long ? QUIET_MS : deadline_ms / 2))
         return 0;

@@ -159,6 +159,11 @@ static void note_caller_locked(li_engine *engine)
     callers[0] = self;
 }
 
+int lii_poll_has_had_caller_locked(const li_engine *engine)
+{
+    return engine->locked.polls.callers[0] != 0;
+}
+
 int lii_poll_has_live_caller_locked(const li_engine *engine, int counts_self)
 {
     const uint64_t *callers = engine->locked.polls.callers;

@@ -34,6 +34,7 @@ void lii_poll_fill(li_invocation *invocation); /* only if lii_poll_has_caller */
 
 /* ---- poll.c */
 
+int lii_poll_has_had_caller_locked(const li_engine *engine);
 /* Whether a thread that has asked for an invocation still exists. */
 int lii_poll_has_live_caller_locked(const li_engine *engine, int counts_self);
 li_status lii_poll_init(li_engine *engine);
