@@ -116,7 +116,7 @@ def check_postgres(both: Releases, db: Database) -> None:
         both.scenario.set_paused(both.function, 0)
 
     sender = both.start("new", "sender")
-    assert db.ask("SELECT version FROM lambdainvoke.meta") == "6"
+    assert db.ask("SELECT version FROM lambdainvoke.meta") == "7"
     both.release(other, "refuse")
     retried = next(job for job in both.cluster.model.running() if job is not predecessor)
     both.release(retried, "ok")

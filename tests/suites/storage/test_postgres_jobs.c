@@ -124,11 +124,11 @@ START_TEST(test_a_job_that_sql_submits_after_a_cancel_runs_once_and_blocks_no_wo
     if (_i == 1) {
         ck_assert_str_eq(pg_ask(&server, "SELECT count(successor) || ' ' || count(*) FROM lambdainvoke.event"), "1 2");
         end_slow(1);
+    } else {
+        restart(); /* on a virtual clock, an engine does not look for the jobs of others */
+        add_function(w.engine, "slow", stay_pending, NULL);
     }
-    while (strcmp(pending.payloads, "{} ") == 0) {
-        usleep(10000);
-        advance_s(&w, 1);
-    }
+    advance_s(&w, 1);
     ck_assert_str_eq(pending.payloads, "{} 2 ");
     ck_assert_str_eq(pg_ask(&server, "SELECT count(unique_key) || ' ' || count(*) FROM lambdainvoke.event"), "1 1");
     end_slow(0);
