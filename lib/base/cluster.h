@@ -1,6 +1,6 @@
 /* cluster.h - what the store of a cluster offers its engine besides li_store_ops: the messages of local queues, which
  * all servers share, and the leases that give each stream mapping one reader. The PostgreSQL library implements it.
- * backend/queue/local_shared.c and mapping/lease.c call it.
+ * backend/queue/local_shared.c and mapping/steps/lease.c call it.
  *
  * All methods may be called from any thread. Except for submit and holds, they wait for the database. Times are those
  * of the engine. */

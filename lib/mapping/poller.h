@@ -9,7 +9,7 @@
 
 #include "json/write.h"
 #include "mapping/mapping.h"
-#include "mapping/plan.h"
+#include "mapping/plan/plan.h"
 
 enum { LII_PARTITIONS_MOST = 10000 };
 

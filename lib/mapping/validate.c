@@ -2,7 +2,7 @@
  * 33, 170, 200). create.c calls it. Messages that copy AWS keep AWS's wording. */
 #include "base/options.h"
 #include "mapping/mapping.h"
-#include "mapping/plan.h"
+#include "mapping/plan/plan.h"
 
 enum {
     BATCH_MAX = 10000,

@@ -167,7 +167,7 @@ const li_access_provider *li_access_provider_get(li_engine *engine)
     return NULL;
 }
 
-/* ---- the schema decoder, which mapping/schema.c calls */
+/* ---- the schema decoder, which mapping/steps/schema.c calls */
 
 li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *decoder, li_error *err)
 {

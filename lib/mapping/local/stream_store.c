@@ -4,7 +4,7 @@
  * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence
  * number. Rows are written under the stream's lock, before the change becomes visible. The rows of trimmed records are
  * removed with the next write. The offsets that mappings commit are rows of the table "checkpoint", which
- * mapping/checkpoint.c removes with their mapping. */
+ * mapping/steps/checkpoint.c removes with their mapping. */
 #include <stdio.h>
 
 #include "base/log.h"

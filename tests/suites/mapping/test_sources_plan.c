@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "mapping/plan.h"
+#include "mapping/plan/plan.h"
 
 /* ---- by hand: one lane, told what happens, and asked for its next order */
 

@@ -2,7 +2,7 @@
  * belongs to one window, and after its last batch the function is invoked once more without records. slot.c calls it;
  * window.c writes the events. */
 #include "base/dates.h"
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 enum { LOOK_MS = 1000, UNKNOWN_MS = 120000 };
 

@@ -4,7 +4,7 @@
  * The partition whose batch is due takes along the waiting records of others, as far as they fit. Each partition keeps
  * its own checkpoint and its own count of attempts. Records that failed together become due together, and so make the
  * same batch again. */
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
 {

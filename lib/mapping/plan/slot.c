@@ -1,7 +1,7 @@
 /* slot.c - the part of the plan that decides about the batches of one slot: when a batch is cut and invoked, and
  * whether it is retried, bisected or discarded after a failure (ESM-50..55, 170..178). plan.c and plan_queue.c ask for
  * actions, and the poller reports results. */
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 /* An undeliverable record closes the batch, and so does a record of another tumbling window. */
 static void cut_add(const lii_plan *p, lii_plan_slot *slot, const lii_plan_record *r)

@@ -1,6 +1,6 @@
 /* plan_check.c - the invariants of a plan. The other files of the plan call these functions after each transition, in
  * builds that have assertions. Long lists are not walked, so that such builds can run the tests with large inputs. */
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 enum { PARTITIONS_WALKED = 16, RECORDS_WALKED = 64 };
 

@@ -7,7 +7,7 @@
 #define LII_MAPPING_SLOT_H
 
 #include "base/invariant.h"
-#include "mapping/plan.h"
+#include "mapping/plan/plan.h"
 
 static inline int lii_action_set(lii_action *action, int32_t kind, lii_plan_partition *partition, size_t n)
 {

@@ -5,7 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/list.h"
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 enum { BACKOFF_FIRST_MS = 1000, BACKOFF_MAX_MS = 60000, TROUBLE_MOST_MS = 8000 };
 

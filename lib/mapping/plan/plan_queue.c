@@ -4,7 +4,7 @@
  * Messages are gathered in the first slot of the queue, and only while scale.c has room for another batch (ESM-76). A
  * batch that is due moves to a spare slot, and the poller is asked for a new slot when there is none. A running slot is
  * in no list, so the cost of an action does not depend on how many batches run. */
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 /* a batch that is due waits for at most so many fetches whose messages are all filtered out */
 enum { FETCHES_MOST = 1000 };

@@ -1,7 +1,7 @@
 /* scale.c - how many batches of a standard or FIFO queue run at once (ESM-75, 76, 80, 210, 241). The limit starts low,
  * grows by 300 a minute while messages wait, and shrinks after errors and throttles. The functions are pure; the plan
  * and the poller call them. */
-#include "mapping/slot.h"
+#include "mapping/plan/slot.h"
 
 enum { ONE_MORE_MS = 200, QUIET_MS = 10000 };
 
