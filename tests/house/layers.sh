@@ -26,6 +26,8 @@ backend/destination base json
 engine base json
 trigger base json iam schedule match
 mapping base json match
+mapping/plan base
+mapping/steps base json mapping mapping/local
 mapping/local base json mapping
 open.c trigger mapping
 jobs.c base
@@ -66,6 +68,8 @@ backend/destination backend/queue/local_queue.h
 trigger engine/extend.h
 trigger backend/queue/local_queue.h
 mapping engine/extend.h
+mapping mapping/plan/plan.h
+mapping/plan mapping/batch.h
 mapping backend/queue/local_queue.h
 mapping/local engine/extend.h
 mapping/local backend/queue/local_queue.h
@@ -148,6 +152,11 @@ calls() # objects, their subfolders from the highest down, their sources: lines 
                   level[room(where[asks[i]])] > level[room(by[i])]) print by[i], asks[i], where[asks[i]] }'
 }
 
+mapping_calls() # as calls: the plan calls only batch.c, and the steps never call the code that creates, opens or stores a mapping
+{
+    calls "$1" 'local steps plan' "${2:-}" | grep -E '^plan/|^steps/.* (create|find|open|store|validate)\.o$' | grep -v ' batch\.o$'
+}
+
 if [ "${1:-}" = --mutants ]; then
     CC=${CC:-cc}
     mkdir -p "$work/lib/engine/base" "$work/lib/backend/queue" "$work/o/base" "$work/o/event"
@@ -164,6 +173,11 @@ if [ "${1:-}" = --mutants ]; then
     [ "$({ includes "$work/s"; private_in_brackets "$work/s"; } | wc -l)" = 5 ] || { echo 'a private include in the server or the CLI is not seen'; exit 1; }
     cp "$work/o/base/timers.o" "$work/so/http/x.o" && cp "$work/o/event/lane.o" "$work/so/project/y.o"
     [ "$(calls "$work/so" "$server_folders")" = 'http/x.o up project/y.o' ] || { echo 'a call that goes up in the server is not seen'; exit 1; }
+    mkdir -p "$work/m/mapping/plan" "$work/m/mapping/steps" "$work/mo/plan" "$work/mo/steps"
+    echo '#include "mapping/poller.h"' > "$work/m/mapping/plan/x.c"
+    echo '#include "mapping/plan/slot.h"' > "$work/m/mapping/steps/x.c"
+    cp "$work/o/base/timers.o" "$work/mo/plan/x.o" && cp "$work/o/base/timers.o" "$work/mo/steps/x.o" && cp "$work/o/event/lane.o" "$work/mo/open.o"
+    [ "$({ includes "$work/m"; mapping_calls "$work/mo"; } | wc -l)" = 4 ] || { echo 'a wrong direction in mapping/ is not seen'; exit 1; }
     exit 0
 fi
 
@@ -175,6 +189,7 @@ bad=$(members | sort -u | awk '{ print $1 " uses engine->" $2 ", which another r
 [ -s "$work/owners" ] || { echo 'no member of struct li_engine says who owns it'; exit 1; }
 [ -d "$objects/lib/engine" ] || { echo "$objects/lib/engine is not there: make"; exit 1; }
 bad=$({ calls "$objects/lib/engine" "$rooms" "$PWD/lib/engine"
+    mapping_calls "$objects/lib/mapping" "$PWD/lib/mapping" | grep -v ' lii_mapping_property '
     [ ! -d "$objects/lib/server" ] || calls "$objects/lib/server" "$server_folders" "$PWD/lib/server"; } |
     awk '{ print $1 " calls " $2 ", which stands above it in " $3 }')
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
