@@ -63,8 +63,9 @@ static void revoke_locked(li_mapping *m, li_slice id, uint64_t deadline_ms)
 
     if (!partition)
         return;
+    if (!partition->is_revoked || deadline_ms < partition->revoked_ms)
+        partition->revoked_ms = deadline_ms;
     partition->is_revoked = m->locked.has_revoked = 1;
-    partition->revoked_ms = deadline_ms;
 }
 
 /* A local queue may post once more after its mapping has ended. Then nothing is woken, or another mapping polls in vain. */

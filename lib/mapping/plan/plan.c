@@ -123,7 +123,9 @@ void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t n
 
 void lii_plan_revoked(lii_plan *p, lii_plan_partition *partition, uint64_t deadline_ms)
 {
-    partition->lost_ms = deadline_ms;
+    if (deadline_ms < partition->lost_ms)
+        partition->lost_ms = deadline_ms;
+    partition->owes_stop = 1;
     lii_plan_update_passing(p, partition);
     if (LII_ASSERTIONS)
         lii_plan_check(p);
@@ -131,7 +133,7 @@ void lii_plan_revoked(lii_plan *p, lii_plan_partition *partition, uint64_t deadl
 
 int lii_plan_is_over(const lii_plan_partition *partition)
 {
-    return partition->state == LII_PARTITION_STOPPED && partition->n_busy == 0;
+    return partition->state == LII_PARTITION_STOPPED && partition->n_busy == 0 && !partition->owes_stop;
 }
 
 lii_plan_partition *lii_plan_remove(lii_plan *p)
@@ -241,6 +243,12 @@ static int may_save(const lii_plan *p)
     return !p->options.needs_positions || p->n_starting == 0;
 }
 
+static int tell_stop(lii_plan_partition *partition, lii_action *a)
+{
+    partition->owes_stop = 0;
+    return lii_action_set(a, LII_ACTION_STOP, partition, 0);
+}
+
 /* A partition that is finished, revoked or unwanted is stopped when its batches have ended and its checkpoint is saved,
  * or at its deadline. */
 static int stop(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
@@ -251,7 +259,7 @@ static int stop(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii
         return 0;
     set_passing(p, partition, 0);
     partition->state = LII_PARTITION_STOPPED;
-    return is_open && lii_action_set(a, LII_ACTION_STOP, partition, 0);
+    return (is_open || partition->owes_stop) && tell_stop(partition, a);
 }
 
 static int waits_for_parent(const lii_plan_partition *partition)
@@ -295,7 +303,7 @@ static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t n
     uint32_t i;
 
     if (partition->state == LII_PARTITION_STOPPED)
-        return 0;
+        return partition->owes_stop && tell_stop(partition, a);
     if ((is_leaving || p->is_held) && p->options.is_scaled && lii_plan_queue_give_back(partition, a))
         return 1;
     if (is_leaving)

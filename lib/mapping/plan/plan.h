@@ -98,6 +98,7 @@ struct lii_plan_partition {
     int32_t is_passing;                   /* it has passed a record, so a checkpoint is due */
     int32_t is_ended;                     /* its last record has been fetched */
     int32_t is_finished;                  /* and checkpointed, possibly in a previous run */
+    int32_t owes_stop;                    /* it was revoked, and its source waits for a STOP in any state */
     int32_t is_removed;                   /* set by the caller for lii_plan_remove */
 };
 
@@ -193,7 +194,7 @@ void lii_plan_ready(lii_plan *plan); /* the source has more records */
 /* START failed, or with is_started a later action */
 void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t now_ms);
 /* The partition is revoked. Its checkpoint may be saved until deadline_ms; 0 means that it is lost already
- * (ESM-358). */
+ * (ESM-358). A STOP follows, even if the partition was never started, or was stopped before and still runs a batch. */
 void lii_plan_revoked(lii_plan *plan, lii_plan_partition *partition, uint64_t deadline_ms);
 int lii_plan_is_over(const lii_plan_partition *partition); /* it is stopped, and all its slots are idle */
 /* Takes out all partitions that have is_removed, and returns them as a list by next. Their records are the caller's

@@ -34,6 +34,8 @@ void lii_partitions_remove(lii_poller *p, int is_all)
         pthread_mutex_lock(&p->mapping->registry->lock);
         lii_table_remove(&p->partitions, partition->id, partition->lane.id.len);
         pthread_mutex_unlock(&p->mapping->registry->lock);
+        if (partition->is_revoked) /* just now, so the plan has not heard of it */
+            lii_partition_stop(partition);
         lii_done_keep(partition);
         lii_settle_forget(partition);
         lii_records_release(p, each->first);
