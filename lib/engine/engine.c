@@ -107,7 +107,8 @@ static li_status read_identity(li_engine *engine, const li_engine_options *o, li
 
 static li_status init_conditions(li_engine *engine)
 {
-    int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_os_cond_init(&engine->changed) ||
+    int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_os_cond_init(&engine->spare_work) ||
+                 lii_os_cond_init(&engine->changed) ||
                  lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL) ||
                  pthread_mutex_init(&engine->dates.lock, NULL) || lii_outages_init(engine) != LI_OK;
 
@@ -199,6 +200,7 @@ static void init_tables(li_engine *engine)
     lii_keys_init(engine);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator);
+    lii_heap_init(&engine->locked.spare.timers, &engine->allocator);
     engine->wakeup.fd = -1;
 }
 
@@ -231,6 +233,7 @@ static void destroy(li_engine *engine)
     lii_streams_free(engine);
     lii_heap_fini(&engine->locked.timers.heap);
     lii_heap_fini(&engine->locked.timers.deadlines);
+    lii_heap_fini(&engine->locked.spare.timers);
     lii_outcomes_free(engine);
     lii_journal_free(engine);
     lii_history_free(engine);
@@ -242,6 +245,7 @@ static void destroy(li_engine *engine)
         li_clock_free(engine->clock);
     pthread_cond_destroy(&engine->work);
     pthread_cond_destroy(&engine->deadline_work);
+    pthread_cond_destroy(&engine->spare_work);
     pthread_cond_destroy(&engine->changed);
     pthread_mutex_destroy(&engine->lock);
     pthread_mutex_destroy(&engine->settings_lock);

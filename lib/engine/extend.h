@@ -181,12 +181,22 @@ typedef struct lii_timer {
     atomic_short is_passive;   /* 1: it repeats for ever, or waits for someone outside, so li_engine_pending does not count it */
     const char *function;      /* the function of a mapping, for li_engine_pending; NULL for other timers */
     pthread_t runner;   /* the engine's */
+    struct lii_urgency *urgency; /* NULL: it waits for a worker */
 } lii_timer;
+
+/* If a timer points to one of these, a spare thread runs it while all workers are busy. It must call no handler. */
+typedef struct lii_urgency {
+    lii_heap_node node;
+    lii_timer *timer;
+} lii_urgency;
 
 /* Set or move. LI_E_NOMEM: not set; cannot happen for a timer that is set, runs, or has been reserved. */
 li_status lii_timer_set(li_engine *engine, lii_timer *timer, uint64_t due_ns);
 /* Not set any more, and (unless called from inside run itself) not running: its memory may go. */
 void lii_timer_cancel(li_engine *engine, lii_timer *timer);
+/* Unsets a timer that has not begun to run, and then returns 1. */
+int lii_timer_withdraw(li_engine *engine, lii_timer *timer);
+uint32_t lii_engine_workers(li_engine *engine); /* how many timers can run at once; 1 in a driven engine */
 
 /* The sender of records (event/sender.c). Functions, triggers and mappings send all their records through it. */
 typedef enum lii_send_result {

@@ -86,7 +86,9 @@ static void host_post_event(void *host, int32_t event, const li_source_lane *lan
     } else if (event == LI_SOURCE_REVOKE && lane) {
         revoke_locked(m, lii_measured(lane->id), deadline_ms);
     }
-    if (m->locked.is_live)
+    if (m->locked.is_live && event == LI_SOURCE_REVOKE)
+        lii_mapping_hurry_locked(m);
+    else if (m->locked.is_live)
         lii_mapping_wake_locked(m);
     pthread_mutex_unlock(&m->registry->lock);
 }

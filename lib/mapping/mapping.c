@@ -53,6 +53,7 @@ static void *registry_make(li_engine *engine)
         pthread_mutex_init(&r->changing, NULL);
         r->engine = engine;
         r->allocator = allocator;
+        r->is_real_time = !li_clock_is_virtual(li_engine_get_clock(engine));
         lii_table_init(&r->by_uuid, allocator);
         lii_table_init(&r->by_pair, allocator);
         lii_table_init(&r->functions, allocator);
@@ -193,6 +194,8 @@ li_mapping *lii_mapping_take(lii_mappings *r)
         m->engine = r->engine;
         m->timer.run = lii_mapping_poll;
         m->timer.user = m;
+        m->timer.urgency = &m->urgency;
+        m->urgency.timer = &m->timer;
         lii_mapping_host(m);
         lii_outage_init(&m->outage, r->engine, "source", m->info.source_arn);
         m->next_made = r->made;

@@ -59,6 +59,9 @@ struct li_mapping {
         int32_t is_open;               /* its source is */
         int32_t is_ended;              /* its source has failed for good; 2: and the journal has that */
         int32_t is_busy;               /* a turn is running */
+        int32_t woken;                 /* poller.c: how its timer was made due since it last ran; 0: it was not */
+        int32_t wants_worker;          /* a batch waits until fewer of its batches are queued for a worker */
+        uint32_t n_queued;             /* those batches */
         int32_t is_offered;            /* offer is listed */
         int32_t is_again;              /* and another turn must follow */
         int32_t is_ready, has_partitions, has_revoked;     /* events that the source has posted */
@@ -75,6 +78,7 @@ struct li_mapping {
         lii_heap_node visibility;      /* in function->visibility */
     } locked;
     lii_timer timer;
+    lii_urgency urgency;
     lii_offer offer;                   /* engine.lock: in poll mode, while a batch could start */
     lii_outage outage;                 /* of its source */
     li_source_host host;
@@ -100,6 +104,7 @@ struct lii_mappings {
     pthread_mutex_t lock, changing;
     li_engine *engine;
     const li_allocator *allocator;
+    int is_real_time;                  /* the clock is not virtual */
     atomic_int is_loaded;              /* the stored mappings are in the tables */
     lii_table by_uuid, by_pair;        /* the mappings that are not removed; changed under both locks */
     lii_table functions;               /* lock: lii_mapped_function by name */
@@ -153,6 +158,7 @@ void lii_poller_close(li_mapping *mapping);             /* closes the source, to
 /* ---- poller.c */
 void lii_mapping_poll(lii_timer *timer);
 li_status lii_mapping_wake_locked(li_mapping *mapping); /* LI_E_NOMEM: it was not woken */
+li_status lii_mapping_hurry_locked(li_mapping *mapping); /* the same, but its turn comes before other due work */
 void lii_mapping_wake(li_mapping *mapping);             /* with no lock held, because it polls right here when out of memory */
 
 /* ---- settle.c */

@@ -14,12 +14,35 @@ static int may_be_local_queue(const li_mapping *m)
     return !m->options.has_traits || lii_local_is_fifo_name(lii_slice(m->info.source_arn, LI_Z));
 }
 
+enum { WOKEN = 1, WOKEN_FIRST = 2 }; /* li_mapping.locked.woken */
+
+/* In real time, a due turn keeps its place, or a busy source would move it behind the queued batches again and again. */
+static li_status wake_locked(li_mapping *m, int32_t how)
+{
+    li_status status;
+
+    if (m->locked.is_busy) {
+        m->locked.is_again = 1;
+        return LI_OK;
+    }
+    if (!m->registry->is_real_time)
+        return lii_timer_set(m->engine, &m->timer, lii_engine_now_ns(m->engine));
+    if (m->locked.woken >= how)
+        return LI_OK;
+    status = lii_timer_set(m->engine, &m->timer, how == WOKEN_FIRST ? 1 : lii_engine_now_ns(m->engine));
+    if (status == LI_OK)
+        m->locked.woken = how;
+    return status;
+}
+
 li_status lii_mapping_wake_locked(li_mapping *m)
 {
-    if (!m->locked.is_busy)
-        return lii_timer_set(m->engine, &m->timer, lii_engine_now_ns(m->engine));
-    m->locked.is_again = 1;
-    return LI_OK;
+    return wake_locked(m, WOKEN);
+}
+
+li_status lii_mapping_hurry_locked(li_mapping *m)
+{
+    return wake_locked(m, WOKEN_FIRST);
 }
 
 void lii_mapping_wake(li_mapping *m)
@@ -39,6 +62,7 @@ static void take_revoked_locked(lii_poller *p)
 {
     lii_plan_partition *each;
 
+    p->has_revoked = 1;
     for (each = p->plan.first; each; each = each->next)
         if (lii_partition_of(each)->is_revoked) {
             lii_partition_of(each)->is_revoked = 0;
@@ -272,7 +296,11 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         /* a Kafka consumer needs this call to commit the batches that still run */
         m->ops.lanes(m->source.self, NULL, 0, &n);
     }
+    lii_queued_withdraw(p, now_ms);
+    p->plan.n_startable = lii_queued_room(p);
     due_ms = carry_out(p, now_ms);
+    if (p->plan.next_up && p->plan.n_startable == 0)
+        lii_queued_await(p);
     sweep(p);
     settle_ms = lii_settle_again(p, now_ms);
     if (settle_ms < due_ms)
@@ -346,6 +374,7 @@ void lii_mapping_poll(lii_timer *timer)
     int is_over;
 
     pthread_mutex_lock(lock);
+    m->locked.woken = 0;
     if (!m->locked.is_live || m->locked.is_busy) {
         m->locked.is_again = m->locked.is_busy;
         set_offer_locked(m, NULL);

@@ -51,6 +51,8 @@ typedef struct lii_polled_batch {
     struct lii_polled_batch *next;          /* registry lock: of the same partition */
     struct lii_polled_batch *next_answered; /* registry lock */
     int32_t is_in_flight;                   /* registry lock */
+    int32_t is_queued;                      /* registry lock: it waits for a worker, and can be withdrawn */
+    int32_t is_withdrawn;                   /* it did not begin after all */
     lii_plan_slot *first; /* the slots that have records in the batch, including its own, linked by joined */
     lii_timer timer;      /* starts it on a worker */
     li_id id;             /* of the invocation; a retry keeps it (ESM-175) */
@@ -108,6 +110,7 @@ struct lii_poller {
     li_source_position from;                    /* where the mapping begins */
     uint64_t timeout_ms;                        /* of the function, as of this turn */
     li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
+    int32_t has_revoked;                        /* the plan has heard of a revocation in this turn */
     int32_t has_put_off;                        /* a partition is_put_off */
     lii_fetched *spare;                         /* memory for the next fetch, or NULL */
     lii_buf view;                               /* the metadata of the record that is being filtered */
@@ -176,6 +179,15 @@ li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, l
 void lii_batch_begin(const lii_action *action, uint64_t now_ms); /* INVOKE or DISCARD */
 void lii_batch_post(lii_polled_batch *batch);                    /* hands its result to the next turn; any thread */
 void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);    /* takes that result */
+
+/* ---- queued.c: batches that wait for a worker */
+void lii_queued_add_locked(lii_polled_batch *batch);
+int lii_queued_take(lii_polled_batch *batch); /* on its worker; 0: it must not begin any more */
+void lii_queued_refill(li_mapping *mapping);  /* on that worker, when it is free again */
+uint32_t lii_queued_room(lii_poller *poller); /* how many more batches may be queued; UINT32_MAX: any number */
+void lii_queued_await(lii_poller *poller);    /* the mapping gets a turn when there is room */
+void lii_queued_withdraw(lii_poller *poller,
+                         uint64_t now_ms); /* those of revoked partitions, or all if none may begin */
 
 /* ---- response.c */
 /* Sets n_done and the other results of the batch. The thread that ran the function calls it. */

@@ -299,6 +299,11 @@ struct li_engine {
             uint32_t turn;       /* of jobs and timers */
             lii_thread threads[LII_THREADS];
         } workers;
+        struct {                 /* base/timers.c, environment/workers.c: the thread for urgent timers */
+            lii_heap timers;     /* of lii_urgency; each is also in timers.heap */
+            uint64_t wakes_ns;   /* when the thread looks again */
+            int (*spawn_locked)(li_engine *engine); /* NULL: the thread exists, or the engine has no threads */
+        } spare;
         uint64_t deliveries;     /* event/delivery.c: records on their way */
         struct {                 /* event/sender.c */
             lii_sending *first;
@@ -309,6 +314,7 @@ struct li_engine {
         li_metrics sums;         /* all rooms add to it */
     } locked;
     pthread_cond_t work;             /* lock: something to do */
+    pthread_cond_t spare_work;       /* lock: the spare thread's */
     pthread_cond_t deadline_work;    /* lock: the timekeeper's */
     pthread_cond_t changed;          /* lock: a waiter's answer, an external end, a timer that ended */
     lii_index index;                 /* function/index.c: of known.functions, for readers without the lock */

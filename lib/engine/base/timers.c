@@ -125,6 +125,8 @@ static void left_heap_locked(li_engine *engine, lii_timer *timer)
     if ((timer->state & (TIMER_PROMISED | TIMER_SET)) == (TIMER_PROMISED | TIMER_SET))
         engine->locked.timers.n_owed++;
     timer->state &= ~(uint32_t)TIMER_SET;
+    if (timer->urgency)
+        lii_heap_remove(&engine->locked.spare.timers, &timer->urgency->node);
 }
 
 static li_status heap_put_locked(li_engine *engine, lii_heap *heap, lii_timer *timer, uint64_t due_ns)
@@ -146,6 +148,34 @@ static li_status heap_put_locked(li_engine *engine, lii_heap *heap, lii_timer *t
     return status;
 }
 
+/* An urgent timer is first left to the workers, which usually come in time. */
+#define SPARE_AFTER_NS (10 * LI_MS_NS)
+
+void lii_spare_wake_locked(li_engine *engine)
+{
+    uint64_t due_ns = first_due(&engine->locked.spare.timers);
+
+    if (due_ns != LI_NEVER && engine->locked.spare.spawn_locked && engine->locked.spare.spawn_locked(engine) == 0)
+        engine->locked.spare.spawn_locked = NULL;
+    if (due_ns < engine->locked.spare.wakes_ns) {
+        engine->locked.spare.wakes_ns = 0;
+        pthread_cond_signal(&engine->spare_work);
+    }
+}
+
+/* If memory runs out here, the timer waits for a worker. */
+static void set_urgency_locked(li_engine *engine, lii_timer *timer, uint64_t due_ns)
+{
+    uint64_t now_ns = lii_now_ns(engine);
+
+    if (due_ns < now_ns)
+        due_ns = now_ns;
+    if (due_ns < LI_NEVER - SPARE_AFTER_NS)
+        due_ns += SPARE_AFTER_NS;
+    lii_heap_set(&engine->locked.spare.timers, &timer->urgency->node, due_ns, engine->locked.timers.sequence);
+    lii_spare_wake_locked(engine);
+}
+
 li_status lii_timer_set_locked(li_engine *engine, lii_timer *timer, uint64_t due_ns)
 {
     uint64_t before = first_due(&engine->locked.timers.heap);
@@ -153,6 +183,8 @@ li_status lii_timer_set_locked(li_engine *engine, lii_timer *timer, uint64_t due
 
     if (status != LI_OK)
         return status;
+    if (timer->urgency && !engine->is_virtual)
+        set_urgency_locked(engine, timer, due_ns);
     if (atomic_load_explicit(&engine->is_threaded, memory_order_relaxed)) {
         if (engine->locked.timers.n_idle > 0 && due_ns < before)
             pthread_cond_signal(&engine->work);
@@ -207,10 +239,21 @@ void lii_timer_cancel(li_engine *engine, lii_timer *timer)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* Pop the first of a heap and run it without the lock. Those that may free themselves are not touched afterwards. */
-static void run_first_locked(li_engine *engine, lii_heap *heap)
+int lii_timer_withdraw(li_engine *engine, lii_timer *timer)
 {
-    lii_timer *timer = (lii_timer *)(void *)lii_heap_pop(heap);
+    int is_set;
+
+    pthread_mutex_lock(&engine->lock);
+    is_set = timer->node.place != 0;
+    lii_heap_remove(&engine->locked.timers.heap, &timer->node);
+    left_heap_locked(engine, timer);
+    pthread_mutex_unlock(&engine->lock);
+    return is_set;
+}
+
+/* Runs a timer that has just left this heap, without the lock. One that may free itself is not touched afterwards. */
+static void run_locked(li_engine *engine, const lii_heap *heap, lii_timer *timer)
+{
     int stays = heap == &engine->locked.timers.heap && !timer->is_once;
     lii_frame frame;
 
@@ -231,6 +274,31 @@ static void run_first_locked(li_engine *engine, lii_heap *heap)
         timer->state &= ~(uint32_t)TIMER_RUNNING;
         pthread_cond_broadcast(&engine->changed);       /* another thread may cancel a timer of a driven engine, too */
     }
+}
+
+static void run_first_locked(li_engine *engine, lii_heap *heap)
+{
+    run_locked(engine, heap, (lii_timer *)(void *)lii_heap_pop(heap));
+}
+
+/* After a signal the thread looks again soon, so that a busy mapping does not wake it for each of its turns. */
+void lii_spare_work_locked(li_engine *engine)
+{
+    lii_heap *urgent = &engine->locked.spare.timers;
+    uint64_t now_ns = lii_now_ns(engine);
+    uint64_t due_ns = first_due(urgent);
+
+    if (due_ns <= now_ns) {
+        lii_timer *timer = ((lii_urgency *)(void *)lii_heap_pop(urgent))->timer;
+
+        lii_heap_remove(&engine->locked.timers.heap, &timer->node);
+        run_locked(engine, &engine->locked.timers.heap, timer);
+        return;
+    }
+    if (engine->locked.spare.wakes_ns == 0 && due_ns > now_ns + SPARE_AFTER_NS)
+        due_ns = now_ns + SPARE_AFTER_NS;
+    engine->locked.spare.wakes_ns = due_ns;
+    lii_clock_wait(engine->clock, &engine->spare_work, &engine->lock, due_ns);
 }
 
 uint64_t lii_timers_due_locked(li_engine *engine)

@@ -20,6 +20,8 @@ void lii_timer_release_locked(li_engine *engine, lii_timer *timer);
 /* When the first of either heap is due (LI_NEVER: it is empty), and run it: the lock is open meanwhile. */
 uint64_t lii_timers_due_locked(li_engine *engine);
 uint64_t lii_deadlines_due_locked(li_engine *engine);
+void lii_spare_wake_locked(li_engine *engine); /* starts or wakes the spare thread, if the first urgent timer needs that */
+void lii_spare_work_locked(li_engine *engine); /* runs an urgent timer that no worker has taken, or sleeps */
 void lii_timers_run_locked(li_engine *engine);
 void lii_deadlines_run_locked(li_engine *engine);
 

@@ -122,6 +122,12 @@ static LII_COLD void execution_ended(void *user, li_status status, const li_invo
     tell(c, &told, c->stream && lii_stream_give(c->stream, &told));
 }
 
+/* A batch has waited for this thread already. */
+static int runs_batch_here(const li_invocation *inv)
+{
+    return lii_poll_has_caller(inv->function) || lii_watch_is_free(inv);
+}
+
 static li_status begin_sync(call *c, lii_target_ref *target, const char *payload, size_t len, const li_invoke_options *o,
                             li_error *err)
 {
@@ -151,7 +157,7 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     inv->owner = c;
     if (c->stream)
         lii_stream_attach(c->stream, inv);
-    if (env->code->run_on == LI_RUN_WORKER && atomic_load(&engine->is_threaded) && !(is_batch && lii_poll_has_caller(target->function))) {
+    if (env->code->run_on == LI_RUN_WORKER && atomic_load(&engine->is_threaded) && !(is_batch && runs_batch_here(inv))) {
         inv->is_on_worker = 1;
         if (!lii_job_add(inv)) {
             give_back(c, inv);

@@ -1,5 +1,6 @@
 /* workers.c - a threaded engine: workers for timers and the jobs of synchronous callers, and one timekeeper for deadlines,
- * so that a time-out is told while every worker hangs in a handler. */
+ * so that a time-out is told while every worker hangs in a handler. An engine with mappings also has a spare thread, which commits
+ * and answers rebalances meanwhile. */
 #include "base/os.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -178,6 +179,37 @@ static int spawn_locked(li_engine *engine, void *(*main)(void *))
     return failed ? -1 : 0;
 }
 
+static void *spare_main(void *argument)
+{
+    lii_thread *self = argument;
+    li_engine *engine = self->engine;
+
+    pthread_mutex_lock(&engine->lock);
+    while (lii_phase(engine) != LII_PHASE_JOINING)
+        lii_spare_work_locked(engine);
+    self->state = LII_THREAD_ENDED;
+    pthread_cond_broadcast(&engine->changed);
+    pthread_mutex_unlock(&engine->lock);
+    return NULL;
+}
+
+static int spawn_spare_locked(li_engine *engine)
+{
+    return spawn_locked(engine, spare_main);
+}
+
+uint32_t lii_engine_workers(li_engine *engine)
+{
+    uint32_t n;
+
+    if (!atomic_load(&engine->is_threaded))
+        return 1;
+    pthread_mutex_lock(&engine->lock);
+    n = engine->locked.workers.n_wanted;
+    pthread_mutex_unlock(&engine->lock);
+    return n;
+}
+
 static int spawn_worker_locked(li_engine *engine)
 {
     engine->locked.workers.n_alive++;
@@ -260,6 +292,8 @@ int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns)
     atomic_store(&engine->phase, LII_PHASE_JOINING);
     pthread_cond_broadcast(&engine->work);
     pthread_cond_broadcast(&engine->deadline_work);
+    pthread_cond_broadcast(&engine->spare_work);
+    engine->locked.spare.spawn_locked = NULL;
     while (threads_locked(engine, LII_THREAD_ALIVE) > 0)
         if (deadline_ns == LI_NEVER)
             pthread_cond_wait(&engine->changed, &engine->lock);
@@ -307,6 +341,9 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     if (status != LI_OK) {       /* no thread has had the lock yet, so none has work */
         lii_workers_end_locked(engine, LI_NEVER);
         atomic_store(&engine->phase, LII_PHASE_RUNNING);
+    } else {
+        engine->locked.spare.spawn_locked = spawn_spare_locked;
+        lii_spare_wake_locked(engine);
     }
     pthread_mutex_unlock(&engine->lock);
     if (status != LI_OK) {

@@ -26,6 +26,7 @@ void lii_plan_begin(lii_plan *p, const lii_plan_options *options)
     else
         p->limit = UINT32_MAX;
     p->is_wanted = 1;
+    p->n_startable = UINT32_MAX;
 }
 
 /* ---- partitions */
@@ -164,6 +165,8 @@ lii_plan_partition *lii_plan_remove(lii_plan *p)
         removed = partition;
     }
     p->starting = NULL;
+    if (p->next_up && p->next_up->is_removed)
+        p->next_up = NULL;
     if (LII_ASSERTIONS)
         lii_plan_check(p);
     return removed;
@@ -312,9 +315,15 @@ static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t n
         return 0;
     if (p->options.is_scaled)
         return lii_plan_queue_next(p, partition, now_ms, a);
-    for (i = 0; i < p->options.n_slots; i++)
-        if (lii_slot_next(p, partition->slots[i], now_ms, a))
-            return 1;
+    for (i = 0; i < p->options.n_slots; i++) {
+        uint32_t k = (partition->first_slot + i) % p->options.n_slots;
+
+        if (!lii_slot_next(p, partition->slots[k], now_ms, a))
+            continue;
+        if (p->n_startable != UINT32_MAX)
+            partition->first_slot = k + 1;
+        return 1;
+    }
     return fetch(p, partition, now_ms, a);
 }
 
@@ -331,6 +340,10 @@ static int32_t choose_action(lii_plan *p, uint64_t now_ms, lii_action *a)
         return a->kind;
     }
     p->is_full = LII_FULL_UNKNOWN;
+    if (p->next_up && p->n_startable > 0) {
+        p->at = p->next_up;
+        p->next_up = NULL;
+    }
     for (i = 0; i < p->n_partitions; i++) {
         lii_plan_partition *partition = p->at ? p->at : p->first;
 

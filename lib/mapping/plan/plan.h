@@ -91,6 +91,7 @@ struct lii_plan_partition {
     uint64_t seen_ms;                     /* all records that arrived earlier have been fetched; 0: unknown */
     uint64_t lost_ms;                     /* it was revoked, and must be stopped by then; UINT64_MAX: it was not */
     uint32_t troubles;                    /* consecutive errors of the source */
+    uint32_t first_slot;                  /* its slots take turns while n_startable is limited */
     uint32_t n_busy;                      /* slots that are not idle */
     uint32_t n_fetches;                   /* of a scaled queue: fetches since its last batch began */
     int32_t state;                        /* LII_PARTITION_* */
@@ -129,6 +130,7 @@ typedef struct lii_plan {
     int64_t offset_ms; /* the date minus now_ms, for tumbling windows; the caller sets it */
     lii_plan_partition *first, *last;
     lii_plan_partition *at;       /* the next one in the round robin */
+    lii_plan_partition *next_up;  /* the first that n_startable has kept waiting; the round robin resumes there */
     lii_plan_partition *starting; /* where the search for one without a position goes on */
     lii_plan_record *finished; /* records of a scaled queue that are the caller's again; the caller empties the list */
     size_t n_partitions;
@@ -140,10 +142,11 @@ typedef struct lii_plan {
     uint64_t full_ms; /* scale.c: when it was last reached */
     uint32_t limit;   /* how many batches may run at present */
     uint32_t n_running;
-    uint32_t n_batches; /* of a scaled queue: those that run, and those that wait for a retry */
-    uint32_t n_before;  /* set by the caller: running batches of the mapping that this one replaced (ESM-76) */
-    uint32_t n_unsaved; /* consecutive errors of the store */
-    int32_t is_wanted;  /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
+    uint32_t n_batches;   /* of a scaled queue: those that run, and those that wait for a retry */
+    uint32_t n_before;    /* set by the caller: running batches of the mapping that this one replaced (ESM-76) */
+    uint32_t n_startable; /* set by the caller: how many more batches it has workers for; UINT32_MAX: any number */
+    uint32_t n_unsaved;   /* consecutive errors of the store */
+    int32_t is_wanted;    /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
     /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
     int32_t is_held;
     int32_t lacks_caller; /* set by the poller: in poll mode, nobody would take a batch, so none is invoked */
@@ -207,6 +210,7 @@ lii_plan_partition *lii_plan_remove(lii_plan *plan);
 void lii_plan_answered(lii_plan *plan, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms);
 /* the function was not invoked, or no failure record written */
 void lii_plan_refused(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);
+void lii_plan_withdrawn(lii_plan *plan, lii_plan_slot *slot); /* its batch did not begin, and may begin again at once */
 /* No runtime process was free. The batch is tried again soon, because a process is reserved for it only briefly. */
 void lii_plan_postponed(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);
 /* Instead of invoking the batch of an INVOKE action, make two of it. It must have several records, all of this slot, and

@@ -164,6 +164,11 @@ void lii_plan_refused(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms)
     make_idle(p, slot);
 }
 
+void lii_plan_withdrawn(lii_plan *p, lii_plan_slot *slot)
+{
+    make_idle(p, slot);
+}
+
 void lii_plan_postponed(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms)
 {
     enum { POSTPONED_MS = 200 };
@@ -278,6 +283,19 @@ int lii_slot_invoke(lii_plan *p, lii_plan_slot *slot, lii_action *a)
     return occupy(slot, LII_BATCH_RUNS, part->n, a);
 }
 
+/* Counts a batch against n_startable. Returns 0 if it must wait. */
+static int take_worker(lii_plan *p, const lii_plan_slot *slot)
+{
+    if (p->n_startable == 0) {
+        if (!p->next_up)
+            p->next_up = slot->partition;
+        return 0;
+    }
+    if (p->n_startable != UINT32_MAX)
+        p->n_startable--;
+    return 1;
+}
+
 int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
 {
     lii_plan_part *part = part_of(slot);
@@ -302,7 +320,7 @@ int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action 
         lii_is_due(slot->since_ms + p->options.window_ms, now_ms, a);
         return 0;
     }
-    if (p->n_running + p->n_before >= p->limit || lii_plan_awaits_caller(p))
+    if (p->n_running + p->n_before >= p->limit || lii_plan_awaits_caller(p) || !take_worker(p, slot))
         return 0;
     return lii_slot_invoke(p, slot, a);
 }

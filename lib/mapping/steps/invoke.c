@@ -26,7 +26,7 @@ void lii_batch_post(lii_polled_batch *b)
     else
         p->answered = b;
     p->last_answered = b;
-    status = lii_mapping_wake_locked(m);
+    status = lii_mapping_hurry_locked(m);
     pthread_mutex_unlock(&m->registry->lock);
     if (status != LI_OK)
         lii_mapping_wake(m);
@@ -157,11 +157,17 @@ static void invoke(lii_polled_batch *b)
 static void run(lii_timer *timer)
 {
     lii_polled_batch *b = timer->user;
+    li_mapping *m = b->poller->mapping;
 
-    if (b->reason)
+    if (b->reason) {
         lii_failure_records_send(b);
-    else
+    } else if (lii_queued_take(b)) {
         invoke(b);
+        lii_queued_refill(m);
+    } else {
+        b->is_withdrawn = 1;
+        lii_batch_post(b);
+    }
 }
 
 static void start(lii_polled_batch *b, uint64_t due_ns)
@@ -288,10 +294,12 @@ static void set_in_flight(lii_polled_batch *b, int is_in_flight)
 
     pthread_mutex_lock(&m->registry->lock);
     b->is_in_flight = is_in_flight;
-    if (is_in_flight)
+    if (is_in_flight) {
         m->locked.in_flight++;
-    else
+        lii_queued_add_locked(b);
+    } else {
         m->locked.in_flight--;
+    }
     pthread_mutex_unlock(&m->registry->lock);
 }
 
@@ -465,10 +473,23 @@ static int explore_duplicate(lii_polled_batch *b)
     return 1;
 }
 
+static void end_withdrawn(lii_polled_batch *b)
+{
+    b->is_withdrawn = 0;
+    set_in_flight(b, 0);
+    clear(b);
+    for (lii_plan_slot *slot = b->first; slot; slot = slot->joined)
+        lii_plan_withdrawn(&b->poller->plan, slot);
+}
+
 void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
 {
     const lii_poller *p = b->poller;
 
+    if (b->is_withdrawn) {
+        end_withdrawn(b);
+        return;
+    }
     if (b->reason && b->resend_ms != UINT64_MAX) {
         start(b, lii_engine_ns_of_ms(p->engine, now_ms + b->resend_ms));
         return;
