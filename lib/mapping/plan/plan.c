@@ -90,6 +90,7 @@ void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_recor
             LII_LIST_ADD(partition->first, partition->last, r);
             partition->n++;
             partition->bytes += r->size;
+            p->bytes += r->size;
             if (r->is_end)
                 partition->is_ended = 1;
         } else if (r->is_finished) {
@@ -159,6 +160,7 @@ lii_plan_partition *lii_plan_remove(lii_plan *p)
         if (!partition->has_position && !partition->is_finished)
             p->n_starting--;
         p->n_partitions--;
+        p->bytes -= partition->bytes;
         if (p->at == partition)
             p->at = next;
         partition->next = removed;
@@ -198,6 +200,7 @@ lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_
         LII_ASSERT(r->is_finished); /* a checkpoint never passes a record that is still to be delivered */
         partition->n--;
         partition->bytes -= r->size;
+        p->bytes -= r->size;
         if (r->is_end)
             partition->is_finished = 1;
     }
@@ -271,6 +274,14 @@ static int waits_for_parent(const lii_plan_partition *partition)
            (partition->parents[1] && !partition->parents[1]->is_finished);
 }
 
+/* Each partition keeps its share, so that blocked ones cannot stop the others. */
+static int is_over_budget(const lii_plan *p, const lii_plan_partition *partition)
+{
+    size_t budget = p->options.ahead_bytes;
+
+    return p->bytes >= budget && partition->bytes > 0 && partition->bytes >= budget / p->n_partitions;
+}
+
 /* Fetches as many records as fill the next batch of each slot. */
 static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
@@ -280,7 +291,7 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
 
     if (partition->is_ended || waits_for_parent(partition))
         return 0;
-    if (partition->n >= p->options.ahead || partition->bytes >= p->options.ahead_bytes)
+    if (partition->n >= p->options.ahead || is_over_budget(p, partition))
         return 0;
     for (i = 0; i < p->options.n_slots; i++) {
         const lii_plan_slot *slot = partition->slots[i];

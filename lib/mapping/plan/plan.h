@@ -105,10 +105,11 @@ struct lii_plan_partition {
 
 typedef struct lii_plan_options {
     size_t batch_size;
-    size_t max_bytes;          /* of an event */
-    size_t envelope;           /* bytes of an event without records */
-    size_t fetch_max;          /* records that one fetch may ask for */
-    size_t ahead, ahead_bytes; /* how much a partition may hold after its checkpoint */
+    size_t max_bytes;   /* of an event */
+    size_t envelope;    /* bytes of an event without records */
+    size_t fetch_max;   /* records that one fetch may ask for */
+    size_t ahead;       /* records that a partition may hold after its checkpoint */
+    size_t ahead_bytes; /* of all partitions together; beyond it, only those below their even share fetch */
     uint64_t window_ms;
     uint64_t tumbling_ms;   /* 0: there are no tumbling windows; otherwise n_slots is 1 */
     uint32_t max_attempts;  /* of a batch; 0: no limit (ESM-170) */
@@ -134,6 +135,7 @@ typedef struct lii_plan {
     lii_plan_partition *starting; /* where the search for one without a position goes on */
     lii_plan_record *finished; /* records of a scaled queue that are the caller's again; the caller empties the list */
     size_t n_partitions;
+    size_t bytes;      /* of all partitions */
     size_t n_starting; /* partitions without a position */
     size_t n_passing;
     uint64_t save_ms; /* no checkpoint before this time, because the store has failed */

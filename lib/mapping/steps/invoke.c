@@ -204,7 +204,7 @@ static void reset(lii_buf *buf, const li_allocator *allocator)
     lii_buf_init(buf, allocator);
 }
 
-/* A stream with a backlog keeps the memory of the event for its next batch. */
+/* A stream with a backlog keeps the memory of the event for its next batch, unless that has to wait for a worker. */
 static void clear(lii_polled_batch *b)
 {
     const lii_poller *p = b->poller;
@@ -218,7 +218,7 @@ static void clear(lii_polled_batch *b)
     lii_free(p->allocator, b->items);
     b->items = NULL;
     b->text.len = 0;
-    if (!has_more || p->options.is_scaled || b->text.status != LI_OK)
+    if (!has_more || p->plan.next_up || p->options.is_scaled || b->text.status != LI_OK)
         reset(&b->text, p->allocator);
     if (p->options.tumbling_ms)
         reset(&b->state, p->allocator);
