@@ -3,8 +3,10 @@
  *
  * The partition whose batch is due takes along the waiting records of others, as far as they fit. Each partition keeps
  * its own checkpoint and its own count of attempts. Records that failed together become due together, and so make the
- * same batch again. */
+ * same batch again. After three attempts each partition goes on alone, so that a bad record blocks only its own. */
 #include "mapping/plan/slot.h"
+
+enum { MIXED_ATTEMPTS = 3 };
 
 static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
 {
@@ -99,7 +101,7 @@ void lii_mix(lii_plan *p, lii_action *a, uint64_t now_ms)
     own->joined = NULL;
     own->n_joined = a->n;
     own->is_mixed = 0;
-    if (!p->options.is_mixing || a->is_alone || a->n >= p->options.batch_size)
+    if (!p->options.is_mixing || a->is_alone || a->attempts > MIXED_ATTEMPTS || a->n >= p->options.batch_size)
         return;
     for (n = 0; n < a->n; n++, r = r->behind)
         bytes += r->size;
