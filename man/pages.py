@@ -323,8 +323,9 @@ def metric_names():
     admin = read("lib", "api", "admin", "metrics.c")
     rows += [(name, kind, text + " (for the whole engine; only in the /metrics route)")
              for name, kind, text in re.findall(r'EXECUTIONS\("([a-z_]+)", "(counter|gauge)", "([^"]+)"', admin)]
-    rows += [(name, kind, text + " (for each event source mapping; only in the /metrics route)")
-             for name, kind, text in re.findall(r'MAPPINGS\("([a-z_]+)", "(counter|gauge)", "([^"]+)"', admin)]
+    scopes = {"MAPPINGS": " (for each event source mapping)", "PARTITIONS": " (for each partition, shard or queue; absent if unknown)"}
+    mappings = re.findall(r'([A-Z]+)\("([a-z_]+)", "(counter|gauge)", "([^"]+)"', read("lib", "mapping", "metrics.c"))
+    rows += [(name, kind, text + scopes[scope]) for scope, name, kind, text in mappings]
     page = [".Ss Names", *fill("The Prometheus text has the following metrics for the whole engine. The metrics of each function begin with "
             "lambdainvoke_function_ instead of lambdainvoke_, and have the label function. A capitalized word is the name of the same "
             "CloudWatch metric in the namespace AWS/Lambda."),

@@ -93,7 +93,7 @@ LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error
 /* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
  * including pending handlers, batches of mappings and durable functions, together with its acknowledgement and its record for a
  * destination. Queued events, records and messages stay in their queues. Afterwards the engine can be started or driven again.
- * In poll mode, callers may still take due events from a queue in memory, until they have been idle for half a second at most.
+ * In poll mode, callers may still take due events from a queue in memory, and may pause for as long as the function's timeout.
  * If the queue cannot store the result of an event, this function tries for 5 more seconds at most, and then succeeds. The event stays
  * in the queue, and runs again if the process ends before the queue has recovered.
  * While the engine stops, calls and events fail with LI_E_CLOSED, except those that a running handler makes on its own thread. If
@@ -163,6 +163,7 @@ LI_API li_status li_engine_check(li_engine *engine, li_error *err);
 /* Check whether calls of the queue, the store, the retry policy, a destination or a mapping's source are failing. An outage ends when the
  * method succeeds again, or after 30 seconds if the engine has no call to repeat. Use this function for monitoring, in addition to
  * li_engine_check. Do not take a server out of a load balancer for its result, because the engine may still accept events.
+ * Since 0.7, a mapping also counts as an outage if it has work and makes no progress, or lacks its on-failure destination.
  * Errors: LI_E_IO a backend has an outage: err->subject names it, and err->text names the method; LI_E_FORKED.
  * Threads: any. Spec: REL-110. Since 0.6. */
 LI_API li_status li_engine_check_backends(li_engine *engine, li_error *err);

@@ -90,6 +90,12 @@ typedef struct li_mapping_info {
     const char *reason;        /* StateTransitionReason: "USER_INITIATED", or the problem with the source; static */
     uint64_t changed_ms;       /* LastModified */
     uint64_t sequence;         /* increases with each mapping that is created */
+    /* Since 0.7. */
+    uint64_t dropped;          /* records that will never be handled, and that reached no on-failure destination */
+    uint64_t dead_letters;     /* records whose failure record the on-failure destination has taken */
+    uint64_t failed_commits;   /* commits and checkpoints that have failed */
+    uint64_t lost_partitions;  /* partitions that were taken away before their work could be committed */
+    uint64_t warnings;         /* of the source, its client library and the mapping */
 } li_mapping_info;
 
 /* Fill *info with what a mapping is now and has done so far. Errors: LI_E_NOT_FOUND; what the store says when it is read first.
@@ -108,6 +114,28 @@ LI_API const char *li_mapping_get_uuid(const li_mapping *mapping);
 
 /* All mappings in order of creation. each() may call the engine. Returns how many. Threads: any. Since 0.1. */
 LI_API size_t li_mapping_each(li_engine *engine, void (*each)(void *user, const li_mapping_info *info), void *user);
+
+/* The progress of a mapping in one partition, shard or queue. Since 0.7. */
+typedef struct li_partition_progress {
+    size_t size;
+    const char *mapping;   /* its UUID */
+    const char *function;  /* as given */
+    const char *partition; /* such as "orders-3", or the ID of a shard */
+    const char *position;  /* Kafka's committed offset, or the checkpoint of a stream; NULL: unknown, as in all queues */
+    const char *error;     /* the last error of the batch that blocks it; NULL: none does */
+    int64_t lag;           /* records that are not finished, whether they were fetched or not; -1: unknown */
+    int64_t age_ms;        /* of the oldest unfinished record; 0 if there is none; -1: unknown */
+    uint32_t attempts;     /* failed attempts since it last finished a record */
+    int32_t is_stalled;    /* 1: it has work and makes no progress (the setting mapping.stall_ms) */
+} li_partition_progress;
+
+/* Call each() for every partition, shard or queue that a mapping reads in this process. This asks no server, so a lag may be some
+ * seconds old.
+ *   uuid  of the mapping; NULL: all mappings, in order of creation
+ *   each  called with no lock held; its argument is valid until it returns
+ * Errors: LI_E_NOT_FOUND; LI_E_INVALID engine or each is NULL; LI_E_NOMEM; errors of the store. Threads: any. Since 0.7. */
+LI_API li_status li_mapping_progress(li_engine *engine, const char *uuid, size_t uuid_len,
+                                     void (*each)(void *user, const li_partition_progress *progress), void *user, li_error *err);
 
 #ifdef __cplusplus
 }

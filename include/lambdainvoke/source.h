@@ -85,9 +85,19 @@ enum { LI_SETTLE_DONE = 1, LI_SETTLE_RETRY = 2, LI_SETTLE_DROP = 3, /* delete, g
 /* The events that a source reports with post_event.
  *   LI_SOURCE_READY   fetch has more records; lane is ignored
  *   LI_SOURCE_LANES   the list of lanes has changed. A source with traits may give a deadline_ms at which lanes is to be called
- *   LI_SOURCE_REVOKE  the lane is revoked. Records that finish before deadline_ms are committed, and then stop is called. 0: it is already lost
+ *   LI_SOURCE_REVOKE  the lane is revoked. Records that finish before deadline_ms are committed, and then stop is called. 0: it is already lost.
+ *                     Each revocation of a listed lane gets a stop, even if the lane was not started since the last one
  *   LI_SOURCE_FATAL   the source has failed permanently, and its mapping is disabled */
 enum { LI_SOURCE_LANES = 1, LI_SOURCE_REVOKE = 2, LI_SOURCE_FATAL = 3, LI_SOURCE_READY = 4 };
+
+/* The incidents that a source reports with li_source_host.report. Since 0.7. */
+enum {
+    LI_SOURCE_SKIPPED = 1,       /* n records will never be handled, for example because of retention or their type */
+    LI_SOURCE_COMMIT_FAILED = 2, /* a commit has failed after the source had accepted it */
+    LI_SOURCE_WARNING = 3        /* anything else that an operator should know, such as a warning of the client library */
+};
+
+struct li_destination;
 
 /* What a source gets at open, valid until close. */
 typedef struct li_source_host {
@@ -119,7 +129,25 @@ typedef struct li_source_host {
     /* Reports the queue's visibility timeout as soon as it is known. A function with a longer timeout is then refused (ESM-39). */
     void (*hides)(void *host, uint64_t hidden_ms);
     uint64_t (*date_ms)(void *host); /* Unix milliseconds by the wall clock. It equals now_ms until that clock is set. Since 0.5 */
+    /* The following members apply to all sources. Since 0.7. The functions are NULL in a host that does not support them. */
+    /* Counts an incident, and logs it at a bounded rate. Any thread may call it. lane may be NULL. text is copied, and must have no
+     * secret. n is the number of skipped records, or 0 if that is unknown, which counts as one. */
+    void (*report)(void *host, int32_t incident, const li_source_lane *lane, uint64_t n, const char *text);
+    const char *on_failure; /* the mapping's on-failure destination, or NULL */
+    /* Registers a destination as li_destination_add does, for a source that can serve on_failure itself. Call it from open. If the
+     * engine has a destination for on_failure already, this frees the new one and returns LI_E_CONFLICT. */
+    li_status (*add_destination)(void *host, const char *target, const struct li_destination *destination);
+    int32_t is_stored;      /* 1: the engine was given a store, so the UUID and the checkpoints can outlive the process */
+    int32_t reserved;
 } li_source_host;
+
+/* What a source knows about the records of a lane that still wait. The engine sets all figures to unknown first. Since 0.7. */
+typedef struct li_source_backlog {
+    size_t size;
+    const char *position;  /* the committed one, with LI_SOURCE_OWN_POSITION; valid until the next call of the source. NULL: unknown */
+    int64_t n_records;     /* of a stream: those after the last fetched one. Of a queue: all that are due and not deleted. -1: unknown */
+    int64_t age_ms;        /* of the oldest of these records; -1: unknown */
+} li_source_backlog;
 
 /* A piece of an event being written: append bytes; LI_E_NOMEM or LI_E_TOO_LARGE. */
 typedef struct li_writer {
@@ -240,6 +268,7 @@ typedef struct li_source_ops {
     li_status (*encode)(void *self, const li_item *const *items, size_t n, const li_writer *out);          /* required */
 
     /* Deletes messages of a queue (LI_SETTLE_DONE or _DROP), or returns them after delay_ms (_RETRY). It is not called for streams.
+     * _DROP is for a message that no handler can get. _RETRY has a delay_ms of 0 for messages that were not tried.
      * If that makes messages available, such as the next of a FIFO group, post LI_SOURCE_READY or report it in next_ready_ms. */
     li_status (*settle)(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                         uint64_t delay_ms);                                                                /* required */
@@ -273,6 +302,10 @@ typedef struct li_source_ops {
     /* Writes the members of traits->batch_info, without braces, for a failure record about these items. n is 0 if the final invocation of a
      * tumbling window was discarded. May be NULL. */
     li_status (*describe)(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out);
+
+    /* Fills in the figures that the source knows about a started lane, without blocking. The thread that asks for a mapping's progress
+     * may call it too, but never during another method. May be NULL. Since 0.7. */
+    void (*backlog)(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 } li_source_ops;
 
 typedef struct li_source {

@@ -148,13 +148,19 @@ void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user,
 
 /* As li_invoke_begin, with a payload that is not copied. It is not empty, and its buffer is given to the invocation: event has another one,
  * of any size and content, before done is called. When done gets an error, or is not called, event is as it was. */
-li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, li_invoke_done done, void *user);
+li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, uint32_t attempt,
+                          li_invoke_done done, void *user);
+
+/* Whether the handler of an invocation that has timed out still works: on one of the engine's threads, or as a pending one. */
+typedef enum lii_overrun { LII_OVERRUN_NONE, LII_OVERRUN_THREAD, LII_OVERRUN_PENDING } lii_overrun;
+lii_overrun lii_invocation_overrun(li_engine *engine, const char *function, const li_id *id);
 
 /* A destination by its target, retained until it is released; NULL and why: there is none, or no more may be made. */
 typedef struct lii_target_entry lii_target_entry;
 struct lii_arn;
 int lii_engine_owns(const li_engine *engine, const struct lii_arn *arn);  /* it is of the engine's region and account */
 lii_target_entry *lii_destination_find(li_engine *engine, const char *target, li_status *status);
+int lii_destination_is_missing(li_engine *engine, const char *target); /* a record for it would fail now. This creates no queue */
 void lii_destination_release(li_engine *engine, lii_target_entry *entry);
 /* Hand it a record, once: nothing is tried again. LI_OK: done is called, now or later; the record is borrowed until then. */
 li_status lii_destination_put(const lii_target_entry *entry, const li_record *record, li_destination_done done, void *user);
@@ -340,6 +346,12 @@ void lii_registry_counts(li_engine *engine, int which, uint64_t (*count)(void *r
 void lii_registry_removed(li_engine *engine, int which, void (*removed)(void *registry, const char *function));
 /* What the registry of mappings does when a local queue has got another visibility timeout. It is called without a lock. From make. */
 void lii_registry_queue_changed(li_engine *engine, void (*changed)(void *mappings, const li_local_queue *queue));
+/* What the registry of mappings adds to li_metrics_text and li_engine_check_backends. Both are called without a lock. From make. */
+typedef struct lii_mapping_reports {
+    li_status (*write_metrics)(void *mappings, int with_idle, lii_buf *text);
+    li_status (*check)(void *mappings, li_error *err);
+} lii_mapping_reports;
+void lii_registry_reports(li_engine *engine, const lii_mapping_reports *reports);
 /* What a registry does at the end of li_engine_stop, after which the process may exit without freeing the engine. It is called without
  * a lock, possibly more than once, and while handlers still run if the stop has timed out. From make. */
 void lii_registry_stopped(li_engine *engine, int which, void (*stopped)(void *registry));

@@ -296,6 +296,7 @@ static li_status write_text(li_engine *engine, int with_idle, void (*write)(void
     li_metrics total;
     lii_buf text;
     row *rows;
+    void *mappings;
     size_t i, c, n = 0, cap;
     li_status status;
 
@@ -331,7 +332,8 @@ static li_status write_text(li_engine *engine, int with_idle, void (*write)(void
                          (unsigned long long)column_of(&rows[i].metrics, c));
     }
     add_utilizations(&text, &total, rows, n);
-    status = text.status;
+    mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
+    status = mappings ? atomic_load(&engine->mapping_reports)->write_metrics(mappings, with_idle, &text) : text.status;
     if (status == LI_OK)
         write(user, text.data, text.len);
     lii_buf_fini(&text);

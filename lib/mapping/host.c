@@ -154,6 +154,37 @@ static void host_state(void *host, li_status status, const char *reason, const c
                 is_result ? text + sizeof prefix - 1 : text ? text : "");
 }
 
+static void host_report(void *host, int32_t incident, const li_source_lane *lane, uint64_t n, const char *text)
+{
+    li_mapping *m = host;
+    li_slice where = lane ? lii_measured(lane->id) : lii_slice(m->info.source_arn, LI_Z);
+
+    if (!text)
+        text = "the source gave no reason";
+    if (incident == LI_SOURCE_SKIPPED && n == 0)
+        lii_incident_report(m, LII_INCIDENT_DROPPED, 1, " skips an unknown number of records of %.*s: %s", LII_TEXT(where), text);
+    else if (incident == LI_SOURCE_SKIPPED)
+        lii_incident_report(m, LII_INCIDENT_DROPPED, n, " skips %llu %s of %.*s: %s", (unsigned long long)n, n == 1 ? "record" : "records",
+                            LII_TEXT(where), text);
+    else if (incident == LI_SOURCE_COMMIT_FAILED)
+        lii_incident_report(m, LII_INCIDENT_COMMIT, 1, " could not commit %.*s: %s", LII_TEXT(where), text);
+    else if (lane)
+        lii_incident_report(m, LII_INCIDENT_SOURCE, 1, ": %.*s: %s", LII_TEXT(where), text);
+    else
+        lii_incident_report(m, LII_INCIDENT_SOURCE, 1, ": %s", text);
+}
+
+static li_status host_add_destination(void *host, const char *target, const li_destination *destination)
+{
+    li_mapping *m = host;
+
+    if (m->options.on_failure && lii_destination_is_missing(m->engine, m->options.on_failure))
+        return li_destination_add(m->engine, target, LI_Z, destination, NULL);
+    if (destination->ops->free)
+        destination->ops->free(destination->self);
+    return LI_E_CONFLICT;
+}
+
 void lii_mapping_host(li_mapping *m)
 {
     const li_codec *codec = lii_engine_codec(m->engine);
@@ -174,4 +205,7 @@ void lii_mapping_host(li_mapping *m)
     h->uuid = m->info.uuid;
     h->measure = host_measure;
     h->hides = host_hides;
+    h->report = host_report;
+    h->add_destination = host_add_destination;
+    h->is_stored = lii_store_is_given(m->engine);
 }

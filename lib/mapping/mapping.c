@@ -42,6 +42,7 @@ static void queue_changed(void *registry, const li_local_queue *queue)
 
 static void *registry_make(li_engine *engine)
 {
+    static const lii_mapping_reports reports = { lii_mappings_write_metrics, lii_mappings_check };
     const li_allocator *allocator = lii_engine_allocator(engine);
     lii_mappings *r = lii_zalloc(allocator, sizeof *r);
 
@@ -53,6 +54,7 @@ static void *registry_make(li_engine *engine)
         pthread_mutex_init(&r->changing, NULL);
         r->engine = engine;
         r->allocator = allocator;
+        r->stall_ms = lii_engine_setting(engine, "mapping.stall_ms");
         r->is_real_time = !li_clock_is_virtual(li_engine_get_clock(engine));
         lii_table_init(&r->by_uuid, allocator);
         lii_table_init(&r->by_pair, allocator);
@@ -60,6 +62,7 @@ static void *registry_make(li_engine *engine)
         lii_table_init(&r->checkpoints, allocator);
         lii_intern_init(&r->texts, allocator);
         lii_registry_counts(engine, LII_REGISTRY_MAPPINGS, registry_count);
+        lii_registry_reports(engine, &reports);
         lii_registry_queue_changed(engine, queue_changed);
         lii_registry_stopped(engine, LII_REGISTRY_MAPPINGS, lii_mappings_stopped);
     }
@@ -329,6 +332,12 @@ void lii_mapping_hand_on_locked(li_mapping *m, li_mapping *next)
 {
     li_mapping_info *from = &m->info, *to = &next->info;
 
+    to->dropped += from->dropped;
+    to->dead_letters += from->dead_letters;
+    to->failed_commits += from->failed_commits;
+    to->lost_partitions += from->lost_partitions;
+    to->warnings += from->warnings;
+    from->dropped = from->dead_letters = from->failed_commits = from->lost_partitions = from->warnings = 0;
     to->polled += from->polled;
     to->invoked += from->invoked;
     to->failed += from->failed;

@@ -46,6 +46,23 @@ typedef struct lii_mapping_options {
     int32_t has_traits, has_kind;      /* the form of its row: its source has traits, and is not a local standard queue */
 } lii_mapping_options;
 
+/* What a mapping counts and logs (incident.c). */
+typedef enum lii_incident {
+    LII_INCIDENT_DROPPED,
+    LII_INCIDENT_DEAD_LETTER,
+    LII_INCIDENT_COMMIT,
+    LII_INCIDENT_LOST,
+    LII_INCIDENT_WARNING, /* of the mapping */
+    LII_INCIDENT_SOURCE,  /* a warning of its source, which must not crowd out the others */
+    LII_N_INCIDENTS
+} lii_incident;
+
+typedef struct lii_log_budget {
+    uint64_t until_ms;                 /* the end of the current minute */
+    uint64_t n_lines;                  /* logged in it */
+    uint64_t n_omitted;                /* since the last line */
+} lii_log_budget;
+
 struct li_mapping {
     li_mapping *next_made, *next_unused, *next_waiting;    /* registry lock: the registry's lists */
     int32_t is_waiting;                /* registry lock: it is in the list of those that wait for a source */
@@ -76,6 +93,8 @@ struct li_mapping {
         char undelivered[LII_PROBLEM]; /* why the on-failure destination rejected the last failure record */
         uint64_t hidden_ms;            /* the visibility timeout of its queue; UINT64_MAX: there is none, or it is unknown */
         lii_heap_node visibility;      /* in function->visibility */
+        lii_log_budget budgets[LII_N_INCIDENTS];
+        int32_t lacks_destination;     /* its on-failure destination did not exist when it was last looked up */
     } locked;
     lii_timer timer;
     lii_urgency urgency;
@@ -105,6 +124,7 @@ struct lii_mappings {
     li_engine *engine;
     const li_allocator *allocator;
     int is_real_time;                  /* the clock is not virtual */
+    const atomic_llong *stall_ms;      /* the setting */
     atomic_int is_loaded;              /* the stored mappings are in the tables */
     lii_table by_uuid, by_pair;        /* the mappings that are not removed; changed under both locks */
     lii_table functions;               /* lock: lii_mapped_function by name */
@@ -150,6 +170,15 @@ li_status lii_source_find(li_mapping *mapping, int is_new, li_error *err);
 
 /* ---- host.c */
 void lii_mapping_host(li_mapping *mapping);             /* fills in host, once for all uses of the memory */
+
+/* ---- incident.c; any thread, without the registry's lock */
+void lii_incident_count(li_mapping *mapping, lii_incident incident, uint64_t n);
+/* Also logs it. The text follows "FUNCTION: mapping UUID", so it begins with a space or a colon. */
+void lii_incident_report(li_mapping *mapping, lii_incident incident, uint64_t n, const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* ---- progress.c, metrics.c: for lii_registry_reports */
+li_status lii_mappings_check(void *registry, li_error *err);
+li_status lii_mappings_write_metrics(void *registry, int with_idle, lii_buf *text);
 
 /* ---- open.c */
 li_status lii_poller_open(li_mapping *mapping, li_error *err);              /* opens the source, too */

@@ -233,6 +233,7 @@ li_status lii_poller_open(li_mapping *m, li_error *err)
     lii_buf_init(&p->unsettled, p->allocator);
     read_options(p);
     m->host.from = &p->from;
+    m->host.on_failure = m->options.on_failure;
     pthread_mutex_lock(&m->registry->lock);
     m->poller = p;
     pthread_mutex_unlock(&m->registry->lock);

@@ -132,6 +132,16 @@ static void note_trouble(const lii_poller *p, li_status status)
     lii_engine_journal(p->engine, LI_STEP_BATCH, NULL, p->mapping->name, 0, li_status_name(status));
 }
 
+static void report_loss(const lii_partition *partition)
+{
+    const lii_plan_partition *own = &partition->plan;
+    const char *why = own->n_busy > 0 ? "while a batch was running" : "without time to commit";
+
+    if (own->lost_ms == 0 || own->n_busy > 0)
+        lii_incident_report(partition->poller->mapping, LII_INCIDENT_LOST, 1,
+                            " has lost %s %s, so its last records may run again", partition->id, why);
+}
+
 li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
 {
     lii_partition *partition = lii_partition_of(a->partition);
@@ -156,6 +166,7 @@ li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
         status = lii_checkpoints_save(p);
         break;
     case LII_ACTION_STOP:
+        report_loss(partition);
         lii_partition_stop(partition);
         break;
     default:
@@ -164,10 +175,12 @@ li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
     }
     if (status == LI_OK)
         return LI_OK;
-    if (a->kind == LII_ACTION_SAVE)
+    if (a->kind == LII_ACTION_SAVE) {
+        lii_incident_count(p->mapping, LII_INCIDENT_COMMIT, 1); /* the outage of the store or the source is logged */
         lii_plan_unsaved(&p->plan, now_ms);
-    else
+    } else {
         lii_plan_troubled(a->partition, a->kind != LII_ACTION_START, now_ms);
+    }
     note_trouble(p, status);
     return status;
 }
@@ -273,6 +286,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
     lii_partitions_resume(p);
     if (t->is_wanted && is_early && !p->is_listed)
         return UINT64_MAX;
+    lii_figures_keep_fresh(p, now_ms);
     p->plan.offset_ms = lii_engine_offset_ms(m->engine);
     p->is_stopping = !lii_engine_starts_work(m->engine, m->is_volatile);
     if (!t->is_wanted) /* a disabled mapping does not make the engine unhealthy */

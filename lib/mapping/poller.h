@@ -44,6 +44,28 @@ typedef struct lii_failure_record {
     lii_send_result result; /* of its last attempt; LII_SEND_RETRY before the first */
 } lii_failure_record;
 
+enum { LII_ERROR_SHOWN = 304, LII_POSITION_SHOWN = 256 };
+
+/* The failures of a slot since it last finished a record. Those of a queue are all in its first slot. */
+typedef struct lii_blockage {
+    uint64_t since_ms; /* 0: there are none */
+    uint64_t last_ms;
+    uint32_t attempts;
+    int32_t is_overrun; /* it waits for a handler that has timed out */
+    char error[LII_ERROR_SHOWN];
+} lii_blockage;
+
+/* The figures of li_partition_progress. */
+typedef struct lii_figures {
+    int64_t lag;
+    int64_t age_ms;
+    uint32_t attempts;
+    int16_t is_stalled;
+    int16_t is_shown; /* the partition is being read */
+    char position[LII_POSITION_SHOWN];
+    char error[LII_ERROR_SHOWN];
+} lii_figures;
+
 /* A slot, and the invocation or the delivery of failure records that it is busy with. */
 typedef struct lii_polled_batch {
     lii_plan_slot slot;
@@ -78,9 +100,14 @@ typedef struct lii_polled_batch {
     int32_t function_error; /* of the last response */
     int32_t status_code;    /* 0: there was no response */
     char version[24];
-    int32_t is_repeated; /* the explorer has delivered it a second time */
-    size_t n_done;       /* records of this slot that succeeded */
-    size_t n_all_done;   /* records of the whole batch that succeeded */
+    int32_t is_repeated;      /* the explorer has delivered it a second time */
+    size_t n_done;            /* records of this slot that succeeded */
+    size_t n_all_done;        /* records of the whole batch that succeeded */
+    uint32_t handler_attempt; /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
+    int32_t is_overrun_logged;
+    uint64_t overrun_ms;         /* since when it waits for its handler, which has timed out; 0: it does not */
+    char error[LII_ERROR_SHOWN]; /* of the last result, if a record failed */
+    lii_blockage blockage;
 } lii_polled_batch;
 
 typedef struct lii_partition {
@@ -97,6 +124,10 @@ typedef struct lii_partition {
     uint64_t revoked_ms;
     uint32_t failures; /* of a queue: consecutive batches with failed messages */
     lii_buf state;     /* of the open tumbling window: a JSON object, or empty for {} */
+    uint64_t work_ms;  /* when it last finished a record, or fetched some while it had none */
+    uint64_t lag_ms;   /* since when each update has found records that it should fetch; 0: the last one did not */
+    char position[LII_POSITION_SHOWN]; /* the start of its last checkpoint */
+    lii_figures figures;               /* registry lock */
 } lii_partition;
 
 struct lii_poller {
@@ -110,6 +141,8 @@ struct lii_poller {
     li_source_position from;                    /* where the mapping begins */
     uint64_t timeout_ms;                        /* of the function, as of this turn */
     li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
+    uint64_t progress_ms;                       /* when any partition last finished a record */
+    uint64_t figures_ms;                        /* when a turn next updates the figures; 0: none has yet */
     int32_t has_revoked;                        /* the plan has heard of a revocation in this turn */
     int32_t has_put_off;                        /* a partition is_put_off */
     lii_fetched *spare;                         /* memory for the next fetch, or NULL */
@@ -189,7 +222,18 @@ void lii_queued_await(lii_poller *poller);    /* the mapping gets a turn when th
 void lii_queued_withdraw(lii_poller *poller,
                          uint64_t now_ms); /* those of revoked partitions, or all if none may begin */
 
+/* ---- figures.c: where each partition is, and what blocks it */
+void lii_figures_note_fetch(lii_partition *partition, uint64_t now_ms); /* before the plan gets the records */
+void lii_figures_note_position(lii_partition *partition, li_slice position);
+void lii_figures_note_result(lii_polled_batch *batch, uint64_t now_ms); /* of an invocation or a discard */
+void lii_figures_note_overrun(lii_polled_batch *batch, uint64_t now_ms);
+void lii_figures_update(lii_poller *poller);
+void lii_figures_keep_fresh(lii_poller *poller, uint64_t now_ms); /* at the start of each turn */
+
 /* ---- response.c */
+enum { LII_PLACE_SIZE = 800 };
+/* Names the first record of the batch, as in "orders-3 at 17". */
+void lii_batch_place(const lii_polled_batch *batch, char place[LII_PLACE_SIZE]);
 /* Sets n_done and the other results of the batch. The thread that ran the function calls it. */
 void lii_response_read(lii_polled_batch *batch, li_status status, const li_invoke_result *result);
 int lii_batch_is_refused(const lii_polled_batch *batch); /* the function was not invoked, and a retry may succeed */

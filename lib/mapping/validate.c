@@ -162,6 +162,10 @@ static li_status check_traits(const li_mapping *m, const li_source_traits *t, li
         return wrong(
             err, "batch_size",
             "must be 1 to 10 for a FIFO queue, without a window, unless the mapping has a ProvisionedPollerConfig");
+    if (!is_fifo && !is_sharded && m->info.max_concurrency != 0)
+        return wrong(
+            err, "max_concurrency",
+            "is only supported for SQS queues; this source runs one batch of each queue or partition at a time");
     if (!is_fifo && m->info.max_concurrency != 0)
         return wrong(err, "max_concurrency", "is only supported for SQS queues; for a stream, set parallel");
     if (!(t->features & LI_TRAIT_LIMITS) && has_failure_options(o))

@@ -113,50 +113,6 @@ static void add_executions(lii_buf *out, li_engine *engine)
                      rows[i].type, rows[i].name, (unsigned long long)rows[i].value);
 }
 
-/* ---- event source mappings: their counts since the engine began */
-
-typedef struct mapping_row {
-    lii_buf *out;
-    const char *name;
-    size_t at;                   /* of the count in li_mapping_info */
-    int with_idle;
-} mapping_row;
-
-static void add_mapping(void *user, const li_mapping_info *info)
-{
-    const mapping_row *row = user;
-    uint64_t value;
-
-    if (!row->with_idle && info->polled == 0)
-        return;
-    memcpy(&value, (const char *)info + row->at, sizeof value);
-    lii_buf_addf(row->out, "lambdainvoke_%s{mapping=\"%s\",function=\"%s\"} %llu\n", row->name, info->uuid, info->function, (unsigned long long)value);
-}
-
-static void add_mappings(lii_buf *out, li_engine *engine, int with_idle)
-{
-    static const struct {
-        const char *name, *type, *help;
-        size_t at;
-    } rows[] = {
-#define MAPPINGS(name, type, help, field) { name, type, help, offsetof(li_mapping_info, field) }
-        MAPPINGS("mapping_polled_total", "counter", "Records read by event source mappings", polled),
-        MAPPINGS("mapping_filtered_total", "counter", "Records dropped by filter criteria", filtered),
-        MAPPINGS("mapping_done_total", "counter", "Records that event source mappings have finished processing", deleted),
-        MAPPINGS("mapping_batches_total", "counter", "Batches sent to functions", invoked),
-        MAPPINGS("mapping_failed_batches_total", "counter", "Batches whose invocation failed", failed)
-    };
-    mapping_row row = { out, NULL, 0, with_idle };
-    size_t i;
-
-    for (i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        row.name = rows[i].name;
-        row.at = rows[i].at;
-        lii_buf_addf(out, "# HELP lambdainvoke_%s %s\n# TYPE lambdainvoke_%s %s\n", rows[i].name, rows[i].help, rows[i].name, rows[i].type);
-        li_mapping_each(engine, add_mapping, &row);
-    }
-}
-
 static li_status add_more(void *user, const char *text, size_t len)
 {
     lii_buf_add(user, text, len);
@@ -186,7 +142,6 @@ static void get_metrics(lii_request *request)
         li_function_each(request->engine, NULL, 0, SIZE_MAX, add_function, &w);
     }
     add_executions(&request->out, request->engine);
-    add_mappings(&request->out, request->engine, w.with_idle);
     if (request->api->options.metrics)
         request->api->options.metrics(request->api->options.user, add_more, &request->out);
     lii_reply_raw(request, 200, "text/plain; version=0.0.4", request->out.len ? request->out.data : "", request->out.len);

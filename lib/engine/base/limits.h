@@ -105,7 +105,9 @@
     X(delivery_queued, "delivery.queued", 0, 0, 1,                                                                                        \
       "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too") \
     X(poll_ahead, "poll.ahead", 0, 0, 1,                                                                                                  \
-      "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock")
+      "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock") \
+    X(mapping_stall_ms, "mapping.stall_ms", 60000, 1, INT32_MAX,                                                                          \
+      "how long a partition may fail, or have work without progress beyond its batching window and the function's timeout, before the health check reports it")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

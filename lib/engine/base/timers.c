@@ -488,6 +488,11 @@ void lii_registry_counts(li_engine *engine, int which, uint64_t (*count)(void *r
     pthread_mutex_unlock(&engine->lock);
 }
 
+void lii_registry_reports(li_engine *engine, const lii_mapping_reports *reports)
+{
+    atomic_store(&engine->mapping_reports, reports);
+}
+
 void lii_registry_removed(li_engine *engine, int which, void (*removed)(void *registry, const char *function))
 {
     pthread_mutex_lock(&engine->lock);

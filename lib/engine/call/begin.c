@@ -8,6 +8,7 @@ typedef struct call {
     void *user;
     li_stream *stream;           /* NULL: the answer comes whole */
     lii_buf *event;              /* has the payload, and gives it; NULL: it is copied */
+    uint32_t attempt;
 } call;
 
 static void call_free(call *c)
@@ -153,6 +154,7 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     }
     lii_invocation_sync_id(inv);
     lii_call_want(inv, o);
+    inv->attempt = c->attempt;
     inv->on_settled = call_settled;
     inv->owner = c;
     if (c->stream)
@@ -217,7 +219,7 @@ static li_status begin(const call *asked, const char *name, size_t name_len, con
 li_status li_invoke_begin(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
                           const li_invoke_options *options, li_invoke_done done, void *user)
 {
-    call asked = { engine, done, user, NULL, NULL };
+    call asked = { engine, done, user, NULL, NULL, 1 };
     li_invoke_options storage;
     const li_invoke_options *o;
     li_status status;
@@ -230,9 +232,10 @@ li_status li_invoke_begin(li_engine *engine, const char *name, size_t name_len, 
     return status == LI_OK ? begin(&asked, name, name_len, payload, payload_len, o) : status;
 }
 
-li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, li_invoke_done done, void *user)
+li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, uint32_t attempt,
+                          li_invoke_done done, void *user)
 {
-    call asked = { engine, done, user, NULL, event };
+    call asked = { engine, done, user, NULL, event, attempt };
 
     if (lii_is_shut(engine))
         return lii_shut(engine, NULL);
@@ -245,7 +248,7 @@ li_status li_invoke_stream(li_engine *engine, const char *name, size_t name_len,
     li_stream_caller c = LI_STREAM_CALLER_INIT;
     li_invoke_options storage;
     const li_invoke_options *o;
-    call asked = { engine, NULL, NULL, NULL, NULL };
+    call asked = { engine, NULL, NULL, NULL, NULL, 1 };
     li_stream *made;
     li_status status;
 

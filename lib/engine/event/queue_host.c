@@ -79,7 +79,16 @@ LII_COLD li_status li_engine_check(li_engine *engine, li_error *err)
 
 LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
 {
-    return lii_is_forked(engine) ? LI_E_FORKED : lii_outages_check(engine, err);
+    li_status status;
+    void *mappings;
+
+    if (lii_is_forked(engine))
+        return LI_E_FORKED;
+    status = lii_outages_check(engine, err);
+    if (status != LI_OK)
+        return status;
+    mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
+    return mappings ? atomic_load(&engine->mapping_reports)->check(mappings, err) : LI_OK;
 }
 
 LII_COLD int lii_engine_is_durable(const li_engine *engine)

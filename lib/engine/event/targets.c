@@ -290,6 +290,17 @@ int lii_destination_exists(li_engine *engine, const char *target, size_t len)
            (local_queue_of(engine, &arn, &status) != NULL || resolve_above(engine, target, &destination) == LI_OK);
 }
 
+int lii_destination_is_missing(li_engine *engine, const char *target)
+{
+    size_t len = strlen(target);
+    lii_arn arn;
+    int is_own_queue = lii_arn_parse(target, len, &arn) == 0 && lii_slice_is(arn.service, "sqs") && lii_engine_owns(engine, &arn);
+
+    if (is_own_queue && LII_CONFIG(engine, auto_queues))
+        return 0;
+    return !lii_destination_exists(engine, target, len);
+}
+
 static int by_target(const void *a, const void *b)
 {
     lii_target_entry *const *x = a, *const *y = b;

@@ -268,7 +268,7 @@ static int stop(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii
     return (is_open || partition->owes_stop) && tell_stop(partition, a);
 }
 
-static int waits_for_parent(const lii_plan_partition *partition)
+int lii_plan_waits_for_parent(const lii_plan_partition *partition)
 {
     return (partition->parents[0] && !partition->parents[0]->is_finished) ||
            (partition->parents[1] && !partition->parents[1]->is_finished);
@@ -289,7 +289,7 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
     size_t room;
     uint32_t i;
 
-    if (partition->is_ended || waits_for_parent(partition))
+    if (partition->is_ended || lii_plan_waits_for_parent(partition))
         return 0;
     if (partition->n >= p->options.ahead || is_over_budget(p, partition))
         return 0;

@@ -338,6 +338,7 @@ static li_status save(lii_poller *p)
         rows[n_rows++].partition = NULL;
     status = write_rows(p, rows, (li_store_change *)(void *)(rows + most), n_rows);
     for (i = 0; status == LI_OK && i < n; i++) {
+        lii_figures_note_position(rows[i].partition, lii_checkpoint_of(rows[i].passed));
         if (is_local_stream(&p->mapping->source))
             lii_reader_finished(p->mapping->source.self, &rows[i].partition->lane, lii_checkpoint_of(rows[i].passed));
         lii_records_release(p, lii_plan_saved(&p->plan, &rows[i].partition->plan, rows[i].passed));
@@ -356,6 +357,8 @@ static void committed(void *mapping, li_status status, size_t n_done)
     li_mapping *m = mapping;
 
     (void)n_done;
+    if (status != LI_OK && lii_is_outage(status))
+        lii_incident_count(m, LII_INCIDENT_COMMIT, 1);
     lii_outage_note_response(&m->outage, LII_METHOD_COMMIT, status);
 }
 
@@ -393,6 +396,8 @@ li_status lii_checkpoints_save(lii_poller *p)
 
         if (passed && !p->options.is_queue)
             status = commit(p->mapping, lii_partition_of(each), lii_checkpoint_of(passed));
+        if (passed && status == LI_OK && !p->options.is_queue && !p->mapping->ops.backlog)
+            lii_figures_note_position(lii_partition_of(each), lii_checkpoint_of(passed));
         if (passed && status == LI_OK)
             lii_records_release(p, lii_plan_saved(&p->plan, each, passed));
         if (first == LI_OK)

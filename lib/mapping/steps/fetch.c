@@ -358,6 +358,8 @@ li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wante
     partition->is_astray = status != LI_OK;
     for (i = 0; p->options.is_fifo && p->options.window_ms > 0 && i < f->refs; i++)
         lii_settle_extend(partition, &f->records[i].plan, hold_ms, now_ms);
+    if (f->refs > 0)
+        lii_figures_note_fetch(partition, now_ms);
     if (status == LI_OK || f->refs > 0) {
         lii_plan_record *first = f->refs > 0 ? &f->records[0].plan : NULL;
         lii_plan_fetched(&p->plan, &partition->plan, first, is_all, now_ms);

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 
-#include "base/log.h"
 #include "base/private.h"
 #include "base/table.h"
 
@@ -150,7 +149,7 @@ static void invoke(lii_polled_batch *b)
         b->started_ms = lii_engine_steady_ms(m->engine);
     if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
         answered(b, LI_E_TIMEOUT, NULL, NULL);
-    else if (lii_invoke_give(m->engine, m->info.function, &b->text, &options, answered, b) != LI_OK)
+    else if (lii_invoke_give(m->engine, m->info.function, &b->text, &options, b->handler_attempt, answered, b) != LI_OK)
         answered(b, LI_E_NOMEM, NULL, NULL);
 }
 
@@ -161,6 +160,8 @@ static void run(lii_timer *timer)
 
     if (b->reason) {
         lii_failure_records_send(b);
+    } else if (b->overrun_ms != 0) {
+        lii_batch_post(b);
     } else if (lii_queued_take(b)) {
         invoke(b);
         lii_queued_refill(m);
@@ -188,7 +189,7 @@ lii_plan_slot *lii_batch_new(lii_partition *partition)
     b->poller = p;
     b->timer.run = run;
     b->timer.user = b;
-    b->timer.is_once = 1; /* the slot is reused as soon as it has posted, even if a handler that timed out still runs */
+    b->timer.is_once = 1; /* the slot may be reused or freed as soon as it has posted */
     lii_buf_init(&b->text, p->allocator);
     lii_buf_init(&b->state, p->allocator);
     pthread_mutex_lock(&p->mapping->registry->lock);
@@ -331,6 +332,34 @@ static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
     }
 }
 
+static const char *discard_reason(const lii_polled_batch *b)
+{
+    if (b->reason == LII_DISCARD_RETRIES)
+        return "their attempts are used up";
+    return b->reason == LII_DISCARD_AGE ? "they have reached the maximum age"
+                                        : "they do not fit into an event or cannot be decoded";
+}
+
+static void report_discard(const lii_polled_batch *b, size_t n_taken, int is_delivered)
+{
+    li_mapping *m = b->poller->mapping;
+    size_t n_dropped = b->n - n_taken;
+    char place[LII_PLACE_SIZE];
+
+    lii_batch_place(b, place);
+    if (n_taken > 0)
+        lii_incident_report(m, LII_INCIDENT_DEAD_LETTER, n_taken, " reported %zu records to %s, because %s (%s)",
+                            n_taken, m->options.on_failure, discard_reason(b), place);
+    if (!m->options.on_failure)
+        lii_incident_report(m, LII_INCIDENT_DROPPED, n_dropped,
+                            " discarded %zu records without an on-failure destination, because %s (%s)", n_dropped,
+                            discard_reason(b), place);
+    else if (!is_delivered)
+        lii_incident_report(m, LII_INCIDENT_DROPPED, n_dropped,
+                            " discarded %zu records, and could not send their failure record to %s: %s (%s)", n_dropped,
+                            m->options.on_failure, li_strerror(b->status), place);
+}
+
 /* Discarded records leave their partition only when the destination has taken their failure record, or has refused it
  * for good (ESM-205). Without a destination they leave at once (ESM-206). */
 static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms)
@@ -346,12 +375,10 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
     lii_explore_note_dead_letters(p->engine, n);
     lii_poller_count(p, "DroppedEventCount", b->n - n);
-    if (!is_delivered && m->options.on_failure) {
+    if (!is_delivered && m->options.on_failure)
         lii_mapping_measure(m, "DestinationDeliveryFailures", 1);
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN,
-                "%s: mapping %s discarded %zu records, and could not send their failure record to %s: %s", m->name,
-                m->info.uuid, b->n - n, m->options.on_failure, li_strerror(b->status));
-    }
+    report_discard(b, n, is_delivered);
+    lii_figures_note_result(b, now_ms);
     if (b->n == 0) /* the final invocation of a tumbling window */
         lii_buf_clear(&lii_partition_of(b->slot.partition)->state);
     b->is_too_large = 0;
@@ -388,6 +415,9 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     b->first = a->first;
     b->n = a->n;
     b->attempts = a->attempts;
+    b->handler_attempt = a->attempts;
+    if (p->options.is_queue && !p->options.is_scaled)
+        b->handler_attempt += lii_partition_of(a->partition)->failures;
     b->reason = a->reason;
     b->last_call = a->n == 0 ? b->slot.last_call : LII_LAST_NONE;
     b->lacks_process = 0;
@@ -473,6 +503,52 @@ static int explore_duplicate(lii_polled_batch *b)
     return 1;
 }
 
+/* A pending handler may never respond after its timeout, so it gets only as long as Lambda's longest timeout. */
+static int handler_still_runs(const lii_polled_batch *b, uint64_t now_ms)
+{
+    enum { PENDING_MOST_MS = 900000 };
+    const li_mapping *m = b->poller->mapping;
+    lii_overrun overrun;
+
+    if (b->reason || b->function_error == LI_FUNCTION_ERROR_NONE || is_unordered(b->poller) ||
+        !m->registry->is_real_time)
+        return 0;
+    overrun = lii_invocation_overrun(m->engine, m->name, &b->id);
+    if (overrun == LII_OVERRUN_PENDING)
+        return b->overrun_ms == 0 || now_ms < b->overrun_ms + PENDING_MOST_MS;
+    return overrun == LII_OVERRUN_THREAD;
+}
+
+/* A handler that has timed out cannot be ended, and would overwrite the work of later batches. So its batch stays in flight,
+ * and is posted again for another look. A process that is being killed is gone by the second look, and causes no warning. */
+static int waits_for_handler(lii_polled_batch *b, uint64_t now_ms)
+{
+    enum { LOOK_MS = 100 };
+    char place[LII_PLACE_SIZE];
+
+    if (!handler_still_runs(b, now_ms)) {
+        b->overrun_ms = 0;
+        b->is_overrun_logged = 0;
+        return 0;
+    }
+    if (b->overrun_ms != 0 && !b->is_overrun_logged) {
+        lii_batch_place(b, place);
+        lii_incident_report(
+            b->poller->mapping, LII_INCIDENT_WARNING, 1,
+            " waits for a handler that has timed out, to keep the order of %s; raise the timeout, or lower the batch size",
+            place);
+        b->is_overrun_logged = 1;
+    }
+    if (b->overrun_ms == 0)
+        b->overrun_ms = now_ms;
+    else
+        lii_figures_note_overrun(b, now_ms);
+    if (b->poller->options.is_scaled)
+        lii_settle_hold(b, now_ms);
+    start(b, lii_engine_ns_of_ms(b->poller->engine, now_ms + LOOK_MS));
+    return 1;
+}
+
 static void end_withdrawn(lii_polled_batch *b)
 {
     b->is_withdrawn = 0;
@@ -494,7 +570,7 @@ void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
         start(b, lii_engine_ns_of_ms(p->engine, now_ms + b->resend_ms));
         return;
     }
-    if (explore_duplicate(b))
+    if (waits_for_handler(b, now_ms) || explore_duplicate(b))
         return;
     set_in_flight(b, 0);
     if (b->reason) {
@@ -502,6 +578,7 @@ void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
         return;
     }
     lii_response_count(b, now_ms);
+    lii_figures_note_result(b, now_ms);
     if (b->lacks_process && p->options.is_scaled)
         lii_settle_hold(b, now_ms);
     if (lii_batch_is_refused(b)) {

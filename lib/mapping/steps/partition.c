@@ -64,6 +64,8 @@ static li_status add(lii_poller *p, const li_source_lane *lane)
     partition->lane.id.ptr = partition->id;
     partition->is_late = p->has_begun || p->is_listed;
     partition->plan.is_finished = checkpoint.is_end && checkpoint.len == 0;
+    if (checkpoint.is_found)
+        lii_figures_note_position(partition, lii_piece(checkpoint.position, checkpoint.len));
     lii_buf_init(&partition->state, p->allocator);
     for (i = 0; status == LI_OK && i < p->options.n_slots; i++) {
         partition->plan.slots[i] = lii_batch_new(partition);

@@ -3,11 +3,15 @@
  * response itself. */
 #include "mapping/poller.h"
 
+#include <stdio.h>
+
 #include "base/log.h"
+#include "base/os.h"
+#include "base/utf8.h"
 #include "json/write.h"
 #include "mapping/batch_response.h"
 
-enum { LATE_MS = 100, LOGGED_MOST = 300 };
+enum { LATE_MS = 100 };
 
 static const char call_failed[] = "PROBLEM: Function call failed";
 
@@ -108,20 +112,56 @@ int lii_batch_is_undeliverable(const lii_polled_batch *b)
     return b->is_too_large && b->n == 1 && traits && (traits->features & LI_TRAIT_DROPS);
 }
 
-/* Only the first of consecutive failures is logged. */
-static void log_failure(li_mapping *m, const li_invoke_result *result)
+void lii_batch_place(const lii_polled_batch *b, char place[LII_PLACE_SIZE])
 {
-    const char *payload = result->payload ? result->payload : "";
-    int len = (int)(result->payload_len < LOGGED_MOST ? result->payload_len : LOGGED_MOST);
+    const char *partition = lii_partition_of(b->first->partition)->id;
+    const char *more = b->first->joined ? " and other partitions" : "";
+    const lii_plan_record *first = b->n > 0 ? b->first->first : NULL;
+    li_slice sequence = first ? lii_record_of(first)->item->sequence : LII_S("");
+
+    if (sequence.len > 0)
+        snprintf(place, LII_PLACE_SIZE, "%s at %.*s%s", partition, LII_TEXT(sequence), more);
+    else
+        snprintf(place, LII_PLACE_SIZE, "%s", partition);
+}
+
+/* A Kafka response has a form of its own, and any other fails the whole batch. */
+static void describe_failure(lii_polled_batch *b, const li_invoke_result *result, int is_report)
+{
+    const li_source_traits *traits = b->poller->mapping->ops.traits;
+    li_slice payload = lii_piece(result->payload ? result->payload : "", result->payload_len);
+    const char *hint = "";
+    size_t room;
+
+    if (is_report && traits && traits->report == LI_REPORT_OFFSET &&
+        !lii_memmem(payload.ptr, payload.len, "\"offset\"", 8))
+        hint = "itemIdentifier must have the form {\"partition\":\"TOPIC-0\",\"offset\":10}, but the response is ";
+    room = sizeof b->error - strlen(hint) - 1;
+    payload.len = lii_utf8_cut(payload.ptr, payload.len, room);
+    snprintf(b->error, sizeof b->error, "%s%.*s", hint, LII_TEXT(payload));
+}
+
+/* Only the first of consecutive failures is logged. */
+static void log_failure(const lii_polled_batch *b)
+{
+    li_mapping *m = b->poller->mapping;
+    char place[LII_PLACE_SIZE];
     int is_known;
 
     pthread_mutex_lock(&m->registry->lock);
     is_known = m->locked.result == call_failed;
     m->locked.result = call_failed;
     pthread_mutex_unlock(&m->registry->lock);
-    if (!is_known)
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %.*s", m->name,
-                m->info.uuid, len, payload);
+    if (is_known)
+        return;
+    if (b->poller->options.is_queue) {
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %s", m->name,
+                m->info.uuid, b->error);
+        return;
+    }
+    lii_batch_place(b, place);
+    lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %s (%s)", m->name,
+            m->info.uuid, b->error, place);
 }
 
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
@@ -148,8 +188,10 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
     }
     if (b->n == 0 && !is_failed) /* the final invocation of a tumbling window */
         b->n_done = b->n_all_done = 1;
+    if (is_failed || b->n_all_done < b->n)
+        describe_failure(b, result, !is_failed);
     if (b->n_all_done == 0 && b->n > 0)
-        log_failure(p->mapping, result);
+        log_failure(b);
 }
 
 static const char *journal_text_of(const lii_polled_batch *b, li_status status)
@@ -177,13 +219,15 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
     b->is_too_large = status == LI_E_TOO_LARGE;
     if (status == LI_OK)
         read_result(b, result);
+    else
+        snprintf(b->error, sizeof b->error, "the function was not invoked: %s", li_strerror(status));
     if (lii_batch_is_undeliverable(b) && !m->options.on_failure) {
         li_slice id = b->items[0]->sequence.len > 0 ? b->items[0]->sequence : b->items[0]->identifier;
 
         b->n_done = b->n_all_done = 1;
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN,
-                "%s: mapping %s drops record %.*s of %s, which is too large for an event", m->name, m->info.uuid,
-                LII_TEXT(id), lii_partition_of(b->slot.partition)->id);
+        lii_incident_report(b->poller->mapping, LII_INCIDENT_DROPPED, 1,
+                            " drops record %.*s of %s, which is too large for an event", LII_TEXT(id),
+                            lii_partition_of(b->slot.partition)->id);
     }
     lii_engine_journal(m->engine, LI_STEP_BATCH, &b->id, m->name, b->attempts, journal_text_of(b, status));
 }

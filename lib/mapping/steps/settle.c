@@ -338,6 +338,9 @@ void lii_settle_batch(const lii_polled_batch *b)
 
         for (to = b->n_done == b->n ? b->n : i + 1; to < b->n && fate(b, to) == kind;)
             to++;
+        if (kind == LI_SETTLE_DROP && !lii_batch_is_undeliverable(b)) /* response.c reports the others */
+            lii_incident_report(b->poller->mapping, LII_INCIDENT_DROPPED, 1,
+                                " drops a message of %s, which is too large for an event", queue->id);
         if (kind == LI_SETTLE_RETRY)
             lii_settle(queue, b->items + i, to - i, kind, lii_plan_backoff_ms(queue->failures));
         else if (kind != 0)

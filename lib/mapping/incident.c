@@ -1,0 +1,63 @@
+/* incident.c - counts what goes wrong in a mapping, such as dropped records and lost partitions, and logs it at a bounded rate.
+ * The poller's steps call it, and so do sources through host.c. */
+#include "mapping/mapping.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/log.h"
+
+enum { LINES_A_MINUTE = 20, MINUTE_MS = 60000, TEXT_SIZE = 2048 };
+
+void lii_incident_count(li_mapping *m, lii_incident incident, uint64_t n)
+{
+    uint64_t *const counters[LII_N_INCIDENTS] = {
+        [LII_INCIDENT_DROPPED] = &m->info.dropped,       [LII_INCIDENT_DEAD_LETTER] = &m->info.dead_letters,
+        [LII_INCIDENT_COMMIT] = &m->info.failed_commits, [LII_INCIDENT_LOST] = &m->info.lost_partitions,
+        [LII_INCIDENT_WARNING] = &m->info.warnings,      [LII_INCIDENT_SOURCE] = &m->info.warnings,
+    };
+
+    pthread_mutex_lock(&m->registry->lock);
+    *counters[incident] += n;
+    pthread_mutex_unlock(&m->registry->lock);
+}
+
+/* Returns 0 if the budget is used up. Otherwise note gets what the line should add about omitted ones. */
+static int take_line_locked(lii_log_budget *budget, uint64_t now_ms, char *note, size_t size)
+{
+    if (now_ms >= budget->until_ms) {
+        budget->until_ms = now_ms + MINUTE_MS;
+        budget->n_lines = 0;
+    }
+    if (budget->n_lines == LINES_A_MINUTE) {
+        budget->n_omitted++;
+        return 0;
+    }
+    budget->n_lines++;
+    if (budget->n_lines == LINES_A_MINUTE)
+        snprintf(note, size, " (more of these are only counted for up to a minute)");
+    else if (budget->n_omitted > 0)
+        snprintf(note, size, " (%llu similar lines were omitted)", (unsigned long long)budget->n_omitted);
+    budget->n_omitted = 0;
+    return 1;
+}
+
+void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const char *format, ...)
+{
+    int32_t level = incident == LII_INCIDENT_DEAD_LETTER ? LI_LOG_INFO : LI_LOG_WARN;
+    char text[TEXT_SIZE];
+    char note[80] = "";
+    va_list arguments;
+    int is_logged;
+
+    lii_incident_count(m, incident, n);
+    pthread_mutex_lock(&m->registry->lock);
+    is_logged = take_line_locked(&m->locked.budgets[incident], lii_engine_steady_ms(m->engine), note, sizeof note);
+    pthread_mutex_unlock(&m->registry->lock);
+    if (!is_logged)
+        return;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    lii_log(lii_engine_logger(m->engine), level, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
+}

@@ -1,0 +1,190 @@
+/* progress.c - li_mapping_progress, and the mappings' part of the health check. Any thread may call them. They never wait for a
+ * turn: they update the figures of an idle mapping themselves, and take the last ones of a busy mapping (steps/figures.c). */
+#include "mapping/poller.h"
+
+#include <stdlib.h>
+
+typedef struct progress_row {
+    uint64_t sequence; /* of the mapping */
+    lii_figures figures;
+    char uuid[sizeof((li_mapping_info *)NULL)->uuid];
+    char function[sizeof((li_mapping_info *)NULL)->function];
+    char partition[LII_PARTITION_ID_MOST + 1];
+} progress_row;
+
+static int is_polling_locked(const li_mapping *m)
+{
+    return m->locked.is_live && m->locked.is_open && m->poller;
+}
+
+/* Opens the lock. Meanwhile this thread has the mapping's turn. */
+static void refresh_locked(li_mapping *m)
+{
+    if (m->locked.is_busy)
+        return;
+    m->locked.is_busy = 1;
+    pthread_mutex_unlock(&m->registry->lock);
+    lii_figures_update(m->poller);
+    pthread_mutex_lock(&m->registry->lock);
+    m->locked.is_busy = 0;
+    if (m->locked.is_again)
+        lii_mapping_hurry_locked(m);
+}
+
+static const lii_partition *next_shown_locked(const li_mapping *m, size_t *at)
+{
+    const lii_table_slot *slot;
+
+    while ((slot = lii_table_next(&m->poller->partitions, at)) != NULL) {
+        const lii_partition *partition = slot->value;
+
+        ++*at;
+        if (partition->figures.is_shown)
+            return partition;
+    }
+    return NULL;
+}
+
+/* ---- li_mapping_progress */
+
+static void add_rows_locked(li_mapping *m, lii_buf *rows)
+{
+    const lii_partition *partition;
+    progress_row row;
+    size_t at = 0;
+
+    if (!is_polling_locked(m) || m->locked.is_removed)
+        return;
+    refresh_locked(m);
+    row.sequence = m->sequence;
+    memcpy(row.uuid, m->info.uuid, sizeof row.uuid);
+    memcpy(row.function, m->info.function, sizeof row.function);
+    while ((partition = next_shown_locked(m, &at)) != NULL) {
+        row.figures = partition->figures;
+        memcpy(row.partition, partition->id, sizeof row.partition);
+        lii_buf_add(rows, &row, sizeof row);
+    }
+}
+
+static li_status collect_rows(lii_mappings *r, li_slice uuid, lii_buf *rows, li_error *err)
+{
+    li_mapping *only;
+
+    pthread_mutex_lock(&r->lock);
+    only = uuid.ptr ? lii_mapping_find(r, uuid) : NULL;
+    if (only)
+        add_rows_locked(only, rows);
+    for (li_mapping *m = r->made; m && !uuid.ptr; m = m->next_made)
+        add_rows_locked(m, rows);
+    pthread_mutex_unlock(&r->lock);
+    if (uuid.ptr && !only)
+        return lii_mapping_none(uuid, err);
+    return rows->status == LI_OK ? LI_OK : lii_no_memory(err, "the progress of a mapping");
+}
+
+/* Shorter names come first, so that partition 9 is before partition 10. */
+static int compare_rows(const void *one, const void *other)
+{
+    const progress_row *a = one;
+    const progress_row *b = other;
+
+    if (a->sequence != b->sequence)
+        return a->sequence < b->sequence ? -1 : 1;
+    if (strlen(a->partition) != strlen(b->partition))
+        return strlen(a->partition) < strlen(b->partition) ? -1 : 1;
+    return strcmp(a->partition, b->partition);
+}
+
+static const char *text_or_null(const char *text)
+{
+    return text[0] ? text : NULL;
+}
+
+static void show_rows(lii_buf *all, void (*each)(void *user, const li_partition_progress *progress), void *user)
+{
+    progress_row *rows = (progress_row *)(void *)all->data;
+    size_t n = all->len / sizeof *rows;
+
+    qsort(rows, n, sizeof *rows, compare_rows);
+    for (size_t i = 0; i < n; i++) {
+        const lii_figures *f = &rows[i].figures;
+        const li_partition_progress progress = { .size = sizeof progress,
+                                                 .mapping = rows[i].uuid,
+                                                 .function = rows[i].function,
+                                                 .partition = rows[i].partition,
+                                                 .position = text_or_null(f->position),
+                                                 .error = text_or_null(f->error),
+                                                 .lag = f->lag,
+                                                 .age_ms = f->age_ms,
+                                                 .attempts = f->attempts,
+                                                 .is_stalled = f->is_stalled };
+
+        each(user, &progress);
+    }
+}
+
+li_status li_mapping_progress(li_engine *engine, const char *uuid, size_t uuid_len,
+                              void (*each)(void *user, const li_partition_progress *progress), void *user,
+                              li_error *err)
+{
+    li_slice wanted = { uuid, uuid ? lii_len(uuid, uuid_len) : 0 };
+    lii_mappings *r;
+    li_status status;
+    lii_buf rows;
+
+    if (!each)
+        return lii_is_null(err, "each");
+    status = lii_mappings_get(engine, &r, err);
+    if (status != LI_OK)
+        return status;
+    lii_buf_init(&rows, r->allocator);
+    status = collect_rows(r, wanted, &rows, err);
+    if (status == LI_OK && rows.len > 0)
+        show_rows(&rows, each, user);
+    lii_buf_fini(&rows);
+    return status;
+}
+
+/* ---- the health check */
+
+static li_status describe_stall(const li_mapping *m, const lii_partition *partition, li_error *err)
+{
+    const char *error = partition->figures.error;
+
+    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, m->info.source_arn, "mapping %s of %s makes no progress in %s: %s",
+                     m->info.uuid, m->name, partition->id,
+                     error[0] ? error : "it has records, but no batch has finished");
+}
+
+/* A replaced mapping counts until it has ended, because its successor waits for it. */
+static li_status check_locked(li_mapping *m, li_error *err)
+{
+    const lii_partition *partition;
+    size_t at = 0;
+
+    if (!is_polling_locked(m) || !m->locked.is_enabled)
+        return LI_OK;
+    if (m->locked.is_removed && m->locked.in_flight == 0)
+        return LI_OK;
+    refresh_locked(m);
+    while ((partition = next_shown_locked(m, &at)) != NULL)
+        if (partition->figures.is_stalled)
+            return describe_stall(m, partition, err);
+    if (m->locked.lacks_destination)
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, m->options.on_failure,
+                         "mapping %s of %s cannot use its on-failure destination %s", m->info.uuid, m->name,
+                         m->options.on_failure);
+    return LI_OK;
+}
+
+li_status lii_mappings_check(void *registry, li_error *err)
+{
+    lii_mappings *r = registry;
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&r->lock);
+    for (li_mapping *m = r->made; m && status == LI_OK; m = m->next_made)
+        status = check_locked(m, err);
+    pthread_mutex_unlock(&r->lock);
+    return status;
+}

@@ -1,0 +1,235 @@
+/* figures.c - works out where each partition of a mapping is, what blocks it, and whether it has stalled. The other steps note
+ * their results here. progress.c updates the figures when somebody asks, unless a turn is running, so each turn also keeps
+ * them reasonably fresh. */
+#include "mapping/poller.h"
+
+#include <stdio.h>
+
+enum { FRESH_MS = 250 };
+
+static uint64_t later_of(uint64_t one_ms, uint64_t other_ms)
+{
+    return one_ms > other_ms ? one_ms : other_ms;
+}
+
+/* ---- notes */
+
+void lii_figures_note_fetch(lii_partition *partition, uint64_t now_ms)
+{
+    const lii_plan_partition *own = &partition->plan;
+    int is_empty = own->n == 0 && own->n_busy == 0 && own->slots[0]->n == 0 && !own->waiting;
+
+    if (is_empty)
+        partition->work_ms = now_ms;
+}
+
+/* In the position of an AWS shard, a NUL ends the sequence number. */
+void lii_figures_note_position(lii_partition *partition, li_slice position)
+{
+    size_t len = position.len < LII_POSITION_SHOWN ? position.len : LII_POSITION_SHOWN - 1;
+
+    if (len == 0)
+        return;
+    memcpy(partition->position, position.ptr, len);
+    partition->position[len] = '\0';
+}
+
+static lii_blockage *blockage_of(const lii_poller *p, lii_plan_slot *slot)
+{
+    return &lii_batch_of(p->options.is_queue ? slot->partition->slots[0] : slot)->blockage;
+}
+
+static void note_failure(lii_blockage *blockage, const char *error, uint64_t now_ms)
+{
+    if (blockage->since_ms == 0) {
+        blockage->since_ms = now_ms;
+        blockage->attempts = 0;
+    }
+    blockage->last_ms = now_ms;
+    snprintf(blockage->error, sizeof blockage->error, "%s", error);
+}
+
+void lii_figures_note_result(lii_polled_batch *b, uint64_t now_ms)
+{
+    lii_poller *p = b->poller;
+
+    for (lii_plan_slot *slot = b->first; slot; slot = slot->joined) {
+        lii_blockage *blockage = blockage_of(p, slot);
+        size_t n_done = lii_batch_of(slot)->n_done;
+
+        blockage->is_overrun = 0;
+        if (b->reason || n_done > 0) {
+            blockage->since_ms = 0;
+            lii_partition_of(slot->partition)->work_ms = now_ms;
+            p->progress_ms = now_ms;
+        }
+        if (b->reason || (n_done > 0 && n_done >= slot->n_joined))
+            continue;
+        note_failure(blockage, b->error, now_ms);
+        if (!lii_batch_is_refused(b))
+            blockage->attempts++;
+    }
+}
+
+void lii_figures_note_overrun(lii_polled_batch *b, uint64_t now_ms)
+{
+    for (lii_plan_slot *slot = b->first; slot; slot = slot->joined) {
+        lii_blockage *blockage = blockage_of(b->poller, slot);
+
+        note_failure(blockage, "the handler has timed out, and has not returned yet", now_ms);
+        blockage->is_overrun = 1;
+    }
+}
+
+/* ---- the figures of a partition */
+
+/* The unfinished records that the mapping has fetched. */
+typedef struct held {
+    int64_t n;
+    uint64_t arrival_ms;          /* of the oldest */
+    const lii_blockage *blockage; /* the oldest, or NULL */
+} held;
+
+static held find_held(const lii_partition *partition)
+{
+    held h = { .arrival_ms = UINT64_MAX };
+
+    for (const lii_polled_batch *b = partition->batches; b; b = b->next) {
+        const li_item *first = b->slot.first ? lii_record_of(b->slot.first)->item : NULL;
+
+        h.n += (int64_t)b->slot.n;
+        if (first && first->arrival_ms < h.arrival_ms)
+            h.arrival_ms = first->arrival_ms;
+        if (b->blockage.since_ms != 0 && (!h.blockage || b->blockage.since_ms < h.blockage->since_ms))
+            h.blockage = &b->blockage;
+    }
+    return h;
+}
+
+/* Only the queue itself knows its oldest message, because it takes failed ones back. */
+static void ask_source(const lii_partition *partition, const held *h, lii_figures *f)
+{
+    const lii_poller *p = partition->poller;
+    const li_mapping *m = p->mapping;
+    li_source_backlog backlog = { .size = sizeof backlog, .n_records = -1, .age_ms = -1 };
+
+    if (m->ops.backlog && partition->plan.state == LII_PARTITION_OPEN)
+        m->ops.backlog(m->source.self, &partition->lane, &backlog);
+    snprintf(f->position, sizeof f->position, "%s", backlog.position ? backlog.position : partition->position);
+    f->lag = backlog.n_records;
+    f->age_ms = backlog.age_ms;
+    if (f->lag >= 0 && !p->options.is_queue)
+        f->lag += h->n;
+    else if (f->lag >= 0 && f->lag < h->n)
+        f->lag = h->n;
+    if (f->lag == 0)
+        f->age_ms = 0;
+    else if (h->n > 0 && h->arrival_ms > 0 && !p->options.is_queue)
+        f->age_ms = (int64_t)(later_of(li_engine_now_ms(p->engine), h->arrival_ms) - h->arrival_ms);
+}
+
+/* The failed messages of a queue may have gone to its dead-letter queue or to another consumer. */
+static int have_failures_left(const held *h, const lii_figures *f, uint64_t now_ms)
+{
+    if (h->n > 0 || f->lag > 0)
+        return 0;
+    return f->lag == 0 || now_ms > h->blockage->last_ms + 2 * lii_plan_backoff_ms(UINT32_MAX);
+}
+
+/* The messages of a queue that is being polled are with other consumers. */
+static int has_unfetched_work(const lii_partition *partition, const lii_figures *f)
+{
+    const lii_poller *p = partition->poller;
+
+    if (f->lag <= 0 || lii_plan_waits_for_parent(&partition->plan))
+        return 0;
+    return !p->options.is_queue || p->plan.is_held || partition->is_put_off;
+}
+
+/* Fetched records may only be waiting for a worker, as long as other partitions make progress. */
+static int is_stalled(const lii_partition *partition, const held *h, uint64_t stall_ms, uint64_t now_ms)
+{
+    const lii_poller *p = partition->poller;
+    uint64_t since_ms;
+
+    if (h->blockage && (h->blockage->is_overrun || now_ms >= h->blockage->since_ms + stall_ms))
+        return 1;
+    if (h->n == 0 && partition->lag_ms == 0)
+        return 0;
+    if (h->n > 0)
+        since_ms = later_of(partition->work_ms, p->progress_ms);
+    else
+        since_ms = later_of(partition->work_ms, partition->lag_ms);
+    return now_ms >= since_ms + p->options.window_ms + p->timeout_ms + stall_ms;
+}
+
+/* stall_ms is 0 if the mapping is not meant to make progress. */
+static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64_t now_ms)
+{
+    const lii_poller *p = partition->poller;
+    lii_figures f = { .is_shown = partition->plan.state != LII_PARTITION_STOPPED ||
+                                  partition->is_listed == LII_LISTED_AGAIN };
+    held h = find_held(partition);
+
+    ask_source(partition, &h, &f);
+    if (stall_ms == 0 || !has_unfetched_work(partition, &f))
+        partition->lag_ms = 0;
+    else if (partition->lag_ms == 0)
+        partition->lag_ms = now_ms;
+    if (h.blockage && p->options.is_queue && have_failures_left(&h, &f, now_ms)) {
+        blockage_of(p, partition->plan.slots[0])->since_ms = 0;
+        h.blockage = NULL;
+    }
+    if (h.blockage) {
+        f.attempts = h.blockage->attempts;
+        memcpy(f.error, h.blockage->error, sizeof f.error);
+    }
+    f.is_stalled = stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms);
+    pthread_mutex_lock(&p->mapping->registry->lock);
+    partition->figures = f;
+    pthread_mutex_unlock(&p->mapping->registry->lock);
+}
+
+/* ---- the mapping */
+
+/* A mapping is not refused for this, because its destination may still be added. */
+static void check_destination(li_mapping *m)
+{
+    int is_missing = lii_destination_is_missing(m->engine, m->options.on_failure);
+    int was_missing;
+
+    pthread_mutex_lock(&m->registry->lock);
+    was_missing = m->locked.lacks_destination;
+    m->locked.lacks_destination = is_missing;
+    pthread_mutex_unlock(&m->registry->lock);
+    if (is_missing && !was_missing)
+        lii_incident_report(
+            m, LII_INCIDENT_WARNING, 1,
+            " cannot use its on-failure destination %s, so discarded records may be lost; create that destination, or add an endpoint for it",
+            m->options.on_failure);
+}
+
+void lii_figures_update(lii_poller *p)
+{
+    li_mapping *m = p->mapping;
+    uint64_t now_ms = lii_engine_steady_ms(p->engine);
+    uint64_t stall_ms = 0;
+
+    pthread_mutex_lock(&m->registry->lock);
+    if (m->locked.is_enabled && lii_engine_starts_work(p->engine, 0))
+        stall_ms = (uint64_t)atomic_load(m->registry->stall_ms);
+    pthread_mutex_unlock(&m->registry->lock);
+    if (m->options.on_failure && stall_ms > 0)
+        check_destination(m);
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next)
+        update_partition(lii_partition_of(each), stall_ms, now_ms);
+}
+
+/* On a virtual clock nobody asks during a turn, so only the first one checks the destination. */
+void lii_figures_keep_fresh(lii_poller *p, uint64_t now_ms)
+{
+    if (now_ms < p->figures_ms)
+        return;
+    p->figures_ms = p->mapping->registry->is_real_time ? now_ms + FRESH_MS : UINT64_MAX;
+    lii_figures_update(p);
+}
