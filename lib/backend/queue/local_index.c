@@ -289,10 +289,12 @@ void lii_local_expire(li_local_queue *q, uint64_t now_ms)
     q->locked.oldest_ms = UINT64_MAX;
     for (m = q->locked.first; m; m = next) {
         next = m->next;
-        if (retention_ms > 0 && m->is_attached && m->shown.sent_ms + retention_ms <= now_ms)
+        if (retention_ms > 0 && m->is_attached && m->shown.sent_ms + retention_ms <= now_ms) {
             lii_local_discard_locked(q, m, &rows);
-        else if (m->shown.sent_ms < q->locked.oldest_ms)
+            q->n_expired++;
+        } else if (m->shown.sent_ms < q->locked.oldest_ms) {
             q->locked.oldest_ms = m->shown.sent_ms;
+        }
     }
     next_ms = now_ms + q->locked.count / 100;
     if (retention_ms == 0 || q->locked.count == 0)

@@ -443,6 +443,25 @@ uint64_t li_local_queue_count(li_local_queue *queue)
     return n;
 }
 
+void lii_local_queue_backlog(li_local_queue *q, int64_t *n_due, int64_t *age_ms)
+{
+    uint64_t now_ms = lii_local_now(q);
+
+    if (q->host.cluster.ops)
+        return;
+    pthread_mutex_lock(&q->lock);
+    lii_local_show_due_locked(q, now_ms);
+    *n_due = (int64_t)(q->locked.count - q->locked.n_attached[LII_LOCAL_DELAYED]);
+    if (q->locked.first)
+        *age_ms = now_ms > q->locked.first->shown.sent_ms ? (int64_t)(now_ms - q->locked.first->shown.sent_ms) : 0;
+    pthread_mutex_unlock(&q->lock);
+}
+
+uint64_t lii_local_queue_take_expired(li_local_queue *q)
+{
+    return q->n_expired > 0 ? atomic_exchange(&q->n_expired, 0) : 0;
+}
+
 static uint64_t next_ms(li_local_queue *q, int is_now_if_ready)
 {
     uint64_t now_ms = lii_local_now(q), next;

@@ -93,6 +93,10 @@ void lii_local_queue_return(li_local_queue *queue, const lii_local_loan *loan);
 /* Delete received messages, or set their visibility timeout to hide_ms, with one write. *n_found, unless NULL, is the number of valid
  * receipts. LI_E_NOT_FOUND means that some were not valid; the others took effect. After any other error of a deletion, none did. */
 li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_found);
+/* For a mapping's progress. Neither asks a database, so a shared queue leaves the figures unchanged and counts nothing. */
+void lii_local_queue_backlog(li_local_queue *queue, int64_t *n_due, int64_t *age_ms);
+uint64_t lii_local_queue_take_expired(li_local_queue *queue); /* how many messages retention has deleted since the last call */
+
 /* A shutdown has kept these messages from being processed: take their last receive off their receive count, once. They stay hidden
  * in this process, where their handler may still finish, and are visible at once after a restart. */
 void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_t n);

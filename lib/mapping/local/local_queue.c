@@ -154,6 +154,22 @@ static uint64_t hide_ms(const local_source *s, uint64_t hold_ms)
     return ms > (s->is_fifo ? 0 : SHORTEST_HIDE_MS) ? ms : SHORTEST_HIDE_MS;
 }
 
+static void report_expired(const local_source *s, const li_source_lane *lane)
+{
+    uint64_t n = lii_local_queue_take_expired(s->queue);
+
+    if (n > 0 && s->host->report)
+        s->host->report(s->host->host, LI_SOURCE_SKIPPED, lane, n, "the retention period has ended");
+}
+
+static void local_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)
+{
+    const local_source *s = self;
+
+    report_expired(s, lane);
+    lii_local_queue_backlog(s->queue, &backlog->n_records, &backlog->age_ms);
+}
+
 static li_status local_fetch_items(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
 {
     local_source *s = self;
@@ -164,8 +180,8 @@ static li_status local_fetch_items(void *self, const li_source_lane *lane, uint6
     li_status status = lii_local_queue_borrow(s->queue, &loan, messages);
     size_t i, n = loan.n, len = 0;
 
-    (void)lane;
     (void)wait_ms;
+    report_expired(s, lane);
     fetch->n = 0;
     fetch->internal = NULL;
     if (!messages || !f) {
@@ -329,7 +345,7 @@ static void local_free(void *self)
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = local_open, .lanes = local_lanes, .start = local_start, \
     .fetch = local_fetch_items, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = local_settle, \
     .change = local_change, .release = local_release, .next_ready_ms = local_next_ready_ms, .close = local_close, .free = local_free, \
-    .data = &lii_sqs_data, .view = lii_sqs_view
+    .data = &lii_sqs_data, .view = lii_sqs_view, .backlog = local_backlog
 
 static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .window_from = LI_WINDOW_FROM_RECORD };
 static const li_source_ops standard_ops = { LOCAL_OPS, .caps = LI_SOURCE_LEASED };

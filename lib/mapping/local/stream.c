@@ -298,7 +298,14 @@ li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_sli
 static void trim_first(li_local_stream *s, lii_shard *shard)
 {
     lii_stream_record *r = shard->records[shard->first++];
+    size_t number = (size_t)(shard - s->shards);
 
+    for (lii_stream_reader *reader = s->readers; reader && !shard->is_revoked; reader = reader->next) {
+        lii_reader_position *at = number < reader->n_positions ? &reader->positions[number] : NULL;
+
+        if (at && at->is_started && at->after < r->sequence)
+            at->n_expired++;
+    }
     shard->n--;
     s->bytes -= size_of(r);
     lii_stream_store_forget(s, r);

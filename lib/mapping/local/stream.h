@@ -42,6 +42,7 @@ typedef struct lii_shard {
 typedef struct lii_reader_position {
     uint64_t after;            /* the last record that was fetched */
     uint64_t finished;         /* the mapping does not need this record and earlier ones again */
+    uint64_t n_expired;        /* records that retention has deleted before a fetch, and that are not reported yet */
     int32_t is_start_reported; /* a fetch has reported the starting position */
     int32_t is_started;
 } lii_reader_position;
@@ -64,6 +65,7 @@ typedef struct lii_stream_reader {
     char consumer[200];             /* "/consumer/NAME:TIME" of the mapping's ARN; or "" */
     lii_reader_position *positions; /* by shard number */
     size_t n_positions;
+    char committed[24]; /* for li_source_backlog.position */
 } lii_stream_reader;
 
 /* What differs between streams and topics. */
@@ -163,6 +165,7 @@ li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, 
 void lii_reader_free(void *self);
 li_status lii_reader_start(void *self, const li_source_lane *lane, const li_source_position *from);
 li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);
+void lii_reader_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 void lii_reader_release(void *self, li_fetch *fetch);
 li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                             uint64_t delay_ms);

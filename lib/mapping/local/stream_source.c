@@ -225,7 +225,7 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     size_t bytes = 0;
     size_t i;
     lii_reader_position *at;
-    uint64_t lag;
+    uint64_t lag, n_expired;
 
     (void)wait_ms;
     fetch->n = 0;
@@ -264,10 +264,38 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     }
     at->is_start_reported = 1;
     lag = s->kind->is_topic ? shard->sequence - at->after : 0;
+    n_expired = at->n_expired;
+    at->n_expired = 0;
     pthread_mutex_unlock(&s->lock);
+    if (n_expired > 0 && r->host->report)
+        r->host->report(r->host->host, LI_SOURCE_SKIPPED, lane, n_expired, "the retention period has ended");
     if (lag > 0)
         r->host->measure(r->host->host, "OffsetLag", lag);
     return LI_OK;
+}
+
+void lii_reader_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)
+{
+    lii_stream_reader *r = self;
+    li_local_stream *s = r->stream;
+    const lii_shard *shard = lii_reader_shard(s, lane);
+    size_t number = (size_t)(shard - s->shards);
+    size_t next;
+
+    pthread_mutex_lock(&s->lock);
+    next = lii_shard_find(shard, r->positions[number].after);
+    backlog->n_records = (int64_t)(shard->n - next);
+    if (next < shard->n) {
+        uint64_t arrival_ms = shard->records[shard->first + next]->arrival_ms;
+        uint64_t now_ms = lii_engine_steady_ms(s->engine);
+
+        backlog->age_ms = now_ms > arrival_ms ? (int64_t)(now_ms - arrival_ms) : 0;
+    }
+    if (r->group && r->group->committed[number] != UINT64_MAX) {
+        snprintf(r->committed, sizeof r->committed, "%llu", (unsigned long long)r->group->committed[number]);
+        backlog->position = r->committed;
+    }
+    pthread_mutex_unlock(&s->lock);
 }
 
 void lii_reader_release(void *self, li_fetch *fetch)
@@ -413,6 +441,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .encode = lii_reader_encode,
                                    .settle = lii_reader_settle,
                                    .release = lii_reader_release,
+                                   .backlog = lii_reader_backlog,
                                    .close = lii_reader_close,
                                    .free = lii_reader_free,
                                    .data = &filtered,
