@@ -35,6 +35,7 @@ static void write_trigger(void *user, const li_trigger_info *info)
 
 /* The list, in order of creation and then id: triggers come so, and mappings go between them (TRG-11). */
 typedef struct merge {
+    li_engine *engine;
     lii_json_writer *w;
     li_slice function;           /* its name; empty: all */
     li_mapping_info *mappings;
@@ -71,8 +72,30 @@ static int compare_mappings(const void *a, const void *b)
     return strcmp(x->uuid, y->uuid);
 }
 
-static void write_mapping(lii_json_writer *w, const li_mapping_info *info)
+/* A figure that is unknown has no member. */
+static void write_partition(void *w, const li_partition_progress *progress)
 {
+    lii_json_open(w, '{');
+    lii_json_member_string(w, "Name", progress->partition, LI_Z);
+    if (progress->position)
+        lii_json_member_string(w, "Position", progress->position, LI_Z);
+    if (progress->lag >= 0)
+        lii_json_member_u64(w, "Lag", (uint64_t)progress->lag);
+    if (progress->age_ms >= 0)
+        lii_json_member_u64(w, "AgeMs", (uint64_t)progress->age_ms);
+    lii_json_member_u64(w, "Attempts", progress->attempts);
+    if (progress->error)
+        lii_json_member_string(w, "Error", progress->error, LI_Z);
+    lii_json_key(w, "Stalled");
+    lii_json_bool(w, progress->is_stalled);
+    lii_json_close(w, '}');
+}
+
+static void write_next_mapping(merge *m)
+{
+    const li_mapping_info *info = &m->mappings[m->at++];
+    lii_json_writer *w = m->w;
+
     lii_json_open(w, '{');
     lii_json_member_string(w, "Id", info->uuid, LI_Z);
     lii_json_member_string(w, "Kind", info->kind, LI_Z);
@@ -86,6 +109,12 @@ static void write_mapping(lii_json_writer *w, const li_mapping_info *info)
     lii_json_close(w, '}');
     lii_json_member_u64(w, "Deliveries", info->invoked);
     lii_json_member_u64(w, "Failures", info->failed);
+    lii_json_member_u64(w, "Dropped", info->dropped);
+    lii_json_key(w, "Partitions");
+    lii_json_open(w, '[');
+    if (li_mapping_progress(m->engine, info->uuid, LI_Z, write_partition, w, NULL) == LI_E_NOMEM)
+        m->out_of_memory = 1;
+    lii_json_close(w, ']');
     lii_json_close(w, '}');
 }
 
@@ -101,7 +130,7 @@ static void write_in_turn(void *user, const li_trigger_info *info)
     merge *m = user;
 
     while (m->at < m->n && is_before(&m->mappings[m->at], info))
-        write_mapping(m->w, &m->mappings[m->at++]);
+        write_next_mapping(m);
     write_trigger(m->w, info);
 }
 
@@ -109,7 +138,7 @@ static void list_triggers(lii_request *request)
 {
     char function[300] = "";
     lii_json_writer w;
-    merge m = { .w = &w };
+    merge m = { .engine = request->engine, .w = &w };
 
     if (lii_request_query(request, "FunctionName", function, sizeof function) < 0) {
         lii_reply_error(request, 400, "InvalidParameterValueException", "User", "FunctionName must be a function name");
@@ -122,7 +151,7 @@ static void list_triggers(lii_request *request)
     lii_reply_list(request, &w, "Triggers");
     li_trigger_each(request->engine, function[0] ? function : NULL, LI_Z, write_in_turn, &m);
     while (m.at < m.n)
-        write_mapping(&w, &m.mappings[m.at++]);
+        write_next_mapping(&m);
     lii_json_close(&w, ']');
     lii_json_close(&w, '}');
     lii_free(&lii_malloc_allocator, m.mappings);

@@ -66,6 +66,17 @@ function mapping_help(kind, body) {
   ];
 }
 
+function partition_line(p) {
+  const age = p.AgeMs === undefined ? "unknown" : `${Math.round(p.AgeMs / 1000)} s`;
+  return el(
+    "div",
+    { className: "partition" },
+    el("small", {}, `${p.Name}: lag ${p.Lag ?? "unknown"}, oldest ${age}, position ${p.Position ?? "unknown"}`),
+    p.Stalled && el("b", { className: "bad" }, " stalled"),
+    p.Error && el("small", { className: "bad" }, ` (failed attempts: ${p.Attempts}) ${p.Error}`),
+  );
+}
+
 function mapping_actions(t) {
   const path = `${mappings}/${t.Id}`,
     is_on = t.State === "ENABLED";

@@ -252,11 +252,13 @@ function trigger_row(t, happen) {
       el("br"),
       el("small", { title: t.Id }, summary(t)),
       t.Warning && el("p", { className: "warn" }, t.Warning),
+      t.Partitions?.map(partition_line),
     ),
     td(is_on ? "enabled" : el("b", { className: "warn" }, "disabled")),
     td(
       `${t.Deliveries} sent`,
       t.Failures > 0 && el("span", { className: "bad" }, `, ${t.Failures} failed`),
+      t.Dropped > 0 && el("span", { className: "bad" }, `, ${t.Dropped} records dropped`),
       t.LastResult && el("small", { title: instant(t.LastResultMs) }, ` ${t.LastResult}`),
     ),
     td(
