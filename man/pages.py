@@ -615,10 +615,7 @@ AREAS = [("INV", "Invocation"), ("REL", "Reliability"), ("ESM", "Event source ma
 ID = r"\b(?:%s)-\d+" % "|".join(area for area, _ in AREAS)
 # Numbered statements that have no test, because the library does not do what they describe.
 NOT_IMPLEMENTED = [
-    ("ESM-311", "A mapping cannot read from ActiveMQ over STOMP. It uses AMQP 1.0."),
     ("ESM-322", "A mapping does not add the member ns to the change events of a server that omits it, such as mongo-java-server."),
-    ("ESM-330 to ESM-334", "NATS JetStream is not an event source."),
-    ("ESM-340", "Redis streams are not an event source."),
 ]
 
 

@@ -462,6 +462,7 @@ typedef struct shard {
     int32_t next;               /* to be fetched */
     int32_t checkpoint;         /* saved: all before it need not come again */
     int32_t is_end_saved;
+    int32_t awaits_stop;           /* it was revoked, and its group waits */
     int32_t batch[LII_SLOTS_MOST]; /* records of the way's batch; 0: none runs */
     int32_t is_report[LII_SLOTS_MOST];
 } shard;
@@ -698,6 +699,7 @@ static void save(void)
 
 static void leave(shard *s)
 {
+    check(!s->awaits_stop, "a revocation of shard %d got no stop", (int)(s - k.shards));
     s->partition.is_removed = 1;
     lii_plan_remove(&k.plan);
     s->is_in = 0;
@@ -729,6 +731,9 @@ static void obey(const lii_action *o)
         s->batch[o->slot - s->slots] = (int32_t)o->n;
         s->is_report[o->slot - s->slots] = 1;
         break;
+    case LII_ACTION_STOP:
+        s->awaits_stop = 0;
+        break;
     default:
         break;
     }
@@ -751,6 +756,7 @@ static void die(void)
 
     for (i = 0; i < k.n_shards; i++) {
         k.shards[i].is_in = 0;
+        k.shards[i].awaits_stop = 0;
         memset(k.shards[i].batch, 0, sizeof k.shards[i].batch);
         memset(k.shards[i].is_report, 0, sizeof k.shards[i].is_report);
         for (j = 0; j < PER_SHARD; j++)
@@ -778,8 +784,12 @@ static void something_happens(void)
     source_lives();
     if (chance(3) == 0)
         lii_plan_ready(&k.plan);
-    if (k.is_revoking && chance(60) == 0 && s->is_in && s->partition.state == LII_PARTITION_OPEN)
+    if (k.is_revoking && s->is_in && chance(s->partition.lost_ms == UINT64_MAX ? 60 : 3) == 0) {
         lii_plan_revoked(&k.plan, &s->partition, chance(2) ? 0 : k.now_ms + chance(5000));
+        s->awaits_stop = 1;
+    }
+    if (k.seed % 2 == 0)
+        k.plan.n_startable = chance(3);
     if (chance(100) == 0)
         k.plan.is_wanted = 0;
     else if (!k.plan.is_wanted)
@@ -824,6 +834,7 @@ static void walk_once(uint32_t seed)
     }
     k.has_faults = 0; /* all is well again: it comes to rest */
     k.plan.is_held = 0;
+    k.plan.n_startable = UINT32_MAX;
     for (i = 0; i < k.n_shards; i++)
         k.shards[i].is_closed = 1;
     for (; k.step < 200000; k.step++) {
