@@ -41,11 +41,11 @@ START_TEST(test_an_outbox_row_runs_after_its_keys_job_was_cancelled)
     open_sqlite(&real_clock);
     MUST(li_engine_new(&w.engine, &real_clock, &why));
     add_slow();
+    ck_assert_int_eq(sqlite3_open(file_of(2, ""), &application), SQLITE_OK);
     MUST(li_sqlite_outbox_attach(w.engine, file_of(2, ""), LI_Z, &why));
     first = submit_unique("slow", "k");
     run_due();
     MUST(li_job_cancel(w.engine, &first, NULL, &why));
-    ck_assert_int_eq(sqlite3_open(file_of(2, ""), &application), SQLITE_OK);
     sqlite3_busy_timeout(application, 60000);
     ck_assert_int_eq(
         sqlite3_exec(application,
