@@ -2,7 +2,14 @@
  *
  * A mapping processes one batch at a time. The messages are acknowledged when the function succeeds. After a failure,
  * they return to the head of the queue together with all messages that were fetched after them, and are delivered again
- * with redelivered set to true. A quorum queue without a delivery limit puts them at its tail instead. */
+ * with redelivered set to true. A quorum queue without a delivery limit puts them at its tail instead. A partial batch
+ * response that names any failure fails the whole batch.
+ *
+ * Each failure counts toward a quorum queue's delivery limit, for all messages of the batch. Before RabbitMQ 4.3, it
+ * also counts for those that were only fetched. A message that is too large for an event is rejected with a warning, so
+ * the queue's dead-letter exchange gets it.
+ *
+ * Each enabled mapping has a thread, which waits for the socket. The queue's depth is requested every 5 seconds. */
 #ifndef LAMBDAINVOKE_AMQP_H
 #define LAMBDAINVOKE_AMQP_H
 

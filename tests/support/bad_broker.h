@@ -24,6 +24,7 @@ typedef struct heard {
     li_status status;
     char reason[64], text[200];
     int n_states;
+    int32_t incident; /* the last one, whose text is in text */
 } heard;
 
 static inline uint64_t heard_now(void *user)
@@ -52,6 +53,16 @@ static inline void heard_state(void *user, li_status status, const char *reason,
     snprintf(h->text, sizeof h->text, "%s", text ? text : "");
 }
 
+static inline void heard_report(void *user, int32_t incident, const li_source_lane *lane, uint64_t n, const char *text)
+{
+    heard *h = user;
+
+    (void)lane, (void)n;
+    h->incident = incident;
+    h->n_states++;
+    snprintf(h->text, sizeof h->text, "%s", text);
+}
+
 static inline void heard_measure(void *user, const char *metric, uint64_t value)
 {
     (void)user, (void)metric, (void)value;
@@ -68,6 +79,7 @@ static inline void heard_new(heard *h)
     h->host.post_event = heard_post;
     h->host.state = heard_state;
     h->host.measure = heard_measure;
+    h->host.report = heard_report;
     h->host.uuid = "00000000-0000-4000-8000-000000000001";
     h->host.host = h;
 }
@@ -82,7 +94,7 @@ static inline int heard_posts(heard *h)
     return n;
 }
 
-/* Fetch until there are records, or a state was told; the array has room for 10. */
+/* Fetch until there are records, or a state or an incident was reported; the array has room for 10. */
 static inline size_t heard_fetch(heard *h, const li_source *source, li_fetch *fetch, li_item *items)
 {
     int n_states = h->n_states, n_posted;
@@ -185,7 +197,7 @@ static inline void check_bad_broker(int i, li_source *(*make)(int port))
     ck_assert_msg(h.status == LI_E_IO || h.status == LI_E_TIMEOUT, "%s: %s, %s", bad_brokers[i].what,
                   li_status_name(h.status), h.text);
     ck_assert_str_eq(h.reason, "the broker does not respond");
-    ck_assert_msg(h.text[0] != '\0', "%s: nothing is said", bad_brokers[i].what);
+    ck_assert_msg(strstr(h.text, " (host 127.0.0.1, port ") != NULL, "%s: %s", bad_brokers[i].what, h.text);
     first_ms = source->ops->next_ready_ms(source->self, NULL) - h.now_ms;
     ck_assert_uint_gt(first_ms, 0);
     h.now_ms += first_ms;

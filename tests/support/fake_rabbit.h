@@ -19,6 +19,7 @@ typedef struct fake_rabbit {
     pthread_mutex_t lock; /* for all below */
     struct {
         int is_acked, is_again;
+        int n_rejected, n_abandoned; /* both count toward the delivery limit of RabbitMQ 4.3 */
         uint64_t tag;                /* 0: it waits */
     } messages[RABBIT_MOST];         /* their bodies: "0", "1", … */
     int n_messages, n_out, most_out; /* without an answer: now, and at most ever */
@@ -26,10 +27,14 @@ typedef struct fake_rabbit {
     int n_returned;                  /* answers that gave something back */
     int n_acks;                      /* answers that took something */
     int n_crossing;                  /* so many new ones are on the line when the next is given back */
+    int crosses_after;               /* but only after so many were rejected */
     int n_deleted;                   /* 1: the queue is deleted before its first message, and made again */
     int tells_deletion;              /* the client wants to hear of that */
     int has_rival;                   /* another consumer takes what is given back */
     int n_wrong;                     /* answers about a message that was not out */
+    int refuses_depth;               /* it closes the channel of a queue.declare */
+    int is_4_3;                      /* it announces that version */
+    int peer;                        /* the socket of the consumer */
     uint64_t last_tag;
 } fake_rabbit;
 
@@ -118,10 +123,17 @@ static inline void rabbit_take_answer_locked(fake_rabbit *r, int fd, const rabbi
     uint64_t tag = rabbit_number(f->data + 4, 8);
     int i = 0;
 
+    if (tag == 0) {
+        rabbit_settle_locked(r, UINT64_MAX, f->data[12] & 1, is_done);
+        return;
+    }
     while (i < r->n_messages && r->messages[i].tag != tag)
         i++;
     if (i < r->n_messages) {
-        rabbit_settle_locked(r, tag, f->data[12] & 1, is_done);
+        int is_reject = f->data[3] == 90;
+
+        r->messages[i].n_rejected += is_reject;
+        rabbit_settle_locked(r, tag, !is_reject && (f->data[12] & 1), is_done);
         return;
     }
     r->n_wrong++;
@@ -134,6 +146,19 @@ static inline void rabbit_cross_locked(fake_rabbit *r, int fd)
     for (; r->n_crossing > 0; r->n_crossing--)
         r->n_messages++;
     rabbit_deliver_locked(r, fd);
+}
+
+static inline void rabbit_tell_depth_locked(const fake_rabbit *r, int fd, int channel)
+{
+    char declared[] = "\0\x32\0\x0b\1q\0\0\0\0\0\0\0\1";
+
+    for (int i = 0; i < r->n_messages; i++)
+        if (!r->messages[i].is_acked && !r->messages[i].tag)
+            declared[9]++;
+    if (r->refuses_depth)
+        RABBIT_SAY(fd, channel, "\0\x14\0\x28\1\x93\7REFUSED\0\0\0\0");
+    else
+        RABBIT_SAY(fd, channel, declared);
 }
 
 static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
@@ -156,7 +181,10 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         RABBIT_SAY(fd, 0, "\0\x0a\0\x33");
         break;
     case 20010:
-        RABBIT_SAY(fd, 1, "\0\x14\0\x0b\0\0\0\0");
+        RABBIT_SAY(fd, f->channel, "\0\x14\0\x0b\0\0\0\0");
+        break;
+    case 50010:
+        rabbit_tell_depth_locked(r, fd, f->channel);
         break;
     case 60010:
         r->prefetch = (int)rabbit_number(f->data + 8, 2);
@@ -164,6 +192,15 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         break;
     case 60020:
         RABBIT_SAY(fd, 1, "\0\x3c\0\x15\1c");
+        break;
+    case 60090:
+        if (r->n_returned >= r->crosses_after)
+            rabbit_cross_locked(r, fd);
+        rabbit_take_answer_locked(r, fd, f, r->has_rival || !(f->data[12] & 1));
+        break;
+    case 60030:
+        r->prefetch = 0;
+        RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
         break;
     case 60120:
         rabbit_cross_locked(r, fd);
@@ -186,10 +223,16 @@ static inline void *rabbit_main(void *user)
 
     while ((fd = accept(r->fd, NULL, NULL)) >= 0) {
         is_consumed = 0;
-        if (rabbit_take(fd, f.data, 8)) /* "AMQP" and its version */
+        rabbit_take(fd, f.data, 8); /* "AMQP" and its version */
+        pthread_mutex_lock(&r->lock);
+        if (r->is_4_3)
+            RABBIT_SAY(fd, 0, "\0\x0a\0\x0a\0\x09\0\0\0\x12\7versionS\0\0\0\0054.3.0\0\0\0\5PLAIN\0\0\0\5en_US");
+        else
             RABBIT_SAY(fd, 0, "\0\x0a\0\x0a\0\x09\0\0\0\0\0\0\0\5PLAIN\0\0\0\5en_US");
+        pthread_mutex_unlock(&r->lock);
         while (rabbit_read(fd, &f)) {
             pthread_mutex_lock(&r->lock);
+            r->peer = fd;
             rabbit_answer(r, fd, &f);
             is_consumed |= f.type == 1 && f.data[1] == 60 && f.data[3] == 20;
             if (is_consumed && r->n_deleted > 0) {
@@ -204,8 +247,10 @@ static inline void *rabbit_main(void *user)
         }
         pthread_mutex_lock(&r->lock);
         for (i = 0; i < r->n_messages; i++) /* what had no answer is the broker's again */
-            if (r->messages[i].tag)
+            if (r->messages[i].tag) {
+                r->messages[i].n_abandoned++;
                 rabbit_settle_locked(r, r->messages[i].tag, 0, 0);
+            }
         pthread_mutex_unlock(&r->lock);
         close(fd);
     }

@@ -5,12 +5,14 @@
 
 #include "base/backoff.h"
 #include "base/error.h"
+#include "connector/access/incident.h"
 #include "connector/access/latest.h"
 
 enum {
     CONNECT_MS = 10000,
     FETCH_MOST = 10000,
     NAME_MOST = 255,
+    TEXT_SIZE = 800,
     AGAIN_FIRST_MS = 250,
     AGAIN_MOST_MS = 4000,
     DENIED_MOST_MS = 60000
@@ -222,18 +224,33 @@ void lii_broker_opened(lii_broker *b)
     b->host->state(b->host->host, LI_OK, NULL, NULL);
 }
 
-/* Who restarts a broker wants to see its messages within seconds. One that refuses us is not pestered. */
+/* Adds the host and the port to a message. An unescaped @ or / in a password puts the rest of it into the host or the
+ * virtual host, so the whole text is redacted. */
+static void describe(const lii_broker *b, const char *why, char text[TEXT_SIZE])
+{
+    char uri[4000];
+
+    snprintf(uri, sizeof uri, "%s:%s@%s/%s", b->user, b->password, b->hosts, b->virtual_host);
+    snprintf(text, TEXT_SIZE, "%s (host %s, port %d)", why, b->address, (int)b->port);
+    li_uri_redact(text, TEXT_SIZE, uri, LI_Z);
+}
+
+void lii_broker_report(const lii_broker *b, int32_t incident, const char *why)
+{
+    char text[TEXT_SIZE];
+
+    describe(b, why, text);
+    lii_host_report(b->host, incident, b->queue, 1, text);
+}
+
+/* The backoff is short, so that work resumes soon after a broker's restart. It is longer after a refused login. */
 void lii_broker_failed(lii_broker *b, li_status status, const char *reason, const char *why)
 {
     uint64_t max_wait_ms = status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS;
     uint64_t wait_ms = lii_backoff(AGAIN_FIRST_MS, max_wait_ms, b->troubles);
-    char text[600], uri[4000];
+    char text[TEXT_SIZE];
 
-    /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library
-     * then quotes. */
-    snprintf(uri, sizeof uri, "%s:%s@%s/%s", b->user, b->password, b->hosts, b->virtual_host);
-    snprintf(text, sizeof text, "%s", why ? why : "");
-    li_uri_redact(text, sizeof text, uri, LI_Z);
+    describe(b, why ? why : "", text);
     if (status == LI_E_DENIED && b->access) /* the password may have been rotated */
         lii_access_expire(b->access);
     turn(b);

@@ -57,6 +57,8 @@ void lii_broker_opened(lii_broker *b);
 /* reason: a StateTransitionReason; NULL: none */
 void lii_broker_failed(lii_broker *b, li_status status, const char *reason, const char *why);
 void lii_broker_lost(lii_broker *b); /* an open connection has ended */
+/* Reports an incident of the queue, with the broker's host and port. LI_SOURCE_SKIPPED counts one message. */
+void lii_broker_report(const lii_broker *b, int32_t incident, const char *why);
 void lii_broker_stopped(const lii_broker *b, int was_lost);
 
 /* Members of the table; self begins with a lii_broker. */
@@ -78,7 +80,7 @@ typedef struct lii_message { /* li_item.internal begins with it */
     lii_buf body;
     uint64_t arrival_ms;
     uint32_t generation;
-    char number[28];
+    char identifier[36];
 } lii_message;
 
 void lii_message_init(lii_message *message, const li_allocator *allocator);

@@ -18,12 +18,14 @@ void lii_message_fini(lii_message *m)
     lii_buf_fini(&m->body);
 }
 
+/* As on AWS, a partial batch response cannot name a broker's message, so any entry in it fails the whole batch. A bare
+ * number as the identifier could equal an ID of the handler's own, and the message that failed would be acknowledged. */
 void lii_message_give(lii_message *m, lii_broker *b, li_item *item)
 {
     memset(item, 0, sizeof *item);
     item->tag = ++b->n_given;
-    snprintf(m->number, sizeof m->number, "%llu", (unsigned long long)item->tag);
-    item->identifier = lii_slice(m->number, LI_Z);
+    snprintf(m->identifier, sizeof m->identifier, "(delivery %llu)", (unsigned long long)item->tag);
+    item->identifier = lii_slice(m->identifier, LI_Z);
     item->arrival_ms = m->arrival_ms;
     item->lease_until_ms = UINT64_MAX;
     item->data = m->body.data;

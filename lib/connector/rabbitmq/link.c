@@ -1,6 +1,8 @@
-/* link.c - the connection to a broker: made by a thread, read without waiting. */
+/* link.c - the connection to a RabbitMQ broker, for source.c. A thread opens it and watches its socket. The mapping's
+ * turn reads its frames without waiting. */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -9,7 +11,7 @@
 #include "base/os.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { CHANNEL = 1, FRAME_MOST = 131072, GOOD_BYE_S = 1, MESSAGE_MOST = 134217728 };
+enum { RECONNECT_MS = 250, FRAME_MOST = 131072, GOOD_BYE_S = 1, MESSAGE_MOST = 134217728 };
 
 /* ---- made, by a thread */
 
@@ -127,15 +129,38 @@ static int open_queue(lii_rabbit *r)
     if (!is_done(r, amqp_login_with_properties(r->connection, virtual_host, 0, FRAME_MOST, 0, &client,
                                                AMQP_SASL_METHOD_PLAIN, user, password)))
         return 0;
-    amqp_channel_open(r->connection, CHANNEL);
+    amqp_channel_open(r->connection, LII_RABBIT_CHANNEL);
     if (!is_done(r, amqp_get_rpc_reply(r->connection)))
         return 0;
-    amqp_basic_qos(r->connection, CHANNEL, 0, (uint16_t)r->prefetch, 0);
+    amqp_basic_qos(r->connection, LII_RABBIT_CHANNEL, 0, (uint16_t)r->prefetch, 0);
     if (!is_done(r, amqp_get_rpc_reply(r->connection)))
         return 0;
-    amqp_basic_consume(r->connection, CHANNEL, amqp_cstring_bytes(r->broker.queue),
+    amqp_basic_consume(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->broker.queue),
                        amqp_cstring_bytes(r->broker.host->uuid), 0, 0, 0, amqp_empty_table);
     return is_done(r, amqp_get_rpc_reply(r->connection));
+}
+
+/* Waits until the turn has read all that there was. Returns 0 if the connection is being closed. */
+static int wait_until_watched(lii_rabbit *r)
+{
+    pthread_mutex_lock(&r->lock);
+    while (!r->is_watched && !atomic_load(&r->is_closing))
+        pthread_cond_wait(&r->changed, &r->lock);
+    pthread_mutex_unlock(&r->lock);
+    return !atomic_load(&r->is_closing);
+}
+
+static void watch_socket(lii_rabbit *r)
+{
+    struct pollfd watched = { .fd = atomic_load(&r->fd), .events = POLLIN };
+
+    while (wait_until_watched(r)) {
+        poll(&watched, 1, -1);
+        pthread_mutex_lock(&r->lock);
+        r->is_watched = 0;
+        pthread_mutex_unlock(&r->lock);
+        r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
+    }
 }
 
 static void *connect_thread(void *user)
@@ -147,6 +172,7 @@ static void *connect_thread(void *user)
         open_queue(r);
     atomic_store_explicit(&r->is_done, 1, memory_order_release); /* pairs with lii_rabbit_connected's acquire */
     r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
+    watch_socket(r);
     return NULL;
 }
 
@@ -154,23 +180,30 @@ void lii_rabbit_connect(lii_rabbit *r)
 {
     r->connection = amqp_new_connection();
     r->broker.generation++;
-    r->last_tag = r->settled_tag = r->failed_tag = r->broker.return_ms = 0;
+    r->last_tag = r->settled_tag = r->untried_tag = r->broker.return_ms = 0;
     r->n_out = r->n_back = 0;
+    r->is_watched = 0;
+    lii_buf_clear(&r->failed_tags);
     r->last = &r->first;
     atomic_store_explicit(&r->is_done, 0, memory_order_relaxed);
     atomic_store(&r->is_closing, 0);
     atomic_store(&r->fd, -1);
-    if (r->connection && lii_spawn(&r->thread, connect_thread, r) == 0)
+    r->has_thread = r->connection && lii_spawn(&r->thread, connect_thread, r) == 0;
+    if (r->has_thread) {
         r->broker.state = LII_BROKER_CONNECTING;
+        return;
+    }
+    lii_broker_failed(&r->broker, LI_E_NOMEM, NULL, "cannot start a thread for the connection");
+    lii_rabbit_close(r);
 }
 
 void lii_rabbit_connected(lii_rabbit *r)
 {
     if (r->broker.state != LII_BROKER_CONNECTING || !atomic_load_explicit(&r->is_done, memory_order_acquire))
         return;
-    pthread_join(r->thread, NULL);
     if (r->status == LI_OK) {
         lii_broker_opened(&r->broker);
+        lii_rabbit_depth_begin(r);
         return;
     }
     r->broker.state = LII_BROKER_LOST;
@@ -197,38 +230,98 @@ void lii_rabbit_drop_all(lii_rabbit *r)
     r->last = &r->first;
 }
 
-/* One that waits for a silent broker hears that the line is cut. */
+/* The shutdown interrupts the thread's login or poll. */
 static void end_thread(lii_rabbit *r)
 {
+    pthread_mutex_lock(&r->lock);
     atomic_store(&r->is_closing, 1);
+    pthread_cond_signal(&r->changed);
+    pthread_mutex_unlock(&r->lock);
     if (atomic_load(&r->fd) >= 0)
         shutdown(atomic_load(&r->fd), SHUT_RDWR);
     pthread_join(r->thread, NULL);
-    if (r->status == LI_OK)
-        r->broker.state = LII_BROKER_OPEN;
-    else
-        r->broker.state = LII_BROKER_LOST;
+    r->has_thread = 0;
 }
 
-/* A broker that has the good-bye has read all acknowledgements before it. */
-void lii_rabbit_close(lii_rabbit *r)
+/* From RabbitMQ 4.3 on, basic.nack does not count toward a quorum queue's delivery limit. */
+static int has_uncounted_nack(const lii_rabbit *r)
+{
+    const amqp_table_t *server = amqp_get_server_properties(r->connection);
+    char version[24] = "";
+    char *rest;
+    long major;
+
+    for (int i = 0; i < server->num_entries; i++) {
+        const amqp_table_entry_t *e = &server->entries[i];
+
+        if (e->value.kind == AMQP_FIELD_KIND_UTF8 && lii_slice_is(lii_slice(e->key.bytes, e->key.len), "version"))
+            snprintf(version, sizeof version, "%.*s", (int)e->value.value.bytes.len,
+                     (const char *)e->value.value.bytes.bytes);
+    }
+    major = strtol(version, &rest, 10);
+    return major > 4 || (major == 4 && *rest == '.' && strtol(rest + 1, NULL, 10) >= 3);
+}
+
+int lii_rabbit_requeue_failed(lii_rabbit *r)
+{
+    const uint64_t *tags = (const uint64_t *)(const void *)r->failed_tags.data;
+    int status = AMQP_STATUS_OK;
+
+    for (size_t i = 0; status == AMQP_STATUS_OK && i < r->failed_tags.len / sizeof *tags; i++)
+        status = amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, tags[i], 1);
+    lii_buf_clear(&r->failed_tags);
+    return status;
+}
+
+/* Closing counts as a failed delivery of all unacknowledged messages, so the untried ones are requeued first. An older
+ * broker would count that too, and might reorder them. The broker's response to the close shows that it has read all
+ * acknowledgements. */
+static void close_gracefully(lii_rabbit *r)
 {
     struct timeval most = { GOOD_BYE_S, 0 };
+    amqp_bytes_t consumer = amqp_cstring_bytes(r->broker.host->uuid);
 
-    if (r->broker.state == LII_BROKER_CONNECTING)
-        end_thread(r);
-    if (r->connection) {
-        amqp_set_rpc_timeout(r->connection, &most);
-        if (r->broker.state != LII_BROKER_LOST)
-            amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
-        amqp_destroy_connection(r->connection);
+    amqp_set_rpc_timeout(r->connection, &most);
+    if (has_uncounted_nack(r) && amqp_basic_cancel(r->connection, LII_RABBIT_CHANNEL, consumer)) {
+        lii_rabbit_requeue_failed(r);
+        amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, 0, 1, 1); /* 0: all */
     }
+    amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
+}
+
+void lii_rabbit_close(lii_rabbit *r)
+{
+    if (r->broker.state == LII_BROKER_OPEN)
+        close_gracefully(r);
+    if (r->has_thread)
+        end_thread(r);
+    if (r->connection)
+        amqp_destroy_connection(r->connection);
     r->connection = NULL;
     lii_rabbit_drop_all(r);
     if (r->half)
         lii_rabbit_drop(r, r->half);
     r->half = NULL;
     r->broker.state = LII_BROKER_IDLE;
+}
+
+/* The pause keeps a fault that recurs on each connection from becoming a busy loop. */
+static void lose(lii_rabbit *r, const char *what, amqp_bytes_t why)
+{
+    char text[400];
+
+    if (r->broker.state != LII_BROKER_OPEN)
+        return;
+    snprintf(text, sizeof text, "%s: %.*s", what, (int)why.len, (const char *)why.bytes);
+    lii_broker_report(&r->broker, LI_SOURCE_WARNING, text);
+    r->broker.again_ms = lii_broker_now_ms(&r->broker) + RECONNECT_MS;
+    lii_broker_lost(&r->broker);
+}
+
+void lii_rabbit_check(lii_rabbit *r, int status)
+{
+    if (status != AMQP_STATUS_OK)
+        lose(r, "the connection has failed", amqp_cstring_bytes(amqp_error_string2(status)));
 }
 
 /* ---- read */
@@ -245,8 +338,8 @@ static lii_rabbit_message *message_new(lii_rabbit *r)
     return m;
 }
 
-/* What was given back comes before what crossed it on the line. A new one behind it says that the rest does not come
- * again. */
+/* Requeued messages go before the new ones that the broker has sent meanwhile. They are requeued one by one, so a new
+ * one may also arrive between them. */
 static void whole(lii_rabbit *r)
 {
     lii_rabbit_message *m = r->half;
@@ -263,57 +356,95 @@ static void whole(lii_rabbit *r)
         r->gap = &m->next;
         r->back_ms = lii_broker_now_ms(&r->broker) + LII_RABBIT_BACK_MS;
         r->n_back--;
-    } else if (r->n_back > 0 && r->gap != &r->first) {
-        r->n_back = 0;
     }
 }
 
-/* 0: the connection cannot go on. */
-static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
+static void reject_huge(lii_rabbit *r)
+{
+    lii_broker_report(&r->broker, LI_SOURCE_SKIPPED, "a message of more than 128 MB is rejected");
+    lii_rabbit_check(r, amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, r->half->tag, 0));
+    lii_rabbit_drop(r, r->half);
+    r->half = NULL;
+}
+
+/* This function and the next two return a status of librabbitmq. */
+static int begin_message(lii_rabbit *r, const amqp_basic_deliver_t *delivery)
+{
+    if (r->half)
+        return AMQP_STATUS_UNEXPECTED_STATE;
+    r->half = message_new(r);
+    if (!r->half)
+        return AMQP_STATUS_NO_MEMORY;
+    r->half->tag = delivery->delivery_tag;
+    r->half->body_size = SIZE_MAX; /* until the header is there */
+    r->half->is_again = delivery->redelivered != 0;
+    return AMQP_STATUS_OK;
+}
+
+static int take_content(lii_rabbit *r, const amqp_frame_t *f)
 {
     lii_rabbit_message *m = r->half;
 
-    if (f->frame_type == AMQP_FRAME_METHOD) {
-        const amqp_basic_deliver_t *delivery = f->payload.method.decoded;
-
-        if (f->payload.method.id != AMQP_BASIC_DELIVER_METHOD)
-            return f->payload.method.id != AMQP_CHANNEL_CLOSE_METHOD &&
-                   f->payload.method.id != AMQP_CONNECTION_CLOSE_METHOD &&
-                   f->payload.method.id != AMQP_BASIC_CANCEL_METHOD;
-        if (m)
-            return 0;
-        m = message_new(r);
-        r->half = m;
-        if (!m)
-            return 0;
-        m->tag = delivery->delivery_tag;
-        m->body_size = SIZE_MAX; /* until the header is there */
-        m->is_again = delivery->redelivered != 0;
-    } else if (f->frame_type == AMQP_FRAME_HEADER && m) {
+    if (f->frame_type == AMQP_FRAME_HEADER) {
         m->body_size = f->payload.properties.body_size;
-        if (m->body_size > MESSAGE_MOST)
-            return 0;
         lii_rabbit_write(m, f->payload.properties.decoded, m->is_again);
-    } else if (f->frame_type == AMQP_FRAME_BODY && m && m->event.text.len > 0) {
-        lii_buf_add(&m->event.body, f->payload.body_fragment.bytes, f->payload.body_fragment.len);
+    } else if (f->frame_type == AMQP_FRAME_BODY) {
+        m->n_received += f->payload.body_fragment.len;
+        if (m->body_size <= MESSAGE_MOST)
+            lii_buf_add(&m->event.body, f->payload.body_fragment.bytes, f->payload.body_fragment.len);
     }
-    if (m && f->frame_type != AMQP_FRAME_METHOD && m->event.body.len >= m->body_size)
+    if (m->event.text.status != LI_OK || m->event.body.status != LI_OK)
+        return AMQP_STATUS_NO_MEMORY;
+    if (m->n_received < m->body_size)
+        return AMQP_STATUS_OK;
+    if (m->body_size > MESSAGE_MOST)
+        reject_huge(r);
+    else
         whole(r);
-    return !m || (m->event.text.status == LI_OK && m->event.body.status == LI_OK);
+    return AMQP_STATUS_OK;
 }
 
+static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
+{
+    const amqp_method_t *method = &f->payload.method;
+
+    if (f->frame_type != AMQP_FRAME_METHOD)
+        return r->half ? take_content(r, f) : AMQP_STATUS_OK;
+    if (method->id == AMQP_BASIC_DELIVER_METHOD)
+        return begin_message(r, method->decoded);
+    if (f->channel == LII_RABBIT_DEPTH_CHANNEL)
+        lii_rabbit_depth_take(r, method);
+    else if (method->id == AMQP_CHANNEL_CLOSE_METHOD)
+        lose(r, "the broker has closed the channel", ((const amqp_channel_close_t *)method->decoded)->reply_text);
+    else if (method->id == AMQP_CONNECTION_CLOSE_METHOD)
+        lose(r, "the broker has closed the connection", ((const amqp_connection_close_t *)method->decoded)->reply_text);
+    else if (method->id == AMQP_BASIC_CANCEL_METHOD)
+        lose(r, "the broker has canceled the consumer",
+             amqp_cstring_bytes("its queue was deleted or is unavailable, or a batch exceeded the consumer timeout"));
+    return AMQP_STATUS_OK;
+}
+
+/* Reads until the buffers of librabbitmq and TLS are empty, because the thread sees only the socket. */
 void lii_rabbit_read(lii_rabbit *r)
 {
-    struct timeval none = { 0, 0 };
-    amqp_frame_t frame;
-    int status;
+    while (r->broker.state == LII_BROKER_OPEN) {
+        struct timeval none = { 0, 0 };
+        amqp_frame_t frame;
+        int status = amqp_simple_wait_frame_noblock(r->connection, &frame, &none);
 
-    while ((status = amqp_simple_wait_frame_noblock(r->connection, &frame, &none)) == AMQP_STATUS_OK)
-        if (!take_frame(r, &frame)) {
-            lii_broker_lost(&r->broker);
-            return;
-        }
-    amqp_maybe_release_buffers(r->connection);
-    if (status != AMQP_STATUS_TIMEOUT)
-        lii_broker_lost(&r->broker);
+        if (status == AMQP_STATUS_TIMEOUT)
+            break;
+        if (status == AMQP_STATUS_OK)
+            status = take_frame(r, &frame);
+        lii_rabbit_check(r, status);
+        amqp_maybe_release_buffers(r->connection);
+    }
+}
+
+void lii_rabbit_watch(lii_rabbit *r)
+{
+    pthread_mutex_lock(&r->lock);
+    r->is_watched = 1;
+    pthread_mutex_unlock(&r->lock);
+    pthread_cond_signal(&r->changed);
 }

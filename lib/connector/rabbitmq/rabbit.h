@@ -1,8 +1,8 @@
 /* rabbit.h - a queue of RabbitMQ as event source: what its files share.
  *
- * librabbitmq has no threads. A thread connects and ends (link.c); from then on the mapping's turn reads what has
- * arrived, without waiting, and looks again after some milliseconds. The broker sends no more than a batch without
- * acknowledgement, so the next batch waits there. */
+ * A thread connects (link.c), and then only wakes the mapping when the socket is readable. From then on, all calls of
+ * librabbitmq are in the mapping's turn, which reads without waiting. The broker sends at most one batch of
+ * unacknowledged messages, so the next batch waits there. */
 #ifndef LII_CONNECTOR_RABBITMQ_RABBIT_H
 #define LII_CONNECTOR_RABBITMQ_RABBIT_H
 
@@ -26,11 +26,15 @@
 
 enum { LII_RABBIT_BACK_MS = 3000 }; /* what was given back is waited for as long as it comes, and no longer than this */
 
+/* The broker closes the channel of a request that it refuses, so the queue's depth has a channel of its own. */
+enum { LII_RABBIT_CHANNEL = 1, LII_RABBIT_DEPTH_CHANNEL = 2 };
+
 typedef struct lii_rabbit_message {
     lii_message event; /* first: "{"basicProperties":{…},"redelivered":…" */
     struct lii_rabbit_message *next;
     uint64_t tag;
-    size_t body_size; /* as announced */
+    size_t body_size;  /* as announced */
+    size_t n_received; /* bytes of the body */
     int32_t is_again, reserved;
 } lii_rabbit_message;
 
@@ -42,10 +46,13 @@ typedef struct lii_rabbit {
     const char *reason; /* a StateTransitionReason; NULL: none */
     char why[200];
     pthread_t thread;
-    _Atomic int is_done;    /* the thread's last word */
+    _Atomic int is_done;    /* the thread has set status */
     _Atomic int is_closing; /* nobody waits for it any more */
     _Atomic int fd;         /* of the line, once there is one */
-    int32_t reserved;
+    int32_t has_thread;
+    pthread_mutex_t lock; /* for is_watched, and for setting is_closing */
+    pthread_cond_t changed;
+    int32_t is_watched;                /* the thread is to post an event when the socket is readable */
     lii_rabbit_message *first, **last; /* whole ones */
     lii_rabbit_message **gap;          /* n_back > 0: in front of what crossed them on the line */
     size_t n_out;                      /* that the broker waits for an answer about */
@@ -54,17 +61,31 @@ typedef struct lii_rabbit {
     lii_rabbit_message *half;          /* the one that is arriving */
     uint64_t last_tag;
     uint64_t settled_tag; /* it and all before it have their answer */
-    uint64_t failed_tag;  /* the last one that is to go back */
-    uint64_t look_ms;     /* how long until the next look */
+    lii_buf failed_tags;  /* uint64_t: the failed messages that are to be requeued, in their order */
+    uint64_t untried_tag; /* the highest tag of the others that are to be requeued, or 0 */
+    struct {
+        int64_t n;        /* ready messages and our unacknowledged ones; -1: unknown */
+        uint64_t read_ms; /* when the broker reported them */
+        uint64_t due_ms;  /* of the next request; UINT64_MAX: one is in flight, or was refused */
+    } depth;
 } lii_rabbit;
 
 /* ---- link.c */
 void lii_rabbit_connect(lii_rabbit *r);
 void lii_rabbit_connected(lii_rabbit *r); /* looks whether it is, and says so */
 void lii_rabbit_close(lii_rabbit *r);
-void lii_rabbit_read(lii_rabbit *r); /* what has arrived; the connection may turn out to be lost */
+void lii_rabbit_read(lii_rabbit *r);              /* what has arrived; the connection may turn out to be lost */
+void lii_rabbit_watch(lii_rabbit *r);             /* LI_SOURCE_READY is posted once, when more has arrived */
+int lii_rabbit_requeue_failed(lii_rabbit *r);     /* returns a status of librabbitmq */
+void lii_rabbit_check(lii_rabbit *r, int status); /* an error of librabbitmq loses the connection */
 void lii_rabbit_drop(lii_rabbit *r, lii_rabbit_message *message);
 void lii_rabbit_drop_all(lii_rabbit *r); /* that wait here */
+
+/* ---- depth.c */
+void lii_rabbit_depth_begin(lii_rabbit *r);
+void lii_rabbit_depth_request(lii_rabbit *r); /* if a request is due */
+void lii_rabbit_depth_take(lii_rabbit *r, const amqp_method_t *response);
+void lii_rabbit_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 
 /* ---- message.c */
 void lii_rabbit_write(lii_rabbit_message *message, const amqp_basic_properties_t *properties, int is_again);

@@ -5,8 +5,6 @@
 #include "connector/rabbitmq/rabbit.h"
 #include "json/write.h"
 
-enum { CHANNEL = 1, LOOK_FIRST_MS = 5, LOOK_MOST_MS = 100 };
-
 static void rabbit_close(void *self)
 {
     lii_broker_close(self);
@@ -15,7 +13,12 @@ static void rabbit_close(void *self)
 
 static void rabbit_free(void *self)
 {
-    lii_broker_free(self);
+    lii_rabbit *r = self;
+
+    lii_buf_fini(&r->failed_tags);
+    pthread_cond_destroy(&r->changed);
+    pthread_mutex_destroy(&r->lock);
+    lii_broker_free(&r->broker);
 }
 
 static void rabbit_stop(void *self, const li_source_lane *lane)
@@ -30,17 +33,18 @@ static void rabbit_stop(void *self, const li_source_lane *lane)
 
 /* ---- messages */
 
-/* What failed, and all that was sent behind it: the broker puts it back where it was. What it sends before it hears
- * that waits here for them, but not for long: they may have run out of deliveries, or be another consumer's. The last
- * one that is out is named: RabbitMQ closes the channel of who names one that has its answer, as those have that no
- * filter wants. */
+/* Requeues the failed messages, and all that came after them. From RabbitMQ 4.3 on, basic.reject counts toward the
+ * delivery limit and basic.nack does not. A nack must name an unacknowledged message, or the broker closes the channel.
+ *
+ * New messages then wait here for the requeued ones, but only briefly: those may have reached the delivery limit, or
+ * gone to another consumer. */
 static void give_back(lii_rabbit *r)
 {
     const lii_rabbit_message *m;
-    uint64_t tag = r->failed_tag;
+    uint64_t tag = r->untried_tag;
 
     r->broker.return_ms = 0;
-    lii_rabbit_read(r); /* what is on its way goes back with it */
+    r->untried_tag = 0;
     for (m = r->first; m; m = m->next)
         tag = m->tag > tag ? m->tag : tag;
     lii_rabbit_drop_all(r);
@@ -49,8 +53,21 @@ static void give_back(lii_rabbit *r)
     r->n_out = 0;
     r->settled_tag = r->last_tag;
     r->back_ms = lii_broker_now_ms(&r->broker) + LII_RABBIT_BACK_MS;
-    if (r->broker.state == LII_BROKER_OPEN && amqp_basic_nack(r->connection, CHANNEL, tag, 1, 1) != AMQP_STATUS_OK)
-        lii_broker_lost(&r->broker);
+    lii_rabbit_check(r, lii_rabbit_requeue_failed(r));
+    if (r->broker.state == LII_BROKER_OPEN && tag > 0)
+        lii_rabbit_check(r, amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, tag, 1, 1));
+}
+
+static void fill(lii_rabbit *r, li_fetch *fetch)
+{
+    if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->prefetch) /* or no more can come */
+        r->n_back = 0;
+    while (r->n_back == 0 && r->first && fetch->n < fetch->max) {
+        lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
+        r->first = r->first->next;
+        if (!r->first)
+            r->last = &r->first;
+    }
 }
 
 static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
@@ -67,32 +84,23 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
         lii_rabbit_connect(r);
     }
     lii_rabbit_connected(r);
-    if (r->broker.state != LII_BROKER_OPEN || r->broker.return_ms > lii_broker_now_ms(&r->broker))
+    lii_rabbit_read(r);
+    lii_rabbit_depth_request(r);
+    if (r->broker.state != LII_BROKER_OPEN)
         return LI_OK;
-    if (r->broker.return_ms)
+    if (r->broker.return_ms == 0)
+        fill(r, fetch);
+    else if (r->broker.return_ms <= lii_broker_now_ms(&r->broker))
         give_back(r);
-    if (r->broker.state == LII_BROKER_OPEN)
-        lii_rabbit_read(r);
-    if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->prefetch) /* or no more can come */
-        r->n_back = 0;
-    while (r->broker.state == LII_BROKER_OPEN && r->n_back == 0 && r->first && fetch->n < fetch->max) {
-        lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
-        r->first = r->first->next;
-        if (!r->first)
-            r->last = &r->first;
-    }
-    if (fetch->n > 0 || r->look_ms == 0)
-        r->look_ms = LOOK_FIRST_MS;
-    else if (r->look_ms * 2 < LOOK_MOST_MS)
-        r->look_ms = r->look_ms * 2;
-    else
-        r->look_ms = LOOK_MOST_MS;
+    if (fetch->n < fetch->max)
+        lii_rabbit_watch(r);
     return LI_OK;
 }
 
 static uint64_t rabbit_next_ready_ms(void *self, const li_source_lane *lane)
 {
     const lii_rabbit *r = self;
+    uint64_t ready_ms = UINT64_MAX;
 
     (void)lane;
     if (r->broker.state == LII_BROKER_IDLE)
@@ -100,8 +108,10 @@ static uint64_t rabbit_next_ready_ms(void *self, const li_source_lane *lane)
     if (r->broker.state != LII_BROKER_OPEN)
         return UINT64_MAX;
     if (r->broker.return_ms)
-        return r->broker.return_ms;
-    return lii_broker_now_ms(&r->broker) + r->look_ms;
+        ready_ms = r->broker.return_ms;
+    else if (r->n_back > 0)
+        ready_ms = r->back_ms;
+    return ready_ms < r->depth.due_ms ? ready_ms : r->depth.due_ms;
 }
 
 static void rabbit_release(void *self, li_fetch *fetch)
@@ -115,18 +125,30 @@ static void rabbit_release(void *self, li_fetch *fetch)
 
 static void ack(lii_rabbit *r, uint64_t tag, int is_multiple)
 {
-    if (r->broker.state == LII_BROKER_OPEN &&
-        amqp_basic_ack(r->connection, CHANNEL, tag, is_multiple) != AMQP_STATUS_OK)
-        lii_broker_lost(&r->broker);
+    if (r->broker.state == LII_BROKER_OPEN)
+        lii_rabbit_check(r, amqp_basic_ack(r->connection, LII_RABBIT_CHANNEL, tag, is_multiple));
 }
 
-/* One answer for all that follow each other, and one each for the others (ESM-300). */
+/* A fetch requeues the message after the delay, which is 0 if the message was not tried. */
+static void requeue_later(lii_rabbit *r, uint64_t tag, uint64_t delay_ms)
+{
+    uint64_t until_ms = lii_broker_now_ms(&r->broker) + delay_ms;
+
+    if (until_ms > r->broker.return_ms)
+        r->broker.return_ms = until_ms;
+    if (delay_ms == 0 && tag > r->untried_tag)
+        r->untried_tag = tag;
+    if (delay_ms > 0 && lii_buf_add(&r->failed_tags, &tag, sizeof tag) != LI_OK)
+        lii_rabbit_check(r, AMQP_STATUS_NO_MEMORY);
+}
+
+/* Consecutive messages share one acknowledgement (ESM-303). A dropped message is rejected, so that the queue's
+ * dead-letter exchange gets it. */
 static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
                                int32_t how, uint64_t delay_ms)
 {
     lii_rabbit *r = self;
     uint64_t before = r->settled_tag;
-    uint64_t until_ms = lii_broker_now_ms(&r->broker) + delay_ms;
     size_t i;
 
     (void)lane;
@@ -136,14 +158,15 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
             continue; /* the broker has it back already */
         if (how == LI_SETTLE_RETRY) {
-            if (until_ms > r->broker.return_ms)
-                r->broker.return_ms = until_ms;
-            if (m->tag > r->failed_tag)
-                r->failed_tag = m->tag;
+            requeue_later(r, m->tag, delay_ms);
             continue;
         }
         r->n_out--;
-        if (m->tag == r->settled_tag + 1)
+        if (r->depth.n > 0)
+            r->depth.n--;
+        if (how == LI_SETTLE_DROP)
+            lii_rabbit_check(r, amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, m->tag, 0));
+        else if (m->tag == r->settled_tag + 1)
             r->settled_tag++;
         else
             ack(r, m->tag, 0);
@@ -152,6 +175,8 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
         ack(r, r->settled_tag, 1);
     if (r->n_out == 0)
         r->settled_tag = r->last_tag;
+    if (how == LI_SETTLE_RETRY) /* next_ready_ms has changed */
+        r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
     return LI_OK;
 }
 
@@ -185,6 +210,7 @@ static const li_source_ops ops = { LII_BROKER_METHODS,
                                    .settle = rabbit_settle,
                                    .release = rabbit_release,
                                    .next_ready_ms = rabbit_next_ready_ms,
+                                   .backlog = lii_rabbit_backlog,
                                    .stop = rabbit_stop,
                                    .close = rabbit_close,
                                    .free = rabbit_free };
@@ -204,6 +230,9 @@ static li_status make(const li_allocator *allocator, const lii_broker_options *o
 
     if (!r)
         return status;
+    pthread_mutex_init(&r->lock, NULL);
+    pthread_cond_init(&r->changed, NULL);
+    lii_buf_init(&r->failed_tags, &r->broker.allocator);
     source->ops = &ops;
     source->self = r;
     return LI_OK;

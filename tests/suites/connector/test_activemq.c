@@ -537,7 +537,7 @@ START_TEST(test_esm_20_a_broker_that_refuses_the_user_is_told_as_that)
     heard_fetch(&h, source, &fetch, items);
     ck_assert_int_eq(h.status, LI_E_DENIED);
     ck_assert_str_eq(h.reason, "EVENT_SOURCE_AUTHN_ERROR");
-    ck_assert_str_eq(h.text, "User name or password is invalid.");
+    check_contains(h.text, "User name or password is invalid. (host 127.0.0.1, port ");
     source->ops->close(source->self);
     source->ops->free(source->self);
 }

@@ -173,7 +173,8 @@ static int is_done(fake_rabbit *r)
 static char bodies[200];
 static uint64_t runs_ms[8];
 static int n_runs;
-static const char *filters; /* of mappings that are made; NULL: they have none */
+static const char *partial_response; /* NULL: the function fails with an error */
+static const char *filters;          /* of mappings that are made; NULL: they have none */
 
 static int32_t fail_first(li_invocation *invocation, void *environment, void *user)
 {
@@ -194,6 +195,10 @@ static int32_t fail_first(li_invocation *invocation, void *environment, void *us
     strcat(bodies, " ");
     if (n_runs > 2)
         return LI_DONE;
+    if (partial_response) {
+        li_invocation_respond(invocation, partial_response, LI_Z);
+        return LI_DONE;
+    }
     li_invocation_fail(invocation, "Boom", "as told");
     return LI_FAILED;
 }
@@ -220,6 +225,7 @@ static void read_all_at(fake_rabbit *rabbit, uint32_t batch_size, const char *ur
     spec.function = li_z("see");
     spec.batch_size = batch_size;
     spec.window_ms = 500;
+    spec.response_types = partial_response ? LI_MAPPING_REPORT_BATCH_ITEM_FAILURES : 0;
     spec.filters = li_z(filters);
     spec.filtering = li_pattern_filter_ops();
     ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
@@ -245,7 +251,7 @@ START_TEST(test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_wh
     ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! MwNA "); /* base64 of 0, 1, 2, … */
     ck_assert_uint_ge(runs_ms[1], runs_ms[0] + 1000);
     ck_assert_uint_ge(runs_ms[2], runs_ms[1] + 2000);
-    ck_assert_int_eq(rabbit.n_returned, 2);
+    ck_assert_int_eq(rabbit.messages[2].n_rejected, 2);
     ck_assert_int_eq(rabbit.prefetch, 3);
     ck_assert_int_eq(rabbit.most_out, 3);
     ck_assert_int_eq(rabbit.heartbeat, 0); /* none is promised, which a function could keep us from sending */
@@ -260,7 +266,7 @@ START_TEST(test_esm_303_one_acknowledgement_covers_a_whole_batch)
     read_all(&rabbit, 3);
     rabbit_stop(&rabbit);
     ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! MwNANQ "); /* the first batch fails twice */
-    ck_assert_int_eq(rabbit.n_returned, 2);
+    ck_assert_int_eq(rabbit.messages[2].n_rejected, 2);
     ck_assert_int_eq(rabbit.n_acks, 2);
 }
 END_TEST
@@ -271,6 +277,7 @@ START_TEST(test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_
 
     rabbit_start(&rabbit, 2);
     rabbit.n_crossing = 2;
+    rabbit.crosses_after = _i;
     read_all(&rabbit, 10);
     rabbit_stop(&rabbit);
     ck_assert_str_eq(bodies, "MAMQ MA!MQ!MgMw MA!MQ!Mg!Mw! ");
@@ -288,7 +295,7 @@ START_TEST(test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_me
     rabbit_stop(&rabbit);
     filters = NULL;
     ck_assert_int_eq(rabbit.n_wrong, 0);
-    ck_assert_int_eq(rabbit.n_returned, 2);
+    ck_assert_int_eq(rabbit.messages[2].n_rejected, 2);
 }
 END_TEST
 
@@ -332,6 +339,143 @@ START_TEST(test_esm_302_what_was_given_back_is_not_waited_for_when_it_cannot_com
 }
 END_TEST
 
+START_TEST(test_a_partial_batch_response_with_the_handlers_own_id_acknowledges_nothing)
+{
+    fake_rabbit rabbit;
+
+    rabbit_start(&rabbit, 3);
+    partial_response = "{\"batchItemFailures\":[{\"itemIdentifier\":\"1\"}]}";
+    read_all(&rabbit, 3);
+    rabbit_stop(&rabbit);
+    partial_response = NULL;
+    ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! ");
+}
+END_TEST
+
+/* ---- a source without an engine. Time stands still, and it is fetched only when it has posted an event. */
+
+static struct {
+    fake_rabbit rabbit;
+    heard h;
+    li_source *source;
+    li_fetch fetch;
+    li_item items[10];
+} alone;
+
+static size_t fetch_alone(void)
+{
+    alone.source->ops->release(alone.source->self, &alone.fetch);
+    return heard_fetch(&alone.h, alone.source, &alone.fetch, alone.items);
+}
+
+static void open_alone(int refuses_depth)
+{
+    rabbit_start(&alone.rabbit, 0);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.refuses_depth = refuses_depth;
+    alone.rabbit.is_4_3 = 1;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    heard_new(&alone.h);
+    alone.source = source_at(alone.rabbit.port);
+    ck_assert_int_eq(alone.source->ops->open(alone.source->self, &alone.h.host, NULL), LI_OK);
+    ck_assert_uint_eq(fetch_alone(), 0);
+}
+
+static void close_alone(void)
+{
+    alone.source->ops->release(alone.source->self, &alone.fetch);
+    alone.source->ops->close(alone.source->self);
+    alone.source->ops->free(alone.source->self);
+    rabbit_stop(&alone.rabbit);
+}
+
+static void publish(int n)
+{
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.n_messages += n;
+    rabbit_deliver_locked(&alone.rabbit, alone.rabbit.peer);
+    pthread_mutex_unlock(&alone.rabbit.lock);
+}
+
+static int64_t lag_alone(void)
+{
+    li_source_backlog backlog = { .size = sizeof backlog, .n_records = -1 };
+
+    alone.source->ops->backlog(alone.source->self, NULL, &backlog);
+    return backlog.n_records;
+}
+
+static void wait_for_lag(int64_t n)
+{
+    while (lag_alone() != n) {
+        ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
+        alone.source->ops->release(alone.source->self, &alone.fetch);
+        poll(NULL, 0, 1);
+    }
+}
+
+START_TEST(test_the_socket_wakes_the_mapping_and_only_a_failed_message_is_rejected)
+{
+    const li_item *item = &alone.items[0];
+
+    open_alone(0);
+    wait_for_lag(0);
+    ck_assert_uint_eq(alone.source->ops->next_ready_ms(alone.source->self, NULL), alone.h.now_ms + 5000);
+    publish(1);
+    ck_assert_uint_eq(fetch_alone(), 1);
+    ck_assert_int_eq(alone.source->ops->settle(alone.source->self, NULL, &item, 1, LI_SETTLE_RETRY, (uint64_t)_i),
+                     LI_OK);
+    alone.h.now_ms++;
+    ck_assert_uint_eq(fetch_alone(), 1);
+    close_alone();
+    ck_assert_int_eq(alone.rabbit.messages[0].n_rejected, _i);
+    ck_assert_int_eq(alone.rabbit.messages[0].n_abandoned, 0); /* a clean stop is no failure */
+}
+END_TEST
+
+START_TEST(test_the_lag_counts_ready_and_unacknowledged_messages_until_it_is_stale)
+{
+    open_alone(0);
+    wait_for_lag(0);
+    publish(25);
+    alone.h.now_ms += 5000;
+    wait_for_lag(25);
+    alone.h.now_ms += 60000;
+    ck_assert_int_eq(lag_alone(), -1);
+    close_alone();
+}
+END_TEST
+
+START_TEST(test_a_queue_whose_depth_is_refused_is_still_read)
+{
+    open_alone(1);
+    ck_assert_uint_eq(fetch_alone(), 0);
+    check_contains(alone.h.text, "refuses a passive queue.declare: REFUSED");
+    publish(1);
+    ck_assert_uint_eq(fetch_alone(), 1);
+    ck_assert_int_eq(lag_alone(), -1);
+    close_alone();
+}
+END_TEST
+
+START_TEST(test_the_reason_of_a_closed_channel_or_connection_is_reported)
+{
+    open_alone(0);
+    wait_for_lag(0);
+    if (_i == 0)
+        RABBIT_SAY(alone.rabbit.peer, 1, "\0\x14\0\x28\1\x96\7TIMEOUT\0\0\0\0");
+    else
+        RABBIT_SAY(alone.rabbit.peer, 0, "\0\x0a\0\x32\1\x40\7TIMEOUT\0\0\0\0");
+    ck_assert_uint_eq(fetch_alone(), 0);
+    ck_assert_int_eq(alone.h.incident, LI_SOURCE_WARNING);
+    check_contains(alone.h.text, _i == 0 ? "closed the channel" : "closed the connection");
+    check_contains(alone.h.text, ": TIMEOUT (host 127.0.0.1, port ");
+    close_alone();
+}
+END_TEST
+
+/* ---- what a mapping shows */
+
 static void keep_warning(void *self, int32_t level, const char *text, size_t len)
 {
     ck_assert_int_eq(level, LI_LOG_WARN);
@@ -368,7 +512,9 @@ START_TEST(test_esm_52_a_message_that_is_too_large_for_an_event_is_dropped_and_t
     world_free(&w);
     rabbit_stop(&rabbit);
     ck_assert_int_eq(n_runs, 0);
-    check_contains(warning, " drops record 1 of orders, which is too large for an event");
+    check_contains(warning, " drops record (delivery 1) of orders, which is too large for an event");
+    ck_assert_int_eq(rabbit.n_acks, 0);
+    ck_assert_int_eq(rabbit.messages[0].n_rejected, 1);
 }
 END_TEST
 
@@ -585,7 +731,7 @@ Suite *suite_amqp(void)
         test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
     tcase_add_test(t, test_esm_130_headers_of_each_type_reach_the_function);
     tcase_add_test(t, test_esm_303_one_acknowledgement_covers_a_whole_batch);
-    tcase_add_test(t, test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line);
+    tcase_add_loop_test(t, test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line, 0, 2);
     tcase_add_test(t, test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_message_was_left_out);
     tcase_add_test(t, test_esm_302_what_was_given_back_is_not_waited_for_when_it_cannot_come);
     tcase_add_test(t, test_esm_52_a_message_that_is_too_large_for_an_event_is_dropped_and_the_log_says_so);
@@ -596,6 +742,11 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_esm_20_a_queue_that_is_deleted_and_made_again_is_read_again);
     tcase_add_loop_test(t, test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_right, 0,
                         sizeof places / sizeof places[0]);
+    tcase_add_test(t, test_a_partial_batch_response_with_the_handlers_own_id_acknowledges_nothing);
+    tcase_add_loop_test(t, test_the_socket_wakes_the_mapping_and_only_a_failed_message_is_rejected, 0, 2);
+    tcase_add_test(t, test_the_lag_counts_ready_and_unacknowledged_messages_until_it_is_stale);
+    tcase_add_test(t, test_a_queue_whose_depth_is_refused_is_still_read);
+    tcase_add_loop_test(t, test_the_reason_of_a_closed_channel_or_connection_is_reported, 0, 2);
     suite_add_tcase(s, t);
     return s;
 }
