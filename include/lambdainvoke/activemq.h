@@ -2,9 +2,12 @@
  * liblambdainvoke-activemq.
  *
  * A mapping processes one batch at a time, over AMQP 1.0. The messages are acknowledged when the function succeeds.
- * After a failure, the broker delivers them again with redelivered set to true, and after six failures it moves them to
- * its dead-letter queue. The order of messages is not guaranteed. Only text and bytes messages reach the function;
- * others are acknowledged and skipped.
+ * After a failure, the broker delivers them again with redelivered set to true. A partial batch response that names any
+ * failure fails the whole batch. The order of messages is not guaranteed.
+ *
+ * The mapping rejects a message at its sixth failure; this limit is fixed. It also rejects, with a warning, a message
+ * that is too large for an event, or is neither text nor bytes. By default, the broker moves a rejected message to
+ * ActiveMQ.DLQ if it is persistent, and deletes it otherwise.
  *
  * Each enabled mapping has a thread, which keeps the connection alive while the function runs. */
 #ifndef LAMBDAINVOKE_ACTIVEMQ_H

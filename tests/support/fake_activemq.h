@@ -53,7 +53,10 @@ static inline void fake_send(fake_broker *b, pn_link_t *link, int i)
     pn_message_set_id(m, id);
     pn_message_set_delivery_count(m, (uint32_t)b->messages[i].n_failed);
     pn_message_set_creation_time(m, 1598827811958);
-    pn_data_put_string(pn_message_body(m), pn_bytes(strlen(b->messages[i].text), b->messages[i].text));
+    if (strcmp(b->messages[i].text, "(a map)") == 0)
+        pn_data_put_map(pn_message_body(m));
+    else
+        pn_data_put_string(pn_message_body(m), pn_bytes(strlen(b->messages[i].text), b->messages[i].text));
     pn_delivery(link, pn_dtag((const char *)&i, sizeof i));
     pn_message_send(m, link, NULL);
     pn_message_free(m);

@@ -27,7 +27,7 @@ typedef struct lii_activemq_message {
 /* What becomes of a message. */
 typedef struct lii_activemq_answer {
     pn_delivery_t *delivery;
-    uint64_t state; /* PN_ACCEPTED, _RELEASED, _MODIFIED: it has failed, or _REJECTED: too often */
+    uint64_t state; /* PN_ACCEPTED, _RELEASED, _MODIFIED: it has failed, or _REJECTED: a dead letter */
 } lii_activemq_answer;
 
 typedef struct lii_activemq {

@@ -158,8 +158,11 @@ static int take_delivery(lii_activemq *a, pn_delivery_t *d)
     size_t size = pn_delivery_pending(d);
     lii_activemq_message *m;
 
-    if (size > MESSAGE_MOST)
+    if (size > MESSAGE_MOST) {
+        note(a, LI_E_TOO_LARGE, "a message is too large",
+             "PROBLEM: A message of more than 128 MB blocks the queue; remove it");
         return 0;
+    }
     if (!pn_delivery_readable(d) || pn_delivery_partial(d))
         return 1;
     m = calloc(1, sizeof *m);

@@ -6,6 +6,7 @@
 #include "json/write.h"
 
 enum { JMS_BYTES = 3, JMS_TEXT = 5, ATOM_MOST = 48 };
+enum { DATA_SECTION = 0x75 };
 enum { JMS_NON_PERSISTENT = 1, JMS_PERSISTENT = 2 }; /* delivery modes */
 
 static li_slice digits_of(int64_t n, char out[ATOM_MOST])
@@ -14,7 +15,19 @@ static li_slice digits_of(int64_t n, char out[ATOM_MOST])
     return lii_slice(out, LI_Z);
 }
 
-/* Whatever has a type in AMQP is text to the function. */
+static li_slice uuid_text(pn_uuid_t uuid, char out[ATOM_MOST])
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < sizeof uuid.bytes; i++) {
+        if (i == 4 || i == 6 || i == 8 || i == 10)
+            out[len++] = '-';
+        len += (size_t)snprintf(out + len, ATOM_MOST - len, "%02x", (unsigned char)uuid.bytes[i]);
+    }
+    return lii_slice(out, len);
+}
+
+/* The function gets IDs and properties as text, whatever their AMQP type is. */
 static li_slice text_of(pn_atom_t atom, char out[ATOM_MOST])
 {
     switch (atom.type) {
@@ -22,6 +35,8 @@ static li_slice text_of(pn_atom_t atom, char out[ATOM_MOST])
     case PN_SYMBOL:
     case PN_BINARY:
         return lii_slice(atom.u.as_bytes.start ? atom.u.as_bytes.start : "", atom.u.as_bytes.size);
+    case PN_UUID:
+        return uuid_text(atom.u.as_uuid, out);
     case PN_BOOL:
         return lii_slice(atom.u.as_bool ? "true" : "false", LI_Z);
     case PN_BYTE:
@@ -190,11 +205,59 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     return event->body.status;
 }
 
-/* The reader keeps what the last message had and this one has not, unless it is told. */
+/* Returns 1 for a data section, and then leaves the cursor on its bytes. */
+static int enter_data_section(pn_data_t *section)
+{
+    pn_bytes_t name;
+
+    pn_data_rewind(section);
+    if (!pn_data_next(section) || !pn_data_enter(section) || !pn_data_next(section))
+        return 0;
+    name = pn_data_get_symbol(section);
+    if (pn_data_get_ulong(section) != DATA_SECTION &&
+        !lii_slice_is(lii_slice(name.start, name.size), "amqp:data:binary"))
+        return 0;
+    return pn_data_next(section);
+}
+
+/* A body may consist of several data sections, of which Proton keeps only the last. */
+static li_status join_data_sections(lii_buf *body, const char *bytes, size_t len)
+{
+    pn_data_t *section = pn_data(0);
+    size_t n_found = 0;
+    size_t at = 0;
+
+    if (!section)
+        return LI_E_NOMEM;
+    while (at < len) {
+        ssize_t used = pn_data_decode(section, bytes + at, len - at);
+
+        if (used <= 0)
+            break;
+        at += (size_t)used;
+        if (enter_data_section(section)) {
+            pn_bytes_t data = pn_data_get_binary(section);
+
+            if (n_found++ == 0)
+                lii_buf_clear(body);
+            lii_buf_add(body, data.start, data.size);
+        }
+        pn_data_clear(section);
+    }
+    pn_data_free(section);
+    return at < len ? LI_E_NOTSUP : body->status;
+}
+
+/* The reader is cleared, because it would keep the fields of the last message that this one lacks. */
 li_status lii_activemq_read(lii_message *event, pn_message_t *reader, const char *bytes, size_t len, const char *queue)
 {
+    li_status status;
+
     pn_message_clear(reader);
     if (pn_message_decode(reader, bytes, len) != 0)
         return LI_E_NOTSUP;
-    return lii_activemq_write(event, reader, queue);
+    status = lii_activemq_write(event, reader, queue);
+    if (status != LI_OK || pn_data_type(pn_message_body(reader)) != PN_BINARY)
+        return status;
+    return join_data_sections(&event->body, bytes, len);
 }

@@ -7,6 +7,7 @@
 #include "connector/activemq/activemq.h"
 #include "json/write.h"
 
+/* ActiveMQ leaves the redelivery limit to its clients. */
 enum { REDELIVERIES_MOST = 5 };
 
 static void activemq_close(void *self)
@@ -118,7 +119,21 @@ static void put_back(lii_activemq *a, lii_activemq_message *m)
     pthread_mutex_unlock(&a->shared.lock);
 }
 
-/* Messages of another kind than text and bytes are acknowledged and left out (ESM-120). */
+static li_status reject_unsupported(lii_activemq *a, lii_activemq_message *m)
+{
+    li_status status;
+
+    pthread_mutex_lock(&a->shared.lock);
+    status = answer(&a->shared.answers, m, PN_REJECTED);
+    pthread_mutex_unlock(&a->shared.lock);
+    lii_activemq_drop(m);
+    a->broker.host->measure(a->broker.host->host, "DroppedEventCount", 1);
+    lii_broker_report(&a->broker, LI_SOURCE_SKIPPED,
+                      "a message that is neither a TextMessage nor a BytesMessage is rejected");
+    return status;
+}
+
+/* Only text and bytes messages reach the function (ESM-120). */
 static li_status fill(lii_activemq *a, li_fetch *fetch)
 {
     lii_activemq_message *m;
@@ -134,11 +149,7 @@ static li_status fill(lii_activemq *a, li_fetch *fetch)
             put_back(a, m);
             break;
         }
-        pthread_mutex_lock(&a->shared.lock);
-        status = answer(&a->shared.answers, m, PN_ACCEPTED);
-        pthread_mutex_unlock(&a->shared.lock);
-        lii_activemq_drop(m);
-        a->broker.host->measure(a->broker.host->host, "DroppedEventCount", 1);
+        status = reject_unsupported(a, m);
     }
     return fetch->n > 0 ? LI_OK : status;
 }
@@ -201,11 +212,13 @@ static void activemq_release(void *self, li_fetch *fetch)
     fetch->n = 0;
 }
 
-/* What is given back at once was not tried, and does not count as having failed. */
+/* A retry without a delay was not tried, and is no failure. The broker treats a rejected message as a dead letter. */
 static uint64_t answer_of(const lii_activemq_message *m, int32_t how, uint64_t delay_ms)
 {
-    if (how != LI_SETTLE_RETRY)
+    if (how == LI_SETTLE_DONE)
         return PN_ACCEPTED;
+    if (how == LI_SETTLE_DROP)
+        return PN_REJECTED;
     if (delay_ms == 0)
         return PN_RELEASED;
     if (m->n_failed < REDELIVERIES_MOST)

@@ -136,6 +136,27 @@ START_TEST(test_esm_120_a_message_has_nothing_of_the_one_before_it)
 }
 END_TEST
 
+START_TEST(test_esm_120_uuids_are_text_and_data_sections_are_joined)
+{
+    static const char sections[] = "\0\x53\x75\xa0\3one\0\x53\x75\xa0\3two";
+    pn_message_t *reader = pn_message(), *m = pn_message();
+    pn_atom_t id = { .type = PN_UUID };
+    lii_message event = { 0 };
+
+    memcpy(id.u.as_uuid.bytes, "\xff\1\2\3\4\5\6\7abcdefgh", 16);
+    pn_message_set_id(m, id);
+    pn_message_set_correlation_id(m, id);
+    check_contains(read_next(reader, m, LI_OK), "\"messageID\":\"ff010203-0405-0607-6162-636465666768\"");
+    check_contains(read_next(reader, m, LI_OK), "\"correlationID\":\"ff010203-");
+    lii_message_init(&event, &lii_malloc_allocator);
+    ck_assert_int_eq(lii_activemq_read(&event, reader, sections, sizeof sections - 1, "orders"), LI_OK);
+    check_text(event.body.data, event.body.len, "onetwo");
+    lii_message_fini(&event);
+    pn_message_free(m);
+    pn_message_free(reader);
+}
+END_TEST
+
 static void check_number(double value, int is_float, const char *expected)
 {
     char number[LII_BROKER_NUMBER];
@@ -384,6 +405,26 @@ static void fetch_some(heard *h, li_source *source, li_fetch *fetch, li_item *it
     while (fetch->n == 0);
 }
 
+START_TEST(test_esm_52_esm_120_a_message_that_no_handler_can_get_is_a_dead_letter)
+{
+    li_source *source = source_at(there.port);
+    li_item items[10];
+    li_fetch fetch;
+    heard h;
+
+    heard_new(&h);
+    fake_put(&there, "(a map)");
+    fake_put(&there, "too large");
+    ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
+    fetch_some(&h, source, &fetch, items);
+    ck_assert_int_eq(h.incident, LI_SOURCE_SKIPPED);
+    settle(&h, source, &fetch, LI_SETTLE_DROP);
+    fake_wait(&there, &there.n_dead, 2);
+    source->ops->close(source->self);
+    source->ops->free(source->self);
+}
+END_TEST
+
 static int failures_of_first(void)
 {
     int n;
@@ -606,6 +647,8 @@ Suite *suite_activemq(void)
     tcase_add_test(t, test_what_is_given_back_while_others_are_on_their_way_back_comes_again_behind_them);
     tcase_add_test(t, test_esm_360_a_queue_of_activemq_keeps_the_contract_of_sources);
     tcase_add_test(t, test_esm_20_a_broker_that_refuses_the_user_is_told_as_that);
+    tcase_add_test(t, test_esm_120_uuids_are_text_and_data_sections_are_joined);
+    tcase_add_test(t, test_esm_52_esm_120_a_message_that_no_handler_can_get_is_a_dead_letter);
     if (can_make_certificates())
         tcase_add_loop_test(t, test_esm_148_a_broker_whose_certificate_does_not_fit_is_not_told_the_password, 0, 3);
     else
