@@ -6,13 +6,18 @@
  * that token, the mapping is disabled, and its state gives the reason. If change streams are not enabled yet, the
  * mapping says so and keeps trying.
  *
+ * Invalid UTF-8 in a name or a string reaches the function as U+FFFD. A change is skipped if it is larger than 6 MB as
+ * JSON, or has no JSON form. Both are logged with the document's key. To skip an event of more than 16 MB, the server
+ * must have $bsonSize (MongoDB 4.4); otherwise the mapping shows the server's error.
+ *
  * Name the server with li_engine_connect. A mapping then has the cluster's ARN as its source_arn, and names the
  * database in its properties:
  * {"DocumentDBEventSourceConfig":{"DatabaseName":"shop","CollectionName":"orders","FullDocument":"UpdateLookup"}}.
  * CollectionName and FullDocument are optional.
  *
  * The calls of libmongoc block, so each server that has mappings gets one thread. This library turns off libmongoc's
- * messages on stderr when it is first used. To receive them, call mongoc_log_set_handler afterwards. */
+ * messages on stderr when it is first used. The warnings of that thread go to the engine's log instead. To receive all
+ * messages yourself, call mongoc_log_set_handler afterwards. */
 #ifndef LAMBDAINVOKE_MONGO_H
 #define LAMBDAINVOKE_MONGO_H
 

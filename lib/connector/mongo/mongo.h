@@ -25,12 +25,16 @@
 
 enum { LII_MONGO_FETCH_MOST = 1000 };
 
+/* The member that marks a change whose documents the server has left out, because of their size. */
+#define LII_MONGO_TOO_LARGE "isTooLarge"
+
 /* One change as an event, or a checkpoint alone. */
 typedef struct lii_mongo_change {
     struct lii_mongo_change *next;
     uint64_t arrival_ms;
     size_t len, checkpoint_len; /* of text: the event's object, and behind it the checkpoint; len 0: no event */
-    int32_t is_dropped;         /* 1: there was one, which is larger than an event may be */
+    const char *note;           /* in text: why the change was repaired or has no event; NULL: it is ordinary */
+    int32_t is_too_large;
     int32_t reserved;
     char text[];
 } lii_mongo_change;
@@ -71,7 +75,8 @@ struct lii_mongo {
     int32_t is_late;                   /* LATEST means latest_ms, because the server was not asked at that time */
     uint64_t latest_ms;                /* Unix time */
     int32_t is_started, is_freed;
-    int32_t is_lost; /* the server has forgotten its checkpoint */
+    int32_t is_lost;      /* the server has forgotten its checkpoint */
+    int32_t is_caught_up; /* the last read found no further change */
     lii_mongo_change *changes, **last;
     size_t n, wanted; /* changes that wait, and that were asked for and are not there */
     uint64_t due_ms;  /* not read before */
@@ -91,6 +96,8 @@ void lii_mongo_stop(lii_mongo_server *server);      /* waits for its thread */
 void lii_mongo_drop_locked(lii_mongo *source);      /* what has arrived and was not fetched */
 void lii_mongo_add_locked(lii_mongo *source, lii_mongo_change *change);
 void lii_mongo_release(lii_mongo *source); /* its memory; nobody reads it any more */
+/* The log handler of libmongoc. It passes warnings on to the mapping that the calling thread is reading for. */
+void lii_mongo_log(mongoc_log_level_t level, const char *domain, const char *text, void *user);
 
 /* ---- change.c: what a server says, as text */
 lii_mongo_change *lii_mongo_change_new(const lii_mongo *source, const bson_t *change);

@@ -25,18 +25,10 @@ typedef struct servers {
 
 /* ---- a server */
 
-static void silent(mongoc_log_level_t level, const char *domain, const char *text, void *user)
-{
-    (void)level;
-    (void)domain;
-    (void)text;
-    (void)user;
-}
-
 static void begin(void)
 {
     mongoc_init();
-    mongoc_log_set_handler(silent, NULL);
+    mongoc_log_set_handler(lii_mongo_log, NULL);
 }
 
 /* --endpoint docdb=… is for clusters, whose ARNs say rds. */

@@ -5,6 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/os.h"
+#include "connector/access/incident.h"
 #include "connector/mongo/mongo.h"
 
 enum {
@@ -39,6 +40,7 @@ void lii_mongo_drop_locked(lii_mongo *s)
     }
     s->last = &s->changes;
     s->n = 0;
+    s->is_caught_up = 0;
 }
 
 void lii_mongo_add_locked(lii_mongo *s, lii_mongo_change *c)
@@ -73,7 +75,8 @@ enum {
     CAPPED_POSITION_LOST = 136,
     INVALID_RESUME_TOKEN = 260,
     CHANGE_STREAM_FATAL_ERROR = 280,
-    CHANGE_STREAM_HISTORY_LOST = 286
+    CHANGE_STREAM_HISTORY_LOST = 286,
+    BSON_OBJECT_TOO_LARGE = 10334
 };
 
 /* DocumentDB also uses CappedPositionLost when change streams have not been enabled. */
@@ -127,7 +130,7 @@ static li_status status_of(const bson_error_t *e, const char **reason)
     return LI_E_IO;
 }
 
-/* Told once for each change. One that has lost its checkpoint ends. */
+/* Reports a failure or a recovery once. A mapping whose checkpoint the server no longer has is disabled. */
 static void tell_locked(lii_mongo *s, const bson_error_t *e)
 {
     const char *reason = NULL;
@@ -154,8 +157,10 @@ static void tell_locked(lii_mongo *s, const bson_error_t *e)
         s->host->state(s->host->host, status, reason, message);
     s->told = status;
     s->told_reason = reason;
-    if (s->is_lost)
-        s->host->post_event(s->host->host, LI_SOURCE_FATAL, NULL, 0);
+    if (!s->is_lost)
+        return;
+    lii_host_report(s->host, LI_SOURCE_SKIPPED, NULL, 0, "the server no longer has the changes after the checkpoint");
+    s->host->post_event(s->host->host, LI_SOURCE_FATAL, NULL, 0);
 }
 
 /* ---- a stream, by the thread and without the lock */
@@ -173,11 +178,20 @@ static void put_checkpoint(lii_mongo *s, char *checkpoint)
     s->checkpoint = checkpoint;
 }
 
-/* Changes are asked for without waiting at the server, where others of this thread have their turn. */
-static int open_stream(lii_mongo *s, bson_error_t *error)
+/* The server fails a stream at an event of more than 16 MB. This pipeline makes it send only the key and the position
+ * of such a change. It needs MongoDB 4.4, so it is used only after that failure. */
+static const char without_huge[] =
+    "{\"pipeline\":[{\"$replaceRoot\":{\"newRoot\":{\"$cond\":["
+    "{\"$lt\":[{\"$sum\":[{\"$bsonSize\":\"$fullDocument\"},{\"$bsonSize\":\"$updateDescription\"}]},15000000]},"
+    "\"$$ROOT\","
+    "{\"_id\":\"$_id\",\"clusterTime\":\"$clusterTime\",\"documentKey\":\"$documentKey\","
+    "\"" LII_MONGO_TOO_LARGE "\":true}]}}}]}";
+
+/* A read does not wait at the server, because this thread has other streams too. */
+static int open_stream(lii_mongo *s, const char *pipeline_json, bson_error_t *error)
 {
     bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1));
-    bson_t all = BSON_INITIALIZER;
+    bson_t *pipeline = bson_new_from_json((const uint8_t *)pipeline_json, -1, NULL);
     bson_t *checkpoint = bson_new_from_json((const uint8_t *)s->checkpoint, -1, error);
     mongoc_client_t *client = s->server->client;
 
@@ -187,17 +201,18 @@ static int open_stream(lii_mongo *s, bson_error_t *error)
         if (s->collection) {
             mongoc_collection_t *collection = mongoc_client_get_collection(client, s->database, s->collection);
 
-            s->stream = mongoc_collection_watch(collection, &all, options);
+            s->stream = mongoc_collection_watch(collection, pipeline, options);
             mongoc_collection_destroy(collection);
         } else {
             mongoc_database_t *database = mongoc_client_get_database(client, s->database);
 
-            s->stream = mongoc_database_watch(database, &all, options);
+            s->stream = mongoc_database_watch(database, pipeline, options);
             mongoc_database_destroy(database);
         }
     }
     if (checkpoint)
         bson_destroy(checkpoint);
+    bson_destroy(pipeline);
     bson_destroy(options);
     return s->stream != NULL;
 }
@@ -207,7 +222,18 @@ typedef struct round {
     size_t n, bytes;
     bson_error_t error;
     int is_failed;
+    int is_caught_up;
+    char warning[400]; /* the first one of libmongoc */
 } round_of;
+
+static _Thread_local round_of *current_round;
+
+void lii_mongo_log(mongoc_log_level_t level, const char *domain, const char *text, void *user)
+{
+    (void)user;
+    if (current_round && level <= MONGOC_LOG_LEVEL_WARNING && !current_round->warning[0])
+        snprintf(current_round->warning, sizeof current_round->warning, "libmongoc: %s: %s", domain, text);
+}
 
 static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
 {
@@ -261,10 +287,21 @@ static void read_stream(lii_mongo *s, size_t most, round_of *r)
             return;
         }
     r->is_failed = mongoc_change_stream_error_document(s->stream, &r->error, &answer);
+    r->is_caught_up = !r->is_failed && r->n < most && r->bytes < BYTES_MOST;
     if (r->is_failed)
         end_stream(s);
     else if (!r->first)
         add_checkpoint(s, r);
+}
+
+static void read_changes(lii_mongo *s, size_t most, round_of *r)
+{
+    read_stream(s, most, r);
+    if (!r->is_failed || r->error.domain != MONGOC_ERROR_SERVER || r->error.code != BSON_OBJECT_TOO_LARGE)
+        return;
+    r->is_failed = !open_stream(s, without_huge, &r->error);
+    if (!r->is_failed)
+        read_stream(s, most, r);
 }
 
 /* Finds the first checkpoint. If the server truncates its oplog during the query, the next round asks again.
@@ -309,6 +346,11 @@ static void take_round_locked(lii_mongo *s, round_of *r)
         next = c->next;
         lii_mongo_add_locked(s, c);
     }
+    if (r->warning[0]) {
+        li_uri_redact(r->warning, sizeof r->warning, mongoc_uri_get_string(s->server->uri), LI_Z);
+        lii_host_report(s->host, LI_SOURCE_WARNING, NULL, 0, r->warning);
+    }
+    s->is_caught_up = r->is_caught_up;
     s->wanted -= r->n < s->wanted ? r->n : s->wanted;
     s->n_failed = r->is_failed ? s->n_failed + 1 : 0;
     s->n_empty = r->first ? 0 : s->n_empty + 1;
@@ -384,18 +426,20 @@ static void read_locked(lii_mongo *s)
         s->is_new = s->is_at_horizon = 0;
     }
     pthread_mutex_unlock(&server->lock);
+    current_round = &r;
     if (is_new)
         end_stream(s);
     r.is_failed = !server->client && !connect_to(server, &r.error);
     if (!r.is_failed && s->checkpoint && !s->stream)
-        r.is_failed = !open_stream(s, &r.error);
+        r.is_failed = !open_stream(s, "{}", &r.error);
     if (!r.is_failed && !s->checkpoint) {
         begin_checkpoint(s, position, late_ms, &r);
     } else {
         if (!r.is_failed)
-            read_stream(s, most, &r);
+            read_changes(s, most, &r);
         look_for_horizon(s, &r);
     }
+    current_round = NULL;
     pthread_mutex_lock(&server->lock);
     if (s->host && s->is_started && !s->is_new) {
         take_round_locked(s, &r);

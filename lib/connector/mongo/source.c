@@ -1,6 +1,7 @@
 /* source.c - the table of functions by which a mapping reads a change stream: what has arrived is taken here
  * (ESM-160..164). */
 #include "base/error.h"
+#include "connector/access/incident.h"
 #include "connector/access/latest.h"
 #include "connector/mongo/mongo.h"
 #include "json/write.h"
@@ -33,6 +34,7 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     pthread_mutex_unlock(&server->lock);
     if (failed)
         return lii_no_memory(err, "a thread");
+    lii_host_warn_if_unstored(host);
     return LI_OK;
 }
 
@@ -159,7 +161,7 @@ static li_status wait_for_checkpoint_locked(const lii_mongo *s)
     return s->is_placing ? s->told : LI_OK;
 }
 
-/* Places between changes say nothing; one behind the last of them is where to go on. */
+/* A checkpoint without an event matters only after the last change, where it becomes the position of the fetch. */
 static void take_locked(lii_mongo *s, li_fetch *fetch, size_t *n_dropped)
 {
     const li_allocator *allocator = s->server->allocator;
@@ -168,7 +170,9 @@ static void take_locked(lii_mongo *s, li_fetch *fetch, size_t *n_dropped)
 
     while ((c = s->changes) != NULL && (c->len == 0 || fetch->n < fetch->max)) {
         s->changes = c->next;
-        if (c->is_dropped)
+        if (c->note)
+            lii_host_report(s->host, c->len > 0 ? LI_SOURCE_WARNING : LI_SOURCE_SKIPPED, NULL, 1, c->note);
+        if (c->is_too_large)
             (*n_dropped)++;
         lii_free(allocator, checkpoint);
         if (c->len == 0) {
@@ -234,6 +238,18 @@ static li_status mongo_settle(void *self, const li_source_lane *lane, const li_i
     return LI_OK; /* checkpoints say it */
 }
 
+/* The server does not say how many changes follow, so their number is known only while the thread reads at the end. */
+static void mongo_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)
+{
+    lii_mongo *s = self;
+
+    (void)lane;
+    pthread_mutex_lock(&s->server->lock);
+    if (s->is_caught_up && s->wanted > 0 && s->told == LI_OK)
+        backlog->n_records = (int64_t)s->n;
+    pthread_mutex_unlock(&s->server->lock);
+}
+
 /* ---- the event */
 
 static size_t mongo_encoded_size(void *self, const li_item *item)
@@ -295,6 +311,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .encode = mongo_encode,
                                    .settle = mongo_settle,
                                    .release = mongo_release,
+                                   .backlog = mongo_backlog,
                                    .stop = mongo_stop,
                                    .close = mongo_close,
                                    .free = mongo_free,

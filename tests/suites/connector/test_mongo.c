@@ -203,6 +203,7 @@ START_TEST(test_esm_163_lost_history_disables_the_mapping_with_its_reason)
         go_on();
     check_contains(info.reason, "no longer contains the resume position;");
     ck_assert_int_eq(f.n, 3);
+    ck_assert_uint_eq(info.dropped, 1);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     snprintf(target, sizeof target, "/2015-03-31/event-source-mappings/%s", uuid);
     ASK("GET", target, NULL, 200,
@@ -227,6 +228,14 @@ START_TEST(test_esm_321_trim_horizon_is_the_oldest_change_that_there_is_and_a_dr
 }
 END_TEST
 
+static li_mapping_info described(void)
+{
+    li_mapping_info info = { .size = sizeof info };
+
+    ck_assert_int_eq(li_mapping_describe(w.engine, uuid, LI_Z, &info), LI_OK);
+    return info;
+}
+
 /* An event that no function could be given would block the stream for ever. */
 START_TEST(test_esm_52_a_change_that_is_larger_than_an_event_may_be_is_left_out)
 {
@@ -240,6 +249,84 @@ START_TEST(test_esm_52_a_change_that_is_larger_than_an_event_may_be_is_left_out)
     insert(1, 2);
     free(large);
     check_ids(0, 2);
+    ck_assert_uint_eq(described().dropped, 1);
+}
+END_TEST
+
+/* UpdateLookup doubles the text. The mapping reads all changes at once, because they happen while it is down. */
+START_TEST(test_esm_52_an_event_that_the_server_cannot_send_is_skipped_alone)
+{
+    char *large = calloc(1, 9000001);
+
+    memset(large, 'x', 9000000);
+    insert(99, 100);
+    snprintf(orders, sizeof orders, "{\"DatabaseName\":\"%s\",\"FullDocument\":\"UpdateLookup\"}", shop);
+    must_map(LI_POSITION_LATEST, 0);
+    insert(0, 1);
+    check_ids(0, 1);
+    go_on();
+    world_free(&w);
+    insert(1, 3);
+    ck_assert(mongod_do(&there, shop,
+                        BCON_NEW("update", "orders", "updates", "[", "{", "q", "{", "_id", BCON_INT32(99), "}", "u",
+                                 "{", "$set", "{", "text", BCON_UTF8(large), "}", "}", "}", "]")));
+    insert(3, 5);
+    free(large);
+    live(there.uri, NULL);
+    check_ids(0, 5);
+    ck_assert_uint_eq(described().dropped, 1);
+}
+END_TEST
+
+START_TEST(test_invalid_utf_8_is_repaired_or_skipped_and_the_stream_goes_on)
+{
+    must_map(LI_POSITION_LATEST, 0);
+    ck_assert(mongod_do(&there, shop,
+                        BCON_NEW("insert", "orders", "documents", "[", "{", "_id", BCON_INT32(99), "code",
+                                 BCON_CODE("\xe9"), "}", "]")));
+    ck_assert(mongod_do(&there, shop,
+                        BCON_NEW("insert", "orders", "documents", "[", "{", "_id", BCON_INT32(0), "n\xff", "[",
+                                 "caf\xe9", BCON_INT32(7), "]", "}", "]")));
+    check_ids(0, 1);
+    check_contains(f.event, "{\"_id\":0,\"n\xef\xbf\xbd\":[\"caf\xef\xbf\xbd\",7]}");
+    ck_assert_uint_eq(described().dropped, 1);
+    ck_assert_uint_eq(described().warnings, 1);
+}
+END_TEST
+
+static void keep_lag(void *lag, const li_partition_progress *progress)
+{
+    *(int64_t *)lag = progress->lag;
+}
+
+static void wait_for_lag(int64_t expected)
+{
+    for (int64_t lag = -2; lag != expected; go_on())
+        ck_assert_int_eq(li_mapping_progress(w.engine, uuid, LI_Z, keep_lag, &lag, NULL), LI_OK);
+}
+
+START_TEST(test_the_lag_is_known_while_the_mapping_reads_at_the_end)
+{
+    f.fail_times = 1000000;
+    must_map(LI_POSITION_LATEST, 0);
+    wait_for_lag(0);
+    insert(0, 3);
+    wait_for_lag(3);
+    insert(3, 30);
+    wait_for_lag(-1);
+}
+END_TEST
+
+START_TEST(test_a_warning_of_libmongoc_reaches_the_mapping)
+{
+    char uri[200];
+
+    snprintf(uri, sizeof uri, "mongodb://localhost:%d/?tls=true&tlsCAFile=%s/missing", there.port, there.dir);
+    world_free(&w);
+    live(uri, NULL);
+    must_map(LI_POSITION_TRIM_HORIZON, 0);
+    while (described().warnings == 0)
+        go_on();
 }
 END_TEST
 
@@ -446,6 +533,10 @@ Suite *suite_mongo(void)
     tcase_add_loop_test(t, test_esm_148_a_server_whose_certificate_does_not_fit_is_not_read, 0, 3);
     tcase_add_test(t, test_esm_41_an_update_of_a_change_stream_changes_full_document_alone);
     tcase_add_test(t, test_esm_360_a_change_stream_keeps_the_contract_of_sources);
+    tcase_add_test(t, test_esm_52_an_event_that_the_server_cannot_send_is_skipped_alone);
+    tcase_add_test(t, test_invalid_utf_8_is_repaired_or_skipped_and_the_stream_goes_on);
+    tcase_add_test(t, test_the_lag_is_known_while_the_mapping_reads_at_the_end);
+    tcase_add_test(t, test_a_warning_of_libmongoc_reaches_the_mapping);
     suite_add_tcase(s, t);
     return s;
 }
