@@ -105,6 +105,16 @@ static li_status add_locked(lii_shard_source *s, const lii_aws_shard *found)
     return LI_OK;
 }
 
+static void read_retention_locked(lii_shard_source *s, lii_json_value answer)
+{
+    lii_json_value summary = lii_json_get(answer, "StreamDescriptionSummary", LI_Z);
+    int64_t hours = 0;
+
+    lii_json_i64(lii_json_get(summary, "RetentionPeriodHours", LI_Z), &hours);
+    if (hours > 0)
+        s->retention_ms = (uint64_t)hours * 3600000;
+}
+
 static li_status take_answer_locked(lii_shard_source *s)
 {
     const lii_buf *text = &s->listing.answer;
@@ -118,6 +128,7 @@ static li_status take_answer_locked(lii_shard_source *s)
     if (lii_json_check(text->data, text->len, LII_JSON_DEPTH, NULL) != 0)
         return LI_E_JSON;
     answer = lii_json_root(text->data, text->len);
+    read_retention_locked(s, answer);
     created_ms = s->service->created_ms(answer);
     if (created_ms > s->created_ms)
         s->created_ms = created_ms;
@@ -157,7 +168,8 @@ static int end_list_locked(lii_shard_source *s)
     for (shard = s->first; shard; shard = shard->next) {
         shard->is_gone = !shard->is_listed;
         if (shard->is_gone && shard->presence == LII_SHARD_MISSING_BEFORE_LIST && !shard->is_ended) {
-            lii_shard_log(s, shard->id, "the shard no longer exists, and any unread records in it are lost");
+            lii_host_report(s->host, LI_SOURCE_SKIPPED, shard->id, 0,
+                            "the shard no longer exists, and any unread records in it are lost");
             shard->is_ended = 1;
             shard->trouble = LI_OK;
             lii_aws_tell(s->host, &s->health, &shard->failure, &shard->request, LI_OK);

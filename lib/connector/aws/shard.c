@@ -12,6 +12,7 @@ enum { CAUGHT_UP_MS = 1000, BEHIND_MS = 205, BACKOFF_MS = 250, BACKOFF_MOST_MS =
 /* DynamoDB reports no lag. A reader is behind if its last record is this old, or if a response is at least half of the
  * maximum of 1 MB. */
 enum { OLD_MS = 3000, LARGE_BYTES = 500000 };
+enum { LAG_FRESH_MS = 60000, EXPIRING_MS = 600000 };
 
 void lii_shards_answer_release(const lii_shard_source *s, lii_shards_answer *a)
 {
@@ -93,8 +94,8 @@ static void check_stream_locked(lii_aws_shard *shard)
     if (shard->source->created_ms <= shard->created_ms)
         return;
     if (shard->created_ms > 0) {
-        lii_shard_log(shard->source, shard->id,
-                      "the stream has been created again, so the shard is read from TRIM_HORIZON");
+        lii_host_report(shard->source->host, LI_SOURCE_WARNING, shard->id, 0,
+                        "the stream has been created again, so the shard is read from TRIM_HORIZON");
         lii_buf_clear(&shard->iterator);
         shard->cursor[0] = '\0';
         shard->skip_ms = shard->part.n_read = 0;
@@ -253,6 +254,20 @@ static int is_older(const lii_shards_record *r, uint64_t time_ms)
     return r->arrival_ms < time_ms;
 }
 
+/* Kinesis continues at its oldest record without an error if unread ones have expired. The age of the next record is
+ * the only sign of that, so this is a warning and no count. */
+static void check_retention_locked(lii_aws_shard *shard, uint64_t arrival_ms, int has_read_before)
+{
+    const lii_shard_source *s = shard->source;
+    int is_at_retention = s->retention_ms > 0 && arrival_ms + s->retention_ms < lii_aws_real_ms() + EXPIRING_MS;
+
+    if (is_at_retention && !shard->is_at_retention && has_read_before)
+        lii_host_report(
+            s->host, LI_SOURCE_WARNING, shard->id, 0,
+            "the next record is at the end of the stream's retention period, so others may have expired unread");
+    shard->is_at_retention = is_at_retention;
+}
+
 static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
 {
     lii_json_value records = lii_json_get(all, "Records", LI_Z);
@@ -261,6 +276,7 @@ static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
     lii_shard_source *s = shard->source;
     int is_omitted = all.type == LII_JSON_OBJECT && (records.type == LII_JSON_NONE || records.type == LII_JSON_NULL);
     int is_moto = records.type == LII_JSON_ARRAY && li_private_moto_is_shard(shard->id);
+    int has_read_before = shard->cursor[0] && shard->cursor[0] != '@';
     int64_t behind_ms = 0;
     int is_whole = 1;
     lii_shards_answer *a;
@@ -281,6 +297,9 @@ static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
         a = read_answer(shard, records, &shard->trouble);
     if (!a)
         return;
+    if (a->n > 0)
+        check_retention_locked(shard, a->records[0].arrival_ms, has_read_before);
+    shard->lag_until_ms = lag.type == LII_JSON_NUMBER && is_whole ? lii_aws_now_ms() + LAG_FRESH_MS : 0;
     lii_json_i64(lag, &behind_ms);
     shard->behind_ms = behind_ms > 0 ? (uint64_t)behind_ms : 0;
     shard->seen_ms = s->host->now_ms(s->host->host) - shard->behind_ms;
@@ -331,14 +350,14 @@ static void take_answer_locked(lii_aws_shard *shard)
  * (ESM-281). */
 static void take_refusal_locked(lii_aws_shard *shard, li_status status)
 {
-    char text[LII_AWS_TEXT];
+    char text[LII_AWS_TEXT + 40] = "unread records have expired: ";
 
     if (status == LI_E_STATE) {
         lii_buf_clear(&shard->iterator);
     } else if (status == LI_E_PRECONDITION) {
-        lii_aws_describe(&shard->request, status, text);
+        lii_aws_describe(&shard->request, status, text + strlen(text));
         if (shard->cursor[0] && shard->cursor[0] != '@') {
-            lii_shard_log(shard->source, "unread records have expired", text);
+            lii_host_report(shard->source->host, LI_SOURCE_SKIPPED, shard->id, 0, text);
             shard->cursor[0] = '\0';
         }
         lii_buf_clear(&shard->iterator);

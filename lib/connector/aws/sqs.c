@@ -28,6 +28,7 @@ void lii_sqs_release_locked(lii_sqs_source *s)
         return;
     lii_sqs_changes_end(s);
     lii_aws_request_end(&s->setup);
+    lii_aws_request_end(&s->depth.request);
     for (i = 0; i < LII_SQS_RECEIVES; i++)
         lii_aws_request_end(&s->receives[i].request);
     lii_buf_fini(&s->url);
@@ -60,8 +61,7 @@ static void ask_locked(lii_sqs_source *s)
     } else {
         s->setup.action = "AmazonSQS.GetQueueAttributes";
         lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
-        lii_json_key(&w, "AttributeNames");
-        lii_json_raw(&w, "[\"VisibilityTimeout\"]", 21);
+        lii_buf_add_z(&s->setup.body, ",\"AttributeNames\":[\"VisibilityTimeout\"," LII_SQS_DEPTH_NAMES "]");
     }
     lii_json_close(&w, '}');
     lii_aws_send(&s->setup, 0);
@@ -86,6 +86,7 @@ static void take_setup_locked(lii_sqs_source *s)
         else
             s->visibility_ms = VISIBILITY_MS;
         s->is_known = 1;
+        lii_sqs_depth_read_locked(s, answer);
         if (s->host)
             s->host->hides(s->host->host, s->visibility_ms);
         return;
@@ -223,6 +224,7 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
     }
     all->refs = 1;
     lii_buf_init(&all->text, s->allocator);
+    s->depth.polled_ms = lii_aws_now_ms();
     s->trouble = lii_sqs_read(answer, host, all);
     for (i = 0; i < all->n; i++) {
         if (all->messages[i].sent_ms == 0)
@@ -237,6 +239,7 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
     *s->last = all;
     s->last = &all->next;
     s->n_waiting += all->n;
+    s->depth.has_received = 1;
     return all->n;
 }
 
@@ -398,6 +401,8 @@ static void sqs_close(void *self)
     s->host = NULL;
     if (s->is_asking)
         lii_aws_cancel(&s->setup);
+    if (s->depth.is_asking)
+        lii_aws_cancel(&s->depth.request);
     give_back_locked(s);
     pthread_mutex_unlock(&s->lock);
 }
@@ -564,7 +569,7 @@ static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = sqs_start,             \
     .fetch = sqs_fetch, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = sqs_settle,                         \
     .release = sqs_release, .next_ready_ms = sqs_next_ready_ms, .stop = sqs_stop, .close = sqs_close, .free = sqs_free,               \
-    .data = &lii_sqs_data, .view = lii_sqs_view
+    .data = &lii_sqs_data, .view = lii_sqs_view, .backlog = lii_sqs_backlog
 
 static const li_source_ops standard = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS };
 static const li_source_ops fifo = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS,
@@ -590,6 +595,7 @@ static void begin(lii_sqs_source *s, const char *region)
         x->source = s;
     }
     lii_sqs_changes_begin(s, region);
+    lii_sqs_depth_begin(s, region);
 }
 
 li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *arn, li_source *source)

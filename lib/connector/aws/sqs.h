@@ -94,6 +94,14 @@ typedef struct lii_sqs_source {
     size_t most;                      /* that its mapping takes at once */
     size_t n_asked;                   /* messages that receives may bring */
     size_t n_receives, most_receives; /* under way; and so many may be */
+    struct {
+        lii_aws_request request;
+        int64_t n;                  /* visible messages and those in flight; -1: the server does not report them */
+        uint64_t read_ms, asked_ms; /* client's clock */
+        uint64_t polled_ms;         /* when a receive last succeeded */
+        int32_t is_asking;
+        int32_t has_received; /* a message has arrived since asked_ms */
+    } depth;
     lii_aws_request setup;
     lii_sqs_receive receives[LII_SQS_RECEIVES];
     lii_sqs_changes deletes, returns;
@@ -107,6 +115,12 @@ void lii_sqs_changes_begin(lii_sqs_source *source, const char *region);
 void lii_sqs_changes_end(lii_sqs_source *source);
 li_status lii_sqs_change_locked(lii_sqs_source *source, const lii_sqs_received *message, int is_done,
                                 uint64_t delay_ms);
+
+/* ---- sqs_depth.c */
+#define LII_SQS_DEPTH_NAMES "\"ApproximateNumberOfMessages\",\"ApproximateNumberOfMessagesNotVisible\""
+void lii_sqs_depth_begin(lii_sqs_source *source, const char *region);
+void lii_sqs_depth_read_locked(lii_sqs_source *source, const lii_buf *response); /* of GetQueueAttributes */
+void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 
 /* ---- sqs.c */
 void lii_sqs_release_locked(lii_sqs_source *source); /* unlocks it, and frees it when it was the last */

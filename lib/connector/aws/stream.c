@@ -71,8 +71,14 @@ void lii_shards_keep(lii_buf *to, lii_json_value text)
 
 /* ---- the source */
 
-/* Who makes a mapping is told when there is no such stream, and gets one that has begun. One of the store has nobody
- * who waits. */
+/* AWS serves streams only over TLS. */
+static int is_emulator(const lii_aws_endpoint *endpoint)
+{
+    return endpoint->uri && strncmp(endpoint->uri, "http://", 7) == 0;
+}
+
+/* Waits briefly for the first list, so that a new mapping of a missing stream is refused. A restored mapping has no err,
+ * and does not wait. */
 li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_shard_source *s = self;
@@ -97,6 +103,8 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
             "the stream is polled with GetRecords, and shares each shard's 2 MB and five calls per second with its other readers");
     if (is_missing)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn);
+    if (!is_emulator(s->endpoint))
+        lii_host_warn_if_unstored(host);
     return LI_OK;
 }
 
@@ -183,7 +191,7 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     shard->presence = LII_SHARD_PRESENT;
     shard->trouble = LI_OK;
     shard->created_ms = s->created_ms;
-    shard->skip_ms = 0;
+    shard->skip_ms = shard->lag_until_ms = 0;
     if (from->kind == LI_POSITION_STORED) {
         restore(shard, from->stored);
     } else if (from->kind != LI_POSITION_TRIM_HORIZON) {
@@ -303,6 +311,39 @@ void lii_shards_release(void *self, li_fetch *fetch)
     if (fetch->internal)
         lii_shards_answer_release(s, fetch->internal);
     fetch->internal = NULL;
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* Neither service counts records, so their number is known only if the shard was read to its end. DynamoDB does not say
+ * that of an open shard. */
+static void read_backlog_locked(const lii_aws_shard *shard, li_source_backlog *backlog)
+{
+    int has_lag = lii_aws_now_ms() < shard->lag_until_ms;
+
+    if (shard->first) {
+        uint64_t arrival_ms = shard->first->records[shard->first->n_given].arrival_ms;
+        uint64_t now_ms = lii_aws_real_ms();
+
+        backlog->age_ms = now_ms > arrival_ms ? (int64_t)(now_ms - arrival_ms) : 0;
+    } else if (has_lag) {
+        backlog->age_ms = (int64_t)shard->behind_ms;
+    }
+    if (!shard->is_ended && (!has_lag || shard->behind_ms > 0))
+        return;
+    backlog->n_records = 0;
+    for (const lii_shards_answer *a = shard->first; a; a = a->next)
+        backlog->n_records += (int64_t)(a->n - a->n_given);
+}
+
+void lii_shards_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)
+{
+    lii_shard_source *s = self;
+    const lii_aws_shard *shard;
+
+    pthread_mutex_lock(&s->lock);
+    shard = lii_shards_find_locked(s, lane->id);
+    if (shard)
+        read_backlog_locked(shard, backlog);
     pthread_mutex_unlock(&s->lock);
 }
 

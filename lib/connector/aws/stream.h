@@ -14,6 +14,7 @@
 #ifndef LII_CONNECTOR_AWS_STREAM_H
 #define LII_CONNECTOR_AWS_STREAM_H
 
+#include "connector/access/incident.h"
 #include "connector/aws/judge.h"
 #include "json/write.h"
 
@@ -66,13 +67,15 @@ typedef struct lii_aws_shard {
     int32_t was_started;
     int32_t is_telling; /* that is still to be told */
     int32_t is_busy, is_stopped;
-    int32_t is_ended;      /* the service has no more of it */
-    int32_t is_listed;     /* in the list that is being read */
-    int32_t is_gone;       /* it was not in the last one */
-    int32_t is_closed;     /* the list gives it an EndingSequenceNumber */
-    int32_t has_child;     /* a child of it has been listed */
-    int32_t is_finished;   /* a fetch has reported its end to the mapping */
-    int32_t is_read_again; /* the last page of moto's was put aside */
+    int32_t is_ended;        /* the service has no more of it */
+    int32_t is_listed;       /* in the list that is being read */
+    int32_t is_gone;         /* it was not in the last one */
+    int32_t is_closed;       /* the list gives it an EndingSequenceNumber */
+    int32_t has_child;       /* a child of it has been listed */
+    int32_t is_finished;     /* a fetch has reported its end to the mapping */
+    int32_t is_read_again;   /* the last page of moto's was put aside */
+    int32_t is_at_retention; /* its last page began with a record that was about to expire */
+    uint64_t lag_until_ms;   /* client's clock: behind_ms is recent until then; 0: the service gave none */
     lii_shard_presence presence;
     uint32_t refusals; /* throttled requests and lost iterators since the last successful GetRecords */
     uint32_t failure;  /* for lii_aws_tell */
@@ -122,6 +125,7 @@ struct lii_shard_source {
     uint32_t n_lists, n_retries;   /* lists that have ended; consecutive ones that failed or lagged */
     uint64_t list_ms, earliest_ms; /* client's clock: when the next list is due, and how far it may be moved forward */
     uint64_t created_ms;           /* the stream's creation time; 0 if unknown */
+    uint64_t retention_ms;         /* of Kinesis; 0 if unknown */
     uint64_t latest_ms;            /* the Unix time that LATEST stands for */
     li_status trouble;             /* of the last list */
     lii_aws_health health;
@@ -168,6 +172,7 @@ li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_ite
                             uint64_t delay_ms);
 void lii_shards_release(void *self, li_fetch *fetch);
 void lii_shards_stop(void *self, const li_source_lane *lane);
+void lii_shards_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 void lii_shards_close(void *self);
 void lii_shards_free(void *self);
 /* format: of a time */
@@ -182,6 +187,6 @@ void lii_shards_keep(lii_buf *to, lii_json_value text);            /* empty: it 
     .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS | LI_SOURCE_DATES, .open = lii_shards_open,             \
     .lanes = lii_shards_lanes, .start = lii_shards_start, .fetch = lii_shards_fetch, .encoded_size = lii_shards_encoded_size,       \
     .encode = lii_shards_encode, .settle = lii_shards_settle, .release = lii_shards_release, .stop = lii_shards_stop,               \
-    .close = lii_shards_close, .free = lii_shards_free
+    .close = lii_shards_close, .free = lii_shards_free, .backlog = lii_shards_backlog
 
 #endif

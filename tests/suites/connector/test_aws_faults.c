@@ -769,6 +769,106 @@ START_TEST(test_an_entry_that_eventbridge_rejects_is_logged)
 }
 END_TEST
 
+/* ---- what an operator sees */
+
+static void keep_progress(void *copy, const li_partition_progress *p)
+{
+    *(li_partition_progress *)copy = *p;
+}
+
+static li_partition_progress progress(void)
+{
+    li_partition_progress p = { .lag = -2 };
+
+    ck_assert_int_eq(li_mapping_progress(engine, f.uuid, LI_Z, keep_progress, &p, NULL), LI_OK);
+    return p;
+}
+
+#define DEPTH(visible, in_flight) \
+    "{\"Attributes\":{\"ApproximateNumberOfMessages\":\"" #visible "\",\"ApproximateNumberOfMessagesNotVisible\":\"" #in_flight "\"}}"
+
+START_TEST(test_the_lag_of_sqs_is_its_depth_and_unknown_when_that_is_stale)
+{
+    always("GetQueueAttributes", 200, DEPTH(0, 0));
+    map(ORDERS, 0, NULL);
+    UNTIL(progress().lag == 0);
+    always("GetQueueAttributes", 200, DEPTH(40, 2));
+    once("ReceiveMessage", 200, MESSAGE);
+    UNTIL(progress().lag == 42);
+    always("GetQueueAttributes", 403, ERROR("AccessDenied", "No"));
+    UNTIL(progress().lag == -1);
+}
+END_TEST
+
+START_TEST(test_a_shard_has_an_age_while_it_is_behind_and_a_lag_at_its_end)
+{
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
+    always("GetRecords", 200, J({ "Records" : [], "NextShardIterator" : "i", "MillisBehindLatest" : 7000 }));
+    map_stream(CLICKS);
+    UNTIL(progress().age_ms == 7000);
+    ck_assert_int_eq(progress().lag, -1);
+    always("GetRecords", 200, J({ "Records" : [], "NextShardIterator" : "i", "MillisBehindLatest" : 0 }));
+    UNTIL(progress().lag == 0);
+    ck_assert_int_eq(count_logged("only in memory"), 0);
+}
+END_TEST
+
+START_TEST(test_trimmed_records_of_dynamodb_are_counted)
+{
+    always("DescribeStream", 200, SHARDS({ "ShardId" : "a" }));
+    once("GetRecords", 200, PAGE(RECORD(1)));
+    once("GetRecords", 400, ERROR("TrimmedDataAccessException", "Gone"));
+    map_stream(PEOPLE);
+    UNTIL(count_logged("skips an unknown number of records of a: unread records have expired") == 1);
+    ck_assert_int_eq(progress().lag, -1);
+}
+END_TEST
+
+START_TEST(test_a_kinesis_mapping_warns_at_the_end_of_the_retention_period)
+{
+    always("DescribeStreamSummary", 200, J({ "StreamDescriptionSummary" : { "RetentionPeriodHours" : 24 } }));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
+    once("GetRecords", 200, PAGE(RECORD(1)));
+    once("GetRecords", 200, PAGE(J({ "SequenceNumber" : "9", "Data" : "", "ApproximateArrivalTimestamp" : 1000 })));
+    map_stream(CLICKS);
+    UNTIL(count_logged("may have expired unread") == 1);
+}
+END_TEST
+
+/* The port is bound but does not listen. */
+START_TEST(test_a_stream_that_is_not_an_emulators_warns_without_a_store)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_endpoint endpoint = { .size = sizeof endpoint,
+                             .service = li_z("kinesis"),
+                             .target = li_z("arn:aws:kinesis:"),
+                             .key = li_z("madeup"),
+                             .secret = li_z("madeup") };
+    li_mapping_info info = { .size = sizeof info };
+    socklen_t size = sizeof address;
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    char uri[60];
+
+    ck_assert_int_eq(bind(fd, (struct sockaddr *)&address, size), 0);
+    getsockname(fd, (struct sockaddr *)&address, &size);
+    snprintf(uri, sizeof uri, "https://127.0.0.1:%d", ntohs(address.sin_port));
+    endpoint.uri = li_z(uri);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    options.clock = virtual_clock;
+    options.region = li_z("eu-west-1");
+    if (_i == 0)
+        ck_assert_int_eq(li_store_memory_new(NULL, &options.store), LI_OK);
+    ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
+    add_function(engine, "keep", keep_event, NULL);
+    ck_assert_int_eq(li_engine_connect(engine, li_part_aws(), &endpoint, 1, NULL), LI_OK);
+    map_stream(CLICKS);
+    ck_assert_int_eq(li_mapping_describe(engine, f.uuid, LI_Z, &info), LI_OK);
+    ck_assert_uint_eq(info.warnings, (unsigned)_i);
+    close(fd);
+}
+END_TEST
+
 Suite *suite_aws_faults(void)
 {
     Suite *suite = suite_create("aws_faults");
@@ -807,6 +907,11 @@ Suite *suite_aws_faults(void)
     tcase_add_test(c, test_a_queue_is_read_without_the_actions_that_the_managed_policy_lacks);
     tcase_add_test(c, test_a_stand_in_whose_queue_urls_have_another_form_is_asked_for_the_url);
     tcase_add_test(c, test_an_entry_that_eventbridge_rejects_is_logged);
+    tcase_add_test(c, test_the_lag_of_sqs_is_its_depth_and_unknown_when_that_is_stale);
+    tcase_add_test(c, test_a_shard_has_an_age_while_it_is_behind_and_a_lag_at_its_end);
+    tcase_add_test(c, test_trimmed_records_of_dynamodb_are_counted);
+    tcase_add_test(c, test_a_kinesis_mapping_warns_at_the_end_of_the_retention_period);
+    tcase_add_loop_test(c, test_a_stream_that_is_not_an_emulators_warns_without_a_store, 0, 2);
     suite_add_tcase(suite, c);
     return suite;
 }
