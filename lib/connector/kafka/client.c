@@ -117,22 +117,36 @@ static lii_kafka_token *token_new(const lii_kafka_iam *iam, rd_kafka_conf_t *con
 
 /* ---- clients */
 
+static lii_kafka_client *client_alloc(rd_kafka_type_t type, rd_kafka_conf_t *conf, void *user)
+{
+    lii_kafka_client *c = calloc(1, sizeof *c);
+
+    if (!c)
+        return NULL;
+    c->user = user;
+    pthread_mutex_init(&c->lock, NULL);
+    pthread_mutex_init(&c->host_lock, NULL);
+    rd_kafka_conf_set_opaque(conf, c);
+    lii_kafka_log_attach(c, conf);
+    if (type == RD_KAFKA_CONSUMER) {
+        c->host = ((const lii_kafka *)user)->host;
+        lii_kafka_commit_attach(c, conf);
+    }
+    return c;
+}
+
 lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, const lii_kafka_iam *iam,
                                        void *user, char *why, size_t size)
 {
-    lii_kafka_client *c = calloc(1, sizeof *c);
+    lii_kafka_client *c = client_alloc(type, conf, user);
     rd_kafka_error_t *error;
 
     snprintf(why, size, "out of memory");
-    rd_kafka_conf_set_opaque(conf, c);
-    if (c && (!iam->provider.get || (c->token = token_new(iam, conf)) != NULL)) {
-        c->user = user;
+    if (c && (!iam->provider.get || (c->token = token_new(iam, conf)) != NULL))
         c->handle = rd_kafka_new(type, conf, why, size);
-    }
     if (!c || !c->handle) {
         rd_kafka_conf_destroy(conf);
-        token_release(c ? c->token : NULL);
-        free(c);
+        lii_kafka_client_free(c);
         return NULL;
     }
     token_attach(c->token, c->handle);
@@ -150,27 +164,28 @@ lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *co
 
 void lii_kafka_client_free(lii_kafka_client *c)
 {
+    if (!c)
+        return;
+    lii_kafka_ticker_stop(&c->ticker);
+    if (c->owned)
+        rd_kafka_topic_partition_list_destroy(c->owned);
+    if (c->ends)
+        rd_kafka_topic_partition_list_destroy(c->ends);
     token_attach(c->token, NULL);
-    rd_kafka_destroy(c->handle);
+    if (c->handle)
+        rd_kafka_destroy(c->handle);
     token_release(c->token);
+    lii_buf_fini(&c->secrets);
+    pthread_mutex_destroy(&c->lock);
+    pthread_mutex_destroy(&c->host_lock);
     free(c);
-}
-
-void lii_kafka_queue_free(rd_kafka_queue_t *records)
-{
-    rd_kafka_message_t *message;
-
-    while ((message = rd_kafka_consume_queue(records, 0)) != NULL)
-        rd_kafka_message_destroy(message);
-    rd_kafka_queue_destroy(records);
 }
 
 /* ---- closing a consumer */
 
 typedef struct closing {
     lii_kafka_client *client;
-    rd_kafka_queue_t *news, *commits;
-    lii_kafka_lane *lanes;
+    rd_kafka_queue_t *news, *commits, *records;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     int is_closed, is_abandoned;
@@ -178,14 +193,8 @@ typedef struct closing {
 
 static void close_now(const closing *c)
 {
-    lii_kafka_lane *lane, *next;
-
     rd_kafka_consumer_close(c->client->handle);
-    for (lane = c->lanes; lane; lane = next) {
-        next = lane->next;
-        lii_kafka_queue_free(lane->records);
-        free(lane);
-    }
+    rd_kafka_queue_destroy(c->records);
     rd_kafka_queue_destroy(c->news);
     rd_kafka_queue_destroy(c->commits);
     lii_kafka_client_free(c->client);
@@ -234,11 +243,14 @@ static int wait_for_close(closing *c, unsigned wait_ms)
 
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms)
 {
-    closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .lanes = k->lanes };
+    closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .records = k->buffer.queue };
     closing *c = malloc(sizeof *c);
     pthread_t thread;
 
     token_attach(k->consumer->token, NULL);
+    pthread_mutex_lock(&k->consumer->host_lock);
+    k->consumer->host = NULL;
+    pthread_mutex_unlock(&k->consumer->host_lock);
     if (c) {
         *c = given;
         pthread_mutex_init(&c->lock, NULL);

@@ -1,84 +1,13 @@
-/* group.c - the mapping as a member of its consumer group: partitions come and go, offsets are committed, troubles are
- * told (ESM-144, 148, 290..293). */
+/* group.c - the mapping as a member of its consumer group: it joins, answers rebalances and leaves (ESM-290..293). renew.c and
+ * source.c call it. librdkafka waits for the answer to each rebalance event, and the whole group waits with it, so every path
+ * here must give one. */
 #include <stdio.h>
-#include <stdlib.h>
+#include <time.h>
 
 #include "base/error.h"
 #include "connector/kafka/login.h"
 
-enum { COMMIT_EVERY_MS = 20, CLOSE_MS = 5000, CLOSE_UNREACHABLE_MS = 500 };
-
-/* ---- troubles: what AWS says of them (ESM-20, 148) */
-
-/* librdkafka has no code of its own for a client certificate that the broker refuses. */
-#define CERTIFICATE_REFUSED RD_KAFKA_RESP_ERR__BEGIN
-
-static const struct trouble {
-    rd_kafka_resp_err_t err;
-    li_status status;
-    const char *reason, *text;
-} troubles[] = {
-    { RD_KAFKA_RESP_ERR__TRANSPORT, LI_E_IO, "the Kafka cluster does not respond", NULL },
-    { RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN, LI_E_IO, "the Kafka cluster does not respond", NULL },
-    { RD_KAFKA_RESP_ERR__AUTHENTICATION, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed" },
-    { RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR",
-      "SASL authentication failed" },
-    { RD_KAFKA_RESP_ERR__SSL, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Lambda failed to authenticate server" },
-    { CERTIFICATE_REFUSED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Server failed to authenticate Lambda" },
-    { RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
-      "Cluster failed to authorize Lambda" },
-    { RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
-      "Cluster failed to authorize Lambda" },
-    { RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
-      "Cluster failed to authorize Lambda" },
-    { RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", NULL },
-    { RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL, LI_E_CONFLICT, "ESM_CONFIG_NOT_VALID", NULL },
-};
-
-static int is_login_failure(int32_t err)
-{
-    return err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED ||
-           err == RD_KAFKA_RESP_ERR__SSL || err == CERTIFICATE_REFUSED;
-}
-
-static int is_unreachable(int32_t err)
-{
-    return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
-           err == RD_KAFKA_RESP_ERR__RESOLVE || is_login_failure(err);
-}
-
-/* A failed login also brings all brokers down, which must not hide the cause. In TLS 1.3, a broker refuses a client
- * certificate only after the handshake, with an alert. */
-void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
-{
-    int is_alert = text && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__SSL) &&
-                   strstr(text, " alert ");
-    char detailed[800];
-    size_t i = 0;
-
-    if (is_alert)
-        err = CERTIFICATE_REFUSED;
-    if ((k->is_troubled == (int32_t)err && !k->is_result_stale) ||
-        (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_login_failure(k->is_troubled)))
-        return;
-    k->is_troubled = (int32_t)err;
-    k->is_result_stale = 0;
-    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-        k->host->state(k->host->host, LI_OK, NULL, NULL);
-        return;
-    }
-    while (i < sizeof troubles / sizeof troubles[0] && troubles[i].err != err)
-        i++;
-    if (i == sizeof troubles / sizeof troubles[0]) {
-        k->host->state(k->host->host, LI_E_IO, rd_kafka_err2name(err), text);
-        return;
-    }
-    if (troubles[i].text) {
-        snprintf(detailed, sizeof detailed, "PROBLEM: %s. %s", troubles[i].text, text ? text : "");
-        text = detailed;
-    }
-    k->host->state(k->host->host, troubles[i].status, troubles[i].reason, text);
-}
+enum { CLOSE_MS = 5000, CLOSE_UNREACHABLE_MS = 500, STOP_GRACE_MS = 5000, LAST_COMMITS = 3 };
 
 /* ---- partitions */
 
@@ -107,49 +36,76 @@ static void on_records(rd_kafka_t *client, void *user)
     k->host->post_event(k->host->host, LI_SOURCE_READY, NULL, 0);
 }
 
-static lii_kafka_lane *lane_new(lii_kafka *k, int32_t partition)
+/* Returns 0 when out of memory. */
+static int grow_index(lii_kafka *k, size_t n)
 {
-    lii_kafka_lane *lane = calloc(1, sizeof *lane); /* it can outlive the allocator (client.c) */
+    lii_kafka_lane **index = lii_calloc(&k->allocator, n, sizeof(lii_kafka_lane *));
 
+    if (!index)
+        return 0;
+    for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        index[lane->partition] = lane;
+    lii_free(&k->allocator, k->by_partition);
+    k->by_partition = index;
+    k->n_partitions = n;
+    return 1;
+}
+
+/* Adds a lane that is not assigned yet, in the order of the partitions. Returns 0 when out of memory. */
+static int add_lane(lii_kafka *k, int32_t partition)
+{
+    lii_kafka_lane **link = &k->lanes;
+    lii_kafka_lane *lane;
+
+    if ((size_t)partition >= k->n_partitions && !grow_index(k, 2 * (size_t)partition + 1))
+        return 0;
+    lane = lii_calloc(&k->allocator, 1, sizeof *lane);
     if (!lane)
-        return NULL;
+        return 0;
     lane->partition = partition;
-    lane->finished = lane->committed = lane->first = -1;
+    lane->finished = -1;
+    lane->until_ms = UINT64_MAX;
     snprintf(lane->id, sizeof lane->id, "%s-%d", k->topic, partition);
-    lane->records = rd_kafka_queue_get_partition(k->client, k->topic, partition);
-    if (!lane->records) {
-        free(lane);
-        return NULL;
-    }
-    rd_kafka_queue_forward(lane->records, NULL); /* and not to the member's own queue */
-    rd_kafka_queue_cb_event_enable(lane->records, on_records, k);
-    return lane;
+    for (int32_t before = partition - 1; before >= 0 && link == &k->lanes; before--)
+        if (k->by_partition[before])
+            link = &k->by_partition[before]->next;
+    lane->next = *link;
+    *link = lane;
+    k->by_partition[partition] = lane;
+    return 1;
 }
 
-static void lane_free(lii_kafka_lane *lane)
+static void open_lane(lii_kafka *k, lii_kafka_lane *lane, int64_t start, int64_t committed)
 {
-    rd_kafka_queue_cb_event_enable(lane->records, NULL, NULL);
-    lii_kafka_queue_free(lane->records);
-    free(lane);
-}
+    rd_kafka_queue_t *own = rd_kafka_queue_get_partition(k->client, k->topic, lane->partition);
 
-static lii_kafka_lane **find(lii_kafka *k, int32_t partition)
-{
-    lii_kafka_lane **lane = &k->lanes;
-
-    while (*lane && (*lane)->partition != partition)
-        lane = &(*lane)->next;
-    return lane;
-}
-
-static void drop(lii_kafka_lane **link)
-{
-    lii_kafka_lane *lane = *link;
-
-    if (!lane)
+    lii_kafka_buffer_clear(k, lane);
+    lane->expected = start < 0 ? -1 : start;
+    lane->finished = lane->expected;
+    lane->committed = committed < 0 ? -1 : committed;
+    lane->end = -1;
+    lane->last_timestamp = INT64_MIN;
+    lane->until_ms = 0;
+    lane->is_given = 0;
+    if (!own)
         return;
-    *link = lane->next;
-    lane_free(lane);
+    rd_kafka_queue_forward(own, k->buffer.queue);
+    rd_kafka_queue_destroy(own);
+}
+
+static void free_lanes(lii_kafka *k)
+{
+    while (k->lanes) {
+        lii_kafka_lane *lane = k->lanes;
+
+        k->lanes = lane->next;
+        lii_kafka_buffer_clear(k, lane);
+        lii_free(&k->allocator, lane);
+    }
+    lii_free(&k->allocator, k->by_partition);
+    k->by_partition = NULL;
+    k->n_partitions = 0;
+    lii_kafka_lag_follow(k);
 }
 
 /* A group whose other members know no cooperation wants all or nothing. */
@@ -168,168 +124,117 @@ static void refused(lii_kafka *k, rd_kafka_error_t *error)
     rd_kafka_error_destroy(error);
 }
 
-/* Without memory for all lanes there are none of the rest: their partitions are not read until the group deals
- * again. */
+/* This is the last chance to commit before the second round of a cooperative rebalance. */
 static void assign(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
-    lii_kafka_lane **last = &k->lanes;
-    int i;
-
-    for (i = 0; i < partitions->cnt; i++)
-        drop(find(k, partitions->elems[i].partition));
-    while (*last)
-        last = &(*last)->next;
-    for (i = 0; i < partitions->cnt && (*last = lane_new(k, partitions->elems[i].partition)) != NULL; i++)
-        last = &(*last)->next;
+    lii_kafka_commit_now(k);
+    lii_kafka_set_joining(k->consumer, k->will_rejoin);
+    k->will_rejoin = 0;
     if (is_eager(k))
         rd_kafka_assign(k->client, partitions);
     else
         refused(k, rd_kafka_incremental_assign(k->client, partitions));
 }
 
-/* Their lanes stay until the partitions come back, or the member leaves: librdkafka still puts something into their
- * queues. */
+/* When memory runs out, the next tick tries again. */
+static void assign_found(lii_kafka *k)
+{
+    const rd_kafka_topic_partition_list_t *found = k->start_offset.partitions;
+
+    for (int i = 0; i < found->cnt; i++)
+        if (!lii_kafka_lane_at(k, found->elems[i].partition) && !add_lane(k, found->elems[i].partition))
+            return;
+    lii_kafka_take_commits(k);
+    for (int i = 0; i < found->cnt; i++)
+        open_lane(k, k->by_partition[found->elems[i].partition], found->elems[i].offset,
+                  k->start_offset.committed->elems[i].offset);
+    assign(k, found);
+    lii_kafka_start_offset_end(k);
+    lii_kafka_lag_follow(k);
+}
+
+/* librdkafka hands the partitions over only after the commit has its response. */
 static void unassign(lii_kafka *k)
 {
-    rd_kafka_topic_partition_list_t *leaving = k->leaving;
-    lii_kafka_lane *lane;
-
-    k->leaving = NULL;
-    for (lane = k->lanes; lane; lane = lane->next)
-        if (lane->until_ms)
-            lane->finished = lane->committed;
+    lii_kafka_commit_now(k);
+    for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next) {
+        if (!lane->until_ms)
+            continue;
+        lii_kafka_buffer_clear(k, lane);
+        lane->is_given = 0;
+    }
+    lii_kafka_set_joining(k->consumer, k->is_classic);
     if (is_eager(k))
         rd_kafka_assign(k->client, NULL);
     else
-        refused(k, rd_kafka_incremental_unassign(k->client, leaving));
-    rd_kafka_topic_partition_list_destroy(leaving);
+        refused(k, rd_kafka_incremental_unassign(k->client, k->leaving));
+    rd_kafka_topic_partition_list_destroy(k->leaving);
+    k->leaving = NULL;
+    lii_kafka_lag_follow(k);
 }
 
-/* The group is answered when the engine has stopped the last of these lanes. */
+static int awaits_stop(const lii_kafka_lane *lane, uint64_t now_ms)
+{
+    int is_overdue = now_ms > lane->until_ms && now_ms - lane->until_ms > STOP_GRACE_MS;
+
+    return lane->until_ms && lane->is_given && !is_overdue;
+}
+
+/* A revocation is answered when the engine has stopped all of its lanes, or has missed the deadline for that. */
 static void answer_group(lii_kafka *k)
 {
-    const lii_kafka_lane *lane = k->lanes;
+    uint64_t now_ms = k->host->now_ms(k->host->host);
 
-    while (lane && !(lane->until_ms && lane->is_given))
-        lane = lane->next;
-    if (!lane && k->leaving)
-        unassign(k);
+    if (!k->leaving)
+        return;
+    for (const lii_kafka_lane *lane = k->lanes; lane && !k->is_closing; lane = lane->next)
+        if (awaits_stop(lane, now_ms))
+            return;
+    unassign(k);
+}
+
+static void post_revocation(const lii_kafka *k, const lii_kafka_lane *lane, uint64_t deadline_ms)
+{
+    li_source_lane of = { .size = sizeof of, .id = lii_slice(lane->id, LI_Z) };
+
+    if (lane->is_given)
+        k->host->post_event(k->host->host, LI_SOURCE_REVOKE, &of, deadline_ms);
 }
 
 static void revoke(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
     int is_lost = rd_kafka_assignment_lost(k->client);
-    int i;
     uint64_t until_ms = k->host->now_ms(k->host->host) + k->leave_ms;
 
+    if (k->leaving)
+        rd_kafka_topic_partition_list_destroy(k->leaving);
     k->leaving = rd_kafka_topic_partition_list_copy(partitions);
-    if (!is_lost)
-        lii_kafka_commit(k, 1);
-    for (i = 0; i < partitions->cnt; i++) {
-        lii_kafka_lane *lane = *find(k, partitions->elems[i].partition);
-        li_source_lane of;
+    k->will_rejoin = k->is_classic && !is_lost && !is_eager(k);
+    for (int i = 0; i < partitions->cnt; i++) {
+        lii_kafka_lane *lane = lii_kafka_lane_at(k, partitions->elems[i].partition);
 
         if (!lane)
             continue;
         if (is_lost)
-            lane->finished = lane->committed;
+            lii_kafka_buffer_clear(k, lane);
         lane->until_ms = until_ms;
-        memset(&of, 0, sizeof of);
-        of.size = sizeof of;
-        of.id = lii_slice(lane->id, LI_Z);
-        if (lane->is_given)
-            k->host->post_event(k->host->host, LI_SOURCE_REVOKE, &of, is_lost ? 0 : until_ms);
+        post_revocation(k, lane, is_lost ? 0 : until_ms);
     }
     answer_group(k);
 }
 
 void lii_kafka_revoke_all(lii_kafka *k)
 {
-    lii_kafka_lane *lane;
-
-    for (lane = k->lanes; lane; lane = lane->next) {
-        li_source_lane of = { .size = sizeof of, .id = lii_slice(lane->id, LI_Z) };
-
+    for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next) {
         lane->until_ms = UINT64_MAX;
-        if (lane->is_given)
-            k->host->post_event(k->host->host, LI_SOURCE_REVOKE, &of, 0);
+        post_revocation(k, lane, 0);
     }
 }
 
 void lii_kafka_left(lii_kafka *k, lii_kafka_lane *lane)
 {
     lane->is_given = 0;
-    lii_kafka_commit(k, 1);
     answer_group(k);
-}
-
-/* ---- commits */
-
-static void committed(lii_kafka *k, rd_kafka_event_t *event)
-{
-    const rd_kafka_topic_partition_list_t *list = rd_kafka_event_topic_partition_list(event);
-    rd_kafka_resp_err_t err = rd_kafka_event_error(event);
-    int i;
-
-    k->is_committing = 0;
-    for (i = 0; list && err == RD_KAFKA_RESP_ERR_NO_ERROR && i < list->cnt; i++) {
-        lii_kafka_lane *lane = *find(k, list->elems[i].partition);
-
-        if (lane && list->elems[i].err == RD_KAFKA_RESP_ERR_NO_ERROR && list->elems[i].offset > lane->committed)
-            lane->committed = list->elems[i].offset;
-    }
-}
-
-static void take_commits(lii_kafka *k)
-{
-    rd_kafka_event_t *event;
-
-    while ((event = rd_kafka_queue_poll(k->commits, 0)) != NULL) {
-        if (rd_kafka_event_type(event) == RD_KAFKA_EVENT_OFFSET_COMMIT)
-            committed(k, event);
-        rd_kafka_event_destroy(event);
-    }
-}
-
-/* A commit costs the broker more than a hundred records do. So there is one in COMMIT_EVERY_MS, and the engine asks
- * again when the next may go. */
-static int may_commit(lii_kafka *k)
-{
-    uint64_t now_ms = k->host->now_ms(k->host->host);
-
-    if (k->next_commit_ms <= now_ms || k->next_commit_ms > now_ms + COMMIT_EVERY_MS) { /* or the clock was set back */
-        k->next_commit_ms = now_ms + COMMIT_EVERY_MS;
-        k->is_asked = 0;
-        return 1;
-    }
-    if (!k->is_asked)
-        k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, k->next_commit_ms);
-    k->is_asked = 1;
-    return 0;
-}
-
-/* There is one under way at a time, and its answer asks for the next. One that failed is made good by the next one, at
- * the latest when librdkafka has its minute's news. */
-void lii_kafka_commit(lii_kafka *k, int is_last)
-{
-    rd_kafka_topic_partition_list_t *list;
-    const lii_kafka_lane *lane = k->lanes;
-
-    atomic_store(&k->is_behind, 1);
-    take_commits(k);
-    if (k->is_committing && !is_last)
-        return;
-    atomic_store(&k->is_behind, 0);
-    while (lane && lane->finished <= lane->committed)
-        lane = lane->next;
-    if (!lane || (!is_last && !may_commit(k)))
-        return;
-    list = rd_kafka_topic_partition_list_new(1);
-    for (; lane; lane = lane->next)
-        if (lane->finished > lane->committed)
-            rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = lane->finished;
-    k->is_committing = rd_kafka_commit_queue(k->client, list, k->commits, NULL, NULL) == RD_KAFKA_RESP_ERR_NO_ERROR;
-    rd_kafka_topic_partition_list_destroy(list);
 }
 
 /* ---- news */
@@ -338,16 +243,20 @@ static void rebalance(lii_kafka *k, rd_kafka_event_t *event)
 {
     const rd_kafka_topic_partition_list_t *partitions = rd_kafka_event_topic_partition_list(event);
     rd_kafka_resp_err_t err = rd_kafka_event_error(event);
+    int was_outside = k->is_troubled == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED || lii_kafka_is_unreachable(k);
 
-    if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS && partitions->cnt > 0)
+    lii_kafka_start_offset_end(k);
+    lii_kafka_set_joining(k->consumer, 0);
+    if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS && (partitions->cnt > 0 || was_outside))
         lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
     if (err == RD_KAFKA_RESP_ERR__REVOKE_PARTITIONS)
         revoke(k, partitions);
     else if (err != RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS)
         rd_kafka_assign(k->client, NULL);
-    else if (partitions->cnt == 0 || k->host->from->kind == LI_POSITION_TRIM_HORIZON ||
-             !lii_kafka_start_offset_begin(k, partitions))
+    else if (partitions->cnt == 0 || k->is_closing)
         assign(k, partitions);
+    else
+        lii_kafka_start_offset_begin(k, partitions);
 }
 
 static void take_news(lii_kafka *k, rd_kafka_event_t *event)
@@ -359,39 +268,43 @@ static void take_news(lii_kafka *k, rd_kafka_event_t *event)
         rebalance(k, event);
         break;
     case RD_KAFKA_EVENT_ERROR:
-        lii_kafka_trouble(k, rd_kafka_event_error(event), rd_kafka_event_error_string(event));
+        if (rd_kafka_event_error(event) != RD_KAFKA_RESP_ERR__PARTITION_EOF)
+            lii_kafka_trouble(k, rd_kafka_event_error(event), rd_kafka_event_error_string(event));
         break;
     case RD_KAFKA_EVENT_FETCH: /* no record, but what is wrong with a topic */
         while ((message = rd_kafka_event_message_next(event)) != NULL)
             lii_kafka_trouble(k, message->err, rd_kafka_message_errstr(message));
         break;
     case RD_KAFKA_EVENT_STATS:
-        if (is_unreachable(k->is_troubled) && strstr(rd_kafka_event_stats(event), "\"state\":\"UP\""))
+        if (lii_kafka_is_unreachable(k) && strstr(rd_kafka_event_stats(event), "\"state\":\"UP\""))
             lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL); /* though there is no record to show it */
-        lii_kafka_commit(k, 0);
         break;
     default:
         break;
     }
 }
 
-void lii_kafka_serve(lii_kafka *k)
+static void take_all_news(lii_kafka *k)
 {
     rd_kafka_event_t *event;
 
-    if (atomic_load_explicit(&k->start_offset.is_done, memory_order_acquire) && k->start_offset.partitions) {
-        rd_kafka_topic_partition_list_t *found = k->start_offset.partitions;
-
-        k->start_offset.partitions = NULL;
-        lii_kafka_start_offset_end(k);
-        assign(k, found);
-        rd_kafka_topic_partition_list_destroy(found);
-    }
     while ((event = rd_kafka_queue_poll(k->news, 0)) != NULL) {
         take_news(k, event);
         rd_kafka_event_destroy(event);
     }
-    lii_kafka_commit(k, 0); /* one may have been refused while the group dealt */
+}
+
+void lii_kafka_serve(lii_kafka *k)
+{
+    if (lii_kafka_lag_update(k))
+        lii_kafka_buffer_review(k);
+    take_all_news(k);
+    if (lii_kafka_start_offset_poll(k))
+        assign_found(k);
+    answer_group(k);
+    lii_kafka_buffer_fill(k, NULL);
+    lii_kafka_commit_soon(k);
+    lii_kafka_check_health(k);
 }
 
 /* ---- in and out */
@@ -414,6 +327,17 @@ static void show_brokers(lii_kafka *k)
 }
 
 /* The destination kafka://TOPIC gets the same brokers and login as the consumer. */
+static void create_producer(lii_kafka *k)
+{
+    rd_kafka_conf_t *conf = rd_kafka_conf_dup(k->producer_conf);
+    lii_kafka_iam iam = { .region = "" };
+
+    if (k->login && lii_kafka_login_apply(k->login, conf, &iam, NULL) != LI_OK)
+        rd_kafka_conf_destroy(conf);
+    else
+        lii_kafka_producer_set(k, lii_kafka_producer_new(conf, &iam, k));
+}
+
 static li_status create_consumer(lii_kafka *k)
 {
     rd_kafka_conf_t *conf = rd_kafka_conf_dup(k->conf);
@@ -425,13 +349,13 @@ static li_status create_consumer(lii_kafka *k)
         snprintf(why, sizeof why, "%s", err.text);
         rd_kafka_conf_destroy(conf);
     } else {
-        if (k->topics)
-            lii_kafka_producer_set(k, lii_kafka_producer_new(rd_kafka_conf_dup(conf), &iam, k));
         lii_kafka_set(conf, "group.id", k->group ? k->group : k->host->uuid, NULL);
         k->consumer = lii_kafka_client_new(RD_KAFKA_CONSUMER, conf, &iam, k, why, sizeof why);
     }
     if (k->consumer) {
         k->is_result_stale = k->is_troubled != 0;
+        if (k->topics)
+            create_producer(k);
         show_brokers(k);
         k->client = k->consumer->handle;
         return LI_OK;
@@ -454,13 +378,20 @@ li_status lii_kafka_join(lii_kafka *k)
     rd_kafka_poll_set_consumer(k->client);
     k->news = rd_kafka_queue_get_consumer(k->client);
     k->commits = rd_kafka_queue_new(k->client);
-    k->is_committing = 0;
+    k->buffer.queue = rd_kafka_queue_new(k->client);
+    k->n_committing = 0;
+    k->will_rejoin = 0;
+    k->unsettled_ms = 0;
+    lii_kafka_set_joining(k->consumer, k->is_classic);
+    rd_kafka_queue_cb_event_enable(k->buffer.queue, on_records, k);
     rd_kafka_queue_cb_event_enable(k->news, on_news, k);
     rd_kafka_queue_cb_event_enable(k->commits, on_committed, k);
     topics = rd_kafka_topic_partition_list_new(1);
     rd_kafka_topic_partition_list_add(topics, k->topic, RD_KAFKA_PARTITION_UA);
     err = rd_kafka_subscribe(k->client, topics);
     rd_kafka_topic_partition_list_destroy(topics);
+    if (!lii_kafka_ticker_start(&k->consumer->ticker, lii_kafka_lag_tick, k->consumer))
+        err = RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE;
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR)
         return LI_OK;
     lii_kafka_trouble(k, err, rd_kafka_err2str(err));
@@ -468,25 +399,59 @@ li_status lii_kafka_join(lii_kafka *k)
     return LI_E_IO;
 }
 
-/* The last commits are sent before the consumer leaves its group. */
+/* A commit has to wait for the end of a rebalance, for which the other members may need leave_ms. */
+static void commit_last(lii_kafka *k)
+{
+    static const struct timespec pause = { 0, 2000000 };
+    uint64_t begin_ms = lii_kafka_real_ms();
+    uint64_t wait_ms = CLOSE_MS;
+    int n_attempts = 0;
+
+    while (lii_kafka_has_uncommitted(k) && lii_kafka_real_ms() - begin_ms < wait_ms) {
+        if (k->n_committing == 0 && n_attempts == LAST_COMMITS)
+            return;
+        if (k->n_committing == 0)
+            n_attempts += lii_kafka_commit_if_safe(k);
+        if (lii_kafka_is_unreachable(k))
+            wait_ms = CLOSE_UNREACHABLE_MS;
+        else if (lii_kafka_is_joining(k->consumer))
+            wait_ms = CLOSE_MS + k->leave_ms;
+        nanosleep(&pause, NULL);
+        take_all_news(k);
+        lii_kafka_take_commits(k);
+    }
+}
+
+/* An open rebalance event is answered first, or librdkafka would never leave the group. */
 void lii_kafka_leave(lii_kafka *k)
 {
-    const lii_kafka_lane *lane;
+    unsigned wait_ms = CLOSE_MS;
 
     k->is_renewing = 0;
     if (!k->client)
         return;
-    lii_kafka_start_offset_end(k);
-    lii_kafka_commit(k, 1);
+    k->is_closing = 1;
     rd_kafka_queue_cb_event_enable(k->news, NULL, NULL);
     rd_kafka_queue_cb_event_enable(k->commits, NULL, NULL);
-    for (lane = k->lanes; lane; lane = lane->next)
-        rd_kafka_queue_cb_event_enable(lane->records, NULL, NULL);
-    if (k->leaving)
-        rd_kafka_topic_partition_list_destroy(k->leaving);
-    k->leaving = NULL;
-    lii_kafka_consumer_close(k, is_unreachable(k->is_troubled) ? CLOSE_UNREACHABLE_MS : CLOSE_MS);
-    k->lanes = NULL;
+    rd_kafka_queue_cb_event_enable(k->buffer.queue, NULL, NULL);
+    lii_kafka_start_offset_stop(k);
+    if (lii_kafka_start_offset_poll(k))
+        assign_found(k);
+    if (k->start_offset.partitions)
+        assign(k, k->start_offset.partitions);
+    lii_kafka_start_offset_end(k);
+    answer_group(k);
+    commit_last(k);
+    if (lii_kafka_has_uncommitted(k)) {
+        lii_kafka_commit_if_safe(k);
+        lii_kafka_report(k->host, LI_SOURCE_COMMIT_FAILED, NULL, 0,
+                         "the consumer was closed before its last commit was confirmed, so records may run again");
+    }
+    if (lii_kafka_has_uncommitted(k) || lii_kafka_is_unreachable(k))
+        wait_ms = CLOSE_UNREACHABLE_MS;
+    free_lanes(k);
+    lii_kafka_consumer_close(k, wait_ms);
     k->consumer = NULL;
     k->client = NULL;
+    k->is_closing = 0;
 }

@@ -1,13 +1,11 @@
-/* kafka.h - a topic of Kafka as event source: what its files share.
+/* kafka.h - the declarations that the files of the Kafka connector share.
  *
- * librdkafka is the member of the group. It has threads of its own; they only say that there is news (group.c:
- * on_news), and everything else happens in the mapping's turn, which never waits for a broker. Each partition has its
- * own queue of fetched records, so that a lane takes what it has room for, and the rest waits there, bounded by
- * librdkafka's settings.
+ * librdkafka is the member of the consumer group. Its threads and ours only wake the mapping. Everything else happens in
+ * the mapping's turn, which waits for a broker only when the consumer is closed.
  *
- * The life of a partition: the group gives it (a lane appears), its records are fetched and committed, the group takes
- * it back: the engine is told by LI_SOURCE_REVOKE, ends or gives up the batch, commits, and calls stop; then the group
- * is answered. */
+ * When the group assigns a partition (group.c), start_offset.c finds where it begins, and its lane is listed. buffer.c
+ * holds its records until they are finished, and commit.c commits them. When the group revokes it, the engine gets
+ * LI_SOURCE_REVOKE, ends the running batch and calls stop. Only then does the group get its answer. */
 #ifndef LII_CONNECTOR_KAFKA_KAFKA_H
 #define LII_CONNECTOR_KAFKA_KAFKA_H
 
@@ -36,65 +34,131 @@ typedef struct lii_kafka_iam {
     char region[LII_KAFKA_REGION];
 } lii_kafka_iam;
 
-/* A consumer or a producer. It is the opaque pointer of librdkafka's callbacks. */
+/* A thread that calls tick about once a second, until that returns 0. */
+typedef struct lii_kafka_ticker {
+    int (*tick)(void *user); /* NULL: there is no thread */
+    void *user;
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    int is_ended;
+} lii_kafka_ticker;
+
+/* A consumer or a producer. It is the opaque pointer of librdkafka's callbacks, and can outlive its source. */
 typedef struct lii_kafka_client {
     rd_kafka_t *handle;
     lii_kafka_token *token; /* NULL: none */
     void *user;
+    lii_kafka_ticker ticker;
+    lii_buf secrets;             /* as the query of a URI, for li_uri_redact */
+    int log_level, is_debugging; /* as the user has set them */
+
+    pthread_mutex_t host_lock;
+    const li_source_host *host; /* NULL: it is a producer, or its source is closed */
+
+    pthread_mutex_t lock;                   /* guards the following members of a consumer */
+    int is_joining;                         /* it has asked to join its group, or is about to, and has no result yet */
+    uint64_t heartbeat_ms;                  /* when the last heartbeat was answered, by lii_kafka_real_ms */
+    rd_kafka_topic_partition_list_t *owned; /* the partitions whose ends the ticker looks up; may be NULL */
+    rd_kafka_topic_partition_list_t *ends;  /* its result, until the turn takes it */
 } lii_kafka_client;
 
 /* The producers of the destination kafka://TOPIC. It lives longer than all sources. */
 typedef struct lii_kafka_topics {
-    pthread_mutex_t lock;      /* guards the list, and the producers in it */
-    struct lii_kafka *first;   /* the sources that have a producer */
-    lii_kafka_producer *usual; /* of the first endpoint, for records of other mappings; may be NULL */
+    pthread_mutex_t lock;    /* guards the list, and the producers in it */
+    struct lii_kafka *first; /* the sources that have a producer */
 } lii_kafka_topics;
 
+/* A copy of a message: li_item.internal. Its lane has one reference until it is finished, and each fetch has one. */
+typedef struct lii_kafka_record {
+    struct lii_kafka_record *next;
+    rd_kafka_headers_t *headers; /* NULL: it has none */
+    li_slice key, value;         /* ptr NULL: it has none */
+    int64_t offset;
+    int64_t resume_at; /* the offset to commit when it is finished */
+    int64_t timestamp;
+    size_t size; /* of its headers in an event, at most */
+    int32_t partition;
+    int32_t is_append_time;
+    int32_t refs;
+    char digits[20]; /* of the offset */
+    char data[];
+} lii_kafka_record;
+
+/* A partition that is or was assigned. An offset of -1 is unknown. */
 typedef struct lii_kafka_lane {
     struct lii_kafka_lane *next;
-    rd_kafka_queue_t *records;
-    int64_t finished; /* the first offset that is not; -1: nothing is known */
+    lii_kafka_record *first, *last; /* the unfinished records */
+    lii_kafka_record *unfetched;    /* the first of them that the engine does not have */
+    size_t bytes;                   /* of the unfetched ones */
     int64_t committed;
-    int64_t first;     /* the first offset that it ever gave; -1: none */
-    uint64_t until_ms; /* 0: it is ours; to be left by then */
+    int64_t finished;       /* the offset to commit */
+    int64_t expected;       /* the offset that librdkafka should deliver next */
+    int64_t end;            /* of the partition on its broker */
+    int64_t last_timestamp; /* of the record before expected */
+    uint64_t fed_ms;        /* when it last had all the records that it needed, by lii_kafka_real_ms */
+    uint64_t until_ms;      /* the deadline of its revocation; 0: it is ours */
     int32_t partition;
     int32_t is_given; /* the engine knows it */
+    int32_t is_paused, is_starved;
     char id[LII_KAFKA_TOPIC_MOST + 13];
 } lii_kafka_lane;
 
-/* Where partitions begin that have no commit: found by a thread that ends with it (start_offset.c). */
+/* The state of buffer.c. */
+typedef struct lii_kafka_buffer {
+    rd_kafka_queue_t *queue;  /* librdkafka's, for all partitions */
+    rd_kafka_message_t *head; /* taken from it, but not yet accepted by its lane */
+    size_t queue_size, budget;
+    size_t bytes;            /* of all unfetched records */
+    size_t moved, consumed;  /* bytes since the fetchers were last woken, and since brisk_until_ms was set */
+    uint64_t brisk_until_ms; /* until then, the handlers count as fast */
+    size_t n_starved;
+} lii_kafka_buffer;
+
+/* The search for the offsets at which newly assigned partitions begin (start_offset.c). */
 typedef struct lii_kafka_start_offset {
-    rd_kafka_topic_partition_list_t *partitions;
+    rd_kafka_topic_partition_list_t *partitions; /* with those offsets; NULL: there is no search */
+    rd_kafka_topic_partition_list_t *committed;  /* the same partitions, with the group's offsets */
     pthread_t thread;
-    _Atomic int is_done;  /* the thread's last word */
+    _Atomic int is_done;  /* the thread has finished */
     _Atomic int is_ended; /* nobody waits for it any more */
     int32_t is_running;
-    int32_t n_old; /* partitions that were there when the mapping began; 0: it has not */
-    rd_kafka_resp_err_t err;
+    int32_t n_old; /* the number of partitions when the mapping began; 0: it has not begun */
 } lii_kafka_start_offset;
 
 typedef struct lii_kafka {
     li_allocator allocator;
     const li_source_host *host;
-    rd_kafka_conf_t *conf;  /* all but the group and the login */
-    lii_kafka_login *login; /* NULL: conf has it */
-    uint32_t version;       /* of the fetched values that the client was created with */
+    rd_kafka_conf_t *conf, *producer_conf; /* all but the group and the login */
+    lii_kafka_login *login;                /* NULL: conf has it */
+    uint32_t version;                      /* of the fetched values that the client was created with */
     uint32_t n_refetches;
     uint64_t refetch_ms;               /* when they are fetched again; 0: nothing fails */
     int32_t is_fetching, is_unfetched; /* a lookup is in progress; the last one has failed */
     int32_t is_renewing;               /* the client is to be replaced */
-    size_t n_fetches;                  /* not released */
-    lii_kafka_topics *topics;          /* NULL: the source was not created for an endpoint */
+    lii_kafka_topics *topics;          /* NULL: the source needs no producer */
     lii_kafka_producer *producer;      /* with this mapping's login; guarded by the lock of topics, as next is */
     struct lii_kafka *next;
     _Atomic int is_producer_refused;
-    uint64_t latest_ms; /* the Unix time that LATEST stands for: when the mapping was created */
+    const char *dead_topic;     /* the on-failure topic that the producer checks; NULL: none */
+    _Atomic int dead_topic_err; /* the result of that check */
+    uint64_t latest_ms;         /* the Unix time that LATEST stands for: when the mapping was created */
     lii_kafka_client *consumer;
     char *topic, *group, *cluster_arn, *servers;
     uint64_t leave_ms;
     rd_kafka_t *client; /* the consumer's handle; NULL: nobody reads */
     rd_kafka_queue_t *news, *commits;
-    lii_kafka_lane *lanes;
+    lii_kafka_lane *lanes, **by_partition;
+    size_t n_partitions; /* the length of by_partition */
+    size_t n_owned;
+    lii_kafka_buffer buffer;
+    int32_t is_classic;  /* the group uses Kafka's classic protocol */
+    int32_t will_rejoin; /* librdkafka joins again after the next assignment */
+    int32_t is_closing;
+    uint64_t quiet_ms;     /* how long commits wait after a heartbeat */
+    uint64_t unsettled_ms; /* since when it has been outside its group or in a rebalance; 0: it is not */
+    int32_t concern;       /* what the mapping shows while librdkafka reports no error (health.c) */
+    char position[24];     /* for li_source_backlog */
     rd_kafka_topic_partition_list_t *leaving; /* the group wants them back; NULL: none */
     lii_kafka_start_offset start_offset;
     lii_buf text;            /* a record, while it is written */
@@ -102,47 +166,68 @@ typedef struct lii_kafka {
     _Atomic int is_behind;   /* something was finished while a commit was under way: its answer is news */
     uint64_t next_commit_ms; /* not before */
     int32_t is_asked;        /* the engine has been asked to look again then */
-    int32_t is_committing;
+    int32_t n_committing;
     int32_t is_troubled;
     /* the mapping shows an older failure, so the next one is reported even if it has the same code */
     int32_t is_result_stale;
     int32_t head_partition; /* -1: none */
 } lii_kafka;
 
-/* One record of a fetch: li_item.internal. What an event needs of the message, which has left the processor's caches by
- * then. */
-typedef struct lii_kafka_record {
-    rd_kafka_message_t *message;
-    rd_kafka_headers_t *headers; /* NULL: it has none */
-    int64_t timestamp;
-    size_t size; /* of its headers in an event, at most */
-    int32_t partition;
-    int32_t is_append_time;
-    char offset[24];
-} lii_kafka_record;
+static inline lii_kafka_lane *lii_kafka_lane_at(const lii_kafka *k, int32_t partition)
+{
+    return (size_t)partition < k->n_partitions ? k->by_partition[partition] : NULL;
+}
 
-/* ---- source.c: librdkafka writes to stderr unless it is given somebody else to tell */
-void lii_kafka_silent(const rd_kafka_t *client, int level, const char *facility, const char *text);
+/* Whether the host has the members of release 0.7. */
+static inline int lii_kafka_host_reports(const li_source_host *host)
+{
+    return host->size > offsetof(li_source_host, is_stored) && host->report;
+}
+
+/* ---- settings.c */
+li_status lii_kafka_configure(lii_kafka *k, const li_kafka_options *options, li_error *err);
+li_status lii_kafka_set_all(rd_kafka_conf_t *conf, const char *const *settings, li_error *err); /* NULL is fine */
+rd_kafka_conf_t *lii_kafka_producer_conf_new(void);
+uint64_t lii_kafka_number(const rd_kafka_conf_t *conf, const char *name);
+int lii_kafka_is_older_than(int major, int minor, int patch); /* about the librdkafka that is loaded */
+
+/* ---- ticker.c */
+uint64_t lii_kafka_real_ms(void); /* monotonic, also if the engine's clock is virtual */
+int lii_kafka_ticker_start(lii_kafka_ticker *ticker, int (*tick)(void *user), void *user); /* 0: it has failed */
+void lii_kafka_ticker_stop(lii_kafka_ticker *ticker); /* waits for the thread, if there is one */
+
+/* ---- log.c */
+/* lane may be NULL. */
+__attribute__((format(printf, 5, 6))) void lii_kafka_report(const li_source_host *host, int32_t incident,
+                                                            const lii_kafka_lane *lane, uint64_t n, const char *format,
+                                                            ...);
+void lii_kafka_log_attach(lii_kafka_client *client, rd_kafka_conf_t *conf);
+
+/* ---- health.c */
+void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text); /* or the recovery, with no error */
+int lii_kafka_is_unreachable(const lii_kafka *k);
+void lii_kafka_check_health(lii_kafka *k);
+
+/* ---- destination.c: serves the mapping's on-failure topic, if nothing else does */
+li_status lii_kafka_destination_open(lii_kafka *k, li_error *err);
 
 /* ---- topics.c */
-/* Takes conf. The client is created with the first record. source may be NULL. Returns NULL when out of memory. */
+/* Takes conf. source may be NULL. Returns NULL when out of memory. */
 lii_kafka_producer *lii_kafka_producer_new(rd_kafka_conf_t *conf, const lii_kafka_iam *iam, lii_kafka *source);
 void lii_kafka_producer_free(lii_kafka_producer *producer, int wait_ms); /* NULL is fine */
 void lii_kafka_producer_set(lii_kafka *k, lii_kafka_producer *producer); /* frees the one before; NULL removes it */
-li_status lii_kafka_topics_put(lii_kafka_topics *topics, const li_record *record, li_destination_done done, void *user,
-                               li_error *err);
+/* usual takes the records that come from none of the sources, and may be NULL. */
+li_status lii_kafka_topics_put(lii_kafka_topics *topics, lii_kafka_producer *usual, const li_record *record,
+                               li_destination_done done, void *user, li_error *err);
 
 /* ---- client.c */
-/* Takes conf, also when it fails. Returns NULL with the reason in why. */
+/* Takes conf, also when it fails. A consumer's user is its source. Returns NULL with the reason in why. */
 lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, const lii_kafka_iam *iam,
                                        void *user, char *why, size_t size);
 void lii_kafka_client_free(lii_kafka_client *client);
-/* Takes over k's consumer, queues and lanes, whose callbacks must be disabled. They are freed in the background if
+/* Takes over k's consumer and queues, whose callbacks must be disabled. They are freed in the background if
  * wait_ms is not enough. */
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms);
-/* Records that are left in the queue of a deleted partition would keep librdkafka before 2.6.1 from ever destroying the
- * client. */
-void lii_kafka_queue_free(rd_kafka_queue_t *records);
 
 /* ---- renew.c: fetches the login, joins the group when it is there, and handles the group's events */
 li_status lii_kafka_keep_up(lii_kafka *k);
@@ -154,19 +239,51 @@ li_status lii_kafka_access(rd_kafka_conf_t *conf, const li_kafka_options *option
 li_status lii_kafka_set_login(rd_kafka_conf_t *conf, const li_kafka_access *access, li_error *err);
 li_status lii_kafka_set(rd_kafka_conf_t *conf, const char *name, const char *value, li_error *err);
 
-/* ---- group.c: the member, its partitions and commits */
-li_status lii_kafka_join(lii_kafka *k); /* also when it has */
-void lii_kafka_serve(lii_kafka *k);     /* what has happened since */
-/* what is finished; is_last: also while another commit is under way */
-void lii_kafka_commit(lii_kafka *k, int is_last);
+/* ---- group.c */
+li_status lii_kafka_join(lii_kafka *k); /* does nothing if there is a consumer */
+void lii_kafka_serve(lii_kafka *k);     /* handles what has happened since the last call */
 void lii_kafka_left(lii_kafka *k, lii_kafka_lane *lane);
 void lii_kafka_revoke_all(lii_kafka *k); /* tells the mapping that its partitions are lost */
-void lii_kafka_leave(lii_kafka *k);      /* the group; also when it has */
-void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text);
+void lii_kafka_leave(lii_kafka *k);      /* does nothing if there is no consumer */
+
+/* ---- commit.c */
+void lii_kafka_commit_attach(lii_kafka_client *consumer, rd_kafka_conf_t *conf);
+void lii_kafka_commit_see_line(lii_kafka_client *consumer, const char *facility, const char *text);
+void lii_kafka_set_joining(lii_kafka_client *consumer, int is_joining);
+int lii_kafka_is_joining(lii_kafka_client *consumer);
+int lii_kafka_has_uncommitted(const lii_kafka *k);
+void lii_kafka_take_commits(lii_kafka *k); /* reads their results */
+void lii_kafka_commit_soon(lii_kafka *k);
+int lii_kafka_commit_if_safe(lii_kafka *k); /* returns 0 if the commit has to wait */
+void lii_kafka_commit_now(lii_kafka *k);    /* only while librdkafka waits for the answer to a rebalance event */
+
+/* ---- buffer.c */
+/* Moves records from librdkafka to their lanes. The engine is woken for all lanes but fetching, which may be NULL. */
+void lii_kafka_buffer_fill(lii_kafka *k, const lii_kafka_lane *fetching);
+size_t lii_kafka_buffer_fetch(lii_kafka *k, lii_kafka_lane *lane, li_item *items, size_t max);
+void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane,
+                             int64_t last); /* to the record after last, or to the first one */
+void lii_kafka_buffer_finish(lii_kafka *k, lii_kafka_lane *lane, int64_t last);
+void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane);
+void lii_kafka_buffer_review(lii_kafka *k); /* about once a second */
+
+/* ---- record.c */
+lii_kafka_record *lii_kafka_record_new(const lii_kafka *k, rd_kafka_message_t *message); /* NULL: out of memory */
+void lii_kafka_record_lend(lii_kafka_record *record, li_item *item);
+void lii_kafka_record_release(const lii_kafka *k, lii_kafka_record *record);
+
+/* ---- lag.c */
+int lii_kafka_lag_tick(void *consumer);
+rd_kafka_topic_partition_list_t *lii_kafka_list_owned(const lii_kafka *k); /* each with RD_KAFKA_OFFSET_END */
+void lii_kafka_lag_follow(lii_kafka *k);                                   /* after the assignment has changed */
+int lii_kafka_lag_update(lii_kafka *k); /* returns 0 if there was no tick since the last call */
+void lii_kafka_lag_describe(lii_kafka *k, const lii_kafka_lane *lane, li_source_backlog *backlog);
 
 /* ---- start_offset.c */
-int lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions);
-void lii_kafka_start_offset_end(lii_kafka *k); /* waits for the thread */
+void lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions);
+int lii_kafka_start_offset_poll(lii_kafka *k);  /* returns 1 if a search has its result */
+void lii_kafka_start_offset_stop(lii_kafka *k); /* waits for the thread */
+void lii_kafka_start_offset_end(lii_kafka *k);  /* also frees the result */
 
 /* ---- digits.c */
 /* as lii_base64, where there is room; returns their end */

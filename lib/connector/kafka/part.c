@@ -15,6 +15,7 @@ typedef lii_kafka_cluster cluster;
 
 typedef struct clusters {
     lii_kafka_topics topics;
+    lii_kafka_producer *usual; /* of the first endpoint, for the records of other mappings; may be NULL */
     size_t n;
     cluster all[];
 } clusters;
@@ -23,7 +24,7 @@ static void clusters_free(void *self)
 {
     clusters *c = self;
 
-    lii_kafka_producer_free(c->topics.usual, 5000);
+    lii_kafka_producer_free(c->usual, 5000);
     pthread_mutex_destroy(&c->topics.lock);
     while (c->n > 0) {
         c->n--;
@@ -269,25 +270,26 @@ static li_status create_usual_producer(clusters *all, li_error *err)
 {
     static const lii_kafka_iam none = { .region = "" };
     const cluster *c = &all->all[0];
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    rd_kafka_conf_t *conf = lii_kafka_producer_conf_new();
     li_status status = lii_kafka_set(conf, "bootstrap.servers", c->servers, err);
-    const char *const *s;
 
-    for (s = c->settings; status == LI_OK && s[0]; s += 2)
-        status = lii_kafka_set(conf, s[0], s[1], err);
+    if (status == LI_OK)
+        status = lii_kafka_set_all(conf, c->settings, err);
     if (status != LI_OK || c->is_looked_up || c->is_iam) {
         rd_kafka_conf_destroy(conf);
         return lii_redact_error(err, status, lii_slice(c->uri, LI_Z));
     }
-    all->topics.usual = lii_kafka_producer_new(conf, &none, NULL);
-    if (!all->topics.usual)
+    all->usual = lii_kafka_producer_new(conf, &none, NULL);
+    if (!all->usual)
         return lii_no_memory(err, "a destination");
     return LI_OK;
 }
 
 static li_status put(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
 {
-    return lii_kafka_topics_put(&((clusters *)self)->topics, record, done, user, err);
+    clusters *c = self;
+
+    return lii_kafka_topics_put(&c->topics, c->usual, record, done, user, err);
 }
 
 static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)

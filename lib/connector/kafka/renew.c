@@ -55,7 +55,7 @@ static int poll_access(lii_kafka *k, lii_access *access)
     return status == LI_OK;
 }
 
-/* A client can be destroyed only when the mapping has stopped its partitions and released its records. */
+/* A client can be destroyed only when the mapping has stopped its partitions. */
 static void replace_client(lii_kafka *k)
 {
     lii_kafka_lane *lane;
@@ -65,7 +65,7 @@ static void replace_client(lii_kafka *k)
     k->is_renewing = 1;
     for (lane = k->lanes; lane && !lane->is_given; lane = lane->next)
         ;
-    if (!lane && k->n_fetches == 0)
+    if (!lane)
         lii_kafka_leave(k);
 }
 

@@ -6,19 +6,39 @@
 #include "connector/access/latest.h"
 #include "connector/kafka/login.h"
 
-enum { TAKEN_AT_ONCE = 50 };
-
 /* ---- its life */
+
+static void check_group(const lii_kafka *k)
+{
+    const char *group = k->group ? k->group : k->host->uuid;
+    char setting[256] = "";
+    size_t size = sizeof setting;
+
+    rd_kafka_conf_get(k->conf, "group.id", setting, &size);
+    if (setting[0] && strcmp(setting, group) != 0)
+        lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0,
+                         "the setting group.id is ignored; set ConsumerGroupId, or li_kafka_options.group in C");
+    if (!k->group && lii_kafka_host_reports(k->host) && !k->host->is_stored)
+        lii_kafka_report(
+            k->host, LI_SOURCE_WARNING, NULL, 0,
+            "the mapping names no consumer group and is not stored, so a restart will forget its position in %s; set ConsumerGroupId, or li_kafka_options.group in C",
+            k->topic);
+}
 
 static li_status kafka_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_kafka *k = self;
     struct timespec now;
+    li_status status;
 
     if (host->size < offsetof(li_source_host, from) + sizeof(void *) || !host->from)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
                         "the Kafka source needs a li_source_host of release 0.2 or later");
     k->host = host;
+    status = lii_kafka_destination_open(k, err);
+    if (status != LI_OK)
+        return status;
+    check_group(k);
     clock_gettime(CLOCK_REALTIME, &now);
     k->latest_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
     if (lii_source_age_ms(host) < k->latest_ms)
@@ -45,6 +65,8 @@ static void kafka_free(void *self)
 
     if (k->conf)
         rd_kafka_conf_destroy(k->conf);
+    if (k->producer_conf)
+        rd_kafka_conf_destroy(k->producer_conf);
     lii_kafka_login_free(k->login);
     lii_buf_fini(&k->text);
     lii_buf_fini(&k->head);
@@ -80,42 +102,38 @@ static li_status kafka_lanes(void *self, li_source_lane *lanes, size_t max, size
     return LI_OK;
 }
 
-static lii_kafka_lane *lane_of(const lii_kafka *k, const li_source_lane *like)
+/* Returns -1 for an empty text. */
+static int64_t number_of(const char *text, size_t len)
 {
-    lii_kafka_lane *lane = k->lanes;
+    uint64_t next;
 
-    while (lane && !lii_slice_is(like->id, lane->id))
-        lane = lane->next;
-    return lane;
+    return lii_log_offset(text, len, &next) ? (int64_t)(next - 1) : -1;
 }
 
-/* The group knows where a partition begins. A lane that lost records in our memory goes back behind the last one that
- * it has, or else to the first one that is not finished; that is the only call that waits, for a thread of
- * librdkafka's. */
+/* The ID of a lane is TOPIC-PARTITION. */
+static lii_kafka_lane *lane_of(const lii_kafka *k, const li_source_lane *like)
+{
+    li_slice id = lii_measured(like->id);
+    size_t at = strlen(k->topic) + 1;
+    lii_kafka_lane *lane = NULL;
+
+    if (id.len > at)
+        lane = lii_kafka_lane_at(k, (int32_t)number_of(id.ptr + at, id.len - at));
+    return lane && lii_slice_is(id, lane->id) ? lane : NULL;
+}
+
+/* The group knows where a partition begins. A lane that is started again still has its unfinished records. */
 static li_status kafka_start(void *self, const li_source_lane *like, const li_source_position *from)
 {
-    lii_kafka *k = self;
-    const lii_kafka_lane *lane = lane_of(k, like);
-    rd_kafka_topic_partition_list_t *list;
-    rd_kafka_error_t *error;
-    li_status status;
-    uint64_t offset;
+    lii_kafka_lane *lane = lane_of(self, like);
+    int64_t last = -1;
 
     if (!lane)
         return LI_E_CLOSED;
-    if (from->kind != LI_POSITION_STORED || !lii_log_offset(from->stored.ptr, from->stored.len, &offset)) {
-        if (lane->first < 0)
-            return LI_OK;
-        offset = (uint64_t)(lane->finished > lane->first ? lane->finished : lane->first);
-    }
-    list = rd_kafka_topic_partition_list_new(1);
-    rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = (int64_t)offset;
-    error = rd_kafka_seek_partitions(k->client, list, 1000);
-    status = error || list->elems[0].err ? LI_E_IO : LI_OK;
-    if (error)
-        rd_kafka_error_destroy(error);
-    rd_kafka_topic_partition_list_destroy(list);
-    return status;
+    if (from->kind == LI_POSITION_STORED)
+        last = number_of(from->stored.ptr, from->stored.len);
+    lii_kafka_buffer_rewind(self, lane, last);
+    return LI_OK;
 }
 
 static void kafka_stop(void *self, const li_source_lane *like)
@@ -137,119 +155,51 @@ static void kafka_stop(void *self, const li_source_lane *like)
 
 /* ---- records */
 
-static void give_item(li_item *item, lii_kafka_record *record, rd_kafka_message_t *m)
-{
-    rd_kafka_timestamp_type_t type;
-    uint64_t rest = (uint64_t)m->offset;
-    char *digit = record->offset + sizeof record->offset - 1;
-
-    record->message = m;
-    if (rd_kafka_message_headers(m, &record->headers) != RD_KAFKA_RESP_ERR_NO_ERROR)
-        record->headers = NULL;
-    record->size = lii_kafka_headers_size(record->headers);
-    record->timestamp = rd_kafka_message_timestamp(m, &type);
-    record->is_append_time = type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME;
-    record->partition = m->partition;
-    *digit = '\0';
-    do
-        *--digit = (char)('0' + rest % 10);
-    while ((rest /= 10) > 0);
-    memset(item, 0, sizeof *item);
-    item->tag = (uint64_t)m->offset;
-    item->sequence = item->identifier = lii_slice(digit, (size_t)(record->offset + sizeof record->offset - 1 - digit));
-    item->group = lii_slice(m->key, m->key ? m->key_len : 0);
-    if (record->timestamp > 0)
-        item->arrival_ms = (uint64_t)record->timestamp;
-    else
-        item->arrival_ms = 0;
-    item->lease_until_ms = UINT64_MAX;
-    item->data = m->payload;
-    item->data_len = m->payload ? m->len : 0;
-    item->internal = record;
-}
-
-/* A few at a time, each looked at while the processor has it. Returns how many came. */
-static size_t take_some(lii_kafka *k, const lii_kafka_lane *lane, size_t max, li_fetch *fetch)
-{
-    rd_kafka_message_t *messages[TAKEN_AT_ONCE];
-    lii_kafka_record *records = fetch->internal;
-    ssize_t n = rd_kafka_consume_batch_queue(lane->records, 0, messages, max < TAKEN_AT_ONCE ? max : TAKEN_AT_ONCE);
-    ssize_t i;
-
-    /* what says whether there are headers stands behind the payload, and is waited for at once */
-    for (i = 0; i < n; i++)
-        __builtin_prefetch((const char *)messages[i]->payload + messages[i]->len);
-    for (i = 0; i < n; i++) {
-        if (messages[i]->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-            give_item(&fetch->items[fetch->n], &records[fetch->n], messages[i]);
-            fetch->n++;
-            continue;
-        }
-        lii_kafka_trouble(k, messages[i]->err, rd_kafka_message_errstr(messages[i]));
-        rd_kafka_message_destroy(messages[i]);
-    }
-    return n > 0 ? (size_t)n : 0;
-}
-
-/* The queue tells of records when it had none: of those that come meanwhile it does not. */
+/* The engine may learn of a revocation only in its next turn, and should begin no more batches until then. */
 static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wait_ms, li_fetch *fetch)
 {
-    lii_kafka *k = self;
-    lii_kafka_lane *lane = lane_of(k, like);
-    size_t max = fetch->max < LII_LOG_FETCH_MOST ? fetch->max : LII_LOG_FETCH_MOST;
-    size_t there, n;
+    lii_kafka_lane *lane = lane_of(self, like);
 
     (void)wait_ms;
     fetch->n = 0;
     fetch->internal = NULL;
-    if (!lane || max == 0)
-        return lane ? LI_OK : LI_E_CLOSED;
-    there = rd_kafka_queue_length(lane->records);
-    if (there == 0)
-        return LI_OK;
-    if (there > max)
-        there = max;
-    fetch->internal = lii_alloc(&k->allocator, there * sizeof(lii_kafka_record));
-    if (!fetch->internal)
-        return LI_E_NOMEM;
-    k->n_fetches++;
-    while (there > 0 && (n = take_some(k, lane, there, fetch)) > 0)
-        there -= n;
-    if (fetch->n < max && rd_kafka_queue_length(lane->records) > 0)
-        k->host->post_event(k->host->host, LI_SOURCE_READY, NULL, 0);
-    if (fetch->n > 0)
-        lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
-    if (fetch->n > 0 && lane->first < 0)
-        lane->first = (int64_t)fetch->items[0].tag; /* kafka_start goes back to it */
+    if (!lane)
+        return LI_E_CLOSED;
+    if (fetch->max > 0 && !lane->until_ms)
+        fetch->n = lii_kafka_buffer_fetch(self, lane, fetch->items, fetch->max);
     return LI_OK;
 }
 
 static void kafka_release(void *self, li_fetch *fetch)
 {
-    lii_kafka *k = self;
-    size_t i;
-
-    for (i = 0; i < fetch->n; i++)
-        rd_kafka_message_destroy(((lii_kafka_record *)fetch->items[i].internal)->message);
-    if (fetch->internal && --k->n_fetches == 0 && k->is_renewing)
-        k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
-    lii_free(&k->allocator, fetch->internal);
-    fetch->internal = NULL;
+    for (size_t i = 0; i < fetch->n; i++)
+        lii_kafka_record_release(self, fetch->items[i].internal);
     fetch->n = 0;
+}
+
+static void kafka_backlog(void *self, const li_source_lane *like, li_source_backlog *backlog)
+{
+    const lii_kafka_lane *lane = lane_of(self, like);
+
+    if (!lane)
+        return;
+    lii_kafka_take_commits(self);
+    lii_kafka_lag_describe(self, lane, backlog);
 }
 
 /* ---- what is finished */
 
 static li_status kafka_commit(void *self, const li_source_lane *like, const char *position, size_t len)
 {
-    lii_kafka *k = self;
-    lii_kafka_lane *lane = lane_of(k, like);
-    uint64_t offset;
+    lii_kafka_lane *lane = lane_of(self, like);
+    int64_t last = number_of(position, len);
 
-    if (!lane || !lii_log_offset(position, len, &offset))
-        return lane ? LI_E_INVALID : LI_OK;
-    lane->finished = (int64_t)offset;
-    lii_kafka_commit(k, 0);
+    if (!lane)
+        return LI_OK;
+    if (last < 0)
+        return LI_E_INVALID;
+    lii_kafka_buffer_finish(self, lane, last);
+    lii_kafka_commit_soon(self);
     return LI_OK;
 }
 
@@ -286,47 +236,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .data = &lii_log_data,
                                    .view = lii_kafka_view,
                                    .traits = &lii_log_traits,
-                                   .describe = lii_kafka_describe };
-
-void lii_kafka_silent(const rd_kafka_t *client, int level, const char *facility, const char *text)
-{
-    (void)client;
-    (void)level;
-    (void)facility;
-    (void)text;
-}
-
-static li_status configure(lii_kafka *k, const li_kafka_options *o, li_slice servers, li_error *err)
-{
-    static const char *const ours[] = { "client.id", "lambdainvoke", "enable.auto.commit", "false",
-                                        "enable.auto.offset.store", "false", "auto.offset.reset", "earliest",
-                                        "partition.assignment.strategy", "cooperative-sticky", "max.poll.interval.ms",
-                                        "900000", "statistics.interval.ms", "60000", "queued.max.messages.kbytes",
-                                        "65536",
-                                        /* a tenth less work a record than with 1 MB, here and at the broker */
-                                        "fetch.message.max.bytes", "2000000", NULL };
-    char *text = lii_copy_text(&k->allocator, servers.ptr, servers.len);
-    const char *const *s;
-    li_status status;
-
-    if (!text)
-        return lii_no_memory(err, "a source");
-    k->conf = rd_kafka_conf_new();
-    rd_kafka_conf_set_log_cb(k->conf, lii_kafka_silent);
-    rd_kafka_conf_set_events(k->conf, RD_KAFKA_EVENT_REBALANCE | RD_KAFKA_EVENT_ERROR | RD_KAFKA_EVENT_FETCH |
-                                          RD_KAFKA_EVENT_STATS | RD_KAFKA_EVENT_OFFSET_COMMIT);
-    status = lii_kafka_set(k->conf, "bootstrap.servers", text, err);
-    lii_free(&k->allocator, text);
-    for (s = ours; status == LI_OK && *s; s += 2)
-        status = lii_kafka_set(k->conf, s[0], s[1], err);
-    /* a full queue is looked at again; before 2.2 it is a second, and no setting */
-    rd_kafka_conf_set(k->conf, "fetch.queue.backoff.ms", "10", NULL, 0);
-    if (status == LI_OK)
-        status = lii_kafka_access(k->conf, o, err);
-    for (s = o->settings; status == LI_OK && s && s[0] && s[1]; s += 2)
-        status = lii_kafka_set(k->conf, s[0], s[1], err);
-    return status;
-}
+                                   .describe = lii_kafka_describe,
+                                   .backlog = kafka_backlog };
 
 static int is_topic(li_slice topic)
 {
@@ -394,7 +305,7 @@ li_status li_kafka_source_new(const li_kafka_options *options, li_source *source
         !copy(k, lii_measured(o.shown_servers).len ? o.shown_servers : servers, &k->servers))
         status = lii_no_memory(err, "a source");
     else
-        status = configure(k, &o, servers, err);
+        status = lii_kafka_configure(k, &o, err);
     if (status != LI_OK) {
         kafka_free(k);
         return status;

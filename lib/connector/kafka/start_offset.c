@@ -1,16 +1,15 @@
-/* start_offset.c - finds the offset at which a partition without a committed offset starts, for LATEST and
- * AT_TIMESTAMP.
+/* start_offset.c - finds the offsets at which newly assigned partitions start: the group's committed offset, or else the
+ * mapping's starting position.
  *
- * librdkafka has only blocking calls for this, so a short-lived thread makes them and then assigns the partitions. The
- * offsets are committed at once, so that a restart before the first record begins at the same offset (ESM-105, 143,
- * 352). LATEST is searched by the time of the mapping's creation, because joining the group can take long, and the
- * records of that time must not be skipped. */
+ * librdkafka has only blocking calls for this, so a short-lived thread makes them. group.c commits the result at once, so that a
+ * restart before the first record begins at the same offset (ESM-105, 143, 352). LATEST is searched by the time of the
+ * mapping's creation, because joining the group can take long, and the records of that time must not be skipped. */
 #include <time.h>
 
 #include "base/os.h"
 #include "connector/kafka/kafka.h"
 
-enum { ASK_MS = 3000, AGAIN_NS = 200000000 };
+enum { ASK_MS = 3000, AGAIN_NS = 200000000, CLOCK_SKEW_MS = 60000 };
 
 /* Those without a commit, which is what their offset says. */
 static rd_kafka_topic_partition_list_t *list_new(const rd_kafka_topic_partition_list_t *all, int64_t ask)
@@ -24,22 +23,19 @@ static rd_kafka_topic_partition_list_t *list_new(const rd_kafka_topic_partition_
     return list;
 }
 
-/* What is asked of a log is a time, or RD_KAFKA_OFFSET_END. */
-static rd_kafka_resp_err_t ask(rd_kafka_t *client, rd_kafka_topic_partition_list_t *all, int64_t time)
+static rd_kafka_resp_err_t first_error(rd_kafka_resp_err_t err, const rd_kafka_topic_partition_list_t *list)
 {
-    rd_kafka_topic_partition_list_t *list = list_new(all, time);
-    rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
-    int i;
-
-    if (list->cnt)
-        err = rd_kafka_offsets_for_times(client, list, ASK_MS);
-    for (i = 0; err == RD_KAFKA_RESP_ERR_NO_ERROR && i < list->cnt; i++) {
+    for (int i = 0; !err && i < list->cnt; i++)
         err = list->elems[i].err;
-        rd_kafka_topic_partition_list_set_offset(all, list->elems[i].topic, list->elems[i].partition,
-                                                 list->elems[i].offset);
-    }
-    rd_kafka_topic_partition_list_destroy(list);
     return err;
+}
+
+/* Replaces each time in the list with the offset of the first record that is at least as late, or with a negative one. */
+static rd_kafka_resp_err_t ask(const lii_kafka *k, rd_kafka_topic_partition_list_t *list)
+{
+    if (list->cnt == 0)
+        return RD_KAFKA_RESP_ERR_NO_ERROR;
+    return first_error(rd_kafka_offsets_for_times(k->client, list, ASK_MS), list);
 }
 
 /* How many partitions the topic has. */
@@ -62,16 +58,18 @@ static rd_kafka_resp_err_t count(const lii_kafka *k, int32_t *n)
     return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-/* Behind the last partition of which the group has a commit; 0: it has none. A mapping commits where each partition
- * begins: in a later life those without a commit are new. */
+/* A mapping commits the start of every partition, and Kafka adds partitions at the end. If exactly the first partitions have
+ * commits, the others were therefore added since. Returns the number of old ones in that case, and otherwise 0. */
 static int32_t count_known(const rd_kafka_topic_partition_list_t *all)
 {
     int32_t n = 0;
-    int i;
 
-    for (i = 0; i < all->cnt; i++)
+    for (int i = 0; i < all->cnt; i++)
         if (all->elems[i].offset >= 0 && all->elems[i].partition >= n)
             n = all->elems[i].partition + 1;
+    for (int i = 0; i < all->cnt; i++)
+        if (all->elems[i].offset < 0 && all->elems[i].partition < n)
+            return 0;
     return n;
 }
 
@@ -86,88 +84,133 @@ static void start_new_partitions(const lii_kafka *k, rd_kafka_topic_partition_li
             all->elems[i].offset = 0;
 }
 
-/* A synchronous rd_kafka_commit has no timeout, and waits for session.timeout.ms if the coordinator is unreachable. */
-static rd_kafka_resp_err_t commit(rd_kafka_t *client, const rd_kafka_topic_partition_list_t *offsets)
+/* A record that is dated in the future says nothing about when it arrived, and hides all later ones from the search. */
+static int64_t choose(const lii_kafka *k, const rd_kafka_topic_partition_t *found, int64_t future, int64_t end)
 {
-    rd_kafka_queue_t *results = rd_kafka_queue_new(client);
-    rd_kafka_resp_err_t err = rd_kafka_commit_queue(client, offsets, results, NULL, NULL);
-    rd_kafka_event_t *event = NULL;
+    if (found->offset < 0 || found->offset >= end)
+        return end;
+    if (k->host->from->kind != LI_POSITION_LATEST || found->offset != future)
+        return found->offset;
+    lii_kafka_report(
+        k->host, LI_SOURCE_WARNING, NULL, 0,
+        "%s-%d starts at its current end, offset %lld, because the record at offset %lld is dated in the future; check the producer's clock",
+        k->topic, found->partition, (long long)end, (long long)future);
+    return end;
+}
 
-    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-        event = rd_kafka_queue_poll(results, ASK_MS);
-        err = event ? rd_kafka_event_error(event) : RD_KAFKA_RESP_ERR__TIMED_OUT;
+/* The ends are asked for first, so that a record which arrives between the requests is not skipped. */
+static rd_kafka_resp_err_t search_by_time(const lii_kafka *k, rd_kafka_topic_partition_list_t *all)
+{
+    const li_source_position *from = k->host->from;
+    uint64_t time_ms = from->kind == LI_POSITION_TIME ? from->time_ms : k->latest_ms;
+    rd_kafka_topic_partition_list_t *ends = list_new(all, RD_KAFKA_OFFSET_END);
+    rd_kafka_topic_partition_list_t *found = list_new(all, (int64_t)time_ms);
+    rd_kafka_topic_partition_list_t *future = list_new(all, (int64_t)time(NULL) * 1000 + CLOCK_SKEW_MS);
+    rd_kafka_resp_err_t err = ask(k, ends);
+    int at = 0;
+
+    if (!err)
+        err = ask(k, found);
+    if (!err)
+        err = ask(k, future);
+    for (int i = 0; !err && i < all->cnt; i++) {
+        if (all->elems[i].offset >= 0)
+            continue;
+        all->elems[i].offset = choose(k, &found->elems[at], future->elems[at].offset, ends->elems[at].offset);
+        at++;
     }
-    if (event)
-        rd_kafka_event_destroy(event);
-    rd_kafka_queue_destroy(results);
+    rd_kafka_topic_partition_list_destroy(ends);
+    rd_kafka_topic_partition_list_destroy(found);
+    rd_kafka_topic_partition_list_destroy(future);
     return err;
 }
 
+/* TRIM_HORIZON is left to librdkafka's auto.offset.reset. */
 static rd_kafka_resp_err_t find(lii_kafka *k)
 {
-    rd_kafka_topic_partition_list_t *all = k->start_offset.partitions;
-    rd_kafka_topic_partition_list_t *fresh;
-    const li_source_position *from = k->host->from;
-    rd_kafka_resp_err_t err = rd_kafka_committed(k->client, all, ASK_MS);
+    lii_kafka_start_offset *p = &k->start_offset;
+    rd_kafka_resp_err_t err = first_error(rd_kafka_committed(k->client, p->committed, ASK_MS), p->committed);
 
-    if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
+    if (err)
         return err;
-    if (k->start_offset.n_old == 0)
-        k->start_offset.n_old = count_known(all);
-    if (k->start_offset.n_old == 0)
-        err = count(k, &k->start_offset.n_old);
-    if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
+    for (int i = 0; i < p->committed->cnt; i++)
+        p->partitions->elems[i].offset = p->committed->elems[i].offset;
+    if (k->host->from->kind == LI_POSITION_TRIM_HORIZON)
+        return RD_KAFKA_RESP_ERR_NO_ERROR;
+    if (p->n_old == 0)
+        p->n_old = count_known(p->partitions);
+    if (p->n_old == 0)
+        err = count(k, &p->n_old);
+    if (err)
         return err;
-    fresh = list_new(all, RD_KAFKA_OFFSET_INVALID);
-    start_new_partitions(k, all);
-    err = ask(k->client, all, (int64_t)(from->kind == LI_POSITION_TIME ? from->time_ms : k->latest_ms));
-    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) /* where no record is that late, too */
-        err = ask(k->client, all, RD_KAFKA_OFFSET_END);
-    if (err == RD_KAFKA_RESP_ERR_NO_ERROR && fresh->cnt > 0) {
-        int i;
-
-        for (i = 0; i < fresh->cnt; i++)
-            fresh->elems[i].offset =
-                rd_kafka_topic_partition_list_find(all, fresh->elems[i].topic, fresh->elems[i].partition)->offset;
-        err = commit(k->client, fresh);
-    }
-    rd_kafka_topic_partition_list_destroy(fresh);
-    return err;
+    start_new_partitions(k, p->partitions);
+    return search_by_time(k, p->partitions);
 }
 
 static void *find_offsets(void *user)
 {
     static const struct timespec pause = { 0, AGAIN_NS };
+    rd_kafka_resp_err_t reported = RD_KAFKA_RESP_ERR_NO_ERROR;
+    rd_kafka_resp_err_t err;
     lii_kafka *k = user;
 
-    while ((k->start_offset.err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR &&
-           !atomic_load_explicit(&k->start_offset.is_ended, memory_order_relaxed))
+    while ((err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        if (atomic_load(&k->start_offset.is_ended))
+            return NULL;
+        if (err != reported)
+            lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0,
+                             "cannot look up the starting offsets of %s, and keeps trying: %s", k->topic,
+                             rd_kafka_err2str(err));
+        reported = err;
         nanosleep(&pause, NULL);
-    atomic_store_explicit(&k->start_offset.is_done, 1, memory_order_release); /* pairs with lii_kafka_serve's acquire */
+    }
+    atomic_store(&k->start_offset.is_done, 1);
     k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
     return NULL;
 }
 
-int lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
+void lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
     lii_kafka_start_offset *p = &k->start_offset;
 
     p->partitions = rd_kafka_topic_partition_list_copy(partitions);
-    atomic_store_explicit(&p->is_done, 0, memory_order_relaxed);
-    atomic_store_explicit(&p->is_ended, 0, memory_order_relaxed);
-    p->is_running = lii_spawn(&p->thread, find_offsets, k) == 0;
-    return p->is_running;
+    rd_kafka_topic_partition_list_sort(p->partitions, NULL, NULL);
+    p->committed = rd_kafka_topic_partition_list_copy(p->partitions);
+    atomic_store(&p->is_done, 0);
+    atomic_store(&p->is_ended, 0);
+}
+
+/* If the thread cannot be started, the next call tries again. */
+int lii_kafka_start_offset_poll(lii_kafka *k)
+{
+    lii_kafka_start_offset *p = &k->start_offset;
+
+    if (!p->partitions)
+        return 0;
+    if (!p->is_running && !atomic_load(&p->is_ended))
+        p->is_running = lii_spawn(&p->thread, find_offsets, k) == 0;
+    return atomic_load(&p->is_done);
+}
+
+void lii_kafka_start_offset_stop(lii_kafka *k)
+{
+    lii_kafka_start_offset *p = &k->start_offset;
+
+    atomic_store(&p->is_ended, 1);
+    if (p->is_running)
+        pthread_join(p->thread, NULL);
+    p->is_running = 0;
 }
 
 void lii_kafka_start_offset_end(lii_kafka *k)
 {
     lii_kafka_start_offset *p = &k->start_offset;
 
-    atomic_store_explicit(&p->is_ended, 1, memory_order_relaxed);
-    if (p->is_running)
-        pthread_join(p->thread, NULL);
-    p->is_running = 0;
-    if (p->partitions)
-        rd_kafka_topic_partition_list_destroy(p->partitions);
+    if (!p->partitions)
+        return;
+    lii_kafka_start_offset_stop(k);
+    rd_kafka_topic_partition_list_destroy(p->partitions);
+    rd_kafka_topic_partition_list_destroy(p->committed);
     p->partitions = NULL;
+    p->committed = NULL;
 }

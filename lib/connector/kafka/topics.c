@@ -1,21 +1,22 @@
 /* topics.c - kafka://TOPIC as a destination: what was given up becomes messages of that topic, with the keys that they
  * had (ESM-200, 208).
  *
- * Each mapping has a producer with its own login. Its client is created with the first record, and its results come on
- * a thread of librdkafka's. */
+ * Each mapping has a producer with its own login. Its client is created with the first record, or at once if it has an
+ * on-failure topic to check. Its results come on a thread of librdkafka's. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/error.h"
 #include "connector/kafka/kafka.h"
 
-enum { PURGE_MS = 5000 };
+enum { PURGE_MS = 5000, CHECK_MS = 1000, REFUSALS_MOST = 3 };
 
 struct lii_kafka_producer {
     rd_kafka_conf_t *conf;
     lii_kafka_iam iam;
     lii_kafka *source;        /* NULL: none */
     lii_kafka_client *client; /* NULL until the first record */
+    int n_refusals;           /* of the on-failure topic; used only by the ticker */
     char last_error[300];     /* of a connection; used only on librdkafka's thread */
 };
 
@@ -76,6 +77,60 @@ static void on_event(rd_kafka_t *client, rd_kafka_event_t *event, void *user)
     rd_kafka_event_destroy(event);
 }
 
+static li_status start_client(lii_kafka_producer *p, li_error *err)
+{
+    rd_kafka_queue_t *results, *thread;
+    char why[200];
+
+    p->client = lii_kafka_client_new(RD_KAFKA_PRODUCER, rd_kafka_conf_dup(p->conf), &p->iam, p, why, sizeof why);
+    if (!p->client)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "cannot create a Kafka producer: %s", why);
+    results = rd_kafka_queue_get_main(p->client->handle);
+    thread = rd_kafka_queue_get_background(p->client->handle);
+    rd_kafka_queue_forward(results, thread);
+    rd_kafka_queue_destroy(results);
+    rd_kafka_queue_destroy(thread);
+    return LI_OK;
+}
+
+/* Asks until the topic is there. A broker that creates topics on demand refuses the first requests too. */
+static int check_topic(void *producer)
+{
+    lii_kafka_producer *p = producer;
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(p->client->handle, p->source->dead_topic, NULL);
+    const struct rd_kafka_metadata *about = NULL;
+    rd_kafka_resp_err_t err;
+
+    if (!topic) {
+        atomic_store(&p->source->dead_topic_err, rd_kafka_last_error());
+        return 0;
+    }
+    err = rd_kafka_metadata(p->client->handle, 0, topic, &about, CHECK_MS);
+    rd_kafka_topic_destroy(topic);
+    if (err || !about)
+        return 1; /* the consumer reports an unreachable cluster */
+    err = about->topic_cnt == 1 ? about->topics[0].err : RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC;
+    rd_kafka_metadata_destroy(about);
+    if (err && p->n_refusals < REFUSALS_MOST)
+        p->n_refusals++;
+    else
+        atomic_store(&p->source->dead_topic_err, err);
+    return err != RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static void begin_check(lii_kafka_producer *p)
+{
+    li_error err = LI_ERROR_INIT;
+
+    if (start_client(p, &err) != LI_OK || !p->client) {
+        lii_kafka_report(p->source->host, LI_SOURCE_WARNING, NULL, 0, "%s", err.text);
+        atomic_store(&p->source->dead_topic_err, RD_KAFKA_RESP_ERR__INVALID_ARG);
+    } else if (!lii_kafka_ticker_start(&p->client->ticker, check_topic, p)) {
+        lii_kafka_report(p->source->host, LI_SOURCE_WARNING, NULL, 0,
+                         "cannot start a thread to check the on-failure topic");
+    }
+}
+
 lii_kafka_producer *lii_kafka_producer_new(rd_kafka_conf_t *conf, const lii_kafka_iam *iam, lii_kafka *source)
 {
     lii_kafka_producer *p = calloc(1, sizeof *p);
@@ -87,10 +142,11 @@ lii_kafka_producer *lii_kafka_producer_new(rd_kafka_conf_t *conf, const lii_kafk
     p->conf = conf;
     p->iam = *iam;
     p->source = source;
-    rd_kafka_conf_set_log_cb(conf, lii_kafka_silent);
     rd_kafka_conf_set_events(conf, RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);
     rd_kafka_conf_set_background_event_cb(conf, on_event);
     lii_kafka_set(conf, "statistics.interval.ms", "0", NULL);
+    if (source && source->dead_topic)
+        begin_check(p);
     return p;
 }
 
@@ -131,22 +187,6 @@ void lii_kafka_producer_set(lii_kafka *k, lii_kafka_producer *producer)
     lii_kafka_producer_free(old, producer ? 0 : PURGE_MS);
 }
 
-static li_status start_client(lii_kafka_producer *p, li_error *err)
-{
-    rd_kafka_queue_t *results, *thread;
-    char why[200];
-
-    p->client = lii_kafka_client_new(RD_KAFKA_PRODUCER, rd_kafka_conf_dup(p->conf), &p->iam, p, why, sizeof why);
-    if (!p->client)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "cannot create a Kafka producer: %s", why);
-    results = rd_kafka_queue_get_main(p->client->handle);
-    thread = rd_kafka_queue_get_background(p->client->handle);
-    rd_kafka_queue_forward(results, thread);
-    rd_kafka_queue_destroy(results);
-    rd_kafka_queue_destroy(thread);
-    return LI_OK;
-}
-
 static li_status produce(rd_kafka_t *client, const char *topic, const li_record *record, delivery *d, li_error *err)
 {
     li_slice key = { NULL, 0 };
@@ -177,11 +217,11 @@ static lii_kafka_producer *producer_of_locked(const lii_kafka_topics *t, const l
 
     while (k && !lii_slice_is(lii_measured(record->mapping), k->host->uuid))
         k = k->next;
-    return k ? k->producer : t->usual;
+    return k ? k->producer : NULL;
 }
 
-li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_destination_done done, void *user,
-                               li_error *err)
+li_status lii_kafka_topics_put(lii_kafka_topics *t, lii_kafka_producer *usual, const li_record *record,
+                               li_destination_done done, void *user, li_error *err)
 {
     static const char scheme[] = "kafka://";
     int has_error = record->size >= offsetof(li_record, error_size) + sizeof record->error_size;
@@ -206,6 +246,8 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_
     }
     pthread_mutex_lock(&t->lock);
     p = producer_of_locked(t, record);
+    if (!p)
+        p = usual;
     if (!p)
         status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, topic,
                            "no Kafka cluster is configured for the destination kafka://%.200s", topic);

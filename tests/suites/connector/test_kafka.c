@@ -735,7 +735,7 @@ START_TEST(test_esm_290_a_member_commits_what_is_finished_and_gives_up_no_partit
                                           "max.poll.interval.ms",
                                           "900000",
                                           "queued.max.messages.kbytes",
-                                          "65536",
+                                          "8192",
                                           NULL };
     li_kafka_options options = LI_KAFKA_OPTIONS_INIT;
     const char *const *s;

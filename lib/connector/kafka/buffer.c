@@ -1,0 +1,307 @@
+/* buffer.c - holds the records of all partitions within one budget, from their arrival until they are finished. source.c and
+ * group.c call it in the mapping's turn.
+ *
+ * librdkafka limits each of its queues separately, so all partitions share one, and its records are sorted into lanes here.
+ * If the lane of the next record is full, the whole queue waits while the handlers are fast. Otherwise that partition is
+ * paused, so that the others can go on. Pausing comes second because librdkafka discards what it has prefetched. */
+#include "base/list.h"
+#include "connector/kafka/kafka.h"
+
+enum { BRISK_MS = 500, STARVED_MS = 5000 };
+
+static size_t size_of(const lii_kafka_record *r)
+{
+    return sizeof *r + r->key.len + r->value.len + r->size;
+}
+
+/* ---- flow control */
+
+/* A lane may hold as much as is still free, so one alone gets half of the budget. Each also has a share that blocked lanes cannot take. */
+static size_t limit_of(const lii_kafka *k)
+{
+    const lii_kafka_buffer *b = &k->buffer;
+    size_t share = b->budget / 2 / (k->n_owned + 1);
+
+    return b->bytes + share < b->budget ? b->budget - b->bytes : share;
+}
+
+/* Before librdkafka 2.2, a thread that has nothing to fetch sleeps for a second, unless it gets a request to send. This one's response is ignored. */
+static void wake_fetchers(lii_kafka *k)
+{
+    rd_kafka_topic_partition_list_t *list;
+
+    k->buffer.moved = 0;
+    if (!lii_kafka_is_older_than(2, 2, 0))
+        return;
+    list = lii_kafka_list_owned(k);
+    rd_kafka_offsets_for_times(k->client, list, 0);
+    rd_kafka_topic_partition_list_destroy(list);
+}
+
+/* A partition resumes after the last message that was taken from the queue. */
+static void set_paused(lii_kafka *k, lii_kafka_lane *lane, int is_paused)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+
+    rd_kafka_topic_partition_list_add(list, k->topic, lane->partition);
+    if (is_paused)
+        rd_kafka_pause_partitions(k->client, list);
+    else
+        rd_kafka_resume_partitions(k->client, list);
+    rd_kafka_topic_partition_list_destroy(list);
+    lane->is_paused = is_paused;
+    k->buffer.moved = k->buffer.queue_size; /* the next fill wakes the fetchers */
+}
+
+/* The handlers are fast if they take a quarter of librdkafka's queue in BRISK_MS. */
+static void note_consumed(lii_kafka_buffer *b, size_t bytes)
+{
+    b->bytes -= bytes;
+    b->consumed += bytes;
+    if (b->consumed < b->queue_size / 4)
+        return;
+    b->consumed = 0;
+    b->brisk_until_ms = lii_kafka_real_ms() + BRISK_MS;
+}
+
+static int may_wait(const lii_kafka_buffer *b, uint64_t now_ms)
+{
+    return b->n_starved == 0 && now_ms < b->brisk_until_ms;
+}
+
+static void note_fed(lii_kafka *k, lii_kafka_lane *lane, uint64_t now_ms)
+{
+    if (lane->is_starved)
+        k->buffer.n_starved--;
+    lane->is_starved = 0;
+    lane->fed_ms = now_ms;
+}
+
+/* Each time that its queue was full, librdkafka begins with the same partitions, and these can fill the whole response. */
+void lii_kafka_buffer_review(lii_kafka *k)
+{
+    uint64_t now_ms = lii_kafka_real_ms();
+
+    for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next) {
+        if (lane->until_ms || lane->unfetched || lane->end <= lane->expected) {
+            note_fed(k, lane, now_ms);
+        } else if (!lane->is_starved && now_ms >= lane->fed_ms + STARVED_MS) {
+            lane->is_starved = 1;
+            k->buffer.n_starved++;
+        }
+    }
+}
+
+/* ---- arriving records */
+
+/* Compaction and transactions leave gaps too, but not before the start of the log. */
+static void report_deleted(const lii_kafka *k, const lii_kafka_lane *lane, int64_t offset)
+{
+    int64_t start = -1;
+    int64_t end;
+
+    rd_kafka_get_watermark_offsets(k->client, k->topic, lane->partition, &start, &end);
+    if (start > offset)
+        start = offset;
+    if (start > lane->expected)
+        lii_kafka_report(k->host, LI_SOURCE_SKIPPED, lane, (uint64_t)(start - lane->expected),
+                         "the offsets %lld to %lld were deleted before they were read; check the topic's retention",
+                         (long long)lane->expected, (long long)start - 1);
+}
+
+/* The records that are still held are from the old log, so their offsets must not be committed. */
+static void start_over(const lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
+{
+    lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0,
+                     "the offset has gone back from %lld to %lld, because the topic was recreated or truncated",
+                     (long long)lane->expected, (long long)offset);
+    for (lii_kafka_record *r = lane->first; r; r = r->next)
+        r->resume_at = offset;
+    lane->finished = offset;
+    lane->committed = -1;
+}
+
+/* The partition goes on at this offset. A gap, such as a transaction's marker, is committed with the record before it. */
+static void move_to(const lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
+{
+    if (offset < lane->expected) {
+        start_over(k, lane, offset);
+    } else if (lane->expected >= 0 && offset > lane->expected) {
+        report_deleted(k, lane, offset);
+        if (lane->last)
+            lane->last->resume_at = offset;
+        else
+            lane->finished = offset;
+    }
+    lane->expected = offset;
+}
+
+/* librdkafka pauses all partitions for a rebalance. A message that is taken at that moment comes again. */
+static int is_repeated(const lii_kafka_lane *lane, const rd_kafka_message_t *m)
+{
+    return m->offset == lane->expected - 1 && rd_kafka_message_timestamp(m, NULL) == lane->last_timestamp;
+}
+
+/* Returns 0 if the message has to wait. */
+static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m, uint64_t now_ms)
+{
+    int is_full = lane->bytes > limit_of(k);
+    lii_kafka_record *r;
+
+    if (is_full && may_wait(&k->buffer, now_ms))
+        return 0;
+    r = lii_kafka_record_new(k, m);
+    if (!r) {
+        lii_kafka_trouble(k, RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE, "out of memory for a record");
+        return 0;
+    }
+    move_to(k, lane, r->offset);
+    lane->expected++;
+    lane->last_timestamp = r->timestamp;
+    LII_LIST_ADD(lane->first, lane->last, r);
+    if (!lane->unfetched)
+        lane->unfetched = r;
+    lane->bytes += size_of(r);
+    k->buffer.bytes += size_of(r);
+    k->buffer.moved += size_of(r);
+    if (is_full && !lane->is_paused)
+        set_paused(k, lane, 1);
+    lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
+    return 1;
+}
+
+/* Returns 0 if the message has to wait. */
+static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m, uint64_t now_ms)
+{
+    int is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+
+    if (m->err && !is_end) {
+        lii_kafka_trouble(k, m->err, rd_kafka_message_errstr(m));
+        return 1;
+    }
+    if (!lane || lane->until_ms)
+        return 1;
+    note_fed(k, lane, now_ms);
+    if (!is_end)
+        return is_repeated(lane, m) || add_record(k, lane, m, now_ms);
+    move_to(k, lane, m->offset);
+    return 1;
+}
+
+/* Messages are taken singly, because rd_kafka_consume_batch_queue of librdkafka 2.0 can lose some when a partition is paused. */
+void lii_kafka_buffer_fill(lii_kafka *k, const lii_kafka_lane *fetching)
+{
+    lii_kafka_buffer *b = &k->buffer;
+    uint64_t now_ms = lii_kafka_real_ms();
+    int has_news = 0;
+
+    if (b->bytes == 0)
+        b->brisk_until_ms = now_ms + BRISK_MS;
+    while (b->head || (b->head = rd_kafka_consume_queue(b->queue, 0)) != NULL) {
+        lii_kafka_lane *lane = lii_kafka_lane_at(k, b->head->partition);
+        int was_empty = lane && !lane->unfetched;
+
+        if (!take_message(k, lane, b->head, now_ms))
+            break;
+        if (was_empty && lane->unfetched && lane != fetching)
+            has_news = 1;
+        rd_kafka_message_destroy(b->head);
+        b->head = NULL;
+    }
+    if (b->moved >= b->queue_size / 2)
+        wake_fetchers(k);
+    if (has_news)
+        k->host->post_event(k->host->host, LI_SOURCE_READY, NULL, 0);
+}
+
+/* ---- the engine's side */
+
+static size_t lend_records(lii_kafka *k, lii_kafka_lane *lane, li_item *items, size_t max)
+{
+    size_t bytes = 0;
+    size_t n = 0;
+
+    for (; n < max && lane->unfetched; lane->unfetched = lane->unfetched->next) {
+        lii_kafka_record_lend(lane->unfetched, &items[n++]);
+        bytes += size_of(lane->unfetched);
+    }
+    lane->bytes -= bytes;
+    note_consumed(&k->buffer, bytes);
+    return n;
+}
+
+/* A queue that is not empty announces no records, so the room that a fetch makes is filled at once. */
+size_t lii_kafka_buffer_fetch(lii_kafka *k, lii_kafka_lane *lane, li_item *items, size_t max)
+{
+    size_t n;
+
+    lii_kafka_buffer_fill(k, lane);
+    n = lend_records(k, lane, items, max);
+    if (lane->is_paused && lane->bytes <= limit_of(k) / 4)
+        set_paused(k, lane, 0);
+    if (n > 0)
+        lii_kafka_buffer_fill(k, NULL);
+    return n;
+}
+
+static lii_kafka_record *find_fetched(const lii_kafka_lane *lane, int64_t offset)
+{
+    for (lii_kafka_record *r = lane->first; r && r != lane->unfetched; r = r->next)
+        if (r->offset == offset)
+            return r;
+    return NULL;
+}
+
+void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
+{
+    const lii_kafka_record *kept = find_fetched(lane, last);
+    lii_kafka_record *from = kept ? kept->next : lane->first;
+
+    for (const lii_kafka_record *r = from; r && r != lane->unfetched; r = r->next) {
+        lane->bytes += size_of(r);
+        k->buffer.bytes += size_of(r);
+    }
+    lane->unfetched = from;
+}
+
+static void release_before(const lii_kafka *k, lii_kafka_lane *lane, const lii_kafka_record *kept)
+{
+    while (lane->first && lane->first != kept) {
+        lii_kafka_record *r = lane->first;
+
+        lane->first = r->next;
+        lii_kafka_record_release(k, r);
+    }
+    if (!lane->first)
+        lane->last = NULL;
+}
+
+/* The record is gone if its partition has been lost. */
+void lii_kafka_buffer_finish(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
+{
+    const lii_kafka_record *r = find_fetched(lane, last);
+
+    if (!r)
+        return;
+    lane->finished = r->resume_at;
+    release_before(k, lane, r->next);
+}
+
+/* librdkafka would keep the partition paused in its next assignment. */
+void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane)
+{
+    lii_kafka_buffer *b = &k->buffer;
+
+    if (b->head && b->head->partition == lane->partition) {
+        rd_kafka_message_destroy(b->head);
+        b->head = NULL;
+    }
+    if (lane->is_paused && !k->is_closing)
+        set_paused(k, lane, 0);
+    release_before(k, lane, NULL);
+    note_fed(k, lane, lii_kafka_real_ms());
+    b->bytes -= lane->bytes;
+    lane->bytes = 0;
+    lane->unfetched = NULL;
+    lane->finished = -1;
+}

@@ -1,0 +1,188 @@
+/* commit.c - commits the offsets of finished records (ESM-144, 291, 296). source.c and group.c call it.
+ *
+ * No commit is sent while the consumer joins its group. It would wait behind the JoinGroup request, and then be refused for
+ * its old generation. Before 2.10, librdkafka then gives up all partitions, whose last records run again.
+ *
+ * librdkafka has no event for the start of a cooperative rebalance. An interceptor sees the JoinGroup, but only once it is sent,
+ * which is too late for those versions. Their debug log tells of the decision to join, so it is turned on and read here.
+ * A commit must not race with that decision either. It therefore also waits at the two points where librdkafka takes it: after
+ * a revocation (group.c), and for a moment after the response to each heartbeat. */
+#include <stdio.h>
+
+#include "connector/kafka/kafka.h"
+
+enum { API_JOIN_GROUP = 11, API_HEARTBEAT = 12 }; /* request keys of Kafka's protocol */
+enum { COMMIT_EVERY_MS = 20 };
+
+static const char interceptor[] = "lambdainvoke";
+
+/* ---- when a commit is safe */
+
+void lii_kafka_set_joining(lii_kafka_client *c, int is_joining)
+{
+    pthread_mutex_lock(&c->lock);
+    c->is_joining = is_joining;
+    pthread_mutex_unlock(&c->lock);
+}
+
+int lii_kafka_is_joining(lii_kafka_client *c)
+{
+    int is_joining;
+
+    pthread_mutex_lock(&c->lock);
+    is_joining = c->is_joining;
+    pthread_mutex_unlock(&c->lock);
+    return is_joining;
+}
+
+static rd_kafka_resp_err_t on_request(rd_kafka_t *handle, int fd, const char *broker, int32_t broker_id, int16_t key,
+                                      int16_t version, int32_t id, size_t size, void *consumer)
+{
+    (void)handle, (void)fd, (void)broker, (void)broker_id, (void)version, (void)id, (void)size;
+    if (key == API_JOIN_GROUP)
+        lii_kafka_set_joining(consumer, 1);
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t on_response(rd_kafka_t *handle, int fd, const char *broker, int32_t broker_id, int16_t key,
+                                       int16_t version, int32_t id, size_t size, int64_t rtt, rd_kafka_resp_err_t err,
+                                       void *consumer)
+{
+    lii_kafka_client *c = consumer;
+
+    (void)handle, (void)fd, (void)broker, (void)broker_id, (void)version, (void)id, (void)size, (void)rtt, (void)err;
+    if (key == API_HEARTBEAT) {
+        pthread_mutex_lock(&c->lock);
+        c->heartbeat_ms = lii_kafka_real_ms();
+        pthread_mutex_unlock(&c->lock);
+    }
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): librdkafka sets the type */
+static rd_kafka_resp_err_t on_new(rd_kafka_t *handle, const rd_kafka_conf_t *conf, void *consumer, char *why,
+                                  size_t size)
+{
+    (void)conf, (void)why, (void)size;
+    rd_kafka_interceptor_add_on_request_sent(handle, interceptor, on_request, consumer);
+    return rd_kafka_interceptor_add_on_response_received(handle, interceptor, on_response, consumer);
+}
+
+void lii_kafka_commit_see_line(lii_kafka_client *c, const char *facility, const char *text)
+{
+    if (strcmp(facility, "CGRPJOINSTATE") == 0 && strstr(text, "steady -> init") && lii_kafka_is_older_than(2, 10, 0))
+        lii_kafka_set_joining(c, 1);
+}
+
+void lii_kafka_commit_attach(lii_kafka_client *c, rd_kafka_conf_t *conf)
+{
+    char wanted[500] = "";
+    char debug[sizeof wanted + sizeof "cgrp,"];
+    size_t size = sizeof wanted;
+
+    rd_kafka_conf_interceptor_add_on_new(conf, interceptor, on_new, c);
+    if (!lii_kafka_is_older_than(2, 10, 0))
+        return;
+    rd_kafka_conf_get(conf, "debug", wanted, &size);
+    snprintf(debug, sizeof debug, "cgrp%s%s", wanted[0] ? "," : "", wanted);
+    lii_kafka_set(conf, "debug", debug, NULL);
+}
+
+/* ---- results */
+
+static void take_result(lii_kafka *k, rd_kafka_event_t *event)
+{
+    const rd_kafka_topic_partition_list_t *list = rd_kafka_event_topic_partition_list(event);
+    rd_kafka_resp_err_t err = rd_kafka_event_error(event);
+    int is_reported = 0;
+
+    k->n_committing--;
+    for (int i = 0; list && i < list->cnt; i++) {
+        const rd_kafka_topic_partition_t *one = &list->elems[i];
+        lii_kafka_lane *lane = lii_kafka_lane_at(k, one->partition);
+        rd_kafka_resp_err_t own = one->err ? one->err : err;
+
+        if (lane && !own)
+            lane->committed = one->offset;
+        if (!own || is_reported)
+            continue;
+        lii_kafka_report(k->host, LI_SOURCE_COMMIT_FAILED, lane, 0, "offset %lld: %s", (long long)one->offset,
+                         rd_kafka_err2str(own));
+        is_reported = 1;
+    }
+}
+
+void lii_kafka_take_commits(lii_kafka *k)
+{
+    rd_kafka_event_t *event;
+
+    while (k->n_committing > 0 && (event = rd_kafka_queue_poll(k->commits, 0)) != NULL) {
+        if (rd_kafka_event_type(event) == RD_KAFKA_EVENT_OFFSET_COMMIT)
+            take_result(k, event);
+        rd_kafka_event_destroy(event);
+    }
+}
+
+/* ---- committing */
+
+static int is_uncommitted(const lii_kafka_lane *lane)
+{
+    return lane->finished >= 0 && lane->finished != lane->committed;
+}
+
+int lii_kafka_has_uncommitted(const lii_kafka *k)
+{
+    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        if (is_uncommitted(lane))
+            return 1;
+    return 0;
+}
+
+void lii_kafka_commit_now(lii_kafka *k)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+
+    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        if (is_uncommitted(lane))
+            rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = lane->finished;
+    if (list->cnt > 0 && rd_kafka_commit_queue(k->client, list, k->commits, NULL, NULL) == RD_KAFKA_RESP_ERR_NO_ERROR)
+        k->n_committing++;
+    rd_kafka_topic_partition_list_destroy(list);
+}
+
+/* The lock keeps a heartbeat's response from overtaking the commit. */
+int lii_kafka_commit_if_safe(lii_kafka *k)
+{
+    lii_kafka_client *c = k->consumer;
+    int is_safe;
+
+    pthread_mutex_lock(&c->lock);
+    is_safe = !c->is_joining && lii_kafka_real_ms() >= c->heartbeat_ms + k->quiet_ms;
+    if (is_safe)
+        lii_kafka_commit_now(k);
+    pthread_mutex_unlock(&c->lock);
+    return is_safe;
+}
+
+/* A commit costs the broker more than a hundred records do, so only one is under way, and one begins in COMMIT_EVERY_MS. */
+void lii_kafka_commit_soon(lii_kafka *k)
+{
+    uint64_t now_ms = k->host->now_ms(k->host->host);
+
+    atomic_store(&k->is_behind, 1);
+    lii_kafka_take_commits(k);
+    if (k->n_committing > 0)
+        return;
+    atomic_store(&k->is_behind, 0);
+    if (!lii_kafka_has_uncommitted(k) || lii_kafka_is_joining(k->consumer))
+        return;
+    if (k->next_commit_ms <= now_ms || k->next_commit_ms > now_ms + COMMIT_EVERY_MS) { /* or the clock was set back */
+        k->next_commit_ms = now_ms + COMMIT_EVERY_MS;
+        k->is_asked = 0;
+        if (lii_kafka_commit_if_safe(k))
+            return;
+    }
+    if (!k->is_asked)
+        k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, k->next_commit_ms);
+    k->is_asked = 1;
+}

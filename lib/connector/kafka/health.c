@@ -1,0 +1,137 @@
+/* health.c - tells the mapping what is wrong with its consumer, in AWS's words (ESM-20, 148). An error of librdkafka comes first.
+ * Without one, the mapping shows a concern: a rebalance that does not end, or an on-failure topic that cannot be used. */
+#include <stdio.h>
+
+#include "connector/kafka/kafka.h"
+
+enum { CONCERN_NONE, CONCERN_REBALANCE, CONCERN_DEAD_TOPIC };
+
+/* librdkafka has no code of its own for a client certificate that the broker refuses. */
+#define CERTIFICATE_REFUSED RD_KAFKA_RESP_ERR__BEGIN
+
+static const struct trouble {
+    rd_kafka_resp_err_t err;
+    li_status status;
+    const char *reason, *text;
+} troubles[] = {
+    { RD_KAFKA_RESP_ERR__TRANSPORT, LI_E_IO, "the Kafka cluster does not respond", NULL },
+    { RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN, LI_E_IO, "the Kafka cluster does not respond", NULL },
+    { RD_KAFKA_RESP_ERR__AUTHENTICATION, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed" },
+    { RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR",
+      "SASL authentication failed" },
+    { RD_KAFKA_RESP_ERR__SSL, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Lambda failed to authenticate server" },
+    { CERTIFICATE_REFUSED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Server failed to authenticate Lambda" },
+    { RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
+      "Cluster failed to authorize Lambda" },
+    { RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
+      "Cluster failed to authorize Lambda" },
+    { RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
+      "Cluster failed to authorize Lambda" },
+    { RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", NULL },
+    { RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL, LI_E_CONFLICT, "ESM_CONFIG_NOT_VALID", NULL },
+};
+
+static int is_login_failure(int32_t err)
+{
+    return err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED ||
+           err == RD_KAFKA_RESP_ERR__SSL || err == CERTIFICATE_REFUSED;
+}
+
+int lii_kafka_is_unreachable(const lii_kafka *k)
+{
+    int32_t err = k->is_troubled;
+
+    return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+           err == RD_KAFKA_RESP_ERR__RESOLVE || is_login_failure(err);
+}
+
+static void show_concern(const lii_kafka *k)
+{
+    char text[600];
+
+    if (k->concern == CONCERN_REBALANCE) {
+        snprintf(
+            text, sizeof text,
+            "PROBLEM: The consumer has waited for %llu seconds to get its partitions in the group %.200s. Check the group's other members and its coordinator.",
+            (unsigned long long)(lii_kafka_real_ms() - k->unsettled_ms) / 1000, k->group ? k->group : k->host->uuid);
+        k->host->state(k->host->host, LI_E_TIMEOUT, "the consumer group does not finish its rebalance", text);
+    } else if (k->concern == CONCERN_DEAD_TOPIC) {
+        snprintf(
+            text, sizeof text,
+            "PROBLEM: The on-failure topic %.249s cannot be used (%s), so discarded records may be lost. Create it, and allow the mapping to write to it.",
+            k->dead_topic, rd_kafka_err2str((rd_kafka_resp_err_t)atomic_load(&k->dead_topic_err)));
+        k->host->state(k->host->host, LI_E_IO, "ESM_CONFIG_NOT_VALID", text);
+    } else {
+        k->host->state(k->host->host, LI_OK, NULL, NULL);
+    }
+}
+
+/* Newer brokers refuse the nonce that an older librdkafka sends, and call that invalid credentials. */
+static const char *hint_for(const char *text)
+{
+    if (text && strstr(text, "SCRAM") && lii_kafka_is_older_than(2, 6, 1))
+        return "Check the password. With Kafka 4, SCRAM also needs librdkafka 2.6.1 or later. ";
+    return "";
+}
+
+/* A failed login also brings all brokers down, which must not hide the cause. In TLS 1.3, a broker refuses a client
+ * certificate only after the handshake, with an alert. */
+void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
+{
+    int is_alert = text && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__SSL) &&
+                   strstr(text, " alert ");
+    char detailed[800];
+    size_t i = 0;
+
+    if (is_alert)
+        err = CERTIFICATE_REFUSED;
+    if ((k->is_troubled == (int32_t)err && !k->is_result_stale) ||
+        (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_login_failure(k->is_troubled)))
+        return;
+    k->is_troubled = (int32_t)err;
+    k->is_result_stale = 0;
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        show_concern(k);
+        return;
+    }
+    while (i < sizeof troubles / sizeof troubles[0] && troubles[i].err != err)
+        i++;
+    if (i == sizeof troubles / sizeof troubles[0]) {
+        k->host->state(k->host->host, LI_E_IO, rd_kafka_err2name(err), text);
+        return;
+    }
+    if (troubles[i].text) {
+        snprintf(detailed, sizeof detailed, "PROBLEM: %s. %s%s", troubles[i].text, hint_for(text), text ? text : "");
+        text = detailed;
+    }
+    k->host->state(k->host->host, troubles[i].status, troubles[i].reason, text);
+}
+
+static int is_stuck(lii_kafka *k)
+{
+    uint64_t now_ms = lii_kafka_real_ms();
+
+    if (!k->leaving && !k->start_offset.partitions && !lii_kafka_is_joining(k->consumer)) {
+        k->unsettled_ms = 0;
+        return 0;
+    }
+    if (k->unsettled_ms == 0)
+        k->unsettled_ms = now_ms;
+    /* a rebalance may have to wait for a member that has died, and then for a batch */
+    return now_ms - k->unsettled_ms > lii_kafka_number(k->conf, "session.timeout.ms") + k->leave_ms;
+}
+
+void lii_kafka_check_health(lii_kafka *k)
+{
+    int32_t concern = CONCERN_NONE;
+
+    if (is_stuck(k))
+        concern = CONCERN_REBALANCE;
+    else if (atomic_load(&k->dead_topic_err))
+        concern = CONCERN_DEAD_TOPIC;
+    if (concern == k->concern)
+        return;
+    k->concern = concern;
+    if (!k->is_troubled && !k->is_unfetched)
+        show_concern(k);
+}

@@ -1,0 +1,118 @@
+/* lag.c - works out how far each partition is behind (ESM-146). librdkafka learns a partition's end only by fetching, which
+ * stops while the partition is blocked. The consumer's ticker therefore asks the brokers. Each tick also wakes the mapping,
+ * which keeps an idle consumer within max.poll.interval.ms and repeats failed commits. */
+#include <stdio.h>
+
+#include "connector/access/latest.h"
+#include "connector/kafka/kafka.h"
+
+enum { ASK_MS = 3000 };
+
+static void replace_list(lii_kafka_client *c, rd_kafka_topic_partition_list_t **member,
+                         rd_kafka_topic_partition_list_t *list)
+{
+    rd_kafka_topic_partition_list_t *old;
+
+    pthread_mutex_lock(&c->lock);
+    old = *member;
+    *member = list;
+    pthread_mutex_unlock(&c->lock);
+    if (old)
+        rd_kafka_topic_partition_list_destroy(old);
+}
+
+/* A failed lookup leaves the offsets negative. The request may have to wait behind a fetch. */
+int lii_kafka_lag_tick(void *consumer)
+{
+    lii_kafka_client *c = consumer;
+    int wait_ms = ASK_MS + (int)lii_kafka_number(rd_kafka_conf(c->handle), "fetch.wait.max.ms");
+    rd_kafka_topic_partition_list_t *list;
+
+    pthread_mutex_lock(&c->lock);
+    list = c->owned ? rd_kafka_topic_partition_list_copy(c->owned) : rd_kafka_topic_partition_list_new(0);
+    pthread_mutex_unlock(&c->lock);
+    if (list->cnt > 0)
+        rd_kafka_offsets_for_times(c->handle, list, wait_ms);
+    replace_list(c, &c->ends, list);
+    pthread_mutex_lock(&c->host_lock);
+    if (c->host)
+        c->host->post_event(c->host->host, LI_SOURCE_LANES, NULL, 0);
+    pthread_mutex_unlock(&c->host_lock);
+    return 1;
+}
+
+rd_kafka_topic_partition_list_t *lii_kafka_list_owned(const lii_kafka *k)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new((int)k->n_owned);
+
+    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        if (!lane->until_ms)
+            rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = RD_KAFKA_OFFSET_END;
+    return list;
+}
+
+void lii_kafka_lag_follow(lii_kafka *k)
+{
+    rd_kafka_topic_partition_list_t *list = lii_kafka_list_owned(k);
+
+    k->n_owned = (size_t)list->cnt;
+    replace_list(k->consumer, &k->consumer->owned, list);
+}
+
+/* The number of offsets from this record on, or after all that have arrived if it is NULL. Returns -1 if that is unknown. */
+static int64_t count_from(const lii_kafka_lane *lane, const lii_kafka_record *record)
+{
+    int64_t from = record ? record->offset : lane->expected;
+    int64_t end = lane->end > lane->expected ? lane->end : lane->expected;
+
+    if (lane->end < 0 || from < 0 || from > end)
+        return -1;
+    return end - from;
+}
+
+int lii_kafka_lag_update(lii_kafka *k)
+{
+    rd_kafka_topic_partition_list_t *ends;
+    int is_disconnected = k->is_troubled == RD_KAFKA_RESP_ERR__TRANSPORT ||
+                          k->is_troubled == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN;
+    int n_known = 0;
+    uint64_t sum = 0;
+
+    pthread_mutex_lock(&k->consumer->lock);
+    ends = k->consumer->ends;
+    k->consumer->ends = NULL;
+    pthread_mutex_unlock(&k->consumer->lock);
+    if (!ends)
+        return 0;
+    for (int i = 0; i < ends->cnt; i++) {
+        lii_kafka_lane *lane = lii_kafka_lane_at(k, ends->elems[i].partition);
+
+        if (!lane || lane->until_ms)
+            continue;
+        lane->end = ends->elems[i].err ? -1 : ends->elems[i].offset;
+        if (lane->end >= 0)
+            n_known++;
+        if (count_from(lane, lane->first) > 0)
+            sum += (uint64_t)count_from(lane, lane->first);
+    }
+    if (is_disconnected && n_known > 0 && n_known == ends->cnt)
+        lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
+    rd_kafka_topic_partition_list_destroy(ends);
+    if (n_known > 0 && k->host->size > offsetof(li_source_host, measure) && k->host->measure)
+        k->host->measure(k->host->host, "OffsetLag", sum);
+    return 1;
+}
+
+void lii_kafka_lag_describe(lii_kafka *k, const lii_kafka_lane *lane, li_source_backlog *backlog)
+{
+    const lii_kafka_record *oldest = lane->unfetched;
+    int64_t date_ms = (int64_t)lii_source_date_ms(k->host);
+
+    if (lane->committed >= 0) {
+        snprintf(k->position, sizeof k->position, "%lld", (long long)lane->committed);
+        backlog->position = k->position;
+    }
+    backlog->n_records = count_from(lane, oldest);
+    if (oldest && oldest->timestamp > 0)
+        backlog->age_ms = date_ms > oldest->timestamp ? date_ms - oldest->timestamp : 0;
+}
