@@ -1,0 +1,417 @@
+/* kafka_cases.c - the rules of the Kafka connector that only a real broker can show. kafka_cases.sh builds and runs it. Its
+ * argument is the name of a case. Without one, it lists them. */
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "support/kafka_watch.h"
+
+static const char *const brisk[] = { "heartbeat.interval.ms", "300", "session.timeout.ms", "10000", NULL };
+
+static cluster there;
+static rd_kafka_queue_t *results;
+static char topic[40], dead_target[60];
+static const char *const dead_topic = dead_target + sizeof "kafka://" - 1;
+static member a, b, c;
+
+static void prepare(member *m)
+{
+    member_init(m, there.servers, topic);
+    m->options.settings = brisk;
+}
+
+static void set_up(void)
+{
+    snprintf(there.servers, sizeof there.servers, "%s", getenv("KAFKA_BROKERS"));
+    snprintf(topic, sizeof topic, "case%d.%lld", (int)getpid(), (long long)time(NULL));
+    snprintf(dead_target, sizeof dead_target, "kafka://%s.dead", topic);
+    there.producer = producer_new(there.servers);
+    results = rd_kafka_queue_new(there.producer);
+    prepare(&a);
+}
+
+static void tear_down(void)
+{
+    member_stop(&a);
+}
+
+static void await_result(void)
+{
+    rd_kafka_event_t *event = rd_kafka_queue_poll(results, -1);
+
+    ck_assert_int_eq(rd_kafka_event_error(event), 0);
+    rd_kafka_event_destroy(event);
+}
+
+/* A client remembers that a topic was missing, so each lookup has a new one. */
+static int64_t current_end(const char *name)
+{
+    rd_kafka_t *client = producer_new(there.servers);
+    int64_t end = end_of(client, name);
+
+    rd_kafka_destroy(client);
+    return end;
+}
+
+static void send_text(char *value)
+{
+    rd_kafka_producev(there.producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(0),
+                      RD_KAFKA_V_VALUE(value, strlen(value)), RD_KAFKA_V_END);
+    ck_assert_int_eq(rd_kafka_flush(there.producer, 60000), 0);
+}
+
+static void create_topic(const char *name, int n_partitions)
+{
+    rd_kafka_NewTopic_t *wanted = rd_kafka_NewTopic_new(name, n_partitions, 1, NULL, 0);
+
+    rd_kafka_CreateTopics(there.producer, &wanted, 1, NULL, results);
+    rd_kafka_NewTopic_destroy(wanted);
+    await_result();
+    WAIT_UNTIL(current_end(name) == 0);
+}
+
+static void send_to_each(int n_partitions, int n, size_t size)
+{
+    for (int i = 0; i < n_partitions; i++)
+        produce_many(there.producer, topic, i, n, size);
+}
+
+static void commit_for_group(int partition, int64_t offset)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_t *consumer = consumer_new(there.servers, topic);
+
+    rd_kafka_topic_partition_list_add(list, topic, partition)->offset = offset;
+    WAIT_UNTIL(rd_kafka_commit(consumer, list, 0) == 0);
+    rd_kafka_topic_partition_list_destroy(list);
+    rd_kafka_destroy(consumer);
+}
+
+/* ---- the group */
+
+START_TEST(rolling_deployment_repeats_nothing)
+{
+    enum { MEMBERS = 9, ALIVE = 3, PARTITIONS = 12, EACH = 5000 };
+    static member all[MEMBERS];
+
+    create_topic(topic, PARTITIONS);
+    send_to_each(PARTITIONS, EACH, 10);
+    watch.batch_ms = 30;
+    for (int i = 0; i < MEMBERS + ALIVE; i++) {
+        if (i < MEMBERS) {
+            prepare(&all[i]);
+            all[i].spec.batch_size = 2;
+            member_join(&all[i]);
+        }
+        if (i < MEMBERS && i % 2 == 0) /* the other stops fall into a rebalance */
+            WAIT_UNTIL(member_progress(&all[i]).n_partitions > 0);
+        if (i >= ALIVE)
+            member_stop(&all[i - ALIVE]);
+    }
+    watch.batch_ms = 0;
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == PARTITIONS * EACH);
+    ck_assert_msg(watch.n_handled == PARTITIONS * EACH, "%d records: %.1500s", (int)watch.n_handled, watch.log);
+}
+END_TEST
+
+/* Member a begins one batch with a record of each of two partitions, and stays in it. */
+static void hold_both_partitions(void)
+{
+    create_topic(topic, 2);
+    send_to_each(2, 1, 10);
+    a.is_held = 1;
+    a.spec.batch_size = 2;
+    a.spec.window_ms = 300000;
+    member_join(&a);
+    WAIT_UNTIL(a.n_batches == 1);
+}
+
+START_TEST(two_revocations_in_one_batch)
+{
+    a.options.leave_ms = 500;
+    hold_both_partitions();
+    prepare(&b);
+    member_join(&b);
+    WAIT_UNTIL(watch.n_handled == 1);
+    member_stop(&b);
+    WAIT_UNTIL(member_progress(&a).n_partitions == 2);
+    prepare(&c);
+    member_join(&c);
+    WAIT_UNTIL(member_progress(&c).n_partitions == 1);
+    a.is_held = 0;
+    send_to_each(2, 10, 10);
+    WAIT_UNTIL(member_progress(&a).position + member_progress(&c).position == 22);
+    ck_assert_uint_ge(member_info(&a).lost_partitions, 1);
+}
+END_TEST
+
+START_TEST(endless_rebalance_is_unhealthy)
+{
+    static const char *const eager[] = {
+        "partition.assignment.strategy", "range", "session.timeout.ms", "6000", "heartbeat.interval.ms", "300", NULL
+    };
+
+    prepare(&b);
+    a.options.settings = b.options.settings = eager;
+    a.options.leave_ms = 600000;
+    b.options.leave_ms = 1;
+    hold_both_partitions();
+    member_join(&b);
+    WAIT_UNTIL(watch_has(watch.log, "does not finish its rebalance"));
+    ck_assert_int_ne(li_engine_check_backends(b.engine, NULL), LI_OK);
+    a.is_held = 0;
+    WAIT_UNTIL(li_engine_check_backends(b.engine, NULL) == LI_OK);
+}
+END_TEST
+
+START_TEST(idle_consumer_stays_in_its_group)
+{
+    static const char *const impatient[] = {
+        "max.poll.interval.ms", "6000", "session.timeout.ms", "6000", "heartbeat.interval.ms", "300", NULL
+    };
+
+    create_topic(topic, 1);
+    a.options.settings = impatient;
+    a.spec.window_ms = 10000; /* the mapping has nothing to do for this long */
+    send_to_each(1, 1, 10);
+    member_join(&a);
+    WAIT_UNTIL(watch.n_handled == 1 || member_info(&a).lost_partitions > 0);
+    ck_assert_uint_eq(member_info(&a).lost_partitions, 0);
+}
+END_TEST
+
+/* ---- offsets */
+
+START_TEST(recreated_topic_is_committed)
+{
+    rd_kafka_DeleteTopic_t *old = rd_kafka_DeleteTopic_new(topic);
+
+    create_topic(topic, 1);
+    send_to_each(1, 1000, 10);
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 1000);
+    rd_kafka_DeleteTopics(there.producer, &old, 1, NULL, results);
+    await_result();
+    create_topic(topic, 1);
+    send_to_each(1, 200, 10);
+    WAIT_UNTIL(member_progress(&a).position == 200);
+    ck_assert_int_eq(committed_of(there.servers, topic, topic, 0), 200);
+    ck_assert_int_eq(watch.n_handled, 1200);
+}
+END_TEST
+
+START_TEST(transaction_markers_are_committed)
+{
+    rd_kafka_conf_t *conf = rd_kafka_conf_dup(rd_kafka_conf(there.producer));
+    rd_kafka_t *producer;
+
+    create_topic(topic, 1);
+    member_join(&a);
+    rd_kafka_conf_set(conf, "transactional.id", topic, NULL, 0);
+    producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, NULL, 0);
+    ck_assert(!rd_kafka_init_transactions(producer, -1));
+    for (int i = 1; i <= 3; i++) {
+        ck_assert(!rd_kafka_begin_transaction(producer));
+        produce_many(producer, topic, 0, 9, 10);
+        ck_assert(!(i == 2 ? rd_kafka_abort_transaction(producer, -1) : rd_kafka_commit_transaction(producer, -1)));
+        WAIT_UNTIL(member_progress(&a).position == 10 * i && member_progress(&a).lag == 0);
+    }
+    ck_assert_int_eq(watch.n_handled, 18);
+    ck_assert_uint_eq(member_info(&a).dropped, 0);
+}
+END_TEST
+
+START_TEST(deleted_records_are_counted)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(2);
+    rd_kafka_DeleteRecords_t *deletion;
+
+    create_topic(topic, 2);
+    send_to_each(2, 1000, 10);
+    commit_for_group(0, 100);
+    commit_for_group(1, 100);
+    rd_kafka_topic_partition_list_add(list, topic, 0)->offset = 700;
+    rd_kafka_topic_partition_list_add(list, topic, 1)->offset = 1000;
+    deletion = rd_kafka_DeleteRecords_new(list);
+    rd_kafka_DeleteRecords(there.producer, &deletion, 1, NULL, results);
+    await_result();
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 2000);
+    ck_assert_int_eq(watch.n_handled, 300);
+    ck_assert_uint_eq(member_info(&a).dropped, 600 + 900);
+    ck_assert(watch_has(watch.log, "the offsets 100 to 699 were deleted"));
+    ck_assert(watch_has(watch.log, "librdkafka: OFFSET"));
+}
+END_TEST
+
+START_TEST(latest_ignores_a_record_from_the_future)
+{
+    create_topic(topic, 1);
+    rd_kafka_producev(there.producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(0),
+                      RD_KAFKA_V_TIMESTAMP(((int64_t)time(NULL) + 1800) * 1000), RD_KAFKA_V_END);
+    send_to_each(1, 200, 10);
+    a.spec.position = LI_POSITION_LATEST;
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 201);
+    ck_assert_int_eq(watch.n_handled, 0);
+    ck_assert(watch_has(watch.log, "is dated in the future"));
+}
+END_TEST
+
+START_TEST(latest_applies_to_all_partitions_without_a_commit)
+{
+    create_topic(topic, 3);
+    send_to_each(3, 100, 10);
+    commit_for_group(1, 90);
+    a.spec.position = LI_POSITION_LATEST;
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 300);
+    ck_assert_int_eq(watch.n_handled, 10);
+}
+END_TEST
+
+/* ---- dead letters and logins */
+
+START_TEST(large_record_becomes_a_dead_letter)
+{
+    static char value[900000] = "poison";
+    uint32_t state = 1;
+
+    for (size_t i = strlen(value); i < sizeof value - 1; i++) { /* it cannot be compressed */
+        state = state * 1664525 + 1013904223;
+        value[i] = (char)(1 + (state >> 16) % 255);
+    }
+    create_topic(topic, 1);
+    create_topic(dead_topic, 1);
+    send_text(value);
+    a.spec.on_failure = li_z(dead_target);
+    a.spec.max_attempts = 1;
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 1);
+    ck_assert_int_eq(current_end(dead_topic), 1);
+}
+END_TEST
+
+START_TEST(missing_dead_letter_topic_is_reported_at_the_start)
+{
+    static const char *const settings[] = { "allow.auto.create.topics", "false", NULL };
+
+    create_topic(topic, 1);
+    a.options.settings = settings;
+    a.spec.on_failure = li_z(dead_target);
+    member_join(&a);
+    WAIT_UNTIL(watch_has(watch.log, ".dead cannot be used"));
+    send_to_each(1, 1, 10);
+    WAIT_UNTIL(watch.n_handled == 1);
+    ck_assert_int_ne(li_engine_check_backends(a.engine, NULL), LI_OK);
+    create_topic(dead_topic, 1);
+    WAIT_UNTIL(li_engine_check_backends(a.engine, NULL) == LI_OK);
+}
+END_TEST
+
+START_TEST(debug_lines_have_no_password)
+{
+    static const char *const settings[] = { "debug",
+                                            "all",
+                                            "security.protocol",
+                                            "sasl_plaintext",
+                                            "sasl.mechanisms",
+                                            "SCRAM-SHA-512",
+                                            "sasl.username",
+                                            "test",
+                                            "sasl.password",
+                                            "hushhush",
+                                            NULL };
+    static char text[900000];
+    FILE *file = tmpfile();
+
+    ck_assert(file && dup2(fileno(file), STDERR_FILENO) >= 0);
+    a.options.servers = li_z(getenv("KAFKA_SASL_BROKERS"));
+    a.options.settings = settings;
+    member_join(&a);
+    WAIT_UNTIL(watch_has(watch.log, "SASL authentication failed"));
+    ck_assert_int_eq(watch_has(watch.log, "needs librdkafka 2.6.1"), rd_kafka_version() < 0x02060100);
+    ck_assert(pread(STDERR_FILENO, text, sizeof text - 1, 0) > 0);
+    ck_assert(strstr(text, "sasl.password") && !strstr(text, "hushhush") && !watch_has(watch.log, "hushhush"));
+}
+END_TEST
+
+/* ---- memory */
+
+/* Partition 0 is blocked, and all have a backlog of 300 MB together. */
+static void check_memory(int n_partitions)
+{
+    int each = 300000 / n_partitions;
+    struct rusage usage;
+
+    create_topic(topic, n_partitions);
+    send_text((char[]){ "poison" });
+    send_to_each(n_partitions, each, 1000);
+    watch.batch_ms = 200;
+    member_join(&a);
+    WAIT_UNTIL(watch.n_handled >= 10000);
+    watch.batch_ms = 0;
+    WAIT_UNTIL(member_progress(&a).position == (n_partitions - 1) * each);
+    ck_assert_int_eq(watch.n_handled, (n_partitions - 1) * each);
+    produce_many(there.producer, topic, 0, 9, 10);
+    WAIT_UNTIL(member_progress(&a).lag == each + 10);
+    getrusage(RUSAGE_SELF, &usage);
+    printf("%d partitions: %ld MB\n", n_partitions, usage.ru_maxrss / 1024);
+    ck_assert_int_lt(usage.ru_maxrss / 1024, 200);
+}
+
+START_TEST(memory_with_12_partitions)
+{
+    check_memory(12);
+}
+END_TEST
+
+START_TEST(memory_with_120_partitions)
+{
+    check_memory(120);
+}
+END_TEST
+
+static int run(const TTest *test)
+{
+    Suite *suite = suite_create(test->name);
+    TCase *one = tcase_create("kafka");
+    SRunner *runner = srunner_create(suite);
+
+    tcase_set_timeout(one, 240);
+    tcase_add_checked_fixture(one, set_up, tear_down);
+    tcase_add_test(one, test);
+    suite_add_tcase(suite, one);
+    srunner_run_all(runner, CK_VERBOSE);
+    return srunner_ntests_failed(runner) != 0;
+}
+
+int main(int argc, char **argv)
+{
+    const TTest *const all[] = { rolling_deployment_repeats_nothing,
+                                 two_revocations_in_one_batch,
+                                 endless_rebalance_is_unhealthy,
+                                 idle_consumer_stays_in_its_group,
+                                 recreated_topic_is_committed,
+                                 transaction_markers_are_committed,
+                                 deleted_records_are_counted,
+                                 latest_ignores_a_record_from_the_future,
+                                 latest_applies_to_all_partitions_without_a_commit,
+                                 large_record_becomes_a_dead_letter,
+                                 missing_dead_letter_topic_is_reported_at_the_start,
+                                 debug_lines_have_no_password,
+                                 memory_with_12_partitions,
+                                 memory_with_120_partitions,
+                                 NULL };
+
+    for (const TTest *const *test = all; *test; test++) {
+        if (argc == 1)
+            puts((*test)->name);
+        else if (strcmp(argv[1], (*test)->name) == 0)
+            return run(*test);
+    }
+    if (argc > 1)
+        fprintf(stderr, "there is no case %s\n", argv[1]);
+    return argc > 1;
+}

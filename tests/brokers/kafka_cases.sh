@@ -1,0 +1,19 @@
+#!/bin/sh
+# kafka_cases.sh [CASE...] - runs the cases of kafka_cases.c side by side on a real Kafka broker. Run `make all` first.
+# With KAFKA_BROKERS and KAFKA_SASL_BROKERS set, it uses that broker of kafka.sh instead of starting one.
+set -eu
+cd "$(dirname "$0")/../.."
+build=$(cd "${BUILD:-build}" && pwd)
+tmp=$(mktemp -d)
+trap 'sh tests/brokers/kafka.sh stop "$tmp"; rm -rf "$tmp"' EXIT
+# shellcheck disable=SC2046 # several flags
+"${CC:-cc}" -D_GNU_SOURCE -Iinclude -Itests tests/brokers/kafka_cases.c -o "$tmp/cases" -L"$build" -Wl,-rpath,"$build" \
+    -llambdainvoke-kafka -llambdainvoke $(pkg-config --cflags --libs check rdkafka)
+if [ -z "${KAFKA_BROKERS:-}" ]; then
+    sh tests/brokers/kafka.sh download
+    sh tests/brokers/kafka.sh start "$tmp"
+    # shellcheck source=/dev/null
+    . "$tmp/env"
+    export KAFKA_BROKERS KAFKA_SASL_BROKERS
+fi
+echo "${*:-$("$tmp/cases")}" | xargs -n 1 -P 6 "$tmp/cases"

@@ -1,0 +1,101 @@
+/* test_kafka_reports.c - what a mapping of a Kafka topic reports, its dead letters and its buffer. The broker is librdkafka's mock
+ * cluster. brokers/kafka_cases.c has the cases that need a real one. */
+#include "support/kafka_watch.h"
+
+#ifndef __SANITIZE_THREAD__
+
+enum { API_OFFSET_COMMIT = 8 };
+
+static cluster there;
+static member one;
+
+static void set_up(void)
+{
+    cluster_new(&there, "orders", 2);
+    member_init(&one, there.servers, "orders");
+}
+
+static void tear_down(void)
+{
+    member_stop(&one);
+    cluster_free(&there);
+}
+
+START_TEST(test_esm_146_a_blocked_partition_shows_its_lag_and_does_not_starve_another)
+{
+    static const char *const small[] = { "queued.max.messages.kbytes", "64", "fetch.wait.max.ms", "5", NULL };
+
+    rd_kafka_mock_push_request_errors(there.mock, API_OFFSET_COMMIT, 1, RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED);
+    produce_text(&there, "orders", 0, "k", "poison");
+    produce_many(there.producer, "orders", 0, 199, 1000);
+    one.options.settings = small;
+    one.spec.batch_size = 1;
+    member_join(&one);
+    WAIT_UNTIL(one.n_batches > 0);
+    produce_many(there.producer, "orders", 1, 100, 1000);
+    WAIT_UNTIL(member_progress(&one).position == 100);
+    ck_assert_int_eq(watch.n_handled, 100);
+    ck_assert_uint_eq(member_info(&one).failed_commits, 1);
+    produce_many(there.producer, "orders", 0, 7, 1);
+    WAIT_UNTIL(member_progress(&one).lag == 207 && watch_has(watch.metrics, " OffsetLag=207;"));
+}
+END_TEST
+
+START_TEST(test_esm_208_two_sources_send_dead_letters_to_their_own_clusters)
+{
+    cluster other;
+
+    cluster_new(&other, "orders", 1);
+    one.spec.on_failure = li_z("kafka://dead");
+    one.spec.max_attempts = 1;
+    for (int i = 0; i < 2; i++) {
+        const cluster *c = i ? &other : &there;
+
+        rd_kafka_mock_topic_create(c->mock, "dead", 1, 1);
+        produce_text(c, "orders", 0, "k", "poison");
+        one.options.servers = li_z(c->servers);
+        one.spec.source_arn = li_z(i ? "kafka://other" : "kafka://there");
+        member_join(&one);
+    }
+    WAIT_UNTIL(member_progress(&one).position == 2);
+    ck_assert_int_eq(end_of(there.producer, "dead"), 1);
+    ck_assert_int_eq(end_of(other.producer, "dead"), 1);
+    ck_assert(!watch_has(watch.log, "forget its position"));
+    member_stop(&one);
+    cluster_free(&other);
+    member_init(&one, there.servers, "orders");
+}
+END_TEST
+
+START_TEST(test_a_missing_group_and_the_warnings_of_librdkafka_are_logged)
+{
+    static const char *const settings[] = { "group.id", "mine", "sasl.mechanisms", "PLAIN", NULL };
+
+    one.options.group = li_z("");
+    one.options.settings = settings;
+    member_join(&one);
+    ck_assert(watch_has(watch.log, "a restart will forget its position in orders"));
+    ck_assert(watch_has(watch.log, "group.id is ignored"));
+    WAIT_UNTIL(watch_has(watch.log, "librdkafka: CONFWARN"));
+}
+END_TEST
+
+#endif
+
+Suite *suite_kafka_reports(void);
+Suite *suite_kafka_reports(void)
+{
+    Suite *s = suite_create("kafka_reports");
+#ifdef __SANITIZE_THREAD__
+    printf("skipped: kafka_reports: ThreadSanitizer ends at threads as librdkafka starts them\n");
+#else
+    TCase *t = tcase_create("reports");
+
+    tcase_add_checked_fixture(t, set_up, tear_down);
+    tcase_add_test(t, test_esm_146_a_blocked_partition_shows_its_lag_and_does_not_starve_another);
+    tcase_add_test(t, test_esm_208_two_sources_send_dead_letters_to_their_own_clusters);
+    tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
+    suite_add_tcase(s, t);
+#endif
+    return s;
+}
