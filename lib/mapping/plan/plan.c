@@ -138,6 +138,14 @@ int lii_plan_is_over(const lii_plan_partition *partition)
     return partition->state == LII_PARTITION_STOPPED && partition->n_busy == 0 && !partition->owes_stop;
 }
 
+/* An engine can be freed while a batch still waits to see that its timed-out handler has returned. */
+static void forget_running(lii_plan *p, const lii_plan_partition *partition)
+{
+    for (uint32_t i = 0; i < p->options.n_slots; i++)
+        if (partition->slots[i]->state == LII_BATCH_RUNS)
+            p->n_running--;
+}
+
 lii_plan_partition *lii_plan_remove(lii_plan *p)
 {
     lii_plan_partition *partition = p->first;
@@ -156,6 +164,7 @@ lii_plan_partition *lii_plan_remove(lii_plan *p)
             LII_LIST_ADD(p->first, p->last, partition);
             continue;
         }
+        forget_running(p, partition);
         set_passing(p, partition, 0);
         if (!partition->has_position && !partition->is_finished)
             p->n_starting--;

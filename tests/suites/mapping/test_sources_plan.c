@@ -417,6 +417,21 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_saves_what_is_finished_and_is_st
 }
 END_TEST
 
+/* li_engine_free does this if a timed-out handler has only just returned. */
+START_TEST(test_a_partition_can_be_removed_before_its_batch_has_ended)
+{
+    lii_plan_options o = usual();
+
+    o.batch_size = 1;
+    begin(&o);
+    come(1, 0);
+    wants(LII_ACTION_INVOKE, 1, 0);
+    partition.is_removed = 1;
+    ck_assert_ptr_eq(lii_plan_remove(&plan), &partition);
+    ck_assert_uint_eq(plan.n_running, 0);
+}
+END_TEST
+
 START_TEST(test_esm_364_while_the_store_fails_no_batch_begins)
 {
     lii_plan_options o = usual();
@@ -890,6 +905,7 @@ Suite *suite_sources_plan(void)
     tcase_add_test(t, test_esm_104_gs_14_one_key_that_fails_holds_up_its_way_and_the_checkpoint);
     tcase_add_test(t, test_gs_15_children_wait_for_all_their_parents);
     tcase_add_test(t, test_gs_20_a_lane_that_is_taken_away_saves_what_is_finished_and_is_stopped_in_time);
+    tcase_add_test(t, test_a_partition_can_be_removed_before_its_batch_has_ended);
     tcase_add_test(t, test_esm_364_while_the_store_fails_no_batch_begins);
     suite_add_tcase(s, t);
     t = tcase_create("walk");
