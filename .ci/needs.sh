@@ -155,6 +155,8 @@ activemq_server='org.apache.activemq:activemq-broker:6.3.3 org.apache.activemq:a
 org.apache.activemq:activemq-amqp:6.3.3 org.slf4j:slf4j-simple:2.0.17'
 rabbitmq_server='rabbitmq-server erlang-base erlang-asn1 erlang-crypto erlang-eldap erlang-inets erlang-mnesia erlang-os-mon erlang-parsetools
 erlang-public-key erlang-runtime-tools erlang-ssl erlang-syntax-tools erlang-tools erlang-xmerl'
+newer_rabbitmq=rabbitmq-server=4.2.5
+newer_librdkafka=librdkafka=2.14.1
 kinesis_server=kinesis-local@0.6.2
 zig=ziglang==0.17.1
 oldest_glibc=sysroot_linux-64=2.34 # as SERVER_GLIBC
@@ -492,6 +494,8 @@ case ${1:-} in
         maven_packages kafka "$kafka_server"
         maven_packages activemq "$activemq_server"
         unpack_rabbitmq
+        conda_program rabbitmq-newer lib/rabbitmq "$newer_rabbitmq"
+        conda_program librdkafka-newer include/librdkafka "$newer_librdkafka"
         conda_program mongodb mongod "$mongo_server"
         python_program ministack "$aws_server"
         node_packages node "$kinesis_server" ;;

@@ -16,6 +16,9 @@ endif
 script_of = tests/$(if $(filter integration/%,$(1)),$(filter %/$(notdir $(1)),$(INTEGRATION_SCRIPTS)),$(1)).sh
 SCRIPT_JOBS := $(call scripts,house) $(call scripts,compat) $(INTEGRATION_JOBS) $(call scripts,packages)
 LONG_JOBS := $(call scripts,long)
+# The variants of tests/brokers/variants.py.
+BROKER_JOBS := $(addprefix brokers/,kafka kafka-eager kafka-cluster kafka-tls kafka-newer rabbitmq rabbitmq-tls rabbitmq-newer activemq mongodb sqs \
+	kinesis kinesis-parallel dynamodb)
 # The frozen pages of a release run as guide/RELEASE/NAME.
 RELEASES := $(patsubst tests/compat/%/source.tar.gz,%,$(sort $(wildcard tests/compat/*/source.tar.gz)))
 frozen_pages = $(filter ./README.md ./man/guide/%.md,$(shell tar -tzf tests/compat/$(1)/source.tar.gz))
@@ -36,7 +39,7 @@ GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws ka
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 SMOKE_JOB := integration/host
 GROUP_integration := $(filter-out $(GROUP_servers) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
-GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS))
+GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS)) brokers/ledger_rules
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
 # The quick suites and programs again, under AddressSanitizer and UBSan. As jobs of this make, they can share a pool with the others.
 SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)))
@@ -46,7 +49,7 @@ RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX=
 	LEFT_OUT='$(LEFT_OUT)' VERSION='$(VERSION)' HOST='$(HOST)' sh tests/run.sh $(RESULTS) $(@:job/%=%)
 skip = sh -c 'echo "$(1)"; exit 77'
 
-.PHONY: $(addprefix job/,$(GROUP_all) $(LONG_JOBS) $(SANITIZED_JOBS))
+.PHONY: $(addprefix job/,$(GROUP_all) $(BROKER_JOBS) $(LONG_JOBS) $(SANITIZED_JOBS))
 $(addprefix job/,$(SUITE_JOBS)): job/suite/%: $(TEST_PROG)
 	$(RUN) $(if $(TEST_PROG),$(TEST_PROG) $*,$(call skip,Check is missing: make test-deps))
 $(addprefix job/,$(filter program/%,$(PROGRAM_JOBS))): job/program/%: $(O)/tests/%
@@ -55,6 +58,10 @@ $(addprefix job/,$(filter example/%,$(PROGRAM_JOBS))): job/example/%: $(O)/examp
 	$(RUN) $<
 $(addprefix job/,$(SCRIPT_JOBS) $(LONG_JOBS)): job/%: all $(SINK)
 	$(RUN) $(LOCK) sh $(call script_of,$*)
+$(addprefix job/,$(BROKER_JOBS)): job/brokers/%: $(O)/tests/brokers/life
+	$(RUN) $(PYTHON) -B tests/brokers/run.py $< $*
+job/brokers/ledger_rules:
+	$(RUN) $(PYTHON) -B tests/brokers/rules_test.py
 $(addprefix job/,$(LEFT_OUT_JOBS)): job/left-out/%:
 	$(RUN) $(call skip,$(subst ~, ,$(word $*,$(LEFT_OUT))))
 
@@ -160,7 +167,7 @@ run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status
 	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
-.PHONY: check check-integration check-servers check-packages check-released check-guides check-all
+.PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
 	+@$(call run_jobs,$(call chosen,$(GROUP_quick) $(if $(T),$(filter suite/%,$(GROUP_servers)))))
 
@@ -169,6 +176,10 @@ check-integration: ## the server with real clients and runtimes; T=NAME
 
 check-servers: ## the tests that start real servers or wait for the disk; T=NAME
 	+@$(call run_jobs,$(call chosen,$(GROUP_servers)))
+
+check-brokers: JOBS = 2
+check-brokers: ## each source on its real server, while processes join, stop and are killed; KIND=kafka SEED=1 ROUNDS=1
+	+@$(call run_jobs,$(if $(KIND),$(call all_named,$(KIND),$(BROKER_JOBS)),$(BROKER_JOBS)))
 
 check-packages: ## the packages for Python, Node, Debian and CMake, and the single file; T=NAME
 	+@$(call run_jobs,$(call chosen,$(GROUP_packages)))

@@ -153,12 +153,12 @@ $(FUZZERS): $(O)/fuzz/%: $(O)/obj/tests/fuzz/%.o $(call objects,$(NAIVE_SRC)) $(
 # ---- real servers: what the light ones of `make check` do not show
 
 BROKERS := $(filter kafka aws amqp activemq mongo,$(PARTS_MADE))
-$(call objects,$(wildcard tests/brokers/*.c)): MORE_CPPFLAGS := -Itests $(patsubst %,-DWITH_%=1,$(shell echo '$(BROKERS) $(HAVE_SQLITE)' | tr a-z A-Z)) $(call pkg,cflags,$(MONGOC))
-$(O)/tests/brokers/life: $(call objects,tests/brokers/life.c $(patsubst %,tests/brokers/%.c,$(BROKERS))) $(PARTS_A) $(CORE_A)
+$(call objects,$(wildcard tests/brokers/*.c)): MORE_CPPFLAGS := -Itests $(patsubst %,-DWITH_%=1,$(shell echo '$(BROKERS) $(filter postgres,$(PARTS_MADE))' | tr a-z A-Z)) $(call pkg,cflags,$(MONGOC))
+$(O)/tests/brokers/life: $(call objects,tests/brokers/life.c tests/brokers/handler.c $(patsubst %,tests/brokers/%.c,$(BROKERS))) $(PARTS_A) $(CORE_A)
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 
-.PHONY: check-brokers check-kafka-logins check-aws check-extensions check-vscode long-programs
+.PHONY: check-kafka-logins check-aws check-extensions check-vscode long-programs
 check-vscode: ## breakpoints in real VS Code (code-server of conda-forge), in a network namespace
 check-extensions: ## the Lambda Web Adapter and an extension from AWS's Rust crates, in a network namespace
 check-kafka-logins: ## TLS, SCRAM, PLAIN and IAM logins to a real Kafka broker, in a network namespace
@@ -168,6 +168,3 @@ check-vscode check-extensions check-kafka-logins check-aws: check-%:
 
 # .ci/nightly runs two makes at once, which must not both build these.
 long-programs: $(SINK) $(OTHER_TESTS) $(addprefix $(O)/tests/,crash/crash crash/ledger.so brokers/life)
-
-check-brokers: $(O)/tests/brokers/life ## 10,000 records through each source on its real server, which is restarted while the engine is killed; KIND=kafka
-	@VENV='$(VENV)' $(PYTHON) tests/brokers/run.py $< $(KIND)

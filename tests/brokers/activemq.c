@@ -1,4 +1,4 @@
-/* activemq.c - ActiveMQ for `make check-brokers`: one queue. */
+/* activemq.c - ActiveMQ for `make check-brokers`: one queue, and the broker's own dead-letter queue. */
 #include <proton/connection.h>
 #include <proton/delivery.h>
 #include <proton/link.h>
@@ -102,18 +102,33 @@ static int send_records(int first, int end)
     return s.n_stored != end;
 }
 
-static int source(li_mapping_spec *spec, li_error *err)
+static int open_queue(const char *queue, li_mapping_spec *spec, li_error *err)
 {
     li_activemq_options options = LI_ACTIVEMQ_OPTIONS_INIT;
     const char *port = getenv("ACTIVEMQ_AMQP_PORT");
 
     options.host = li_z(getenv("ACTIVEMQ_HOST"));
     options.port = port ? (uint32_t)atoi(port) : 0;
-    options.queue = li_z("orders");
+    options.queue = li_z(queue);
     options.user = li_z(getenv("ACTIVEMQ_USER"));
     options.password = li_z(getenv("ACTIVEMQ_PASSWORD"));
     options.broker_arn = spec->source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:check:b-2");
     return li_activemq_source_new(&options, &spec->source, err) != LI_OK;
 }
 
-const broker_kind broker_activemq = { "activemq", "data", 1, 0, 0, send_records, source, NULL, 0 };
+static int source(li_mapping_spec *spec, li_error *err)
+{
+    return open_queue("orders", spec, err);
+}
+
+static int dead_letters(li_mapping_spec *spec, li_error *err)
+{
+    return open_queue("ActiveMQ.DLQ", spec, err);
+}
+
+const broker_kind broker_activemq = { .name = "activemq",
+                                      .member = "data",
+                                      .is_base64 = 1,
+                                      .send = send_records,
+                                      .source = source,
+                                      .dead_letters = dead_letters };

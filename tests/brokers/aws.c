@@ -1,5 +1,5 @@
-/* aws.c - SQS, Kinesis and DynamoDB Streams for `make check-brokers`. Record i of a stream has the partition key i % 4;
- * change i of a table is that item i appears. */
+/* aws.c - SQS, Kinesis and DynamoDB Streams for `make check-brokers`. Record i of a stream has the partition key
+ * i % PARTITIONS (default: 4); change i of a table is that item i appears. */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,14 +72,28 @@ static int connect_to(li_engine *engine, const char *service, const char *place,
 
 /* ---- SQS */
 
+#define DEAD_LETTER_QUEUE "arn:aws:sqs:us-east-1:000000000000:dead"
+
 const char *broker_queue = "orders";
+
+/* A message goes to the queue "dead" after three receives. */
+static int create_queues(void)
+{
+    char body[500];
+
+    snprintf(body, sizeof body,
+             "{\"QueueName\":\"%s\",\"Attributes\":{\"VisibilityTimeout\":\"%d\",\"RedrivePolicy\":"
+             "\"{\\\"deadLetterTargetArn\\\":\\\"" DEAD_LETTER_QUEUE "\\\",\\\"maxReceiveCount\\\":3}\"}}",
+             broker_queue, broker_setting("VISIBILITY_S", 30));
+    return call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", "{\"QueueName\":\"dead\"}") ||
+           call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", body);
+}
 
 static int send_messages(int first, int end)
 {
     char body[2000];
-    int i, at = snprintf(body, sizeof body, "{\"QueueName\":\"%s\",\"Attributes\":{\"VisibilityTimeout\":\"30\"}}",
-                         broker_queue);
-    int failed = first == 0 && call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", body);
+    int i, at = 0;
+    int failed = first == 0 && create_queues();
 
     for (i = first; i < end && !failed; i++) {
         if ((i - first) % QUEUE_AT_ONCE == 0)
@@ -111,6 +125,13 @@ static int map_queue(li_mapping_spec *spec, li_error *err)
     return 0;
 }
 
+static int map_dead_letters(li_mapping_spec *spec, li_error *err)
+{
+    (void)err;
+    spec->source_arn = li_z(DEAD_LETTER_QUEUE);
+    return 0;
+}
+
 /* ---- Kinesis */
 
 static void write_base64(char out[9], const char *text)
@@ -135,10 +156,10 @@ static int create_stream(void)
     if (call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.CreateStream",
              "{\"StreamName\":\"orders\",\"ShardCount\":4}") != 0)
         return 1;
-    /* The stream is active when it accepts a record. This is record 0, which is sent again later. */
-    for (i = 0; i < 100; i++) {
-        if (broker_ask("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecord",
-                       "{\"StreamName\":\"orders\",\"PartitionKey\":\"0\",\"Data\":\"MDAwMDAw\"}", &answer) == 0)
+    for (i = 0; i < 1000; i++) {
+        if (broker_ask("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.DescribeStreamSummary",
+                       "{\"StreamName\":\"orders\"}", &answer) == 0 &&
+            strstr(answer.data, "\"ACTIVE\""))
             return 0;
     }
     return 1;
@@ -155,7 +176,7 @@ static int send_stream(int first, int end)
         sprintf(text, "%06d", i);
         write_base64(data, text);
         at += sprintf(body + at, "%s{\"PartitionKey\":\"%d\",\"Data\":\"%s\"}", (i - first) % STREAM_AT_ONCE ? "," : "",
-                      i % KEYS, data);
+                      i % broker_setting("PARTITIONS", KEYS), data);
         if ((i - first) % STREAM_AT_ONCE == STREAM_AT_ONCE - 1 || i == end - 1) {
             strcpy(body + at, "]}");
             failed = call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecords", body);
@@ -176,7 +197,7 @@ static int map_stream(li_mapping_spec *spec, li_error *err)
     spec->source_arn = li_z("arn:aws:kinesis:us-east-1:000000000000:stream/orders");
     spec->position = LI_POSITION_TRIM_HORIZON;
     spec->window_ms = 0;
-    spec->parallel = 2;
+    spec->parallel = (uint32_t)broker_setting("PARALLELIZATION", 1);
     return 0;
 }
 
@@ -234,6 +255,25 @@ static int map_table(li_mapping_spec *spec, li_error *err)
     return 0;
 }
 
-const broker_kind broker_sqs = { "sqs", "body", 0, 0, 0, send_messages, map_queue, connect_queue, 0 };
-const broker_kind broker_kinesis = { "kinesis", "data", 1, 0, 0, send_stream, map_stream, connect_stream, 1 };
-const broker_kind broker_dynamodb = { "dynamodb", "S", 0, 0, 0, send_changes, map_table, connect_table, 1 };
+const broker_kind broker_sqs = { .name = "sqs",
+                                 .member = "body",
+                                 .identifier = "messageId",
+                                 .send = send_messages,
+                                 .source = map_queue,
+                                 .dead_letters = map_dead_letters,
+                                 .connect = connect_queue };
+const broker_kind broker_kinesis = { .name = "kinesis",
+                                     .member = "data",
+                                     .is_base64 = 1,
+                                     .identifier = "sequenceNumber",
+                                     .on_failure = "ledger:",
+                                     .send = send_stream,
+                                     .source = map_stream,
+                                     .connect = connect_stream };
+const broker_kind broker_dynamodb = { .name = "dynamodb",
+                                      .member = "S",
+                                      .identifier = "SequenceNumber",
+                                      .on_failure = "ledger:",
+                                      .send = send_changes,
+                                      .source = map_table,
+                                      .connect = connect_table };

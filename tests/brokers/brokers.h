@@ -1,9 +1,11 @@
 /* brokers.h - one kind of source for `make check-brokers`: how records are sent to its server, and how they are read.
  *
- * To add a kind: a file here with its broker_kind, a row in life.c, a script NAME.sh that starts the server, and a row
- * in run.py. */
+ * To add a kind: a file here with its broker_kind, a row in life.c, a script NAME.sh that starts the server, rows in
+ * variants.py, and its name in tests/jobs.mk. */
 #ifndef TESTS_BROKERS_BROKERS_H
 #define TESTS_BROKERS_BROKERS_H
+
+#include <stdlib.h>
 
 #include <lambdainvoke/lambdainvoke.h>
 
@@ -11,20 +13,30 @@ typedef struct broker_kind {
     const char *name;
     const char *member; /* of a record in the event: what was sent, which is its number in six digits */
     int is_base64;
-    int has_limits; /* mappings of it may give up, halve batches and have an on-failure destination */
-    int reports;    /* and answer with batchItemFailures; this many kinds of names: 1 by offset */
+    const char *identifier; /* the member that names a record in a partial batch response; NULL: there is none */
+    const char *on_failure; /* the destination of a source with retry limits, or NULL; "ledger:" is a callback */
 
-    /* These functions find the server in the environment variables that its script has written. They return 0 on success. */
+    /* These functions find the server in the environment variables that its script has written. They return 0 on
+     * success. The last three are optional. */
 
     /* Sends the records from `first` up to but not including `end`, in order. If `first` is 0, it creates the queue or
-     * stream. For Kafka, an `end` of 0 deletes the topic. */
+     * stream, and the one for its dead letters. */
     int (*send)(int first, int end);
     int (*source)(li_mapping_spec *spec, li_error *err);
-    int (*connect)(li_engine *engine, li_error *err); /* before; NULL: nothing to do */
-    int has_store; /* the engine keeps how far its mapping has come, beside the ledger */
+    int (*dead_letters)(li_mapping_spec *spec, li_error *err); /* the source that has them */
+    int (*connect)(li_engine *engine, li_error *err);          /* called before those two */
+    int (*command)(const char *name);                          /* runs a command that only this kind has */
 } broker_kind;
 
 extern const broker_kind broker_kafka, broker_sqs, broker_kinesis, broker_dynamodb, broker_rabbitmq, broker_activemq,
     broker_mongodb;
+
+/* Returns the number in an environment variable. */
+static inline int broker_setting(const char *name, int otherwise)
+{
+    const char *text = getenv(name);
+
+    return text ? atoi(text) : otherwise;
+}
 
 #endif

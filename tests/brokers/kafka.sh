@@ -73,6 +73,7 @@ start() {
     put_env KAFKA_SASL_BROKERS "127.0.0.1:$2"
     put_env KAFKA_TLS_BROKERS "127.0.0.1:$4"
     put_env KAFKA_SASL_TLS_BROKERS "127.0.0.1:$5"
+    put_env KAFKA_CA_FILE "$DIR/ca.pem"
     put_env KAFKA_USER test
     put_env KAFKA_PASSWORD test
 }

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # The functions that the server scripts in this folder share. Each script is run as
-# `NAME.sh start|halt|again|stop DIR`. `halt` stops the server but keeps its ports
-# reserved, and `again` restarts it.
+# `NAME.sh start|halt|again|stop|kill DIR`. `halt` stops the server but keeps its ports
+# reserved, and `again` restarts it. `kill` is `stop` with SIGKILL.
 #
 # A script defines start() and again(), and ends with `run_recipe "$@"`. again()
 # starts the server with the ports and data that start() has prepared. They call:
@@ -18,6 +18,7 @@ set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 VENV=${VENV:-build/venv}
 case $VENV in /*) ;; *) VENV=$root/$VENV ;; esac
+stop_signal=TERM
 
 die() {
     echo "${0##*/}: $*" >&2
@@ -104,7 +105,7 @@ stop() {
     [ -f "$DIR/pid" ] || return 0
     for pid in $(tac "$DIR/pid" | tr '\n' ' '); do
         alive "$pid" || continue
-        kill "$pid" 2>/dev/null || :
+        kill -s "$stop_signal" "$pid" 2>/dev/null || :
         tries=0
         while alive "$pid"; do
             tries=$((tries + 1))
@@ -117,7 +118,7 @@ stop() {
 }
 
 run_recipe() {
-    [ $# -eq 2 ] || die "usage: ${0##*/} start|halt|again|stop DIR"
+    [ $# -eq 2 ] || die "usage: ${0##*/} start|halt|again|stop|kill DIR"
     case $1 in
     start)
         mkdir -p "$2"
@@ -127,7 +128,8 @@ run_recipe() {
         release_ports
         start
         ;;
-    stop)
+    stop | kill)
+        [ "$1" = stop ] || stop_signal=KILL
         [ -d "$2" ] || die "no such folder: $2"
         DIR=$(cd "$2" && pwd)
         stop
@@ -143,6 +145,6 @@ run_recipe() {
         : >"$DIR/log"
         again
         ;;
-    *) die "usage: ${0##*/} start|halt|again|stop DIR" ;;
+    *) die "usage: ${0##*/} start|halt|again|stop|kill DIR" ;;
     esac
 }

@@ -1,34 +1,24 @@
-/* life.c - the sender and the engine that run.py starts for `make check-brokers`.
+/* life.c - the program that scenario.py starts for `make check-brokers`. It uses only the API of release 0.6, so it can
+ * also be linked with that.
  *
- *   life kinds                         lists the kinds that this build has
- *   life KIND send FIRST END           sends the records from FIRST up to but not including END
- *   life KIND run LEDGER SEED HOLD     runs an engine until SIGTERM
- *
- * The function fails at random, for single records and for whole batches. If the mapping has an on-failure destination,
- * it also always fails for one record in a thousand. Before it responds, it appends "p NUMBER" to the ledger for each
- * record that it has processed. The on-failure destination appends "f " and the failure record.
- *
- * When HOLD records have been processed, the next invocation prints "holding", and all invocations wait for SIGUSR1.
- * That lets run.py kill the engine or stop the server while a batch is in flight, however fast the machine is. */
-#include <fcntl.h>
+ *   life kinds                     lists the kinds that this build has
+ *   life KIND send FIRST END       sends the records from FIRST up to but not including END
+ *   life KIND consume NAME         runs a mapping until SIGTERM. After SIGUSR1, its handlers no longer return
+ *   life KIND dead-letters NAME    runs a mapping that notes the dead letters in the ledger
+ *   life KIND COMMAND              runs a command of that kind, such as those in kafka.c */
 #include <pthread.h>
 #include <signal.h>
-#include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sources.h>
-#ifdef WITH_SQLITE
-#include <lambdainvoke/sqlite.h>
-#endif
 
-#include "brokers/brokers.h"
+#include "brokers/handler.h"
 
-enum { BATCH = 100, DIGITS = 6, LINE = DIGITS + 3, BAD_EACH = 1001, BAD = 7, FAILS_IN = 100, BATCHES = 5, ITEMS = 5 };
+enum { POLL_US = 10000, STOP_MS = 120000 };
 
 static const broker_kind *const kinds[] = {
 #ifdef WITH_KAFKA
@@ -52,211 +42,98 @@ static const broker_kind *const kinds[] = {
 };
 
 static const broker_kind *kind;
-static int ledger;
-static _Atomic uint32_t seed;
-static atomic_int n_until_hold;
-static struct {
-    pthread_mutex_t lock;
-    int is_over;
-} hold = { PTHREAD_MUTEX_INITIALIZER, 0 };
 
-static void wait_for_signal(int number)
+static li_status create_engine(li_engine **engine, li_error *err)
 {
-    sigset_t set;
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
-    sigemptyset(&set);
-    sigaddset(&set, number);
-    sigwait(&set, &number);
-}
+    options.logger = li_logger_stderr();
+#ifdef WITH_POSTGRES
+    const li_part *postgres = li_part_postgres();
+    const char *uri = getenv("STORE_URI");
 
-/* One invocation waits for the signal, and the others wait for its lock. */
-static void hold_if_due(void)
-{
-    pthread_mutex_lock(&hold.lock);
-    if (!hold.is_over && n_until_hold <= 0) {
-        fputs("holding\n", stderr);
-        wait_for_signal(SIGUSR1);
-        hold.is_over = 1;
-    }
-    pthread_mutex_unlock(&hold.lock);
-}
-
-static int by_chance(int percent)
-{
-    uint32_t x = atomic_fetch_add(&seed, 0x9e3779b9u);
-
-    x = (x ^ x >> 16) * 0x85ebca6bu;
-    x = (x ^ x >> 13) * 0xc2b2ae35u;
-    return (int)((x ^ x >> 16) % FAILS_IN) < percent;
-}
-
-/* Six digits are eight of base64. */
-static int number_of(const char *at)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    int number = 0, i;
-
-    if (!kind->is_base64)
-        return atoi(at);
-    for (i = 0; i < 8; i += 4) {
-        unsigned bits = 0, k;
-
-        for (k = 0; k < 4; k++)
-            bits = bits << 6 | (unsigned)(strchr(digits, at[(unsigned)i + k]) - digits);
-        number = number * 1000 + (int)((bits >> 16) - '0') * 100 + (int)((bits >> 8 & 255) - '0') * 10 +
-                 (int)((bits & 255) - '0');
-    }
-    return number;
-}
-
-static int fail(li_invocation *invocation)
-{
-    li_invocation_fail(invocation, "Chance", "by chance, or a bad record");
-    return LI_FAILED;
-}
-
-/* Partitions of Kafka stand behind each other, and those that are not named have succeeded. */
-static int is_in_last_list(const char *record)
-{
-    return strstr(record, "}],\"") == NULL;
-}
-
-/* Names the record that failed: those behind it come again, too. */
-static void report(li_invocation *invocation, const char *event, const char *record)
-{
-    const char *partition = NULL, *offset = NULL, *p;
-    char answer[300];
-
-    for (p = event; (p = strstr(p, "\"partition\":")) != NULL && p < record; p++)
-        partition = p + 12;
-    for (p = event; (p = strstr(p, "\"offset\":")) != NULL && p < record; p++)
-        offset = p + 9;
-    if (partition && offset)
-        snprintf(answer, sizeof answer,
-                 "{\"batchItemFailures\":[{\"itemIdentifier\":{\"partition\":\"orders-%d\",\"offset\":%lld}}]}",
-                 atoi(partition), atoll(offset));
-    else
-        snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{}]}");
-    li_invocation_respond(invocation, answer, LI_Z);
-}
-
-static int32_t handle(li_invocation *invocation, void *environment, void *user)
-{
-    char member[40], lines[BATCH * (DIGITS + 4)];
-    size_t len, n = 0, member_len = (size_t)snprintf(member, sizeof member, "\"%s\":", kind->member);
-    const char *payload = li_invocation_get_payload(invocation, &len), *p;
-    char *event = strndup(payload, len);
-    int verdict = LI_DONE;
-
-    (void)environment, (void)user;
-    hold_if_due();
-    if (by_chance(BATCHES))
-        verdict = fail(invocation);
-    for (p = event; verdict == LI_DONE && (p = strstr(p, member)) != NULL; p++) {
-        int number = number_of(strchr(p + member_len, '"') + 1);
-
-        if (kind->has_limits && number % BAD_EACH == BAD) {
-            verdict = fail(invocation);
-        } else if (kind->reports && n > 0 && by_chance(1) && is_in_last_list(p)) {
-            report(invocation, event, p);
-            break;
-        } else {
-            n += (size_t)snprintf(lines + n, sizeof lines - n, "p %06d\n", number);
-        }
-    }
-    free(event);
-    if (verdict == LI_DONE && n > 0 && write(ledger, lines, n) != (ssize_t)n)
-        return fail(invocation);
-    if (verdict == LI_DONE)
-        n_until_hold -= (int)(n / LINE);
-    return verdict;
-}
-
-static li_status give_up(void *user, const li_record *record)
-{
-    char *line = malloc(record->body.len + 4);
-    int len = sprintf(line, "f %.*s\n", (int)record->body.len, record->body.ptr);
-    ssize_t written = write(ledger, line, (size_t)len);
-
-    (void)user;
-    free(line);
-    return written == len ? LI_OK : LI_E_IO;
-}
-
-/* DIR/lambdainvoke.db for DIR = LEDGER.d; what it has of a life before is there again. */
-static li_status open_store(const char *path, li_engine_options *options, li_error *err)
-{
-#ifdef WITH_SQLITE
-    const li_part *sqlite = li_part_sqlite();
-    char folder[4096];
-
-    snprintf(folder, sizeof folder, "%s.d", path);
-    return li_part_open_data(&sqlite, 1, "memory:", folder, NULL, &options->queue, &options->store, err);
-#else
-    (void)path, (void)options, (void)err;
-    return LI_OK;
+    if (uri && li_part_open(&postgres, 1, uri, LI_Z, NULL, &options.queue, &options.store, err) != LI_OK)
+        return LI_E_IO;
 #endif
+    return li_engine_new(engine, &options, err);
 }
 
-static int is_made(li_engine *engine, const li_mapping_spec *spec, li_error *err)
+static int configure_consumer(li_engine *engine, li_mapping_spec *mapping, li_error *err)
 {
-    li_status status = li_mapping_create(engine, spec, NULL, err);
+    li_destination callback;
 
-    return status == LI_OK || err->detail == LI_DETAIL_MAPPING_EXISTS;
+    if (kind->identifier)
+        mapping->response_types = LI_MAPPING_REPORT_BATCH_ITEM_FAILURES;
+    if (kind->on_failure) {
+        mapping->on_failure = li_z(kind->on_failure);
+        mapping->max_attempts = 2;
+        mapping->is_halving = 1;
+    }
+    return li_destination_callback_new(handle_failure_record, NULL, &callback) != LI_OK ||
+           li_destination_add(engine, "ledger:", LI_Z, &callback, err) != LI_OK || kind->source(mapping, err) != 0;
 }
 
-/* Threads that were joined are seen for a moment longer. */
-static int has_threads(void)
-{
-    static const struct timespec moment = { 0, 10000000 };
-    struct stat tasks;
-    int i;
-
-    for (i = 0; i < 100 && stat("/proc/self/task", &tasks) == 0 && tasks.st_nlink > 3; i++)
-        nanosleep(&moment, NULL);
-    if (i == 100)
-        fprintf(stderr, "life: %d threads are left of an engine that was freed\n", (int)tasks.st_nlink - 3);
-    return i == 100;
-}
-
-static int run(const char *path)
+/* In a shared store, another process may have created the mapping. */
+static int create_mapping(li_engine *engine, int is_consumer, li_error *err)
 {
     li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
-    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    function.name = li_z("check");
+    function.handler = is_consumer ? handle_records : handle_dead_letters;
+    function.timeout_ms = HANDLER_TIMEOUT_MS;
+    mapping.function = function.name;
+    mapping.batch_size = (uint32_t)broker_setting("BATCH", 10);
+    if (li_function_register(engine, &function, NULL, err) != LI_OK)
+        return 1;
+    if (kind->connect && kind->connect(engine, err) != 0)
+        return 1;
+    if (is_consumer ? configure_consumer(engine, &mapping, err) : kind->dead_letters(&mapping, err))
+        return 1;
+    return li_mapping_create(engine, &mapping, NULL, err) != LI_OK && err->detail != LI_DETAIL_MAPPING_EXISTS;
+}
+
+/* A freed engine must leave no thread. scenario.py limits the time of both waits. */
+static int shut_down(li_engine *engine)
+{
+    enum { LINKS_WITH_ONE_THREAD = 3 };
+    struct stat tasks;
+
+    fputs("life: stopping\n", stderr);
+    while (li_engine_drain(engine) == LI_E_BUSY)
+        usleep(POLL_US);
+    if (li_engine_stop(engine, STOP_MS, NULL, NULL) != LI_OK || li_engine_free(engine) != LI_OK)
+        return 1;
+    fputs("life: waiting for the last threads\n", stderr);
+    while (stat("/proc/self/task", &tasks) == 0 && tasks.st_nlink > LINKS_WITH_ONE_THREAD)
+        usleep(POLL_US);
+    return 0;
+}
+
+static int run(const char *name, int is_consumer)
+{
     li_error err = LI_ERROR_INIT;
-    li_destination target;
     li_engine *engine;
     sigset_t awaited;
+    int number;
 
-    ledger = open(path, O_WRONLY | O_CREAT | O_APPEND, 0644);
-    function.name = li_z("check");
-    function.handler = handle;
-    function.timeout_ms = 30000;
-    mapping.function = li_z("check");
-    mapping.batch_size = BATCH;
-    mapping.window_ms = 100;
-    mapping.response_types = kind->reports ? LI_MAPPING_REPORT_BATCH_ITEM_FAILURES : 0;
-    mapping.on_failure = li_z(kind->has_limits ? "ledger:" : NULL);
-    mapping.max_attempts = kind->has_limits ? 2 : 0;
-    mapping.is_halving = kind->has_limits;
     sigemptyset(&awaited);
     sigaddset(&awaited, SIGTERM);
     sigaddset(&awaited, SIGUSR1);
     pthread_sigmask(SIG_BLOCK, &awaited, NULL);
-    if (ledger < 0 || (kind->has_store && open_store(path, &options, &err) != LI_OK) ||
-        li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_destination_callback_new(give_up, NULL, &target) != LI_OK ||
-        li_destination_add(engine, "ledger:", LI_Z, &target, &err) != LI_OK ||
-        li_function_register(engine, &function, NULL, &err) != LI_OK ||
-        (kind->connect && kind->connect(engine, &err) != 0) || kind->source(&mapping, &err) != 0 ||
-        !is_made(engine, &mapping, &err) || li_engine_start(engine, 4, &err) != LI_OK) {
+    if (handler_init(kind, name) != 0) {
+        perror("life: cannot open the ledger");
+        return 1;
+    }
+    if (create_engine(&engine, &err) != LI_OK || create_mapping(engine, is_consumer, &err) != 0 ||
+        li_engine_start(engine, (uint32_t)broker_setting("WORKERS", 2), &err) != LI_OK) {
         fprintf(stderr, "life: %s\n", err.text);
         return 1;
     }
-    wait_for_signal(SIGTERM);
-    li_engine_stop(engine, 10000, NULL, NULL);
-    return li_engine_free(engine) != LI_OK || has_threads();
+    fputs("life: ready\n", stderr);
+    while (sigwait(&awaited, &number) == 0 && number == SIGUSR1)
+        handler_hold();
+    return shut_down(engine);
 }
 
 int main(int argc, char **argv)
@@ -274,11 +151,12 @@ int main(int argc, char **argv)
     }
     if (kind && argc == 5 && strcmp(argv[2], "send") == 0)
         return kind->send(atoi(argv[3]), atoi(argv[4]));
-    if (kind && argc == 6 && strcmp(argv[2], "run") == 0) {
-        seed = (uint32_t)strtoul(argv[4], NULL, 10);
-        n_until_hold = atoi(argv[5]);
-        return run(argv[3]);
-    }
-    fputs("usage: life kinds | life KIND send FIRST END | life KIND run LEDGER SEED HOLD\n", stderr);
+    if (kind && argc == 4 && strcmp(argv[2], "consume") == 0)
+        return run(argv[3], 1);
+    if (kind && argc == 4 && strcmp(argv[2], "dead-letters") == 0 && kind->dead_letters)
+        return run(argv[3], 0);
+    if (kind && argc == 3 && kind->command)
+        return kind->command(argv[2]);
+    fputs("usage: life kinds | life KIND send FIRST END|consume NAME|dead-letters NAME|COMMAND\n", stderr);
     return 2;
 }

@@ -65,4 +65,6 @@ static int map_stream(li_mapping_spec *spec, li_error *err)
     return 0;
 }
 
-const broker_kind broker_mongodb = { "mongodb", "number", 0, 0, 0, send_documents, map_stream, connect_cluster, 1 };
+const broker_kind broker_mongodb = {
+    .name = "mongodb", .member = "number", .send = send_documents, .source = map_stream, .connect = connect_cluster
+};
