@@ -148,6 +148,9 @@ iproute2            command -v ip
 maven               command -v mvn
 npm                 command -v npm
 openssl             command -v openssl
+python3-pika        /usr/bin/python3 -c "import pika"
+python3-pymongo     /usr/bin/python3 -c "import pymongo"
+python3-qpid-proton  /usr/bin/python3 -c "import proton"
 python3-venv        python3 -c "import ensurepip"
 '
 kafka_server="org.apache.kafka:kafka_2.13:${LI_KAFKA_VERSION:-3.9.1} org.slf4j:slf4j-simple:1.7.36"
