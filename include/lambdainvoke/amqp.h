@@ -6,8 +6,9 @@
  * response that names any failure fails the whole batch.
  *
  * Each failure counts toward a quorum queue's delivery limit, for all messages of the batch. Before RabbitMQ 4.3, it
- * also counts for those that were only fetched. A message that is too large for an event is rejected with a warning, so
- * the queue's dead-letter exchange gets it.
+ * also counts for those that were only fetched. When a mapping stops, the broker may count one delivery of the batch
+ * that it has sent ahead. A message that is too large for an event is rejected with a warning, so the queue's
+ * dead-letter exchange gets it.
  *
  * Each enabled mapping has a thread, which waits for the socket. The queue's depth is requested every 5 seconds. */
 #ifndef LAMBDAINVOKE_AMQP_H

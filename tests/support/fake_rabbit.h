@@ -19,7 +19,7 @@ typedef struct fake_rabbit {
     pthread_mutex_t lock; /* for all below */
     struct {
         int is_acked, is_again;
-        int n_rejected, n_abandoned; /* both count toward the delivery limit of RabbitMQ 4.3 */
+        int n_rejected;
         uint64_t tag;                /* 0: it waits */
     } messages[RABBIT_MOST];         /* their bodies: "0", "1", … */
     int n_messages, n_out, most_out; /* without an answer: now, and at most ever */
@@ -33,7 +33,6 @@ typedef struct fake_rabbit {
     int has_rival;                   /* another consumer takes what is given back */
     int n_wrong;                     /* answers about a message that was not out */
     int refuses_depth;               /* it closes the channel of a queue.declare */
-    int is_4_3;                      /* it announces that version */
     int peer;                        /* the socket of the consumer */
     uint64_t last_tag;
 } fake_rabbit;
@@ -123,10 +122,6 @@ static inline void rabbit_take_answer_locked(fake_rabbit *r, int fd, const rabbi
     uint64_t tag = rabbit_number(f->data + 4, 8);
     int i = 0;
 
-    if (tag == 0) {
-        rabbit_settle_locked(r, UINT64_MAX, f->data[12] & 1, is_done);
-        return;
-    }
     while (i < r->n_messages && r->messages[i].tag != tag)
         i++;
     if (i < r->n_messages) {
@@ -198,10 +193,6 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
             rabbit_cross_locked(r, fd);
         rabbit_take_answer_locked(r, fd, f, r->has_rival || !(f->data[12] & 1));
         break;
-    case 60030:
-        r->prefetch = 0;
-        RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
-        break;
     case 60120:
         rabbit_cross_locked(r, fd);
         rabbit_take_answer_locked(r, fd, f, r->has_rival);
@@ -223,13 +214,8 @@ static inline void *rabbit_main(void *user)
 
     while ((fd = accept(r->fd, NULL, NULL)) >= 0) {
         is_consumed = 0;
-        rabbit_take(fd, f.data, 8); /* "AMQP" and its version */
-        pthread_mutex_lock(&r->lock);
-        if (r->is_4_3)
-            RABBIT_SAY(fd, 0, "\0\x0a\0\x0a\0\x09\0\0\0\x12\7versionS\0\0\0\0054.3.0\0\0\0\5PLAIN\0\0\0\5en_US");
-        else
+        if (rabbit_take(fd, f.data, 8)) /* "AMQP" and its version */
             RABBIT_SAY(fd, 0, "\0\x0a\0\x0a\0\x09\0\0\0\0\0\0\0\5PLAIN\0\0\0\5en_US");
-        pthread_mutex_unlock(&r->lock);
         while (rabbit_read(fd, &f)) {
             pthread_mutex_lock(&r->lock);
             r->peer = fd;
@@ -247,10 +233,8 @@ static inline void *rabbit_main(void *user)
         }
         pthread_mutex_lock(&r->lock);
         for (i = 0; i < r->n_messages; i++) /* what had no answer is the broker's again */
-            if (r->messages[i].tag) {
-                r->messages[i].n_abandoned++;
+            if (r->messages[i].tag)
                 rabbit_settle_locked(r, r->messages[i].tag, 0, 0);
-            }
         pthread_mutex_unlock(&r->lock);
         close(fd);
     }

@@ -243,49 +243,13 @@ static void end_thread(lii_rabbit *r)
     r->has_thread = 0;
 }
 
-/* From RabbitMQ 4.3 on, basic.nack does not count toward a quorum queue's delivery limit. */
-static int has_uncounted_nack(const lii_rabbit *r)
-{
-    const amqp_table_t *server = amqp_get_server_properties(r->connection);
-    char version[24] = "";
-    char *rest;
-    long major;
-
-    for (int i = 0; i < server->num_entries; i++) {
-        const amqp_table_entry_t *e = &server->entries[i];
-
-        if (e->value.kind == AMQP_FIELD_KIND_UTF8 && lii_slice_is(lii_slice(e->key.bytes, e->key.len), "version"))
-            snprintf(version, sizeof version, "%.*s", (int)e->value.value.bytes.len,
-                     (const char *)e->value.value.bytes.bytes);
-    }
-    major = strtol(version, &rest, 10);
-    return major > 4 || (major == 4 && *rest == '.' && strtol(rest + 1, NULL, 10) >= 3);
-}
-
-int lii_rabbit_requeue_failed(lii_rabbit *r)
-{
-    const uint64_t *tags = (const uint64_t *)(const void *)r->failed_tags.data;
-    int status = AMQP_STATUS_OK;
-
-    for (size_t i = 0; status == AMQP_STATUS_OK && i < r->failed_tags.len / sizeof *tags; i++)
-        status = amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, tags[i], 1);
-    lii_buf_clear(&r->failed_tags);
-    return status;
-}
-
-/* Closing counts as a failed delivery of all unacknowledged messages, so the untried ones are requeued first. An older
- * broker would count that too, and might reorder them. The broker's response to the close shows that it has read all
- * acknowledgements. */
+/* The broker's response shows that it has read all acknowledgements. It requeues the other messages in their order.
+ * A basic.cancel and a basic.nack would spare their delivery counts, but reorder a quorum queue. */
 static void close_gracefully(lii_rabbit *r)
 {
     struct timeval most = { GOOD_BYE_S, 0 };
-    amqp_bytes_t consumer = amqp_cstring_bytes(r->broker.host->uuid);
 
     amqp_set_rpc_timeout(r->connection, &most);
-    if (has_uncounted_nack(r) && amqp_basic_cancel(r->connection, LII_RABBIT_CHANNEL, consumer)) {
-        lii_rabbit_requeue_failed(r);
-        amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, 0, 1, 1); /* 0: all */
-    }
     amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
 }
 

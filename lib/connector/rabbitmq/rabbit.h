@@ -76,7 +76,6 @@ void lii_rabbit_connected(lii_rabbit *r); /* looks whether it is, and says so */
 void lii_rabbit_close(lii_rabbit *r);
 void lii_rabbit_read(lii_rabbit *r);              /* what has arrived; the connection may turn out to be lost */
 void lii_rabbit_watch(lii_rabbit *r);             /* LI_SOURCE_READY is posted once, when more has arrived */
-int lii_rabbit_requeue_failed(lii_rabbit *r);     /* returns a status of librabbitmq */
 void lii_rabbit_check(lii_rabbit *r, int status); /* an error of librabbitmq loses the connection */
 void lii_rabbit_drop(lii_rabbit *r, lii_rabbit_message *message);
 void lii_rabbit_drop_all(lii_rabbit *r); /* that wait here */

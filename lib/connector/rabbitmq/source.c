@@ -33,6 +33,17 @@ static void rabbit_stop(void *self, const li_source_lane *lane)
 
 /* ---- messages */
 
+static void requeue_failed(lii_rabbit *r)
+{
+    const uint64_t *tags = (const uint64_t *)(const void *)r->failed_tags.data;
+    int status = AMQP_STATUS_OK;
+
+    for (size_t i = 0; status == AMQP_STATUS_OK && i < r->failed_tags.len / sizeof *tags; i++)
+        status = amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, tags[i], 1);
+    lii_buf_clear(&r->failed_tags);
+    lii_rabbit_check(r, status);
+}
+
 /* Requeues the failed messages, and all that came after them. From RabbitMQ 4.3 on, basic.reject counts toward the
  * delivery limit and basic.nack does not. A nack must name an unacknowledged message, or the broker closes the channel.
  *
@@ -53,7 +64,7 @@ static void give_back(lii_rabbit *r)
     r->n_out = 0;
     r->settled_tag = r->last_tag;
     r->back_ms = lii_broker_now_ms(&r->broker) + LII_RABBIT_BACK_MS;
-    lii_rabbit_check(r, lii_rabbit_requeue_failed(r));
+    requeue_failed(r);
     if (r->broker.state == LII_BROKER_OPEN && tag > 0)
         lii_rabbit_check(r, amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, tag, 1, 1));
 }

@@ -373,7 +373,6 @@ static void open_alone(int refuses_depth)
     rabbit_start(&alone.rabbit, 0);
     pthread_mutex_lock(&alone.rabbit.lock);
     alone.rabbit.refuses_depth = refuses_depth;
-    alone.rabbit.is_4_3 = 1;
     pthread_mutex_unlock(&alone.rabbit.lock);
     heard_new(&alone.h);
     alone.source = source_at(alone.rabbit.port);
@@ -429,7 +428,6 @@ START_TEST(test_the_socket_wakes_the_mapping_and_only_a_failed_message_is_reject
     ck_assert_uint_eq(fetch_alone(), 1);
     close_alone();
     ck_assert_int_eq(alone.rabbit.messages[0].n_rejected, _i);
-    ck_assert_int_eq(alone.rabbit.messages[0].n_abandoned, 0); /* a clean stop is no failure */
 }
 END_TEST
 
