@@ -42,11 +42,8 @@ static char *put(char *at, const void *data, size_t len)
 
 #define PUT(at, text) put(at, text, sizeof(text) - 1)
 
-/* An empty text is "", and what is not there null (ESM-140). */
 static char *put_bytes(char *at, const void *data, size_t len)
 {
-    if (!data)
-        return PUT(at, "null");
     *at++ = '"';
     at = lii_kafka_digits(at, data, len);
     *at++ = '"';
@@ -106,7 +103,7 @@ static li_status prepare_head(lii_kafka *k, int32_t partition)
     return k->head.status;
 }
 
-/* with_data: 0 for filters, which get key and value as they were sent. */
+/* A missing key or value is left out (ESM-140). with_data is 0 for filters, which get both as they were sent. */
 static void write_record(lii_kafka *k, lii_buf *out, const li_item *item, int with_data)
 {
     const lii_kafka_record *record = item->internal;
@@ -124,9 +121,11 @@ static void write_record(lii_kafka *k, lii_buf *out, const li_item *item, int wi
         at = PUT(at, ",\"timestampType\":\"LOG_APPEND_TIME\"");
     else
         at = PUT(at, ",\"timestampType\":\"CREATE_TIME\"");
-    if (with_data) {
+    if (with_data && item->group.ptr) {
         at = PUT(at, ",\"key\":");
         at = put_bytes(at, item->group.ptr, item->group.len);
+    }
+    if (with_data && item->data) {
         at = PUT(at, ",\"value\":");
         at = put_bytes(at, item->data, item->data_len);
     }

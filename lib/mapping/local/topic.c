@@ -13,15 +13,13 @@
 
 enum { ENVELOPE = 400, GROUPS_KEPT = 100, ARN_MAX = 520 };
 
-/* ---- records: a NULL key or value becomes null, and an empty one becomes "" (ESM-140) */
+/* ---- records: a NULL key or value is left out, and an empty one becomes "" (ESM-140) */
 
 static void member_bytes(lii_json_writer *w, const char *name, li_slice bytes)
 {
-    lii_json_key(w, name);
-    if (!bytes.ptr) {
-        lii_json_null(w);
+    if (!bytes.ptr)
         return;
-    }
+    lii_json_key(w, name);
     lii_buf_add_byte(w->out, '"');
     lii_base64(w->out, bytes.ptr, bytes.len);
     lii_buf_add_byte(w->out, '"');

@@ -189,9 +189,9 @@ START_TEST(test_esm_140_esm_141_esm_144_esm_150_esm_291_gs_19_the_event_is_a_sel
         f.first,
         "{\"eventSource\":\"SelfManagedKafka\",\"bootstrapServers\":\"broker:9092\",\"records\":{\"orders-2\":["
         "{\"topic\":\"orders\",\"partition\":2,\"offset\":0,\"timestamp\":1767225600000,\"timestampType\":"
-        "\"CREATE_TIME\",\"key\":null,\"value\":\"dg==\",\"headers\":[{\"h\":[1,-1]}]},"
+        "\"CREATE_TIME\",\"value\":\"dg==\",\"headers\":[{\"h\":[1,-1]}]},"
         "{\"topic\":\"orders\",\"partition\":2,\"offset\":1,\"timestamp\":1767225600000,\"timestampType\":"
-        "\"CREATE_TIME\",\"key\":\"\",\"value\":null,\"headers\":[]}]}}");
+        "\"CREATE_TIME\",\"key\":\"\",\"headers\":[]}]}}");
 }
 END_TEST
 

@@ -7,7 +7,7 @@
 
 enum { STREAM, TOPIC, TABLE };
 
-static const char *const record_texts[] = { "\"data\":\"dGV4dA==\"", "\"key\":null,\"value\":\"dGV4dA==\"",
+static const char *const record_texts[] = { "\"data\":\"dGV4dA==\"", "\"value\":\"dGV4dA==\"",
                                             "\"NewImage\":{\"id\":{\"S\":\"a\"}}" };
 
 static world w;

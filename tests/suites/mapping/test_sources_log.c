@@ -151,9 +151,9 @@ START_TEST(test_esm_140_the_event_has_the_shape_of_msk)
         "{\"eventSource\":\"aws:kafka\",\"eventSourceArn\":\"arn:aws:kafka:us-east-1:000000000000:cluster/local/"
         "00000000-0000-0000-0000-000000000000-1\",\"bootstrapServers\":\"localhost:9092\",\"records\":{\"orders-1\":["
         "{\"topic\":\"orders\",\"partition\":1,\"offset\":0,\"timestamp\":1767225600000,\"timestampType\":\"CREATE_TIME\","
-        "\"key\":null,\"value\":\"dg==\",\"headers\":[]},"
+        "\"value\":\"dg==\",\"headers\":[]},"
         "{\"topic\":\"orders\",\"partition\":1,\"offset\":1,\"timestamp\":1767225600000,\"timestampType\":\"CREATE_TIME\","
-        "\"key\":\"\",\"value\":null,\"headers\":[]}]}}");
+        "\"key\":\"\",\"headers\":[]}]}}");
 }
 END_TEST
 
