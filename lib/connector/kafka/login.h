@@ -18,6 +18,7 @@ typedef struct lii_kafka_cluster {
     char *user, *password;  /* NULL: none */
     int is_looked_up;       /* the server list is an asterisk: MSK tells the brokers of each cluster */
     int is_iam;
+    const char *encoding; /* of the values of the settings; NULL: it is not given */
 } lii_kafka_cluster;
 
 /* ---- login.c */

@@ -40,7 +40,7 @@ static void clusters_free(void *self)
 
 /* ---- an endpoint */
 
-/* loginfile and the mechanism AWS_MSK_IAM are not settings of librdkafka. */
+/* loginfile, encoding and the mechanism AWS_MSK_IAM are not settings of librdkafka. */
 static li_status read_settings(cluster *c, li_error *err)
 {
     size_t n = 0;
@@ -62,6 +62,8 @@ static li_status read_settings(cluster *c, li_error *err)
         if (strcmp(at, "loginfile") == 0) {
             value[lii_percent_decode_in(lii_slice(value, LI_Z), 0, value)] = '\0';
             c->login_file = value;
+        } else if (strcmp(at, "encoding") == 0) {
+            c->encoding = value;
         } else if (lii_word_place("sasl.mechanism sasl.mechanisms", ' ', lii_slice(at, LI_Z)) >= 0 &&
                    strcmp(value, "AWS_MSK_IAM") == 0) {
             c->is_iam = 1;
@@ -73,6 +75,40 @@ static li_status read_settings(cluster *c, li_error *err)
     if (!c->login_file)
         return LI_OK;
     return lii_access_check_file(c->login_file, err);
+}
+
+static int has_escape(const char *value)
+{
+    for (; (value = strchr(value, '%')) != NULL; value++)
+        if (lii_hex_digit(value[1]) >= 0 && lii_hex_digit(value[2]) >= 0)
+            return 1;
+    return 0;
+}
+
+/* Values are decoded only on request, because a password may contain a percent sign. */
+static li_status decode_settings(cluster *c, const li_engine *engine, li_error *err)
+{
+    int is_encoded = c->encoding && strcmp(c->encoding, "percent") == 0;
+    char text[400];
+
+    if (c->encoding && !is_encoded && strcmp(c->encoding, "none") != 0)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, c->target, LI_Z,
+                        "the parameter encoding for %.200s must be percent or none", c->target);
+    for (const char *const *s = c->settings; s[0]; s += 2) {
+        char *value = c->text + (s[1] - c->text);
+
+        if (is_encoded && lii_percent_decode(lii_slice(value, LI_Z), 0, value, strlen(value) + 1) < 0)
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, c->target, LI_Z,
+                            "a setting for %.200s has an invalid escape; write %%25 for a percent sign", c->target);
+        if (c->encoding || !has_escape(value))
+            continue;
+        snprintf(
+            text, sizeof text,
+            "a setting for %.200s looks percent-encoded, but is used as it is written; add encoding=percent or encoding=none to the endpoint",
+            c->target);
+        li_part_log(engine, LI_LOG_WARN, text);
+    }
+    return LI_OK;
 }
 
 static char *copy_slice(li_slice text)
@@ -307,6 +343,8 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
     for (i = 0; status == LI_OK && i < n; i++) {
         c->n++;
         status = read_endpoint(&c->all[i], &endpoints[i], err);
+        if (status == LI_OK)
+            status = decode_settings(&c->all[i], engine, err);
     }
     if (status == LI_OK)
         status = create_usual_producer(c, err);

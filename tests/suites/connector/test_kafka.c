@@ -765,6 +765,10 @@ static const struct {
     { "kafka://me:hush@h:1", "kafka://HOST:PORT" },
     { "kafka://h:1?sasl.password=h&hush", "setting 2 for arn:aws:kafka: is invalid" },
     { "h:1", "kafka://HOST:PORT" },
+    { "kafka://h:1?security.protocol=%73sl&encoding=percent", NULL },
+    { "kafka://h:1?security.protocol=%73sl", "Invalid value" },
+    { "kafka://h:1?sasl.password=hush%&encoding=percent", "invalid escape" },
+    { "kafka://h:1?encoding=hush", "percent or none" },
 };
 
 START_TEST(test_the_place_of_a_cluster_is_read_whole_or_refused_without_its_password)
