@@ -25,6 +25,20 @@ void lii_poller_count(const lii_poller *p, const char *metric, uint64_t n)
         lii_mapping_measure(p->mapping, metric, n);
 }
 
+/* AWS has these metrics only for Kafka. */
+void lii_mapping_count_error(const li_mapping *m, const char *metric)
+{
+    int is_on;
+
+    if (!m->ops.traits || m->ops.traits->report != LI_REPORT_OFFSET)
+        return;
+    pthread_mutex_lock(&m->registry->lock);
+    is_on = m->poller && m->poller->is_counting_errors;
+    pthread_mutex_unlock(&m->registry->lock);
+    if (is_on)
+        lii_mapping_measure(m, metric, 1);
+}
+
 /* A working source returns these too: LI_E_BUSY while it connects, LI_E_CLOSED for a Kafka partition that it no longer has, and
  * LI_E_NOT_FOUND for a shard that is not listed. */
 static int is_routine(lii_method method, li_status status)
@@ -149,6 +163,7 @@ static void host_state(void *host, li_status status, const char *reason, const c
     if (status == LI_OK || !reason)
         return;
     lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, reason);
+    lii_mapping_count_error(m, "PollingErrorCount");
     if (is_new)
         lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s: %s%s%s", m->name, m->info.uuid, reason, text ? ": " : "",
                 is_result ? text + sizeof prefix - 1 : text ? text : "");
@@ -161,6 +176,8 @@ static void host_report(void *host, int32_t incident, const li_source_lane *lane
 
     if (!text)
         text = "the source gave no reason";
+    if (incident == LI_SOURCE_COMMIT_FAILED)
+        lii_mapping_count_error(m, "CommitErrorCount");
     if (incident == LI_SOURCE_SKIPPED && n == 0)
         lii_incident_report(m, LII_INCIDENT_DROPPED, 1, " skips an unknown number of records of %.*s: %s", LII_TEXT(where), text);
     else if (incident == LI_SOURCE_SKIPPED)

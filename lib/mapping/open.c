@@ -46,7 +46,7 @@ static void read_concurrency(const li_mapping *m, lii_plan_options *o)
     }
 }
 
-/* Without a MetricsConfig all metrics are on (ESM-243). */
+/* Without a MetricsConfig all metrics are on, except the group KafkaMetrics (ESM-243). */
 static void read_metrics(lii_poller *p)
 {
     lii_json_value metrics = lii_json_get(lii_mapping_property(p->mapping, "MetricsConfig"), "Metrics", LI_Z);
@@ -61,6 +61,8 @@ static void read_metrics(lii_poller *p)
             p->is_counting = 1;
         if (lii_json_text_is(each, "ErrorCount", LI_Z))
             p->is_counting_errors = 1;
+        if (lii_json_text_is(each, "KafkaMetrics", LI_Z))
+            p->has_kafka_metrics = 1;
     }
 }
 

@@ -157,6 +157,7 @@ struct lii_poller {
     uint64_t lease;                             /* lease.c; 0: this server does not have it */
     int32_t is_decoding[2];                     /* keys, values */
     int32_t is_counting, is_counting_errors;    /* the metric groups EventCount and ErrorCount are on */
+    int32_t has_kafka_metrics;                  /* so is the group KafkaMetrics */
     int32_t is_stopping;                        /* the engine is shutting down, so this turn starts no batch */
     int32_t has_begun;                          /* the store has a checkpoint of this mapping */
     int32_t is_listed;                          /* the partitions have been listed at least once */
@@ -183,6 +184,7 @@ li_status lii_write_to_buf(void *buf, const char *data, size_t len); /* a li_wri
 void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t value);
 /* a metric of the group EventCount (ESM-243) */
 void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);
+void lii_mapping_count_error(const li_mapping *m, const char *metric); /* of the group ErrorCount; any thread */
 
 /* Notes the result of a call of the source for the log and the health check, and returns it. */
 li_status lii_source_note(li_mapping *mapping, lii_method method, li_status status);

@@ -209,6 +209,24 @@ static void check_destination(li_mapping *m)
             m->options.on_failure);
 }
 
+static void measure_lag(const lii_poller *p)
+{
+    uint64_t most = 0;
+    uint64_t sum = 0;
+
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next) {
+        int64_t lag = lii_partition_of(each)->figures.lag;
+
+        if (lag <= 0)
+            continue;
+        sum += (uint64_t)lag;
+        if ((uint64_t)lag > most)
+            most = (uint64_t)lag;
+    }
+    lii_mapping_measure(p->mapping, "MaxOffsetLag", most);
+    lii_mapping_measure(p->mapping, "SumOffsetLag", sum);
+}
+
 void lii_figures_update(lii_poller *p)
 {
     li_mapping *m = p->mapping;
@@ -232,4 +250,6 @@ void lii_figures_keep_fresh(lii_poller *p, uint64_t now_ms)
         return;
     p->figures_ms = p->mapping->registry->is_real_time ? now_ms + FRESH_MS : UINT64_MAX;
     lii_figures_update(p);
+    if (p->has_kafka_metrics)
+        measure_lag(p);
 }

@@ -375,8 +375,10 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
     lii_explore_note_dead_letters(p->engine, n);
     lii_poller_count(p, "DroppedEventCount", b->n - n);
-    if (!is_delivered && m->options.on_failure)
+    if (!is_delivered && m->options.on_failure) {
         lii_mapping_measure(m, "DestinationDeliveryFailures", 1);
+        lii_mapping_count_error(m, "OnFailureDestinationDeliveryErrorCount");
+    }
     report_discard(b, n, is_delivered);
     lii_figures_note_result(b, now_ms);
     if (b->n == 0) /* the final invocation of a tumbling window */

@@ -272,6 +272,8 @@ void lii_response_count(const lii_polled_batch *b, uint64_t now_ms)
         return;
     lii_poller_count(p, "InvokedEventCount", b->n);
     lii_poller_count(p, "FailedInvokeEventCount", b->n - n_done);
+    if (n_done < b->n)
+        lii_mapping_count_error(m, "InvokeErrorCount");
     if (!p->options.is_queue)
         measure_age(b, lii_engine_date_of(b->poller->engine, now_ms));
 }

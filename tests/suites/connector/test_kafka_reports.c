@@ -30,6 +30,7 @@ START_TEST(test_esm_146_a_blocked_partition_shows_its_lag_and_does_not_starve_an
     produce_many(there.producer, "orders", 0, 199, 1000);
     one.options.settings = small;
     one.spec.batch_size = 1;
+    one.spec.properties = li_z("{\"MetricsConfig\":{\"Metrics\":[\"ErrorCount\",\"KafkaMetrics\"]}}");
     member_join(&one);
     WAIT_UNTIL(one.n_batches > 0);
     produce_many(there.producer, "orders", 1, 100, 1000);
@@ -38,6 +39,8 @@ START_TEST(test_esm_146_a_blocked_partition_shows_its_lag_and_does_not_starve_an
     ck_assert_uint_eq(member_info(&one).failed_commits, 1);
     produce_many(there.producer, "orders", 0, 7, 1);
     WAIT_UNTIL(member_progress(&one).lag == 207 && watch_has(watch.metrics, " OffsetLag=207;"));
+    WAIT_UNTIL(watch_has(watch.metrics, "MaxOffsetLag=207;") && watch_has(watch.metrics, "SumOffsetLag=207;"));
+    ck_assert(watch_has(watch.metrics, "CommitErrorCount=1;") && watch_has(watch.metrics, "InvokeErrorCount=1;"));
 }
 END_TEST
 
