@@ -275,6 +275,8 @@ static void create_mapping(lii_request *request)
             status = create_or_replace(request, body, &x.spec, &mapping, &err);
         else
             status = create_new(request, body, &x.spec, &mapping, &err);
+        if (status == LI_OK)
+            lii_mapping_advise(request->engine, li_mapping_get_uuid(mapping), &x.spec);
         if (status != LI_OK)
             reply_wrong(request, status, &err, &x.spec);
         else if (x.spec.is_disabled && lii_is_queue_arn(x.spec.source_arn))
@@ -333,6 +335,8 @@ static li_status change(lii_request *request, const cJSON *body, const lii_prope
     const char *uuid = request->parts[0].ptr;
     li_status status = has_settings(body) ? li_mapping_create(request->engine, &x->spec, NULL, err) : LI_OK;
 
+    if (status == LI_OK && has_settings(body))
+        lii_mapping_advise(request->engine, uuid, &x->spec);
     if (status == LI_OK && x->enabled >= 0)
         status = li_mapping_set_enabled(request->engine, uuid, LI_Z, (int32_t)x->enabled, err);
     return status;

@@ -73,6 +73,9 @@ const char *lii_form_words(const li_error *err); /* the text of an error about o
 void lii_schema_change(const struct cJSON *body, struct cJSON *kept); /* what an update says of the schema registry */
 int lii_schema_check(lii_request *request, const struct cJSON *kept, int is_enabled); /* 0, or -1: answered */
 
+/* ---- mapping_advice.c */
+void lii_mapping_advise(li_engine *engine, const char *uuid, const li_mapping_spec *spec);
+
 /* ---- mapping_tags.c */
 /* the UUID in the path; NULL: it names none, or it is answered */
 const char *lii_mapping_of_arn(lii_request *request, int *is_answered);

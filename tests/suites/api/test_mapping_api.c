@@ -225,6 +225,52 @@ static li_status find_cluster(void *user, li_engine *engine, const li_source_wan
     return strstr(wanted->arn, "kafka") ? LI_OK : LI_E_NOT_FOUND;
 }
 
+static char warnings[2000];
+
+static void keep_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self, (void)level;
+    snprintf(warnings + strlen(warnings), sizeof warnings - strlen(warnings), "%.*s\n", (int)len, text);
+}
+
+#define IN_GROUP(topic) "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"" topic "\"],\"FunctionName\":\"f\",\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"g\"}}"
+
+static int32_t do_nothing(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation, (void)environment, (void)user;
+    return LI_DONE;
+}
+
+START_TEST(test_kafka_settings_that_aws_refuses_get_a_warning)
+{
+    static const li_logger_ops lines = { sizeof lines, 1, LI_LOGGER_NO_HANDLERS, "lines", keep_warning };
+    li_source_finder finder = { sizeof finder, find_cluster, NULL, NULL };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_api_options api_options = LI_API_OPTIONS_INIT;
+    li_logger logger = { &lines, NULL };
+    li_api *usual = api;
+    li_engine *engine;
+
+    options.logger = &logger;
+    ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
+    ck_assert_int_eq(li_api_new(engine, &api_options, &api), LI_OK);
+    add_function(engine, "f", do_nothing, NULL);
+    ck_assert_int_eq(li_source_finder_add(engine, &finder, NULL), LI_OK);
+    create(IN_GROUP("a"));
+    ck_assert_str_eq(warnings, "");
+    ASK("PUT", one, "{\"MaximumRetryAttempts\":2}", 202, "UUID");
+    check_contains(warnings, "has MaximumRetryAttempts, which AWS supports for Kafka only in provisioned mode");
+    warnings[0] = '\0';
+    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":1}}", 202, "UUID");
+    ck_assert_str_eq(warnings, "");
+    create(IN_GROUP("b"));
+    check_contains(warnings, "has the same ConsumerGroupId");
+    ck_assert_int_eq(li_api_free(api), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    api = usual;
+}
+END_TEST
+
 START_TEST(test_esm_20_only_reasons_that_the_service_has_are_answered)
 {
     li_source_finder finder = { sizeof finder, find_cluster, NULL, NULL };
@@ -480,6 +526,7 @@ Suite *suite_mapping_api(void)
     tcase_add_test(t, test_esm_58_a_function_that_reads_a_cluster_ends_within_14_minutes);
     tcase_add_test(t, test_esm_58_a_mapping_can_be_disabled_whose_function_runs_for_too_long_since);
     tcase_add_test(t, test_esm_35_esm_229_esm_230_criteria_with_a_key_are_kept_and_used_and_lists_hide_them);
+    tcase_add_test(t, test_kafka_settings_that_aws_refuses_get_a_warning);
     suite_add_tcase(s, t);
     return s;
 }
