@@ -7,7 +7,7 @@
 #include "base/list.h"
 #include "connector/kafka/kafka.h"
 
-enum { BRISK_MS = 500, STARVED_MS = 5000 };
+enum { BRISK_MS = 500, PATIENCE_MS = 2000, PATIENCE_EACH_MS = 200, PATIENCE_MOST_MS = 30000 };
 
 static size_t size_of(const lii_kafka_record *r)
 {
@@ -20,7 +20,7 @@ static size_t size_of(const lii_kafka_record *r)
 static size_t limit_of(const lii_kafka *k)
 {
     const lii_kafka_buffer *b = &k->buffer;
-    size_t share = b->budget / 2 / (k->n_owned + 1);
+    size_t share = b->budget / (k->n_owned + 1);
 
     return b->bytes + share < b->budget ? b->budget - b->bytes : share;
 }
@@ -77,6 +77,14 @@ static void note_fed(lii_kafka *k, lii_kafka_lane *lane, uint64_t now_ms)
     lane->fed_ms = now_ms;
 }
 
+/* How long a partition waits for its turn while the handlers are fast. Ending that wait can cost a fetch of every partition. */
+static uint64_t patience_ms(const lii_kafka *k)
+{
+    uint64_t wait_ms = PATIENCE_MS + (uint64_t)k->n_owned * PATIENCE_EACH_MS;
+
+    return wait_ms < PATIENCE_MOST_MS ? wait_ms : PATIENCE_MOST_MS;
+}
+
 /* Each time that its queue was full, librdkafka begins with the same partitions, and these can fill the whole response. */
 void lii_kafka_buffer_review(lii_kafka *k)
 {
@@ -85,7 +93,7 @@ void lii_kafka_buffer_review(lii_kafka *k)
     for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next) {
         if (lane->until_ms || lane->unfetched || lane->end <= lane->expected) {
             note_fed(k, lane, now_ms);
-        } else if (!lane->is_starved && now_ms >= lane->fed_ms + STARVED_MS) {
+        } else if (!lane->is_starved && now_ms >= lane->fed_ms + patience_ms(k)) {
             lane->is_starved = 1;
             k->buffer.n_starved++;
         }

@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "connector/kafka/kafka.h"
 
-enum { BUDGET = 33554432, QUIET_MS = 50 };
+enum { BUDGET = 16777216, QUIET_MS = 50 };
 
 static const char queue_setting[] = "queued.max.messages.kbytes";
 
