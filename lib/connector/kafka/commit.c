@@ -11,7 +11,7 @@
 
 #include "connector/kafka/kafka.h"
 
-enum { API_JOIN_GROUP = 11, API_HEARTBEAT = 12 }; /* request keys of Kafka's protocol */
+enum { API_JOIN_GROUP = 11, API_HEARTBEAT = 12, API_GROUP_HEARTBEAT = 68 }; /* request keys of Kafka's protocol */
 enum { COMMIT_EVERY_MS = 20 };
 
 static const char interceptor[] = "lambdainvoke";
@@ -50,7 +50,9 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *handle, int fd, const char *b
 {
     lii_kafka_client *c = consumer;
 
-    (void)handle, (void)fd, (void)broker, (void)broker_id, (void)version, (void)id, (void)size, (void)rtt, (void)err;
+    (void)handle, (void)fd, (void)broker, (void)broker_id, (void)version, (void)id, (void)size, (void)rtt;
+    if (key == API_GROUP_HEARTBEAT && !err) /* with group.protocol=consumer, an empty assignment has no event */
+        lii_kafka_set_joining(c, 0);
     if (key == API_HEARTBEAT) {
         pthread_mutex_lock(&c->lock);
         c->heartbeat_ms = lii_kafka_real_ms();

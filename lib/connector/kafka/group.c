@@ -382,7 +382,7 @@ li_status lii_kafka_join(lii_kafka *k)
     k->n_committing = 0;
     k->will_rejoin = 0;
     k->unsettled_ms = 0;
-    lii_kafka_set_joining(k->consumer, k->is_classic);
+    lii_kafka_set_joining(k->consumer, 1);
     rd_kafka_queue_cb_event_enable(k->buffer.queue, on_records, k);
     rd_kafka_queue_cb_event_enable(k->news, on_news, k);
     rd_kafka_queue_cb_event_enable(k->commits, on_committed, k);
