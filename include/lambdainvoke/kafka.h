@@ -11,17 +11,26 @@
  *
  *     options.servers = li_z("localhost:9092");
  *     options.topic = li_z("orders");
+ *     options.group = li_z("shipping");
  *     li_kafka_source_new(&options, &spec.source, &err);
  *     spec.source_arn = li_z("kafka://orders");
  *     spec.position = LI_POSITION_TRIM_HORIZON;
  *     spec.function = li_z("handle");
  *     li_mapping_create(engine, &spec, NULL, &err);
  *
- * librdkafka runs a few threads for each enabled mapping, so no worker waits for a broker. It prefetches up to 64 MB
- * for each partition. For a topic with many partitions, lower the setting queued.max.messages.kbytes.
+ * Name a group, because the broker stores the position under that name. The default is the mapping's UUID, which is new
+ * at each start unless the engine has a persistent store.
  *
- * Closing a source waits at most five seconds for the broker. After that, a detached thread finishes closing the
- * consumer, which can take session.timeout.ms. Do not unload this library with dlclose during that time. */
+ * A partial batch response names a record as {"itemIdentifier":{"partition":"orders-0","offset":10}}. The on-failure
+ * destination kafka://TOPIC writes to the source's cluster, unless the engine already has a destination for it.
+ *
+ * librdkafka runs a few threads for each enabled mapping, so no worker waits for a broker. All partitions share one
+ * budget for prefetched records, with which a backlog takes about 100 MB. The setting queued.max.messages.kbytes
+ * changes it. The guide kafka-reference.md has the details.
+ *
+ * Closing a source waits up to five seconds for its last commit, and leave_ms longer if its group is rebalancing. It
+ * then waits up to five seconds to leave the group. After that, a detached thread finishes closing the consumer, which
+ * can take session.timeout.ms. Do not unload this library with dlclose during that time. */
 #ifndef LAMBDAINVOKE_KAFKA_H
 #define LAMBDAINVOKE_KAFKA_H
 
@@ -71,6 +80,7 @@ LI_API li_status li_kafka_source_new(const li_kafka_options *options, li_source 
  * Amazon MSK cluster is matched by its ARN. A self-managed cluster is matched to the endpoint that lists one of its
  * servers, or else to the endpoint of the whole service; the addresses in a mapping are never contacted. If the server
  * list is a single asterisk, the engine's access provider (sources.h) looks up the brokers of each MSK cluster.
+ * The values of settings are percent-decoded only if the endpoint has the parameter encoding=percent.
  *
  * The login of a mapping's SourceAccessConfigurations comes from the endpoint if it has one, and otherwise from the
  * access provider. If neither has it, the mapping is refused. An endpoint's login is the parameter loginfile=FILE, or

@@ -26,8 +26,10 @@ int main(void)
         return 1;
     function.name = li_z("orders");
     function.handler = handle;
+    function.timeout_ms = 60000; /* for a whole batch */
     topic.servers = li_z("localhost:9092");
     topic.topic = li_z("orders");
+    topic.group = li_z("shipping"); /* a restart resumes at this group's offsets */
     mapping.source_arn = li_z("kafka://orders");
     mapping.function = li_z("orders");
     mapping.position = LI_POSITION_TRIM_HORIZON;
