@@ -192,6 +192,7 @@ START_TEST(recreated_topic_is_committed)
     member_join(&a);
     WAIT_UNTIL(member_progress(&a).position == 1000);
     rd_kafka_DeleteTopics(there.producer, &old, 1, NULL, results);
+    rd_kafka_DeleteTopic_destroy(old);
     await_result();
     create_topic(topic, 1);
     send_to_each(1, 200, 10);
@@ -235,6 +236,8 @@ START_TEST(deleted_records_are_counted)
     rd_kafka_topic_partition_list_add(list, topic, 1)->offset = 1000;
     deletion = rd_kafka_DeleteRecords_new(list);
     rd_kafka_DeleteRecords(there.producer, &deletion, 1, NULL, results);
+    rd_kafka_DeleteRecords_destroy(deletion);
+    rd_kafka_topic_partition_list_destroy(list);
     await_result();
     member_join(&a);
     WAIT_UNTIL(member_progress(&a).position == 2000);
@@ -378,13 +381,16 @@ static int run(const TTest *test)
     Suite *suite = suite_create(test->name);
     TCase *one = tcase_create("kafka");
     SRunner *runner = srunner_create(suite);
+    int n_failed;
 
     tcase_set_timeout(one, 240);
     tcase_add_checked_fixture(one, set_up, tear_down);
     tcase_add_test(one, test);
     suite_add_tcase(suite, one);
     srunner_run_all(runner, CK_VERBOSE);
-    return srunner_ntests_failed(runner) != 0;
+    n_failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return n_failed != 0;
 }
 
 int main(int argc, char **argv)

@@ -37,7 +37,8 @@ static void see_mapping(void *search, const li_mapping_info *info)
 {
     group_search *s = search;
 
-    if (s->is_shared || !lii_is_kafka_kind(lii_source_kind(li_z(info->source_arn))) || strcmp(info->uuid, s->uuid) == 0)
+    if (s->is_shared || !lii_is_kafka_kind(lii_source_kind(lii_piece(info->source_arn, strlen(info->source_arn)))) ||
+        strcmp(info->uuid, s->uuid) == 0)
         return;
     snprintf(s->other, sizeof s->other, "%.36s", info->uuid);
     li_mapping_settings(s->engine, info->uuid, LI_Z, compare_group, s);

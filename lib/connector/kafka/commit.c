@@ -38,7 +38,13 @@ int lii_kafka_is_joining(lii_kafka_client *c)
 static rd_kafka_resp_err_t on_request(rd_kafka_t *handle, int fd, const char *broker, int32_t broker_id, int16_t key,
                                       int16_t version, int32_t id, size_t size, void *consumer)
 {
-    (void)handle, (void)fd, (void)broker, (void)broker_id, (void)version, (void)id, (void)size;
+    (void)handle;
+    (void)fd;
+    (void)broker;
+    (void)broker_id;
+    (void)version;
+    (void)id;
+    (void)size;
     if (key == API_JOIN_GROUP)
         lii_kafka_set_joining(consumer, 1);
     return RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -50,7 +56,14 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *handle, int fd, const char *b
 {
     lii_kafka_client *c = consumer;
 
-    (void)handle, (void)fd, (void)broker, (void)broker_id, (void)version, (void)id, (void)size, (void)rtt;
+    (void)handle;
+    (void)fd;
+    (void)broker;
+    (void)broker_id;
+    (void)version;
+    (void)id;
+    (void)size;
+    (void)rtt;
     if (key == API_GROUP_HEARTBEAT && !err) /* with group.protocol=consumer, an empty assignment has no event */
         lii_kafka_set_joining(c, 0);
     if (key == API_HEARTBEAT) {
@@ -65,7 +78,9 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *handle, int fd, const char *b
 static rd_kafka_resp_err_t on_new(rd_kafka_t *handle, const rd_kafka_conf_t *conf, void *consumer, char *why,
                                   size_t size)
 {
-    (void)conf, (void)why, (void)size;
+    (void)conf;
+    (void)why;
+    (void)size;
     rd_kafka_interceptor_add_on_request_sent(handle, interceptor, on_request, consumer);
     return rd_kafka_interceptor_add_on_response_received(handle, interceptor, on_response, consumer);
 }
