@@ -57,14 +57,14 @@ static void allow_last_takes_locked(li_engine *engine, int are_allowed)
     lii_offers_review_locked(engine);
 }
 
-static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t deadline_ms)
+static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t deadline_ms, uint64_t left_ms)
 {
     if (!engine->locked.polls.has_last_takes)
         return;
     if (atomic_load(&engine->external) > 0 || atomic_load(&engine->external_ends) != engine->locked.polls.n_ends)
         note_activity_locked(engine);
     else if (lii_callers_have_left_locked(engine, (lii_os_now_ns() - engine->locked.polls.active_ns) / LI_MS_NS,
-                                          deadline_ms))
+                                          deadline_ms, left_ms))
         allow_last_takes_locked(engine, 0);
 }
 
@@ -75,7 +75,7 @@ static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t
         uint64_t now = lii_os_now_ns();
         uint64_t next = now + POLL_MS * LI_MS_NS;
 
-        end_last_takes_if_quiet_locked(engine, deadline_ms);
+        end_last_takes_if_quiet_locked(engine, deadline_ms, now < deadline ? (deadline - now) / LI_MS_NS : 0);
         if (now >= deadline)
             return 0;
         lii_os_cond_wait(&engine->changed, &engine->lock, next < deadline ? next : deadline);

@@ -88,7 +88,7 @@ const lii_event_config *lii_event_config_locked(const lii_lane *lane);
 void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */
 void lii_last_takes_set_locked(li_engine *engine, int are_allowed); /* untaken.c: sets n_last_takes of all lanes */
 /* Whether a stop with this deadline gives up the untaken events after the callers have been idle for idle_ms. */
-int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t deadline_ms);
+int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t deadline_ms, uint64_t left_ms);
 void lii_lanes_free(li_engine *engine);
 extern const lii_slot_users lii_lane_slot_users;
 

@@ -102,21 +102,23 @@ static uint64_t longest_timeout_ms_locked(const li_engine *engine)
     return longest_ns / LI_MS_NS;
 }
 
-/* A caller may pause for as long as the function's timeout. A stop does not wait for callers whose threads have ended, and
- * succeeds within a long deadline in which nobody has asked. A short deadline may be that of a loop, which calls again, and
- * which may take events itself in between. */
-int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t deadline_ms)
+/* A caller may pause for as long as the function's timeout, unless its thread has ended. A stop still succeeds before its
+ * deadline. A very short deadline is that of a loop, which calls again, and which may take events itself in between. */
+int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t deadline_ms, uint64_t left_ms)
 {
-    enum { QUIET_MS = 500, LOOP_MS = 100, LONG_MS = 1000 };
+    enum { QUIET_MS = 500, LOOP_MS = 100, DOUBT_MS = 5000 };
     int is_loop = deadline_ms < LOOP_MS;
-    int is_long = deadline_ms > LONG_MS;
-    int awaits_first_caller = is_long && !lii_poll_has_had_caller_locked(engine);
+    uint64_t quiet_ms = is_loop || deadline_ms / 2 > QUIET_MS ? QUIET_MS : deadline_ms / 2;
+    int may_have_caller = is_loop ? lii_poll_has_live_caller_locked(engine, 1)
+                                  : !lii_poll_has_had_caller_locked(engine);
 
-    if (idle_ms < (is_loop || is_long ? QUIET_MS : deadline_ms / 2))
+    if (idle_ms < quiet_ms)
         return 0;
-    if (is_long && idle_ms >= deadline_ms - QUIET_MS)
+    if (!is_loop && left_ms <= quiet_ms)
         return 1;
     if (idle_ms >= longest_timeout_ms_locked(engine))
         return 1;
-    return !awaits_first_caller && !lii_poll_has_live_caller_locked(engine, is_loop);
+    if (lii_poll_has_live_caller_locked(engine, 0))
+        return 0;
+    return !may_have_caller || idle_ms >= DOUBT_MS;
 }

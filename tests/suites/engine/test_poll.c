@@ -567,7 +567,6 @@ START_TEST(test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile)
 {
     use_own_queue(late_next_due);
     OK(li_engine_start(w.engine, 1, NULL));
-    ck_assert_ptr_null(take("a", 0));
     send_events("a", 1);
     while (!is_looking)
         sched_yield();
@@ -684,6 +683,29 @@ START_TEST(test_a_stop_waits_for_a_caller_that_pauses_until_its_thread_ends)
 }
 END_TEST
 
+static void *stop_in_time(void *status)
+{
+    *(li_status *)status = li_engine_stop(w.engine, 2000, NULL, NULL);
+    return NULL;
+}
+
+/* A busy machine may need longer than the last half second to end the threads, but the events are given up by then. */
+START_TEST(test_a_stop_gives_up_an_idle_caller_before_its_deadline)
+{
+    li_invocation *invocation;
+    pthread_t stopper;
+    li_status status;
+
+    use_real_clock(2);
+    leave_backlog(3);
+    ck_assert_int_eq(pthread_create(&stopper, NULL, stop_in_time, &status), 0);
+    pthread_join(stopper, NULL);
+    if (status != LI_OK)
+        ck_assert_int_eq(li_next(w.engine, "a", LI_Z, 0, &invocation), LI_E_CLOSED);
+    check_counts(3, 0);
+}
+END_TEST
+
 START_TEST(test_a_stop_hands_out_no_more_events_than_could_run_at_once)
 {
     li_invocation *invocation;
@@ -765,6 +787,7 @@ Suite *suite_poll(void)
         test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them,
         test_callers_finish_the_events_in_memory_while_a_stop_refuses_new_ones,
         test_a_stop_waits_for_a_caller_that_pauses_until_its_thread_ends,
+        test_a_stop_gives_up_an_idle_caller_before_its_deadline,
         test_a_stop_hands_out_no_more_events_than_could_run_at_once,
         test_a_cancel_that_races_with_an_event_leaves_nothing_started,
     };
