@@ -1142,7 +1142,7 @@ class engine
         return events;
     }
 
-    /* Sends a failed event again, and returns the new event's ID. It throws if a pending job has its unique key. */
+    /* Sends a failed event again, and returns the new event's ID. */
     li_id redrive(const li_id &id)
     {
         li_error detail = LI_ERROR_INIT;

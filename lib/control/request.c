@@ -300,13 +300,16 @@ static li_status control_cancel(control_request *r)
 
 static li_status control_retry(control_request *r)
 {
-    li_id new_id = { { 0 } };
-    li_status status = li_event_redrive(r->engine, &r->id, &new_id, &r->err);
+    lii_redrive job = { .id = r->id };
+    li_status status = lii_failed_redrive_batch(r->engine, &job, 1, 0, &r->err);
 
     put_control_id(r, "id", &r->id);
-    put_control_id(r, "new_id", &new_id);
+    put_control_id(r, "new_id", &job.new_id);
     put_control_flag(r, "duplicate", 0); /* release 0.6 deleted a job whose key was taken */
-    return status;
+    if (status != LI_OK)
+        return status;
+    r->err = job.error;
+    return job.error.status;
 }
 
 static li_status control_retry_batch(control_request *r)

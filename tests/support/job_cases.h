@@ -349,11 +349,13 @@ START_TEST(test_failed_jobs_stay_while_a_pending_job_has_their_key)
 
     memset(&retried, 0, sizeof retried);
     add_function(w.engine, "publish", fail_until_repaired, NULL);
+    failed = send_number(0, "k", 0);
     send_number(1, "k", 0);
-    failed = send_number(2, "k", 0);
+    send_number(2, "k", 0);
     pending = send_number(3, "k", 1000);
     retried.is_repaired = 1;
-    ck_assert_int_eq(li_event_redrive(w.engine, &failed, NULL, &why), LI_E_CONFLICT);
+    ck_assert_int_eq(li_event_redrive(w.engine, &failed, &failed, &why), LI_OK); /* it is a duplicate */
+    ck_assert(is_same(failed, pending));
     ck_assert_int_eq(li_jobs_retry_all(w.engine, "publish", count_retried, NULL, &why), LI_OK);
     ck_assert_int_eq(retried.n_left, 2);
     ck_assert_int_eq(li_event_cancel(w.engine, &pending, &why), LI_OK);

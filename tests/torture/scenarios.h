@@ -757,8 +757,7 @@ static void jobs(run *r)
     r->at = "li_event_redrive";  /* it may have queued the event before it fails, so TRY does not apply */
     if (li_event_redrive(r->engine, &id, NULL, NULL) != LI_OK) {
         r->memory.fail_at = 0;
-        if (li_event_redrive(r->engine, &id, NULL, NULL) == LI_E_CONFLICT)
-            TRY(r, li_event_discard(r->engine, &id, NULL));
+        TRY(r, li_event_redrive(r->engine, &id, NULL, NULL));
     }
     r->accepted++;
     TRY(r, li_event_each_failed(r->engine, NULL, 0, note_failed, &id, NULL));
