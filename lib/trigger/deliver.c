@@ -409,8 +409,10 @@ li_status lii_trigger_allowed_by_policy(const li_trigger *t)
         return LI_OK;
     if (t->kind->flags & LII_KIND_ROLE)
         verdict = lii_triggers_bare(t->engine)->role_allows(t) ? LII_IAM_ALLOWED : LII_IAM_NOT_ALLOWED;
-    else
+    else if (lii_policies_are_loaded(t->engine))
         verdict = judge_by_policy(t);
+    else
+        return LI_E_BUSY; /* an unreadable policy is no denial, so the service retries */
     if (verdict == LII_IAM_NOT_ALLOWED && template_verdict(t) == LII_VERDICT_GRANTED)
         return LI_OK;
     return verdict == LII_IAM_ALLOWED ? LI_OK : LI_E_DENIED;

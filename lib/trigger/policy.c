@@ -636,3 +636,8 @@ lii_iam_verdict lii_policy_judge(li_engine *engine, li_slice function, const cha
     pthread_mutex_unlock(&p->locked.lock);
     return lii_iam_conclude(&tally);
 }
+
+int lii_policies_are_loaded(li_engine *engine)
+{
+    return policies_get(engine) != NULL;
+}

@@ -210,7 +210,7 @@ li_status lii_occurrence_wrong(const char *member, li_error *err, const char *fo
 
 /* ---- registry.c */
 enum { LII_FUNCTION_MAX = 256 };
-lii_triggers *lii_triggers_get(li_engine *engine);   /* with what the store has; NULL: no memory */
+lii_triggers *lii_triggers_get(li_engine *engine);   /* with what the store has; NULL: out of memory, or a read has failed */
 lii_triggers *lii_triggers_bare(li_engine *engine);  /* before the store is looked at; never NULL while there is a trigger */
 li_status lii_triggers_live(li_engine *engine);      /* what the store has is loaded; LI_E_NOMEM: not all of it */
 li_status lii_triggers_reload(lii_triggers *triggers); /* stored rows of kinds that have just come */
@@ -372,5 +372,6 @@ li_status lii_policy_follow(void *engine, const li_store_change *change);    /* 
 /* What the resource policy says about an invocation by this service. function is any form of its name, with the qualifier. */
 lii_iam_verdict lii_policy_judge(li_engine *engine, li_slice function, const char *principal, const char *source_arn,
                       li_slice token);
+int lii_policies_are_loaded(li_engine *engine);      /* it tries to load them */
 
 #endif

@@ -1,5 +1,5 @@
 /* failed.c - keeps events that have failed for good in the engine's store, if the setting failed.events asks for it,
- * and lists and discards them. delivery.c calls it before such an event leaves the queue.
+ * and lists and discards them. ending.c calls it before such an event leaves the queue.
  *
  * The engine has no copy of these rows, so engines that share a store all see the same list. To enforce the limits,
  * it reads the list again each time it has added a tenth of either limit. */
@@ -17,6 +17,7 @@ typedef struct entry {
     uint64_t failed_ms;
     uint64_t accepted_ms;
     uint64_t payload_len;
+    int is_restored; /* from the quarantine, and not queued yet */
     char key[LI_ID_TEXT_SIZE];
 } entry;
 
@@ -37,6 +38,7 @@ static int32_t add_entry(void *user, li_slice key, li_slice value)
     e.failed_ms = row.failed_ms;
     e.accepted_ms = row.accepted_ms;
     e.payload_len = row.payload_len;
+    e.is_restored = row.attempts == 0 && strcmp(row.error_type, LII_RESTORED_TYPE) == 0;
     snprintf(e.key, sizeof e.key, "%.*s", LII_TEXT(key));
     return lii_buf_add(&l->entries, &e, sizeof e) != LI_OK;
 }
@@ -183,6 +185,17 @@ static li_status remove_entries(li_engine *engine, const entry *entries, size_t 
     return status;
 }
 
+/* Restored events only pass through the store, and have never failed. Returns how many entries are left. */
+static size_t omit_restored(entry *entries, size_t n)
+{
+    size_t n_left = 0;
+
+    for (size_t i = 0; i < n; i++)
+        if (!entries[i].is_restored)
+            entries[n_left++] = entries[i];
+    return n_left;
+}
+
 /* Discards the oldest events that exceed the limits. The newest one always stays. */
 static void enforce_limits(li_engine *engine)
 {
@@ -192,6 +205,7 @@ static void enforce_limits(li_engine *engine)
     size_t n;
     li_status status = read_list(engine, lii_piece(NULL, 0), &entries, &n);
 
+    n = omit_restored(entries, n);
     for (; n_kept < n && (int64_t)n_kept < LII_CONFIG(engine, failed_events); n_kept++) {
         bytes += entries[n_kept].payload_len;
         if (n_kept > 0 && bytes > (uint64_t)LII_CONFIG(engine, failed_bytes))

@@ -55,6 +55,8 @@ void lii_record_error_message(const lii_ending *ending, char *out, size_t out_si
 
 /* ---- failed.c: events that have failed for good, in the store */
 
+#define LII_RESTORED_TYPE "Quarantined" /* the error type of an event that quarantine.c has restored */
+
 int lii_failed_is_kept(const li_engine *engine, const lii_ending *ending);
 typedef struct lii_failed_rows {
     li_id id;

@@ -42,7 +42,7 @@ static li_status encode_restored_job(li_engine *engine, const lii_quarantined *f
     const li_event_header *header = &from->event.header;
     const char *tail = from->event.tail;
     const char *colon = strchr(to->lane, ':');
-    lii_failed_row row = { .error_type = "Quarantined",
+    lii_failed_row row = { .error_type = LII_RESTORED_TYPE,
                            .error_message = "the job was restored from the quarantine",
                            .condition = LI_CONDITION_RETRIES_EXHAUSTED };
 

@@ -258,8 +258,10 @@ static void check_quarantine(inspector *in)
 
     if (status != LI_OK)
         say(in, "quarantine: %s", li_strerror(status));
-    if (n_intact > 0)
-        say(in, "quarantine: %llu events are intact and do not run; use: lambdainvoke jobs FILE restore --all", (unsigned long long)n_intact);
+    if (n_intact == 0)
+        return;
+    say(in, "quarantine: %llu events are intact and do not run; use: lambdainvoke jobs FILE restore --all", (unsigned long long)n_intact);
+    in->n_bad--;                 /* that is no damage, and a script may replace a file that fails its check */
 }
 
 /* ---- rows: from the first on, and where that ends in damage, from the last back */

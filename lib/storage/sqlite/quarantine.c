@@ -137,6 +137,25 @@ static void survey_quarantined(void *user, const lii_quarantined *row)
         lii_buf_add(&survey->expired, &row->row, sizeof row->row); /* without memory, it stays until the next start */
 }
 
+static void count_if_intact(void *n, const lii_quarantined *row)
+{
+    if (row->is_intact)
+        ++*(uint64_t *)n;
+}
+
+/* The row is read from the disk once more, because SQLite fills a short read with zeros and reports no error. */
+static li_status delete_if_damaged(lii_sq *q, uint64_t row, uint64_t *n_intact)
+{
+    uint64_t n_before = *n_intact;
+    li_status status;
+
+    sqlite3_db_release_memory(q->db.writer);
+    status = lii_sq_quarantine_walk(q, q->db.writer, row - 1, 1, count_if_intact, n_intact);
+    if (status != LI_OK || *n_intact > n_before)
+        return status;
+    return lii_sq_status(lii_sq_quarantine_delete(q, &row, 1));
+}
+
 li_status lii_sq_quarantine_open(lii_sq *q, uint64_t now_ms, uint64_t *n_intact)
 {
     quarantine_survey survey = { .keep_from_ms = now_ms > q->options.retention_ms ? now_ms - q->options.retention_ms
@@ -148,9 +167,8 @@ li_status lii_sq_quarantine_open(lii_sq *q, uint64_t now_ms, uint64_t *n_intact)
         sharing->quarantine = (lii_quarantine){ count_quarantine, list_quarantine, remove_quarantined, q };
     lii_buf_init(&survey.expired, &q->allocator);
     status = lii_sq_quarantine_walk(q, q->db.writer, 0, SIZE_MAX, survey_quarantined, &survey);
-    if (status == LI_OK && survey.expired.len > 0)
-        status = lii_sq_status(lii_sq_quarantine_delete(q, (uint64_t *)(void *)survey.expired.data,
-                                                        survey.expired.len / sizeof(uint64_t)));
+    for (size_t i = 0; status == LI_OK && i < survey.expired.len / sizeof(uint64_t); i++)
+        status = delete_if_damaged(q, ((const uint64_t *)(void *)survey.expired.data)[i], &survey.n_intact);
     lii_buf_fini(&survey.expired);
     *n_intact = survey.n_intact;
     return status;

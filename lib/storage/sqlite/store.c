@@ -52,8 +52,8 @@ static li_status prepare(lii_sq *q, const char *sql, li_slice table, li_slice ke
     return LI_OK;
 }
 
-static li_status store_get(void *self, li_slice table, li_slice key,
-                           void (*value)(void *user, const char *data, size_t len), void *user)
+static li_status get_once(void *self, li_slice table, li_slice key,
+                          void (*value)(void *user, const char *data, size_t len), void *user)
 {
     lii_sq *q = self;
     char *copy = NULL;
@@ -86,6 +86,24 @@ static li_status store_get(void *self, li_slice table, li_slice key,
         value(user, copy, len);
     lii_free(&q->allocator, copy);
     return status;
+}
+
+/* SQLite fills a short read with zeros and reports no error, so a wrong row is read from the disk once more. */
+static void forget_pages(lii_sq *q)
+{
+    pthread_mutex_lock(&q->read.lock);
+    sqlite3_db_release_memory(q->read.reader);
+    pthread_mutex_unlock(&q->read.lock);
+}
+
+static li_status store_get(void *self, li_slice table, li_slice key, void (*value)(void *user, const char *data, size_t len), void *user)
+{
+    li_status status = get_once(self, table, key, value, user);
+
+    if (status != LI_E_CORRUPT)
+        return status;
+    forget_pages(self);
+    return get_once(self, table, key, value, user);
 }
 
 /* A row in a buffer: two lengths, key, value. */
@@ -139,6 +157,12 @@ static li_status store_each(void *self, li_slice table, int32_t (*each)(void *us
 
     lii_buf_init(&rows, &q->allocator);
     status = read_rows(q, table, &rows, &n_damaged);
+    if (n_damaged > 0) {
+        forget_pages(q);
+        lii_buf_clear(&rows);
+        n_damaged = 0;
+        status = read_rows(q, table, &rows, &n_damaged);
+    }
     if (n_damaged > 0)
         lii_sq_note(q, "a stored setting is damaged and was skipped");
     while (status == LI_OK && at < rows.len) {

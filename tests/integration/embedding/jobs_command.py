@@ -56,7 +56,7 @@ class WithWorkers(QueueCase):
             file.execute("UPDATE quarantine SET data = x'00', at_ms = unixepoch() * 1000 WHERE data = ?", [damaged])
             file.execute("INSERT INTO quarantine VALUES (9999, 1, 'sum', NULL, NULL)")  # it has expired
             file.execute("DELETE FROM event")
-        self.assertIn("events are intact", self.command("queue", "check", self.where, status=1))
+        self.assertIn("events are intact", self.command("queue", "check", self.where))
         self.assertIn("quarantined events", self.command("queue", "export", self.where))
 
     def test_the_quarantine_is_shown_and_restored(self) -> None:
