@@ -202,6 +202,7 @@ li_status lii_timer_set(li_engine *engine, lii_timer *timer, uint64_t due_ns);
 void lii_timer_cancel(li_engine *engine, lii_timer *timer);
 /* Unsets a timer that has not begun to run, and then returns 1. */
 int lii_timer_withdraw(li_engine *engine, lii_timer *timer);
+int lii_engine_is_threaded(li_engine *engine);
 uint32_t lii_engine_workers(li_engine *engine); /* how many timers can run at once; 1 in a driven engine */
 
 /* The sender of records (event/sender.c). Functions, triggers and mappings send all their records through it. */
@@ -223,7 +224,8 @@ typedef struct lii_sending_owner {
     void (*done)(lii_sending *sending, lii_send_result result); /* once for each lii_send, perhaps before that returns */
     void (*attempting)(lii_sending *sending);                   /* before each attempt, when obstacle is set; may be NULL */
     int is_queue;   /* its records are in the engine's queue already */
-    int is_mapping; /* any error is retried (ESM-205), and a full backlog only makes the shard wait */
+    int is_mapping; /* any error gets three attempts (ESM-205) */
+    int is_patient; /* a full backlog of the destination uses up no attempt */
 } lii_sending_owner;
 
 enum { LII_RECORD_ERROR_SIZE = 784, LII_RECORD_ATTRIBUTES_MAX = 10 };

@@ -47,16 +47,18 @@ static void letter_end(letter *l, lii_send_result result)
     lii_free(lii_engine_allocator(engine), l);
 }
 
-/* A shutdown waits only for the first attempt. A letter that waits in memory is lost when the engine is freed. */
+/* li_engine_stop waits for the retries. A driven engine can be freed without a stop, and then logs the letter as lost. */
 static void letter_sent(lii_sending *sending, lii_send_result result)
 {
     letter *l = (letter *)(void *)sending;
     li_engine *engine = sending->engine;
-    int needs_attempt = result == LII_SEND_RETRY || result == LII_SEND_UNQUEUED;
+    int is_retried = (result == LII_SEND_RETRY || result == LII_SEND_UNQUEUED) && !lii_sendings_are_too_many(engine);
     int was_counted = l->is_counted;
 
-    l->is_counted = 0;
-    if (needs_attempt && !lii_sendings_are_too_many(engine))
+    l->is_counted = is_retried && result == LII_SEND_RETRY && lii_engine_is_threaded(engine);
+    if (l->is_counted)
+        lii_engine_count_delivery(engine, 1);
+    if (is_retried)
         lii_send_again(sending);
     else
         letter_end(l, result);
@@ -85,7 +87,7 @@ static int delays_shutdown(li_engine *engine, const li_record *record)
 
 static void send_copy(const li_trigger *t, const li_record *record)
 {
-    static const lii_sending_owner owner = { .done = letter_sent };
+    static const lii_sending_owner owner = { .done = letter_sent, .is_patient = 1 };
     const li_allocator *allocator = lii_engine_allocator(t->engine);
     size_t size = lii_message_size(record);
     letter *l = lii_zalloc(allocator, sizeof *l + size + t->function.len + 1);

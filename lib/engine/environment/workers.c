@@ -198,6 +198,11 @@ static int spawn_spare_locked(li_engine *engine)
     return spawn_locked(engine, spare_main);
 }
 
+int lii_engine_is_threaded(li_engine *engine)
+{
+    return atomic_load(&engine->is_threaded) != 0;
+}
+
 uint32_t lii_engine_workers(li_engine *engine)
 {
     uint32_t n;

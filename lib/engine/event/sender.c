@@ -101,12 +101,11 @@ static int is_retried_from_queue(const lii_sending *s)
     return has_queue && (s->obstacle == LII_OBSTACLE_MISSING || is_transient(s->status));
 }
 
-/* With delivery.queued, the attempts may take days, which is too long for a shard to wait for a permanent error. */
 static int is_retried_from_memory(const lii_sending *s)
 {
     if (!s->owner->is_mapping)
-        return li_status_is_retryable(s->status);
-    return !lii_undelivered_is_on(s->engine) || s->n_attempts < MAPPING_ATTEMPTS;
+        return li_status_is_retryable(s->status) && has_attempts_left(s->engine, s->n_attempts);
+    return s->n_attempts < MAPPING_ATTEMPTS || (is_transient(s->status) && has_attempts_left(s->engine, s->n_attempts));
 }
 
 /* ---- reports */
@@ -306,19 +305,21 @@ static void add_to_queue(lii_sending *s)
 static void attempt_failed(lii_sending *s)
 {
     int is_for_queue = is_retried_from_queue(s);
+    int is_retried;
 
     if (s->engine->is_freeing) {
         s->owner->done(s, LII_SEND_ABANDONED);
         return;
     }
-    if (s->owner->is_mapping && s->obstacle == LII_OBSTACLE_BACKLOG && !is_for_queue) {
+    if (s->owner->is_patient && s->obstacle == LII_OBSTACLE_BACKLOG && !is_for_queue) {
         s->wait_ms = BACKLOG_WAIT_MS;
         s->owner->done(s, LII_SEND_RETRY);
         return;
     }
     s->n_attempts++;
     s->wait_ms = wait_after(s->engine, s->n_attempts);
-    if (!has_attempts_left(s->engine, s->n_attempts) || !(is_for_queue || is_retried_from_memory(s)))
+    is_retried = is_for_queue ? has_attempts_left(s->engine, s->n_attempts) : is_retried_from_memory(s);
+    if (!is_retried)
         s->owner->done(s, LII_SEND_DISCARDED);
     else if (is_for_queue && !s->owner->is_queue)
         add_to_queue(s);

@@ -106,7 +106,7 @@ void lii_failure_records_detach(lii_polled_batch *batch)
 
 static li_status outgoing_init(lii_delivery_state *delivery, size_t i)
 {
-    static const lii_sending_owner owner = { .done = sent, .is_mapping = 1 };
+    static const lii_sending_owner owner = { .done = sent, .is_mapping = 1, .is_patient = 1 };
     const lii_polled_batch *batch = delivery->batch;
     const lii_failure_record *failure_record = &batch->failure_records[i];
     li_slice more = lii_slice(batch->text.data + failure_record->at + failure_record->len, failure_record->more);

@@ -154,6 +154,7 @@ START_TEST(test_only_a_mapping_retries_a_permanent_error)
 {
     ledger.n_refusals = 8;
     ledger.refusal = LI_E_DENIED;
+    MUST(li_config_set(w.engine, "delivery.attempts", 25, &why));
     cause_record(_i);
     advance_s(&w, 600);
     ck_assert_int_eq(ledger.n_calls, _i == MAPPING ? 3 : 1);
@@ -184,12 +185,12 @@ START_TEST(test_a_record_counts_in_its_destinations_backlog)
 }
 END_TEST
 
-START_TEST(test_a_mapping_waits_for_a_full_backlog)
+START_TEST(test_triggers_and_mappings_wait_for_a_full_backlog)
 {
     MUST(li_config_set(w.engine, "limits.destination_backlog", 1, &why));
     ledger.is_slow = 1;
     cause_record(FUNCTION);
-    cause_record(MAPPING);
+    cause_record(_i);
     advance_s(&w, 600);
     ck_assert_int_eq(ledger.n_calls, 1);
     ledger.is_slow = 0;
@@ -226,7 +227,7 @@ Suite *suite_sender(void)
     tcase_add_loop_test(tcase, test_the_settings_decide_the_attempts_and_the_waits, 0, 2 * N_ORIGINS);
     tcase_add_loop_test(tcase, test_only_a_mapping_retries_a_permanent_error, 0, N_ORIGINS);
     tcase_add_loop_test(tcase, test_a_record_counts_in_its_destinations_backlog, 0, N_ORIGINS);
-    tcase_add_test(tcase, test_a_mapping_waits_for_a_full_backlog);
+    tcase_add_loop_test(tcase, test_triggers_and_mappings_wait_for_a_full_backlog, TRIGGER, N_ORIGINS);
     tcase_add_loop_test(tcase, test_an_engine_is_freed_while_the_destination_has_a_record, TRIGGER, N_ORIGINS);
     tcase_add_loop_test(tcase, test_an_engine_is_freed_while_a_record_waits_for_its_retry, TRIGGER, N_ORIGINS);
     suite_add_tcase(suite, tcase);
