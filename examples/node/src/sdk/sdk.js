@@ -26,7 +26,7 @@ function credentials() {
 
 // A real key could reach AWS in a presigned URL, or from a child process. Any other is harmless, and an emulator may check it.
 function hideRealKey() {
-  if (!/^A[KS]IA[A-Z0-9]{16,}$/.test(process.env.AWS_ACCESS_KEY_ID)) return {}
+  if (!/^A[KS]IA[A-Z0-9]{16,}(?<!EXAMPLE)$/.test(process.env.AWS_ACCESS_KEY_ID)) return {}
   return { AWS_ACCESS_KEY_ID: 'testing', AWS_SECRET_ACCESS_KEY: 'testing', AWS_SESSION_TOKEN: undefined }
 }
 

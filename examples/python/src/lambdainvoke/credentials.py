@@ -23,7 +23,7 @@ def uses_network() -> bool:
 
 def is_key_of_aws(key: str) -> bool:
     """Whether an access key has the form of a real one. Any other is harmless, and an emulator may check it."""
-    return re.fullmatch(r"A[KS]IA[A-Z0-9]{16,}", key) is not None
+    return re.fullmatch(r"A[KS]IA[A-Z0-9]{16,}(?<!EXAMPLE)", key) is not None
 
 
 def are_the_developers(keys: object) -> bool:
