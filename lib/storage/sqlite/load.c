@@ -96,6 +96,18 @@ static li_status take_max(loader *l, sqlite3_stmt *st)
 
 /* ---- a row becomes an event. Columns: seq, head, data, head of state, outcome, sum, record */
 
+/* Returns 0 if the row is damaged. */
+static int read_event_row(const lii_sq *q, sqlite3_stmt *st, li_event_header *header, uint32_t *more)
+{
+    uint64_t seq = (uint64_t)sqlite3_column_int64(st, 0);
+    const char *data = sqlite3_column_blob(st, 2);
+    size_t len = (size_t)sqlite3_column_bytes(st, 2);
+
+    if (lii_sq_head_read(q, sqlite3_column_blob(st, 1), (size_t)sqlite3_column_bytes(st, 1), seq, data, len, header, more) != 0)
+        return 0;
+    return (size_t)header->payload_len + header->tail_len == len && header->lane < q->locked.n_lanes && q->locked.lanes[header->lane].name;
+}
+
 /* Make the event as it was accepted. NULL with LI_OK: the row is damaged, and is put down to be set aside. */
 static lii_sq_event *make_event(loader *l, sqlite3_stmt *st, li_status *status)
 {
@@ -108,9 +120,7 @@ static lii_sq_event *make_event(loader *l, sqlite3_stmt *st, li_status *status)
     uint32_t more;
     int is_cached;
 
-    if (lii_sq_head_read(q, sqlite3_column_blob(st, 1), (size_t)sqlite3_column_bytes(st, 1), seq, data, len, &header, &more) != 0 ||
-        (size_t)header.payload_len + header.tail_len != len || header.lane >= q->locked.n_lanes ||
-        !q->locked.lanes[header.lane].name) {
+    if (!read_event_row(q, st, &header, &more)) {
         *status = lii_buf_add(&l->damaged, &seq, sizeof seq);
         return NULL;
     }
@@ -271,6 +281,31 @@ static li_status take_lane(loader *l, sqlite3_stmt *st)
     return status == LI_OK && number != id ? LI_E_CORRUPT : status;
 }
 
+static li_status refuse_if_intact(loader *l, sqlite3_stmt *st)
+{
+    li_event_header header;
+
+    return read_event_row(l->q, st, &header, &(uint32_t){ 0 }) ? LI_E_IO : LI_OK;
+}
+
+/* SQLite fills a short read with zeros and reports no error. Such a row must not be copied from the cache to the quarantine. */
+static li_status confirm_damage(loader *l, li_error *err)
+{
+    li_status status = LI_OK;
+    char sql[100];
+    uint64_t seq;
+
+    for (size_t at = 0; at < l->damaged.len && status == LI_OK; at += sizeof seq) {
+        memcpy(&seq, l->damaged.data + at, sizeof seq);
+        snprintf(sql, sizeof sql, "SELECT seq, head, data FROM event WHERE seq = %lld", (long long)seq);
+        sqlite3_db_release_memory(l->q->db.writer);
+        status = each_row(l->q, sql, refuse_if_intact, l, err);
+    }
+    if (status == LI_E_IO)
+        return lii_fail(err, status, LI_DETAIL_SQLITE_FILE, l->q->path, LI_Z, "%s: a read has failed; check the disk, and start again", l->q->path);
+    return status;
+}
+
 /* Damaged events move to the quarantine (quarantine.c). */
 static li_status set_aside(loader *l)
 {
@@ -318,6 +353,8 @@ static li_status load(loader *l, li_error *err)
         status = each_row(q, "SELECT e.seq, e.head, e.data, s.head, o.outcome, o.sum, o.record FROM event e "
                              "LEFT JOIN state s ON s.seq = e.seq LEFT JOIN outcome o ON o.seq = e.seq ORDER BY e.seq",
                           take_row, l, err);
+    if (status == LI_OK)
+        status = confirm_damage(l, err);
     if (status == LI_OK)
         status = each_row(q, "SELECT max(seq) FROM quarantine", take_max, l, err);
     if (status != LI_OK)

@@ -140,6 +140,24 @@ START_TEST(test_rel_26_a_row_that_is_wrong_only_once_is_not_damaged)
 }
 END_TEST
 
+START_TEST(test_rel_26_a_short_read_at_the_start_sets_nothing_aside)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    send_digit('1');
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    options.clock = w.clock;
+    open_unreliable(&options);
+    bad_digit = '1';
+    is_short = 1;
+    ck_assert_int_eq(li_engine_new(&w.engine, &options, &why), LI_E_IO);
+    check_contains(why.text, "start again");
+    open_engine();
+    advance_s(&w, 1);
+    ck_assert_int_eq(w.script.runs, 1);
+}
+END_TEST
+
 /* The copy is that of a killed process, so its job is only in the write-ahead log. */
 START_TEST(test_rel_26_a_read_error_at_the_start_is_not_taken_for_a_missing_log)
 {
@@ -300,6 +318,7 @@ Suite *suite_sqlite_reads(void)
     tcase_add_test(tcase, test_rel_26_the_store_does_not_call_an_unreadable_row_damaged);
     tcase_add_test(tcase, test_rel_110_schedules_and_policies_are_read_again_after_an_error);
     tcase_add_test(tcase, test_rel_26_a_record_for_a_destination_is_restored_from_the_quarantine);
+    tcase_add_test(tcase, test_rel_26_a_short_read_at_the_start_sets_nothing_aside);
     suite_add_tcase(suite, tcase);
     return suite;
 }
