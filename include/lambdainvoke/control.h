@@ -93,14 +93,14 @@ LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *
 
 /* Send a failed event again, as a new event with its own request ID, age and retries. An event can be redriven once.
  *
- * An event that li_event_each_failed lists leaves that list, and keeps its unique key. To redrive many events, use li_jobs_retry_all,
- * which keeps their order. Without failed.events, the engine keeps only the payloads of the newest failed events, in memory, up to the
+ * An event that li_event_each_failed lists leaves that list, and keeps its unique key. If another pending event has that key, nothing is queued,
+ * and new_id is that event's ID. To redrive many events, use li_jobs_retry_all, which keeps their order and deletes none for a taken key.
+ * Without failed.events, the engine keeps only the payloads of the newest failed events, in memory, up to the
  * setting outcomes.payload_bytes and for as long as it remembers their outcomes.
  *   new_id  out, may be NULL
  * Errors: LI_E_NOT_FOUND the event is unknown or forgotten, or the function is gone; LI_E_STATE the event waits, runs or has succeeded, or its
- *         payload is not kept (detail says which); LI_E_CONFLICT another pending event, whose ID is the error's subject, has its unique key; those
- *         of li_invoke_event. Nothing has changed then. After an error of the store, the event may be both queued and listed; repeat the call, or
- *         discard the event if that gives LI_E_CONFLICT.
+ *         payload is not kept (detail says which); those of li_invoke_event. Nothing has changed then. After an error of the store, the event may
+ *         be both queued and listed; repeat the call.
  * Threads: any, also inside a handler. Spec: REL-3. Since 0.1. */
 LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err);
 
