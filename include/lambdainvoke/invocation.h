@@ -23,7 +23,7 @@ LI_API const char *li_invocation_get_version(const li_invocation *invocation);  
 LI_API const char *li_invocation_get_client_context(const li_invocation *invocation, size_t *len); /* decoded; NULL: none */
 LI_API const char *li_invocation_get_trace(li_invocation *invocation);            /* X-Amzn-Trace-Id of this attempt */
 LI_API uint32_t li_invocation_get_memory_mb(const li_invocation *invocation);
-LI_API uint32_t li_invocation_get_attempt(const li_invocation *invocation);       /* from 1; only an event has several */
+LI_API uint32_t li_invocation_get_attempt(const li_invocation *invocation);       /* from 1; events and ordered batches have several */
 LI_API const char *li_invocation_get_tenant(const li_invocation *invocation);     /* the tenant ID; NULL: none. Since 0.3 */
 /* The value of AWS_LAMBDA_INITIALIZATION_TYPE: "on-demand", "provisioned-concurrency" or "lambda-managed-instances". Static.
  * INV-327 */
