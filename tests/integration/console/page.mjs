@@ -193,6 +193,7 @@ const stories = {
     await sees("#command", "create-event-source-mapping");
     await click("#add");
     await sees("#triggers", "stream/orders");
+    await sees("#triggers .partition", "shardId-000000000000: lag 0, oldest 0 s");
     const [made] = (await ask("GET", "/2015-03-31/event-source-mappings?FunctionName=crash")).EventSourceMappings;
     assert.equal(made.StartingPosition, "LATEST");
     await click("#triggers button");
