@@ -243,11 +243,14 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
     return all->n;
 }
 
-/* What nobody has fetched is the queue's again. */
+/* Returns the unfetched messages to the queue once no long poll is open. Each open poll would receive them again, and
+ * so use up the maxReceiveCount of messages that no handler has seen. */
 static void give_back_locked(lii_sqs_source *s)
 {
     lii_sqs_reception *all;
 
+    if (s->n_receives > 0)
+        return;
     while ((all = s->first) != NULL) {
         s->first = all->next;
         for (; all->n_given < all->n; all->n_given++)
@@ -310,6 +313,7 @@ static void received(lii_aws_request *r)
         x->attempt[0] = '\0';
     if (r->status == LI_OK && !is_passed)
         n = take_answer_locked(s, &r->answer, x->hidden_ms);
+    s->n_receives--;
     if (!s->host || s->is_stopped)
         give_back_locked(s);
     lii_aws_tell(s->host, &s->health, &s->failure, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
@@ -320,7 +324,6 @@ static void received(lii_aws_request *r)
     else if (n >= x->asked)
         s->most_receives = LII_SQS_RECEIVES;
     s->n_asked -= x->asked;
-    s->n_receives--;
     x->asked = 0;
     tell_locked(s);
     lii_sqs_release_locked(s);

@@ -521,6 +521,34 @@ START_TEST(test_a_queue_is_read_without_the_actions_that_the_managed_policy_lack
 }
 END_TEST
 
+START_TEST(test_esm_24_a_stopped_mapping_returns_messages_only_after_its_last_long_poll)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_mapping *mapping;
+    int i;
+
+    once("ReceiveMessage", 200, MESSAGE); /* after a full response, two polls are opened */
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_LATE, MESSAGE);
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_NEVER, "");
+    always("DeleteMessageBatch", 200, J({ "Successful" : [ { "Id" : "0" } ] }));
+    always("ChangeMessageVisibilityBatch", 200, J({ "Successful" : [ { "Id" : "0" } ] }));
+    spec.source_arn = li_z(ORDERS ".fifo");
+    spec.function = li_z("keep");
+    spec.batch_size = 1;
+    ck_assert_int_eq(li_mapping_create(engine, &spec, &mapping, NULL), LI_OK);
+    UNTIL(asked("ReceiveMessage", "") == 3 && f.runs == 1);
+    ck_assert_int_eq(li_mapping_set_enabled(engine, li_mapping_get_uuid(mapping), LI_Z, 0, NULL), LI_OK);
+    step();
+    atomic_store(&fake.is_let, 1);
+    for (i = 0; i < 50; i++)
+        step();
+    ck_assert_int_eq(asked("ChangeMessageVisibilityBatch", ""), 0);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK); /* this cancels the other poll */
+    engine = NULL;
+    ck_assert_int_eq(asked("ChangeMessageVisibilityBatch", "\"VisibilityTimeout\":0"), 1);
+}
+END_TEST
+
 START_TEST(test_a_stand_in_whose_queue_urls_have_another_form_is_asked_for_the_url)
 {
     once("GetQueueAttributes", 400, ERROR("QueueDoesNotExist", "No"));
@@ -905,6 +933,7 @@ Suite *suite_aws_faults(void)
     tcase_add_test(c, test_esm_107_a_checkpoint_inside_an_aggregated_record_skips_and_repeats_nothing);
     tcase_add_test(c, test_esm_107_too_many_user_records_for_one_response_are_read_with_another_request);
     tcase_add_test(c, test_a_queue_is_read_without_the_actions_that_the_managed_policy_lacks);
+    tcase_add_test(c, test_esm_24_a_stopped_mapping_returns_messages_only_after_its_last_long_poll);
     tcase_add_test(c, test_a_stand_in_whose_queue_urls_have_another_form_is_asked_for_the_url);
     tcase_add_test(c, test_an_entry_that_eventbridge_rejects_is_logged);
     tcase_add_test(c, test_the_lag_of_sqs_is_its_depth_and_unknown_when_that_is_stale);
