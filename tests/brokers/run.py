@@ -84,7 +84,7 @@ def main(life: str, name: str) -> int:
         print(summarize(entries))
         if is_complete and not broken:
             return 0
-        kept = shutil.copytree(folder, f"{folder}-failed", ignore=shutil.ignore_patterns("data*", "state"))
+        kept = shutil.copytree(folder, f"{folder}-failed", ignore=shutil.ignore_patterns("data*", "state", "modules", "applications"))
     print(f"The ledger and the logs are in {kept}. Repeat the run with `make check-brokers KIND={name} SEED={SEED} ROUNDS={ROUNDS}`.")
     return 1
 
