@@ -529,7 +529,7 @@ case ${1:-} in
     lint) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs"; python_packages; node_packages prettier "$prettier"
         # shellcheck disable=SC2086  # a list
         node_packages eslint $node_linters ;;
-    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$all_needs"; python_packages; durable_package
+    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$all_needs$broker_needs"; python_packages; durable_package
         node_packages prettier "$prettier"
         # shellcheck disable=SC2086  # a list
         node_packages eslint $node_linters
@@ -573,7 +573,8 @@ case ${1:-} in
         node_packages frameworks $frameworks &
         launcher_cache &
         sh .ci/readme-install.sh &
-        compiled_functions &
+        { compiled_functions; maven_packages kafka "$kafka_server"; } & # two Mavens must not share a repository at once
+        unpack_rabbitmq &
         cpp_runtime_library
         go_packages
         wait ;;

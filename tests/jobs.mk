@@ -34,8 +34,8 @@ GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws ka
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
 	cluster_settings combinations combinations_lmdb convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
 	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity jobs_command main_loop proxies queue_import s3 shutdown_postgres template_server trace_hops) \
-	compat/database-%, \
-	$(SUITE_JOBS) $(SCRIPT_JOBS))
+	compat/database-% brokers/kafka-eager brokers/rabbitmq, \
+	$(SUITE_JOBS) $(SCRIPT_JOBS) $(BROKER_JOBS))
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 SMOKE_JOB := integration/host
 GROUP_integration := $(filter-out $(GROUP_servers) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
