@@ -75,7 +75,7 @@ static int create_topics(rd_kafka_t *client)
     rd_kafka_NewTopic_t *topics[] = { rd_kafka_NewTopic_new("orders", count_partitions(), replicas, NULL, 0),
                                       rd_kafka_NewTopic_new("dead", 1, replicas, NULL, 0) };
 
-    fprintf(stderr, "librdkafka %s\n", rd_kafka_version_str());
+    printf("librdkafka %s\n", rd_kafka_version_str());
     rd_kafka_CreateTopics(client, topics, 2, NULL, responses);
     rd_kafka_NewTopic_destroy_array(topics, 2);
     return wait_for_response(responses);

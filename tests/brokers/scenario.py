@@ -43,7 +43,10 @@ class Scenario:
     # ---- records
 
     def _ask(self, *arguments: object) -> str:
-        return subprocess.check_output([*self._life, *map(str, arguments)], env=self._environment, text=True, timeout=TIMEOUT_S)
+        command = [*self._life, *map(str, arguments)]
+        result = subprocess.run(command, env=self._environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        assert result.returncode == 0, f"`{' '.join(command)}` exited with status {result.returncode}:\n{result.stderr}"
+        return result.stdout
 
     def _send(self, *troubles: str) -> None:
         records = range(self._n_sent, self._n_sent + self._chunk)
@@ -51,7 +54,7 @@ class Scenario:
             (self._folder / f"{record}.{trouble}").touch()
             self._troubled.add(record)
         self.ledger.write("sent", records=records)
-        self._ask("send", records.start, records.stop)
+        print(self._ask("send", records.start, records.stop), end="")
         self._n_sent = records.stop
 
     def _unfinished(self) -> set[int]:
