@@ -1,5 +1,6 @@
 /* link.c - the connection to a RabbitMQ broker, for source.c. A thread opens it and watches its socket. The mapping's
  * turn reads its frames without waiting. */
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -111,7 +112,9 @@ static int open_socket(lii_rabbit *r)
     if (error != AMQP_STATUS_OK)
         return failed(r, LI_E_IO, NULL, error);
     keep_alive(amqp_get_sockfd(r->connection));
-    atomic_store(&r->fd, amqp_get_sockfd(r->connection));
+    atomic_store(&r->fd, fcntl(amqp_get_sockfd(r->connection), F_DUPFD_CLOEXEC, 0));
+    if (atomic_load(&r->fd) < 0)
+        return fail(r, LI_E_IO, NULL, "too many open files", LI_Z);
     return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "the connection attempt was canceled", LI_Z);
 }
 
@@ -240,6 +243,8 @@ static void end_thread(lii_rabbit *r)
     if (atomic_load(&r->fd) >= 0)
         shutdown(atomic_load(&r->fd), SHUT_RDWR);
     pthread_join(r->thread, NULL);
+    if (atomic_load(&r->fd) >= 0)
+        close(atomic_exchange(&r->fd, -1));
     r->has_thread = 0;
 }
 

@@ -48,7 +48,7 @@ typedef struct lii_rabbit {
     pthread_t thread;
     _Atomic int is_done;    /* the thread has set status */
     _Atomic int is_closing; /* nobody waits for it any more */
-    _Atomic int fd;         /* of the line, once there is one */
+    _Atomic int fd;         /* a duplicate of the socket, because librabbitmq closes its own after an error; or -1 */
     int32_t has_thread;
     pthread_mutex_t lock; /* for is_watched, and for setting is_closing */
     pthread_cond_t changed;

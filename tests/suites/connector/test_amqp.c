@@ -157,6 +157,37 @@ START_TEST(test_esm_20_a_rabbit_that_answers_wrongly_or_never_is_told_and_tried_
 }
 END_TEST
 
+/* New sockets get the number of the one that librabbitmq has closed. */
+START_TEST(test_a_failed_login_leaves_the_other_sockets_of_the_process_alone)
+{
+    enum { N_PAIRS = 4 };
+    li_item item;
+    li_fetch fetch = { .size = sizeof fetch, .items = &item, .max = 1 };
+    int pairs[N_PAIRS][2];
+    li_source *source;
+    bad_broker broker;
+    heard h;
+
+    bad_broker_new(&broker, "", 0, 1);
+    heard_new(&h);
+    source = source_at(broker.port);
+    ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
+    ck_assert_int_eq(source->ops->fetch(source->self, NULL, 0, &fetch), LI_OK);
+    while (heard_posts(&h) == 0)
+        poll(NULL, 0, 1);
+    for (int i = 0; i < N_PAIRS; i++)
+        ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, pairs[i]), 0);
+    source->ops->close(source->self);
+    for (int i = 0; i < N_PAIRS; i++) {
+        ck_assert_int_eq(send(pairs[i][0], "x", 1, MSG_NOSIGNAL), 1);
+        close(pairs[i][0]);
+        close(pairs[i][1]);
+    }
+    source->ops->free(source->self);
+    bad_broker_free(&broker);
+}
+END_TEST
+
 /* ---- batches of a broker */
 
 static int is_done(fake_rabbit *r)
@@ -744,6 +775,7 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_the_socket_wakes_the_mapping_and_only_a_failed_message_is_rejected, 0, 2);
     tcase_add_test(t, test_the_lag_counts_ready_and_unacknowledged_messages_until_it_is_stale);
     tcase_add_test(t, test_a_queue_whose_depth_is_refused_is_still_read);
+    tcase_add_test(t, test_a_failed_login_leaves_the_other_sockets_of_the_process_alone);
     tcase_add_loop_test(t, test_the_reason_of_a_closed_channel_or_connection_is_reported, 0, 2);
     suite_add_tcase(s, t);
     return s;
