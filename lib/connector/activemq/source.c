@@ -232,22 +232,28 @@ static li_status activemq_settle(void *self, const li_source_lane *lane, const l
     lii_activemq *a = self;
     uint64_t until_ms = lii_broker_now_ms(&a->broker) + delay_ms;
     li_status status = LI_OK;
+    size_t n_exhausted = 0;
     size_t i;
 
     (void)lane;
     pthread_mutex_lock(&a->shared.lock);
     for (i = 0; i < n && status == LI_OK; i++) {
         const lii_activemq_message *m = items[i]->internal;
+        uint64_t outcome = answer_of(m, how, delay_ms);
 
         if (a->broker.state != LII_BROKER_OPEN || m->event.generation != a->broker.generation)
             continue; /* the broker has it back already */
-        status = answer(how == LI_SETTLE_RETRY ? &a->returned : &a->shared.answers, m, answer_of(m, how, delay_ms));
+        status = answer(how == LI_SETTLE_RETRY ? &a->returned : &a->shared.answers, m, outcome);
+        if (status == LI_OK && how == LI_SETTLE_RETRY && outcome == PN_REJECTED)
+            n_exhausted++;
         if (how == LI_SETTLE_RETRY && until_ms > a->broker.return_ms)
             a->broker.return_ms = until_ms;
     }
     if (how != LI_SETTLE_RETRY)
         lii_activemq_wake_locked(a);
     pthread_mutex_unlock(&a->shared.lock);
+    for (i = 0; i < n_exhausted; i++)
+        lii_broker_report(&a->broker, LI_SOURCE_SKIPPED, "a message is rejected at its sixth failure");
     if (how == LI_SETTLE_RETRY) /* a fetch finds out when they go back: nothing else may be on its way */
         a->broker.host->post_event(a->broker.host->host, LI_SOURCE_READY, NULL, 0);
     if (status != LI_OK) /* the next connection gets them */

@@ -370,6 +370,7 @@ START_TEST(test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_lett
             heard_fetch(&h, source, &fetch, items);
         ck_assert_int_eq(is_again(&items[0]), i > 0);
         settle(&h, source, &fetch, LI_SETTLE_RETRY);
+        ck_assert_int_eq(h.incident == LI_SOURCE_SKIPPED, i == 5);
         if (i < 5)
             heard_fetch(&h, source, &fetch, items);
     }
