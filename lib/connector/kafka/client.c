@@ -124,6 +124,7 @@ static lii_kafka_client *client_alloc(rd_kafka_type_t type, rd_kafka_conf_t *con
     if (!c)
         return NULL;
     c->user = user;
+    lii_buf_init(&c->partition_queues, &lii_malloc_allocator);
     pthread_mutex_init(&c->lock, NULL);
     pthread_mutex_init(&c->host_lock, NULL);
     rd_kafka_conf_set_opaque(conf, c);
@@ -175,6 +176,7 @@ void lii_kafka_client_free(lii_kafka_client *c)
     if (c->handle)
         rd_kafka_destroy(c->handle);
     token_release(c->token);
+    lii_buf_fini(&c->partition_queues);
     lii_buf_fini(&c->secrets);
     pthread_mutex_destroy(&c->lock);
     pthread_mutex_destroy(&c->host_lock);
@@ -191,9 +193,24 @@ typedef struct closing {
     int is_closed, is_abandoned;
 } closing;
 
+/* librdkafka queues errors for partitions that are no longer assigned, such as those of a deleted topic. Each holds a
+ * reference to its partition, for which rd_kafka_destroy would wait for ever. */
+static void destroy_partition_queues(const lii_kafka_client *c)
+{
+    rd_kafka_queue_t **queues = (rd_kafka_queue_t **)(void *)c->partition_queues.data;
+    rd_kafka_message_t *message;
+
+    for (size_t i = 0; i < c->partition_queues.len / sizeof(rd_kafka_queue_t *); i++) {
+        while ((message = rd_kafka_consume_queue(queues[i], 0)) != NULL)
+            rd_kafka_message_destroy(message);
+        rd_kafka_queue_destroy(queues[i]);
+    }
+}
+
 static void close_now(const closing *c)
 {
     rd_kafka_consumer_close(c->client->handle);
+    destroy_partition_queues(c->client);
     rd_kafka_queue_destroy(c->records);
     rd_kafka_queue_destroy(c->news);
     rd_kafka_queue_destroy(c->commits);

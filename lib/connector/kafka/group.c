@@ -90,7 +90,10 @@ static void open_lane(lii_kafka *k, lii_kafka_lane *lane, int64_t start, int64_t
     if (!own)
         return;
     rd_kafka_queue_forward(own, k->buffer.queue);
-    rd_kafka_queue_destroy(own);
+    if (!lane->is_queue_kept && lii_buf_add(&k->consumer->partition_queues, &own, sizeof(rd_kafka_queue_t *)) == LI_OK)
+        lane->is_queue_kept = 1;
+    else
+        rd_kafka_queue_destroy(own);
 }
 
 static void free_lanes(lii_kafka *k)

@@ -50,6 +50,7 @@ typedef struct lii_kafka_client {
     lii_kafka_token *token; /* NULL: none */
     void *user;
     lii_kafka_ticker ticker;
+    lii_buf partition_queues;    /* a pointer for each partition that the consumer has had */
     lii_buf secrets;             /* as the query of a URI, for li_uri_redact */
     int log_level, is_debugging; /* as the user has set them */
 
@@ -99,7 +100,8 @@ typedef struct lii_kafka_lane {
     uint64_t fed_ms;        /* when it last had all the records that it needed, by lii_kafka_real_ms */
     uint64_t until_ms;      /* the deadline of its revocation; 0: it is ours */
     int32_t partition;
-    int32_t is_given; /* the engine knows it */
+    int32_t is_given;      /* the engine knows it */
+    int32_t is_queue_kept; /* in partition_queues */
     int32_t is_paused, is_starved;
     char id[LII_KAFKA_TOPIC_MOST + 13];
 } lii_kafka_lane;
