@@ -155,6 +155,23 @@ int lii_kafka_has_uncommitted(const lii_kafka *k)
     return 0;
 }
 
+/* A join can take as long as a session timeout, and a crash would repeat all that was handled meanwhile. */
+int lii_kafka_commit_holds(lii_kafka *k, const lii_kafka_lane *lane)
+{
+    if (!is_uncommitted(lane) || !lii_kafka_is_joining(k->consumer))
+        return 0;
+    k->has_held_lane = 1;
+    return 1;
+}
+
+static void wake_held_lanes(lii_kafka *k)
+{
+    if (!k->has_held_lane || lii_kafka_is_joining(k->consumer))
+        return;
+    k->has_held_lane = 0;
+    k->host->post_event(k->host->host, LI_SOURCE_READY, NULL, 0);
+}
+
 void lii_kafka_commit_now(lii_kafka *k)
 {
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
@@ -186,6 +203,7 @@ void lii_kafka_commit_soon(lii_kafka *k)
 {
     uint64_t now_ms = k->host->now_ms(k->host->host);
 
+    wake_held_lanes(k);
     atomic_store(&k->is_behind, 1);
     lii_kafka_take_commits(k);
     if (k->n_committing > 0)

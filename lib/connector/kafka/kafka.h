@@ -157,6 +157,7 @@ typedef struct lii_kafka {
     int32_t is_classic;  /* the group uses Kafka's classic protocol */
     int32_t will_rejoin; /* librdkafka joins again after the next assignment */
     int32_t is_closing;
+    int32_t has_held_lane; /* lii_kafka_commit_holds has refused a fetch */
     uint64_t quiet_ms;     /* how long commits wait after a heartbeat */
     uint64_t unsettled_ms; /* since when it has been outside its group or in a rebalance; 0: it is not */
     int32_t concern;       /* what the mapping shows while librdkafka reports no error (health.c) */
@@ -254,7 +255,8 @@ void lii_kafka_commit_see_line(lii_kafka_client *consumer, const char *facility,
 void lii_kafka_set_joining(lii_kafka_client *consumer, int is_joining);
 int lii_kafka_is_joining(lii_kafka_client *consumer);
 int lii_kafka_has_uncommitted(const lii_kafka *k);
-void lii_kafka_take_commits(lii_kafka *k); /* reads their results */
+int lii_kafka_commit_holds(lii_kafka *k, const lii_kafka_lane *lane); /* 1: fetch nothing until LI_SOURCE_READY */
+void lii_kafka_take_commits(lii_kafka *k);                            /* reads their results */
 void lii_kafka_commit_soon(lii_kafka *k);
 int lii_kafka_commit_if_safe(lii_kafka *k); /* returns 0 if the commit has to wait */
 void lii_kafka_commit_now(lii_kafka *k);    /* only while librdkafka waits for the answer to a rebalance event */

@@ -165,7 +165,7 @@ static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wa
     fetch->internal = NULL;
     if (!lane)
         return LI_E_CLOSED;
-    if (fetch->max > 0 && !lane->until_ms)
+    if (fetch->max > 0 && !lane->until_ms && !lii_kafka_commit_holds(self, lane))
         fetch->n = lii_kafka_buffer_fetch(self, lane, fetch->items, fetch->max);
     return LI_OK;
 }
