@@ -55,7 +55,7 @@ typedef struct lii_kafka_client {
     int log_level, is_debugging; /* as the user has set them */
 
     pthread_mutex_t host_lock;
-    const li_source_host *host; /* NULL: it is a producer, or its source is closed */
+    const li_source_host *host; /* NULL: it has no open source */
 
     pthread_mutex_t lock;                   /* guards the following members of a consumer */
     int is_joining;                         /* it has asked to join its group, or is about to, and has no result yet */

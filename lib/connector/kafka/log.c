@@ -53,6 +53,15 @@ static void on_line(const rd_kafka_t *handle, int level, const char *facility, c
     pthread_mutex_unlock(&c->host_lock);
 }
 
+/* An ampersand ends a parameter, so each piece becomes a secret of its own. */
+static void add_secret(lii_kafka_client *c, char *value)
+{
+    char *rest;
+
+    for (const char *piece = strtok_r(value, "&", &rest); piece; piece = strtok_r(NULL, "&", &rest))
+        lii_buf_addf(&c->secrets, "&password=%s", piece);
+}
+
 /* librdkafka hides these settings when it prints its configuration, but a server's response could repeat them. */
 void lii_kafka_log_attach(lii_kafka_client *c, rd_kafka_conf_t *conf)
 {
@@ -69,8 +78,8 @@ void lii_kafka_log_attach(lii_kafka_client *c, rd_kafka_conf_t *conf)
         char value[LINE_SIZE] = "";
         size_t size = sizeof value;
 
-        if (rd_kafka_conf_get(conf, names[i], value, &size) == RD_KAFKA_CONF_OK && value[0])
-            lii_buf_addf(&c->secrets, "&password=%s", value);
+        if (rd_kafka_conf_get(conf, names[i], value, &size) == RD_KAFKA_CONF_OK)
+            add_secret(c, value);
     }
     rd_kafka_conf_set_log_cb(conf, on_line);
 }

@@ -85,6 +85,9 @@ static li_status start_client(lii_kafka_producer *p, li_error *err)
     p->client = lii_kafka_client_new(RD_KAFKA_PRODUCER, rd_kafka_conf_dup(p->conf), &p->iam, p, why, sizeof why);
     if (!p->client)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "cannot create a Kafka producer: %s", why);
+    pthread_mutex_lock(&p->client->host_lock);
+    p->client->host = p->source ? p->source->host : NULL;
+    pthread_mutex_unlock(&p->client->host_lock);
     results = rd_kafka_queue_get_main(p->client->handle);
     thread = rd_kafka_queue_get_background(p->client->handle);
     rd_kafka_queue_forward(results, thread);
