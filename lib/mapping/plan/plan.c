@@ -284,7 +284,7 @@ int lii_plan_waits_for_parent(const lii_plan_partition *partition)
 }
 
 /* Each partition keeps its share, so that blocked ones cannot stop the others. */
-static int is_over_budget(const lii_plan *p, const lii_plan_partition *partition)
+int lii_plan_is_over_budget(const lii_plan *p, const lii_plan_partition *partition)
 {
     size_t budget = p->options.ahead_bytes;
 
@@ -300,7 +300,7 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
 
     if (partition->is_ended || lii_plan_waits_for_parent(partition))
         return 0;
-    if (partition->n >= p->options.ahead || is_over_budget(p, partition))
+    if (partition->n >= p->options.ahead || lii_plan_is_over_budget(p, partition))
         return 0;
     for (i = 0; i < p->options.n_slots; i++) {
         const lii_plan_slot *slot = partition->slots[i];

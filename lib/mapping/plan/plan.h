@@ -201,6 +201,7 @@ void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t n
 /* The partition is revoked. Its checkpoint may be saved until deadline_ms; 0 means that it is lost already
  * (ESM-358). A STOP follows, even if the partition was never started, or was stopped before and still runs a batch. */
 void lii_plan_revoked(lii_plan *plan, lii_plan_partition *partition, uint64_t deadline_ms);
+int lii_plan_is_over_budget(const lii_plan *plan, const lii_plan_partition *partition);
 int lii_plan_waits_for_parent(const lii_plan_partition *partition);
 int lii_plan_is_over(const lii_plan_partition *partition); /* it is stopped, and all its slots are idle */
 /* Takes out all partitions that have is_removed, and returns them as a list by next. Their records are the caller's

@@ -296,6 +296,14 @@ static int take_worker(lii_plan *p, const lii_plan_slot *slot)
     return 1;
 }
 
+/* A batch that can get no more records does not wait for the end of its window. */
+static int waits_for_records(lii_plan *p, const lii_plan_slot *slot, uint64_t now_ms)
+{
+    if (slot->partition->is_ended || lii_plan_is_over_budget(p, slot->partition))
+        return 0;
+    return !lii_cut_is_due(&slot->cut, slot->since_ms, p->options.window_ms, now_ms) && !lii_mix_is_full(p);
+}
+
 int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
 {
     lii_plan_part *part = part_of(slot);
@@ -315,8 +323,7 @@ int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action 
         return 1;
     if (!lii_is_due(slot->not_before_ms, now_ms, a))
         return 0;
-    if (!part && !slot->partition->is_ended &&
-        !lii_cut_is_due(&slot->cut, slot->since_ms, p->options.window_ms, now_ms) && !lii_mix_is_full(p)) {
+    if (!part && waits_for_records(p, slot, now_ms)) {
         lii_is_due(slot->since_ms + p->options.window_ms, now_ms, a);
         return 0;
     }
