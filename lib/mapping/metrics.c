@@ -86,12 +86,20 @@ static void add_partition(void *lines, const li_partition_progress *p)
     add_if_known(lines, STALLED, p, p->is_stalled);
 }
 
+static void note_lag(void *is_idle, const li_partition_progress *p)
+{
+    if (p->lag > 0)
+        *(int *)is_idle = 0;
+}
+
 static void add_mapping(void *user, const li_mapping_info *info)
 {
     metric_lines *lines = user;
     int is_idle = info->polled == 0 && info->dropped == 0 && info->warnings == 0;
     uint64_t value;
 
+    if (is_idle && !lines->with_idle)
+        li_mapping_progress(lines->engine, info->uuid, LI_Z, note_lag, &is_idle, NULL);
     if (is_idle && !lines->with_idle)
         return;
     for (size_t i = 0; i < N_COUNTERS; i++) {

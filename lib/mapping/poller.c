@@ -347,6 +347,8 @@ static uint64_t turn_locked(li_mapping *m)
     if (end)
         m->locked.is_ended = END_IS_IN_JOURNAL;
     m->locked.is_again = 0;
+    if (m->registry->is_real_time)
+        m->locked.turn_ms = lii_engine_steady_ms(m->engine);
     pthread_mutex_unlock(&m->registry->lock);
     if (end)
         lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, end);
@@ -360,6 +362,7 @@ static uint64_t turn_locked(li_mapping *m)
     else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
         due_ms = lii_engine_steady_ms(m->engine) + AGAIN_MS; /* li_local_queue_new wakes nobody */
     pthread_mutex_lock(&m->registry->lock);
+    m->locked.turn_ms = 0;
     if (m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before)
         return m->locked.list_ms;
     return due_ms;

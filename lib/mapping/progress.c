@@ -156,12 +156,23 @@ static li_status describe_stall(const li_mapping *m, const lii_partition *partit
                      error[0] ? error : "it has records, but no batch has finished");
 }
 
+static int is_turn_stuck_locked(const li_mapping *m)
+{
+    uint64_t stall_ms = (uint64_t)atomic_load(m->registry->stall_ms);
+
+    return m->locked.turn_ms != 0 && lii_engine_steady_ms(m->engine) >= m->locked.turn_ms + stall_ms;
+}
+
 /* A replaced mapping counts until it has ended, because its successor waits for it. */
 static li_status check_locked(li_mapping *m, li_error *err)
 {
     const lii_partition *partition;
     size_t at = 0;
 
+    if (is_turn_stuck_locked(m))
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, m->info.source_arn,
+                         "mapping %s of %s makes no progress: a call of its source or of the store does not return",
+                         m->info.uuid, m->name);
     if (!is_polling_locked(m) || !m->locked.is_enabled)
         return LI_OK;
     if (m->locked.is_removed && m->locked.in_flight == 0)

@@ -146,13 +146,21 @@ static int has_unfetched_work(const lii_partition *partition, const lii_figures 
     return !p->options.is_queue || p->plan.is_held || partition->is_put_off;
 }
 
+/* After one failure, a queue's message may only be waiting for the end of its visibility timeout. */
+static int keeps_failing(const lii_poller *p, const held *h, uint64_t stall_ms, uint64_t now_ms)
+{
+    int awaits_first_retry = p->options.is_scaled && h->blockage->attempts == 1;
+
+    return !awaits_first_retry && now_ms >= h->blockage->since_ms + stall_ms;
+}
+
 /* Fetched records may only be waiting for a worker, as long as other partitions make progress. */
 static int is_stalled(const lii_partition *partition, const held *h, uint64_t stall_ms, uint64_t now_ms)
 {
     const lii_poller *p = partition->poller;
     uint64_t since_ms;
 
-    if (h->blockage && (h->blockage->is_overrun || now_ms >= h->blockage->since_ms + stall_ms))
+    if (h->blockage && (h->blockage->is_overrun || keeps_failing(p, h, stall_ms, now_ms)))
         return 1;
     if (h->n == 0 && partition->lag_ms == 0)
         return 0;

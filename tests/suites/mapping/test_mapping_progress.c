@@ -244,6 +244,24 @@ START_TEST(test_a_queue_is_blocked_until_its_failing_message_has_gone)
 }
 END_TEST
 
+START_TEST(test_a_message_that_waits_for_its_first_retry_is_no_stall)
+{
+    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
+    li_local_queue *queue;
+
+    options.name = li_z("jobs");
+    options.visibility_timeout_ms = 180000;
+    MUST(li_local_queue_new(w.engine, &options, &queue, &why));
+    MUST(li_local_queue_send(queue, "bad", LI_Z, NULL, 0, NULL));
+    spec.source_arn = li_z(QUEUE "jobs");
+    spec.position = 0;
+    map_and_wait(170);
+    check_contains(progress(), "attempts=1 stalled=0");
+    advance_s(&w, 20);
+    check_contains(progress(), "attempts=2 stalled=1");
+}
+END_TEST
+
 Suite *suite_mapping_progress(void)
 {
     const TTest *const tests[] = {
@@ -255,6 +273,7 @@ Suite *suite_mapping_progress(void)
         test_a_partial_response_of_the_wrong_form_says_which_is_right,
         test_records_that_retention_deletes_unread_are_counted,
         test_a_queue_is_blocked_until_its_failing_message_has_gone,
+        test_a_message_that_waits_for_its_first_retry_is_no_stall,
     };
 
     return suite_of("mapping_progress", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);

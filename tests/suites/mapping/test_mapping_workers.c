@@ -20,7 +20,7 @@ static size_t n_partitions;
 static atomic_int n_begun, n_allowed, n_commits, n_stops;
 static atomic_int batches_of[PARTITIONS_MOST];
 static li_invocation *_Atomic pending;
-static atomic_int stays_pending;
+static atomic_int stays_pending, commit_hangs;
 
 /* ---- the source, whose partitions are named a, b, ... */
 
@@ -100,6 +100,7 @@ static li_status topic_commit(void *self, const li_source_lane *lane, const char
     (void)position;
     (void)len;
     n_commits++;
+    AWAIT(!commit_hangs);
     return LI_OK;
 }
 
@@ -296,6 +297,18 @@ START_TEST(test_a_partition_waits_for_a_handler_that_has_timed_out)
 }
 END_TEST
 
+START_TEST(test_a_source_that_hangs_fails_the_health_check)
+{
+    MUST(li_config_set(engine, "mapping.stall_ms", 1, &why));
+    commit_hangs = 1;
+    n_allowed = 1;
+    begin(1, 1, TIMEOUT_MS);
+    AWAIT(n_commits == 1 && li_engine_check_backends(engine, &why) != LI_OK);
+    commit_hangs = 0;
+    check_contains(why.text, "a call of its source or of the store does not return");
+}
+END_TEST
+
 Suite *suite_mapping_workers(void)
 {
     Suite *suite = suite_create("mapping_workers");
@@ -308,6 +321,7 @@ Suite *suite_mapping_workers(void)
     tcase_add_test(tcase, test_a_rebalance_waits_only_for_the_partitions_whose_handlers_run);
     tcase_add_test(tcase, test_esm_358_a_partition_goes_on_after_several_revocations_during_one_batch);
     tcase_add_loop_test(tcase, test_a_partition_waits_for_a_handler_that_has_timed_out, 0, 2);
+    tcase_add_test(tcase, test_a_source_that_hangs_fails_the_health_check);
     suite_add_tcase(suite, tcase);
     return suite;
 }
