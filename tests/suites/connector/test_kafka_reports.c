@@ -1,5 +1,6 @@
 /* test_kafka_reports.c - what a mapping of a Kafka topic reports, its dead letters and its buffer. The broker is librdkafka's mock
  * cluster. brokers/kafka_cases.c has the cases that need a real one. */
+#include "connector/kafka/kafka.h"
 #include "support/kafka_watch.h"
 
 #ifndef __SANITIZE_THREAD__
@@ -70,6 +71,25 @@ START_TEST(test_esm_208_two_sources_send_dead_letters_to_their_own_clusters)
 }
 END_TEST
 
+START_TEST(test_a_partition_pauses_while_its_commit_waits_for_a_join)
+{
+    const lii_kafka *source;
+
+    one.spec.batch_size = 1;
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    source = one.spec.source.self;
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    lii_kafka_set_joining(source->consumer, 1);
+    produce_many(there.producer, "orders", 0, 50, 1);
+    WAIT_UNTIL(watch.n_handled > 1);
+    poll(NULL, 0, 200);
+    ck_assert_int_le(watch.n_handled, 3);
+    lii_kafka_set_joining(source->consumer, 0);
+    WAIT_UNTIL(member_progress(&one).position == 51);
+}
+END_TEST
+
 START_TEST(test_a_missing_group_and_the_warnings_of_librdkafka_are_logged)
 {
     static const char *const settings[] = { "group.id", "mine", "sasl.mechanisms", "PLAIN", NULL };
@@ -97,6 +117,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_esm_146_a_blocked_partition_shows_its_lag_and_does_not_starve_another);
     tcase_add_test(t, test_esm_208_two_sources_send_dead_letters_to_their_own_clusters);
+    tcase_add_test(t, test_a_partition_pauses_while_its_commit_waits_for_a_join);
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     suite_add_tcase(s, t);
 #endif

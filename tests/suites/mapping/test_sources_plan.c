@@ -136,6 +136,21 @@ START_TEST(test_esm_53_the_next_window_begins_with_the_last_answer)
 }
 END_TEST
 
+START_TEST(test_a_batch_that_the_budget_keeps_from_growing_does_not_wait_for_its_window)
+{
+    lii_plan_options o = usual();
+
+    o.window_ms = 5000;
+    o.ahead_bytes = 300;
+    begin(&o);
+    come(2, 1000);
+    waits_until(5000, 1000);
+    lii_plan_ready(&plan);
+    come(1, 2000);
+    wants(LII_ACTION_INVOKE, 3, 2000);
+}
+END_TEST
+
 START_TEST(test_esm_50_a_batch_closes_by_count_and_by_size)
 {
     lii_plan_options o = usual();
@@ -893,6 +908,7 @@ Suite *suite_sources_plan(void)
 
     tcase_add_test(t, test_esm_54_without_a_window_a_batch_begins_with_the_first_record);
     tcase_add_test(t, test_esm_53_the_next_window_begins_with_the_last_answer);
+    tcase_add_test(t, test_a_batch_that_the_budget_keeps_from_growing_does_not_wait_for_its_window);
     tcase_add_test(t, test_esm_50_a_batch_closes_by_count_and_by_size);
     tcase_add_test(t, test_esm_174_gs_11_three_attempts_then_the_batch_is_given_up);
     tcase_add_test(t, test_gs_12_halves_find_the_one_bad_record);
