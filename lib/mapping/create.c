@@ -225,7 +225,14 @@ li_status lii_mapping_open(li_mapping *m, int *is_outage)
     return LI_OK;
 }
 
-/* The source is the mapping's from here on. */
+/* With one worker, a program's own source may share a connection with the handler. So the spare thread calls it only if a group
+ * waits for its answers, or if it has backlog, which any thread may call. */
+static int allows_spare_thread(const li_mapping *m)
+{
+    return (m->ops.caps & LI_SOURCE_REVOKES) || m->ops.backlog;
+}
+
+/* Takes over the spec's source, also when it fails. */
 static li_status create(lii_mappings *r, li_mapping_spec *s, li_mapping **mapping, li_error *err)
 {
     li_mapping *m = lii_mapping_take(r), *there = NULL;
@@ -241,6 +248,8 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, li_mapping **mappin
         status = lii_source_find(m, 1, err);
     if (status == LI_OK)
         status = lii_mapping_check_source(m, err);
+    if (s->source.ops && !allows_spare_thread(m))
+        m->timer.urgency = NULL;
     m->info.kind = m->ops.name ? m->ops.name : "";
     m->options.has_traits = m->ops.traits != NULL;
     m->options.has_kind = m->ops.traits || !m->is_local;

@@ -231,6 +231,8 @@ void lii_mapping_put_back(li_mapping *m)
     }
     if (m->function)
         lii_heap_remove(&m->function->visibility, &m->locked.visibility);
+    lii_timer_withdraw(m->engine, &m->timer);
+    m->timer.urgency = &m->urgency;
     memset(&m->locked, 0, sizeof m->locked);
     memset(&m->info, 0, sizeof m->info);
     memset(&m->options, 0, sizeof m->options);

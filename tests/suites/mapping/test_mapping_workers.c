@@ -17,7 +17,7 @@ static li_error why = LI_ERROR_INIT;
 static const char *uuid;
 static const li_source_host *host;
 static size_t n_partitions;
-static atomic_int n_begun, n_allowed, n_commits, n_stops;
+static atomic_int n_begun, n_allowed, n_commits, n_stops, n_listings;
 static atomic_int batches_of[PARTITIONS_MOST];
 static li_invocation *_Atomic pending;
 static atomic_int stays_pending, commit_hangs;
@@ -43,6 +43,7 @@ static li_status topic_lanes(void *self, li_source_lane *lanes, size_t max, size
     for (size_t i = 0; i < max && i < n_partitions; i++)
         lanes[i] = lane_of(i);
     *n = n_partitions;
+    n_listings++;
     return LI_OK;
 }
 
@@ -125,22 +126,21 @@ static void topic_close(void *self)
 static const li_source_traits traits = { .size = sizeof traits,
                                          .features = LI_TRAIT_KEEPS,
                                          .window_from = LI_WINDOW_FROM_RECORD };
-static const li_source_ops ops = { .size = sizeof ops,
-                                   .version = 1,
-                                   .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION,
-                                   .name = "topic",
-                                   .open = topic_open,
-                                   .lanes = topic_lanes,
-                                   .start = topic_start,
-                                   .fetch = topic_fetch,
-                                   .encoded_size = topic_size,
-                                   .encode = topic_encode,
-                                   .settle = topic_settle,
-                                   .commit = topic_commit,
-                                   .release = topic_release,
-                                   .stop = topic_stop,
-                                   .close = topic_close,
-                                   .traits = &traits };
+static li_source_ops ops = { .size = sizeof ops,
+                             .version = 1,
+                             .name = "topic",
+                             .open = topic_open,
+                             .lanes = topic_lanes,
+                             .start = topic_start,
+                             .fetch = topic_fetch,
+                             .encoded_size = topic_size,
+                             .encode = topic_encode,
+                             .settle = topic_settle,
+                             .commit = topic_commit,
+                             .release = topic_release,
+                             .stop = topic_stop,
+                             .close = topic_close,
+                             .traits = &traits };
 
 static void revoke_partition(size_t i, uint64_t deadline_ms)
 {
@@ -190,6 +190,7 @@ static void begin(size_t partitions, uint32_t n_workers, uint32_t timeout_ms)
 static void set_up(void)
 {
     n_begun = n_allowed = n_commits = n_stops = stays_pending = 0;
+    ops.caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION;
     for (size_t i = 0; i < PARTITIONS_MOST; i++)
         batches_of[i] = 0;
     MUST(li_engine_new(&engine, NULL, &why));
@@ -309,6 +310,20 @@ START_TEST(test_a_source_that_hangs_fails_the_health_check)
 }
 END_TEST
 
+START_TEST(test_a_plain_source_is_not_called_while_the_only_worker_runs_a_handler)
+{
+    ops.caps = LI_SOURCE_OWN_POSITION;
+    begin(1, 1, TIMEOUT_MS);
+    AWAIT(n_begun == 1);
+    n_listings = 0;
+    host->post_event(host->host, LI_SOURCE_LANES, NULL, 0);
+    nanosleep(&(struct timespec){ .tv_nsec = 100000000 }, NULL);
+    ck_assert_int_eq(n_listings, 0);
+    n_allowed = 1;
+    AWAIT(n_listings > 0 && n_commits == 1);
+}
+END_TEST
+
 Suite *suite_mapping_workers(void)
 {
     Suite *suite = suite_create("mapping_workers");
@@ -322,6 +337,7 @@ Suite *suite_mapping_workers(void)
     tcase_add_test(tcase, test_esm_358_a_partition_goes_on_after_several_revocations_during_one_batch);
     tcase_add_loop_test(tcase, test_a_partition_waits_for_a_handler_that_has_timed_out, 0, 2);
     tcase_add_test(tcase, test_a_source_that_hangs_fails_the_health_check);
+    tcase_add_test(tcase, test_a_plain_source_is_not_called_while_the_only_worker_runs_a_handler);
     suite_add_tcase(suite, tcase);
     return suite;
 }
