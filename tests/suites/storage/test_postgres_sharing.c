@@ -458,8 +458,9 @@ static void make_old_tables(int version)
                     "DROP FUNCTION lambdainvoke.mark_writer, lambdainvoke.submit(text, json, interval, text); "
                     "UPDATE lambdainvoke.meta SET version = 4");
     if (version == 3)
-        pg_ask(&server, "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key CASCADE; "
-                        "UPDATE lambdainvoke.meta SET version = 3");
+        pg_ask(&server,
+               "DROP FUNCTION lambdainvoke.put_unique; ALTER TABLE lambdainvoke.event DROP unique_key CASCADE; "
+               "UPDATE lambdainvoke.meta SET version = 3");
     ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), version);
     pg_ask(&server, "CREATE ROLE guest LOGIN");
     pg_ask(&server, "GRANT USAGE ON SCHEMA lambdainvoke TO guest; "
