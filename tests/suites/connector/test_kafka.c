@@ -205,6 +205,7 @@ START_TEST(test_esm_144_what_is_finished_is_committed_while_the_next_batch_runs)
         produce_text(&there, "orders", 0, "k", "v");
     f.held = 20;
     map(engine, "held", LI_POSITION_TRIM_HORIZON, 1);
+    wait_for(&f.runs, 20);
     while (committed_of(there.servers, "held", "orders", 0) < 19)
         ;
     pthread_mutex_lock(&f.lock);
@@ -237,6 +238,7 @@ START_TEST(test_esm_144_what_is_finished_is_committed_while_a_mapping_that_was_d
         produce_text(&there, "orders", 0, "k", "v");
     f.held = 20;
     snprintf(disabled, sizeof disabled, "%s", li_mapping_get_uuid(map(engine, "held", LI_POSITION_TRIM_HORIZON, 1)));
+    wait_for(&f.runs, 20);
     while (committed_of(there.servers, "held", "orders", 0) < 19)
         ;
     pthread_mutex_lock(&f.lock);
