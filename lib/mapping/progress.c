@@ -147,13 +147,10 @@ li_status li_mapping_progress(li_engine *engine, const char *uuid, size_t uuid_l
 
 /* ---- the health check */
 
-static li_status describe_stall(const li_mapping *m, const lii_partition *partition, li_error *err)
+/* A server shows the text to anybody, so it has neither names nor a handler's error. */
+static li_status unhealthy(const li_mapping *m, const char *subject, const char *what, li_error *err)
 {
-    const char *error = partition->figures.error;
-
-    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, m->info.source_arn, "mapping %s of %s makes no progress in %s: %s",
-                     m->info.uuid, m->name, partition->id,
-                     error[0] ? error : "it has records, but no batch has finished");
+    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, subject, "mapping %s %s", m->info.uuid, what);
 }
 
 static int is_turn_stuck_locked(const li_mapping *m)
@@ -170,9 +167,7 @@ static li_status check_locked(li_mapping *m, li_error *err)
     size_t at = 0;
 
     if (is_turn_stuck_locked(m))
-        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, m->info.source_arn,
-                         "mapping %s of %s makes no progress: a call of its source or of the store does not return",
-                         m->info.uuid, m->name);
+        return unhealthy(m, m->info.source_arn, "is stuck: a call of its source or of the store does not return", err);
     if (!is_polling_locked(m) || !m->locked.is_enabled)
         return LI_OK;
     if (m->locked.is_removed && m->locked.in_flight == 0)
@@ -180,11 +175,9 @@ static li_status check_locked(li_mapping *m, li_error *err)
     refresh_locked(m);
     while ((partition = next_shown_locked(m, &at)) != NULL)
         if (partition->figures.is_stalled)
-            return describe_stall(m, partition, err);
+            return unhealthy(m, m->info.source_arn, "has work and makes no progress; see its figures and the log", err);
     if (m->locked.lacks_destination)
-        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, m->options.on_failure,
-                         "mapping %s of %s cannot use its on-failure destination %s", m->info.uuid, m->name,
-                         m->options.on_failure);
+        return unhealthy(m, m->options.on_failure, "cannot use its on-failure destination", err);
     return LI_OK;
 }
 

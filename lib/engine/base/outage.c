@@ -218,8 +218,14 @@ lii_outage *lii_store_outage(li_engine *engine)
 /* Only the subject has the backend's name, because a server shows the text to anybody. */
 static li_status describe_locked(const lii_outage *o, lii_method method, li_error *err)
 {
-    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, o->name[0] ? o->name : o->kind, "%s: %s failed: %s", o->kind,
-                     method_names[method], li_strerror(o->status[method]));
+    const char *subject = o->name[0] ? o->name : o->kind;
+
+    if (method == LII_METHOD_STATE)
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, subject,
+                         "%s: a mapping has a problem (%s); see its last result or the log", o->kind,
+                         li_strerror(o->status[method]));
+    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, subject, "%s: %s failed: %s", o->kind, method_names[method],
+                     li_strerror(o->status[method]));
 }
 
 LII_COLD li_status lii_outages_check_put(li_engine *engine, li_error *err)

@@ -124,7 +124,9 @@ START_TEST(test_esm_146_a_blocked_partition_shows_beside_one_that_works)
     MUST(li_engine_check_backends(w.engine, &why));
     advance_s(&w, 40);
     ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
-    check_contains(why.text, "makes no progress in orders-0: {\"errorType\":\"Bad\"");
+    check_contains(why.text, "makes no progress");
+    check_lacks(why.text, "Bad"); /* a server shows the text to anybody */
+    check_contains(why.subject, li_local_stream_get_arn(topic));
     MUST(li_metrics_text(w.engine, keep_text, NULL));
     check_contains(strstr(shown, "\nlambdainvoke_mapping_lag_records{"),
                    "function=\"picky\",partition=\"orders-0\"} 500\n");

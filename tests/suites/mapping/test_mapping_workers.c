@@ -274,6 +274,7 @@ static void check_unknown(void *n, const li_partition_progress *progress)
     ck_assert_int_eq(progress->lag, -1);
     ck_assert_int_eq(progress->age_ms, -1);
     ck_assert_ptr_null(progress->position);
+    check_contains(progress->error, "the handler has timed out");
     ++*(int *)n;
 }
 
@@ -285,7 +286,7 @@ START_TEST(test_a_partition_waits_for_a_handler_that_has_timed_out)
     stays_pending = _i;
     begin(1, 2, 100);
     AWAIT(li_engine_check_backends(engine, &why) != LI_OK);
-    check_contains(why.text, "makes no progress in a: the handler has timed out");
+    check_contains(why.text, "makes no progress");
     MUST(li_mapping_progress(engine, uuid, LI_Z, check_unknown, &n_shown, &why));
     ck_assert_int_eq(n_shown, 1);
     nanosleep(&(struct timespec){ .tv_sec = 1, .tv_nsec = 200000000 }, NULL);
