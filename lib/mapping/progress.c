@@ -47,13 +47,13 @@ static const lii_partition *next_shown_locked(const li_mapping *m, size_t *at)
 
 /* ---- li_mapping_progress */
 
-static void add_rows_locked(li_mapping *m, lii_buf *rows)
+static void add_own_rows_locked(li_mapping *m, lii_buf *rows)
 {
     const lii_partition *partition;
     progress_row row;
     size_t at = 0;
 
-    if (!is_polling_locked(m) || m->locked.is_removed)
+    if (!is_polling_locked(m))
         return;
     refresh_locked(m);
     row.sequence = m->sequence;
@@ -64,6 +64,21 @@ static void add_rows_locked(li_mapping *m, lii_buf *rows)
         memcpy(row.partition, partition->id, sizeof row.partition);
         lii_buf_add(rows, &row, sizeof row);
     }
+}
+
+/* An updated mapping has no partitions until the batches of its predecessor have ended. */
+static void add_rows_locked(li_mapping *m, lii_buf *rows)
+{
+    size_t len = rows->len;
+
+    if (m->locked.is_removed)
+        return;
+    add_own_rows_locked(m, rows);
+    for (li_mapping *before = m->locked.before; before && rows->len == len; before = before->locked.before)
+        if (before->locked.in_flight > 0) {
+            add_own_rows_locked(before, rows);
+            return;
+        }
 }
 
 static li_status collect_rows(lii_mappings *r, li_slice uuid, lii_buf *rows, li_error *err)

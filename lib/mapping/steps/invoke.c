@@ -537,7 +537,8 @@ static int waits_for_handler(lii_polled_batch *b, uint64_t now_ms)
         lii_batch_place(b, place);
         lii_incident_report(
             b->poller->mapping, LII_INCIDENT_WARNING, 1,
-            " waits for a handler that has timed out, to keep the order of %s; raise the timeout, or lower the batch size",
+            " waits for a handler that has timed out, to keep the order of %s; the timeout must cover a whole batch. "
+            "If you update or disable the mapping now, all its partitions wait",
             place);
         b->is_overrun_logged = 1;
     }

@@ -299,6 +299,24 @@ START_TEST(test_a_partition_waits_for_a_handler_that_has_timed_out)
 }
 END_TEST
 
+START_TEST(test_an_updated_mapping_shows_the_handler_that_it_waits_for)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    int n_shown = 0;
+
+    begin(1, 2, 100);
+    AWAIT(li_engine_check_backends(engine, &why) != LI_OK);
+    spec.source_arn = li_z("arn:test:topic");
+    spec.source.ops = &ops;
+    spec.function = li_z("gated");
+    spec.replaces = li_z(uuid);
+    MUST(li_mapping_create(engine, &spec, NULL, &why));
+    MUST(li_mapping_progress(engine, NULL, 0, check_unknown, &n_shown, &why));
+    ck_assert_int_eq(n_shown, 1);
+    ck_assert_int_eq(li_engine_check_backends(engine, &why), LI_E_IO);
+}
+END_TEST
+
 START_TEST(test_a_source_that_hangs_fails_the_health_check)
 {
     MUST(li_config_set(engine, "mapping.stall_ms", 1, &why));
@@ -339,6 +357,7 @@ Suite *suite_mapping_workers(void)
     tcase_add_loop_test(tcase, test_a_partition_waits_for_a_handler_that_has_timed_out, 0, 2);
     tcase_add_test(tcase, test_a_source_that_hangs_fails_the_health_check);
     tcase_add_test(tcase, test_a_plain_source_is_not_called_while_the_only_worker_runs_a_handler);
+    tcase_add_test(tcase, test_an_updated_mapping_shows_the_handler_that_it_waits_for);
     suite_add_tcase(suite, tcase);
     return suite;
 }
