@@ -46,6 +46,12 @@ li_status lii_kafka_destination_open(lii_kafka *k, li_error *err)
     k->dead_topic = target + sizeof scheme - 1;
     if (k->topics || !k->host->add_destination)
         return LI_OK;
+    if (strcmp(k->dead_topic, k->topic) == 0) {
+        lii_kafka_report(
+            k->host, LI_SOURCE_WARNING, NULL, 0,
+            "its on-failure topic is its source, where each dead letter would fail again; name another topic");
+        return LI_OK; /* the program may serve that name on another cluster */
+    }
     status = add_destination(k);
     if (status != LI_OK && status != LI_E_CONFLICT)
         return lii_error(err, status, LI_DETAIL_NONE, target, "cannot add the on-failure destination %s: %s", target,

@@ -54,6 +54,9 @@ static void deliver(const lii_kafka_producer *p, const rd_kafka_message_t *messa
         snprintf(d->error, d->error_size, "destination kafka://%s: %s%s%s", rd_kafka_topic_name(message->rkt),
                  rd_kafka_err2str(message->err), p->last_error[0] ? "; the last connection error was: " : "",
                  p->last_error);
+    if (message->err && p->source)
+        lii_kafka_report(p->source->host, LI_SOURCE_WARNING, NULL, 0, "cannot write a dead letter to %s: %s",
+                         rd_kafka_topic_name(message->rkt), rd_kafka_err2str(message->err));
     d->done(d->user, status_of(message->err));
     lii_free(&lii_malloc_allocator, d);
 }

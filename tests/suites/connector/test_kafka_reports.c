@@ -5,7 +5,7 @@
 
 #ifndef __SANITIZE_THREAD__
 
-enum { API_OFFSET_COMMIT = 8 };
+enum { API_PRODUCE = 0, API_OFFSET_COMMIT = 8 };
 
 static cluster there;
 static member one;
@@ -71,6 +71,21 @@ START_TEST(test_esm_208_two_sources_send_dead_letters_to_their_own_clusters)
 }
 END_TEST
 
+START_TEST(test_a_dead_letter_for_the_source_or_for_a_topic_that_refuses_it_is_dropped_with_the_reason)
+{
+    rd_kafka_mock_topic_create(there.mock, "dead", 1, 1);
+    produce_text(&there, "orders", 0, "k", "poison");
+    for (int i = 0; i < 3 * _i; i++)
+        rd_kafka_mock_push_request_errors(there.mock, API_PRODUCE, 1, RD_KAFKA_RESP_ERR_INVALID_RECORD);
+    one.spec.on_failure = li_z(_i ? "kafka://dead" : "kafka://orders");
+    one.spec.max_attempts = 1;
+    member_join(&one);
+    WAIT_UNTIL(member_info(&one).dropped == 1);
+    ck_assert_uint_eq(member_info(&one).dead_letters, 0);
+    ck_assert(watch_has(watch.log, _i ? "failed to validate record" : "its on-failure topic is its source"));
+}
+END_TEST
+
 START_TEST(test_a_partition_pauses_while_its_commit_waits_for_a_join)
 {
     const lii_kafka *source;
@@ -118,6 +133,8 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_esm_146_a_blocked_partition_shows_its_lag_and_does_not_starve_another);
     tcase_add_test(t, test_esm_208_two_sources_send_dead_letters_to_their_own_clusters);
     tcase_add_test(t, test_a_partition_pauses_while_its_commit_waits_for_a_join);
+    tcase_add_loop_test(t, test_a_dead_letter_for_the_source_or_for_a_topic_that_refuses_it_is_dropped_with_the_reason,
+                        0, 2);
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     suite_add_tcase(s, t);
 #endif
