@@ -12,7 +12,7 @@
 #include "connector/kafka/kafka.h"
 
 enum { API_JOIN_GROUP = 11, API_HEARTBEAT = 12, API_GROUP_HEARTBEAT = 68 }; /* request keys of Kafka's protocol */
-enum { COMMIT_EVERY_MS = 20 };
+enum { COMMIT_EVERY_MS = 20, LATE_MS = 1000 };
 
 static const char interceptor[] = "lambdainvoke";
 
@@ -114,6 +114,8 @@ static void take_result(lii_kafka *k, rd_kafka_event_t *event)
     int is_reported = 0;
 
     k->n_committing--;
+    if (!err)
+        k->unconfirmed_ms = 0;
     for (int i = 0; list && i < list->cnt; i++) {
         const rd_kafka_topic_partition_t *one = &list->elems[i];
         lii_kafka_lane *lane = lii_kafka_lane_at(k, one->partition);
@@ -155,10 +157,17 @@ int lii_kafka_has_uncommitted(const lii_kafka *k)
     return 0;
 }
 
-/* A join can take as long as a session timeout, and a crash would repeat all that was handled meanwhile. */
+static int are_commits_stuck(const lii_kafka *k)
+{
+    int is_late = k->unconfirmed_ms != 0 && lii_kafka_real_ms() - k->unconfirmed_ms >= LATE_MS;
+
+    return is_late || lii_kafka_is_joining(k->consumer);
+}
+
+/* A join or an outage can outlast the session, and all that was handled meanwhile would then run again. */
 int lii_kafka_commit_holds(lii_kafka *k, const lii_kafka_lane *lane)
 {
-    if (!is_uncommitted(lane) || !lii_kafka_is_joining(k->consumer))
+    if (!is_uncommitted(lane) || !are_commits_stuck(k))
         return 0;
     k->has_held_lane = 1;
     return 1;
@@ -166,7 +175,7 @@ int lii_kafka_commit_holds(lii_kafka *k, const lii_kafka_lane *lane)
 
 static void wake_held_lanes(lii_kafka *k)
 {
-    if (!k->has_held_lane || lii_kafka_is_joining(k->consumer))
+    if (!k->has_held_lane || (are_commits_stuck(k) && lii_kafka_has_uncommitted(k)))
         return;
     k->has_held_lane = 0;
     k->host->post_event(k->host->host, LI_SOURCE_READY, NULL, 0);
@@ -181,6 +190,8 @@ void lii_kafka_commit_now(lii_kafka *k)
             rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = lane->finished;
     if (list->cnt > 0 && rd_kafka_commit_queue(k->client, list, k->commits, NULL, NULL) == RD_KAFKA_RESP_ERR_NO_ERROR)
         k->n_committing++;
+    if (list->cnt > 0 && k->unconfirmed_ms == 0)
+        k->unconfirmed_ms = lii_kafka_real_ms();
     rd_kafka_topic_partition_list_destroy(list);
 }
 
@@ -203,9 +214,9 @@ void lii_kafka_commit_soon(lii_kafka *k)
 {
     uint64_t now_ms = k->host->now_ms(k->host->host);
 
-    wake_held_lanes(k);
     atomic_store(&k->is_behind, 1);
     lii_kafka_take_commits(k);
+    wake_held_lanes(k);
     if (k->n_committing > 0)
         return;
     atomic_store(&k->is_behind, 0);

@@ -383,6 +383,7 @@ li_status lii_kafka_join(lii_kafka *k)
     k->commits = rd_kafka_queue_new(k->client);
     k->buffer.queue = rd_kafka_queue_new(k->client);
     k->n_committing = 0;
+    k->unconfirmed_ms = 0;
     k->will_rejoin = 0;
     k->unsettled_ms = 0;
     lii_kafka_set_joining(k->consumer, 1);

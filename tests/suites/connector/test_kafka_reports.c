@@ -105,6 +105,24 @@ START_TEST(test_a_partition_pauses_while_its_commit_waits_for_a_join)
 }
 END_TEST
 
+START_TEST(test_a_partition_pauses_while_its_commits_keep_failing)
+{
+    for (int i = 0; i < 10000; i++)
+        rd_kafka_mock_push_request_errors(there.mock, API_OFFSET_COMMIT, 1,
+                                          RD_KAFKA_RESP_ERR_INVALID_COMMIT_OFFSET_SIZE);
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_info(&one).failed_commits > 0);
+    poll(NULL, 0, 1100);
+    produce_many(there.producer, "orders", 0, 50, 1);
+    WAIT_UNTIL(member_progress(&one).lag >= 50 || watch.n_handled > 1);
+    poll(NULL, 0, 200);
+    ck_assert_int_eq(watch.n_handled, 1);
+    rd_kafka_mock_clear_request_errors(there.mock, API_OFFSET_COMMIT);
+    WAIT_UNTIL(member_progress(&one).position == 51);
+}
+END_TEST
+
 START_TEST(test_a_missing_group_and_the_warnings_of_librdkafka_are_logged)
 {
     static const char *const settings[] = { "group.id", "mine", "sasl.mechanisms", "PLAIN", NULL };
@@ -135,6 +153,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_a_partition_pauses_while_its_commit_waits_for_a_join);
     tcase_add_loop_test(t, test_a_dead_letter_for_the_source_or_for_a_topic_that_refuses_it_is_dropped_with_the_reason,
                         0, 2);
+    tcase_add_test(t, test_a_partition_pauses_while_its_commits_keep_failing);
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     suite_add_tcase(s, t);
 #endif
