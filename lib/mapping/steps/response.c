@@ -114,15 +114,23 @@ int lii_batch_is_undeliverable(const lii_polled_batch *b)
 
 void lii_batch_place(const lii_polled_batch *b, char place[LII_PLACE_SIZE])
 {
-    const char *partition = lii_partition_of(b->first->partition)->id;
-    const char *more = b->first->joined ? " and other partitions" : "";
-    const lii_plan_record *first = b->n > 0 ? b->first->first : NULL;
-    li_slice sequence = first ? lii_record_of(first)->item->sequence : LII_S("");
+    static const char more[] = " and other partitions";
+    const size_t room = LII_PLACE_SIZE - sizeof more;
+    size_t len = 0;
 
-    if (sequence.len > 0)
-        snprintf(place, LII_PLACE_SIZE, "%s at %.*s%s", partition, LII_TEXT(sequence), more);
-    else
-        snprintf(place, LII_PLACE_SIZE, "%s", partition);
+    for (const lii_plan_slot *slot = b->first; slot; slot = slot->joined) {
+        li_slice sequence = b->n > 0 && slot->first ? lii_record_of(slot->first)->item->sequence : LII_S("");
+        size_t n = (size_t)snprintf(place + len, room - len, "%s%s%s%.*s", len > 0 ? ", " : "",
+                                    lii_partition_of(slot->partition)->id, sequence.len > 0 ? " at " : "",
+                                    LII_TEXT(sequence));
+
+        if (len + n >= room) {
+            if (len > 0)
+                memcpy(place + len, more, sizeof more);
+            return;
+        }
+        len += n;
+    }
 }
 
 /* A Kafka response has a form of its own, and any other fails the whole batch. */

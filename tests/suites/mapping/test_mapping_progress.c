@@ -143,7 +143,8 @@ START_TEST(test_a_bad_record_does_not_block_the_partitions_that_shared_its_batch
     put(0, "bad", 1);
     put(1, "good", 3);
     map_and_wait(1);
-    check_contains(logged, "and other partitions");
+    check_contains(logged, "orders-0 at 0");
+    check_contains(logged, "orders-1 at 0");
     advance_s(&w, 10);
     check_contains(progress(), "orders-1 at=3 lag=0");
 }
