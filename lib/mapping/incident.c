@@ -44,7 +44,6 @@ static int take_line_locked(lii_log_budget *budget, uint64_t now_ms, char *note,
 
 void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const char *format, ...)
 {
-    int32_t level = incident == LII_INCIDENT_DEAD_LETTER ? LI_LOG_INFO : LI_LOG_WARN;
     char text[TEXT_SIZE];
     char note[80] = "";
     va_list arguments;
@@ -59,5 +58,5 @@ void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    lii_log(lii_engine_logger(m->engine), level, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
+    lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
 }

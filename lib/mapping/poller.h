@@ -234,7 +234,7 @@ void lii_figures_keep_fresh(lii_poller *poller, uint64_t now_ms); /* at the star
 
 /* ---- response.c */
 enum { LII_PLACE_SIZE = 800 };
-/* Names the first record of the batch, as in "orders-3 at 17". */
+/* Names the batch's first record in each partition, as in "orders-3 at 17". */
 void lii_batch_place(const lii_polled_batch *batch, char place[LII_PLACE_SIZE]);
 /* Sets n_done and the other results of the batch. The thread that ran the function calls it. */
 void lii_response_read(lii_polled_batch *batch, li_status status, const li_invoke_result *result);

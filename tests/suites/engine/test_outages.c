@@ -21,7 +21,7 @@ static char warning[1024]; /* the last one */
 static int is_about_handler(const char *line)
 {
     static const char *const parts[] = { "kept with the failed events", ": dropped, ", ": delivered, ",
-                                         "a batch of mapping" };
+                                         "a batch of mapping", "because their attempts are used up" };
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
         if (strstr(line, parts[i]))
