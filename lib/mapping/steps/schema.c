@@ -10,6 +10,7 @@
 enum { PART_KEY, PART_VALUE }; /* the parts of a record that can be decoded */
 
 static const char *const names[] = { "key", "value" };
+static const char null_key[] = ",\"key\":null";
 
 struct lii_decoded {
     const char *why; /* the condition of its failure record; NULL: it was decoded */
@@ -108,7 +109,7 @@ static size_t point_at_parts(lii_decoded *d, li_slice data[2])
     static const char ids[] = ",\"valueSchemaMetadata\":{\"dataFormat\":\"\",\"schemaId\":\"\"}";
     const char *text = d->text.data ? d->text.data : "";
     const li_slice key_and_value[2] = { { text, d->key_len }, { text + d->key_len, d->text.len - d->key_len } };
-    size_t more = 0;
+    size_t more = sizeof null_key;
     size_t i;
 
     for (i = 0; i < 2; i++) {
@@ -198,6 +199,18 @@ static void write_ids(lii_buf *out, const lii_decoded *d)
     }
 }
 
+/* Other events leave out a missing key. Those of a topic in memory keep it here, because the released manuals show that output. */
+static void write_null_key(lii_buf *out, const char **from, lii_json_value record)
+{
+    lii_json_value before = lii_json_get(record, "timestampType", LI_Z);
+
+    if (before.type != LII_JSON_STRING || lii_json_get(record, "key", LI_Z).type == LII_JSON_STRING)
+        return;
+    lii_buf_add(out, *from, (size_t)(before.ptr + before.len - *from));
+    lii_buf_add_z(out, null_key);
+    *from = before.ptr + before.len;
+}
+
 /* *from is the end of what has been copied of the original event. */
 static void write_record(lii_buf *out, const char **from, lii_json_value record, const lii_decoded *d)
 {
@@ -239,9 +252,13 @@ li_status lii_schema_write(const lii_poller *p, const lii_decoded *const *decode
     lii_buf_init(&out, p->allocator);
     lii_buf_reserve(&out, event->len);
     while (partitions.type == LII_JSON_OBJECT && lii_json_next(partitions, &at, NULL, &list))
-        for (in = 0; i < n && lii_json_next(list, &in, NULL, &record); i++)
-            if (decoded[i] && !decoded[i]->why)
-                write_record(&out, &from, record, decoded[i]);
+        for (in = 0; i < n && lii_json_next(list, &in, NULL, &record); i++) {
+            if (!decoded[i] || decoded[i]->why)
+                continue;
+            if (p->mapping->is_volatile)
+                write_null_key(&out, &from, record);
+            write_record(&out, &from, record, decoded[i]);
+        }
     lii_buf_add(&out, from, (size_t)(event->data + event->len - from));
     if (out.status != LI_OK) {
         lii_buf_fini(&out);
