@@ -120,9 +120,10 @@ void lii_batch_place(const lii_polled_batch *b, char place[LII_PLACE_SIZE])
 
     for (const lii_plan_slot *slot = b->first; slot; slot = slot->joined) {
         li_slice sequence = b->n > 0 && slot->first ? lii_record_of(slot->first)->item->sequence : LII_S("");
-        size_t n = (size_t)snprintf(place + len, room - len, "%s%s%s%.*s", len > 0 ? ", " : "",
-                                    lii_partition_of(slot->partition)->id, sequence.len > 0 ? " at " : "",
-                                    LII_TEXT(sequence));
+        const char *comma = len > 0 ? ", " : "";
+        const char *at = sequence.len > 0 ? " at " : "";
+        size_t n = (size_t)snprintf(place + len, room - len, "%s%s%s%.*s", comma, lii_partition_of(slot->partition)->id,
+                                    at, LII_TEXT(sequence));
 
         if (len + n >= room) {
             if (len > 0)
