@@ -110,7 +110,7 @@ START_TEST(test_a_broker_s_error_hides_the_parts_of_a_password_that_were_taken_f
     ck_assert_int_eq(status, LI_OK);
     ck_assert_int_eq(lii_broker_open(broker, &host, NULL), LI_OK);
     lii_broker_failed(broker, LI_E_IO, NULL, "two: vhost three@mq not found");
-    ck_assert_str_eq(text, "***: vhost ***@mq not found");
+    ck_assert_str_eq(text, "***: vhost ***@mq not found (host ***, port 5672)");
     lii_broker_free(broker);
 }
 END_TEST
