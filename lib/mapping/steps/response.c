@@ -147,7 +147,7 @@ static void describe_failure(lii_polled_batch *b, const li_invoke_result *result
         hint = "itemIdentifier must have the form {\"partition\":\"TOPIC-0\",\"offset\":10}, but the response is ";
     room = sizeof b->error - strlen(hint) - 1;
     payload.len = lii_utf8_cut(payload.ptr, payload.len, room);
-    snprintf(b->error, sizeof b->error, "%s%.*s", hint, LII_TEXT(payload));
+    snprintf(b->error, sizeof b->error, "%s%.*s", hint, (int)payload.len, payload.ptr);
 }
 
 /* Only the first of consecutive failures is logged. */
