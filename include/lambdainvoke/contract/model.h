@@ -109,13 +109,17 @@ static inline int li_model_one_in(uint64_t *state, uint32_t n)
 
 #define LI_MODEL_PICK(state, array) ((array)[li_model_below((state), LI_MODEL_COUNT(array))])
 
-/* Writes bytes that depend on the seed. They include NULs and invalid UTF-8, and do not repeat after 256 or 65536. */
+/* Writes bytes that depend on the seed. They include NULs and invalid UTF-8, and do not repeat after 256 or 65536.
+ * They do repeat after PERIOD, so the rest of a large value is copied, which is much faster. */
 static inline void li_model_fill(char *bytes, size_t len, uint32_t seed)
 {
+    enum { PERIOD = 128 * 251 };
     size_t i;
 
-    for (i = 0; i < len; i++)
+    for (i = 0; i < len && i < PERIOD; i++)
         bytes[i] = (char)(unsigned char)((seed >> (i % 4 * 8)) + i * 7 + i / 251);
+    for (; i < len; i += PERIOD)
+        memcpy(bytes + i, bytes, len - i < PERIOD ? len - i : (size_t)PERIOD);
     if (len > 2)
         bytes[len / 2] = '\0';
 }
