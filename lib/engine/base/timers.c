@@ -326,8 +326,10 @@ static int is_watched_locked(const li_engine *engine, uint64_t due_ns)
     return engine->locked.timers.n_watching > 0 && engine->locked.timers.watched_ns <= due_ns;
 }
 
+/* Only two idle workers wait for the first timer, or hundreds would wake for each. The others wait for a signal. */
 void lii_timers_sleep_locked(li_engine *engine)
 {
+    enum { WATCHERS_MOST = 2 };
     uint64_t due_ns = lii_timers_due_locked(engine);
     uint32_t watch;
     int is_watching;
@@ -338,11 +340,11 @@ void lii_timers_sleep_locked(li_engine *engine)
         engine->locked.timers.watch++;
     }
     watch = engine->locked.timers.watch;
-    is_watching = due_ns == engine->locked.timers.watched_ns;
+    is_watching = due_ns == engine->locked.timers.watched_ns && engine->locked.timers.n_watching < WATCHERS_MOST;
     if (is_watching)
         engine->locked.timers.n_watching++;
     engine->locked.timers.n_idle++;
-    lii_clock_wait(engine->clock, &engine->work, &engine->lock, due_ns);
+    lii_clock_wait(engine->clock, &engine->work, &engine->lock, is_watching ? due_ns : LI_NEVER);
     engine->locked.timers.n_idle--;
     if (is_watching && watch == engine->locked.timers.watch)
         engine->locked.timers.n_watching--;
