@@ -82,7 +82,7 @@ LI_API li_status li_engine_discard(li_engine *engine);
  * Threads: the child's one. Spec: REL-48. Since 0.1. */
 LI_API void li_engine_abandon(li_engine *engine);
 
-/* Threaded mode: start n worker threads (1..256). As many handlers run at once; one that waits for an invocation of its own gives
+/* Threaded mode: start n worker threads (1..1024). As many handlers run at once; one that waits for an invocation of its own gives
  * its place to another meanwhile. The engine's threads block all signals but SIGSEGV, SIGBUS, SIGFPE and SIGILL, so that your own
  * handler of these runs for a crash in a function. A process that a function starts there inherits that: call pthread_sigmask or
  * posix_spawnattr_setsigmask first, or SIGTERM does not end it.

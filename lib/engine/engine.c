@@ -234,6 +234,7 @@ static void destroy(li_engine *engine)
     lii_heap_fini(&engine->locked.timers.heap);
     lii_heap_fini(&engine->locked.timers.deadlines);
     lii_heap_fini(&engine->locked.spare.timers);
+    lii_free(&engine->allocator, engine->locked.workers.threads);
     lii_outcomes_free(engine);
     lii_journal_free(engine);
     lii_history_free(engine);
@@ -480,7 +481,7 @@ static int is_busy_locked(li_engine *engine)
 
     if (engine->locked.timers.stepping > 0 || atomic_load(&engine->external) > 0 || engine->locked.deliveries > n_held)
         return 1;
-    for (i = 0; i < LII_THREADS; i++)
+    for (i = 0; i < engine->locked.workers.n_threads; i++)
         if (engine->locked.workers.threads[i].state != LII_THREAD_FREE)
             return 1;
     memset(&stats, 0, sizeof stats);

@@ -298,7 +298,8 @@ struct li_engine {
             uint32_t n_alive;    /* those who are away included */
             uint32_t n_away;     /* in an abandoned handler, or one that waits for an answer */
             uint32_t turn;       /* of jobs and timers */
-            lii_thread threads[LII_THREADS];
+            lii_thread *threads; /* allocated by li_engine_start */
+            size_t n_threads;
         } workers;
         struct {                 /* base/timers.c, environment/workers.c: the thread for urgent timers */
             lii_heap timers;     /* of lii_urgency; each is also in timers.heap */

@@ -172,7 +172,7 @@ LII_COLD uint64_t lii_watch_first_due(const li_engine *engine, uint64_t now_ns)
     uint64_t first = LI_NEVER;
     size_t i;
 
-    for (i = 0; i < LII_THREADS; i++) {
+    for (i = 0; i < engine->locked.workers.n_threads; i++) {
         const lii_watch *watch = &engine->locked.workers.threads[i].watch;
 
         unsigned what = (unsigned)(atomic_load_explicit(&watch->state, memory_order_acquire) % RUN);
@@ -234,7 +234,7 @@ LII_COLD int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns)
 {
     size_t i;
 
-    for (i = 0; i < LII_THREADS; i++) {
+    for (i = 0; i < engine->locked.workers.n_threads; i++) {
         lii_watch *watch = &engine->locked.workers.threads[i].watch;
         unsigned long long state = atomic_load_explicit(&watch->state, memory_order_acquire);
         li_invocation *inv = atomic_load_explicit(&watch->invocation, memory_order_relaxed);

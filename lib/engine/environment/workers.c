@@ -164,12 +164,12 @@ static int spawn_locked(li_engine *engine, void *(*main)(void *))
     size_t i;
     int failed;
 
-    for (i = 0; i < LII_THREADS && engine->locked.workers.threads[i].state != LII_THREAD_FREE; i++)
+    for (i = 0; i < engine->locked.workers.n_threads && engine->locked.workers.threads[i].state != LII_THREAD_FREE; i++)
         if (engine->locked.workers.threads[i].state == LII_THREAD_ENDED) {
             pthread_join(engine->locked.workers.threads[i].thread, NULL);
             break;
         }
-    if (i == LII_THREADS)
+    if (i == engine->locked.workers.n_threads)
         return -1;
     engine->locked.workers.threads[i].engine = engine;
     engine->locked.workers.threads[i].state = LII_THREAD_ALIVE;
@@ -276,7 +276,7 @@ static int threads_locked(const li_engine *engine, uint32_t state)
     size_t i;
     int n = 0;
 
-    for (i = 0; i < LII_THREADS; i++)
+    for (i = 0; i < engine->locked.workers.n_threads; i++)
         n += engine->locked.workers.threads[i].state == state;
     return n;
 }
@@ -285,7 +285,7 @@ static void join_ended_locked(li_engine *engine)
 {
     size_t i;
 
-    for (i = 0; i < LII_THREADS; i++)
+    for (i = 0; i < engine->locked.workers.n_threads; i++)
         if (engine->locked.workers.threads[i].state == LII_THREAD_ENDED) {
             pthread_join(engine->locked.workers.threads[i].thread, NULL);   /* it has let go of the lock for good */
             engine->locked.workers.threads[i].state = LII_THREAD_FREE;
@@ -312,6 +312,21 @@ int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns)
     return 1;
 }
 
+/* Makes room for the workers, for those that limits.max_threads allows in place of stuck ones, and for the other threads. */
+static int reserve_threads_locked(li_engine *engine, uint32_t n_workers)
+{
+    enum { WORKERS_LEAST = 256, OTHERS = 4 };
+    size_t n = (n_workers > WORKERS_LEAST ? n_workers : WORKERS_LEAST) + OTHERS;
+    lii_thread *threads = lii_calloc(&engine->allocator, n, sizeof *threads);
+
+    if (!threads)
+        return 0;
+    lii_free(&engine->allocator, engine->locked.workers.threads);
+    engine->locked.workers.threads = threads;
+    engine->locked.workers.n_threads = n;
+    return 1;
+}
+
 li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
 {
     li_status status = LI_OK;
@@ -321,16 +336,20 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         return lii_shut(engine, err);
     if (!LII_OS_HAS_THREADS)
         return lii_os_lacks(err, "starting worker threads", "drive the engine with li_engine_step instead");
-    if (n_workers < 1 || n_workers > 256)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers must be between 1 and 256, but is %u",
+    if (n_workers < 1 || n_workers > 1024)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers must be between 1 and 1024, but is %u",
                          n_workers);
     if (engine->is_virtual || !lii_clock_can_wait(engine->clock))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "clock",
                          "an engine with a virtual clock cannot start worker threads; advance its clock instead");
     pthread_mutex_lock(&engine->lock);
-    if (atomic_load(&engine->is_threaded) || threads_locked(engine, LII_THREAD_FREE) != LII_THREADS) {
+    if (atomic_load(&engine->is_threaded) || (size_t)threads_locked(engine, LII_THREAD_FREE) != engine->locked.workers.n_threads) {
         pthread_mutex_unlock(&engine->lock);
         return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is already started");
+    }
+    if (!reserve_threads_locked(engine, n_workers)) {
+        pthread_mutex_unlock(&engine->lock);
+        return lii_no_memory(err, "the worker threads");
     }
     if (engine->queue_ops.drive && engine->queue_ops.drive(engine->queue, 1) != LI_OK) {
         pthread_mutex_unlock(&engine->lock);
