@@ -27,8 +27,10 @@
 extern "C" {
 #endif
 
-/* li_record.kind. LI_RECORD_MESSAGE (since 0.3) is what a topic, rule, schedule or bucket sends to a target that is not a function. */
-enum { LI_RECORD_DESTINATION = 1, LI_RECORD_DEAD_LETTER = 2, LI_RECORD_MESSAGE = 3 };
+/* li_record.kind. LI_RECORD_MESSAGE (since 0.3) is what a topic, rule, schedule or bucket sends to a target that is not a function.
+ * LI_RECORD_CONSUMED (since 0.7) is the dead letter of a consumer (consume.h). Its body is the record's value, and its group is the key; the
+ * ptr of either may be NULL. Its attributes are the record's own, and then "lambdainvoke-origin" and "lambdainvoke-error". */
+enum { LI_RECORD_DESTINATION = 1, LI_RECORD_DEAD_LETTER = 2, LI_RECORD_MESSAGE = 3, LI_RECORD_CONSUMED = 4 };
 
 #define LI_ATTRIBUTE_SYSTEM "System" /* type of attributes that a queue's own ("AWSTraceHeader"), not its users', are */
 
@@ -58,6 +60,7 @@ typedef struct li_record {
     li_slice group;             /* of a message: its MessageGroupId, or its partition key in a stream; empty: none. Since 0.3 */
     li_slice deduplication_id;  /* of a message: its MessageDeduplicationId; empty: none. Since 0.3 */
     li_slice mapping;           /* the UUID of the event source mapping that sends this failure record; empty: none. Since 0.3 */
+    li_slice properties;        /* of LI_RECORD_CONSUMED: what its source has passed to li_record_taker; or empty. Since 0.7 */
 } li_record;
 
 /* Called once for each put that returned LI_OK, from any thread, perhaps before put returns. LI_OK: it took the record.

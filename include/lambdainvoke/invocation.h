@@ -83,14 +83,14 @@ LI_API li_status li_invocation_exit(li_invocation *invocation, int32_t status);
  *
  * retry_after sets the wait before the next attempt, as for the Retry-After header of an HTTP 429 response. The attempt still uses up a retry,
  * and the maximum age still applies. no_retry makes the failure final, with the condition RetriesExhausted.
- * Errors: LI_E_STATE the invocation is not that of a queued event: it is synchronous, comes from an event source mapping, or is durable.
+ * Errors: LI_E_STATE the invocation is not that of a queued event or of li_consume: it is synchronous, a mapping's batch, or durable.
  * Threads: any, until the invocation is complete. Since 0.4. */
 LI_API li_status li_invocation_retry_after(li_invocation *invocation, uint64_t delay_ms);
 LI_API li_status li_invocation_no_retry(li_invocation *invocation);
 
 /* Run the event again after delay_ms, without using up an attempt. Call it, and then return LI_DONE or respond. The response is discarded,
  * and no destination gets a record. The maximum age still applies. A timeout, or a later call of the two functions above, undoes the snooze.
- * Errors: as for li_invocation_retry_after. Threads: any, until the invocation is complete. Since 0.6. */
+ * Errors: LI_E_STATE the invocation is not that of a queued event. Threads: any, until the invocation is complete. Since 0.6. */
 LI_API li_status li_invocation_snooze(li_invocation *invocation, uint64_t delay_ms);
 
 /* Declare that this invocation takes so long: on a virtual clock it ends that much later, its concurrency is taken until

@@ -4,7 +4,9 @@
 #define LAMBDAINVOKE_LAMBDAINVOKE_H
 
 #include <lambdainvoke/allocator.h>
+#include <lambdainvoke/batch.h>
 #include <lambdainvoke/clock.h>
+#include <lambdainvoke/consume.h>
 #include <lambdainvoke/control.h>
 #include <lambdainvoke/destination.h>
 #include <lambdainvoke/durable.h>

@@ -1,4 +1,4 @@
-/* log.h - get the messages of the library itself. Without a logger it is silent (REL-41).
+/* log.h - get the messages of the library itself. Without a logger it is silent (REL-41), except for a consumer (consume.h).
  *
  * LI_LOG_WARN is what an operator has to know: an event did not succeed or cannot be read, the queue refuses events or takes them
  * again, a trigger does not do what it says. LI_LOG_INFO has the lines of handlers, and what a queue says when it is opened. */

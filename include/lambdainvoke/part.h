@@ -5,6 +5,7 @@
 #ifndef LAMBDAINVOKE_PART_H
 #define LAMBDAINVOKE_PART_H
 
+#include <lambdainvoke/destination.h>
 #include <lambdainvoke/engine.h>
 #include <lambdainvoke/queue.h>
 #include <lambdainvoke/source.h>
@@ -36,6 +37,19 @@ typedef struct li_endpoint {
     li_slice token;        /* the session token; optional */
 } li_endpoint;
 
+/* What li_consume asks of a part. The members for the result are zero at first. Since 0.7. */
+typedef struct li_part_consumer {
+    size_t size;
+    const char *where;          /* these four are the caller's, and borrowed for the call. Only name is never NULL */
+    const char *name;
+    const char *group;
+    const char *dead_letters;
+    li_source source;           /* out */
+    li_destination destination; /* out: it is registered for on_failure. ops NULL: the engine or the source provides that target */
+    char source_arn[520];       /* out: it is shown in logs, so it must have no secret */
+    char on_failure[1024];      /* out, with dead_letters: the target of the LI_RECORD_CONSUMED records, also without a secret */
+} li_part_consumer;
+
 typedef struct li_part {
     size_t size;
     uint32_t version;              /* 1 */
@@ -57,6 +71,9 @@ typedef struct li_part {
     /* Opens the storage of a job queue, with defaults that suit one. where is measured. For SQLite, it is a URI if it begins with "sqlite:", and
      * otherwise a path. The other arguments are those of li_part_scheme.open. NULL: the schemes' defaults suit a job queue. Since 0.5. */
     li_status (*open_jobs)(li_slice where, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
+    /* Creates the source and the dead-letter destination of a consumer, without waiting for a server. After an error, it must have freed both.
+     * NULL: the library has no consumer. Since 0.7. */
+    li_status (*open_consumer)(li_engine *engine, li_part_consumer *consumer, li_error *err);
 } li_part;
 
 /* Open a queue, a store or both by a URI, from the parts given; "memory:" needs none.

@@ -97,6 +97,7 @@ enum {
     LI_SOURCE_WARNING = 3        /* anything else that an operator should know, such as a warning of the client library */
 };
 
+struct li_batch_record;
 struct li_destination;
 
 /* What a source gets at open, valid until close. */
@@ -138,7 +139,7 @@ typedef struct li_source_host {
      * engine has a destination for on_failure already, this frees the new one and returns LI_E_CONFLICT. */
     li_status (*add_destination)(void *host, const char *target, const struct li_destination *destination);
     int32_t is_stored;      /* 1: the engine was given a store, so the UUID and the checkpoints can outlive the process */
-    int32_t reserved;
+    int32_t is_consumer;    /* 1: the mapping is of li_consume. It holds failed messages, and settles messages in any order */
 } li_source_host;
 
 /* What a source knows about the records of a lane that still wait. The engine sets all figures to unknown first. Since 0.7. */
@@ -225,6 +226,10 @@ typedef struct li_source_change {
     void *user;
 } li_source_change;
 
+/* Copies a record for li_source_ops.read. properties is empty, or has in any form what the source's own dead-letter destination needs
+ * besides the record, such as a content type. It fails only with LI_E_NOMEM. Since 0.7. */
+typedef li_status (*li_record_taker)(void *user, const struct li_batch_record *record, li_slice properties);
+
 /* The engine calls these methods one at a time, from its threads or from li_next.
  * The methods may use li_source_host, but no other function of the engine. lanes, start
  * and fetch must not block: talk to a server on your own thread, and post an event when it has responded. If one of these three fails, it must
@@ -306,6 +311,10 @@ typedef struct li_source_ops {
     /* Fills in the figures that the source knows about a started lane, without blocking. The thread that asks for a mapping's progress
      * may call it too, but never during another method. May be NULL. Since 0.7. */
     void (*backlog)(void *self, const li_source_lane *lane, li_source_backlog *backlog);
+    /* Completes a record (batch.h) that the engine has filled in from its item, for example with headers. It must then call take once, and
+     * return that result. Unlike the other methods, it runs on the threads of handlers, so it may use only the item and state that never
+     * changes. NULL: the item has everything. Since 0.7. */
+    li_status (*read)(void *self, const li_item *item, struct li_batch_record *record, li_record_taker take, void *user);
 } li_source_ops;
 
 typedef struct li_source {

@@ -254,6 +254,13 @@ LI_API li_status li_local_log_new(li_engine *engine, const li_local_stream_optio
 LI_API li_status li_local_log_put(li_local_stream *log, uint32_t partition, const char *key, size_t key_len,
                                   const char *value, size_t value_len, uint64_t *offset);
 
+/* Append a record that has headers, as li_local_log_put does. The headers count toward its size, and their types are
+ * not stored.
+ *   record  its key, value and headers are used
+ * Errors: those of li_local_log_put; LI_E_INVALID record is NULL. Threads: any. Since 0.7. */
+LI_API li_status li_local_log_put_record(li_local_stream *log, uint32_t partition, const struct li_batch_record *record,
+                                         uint64_t *offset);
+
 /* Revoke a partition from the mappings that read it, as in a rebalance of their consumer group, or assign it to them
  * again. They then resume at their committed offset. Records that they finish within grace_ms are committed; with 0,
  * the partition is lost at once.

@@ -146,10 +146,35 @@ li_status lii_event_move(li_engine *engine, const li_id *id, uint64_t due_ms);  
 /* All events of a function, in one walk. take is called under the queue's lock. */
 void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user, const li_id *id), void *user);
 
+#define LII_RETRY_BY_POLICY UINT64_MAX /* of a retry_after_ms */
+#define LII_RETRY_NEVER (UINT64_MAX - 1)
+
+/* A mapping lends its records to an invocation until done is called. A handler can outlast that, so it reaches the loan only under a lock. */
+typedef struct lii_loan {
+    /* Builds the event on demand. lender outlives all invocations. NULL: the payload is the event. */
+    li_status (*write_event)(void *lender, li_invocation *invocation, lii_buf *event);
+    void *lender;
+    uint32_t attempt;
+    int32_t is_of_consumer;  /* it may start during a shutdown, and its handler may set retry_after_ms */
+    uint64_t retry_after_ms; /* or LII_RETRY_* */
+} lii_loan;
+
 /* As li_invoke_begin, with a payload that is not copied. It is not empty, and its buffer is given to the invocation: event has another one,
- * of any size and content, before done is called. When done gets an error, or is not called, event is as it was. */
-li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, uint32_t attempt,
+ * of any size and content, before done is called. When done gets an error, or is not called, event is as it was. event is NULL if the loan
+ * has write_event. */
+li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, lii_loan *loan,
                           li_invoke_done done, void *user);
+lii_loan *lii_loan_lock(li_invocation *invocation); /* NULL: it has none, or no longer; it is locked in any case. Hold it only briefly */
+void lii_loan_unlock(li_invocation *invocation);
+
+/* The state of lambdainvoke/batch.h, which begins with this. The invocation frees it when the handler has finished. */
+typedef struct lii_attachment {
+    void (*free)(struct lii_attachment *attachment);
+} lii_attachment;
+lii_attachment *lii_attachment_get(const li_invocation *invocation); /* NULL: this run has none yet */
+void lii_attachment_set(li_invocation *invocation, lii_attachment *attachment);
+/* If the running handler has called li_invocation_fail, this moves its error document to out and returns 1. */
+int lii_invocation_take_failure(li_invocation *invocation, lii_buf *out);
 
 /* Whether the handler of an invocation that has timed out still works: on one of the engine's threads, or as a pending one. */
 typedef enum lii_overrun { LII_OVERRUN_NONE, LII_OVERRUN_THREAD, LII_OVERRUN_PENDING } lii_overrun;
@@ -226,6 +251,7 @@ typedef struct lii_sending_owner {
     int is_queue;   /* its records are in the engine's queue already */
     int is_mapping; /* any error gets three attempts (ESM-205) */
     int is_patient; /* a full backlog of the destination uses up no attempt */
+    int is_endless; /* it holds its records until they are taken, so they are never queued or discarded */
 } lii_sending_owner;
 
 enum { LII_RECORD_ERROR_SIZE = 784, LII_RECORD_ATTRIBUTES_MAX = 10 };

@@ -105,6 +105,7 @@ static void registry_free(void *registry)
     for (m = r->made; m; m = next) {
         next = m->next_made;
         lii_timer_cancel(m->engine, &m->timer);        /* what was settled, or its source before it was closed, has woken it */
+        pthread_mutex_destroy(&m->turn_lock);
         lii_free(r->allocator, m);
     }
     for (i = 0; (each = lii_table_next(&r->functions, &i)) != NULL; i++) {
@@ -199,6 +200,7 @@ li_mapping *lii_mapping_take(lii_mappings *r)
         m->timer.user = m;
         m->timer.urgency = &m->urgency;
         m->urgency.timer = &m->timer;
+        pthread_mutex_init(&m->turn_lock, NULL);
         lii_mapping_host(m);
         lii_outage_init(&m->outage, r->engine, "source", m->info.source_arn);
         m->next_made = r->made;

@@ -77,6 +77,7 @@ struct li_mapping {
         int32_t is_ended;              /* its source has failed for good; 2: and the journal has that */
         uint64_t turn_ms;              /* when the running turn began on a real clock, or 0 */
         int32_t is_busy;               /* a turn is running */
+        pthread_t thread;              /* on this one */
         int32_t woken;                 /* poller.c: how its timer was made due since it last ran; 0: it was not */
         int32_t wants_worker;          /* a batch waits until fewer of its batches are queued for a worker */
         uint32_t n_queued;             /* those batches */
@@ -97,6 +98,7 @@ struct li_mapping {
         lii_log_budget budgets[LII_N_INCIDENTS];
         int32_t lacks_destination;     /* its on-failure destination did not exist when it was last looked up */
     } locked;
+    pthread_mutex_t turn_lock;         /* held during a turn, and while a handler's thread encodes an event; before the registry's locks */
     lii_timer timer;
     lii_urgency urgency;
     lii_offer offer;                   /* engine.lock: in poll mode, while a batch could start */

@@ -350,6 +350,7 @@ static uint64_t turn_locked(li_mapping *m)
     if (m->registry->is_real_time)
         m->locked.turn_ms = lii_engine_steady_ms(m->engine);
     pthread_mutex_unlock(&m->registry->lock);
+    pthread_mutex_lock(&m->turn_lock);
     if (end)
         lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, end);
     status = LI_OK;
@@ -361,6 +362,7 @@ static uint64_t turn_locked(li_mapping *m)
         due_ms = lii_engine_steady_ms(m->engine) + lii_outage_wait_ms(&m->outage, AGAIN_MS);
     else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
         due_ms = lii_engine_steady_ms(m->engine) + AGAIN_MS; /* li_local_queue_new wakes nobody */
+    pthread_mutex_unlock(&m->turn_lock);
     pthread_mutex_lock(&m->registry->lock);
     m->locked.turn_ms = 0;
     if (m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before)
@@ -399,6 +401,7 @@ void lii_mapping_poll(lii_timer *timer)
         return;
     }
     m->locked.is_busy = 1;
+    m->locked.thread = pthread_self();
     do
         due_ms = turn_locked(m);
     while (m->locked.is_again);

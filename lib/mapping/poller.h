@@ -10,6 +10,7 @@
 #include "json/write.h"
 #include "mapping/mapping.h"
 #include "mapping/plan/plan.h"
+#include "mapping/records/records.h"
 
 enum { LII_PARTITIONS_MOST = 10000 };
 
@@ -66,6 +67,17 @@ typedef struct lii_figures {
     char error[LII_ERROR_SHOWN];
 } lii_figures;
 
+/* The records of a running invocation (lend.c). */
+typedef struct lii_batch_loan {
+    lii_records_loan records;
+    const struct lii_partition *partition;
+    const lii_plan_slot *slots; /* those that have the items, linked by joined; NULL: all are of partition */
+    const li_item *const *items;
+    size_t n;
+    li_status status; /* of building the event on demand. After an error, the handler's result does not count */
+    int32_t is_read;  /* the handler has asked for the records */
+} lii_batch_loan;
+
 /* A slot, and the invocation or the delivery of failure records that it is busy with. */
 typedef struct lii_polled_batch {
     lii_plan_slot slot;
@@ -108,6 +120,8 @@ typedef struct lii_polled_batch {
     uint64_t overrun_ms;         /* since when it waits for its handler, which has timed out; 0: it does not */
     char error[LII_ERROR_SHOWN]; /* of the last result, if a record failed */
     lii_blockage blockage;
+    lii_batch_loan loan;
+    int32_t has_event; /* in text; otherwise it is built on demand */
 } lii_polled_batch;
 
 typedef struct lii_partition {
@@ -158,6 +172,7 @@ struct lii_poller {
     int32_t is_decoding[2];                     /* keys, values */
     int32_t is_counting, is_counting_errors;    /* the metric groups EventCount and ErrorCount are on */
     int32_t has_kafka_metrics;                  /* so is the group KafkaMetrics */
+    int32_t reads_records;                      /* the last handler did, so events are built on demand */
     int32_t is_stopping;                        /* the engine is shutting down, so this turn starts no batch */
     int32_t has_begun;                          /* the store has a checkpoint of this mapping */
     int32_t is_listed;                          /* the partitions have been listed at least once */
@@ -214,6 +229,12 @@ li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, l
 void lii_batch_begin(const lii_action *action, uint64_t now_ms); /* INVOKE or DISCARD */
 void lii_batch_post(lii_polled_batch *batch);                    /* hands its result to the next turn; any thread */
 void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);    /* takes that result */
+
+/* ---- lend.c; any thread */
+/* Prepares a loan, except for its slots, items and n. */
+void lii_lend(lii_batch_loan *loan, const lii_partition *partition, uint32_t attempt, int has_event);
+li_slice lii_item_key(const li_mapping *mapping, const li_item *item); /* ptr NULL: it has none */
+li_status lii_item_copy(const lii_partition *partition, const li_item *item, uint32_t attempt, lii_record_copy **copy);
 
 /* ---- queued.c: batches that wait for a worker */
 void lii_queued_add_locked(lii_polled_batch *batch);

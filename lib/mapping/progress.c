@@ -23,8 +23,11 @@ static void refresh_locked(li_mapping *m)
     if (m->locked.is_busy)
         return;
     m->locked.is_busy = 1;
+    m->locked.thread = pthread_self();
     pthread_mutex_unlock(&m->registry->lock);
+    pthread_mutex_lock(&m->turn_lock);
     lii_figures_update(m->poller);
+    pthread_mutex_unlock(&m->turn_lock);
     pthread_mutex_lock(&m->registry->lock);
     m->locked.is_busy = 0;
     if (m->locked.is_again)

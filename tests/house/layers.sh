@@ -27,6 +27,8 @@ engine base json
 trigger base json iam schedule match
 mapping base json match
 mapping/plan base
+mapping/records base json
+mapping/consumer base json mapping mapping/local
 mapping/steps base json mapping mapping/local
 mapping/local base json mapping
 open.c trigger mapping
@@ -69,6 +71,10 @@ trigger engine/extend.h
 trigger backend/queue/local_queue.h
 mapping engine/extend.h
 mapping mapping/plan/plan.h
+mapping mapping/records/records.h
+mapping mapping/consumer/consumer.h
+mapping/steps mapping/consumer/consumer.h
+mapping/records engine/extend.h
 mapping/plan mapping/batch.h
 mapping backend/queue/local_queue.h
 mapping/local engine/extend.h

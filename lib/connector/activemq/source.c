@@ -344,8 +344,8 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
 const li_part *li_part_activemq(void)
 {
-    static const li_part part = { sizeof part,       1,    0,   "activemq", "Qpid Proton", NULL, 0, "mq",
-                                  connect_endpoints, NULL, NULL };
+    static const li_part part = { sizeof part,       1,    0,    "activemq", "Qpid Proton", NULL, 0, "mq",
+                                  connect_endpoints, NULL, NULL, NULL };
 
     return &part;
 }

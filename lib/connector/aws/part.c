@@ -185,8 +185,8 @@ static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, siz
 
 const li_part *li_part_aws(void)
 {
-    static const li_part part = { sizeof part, 1,          0,           "aws", "libcurl " LIBCURL_VERSION, NULL, 0,
-                                  services,    connect_to, lii_aws_ask, NULL };
+    static const li_part part = { sizeof part, 1,           0,    "aws", "libcurl " LIBCURL_VERSION, NULL, 0, services,
+                                  connect_to,  lii_aws_ask, NULL, NULL };
 
     return &part;
 }

@@ -360,8 +360,8 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
 const li_part *li_part_kafka(void)
 {
-    static const li_part part = { sizeof part,       1,    0,   "kafka", "librdkafka", NULL, 0, "kafka",
-                                  connect_endpoints, NULL, NULL };
+    static const li_part part = { sizeof part,       1,    0,    "kafka", "librdkafka", NULL, 0, "kafka",
+                                  connect_endpoints, NULL, NULL, NULL };
 
     return &part;
 }

@@ -358,8 +358,8 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
 const li_part *li_part_mongo(void)
 {
-    static const li_part part = { sizeof part,       1,    0,   "mongo", "libmongoc", NULL, 0, "docdb rds",
-                                  connect_endpoints, NULL, NULL };
+    static const li_part part = { sizeof part,       1,    0,    "mongo", "libmongoc", NULL, 0, "docdb rds",
+                                  connect_endpoints, NULL, NULL, NULL };
 
     return &part;
 }

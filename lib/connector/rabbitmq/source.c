@@ -274,9 +274,8 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
 const li_part *li_part_amqp(void)
 {
-    static const li_part part = {
-        sizeof part, 1, 0, "amqp", "librabbitmq", NULL, 0, "mq", connect_endpoints, NULL, NULL
-    };
+    static const li_part part = { sizeof part,       1,    0,    "amqp", "librabbitmq", NULL, 0, "mq",
+                                  connect_endpoints, NULL, NULL, NULL };
 
     return &part;
 }

@@ -1,4 +1,5 @@
 /* begin.c - invocation that calls back instead of waiting, whole or piece by piece. */
+#include "engine/base/faults.h"
 #include "engine/call/call.h"
 #include "engine/event/event.h"
 
@@ -8,7 +9,7 @@ typedef struct call {
     void *user;
     li_stream *stream;           /* NULL: the answer comes whole */
     lii_buf *event;              /* has the payload, and gives it; NULL: it is copied */
-    uint32_t attempt;
+    lii_loan *loan;              /* NULL: it is not a mapping's */
 } call;
 
 static void call_free(call *c)
@@ -39,6 +40,7 @@ static void exchange(const call *c, li_invocation *inv)
 /* It never ran: the caller has its payload again. */
 static void give_back(const call *c, li_invocation *inv)
 {
+    inv->loan = NULL;
     exchange(c, inv);
     if (c->event)
         c->event->len = inv->payload_len;
@@ -77,6 +79,8 @@ static void call_settled(li_invocation *inv)
     }
     if (c->stream && !lii_stream_end(inv, &is_gone))
         return;
+    if (c->loan)
+        lii_loan_end(inv);
     lii_result_borrow(&result, inv);
     if (c->stream && result.function_error == LI_FUNCTION_ERROR_NONE)
         result.payload_len = 0;  /* it was given in pieces */
@@ -136,11 +140,14 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     li_invocation *inv;
     lii_env *env = NULL;
     int32_t detail = 0;
-    int is_batch = c->event != NULL;
+    int is_batch = c->loan != NULL;
     li_status status = lii_env_acquire_named(target->function, target->qualifier, lii_measured(o->tenant), is_batch, &env, &detail);
 
-    if ((status != LI_OK || (env->code->flags & LI_FUNCTION_DURABLE)) && lii_call_is_execution(target->function, env, o))
+    if ((status != LI_OK || (env->code->flags & LI_FUNCTION_DURABLE)) && lii_call_is_execution(target->function, env, o)) {
+        if (is_batch && c->loan->write_event)
+            return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, "a durable function needs the JSON event");
         return engine->turns->call(engine, target->function->name, target->qualifier, lii_slice(payload, len), o, execution_ended, c, err);
+    }
     if (status != LI_OK)
         return lii_call_throttled(target->function, target->qualifier, status, detail, err);
     inv = env->invocation;
@@ -154,7 +161,13 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     }
     lii_invocation_sync_id(inv);
     lii_call_want(inv, o);
-    inv->attempt = c->attempt;
+    if (is_batch) {
+        inv->loan = c->loan;
+        inv->attempt = c->loan->attempt;
+        inv->lacks_event = c->loan->write_event != NULL;
+        if (lii_history_is_on(engine) || lii_fault_armed(engine, LII_FAULTS_EXPLORE)) /* both keep the payload */
+            lii_loan_build_event(inv);
+    }
     inv->on_settled = call_settled;
     inv->owner = c;
     if (c->stream)
@@ -198,7 +211,7 @@ static li_status begin(const call *asked, const char *name, size_t name_len, con
     status = lii_call_check(engine, o, &err);
     if (status == LI_OK)
         status = lii_function_find(engine, name, name_len, o->qualifier, &target, &err);
-    if (status == LI_OK && lii_stop_refuses(engine, o->type))
+    if (status == LI_OK && lii_stop_refuses(engine, o->type) && !(c->loan && c->loan->is_of_consumer))
         status = lii_stopped(&err);
     if (status == LI_OK)
         status = lii_call_payload(engine, target.function, target.qualifier, &payload, &payload_len, o, &err);
@@ -219,7 +232,7 @@ static li_status begin(const call *asked, const char *name, size_t name_len, con
 li_status li_invoke_begin(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
                           const li_invoke_options *options, li_invoke_done done, void *user)
 {
-    call asked = { engine, done, user, NULL, NULL, 1 };
+    call asked = { engine, done, user, NULL, NULL, NULL };
     li_invoke_options storage;
     const li_invoke_options *o;
     li_status status;
@@ -232,13 +245,15 @@ li_status li_invoke_begin(li_engine *engine, const char *name, size_t name_len, 
     return status == LI_OK ? begin(&asked, name, name_len, payload, payload_len, o) : status;
 }
 
-li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, uint32_t attempt,
+li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, lii_loan *loan,
                           li_invoke_done done, void *user)
 {
-    call asked = { engine, done, user, NULL, event, attempt };
+    call asked = { engine, done, user, NULL, event, loan };
 
     if (lii_is_shut(engine))
         return lii_shut(engine, NULL);
+    if (!event)
+        return begin(&asked, name, LI_Z, "{}", 2, options);
     return begin(&asked, name, LI_Z, event->data, event->len, options);
 }
 
@@ -248,7 +263,7 @@ li_status li_invoke_stream(li_engine *engine, const char *name, size_t name_len,
     li_stream_caller c = LI_STREAM_CALLER_INIT;
     li_invoke_options storage;
     const li_invoke_options *o;
-    call asked = { engine, NULL, NULL, NULL, NULL, 1 };
+    call asked = { engine, NULL, NULL, NULL, NULL, NULL };
     li_stream *made;
     li_status status;
 

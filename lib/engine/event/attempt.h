@@ -15,8 +15,6 @@ struct lii_batch {
 
 /* ---- retry.c: an event's failures and age, and whether it is retried */
 
-#define LII_RETRY_BY_POLICY UINT64_MAX   /* of li_invocation.retry_after_ms */
-#define LII_RETRY_NEVER (UINT64_MAX - 1)
 #define LII_RETRY_SNOOZE (UINT64_MAX - 2)
 
 typedef struct lii_retry_rules {

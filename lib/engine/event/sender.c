@@ -311,6 +311,10 @@ static void attempt_failed(lii_sending *s)
         s->owner->done(s, LII_SEND_ABANDONED);
         return;
     }
+    if (s->owner->is_endless) {
+        s->owner->done(s, LII_SEND_RETRY);
+        return;
+    }
     if (s->owner->is_patient && s->obstacle == LII_OBSTACLE_BACKLOG && !is_for_queue) {
         s->wait_ms = BACKLOG_WAIT_MS;
         s->owner->done(s, LII_SEND_RETRY);

@@ -17,6 +17,7 @@ li_invocation *lii_invocation_new(li_engine *engine)
     lii_buf_init(&inv->response_buf, &engine->allocator);
     lii_buf_init(&inv->log, &engine->allocator);
     lii_buf_init(&inv->input, &engine->allocator);
+    lii_buf_init(&inv->event, &engine->allocator);
     lii_buf_init(&inv->document, &engine->allocator);
     lii_buf_init(&inv->recording.names, &engine->allocator);
     lii_buf_init(&inv->recording.lines, &engine->allocator);
@@ -49,6 +50,8 @@ void lii_invocation_drop_given(li_invocation *inv)
 void lii_invocation_drop_response(li_invocation *inv)
 {
     lii_invocation_drop_given(inv);
+    if (inv->attachment && !lii_invocation_is_retained(inv))
+        lii_attachment_set(inv, NULL);
     if (inv->stream)
         lii_stream_detach(inv);
 }
@@ -62,6 +65,8 @@ static void drop_share(li_invocation *inv, unsigned share)
     lii_buf_fini(&inv->response_buf);
     lii_buf_fini(&inv->log);
     lii_buf_fini(&inv->input);
+    lii_buf_fini(&inv->event);
+    lii_attachment_set(inv, NULL);
     lii_buf_fini(&inv->document);
     lii_buf_fini(&inv->recording.names);
     lii_buf_fini(&inv->recording.lines);
@@ -93,6 +98,8 @@ void li_invocation_release(li_invocation *inv)
 
 const char *li_invocation_get_payload(const li_invocation *inv, size_t *len)
 {
+    if (inv->lacks_event)
+        lii_loan_build_event((li_invocation *)(uintptr_t)inv);
     if (len)
         *len = inv->payload_len;
     return inv->payload;

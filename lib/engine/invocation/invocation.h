@@ -93,6 +93,8 @@ struct li_invocation {
     uint8_t has_id_text;
     uint8_t has_trace;
     uint8_t has_arn;
+    uint8_t has_attachment;      /* otherwise attachment is of an earlier run */
+    uint8_t lacks_event;         /* its loan builds the payload on demand */
     uint8_t polled;              /* LII_POLLED_* */
     uint8_t was_pending;
     uint8_t watched;             /* by the timekeeper, while the handler runs */
@@ -158,6 +160,9 @@ struct li_invocation {
     li_event_header header;
     _Atomic(void *) turn;        /* of engine->turns */
     li_init init;
+    lii_loan *loan;              /* guard; NULL: it has none */
+    lii_attachment *attachment;
+    lii_buf event;               /* the payload, if it was built on demand */
     li_invocation *next;         /* jobs, polls, quarantine, postponed */
     char id_text[LI_ID_TEXT_SIZE];
     char trace[640];
@@ -180,6 +185,8 @@ static inline void lii_invocation_prepare(li_invocation *inv, const char *payloa
     inv->has_id_text = 0;
     inv->has_trace = 0;
     inv->has_arn = 0;
+    inv->has_attachment = 0;
+    inv->lacks_event = 0;
     inv->polled = 0;
     inv->was_pending = 0;
     inv->watched = 0;
@@ -213,7 +220,7 @@ static inline void lii_invocation_refresh(li_invocation *inv, const char *payloa
     inv->response = NULL;
     inv->response_len = 0;
     inv->answer_kind = LII_ANSWER_NONE;
-    inv->wants_hold = inv->is_stream = inv->has_id_text = inv->has_trace = inv->has_arn = 0;
+    inv->wants_hold = inv->is_stream = inv->has_id_text = inv->has_trace = inv->has_arn = inv->has_attachment = 0;
     atomic_store_explicit(&inv->state, LII_INV_RUNNING, memory_order_relaxed);
     atomic_store_explicit(&inv->has_answer, 0, memory_order_relaxed);
 }
@@ -263,6 +270,12 @@ void lii_invocation_drop_given(li_invocation *invocation);     /* only the buffe
 /* Keep the bytes of its lease when the lease ends, for a handler that still reads them: until the invocation begins anew. */
 void lii_invocation_pin(li_invocation *invocation);
 void lii_invocation_unpin(li_invocation *invocation);
+
+/* ---- loan.c */
+
+void lii_loan_end(li_invocation *invocation);
+void lii_loan_build_event(li_invocation *invocation);
+li_status lii_loan_wish(li_invocation *invocation, uint64_t retry_after_ms);
 
 /* ---- respond.c */
 

@@ -37,7 +37,7 @@ static void answered(void *user, li_status status, const li_invoke_result *resul
 
     if (!b->is_repeated) { /* a duplicate cannot undo the first success */
         b->lacks_process = status == LI_E_THROTTLED && err && err->detail == LI_DETAIL_PROCESSES;
-        lii_response_read(b, status, result);
+        lii_response_read(b, status == LI_OK ? b->loan.status : status, result);
     }
     lii_batch_post(b);
 }
@@ -129,9 +129,14 @@ static void invoke(lii_polled_batch *b)
 {
     const li_mapping *m = b->poller->mapping;
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    lii_buf *event = b->has_event ? &b->text : NULL;
     char root[48];
     size_t i;
 
+    lii_lend(&b->loan, lii_partition_of(b->slot.partition), b->handler_attempt, b->has_event);
+    b->loan.slots = b->first;
+    b->loan.items = b->items;
+    b->loan.n = b->n;
     options.flags = LI_INVOKE_TRUSTED | LI_INVOKE_WITH_ID;
     if (lii_engine_explores(m->engine))
         options.flags |= explore_flags(b);
@@ -149,7 +154,7 @@ static void invoke(lii_polled_batch *b)
         b->started_ms = lii_engine_steady_ms(m->engine);
     if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
         answered(b, LI_E_TIMEOUT, NULL, NULL);
-    else if (lii_invoke_give(m->engine, m->info.function, &b->text, &options, b->handler_attempt, answered, b) != LI_OK)
+    else if (lii_invoke_give(m->engine, m->info.function, event, &options, &b->loan.records.base, answered, b) != LI_OK)
         answered(b, LI_E_NOMEM, NULL, NULL);
 }
 
@@ -287,6 +292,20 @@ li_status lii_batch_encode(const lii_polled_batch *b, size_t at, size_t n, lii_b
     if (status == LI_OK && p->options.tumbling_ms)
         return lii_window_write(b, event);
     return status;
+}
+
+/* A handler that reads only JSON gets its event ready made, so that it never sees a failure of encode. An event near the
+ * size limit is built to be measured. */
+static li_status prepare_event(lii_polled_batch *b, size_t bytes)
+{
+    const lii_poller *p = b->poller;
+
+    b->has_event = !p->reads_records || p->options.tumbling_ms || bytes > p->options.max_bytes;
+    if (!b->has_event)
+        return LI_OK;
+    if (lii_buf_reserve(&b->text, bytes) != LI_OK)
+        return LI_E_NOMEM;
+    return lii_batch_encode(b, 0, b->n, &b->text);
 }
 
 static void set_in_flight(lii_polled_batch *b, int is_in_flight)
@@ -446,12 +465,10 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
         return;
     }
     status = take_items(b, &bytes);
-    if (status == LI_OK && !b->reason)
-        status = lii_buf_reserve(&b->text, bytes);
     if (status == LI_OK && b->reason)
         status = lii_failure_records_write(b);
     else if (status == LI_OK)
-        status = lii_batch_encode(b, 0, b->n, &b->text);
+        status = prepare_event(b, bytes);
     if (status != LI_OK) {
         conclude(b, 1, now_ms);
         return;
@@ -497,7 +514,7 @@ static int explore_duplicate(lii_polled_batch *b)
     if (!lii_explore_delivery(p->engine, p->mapping->name, "a batch", possible))
         return 0;
     lii_buf_clear(&b->text);
-    if (lii_batch_encode(b, 0, b->n, &b->text) != LI_OK)
+    if (b->has_event && lii_batch_encode(b, 0, b->n, &b->text) != LI_OK)
         return 0;
     b->is_repeated = 1;
     delay_ms = has_time_for(b, LI_EXPLORE_DELAY_MS) ? LI_EXPLORE_DELAY_MS : 0;
@@ -580,6 +597,7 @@ void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
         end_discarded(b, b->status == LI_OK, now_ms);
         return;
     }
+    b->poller->reads_records = b->loan.is_read;
     lii_response_count(b, now_ms);
     lii_figures_note_result(b, now_ms);
     if (b->lacks_process && p->options.is_scaled)

@@ -142,8 +142,10 @@ static void describe_failure(lii_polled_batch *b, const li_invoke_result *result
     const char *hint = "";
     size_t room;
 
-    if (is_report && traits && traits->report == LI_REPORT_OFFSET &&
-        !lii_memmem(payload.ptr, payload.len, "\"offset\"", 8))
+    if (is_report && b->loan.records.error[0])
+        payload = lii_slice(b->loan.records.error, LI_Z);
+    else if (is_report && traits && traits->report == LI_REPORT_OFFSET &&
+             !lii_memmem(payload.ptr, payload.len, "\"offset\"", 8))
         hint = "itemIdentifier must have the form {\"partition\":\"TOPIC-0\",\"offset\":10}, but the response is ";
     room = sizeof b->error - strlen(hint) - 1;
     payload.len = lii_utf8_cut(payload.ptr, payload.len, room);

@@ -438,7 +438,7 @@ const li_part *li_part_postgres(void)
         { sizeof(li_part_scheme), "postgresql", help, open_uri },
         { sizeof(li_part_scheme), "postgres", help, open_uri },
     };
-    static const li_part part = { sizeof part, 1, 0, "postgres", "libpq", schemes, 2, NULL, NULL, NULL, NULL };
+    static const li_part part = { sizeof part, 1, 0, "postgres", "libpq", schemes, 2, NULL, NULL, NULL, NULL, NULL };
 
     return &part;
 }

@@ -264,7 +264,7 @@ const li_part *li_part_sqlite(void)
     static const li_part_scheme schemes[] = {
         { sizeof(li_part_scheme), "sqlite", "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES]", open_uri },
     };
-    static const li_part part = { sizeof part, 1, 0, "sqlite", "SQLite " SQLITE_VERSION, schemes, 1, NULL, NULL, NULL, open_jobs };
+    static const li_part part = { sizeof part, 1, 0, "sqlite", "SQLite " SQLITE_VERSION, schemes, 1, NULL, NULL, NULL, open_jobs, NULL };
 
     return &part;
 }
