@@ -220,7 +220,7 @@ static li_status describe_locked(const lii_outage *o, lii_method method, li_erro
 {
     const char *subject = o->name[0] ? o->name : o->kind;
 
-    if (method == LII_METHOD_STATE)
+    if (method == LII_METHOD_STATE && o != &o->engine->outages.queue)
         return lii_error(err, LI_E_IO, LI_DETAIL_NONE, subject,
                          "%s: a mapping has a problem (%s); see its last result or the log", o->kind,
                          li_strerror(o->status[method]));

@@ -118,6 +118,7 @@ START_TEST(test_rel_22_rel_110_unreadable_jobs_wait_and_show_while_the_others_ru
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 2);
     ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    check_contains(why.text, "queue: reading failed");
     ck_assert_int_eq(li_engine_check(w.engine, &why), LI_OK);
     ck_assert_int_eq(n_warnings, 1);
 
