@@ -198,6 +198,8 @@ static int run(int argc, char **argv)
         return CLI_USAGE;
     jobs_client_init(&client, command, argv[first]);
     status = run_subcommand(&client, &a);
+    if (client.was_refused && (a.subcommand->takes & (ONE_ID | IDS)) && !(a.subcommand->takes & QUARANTINE))
+        jobs_mention_quarantined(&client, a.words, (size_t)a.n_words);
     jobs_client_fini(&client);
     return status == CLI_OK ? cli_flush(command) : status;
 }

@@ -16,6 +16,7 @@ typedef struct jobs_client {
     char bare_uri[4096]; /* an SQLite URI without its options, which are for the program */
     li_engine *engine;   /* NULL unless this process has the queue open. It never runs */
     uint64_t release_ns; /* when a program that waits for the file gets its chance */
+    int was_refused;     /* the queue was reached, and has responded with an error */
     lii_buf response;
     li_error err;
 } jobs_client;
@@ -68,8 +69,11 @@ int jobs_retry(jobs_client *c, jobs_change *change, const li_id *ids,
 /* Closes the file if the output is blocked, so that a pager does not keep it from a program that starts. */
 void jobs_await_output(jobs_client *c);
 
-/* ---- jobs_quarantine.c. Both return the exit status. */
+/* ---- jobs_quarantine.c */
 
+/* Prints a line for each of the first 100 IDs that is in the quarantine. */
+void jobs_mention_quarantined(jobs_client *c, char **ids, size_t n_ids);
+/* These two return the exit status. */
 int jobs_list_quarantine(jobs_client *c, int is_json);
 int jobs_restore(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids); /* without IDs: all rows */
 

@@ -29,13 +29,14 @@ static void print_change(const char *op, const char *id, lii_json_value response
         printf("%s cancelled\n", id);
 }
 
-static int report_error(const jobs_client *c, const char *op, const char *id, li_error error)
+static int report_error(jobs_client *c, const char *op, const char *id, li_error error)
 {
     int32_t detail = error.detail;
     int is_for_failed = strcmp(op, "retry") == 0 || strcmp(op, "discard") == 0;
     const char *advice = "";
     char *message = error.text;
 
+    c->was_refused = 1;
     if (strcmp(c->command, "jobs") == 0 && is_for_failed)
         advice = "; for a job that waits, use run-now or cancel";
     if (is_for_failed && (detail == LI_DETAIL_EVENT_NOT_FOUND || detail == LI_DETAIL_PAYLOAD_NOT_KEPT))

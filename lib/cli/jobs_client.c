@@ -261,6 +261,7 @@ lii_json_value jobs_ask(jobs_client *c, jobs_request request)
 
     if (error.type == LII_JSON_NONE)
         return response;
+    c->was_refused = 1;
     cli_tame(jobs_text(error, "message", message, sizeof message));
     cli_fail(c->command, "%s", message);
     return (lii_json_value){ NULL, 0, LII_JSON_NONE };

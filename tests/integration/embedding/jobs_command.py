@@ -76,6 +76,10 @@ class WithWorkers(QueueCase):
         self.assertNotIn("\x1b", self.jobs("quarantine"))
         rows = [json.loads(line) for line in self.jobs("quarantine", "--json").splitlines()]
         self.assertEqual([row["intact"] for row in rows], [True] * 123 + [False, True])
+        self.assertIn("in the quarantine, and intact", self.jobs("show", rows[0]["id"], status=1))
+        output = self.jobs("discard", rows[123]["id"], UNKNOWN_ID, status=1)
+        self.assertIn(f"{rows[123]['id']} is in the quarantine, and damaged", output)
+        self.assertEqual(output.count("in the quarantine"), 1)
         output = self.jobs("restore", rows[0]["id"], UNKNOWN_ID, status=1)
         self.assertEqual((output.count("queued again"), output.count("not in the quarantine")), (1, 1))
         self.assertEqual(self.jobs("restore", "--all", status=1).count("queued again"), 122)
