@@ -1,6 +1,6 @@
-/* workers.c - a threaded engine: workers for timers and the jobs of synchronous callers, and one timekeeper for deadlines,
- * so that a time-out is told while every worker hangs in a handler. An engine with mappings also has a spare thread, which commits
- * and answers rebalances meanwhile. */
+/* workers.c - the threads of a started engine. Workers run timers and synchronous invocations. A separate thread watches deadlines,
+ * so that a timeout is reported even if every worker is blocked in a handler. For the same reason, an engine with mappings has a spare
+ * thread, which commits offsets and handles rebalances. */
 #include "base/os.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"

@@ -60,7 +60,7 @@ static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_
 }
 
 /* Notes the result of a put. A queue that has a check method reports those failures itself. LI_E_NOMEM is neither a failure
- * nor a recovery, because one event that finds no memory must not take a server out of its load balancer. */
+ * nor a recovery, because a single failed allocation must not take a server out of its load balancer. */
 static inline void lii_queue_note_put(li_engine *engine, li_status status)
 {
     if (status == LI_OK || (status != LI_E_NOMEM && !engine->queue_ops.check))

@@ -120,8 +120,8 @@ static li_status end_redrive(const redrive_item *item)
     if (result->error.status != LI_OK || !item->has_unique_key || item->n_queued > 0)
         return result->error.status;
     li_id_format(&result->new_id, holder);
-    if (memcmp(&result->new_id, &result->id, sizeof result->id) ==
-        0) /* an event is listed before it leaves the queue */
+    /* An event is listed as failed before it leaves the queue. */
+    if (memcmp(&result->new_id, &result->id, sizeof result->id) == 0)
         return lii_error(&result->error, LI_E_STATE, LI_DETAIL_EVENT_RUNS, holder,
                          "the event is still in the queue and holds its unique key; try again when it has ended");
     return lii_error(&result->error, LI_E_CONFLICT, LI_DETAIL_NONE, holder,
