@@ -126,11 +126,10 @@ typedef struct li_sqlite_report {
 #define LI_SQLITE_REPORT_INIT { sizeof(li_sqlite_report), 0u, 0u, 0u, 0u, 0u, 0u, 0u, 0u, 0 }
 LI_API li_status li_sqlite_report_init(li_sqlite_report *report, size_t size);
 
-/* Look a file over without changing it: its structure and every row.
+/* Check the structure and every row of a file without changing it. Intact events in the quarantine are a finding, but no error.
  *   path     borrowed; path_len may be LI_Z      report  out, also on LI_E_CORRUPT as far as it came
  *   say      called with each finding, a line of text without its end; may be NULL
- * Errors: LI_E_NOT_FOUND; LI_E_CORRUPT something is damaged, or the quarantine has intact events (say has said what);
- *         LI_E_NOTSUP newer; LI_E_IO, LI_E_NOMEM.
+ * Errors: LI_E_NOT_FOUND; LI_E_CORRUPT something is damaged (say has said what); LI_E_NOTSUP newer; LI_E_IO, LI_E_NOMEM.
  * Threads: any; also while another process has the file open. Spec: REL-22, REL-23. Since 0.1. */
 LI_API li_status li_sqlite_check(const char *path, size_t path_len, li_sqlite_report *report,
                                  void (*say)(void *user, const char *line), void *user, li_error *err);

@@ -217,6 +217,6 @@ const cli_command cli_queue = {
     "  lambdainvoke queue export data/lambdainvoke.db | lambdainvoke queue import postgresql://localhost/lambda\n"
     "\n"
     "Exit status: 0 on success, 1 on failure or if check or export finds damaged data, 2 for a usage error.\n"
-    "check also exits with 1 if the quarantine has intact events, which `lambdainvoke jobs` can restore.\n",
+    "Intact events in the quarantine are no damage: check reports them, and `lambdainvoke jobs` restores them.\n",
     run
 };
