@@ -57,14 +57,24 @@ static void allow_last_takes_locked(li_engine *engine, int are_allowed)
     lii_offers_review_locked(engine);
 }
 
+/* A caller that has returned from one long pause will probably return from the next. The deadline then does not end its takes,
+ * so the stop times out instead of succeeding with events left. */
 static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t deadline_ms, uint64_t left_ms)
 {
+    enum { LONG_PAUSE_MS = 500 };
+    uint64_t idle_ms = (lii_os_now_ns() - engine->locked.polls.active_ns) / LI_MS_NS;
+
     if (!engine->locked.polls.has_last_takes)
         return;
-    if (atomic_load(&engine->external) > 0 || atomic_load(&engine->external_ends) != engine->locked.polls.n_ends)
+    if (atomic_load(&engine->external) > 0 || atomic_load(&engine->external_ends) != engine->locked.polls.n_ends) {
+        if (idle_ms >= LONG_PAUSE_MS)
+            engine->locked.polls.has_slow_caller = 1;
         note_activity_locked(engine);
-    else if (lii_callers_have_left_locked(engine, (lii_os_now_ns() - engine->locked.polls.active_ns) / LI_MS_NS,
-                                          deadline_ms, left_ms))
+        return;
+    }
+    if (engine->locked.polls.has_slow_caller)
+        left_ms = UINT64_MAX;
+    if (lii_callers_have_left_locked(engine, idle_ms, deadline_ms, left_ms))
         allow_last_takes_locked(engine, 0);
 }
 
@@ -187,6 +197,7 @@ li_status li_engine_drain(li_engine *engine)
 static void begin_stop_locked(li_engine *engine)
 {
     atomic_store(&engine->phase, LII_PHASE_STOPPING);
+    engine->locked.polls.has_slow_caller = 0;
     note_activity_locked(engine);
     allow_last_takes_locked(engine, !(engine->queue_ops.caps & LI_QUEUE_DURABLE));
     pthread_cond_broadcast(&engine->changed); /* for li_next */

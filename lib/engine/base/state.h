@@ -233,6 +233,7 @@ struct li_engine {
             li_invocation *first_waiting, *last_waiting;     /* they have begun without a caller */
             uint64_t n_reviews;
             int has_last_takes;          /* stop.c: callers may still take events */
+            int has_slow_caller;         /* stop.c: a caller has returned from a long pause during this stop */
             uint64_t active_ns, n_ends;  /* stop.c: when it last saw a caller, and external_ends then */
             uint64_t callers[64];        /* the threads that have last begun to ask for invocations, newest first; 0: none */
             struct lii_taker *takers;    /* those who wait for any function */

@@ -102,8 +102,8 @@ static uint64_t longest_timeout_ms_locked(const li_engine *engine)
     return longest_ns / LI_MS_NS;
 }
 
-/* A caller may pause for as long as the function's timeout, unless its thread has ended. A stop still succeeds before its
- * deadline. A very short deadline is that of a loop, which calls again, and which may take events itself in between. */
+/* A caller may pause for as long as the function's timeout, unless its thread has ended. It also counts as gone shortly
+ * before left_ms has passed. A very short deadline is that of a loop, which calls again, and may take events in between. */
 int lii_callers_have_left_locked(li_engine *engine, uint64_t idle_ms, uint64_t deadline_ms, uint64_t left_ms)
 {
     enum { QUIET_MS = 500, LOOP_MS = 100, DOUBT_MS = 5000 };

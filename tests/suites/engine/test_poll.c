@@ -706,6 +706,26 @@ START_TEST(test_a_stop_gives_up_an_idle_caller_before_its_deadline)
 }
 END_TEST
 
+/* On a busy machine, the caller may return too late to take an event. */
+START_TEST(test_a_stop_times_out_for_a_caller_that_has_returned_from_a_pause)
+{
+    int n_wanted = 1;
+    pthread_t stopper;
+    li_status status;
+
+    use_real_clock(2);
+    n_done = 0;
+    leave_backlog(3);
+    ck_assert_int_eq(pthread_create(&stopper, NULL, stop_in_time, &status), 0);
+    while (!li_engine_is_stopping(w.engine))
+        sched_yield();
+    take_with_pauses(&n_wanted);
+    pthread_join(stopper, NULL);
+    ck_assert(status == LI_E_TIMEOUT || n_done == 0);
+    OK(li_engine_stop(w.engine, 3600000, NULL, NULL));
+}
+END_TEST
+
 START_TEST(test_a_stop_hands_out_no_more_events_than_could_run_at_once)
 {
     li_invocation *invocation;
@@ -788,6 +808,7 @@ Suite *suite_poll(void)
         test_callers_finish_the_events_in_memory_while_a_stop_refuses_new_ones,
         test_a_stop_waits_for_a_caller_that_pauses_until_its_thread_ends,
         test_a_stop_gives_up_an_idle_caller_before_its_deadline,
+        test_a_stop_times_out_for_a_caller_that_has_returned_from_a_pause,
         test_a_stop_hands_out_no_more_events_than_could_run_at_once,
         test_a_cancel_that_races_with_an_event_leaves_nothing_started,
     };
