@@ -34,7 +34,8 @@ static void write_value(lii_json_writer *w, const li_record_attribute *a)
     lii_buf_add_byte(w->out, '"');
 }
 
-static void write_attributes(lii_json_writer *w, const lii_sqs_message *m)
+/* The record begins at this offset of the buffer. */
+static void write_attributes(lii_json_writer *w, const lii_sqs_message *m, size_t at, lii_sqs_record *r)
 {
     size_t i;
 
@@ -47,9 +48,14 @@ static void write_attributes(lii_json_writer *w, const lii_sqs_message *m)
     for (i = m->n_attributes; i < m->n_attributes + m->n_system; i++) {
         lii_json_key_text(w, m->attributes[i].name.ptr, m->attributes[i].name.len);
         lii_json_string(w, m->attributes[i].value.ptr, m->attributes[i].value.len);
+        if (lii_slice_is(m->attributes[i].name, "SequenceNumber")) {
+            r->sequence_end = w->out->len - at - 1;
+            r->sequence_at = r->sequence_end - m->attributes[i].value.len;
+        }
     }
     lii_json_close(w, '}');
     lii_json_key(w, "messageAttributes");
+    r->attributes_at = w->out->len - at;
     lii_json_open(w, '{');
     for (i = 0; i < m->n_attributes; i++) {
         const li_record_attribute *a = &m->attributes[i];
@@ -133,7 +139,12 @@ void lii_sqs_write(lii_buf *out, const lii_sqs_message *m, const li_source_host 
     r->body_at = out->len - at;
     lii_json_member_string(&w, "body", m->body.ptr, m->body.len);
     r->body_end = out->len - at;
-    write_attributes(&w, m);
+    r->sequence_at = r->sequence_end = 0;
+    write_attributes(&w, m, at, r);
+    r->attributes_end = out->len - at;
+    r->sent_ms = m->sent_ms;
+    r->receive_count = m->receive_count;
+    r->allocator = out->allocator;
     if (host->md5) {
         member_md5(&w, host, "md5OfBody", m->body.ptr, m->body.len);
         if (m->n_attributes > 0)
@@ -180,6 +191,47 @@ li_status lii_sqs_view(void *self, const li_item *item, const li_writer *metadat
     (void)self;
     data[0] = lii_slice(item->data, item->data_len);
     return status == LI_OK ? metadata->write(metadata->self, r->json + r->body_end, r->len - r->body_end) : status;
+}
+
+void lii_sqs_unpack_attributes(lii_unpacker *u, lii_json_value attributes)
+{
+    lii_json_value name, attribute;
+
+    for (size_t at = 0; lii_json_next(attributes, &at, &name, &attribute);) {
+        li_record_attribute a = { .type = lii_unpack_text(u, attribute, "dataType") };
+
+        if (attribute.type != LII_JSON_OBJECT)
+            lii_unpacker_refuse(u, "each message attribute", "an object");
+        if (is_binary(&a))
+            a.value = lii_unpack_base64(u, attribute, "binaryValue");
+        else
+            a.value = lii_unpack_text(u, attribute, "stringValue");
+        lii_unpacker_add_header(u, lii_unpack_string(u, name), a.type, a.value);
+    }
+}
+
+/* The attributes are read back from the JSON, so that a fetch need not hold them twice. */
+li_status lii_sqs_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    const lii_sqs_record *r = item->internal;
+    lii_json_value attributes = lii_json_root(r->json + r->attributes_at, r->attributes_end - r->attributes_at);
+    lii_unpacker u;
+    li_status status;
+
+    (void)self;
+    record->time_ms = r->sent_ms;
+    if (r->receive_count > 0 && r->receive_count <= UINT32_MAX)
+        record->attempt = (uint32_t)r->receive_count;
+    if (r->sequence_at > 0)
+        record->position = lii_piece(r->json + r->sequence_at, r->sequence_end - r->sequence_at);
+    lii_unpacker_init(&u, r->allocator);
+    lii_unpacker_begin(&u, attributes.len);
+    lii_sqs_unpack_attributes(&u, attributes);
+    status = lii_unpacker_end(&u, record);
+    if (status == LI_OK)
+        status = take(user, record, lii_piece(NULL, 0));
+    lii_unpacker_fini(&u);
+    return status;
 }
 
 const li_source_data lii_sqs_data = { sizeof lii_sqs_data, { "body", NULL }, LI_FILTER_STRICT, 0u };

@@ -1,9 +1,12 @@
 /* source.c - the table of functions by which a mapping reads a change stream: what has arrived is taken here
  * (ESM-160..164). */
+#include <lambdainvoke/batch.h>
+
 #include "base/error.h"
 #include "connector/access/incident.h"
 #include "connector/access/latest.h"
 #include "connector/mongo/mongo.h"
+#include "json/scan.h"
 #include "json/write.h"
 
 enum { PLACE_MS = 3000 };
@@ -250,6 +253,20 @@ static void mongo_backlog(void *self, const li_source_lane *lane, li_source_back
     pthread_mutex_unlock(&s->server->lock);
 }
 
+/* The ID and the position are the resume token, which is hexadecimal. A change stream has no partitions. */
+static li_status mongo_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    lii_json_value change = lii_json_root(item->data, item->data_len);
+    lii_json_value token = lii_json_get(lii_json_get(change, "_id", LI_Z), "_data", LI_Z);
+    li_slice absent = { NULL, 0 };
+
+    (void)self;
+    record->id = token.type == LII_JSON_STRING ? lii_piece(token.ptr + 1, token.len - 2) : absent;
+    record->position = record->id;
+    record->partition = absent;
+    return take(user, record, absent);
+}
+
 /* ---- the event */
 
 static size_t mongo_encoded_size(void *self, const li_item *item)
@@ -315,7 +332,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .stop = mongo_stop,
                                    .close = mongo_close,
                                    .free = mongo_free,
-                                   .traits = &traits };
+                                   .traits = &traits,
+                                   .read = mongo_read };
 
 li_status lii_mongo_source_make(lii_mongo_server *server, li_slice arn, li_slice database, li_slice collection,
                                 int has_lookup, li_source *source)

@@ -62,22 +62,34 @@ void lii_attachment_set(li_invocation *inv, lii_attachment *attachment)
     inv->has_attachment = 1;
 }
 
+static int take_failure_locked(li_invocation *inv, lii_buf *out)
+{
+    if (atomic_load(&inv->state) != LII_INV_RUNNING || inv->answer_kind == LII_ANSWER_EXIT)
+        return -1;
+    if (inv->answer_kind != LII_ANSWER_UNHANDLED && inv->answer_kind != LII_ANSWER_HANDLED)
+        return 0;
+    if (!out)
+        return -1;
+    lii_buf_add(out, inv->response_buf.data, inv->response_buf.len);
+    inv->answer_kind = LII_ANSWER_NONE;
+    inv->response = NULL;
+    inv->response_len = 0;
+    atomic_store(&inv->has_answer, 0);
+    return 1;
+}
+
+/* Returns -1 if the invocation has a result that stands: one that was given outside its handler or too late, an exit,
+ * or a failure while out is NULL. */
 int lii_invocation_take_failure(li_invocation *inv, lii_buf *out)
 {
-    int has_failed;
+    int taken;
 
     if (atomic_load(&inv->has_answer) == 0)
         return 0;
+    if (lii_current(inv->engine) != inv)
+        return -1;
     pthread_mutex_lock(&inv->engine->lock); /* against a timeout */
-    has_failed = atomic_load(&inv->state) == LII_INV_RUNNING &&
-                 (inv->answer_kind == LII_ANSWER_UNHANDLED || inv->answer_kind == LII_ANSWER_HANDLED);
-    if (has_failed) {
-        lii_buf_add(out, inv->response_buf.data, inv->response_buf.len);
-        inv->answer_kind = LII_ANSWER_NONE;
-        inv->response = NULL;
-        inv->response_len = 0;
-        atomic_store(&inv->has_answer, 0);
-    }
+    taken = take_failure_locked(inv, out);
     pthread_mutex_unlock(&inv->engine->lock);
-    return has_failed;
+    return taken;
 }

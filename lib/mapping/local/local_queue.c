@@ -345,7 +345,7 @@ static void local_free(void *self)
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = local_open, .lanes = local_lanes, .start = local_start, \
     .fetch = local_fetch_items, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = local_settle, \
     .change = local_change, .release = local_release, .next_ready_ms = local_next_ready_ms, .close = local_close, .free = local_free, \
-    .data = &lii_sqs_data, .view = lii_sqs_view, .backlog = local_backlog
+    .data = &lii_sqs_data, .view = lii_sqs_view, .backlog = local_backlog, .read = lii_sqs_read
 
 static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .window_from = LI_WINDOW_FROM_RECORD };
 static const li_source_ops standard_ops = { LOCAL_OPS, .caps = LI_SOURCE_LEASED };

@@ -208,9 +208,12 @@ size_t lii_write_digits(uint64_t number, char out[24])
     return sizeof digits - n;
 }
 
-static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data,
-                                     uint64_t sequence, uint64_t arrival_ms)
+static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard,
+                                     const lii_stream_content *content, uint64_t sequence, uint64_t arrival_ms)
 {
+    li_slice key = content->key;
+    li_slice data = content->data;
+    li_slice headers = content->headers;
     lii_stream_record head;
     lii_stream_record *r = NULL;
     lii_buf json;
@@ -223,15 +226,18 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
     head.key_len = (uint32_t)key.len;
     head.shard = (uint32_t)(shard - s->shards);
     head.data_len = data.len;
+    head.headers_len = headers.len & 0x3fffffffu;
+    head.lacks_key = s->kind->is_topic && !key.ptr;
+    head.lacks_data = s->kind->is_topic && !data.ptr;
     if (s->kind->is_topic) /* offsets begin at 0 */
         lii_write_digits(sequence - 1, head.sequence_text);
     else
         lii_write_digits(sequence, head.sequence_text);
     lii_buf_init(&json, s->allocator);
-    s->kind->write(s, shard, &head, key, data, &json);
+    s->kind->write(s, shard, &head, content, &json);
     head.json_len = json.len;
     if (json.status == LI_OK)
-        r = lii_alloc(s->allocator, sizeof *r + key.len + data.len + json.len);
+        r = lii_alloc(s->allocator, sizeof *r + key.len + data.len + json.len + headers.len);
     if (r) {
         memcpy(r, &head, sizeof head);
         if (key.len > 0)
@@ -239,6 +245,8 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
         if (data.len > 0)
             memcpy(r->bytes + key.len, data.ptr, data.len);
         memcpy(r->bytes + key.len + data.len, json.data, json.len);
+        if (headers.len > 0)
+            memcpy(r->bytes + key.len + data.len + json.len, headers.ptr, headers.len);
     }
     lii_buf_fini(&json);
     return r;
@@ -246,7 +254,7 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
 
 static size_t size_of(const lii_stream_record *r)
 {
-    return sizeof *r + r->key_len + r->data_len + r->json_len;
+    return sizeof *r + r->key_len + r->data_len + r->json_len + r->headers_len;
 }
 
 /* Make sure that append cannot fail. */
@@ -279,14 +287,14 @@ static void append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
     s->bytes += size_of(r);
 }
 
-li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data,
+li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, const lii_stream_content *content,
                                     uint64_t sequence, uint64_t arrival_ms)
 {
     lii_stream_record *r;
 
     if (reserve(s, shard) != LI_OK)
         return LI_E_NOMEM;
-    r = record_new(s, shard, key, data, sequence, arrival_ms);
+    r = record_new(s, shard, content, sequence, arrival_ms);
     if (!r)
         return LI_E_NOMEM;
     append(s, shard, r);
@@ -397,7 +405,8 @@ lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
     return shard_of_hash(s, lii_crc32(key.ptr, key.len));
 }
 
-li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put)
+li_status lii_stream_put(li_local_stream *s, lii_shard *shard, const lii_stream_content *content,
+                         lii_stream_record **put)
 {
     uint64_t *last = s->kind->is_topic ? &shard->sequence : &s->sequence;
     lii_stream_record *r;
@@ -405,7 +414,7 @@ li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_
 
     if (status != LI_OK)
         return status;
-    r = record_new(s, shard, key, data, *last + 1, lii_engine_steady_ms(s->engine));
+    r = record_new(s, shard, content, *last + 1, lii_engine_steady_ms(s->engine));
     lii_stream_trim_locked(s);
     if (r)
         status = free_capacity_locked(s, size_of(r));
@@ -414,7 +423,7 @@ li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_
     if (status == LI_OK)
         status = reserve(s, shard);
     if (status == LI_OK)
-        status = lii_stream_store_record(s, r, key, data);
+        status = lii_stream_store_record(s, r, content);
     if (status != LI_OK) {
         lii_free(s->allocator, r);
         return status;
@@ -430,6 +439,7 @@ static li_status put(li_local_stream *s, li_local_record *given)
 {
     li_slice key = lii_measured(given->key);
     li_slice data = lii_measured(given->data);
+    lii_stream_content content = { .key = key, .data = data };
     lii_stream_record *r;
     li_status status;
 
@@ -441,9 +451,9 @@ static li_status put(li_local_stream *s, li_local_record *given)
         return LI_E_TOO_LARGE;
     pthread_mutex_lock(&s->lock);
     if (given->hash_key < 0)
-        status = lii_stream_put(s, lii_stream_shard_of(s, key), key, data, &r);
+        status = lii_stream_put(s, lii_stream_shard_of(s, key), &content, &r);
     else
-        status = lii_stream_put(s, shard_of_hash(s, (uint32_t)given->hash_key), key, data, &r);
+        status = lii_stream_put(s, shard_of_hash(s, (uint32_t)given->hash_key), &content, &r);
     if (status == LI_OK) {
         memcpy(given->sequence, r->sequence_text, sizeof r->sequence_text);
         given->shard = r->shard;

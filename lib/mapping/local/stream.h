@@ -12,11 +12,19 @@
 
 enum { LII_SHARDS_MAX = 1000, LII_STREAM_DATA_MAX = 10485760 };
 
+/* What a producer has sent. Only in a topic can the key or the data be absent, and only a topic has headers. */
+typedef struct lii_stream_content {
+    li_slice key, data;
+    li_slice headers; /* the name and the value of each, as texts of rows.h */
+} lii_stream_content;
+
 typedef struct lii_stream_record {
     atomic_uint refs;
     uint32_t key_len;
     uint32_t shard; /* the number of its shard */
-    uint32_t reserved;
+    unsigned headers_len : 30;
+    unsigned lacks_key : 1;
+    unsigned lacks_data : 1;
     uint64_t sequence;   /* in a topic: its offset + 1 */
     uint64_t arrival_ms; /* in steady time */
     uint64_t date_ms;    /* the same as a date, which is in the JSON */
@@ -24,7 +32,7 @@ typedef struct lii_stream_record {
     size_t data_at, data_end; /* the range of the JSON with the data members and the comma before them */
     size_t kinesis_end;       /* the offset of the brace that closes "kinesis" */
     char sequence_text[24];
-    char bytes[]; /* key, data, JSON */
+    char bytes[]; /* key, data, JSON, headers */
 } lii_stream_record;
 
 typedef struct lii_shard {
@@ -72,8 +80,8 @@ typedef struct lii_stream_reader {
 typedef struct lii_stream_kind {
     const char *arn; /* the part of the ARN between the account and the name */
     const char *service;
-    void (*write)(const li_local_stream *stream, const lii_shard *shard, lii_stream_record *record, li_slice key,
-                  li_slice data, lii_buf *out);
+    void (*write)(const li_local_stream *stream, const lii_shard *shard, lii_stream_record *record,
+                  const lii_stream_content *content, lii_buf *out);
     const li_source_ops *ops;
     int32_t is_topic;
     int32_t is_table;
@@ -124,22 +132,22 @@ li_status lii_stream_add(li_engine *engine, const li_local_stream_options *optio
                          li_local_stream **stream, li_error *err);
 int lii_stream_is_name(li_slice name, size_t max);
 /* lock held */
-li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data,
+li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, const lii_stream_content *content,
                          lii_stream_record **put);
 lii_shard *lii_stream_shard_of(const li_local_stream *stream, li_slice key);
 
 li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent,
                                 const lii_shard *other);
 void lii_stream_drop_shards(li_local_stream *stream);
-li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data,
+li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, const lii_stream_content *content,
                                     uint64_t sequence, uint64_t arrival_ms);
 
 /* ---- stream_store.c: call these with the stream's lock held. They do nothing for a stream that is in memory only */
 /* read the shards and records of a new stream */
 li_status lii_stream_store_open(li_local_stream *stream, li_error *err);
 li_status lii_stream_store_shards(const li_local_stream *stream);
-li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record, li_slice key,
-                                  li_slice data);
+li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record,
+                                  const lii_stream_content *content);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
 li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);
 /* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records
@@ -174,6 +182,7 @@ size_t lii_reader_encoded_size(void *self, const li_item *item);
 li_status lii_reader_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);
 li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
                               const li_writer *out);
+li_status lii_reader_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
 const char *lii_stream_record_json(const li_item *item);
 
 #endif

@@ -202,10 +202,12 @@ static void fill_item(const li_engine *engine, li_item *item, lii_stream_record 
     memset(item, 0, sizeof *item);
     item->tag = record->sequence;
     item->sequence = item->identifier = lii_slice(record->sequence_text, LI_Z);
-    item->group = lii_slice(record->bytes, record->key_len);
+    if (!record->lacks_key)
+        item->group = lii_slice(record->bytes, record->key_len);
     item->arrival_ms = lii_engine_date_of(engine, record->arrival_ms);
     item->lease_until_ms = UINT64_MAX;
-    item->data = record->bytes + record->key_len;
+    if (!record->lacks_data)
+        item->data = record->bytes + record->key_len;
     item->data_len = record->data_len;
     item->internal = record;
 }
@@ -308,6 +310,14 @@ void lii_reader_release(void *self, li_fetch *fetch)
     fetch->n = 0;
     lii_free(r->stream->allocator, fetch->internal);
     fetch->internal = NULL;
+}
+
+/* The time is the event's, which stays the same when the wall clock is set. */
+li_status lii_reader_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    (void)self;
+    record->time_ms = record_of(item)->date_ms;
+    return take(user, record, lii_piece(NULL, 0));
 }
 
 /* ---- the event */
@@ -447,7 +457,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .data = &filtered,
                                    .view = reader_view,
                                    .traits = &traits,
-                                   .describe = lii_reader_describe };
+                                   .describe = lii_reader_describe,
+                                   .read = lii_reader_read };
 
 /* ---- the JSON of a Kinesis record */
 
@@ -456,9 +467,11 @@ static void add(lii_buf *out, const char *text)
     lii_buf_add(out, text, strlen(text));
 }
 
-static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key,
-                         li_slice data, lii_buf *out)
+static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r,
+                         const lii_stream_content *content, lii_buf *out)
 {
+    li_slice key = content->key;
+    li_slice data = content->data;
     char seconds[24];
     char ms[5] = { '.', (char)('0' + r->date_ms / 100 % 10), (char)('0' + r->date_ms / 10 % 10),
                    (char)('0' + r->date_ms % 10), 0 };

@@ -98,7 +98,7 @@ static void remove_trimmed(li_local_stream *s)
     lii_free(s->allocator, changes);
 }
 
-li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r, li_slice key, li_slice data)
+li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r, const lii_stream_content *content)
 {
     li_store_change change;
     char row_key[KEY_SIZE];
@@ -113,8 +113,10 @@ li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r
     lii_row_add_number(&row, r->shard);
     lii_row_add_number(&row, r->sequence);
     lii_row_add_number(&row, r->arrival_ms);
-    lii_row_add_text(&row, key);
-    lii_row_add_text(&row, data);
+    lii_row_add_text(&row, content->key);
+    lii_row_add_text(&row, content->data);
+    if (content->headers.len > 0)
+        lii_row_add_text(&row, content->headers);
     change = lii_row_change(s->table, row_key, &row);
     status = row.status;
     if (status == LI_OK)
@@ -170,10 +172,13 @@ static li_status read_record(loading *l, li_slice row)
     uint64_t arrival_ms = lii_row_number(&row);
     li_slice key = lii_row_text(&row);
     li_slice data = lii_row_text(&row);
+    lii_stream_content content = { .key = key, .data = data };
 
-    if (!row.ptr || shard >= l->stream->n_shards)
+    if (row.len > 0) /* a record without headers ends here, as all do before release 0.7 */
+        content.headers = lii_row_text(&row);
+    if (!row.ptr || content.headers.len > LII_STREAM_DATA_MAX || shard >= l->stream->n_shards)
         return LI_E_CORRUPT;
-    return lii_stream_restore_record(l->stream, &l->stream->shards[shard], key, data, sequence, arrival_ms);
+    return lii_stream_restore_record(l->stream, &l->stream->shards[shard], &content, sequence, arrival_ms);
 }
 
 static int32_t read_row(void *user, li_slice key, li_slice value)

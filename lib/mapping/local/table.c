@@ -31,9 +31,11 @@ static const char *event_name_of(int kind)
     return "REMOVE";
 }
 
-static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key,
-                         li_slice data, lii_buf *out)
+static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r,
+                         const lii_stream_content *content, lii_buf *out)
 {
+    li_slice key = content->key;
+    li_slice data = content->data;
     int kind = data.len > 0 ? data.ptr[0] : REMOVE;
     char id[sizeof s->arn + sizeof r->sequence_text];
     uint8_t digest[16];
@@ -59,16 +61,34 @@ static void write_record(const li_local_stream *s, const lii_shard *shard, lii_s
     lii_buf_addf(out, "\"eventSourceARN\":\"%s\"}", s->arn);
 }
 
+static li_slice change_json(const li_item *item)
+{
+    const lii_stream_record *r = item->internal;
+    size_t at = r->data_at + strlen("\"dynamodb\":");
+
+    return lii_piece(lii_stream_record_json(item) + at, r->data_end - 1 - at);
+}
+
+/* DynamoDB rounds the time down to seconds. */
+static li_status table_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    const lii_stream_record *r = item->internal;
+
+    (void)self;
+    record->value = change_json(item);
+    record->time_ms = r->date_ms - r->date_ms % 1000;
+    return take(user, record, lii_piece(NULL, 0));
+}
+
 /* Filters see the member "dynamodb" as the data, and the other members beside it. */
 static li_status view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
 {
-    enum { NAME = sizeof "\"dynamodb\":" - 1 };
     const lii_stream_record *r = item->internal;
     const char *json = lii_stream_record_json(item);
     li_status status = out->write(out->self, json, r->data_at);
 
     (void)self;
-    data[0] = lii_piece(json + r->data_at + NAME, r->data_end - 1 - r->data_at - NAME);
+    data[0] = change_json(item);
     if (status != LI_OK)
         return status;
     return out->write(out->self, json + r->data_end, r->json_len - r->data_end);
@@ -101,7 +121,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .data = &filtered,
                                    .view = view,
                                    .traits = &traits,
-                                   .describe = lii_reader_describe };
+                                   .describe = lii_reader_describe,
+                                   .read = table_read };
 
 const lii_stream_kind lii_kind_table_stream = { "table/", "dynamodb", write_record, &ops, 0, 1 };
 
@@ -361,11 +382,12 @@ static li_status put(li_local_stream *s, li_local_change *c, const item *keys, c
                 &size);
     lii_buf_addf(&data, ",\"SizeBytes\":%zu,\"StreamViewType\":\"%s\"", size, view_types[s->view_type]);
     if (status == LI_OK) {
+        lii_stream_content content = { .key = { key.data, key.len }, .data = { data.data, data.len } };
+
         if (key.status != LI_OK || data.status != LI_OK)
             status = LI_E_NOMEM;
         else
-            status = lii_stream_put(s, lii_stream_shard_of(s, lii_piece(key.data, key.len)),
-                                    lii_piece(key.data, key.len), lii_piece(data.data, data.len), &r);
+            status = lii_stream_put(s, lii_stream_shard_of(s, content.key), &content, &r);
         if (status == LI_OK)
             memcpy(c->sequence, r->sequence_text, sizeof c->sequence);
         else

@@ -7,7 +7,9 @@
 
 #include "base/base64.h"
 #include "base/format/event_log.h"
+#include "base/options.h"
 #include "json/write.h"
+#include "mapping/local/rows.h"
 
 #define CLUSTER "local/00000000-0000-0000-0000-000000000000-1"
 
@@ -26,8 +28,35 @@ static void member_bytes(lii_json_writer *w, const char *name, li_slice bytes)
     w->needs_comma = 1;
 }
 
-static void write_record(const li_local_stream *s, const lii_shard *partition, lii_stream_record *r, li_slice key,
-                         li_slice value, lii_buf *out)
+/* Takes the first header off lii_stream_content.headers. Returns 0 at the end. */
+static int next_topic_header(li_slice *headers, li_record_attribute *header)
+{
+    header->name = lii_row_text(headers);
+    header->type = LII_S("Binary");
+    header->value = lii_row_text(headers);
+    return headers->ptr != NULL;
+}
+
+/* A value is an array of Java's signed bytes. */
+static void write_topic_headers(lii_json_writer *w, li_slice headers)
+{
+    li_record_attribute header;
+
+    lii_json_open(w, '[');
+    while (next_topic_header(&headers, &header)) {
+        lii_json_open(w, '{');
+        lii_json_key_text(w, header.name.ptr, header.name.len);
+        lii_json_open(w, '[');
+        for (size_t i = 0; i < header.value.len; i++)
+            lii_json_int(w, (signed char)header.value.ptr[i]);
+        lii_json_close(w, ']');
+        lii_json_close(w, '}');
+    }
+    lii_json_close(w, ']');
+}
+
+static void write_record(const li_local_stream *s, const lii_shard *partition, lii_stream_record *r,
+                         const lii_stream_content *content, lii_buf *out)
 {
     lii_json_writer w;
 
@@ -39,11 +68,11 @@ static void write_record(const li_local_stream *s, const lii_shard *partition, l
     lii_json_member_u64(&w, "timestamp", r->date_ms);
     lii_json_member_string(&w, "timestampType", "CREATE_TIME", LI_Z);
     r->data_at = out->len;
-    member_bytes(&w, "key", key);
-    member_bytes(&w, "value", value);
+    member_bytes(&w, "key", content->key);
+    member_bytes(&w, "value", content->data);
     r->data_end = out->len;
     lii_json_key(&w, "headers");
-    lii_json_raw(&w, "[]", 2);
+    write_topic_headers(&w, content->headers);
     lii_json_close(&w, '}');
 }
 
@@ -126,6 +155,26 @@ static li_status topic_view(void *self, const li_item *item, const li_writer *ou
     if (status != LI_OK)
         return status;
     return out->write(out->self, json + r->data_end, r->json_len - r->data_end);
+}
+
+static li_status topic_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    const lii_stream_record *r = record_of(item);
+    li_slice headers = { lii_stream_record_json(item) + r->json_len, r->headers_len };
+    li_record_attribute header;
+    li_status status;
+    lii_buf list;
+
+    lii_buf_init(&list, ((const lii_stream_reader *)self)->stream->allocator);
+    while (next_topic_header(&headers, &header))
+        lii_buf_add(&list, &header, sizeof header);
+    record->headers = (const li_record_attribute *)(const void *)list.data;
+    record->n_headers = list.len / sizeof header;
+    status = list.status;
+    if (status == LI_OK)
+        status = lii_reader_read(self, item, record, take, user);
+    lii_buf_fini(&list);
+    return status;
 }
 
 static int32_t partition_of_item(const li_item *item)
@@ -245,7 +294,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .data = &lii_log_data,
                                    .view = topic_view,
                                    .traits = &lii_log_traits,
-                                   .describe = topic_describe };
+                                   .describe = topic_describe,
+                                   .read = topic_read };
 
 const lii_stream_kind lii_kind_topic = { "topic/" CLUSTER "/", "kafka", write_record, &ops, 1, 0 };
 
@@ -264,24 +314,63 @@ static lii_shard *partition_of(const li_local_stream *s, uint32_t partition)
     return NULL;
 }
 
-li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value,
-                           size_t value_len, uint64_t *offset)
+static li_status topic_put(li_local_stream *s, uint32_t partition, const lii_stream_content *content, uint64_t *offset)
 {
     lii_shard *p = partition_of(s, partition);
-    li_slice k = lii_slice(key, key_len);
-    li_slice v = lii_slice(value, value_len);
+    size_t capacity = LII_STREAM_DATA_MAX - content->headers.len;
     lii_stream_record *r;
     li_status status;
 
     if (!p)
         return LI_E_NOT_FOUND;
-    if (k.len > LII_STREAM_DATA_MAX || v.len > LII_STREAM_DATA_MAX - k.len)
+    if (content->key.len > capacity || content->data.len > capacity - content->key.len)
         return LI_E_TOO_LARGE;
     pthread_mutex_lock(&s->lock);
-    status = lii_stream_put(s, p, k, v, &r);
+    status = lii_stream_put(s, p, content, &r);
     if (status == LI_OK && offset)
         *offset = r->sequence - 1;
     pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value,
+                           size_t value_len, uint64_t *offset)
+{
+    lii_stream_content content = { .key = lii_slice(key, key_len), .data = lii_slice(value, value_len) };
+
+    return topic_put(s, partition, &content, offset);
+}
+
+static li_status pack_topic_headers(const li_batch_record *record, lii_buf *out)
+{
+    out->limit = LII_STREAM_DATA_MAX;
+    for (size_t i = 0; i < record->n_headers; i++) {
+        if (!record->headers || !record->headers[i].name.ptr)
+            return LI_E_INVALID;
+        lii_row_add_text(out, lii_measured(record->headers[i].name));
+        lii_row_add_text(out, lii_measured(record->headers[i].value));
+    }
+    return out->status;
+}
+
+li_status li_local_log_put_record(li_local_stream *s, uint32_t partition, const li_batch_record *record,
+                                  uint64_t *offset)
+{
+    li_batch_record r = { .size = sizeof r };
+    li_status status = record ? lii_options_read(&r, sizeof r, record, "li_batch_record", NULL) : LI_E_INVALID;
+    lii_stream_content content = { .key = lii_measured(r.key), .data = lii_measured(r.value) };
+    lii_buf headers;
+
+    if (status != LI_OK)
+        return status;
+    if (!s)
+        return LI_E_NOT_FOUND;
+    lii_buf_init(&headers, s->allocator);
+    status = pack_topic_headers(&r, &headers);
+    content.headers = lii_piece(headers.data, headers.len);
+    if (status == LI_OK)
+        status = topic_put(s, partition, &content, offset);
+    lii_buf_fini(&headers);
     return status;
 }
 

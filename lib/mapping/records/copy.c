@@ -68,13 +68,43 @@ lii_record_copy *lii_record_copy_new(const li_allocator *allocator, const li_bat
     return copy;
 }
 
+static li_status grow_records(lii_records *records)
+{
+    lii_record_copy **old = records->capacity > 1 ? records->all : NULL;
+    size_t capacity = old ? records->capacity * 2 : 16;
+    lii_record_copy **all = lii_realloc(records->allocator, old, capacity * sizeof(lii_record_copy *));
+
+    if (!all)
+        return LI_E_NOMEM;
+    all[0] = records->first;
+    records->all = all;
+    records->capacity = capacity;
+    return LI_OK;
+}
+
 li_status lii_records_add(lii_records *records, lii_record_copy *copy)
 {
     if (!copy)
         return LI_E_NOMEM;
-    copy->record.index = (uint32_t)(records->list.len / sizeof(lii_record_copy *));
-    if (lii_buf_add(&records->list, &copy, sizeof(lii_record_copy *)) == LI_OK)
-        return LI_OK;
-    lii_free(records->allocator, copy);
-    return LI_E_NOMEM;
+    if (records->n == 0) {
+        records->all = &records->first;
+        records->capacity = 1;
+    }
+    if (records->n == records->capacity && grow_records(records) != LI_OK) {
+        lii_free(records->allocator, copy);
+        return LI_E_NOMEM;
+    }
+    copy->record.index = (uint32_t)records->n;
+    records->all[records->n++] = copy;
+    return LI_OK;
+}
+
+void lii_records_clear(lii_records *records)
+{
+    for (size_t i = 0; i < records->n; i++)
+        lii_free(records->allocator, records->all[i]);
+    if (records->capacity > 1)
+        lii_free(records->allocator, records->all);
+    records->n = 0;
+    records->capacity = 0;
 }

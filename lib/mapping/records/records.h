@@ -26,7 +26,9 @@ typedef enum lii_records_report {
 
 typedef struct lii_records {
     const li_allocator *allocator;
-    lii_buf list; /* of lii_record_copy pointers */
+    lii_record_copy **all; /* points to first while that is the only one, which saves a consumer an allocation */
+    lii_record_copy *first;
+    size_t n, capacity;
     lii_records_order order;
     lii_records_report report;
 } lii_records;
@@ -37,7 +39,9 @@ typedef struct lii_records_loan {
     /* Sets order and report, and adds the records. It is called under the loan's lock. LI_E_NOTSUP: only the JSON event
      * has the records, because a schema registry has decoded them. */
     li_status (*read)(struct lii_records_loan *loan, lii_records *records);
-    char error[256]; /* li_batch_fail leaves its first message here, for the mapping's log and figures */
+    /* The handler could not get its records, so its result must not count. It is called under the loan's lock. */
+    void (*discard_result)(struct lii_records_loan *loan, li_status why);
+    char error[256]; /* the first message of a partial batch response, for the mapping's log and figures */
 } lii_records_loan;
 
 /* ---- copy.c */
@@ -45,5 +49,11 @@ typedef struct lii_records_loan {
 lii_record_copy *lii_record_copy_new(const li_allocator *allocator, const li_batch_record *record, li_slice identifier,
                                      li_slice properties);
 li_status lii_records_add(lii_records *records, lii_record_copy *copy); /* takes copy, which may be NULL */
+void lii_records_clear(lii_records *records);
+
+/* ---- event.c */
+enum { LII_EVENT_RECORDS_MAX = 10000 }; /* Lambda's largest batch */
+/* Sets order and report, and adds the records. Errors: LI_E_INVALID, which fills in err; LI_E_NOMEM. */
+li_status lii_records_of_event(lii_records *records, li_slice event, uint32_t attempt, li_error *err);
 
 #endif

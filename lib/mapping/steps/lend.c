@@ -85,9 +85,12 @@ static lii_records_order order_of(const lii_poller *p)
     return p->options.is_fifo ? LII_ORDER_KEY : LII_ORDER_NONE;
 }
 
-static lii_records_report report_of(const li_mapping *m)
+/* The batch of an ordered queue, such as RabbitMQ's or ActiveMQ's, fails as a whole. */
+static lii_records_report report_of(const lii_poller *p)
 {
-    if (m->info.response_types == 0)
+    const li_mapping *m = p->mapping;
+
+    if (m->info.response_types == 0 || (p->options.is_queue && !p->options.is_scaled))
         return LII_REPORT_NOTHING;
     return names_offsets(m) ? LII_REPORT_OFFSETS : LII_REPORT_IDENTIFIERS;
 }
@@ -100,7 +103,7 @@ static li_status read_loan(lii_records_loan *base, lii_records *records)
     size_t at = 0;
 
     records->order = order_of(p);
-    records->report = report_of(p->mapping);
+    records->report = report_of(p);
     if (p->registry.len > 0)
         return LI_E_NOTSUP;
     loan->is_read = 1;
@@ -111,6 +114,11 @@ static li_status read_loan(lii_records_loan *base, lii_records *records)
         at += slot->n_joined;
     }
     return status;
+}
+
+static void discard_loan_result(lii_records_loan *base, li_status why)
+{
+    ((lii_batch_loan *)(void *)base)->status = why;
 }
 
 /* ---- the event */
@@ -154,7 +162,7 @@ static li_status write_event(void *mapping, li_invocation *invocation, lii_buf *
     lii_loan_unlock(invocation);
     if (loan)
         status = encode_loan(m, loan, event);
-    if (lii_loan_lock(invocation) && loan)
+    if (lii_loan_lock(invocation) && loan && status != LI_OK)
         loan->status = status;
     lii_loan_unlock(invocation);
     if (must_wait)
@@ -172,6 +180,7 @@ void lii_lend(lii_batch_loan *loan, const lii_partition *partition, uint32_t att
                                      .is_of_consumer = m->host.is_consumer,
                                      .retry_after_ms = LII_RETRY_BY_POLICY };
     loan->records.read = read_loan;
+    loan->records.discard_result = discard_loan_result;
     loan->records.error[0] = '\0';
     loan->partition = partition;
     loan->status = LI_OK;

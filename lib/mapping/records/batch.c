@@ -1,0 +1,372 @@
+/* batch.c - the functions of lambdainvoke/batch.h, which handlers call. The first call copies the records from the
+ * mapping's loan or from the JSON event, and attaches them to the invocation. A response can complete the invocation,
+ * which frees that state, so nothing may use it afterwards. */
+#include "base/error.h"
+#include "base/slice.h"
+#include "base/table.h"
+#include "base/utf8.h"
+#include "json/scan.h"
+#include "json/write.h"
+#include "mapping/records/records.h"
+
+typedef struct batch_state {
+    lii_attachment base;
+    lii_records records;
+    li_status status;   /* of reading; after an error there are no records */
+    int fails_whole;    /* a record has failed that no partial batch response can name */
+    size_t next;        /* the index at which li_batch_next goes on */
+    char *message;      /* why reading or the first record has failed; may be NULL */
+    lii_table failures; /* the earliest failed record of each partition or FIFO group */
+} batch_state;
+
+/* ---- reading */
+
+static void batch_state_free(lii_attachment *attachment)
+{
+    batch_state *b = (batch_state *)(void *)attachment;
+
+    lii_records_clear(&b->records);
+    lii_table_fini(&b->failures);
+    lii_free(b->records.allocator, b->message);
+    lii_free(b->records.allocator, b);
+}
+
+static void batch_state_keep(lii_attachment *attachment)
+{
+    (void)attachment;
+}
+
+/* The error must stay. Otherwise a later li_batch_respond could acknowledge records that the handler never saw. */
+static const batch_state batch_without_memory = { .base = { batch_state_keep }, .status = LI_E_NOMEM };
+
+static lii_records_loan *lock_records_loan(li_invocation *invocation)
+{
+    return (lii_records_loan *)(void *)lii_loan_lock(invocation);
+}
+
+static li_status read_from_event(batch_state *b, li_invocation *invocation, int has_loan)
+{
+    lii_records_report of_mapping = b->records.report;
+    li_error err = LI_ERROR_INIT;
+    li_status status;
+    li_slice event;
+
+    if (lii_invocation_goes_on(invocation))
+        return LI_E_TIMEOUT;
+    event.ptr = li_invocation_get_payload(invocation, &event.len);
+    status = lii_records_of_event(&b->records, event, li_invocation_get_attempt(invocation), &err);
+    if (status == LI_E_INVALID)
+        b->message = lii_copy_text(b->records.allocator, err.text, LI_Z);
+    if (has_loan)
+        b->records.report = of_mapping;
+    else if (atomic_load(lii_invocation_turn(invocation))) /* a durable function cannot tell what its mapping takes */
+        b->records.report = LII_REPORT_NOTHING;
+    return status;
+}
+
+static batch_state *batch_state_new(li_invocation *invocation)
+{
+    const li_allocator *allocator = lii_engine_allocator(li_invocation_get_engine(invocation));
+    batch_state *b = lii_alloc(allocator, sizeof *b);
+    lii_records_loan *loan;
+
+    if (!b)
+        return (batch_state *)(uintptr_t)&batch_without_memory;
+    *b = (batch_state){ .base = { batch_state_free }, .records.allocator = allocator };
+    lii_table_init(&b->failures, allocator);
+    loan = lock_records_loan(invocation);
+    b->status = loan ? loan->read(loan, &b->records) : LI_E_NOTSUP;
+    lii_loan_unlock(invocation);
+    if (b->status == LI_E_NOTSUP && b->records.n == 0)
+        b->status = read_from_event(b, invocation, loan != NULL);
+    if (b->status != LI_OK)
+        lii_records_clear(&b->records);
+    return b;
+}
+
+static batch_state *batch_state_of(li_invocation *invocation)
+{
+    batch_state *b = (batch_state *)(void *)lii_attachment_get(invocation);
+    lii_records_loan *loan;
+
+    if (b)
+        return b;
+    b = batch_state_new(invocation);
+    lii_attachment_set(invocation, &b->base);
+    if (b->status != LI_E_NOMEM)
+        return b;
+    loan = lock_records_loan(invocation);
+    if (loan)
+        loan->discard_result(loan, b->status);
+    lii_loan_unlock(invocation);
+    return b;
+}
+
+static const char *batch_error_text(const batch_state *b)
+{
+    if (b->message)
+        return b->message;
+    if (b->status == LI_E_TIMEOUT)
+        return "the invocation timed out before its handler read the records";
+    if (b->status != LI_OK)
+        return li_strerror(b->status);
+    return "a record failed without an error message";
+}
+
+li_status li_batch_read(li_invocation *invocation, size_t *n, li_error *err)
+{
+    const batch_state *b = batch_state_of(invocation);
+
+    if (n)
+        *n = b->records.n;
+    if (b->status == LI_OK)
+        return LI_OK;
+    return lii_error(err, b->status, LI_DETAIL_NONE, NULL, "%s", batch_error_text(b));
+}
+
+const li_batch_record *li_batch_get(li_invocation *invocation, size_t index)
+{
+    const batch_state *b = batch_state_of(invocation);
+
+    return index < b->records.n ? &b->records.all[index]->record : NULL;
+}
+
+const li_record_attribute *li_batch_header(const li_batch_record *record, const char *name)
+{
+    for (size_t i = record && name ? record->n_headers : 0; i > 0; i--)
+        if (lii_slice_is(lii_measured(record->headers[i - 1].name), name))
+            return &record->headers[i - 1];
+    return NULL;
+}
+
+/* ---- failures */
+
+/* Records with the same result stay in order. It is absent for a record that has no order. */
+static li_slice order_group_of(const batch_state *b, const li_batch_record *record)
+{
+    if (b->records.order == LII_ORDER_PARTITION)
+        return record->partition.ptr ? record->partition : LII_S("");
+    return b->records.order == LII_ORDER_KEY ? record->key : lii_piece(NULL, 0);
+}
+
+static int is_held_back(const batch_state *b, const li_batch_record *record)
+{
+    li_slice group = order_group_of(b, record);
+    const lii_record_copy *failed;
+
+    if (b->failures.count == 0 || !group.ptr)
+        return 0;
+    failed = lii_table_get(&b->failures, group.ptr, group.len);
+    return failed && failed->record.index < record->index;
+}
+
+static const li_batch_record *next_record(batch_state *b)
+{
+    while (!b->fails_whole && b->next < b->records.n) {
+        const lii_record_copy *copy = b->records.all[b->next++];
+
+        if (!copy->is_failed && !is_held_back(b, &copy->record))
+            return &copy->record;
+    }
+    return NULL;
+}
+
+/* After a timeout, the mapping delivers the batch again, so the remaining records must not run beside it. */
+const li_batch_record *li_batch_next(li_invocation *invocation)
+{
+    batch_state *b = batch_state_of(invocation);
+
+    return lii_invocation_goes_on(invocation) ? NULL : next_record(b);
+}
+
+/* The record is found by its index, because a binding may pass a copy. An unknown one fails the whole batch. */
+static void fail_record(batch_state *b, const li_batch_record *record, li_slice message)
+{
+    lii_record_copy *copy;
+    li_slice group;
+
+    if (!b->message && message.len > 0)
+        b->message = lii_copy_text(b->records.allocator, message.ptr, message.len);
+    if (b->records.report == LII_REPORT_NOTHING || !record || record->index >= b->records.n) {
+        b->fails_whole = 1;
+        return;
+    }
+    copy = b->records.all[record->index];
+    copy->is_failed = 1;
+    group = order_group_of(b, &copy->record);
+    if (!group.ptr || is_held_back(b, &copy->record))
+        return;
+    if (lii_table_put(&b->failures, group.ptr, group.len, copy, NULL) != LI_OK)
+        b->fails_whole = 1;
+}
+
+int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, const char *message)
+{
+    batch_state *b = batch_state_of(invocation);
+
+    if (b->status == LI_OK)
+        fail_record(b, record, lii_slice(message, LI_Z));
+    return LI_FAILED;
+}
+
+/* ---- the response */
+
+/* Without memory, li_invocation_fail may or may not complete the invocation. This function always does. */
+static int32_t fail_invocation(li_invocation *invocation, const char *type, const char *message)
+{
+    static const char fallback[] = "{\"errorType\":\"Runtime.OutOfMemory\",\"errorMessage\":\"out of memory\"}";
+    lii_json_writer w;
+    lii_buf text;
+
+    lii_buf_init(&text, lii_engine_allocator(li_invocation_get_engine(invocation)));
+    lii_json_begin(&w, &text);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "errorType", type, LI_Z);
+    lii_json_member_string(&w, "errorMessage", message, LI_Z);
+    lii_json_member_string(&w, "requestId", li_invocation_get_request_id(invocation), LI_Z);
+    lii_json_close(&w, '}');
+    if (text.status == LI_OK)
+        li_invocation_fail_document(invocation, text.data, text.len, 0);
+    else
+        li_invocation_fail_document(invocation, fallback, LI_Z, 0);
+    lii_buf_fini(&text);
+    return LI_FAILED;
+}
+
+/* Returns 0 if the record has no usable name. */
+static int write_item_failure(lii_json_writer *w, lii_records_report report, const lii_record_copy *copy)
+{
+    li_slice name = copy->identifier;
+
+    if (name.len == 0 || (report == LII_REPORT_OFFSETS && lii_json_check(name.ptr, name.len, 1, NULL) != 0))
+        return 0;
+    lii_json_open(w, '{');
+    lii_json_key(w, "itemIdentifier");
+    if (report == LII_REPORT_OFFSETS) {
+        lii_json_open(w, '{');
+        lii_json_member_string(w, "partition", copy->record.partition.ptr, copy->record.partition.len);
+        lii_json_key(w, "offset");
+        lii_json_raw(w, name.ptr, name.len);
+        lii_json_close(w, '}');
+    } else {
+        lii_json_string(w, name.ptr, name.len);
+    }
+    lii_json_close(w, '}');
+    return 1;
+}
+
+/* Returns 0 if the failures cannot be reported. */
+static int write_item_failures(const batch_state *b, lii_buf *text)
+{
+    lii_json_writer w;
+
+    lii_json_begin(&w, text);
+    lii_buf_add_z(text, "{\"batchItemFailures\":[");
+    for (size_t i = 0; i < b->records.n; i++) {
+        const lii_record_copy *copy = b->records.all[i];
+        int is_reported = copy->is_failed || is_held_back(b, &copy->record);
+
+        if (is_reported && !write_item_failure(&w, b->records.report, copy))
+            return 0;
+    }
+    return lii_buf_add_z(text, "]}") == LI_OK;
+}
+
+static void tell_mapping(li_invocation *invocation, const char *message)
+{
+    lii_records_loan *loan = lock_records_loan(invocation);
+
+    if (loan) {
+        size_t len = lii_utf8_cut(message, strlen(message), sizeof loan->error - 1);
+
+        memcpy(loan->error, message, len);
+        loan->error[len] = '\0';
+        for (size_t i = 0; i < len; i++) /* it becomes part of one log line */
+            if ((unsigned char)message[i] < ' ')
+                loan->error[i] = ' ';
+    }
+    lii_loan_unlock(invocation);
+}
+
+static int32_t respond_partially(const batch_state *b, li_invocation *invocation)
+{
+    int32_t verdict = LI_FAILED;
+    lii_buf text;
+
+    if (b->message)
+        tell_mapping(invocation, b->message);
+    lii_buf_init(&text, b->records.allocator);
+    if (!write_item_failures(b, &text))
+        fail_invocation(invocation, "RecordFailed", batch_error_text(b));
+    else if (li_invocation_respond(invocation, text.data, text.len) == LI_OK)
+        verdict = LI_DONE;
+    lii_buf_fini(&text);
+    return verdict;
+}
+
+/* A handler that leaves its loop of li_batch_next early has not handled the remaining records, so they fail. */
+int32_t li_batch_respond(li_invocation *invocation)
+{
+    batch_state *b = batch_state_of(invocation);
+    const li_batch_record *record;
+
+    if (b->status != LI_OK)
+        return fail_invocation(invocation, "UnreadableBatch", batch_error_text(b));
+    while (b->next > 0 && (record = next_record(b)) != NULL)
+        fail_record(b, record, LII_S("the handler responded before li_batch_next had returned all records"));
+    if (b->fails_whole)
+        return fail_invocation(invocation, "RecordFailed", batch_error_text(b));
+    if (b->records.report != LII_REPORT_NOTHING)
+        return respond_partially(b, invocation);
+    return li_invocation_respond(invocation, NULL, 0) == LI_OK ? LI_DONE : LI_FAILED;
+}
+
+/* ---- a callback for each record */
+
+/* Returns 0 if the record's handler has given the result of the whole invocation. */
+static int note_verdict(batch_state *b, li_invocation *invocation, const li_batch_record *record, int32_t verdict)
+{
+    lii_buf document = { .allocator = b->records.allocator };
+    int taken = lii_invocation_take_failure(invocation, b->records.report == LII_REPORT_NOTHING ? NULL : &document);
+
+    if (taken < 0)
+        return 0;
+    if (taken || verdict != LI_DONE) {
+        fail_record(b, record, lii_piece(document.data, document.len));
+        lii_buf_fini(&document);
+    }
+    return 1;
+}
+
+static int32_t handle_records(li_invocation *invocation, li_record_handler handler, void *user)
+{
+    batch_state *b = batch_state_of(invocation);
+    int may_be_pending = b->records.n == 1;
+    const li_batch_record *record;
+
+    while ((record = li_batch_next(invocation)) != NULL) {
+        int32_t verdict = handler(invocation, record, user);
+
+        if (verdict == LI_PENDING && may_be_pending)
+            return LI_PENDING;
+        if (verdict == LI_PENDING)
+            return fail_invocation(invocation, "InvalidHandler",
+                                   "a record's handler may return LI_PENDING only in a batch of one record");
+        if (!note_verdict(b, invocation, record, verdict))
+            return LI_FAILED;
+    }
+    return li_batch_respond(invocation);
+}
+
+/* The invocation is retained, because li_invocation_fail completes one that is pending or was taken in poll mode. */
+int32_t li_batch_each(li_invocation *invocation, li_record_handler handler, void *user)
+{
+    int32_t verdict;
+
+    if (!handler)
+        return fail_invocation(invocation, "InvalidHandler", "the handler of li_batch_each must not be NULL");
+    li_invocation_retain(invocation);
+    verdict = handle_records(invocation, handler, user);
+    li_invocation_release(invocation);
+    return verdict;
+}
