@@ -93,6 +93,7 @@ LII_COLD void lii_watch_late(li_invocation *inv, int32_t verdict)
     while (inv->is_telling)
         pthread_cond_wait(&engine->changed, &engine->lock);
     lii_worker_away_locked(lii_self, LII_AWAY_STUCK, 0);
+    atomic_fetch_sub(&lii_self->watch.state, ABANDONED - IDLE); /* or its next batch would not be watched */
     stays = verdict == LI_PENDING && atomic_load(&inv->has_answer) == 0;
     if (verdict == LI_PENDING)
         inv->was_pending = 1;
