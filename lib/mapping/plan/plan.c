@@ -97,7 +97,9 @@ void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_recor
             r->next = p->finished;
             p->finished = r;
         }
-        if (!r->is_finished)
+        if (!r->is_finished && p->options.keys)
+            lii_keyed_add(p, partition, r);
+        else if (!r->is_finished)
             lii_slot_add(p, partition->slots[r->key % p->options.n_slots], r, now_ms);
     }
     lii_plan_update_passing(p, partition);
@@ -269,8 +271,9 @@ static int tell_stop(lii_plan_partition *partition, lii_action *a)
 static int stop(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     int is_open = partition->state == LII_PARTITION_OPEN;
+    int has_work = partition->n_busy > 0 || lii_keyed_must_finish(p, partition);
 
-    if ((partition->n_busy > 0 || (partition->is_passing && may_save(p))) && !lii_is_due(partition->lost_ms, now_ms, a))
+    if ((has_work || (partition->is_passing && may_save(p))) && !lii_is_due(partition->lost_ms, now_ms, a))
         return 0;
     set_passing(p, partition, 0);
     partition->state = LII_PARTITION_STOPPED;
@@ -327,12 +330,16 @@ static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t n
 
     if (partition->state == LII_PARTITION_STOPPED)
         return partition->owes_stop && tell_stop(partition, a);
+    if ((is_leaving || p->is_held) && p->options.keys && lii_keyed_wind_down(p, partition, now_ms, a))
+        return 1;
     if ((is_leaving || p->is_held) && p->options.is_scaled && lii_plan_queue_give_back(partition, a))
         return 1;
     if (is_leaving)
         return stop(p, partition, now_ms, a);
     if (!partition->has_position || p->is_held)
         return 0;
+    if (p->options.keys)
+        return lii_keyed_next(p, partition, now_ms, a);
     if (p->options.is_scaled)
         return lii_plan_queue_next(p, partition, now_ms, a);
     for (i = 0; i < p->options.n_slots; i++) {

@@ -15,19 +15,24 @@
  * back to the broker.
  *
  * Any other queue is "scaled": it gathers messages in its first slot, and moves each batch to a slot of its own
- * (plan_queue.c). */
+ * (plan_queue.c).
+ *
+ * A consumer (li_consume) has no batches. Its plan is "keyed": each record is a task, which waits only for earlier
+ * records of its key (plan_keys.c). Its partitions and checkpoints follow the same rules as all others. */
 #ifndef LII_MAPPING_PLAN_H
 #define LII_MAPPING_PLAN_H
 
 #include "mapping/batch.h"
 
-enum { LII_SLOTS_MOST = 10, LII_PARTS_MOST = 16 };
+enum { LII_SLOTS_MOST = 10, LII_PARTS_MOST = 16, LII_KEY_BUCKETS = 8192 };
 
 typedef struct lii_plan_partition lii_plan_partition;
+typedef struct lii_plan_task lii_plan_task;
 
 typedef struct lii_plan_record {
     struct lii_plan_record *next;   /* in its partition, or in a list that is handed over */
     struct lii_plan_record *behind; /* the next one in its slot */
+    lii_plan_task *task;            /* in a keyed plan */
     uint64_t tumbling_ms;           /* the start of its tumbling window */
     /* when it expires; UINT64_MAX: never (ESM-79, 172); 0: it is undeliverable, and is discarded alone */
     uint64_t until_ms;
@@ -36,6 +41,45 @@ typedef struct lii_plan_record {
     int16_t is_finished; /* is 1 from the start if it was filtered out, or only marks a position */
     int16_t is_end;      /* the partition has no more records after it */
 } lii_plan_record;
+
+/* The unfinished records of one key. Its first task has this. */
+typedef struct lii_plan_key {
+    lii_plan_task *next; /* the first task of another key in the same bucket */
+    lii_plan_task *last; /* NULL: this task is not the first of a key */
+    uint32_t n;
+    int32_t has_failed; /* since the key last had no records */
+} lii_plan_key;
+
+/* An unfinished record of a keyed plan. The caller zeroes it, and sets the first three members. */
+struct lii_plan_task {
+    const char *key; /* NULL: it has none */
+    size_t key_len;
+    uint64_t hash; /* of the key */
+    lii_plan_record *record;
+    lii_plan_partition *partition;
+    lii_plan_task *earlier, *later; /* in its partition */
+    lii_plan_task *behind;          /* the next one of its key */
+    lii_plan_task *child, *next;    /* in a heap. While it is out, next links the caller's lists */
+    lii_plan_key of_key;
+    uint64_t number;   /* its place in the partition, from 1 */
+    uint64_t rank;     /* in its heap */
+    uint32_t attempts; /* that have failed */
+    uint32_t n_unsent; /* failures of its dead letter */
+    int32_t is_spent;  /* it has no attempts left, so running it means sending its dead letter */
+    int32_t is_out;    /* an action has handed it to the caller */
+};
+
+/* The tasks of a partition. */
+typedef struct lii_plan_tasks {
+    lii_plan_task *first, *last;
+    lii_plan_task *unseen;  /* the first that has not been compared with the keys before it */
+    lii_plan_task *ready;   /* a heap, the oldest first */
+    lii_plan_task *delayed; /* a heap by time */
+    lii_plan_task *failing; /* the oldest that has failed */
+    size_t n, n_failing;
+    uint64_t n_added;
+    uint64_t newest_finished; /* a number */
+} lii_plan_tasks;
 
 /* The first records of a slot, once they have been cut off as a batch. Bisecting a batch makes two parts of one. */
 typedef struct lii_plan_part {
@@ -86,13 +130,14 @@ struct lii_plan_partition {
     lii_plan_slot *slots[LII_SLOTS_MOST]; /* options.n_slots of them */
     lii_plan_slot *waiting, *spare;       /* of a scaled queue: batches that wait for a retry, and empty slots */
     lii_plan_record *first, *last;        /* the records after its checkpoint; a scaled queue has none */
+    lii_plan_tasks tasks;                 /* of a keyed plan */
     size_t n, bytes;                      /* of these records */
     uint64_t ready_ms;                    /* no fetch before this time; UINT64_MAX: not before lii_plan_ready */
     uint64_t seen_ms;                     /* all records that arrived earlier have been fetched; 0: unknown */
     uint64_t lost_ms;                     /* it was revoked, and must be stopped by then; UINT64_MAX: it was not */
     uint32_t troubles;                    /* consecutive errors of the source */
     uint32_t first_slot;                  /* its slots take turns while n_startable is limited */
-    uint32_t n_busy;                      /* slots that are not idle */
+    uint32_t n_busy;                      /* slots that are not idle, or tasks that are out */
     uint32_t n_fetches;                   /* of a scaled queue: fetches since its last batch began */
     int32_t state;                        /* LII_PARTITION_* */
     int32_t has_position;                 /* the source has told where it starts */
@@ -122,8 +167,10 @@ typedef struct lii_plan_options {
     int32_t is_fifo; /* a scaled queue with message groups: what was fetched together stays in one slot (ESM-91) */
     /* the batching window starts with its first record, not with the last result (ESM-53) */
     int32_t is_window_of_record;
-    int32_t is_mixing;       /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
-    int32_t needs_positions; /* the first checkpoint waits until all partitions have a position (ESM-105) */
+    int32_t is_mixing;        /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
+    int32_t needs_positions;  /* the first checkpoint waits until all partitions have a position (ESM-105) */
+    int32_t has_dead_letters; /* of a keyed plan: a task without attempts has somewhere to go */
+    lii_plan_task **keys;     /* LII_KEY_BUCKETS of the caller's, NULL at first. NULL: the plan is not keyed */
 } lii_plan_options;
 
 typedef struct lii_plan {
@@ -154,17 +201,21 @@ typedef struct lii_plan {
     int32_t lacks_caller; /* set by the poller: in poll mode, nobody would take a batch, so none is invoked */
     int32_t wants_caller; /* that has kept a batch from starting; the poller clears it */
     int32_t is_full;      /* LII_FULL_*: whether the records of all partitions together fill a batch */
+    uint32_t key_most;    /* set by the caller: a keyed stream looks no further than so many records of one key */
+    int32_t may_finish;   /* set by the caller: a keyed partition that is leaving or held first fills its gaps */
 } lii_plan;
 
 enum {
-    LII_ACTION_WAIT = 0,    /* until at_ms, or until something happens */
-    LII_ACTION_START = 1,   /* start the partition at the source */
-    LII_ACTION_FETCH = 2,   /* at most n records of the partition; with n 0, only its position */
-    LII_ACTION_SAVE = 3,    /* the checkpoint of each partition that is_passing */
-    LII_ACTION_INVOKE = 4,  /* the function, with the first n records of the slot */
-    LII_ACTION_DISCARD = 5, /* the first n records of the slot */
-    LII_ACTION_STOP = 6,    /* stop the partition at the source */
-    LII_ACTION_ADD_SLOT = 7 /* allocate a slot for the partition, and call lii_plan_add_slot */
+    LII_ACTION_WAIT = 0,     /* until at_ms, or until something happens */
+    LII_ACTION_START = 1,    /* start the partition at the source */
+    LII_ACTION_FETCH = 2,    /* at most n records of the partition; with n 0, only its position */
+    LII_ACTION_SAVE = 3,     /* the checkpoint of each partition that is_passing */
+    LII_ACTION_INVOKE = 4,   /* the function, with the first n records of the slot */
+    LII_ACTION_DISCARD = 5,  /* the first n records of the slot */
+    LII_ACTION_STOP = 6,     /* stop the partition at the source */
+    LII_ACTION_ADD_SLOT = 7, /* allocate a slot for the partition, and call lii_plan_add_slot */
+    LII_ACTION_RUN = 8,      /* n tasks, each on its own */
+    LII_ACTION_RETURN = 9    /* give the messages of the tasks back to the queue; they are finished */
 };
 
 /* Why records are discarded. UNWANTED: a scaled queue gets its messages back, because no batch may start. */
@@ -174,6 +225,7 @@ typedef struct lii_action {
     lii_plan_partition *partition;
     lii_plan_slot *slot;  /* INVOKE, DISCARD */
     lii_plan_slot *first; /* INVOKE, DISCARD: all slots that have records in the batch, linked by joined */
+    lii_plan_task *tasks; /* RUN, RETURN: a list by next */
     size_t n;
     size_t wanted;     /* FETCH: the number of records for which batches could start now, including n */
     uint64_t at_ms;    /* WAIT; UINT64_MAX: there is no deadline */
@@ -224,6 +276,15 @@ void lii_plan_split(lii_plan *plan, lii_plan_slot *slot);
 void lii_plan_scatter(lii_plan *plan, lii_plan_slot *slot);
 void lii_plan_discarded(lii_plan *plan, lii_plan_slot *slot);
 void lii_plan_early(lii_plan_slot *slot); /* the state of its tumbling window is too large */
+
+/* ---- facts about a task that is out */
+void lii_plan_task_finished(lii_plan *plan, lii_plan_task *task);  /* it has succeeded, or its dead letter has */
+void lii_plan_task_withdrawn(lii_plan *plan, lii_plan_task *task); /* it did not begin */
+/* Its attempt or its dead letter has failed. wait_ms is UINT64_MAX for the usual backoff. */
+void lii_plan_task_failed(lii_plan *plan, lii_plan_task *task, int is_final, uint64_t wait_ms, uint64_t now_ms);
+int lii_plan_task_is_stuck(const lii_plan *plan, const lii_plan_task *task); /* it is spent, and nothing takes it */
+/* Forgets the tasks of a partition that are not out, or all before its removal. Returns them as a list by next. */
+lii_plan_task *lii_plan_tasks_drop(lii_plan *plan, lii_plan_partition *partition, int is_all);
 
 /* ---- facts for scale.c, to be reported before lii_plan_answered. is_late: the batch had to wait for a thread. */
 void lii_scale_succeeded(lii_plan *plan, int is_late, uint64_t now_ms);

@@ -57,6 +57,32 @@ static void check_partition_records(const lii_plan_partition *partition)
     LII_ASSERT(bytes == partition->bytes);
 }
 
+static void check_tasks(const lii_plan_partition *partition)
+{
+    const lii_plan_task *failing = NULL;
+    size_t n = 0;
+    size_t n_out = 0;
+    size_t n_failing = 0;
+
+    if (partition->tasks.n > RECORDS_WALKED)
+        return;
+    for (const lii_plan_task *t = partition->tasks.last; t; t = t->earlier) {
+        LII_ASSERT(!t->record->is_finished);
+        LII_ASSERT(!t->is_out || !t->key || t->of_key.last); /* only the first of a key runs */
+        n++;
+        if (t->is_out)
+            n_out++;
+        if (t->attempts > 0) {
+            n_failing++;
+            failing = t;
+        }
+    }
+    LII_ASSERT(n == partition->tasks.n);
+    LII_ASSERT(n_out == partition->n_busy);
+    LII_ASSERT(n_failing == partition->tasks.n_failing);
+    LII_ASSERT(failing == partition->tasks.failing);
+}
+
 /* Returns how many of its slots run a batch. That is 0 for a scaled queue, whose running slots are in no list. */
 static uint32_t check_partition(const lii_plan *p, const lii_plan_partition *partition)
 {
@@ -64,10 +90,15 @@ static uint32_t check_partition(const lii_plan *p, const lii_plan_partition *par
     uint32_t n_running = 0;
     uint32_t i;
 
-    check_partition_records(partition);
+    if (!p->options.is_scaled)
+        check_partition_records(partition);
     if (partition->is_passing) {
         LII_ASSERT(partition->first && partition->first->is_finished);
         LII_ASSERT(partition->state != LII_PARTITION_STOPPED);
+    }
+    if (p->options.keys) {
+        check_tasks(partition);
+        return partition->n_busy;
     }
     for (i = 0; i < p->options.n_slots; i++) {
         const lii_plan_slot *slot = partition->slots[i];
@@ -114,7 +145,7 @@ void lii_plan_check(const lii_plan *p)
     LII_ASSERT(n == p->n_partitions);
     LII_ASSERT(n_starting == p->n_starting);
     LII_ASSERT(n_passing == p->n_passing);
-    if (p->options.is_scaled)
+    if (p->options.is_scaled && !p->options.keys)
         LII_ASSERT(p->n_running <= p->n_batches);
     else
         LII_ASSERT(p->n_running == n_running);

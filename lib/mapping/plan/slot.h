@@ -54,6 +54,13 @@ int lii_plan_queue_next(lii_plan *plan, lii_plan_partition *queue, uint64_t now_
 int lii_plan_queue_give_back(lii_plan_partition *queue, lii_action *action);
 void lii_plan_queue_park(lii_plan *plan, lii_plan_slot *slot); /* the slot has become idle */
 
+/* ---- plan_keys.c */
+void lii_keyed_add(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *record);
+int lii_keyed_next(lii_plan *plan, lii_plan_partition *partition, uint64_t now_ms, lii_action *action);
+/* For a partition that is leaving or held: the next action, and whether it still has a task to run. */
+int lii_keyed_wind_down(lii_plan *plan, lii_plan_partition *partition, uint64_t now_ms, lii_action *action);
+int lii_keyed_must_finish(const lii_plan *plan, const lii_plan_partition *partition);
+
 /* ---- scale.c */
 uint32_t lii_scale_room(lii_plan *plan, uint64_t now_ms); /* how many more batches may start */
 void lii_scale_refused(lii_plan *plan);

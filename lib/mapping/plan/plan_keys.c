@@ -1,0 +1,387 @@
+/* plan_keys.c - the part of the plan for consumers, whose records run singly and wait only for their own key. plan.c
+ * asks for actions, and consumer/dispatch.c reports the results.
+ *
+ * The oldest record that may run goes first. Even so, a stream gets gaps: unfinished records before finished ones. A
+ * checkpoint cannot pass them, so a partition fills its gaps before it is given up. key_most keeps that short. */
+#include <string.h>
+
+#include "base/list.h"
+#include "mapping/plan/slot.h"
+
+/* A failing message keeps its whole fetch in memory, so those of a queue are small. */
+enum { STREAM_FETCH_LEAST = 32, QUEUE_FETCH_MOST = 16 };
+
+/* ---- a pairing heap by rank, which needs no memory of its own */
+
+static lii_plan_task *heap_merge(lii_plan_task *root, lii_plan_task *other)
+{
+    lii_plan_task *parent = root;
+    lii_plan_task *child = other;
+
+    if (!root || !other)
+        return root ? root : other;
+    if (other->rank < root->rank) {
+        parent = other;
+        child = root;
+    }
+    child->next = parent->child;
+    parent->child = child;
+    return parent;
+}
+
+static void heap_push(lii_plan_task **heap, lii_plan_task *t, uint64_t rank)
+{
+    t->rank = rank;
+    t->child = NULL;
+    *heap = heap_merge(*heap, t);
+}
+
+static lii_plan_task *heap_pop(lii_plan_task **heap)
+{
+    lii_plan_task *top = *heap;
+    lii_plan_task *rest = top->child;
+    lii_plan_task *pairs = NULL;
+
+    while (rest) {
+        lii_plan_task *one = rest;
+        lii_plan_task *other = one->next;
+
+        rest = other ? other->next : NULL;
+        one = heap_merge(one, other);
+        one->next = pairs;
+        pairs = one;
+    }
+    for (*heap = NULL; pairs; pairs = rest) {
+        rest = pairs->next;
+        *heap = heap_merge(*heap, pairs);
+    }
+    return top;
+}
+
+/* ---- keys */
+
+static int have_same_key(const lii_plan_task *a, const lii_plan_task *b)
+{
+    if (a == b)
+        return 1;
+    return a->hash == b->hash && a->partition == b->partition && a->key_len == b->key_len &&
+           memcmp(a->key, b->key, a->key_len) == 0;
+}
+
+/* The link to the first task of this task's key. It holds NULL if the key has none. */
+static lii_plan_task **find_key(const lii_plan *p, const lii_plan_task *t)
+{
+    lii_plan_task **link = &p->options.keys[t->hash % LII_KEY_BUCKETS];
+
+    while (*link && !have_same_key(*link, t))
+        link = &(*link)->of_key.next;
+    return link;
+}
+
+static int is_new_dead_letter(const lii_plan_task *t)
+{
+    return t->is_spent && t->n_unsent == 0;
+}
+
+/* A new dead letter goes first, so that it is also sent while its partition winds down. */
+static void make_ready(lii_plan_task *t)
+{
+    heap_push(&t->partition->tasks.ready, t, is_new_dead_letter(t) ? 0 : t->number);
+}
+
+/* Makes a task ready, or puts it behind its key. Returns 0 if that key is too far behind, and has not failed. */
+static int admit(const lii_plan *p, lii_plan_task *t)
+{
+    lii_plan_task **first = t->key ? find_key(p, t) : NULL;
+    lii_plan_key *key;
+
+    if (!first || !*first) {
+        if (first) {
+            *first = t;
+            t->of_key = (lii_plan_key){ .last = t, .n = 1 };
+        }
+        make_ready(t);
+        return 1;
+    }
+    key = &(*first)->of_key;
+    if (key->n >= p->key_most && !key->has_failed && !p->options.is_queue)
+        return 0;
+    key->last->behind = t;
+    key->last = t;
+    key->n++;
+    return 1;
+}
+
+static void pass_key_on(const lii_plan *p, const lii_plan_task *t)
+{
+    lii_plan_task **first;
+
+    if (!t->of_key.last)
+        return;
+    first = find_key(p, t);
+    if (!t->behind) {
+        *first = t->of_key.next;
+        return;
+    }
+    *first = t->behind;
+    t->behind->of_key = t->of_key;
+    t->behind->of_key.n--;
+    make_ready(t->behind);
+}
+
+/* ---- the tasks of a partition */
+
+/* plan.c counts the bytes of a stream, because they stay until the checkpoint. */
+void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *record)
+{
+    lii_plan_tasks *all = &partition->tasks;
+    lii_plan_task *t = record->task;
+
+    t->record = record;
+    t->partition = partition;
+    t->number = ++all->n_added;
+    t->earlier = all->last;
+    if (all->last)
+        all->last->later = t;
+    else
+        all->first = t;
+    all->last = t;
+    all->n++;
+    if (!all->unseen)
+        all->unseen = t;
+    if (p->options.is_queue) {
+        partition->bytes += record->size;
+        p->bytes += record->size;
+    }
+}
+
+static void forget_failure(lii_plan_tasks *all, const lii_plan_task *t)
+{
+    all->n_failing--;
+    if (all->failing != t)
+        return;
+    all->failing = all->n_failing > 0 ? t->later : NULL;
+    while (all->failing && all->failing->attempts == 0)
+        all->failing = all->failing->later;
+}
+
+static void remove_task(lii_plan *p, const lii_plan_task *t)
+{
+    lii_plan_partition *partition = t->partition;
+    lii_plan_tasks *all = &partition->tasks;
+    lii_plan_task **from_earlier = t->earlier ? &t->earlier->later : &all->first;
+    lii_plan_task **from_later = t->later ? &t->later->earlier : &all->last;
+
+    *from_earlier = t->later;
+    *from_later = t->earlier;
+    all->n--;
+    if (t->attempts > 0)
+        forget_failure(all, t);
+    pass_key_on(p, t);
+    if (!p->options.is_queue)
+        return;
+    partition->bytes -= t->record->size;
+    p->bytes -= t->record->size;
+    t->record->next = p->finished;
+    p->finished = t->record;
+    if (partition->troubles == 0)
+        partition->ready_ms = 0; /* the message may have blocked its group */
+}
+
+/* ---- results */
+
+static void take_in(lii_plan *p, lii_plan_task *t)
+{
+    LII_ASSERT(t->is_out);
+    t->is_out = 0;
+    t->partition->n_busy--;
+    p->n_running--;
+}
+
+void lii_plan_task_finished(lii_plan *p, lii_plan_task *t)
+{
+    lii_plan_partition *partition = t->partition;
+
+    take_in(p, t);
+    remove_task(p, t);
+    t->record->is_finished = 1;
+    if (t->number > partition->tasks.newest_finished)
+        partition->tasks.newest_finished = t->number;
+    if (t->record == partition->first)
+        lii_plan_update_passing(p, partition);
+}
+
+void lii_plan_task_withdrawn(lii_plan *p, lii_plan_task *t)
+{
+    take_in(p, t);
+    make_ready(t);
+}
+
+static void count_attempt(const lii_plan *p, lii_plan_task *t, int is_final)
+{
+    lii_plan_tasks *all = &t->partition->tasks;
+
+    if (t->attempts == 0)
+        all->n_failing++;
+    if (!all->failing || t->number < all->failing->number)
+        all->failing = t;
+    if (t->attempts < INT32_MAX)
+        t->attempts++;
+    t->of_key.has_failed = 1;
+    t->is_spent = is_final || t->attempts == p->options.max_attempts;
+}
+
+/* A task wakes when its message returns to the queue at the latest. */
+static void delay(lii_plan_task *t, uint64_t due_ms)
+{
+    heap_push(&t->partition->tasks.delayed, t, due_ms < t->record->until_ms ? due_ms : t->record->until_ms);
+}
+
+void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t wait_ms, uint64_t now_ms)
+{
+    take_in(p, t);
+    if (t->is_spent) {
+        t->n_unsent++;
+        delay(t, now_ms + lii_plan_backoff_ms(t->n_unsent));
+        return;
+    }
+    count_attempt(p, t, is_final);
+    if (t->is_spent && p->options.has_dead_letters)
+        make_ready(t);
+    else if (t->is_spent)
+        delay(t, UINT64_MAX);
+    else if (wait_ms == UINT64_MAX)
+        delay(t, now_ms + lii_plan_backoff_ms(t->attempts));
+    else
+        delay(t, now_ms + (wait_ms > 0 ? wait_ms : 1)); /* a virtual clock must move between attempts */
+}
+
+int lii_plan_task_is_stuck(const lii_plan *p, const lii_plan_task *t)
+{
+    return t->is_spent && (t->n_unsent > 0 || !p->options.has_dead_letters);
+}
+
+lii_plan_task *lii_plan_tasks_drop(lii_plan *p, lii_plan_partition *partition, int is_all)
+{
+    lii_plan_task *first = NULL;
+    lii_plan_task *last = NULL;
+
+    for (lii_plan_task *t = partition->tasks.first; t; t = t->later) {
+        t->behind = NULL;
+        if (t->of_key.last) {
+            t->of_key.last = t;
+            t->of_key.n = 1;
+        }
+        if (t->is_out && is_all)
+            take_in(p, t);
+        if (t->is_out)
+            continue;
+        remove_task(p, t);
+        LII_LIST_ADD(first, last, t);
+    }
+    partition->tasks.unseen = NULL;
+    partition->tasks.ready = NULL;
+    partition->tasks.delayed = NULL;
+    return first;
+}
+
+/* ---- actions */
+
+/* Whether the partition has a task that could run. A message that the queue has taken back is forgotten, and comes again. */
+static int find_ready(lii_plan *p, lii_plan_tasks *all, uint64_t now_ms)
+{
+    for (;;) {
+        while (!all->ready && all->unseen && admit(p, all->unseen))
+            all->unseen = all->unseen->later;
+        if (!all->ready || all->ready->record->until_ms > now_ms)
+            return all->ready != NULL;
+        remove_task(p, heap_pop(&all->ready));
+    }
+}
+
+/* Whatever follows a failing record will run again anyway. */
+int lii_keyed_must_finish(const lii_plan *p, const lii_plan_partition *partition)
+{
+    const lii_plan_tasks *all = &partition->tasks;
+    const lii_plan_task *t = all->ready;
+
+    if (!t || !p->may_finish)
+        return 0;
+    if (is_new_dead_letter(t))
+        return p->options.has_dead_letters;
+    if (p->options.is_queue || t->number > all->newest_finished)
+        return 0;
+    return !all->failing || t->number < all->failing->number;
+}
+
+static int has_room(lii_plan *p, lii_plan_partition *partition)
+{
+    if (p->n_startable == 0 && !p->next_up)
+        p->next_up = partition;
+    return p->n_startable > 0;
+}
+
+/* Adds the oldest ready task to the action. Returns 0 if it has to wait. */
+static int hand_out(lii_plan *p, lii_plan_partition *partition, lii_action *a, lii_plan_task **last)
+{
+    lii_plan_task *t = partition->tasks.ready;
+
+    if (p->n_startable == 0 || (!t->is_spent && lii_plan_awaits_caller(p)))
+        return 0;
+    heap_pop(&partition->tasks.ready);
+    LII_LIST_ADD(a->tasks, *last, t);
+    t->is_out = 1;
+    partition->n_busy++;
+    p->n_running++;
+    p->n_startable--;
+    return lii_action_set(a, LII_ACTION_RUN, partition, a->n + 1);
+}
+
+static int fetch_tasks(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
+{
+    size_t n = p->n_startable;
+
+    if (partition->tasks.ready || partition->tasks.unseen || partition->is_ended)
+        return 0;
+    if (lii_plan_waits_for_parent(partition) || lii_plan_is_over_budget(p, partition))
+        return 0;
+    if (!lii_is_due(partition->ready_ms, now_ms, a))
+        return 0;
+    if (!p->options.is_queue && n < STREAM_FETCH_LEAST)
+        n = STREAM_FETCH_LEAST;
+    a->wanted = n;
+    if (p->options.is_queue && n > QUEUE_FETCH_MOST)
+        n = QUEUE_FETCH_MOST;
+    return lii_action_set(a, LII_ACTION_FETCH, partition, n < p->options.fetch_max ? n : p->options.fetch_max);
+}
+
+int lii_keyed_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
+{
+    lii_plan_tasks *all = &partition->tasks;
+    lii_plan_task *last = NULL;
+
+    if (!has_room(p, partition))
+        return 0;
+    while (all->delayed && lii_is_due(all->delayed->rank, now_ms, a))
+        make_ready(heap_pop(&all->delayed));
+    while (find_ready(p, all, now_ms) && hand_out(p, partition, a, &last))
+        continue;
+    return last || fetch_tasks(p, partition, now_ms, a);
+}
+
+int lii_keyed_wind_down(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
+{
+    lii_plan_task *last = NULL;
+
+    if (partition->lost_ms > now_ms && lii_keyed_must_finish(p, partition)) {
+        if (!has_room(p, partition))
+            return 0;
+        while (lii_keyed_must_finish(p, partition) && hand_out(p, partition, a, &last))
+            continue;
+        return last != NULL;
+    }
+    if (!p->options.is_queue || partition->tasks.n == partition->n_busy)
+        return 0;
+    a->tasks = lii_plan_tasks_drop(p, partition, 0);
+    return lii_action_set(a, LII_ACTION_RETURN, partition, 0);
+}
