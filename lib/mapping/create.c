@@ -2,7 +2,7 @@
 #include <lambdainvoke/pattern.h>
 
 #include "base/options.h"
-#include "mapping/mapping.h"
+#include "mapping/consumer/consumer.h"
 
 li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size)
 {
@@ -81,6 +81,10 @@ static void take_id_locked(li_mapping *m)
 {
     li_id id;
 
+    if (m->consumer) {
+        li_id_format(&m->consumer->id, m->info.uuid);
+        return;
+    }
     do {
         lii_engine_new_id(m->engine, &id);
         li_id_format(&id, m->info.uuid);
@@ -98,7 +102,11 @@ static li_status check_pair(li_mapping *m, li_slice replaces, li_mapping **there
     pthread_mutex_lock(&r->lock);
     old = replaces.len > 0 ? lii_mapping_find(r, replaces) : NULL;
     *there = find_pair_locked(r, m);
-    if (replaces.len > 0 && (!*there || *there == old)) {
+    if (old && old->consumer) {
+        *there = NULL;
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "replaces",
+                           "the mapping of a consumer cannot be updated; remove it, and call li_consume again");
+    } else if (replaces.len > 0 && (!*there || *there == old)) {
         *there = NULL;
         if (old)
             take_place_locked(m, old);
@@ -233,7 +241,7 @@ static int allows_spare_thread(const li_mapping *m)
 }
 
 /* Takes over the spec's source, also when it fails. */
-static li_status create(lii_mappings *r, li_mapping_spec *s, li_mapping **mapping, li_error *err)
+static li_status create(lii_mappings *r, li_mapping_spec *s, lii_consumer_settings *consumer, li_mapping **mapping, li_error *err)
 {
     li_mapping *m = lii_mapping_take(r), *there = NULL;
     li_status status;
@@ -243,6 +251,9 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, li_mapping **mappin
         return lii_no_memory(err, "a mapping");
     }
     m->source = s->source;
+    m->consumer = consumer;
+    if (consumer)
+        atomic_fetch_add(&consumer->refs, 1);
     status = fill(m, s, err);
     if (status == LI_OK && !m->source.ops)
         status = lii_source_find(m, 1, err);
@@ -257,7 +268,7 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, li_mapping **mappin
         status = compile_filters(m, s->filtering, err);
     if (!m->filter)
         lii_buf_clear(&m->filters);    /* an empty list is not stored */
-    if (status == LI_OK)
+    if (status == LI_OK && !consumer)
         status = lii_mapping_check_options(m, err);
     if (status == LI_OK)
         status = check_pair(m, lii_measured(s->replaces), &there, err);
@@ -270,6 +281,12 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, li_mapping **mappin
     if (mapping && (status == LI_OK || there))
         *mapping = status == LI_OK ? m : there;
     return status;
+}
+
+li_status lii_mapping_create_consumer(li_engine *engine, li_mapping_spec *spec, lii_consumer_settings *settings, li_mapping **mapping,
+                                      li_error *err)
+{
+    return create(lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL), spec, settings, mapping, err);
 }
 
 li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err)
@@ -289,7 +306,7 @@ li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_m
     if (status == LI_OK)
         status = lii_mapping_check_spec(engine, &s, err);
     if (status == LI_OK)
-        return create(r, &s, mapping, err);
+        return create(r, &s, NULL, mapping, err);
     lii_source_free(&s.source);
     return status;
 }

@@ -107,13 +107,13 @@ static void host_post_event(void *host, int32_t event, const li_source_lane *lan
     pthread_mutex_unlock(&m->registry->lock);
 }
 
-/* A mapping that exists already stays, even if the function's timeout is longer. */
+/* A mapping that exists already stays, even if the function's timeout is longer. A consumer extends the visibility timeout instead. */
 static void host_hides(void *host, uint64_t hidden_ms)
 {
     li_mapping *m = host;
 
     pthread_mutex_lock(&m->registry->lock);
-    if (!m->locked.is_removed)
+    if (!m->locked.is_removed && !m->consumer)
         m->locked.hidden_ms = hidden_ms;
     if (m->locked.is_live)
         lii_mapping_hold_locked(m, NULL);
@@ -165,7 +165,7 @@ static void host_state(void *host, li_status status, const char *reason, const c
     lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, reason);
     lii_mapping_count_error(m, "PollingErrorCount");
     if (is_new)
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s: %s%s%s", m->name, m->info.uuid, reason, text ? ": " : "",
+        lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s: %s%s%s", m->name, m->info.uuid, reason, text ? ": " : "",
                 is_result ? text + sizeof prefix - 1 : text ? text : "");
 }
 

@@ -9,6 +9,14 @@
 
 enum { LINES_A_MINUTE = 20, MINUTE_MS = 60000, TEXT_SIZE = 2048 };
 
+/* A consumer is never silent. */
+const li_logger *lii_mapping_logger(const li_mapping *m)
+{
+    const li_logger *logger = lii_engine_logger(m->engine);
+
+    return logger || !m->consumer ? logger : li_logger_stderr();
+}
+
 void lii_incident_count(li_mapping *m, lii_incident incident, uint64_t n)
 {
     uint64_t *const counters[LII_N_INCIDENTS] = {
@@ -17,6 +25,8 @@ void lii_incident_count(li_mapping *m, lii_incident incident, uint64_t n)
         [LII_INCIDENT_WARNING] = &m->info.warnings,      [LII_INCIDENT_SOURCE] = &m->info.warnings,
     };
 
+    if (!counters[incident])
+        return;
     pthread_mutex_lock(&m->registry->lock);
     *counters[incident] += n;
     pthread_mutex_unlock(&m->registry->lock);
@@ -58,5 +68,5 @@ void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
+    lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
 }

@@ -6,6 +6,7 @@
 
 #include "base/format/names.h"
 #include "base/options.h"
+#include "mapping/consumer/consumer.h"
 
 /* ---- the registry */
 
@@ -32,7 +33,7 @@ static void queue_changed(void *registry, const li_local_queue *queue)
         li_mapping *m = slot->value;
         const char *colon = strrchr(m->info.source_arn, ':');
 
-        if (!m->locked.is_open || !m->is_local || !colon || strcmp(colon + 1, li_local_queue_get_name(queue)) != 0)
+        if (!m->locked.is_open || !m->is_local || m->consumer || !colon || strcmp(colon + 1, li_local_queue_get_name(queue)) != 0)
             continue;
         m->locked.hidden_ms = li_local_queue_get_visibility_timeout_ms(queue);
         lii_mapping_hold_locked(m, NULL);
@@ -89,6 +90,7 @@ static void close_source(li_mapping *m)
     lii_buf_fini(&m->filters);
     lii_source_free(&m->source);
     lii_outage_clear(&m->outage);
+    lii_consumer_settings_release(m->consumer);
 }
 
 static void registry_free(void *registry)
@@ -239,6 +241,7 @@ void lii_mapping_put_back(li_mapping *m)
     memset(&m->info, 0, sizeof m->info);
     memset(&m->options, 0, sizeof m->options);
     m->function = NULL;
+    m->consumer = NULL;
     m->sequence = 0;
     m->is_local = m->is_volatile = m->is_replacing = 0;
     m->next_unused = r->unused;
@@ -285,6 +288,19 @@ li_status lii_mapping_name(li_mapping *m)
     memcpy(m->pair + sizeof m->name, m->info.source_arn, len);
     m->pair_len = sizeof m->name + len;
     return status;
+}
+
+int lii_function_has_mappings(li_engine *engine, const char *name)
+{
+    lii_mappings *r = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
+    lii_mapped_function *f;
+    int has_mappings;
+
+    pthread_mutex_lock(&r->lock);
+    f = lii_table_get(&r->functions, name, strlen(name));
+    has_mappings = f && lii_heap_first(&f->visibility);
+    pthread_mutex_unlock(&r->lock);
+    return has_mappings;
 }
 
 /* ---- removing, enabling */

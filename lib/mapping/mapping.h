@@ -29,6 +29,7 @@ enum { LII_FETCH_MAX = 10, LII_PARTITION_ID_MOST = 512, LII_POSITION_MOST = 4096
 
 typedef struct lii_mappings lii_mappings;
 typedef struct lii_poller lii_poller;
+typedef struct lii_consumer_settings lii_consumer_settings;
 
 /* A function that has mappings. It lives as long as the registry, because journal lines point to its name. */
 typedef struct lii_mapped_function {
@@ -54,6 +55,7 @@ typedef enum lii_incident {
     LII_INCIDENT_LOST,
     LII_INCIDENT_WARNING, /* of the mapping */
     LII_INCIDENT_SOURCE,  /* a warning of its source, which must not crowd out the others */
+    LII_INCIDENT_RETRY,   /* the first failure of a consumer's record; it is only logged */
     LII_N_INCIDENTS
 } lii_incident;
 
@@ -111,6 +113,7 @@ struct li_mapping {
     void *filter;                      /* NULL: all records pass */
     lii_buf filters;                   /* their JSON text, or empty */
     lii_mapping_options options;
+    lii_consumer_settings *consumer;   /* NULL: it is not of li_consume */
     lii_mapped_function *function;
     const char *name;                  /* NAME or NAME:QUALIFIER; it is function->name */
     uint64_t sequence;                 /* of creation */
@@ -156,6 +159,7 @@ li_mapping *lii_mapping_find(const lii_mappings *mappings, li_slice uuid);  /* u
 li_status lii_mapping_none(li_slice uuid, li_error *err);                   /* LI_E_NOT_FOUND */
 li_status lii_mapping_intern(lii_mappings *mappings, li_slice text, const char **out);     /* an empty text becomes NULL */
 void lii_source_free(li_source *source);
+int lii_function_has_mappings(li_engine *engine, const char *name);         /* including removed ones that have not ended */
 
 /* ---- validate.c */
 li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *spec, li_error *err);       /* the rules for all sources */
@@ -167,6 +171,10 @@ lii_json_value lii_mapping_property(const li_mapping *mapping, const char *name)
 /* Opens a stored one. LI_E_NOTSUP: only the application has its source. *is_outage: the source was found, but does not work now. */
 li_status lii_mapping_open(li_mapping *mapping, int *is_outage);
 
+/* As li_mapping_create, without Lambda's rules. The texts of spec are measured. */
+li_status lii_mapping_create_consumer(li_engine *engine, li_mapping_spec *spec, lii_consumer_settings *settings, li_mapping **mapping,
+                                      li_error *err);
+
 /* ---- find.c */
 /* Finds the source by its ARN. is_new is 0 for a stored mapping. LI_E_NOTSUP: only the application has the source. */
 li_status lii_source_find(li_mapping *mapping, int is_new, li_error *err);
@@ -175,6 +183,7 @@ li_status lii_source_find(li_mapping *mapping, int is_new, li_error *err);
 void lii_mapping_host(li_mapping *mapping);             /* fills in host, once for all uses of the memory */
 
 /* ---- incident.c; any thread, without the registry's lock */
+const li_logger *lii_mapping_logger(const li_mapping *mapping);
 void lii_incident_count(li_mapping *mapping, lii_incident incident, uint64_t n);
 /* Also logs it. The text follows "FUNCTION: mapping UUID", so it begins with a space or a colon. */
 void lii_incident_report(li_mapping *mapping, lii_incident incident, uint64_t n, const char *format, ...) __attribute__((format(printf, 4, 5)));

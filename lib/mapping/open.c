@@ -2,6 +2,8 @@
  * here from the mapping's settings and the source's traits. create.c opens a poller, and mapping.c closes it. */
 #include "mapping/poller.h"
 
+#include "mapping/consumer/consumer.h"
+
 enum { BATCHES_AHEAD = 10, BYTES_AHEAD = 67108864, STATE_MOST = 1048576, KAFKA_ATTEMPTS = 11, LOCAL_FETCH_MAX = 64 };
 enum {
     BATCHES_AT_FIRST = 5,
@@ -164,6 +166,7 @@ static void poller_free(lii_poller *p)
     }
     pthread_mutex_unlock(&m->registry->lock);
     lii_done_free(p);
+    lii_consumer_close(p->consumer);
     lii_table_fini(&p->partitions);
     lii_buf_fini(&p->view);
     lii_buf_fini(&p->unsettled);
@@ -234,12 +237,15 @@ li_status lii_poller_open(li_mapping *m, li_error *err)
     lii_buf_init(&p->view, p->allocator);
     lii_buf_init(&p->unsettled, p->allocator);
     read_options(p);
+    m->host.is_consumer = m->consumer != NULL;
     m->host.from = &p->from;
     m->host.on_failure = m->options.on_failure;
     pthread_mutex_lock(&m->registry->lock);
     m->poller = p;
     pthread_mutex_unlock(&m->registry->lock);
-    status = m->ops.open(m->source.self, &m->host, err);
+    status = m->consumer ? lii_consumer_open(p, err) : LI_OK;
+    if (status == LI_OK)
+        status = m->ops.open(m->source.self, &m->host, err);
     if (status != LI_OK) {
         poller_free(p);
         return status;
@@ -261,7 +267,9 @@ void lii_poller_close(li_mapping *m)
     lii_plan_partition *each;
 
     lii_poller_take_posted(p, lii_engine_steady_ms(p->engine));
-    lii_records_release(p, p->plan.finished);
+    for (each = p->plan.first; each && p->consumer && p->options.is_queue; each = each->next)
+        lii_consumer_give_back(lii_partition_of(each), lii_plan_tasks_drop(&p->plan, each, 1));
+    lii_finished_release(p);
     if (p->plan.n_passing > 0 && (!p->plan.options.needs_positions || p->plan.n_starting == 0))
         lii_checkpoints_save(p);
     for (each = p->plan.first; each && m->ops.traits; each = each->next)

@@ -4,6 +4,7 @@
 #include "mapping/poller.h"
 
 #include "backend/queue/local_queue.h"
+#include "mapping/consumer/consumer.h"
 
 enum { END_IS_NEW = 1, END_IS_IN_JOURNAL = 2 }; /* li_mapping.locked.is_ended */
 
@@ -94,6 +95,8 @@ void lii_poller_take_posted(lii_poller *p, uint64_t now_ms)
         next = batch->next_answered;
         lii_batch_end(batch, now_ms);
     }
+    if (p->consumer)
+        lii_consumer_take_results(p->consumer, now_ms);
 }
 
 /* A mapping that is enabled again begins anew once all its partitions have been stopped. */
@@ -167,7 +170,15 @@ li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
         break;
     case LII_ACTION_STOP:
         report_loss(partition);
+        if (p->consumer && a->partition->n_busy > 0)
+            lii_consumer_withdraw(p->consumer);
         lii_partition_stop(partition);
+        break;
+    case LII_ACTION_RUN:
+        lii_consumer_run(p->consumer, a, now_ms);
+        break;
+    case LII_ACTION_RETURN:
+        lii_consumer_give_back(partition, a->tasks);
         break;
     default:
         lii_batch_begin(a, now_ms);
@@ -192,10 +203,7 @@ static uint64_t carry_out(lii_poller *p, uint64_t now_ms)
     int n;
 
     for (n = 0; n < ACTIONS_MOST || p->plan.is_held; n++) {
-        if (p->plan.finished) {
-            lii_records_release(p, p->plan.finished);
-            p->plan.finished = NULL;
-        }
+        lii_finished_release(p);
         p->plan.lacks_caller = p->pulled && !lii_poll_has_caller(p->pulled);
         p->plan.wants_caller = 0;
         if (lii_plan_next(&p->plan, now_ms, &action) == LII_ACTION_WAIT)
@@ -243,18 +251,40 @@ typedef struct turn {
     uint32_t n_before; /* the batches that those mappings have in flight */
 } turn;
 
-/* Whether this server can invoke the function now. Updates p->timeout_ms and p->pulled. */
+/* Whether this server can invoke the function. Updates p->timeout_ms and p->pulled. */
 static int can_invoke(lii_poller *p)
 {
     const li_mapping *m = p->mapping;
     int is_poll;
 
-    if (p->is_stopping)
-        return 0;
     if (lii_function_timeout(m->engine, m->name, &p->timeout_ms, &is_poll) != LI_OK)
         return 0;
     p->pulled = is_poll ? lii_function_pulled(m->engine, m->name) : NULL;
     return !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
+}
+
+static uint64_t run_batches(lii_poller *p, uint64_t now_ms)
+{
+    uint64_t due_ms;
+
+    lii_queued_withdraw(p, now_ms);
+    p->plan.n_startable = lii_queued_room(p);
+    due_ms = carry_out(p, now_ms);
+    if (p->plan.next_up && p->plan.n_startable == 0)
+        lii_queued_await(p);
+    return due_ms;
+}
+
+/* A consumer that stops still fills its gaps. In poll mode, a shutdown has sent the callers away that it needs for this. */
+static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
+{
+    uint64_t due_ms, own_ms;
+
+    p->plan.may_finish = can_run || (can_invoke(p) && !(p->pulled && p->is_stopping));
+    lii_consumer_begin_turn(p->consumer, now_ms);
+    due_ms = carry_out(p, now_ms);
+    own_ms = lii_consumer_end_turn(p->consumer, now_ms);
+    return own_ms < due_ms ? own_ms : due_ms;
 }
 
 /* Listing the partitions needs both the source and the checkpoints in the store. */
@@ -293,7 +323,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         lii_outage_note(&m->outage, LII_METHOD_STATE, LI_OK);
     lii_settle_again(p, now_ms);
     lii_poller_take_posted(p, now_ms);
-    can_run = t->is_wanted && can_invoke(p);
+    can_run = t->is_wanted && !p->is_stopping && can_invoke(p);
     lease = lii_lease_update(p, can_run);
     is_wanted = t->is_wanted && lease != LII_LEASE_ELSEWHERE && (can_run || p->lease == 0);
     set_wanted(p, is_wanted || !m->ops.traits);
@@ -310,11 +340,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         /* a Kafka consumer needs this call to commit the batches that still run */
         m->ops.lanes(m->source.self, NULL, 0, &n);
     }
-    lii_queued_withdraw(p, now_ms);
-    p->plan.n_startable = lii_queued_room(p);
-    due_ms = carry_out(p, now_ms);
-    if (p->plan.next_up && p->plan.n_startable == 0)
-        lii_queued_await(p);
+    due_ms = p->consumer ? run_tasks(p, can_run, now_ms) : run_batches(p, now_ms);
     sweep(p);
     settle_ms = lii_settle_again(p, now_ms);
     if (settle_ms < due_ms)

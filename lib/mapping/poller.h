@@ -20,6 +20,8 @@ typedef struct lii_fetched lii_fetched;
 typedef struct lii_delivery_state lii_delivery_state;
 typedef struct lii_decoded lii_decoded;
 typedef struct lii_done lii_done;
+typedef struct lii_consumer lii_consumer;
+typedef struct lii_task lii_task;
 
 typedef struct lii_polled_record {
     lii_plan_record plan;
@@ -35,6 +37,7 @@ struct lii_fetched {
     lii_fetched *next;          /* in lii_poller.retained */
     size_t capacity;            /* of items */
     lii_polled_record *records; /* after the items; there is one more, for a position */
+    lii_task *tasks;            /* of a consumer: one for each item, after the records */
     li_item items[];
 };
 
@@ -53,6 +56,7 @@ typedef struct lii_blockage {
     uint64_t last_ms;
     uint32_t attempts;
     int32_t is_overrun; /* it waits for a handler that has timed out */
+    int32_t is_stuck;   /* a consumer's record has no attempts left, and no destination takes it */
     char error[LII_ERROR_SHOWN];
 } lii_blockage;
 
@@ -62,6 +66,7 @@ typedef struct lii_figures {
     int64_t age_ms;
     uint32_t attempts;
     int16_t is_stalled;
+    int16_t is_stuck; /* as in lii_blockage */
     int16_t is_shown; /* the partition is being read */
     char position[LII_POSITION_SHOWN];
     char error[LII_ERROR_SHOWN];
@@ -150,6 +155,7 @@ struct lii_poller {
     const li_allocator *allocator;
     lii_plan plan;
     lii_plan_options options;
+    lii_consumer *consumer;                     /* NULL: the mapping runs batches */
     lii_table partitions;                       /* by ID; changed under the registry's lock */
     lii_polled_batch *answered, *last_answered; /* registry lock */
     li_source_position from;                    /* where the mapping begins */
@@ -219,6 +225,7 @@ void lii_partition_stop(const lii_partition *partition);
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
 void lii_partitions_resume(lii_poller *poller); /* the fetches that were put off are due again */
 void lii_records_release(lii_poller *poller, lii_plan_record *records); /* a list by next */
+void lii_finished_release(lii_poller *poller);                          /* those in plan.finished */
 void lii_retained_release(lii_poller *poller);                          /* no message is unsettled any more */
 
 /* ---- invoke.c */

@@ -191,9 +191,13 @@ static li_status check_locked(li_mapping *m, li_error *err)
     if (m->locked.is_removed && m->locked.in_flight == 0)
         return LI_OK;
     refresh_locked(m);
-    while ((partition = next_shown_locked(m, &at)) != NULL)
+    while ((partition = next_shown_locked(m, &at)) != NULL) {
+        if (partition->figures.is_stuck)
+            return unhealthy(m, m->info.source_arn,
+                             "holds a failed record that no dead-letter destination takes; see the log", err);
         if (partition->figures.is_stalled)
             return unhealthy(m, m->info.source_arn, "has work and makes no progress; see its figures and the log", err);
+    }
     if (m->locked.lacks_destination)
         return unhealthy(m, m->options.on_failure, "cannot use its on-failure destination", err);
     return LI_OK;

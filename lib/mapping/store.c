@@ -70,7 +70,7 @@ li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t change
     li_status status;
     lii_buf row;
 
-    if (!lii_store_is_given(m->engine))
+    if (!lii_store_is_given(m->engine) || m->consumer)
         return LI_OK;
     write_settings(m, is_enabled, changed_ms, &row);
     change.value = lii_piece(row.data, row.len);

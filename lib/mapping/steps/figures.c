@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "mapping/consumer/consumer.h"
+
 enum { FRESH_MS = 250 };
 
 static uint64_t later_of(uint64_t one_ms, uint64_t other_ms)
@@ -19,7 +21,7 @@ void lii_figures_note_fetch(lii_partition *partition, uint64_t now_ms)
     const lii_plan_partition *own = &partition->plan;
     int is_empty = own->n == 0 && own->n_busy == 0 && own->slots[0]->n == 0 && !own->waiting;
 
-    if (is_empty)
+    if (is_empty && own->tasks.n == 0)
         partition->work_ms = now_ms;
 }
 
@@ -92,8 +94,12 @@ typedef struct held {
 
 static held find_held(const lii_partition *partition)
 {
-    held h = { .arrival_ms = UINT64_MAX };
+    const lii_plan_tasks *tasks = &partition->plan.tasks;
+    held h = { .n = (int64_t)tasks->n,
+               .arrival_ms = tasks->first ? lii_task_item(tasks->first)->arrival_ms : UINT64_MAX };
 
+    if (partition->poller->consumer)
+        lii_consumer_describe(partition->poller->consumer, partition, &partition->batches->blockage);
     for (const lii_polled_batch *b = partition->batches; b; b = b->next) {
         const li_item *first = b->slot.first ? lii_record_of(b->slot.first)->item : NULL;
 
@@ -160,7 +166,7 @@ static int is_stalled(const lii_partition *partition, const held *h, uint64_t st
     const lii_poller *p = partition->poller;
     uint64_t since_ms;
 
-    if (h->blockage && (h->blockage->is_overrun || keeps_failing(p, h, stall_ms, now_ms)))
+    if (h->blockage && (h->blockage->is_overrun || h->blockage->is_stuck || keeps_failing(p, h, stall_ms, now_ms)))
         return 1;
     if (h->n == 0 && partition->lag_ms == 0)
         return 0;
@@ -190,6 +196,7 @@ static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64
     }
     if (h.blockage) {
         f.attempts = h.blockage->attempts;
+        f.is_stuck = h.blockage->is_stuck != 0;
         memcpy(f.error, h.blockage->error, sizeof f.error);
     }
     f.is_stalled = stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms);
@@ -213,8 +220,8 @@ static void check_destination(li_mapping *m)
     if (is_missing && !was_missing)
         lii_incident_report(
             m, LII_INCIDENT_WARNING, 1,
-            " cannot use its on-failure destination %s, so discarded records may be lost; create that destination, or add an endpoint for it",
-            m->options.on_failure);
+            " cannot use its on-failure destination %s, so %s; create that destination, or add an endpoint for it",
+            m->options.on_failure, m->consumer ? "failed records will wait" : "discarded records may be lost");
 }
 
 static void measure_lag(const lii_poller *p)

@@ -25,8 +25,13 @@ void lii_partitions_remove(lii_poller *p, int is_all)
 {
     lii_plan_partition *each, *next;
 
-    for (each = p->plan.first; each && is_all; each = each->next)
-        each->is_removed = 1;
+    for (each = p->plan.first; each; each = each->next) {
+        if (is_all)
+            each->is_removed = 1;
+        if (each->is_removed && p->consumer)
+            lii_plan_tasks_drop(&p->plan, each, 1);
+    }
+    lii_finished_release(p);
     for (each = lii_plan_remove(&p->plan); each; each = next) {
         lii_partition *partition = lii_partition_of(each);
 

@@ -1,0 +1,267 @@
+/* consume.c - li_consume: checks its arguments, has the part open the source, and creates the function and its mapping. */
+#include <stdio.h>
+
+#include "base/options.h"
+#include "base/sha256.h"
+#include "mapping/consumer/consumer.h"
+#include "mapping/local/consumer.h"
+
+enum { ATTEMPTS = 10, TIMEOUT_MS = 300000, MEMORY_BYTES = 64 << 20, NAME_MOST = 64, OTHER_INVOCATIONS = 100 };
+
+/* A function with this description may be registered again, because an earlier consumer has left it. */
+static const char description[] = "The handler of li_consume";
+
+/* One call of li_consume. */
+typedef struct consume_call {
+    li_engine *engine;
+    const li_part *part;
+    li_part_consumer ends;
+    lii_consumer_settings *settings;
+    const char *function;
+    char default_function[NAME_MOST + 1];
+} consume_call;
+
+li_status li_consume_options_init(li_consume_options *options, size_t size)
+{
+    static const li_consume_options defaults = LI_CONSUME_OPTIONS_INIT;
+
+    return lii_options_init(options, size, &defaults, sizeof defaults);
+}
+
+/* ---- settings */
+
+static const char *null_if_empty(const char *text)
+{
+    return text && text[0] ? text : NULL;
+}
+
+static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler handler, const li_consume_options *o)
+{
+    lii_consumer_settings *s = lii_zalloc(lii_engine_allocator(engine), sizeof *s);
+
+    if (!s)
+        return NULL;
+    atomic_init(&s->refs, 1);
+    s->allocator = lii_engine_allocator(engine);
+    s->handler = handler;
+    s->options.on_dead_letter = o->on_dead_letter;
+    s->options.user = o->user;
+    s->options.release = o->release;
+    s->options.parallel = o->parallel;
+    s->options.memory_bytes = o->memory_bytes ? o->memory_bytes : MEMORY_BYTES;
+    s->options.timeout_ms = o->timeout_ms ? o->timeout_ms : TIMEOUT_MS;
+    s->options.attempts = o->attempts;
+    if (o->attempts == 0 && (null_if_empty(o->dead_letters) || o->on_dead_letter))
+        s->options.attempts = ATTEMPTS;
+    return s;
+}
+
+void lii_consumer_settings_release(void *settings)
+{
+    lii_consumer_settings *s = settings;
+
+    if (!s || atomic_fetch_sub(&s->refs, 1) > 1)
+        return;
+    if (s->options.release)
+        s->options.release(s->options.user);
+    lii_free(s->allocator, s);
+}
+
+/* ---- checks */
+
+static li_status refuse(const char *subject, const char *text, li_error *err)
+{
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, subject, "%s", text);
+}
+
+static li_status check_arguments(const consume_call *call, li_error *err)
+{
+    const li_consume_options *o = &call->settings->options;
+    const li_part *part = call->part;
+
+    if (!call->ends.name)
+        return refuse("name", "the name of the topic or queue is missing", err);
+    if (o->parallel > LII_PARALLEL_MOST)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "parallel",
+                         "parallel must be between 1 and %d, but is %u", LII_PARALLEL_MOST, (unsigned)o->parallel);
+    if (call->ends.dead_letters && o->on_dead_letter)
+        return refuse("dead_letters", "set either dead_letters or on_dead_letter, but not both", err);
+    if (call->ends.dead_letters && strcmp(call->ends.dead_letters, call->ends.name) == 0)
+        return refuse("dead_letters", "dead_letters must differ from the source, where each would fail again", err);
+    if (!part && call->ends.where)
+        return refuse("part", "an address needs a part; pass li_part_kafka(), li_part_amqp() or li_part_aws()", err);
+    if (part && call->ends.source.ops)
+        return refuse("source", "pass either a part or a source of your own, but not both", err);
+    if (part && (part->size < offsetof(li_part, open_consumer) + sizeof part->open_consumer || !part->open_consumer))
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, "part",
+                         "the library \"%s\" has no consumer; pass li_part_kafka(), li_part_amqp() or li_part_aws()",
+                         part->name);
+    return LI_OK;
+}
+
+/* A name that is too long keeps its end, which is where a URL has the queue's name. */
+static const char *name_function(consume_call *call)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+    const char *name = call->ends.name;
+    char *text = call->default_function;
+    size_t len = 0;
+
+    if (call->ends.group)
+        len = (size_t)snprintf(text, NAME_MOST, "%.*s-", NAME_MOST / 2, call->ends.group);
+    if (len + strlen(name) > NAME_MOST)
+        name += len + strlen(name) - NAME_MOST;
+    memcpy(text + len, name, strlen(name) + 1);
+    for (char *at = text; *at; at++)
+        if (!strchr(allowed, *at))
+            *at = '_';
+    return text;
+}
+
+static li_status check_function(const consume_call *call, li_error *err)
+{
+    li_function_info info = { .size = sizeof info };
+
+    if (li_function_describe(call->engine, call->function, LI_Z, NULL, 0, &info, NULL) != LI_OK)
+        return LI_OK;
+    if (strcmp(info.description, description) == 0 && !lii_function_has_mappings(call->engine, call->function))
+        return LI_OK;
+    return lii_error(err, LI_E_CONFLICT, LI_DETAIL_MAPPING_EXISTS, call->function,
+                     "the function %s exists already; give this consumer another name with the option function",
+                     call->function);
+}
+
+/* ---- the steps */
+
+static li_status open_ends(consume_call *call, li_error *err)
+{
+    li_part_consumer *ends = &call->ends;
+    li_status status;
+
+    if (ends->source.ops) {
+        snprintf(ends->source_arn, sizeof ends->source_arn, "%s", ends->name);
+        return ends->dead_letters ? lii_local_open_dead_letters(call->engine, ends, err) : LI_OK;
+    }
+    if (!call->part)
+        return lii_local_open_consumer(call->engine, ends, err);
+    status = call->part->open_consumer(call->engine, ends, err);
+    if (status != LI_OK)
+        ends->source.ops = NULL;
+    return status;
+}
+
+static int32_t handle(li_invocation *invocation, void *environment, void *settings)
+{
+    const lii_consumer_settings *s = settings;
+
+    (void)environment;
+    return li_batch_each(invocation, s->handler, s->options.user);
+}
+
+/* Lambda's limits would refuse the timeout or the parallelism that the caller has asked for. */
+static void raise_limit(li_engine *engine, const char *name, int64_t least)
+{
+    int64_t value = 0;
+
+    if (li_config_get(engine, name, &value) == LI_OK && value < least)
+        li_config_set(engine, name, least, NULL);
+}
+
+static li_status register_function(const consume_call *call, li_error *err)
+{
+    lii_consumer_settings *s = call->settings;
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = lii_slice(call->function, LI_Z);
+    spec.description = LII_S(description);
+    spec.timeout_ms = s->options.timeout_ms;
+    if (s->handler) {
+        atomic_fetch_add(&s->refs, 1);
+        spec.handler = handle;
+        spec.user = s;
+        spec.release = lii_consumer_settings_release;
+    } else {
+        spec.binding = LII_S("poll:");
+    }
+    raise_limit(call->engine, "limits.timeout_max_ms", spec.timeout_ms);
+    if (s->options.parallel > 0)
+        raise_limit(call->engine, "limits.account_concurrency", s->options.parallel + OTHER_INVOCATIONS);
+    return li_function_register(call->engine, &spec, NULL, err);
+}
+
+/* The checkpoints of a local stream are stored under the mapping's UUID, so the next run must get the same one. */
+static void choose_id(const consume_call *call)
+{
+    char text[NAME_MOST + 1 + sizeof call->ends.source_arn];
+    uint8_t digest[LII_SHA256_SIZE];
+
+    snprintf(text, sizeof text, "%.*s %s", NAME_MOST, call->function, call->ends.source_arn);
+    lii_sha256(text, strlen(text), digest);
+    memcpy(call->settings->id.bytes, digest, sizeof call->settings->id.bytes);
+}
+
+static li_status create_mapping(consume_call *call, li_mapping **mapping, li_error *err)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_status status = register_function(call, err);
+
+    if (status != LI_OK)
+        return status;
+    choose_id(call);
+    spec.function = lii_slice(call->function, LI_Z);
+    spec.source_arn = lii_slice(call->ends.source_arn, LI_Z);
+    spec.on_failure = lii_slice(call->ends.on_failure, LI_Z);
+    spec.batch_size = 1;
+    spec.source = call->ends.source;
+    call->ends.source.ops = NULL;
+    status = lii_mapping_create_consumer(call->engine, &spec, call->settings, mapping, err);
+    if (status != LI_OK)
+        li_function_remove(call->engine, call->function, LI_Z, NULL);
+    return status;
+}
+
+/* After an error the destination stays, because another consumer may have the same one. */
+static li_status create_consumer(consume_call *call, li_mapping **mapping, li_error *err)
+{
+    li_status status = check_arguments(call, err);
+
+    if (status != LI_OK)
+        return status;
+    if (!call->function)
+        call->function = name_function(call);
+    status = check_function(call, err);
+    if (status == LI_OK)
+        status = open_ends(call, err);
+    if (status == LI_OK && call->ends.destination.ops)
+        status = li_destination_add(call->engine, call->ends.on_failure, LI_Z, &call->ends.destination, err);
+    return status == LI_OK ? create_mapping(call, mapping, err) : status;
+}
+
+li_status li_consume(li_engine *engine, const li_part *part, const char *where, const char *name,
+                     li_record_handler handler, const li_consume_options *options, li_mapping **mapping, li_error *err)
+{
+    li_consume_options o = LI_CONSUME_OPTIONS_INIT;
+    li_status status = lii_options_read(&o, sizeof o, options, "li_consume_options", err);
+    consume_call call = { .engine = engine, .part = part, .function = null_if_empty(o.function) };
+    lii_mappings *registry;
+
+    if (status == LI_E_NOTSUP) /* the options are of a later release, but their user and source are still ours */
+        o = *options;
+    call.ends = (li_part_consumer){ .size = sizeof call.ends,
+                                    .where = null_if_empty(where),
+                                    .name = null_if_empty(name),
+                                    .group = null_if_empty(o.group),
+                                    .dead_letters = null_if_empty(o.dead_letters),
+                                    .source = o.source };
+    if (status == LI_OK)
+        status = lii_mappings_get(engine, &registry, err);
+    if (status == LI_OK) {
+        call.settings = settings_new(engine, handler, &o);
+        status = call.settings ? create_consumer(&call, mapping, err) : lii_no_memory(err, "a consumer");
+    }
+    lii_source_free(&call.ends.source);
+    if (!call.settings && o.release)
+        o.release(o.user);
+    lii_consumer_settings_release(call.settings);
+    return status;
+}

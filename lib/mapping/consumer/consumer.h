@@ -1,0 +1,115 @@
+/* consumer.h - what the poller does for a mapping of li_consume, in place of running batches.
+ *
+ * The plan hands out single records as tasks. The mapping's turn puts them into a short queue (dispatch.c). Runners take
+ * them from there on the workers, one invocation at a time (runner.c), and a later turn reports their results to the
+ * plan (results.c). So a quick handler needs only one turn for many records, and a slow record delays no other. */
+#ifndef LII_MAPPING_CONSUMER_H
+#define LII_MAPPING_CONSUMER_H
+
+#include "mapping/poller.h"
+
+enum { LII_PARALLEL_MOST = 1024, LII_TASK_ERROR_MOST = 1000 };
+
+/* The arguments of li_consume. Its function and its mapping each have a reference. */
+struct lii_consumer_settings {
+    atomic_int refs;
+    const li_allocator *allocator;
+    li_record_handler handler;
+    li_consume_options options; /* with the defaults filled in, and without its texts and its source */
+    li_id id;                   /* of the mapping; the same in each run */
+};
+
+/* REFUSED: the function was not invoked, so no attempt is counted. */
+typedef enum lii_task_outcome { LII_TASK_DONE, LII_TASK_FAILED, LII_TASK_REFUSED } lii_task_outcome;
+
+struct lii_task {
+    lii_plan_task plan;
+    char *error;              /* of its last attempt; NULL: none, or memory ran out */
+    uint64_t failed_ms;       /* its first failure */
+    uint64_t hidden_until_ms; /* the end of its message's visibility timeout */
+    struct {                  /* of its attempt or its dead letter; the runner writes it */
+        lii_task_outcome outcome;
+        char *error;
+        uint64_t duration_ns;
+        uint64_t retry_after_ms; /* or LII_RETRY_* */
+    } result;
+};
+
+typedef struct lii_runner lii_runner;
+
+struct lii_consumer {
+    lii_poller *poller;
+    const lii_consumer_settings *settings;
+    lii_runner *runners;  /* all of them */
+    uint64_t average_ns;  /* of the handler */
+    uint32_t n_samples;   /* in that average */
+    uint32_t n_workers;   /* as of this turn */
+    uint32_t n_letters;   /* dead letters that are out */
+    uint32_t n_unrefused; /* how many tasks may be out until refused_ms */
+    uint64_t refused_ms;
+    uint64_t letter_ms;   /* when the newest dead letter was handed out */
+    uint64_t result_ms;   /* when a turn last got a result, or filled the empty queue */
+    uint64_t extend_ms;   /* when visibility timeouts are next extended */
+    int is_in_flight;     /* the mapping counts the tasks that are out as one batch */
+    int is_delivering;    /* a shutdown waits for the dead letters */
+    lii_blockage refusal; /* since the function was last invoked */
+    pthread_mutex_t lock; /* no other lock is taken under it */
+    struct {
+        lii_plan_task *first, *last; /* the queue */
+        lii_plan_task *first_result, *last_result;
+        lii_runner *idle;
+        uint32_t n_queued;
+        uint32_t n_active; /* runners */
+        uint32_t n_coming; /* those of them that have no task, and will look for one */
+        int has_tick;      /* a turn comes soon, so a result need not ask for one */
+        int is_finishing;  /* the queued tasks may start during the shutdown */
+    } locked;
+    lii_plan_task *keys[LII_KEY_BUCKETS];
+};
+
+static inline lii_task *lii_task_of(lii_plan_task *task)
+{
+    return (lii_task *)(void *)task;
+}
+
+static inline const li_item *lii_task_item(const lii_plan_task *task)
+{
+    return lii_record_of(task->record)->item;
+}
+
+/* ---- consume.c */
+void lii_consumer_settings_release(void *settings); /* NULL is fine */
+
+/* ---- dispatch.c, in the mapping's turn */
+li_status lii_consumer_open(lii_poller *poller, li_error *err); /* also sets the options of the plan */
+void lii_consumer_close(lii_consumer *consumer);                /* NULL is fine */
+void lii_task_init(const lii_poller *poller, lii_task *task, lii_polled_record *record);
+void lii_consumer_begin_turn(lii_consumer *consumer, uint64_t now_ms);
+void lii_consumer_run(lii_consumer *consumer, const lii_action *action, uint64_t now_ms);
+void lii_consumer_withdraw(lii_consumer *consumer);                      /* the queued tasks go back to the plan */
+uint64_t lii_consumer_end_turn(lii_consumer *consumer, uint64_t now_ms); /* returns when it needs the next */
+
+/* ---- results.c, in the mapping's turn */
+void lii_consumer_take_results(lii_consumer *consumer, uint64_t now_ms);
+void lii_consumer_describe(lii_consumer *consumer, const lii_partition *partition, lii_blockage *blockage);
+
+/* ---- hold.c, in the mapping's turn: the messages of a queue */
+uint64_t lii_consumer_hold_ms(const lii_poller *poller); /* for li_fetch */
+void lii_task_hold(const lii_poller *poller, lii_task *task, lii_plan_record *record);
+uint64_t lii_consumer_extend(lii_consumer *consumer, uint64_t now_ms); /* returns when it is next due */
+void lii_consumer_give_back(const lii_partition *queue, const lii_plan_task *tasks);
+
+/* ---- runner.c */
+/* These two return 0 if memory runs out. The second invokes the task on this thread, for a caller in poll mode. */
+int lii_runner_start(lii_consumer *consumer);
+int lii_runner_invoke(lii_consumer *consumer, lii_task *task);
+int lii_runners_overrun(lii_consumer *consumer, const lii_partition *partition); /* a handler outlasts its timeout */
+void lii_runners_free(lii_consumer *consumer);
+/* Any thread. error is NULL for a success. */
+void lii_task_set_result(const lii_consumer *consumer, lii_task *task, lii_task_outcome outcome, const char *error);
+void lii_task_post(lii_consumer *consumer, lii_task *task); /* hands the result to the next turn */
+
+/* ---- dead_letter.c: makes one attempt on a worker, and posts the task now or later */
+void lii_dead_letter_send(lii_consumer *consumer, lii_task *task);
+
+#endif

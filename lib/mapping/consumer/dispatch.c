@@ -1,0 +1,251 @@
+/* dispatch.c - keeps a consumer's queue of tasks filled, and starts runners for them. The turn in poller.c calls it. */
+#include "base/list.h"
+#include "base/table.h"
+#include "mapping/consumer/consumer.h"
+
+enum {
+    TICK_MS = 5,        /* while tasks are queued, results are collected this often */
+    QUEUED_MOST = 1024, /* besides one task for each runner */
+    RUNNER_NS = 3000,   /* the turn's work for a record limits how many runners a quick handler can use */
+    GAP_MS = 5000,      /* the work of one key that may lie before a finished record */
+    KEY_LEAST = 4,      /* but always so many records */
+    FIRST_GUESS_MS = 100,
+    LETTER_MS = 5000, /* how long a shutdown waits for a dead letter */
+    NO_MEMORY_MS = 1000
+};
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* ---- opening and closing */
+
+li_status lii_consumer_open(lii_poller *p, li_error *err)
+{
+    const li_mapping *m = p->mapping;
+    const li_consume_options *o = &m->consumer->options;
+    lii_consumer *c;
+
+    if (lii_lease_is_needed(p))
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn,
+                         "engines that share a database need a stored mapping for this stream; use li_mapping_create");
+    c = lii_zalloc(p->allocator, sizeof *c);
+    if (!c)
+        return lii_no_memory(err, "a consumer");
+    c->poller = p;
+    c->settings = m->consumer;
+    c->average_ns = FIRST_GUESS_MS * LI_MS_NS;
+    pthread_mutex_init(&c->lock, NULL);
+    p->consumer = c;
+    p->options.keys = c->keys;
+    p->options.is_scaled = p->options.is_queue;
+    p->options.least_running = LII_PARALLEL_MOST;
+    p->options.max_attempts = o->attempts;
+    p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure;
+    p->options.ahead_bytes = (size_t)smaller(o->memory_bytes, SIZE_MAX);
+    return LI_OK;
+}
+
+void lii_consumer_close(lii_consumer *c)
+{
+    if (!c)
+        return;
+    lii_runners_free(c);
+    pthread_mutex_destroy(&c->lock);
+    lii_free(c->poller->allocator, c);
+}
+
+void lii_task_init(const lii_poller *p, lii_task *task, lii_polled_record *record)
+{
+    li_slice key = lii_item_key(p->mapping, record->item);
+
+    task->plan.key = key.ptr;
+    task->plan.key_len = key.len;
+    if (key.ptr)
+        task->plan.hash = lii_hash(key.ptr, key.len);
+    record->plan.task = &task->plan;
+    record->plan.size += sizeof *task + sizeof *record + sizeof *record->item;
+    if (p->options.is_queue)
+        lii_task_hold(p, task, &record->plan);
+}
+
+/* ---- the queue */
+
+/* In poll mode, the callers take the place of the workers. */
+static uint32_t parallel_of(const lii_consumer *c)
+{
+    if (c->settings->options.parallel > 0)
+        return c->settings->options.parallel;
+    return c->settings->handler ? c->n_workers : LII_PARALLEL_MOST;
+}
+
+/* The queue has a task for each runner, and as many more as they finish between two turns. */
+static uint64_t queue_size(const lii_consumer *c)
+{
+    uint64_t width = smaller(parallel_of(c), c->n_workers);
+
+    if (!c->poller->mapping->registry->is_real_time)
+        return width;
+    return width + smaller(width * TICK_MS * LI_MS_NS / c->average_ns, QUEUED_MOST);
+}
+
+static uint32_t what_is_left(uint64_t most, uint32_t used)
+{
+    return most > used ? (uint32_t)(most - used) : 0;
+}
+
+/* How many tasks the plan may hand out. In poll mode, each needs a caller of its own. */
+static uint32_t room_for_tasks(lii_consumer *c, uint64_t now_ms)
+{
+    const lii_poller *p = c->poller;
+    uint32_t n_invoked = p->plan.n_running - c->n_letters;
+    uint32_t room;
+
+    pthread_mutex_lock(&c->lock);
+    room = what_is_left(queue_size(c), c->locked.n_queued);
+    pthread_mutex_unlock(&c->lock);
+    if (p->pulled)
+        room = n_invoked < parallel_of(c) ? 1 : 0;
+    if (now_ms < c->refused_ms)
+        return (uint32_t)smaller(room, what_is_left(c->n_unrefused, n_invoked));
+    return room;
+}
+
+void lii_consumer_withdraw(lii_consumer *c)
+{
+    lii_poller *p = c->poller;
+    lii_plan_task *task, *next;
+
+    pthread_mutex_lock(&c->lock);
+    task = c->locked.first;
+    c->locked.first = NULL;
+    c->locked.last = NULL;
+    c->locked.n_queued = 0;
+    pthread_mutex_unlock(&c->lock);
+    for (; task; task = next) {
+        next = task->next;
+        if (task->is_spent)
+            c->n_letters--;
+        lii_plan_task_withdrawn(&p->plan, task);
+    }
+    p->plan.n_startable = room_for_tasks(c, lii_engine_steady_ms(p->engine));
+}
+
+void lii_consumer_begin_turn(lii_consumer *c, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+
+    c->n_workers = lii_engine_workers(p->engine);
+    if (p->plan.is_held || !p->plan.is_wanted || p->has_revoked)
+        lii_consumer_withdraw(c);
+    p->has_revoked = 0;
+    p->plan.key_most = (uint32_t)smaller(KEY_LEAST + GAP_MS * LI_MS_NS / c->average_ns, UINT32_MAX);
+    p->plan.n_startable = room_for_tasks(c, now_ms);
+}
+
+static void enqueue(lii_consumer *c, const lii_action *a, uint64_t now_ms)
+{
+    lii_plan_task *last = a->tasks;
+
+    for (lii_plan_task *task = a->tasks; task; task = task->next) {
+        last = task;
+        if (task->is_spent) {
+            c->n_letters++;
+            c->letter_ms = now_ms;
+        }
+    }
+    pthread_mutex_lock(&c->lock);
+    if (c->locked.last) {
+        c->locked.last->next = a->tasks;
+    } else {
+        c->locked.first = a->tasks;
+        c->result_ms = now_ms;
+    }
+    c->locked.last = last;
+    c->locked.n_queued += (uint32_t)a->n;
+    c->locked.is_finishing = c->poller->is_stopping;
+    pthread_mutex_unlock(&c->lock);
+}
+
+void lii_consumer_run(lii_consumer *c, const lii_action *a, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+    lii_task *first = lii_task_of(a->tasks);
+
+    if (!p->pulled || first->plan.is_spent) {
+        enqueue(c, a, now_ms);
+    } else if (!lii_runner_invoke(c, first)) {
+        lii_task_set_result(c, first, LII_TASK_REFUSED, li_strerror(LI_E_NOMEM));
+        lii_task_post(c, first);
+    }
+    if (p->pulled)
+        p->plan.n_startable = room_for_tasks(c, now_ms);
+}
+
+/* ---- the end of a turn */
+
+/* More runners would only compete for the queue. That no longer holds once the queue stands still. */
+static uint64_t useful_runners(const lii_consumer *c, int is_moving)
+{
+    if (!is_moving)
+        return parallel_of(c);
+    return smaller(parallel_of(c), 1 + c->average_ns / RUNNER_NS);
+}
+
+/* Returns when the queue needs another look. */
+static uint64_t start_runners(lii_consumer *c, uint64_t now_ms)
+{
+    int is_moving = c->poller->mapping->registry->is_real_time && now_ms < c->result_ms + TICK_MS;
+    uint64_t n;
+    int has_tick;
+
+    pthread_mutex_lock(&c->lock);
+    n = smaller(what_is_left(smaller(c->locked.n_queued, c->n_workers), c->locked.n_coming),
+                what_is_left(useful_runners(c, is_moving), c->locked.n_active));
+    has_tick = (is_moving && c->locked.n_queued > 0) || c->locked.first_result;
+    c->locked.has_tick = has_tick;
+    pthread_mutex_unlock(&c->lock);
+    while (n > 0 && lii_runner_start(c))
+        n--;
+    if (has_tick)
+        return now_ms + TICK_MS;
+    return n > 0 ? now_ms + NO_MEMORY_MS : UINT64_MAX;
+}
+
+static void set_in_flight(lii_consumer *c, int is_in_flight)
+{
+    li_mapping *m = c->poller->mapping;
+
+    if (c->is_in_flight == is_in_flight)
+        return;
+    c->is_in_flight = is_in_flight;
+    pthread_mutex_lock(&m->registry->lock);
+    if (is_in_flight)
+        m->locked.in_flight++;
+    else
+        m->locked.in_flight--;
+    pthread_mutex_unlock(&m->registry->lock);
+}
+
+/* A clean stop would otherwise repeat a record whose dead letter is on its way. Returns when the wait ends. */
+static uint64_t await_letters(lii_consumer *c, uint64_t now_ms)
+{
+    li_engine *engine = c->poller->engine;
+    int is_delivering = c->n_letters > 0 && now_ms < c->letter_ms + LETTER_MS && lii_engine_is_threaded(engine);
+
+    if (c->is_delivering != is_delivering)
+        lii_engine_count_delivery(engine, is_delivering ? 1 : -1);
+    c->is_delivering = is_delivering;
+    return is_delivering ? c->letter_ms + LETTER_MS : UINT64_MAX;
+}
+
+uint64_t lii_consumer_end_turn(lii_consumer *c, uint64_t now_ms)
+{
+    uint64_t due_ms = start_runners(c, now_ms);
+
+    set_in_flight(c, c->poller->plan.n_running > 0);
+    due_ms = smaller(due_ms, await_letters(c, now_ms));
+    due_ms = smaller(due_ms, lii_consumer_extend(c, now_ms));
+    return now_ms < c->refused_ms ? smaller(due_ms, c->refused_ms) : due_ms;
+}

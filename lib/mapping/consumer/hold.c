@@ -1,0 +1,91 @@
+/* hold.c - keeps the messages that a consumer holds invisible in their queue, and gives them back. A short visibility
+ * timeout is extended again and again, so that the messages return soon after a crash. The mapping's turn calls it. */
+#include "mapping/consumer/consumer.h"
+#include "mapping/local/local_queue.h"
+
+enum {
+    LOOK_MS = 5000,
+    MARGIN_MS = 20000, /* a message is extended when less than this is left */
+    FIRST_MS = 30000,
+    EXTENDED_MS = 60000,
+    HELD_MOST_MS = 11 * 3600000, /* SQS hides a message for 12 hours at most */
+    AT_ONCE = 64
+};
+
+static int can_extend(const lii_poller *p)
+{
+    const li_source_ops *ops = &p->mapping->ops;
+
+    return p->options.is_queue && (ops->caps & LI_SOURCE_LEASED) && (ops->change || ops->extend);
+}
+
+uint64_t lii_consumer_hold_ms(const lii_poller *p)
+{
+    return can_extend(p) ? FIRST_MS : p->timeout_ms;
+}
+
+void lii_task_hold(const lii_poller *p, lii_task *task, lii_plan_record *record)
+{
+    task->hidden_until_ms = record->until_ms;
+    if (can_extend(p))
+        record->until_ms = lii_engine_steady_ms(p->engine) + HELD_MOST_MS;
+}
+
+static void extend_queue(const lii_partition *queue, uint64_t now_ms)
+{
+    const li_item *items[AT_ONCE];
+    size_t n = 0;
+
+    for (lii_plan_task *t = queue->plan.tasks.first; t; t = t->later) {
+        if (lii_task_of(t)->hidden_until_ms < now_ms + MARGIN_MS) {
+            lii_task_of(t)->hidden_until_ms = now_ms + EXTENDED_MS;
+            items[n++] = lii_task_item(t);
+        }
+        if (n == AT_ONCE || !t->later) {
+            lii_settle(queue, items, n, LI_SETTLE_EXTEND, EXTENDED_MS);
+            n = 0;
+        }
+    }
+}
+
+uint64_t lii_consumer_extend(lii_consumer *c, uint64_t now_ms)
+{
+    const lii_poller *p = c->poller;
+
+    if (!can_extend(p) || p->plan.bytes == 0)
+        return UINT64_MAX;
+    if (now_ms < c->extend_ms)
+        return c->extend_ms;
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next)
+        extend_queue(lii_partition_of(each), now_ms);
+    c->extend_ms = now_ms + LOOK_MS;
+    return c->extend_ms;
+}
+
+/* A local queue does not count these receives, so restarts move no message to its dead-letter queue. */
+static void give_back_items(const lii_partition *queue, const li_item *const *items, size_t n)
+{
+    const li_mapping *m = queue->poller->mapping;
+    lii_buf list;
+
+    if (m->is_local) {
+        lii_buf_init(&list, queue->poller->allocator);
+        lii_source_local_list(&m->source, items, n, &list);
+        lii_source_local_uncount(&list);
+    }
+    lii_settle(queue, items, n, LI_SETTLE_RETRY, 0);
+}
+
+void lii_consumer_give_back(const lii_partition *queue, const lii_plan_task *tasks)
+{
+    const li_item *items[AT_ONCE];
+    size_t n = 0;
+
+    for (const lii_plan_task *t = tasks; t; t = t->next) {
+        items[n++] = lii_task_item(t);
+        if (n == AT_ONCE || !t->next) {
+            give_back_items(queue, items, n);
+            n = 0;
+        }
+    }
+}

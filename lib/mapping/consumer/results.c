@@ -1,0 +1,225 @@
+/* results.c - reports the results of a consumer's tasks to the plan, settles their messages, and tells the log, the
+ * counters and the figures about them. The mapping's turn calls it. */
+#include <stdio.h>
+
+#include "base/utf8.h"
+#include "mapping/consumer/consumer.h"
+
+enum { SAMPLES = 256, REFUSED_MS = 1000, DELETED_AT_ONCE = 256 };
+
+/* What the results of one turn add up to. */
+typedef struct tally {
+    uint64_t now_ms;
+    uint64_t duration_ns;
+    size_t n_done, n_failed, n_refused;
+    const lii_partition *queue; /* of the messages that are to be deleted */
+    size_t n_deleted;
+    const li_item *deleted[DELETED_AT_ONCE];
+} tally;
+
+static const char *text_of(const char *error)
+{
+    return error ? error : li_strerror(LI_E_NOMEM);
+}
+
+static void report(const lii_consumer *c, lii_incident incident, const lii_task *task, const char *what,
+                   const char *error)
+{
+    const li_item *item = lii_task_item(&task->plan);
+    li_slice name = item->sequence.len > 0 ? item->sequence : item->identifier;
+
+    lii_incident_report(c->poller->mapping, incident, 1, ": record %.*s of %s %s: %s", LII_TEXT(name),
+                        lii_partition_of(task->plan.partition)->id, what, text_of(error));
+}
+
+static void delete_messages(tally *t)
+{
+    if (t->n_deleted > 0)
+        lii_settle(t->queue, t->deleted, t->n_deleted, LI_SETTLE_DONE, 0);
+    t->n_deleted = 0;
+}
+
+static void finish_task(lii_poller *p, lii_task *task, tally *t)
+{
+    lii_partition *partition = lii_partition_of(task->plan.partition);
+
+    if (p->options.is_queue) {
+        if (t->queue != partition || t->n_deleted == DELETED_AT_ONCE)
+            delete_messages(t);
+        t->queue = partition;
+        t->deleted[t->n_deleted++] = lii_task_item(&task->plan);
+    }
+    partition->work_ms = t->now_ms;
+    p->progress_ms = t->now_ms;
+    lii_plan_task_finished(&p->plan, &task->plan);
+}
+
+static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
+{
+    lii_poller *p = c->poller;
+
+    c->n_letters--;
+    if (task->result.outcome == LII_TASK_DONE) {
+        report(c, LII_INCIDENT_DEAD_LETTER, task, "is a dead letter", task->error);
+        lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", 1);
+        lii_explore_note_dead_letters(p->engine, 1);
+        finish_task(p, task, t);
+        return;
+    }
+    report(c, LII_INCIDENT_WARNING, task, "waits, because its dead letter was not taken", task->result.error);
+    lii_mapping_measure(p->mapping, "DestinationDeliveryFailures", 1);
+    lii_plan_task_failed(&p->plan, &task->plan, 0, UINT64_MAX, t->now_ms);
+}
+
+static void take_failure(const lii_consumer *c, lii_task *task, tally *t)
+{
+    lii_poller *p = c->poller;
+    uint64_t wait_ms = task->result.retry_after_ms;
+
+    t->n_failed++;
+    lii_free(p->allocator, task->error);
+    task->error = task->result.error;
+    task->result.error = NULL;
+    if (task->plan.attempts == 0)
+        task->failed_ms = t->now_ms;
+    lii_explore_note_failure(p->engine, p->mapping->name);
+    lii_plan_task_failed(&p->plan, &task->plan, wait_ms == LII_RETRY_NEVER, wait_ms, t->now_ms);
+    if (lii_plan_task_is_stuck(&p->plan, &task->plan))
+        report(c, LII_INCIDENT_WARNING, task,
+               "has no attempts left, and waits for a restart, because the consumer has no dead_letters", task->error);
+    else if (task->plan.attempts == 1 && !task->plan.is_spent)
+        report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
+}
+
+static void show_error(lii_blockage *blockage, const char *prefix, const char *error)
+{
+    size_t len = lii_utf8_cut(error, strlen(error), sizeof blockage->error - strlen(prefix) - 1);
+
+    snprintf(blockage->error, sizeof blockage->error, "%s%.*s", prefix, (int)len, error);
+}
+
+static void take_refusal(lii_consumer *c, lii_task *task, tally *t)
+{
+    t->n_refused++;
+    if (c->refusal.since_ms == 0)
+        c->refusal.since_ms = t->now_ms;
+    show_error(&c->refusal, "the function was not invoked: ", text_of(task->result.error));
+    lii_plan_task_withdrawn(&c->poller->plan, &task->plan);
+}
+
+static void take_result(lii_consumer *c, lii_task *task, tally *t)
+{
+    if (task->plan.is_spent) {
+        take_dead_letter(c, task, t);
+    } else if (task->result.outcome == LII_TASK_REFUSED) {
+        take_refusal(c, task, t);
+    } else if (task->result.outcome == LII_TASK_FAILED) {
+        take_failure(c, task, t);
+    } else {
+        t->n_done++;
+        t->duration_ns += task->result.duration_ns;
+        finish_task(c->poller, task, t);
+    }
+    lii_free(c->poller->allocator, task->result.error);
+    task->result.error = NULL;
+}
+
+/* The average is over roughly the last SAMPLES successes, and is never 0. */
+static void update_average(lii_consumer *c, const tally *t)
+{
+    uint64_t n = c->n_samples + t->n_done;
+
+    if (t->n_done == 0)
+        return;
+    c->average_ns = 1 + ((c->average_ns - 1) * c->n_samples + t->duration_ns) / n;
+    c->n_samples = n < SAMPLES ? (uint32_t)n : SAMPLES;
+}
+
+static void count_invocations(lii_consumer *c, const tally *t)
+{
+    const lii_poller *p = c->poller;
+    li_mapping *m = p->mapping;
+
+    if (t->n_done + t->n_failed == 0)
+        return;
+    c->refusal.since_ms = 0;
+    pthread_mutex_lock(&m->registry->lock);
+    m->info.invoked += t->n_done + t->n_failed;
+    m->info.failed += t->n_failed;
+    if (!p->options.is_queue)
+        m->info.deleted += t->n_done;
+    m->locked.result = t->n_done > 0 ? "OK" : "PROBLEM: Function call failed";
+    pthread_mutex_unlock(&m->registry->lock);
+    lii_poller_count(p, "InvokedEventCount", t->n_done + t->n_failed);
+    lii_poller_count(p, "FailedInvokeEventCount", t->n_failed);
+}
+
+/* After a refusal, such as a throttle, no more records run for a while than the engine has just accepted. */
+static void slow_down(lii_consumer *c, const tally *t)
+{
+    lii_consumer_withdraw(c);
+    c->n_unrefused = c->poller->plan.n_running - c->n_letters;
+    if (t->n_done > 0)
+        c->n_unrefused++;
+    c->refused_ms = t->now_ms + REFUSED_MS;
+}
+
+void lii_consumer_take_results(lii_consumer *c, uint64_t now_ms)
+{
+    lii_plan_task *task, *next;
+    tally t;
+
+    pthread_mutex_lock(&c->lock);
+    task = c->locked.first_result;
+    c->locked.first_result = NULL;
+    c->locked.last_result = NULL;
+    pthread_mutex_unlock(&c->lock);
+    if (!task)
+        return;
+    t = (tally){ .now_ms = now_ms };
+    for (; task; task = next) {
+        next = task->next;
+        take_result(c, lii_task_of(task), &t);
+    }
+    delete_messages(&t);
+    update_average(c, &t);
+    count_invocations(c, &t);
+    if (t.n_refused > 0)
+        slow_down(c, &t);
+    c->result_ms = now_ms;
+}
+
+/* ---- figures */
+
+/* The oldest task that is stuck, or else the oldest that fails. */
+static lii_plan_task *find_worst(const lii_plan *plan, const lii_plan_tasks *all)
+{
+    for (lii_plan_task *t = all->failing; t; t = t->later)
+        if (lii_plan_task_is_stuck(plan, t))
+            return t;
+    return all->failing;
+}
+
+void lii_consumer_describe(lii_consumer *c, const lii_partition *partition, lii_blockage *blockage)
+{
+    const lii_plan *plan = &c->poller->plan;
+    lii_plan_task *worst = find_worst(plan, &partition->plan.tasks);
+    const char *prefix = "";
+
+    *blockage = (lii_blockage){ 0 };
+    if (worst) {
+        blockage->since_ms = lii_task_of(worst)->failed_ms;
+        blockage->attempts = worst->attempts;
+        blockage->is_stuck = lii_plan_task_is_stuck(plan, worst);
+        if (blockage->is_stuck)
+            prefix = worst->n_unsent > 0 ? "its dead letter is not taken: " : "it has no attempts left: ";
+        show_error(blockage, prefix, text_of(lii_task_of(worst)->error));
+    } else if (partition->plan.tasks.n > 0) {
+        *blockage = c->refusal;
+    }
+    if (!blockage->is_stuck && lii_runners_overrun(c, partition)) {
+        blockage->since_ms = lii_engine_steady_ms(c->poller->engine);
+        blockage->is_overrun = 1;
+        show_error(blockage, "", "the handler has timed out, and has not returned yet");
+    }
+}
