@@ -89,7 +89,10 @@ LI_API li_status li_kafka_source_new(const li_kafka_options *options, li_source 
  *
  * IAM authentication is used for the type IAM_AUTH, for an endpoint with sasl.mechanisms=AWS_MSK_IAM, and for a mapping
  * without a secret whose cluster was looked up and offers it. The destination kafka://TOPIC writes to the mapping's
- * cluster, with the mapping's login. */
+ * cluster, with the mapping's login.
+ *
+ * li_consume takes such an endpoint as its address, and needs a group. Its assignors are range and roundrobin, as in
+ * librdkafka itself. */
 LI_API const li_part *li_part_kafka(void);
 
 #ifdef __cplusplus

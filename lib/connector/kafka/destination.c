@@ -41,7 +41,7 @@ li_status lii_kafka_destination_open(lii_kafka *k, li_error *err)
     const char *target = lii_kafka_host_reports(k->host) ? k->host->on_failure : NULL;
     li_status status;
 
-    if (!target || strncmp(target, scheme, sizeof scheme - 1) != 0)
+    if (!target || k->own || strncmp(target, scheme, sizeof scheme - 1) != 0)
         return LI_OK;
     k->dead_topic = target + sizeof scheme - 1;
     if (k->topics || !k->host->add_destination)

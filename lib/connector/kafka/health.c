@@ -58,8 +58,9 @@ static void show_concern(const lii_kafka *k)
     } else if (k->concern == CONCERN_DEAD_TOPIC) {
         snprintf(
             text, sizeof text,
-            "PROBLEM: The on-failure topic %.249s cannot be used (%s), so discarded records may be lost. Create it, and allow the mapping to write to it.",
-            k->dead_topic, rd_kafka_err2str((rd_kafka_resp_err_t)atomic_load(&k->dead_topic_err)));
+            "PROBLEM: The on-failure topic %.249s cannot be used (%s), so %s. Create it, and allow the mapping to write to it.",
+            k->dead_topic, rd_kafka_err2str((rd_kafka_resp_err_t)atomic_load(&k->dead_topic_err)),
+            k->own ? "failed records will wait" : "discarded records may be lost");
         k->host->state(k->host->host, LI_E_IO, "ESM_CONFIG_NOT_VALID", text);
     } else {
         k->host->state(k->host->host, LI_OK, NULL, NULL);

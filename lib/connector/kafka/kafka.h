@@ -13,6 +13,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include <lambdainvoke/batch.h>
 #include <lambdainvoke/destination.h>
 #include <lambdainvoke/kafka.h>
 #include <lambdainvoke/sources.h>
@@ -139,6 +140,7 @@ typedef struct lii_kafka {
     int32_t is_fetching, is_unfetched; /* a lookup is in progress; the last one has failed */
     int32_t is_renewing;               /* the client is to be replaced */
     lii_kafka_topics *topics;          /* NULL: the source needs no producer */
+    struct lii_kafka_clusters *own;    /* of li_consume: a reference to its endpoint; otherwise NULL */
     lii_kafka_producer *producer;      /* with this mapping's login; guarded by the lock of topics, as next is */
     struct lii_kafka *next;
     _Atomic int is_producer_refused;
@@ -188,12 +190,19 @@ static inline int lii_kafka_host_reports(const li_source_host *host)
     return host->size > offsetof(li_source_host, is_stored) && host->report;
 }
 
+/* ---- source.c */
+li_status lii_kafka_check_topic(li_slice topic, li_error *err);
+
 /* ---- settings.c */
+void lii_kafka_configure_consumer(lii_kafka *k, const li_kafka_options *options); /* the defaults of li_consume */
 li_status lii_kafka_configure(lii_kafka *k, const li_kafka_options *options, li_error *err);
 li_status lii_kafka_set_all(rd_kafka_conf_t *conf, const char *const *settings, li_error *err); /* NULL is fine */
 rd_kafka_conf_t *lii_kafka_producer_conf_new(void);
 uint64_t lii_kafka_number(const rd_kafka_conf_t *conf, const char *name);
 int lii_kafka_is_older_than(int major, int minor, int patch); /* about the librdkafka that is loaded */
+
+/* ---- part.c */
+void lii_kafka_clusters_release(void *clusters); /* NULL is fine */
 
 /* ---- ticker.c */
 uint64_t lii_kafka_real_ms(void); /* monotonic, also if the engine's clock is virtual */
@@ -275,6 +284,7 @@ void lii_kafka_buffer_review(lii_kafka *k); /* about once a second */
 /* ---- record.c */
 lii_kafka_record *lii_kafka_record_new(const lii_kafka *k, rd_kafka_message_t *message); /* NULL: out of memory */
 void lii_kafka_record_lend(lii_kafka_record *record, li_item *item);
+li_status lii_kafka_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
 void lii_kafka_record_release(const lii_kafka *k, lii_kafka_record *record);
 
 /* ---- lag.c */

@@ -1,5 +1,5 @@
 /* part.c - clusters by their endpoints: kafka://HOST:PORT,…?SETTING=VALUE&…, for the mappings of an engine that say
- * their topic. */
+ * their topic, and for a consumer. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,17 +13,32 @@ enum { SERVERS_MOST = 2000, PROPERTY_MOST = 520 };
 
 typedef lii_kafka_cluster cluster;
 
-typedef struct clusters {
+typedef struct lii_kafka_clusters {
+    atomic_int refs;
+    char dead_target[sizeof "kafka://" + LII_KAFKA_TOPIC_MOST]; /* of a consumer */
     lii_kafka_topics topics;
     lii_kafka_producer *usual; /* of the first endpoint, for the records of other mappings; may be NULL */
     size_t n;
     cluster all[];
 } clusters;
 
-static void clusters_free(void *self)
+static clusters *clusters_new(size_t capacity)
+{
+    clusters *c = calloc(1, sizeof *c + capacity * sizeof c->all[0]);
+
+    if (!c)
+        return NULL;
+    atomic_init(&c->refs, 1);
+    pthread_mutex_init(&c->topics.lock, NULL);
+    return c;
+}
+
+void lii_kafka_clusters_release(void *self)
 {
     clusters *c = self;
 
+    if (!c || atomic_fetch_sub(&c->refs, 1) > 1)
+        return;
     lii_kafka_producer_free(c->usual, 5000);
     pthread_mutex_destroy(&c->topics.lock);
     while (c->n > 0) {
@@ -149,6 +164,14 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
     return read_settings(c, err);
 }
 
+static li_status add_endpoint(clusters *all, const li_engine *engine, const li_endpoint *endpoint, li_error *err)
+{
+    cluster *c = &all->all[all->n++];
+    li_status status = read_endpoint(c, endpoint, err);
+
+    return status == LI_OK ? decode_settings(c, engine, err) : status;
+}
+
 /* ---- the source of a mapping */
 
 /* A target is a whole ARN, or a prefix that ends with a colon. */
@@ -250,17 +273,36 @@ static const cluster *cluster_at(const clusters *c, const char *servers)
     return NULL;
 }
 
+static li_status source_new(clusters *all, const cluster *c, li_engine *engine, li_kafka_options *o,
+                            lii_json_value properties, li_source *source, li_error *err)
+{
+    const char *arn = o->cluster_arn.len > 0 ? o->cluster_arn.ptr : NULL;
+    lii_kafka_login *login = NULL;
+    li_status status;
+
+    o->servers = lii_slice(c->servers, LI_Z);
+    o->settings = c->settings;
+    status = lii_kafka_login_new(c, engine, arn, properties, &login, err);
+    if (status == LI_OK)
+        status = lii_redact_error(err, li_kafka_source_new(o, source, err), lii_slice(c->uri, LI_Z));
+    if (status != LI_OK) {
+        lii_kafka_login_free(login);
+        return status;
+    }
+    ((lii_kafka *)source->self)->login = login;
+    ((lii_kafka *)source->self)->topics = &all->topics;
+    return LI_OK;
+}
+
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
     lii_json_value properties, topics, topic;
     char servers[SERVERS_MOST], name[PROPERTY_MOST], group[PROPERTY_MOST];
-    lii_kafka_login *login = NULL;
     li_kafka_options o = LI_KAFKA_OPTIONS_INIT;
     clusters *all = user;
     const cluster *c;
     const char *arn = NULL;
     lii_json_value config;
-    li_status status;
     size_t at = 0;
 
     if (wanted->properties.len == 0 ||
@@ -281,22 +323,11 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
         config = lii_json_get(properties, "AmazonManagedKafkaEventSourceConfig", LI_Z);
         arn = wanted->arn;
     }
-    o.servers = lii_slice(c->servers, LI_Z);
     o.shown_servers = lii_slice(servers, LI_Z);
     o.cluster_arn = lii_slice(arn, LI_Z);
     o.topic = text_of(topic, name);
     o.group = text_of(lii_json_get(config, "ConsumerGroupId", LI_Z), group);
-    o.settings = c->settings;
-    status = lii_kafka_login_new(c, engine, arn, properties, &login, err);
-    if (status == LI_OK)
-        status = lii_redact_error(err, li_kafka_source_new(&o, source, err), lii_slice(c->uri, LI_Z));
-    if (status != LI_OK) {
-        lii_kafka_login_free(login);
-        return status;
-    }
-    ((lii_kafka *)source->self)->login = login;
-    ((lii_kafka *)source->self)->topics = &all->topics;
-    return LI_OK;
+    return source_new(all, c, engine, &o, properties, source, err);
 }
 
 /* ---- the part */
@@ -330,8 +361,9 @@ static li_status put(void *self, const li_record *record, li_destination_done do
 
 static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
-    static const li_destination_ops ops = { sizeof ops, 1, LI_DESTINATION_DURABLE, "kafka", put, clusters_free };
-    clusters *c = calloc(1, sizeof *c + n * sizeof c->all[0]);
+    static const li_destination_ops ops = { sizeof ops, 1,   LI_DESTINATION_DURABLE,
+                                            "kafka",    put, lii_kafka_clusters_release };
+    clusters *c = clusters_new(n);
     li_source_finder finder = { sizeof finder, find, c, NULL };
     li_destination topics = { &ops, c };
     li_status status = LI_OK;
@@ -339,17 +371,12 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
     if (!c)
         return lii_no_memory(err, "endpoints");
-    pthread_mutex_init(&c->topics.lock, NULL);
-    for (i = 0; status == LI_OK && i < n; i++) {
-        c->n++;
-        status = read_endpoint(&c->all[i], &endpoints[i], err);
-        if (status == LI_OK)
-            status = decode_settings(&c->all[i], engine, err);
-    }
+    for (i = 0; status == LI_OK && i < n; i++)
+        status = add_endpoint(c, engine, &endpoints[i], err);
     if (status == LI_OK)
         status = create_usual_producer(c, err);
     if (status != LI_OK) {
-        clusters_free(c);
+        lii_kafka_clusters_release(c);
         return status;
     }
     status = li_destination_add(engine, "kafka:", LI_Z, &topics, err); /* which has the clusters from here on */
@@ -358,10 +385,84 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
     return li_source_finder_add(engine, &finder, err);
 }
 
+/* ---- a consumer, whose source and destination share an endpoint of their own */
+
+static li_status put_dead_letter(void *self, const li_record *record, li_destination_done done, void *user,
+                                 li_error *err)
+{
+    li_record letter = *record;
+
+    letter.target = lii_slice(((clusters *)self)->dead_target, LI_Z);
+    return put(self, &letter, done, user, err);
+}
+
+/* Consumers on different clusters can have dead-letter topics of the same name, so each gets a target of its own. */
+static void open_dead_letters(clusters *c, li_part_consumer *consumer)
+{
+    static const li_destination_ops ops = {
+        sizeof ops, 1, LI_DESTINATION_DURABLE, "kafka", put_dead_letter, lii_kafka_clusters_release
+    };
+    static atomic_uint n_opened;
+    lii_kafka *k = consumer->source.self;
+
+    snprintf(c->dead_target, sizeof c->dead_target, "kafka://%s", consumer->dead_letters);
+    snprintf(consumer->on_failure, sizeof consumer->on_failure, "%s#%u", c->dead_target,
+             atomic_fetch_add(&n_opened, 1) + 1);
+    k->dead_topic = c->dead_target + strlen("kafka://");
+    atomic_fetch_add(&c->refs, 1);
+    consumer->destination = (li_destination){ &ops, c };
+}
+
+static li_status open_consumer_on(clusters *c, li_engine *engine, li_part_consumer *consumer, li_error *err)
+{
+    const li_endpoint endpoint = { .size = sizeof endpoint,
+                                   .target = lii_slice(consumer->name, LI_Z),
+                                   .uri = lii_slice(consumer->where ? consumer->where : "", LI_Z) };
+    li_kafka_options o = LI_KAFKA_OPTIONS_INIT;
+    li_status status = add_endpoint(c, engine, &endpoint, err);
+
+    if (status != LI_OK)
+        return status;
+    if (c->all[0].is_looked_up)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "where",
+                         "a consumer needs the addresses of its brokers instead of *");
+    o.topic = lii_slice(consumer->name, LI_Z);
+    o.group = lii_slice(consumer->group, LI_Z);
+    status = source_new(c, &c->all[0], engine, &o, lii_json_root("{}", 2), &consumer->source, err);
+    if (status != LI_OK)
+        return status;
+    ((lii_kafka *)consumer->source.self)->own = c;
+    lii_kafka_configure_consumer(consumer->source.self, &o);
+    snprintf(consumer->source_arn, sizeof consumer->source_arn, "kafka://%s", consumer->name);
+    if (consumer->dead_letters)
+        open_dead_letters(c, consumer);
+    return LI_OK;
+}
+
+static li_status open_consumer(li_engine *engine, li_part_consumer *consumer, li_error *err)
+{
+    li_status status;
+    clusters *c;
+
+    if (!consumer->group)
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_NONE, "group",
+            "a Kafka consumer needs a group, under which the broker stores its position; set the option group");
+    if (consumer->dead_letters && lii_kafka_check_topic(lii_slice(consumer->dead_letters, LI_Z), err) != LI_OK)
+        return LI_E_VALIDATION;
+    c = clusters_new(1);
+    if (!c)
+        return lii_no_memory(err, "an endpoint");
+    status = open_consumer_on(c, engine, consumer, err);
+    if (status != LI_OK)
+        lii_kafka_clusters_release(c);
+    return status;
+}
+
 const li_part *li_part_kafka(void)
 {
-    static const li_part part = { sizeof part,       1,    0,    "kafka", "librdkafka", NULL, 0, "kafka",
-                                  connect_endpoints, NULL, NULL, NULL };
+    static const li_part part = { sizeof part,       1,    0,    "kafka",      "librdkafka", NULL, 0, "kafka",
+                                  connect_endpoints, NULL, NULL, open_consumer };
 
     return &part;
 }

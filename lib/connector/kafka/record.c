@@ -73,6 +73,35 @@ void lii_kafka_record_lend(lii_kafka_record *r, li_item *item)
                        .internal = r };
 }
 
+li_status lii_kafka_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    enum { FEW = 16 };
+    const lii_kafka *k = self;
+    const rd_kafka_headers_t *from = ((const lii_kafka_record *)item->internal)->headers;
+    size_t n = from ? rd_kafka_header_cnt(from) : 0;
+    li_record_attribute few[FEW];
+    li_record_attribute *headers = n > FEW ? lii_calloc(&k->allocator, n, sizeof *headers) : few;
+    li_status status;
+
+    if (!headers)
+        return LI_E_NOMEM;
+    for (size_t i = 0; i < n; i++) {
+        const char *name;
+        const void *value;
+        size_t len;
+
+        rd_kafka_header_get_all(from, i, &name, &value, &len);
+        headers[i] = (li_record_attribute){ lii_slice(name, LI_Z), LII_S("Binary"), { value, len } };
+    }
+    record->headers = headers;
+    record->n_headers = n;
+    status = take(user, record, lii_piece(NULL, 0));
+    record->headers = NULL;
+    if (headers != few)
+        lii_free(&k->allocator, headers);
+    return status;
+}
+
 void lii_kafka_record_release(const lii_kafka *k, lii_kafka_record *r)
 {
     if (--r->refs > 0)

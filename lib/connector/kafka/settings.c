@@ -121,3 +121,13 @@ li_status lii_kafka_configure(lii_kafka *k, const li_kafka_options *o, li_error 
     k->buffer.budget = given(o, queue_setting) ? k->buffer.queue_size : BUDGET;
     return apply_options(k->producer_conf, o, err);
 }
+
+/* The assignors are librdkafka's own default, so a consumer can join the group of the loop that it replaces. They also
+ * repeat nothing in any version of librdkafka (commit.c). The mapping sends a dead letter again after its timeout. */
+void lii_kafka_configure_consumer(lii_kafka *k, const li_kafka_options *o)
+{
+    if (k->is_classic && !given(o, "partition.assignment.strategy"))
+        lii_kafka_set(k->conf, "partition.assignment.strategy", "range,roundrobin", NULL);
+    if (!given(o, "message.timeout.ms") && !given(o, "delivery.timeout.ms"))
+        lii_kafka_set(k->producer_conf, "message.timeout.ms", "30000", NULL);
+}

@@ -68,6 +68,7 @@ static void kafka_free(void *self)
     if (k->producer_conf)
         rd_kafka_conf_destroy(k->producer_conf);
     lii_kafka_login_free(k->login);
+    lii_kafka_clusters_release(k->own);
     lii_buf_fini(&k->text);
     lii_buf_fini(&k->head);
     lii_free(&allocator, k->topic);
@@ -237,7 +238,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .view = lii_kafka_view,
                                    .traits = &lii_log_traits,
                                    .describe = lii_kafka_describe,
-                                   .backlog = kafka_backlog };
+                                   .backlog = kafka_backlog,
+                                   .read = lii_kafka_read };
 
 static int is_topic(li_slice topic)
 {
@@ -247,6 +249,15 @@ static int is_topic(li_slice topic)
         if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-", topic.ptr[i]) || !topic.ptr[i])
             return 0;
     return topic.len > 0 && topic.len <= LII_KAFKA_TOPIC_MOST;
+}
+
+li_status lii_kafka_check_topic(li_slice topic, li_error *err)
+{
+    if (!is_topic(topic))
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "topic", LI_Z,
+                        "a topic name must have 1 to 249 characters of [a-zA-Z0-9._-], but is \"%.*s\"",
+                        LII_TEXT(topic));
+    return LI_OK;
 }
 
 li_status li_kafka_options_init(li_kafka_options *options, size_t size)
@@ -288,10 +299,8 @@ li_status li_kafka_source_new(const li_kafka_options *options, li_source *source
     if (servers.len == 0)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "servers", LI_Z,
                         "servers must have the form \"HOST:PORT,…\"");
-    if (!is_topic(o.topic))
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "topic", LI_Z,
-                        "a topic name must have 1 to 249 characters of [a-zA-Z0-9._-], but is \"%.*s\"",
-                        LII_TEXT(o.topic));
+    if (lii_kafka_check_topic(o.topic, err) != LI_OK)
+        return LI_E_VALIDATION;
     k = lii_calloc(&allocator, 1, sizeof *k);
     if (!k)
         return lii_no_memory(err, "a source");

@@ -193,28 +193,50 @@ void lii_kafka_producer_set(lii_kafka *k, lii_kafka_producer *producer)
     lii_kafka_producer_free(old, producer ? 0 : PURGE_MS);
 }
 
+static li_slice key_of(const li_record *record)
+{
+    if (record->kind == LI_RECORD_CONSUMED)
+        return record->group;
+    for (size_t i = 0; i < record->n_attributes; i++)
+        if (lii_slice_is(record->attributes[i].name, "key"))
+            return record->attributes[i].value;
+    return (li_slice){ NULL, 0 };
+}
+
+/* Only the dead letter of a consumer has headers. */
+static rd_kafka_headers_t *headers_of(const li_record *record)
+{
+    rd_kafka_headers_t *headers;
+
+    if (record->kind != LI_RECORD_CONSUMED)
+        return NULL;
+    headers = rd_kafka_headers_new(record->n_attributes);
+    for (size_t i = 0; i < record->n_attributes; i++) {
+        const li_record_attribute *h = &record->attributes[i];
+
+        rd_kafka_header_add(headers, h->name.ptr, (ssize_t)h->name.len, h->value.ptr, (ssize_t)h->value.len);
+    }
+    return headers;
+}
+
 static li_status produce(rd_kafka_t *client, const char *topic, const li_record *record, delivery *d, li_error *err)
 {
-    li_slice key = { NULL, 0 };
+    rd_kafka_headers_t *headers = headers_of(record);
+    li_slice key = key_of(record);
     rd_kafka_resp_err_t sent;
-    size_t i;
 
-    for (i = 0; i < record->n_attributes; i++) {
-        if (lii_slice_is(record->attributes[i].name, "key")) {
-            key = record->attributes[i].value;
-            break;
-        }
-    }
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wpedantic" /* the macros of librdkafka use statement expressions */
     sent = rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic),
                              RD_KAFKA_V_VALUE((void *)(uintptr_t)record->body.ptr, record->body.len),
-                             RD_KAFKA_V_KEY((void *)(uintptr_t)key.ptr, key.len),
+                             RD_KAFKA_V_KEY((void *)(uintptr_t)key.ptr, key.len), RD_KAFKA_V_HEADERS(headers),
                              RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_OPAQUE(d), RD_KAFKA_V_END);
 #pragma GCC diagnostic pop
-    if (sent != RD_KAFKA_RESP_ERR_NO_ERROR)
-        return lii_fail(err, status_of(sent), LI_DETAIL_NONE, topic, LI_Z, "%s", rd_kafka_err2str(sent));
-    return LI_OK;
+    if (sent == RD_KAFKA_RESP_ERR_NO_ERROR)
+        return LI_OK;
+    if (headers)
+        rd_kafka_headers_destroy(headers);
+    return lii_fail(err, status_of(sent), LI_DETAIL_NONE, topic, LI_Z, "%s", rd_kafka_err2str(sent));
 }
 
 static lii_kafka_producer *producer_of_locked(const lii_kafka_topics *t, const li_record *record)
