@@ -225,7 +225,7 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
     all->refs = 1;
     lii_buf_init(&all->text, s->allocator);
     s->depth.polled_ms = lii_aws_now_ms();
-    s->trouble = lii_sqs_read(answer, host, all);
+    s->trouble = lii_sqs_parse(answer, host, all);
     for (i = 0; i < all->n; i++) {
         if (all->messages[i].sent_ms == 0)
             all->messages[i].sent_ms = now_ms;

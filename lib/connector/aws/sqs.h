@@ -108,7 +108,7 @@ typedef struct lii_sqs_source {
 } lii_sqs_source;
 
 /* ---- sqs_event.c: pure. LI_E_JSON: it is no answer of SQS */
-li_status lii_sqs_read(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all);
+li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all);
 
 /* ---- sqs_change.c */
 void lii_sqs_changes_begin(lii_sqs_source *source, const char *region);

@@ -108,7 +108,7 @@ static void settle_text(const lii_buf *text, li_slice *s)
     s->ptr = text->data + (uintptr_t)s->ptr;
 }
 
-li_status lii_sqs_read(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all)
+li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all)
 {
     lii_json_value messages, m, attributes;
     size_t at = 0;
