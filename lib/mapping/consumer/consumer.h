@@ -110,6 +110,6 @@ void lii_task_set_result(const lii_consumer *consumer, lii_task *task, lii_task_
 void lii_task_post(lii_consumer *consumer, lii_task *task); /* hands the result to the next turn */
 
 /* ---- dead_letter.c: makes one attempt on a worker, and posts the task now or later */
-void lii_dead_letter_send(lii_consumer *consumer, lii_task *task);
+void lii_task_send_dead_letter(lii_consumer *consumer, lii_task *task);
 
 #endif

@@ -126,7 +126,7 @@ static li_status send_letter(lii_consumer *c, lii_task *task, lii_record_copy *c
     return LI_OK;
 }
 
-void lii_dead_letter_send(lii_consumer *c, lii_task *task)
+void lii_task_send_dead_letter(lii_consumer *c, lii_task *task)
 {
     const li_consume_options *o = &c->settings->options;
     const lii_partition *partition = lii_partition_of(task->plan.partition);

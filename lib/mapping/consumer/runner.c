@@ -200,7 +200,7 @@ static int conclude(lii_runner *r)
 static int work_on_task(lii_runner *r, runner_step step)
 {
     if (r->task->plan.is_spent) {
-        lii_dead_letter_send(r->consumer, r->task);
+        lii_task_send_dead_letter(r->consumer, r->task);
         r->task = NULL;
         return 1;
     }
