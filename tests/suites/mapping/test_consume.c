@@ -1,0 +1,619 @@
+/* test_consume.c - the rules of li_consume, on local sources and the virtual clock. The value of each record is its number.
+ * tests/brokers has the same rules on real servers. */
+#include <stdlib.h>
+
+#include "support/fixture.h"
+
+#define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
+
+enum { RECORDS_MOST = 3000, NO_KEY = -1, ALWAYS = 1000000 };
+enum { TOPIC, STREAM, FIFO, STANDARD, N_KINDS };
+
+typedef struct sent {
+    int key;
+    int n_failures; /* attempts that are to fail */
+    int is_final;
+    uint64_t retry_after_ms, takes_ms;
+    int n_runs, n_done, n_dead;
+    uint64_t starts_ms[8], end_ms;
+} sent;
+
+static world w;
+static li_error why = LI_ERROR_INIT;
+static li_consume_options options;
+static li_local_stream *stream;
+static li_local_queue *queue;
+static int kind, n_records, n_released;
+static sent records[RECORDS_MOST];
+static char uuid[LI_ID_TEXT_SIZE], log_text[20000], dead_error[200];
+static li_status dead_status;
+
+static uint64_t now_ms(void)
+{
+    return li_clock_now_ns(w.clock) / LI_MS_NS;
+}
+
+static void pass(uint64_t ms)
+{
+    MUST(li_clock_advance(w.clock, ms * LI_MS_NS, NULL));
+}
+
+static int is_finished(const sent *r)
+{
+    return (r->n_done > 0 && r->end_ms <= now_ms()) || r->n_dead > 0;
+}
+
+static int count_finished(void)
+{
+    int n = 0;
+
+    for (int i = 0; i < n_records; i++)
+        n += is_finished(&records[i]);
+    return n;
+}
+
+static int count_running(void)
+{
+    int n = 0;
+
+    for (int i = 0; i < n_records; i++)
+        n += records[i].end_ms > now_ms();
+    return n;
+}
+
+static void check_order(const sent *r)
+{
+    for (const sent *before = records; before < r && r->key != NO_KEY && kind != STANDARD; before++)
+        if (before->key == r->key && !is_finished(before))
+            ck_abort_msg("record %d has overtaken record %d", (int)(r - records), (int)(before - records));
+}
+
+static int32_t handle(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    sent *r = &records[atoi(record->value.ptr)];
+
+    (void)user;
+    check_order(r);
+    if (r->n_runs < 8)
+        r->starts_ms[r->n_runs] = now_ms();
+    r->end_ms = now_ms() + r->takes_ms;
+    li_invocation_simulate(invocation, r->takes_ms * LI_MS_NS);
+    if (r->n_runs++ >= r->n_failures) {
+        r->n_done++;
+        return LI_DONE;
+    }
+    if (r->is_final)
+        MUST(li_invocation_no_retry(invocation));
+    if (r->retry_after_ms)
+        MUST(li_invocation_retry_after(invocation, r->retry_after_ms));
+    return li_batch_fail(invocation, record, "out of \"stock\"");
+}
+
+static li_status take_dead_letter(void *user, const li_batch_record *record, const char *error)
+{
+    (void)user;
+    snprintf(dead_error, sizeof dead_error, "%s", error);
+    if (dead_status == LI_OK)
+        records[atoi(record->value.ptr)].n_dead++;
+    return dead_status;
+}
+
+static void count_release(void *user)
+{
+    (void)user;
+    n_released++;
+}
+
+static void keep_line(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    (void)level;
+    snprintf(log_text + strlen(log_text), sizeof log_text - strlen(log_text), "%.*s\n", (int)len, text);
+}
+
+static const char *source_name(void)
+{
+    return kind == FIFO ? "orders.fifo" : "orders";
+}
+
+static void begin_with(int of_kind, const li_allocator *allocator)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_NO_HANDLERS, "test", keep_line };
+    static const li_logger logger = { &ops, NULL };
+    li_engine_options engine = LI_ENGINE_OPTIONS_INIT;
+    li_local_stream_options s = LI_LOCAL_STREAM_OPTIONS_INIT;
+    li_local_queue_options q = LI_LOCAL_QUEUE_OPTIONS_INIT;
+
+    kind = of_kind;
+    n_records = n_released = 0;
+    log_text[0] = '\0';
+    dead_status = LI_OK;
+    options = (li_consume_options)LI_CONSUME_OPTIONS_INIT;
+    options.parallel = 8;
+    options.release = count_release;
+    MUST(li_clock_virtual_new(NULL, NULL, &w.clock));
+    engine.clock = w.clock;
+    engine.logger = &logger;
+    engine.allocator = allocator;
+    MUST(li_engine_new(&w.engine, &engine, &why));
+    s.name = q.name = li_z(source_name());
+    q.is_fifo = kind == FIFO;
+    if (kind == TOPIC)
+        MUST(li_local_log_new(w.engine, &s, &stream, &why));
+    else if (kind == STREAM)
+        MUST(li_local_stream_new(w.engine, &s, &stream, &why));
+    else
+        MUST(li_local_queue_new(w.engine, &q, &queue, &why));
+}
+
+static void begin(int of_kind)
+{
+    begin_with(of_kind, NULL);
+}
+
+static void end(void)
+{
+    MUST(li_engine_free(w.engine));
+    MUST(li_clock_free(w.clock));
+}
+
+static sent *send_record(int key)
+{
+    li_local_send message = LI_LOCAL_SEND_INIT;
+    char name[16], value[16];
+
+    snprintf(name, sizeof name, "k%d", key);
+    snprintf(value, sizeof value, "%d", n_records);
+    message.body = li_z(value);
+    message.group = li_z(name);
+    if (kind == TOPIC)
+        MUST(li_local_log_put(stream, 0, key == NO_KEY ? NULL : name, LI_Z, value, LI_Z, NULL));
+    else if (kind == STREAM)
+        MUST(li_local_stream_put(stream, name, LI_Z, value, LI_Z, NULL));
+    else
+        MUST(li_local_queue_send_message(queue, &message));
+    records[n_records] = (sent){ .key = key };
+    return &records[n_records++];
+}
+
+static void consume_with(li_record_handler handler)
+{
+    li_mapping *mapping;
+
+    MUST(li_consume(w.engine, NULL, NULL, source_name(), handler, &options, &mapping, &why));
+    snprintf(uuid, sizeof uuid, "%s", li_mapping_get_uuid(mapping));
+    pass(0);
+}
+
+static void consume(void)
+{
+    consume_with(handle);
+}
+
+static int committed(void)
+{
+    uint64_t offset = 0;
+
+    li_local_log_get_committed(stream, 0, &offset);
+    return (int)offset;
+}
+
+static void check_once(void)
+{
+    for (int i = 0; i < n_records; i++)
+        if (records[i].n_done + records[i].n_dead != 1)
+            ck_abort_msg("record %d has succeeded %d times, and has %d dead letters", i, records[i].n_done,
+                         records[i].n_dead);
+    if (kind == TOPIC)
+        ck_assert_int_eq(committed(), n_records);
+    if (kind == FIFO || kind == STANDARD)
+        ck_assert_uint_eq(li_local_queue_count(queue), 0);
+    MUST(li_engine_check_backends(w.engine, &why));
+}
+
+/* ---- parallelism */
+
+START_TEST(test_1024_records_of_one_partition_run_at_once)
+{
+    begin(_i % N_KINDS);
+    for (int i = 0; i < 1100; i++)
+        send_record(_i == N_KINDS ? NO_KEY : i)->takes_ms = 1000;
+    options.parallel = 1024;
+    consume();
+    ck_assert_int_eq(count_running(), 1024);
+    pass(2000);
+    check_once();
+    end();
+    ck_assert_int_eq(n_released, 1);
+}
+END_TEST
+
+START_TEST(test_a_throttle_uses_no_attempt)
+{
+    begin(TOPIC);
+    options.attempts = 1;
+    consume();
+    MUST(li_function_set_concurrency(w.engine, "orders", LI_Z, 2, &why));
+    for (int i = 0; i < 40; i++)
+        send_record(i)->takes_ms = 100;
+    pass(2000);
+    check_once();
+    end();
+}
+END_TEST
+
+/* ---- failures */
+
+START_TEST(test_only_the_key_of_a_failed_record_waits)
+{
+    begin(_i);
+    for (int i = 0; i < 30; i++)
+        send_record(i % 10);
+    records[4].n_failures = 3;
+    consume();
+    ck_assert_int_eq(count_finished(), kind == STANDARD ? 29 : 27);
+    ck_assert(kind != TOPIC || committed() == 4);
+    check_contains(log_text, "will be retried: out of \"stock\"");
+    pass(7000);
+    ck_assert_uint_eq(records[4].starts_ms[1], 1000);
+    ck_assert_uint_eq(records[4].starts_ms[2], 3000);
+    ck_assert_uint_eq(records[4].starts_ms[3], 7000);
+    check_once();
+    end();
+}
+END_TEST
+
+/* Both times are far beyond a queue's visibility timeout. */
+START_TEST(test_retry_after_and_no_retry)
+{
+    begin(_i);
+    *send_record(0) = (sent){ .key = 0, .n_failures = 1, .retry_after_ms = 3600000 };
+    *send_record(1) = (sent){ .key = 1, .n_failures = 1, .is_final = 1 };
+    send_record(2)->takes_ms = 200000;
+    options.on_dead_letter = take_dead_letter;
+    consume();
+    ck_assert_int_eq(records[1].n_dead, 1);
+    ck_assert_str_eq(dead_error, "out of \"stock\"");
+    pass(3600000);
+    ck_assert_uint_eq(records[0].starts_ms[1], 3600000);
+    check_once();
+    end();
+}
+END_TEST
+
+START_TEST(test_the_timeout_is_for_one_record)
+{
+    begin(TOPIC);
+    for (int i = 0; i < 20; i++)
+        send_record(0)->takes_ms = 900;
+    *send_record(0) = (sent){ .takes_ms = 1100, .n_failures = ALWAYS };
+    options.timeout_ms = 1000;
+    options.attempts = 1;
+    options.on_dead_letter = take_dead_letter;
+    consume();
+    pass(20000);
+    check_contains(dead_error, "timed out");
+    check_once();
+    end();
+}
+END_TEST
+
+START_TEST(test_the_others_go_on_until_the_budget_is_full)
+{
+    begin(TOPIC);
+    *send_record(0) = (sent){ .n_failures = 1 };
+    for (int i = 1; i < RECORDS_MOST; i++)
+        send_record(i % 2);
+    options.memory_bytes = 500000;
+    consume();
+    ck_assert_int_gt(count_finished(), 250);
+    ck_assert_int_lt(count_finished(), 1000);
+    pass(1000);
+    check_once();
+    end();
+}
+END_TEST
+
+/* ---- dead letters */
+
+START_TEST(test_a_dead_letter_has_its_bytes_origin_and_error)
+{
+    li_local_message letter = { .size = sizeof letter };
+    li_local_queue *dead;
+
+    begin(TOPIC);
+    dead = add_queue(w.engine, "dead");
+    send_record(0);
+    send_record(0)->n_failures = ALWAYS;
+    send_record(1);
+    options.dead_letters = "dead";
+    consume();
+    pass(600000);
+    ck_assert_int_eq(records[1].n_runs, 10);
+    ck_assert_int_eq(committed(), 3);
+    ck_assert_uint_eq(li_local_queue_count(dead), 1);
+    MUST(li_local_queue_peek(dead, 0, &letter));
+    ck_assert(letter.body_len == 1 && letter.body[0] == '1' && letter.n_attributes == 2);
+    ck_assert_mem_eq(letter.attributes[0].value.ptr, "orders-0@1", 10);
+    ck_assert_mem_eq(letter.attributes[1].value.ptr, "out of \"stock\"", 14);
+    end();
+}
+END_TEST
+
+START_TEST(test_a_record_waits_while_its_dead_letter_fails)
+{
+    begin(_i);
+    send_record(0)->n_failures = ALWAYS;
+    send_record(0);
+    options.attempts = 2;
+    options.on_dead_letter = take_dead_letter;
+    dead_status = LI_E_DENIED;
+    consume();
+    pass(3600000);
+    ck_assert_int_eq(records[0].n_runs, 2);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    check_contains(why.text, "no dead-letter destination takes");
+    dead_status = LI_OK;
+    pass(60000);
+    check_once();
+    end();
+}
+END_TEST
+
+START_TEST(test_without_a_destination_nothing_is_dropped)
+{
+    begin(_i);
+    *send_record(0) = (sent){ .n_failures = 1, .is_final = 1 };
+    consume();
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    check_contains(log_text, "no dead_letters");
+    pass(3600000);
+    ck_assert_int_eq(records[0].n_runs, 1);
+    MUST(li_mapping_remove(w.engine, uuid, LI_Z, &why));
+    pass(0);
+    consume();
+    check_once();
+    end();
+    ck_assert_int_eq(n_released, 2);
+}
+END_TEST
+
+START_TEST(test_a_message_is_held_for_less_than_12_hours)
+{
+    begin(STANDARD);
+    *send_record(0) = (sent){ .n_failures = 1, .is_final = 1 };
+    consume();
+    pass(12 * 3600000);
+    check_once();
+    end();
+}
+END_TEST
+
+/* ---- positions */
+
+/* Key 0 has half of the records, so it would fall behind by 150 seconds. */
+START_TEST(test_a_slow_key_leaves_a_gap_that_a_rebalance_can_fill)
+{
+    begin(TOPIC);
+    for (int i = 0; i < RECORDS_MOST; i++)
+        send_record(i % 2 ? i : 0)->takes_ms = 100;
+    consume();
+    pass(25000);
+    ck_assert_int_gt(count_finished(), committed());
+    MUST(li_local_log_revoke(stream, 0, 30000));
+    pass(6000);
+    ck_assert_int_eq(count_running(), 0);
+    ck_assert_int_eq(count_finished(), committed());
+    ck_assert_int_lt(committed(), 1000);
+    end();
+}
+END_TEST
+
+static int below(unsigned *seed, int n)
+{
+    return rand_r(seed) % n;
+}
+
+static void interrupt(unsigned *seed, int is_clean)
+{
+    if (kind == TOPIC && below(seed, 2)) {
+        MUST(li_local_log_revoke(stream, 0, is_clean ? 30000 : (uint64_t)below(seed, 3) * 20));
+        pass((uint64_t)below(seed, 300));
+        MUST(li_local_log_assign(stream, 0));
+    } else {
+        MUST(li_mapping_set_enabled(w.engine, uuid, LI_Z, 0, &why));
+        pass((uint64_t)below(seed, 300));
+        MUST(li_mapping_set_enabled(w.engine, uuid, LI_Z, 1, &why));
+    }
+}
+
+/* A clean run has no retries and no lost partitions, and must repeat nothing. A queue never repeats a success. */
+START_TEST(test_random_work_with_interruptions)
+{
+    unsigned seed = (unsigned)_i;
+    int is_clean = _i / N_KINDS % 2;
+    int n_keys = 1 + below(&seed, 30);
+
+    begin(_i % N_KINDS);
+    options.parallel = 1 + (uint32_t)below(&seed, 12);
+    options.attempts = is_clean ? 1 : 3;
+    options.on_dead_letter = take_dead_letter;
+    consume();
+    while (n_records < 400) {
+        for (int n = below(&seed, 20); n > 0; n--) {
+            sent *r = send_record(below(&seed, n_keys));
+
+            r->takes_ms = (uint64_t)below(&seed, 4) * 15;
+            r->n_failures = below(&seed, 20) ? 0 : 1 + below(&seed, 4);
+        }
+        pass((uint64_t)below(&seed, 200));
+        ck_assert_int_le(count_running(), options.parallel);
+        for (int i = kind == TOPIC ? committed() : 0; i-- > 0;)
+            if (!is_finished(&records[i]))
+                ck_abort_msg("the commit has passed record %d", i);
+        if (below(&seed, 4) == 0)
+            interrupt(&seed, is_clean);
+    }
+    pass(600000);
+    ck_assert_int_eq(count_finished(), n_records);
+    if (is_clean || kind == FIFO || kind == STANDARD)
+        check_once();
+    end();
+}
+END_TEST
+
+/* ---- poll mode, exploring and errors */
+
+static li_invocation *next_of(const char *value, uint32_t attempt)
+{
+    li_invocation *invocation;
+
+    MUST(li_next(w.engine, NULL, 0, 0, &invocation));
+    ck_assert_ptr_nonnull(invocation);
+    ck_assert_str_eq(li_batch_get(invocation, 0)->value.ptr, value);
+    ck_assert_uint_eq(li_batch_get(invocation, 0)->attempt, attempt);
+    check_contains(li_invocation_get_payload(invocation, NULL), "\"eventSource\"");
+    return invocation;
+}
+
+START_TEST(test_a_binding_takes_records_in_poll_mode)
+{
+    li_invocation *first, *other;
+
+    begin(_i);
+    send_record(0);
+    send_record(1);
+    options.attempts = 2;
+    options.on_dead_letter = take_dead_letter;
+    consume_with(NULL);
+    pass(3600000);
+    first = next_of("0", 1);
+    other = next_of("1", 1);
+    MUST(li_respond_error(first, "Error", "once"));
+    ck_assert_int_eq(li_batch_respond(other), LI_DONE);
+    records[1].n_done++;
+    pass(1000);
+    MUST(li_respond_error(next_of("0", 2), "Error", "twice"));
+    pass(0);
+    ck_assert_str_eq(dead_error, "twice");
+    check_once();
+    end();
+}
+END_TEST
+
+/* The first test expects no duplicate, and the second an order between keys. The third expects only what is promised. */
+START_TEST(test_a_consumer_can_be_explored)
+{
+    li_explore_report report = LI_EXPLORE_REPORT_INIT;
+    li_explorer *explorer;
+
+    MUST(li_explorer_new(NULL, &explorer, &why));
+    while (li_explorer_next(explorer) != LI_EXPLORE_OVER) {
+        begin(TOPIC);
+        MUST(li_explorer_attach(explorer, w.engine, &why));
+        for (int i = 0; i < 3; i++)
+            send_record(i % 2);
+        consume();
+        pass(10000);
+        const int results[] = { records[0].n_done == 1, records[0].starts_ms[0] <= records[1].starts_ms[0],
+                                committed() == 3 };
+        end();
+        MUST(li_explorer_end(explorer, results[_i]));
+    }
+    MUST(li_explorer_report(explorer, &report));
+    ck_assert_int_eq(report.verdict, _i < 2 ? LI_EXPLORE_BUG : LI_EXPLORE_PASSES);
+    ck_assert_uint_gt(report.n_scenarios, 1);
+    li_explorer_free(explorer);
+}
+END_TEST
+
+static void expect_refusal(const li_part *part, const char *where, const char *name, const char *text)
+{
+    int before = n_released;
+
+    ck_assert_int_ne(li_consume(w.engine, part, where, name, handle, &options, NULL, &why), LI_OK);
+    check_contains(why.text, text);
+    ck_assert_int_eq(n_released, before + 1);
+}
+
+START_TEST(test_wrong_arguments_are_refused)
+{
+    static const li_part storage = { .size = sizeof storage, .version = 1, .name = "tape" };
+
+    begin(TOPIC);
+    expect_refusal(NULL, NULL, "", "name");
+    expect_refusal(NULL, NULL, "odres", "odres");
+    expect_refusal(NULL, "kafka://h:1", "orders", "needs a part");
+    expect_refusal(&storage, "tape:", "orders", "has no consumer");
+    options.dead_letters = "orders";
+    expect_refusal(NULL, NULL, "orders", "must differ");
+    options.dead_letters = NULL;
+    options.parallel = 1025;
+    expect_refusal(NULL, NULL, "orders", "but is 1025");
+    options.parallel = 0;
+    consume();
+    expect_refusal(NULL, NULL, "orders", "exists already");
+    add_function(w.engine, "echo", echo, NULL);
+    options.function = "echo";
+    expect_refusal(NULL, NULL, "orders", "exists already");
+    end();
+}
+END_TEST
+
+/* Each allocation fails once, until a run needs no more. */
+START_TEST(test_a_failed_allocation_loses_no_record)
+{
+    for (uint64_t n = 0, n_fired = 1; n_fired > 0; n++) {
+        li_fault_rule rule = LI_FAULT_RULE_INIT;
+        li_allocator allocator;
+        li_local_queue *dead;
+        li_faulty *faulty;
+
+        MUST(li_faulty_new(1, &faulty));
+        MUST(li_faulty_allocator(faulty, NULL, &allocator));
+        begin_with(_i, &allocator);
+        dead = add_queue(w.engine, "dead");
+        send_record(0)->n_failures = 1;
+        send_record(0);
+        send_record(1)->n_failures = ALWAYS;
+        options.dead_letters = "dead";
+        options.attempts = 3;
+        rule.after = n;
+        MUST(li_faulty_add(faulty, &rule));
+        if (li_consume(w.engine, NULL, NULL, source_name(), handle, &options, NULL, &why) != LI_OK)
+            consume();
+        pass(600000);
+        n_fired = li_faulty_fired(faulty, NULL);
+        ck_assert_msg(count_finished() == 2 && li_local_queue_count(dead) == 1, "allocation %d: %s", (int)n, log_text);
+        end();
+        ck_assert_uint_eq(li_faulty_blocks(faulty), 0);
+        li_faulty_free(faulty);
+    }
+}
+END_TEST
+
+Suite *suite_consume(void);
+Suite *suite_consume(void)
+{
+    Suite *suite = suite_create("consume");
+    TCase *tcase = tcase_create("rules");
+
+    tcase_add_loop_test(tcase, test_1024_records_of_one_partition_run_at_once, 0, N_KINDS + 1);
+    tcase_add_test(tcase, test_a_throttle_uses_no_attempt);
+    tcase_add_loop_test(tcase, test_only_the_key_of_a_failed_record_waits, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_retry_after_and_no_retry, 0, N_KINDS);
+    tcase_add_test(tcase, test_the_timeout_is_for_one_record);
+    tcase_add_test(tcase, test_the_others_go_on_until_the_budget_is_full);
+    tcase_add_test(tcase, test_a_dead_letter_has_its_bytes_origin_and_error);
+    tcase_add_loop_test(tcase, test_a_record_waits_while_its_dead_letter_fails, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_without_a_destination_nothing_is_dropped, 0, N_KINDS);
+    tcase_add_test(tcase, test_a_message_is_held_for_less_than_12_hours);
+    tcase_add_test(tcase, test_a_slow_key_leaves_a_gap_that_a_rebalance_can_fill);
+    tcase_add_loop_test(tcase, test_random_work_with_interruptions, 0, 48);
+    tcase_add_loop_test(tcase, test_a_binding_takes_records_in_poll_mode, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_a_consumer_can_be_explored, 0, 3);
+    tcase_add_test(tcase, test_wrong_arguments_are_refused);
+    tcase_add_loop_test(tcase, test_a_failed_allocation_loses_no_record, 0, N_KINDS);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
