@@ -310,6 +310,8 @@ int32_t li_batch_respond(li_invocation *invocation)
     batch_state *b = batch_state_of(invocation);
     const li_batch_record *record;
 
+    if (lii_invocation_take_failure(invocation, NULL) < 0) /* a response would replace li_invocation_fail's error */
+        return LI_FAILED;
     if (b->status != LI_OK)
         return fail_invocation(invocation, "UnreadableBatch", batch_error_text(b));
     while (b->next > 0 && (record = next_record(b)) != NULL)

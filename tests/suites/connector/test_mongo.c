@@ -7,6 +7,7 @@
 #include "support/contracts.h"
 #include "support/mongo_stage.h"
 #include "support/mongod.h"
+#include "support/same_records.h"
 #include "contract/patient_run.h"
 
 static mongod there;
@@ -77,6 +78,44 @@ START_TEST(test_esm_160_esm_161_esm_320_the_event_has_each_change_as_extended_js
     ck_assert_str_eq(f.event + strlen(f.event) - 31, "}}}],\"eventSource\":\"aws:docdb\"}");
     check_ids(1, 15);
     ck_assert_int_eq(f.runs, 2); /* of ten, and of four */
+}
+END_TEST
+
+static int32_t fail_second_run(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    static const char before_id[] = "\"fullDocument\":{\"_id\":";
+
+    (void)user;
+    if (++f.runs == 2)
+        return li_batch_fail(invocation, record, "as told");
+    f.ids[f.n++] = atoi(strstr(record->value.ptr, before_id) + strlen(before_id));
+    return LI_DONE;
+}
+
+static int32_t read_records(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    ck_assert_pstr_eq(same_records_differ(invocation, SAME_BUT_ATTEMPT), NULL);
+    return li_batch_each(invocation, fail_second_run, user);
+}
+
+START_TEST(test_records_equal_those_of_the_event_and_a_failed_one_comes_again)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    char properties[300];
+
+    snprintf(properties, sizeof properties, "{\"DocumentDBEventSourceConfig\":%s}", orders);
+    spec.source_arn = li_z(CLUSTER);
+    spec.function = li_z("records");
+    spec.properties = li_z(properties);
+    spec.position = LI_POSITION_TRIM_HORIZON;
+    spec.response_types = LI_MAPPING_REPORT_BATCH_ITEM_FAILURES;
+    add_function(w.engine, "records", read_records, NULL);
+    ck_assert_int_eq(same_records_register(w.engine), LI_OK);
+    insert_text(1, "a \"b\"\\ c");
+    insert(2, 15);
+    ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
+    check_ids(1, 15);
 }
 END_TEST
 
@@ -521,6 +560,7 @@ Suite *suite_mongo(void)
     tcase_add_unchecked_fixture(t, begin, end);
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_esm_160_esm_161_esm_320_the_event_has_each_change_as_extended_json_in_order);
+    tcase_add_test(t, test_records_equal_those_of_the_event_and_a_failed_one_comes_again);
     tcase_add_test(t, test_esm_163_a_batch_that_fails_comes_again_until_it_succeeds);
     tcase_add_loop_test(t, test_esm_162_a_mapping_begins_at_its_position_and_goes_on_behind_its_last_batch, 0, 2);
     tcase_add_loop_test(t, test_esm_164_a_mapping_is_of_a_collection_or_a_database_and_may_ask_for_whole_documents, 0,
