@@ -128,10 +128,14 @@ static li_status find_resource(li_engine *engine, const char *name, const char *
                                   li_engine_get_region(engine), li_engine_get_account(engine));
     if (strncmp(name, found->arn, prefix_len) == 0)
         queue_name += prefix_len;
-    n += found->stream != NULL;
-    n += li_local_queue_find(engine, queue_name, LI_Z, &found->queue) == LI_OK;
-    n += li_local_stream_get(engine, name, LI_Z, &found->stream) == LI_OK;
-    n += li_local_table_get(engine, name, LI_Z, &found->stream) == LI_OK;
+    if (found->stream != NULL)
+        n++;
+    if (li_local_queue_find(engine, queue_name, LI_Z, &found->queue) == LI_OK)
+        n++;
+    if (li_local_stream_get(engine, name, LI_Z, &found->stream) == LI_OK)
+        n++;
+    if (li_local_table_get(engine, name, LI_Z, &found->stream) == LI_OK)
+        n++;
     if (n == 0)
         return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, member,
                          "%s: no local queue, topic or stream is named \"%.200s\"; create it first", member, name);
