@@ -18,7 +18,7 @@ SCRIPT_JOBS := $(call scripts,house) $(call scripts,compat) $(INTEGRATION_JOBS) 
 LONG_JOBS := $(call scripts,long)
 # The variants of tests/brokers/variants.py.
 BROKER_JOBS := $(addprefix brokers/,kafka kafka-eager kafka-cluster kafka-tls kafka-newer rabbitmq rabbitmq-tls rabbitmq-newer activemq mongodb sqs \
-	kinesis kinesis-parallel dynamodb)
+	kinesis kinesis-parallel dynamodb kafka-consumer rabbitmq-consumer sqs-consumer)
 # The frozen pages of a release run as guide/RELEASE/NAME.
 RELEASES := $(patsubst tests/compat/%/source.tar.gz,%,$(sort $(wildcard tests/compat/*/source.tar.gz)))
 frozen_pages = $(filter ./README.md ./man/guide/%.md,$(shell tar -tzf tests/compat/$(1)/source.tar.gz))
@@ -34,7 +34,7 @@ GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws ka
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
 	cluster_settings combinations combinations_lmdb convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
 	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity jobs_command main_loop proxies queue_import s3 shutdown_postgres template_server trace_hops) \
-	compat/database-% brokers/kafka-eager brokers/rabbitmq, \
+	compat/database-% brokers/kafka-eager brokers/kafka-consumer brokers/rabbitmq, \
 	$(SUITE_JOBS) $(SCRIPT_JOBS) $(BROKER_JOBS))
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 SMOKE_JOB := integration/host

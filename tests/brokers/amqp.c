@@ -47,7 +47,8 @@ static int create_queues(amqp_connection_state_t c)
         text_argument("x-queue-type", "quorum"),
         text_argument("x-dead-letter-exchange", ""),
         text_argument("x-dead-letter-routing-key", "dead"),
-        { amqp_cstring_bytes("x-delivery-limit"), { AMQP_FIELD_KIND_I32, { .i32 = DELIVERY_LIMIT } } },
+        { amqp_cstring_bytes("x-delivery-limit"),
+          { AMQP_FIELD_KIND_I32, { .i32 = broker_setting("DELIVERIES", DELIVERY_LIMIT) } } },
     };
     amqp_table_t arguments = { sizeof quorum / sizeof quorum[0], quorum };
 
@@ -118,9 +119,17 @@ static int dead_letters(li_mapping_spec *spec, li_error *err)
     return open_queue("dead", spec, err);
 }
 
+static const li_part *locate(char *where, size_t size)
+{
+    snprintf(where, size, "amqp://%s:%s@127.0.0.1:%s", getenv("RABBITMQ_USER"), getenv("RABBITMQ_PASSWORD"),
+             getenv("RABBITMQ_PORT"));
+    return li_part_amqp();
+}
+
 const broker_kind broker_rabbitmq = { .name = "rabbitmq",
                                       .member = "data",
                                       .is_base64 = 1,
                                       .send = send_records,
                                       .source = source,
-                                      .dead_letters = dead_letters };
+                                      .dead_letters = dead_letters,
+                                      .locate = locate };

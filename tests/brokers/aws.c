@@ -76,15 +76,15 @@ static int connect_to(li_engine *engine, const char *service, const char *place,
 
 const char *broker_queue = "orders";
 
-/* A message goes to the queue "dead" after three receives. */
+/* A message goes to the queue "dead" after DELIVERIES receives. */
 static int create_queues(void)
 {
     char body[500];
 
     snprintf(body, sizeof body,
              "{\"QueueName\":\"%s\",\"Attributes\":{\"VisibilityTimeout\":\"%d\",\"RedrivePolicy\":"
-             "\"{\\\"deadLetterTargetArn\\\":\\\"" DEAD_LETTER_QUEUE "\\\",\\\"maxReceiveCount\\\":3}\"}}",
-             broker_queue, broker_setting("VISIBILITY_S", 30));
+             "\"{\\\"deadLetterTargetArn\\\":\\\"" DEAD_LETTER_QUEUE "\\\",\\\"maxReceiveCount\\\":%d}\"}}",
+             broker_queue, broker_setting("VISIBILITY_S", 30), broker_setting("DELIVERIES", 3));
     return call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", "{\"QueueName\":\"dead\"}") ||
            call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", body);
 }
@@ -130,6 +130,12 @@ static int map_dead_letters(li_mapping_spec *spec, li_error *err)
     (void)err;
     spec->source_arn = li_z(DEAD_LETTER_QUEUE);
     return 0;
+}
+
+static const li_part *locate_queue(char *where, size_t size)
+{
+    snprintf(where, size, "%s", getenv("SQS_ENDPOINT"));
+    return li_part_aws();
 }
 
 /* ---- Kinesis */
@@ -261,6 +267,7 @@ const broker_kind broker_sqs = { .name = "sqs",
                                  .send = send_messages,
                                  .source = map_queue,
                                  .dead_letters = map_dead_letters,
+                                 .locate = locate_queue,
                                  .connect = connect_queue };
 const broker_kind broker_kinesis = { .name = "kinesis",
                                      .member = "data",

@@ -172,6 +172,16 @@ static void respond(li_invocation *invocation, const batch *b, int n_handled)
 
 /* ---- dead letters */
 
+static void check_headers(li_invocation *invocation)
+{
+    const li_batch_record *letter;
+
+    while ((letter = li_batch_next(invocation)) != NULL)
+        if (letter->value.len != 6 || !li_batch_header(letter, "lambdainvoke-origin") ||
+            !li_batch_header(letter, "lambdainvoke-error"))
+            die("a dead letter has another value than its record, or lacks its origin or error");
+}
+
 int32_t handle_dead_letters(li_invocation *invocation, void *environment, void *user)
 {
     batch b;
@@ -179,6 +189,8 @@ int32_t handle_dead_letters(li_invocation *invocation, void *environment, void *
     (void)environment;
     (void)user;
     cJSON_Delete(read_batch(invocation, &b));
+    if (broker_setting("CONSUMER", 0))
+        check_headers(invocation);
     note("dead", &b, b.n);
     return LI_DONE;
 }
@@ -284,4 +296,17 @@ int32_t handle_records(li_invocation *invocation, void *environment, void *user)
         li_invocation_fail(invocation, "Trouble", "the test has planned this failure");
     cJSON_Delete(event);
     return n_handled > 0 ? LI_DONE : LI_FAILED;
+}
+
+int32_t handle_one_record(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    const batch b = { .call = ++n_calls, .n = 1, .numbers = { atoi(record->value.ptr) } };
+
+    (void)user;
+    if (record->attempt > 1)
+        note("retry", &b, 0);
+    note("begin", &b, 1);
+    int n_handled = work(invocation, &b);
+    end_or_hold(invocation, &b, n_handled);
+    return n_handled ? LI_DONE : li_batch_fail(invocation, record, "the test has planned this failure");
 }

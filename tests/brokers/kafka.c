@@ -1,5 +1,5 @@
 /* kafka.c - Apache Kafka for `make check-brokers`. With N partitions, record i has offset i / N in partition i % N.
- * Dead letters go to a second topic. With USE_TLS=1, the mappings log in with SCRAM over TLS. */
+ * Its key is i % KEYS. Dead letters go to a second topic. With USE_TLS=1, the mappings log in with SCRAM over TLS. */
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,14 +84,15 @@ static int create_topics(rd_kafka_t *client)
 static int send_records(int first, int end)
 {
     rd_kafka_t *client = open_client(RD_KAFKA_PRODUCER);
-    char text[16];
+    char text[16], key[16];
     int failed = first == 0 && create_topics(client);
 
     for (int i = first; i < end && !failed; i++) {
         snprintf(text, sizeof text, "%06d", i);
-        failed = has_failed(rd_kafka_producev(client, RD_KAFKA_V_TOPIC("orders"),
-                                              RD_KAFKA_V_PARTITION(i % count_partitions()), RD_KAFKA_V_VALUE(text, 6),
-                                              RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END));
+        snprintf(key, sizeof key, "%d", i % broker_setting("KEYS", 1));
+        failed = has_failed(rd_kafka_producev(
+            client, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(i % count_partitions()), RD_KAFKA_V_VALUE(text, 6),
+            RD_KAFKA_V_KEY(key, strlen(key)), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END));
     }
     failed |= has_failed(rd_kafka_flush(client, TIMEOUT_MS));
     rd_kafka_destroy(client);
@@ -222,6 +223,13 @@ static int dead_letters(li_mapping_spec *spec, li_error *err)
     return open_topic("dead", spec, err);
 }
 
+static const li_part *locate(char *where, size_t size)
+{
+    snprintf(where, size, "kafka://%s?session.timeout.ms=10000&heartbeat.interval.ms=500&reconnect.backoff.max.ms=1000",
+             getenv("KAFKA_BROKERS"));
+    return li_part_kafka();
+}
+
 const broker_kind broker_kafka = { .name = "kafka",
                                    .member = "value",
                                    .is_base64 = 1,
@@ -230,4 +238,5 @@ const broker_kind broker_kafka = { .name = "kafka",
                                    .send = send_records,
                                    .source = source,
                                    .dead_letters = dead_letters,
-                                   .command = run_command };
+                                   .command = run_command,
+                                   .locate = locate };

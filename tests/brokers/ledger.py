@@ -12,6 +12,7 @@ call of the handler as in `p2.17`, or `-`. Records are numbered from 0, and reco
     committed - RECORD...   the first record of each partition that the broker has no commit for
     fault NAME              this step of the scenario has happened, and work must resume
 
+    retry CALL              a consumer's next call is not the first attempt since it got the record
     begin CALL RECORD...    the handler has got these records
     end CALL RECORD...      it returns, and has handled these. Its other records have failed
     late CALL               it has ended so near its timeout that the engine may count it as failed

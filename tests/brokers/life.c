@@ -1,5 +1,5 @@
-/* life.c - the program that scenario.py starts for `make check-brokers`. It uses only the API of release 0.6, so it can
- * also be linked with that.
+/* life.c - the program that scenario.py starts for `make check-brokers`. With CONSUMER=1, its mapping is one of
+ * li_consume.
  *
  *   life kinds                     lists the kinds that this build has
  *   life KIND send FIRST END       sends the records from FIRST up to but not including END
@@ -73,12 +73,27 @@ static int configure_consumer(li_engine *engine, li_mapping_spec *mapping, li_er
            li_destination_add(engine, "ledger:", LI_Z, &callback, err) != LI_OK || kind->source(mapping, err) != 0;
 }
 
+static int create_consumer(li_engine *engine, li_error *err)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+    char where[300];
+    const li_part *part = kind->locate(where, sizeof where);
+
+    options.group = strcmp(kind->name, "kafka") == 0 ? "orders" : NULL;
+    options.dead_letters = "dead";
+    options.attempts = 2;
+    options.timeout_ms = HANDLER_TIMEOUT_MS;
+    return li_consume(engine, part, where, "orders", handle_one_record, &options, NULL, err) != LI_OK;
+}
+
 /* In a shared store, another process may have created the mapping. */
 static int create_mapping(li_engine *engine, int is_consumer, li_error *err)
 {
     li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
 
+    if (is_consumer && broker_setting("CONSUMER", 0))
+        return create_consumer(engine, err);
     function.name = li_z("check");
     function.handler = is_consumer ? handle_records : handle_dead_letters;
     function.timeout_ms = HANDLER_TIMEOUT_MS;

@@ -24,6 +24,14 @@ class Promises(NamedTuple):
     in_flight: int | None
     # The events of the ledger after which those records may run again, or ANYTHING.
     repeats_after: tuple[str, ...]
+    # Whether the rules of li_consume apply. Record N then has the key N modulo keys, which is a multiple of partitions.
+    is_consumer: bool = False
+    keys: int = 0
+
+    @property
+    def orders(self) -> int:
+        """The number of sequences that are each in order."""
+        return self.keys or self.partitions
 
 
 def unfinished(entries: list[Entry]) -> set[int]:
@@ -32,6 +40,12 @@ def unfinished(entries: list[Entry]) -> set[int]:
 
 def late_calls(entries: list[Entry]) -> set[str]:
     return {entry.who for entry in entries if entry.event == "late"}
+
+
+def gaps(entries: list[Entry]) -> set[int]:
+    """Return the records that a commit may be waiting for."""
+    uncertain = {entry.who for entry in entries if entry.event in ("late", "held")}
+    return unfinished(entries) | records_of([entry for entry in entries if entry.who in uncertain], "begin")
 
 
 def nothing_is_lost(entries: list[Entry], _: Promises) -> Iterator[str]:
@@ -74,9 +88,9 @@ def order_holds(entries: list[Entry], promises: Promises) -> Iterator[str]:
         if entry.event != "begin":
             continue
         for index, record in enumerate(entry.records):
-            previous = record - promises.partitions
+            previous = record - promises.orders
             while previous in dead:
-                previous -= promises.partitions
+                previous -= promises.orders
             has_come = previous < 0 or previous in handled or previous in entry.records[:index]
             if not has_come or previous in entry.records[index:]:
                 yield f"line {entry.line}: record {record} overtakes record {previous}"
@@ -102,7 +116,7 @@ def _calls_in_outages(entries: list[Entry], promises: Promises) -> set[str]:
 
 
 def batches_do_not_overlap(entries: list[Entry], promises: Promises) -> Iterator[str]:
-    """A partition runs one batch at a time, even after a timeout. In an outage, a broker may give it to another process without waiting."""
+    """A partition, or a consumer's key, runs one batch at a time, even after a timeout. In an outage, a broker may give it to another process without waiting."""
     cut_off = _calls_in_outages(entries, promises)
     killed: set[str] = set()
     running: dict[str, Entry] = {}
@@ -112,10 +126,10 @@ def batches_do_not_overlap(entries: list[Entry], promises: Promises) -> Iterator
         elif entry.event == "killed":
             killed.add(entry.process)
         elif entry.event == "begin":
-            partitions = {record % promises.partitions for record in entry.records}
+            partitions = {record % promises.orders for record in entry.records}
             for other in running.values():
                 was_taken_over = other.process != entry.process and (other.who in cut_off or other.process in killed)
-                if not was_taken_over and any(record % promises.partitions in partitions for record in other.records):
+                if not was_taken_over and any(record % promises.orders in partitions for record in other.records):
                     yield f"line {entry.line}: {entry.who} begins while {other.who} still runs in the same partition"
             running[entry.who] = entry
 
@@ -133,8 +147,9 @@ class _InFlight:
                 self._records[entry.process, record % self._partitions].append(record)
         elif entry.event == "committed":
             for (_, partition), records in self._records.items():
-                while records and records[0] < entry.records[partition]:
-                    records.popleft()
+                left = [record for record in records if record >= entry.records[partition]]
+                records.clear()
+                records.extend(left)
         elif entry.event in ("stopped", "killed"):
             for partition in range(self._partitions):
                 self._records.pop((entry.process, partition), None)
@@ -145,11 +160,39 @@ class _InFlight:
                 yield from records
 
 
+def _runs_after_failures(entries: list[Entry]) -> Iterator[tuple[Entry, Entry, bool]]:
+    """Yield the end of each failed call of a consumer, the next beginning of its record, and whether that is a retry."""
+    late = late_calls(entries)
+    retries = {entry.who for entry in entries if entry.event == "retry"}
+    begun: dict[str, int] = {}
+    failures: dict[int, Entry] = {}
+    for entry in entries:
+        if entry.event == "begin":
+            begun[entry.who] = entry.records[0]
+            if failure := failures.pop(entry.records[0], None):
+                yield failure, entry, entry.who in retries
+        elif entry.event == "end" and (not entry.records or entry.who in late):
+            failures[begun[entry.who]] = entry
+
+
+def _is_later_in_partition(record: int, other: int, promises: Promises) -> bool:
+    return record > other and (record - other) % promises.partitions == 0
+
+
+def _calls_behind_failures(entries: list[Entry], promises: Promises) -> set[str]:
+    """Return the calls that no commit could cover, because their partition was handed over while an earlier record was failing."""
+    if not promises.keys:
+        return set()
+    restarts = [again for _, again, is_retry in _runs_after_failures(entries) if not is_retry]
+    return {entry.who for again in restarts for entry in entries[:again.line]
+            if entry.event == "begin" and _is_later_in_partition(entry.records[0], again.records[0], promises)}
+
+
 def only_records_in_flight_repeat(entries: list[Entry], promises: Promises) -> Iterator[str]:
     """A handled record runs again only if a kill or an outage found it in flight. Joins and clean stops therefore repeat nothing."""
     if promises.repeats_after == ANYTHING:
         return
-    uncertain = late_calls(entries) | _calls_in_outages(entries, promises)
+    uncertain = late_calls(entries) | _calls_in_outages(entries, promises) | _calls_behind_failures(entries, promises)
     in_flight = _InFlight(promises)
     final: dict[int, Entry] = {}      # the records that must not run again, with the end of their call
     for entry in entries:
@@ -182,16 +225,50 @@ def work_resumes(entries: list[Entry], promises: Promises) -> Iterator[str]:
                 yield f"process {process} has handled no new record {when}"
 
 
+def commits_pass_only_finished_records(entries: list[Entry], promises: Promises) -> Iterator[str]:
+    """Dead letters arrive late, so they count from the start."""
+    dead = records_of(entries, "dead")
+    for entry in entries:
+        if entry.event != "committed":
+            continue
+        for record in sorted(unfinished(entries[:entry.line]) - dead):
+            if record < entry.records[record % promises.partitions]:
+                yield f"line {entry.line}: the commit has passed record {record}"
+
+
+def a_partition_runs_in_parallel(entries: list[Entry], promises: Promises) -> Iterator[str]:
+    running: dict[str, tuple[str, int]] = {}
+    for entry in entries:
+        if entry.event == "begin":
+            running[entry.who] = (entry.process, entry.records[0] % promises.partitions)
+        elif entry.event == "end":
+            del running[entry.who]
+        if len(set(running.values())) < len(running):
+            return
+    yield "no process has ever run two records of one partition at once"
+
+
+def others_go_on_during_a_retry(entries: list[Entry], promises: Promises) -> Iterator[str]:
+    retries = [(failure, again) for failure, again, is_retry in _runs_after_failures(entries) if is_retry]
+    for failure, again in retries:
+        meanwhile = records_of([entry for entry in entries[failure.line:again.line] if entry.process == again.process], "begin")
+        if any(_is_later_in_partition(record, again.records[0], promises) for record in meanwhile):
+            return
+    if retries:
+        yield "each failed record has held up its whole partition"
+
+
 def _live_processes(entries: list[Entry]) -> set[str]:
     started = {entry.who for entry in entries if entry.event == "started"}
     return started - {entry.who for entry in entries if entry.event in ("stopped", "killed")}
 
 
 RULES = [nothing_is_lost, nothing_is_invented, dead_letters_have_failed, order_holds, batches_do_not_overlap, only_records_in_flight_repeat,
-         work_resumes]
+         work_resumes, commits_pass_only_finished_records]
+CONSUMER_RULES = [a_partition_runs_in_parallel, others_go_on_during_a_retry]
 
 
 def check(entries: list[Entry], promises: Promises) -> dict[str, list[str]]:
     """Return the violations of each rule that is broken, by the rule's name."""
-    results = {rule.__name__: list(rule(entries, promises)) for rule in RULES}
+    results = {rule.__name__: list(rule(entries, promises)) for rule in RULES + (CONSUMER_RULES if promises.is_consumer else [])}
     return {name: violations for name, violations in results.items() if violations}

@@ -10,10 +10,21 @@ SWAPPED = "begin a.1 1; end a.1 1; begin a.2 0; end a.2 0"
 FIRST_AGAIN = "begin b.1 0 1; end b.1 0 1"
 LAST_AGAIN = "begin b.1 1; end b.1 1"
 NEW = "sent - 2; begin a.2 2; end a.2 2"
+CONSUMER = {"is_consumer": True, "keys": 2}
+FIRST_FAILS = "begin a.1 0; begin a.2 1; end a.1; end a.2 1"
+RETRY = "retry a.9; begin a.9 0; end a.9 0"
 
 # The rule that must fail, the ledger after "sent - 0 1; started a", and the promises that differ from the usual ones.
 CASES = [
     (None, BOTH, {}),
+    ("commits_pass_only_finished_records", f"committed - 1; {BOTH}", {}),
+    ("a_partition_runs_in_parallel", SWAPPED, CONSUMER),
+    ("others_go_on_during_a_retry", f"{FIRST_FAILS}; {RETRY}", CONSUMER),
+    (None, f"sent - 3; {FIRST_FAILS}; begin a.3 3; end a.3 3; {RETRY}", CONSUMER),
+    ("order_holds", f"sent - 2; {FIRST_FAILS}; begin a.3 2; end a.3 2; {RETRY}", CONSUMER),
+    (None, f"{FIRST_FAILS}; stopped a; begin b.0 0; end b.0 0; {LAST_AGAIN}", CONSUMER),
+    (REPEAT, f"sent - 3; {FIRST_FAILS}; begin a.3 3; end a.3 3; {RETRY}; stopped a; {LAST_AGAIN}", CONSUMER),
+
     ("nothing_is_lost", "begin a.1 0 1; end a.1 0", {}),
     (None, "begin a.1 0 1; end a.1 0; dead d.1 1", {}),
     ("nothing_is_invented", "begin a.1 0 1 2; end a.1 0 1 2", {}),
@@ -65,6 +76,6 @@ CASES = [
 for broken, text, changes in CASES:
     found = rules.check(parse(f"sent - 0 1; started a; {text}".split(";")), USUAL._replace(**changes))
     assert list(found) == ([broken] if broken else []), f"'{text}' with {changes} must break {broken}, but gives {found}"
-for rule in rules.RULES:
+for rule in rules.RULES + rules.CONSUMER_RULES:
     assert any(broken == rule.__name__ for broken, _, _ in CASES), f"no ledger breaks {rule.__name__}"
 print(f"{len(CASES)} ledgers")

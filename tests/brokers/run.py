@@ -44,7 +44,7 @@ def enter_namespace(variant: Variant) -> None:
 def run_scenario(life: str, variant: Variant, folder: Path) -> tuple[list[Entry], bool]:
     """Return the ledger, and whether the scenario has reached its end."""
     server = KafkaCluster(folder / "server") if variant.is_cluster else Server(variant, folder / "server")
-    sizes = {"PARTITIONS": str(variant.promises.partitions), "BATCH": str(BATCH), "WORKERS": str(WORKERS)}
+    sizes = {"PARTITIONS": str(variant.promises.partitions), "KEYS": str(variant.promises.orders), "BATCH": str(BATCH), "WORKERS": str(WORKERS)}
     with contextlib.ExitStack() as stack:
         stack.callback(server.stop)
         environment = {**os.environ, **server.start(), **sizes, **variant.settings}

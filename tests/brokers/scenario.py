@@ -78,7 +78,7 @@ class Scenario:
         self._wait("the troubled records to be handled or dead letters", lambda: not self._troubled & self._unfinished())
         print(f"{time.monotonic() - self._began:6.1f} s  {step}: {' '.join(self._consumers)} running, {self._n_sent} records sent", flush=True)
 
-    def _wait_for_commits(self) -> None:
+    def _wait_for_commits(self, *, is_holding: bool = False) -> None:
         """Kafka's commits are asynchronous, so no number bounds the records in flight. Instead, the broker must get a commit for all that is handled."""
         if self._variant.kind != "kafka":
             return
@@ -91,7 +91,8 @@ class Scenario:
             if not firsts:
                 return False
             self.ledger.write("committed", records=firsts)
-            return all(record < firsts[record % len(firsts)] for record in handled)
+            gaps = rules.gaps(self.ledger.read()) if is_holding and self._promises.is_consumer else set()
+            return all(record < firsts[record % len(firsts)] or firsts[record % len(firsts)] in gaps for record in handled)
 
         self._wait("the handled records to be committed", is_committed, is_sending=False)
 
@@ -137,7 +138,7 @@ class Scenario:
         process = self._consumers.pop(name)
         process.send_signal(signal.SIGUSR1)
         self._wait(f"{name} to hold a batch", lambda: any(entry.event == "held" and entry.process == name for entry in self.ledger.read()))
-        self._wait_for_commits()
+        self._wait_for_commits(is_holding=True)
         self.ledger.write("killed", name)
         process.stop(signal.SIGKILL)
 
@@ -160,7 +161,7 @@ class Scenario:
 
     def _run_round(self) -> None:
         # A poison message blocks a queue's consumer for up to two minutes, so a queue gets only the first one.
-        is_queue = self._promises.order != "always"
+        is_queue = self._promises.order != "always" and not self._promises.is_consumer
         troubles = [trouble for trouble in self._variant.troubles if not (is_queue and trouble == "poison")]
         faults = [self.stop, self.kill, self.replace, self.restart]
         self._random.shuffle(faults)

@@ -22,7 +22,11 @@ PROMISES = {
     "dynamodb":         Promises(1,  "always", False, BATCH,     ("killed",)),
     "kinesis":          Promises(12, "always", False, BATCH,     ("killed",)),               # 12 partition keys in 4 shards
     "kinesis-parallel": Promises(12, "always", False, None,      ANYTHING),                  # one key can hold back the checkpoint (ESM-104)
+    "kafka-consumer":   Promises(4,  "always", True,  None,      ("killed", "outage"), is_consumer=True, keys=20),
+    "queue-consumer":   Promises(1,  "never",  True,  BATCH,     ("killed", "outage"), is_consumer=True),
 }
+# The brokers' own limits on deliveries are out of the way, because a consumer counts the attempts itself.
+CONSUMER = {"CONSUMER": "1", "WORKERS": "4", "DELIVERIES": "100"}
 
 # What a record can make the handler do, as handler.c describes. "poison" needs dead letters, and "partial" a partial batch response.
 BASIC = ("slow", "fail", "hang")
@@ -56,6 +60,9 @@ VARIANTS = {
     "kafka-tls": Variant("kafka", PROMISES["kafka"], ALL, {"USE_TLS": "1"}),
     "kafka-newer": Variant("kafka", PROMISES["kafka"], ALL, {"LD_LIBRARY_PATH": f"{VENV}/librdkafka-newer/lib"},
                            needs=f"{VENV}/librdkafka-newer/lib/librdkafka.so.1", deletes_topic=True),
+    "kafka-consumer": Variant("kafka", PROMISES["kafka-consumer"], QUEUE, CONSUMER),
+    "rabbitmq-consumer": Variant("rabbitmq", PROMISES["queue-consumer"], QUEUE, CONSUMER),
+    "sqs-consumer": Variant("sqs", PROMISES["queue-consumer"], QUEUE, CONSUMER),
     "rabbitmq": Variant("rabbitmq", PROMISES["rabbitmq"], QUEUE),
     "rabbitmq-tls": Variant("rabbitmq", PROMISES["rabbitmq-single"], BASIC, {"USE_TLS": "1", "SINGLE_CONSUMER": "1"}),
     "rabbitmq-newer": Variant("rabbitmq", PROMISES["rabbitmq"], QUEUE, server_settings={"LI_RABBITMQ_PREFIX": f"{VENV}/rabbitmq-newer"}),
