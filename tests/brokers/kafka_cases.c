@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "support/kafka_watch.h"
+#include "support/same_records.h"
 
 static const char *const brisk[] = { "heartbeat.interval.ms", "300", "session.timeout.ms", "10000", NULL };
 
@@ -67,7 +68,7 @@ static void create_topic(const char *name, int n_partitions)
     rd_kafka_CreateTopics(there.producer, &wanted, 1, NULL, results);
     rd_kafka_NewTopic_destroy(wanted);
     await_result();
-    WAIT_UNTIL(current_end(name) == 0);
+    WAIT_UNTIL(current_end(name) >= 0);
 }
 
 static void send_to_each(int n_partitions, int n, size_t size)
@@ -376,6 +377,154 @@ START_TEST(memory_with_120_partitions)
 }
 END_TEST
 
+/* ---- records and consumers */
+
+enum { N_RANDOM = 300 };
+
+static atomic_int n_read, n_differing;
+static atomic_ullong sums[2]; /* of the hashes of the records, and of their dead letters */
+static FILE *events;
+
+/* Absent, empty, or up to 200 bytes of any value. */
+static li_slice random_bytes(char buffer[200])
+{
+    int form = rand() % 5;
+    size_t len = form < 2 ? 0 : (size_t)(rand() % 200);
+
+    for (size_t i = 0; i < len; i++)
+        buffer[i] = (char)rand();
+    return (li_slice){ form == 0 ? NULL : buffer, len };
+}
+
+static void send_random_records(void)
+{
+    char buffers[3][200];
+
+    srand(1);
+    for (int i = 0; i < N_RANDOM; i++) {
+        rd_kafka_headers_t *headers = rd_kafka_headers_new(1);
+        li_slice key = random_bytes(buffers[0]);
+        li_slice value = random_bytes(buffers[1]);
+
+        for (int n = i % 50 == 0 ? 40 : rand() % 3; n > 0; n--) {
+            li_slice header = random_bytes(buffers[2]);
+
+            rd_kafka_header_add(headers, n % 2 ? "trace" : "\"caf\xc3\xa9\"", -1, header.ptr, (ssize_t)header.len);
+        }
+        rd_kafka_producev(there.producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_KEY(key.ptr, key.len),
+                          RD_KAFKA_V_VALUE((void *)(uintptr_t)value.ptr, value.len), RD_KAFKA_V_HEADERS(headers),
+                          RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END);
+    }
+    ck_assert_int_eq(rd_kafka_flush(there.producer, 60000), 0);
+}
+
+static int32_t compare_and_keep(li_invocation *invocation, void *environment, void *user)
+{
+    size_t n = 0;
+
+    (void)environment;
+    (void)user;
+    n_differing += same_records_differ(invocation, 0) != NULL;
+    fprintf(events, "%s\n", li_invocation_get_payload(invocation, NULL));
+    li_batch_read(invocation, &n, NULL);
+    n_read += (int)n;
+    return LI_DONE;
+}
+
+/* kafka_events.py reads the events with Powertools. */
+START_TEST(events_equal_their_records_and_pass_powertools)
+{
+    li_function_spec function = LI_FUNCTION_SPEC_INIT;
+
+    events = popen("\"${VENV:-build/venv}/bin/python\" tests/brokers/kafka_events.py", "w");
+    create_topic(topic, 3);
+    send_random_records();
+    function.name = a.spec.function;
+    function.handler = compare_and_keep;
+    function.timeout_ms = 600000;
+    ck_assert_int_eq(li_function_register(a.engine, &function, NULL, NULL), LI_OK);
+    ck_assert_int_eq(same_records_register(a.engine), LI_OK);
+    a.spec.batch_size = 7;
+    member_join(&a);
+    a.spec.source_arn = a.options.cluster_arn = li_z("arn:aws:kafka:us-east-1:000000000000:cluster/shop/1");
+    a.options.group = li_z(dead_topic);
+    member_join(&a);
+    WAIT_UNTIL(n_read == 2 * N_RANDOM);
+    ck_assert_int_eq(n_differing, 0);
+    ck_assert_int_eq(pclose(events), 0);
+}
+END_TEST
+
+/* A record fails, and its dead letter succeeds. */
+static int32_t add_hash(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    const li_record_attribute *error = li_batch_header(record, "lambdainvoke-error");
+    const li_record_attribute *origin = li_batch_header(record, "lambdainvoke-origin");
+    uint64_t hash = 0;
+    char place[100];
+
+    (void)user;
+    snprintf(place, sizeof place, "%s@%s", record->partition.ptr, record->position.ptr);
+    same_records_hash(&hash, origin ? origin->value : (li_slice){ place, strlen(place) });
+    same_records_hash(&hash, error ? error->value : (li_slice){ "bad", 3 });
+    same_records_hash(&hash, record->key);
+    same_records_hash(&hash, record->value);
+    for (size_t i = 0; i < record->n_headers - (error ? 2 : 0); i++) {
+        same_records_hash(&hash, record->headers[i].name);
+        same_records_hash(&hash, record->headers[i].value);
+    }
+    sums[error != NULL] += hash;
+    n_read++;
+    return error ? LI_DONE : li_batch_fail(invocation, record, "bad");
+}
+
+static void consume(const char *servers, const char *settings, const char *name, const char *dead_letters)
+{
+    li_consume_options options = { .size = sizeof options, .group = name, .dead_letters = dead_letters, .attempts = 1 };
+    li_error err = LI_ERROR_INIT;
+    char where[400];
+
+    snprintf(where, sizeof where, "kafka://%s%s", servers, settings);
+    ck_assert_msg(li_consume(a.engine, li_part_kafka(), where, name, add_hash, &options, NULL, &err) == LI_OK, "%s",
+                  err.text);
+}
+
+START_TEST(dead_letters_of_a_consumer_wait_for_their_topic_and_are_unchanged)
+{
+    create_topic(topic, 3);
+    send_random_records();
+    consume(there.servers, "?allow.auto.create.topics=false&message.timeout.ms=2000", topic, dead_topic);
+    WAIT_UNTIL(watch_has(watch.log, "its dead letter was not taken"));
+    ck_assert_int_ne(li_engine_check_backends(a.engine, NULL), LI_OK);
+    ck_assert_int_eq(member_progress(&a).position, 0);
+    create_topic(dead_topic, 2);
+    consume(there.servers, "", dead_topic, NULL);
+    WAIT_UNTIL(member_progress(&a).position >= 2 * N_RANDOM);
+    ck_assert_int_eq(n_read, 2 * N_RANDOM);
+    ck_assert_uint_eq(sums[0], sums[1]);
+    WAIT_UNTIL(li_engine_check_backends(a.engine, NULL) == LI_OK);
+}
+END_TEST
+
+START_TEST(mistakes_of_a_consumer_are_reported)
+{
+    li_error err = LI_ERROR_INIT;
+
+    ck_assert_int_eq(li_consume(a.engine, li_part_kafka(), "kafka://127.0.0.1:1", topic, add_hash, NULL, NULL, &err),
+                     LI_E_INVALID);
+    ck_assert_str_eq(err.subject, "group");
+    consume(getenv("KAFKA_SASL_BROKERS"),
+            "?security.protocol=SASL_PLAINTEXT&sasl.mechanisms=PLAIN&sasl.username=test&sasl.password=mistaken", "one",
+            NULL);
+    WAIT_UNTIL(watch_has(watch.log, "SASL authentication failed") && li_engine_check_backends(a.engine, NULL) != LI_OK);
+    consume(there.servers, "", topic, NULL);
+    WAIT_UNTIL(watch_has(watch.log, "Unknown topic"));
+    consume("127.0.0.1:1", "", "two", NULL);
+    WAIT_UNTIL(watch_has(watch.log, "127.0.0.1:1/"));
+    ck_assert(!watch_has(watch.log, "mistaken"));
+}
+END_TEST
+
 static int run(const TTest *test)
 {
     Suite *suite = suite_create(test->name);
@@ -409,6 +558,9 @@ int main(int argc, char **argv)
                                  debug_lines_have_no_password,
                                  memory_with_12_partitions,
                                  memory_with_120_partitions,
+                                 events_equal_their_records_and_pass_powertools,
+                                 dead_letters_of_a_consumer_wait_for_their_topic_and_are_unchanged,
+                                 mistakes_of_a_consumer_are_reported,
                                  NULL };
 
     for (const TTest *const *test = all; *test; test++) {
