@@ -34,7 +34,7 @@ typedef struct li_batch_record {
     uint32_t index;   /* in its batch, from 0 */
 } li_batch_record;
 
-/* Handles one record, and returns LI_DONE or LI_FAILED. */
+/* Handles one record, and returns LI_DONE or LI_FAILED. In a batch of one record, it may return LI_PENDING. */
 typedef int32_t (*li_record_handler)(li_invocation *invocation, const li_batch_record *record, void *user);
 
 /* Call a handler for each record that li_batch_next returns, and then respond as li_batch_respond does. If the event
@@ -56,13 +56,13 @@ LI_API const li_batch_record *li_batch_get(li_invocation *invocation, size_t ind
  * back all later records. Threads: those of the handler. Since 0.7. */
 LI_API const li_batch_record *li_batch_next(li_invocation *invocation);
 
-/* Mark a record of this batch as failed.
+/* Mark a record of this batch as failed. In poll mode, li_invocation_fail would fail the whole batch.
  *   message  says why; it is copied, and may be NULL
  * Returns: LI_FAILED, for a record's handler to return. Threads: those of the handler. Since 0.7. */
 LI_API int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, const char *message);
 
-/* Respond with a partial batch response that names the failed records and those that they hold back. If the mapping
- * takes no such response, a failed record fails the invocation instead. In poll mode, this takes the place of li_respond.
+/* Respond with a partial batch response. It names the failed records, and those that a loop of li_batch_next has not got.
+ * If the mapping takes no such response, they fail the invocation. In poll mode, this takes the place of li_respond.
  * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. Since 0.7. */
 LI_API int32_t li_batch_respond(li_invocation *invocation);
 

@@ -93,9 +93,9 @@ LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error
 /* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
  * including pending handlers, batches of mappings and durable functions, together with its acknowledgement and its record for a
  * destination. Queued events, records and messages stay in their queues. Afterwards the engine can be started or driven again.
- * In poll mode, callers may still take due events from a queue in memory, and may pause for as long as the function's timeout.
- * If the queue cannot store the result of an event, this function tries for 5 more seconds at most, and then succeeds. The event stays
- * in the queue, and runs again if the process ends before the queue has recovered.
+ * In poll mode, callers may still take due events from memory, and may pause for the function's timeout. If they stay idle until the
+ * deadline, the stop succeeds with events left. If the queue cannot store the result of an event, this function tries for 5 more seconds
+ * at most, and then succeeds. That event stays in the queue, and runs again if the process ends before the queue has recovered.
  * While the engine stops, calls and events fail with LI_E_CLOSED, except those that a running handler makes on its own thread. If
  * handlers call the engine from other threads or processes, call li_engine_drain first.
  *   deadline_ms  real milliseconds to wait; 0: only request the stop, or check whether it is complete

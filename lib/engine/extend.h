@@ -173,7 +173,7 @@ typedef struct lii_attachment {
 } lii_attachment;
 lii_attachment *lii_attachment_get(const li_invocation *invocation); /* NULL: this run has none yet */
 void lii_attachment_set(li_invocation *invocation, lii_attachment *attachment);
-/* If the running handler has called li_invocation_fail, this moves its error document to out and returns 1. */
+/* Moves the error document of li_invocation_fail to out, and returns 1; 0 without one. -1: the result stands, or out is NULL. */
 int lii_invocation_take_failure(li_invocation *invocation, lii_buf *out);
 
 /* Whether the handler of an invocation that has timed out still works: on one of the engine's threads, or as a pending one. */

@@ -1379,7 +1379,7 @@ static void own_free(void *self)
 
 static const li_source_ops own_ops = { sizeof own_ops, 1, 0, "own", own_open, own_lanes, own_start, own_fetch, own_size,
                                        own_encode, own_settle, NULL, NULL, own_release, own_ready, NULL, NULL, own_close,
-                                       own_free, NULL, NULL, NULL, NULL, NULL, NULL };
+                                       own_free, NULL, NULL, NULL, NULL, NULL, NULL, NULL };
 
 static void own_spec(li_mapping_spec *spec, own *o, const char *function)
 {

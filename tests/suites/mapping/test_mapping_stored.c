@@ -485,6 +485,7 @@ static const li_source_ops numbers_ops = { sizeof numbers_ops,
                                            NULL,
                                            NULL,
                                            NULL,
+                                           NULL,
                                            NULL };
 
 START_TEST(test_rel_20_esm_25_gs_27_a_source_that_the_program_gives_again_goes_on_where_it_was)
