@@ -10,6 +10,7 @@
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/process.h>
 
+#include "base/relayed.h"
 #include "base/slice.h"
 #include "executor/wire.h"
 
@@ -70,6 +71,7 @@ int32_t li_worker_main(li_engine *engine, const char *function, size_t function_
     lii_buf parts;
     int failed = 0;
 
+    lii_relayed_begin();
     lii_buf_init(&parts, &lii_malloc_allocator);
     while (!failed && lii_wire_read(STDIN_FILENO, &call, &parts, -1) == 1)
         failed = answer(engine, name, &call, parts.data, &result);

@@ -2,6 +2,7 @@
  * mapping's loan or from the JSON event, and attaches them to the invocation. A response can complete the invocation,
  * which frees that state, so nothing may use it afterwards. */
 #include "base/error.h"
+#include "base/relayed.h"
 #include "base/slice.h"
 #include "base/table.h"
 #include "base/utf8.h"
@@ -46,6 +47,7 @@ static lii_records_loan *lock_records_loan(li_invocation *invocation)
 
 static li_status read_from_event(batch_state *b, li_invocation *invocation, int has_loan)
 {
+    int is_durable = atomic_load(lii_invocation_turn(invocation)) != NULL;
     lii_records_report of_mapping = b->records.report;
     li_error err = LI_ERROR_INIT;
     li_status status;
@@ -59,7 +61,7 @@ static li_status read_from_event(batch_state *b, li_invocation *invocation, int 
         b->message = lii_copy_text(b->records.allocator, err.text, LI_Z);
     if (has_loan)
         b->records.report = of_mapping;
-    else if (atomic_load(lii_invocation_turn(invocation))) /* a durable function cannot tell what its mapping takes */
+    else if (is_durable || lii_is_relayed()) /* neither can tell what its mapping takes */
         b->records.report = LII_REPORT_NOTHING;
     return status;
 }

@@ -21,6 +21,10 @@ static int32_t obey(li_invocation *invocation, void *environment, void *user)
     (void)environment, (void)user;
     n_calls++;
     li_invocation_log(invocation, payload, len);
+    if (memmem(payload, len, "Records", 7)) {
+        li_batch_fail(invocation, li_batch_get(invocation, 0), "bad");
+        return li_batch_respond(invocation);
+    }
     if (memmem(payload, len, "crash", 5))
         signal(SIGSEGV, SIG_DFL), raise(SIGSEGV); /* sanitizers have a handler */
     if (memmem(payload, len, "exit", 4))
@@ -195,6 +199,14 @@ START_TEST(test_inv_143_a_program_that_does_not_read_its_event_is_killed_at_its_
 }
 END_TEST
 
+/* A mapping without partial responses would take one for a success. */
+START_TEST(test_a_failed_record_fails_the_whole_batch_in_a_worker)
+{
+    check_contains(call("{\"Records\":[{\"eventSource\":\"aws:sqs\",\"messageId\":\"1\",\"body\":\"\"}]}"),
+                   "RecordFailed");
+}
+END_TEST
+
 Suite *suite_workers(void)
 {
     Suite *suite = suite_create("workers");
@@ -208,6 +220,7 @@ Suite *suite_workers(void)
     tcase_add_test(tcase, test_a_long_log_line_of_a_worker_arrives_whole);
     tcase_add_test(tcase, test_inv_143_a_hanging_handler_is_killed_at_its_time_out);
     tcase_add_test(tcase, test_inv_143_a_program_that_does_not_read_its_event_is_killed_at_its_time_out);
+    tcase_add_test(tcase, test_a_failed_record_fails_the_whole_batch_in_a_worker);
     suite_add_tcase(suite, tcase);
     return suite;
 }
