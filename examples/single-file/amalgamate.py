@@ -425,7 +425,8 @@ def write_forwarding_headers(root: Path, folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for name in headers(root):
         save(folder / f"{name}.h", '#include "../../lambdainvoke.h"\n')
-    save(folder / "lambdainvoke.hpp", '#include "../../lambdainvoke.hpp"\n')
+    for name in ("lambdainvoke", "consume"):
+        save(folder / f"{name}.hpp", '#include "../../lambdainvoke.hpp"\n')
 
 
 def main():
@@ -435,6 +436,7 @@ def main():
     folder.mkdir(parents=True, exist_ok=True)
     write_header(root, folder / "lambdainvoke.h", said)
     wrapper = (root / "include/lambdainvoke/lambdainvoke.hpp").read_text("utf-8")
+    wrapper = wrapper.replace("#include <lambdainvoke/consume.hpp>\n", (root / "include/lambdainvoke/consume.hpp").read_text("utf-8"))
     wrapper = re.sub(r"#if __has_include.*?#endif\n", "", wrapper, flags=re.S)  # lambdainvoke.h has all headers
     save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
     write_forwarding_headers(root, folder / "include/lambdainvoke")

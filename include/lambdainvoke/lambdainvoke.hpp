@@ -14,10 +14,13 @@
  *     jobs.start(4);
  *     jobs.send("mail", "{}", lambdainvoke::send_options().after(10min));
  *
+ * engine.consume() reads Kafka, RabbitMQ or SQS, which the guide consume.md describes.
+ *
  * engine.get() returns the li_engine, for the rest of the C API. */
 #ifndef LAMBDAINVOKE_LAMBDAINVOKE_HPP
 #define LAMBDAINVOKE_LAMBDAINVOKE_HPP
 
+#include <lambdainvoke/consume.hpp>
 #include <lambdainvoke/lambdainvoke.h>
 
 #if __has_include(<lambdainvoke/sqlite.h>)
@@ -240,17 +243,17 @@ inline std::chrono::system_clock::time_point date(uint64_t unix_ms) noexcept
 }
 
 template <class Receiver>
-li_status receive(void *self, const li_record *record, li_destination_done done, void *user, li_error *)
+li_status receive(void *self, const li_record *sent, li_destination_done done, void *user, li_error *)
 {
     try {
-        (*static_cast<Receiver *>(self))(std::string_view(record->body.ptr, record->body.len));
+        (*static_cast<Receiver *>(self))(std::string_view(sent->body.ptr, sent->body.len));
 #ifdef __GLIBCXX__
     } catch (abi::__forced_unwind &) {
         throw;
 #endif
     } catch (const std::exception &failure) {
-        if (record->error)
-            std::snprintf(record->error, record->error_size, "%s", failure.what());
+        if (sent->error)
+            std::snprintf(sent->error, sent->error_size, "%s", failure.what());
         return LI_E_BUSY; /* which is retryable */
     } catch (...) {
         return LI_E_BUSY;
@@ -276,9 +279,9 @@ struct engine_end {
     }
 };
 
-template <class Handler> auto call(Handler &handler, std::string_view payload, context &around)
+template <class Handler, class Payload> auto call(Handler &handler, Payload payload, context &around)
 {
-    if constexpr (std::is_invocable_v<Handler &, std::string_view, context &>)
+    if constexpr (std::is_invocable_v<Handler &, Payload, context &>)
         return handler(payload, around);
     else
         return handler(payload);
@@ -293,21 +296,11 @@ inline void fail(li_invocation *invocation, const std::exception &failure)
     li_invocation_fail(invocation, name ? name.get() : "std::exception", failure.what());
 }
 
-template <class Handler> int32_t run(li_invocation *invocation, void *, void *user)
+/* Returns the verdict of the work, or turns its exception into a failure. */
+template <class Work> int32_t guard(li_invocation *invocation, Work work)
 {
     try {
-        auto &handler = *static_cast<Handler *>(user);
-        size_t len = 0;
-        const char *payload = li_invocation_get_payload(invocation, &len);
-        context around(invocation);
-        if constexpr (std::is_void_v<decltype(call(handler, {}, around))>) {
-            call(handler, { payload, len }, around);
-            return LI_DONE;
-        } else {
-            const auto &result = call(handler, { payload, len }, around);
-            const std::string_view answer(result);
-            return li_invocation_respond(invocation, answer.data(), answer.size()) == LI_OK ? LI_DONE : LI_FAILED;
-        }
+        return work();
 #ifdef __GLIBCXX__
     } catch (abi::__forced_unwind &) { /* pthread_cancel: swallowing it would abort the process */
         throw;
@@ -328,6 +321,77 @@ template <class Handler> int32_t run(li_invocation *invocation, void *, void *us
         li_invocation_fail(invocation, "exception", "the handler threw an exception that is not a std::exception");
     }
     return LI_FAILED;
+}
+
+template <class Handler> int32_t run(li_invocation *invocation, void *, void *user)
+{
+    return internal::guard(invocation, [&]() -> int32_t {
+        auto &handler = *static_cast<Handler *>(user);
+        size_t len = 0;
+        const char *payload = li_invocation_get_payload(invocation, &len);
+        const std::string_view event(payload, len);
+        context around(invocation);
+        if constexpr (std::is_void_v<decltype(call(handler, event, around))>) {
+            call(handler, event, around);
+            return LI_DONE;
+        } else {
+            const auto &result = call(handler, event, around);
+            const std::string_view answer(result);
+            return li_invocation_respond(invocation, answer.data(), answer.size()) == LI_OK ? LI_DONE : LI_FAILED;
+        }
+    });
+}
+
+/* Owner is an each_record or a consumer. */
+template <class Owner> int32_t run_record(li_invocation *invocation, const li_batch_record *plain, void *user)
+{
+    auto &handler = static_cast<Owner *>(user)->handler;
+    context around(invocation);
+    static_assert(
+        std::is_invocable_v<decltype(handler), const record &> ||
+            std::is_invocable_v<decltype(handler), const record &, context &>,
+        "a record's handler must take (const lambdainvoke::record &), and optionally lambdainvoke::context &");
+    static_assert(std::is_void_v<decltype(internal::call(handler, record(plain), around))>,
+                  "a record's handler must return void; throw an exception to fail the record");
+    return internal::guard(invocation, [&]() -> int32_t {
+        internal::call(handler, record(plain), around);
+        return LI_DONE;
+    });
+}
+
+template <class Handler> li_handler entry_of(const Handler &) noexcept
+{
+    static_assert(
+        std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
+        "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &)");
+    return &run<Handler>;
+}
+
+template <class Handler> li_handler entry_of(const each_record<Handler> &) noexcept
+{
+    return [](li_invocation *invocation, void *, void *user) {
+        return li_batch_each(invocation, &run_record<each_record<Handler>>, user);
+    };
+}
+
+/* The user of li_consume. */
+template <class Handler> struct consumer {
+    Handler handler;
+    dead_letter_receiver on_dead_letter;
+};
+
+template <class Consumer> li_status receive_dead_letter(void *user, const li_batch_record *plain, const char *why)
+{
+    try {
+        static_cast<Consumer *>(user)->on_dead_letter(record(plain), why);
+#ifdef __GLIBCXX__
+    } catch (abi::__forced_unwind &) {
+        throw;
+#endif
+    } catch (...) {
+        return LI_E_IO;
+    }
+    return LI_OK;
 }
 
 } // namespace internal
@@ -406,8 +470,8 @@ class warning_sink
     template <class Receiver, class = std::enable_if_t<std::is_invocable_v<Receiver &, std::string_view>>>
     warning_sink(Receiver receiver) : owned_(new callable{ std::move(receiver), {} })
     {
-        static const li_logger_ops ops = { sizeof(li_logger_ops), 1, LI_LOGGER_NO_HANDLERS | LI_LOGGER_FAILURES, "c++",
-                                           &forward };
+        static const li_logger_ops ops = { sizeof(li_logger_ops), 1, int{ LI_LOGGER_NO_HANDLERS } | LI_LOGGER_FAILURES,
+                                           "c++", &forward };
         owned_->plain = { &ops, owned_.get() };
     }
     const li_logger *get() const noexcept
@@ -783,7 +847,7 @@ class engine
     }
 
     /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
-     * exception that it throws becomes a function error. */
+     * exception that it throws becomes a function error. For the batches of a mapping, pass each_record(callable). */
     template <class Handler> void function(const std::string &name, Handler handler)
     {
         function(name, std::move(handler), function_spec());
@@ -800,13 +864,9 @@ class engine
     /* Registers a callable with other settings. Begin with function_spec(). */
     template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec)
     {
-        static_assert(
-            std::is_invocable_v<Handler &, std::string_view> ||
-                std::is_invocable_v<Handler &, std::string_view, context &>,
-            "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &)");
         li_error detail = LI_ERROR_INIT;
         spec.name = { name.data(), name.size() };
-        spec.handler = &internal::run<Handler>;
+        spec.handler = internal::entry_of(handler);
         spec.user = new Handler(std::move(handler));
         spec.release = [](void *user) { delete static_cast<Handler *>(user); };
         check(li_function_register(get(), &spec, nullptr, &detail), &detail);
@@ -818,6 +878,43 @@ class engine
         li_function_spec spec = LI_FUNCTION_SPEC_INIT;
         spec.timeout_ms = static_cast<uint32_t>(std::min<uint64_t>(internal::milliseconds(timeout), UINT32_MAX));
         function(name, std::move(handler), spec);
+    }
+
+    /* Consumes a topic or queue (li_consume), and returns the mapping. The handler takes a const record &, and
+     * optionally a context &. Several workers call it at once. An exception fails only that record. */
+    template <class Handler>
+    li_mapping *consume(const li_part *part, const std::string &where, const std::string &name, Handler handler,
+                        const consume_options &options = {})
+    {
+        using consumer = internal::consumer<Handler>;
+        li_consume_options plain = options.get();
+        li_error detail = LI_ERROR_INIT;
+        li_mapping *mapping = nullptr;
+        plain.user = new consumer{ std::move(handler), options.on_dead_letter_ };
+        plain.release = [](void *user) { delete static_cast<consumer *>(user); };
+        if (options.on_dead_letter_)
+            plain.on_dead_letter = &internal::receive_dead_letter<consumer>;
+        check(li_consume(get(), part, where.c_str(), name.c_str(), &internal::run_record<consumer>, &plain, &mapping,
+                         &detail),
+              &detail);
+        return mapping;
+    }
+
+    /* Consumes a local queue, topic or stream. */
+    template <class Handler>
+    li_mapping *consume(const std::string &name, Handler handler, const consume_options &options = {})
+    {
+        return consume(nullptr, "", name, std::move(handler), options);
+    }
+
+    /* The health check (li_engine_check_backends). Returns the reason if a backend or a consumer is failing. */
+    [[nodiscard]] std::optional<error> outage() const
+    {
+        li_error detail = LI_ERROR_INIT;
+        const li_status status = li_engine_check_backends(get(), &detail);
+        if (status == LI_OK)
+            return std::nullopt;
+        return error(status, &detail);
     }
 
     /* Replaces the function's retry settings and destinations. */

@@ -1,0 +1,233 @@
+/* cpp-consume.cc - checks the records and consumers of lambdainvoke.hpp on local topics. cpp-consume.sh builds it without
+ * RTTI, and runs it. example_consumer.py has the same calls with Kafka's client. */
+#include <lambdainvoke/lambdainvoke.hpp>
+
+#include <cassert>
+#include <future>
+#include <iostream>
+#include <map>
+#include <thread>
+
+using namespace std::chrono_literals;
+using lambdainvoke::consume_options;
+using lambdainvoke::record;
+using texts = std::vector<std::string>;
+
+/* Each value is also the key of its record. */
+static li_local_stream *create_topic(lambdainvoke::engine &engine, const char *name, const texts &values = {})
+{
+    li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
+    li_local_stream *topic = nullptr;
+    options.name = li_z(name);
+    lambdainvoke::check(li_local_log_new(engine.get(), &options, &topic, nullptr));
+    for (const auto &value : values)
+        lambdainvoke::check(
+            li_local_log_put(topic, 0, value.data(), value.size(), value.data(), value.size(), nullptr));
+    return topic;
+}
+
+static uint64_t committed(li_local_stream *topic)
+{
+    uint64_t offset = 0;
+    li_local_log_get_committed(topic, 0, &offset);
+    return offset;
+}
+
+static void refuse(const record &)
+{
+    throw std::runtime_error("out of stock");
+}
+
+static void a_record_has_each_member()
+{
+    const li_record_attribute headers[] = { { { "h", 1 }, { "Number", 6 }, { "1", 1 } },
+                                            { { "h", 1 }, { "String", 6 }, { "", 0 } } };
+    const li_batch_record plain = { sizeof plain,
+                                    { "a\0b", 3 },
+                                    { nullptr, 0 },
+                                    { "i", 1 },
+                                    { "p", 1 },
+                                    { "7", 1 },
+                                    { "r", 1 },
+                                    { "e", 1 },
+                                    headers,
+                                    2,
+                                    1500,
+                                    3,
+                                    4 };
+    const record order(&plain);
+    const auto by_view = [](std::string_view text) { return text.data(); };
+    const auto by_string = [](const std::string &text) { return text; };
+
+    assert(by_view(order.value()) == plain.value.ptr);
+    assert(order.value().view().data() == plain.value.ptr);
+    assert(by_string(order.value()) == std::string("a\0b", 3));
+    assert(by_string(order.key()).empty() && !order.key().has_value());
+    assert(order.header("h").empty() && order.header("h").has_value());
+    assert(!order.header("other").has_value());
+    assert(order.headers().size() == 2 && order.headers()[0].name == "h");
+    assert(order.headers()[0].type == "Number" && order.headers()[0].value == "1");
+    assert(order.routing_key() == "r" && order.exchange() == "e");
+    assert(order.time().time_since_epoch() == 1500ms);
+    assert(order.attempt() == 3 && order.index() == 4);
+
+    std::string text(order.id());
+    assert(text == order.id() && text == "i");
+    text = order.partition();
+    text += order.position();
+    assert(text == "p7");
+}
+
+static void an_exception_fails_only_its_record()
+{
+    std::map<std::string, uint32_t> attempts;
+    texts dead;
+    lambdainvoke::engine engine;
+    li_local_stream *topic = create_topic(engine, "orders", { "bad", "final", "later", "odd", "good" });
+    const auto handler = [&](const record &order) {
+        attempts[order.value()] = order.attempt();
+        if (order.value() == "bad")
+            refuse(order);
+        if (order.value() == "final")
+            throw lambdainvoke::no_retry("invalid");
+        if (order.value() == "later" && order.attempt() == 1)
+            throw lambdainvoke::retry_after(10min, "busy");
+        if (order.value() == "odd" && order.attempt() == 1)
+            throw 7;
+    };
+    create_topic(engine, "dead");
+    engine.consume("orders", handler, consume_options().group("shipping").attempts(3).dead_letters("dead"));
+    engine.consume("dead", [&](const record &letter) { dead.push_back(letter.header("lambdainvoke-error")); });
+    engine.advance(9min);
+    assert(
+        (attempts == decltype(attempts){ { "bad", 3 }, { "final", 1 }, { "later", 1 }, { "odd", 2 }, { "good", 1 } }));
+    assert((dead == texts{ "invalid", "out of stock" }));
+    assert(committed(topic) == 2);
+    engine.advance(2min);
+    assert(committed(topic) == 5);
+}
+
+static void a_record_waits_while_the_dead_letter_callback_throws()
+{
+    bool is_down = true;
+    texts dead;
+    lambdainvoke::engine engine;
+    li_local_stream *topic = create_topic(engine, "orders", { "bad" });
+    const auto keep = [&](const record &order, std::string_view why) {
+        if (is_down)
+            throw std::runtime_error("the disk is full");
+        dead = { order.value(), std::string(why) };
+    };
+    engine.consume("orders", refuse, consume_options().attempts(1).dead_letters(keep));
+    engine.advance(2min);
+    assert(committed(topic) == 0 && engine.outage());
+    is_down = false;
+    engine.advance(2min);
+    assert((dead == texts{ "bad", "out of stock" }));
+    assert(committed(topic) == 1 && !engine.outage());
+}
+
+static void the_options_reach_the_consumer()
+{
+    int n_started = 0;
+    lambdainvoke::engine engine;
+    const auto slow = [&](const record &, lambdainvoke::context &around) {
+        assert(around.remaining() == 1h);
+        around.simulate(1min);
+        n_started++;
+    };
+    create_topic(engine, "orders", { "a", "b", "c", "d" });
+    engine.consume("orders", slow, consume_options().function("ship").timeout(1h).parallel(3));
+    engine.advance(30s);
+    assert(n_started == 3);
+    engine.advance(2min);
+    assert(n_started == 4);
+
+    li_mapping_info info = {};
+    info.size = sizeof info;
+    create_topic(engine, "large", texts(200, std::string(1000, 'x')));
+    const li_mapping *mapping = engine.consume("large", refuse, consume_options().function("small").memory(10000));
+    engine.advance(10s);
+    lambdainvoke::check(li_mapping_describe(engine.get(), li_mapping_get_uuid(mapping), LI_Z, &info));
+    assert(std::string_view(info.function) == "small");
+    assert(info.polled > 0 && info.polled < 200);
+}
+
+static void the_handler_is_destroyed_after_an_error_and_with_the_engine()
+{
+    const auto token = std::make_shared<int>();
+    {
+        lambdainvoke::engine engine;
+        li_status status = LI_OK;
+        try {
+            engine.consume("typo", [token](const record &) {});
+        } catch (const lambdainvoke::error &failure) {
+            status = failure.status();
+        }
+        assert(status == LI_E_NOT_FOUND && token.use_count() == 1);
+        create_topic(engine, "orders", { "bad" });
+        engine.consume("orders", [token, move_only = std::make_unique<int>()](const auto &order) { refuse(order); });
+        engine.advance(10s);
+        assert(token.use_count() == 2);
+    }
+    assert(token.use_count() == 1);
+}
+
+static void a_stop_finishes_and_commits_the_running_record()
+{
+    std::promise<void> started;
+    lambdainvoke::engine engine(2);
+    li_local_stream *topic = create_topic(engine, "orders", { "a" });
+    engine.consume("orders", [&](const record &, lambdainvoke::context &around) {
+        started.set_value();
+        while (!around.is_stopping())
+            std::this_thread::yield();
+    });
+    started.get_future().wait();
+    assert(engine.stop(2min));
+    assert(committed(topic) == 1);
+}
+
+static void each_record_gives_a_partial_batch_response()
+{
+    texts done;
+    lambdainvoke::engine engine;
+    const auto handler = [&](const record &order) {
+        if (order.value() == "bad")
+            refuse(order);
+        done.push_back(order.value());
+    };
+    const char *event = R"({"Records":[{"eventSource":"aws:sqs","messageId":"1","body":"bad"},
+                                       {"eventSource":"aws:sqs","messageId":"2","body":"good"}]})";
+    engine.function("ship", lambdainvoke::each_record(handler), 1min);
+    assert(engine.invoke("ship", event) == R"({"batchItemFailures":[{"itemIdentifier":"1"}]})");
+    assert(done == texts{ "good" });
+
+    li_local_stream *topic = create_topic(engine, "orders", { "first", "bad", "held" });
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    spec.function = li_z("ship");
+    spec.source_arn = li_z(li_local_stream_get_arn(topic));
+    spec.position = LI_POSITION_TRIM_HORIZON;
+    spec.response_types = LI_MAPPING_REPORT_BATCH_ITEM_FAILURES;
+    lambdainvoke::check(li_mapping_create(engine.get(), &spec, nullptr, nullptr));
+    engine.advance(10s);
+    assert((done == texts{ "good", "first" }));
+    assert(committed(topic) == 1);
+}
+
+int main()
+try {
+    a_record_has_each_member();
+    an_exception_fails_only_its_record();
+    a_record_waits_while_the_dead_letter_callback_throws();
+    the_options_reach_the_consumer();
+    the_handler_is_destroyed_after_an_error_and_with_the_engine();
+    a_stop_finishes_and_commits_the_running_record();
+    each_record_gives_a_partial_batch_response();
+} catch (const std::exception &failure) {
+    std::cerr << failure.what() << "\n";
+    return 1;
+} catch (...) {
+    std::cerr << "a handler's exception has reached main\n";
+    return 1;
+}
