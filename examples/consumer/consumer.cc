@@ -1,0 +1,121 @@
+/* consumer.cc - prints the records of a Kafka topic, or of a RabbitMQ or SQS queue, until SIGTERM or Ctrl-C. To make it
+ * your own consumer, replace handle(). man/guide/consume.md explains the calls. */
+#include <lambdainvoke/amqp.h>
+#include <lambdainvoke/aws.h>
+#include <lambdainvoke/kafka.h>
+#include <lambdainvoke/lambdainvoke.hpp>
+
+#include <charconv>
+#include <csignal>
+#include <iostream>
+#include <mutex>
+
+static const char usage[] =
+    "usage: consumer ADDRESS NAME [OPTION VALUE]...\n"
+    "Prints and acknowledges each record of the topic or queue NAME.\n"
+    "  ADDRESS              kafka://HOST:PORT, amqp[s]://HOST, http[s]://SQS_ENDPOINT, or sqs:// for AWS\n"
+    "  --group NAME         the consumer group, which Kafka requires\n"
+    "  --parallel N         records that run at once (default: 16)\n"
+    "  --attempts N         of a record (default: 10 with --dead-letters, or no limit)\n"
+    "  --dead-letters NAME  the topic or queue for records that have no attempts left\n"
+    "  --timeout SECONDS    of one attempt (default: 300)\n"
+    "  --poison VALUE       fail each record that has this value\n";
+
+struct settings {
+    lambdainvoke::consume_options options;
+    uint32_t workers = 16;
+    std::optional<std::string> poison;
+};
+
+static void handle(const lambdainvoke::record &record, const settings &given)
+{
+    static std::mutex output;
+
+    if (given.poison && record.value() == *given.poison)
+        throw std::runtime_error("the record is poison");
+    const std::lock_guard<std::mutex> lock(output);
+    std::cout << record.key() << '\t' << record.value();
+    for (const auto &header : record.headers())
+        std::cout << '\t' << header.name << '=' << header.value;
+    if (!(std::cout << '\n' << std::flush))
+        throw std::runtime_error("cannot write to the standard output");
+}
+
+static const li_part *part_of(std::string_view address)
+{
+    const std::string_view scheme = address.substr(0, address.find("://"));
+
+    if (scheme == "kafka")
+        return li_part_kafka();
+    if (scheme == "amqp" || scheme == "amqps")
+        return li_part_amqp();
+    if (scheme == "http" || scheme == "https" || address == "sqs://")
+        return li_part_aws();
+    throw std::invalid_argument("the address must begin with kafka://, amqp[s]:// or http[s]://, or be sqs://");
+}
+
+static uint32_t number_of(const std::string &option, const std::string &text)
+{
+    const char *end = text.data() + text.size();
+    uint32_t number = 0;
+
+    if (std::from_chars(text.data(), end, number).ptr != end || number == 0)
+        throw std::invalid_argument(option + " must be a positive number, but is \"" + text + "\"");
+    return number;
+}
+
+static void set_option(settings &given, const std::string &option, const std::string &value)
+{
+    if (option == "--group")
+        given.options.group(value);
+    else if (option == "--parallel")
+        given.workers = number_of(option, value);
+    else if (option == "--attempts")
+        given.options.attempts(number_of(option, value));
+    else if (option == "--dead-letters")
+        given.options.dead_letters(value);
+    else if (option == "--timeout")
+        given.options.timeout(std::chrono::seconds(number_of(option, value)));
+    else if (option == "--poison")
+        given.poison = value;
+    else
+        throw std::invalid_argument("unknown option " + option + "; run without arguments for the usage");
+}
+
+/* The engine's destructor finishes the running records, commits, and leaves the group. */
+static void consume(const std::string &address, const std::string &name, settings given)
+{
+    const timespec health_period = { 10, 0 };
+    sigset_t stop;
+
+    sigemptyset(&stop);
+    sigaddset(&stop, SIGTERM);
+    sigaddset(&stop, SIGINT);
+    pthread_sigmask(SIG_BLOCK, &stop, nullptr);
+
+    lambdainvoke::engine engine(given.workers);
+    const auto handler = [&given](const lambdainvoke::record &record) { handle(record, given); };
+    engine.consume(part_of(address), address == "sqs://" ? "" : address, name, handler,
+                   given.options.parallel(given.workers));
+    while (sigtimedwait(&stop, nullptr, &health_period) < 0)
+        if (const auto outage = engine.outage())
+            std::cerr << "unhealthy: " << outage->what() << '\n';
+}
+
+int main(int argc, char **argv)
+{
+    if (argc < 3 || argc % 2 == 0) {
+        std::cerr << usage;
+        return 2;
+    }
+    try {
+        settings given;
+        for (int i = 3; i < argc; i += 2)
+            set_option(given, argv[i], argv[i + 1]);
+        consume(argv[1], argv[2], given);
+    } catch (const std::exception &failure) {
+        std::cerr << "consumer: " << failure.what() << '\n';
+        return 1;
+    }
+    return 0;
+}
