@@ -383,6 +383,7 @@ FOR_APPLICATIONS = [
     ("Writing a handler", "", "invocation stream"),
     ("Retries, failed events and destinations", "", "control retry destination local_queue"),
     ("Persistent storage", "", "jobs sqlite postgres part"),
+    ("Consuming a queue or a topic", "", "consume batch"),
     ("Durable functions", "", "durable"),
     ("Triggers and event source mappings", "",
      "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
