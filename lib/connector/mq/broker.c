@@ -126,6 +126,7 @@ li_status lii_broker_open(void *self, const li_source_host *host, li_error *err)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
                         "a broker source needs a li_source_host of release 0.2 or later");
     ((lii_broker *)self)->host = host;
+    ((lii_broker *)self)->is_consumer = host->size > offsetof(li_source_host, is_consumer) && host->is_consumer;
     lii_access_watch(((lii_broker *)self)->access, host, LI_SOURCE_READY);
     return LI_OK;
 }

@@ -30,6 +30,7 @@ typedef struct lii_broker {
     const li_source_host *host;
     char *address, *queue, *virtual_host, *user, *password, *arn, *ca_file, *hosts;
     lii_access *access;    /* NULL: user and password never change */
+    int32_t is_consumer;   /* as in li_source_host */
     int32_t is_fetching;   /* IDLE: it connects when the login has arrived */
     const char *next_host; /* of hosts, where it is written on; at its end the first follows */
     uint32_t usual_port;
@@ -71,7 +72,7 @@ extern const li_source_data lii_broker_data;
 extern const li_source_traits lii_broker_traits;
 #define LII_BROKER_METHODS                                                                                                        \
     .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION | LI_SOURCE_DATES, .open = lii_broker_open,     \
-    .lanes = lii_broker_lanes, .start = lii_broker_start, .encoded_size = lii_broker_encoded_size, .data = &lii_broker_data,      \
+    .start = lii_broker_start, .encoded_size = lii_broker_encoded_size, .data = &lii_broker_data,      \
     .view = lii_broker_view, .traits = &lii_broker_traits
 
 /* ---- message.c: an object each in the event, whose data are in base64 behind all else that it has */
@@ -116,5 +117,10 @@ int lii_broker_take_host(li_slice *hosts, char host[LII_BROKER_HOST], uint32_t *
  * is no part's, or written otherwise */
 li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours,
                              lii_broker_make *make, lii_broker_add *add, li_error *err);
+
+/* Creates the source of one queue, for li_part.open_consumer. uri may be NULL, and ours has two schemes. The source's
+ * ARN is SCHEME://HOSTS/VIRTUAL_HOST#QUEUE. Errors: LI_E_INVALID the URI; those of make. */
+li_status lii_broker_open_uri(const char *uri, const char *queue, const lii_broker_scheme *ours, lii_broker_make *make,
+                              li_source *source, li_error *err);
 
 #endif

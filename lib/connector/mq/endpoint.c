@@ -1,5 +1,6 @@
 /* endpoint.c - parses the URIs of RabbitMQ and ActiveMQ brokers, and finds the broker of a mapping.
  * The form is SCHEME://[USER[:PASSWORD]@]HOST[:PORT][,HOST…][/VIRTUAL_HOST][?cacertfile=FILE&loginfile=FILE]. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/error.h"
@@ -227,6 +228,21 @@ static li_status find_login(const endpoint *p, li_engine *engine, lii_json_value
     return LI_OK;
 }
 
+static lii_broker_options options_of(const endpoint *p)
+{
+    lii_broker_options o;
+
+    memset(&o, 0, sizeof o);
+    o.hosts = lii_slice(p->hosts, LI_Z);
+    o.port = p->port;
+    o.is_tls = p->is_tls;
+    o.user = lii_slice(p->user, LI_Z);
+    o.password = lii_slice(p->password, LI_Z);
+    o.ca_file = lii_slice(p->ca_file, LI_Z);
+    o.virtual_host = lii_slice(p->virtual_host, LI_Z);
+    return o;
+}
+
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
     const endpoint_list *all = user;
@@ -244,14 +260,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     each = lii_json_get(root, "Queues", LI_Z);
     if (each.type != LII_JSON_ARRAY || !lii_json_next(each, &at, NULL, &queue))
         return LI_E_NOT_FOUND;
-    memset(&o, 0, sizeof o);
-    o.hosts = lii_slice(p->hosts, LI_Z);
-    o.port = p->port;
-    o.is_tls = p->is_tls;
-    o.user = lii_slice(p->user, LI_Z);
-    o.password = lii_slice(p->password, LI_Z);
-    o.ca_file = lii_slice(p->ca_file, LI_Z);
-    o.virtual_host = lii_slice(p->virtual_host, LI_Z);
+    o = options_of(p);
     o.arn = lii_slice(wanted->arn, LI_Z);
     o.queue = text_of(queue, name);
     status = find_login(p, engine, root, &o.access, err);
@@ -317,4 +326,52 @@ li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, si
     if (status != LI_OK || all->n == 0)
         endpoints_free(all);
     return status;
+}
+
+/* ---- the queues of a consumer */
+
+static li_status open_at(const endpoint *p, const char *queue, const char *arn, lii_broker_make *make,
+                         li_source *source, li_error *err)
+{
+    lii_broker_options o = options_of(p);
+    li_status status;
+
+    o.queue = lii_slice(queue, LI_Z);
+    o.arn = lii_slice(arn, LI_Z);
+    if (p->login_file[0]) {
+        o.access = lii_access_new(NULL);
+        if (!o.access)
+            return lii_no_memory(err, "a source");
+        lii_access_add(o.access, LII_ACCESS_FILE, p->login_file);
+    }
+    status = make(NULL, &o, source, err);
+    if (status != LI_OK)
+        lii_access_free(o.access);
+    return status;
+}
+
+li_status lii_broker_open_uri(const char *uri, const char *queue, const lii_broker_scheme *ours, lii_broker_make *make,
+                              li_source *source, li_error *err)
+{
+    const li_endpoint e = { .size = sizeof e, .target = lii_slice(queue, LI_Z), .uri = lii_slice(uri, LI_Z) };
+    const lii_broker_scheme *scheme = ours;
+    char location[240], arn[520];
+    endpoint p = { 0 };
+    li_slice rest = { NULL, 0 };
+    li_status status;
+
+    while (scheme->name && !has_scheme(e.uri, scheme->name, &rest))
+        scheme++;
+    if (!scheme->name)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "where", "the broker's URI must begin with %s:// or %s://",
+                         ours[0].name, ours[1].name);
+    status = read_endpoint(&e, scheme, rest, &p, err);
+    free(p.target);
+    if (status != LI_OK)
+        return status;
+    /* An unescaped @ or / in a password puts the rest of it into these two. */
+    snprintf(location, sizeof location, "%.130s/%.100s", p.hosts, p.virtual_host);
+    li_uri_redact(location, sizeof location, uri, LI_Z);
+    snprintf(arn, sizeof arn, "%.10s://%s#%.255s", scheme->name, location, queue);
+    return open_at(&p, queue, arn, make, source, err);
 }

@@ -1,5 +1,6 @@
 /* depth.c - asks the broker how many messages wait in the queue, for the mapping's lag. source.c sends a passive
- * queue.declare every few seconds, and link.c passes the response on. Nothing waits for it. */
+ * queue.declare every few seconds, and link.c passes the response on. Nothing waits for it. The same request
+ * shows once whether a consumer's dead-letter queue exists. */
 #include <stdio.h>
 
 #include "connector/rabbitmq/rabbit.h"
@@ -12,12 +13,19 @@ static void send_method(lii_rabbit *r, amqp_method_number_t id, void *method)
     lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_DEPTH_CHANNEL, id, method));
 }
 
+static void send_check(lii_rabbit *r, amqp_method_number_t id, void *method)
+{
+    lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHECK_CHANNEL, id, method));
+}
+
 void lii_rabbit_depth_begin(lii_rabbit *r)
 {
     amqp_channel_open_t request = { amqp_empty_bytes };
 
     r->depth.n = -1;
     send_method(r, AMQP_CHANNEL_OPEN_METHOD, &request);
+    if (r->unchecked_queue[0])
+        send_check(r, AMQP_CHANNEL_OPEN_METHOD, &request);
 }
 
 void lii_rabbit_depth_request(lii_rabbit *r)
@@ -53,6 +61,26 @@ void lii_rabbit_depth_take(lii_rabbit *r, const amqp_method_t *response)
         r->depth.read_ms = lii_broker_now_ms(&r->broker);
         r->depth.due_ms = r->depth.read_ms + INTERVAL_MS;
     }
+}
+
+void lii_rabbit_depth_take_check(lii_rabbit *r, const amqp_method_t *response)
+{
+    amqp_queue_declare_t request = { .queue = amqp_cstring_bytes(r->unchecked_queue), .passive = 1 };
+    amqp_channel_close_ok_t closed = { 0 };
+    char text[400];
+
+    if (response->id == AMQP_CHANNEL_OPEN_OK_METHOD) {
+        send_check(r, AMQP_QUEUE_DECLARE_METHOD, &request);
+        return;
+    }
+    if (response->id == AMQP_CHANNEL_CLOSE_METHOD) {
+        snprintf(text, sizeof text, "the dead-letter queue %s does not exist; dead letters wait until you create it",
+                 r->unchecked_queue);
+        if (((const amqp_channel_close_t *)response->decoded)->reply_code == AMQP_NOT_FOUND)
+            lii_broker_report(&r->broker, LI_SOURCE_WARNING, text);
+        send_check(r, AMQP_CHANNEL_CLOSE_OK_METHOD, &closed);
+    }
+    r->unchecked_queue[0] = '\0';
 }
 
 void lii_rabbit_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)

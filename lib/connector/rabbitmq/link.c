@@ -12,7 +12,7 @@
 #include "base/os.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { RECONNECT_MS = 250, FRAME_MOST = 131072, GOOD_BYE_S = 1, MESSAGE_MOST = 134217728 };
+enum { RECONNECT_MS = 250, FRAME_MOST = 131072, GOOD_BYE_S = 1, CANCEL_S = 5, MESSAGE_MOST = 134217728 };
 
 /* ---- made, by a thread */
 
@@ -29,8 +29,7 @@ static int failed(lii_rabbit *r, li_status status, const char *reason, int error
     return fail(r, status, reason, amqp_error_string2(error), strlen(amqp_error_string2(error)));
 }
 
-/* 1: the broker has done it. */
-static int is_done(lii_rabbit *r, amqp_rpc_reply_t reply)
+int lii_rabbit_succeeded(lii_rabbit *r, amqp_rpc_reply_t reply)
 {
     const amqp_connection_close_t *end = reply.reply.decoded;
     const amqp_channel_close_t *no = reply.reply.decoded;
@@ -118,29 +117,35 @@ static int open_socket(lii_rabbit *r)
     return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "the connection attempt was canceled", LI_Z);
 }
 
-static int open_queue(lii_rabbit *r)
+int lii_rabbit_log_in(lii_rabbit *r)
 {
     const char *user = r->broker.user[0] ? r->broker.user : "guest";
     const char *password = r->broker.user[0] ? r->broker.password : "guest";
-    /* Without this a broker says nothing when it deletes the queue. */
-    amqp_table_entry_t tells = { amqp_cstring_bytes("consumer_cancel_notify"), { AMQP_FIELD_KIND_BOOLEAN, { 1 } } };
+    /* Without these, a broker says nothing when it deletes the queue or blocks a publisher. */
+    amqp_table_entry_t tells[] = { { amqp_cstring_bytes("consumer_cancel_notify"), { AMQP_FIELD_KIND_BOOLEAN, { 1 } } },
+                                   { amqp_cstring_bytes("connection.blocked"), { AMQP_FIELD_KIND_BOOLEAN, { 1 } } } };
     amqp_table_entry_t can = { amqp_cstring_bytes("capabilities"),
-                               { AMQP_FIELD_KIND_TABLE, { .table = { 1, &tells } } } };
+                               { AMQP_FIELD_KIND_TABLE, { .table = { 2, tells } } } };
     amqp_table_t client = { 1, &can };
     const char *virtual_host = r->broker.virtual_host[0] ? r->broker.virtual_host : "/";
 
-    if (!is_done(r, amqp_login_with_properties(r->connection, virtual_host, 0, FRAME_MOST, 0, &client,
-                                               AMQP_SASL_METHOD_PLAIN, user, password)))
+    if (!open_socket(r))
+        return 0;
+    if (!lii_rabbit_succeeded(r, amqp_login_with_properties(r->connection, virtual_host, 0, FRAME_MOST, 0, &client,
+                                                            AMQP_SASL_METHOD_PLAIN, user, password)))
         return 0;
     amqp_channel_open(r->connection, LII_RABBIT_CHANNEL);
-    if (!is_done(r, amqp_get_rpc_reply(r->connection)))
-        return 0;
+    return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
+}
+
+static int subscribe(lii_rabbit *r)
+{
     amqp_basic_qos(r->connection, LII_RABBIT_CHANNEL, 0, (uint16_t)r->prefetch, 0);
-    if (!is_done(r, amqp_get_rpc_reply(r->connection)))
+    if (!lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection)))
         return 0;
     amqp_basic_consume(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->broker.queue),
-                       amqp_cstring_bytes(r->broker.host->uuid), 0, 0, 0, amqp_empty_table);
-    return is_done(r, amqp_get_rpc_reply(r->connection));
+                       amqp_cstring_bytes(r->subscription.tag), 0, 0, 0, amqp_empty_table);
+    return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
 }
 
 /* Waits until the turn has read all that there was. Returns 0 if the connection is being closed. */
@@ -171,8 +176,8 @@ static void *connect_thread(void *user)
     lii_rabbit *r = user;
 
     r->status = LI_OK;
-    if (open_socket(r))
-        open_queue(r);
+    if (lii_rabbit_log_in(r))
+        subscribe(r);
     atomic_store_explicit(&r->is_done, 1, memory_order_release); /* pairs with lii_rabbit_connected's acquire */
     r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
     watch_socket(r);
@@ -183,6 +188,9 @@ void lii_rabbit_connect(lii_rabbit *r)
 {
     r->connection = amqp_new_connection();
     r->broker.generation++;
+    r->subscription.number++;
+    r->subscription.n_fetched = 0;
+    snprintf(r->subscription.tag, sizeof r->subscription.tag, "%s", r->broker.host->uuid);
     r->last_tag = r->settled_tag = r->untried_tag = r->broker.return_ms = 0;
     r->n_out = r->n_back = 0;
     r->is_watched = 0;
@@ -219,6 +227,7 @@ void lii_rabbit_connected(lii_rabbit *r)
 void lii_rabbit_drop(lii_rabbit *r, lii_rabbit_message *m)
 {
     lii_message_fini(&m->event);
+    lii_buf_fini(&m->envelope);
     lii_free(&r->broker.allocator, m);
 }
 
@@ -248,12 +257,25 @@ static void end_thread(lii_rabbit *r)
     r->has_thread = 0;
 }
 
+/* The broker's channel holds acknowledgements back while a quorum queue is busy, and loses them when it is closed. The
+ * response to basic.cancel waits for that queue. From RabbitMQ 4.3 on, the nack spares the delivery counts. */
+static void unsubscribe(lii_rabbit *r)
+{
+    struct timeval most = { CANCEL_S, 0 };
+
+    amqp_set_rpc_timeout(r->connection, &most);
+    if (amqp_basic_cancel(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->subscription.tag)))
+        amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, 0, 1, 1);
+}
+
 /* The broker's response shows that it has read all acknowledgements. It requeues the other messages in their order.
- * A basic.cancel and a basic.nack would spare their delivery counts, but reorder a quorum queue. */
+ * Only a consumer unsubscribes first, because that can reorder a quorum queue. */
 static void close_gracefully(lii_rabbit *r)
 {
     struct timeval most = { GOOD_BYE_S, 0 };
 
+    if (r->broker.is_consumer)
+        unsubscribe(r);
     amqp_set_rpc_timeout(r->connection, &most);
     amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
 }
@@ -301,6 +323,7 @@ static lii_rabbit_message *message_new(lii_rabbit *r)
 
     if (m) {
         lii_message_init(&m->event, &r->broker.allocator);
+        lii_buf_init(&m->envelope, &r->broker.allocator);
         m->event.generation = r->broker.generation;
         m->event.arrival_ms = lii_broker_date_ms(&r->broker);
     }
@@ -347,6 +370,12 @@ static int begin_message(lii_rabbit *r, const amqp_basic_deliver_t *delivery)
     r->half->tag = delivery->delivery_tag;
     r->half->body_size = SIZE_MAX; /* until the header is there */
     r->half->is_again = delivery->redelivered != 0;
+    if (lii_slice_is(lii_piece(delivery->consumer_tag.bytes, delivery->consumer_tag.len), r->subscription.tag))
+        r->half->subscription = r->subscription.number;
+    r->half->exchange_len = delivery->exchange.len;
+    r->half->routing_key_len = delivery->routing_key.len;
+    lii_buf_add(&r->half->envelope, delivery->exchange.bytes, delivery->exchange.len);
+    lii_buf_add(&r->half->envelope, delivery->routing_key.bytes, delivery->routing_key.len);
     return AMQP_STATUS_OK;
 }
 
@@ -357,12 +386,13 @@ static int take_content(lii_rabbit *r, const amqp_frame_t *f)
     if (f->frame_type == AMQP_FRAME_HEADER) {
         m->body_size = f->payload.properties.body_size;
         lii_rabbit_write(m, f->payload.properties.decoded, m->is_again);
+        lii_buf_add(&m->envelope, f->payload.properties.raw.bytes, f->payload.properties.raw.len);
     } else if (f->frame_type == AMQP_FRAME_BODY) {
         m->n_received += f->payload.body_fragment.len;
         if (m->body_size <= MESSAGE_MOST)
             lii_buf_add(&m->event.body, f->payload.body_fragment.bytes, f->payload.body_fragment.len);
     }
-    if (m->event.text.status != LI_OK || m->event.body.status != LI_OK)
+    if (m->event.text.status != LI_OK || m->event.body.status != LI_OK || m->envelope.status != LI_OK)
         return AMQP_STATUS_NO_MEMORY;
     if (m->n_received < m->body_size)
         return AMQP_STATUS_OK;
@@ -383,6 +413,8 @@ static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
         return begin_message(r, method->decoded);
     if (f->channel == LII_RABBIT_DEPTH_CHANNEL)
         lii_rabbit_depth_take(r, method);
+    else if (f->channel == LII_RABBIT_CHECK_CHANNEL)
+        lii_rabbit_depth_take_check(r, method);
     else if (method->id == AMQP_CHANNEL_CLOSE_METHOD)
         lose(r, "the broker has closed the channel", ((const amqp_channel_close_t *)method->decoded)->reply_text);
     else if (method->id == AMQP_CONNECTION_CLOSE_METHOD)

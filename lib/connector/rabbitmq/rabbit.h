@@ -2,7 +2,7 @@
  *
  * A thread connects (link.c), and then only wakes the mapping when the socket is readable. From then on, all calls of
  * librabbitmq are in the mapping's turn, which reads without waiting. The broker sends at most one batch of
- * unacknowledged messages, so the next batch waits there. */
+ * unacknowledged messages, so the next batch waits there. consumer.c has the different rules of li_consume. */
 #ifndef LII_CONNECTOR_RABBITMQ_RABBIT_H
 #define LII_CONNECTOR_RABBITMQ_RABBIT_H
 
@@ -26,8 +26,8 @@
 
 enum { LII_RABBIT_BACK_MS = 3000 }; /* what was given back is waited for as long as it comes, and no longer than this */
 
-/* The broker closes the channel of a request that it refuses, so the queue's depth has a channel of its own. */
-enum { LII_RABBIT_CHANNEL = 1, LII_RABBIT_DEPTH_CHANNEL = 2 };
+/* The broker closes the channel of a request that it refuses, so each passive queue.declare has a channel of its own. */
+enum { LII_RABBIT_CHANNEL = 1, LII_RABBIT_DEPTH_CHANNEL = 2, LII_RABBIT_CHECK_CHANNEL = 3 };
 
 typedef struct lii_rabbit_message {
     lii_message event; /* first: "{"basicProperties":{…},"redelivered":…" */
@@ -35,7 +35,10 @@ typedef struct lii_rabbit_message {
     uint64_t tag;
     size_t body_size;  /* as announced */
     size_t n_received; /* bytes of the body */
-    int32_t is_again, reserved;
+    int32_t is_again;
+    uint32_t subscription; /* the number of the one that delivered it; 0: that was canceled already */
+    lii_buf envelope;      /* the exchange, the routing key, and the properties in AMQP's encoding */
+    size_t exchange_len, routing_key_len;
 } lii_rabbit_message;
 
 typedef struct lii_rabbit {
@@ -68,9 +71,39 @@ typedef struct lii_rabbit {
         uint64_t read_ms; /* when the broker reported them */
         uint64_t due_ms;  /* of the next request; UINT64_MAX: one is in flight, or was refused */
     } depth;
+    struct {
+        char tag[64];
+        uint32_t number;       /* from 1 */
+        size_t n_fetched;      /* its messages that the mapping has fetched and has not settled */
+    } subscription;            /* the latest basic.consume */
+    size_t capacity;           /* of a consumer: the most messages that its mapping has wanted at once */
+    char unchecked_queue[256]; /* a consumer's dead-letter queue, until the broker has said whether it exists */
 } lii_rabbit;
 
+/* ---- source.c */
+extern const lii_broker_scheme lii_rabbit_schemes[];
+lii_broker_make lii_rabbit_make;
+void lii_rabbit_free(void *self);
+
+/* ---- consumer.c */
+li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *consumer, li_error *err);
+uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch);
+void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch); /* before each fetch from an open connection */
+void lii_rabbit_consumer_return(lii_rabbit *r, uint64_t tag);
+void lii_rabbit_consumer_drain(lii_rabbit *r);
+
+/* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
+li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination);
+
+/* ---- letter.c. The result points into the record and the pool. user is the publisher's. Returns NULL if memory runs
+ * out. */
+amqp_basic_properties_t *lii_rabbit_letter_properties(const li_record *record, const char *user, amqp_pool_t *pool);
+
 /* ---- link.c */
+/* Blocks until r->connection has its first channel. After a failure, this function and the next return 0, and set
+ * status, reason and why. */
+int lii_rabbit_log_in(lii_rabbit *r);
+int lii_rabbit_succeeded(lii_rabbit *r, amqp_rpc_reply_t reply);
 void lii_rabbit_connect(lii_rabbit *r);
 void lii_rabbit_connected(lii_rabbit *r); /* looks whether it is, and says so */
 void lii_rabbit_close(lii_rabbit *r);
@@ -84,6 +117,7 @@ void lii_rabbit_drop_all(lii_rabbit *r); /* that wait here */
 void lii_rabbit_depth_begin(lii_rabbit *r);
 void lii_rabbit_depth_request(lii_rabbit *r); /* if a request is due */
 void lii_rabbit_depth_take(lii_rabbit *r, const amqp_method_t *response);
+void lii_rabbit_depth_take_check(lii_rabbit *r, const amqp_method_t *response); /* about unchecked_queue */
 void lii_rabbit_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 
 /* ---- message.c */

@@ -11,7 +11,7 @@ static void rabbit_close(void *self)
     lii_rabbit_close(self);
 }
 
-static void rabbit_free(void *self)
+void lii_rabbit_free(void *self)
 {
     lii_rabbit *r = self;
 
@@ -29,6 +29,15 @@ static void rabbit_stop(void *self, const li_source_lane *lane)
     if (lane)
         lii_rabbit_close(r);
     lii_broker_stopped(&r->broker, was_lost);
+}
+
+static li_status rabbit_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    lii_rabbit *r = self;
+
+    if (r->broker.is_consumer)
+        lii_rabbit_consumer_drain(r);
+    return lii_broker_lanes(self, lanes, max, n);
 }
 
 /* ---- messages */
@@ -75,6 +84,8 @@ static void fill(lii_rabbit *r, li_fetch *fetch)
         r->n_back = 0;
     while (r->n_back == 0 && r->first && fetch->n < fetch->max) {
         lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
+        if (r->first->subscription == r->subscription.number)
+            r->subscription.n_fetched++;
         r->first = r->first->next;
         if (!r->first)
             r->last = &r->first;
@@ -91,7 +102,8 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
     if (fetch->max == 0)
         return LI_OK;
     if (lii_broker_may_connect(&r->broker)) {
-        r->prefetch = (uint32_t)fetch->max; /* of an empty lane: a batch */
+        /* With an empty lane, max is a batch. */
+        r->prefetch = r->broker.is_consumer ? lii_rabbit_consumer_prefetch(r, fetch) : (uint32_t)fetch->max;
         lii_rabbit_connect(r);
     }
     lii_rabbit_connected(r);
@@ -99,6 +111,8 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
     lii_rabbit_depth_request(r);
     if (r->broker.state != LII_BROKER_OPEN)
         return LI_OK;
+    if (r->broker.is_consumer)
+        lii_rabbit_consumer_prepare(r, fetch);
     if (r->broker.return_ms == 0)
         fill(r, fetch);
     else if (r->broker.return_ms <= lii_broker_now_ms(&r->broker))
@@ -168,6 +182,12 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
 
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
             continue; /* the broker has it back already */
+        if (m->subscription == r->subscription.number)
+            r->subscription.n_fetched--;
+        if (how == LI_SETTLE_RETRY && r->broker.is_consumer) {
+            lii_rabbit_consumer_return(r, m->tag);
+            continue;
+        }
         if (how == LI_SETTLE_RETRY) {
             requeue_later(r, m->tag, delay_ms);
             continue;
@@ -216,6 +236,7 @@ static li_status rabbit_encode(void *self, const li_item *const *items, size_t n
 
 static const li_source_ops ops = { LII_BROKER_METHODS,
                                    .name = "rabbitmq",
+                                   .lanes = rabbit_lanes,
                                    .fetch = rabbit_fetch,
                                    .encode = rabbit_encode,
                                    .settle = rabbit_settle,
@@ -224,7 +245,7 @@ static const li_source_ops ops = { LII_BROKER_METHODS,
                                    .backlog = lii_rabbit_backlog,
                                    .stop = rabbit_stop,
                                    .close = rabbit_close,
-                                   .free = rabbit_free };
+                                   .free = lii_rabbit_free };
 
 li_status li_amqp_options_init(li_amqp_options *options, size_t size)
 {
@@ -233,8 +254,8 @@ li_status li_amqp_options_init(li_amqp_options *options, size_t size)
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-static li_status make(const li_allocator *allocator, const lii_broker_options *options, li_source *source,
-                      li_error *err)
+li_status lii_rabbit_make(const li_allocator *allocator, const lii_broker_options *options, li_source *source,
+                          li_error *err)
 {
     li_status status;
     lii_rabbit *r = lii_broker_new(sizeof *r, allocator, options, &status, err);
@@ -260,22 +281,23 @@ li_status li_amqp_source_new(const li_amqp_options *options, li_source *source, 
         return lii_is_null(err, "source");
     if (status != LI_OK)
         return status;
-    return make(o.allocator, &like, source, err);
+    return lii_rabbit_make(o.allocator, &like, source, err);
 }
 
 /* ---- the part: brokers by their places */
 
+const lii_broker_scheme lii_rabbit_schemes[] = { { "amqp", 5672, 0 }, { "amqps", 5671, 1 }, { NULL, 0, 0 } };
+
 static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
-    static const lii_broker_scheme ours[] = { { "amqp", 5672, 0 }, { "amqps", 5671, 1 }, { NULL, 0, 0 } };
-
-    return lii_broker_connect(engine, endpoints, n, ours, make, li_source_finder_add, err);
+    return lii_broker_connect(engine, endpoints, n, lii_rabbit_schemes, lii_rabbit_make, li_source_finder_add, err);
 }
 
 const li_part *li_part_amqp(void)
 {
-    static const li_part part = { sizeof part,       1,    0,    "amqp", "librabbitmq", NULL, 0, "mq",
-                                  connect_endpoints, NULL, NULL, NULL };
+    static const li_part part = { sizeof part,       1,    0,    "amqp",
+                                  "librabbitmq",     NULL, 0,    "mq",
+                                  connect_endpoints, NULL, NULL, lii_rabbit_consumer_open };
 
     return &part;
 }

@@ -1,0 +1,134 @@
+/* consumer.c - opens a RabbitMQ queue for li_consume, and has the rules in which source.c treats a consumer differently.
+ *
+ * A consumer holds its failed messages unacknowledged, so they use up the prefetch. basic.qos does not change the
+ * prefetch of a running subscription, and quorum queues refuse its global form. A subscription whose prefetch runs low is
+ * therefore replaced. Its messages stay ours, and do not count toward the prefetch of the new one. */
+#include <stdio.h>
+
+#include "base/error.h"
+#include "connector/rabbitmq/rabbit.h"
+
+enum { DRAIN_MS = 2500, MAX_CAPACITY = UINT16_MAX / 2 };
+
+/* ---- the prefetch */
+
+uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch)
+{
+    size_t wanted = fetch->wanted > fetch->max ? fetch->wanted : fetch->max;
+
+    if (wanted > r->capacity)
+        r->capacity = wanted < MAX_CAPACITY ? wanted : MAX_CAPACITY;
+    return (uint32_t)r->capacity * 2;
+}
+
+static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
+{
+    if (r->broker.state == LII_BROKER_OPEN)
+        lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHANNEL, id, method));
+}
+
+/* The new subscription comes first, because an auto-delete queue is deleted with its last one. */
+static void replace_subscription(lii_rabbit *r, uint32_t prefetch)
+{
+    amqp_basic_qos_t qos = { .prefetch_count = (uint16_t)prefetch };
+    amqp_basic_consume_t consume = { .queue = amqp_cstring_bytes(r->broker.queue) };
+    amqp_basic_cancel_t cancel = { amqp_cstring_bytes(r->subscription.tag), 0 };
+    char tag[sizeof r->subscription.tag];
+
+    r->prefetch = prefetch;
+    r->subscription.number++;
+    r->subscription.n_fetched = 0;
+    snprintf(tag, sizeof tag, "%.40s-%u", r->broker.host->uuid, (unsigned)r->subscription.number);
+    consume.consumer_tag = amqp_cstring_bytes(tag);
+    send_request(r, AMQP_BASIC_QOS_METHOD, &qos);
+    send_request(r, AMQP_BASIC_CONSUME_METHOD, &consume);
+    send_request(r, AMQP_BASIC_CANCEL_METHOD, &cancel);
+    memcpy(r->subscription.tag, tag, sizeof tag);
+}
+
+/* ---- messages */
+
+/* The mapping is stopping, and the broker would send a requeued message straight back. It is requeued when the
+ * connection is closed, or when the mapping fetches again. */
+void lii_rabbit_consumer_return(lii_rabbit *r, uint64_t tag)
+{
+    if (lii_buf_add(&r->failed_tags, &tag, sizeof tag) != LI_OK)
+        lii_rabbit_check(r, AMQP_STATUS_NO_MEMORY);
+}
+
+static void requeue_returned(lii_rabbit *r)
+{
+    const uint64_t *tags = (const uint64_t *)(const void *)r->failed_tags.data;
+
+    for (size_t i = 0; i < r->failed_tags.len / sizeof *tags; i++) {
+        amqp_basic_nack_t nack = { .delivery_tag = tags[i], .requeue = 1 };
+
+        send_request(r, AMQP_BASIC_NACK_METHOD, &nack);
+        r->n_out--;
+    }
+    lii_buf_clear(&r->failed_tags);
+}
+
+/* Without held messages, the mapping needs half of the prefetch. The rest covers acknowledgements in flight. */
+void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
+{
+    uint32_t prefetch = lii_rabbit_consumer_prefetch(r, fetch);
+    size_t wanted = fetch->wanted < r->capacity ? fetch->wanted : r->capacity;
+
+    requeue_returned(r);
+    if (r->subscription.n_fetched + wanted > r->prefetch - r->prefetch / 4)
+        replace_subscription(r, prefetch);
+}
+
+/* The mapping does not fetch while all handlers are busy, but RabbitMQ closes a connection to which it cannot write for
+ * 30 seconds. The source therefore has its lanes listed regularly, and reads the socket then. */
+void lii_rabbit_consumer_drain(lii_rabbit *r)
+{
+    const li_source_host *host = r->broker.host;
+
+    lii_rabbit_read(r);
+    lii_rabbit_depth_request(r);
+    if (r->first)
+        host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
+    host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + DRAIN_MS);
+}
+
+/* ---- opening */
+
+static li_status open_dead_letters(li_part_consumer *c, lii_rabbit *r, li_error *err)
+{
+    li_source link;
+    li_status status = lii_broker_open_uri(c->where, c->dead_letters, lii_rabbit_schemes, lii_rabbit_make, &link, err);
+
+    if (status != LI_OK)
+        return status;
+    snprintf(r->unchecked_queue, sizeof r->unchecked_queue, "%s", c->dead_letters);
+    snprintf(c->on_failure, sizeof c->on_failure, "%s", ((const lii_broker *)link.self)->arn);
+    if (lii_rabbit_publisher_new(link.self, &c->destination) != LI_OK)
+        return lii_no_memory(err, "a destination");
+    return LI_OK;
+}
+
+li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_error *err)
+{
+    li_source source;
+    li_status status;
+
+    (void)engine;
+    if (c->group)
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_NONE, "group",
+            "RabbitMQ has no consumer groups, because all consumers of a queue share it; remove the group");
+    status = lii_broker_open_uri(c->where, c->name, lii_rabbit_schemes, lii_rabbit_make, &source, err);
+    if (status != LI_OK)
+        return status;
+    if (c->dead_letters)
+        status = open_dead_letters(c, source.self, err);
+    if (status != LI_OK) {
+        lii_rabbit_free(source.self);
+        return status;
+    }
+    snprintf(c->source_arn, sizeof c->source_arn, "%s", ((const lii_broker *)source.self)->arn);
+    c->source = source;
+    return LI_OK;
+}
