@@ -179,6 +179,14 @@ void lii_aws_endpoints_free(lii_aws_endpoint *endpoints);
 /* An ARN in pieces, which stand in it: arn:partition:service:region:account:resource. 0, or -1: it is none. */
 int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn);
 
+/* ---- part.c: a connection that is not added to the engine. Freeing it waits briefly for its requests. */
+li_status lii_aws_connection_new(li_engine *engine, const li_endpoint *endpoints, size_t n,
+                                 const li_aws_options *options, lii_aws_connection **connection, li_error *err);
+void lii_aws_connection_free(void *connection);
+
+/* ---- sqs_consumer.c: li_part.open_consumer */
+li_status lii_sqs_consumer_open(li_engine *engine, li_part_consumer *consumer, li_error *err);
+
 /* ---- sources */
 li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *arn, li_source *source);
 li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn,
@@ -191,5 +199,7 @@ li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice act
 /* ---- destination.c */
 /* What a destination of the endpoint does with a record; self is the endpoint. NULL: its service takes none. */
 const li_destination_ops *lii_aws_destination_of(const lii_aws_endpoint *endpoint);
+/* Appends the body of SendMessage. */
+void lii_aws_write_message(const li_record *record, li_slice queue_url, lii_buf *out);
 
 #endif

@@ -156,10 +156,7 @@ static lii_aws_role role_of(const chain *c, const char *profile)
                           .external_id = setting(c, profile, "external_id"),
                           .duration_s = setting(c, profile, "duration_seconds") };
 
-    if (variable("AWS_REGION").len > 0)
-        role.region = variable("AWS_REGION");
-    else
-        role.region = lii_aws_config_choose(c->files, "AWS_DEFAULT_REGION", "region");
+    role.region = lii_aws_config_region(c->files);
     return role;
 }
 

@@ -279,6 +279,13 @@ int lii_aws_config_ca_file(lii_aws_config *c, char path[LII_PATH_SIZE])
     return !why || lii_aws_config_fail(c, "cannot read %s %.150s: %s", setting, path, why);
 }
 
+li_slice lii_aws_config_region(const lii_aws_config *c)
+{
+    const char *region = lii_aws_getenv("AWS_REGION");
+
+    return region ? lii_slice(region, LI_Z) : lii_aws_config_choose(c, "AWS_DEFAULT_REGION", "region");
+}
+
 int lii_aws_config_check_supported(lii_aws_config *c, const li_engine *engine)
 {
     li_slice region = lii_aws_config_choose(c, "AWS_DEFAULT_REGION", "region");

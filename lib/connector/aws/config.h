@@ -44,6 +44,7 @@ int lii_aws_config_check_syntax(lii_aws_config *c, const char *profile);
 li_slice lii_aws_config_get(const lii_aws_config *c, const char *profile, const char *name);
 /* The environment variable, or else the setting of the selected profile. */
 li_slice lii_aws_config_choose(const lii_aws_config *c, const char *variable, const char *name);
+li_slice lii_aws_config_region(const lii_aws_config *c); /* empty: none is set */
 int lii_aws_config_is_true(const lii_aws_config *c, const char *variable, const char *name);
 
 /* id is the service's name in AWS_ENDPOINT_URL_ID. */

@@ -121,21 +121,14 @@ static li_slice type_of(const li_record_attribute *a)
 
 /* ---- services */
 
-static void write_queue(const li_record *record, const lii_arn *arn, delivery *d)
+void lii_aws_write_message(const li_record *record, li_slice queue_url, lii_buf *out)
 {
     lii_json_writer w;
-    lii_buf url;
     size_t i;
 
-    d->request.action = "AmazonSQS.SendMessage";
-    lii_json_begin(&w, &d->request.body);
+    lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    lii_buf_init(&url, d->request.body.allocator);
-    lii_aws_queue_url(&d->request, arn, &url);
-    lii_json_member_string(&w, "QueueUrl", url.data, url.len);
-    if (url.status != LI_OK)
-        d->request.body.status = url.status;
-    lii_buf_fini(&url);
+    lii_json_member_string(&w, "QueueUrl", queue_url.ptr, queue_url.len);
     lii_json_member_string(&w, "MessageBody", record->body.ptr, record->body.len);
     if (record->kind == LI_RECORD_MESSAGE && record->group.len > 0)
         lii_json_member_string(&w, "MessageGroupId", record->group.ptr, record->group.len);
@@ -157,6 +150,19 @@ static void write_queue(const li_record *record, const lii_arn *arn, delivery *d
         lii_json_close(&w, '}');
     }
     lii_json_close(&w, '}');
+}
+
+static void write_queue(const li_record *record, const lii_arn *arn, delivery *d)
+{
+    lii_buf url;
+
+    d->request.action = "AmazonSQS.SendMessage";
+    lii_buf_init(&url, d->request.body.allocator);
+    lii_aws_queue_url(&d->request, arn, &url);
+    lii_aws_write_message(record, lii_piece(url.data, url.len), &d->request.body);
+    if (url.status != LI_OK)
+        d->request.body.status = url.status;
+    lii_buf_fini(&url);
 }
 
 /* A form: NAME=VALUE, joined by &. */

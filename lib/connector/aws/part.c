@@ -41,7 +41,7 @@ static li_status refuse(void *self, const li_record *record, li_destination_done
     return LI_E_NOTSUP;
 }
 
-static void connection_free(void *self)
+void lii_aws_connection_free(void *self)
 {
     lii_aws_connection *p = self;
 
@@ -55,7 +55,7 @@ static void connection_free(void *self)
     lii_free(&lii_malloc_allocator, p);
 }
 
-static const li_destination_ops owner = { sizeof owner, 1, 0, "aws", refuse, connection_free };
+static const li_destination_ops owner = { sizeof owner, 1, 0, "aws", refuse, lii_aws_connection_free };
 
 /* If several endpoints have the same target, only the one that sources use becomes a destination. */
 static li_status add_destinations(li_engine *engine, const lii_aws_connection *p, li_error *err)
@@ -129,6 +129,27 @@ static li_status fill(lii_aws_connection *p, li_engine *engine, const li_endpoin
     return status;
 }
 
+li_status lii_aws_connection_new(li_engine *engine, const li_endpoint *endpoints, size_t n,
+                                 const li_aws_options *options, lii_aws_connection **connection, li_error *err)
+{
+    lii_aws_connection *p = lii_calloc(&lii_malloc_allocator, 1, sizeof *p);
+    li_status status;
+
+    if (p)
+        p->client = lii_aws_new(&lii_malloc_allocator);
+    if (!p || !p->client) {
+        lii_free(&lii_malloc_allocator, p);
+        return lii_no_memory(err, "a client of AWS services");
+    }
+    status = fill(p, engine, endpoints, n, options, err);
+    if (status != LI_OK) {
+        lii_aws_connection_free(p);
+        return status;
+    }
+    *connection = p;
+    return LI_OK;
+}
+
 li_status li_aws_options_init(li_aws_options *options, size_t size)
 {
     static const li_aws_options defaults = LI_AWS_OPTIONS_INIT;
@@ -142,7 +163,7 @@ li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t
     li_aws_options o = LI_AWS_OPTIONS_INIT;
     li_source_finder finder = { sizeof finder, find, NULL, NULL };
     li_destination d = { &owner, NULL };
-    lii_aws_connection *p;
+    lii_aws_connection *p = NULL;
     li_status status;
     size_t i;
 
@@ -156,18 +177,10 @@ li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t
                                LII_TEXT(lii_measured(endpoints[i].service)), services);
     if (status != LI_OK)
         return status;
-    finder.user = d.self = p = lii_calloc(&lii_malloc_allocator, 1, sizeof *p);
-    if (p)
-        p->client = lii_aws_new(&lii_malloc_allocator);
-    if (!p || !p->client) {
-        lii_free(&lii_malloc_allocator, p);
-        return lii_no_memory(err, "a client of AWS services");
-    }
-    status = fill(p, engine, endpoints, n, &o, err);
-    if (status != LI_OK) {
-        connection_free(p);
+    status = lii_aws_connection_new(engine, endpoints, n, &o, &p, err);
+    if (status != LI_OK)
         return status;
-    }
+    finder.user = d.self = p;
     status = li_destination_add(engine, "aws:client", LI_Z, &d, err);
     if (status == LI_OK)
         status = add_destinations(engine, p, err);
@@ -185,8 +198,8 @@ static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, siz
 
 const li_part *li_part_aws(void)
 {
-    static const li_part part = { sizeof part, 1,           0,    "aws", "libcurl " LIBCURL_VERSION, NULL, 0, services,
-                                  connect_to,  lii_aws_ask, NULL, NULL };
+    static const li_part part = { sizeof part, 1,          0,           "aws", "libcurl " LIBCURL_VERSION, NULL, 0,
+                                  services,    connect_to, lii_aws_ask, NULL,  lii_sqs_consumer_open };
 
     return &part;
 }

@@ -29,7 +29,7 @@ void lii_sqs_release_locked(lii_sqs_source *s)
     lii_sqs_changes_end(s);
     lii_aws_request_end(&s->setup);
     lii_aws_request_end(&s->depth.request);
-    for (i = 0; i < LII_SQS_RECEIVES; i++)
+    for (i = 0; i < LII_SQS_REQUESTS; i++)
         lii_aws_request_end(&s->receives[i].request);
     lii_buf_fini(&s->url);
     pthread_cond_destroy(&s->known);
@@ -45,7 +45,7 @@ static void tell_locked(const lii_sqs_source *s)
 
 /* ---- the queue's visibility timeout. AWS's managed policy does not allow GetQueueUrl, so the URL is built from the
  * ARN. It is requested only if a configured endpoint, which may be a stand-in with URLs of another form, does not know
- * that URL. */
+ * that URL, or if a consumer names the queue without its account. */
 
 static void ask_locked(lii_sqs_source *s)
 {
@@ -57,7 +57,8 @@ static void ask_locked(lii_sqs_source *s)
     if (s->needs_url) {
         s->setup.action = "AmazonSQS.GetQueueUrl";
         lii_json_member_string(&w, "QueueName", s->name, LI_Z);
-        lii_json_member_string(&w, "QueueOwnerAWSAccountId", s->account, LI_Z);
+        if (s->account[0])
+            lii_json_member_string(&w, "QueueOwnerAWSAccountId", s->account, LI_Z);
     } else {
         s->setup.action = "AmazonSQS.GetQueueAttributes";
         lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
@@ -87,7 +88,7 @@ static void take_setup_locked(lii_sqs_source *s)
             s->visibility_ms = VISIBILITY_MS;
         s->is_known = 1;
         lii_sqs_depth_read_locked(s, answer);
-        if (s->host)
+        if (s->host && !s->consumer) /* a consumer extends it */
             s->host->hides(s->host->host, s->visibility_ms);
         return;
     }
@@ -103,14 +104,15 @@ static void take_setup_locked(lii_sqs_source *s)
 static void setup_done(lii_aws_request *r)
 {
     lii_sqs_source *s = r->user;
-    int was_url;
+    int was_url, was_fallback;
 
     pthread_mutex_lock(&s->lock);
     was_url = s->needs_url;
+    was_fallback = was_url && s->account[0];
     if (r->status == LI_OK)
         take_setup_locked(s);
     else
-        s->trouble = was_url ? LI_E_NOT_FOUND : r->status;
+        s->trouble = was_fallback ? LI_E_NOT_FOUND : r->status;
     s->needs_url = !was_url && s->endpoint->uri && !s->has_asked_url && r->status == LI_E_NOT_FOUND;
     s->has_asked_url = was_url && s->trouble == LI_OK;
     if (s->needs_url)
@@ -121,7 +123,8 @@ static void setup_done(lii_aws_request *r)
         return;
     }
     s->is_asking = 0;
-    if (was_url && s->trouble != LI_OK) { /* the missing queue is the cause, whatever GetQueueUrl says */
+    s->needs_url = !s->account[0];
+    if (was_fallback && s->trouble != LI_OK) { /* the missing queue is the cause, whatever GetQueueUrl says */
         r->action = "AmazonSQS.GetQueueAttributes";
         r->http = 400;
         snprintf(r->code, sizeof r->code, "QueueDoesNotExist");
@@ -182,20 +185,24 @@ static lii_sqs_receive *idle_receive(lii_sqs_source *s)
     lii_sqs_receive *idle = NULL;
     size_t i;
 
-    for (i = 0; i < LII_SQS_RECEIVES; i++)
+    for (i = 0; i < LII_SQS_REQUESTS; i++)
         if (s->receives[i].asked == 0 && (!idle || (s->receives[i].attempt[0] && !idle->attempt[0])))
             idle = &s->receives[i];
     return idle;
 }
 
-/* Messages of a FIFO queue that come together are one batch, max at most. */
+/* For a mapping, the messages of a FIFO queue that come together are one batch of at most max. A consumer's room grows
+ * by single messages, and each request costs money, so it asks for fewer than ten only while no receive is open. */
 static void poll_locked(lii_sqs_source *s, size_t max, size_t wanted)
 {
-    size_t most = s->is_fifo && max < LII_SQS_AT_ONCE ? max : LII_SQS_AT_ONCE;
-    size_t lack;
+    int is_one_batch = s->is_fifo && !s->consumer;
+    size_t most = is_one_batch && max < LII_SQS_AT_ONCE ? max : LII_SQS_AT_ONCE;
 
     while (s->n_receives < s->most_receives && s->n_asked + s->n_waiting < wanted) {
-        lack = wanted - s->n_asked - s->n_waiting;
+        size_t lack = wanted - s->n_asked - s->n_waiting;
+
+        if (s->consumer && lack < most && s->n_receives > 0)
+            return;
         receive_locked(s, idle_receive(s), lack < most ? lack : most);
     }
 }
@@ -319,10 +326,10 @@ static void received(lii_aws_request *r)
     lii_aws_tell(s->host, &s->health, &s->failure, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
     if (n == 0)
         s->most_receives = 1;
-    else if (n >= x->asked && s->most_receives < LII_SQS_RECEIVES / 2)
+    else if (n >= x->asked && s->most_receives < s->max_requests / 2)
         s->most_receives *= 2;
     else if (n >= x->asked)
-        s->most_receives = LII_SQS_RECEIVES;
+        s->most_receives = s->max_requests;
     s->n_asked -= x->asked;
     x->asked = 0;
     tell_locked(s);
@@ -362,7 +369,7 @@ static void leave(const lii_sqs_source *s, lii_aws_readers *readers)
 }
 
 /* Somebody who makes a mapping is told when there is no such queue. One of the store has no err, and nobody who
- * waits. */
+ * waits. li_consume never waits for a server. */
 static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_sqs_source *s = self;
@@ -382,7 +389,9 @@ static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
         s->refs++;
         ask_locked(s);
     }
-    if (err)
+    if (s->consumer)
+        lii_sqs_letters_check(s->consumer);
+    else if (err)
         status = wait_for_queue(s, err);
     pthread_mutex_unlock(&s->lock);
     if (status != LI_OK)
@@ -426,6 +435,10 @@ static void sqs_free(void *self)
 {
     lii_sqs_source *s = self;
 
+    if (s->consumer) {
+        lii_sqs_consumer_release(s->consumer);
+        return;
+    }
     pthread_mutex_lock(&s->lock);
     lii_sqs_release_locked(s);
 }
@@ -504,6 +517,8 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
                 s->last = &s->first;
             release_reception(s, all);
         }
+        if (s->consumer && s->failure == 0 && fetch->wanted > fetch->n)
+            poll_locked(s, fetch->max, fetch->wanted - fetch->n);
     } else if (status == LI_OK && fetch->max > 0) {
         if (!s->is_known && !s->is_asking) {
             s->is_asking = 1;
@@ -574,9 +589,13 @@ static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
     .release = sqs_release, .next_ready_ms = sqs_next_ready_ms, .stop = sqs_stop, .close = sqs_close, .free = sqs_free,               \
     .data = &lii_sqs_data, .view = lii_sqs_view, .backlog = lii_sqs_backlog
 
-static const li_source_ops standard = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS };
-static const li_source_ops fifo = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS,
-                                    .traits = &fifo_traits };
+#define STANDARD METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS
+#define FIFO METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS, .traits = &fifo_traits
+
+static const li_source_ops standard = { STANDARD };
+static const li_source_ops fifo = { FIFO };
+static const li_source_ops consumed_standard = { STANDARD, .change = lii_sqs_change_held };
+static const li_source_ops consumed_fifo = { FIFO, .change = lii_sqs_change_held };
 
 static void begin(lii_sqs_source *s, const char *region)
 {
@@ -586,7 +605,7 @@ static void begin(lii_sqs_source *s, const char *region)
     s->setup.done = setup_done;
     s->setup.user = s;
     s->most_receives = 1;
-    for (i = 0; i < LII_SQS_RECEIVES; i++) {
+    for (i = 0; i < LII_SQS_REQUESTS; i++) {
         lii_sqs_receive *x = &s->receives[i];
 
         lii_aws_request_begin(&x->request, s->endpoint, region);
@@ -615,6 +634,7 @@ li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *a
     s->allocator = allocator;
     s->endpoint = endpoint;
     s->refs = 1;
+    s->max_requests = LII_SQS_MAPPING_REQUESTS;
     s->last = &s->first;
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->known, NULL);
@@ -622,7 +642,7 @@ li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *a
     snprintf(s->name, sizeof s->name, "%.*s", (int)arn->resource.len, arn->resource.ptr);
     snprintf(s->account, sizeof s->account, "%.*s", (int)arn->account.len, arn->account.ptr);
     snprintf(region, sizeof region, "%.*s", (int)arn->region.len, arn->region.ptr);
-    s->is_fifo = arn->resource.len > 5 && memcmp(arn->resource.ptr + arn->resource.len - 5, ".fifo", 5) == 0;
+    s->is_fifo = lii_sqs_is_fifo(arn->resource);
     begin(s, region);
     lii_aws_queue_url(&s->setup, arn, &s->url);
     if (s->url.status != LI_OK) {
@@ -632,4 +652,14 @@ li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *a
     source->ops = s->is_fifo ? &fifo : &standard;
     source->self = s;
     return LI_OK;
+}
+
+li_source lii_sqs_source_adopt(lii_sqs_consumer *consumer)
+{
+    lii_sqs_source *s = consumer->source;
+
+    s->consumer = consumer;
+    s->max_requests = LII_SQS_REQUESTS;
+    s->needs_url = !s->account[0];
+    return (li_source){ s->is_fifo ? &consumed_fifo : &consumed_standard, s };
 }

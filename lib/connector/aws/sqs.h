@@ -3,14 +3,18 @@
  *
  * Nothing is received that could not be invoked (ESM-76): a receive begins when its mapping has fetched, found nothing,
  * and wants more than is on its way. An empty queue has one long poll. While answers are full there are more and more
- * of them side by side, up to LII_SQS_RECEIVES; messages of a group of a FIFO queue are never in two. */
+ * of them side by side, up to max_requests; messages of a group of a FIFO queue are never in two. sqs_consumer.c opens a
+ * queue for li_consume, and sqs_letter.c sends its dead letters. */
 #ifndef LII_CONNECTOR_AWS_SQS_H
 #define LII_CONNECTOR_AWS_SQS_H
 
 #include "base/format/event_sqs.h"
 #include "connector/aws/judge.h"
 
-enum { LII_SQS_AT_ONCE = 10, LII_SQS_RECEIVES = 10, LII_SQS_SENDINGS = 10 };
+enum { LII_SQS_AT_ONCE = 10 };
+
+/* The limits of the parallel requests of one kind, for a mapping and for a consumer. */
+enum { LII_SQS_MAPPING_REQUESTS = 10, LII_SQS_REQUESTS = 32 };
 
 typedef struct lii_sqs_received {
     lii_sqs_record sqs;                       /* first: the methods of event_sqs.h look for it */
@@ -57,7 +61,7 @@ typedef struct lii_sqs_changes {
     uint32_t failure;   /* for lii_aws_tell */
     /* client's clock; the credentials lack the permission, so none is sent before. 0: they never did */
     uint64_t denied_until_ms;
-    lii_sqs_sending sendings[LII_SQS_SENDINGS];
+    lii_sqs_sending sendings[LII_SQS_REQUESTS];
 } lii_sqs_changes;
 
 /* One ReceiveMessage after the other. */
@@ -72,6 +76,8 @@ typedef struct lii_sqs_receive {
 typedef struct lii_sqs_source {
     const li_allocator *allocator;
     const lii_aws_endpoint *endpoint;
+    struct lii_sqs_consumer *consumer; /* its owner, or NULL for an ordinary mapping */
+    size_t max_requests;
     struct lii_sqs_source *next_open; /* client's readers */
     pthread_mutex_t lock;             /* for all below */
     pthread_cond_t known;
@@ -84,10 +90,10 @@ typedef struct lii_sqs_source {
     int32_t is_stopped; /* what receives bring goes back */
     li_status trouble;  /* for the next fetch */
     lii_aws_health health;
-    uint32_t failure;       /* of setup and receives, for lii_aws_tell */
-    uint64_t visibility_ms; /* for so long the queue hides messages */
-    uint64_t longer_ms;     /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
-    char name[100], account[20];
+    uint32_t failure;            /* of setup and receives, for lii_aws_tell */
+    uint64_t visibility_ms;      /* for so long the queue hides messages */
+    uint64_t longer_ms;          /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
+    char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;
     lii_sqs_reception *first, **last; /* not all fetched */
     size_t n_waiting;                 /* messages of theirs */
@@ -103,9 +109,30 @@ typedef struct lii_sqs_source {
         int32_t has_received; /* a message has arrived since asked_ms */
     } depth;
     lii_aws_request setup;
-    lii_sqs_receive receives[LII_SQS_RECEIVES];
+    lii_sqs_receive receives[LII_SQS_REQUESTS];
     lii_sqs_changes deletes, returns;
 } lii_sqs_source;
+
+/* What the source and the destination of a consumer share. It is freed with the last of the two. */
+typedef struct lii_sqs_consumer {
+    atomic_uint refs;
+    lii_aws_connection *connection;
+    lii_sqs_source *source;
+    char dead_letters[100]; /* the name of that queue, or "" */
+    lii_aws_request check;  /* asks whether it exists */
+} lii_sqs_consumer;
+
+static inline int lii_sqs_is_fifo(li_slice name)
+{
+    return name.len > 5 && memcmp(name.ptr + name.len - 5, ".fifo", 5) == 0;
+}
+
+/* ---- sqs_consumer.c */
+void lii_sqs_consumer_release(void *consumer);
+
+/* ---- sqs_letter.c */
+extern const li_destination_ops lii_sqs_letters;        /* self is the consumer */
+void lii_sqs_letters_check(lii_sqs_consumer *consumer); /* once, when the source is opened */
 
 /* ---- sqs_event.c: pure. LI_E_JSON: it is no answer of SQS */
 li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all);
@@ -113,6 +140,7 @@ li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_s
 /* ---- sqs_change.c */
 void lii_sqs_changes_begin(lii_sqs_source *source, const char *region);
 void lii_sqs_changes_end(lii_sqs_source *source);
+li_status lii_sqs_change_held(void *self, const li_source_change *change); /* the method change of a consumer */
 li_status lii_sqs_change_locked(lii_sqs_source *source, const lii_sqs_received *message, int is_done,
                                 uint64_t delay_ms);
 
@@ -123,6 +151,7 @@ void lii_sqs_depth_read_locked(lii_sqs_source *source, const lii_buf *response);
 void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 
 /* ---- sqs.c */
-void lii_sqs_release_locked(lii_sqs_source *source); /* unlocks it, and frees it when it was the last */
+li_source lii_sqs_source_adopt(lii_sqs_consumer *consumer); /* makes its new source that of a consumer */
+void lii_sqs_release_locked(lii_sqs_source *source);        /* unlocks it, and frees it when it was the last */
 
 #endif

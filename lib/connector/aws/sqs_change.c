@@ -1,6 +1,7 @@
 /* sqs_change.c - messages are deleted, or made visible again, up to ten at a time; each entry's answer counts (ESM-77,
  * 261). */
 #include "base/backoff.h"
+#include "connector/access/incident.h"
 #include "connector/aws/sqs.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@
 #include "json/scan.h"
 #include "json/write.h"
 
-enum { BACKOFF_MS = 200, BACKOFF_MOST_MS = 6400, DENIED_MS = 600000 };
+enum { BACKOFF_MS = 200, BACKOFF_MOST_MS = 6400, DENIED_MS = 600000, MIN_TRYING_MS = 30000 };
 
 static void end_changes(const lii_sqs_source *s, lii_sqs_changes *all)
 {
@@ -19,7 +20,7 @@ static void end_changes(const lii_sqs_source *s, lii_sqs_changes *all)
         next = c->next;
         lii_free(s->allocator, c);
     }
-    for (i = 0; i < LII_SQS_SENDINGS; i++)
+    for (i = 0; i < LII_SQS_REQUESTS; i++)
         lii_aws_request_end(&all->sendings[i].request);
 }
 
@@ -117,9 +118,18 @@ static void call_more_locked(lii_sqs_changes *all)
 {
     size_t i;
 
-    for (i = 0; i < LII_SQS_SENDINGS && all->n > all->n_called * LII_SQS_AT_ONCE; i++)
+    for (i = 0; i < all->sendings[0].source->max_requests && all->n > all->n_called * LII_SQS_AT_ONCE; i++)
         if (all->sendings[i].state == LII_SQS_IDLE)
             call_locked(&all->sendings[i], 0);
+}
+
+/* An extension fails if it crosses the deletion of its message, or exceeds SQS's 12 hours. The queue is healthy then. */
+static void warn_about_entry_locked(const lii_sqs_sending *x)
+{
+    char text[LII_AWS_TEXT];
+
+    lii_aws_describe(&x->request, LI_E_INVALID, text);
+    lii_host_report(x->source->host, LI_SOURCE_WARNING, x->source->name, 1, text);
 }
 
 /* Reports the failure of the request or of its first failed entry.
@@ -136,6 +146,10 @@ static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
         status = LI_E_JSON;
     else if (status == LI_OK && lii_json_next(lii_json_get(answer, "Failed", LI_Z), &at, NULL, &entry))
         status = lii_aws_judge_entry(&x->request, entry) == LI_E_DENIED ? LI_E_DENIED : LI_E_INVALID;
+    if (s->consumer && status == LI_E_INVALID && !x->all->is_done) {
+        warn_about_entry_locked(x);
+        status = LI_OK;
+    }
     lii_aws_tell(s->host, &s->health, &x->all->failure, &x->request, status);
     if (status == LI_OK && s->returns.n == 0)
         lii_aws_tell(s->host, &s->health, &s->returns.failure, &x->request, LI_OK);
@@ -154,7 +168,11 @@ static int is_return_denied_locked(lii_sqs_sending *x)
              "AWS credentials lack the optional IAM action sqs:ChangeMessageVisibility, so unprocessed messages return "
              "to the queue %s only after its visibility timeout",
              s->name);
-    if (x->all->denied_until_ms == 0)
+    if (s->consumer)
+        lii_host_report(s->host, LI_SOURCE_WARNING, s->name, 1,
+                        "AWS credentials lack the IAM action sqs:ChangeMessageVisibility, so slow and failed messages "
+                        "are delivered again while the consumer still has them");
+    else if (x->all->denied_until_ms == 0)
         li_part_log(s->endpoint->engine, LI_LOG_INFO, text);
     x->all->denied_until_ms = lii_aws_now_ms() + DENIED_MS;
     return 1;
@@ -234,13 +252,36 @@ li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, in
     return LI_OK;
 }
 
+/* A consumer holds a message for longer than its first visibility timeout. Even after a missed extension, the receipt is
+ * worth trying, because it stays valid until somebody receives the message again. */
+li_status lii_sqs_change_held(void *self, const li_source_change *change)
+{
+    int is_done = change->kind == LI_SETTLE_DONE || change->kind == LI_SETTLE_DROP;
+    uint64_t until_ms = lii_aws_now_ms() + (change->delay_ms > MIN_TRYING_MS ? change->delay_ms : MIN_TRYING_MS);
+    lii_sqs_source *s = self;
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; status == LI_OK && i < change->n; i++) {
+        lii_sqs_received *m = change->items[i]->internal;
+
+        if (m->valid_ms < until_ms)
+            m->valid_ms = until_ms;
+        status = lii_sqs_change_locked(s, m, is_done, change->delay_ms);
+    }
+    pthread_mutex_unlock(&s->lock);
+    if (status == LI_OK)
+        change->done(change->user, LI_OK, change->n);
+    return status;
+}
+
 static void begin(lii_sqs_source *s, lii_sqs_changes *all, const char *action, const char *region, int is_done)
 {
     size_t i;
 
     all->last = &all->first;
     all->is_done = is_done;
-    for (i = 0; i < LII_SQS_SENDINGS; i++) {
+    for (i = 0; i < LII_SQS_REQUESTS; i++) {
         lii_sqs_sending *x = &all->sendings[i];
 
         lii_aws_request_begin(&x->request, s->endpoint, region);
