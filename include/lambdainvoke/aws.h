@@ -58,6 +58,11 @@ extern "C" {
 #endif
 
 /* Get this library's description, for li_engine_connect. Its member services lists the services that it supports.
+ *
+ * For li_consume, name is the name, URL or ARN of an SQS queue, dead_letters is a queue of the same account and region,
+ * and a group is refused. If where is NULL, the consumer uses AWS as with li_aws_options.is_real. Otherwise where is an
+ * endpoint's URL, and the key is that of AWS_ACCESS_KEY_ID or a dummy. A consumer has its own threads, and does not use
+ * li_aws_connect. It also needs sqs:ChangeMessageVisibility, and sqs:GetQueueUrl for a bare name.
  * Static. Threads: any; pure.
  * Spec: ESM-70..83, 90..94, 260..265. Since 0.2. */
 LI_API const li_part *li_part_aws(void);

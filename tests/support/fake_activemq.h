@@ -43,6 +43,7 @@ typedef struct fake_broker {
     int is_going; /* the next wake ends the connection */
     int n_messages, n_done, n_dead;
     fake_message *messages;
+    void (*decorate)(pn_message_t *message, int index); /* changes a message before it is sent; may be NULL */
 } fake_broker;
 
 static inline void fake_send(fake_broker *b, pn_link_t *link, int i)
@@ -57,6 +58,8 @@ static inline void fake_send(fake_broker *b, pn_link_t *link, int i)
         pn_data_put_map(pn_message_body(m));
     else
         pn_data_put_string(pn_message_body(m), pn_bytes(strlen(b->messages[i].text), b->messages[i].text));
+    if (b->decorate)
+        b->decorate(m, i);
     pn_delivery(link, pn_dtag((const char *)&i, sizeof i));
     pn_message_send(m, link, NULL);
     pn_message_free(m);

@@ -35,6 +35,10 @@ typedef struct fake_rabbit {
     int refuses_depth;               /* it closes the channel of a queue.declare */
     int peer;                        /* the socket of the consumer */
     uint64_t last_tag;
+    char consumer_tag[64]; /* of the latest basic.consume */
+    int n_subscriptions;
+    uint64_t subscribed_tag; /* the deliveries up to this one do not count toward its prefetch */
+    size_t (*write_properties)(char *out, size_t size, int index); /* NULL: messages have none */
 } fake_rabbit;
 
 typedef struct rabbit_frame {
@@ -81,23 +85,41 @@ static inline void rabbit_write(int fd, int type, int channel, const char *data,
 }
 #define RABBIT_SAY(fd, channel, text) rabbit_write(fd, 1, channel, text, sizeof(text) - 1)
 
+static inline void rabbit_send_locked(const fake_rabbit *r, int fd, int i)
+{
+    char rest[] = "\0\0\0\0\0\0\0\0\0\1x\1q"; /* the delivery tag, redelivered, the exchange and the routing key */
+    char deliver[100] = "\0\x3c\0\x3c";
+    char head[500] = "\0\x3c";
+    char body[12];
+    size_t len = strlen(r->consumer_tag);
+
+    deliver[4] = (char)len;
+    memcpy(deliver + 5, r->consumer_tag, len);
+    rest[7] = (char)r->messages[i].tag;
+    rest[8] = (char)r->messages[i].is_again;
+    memcpy(deliver + 5 + len, rest, sizeof rest);
+    rabbit_write(fd, 1, 1, deliver, 5 + len + sizeof rest - 1);
+    head[11] = (char)snprintf(body, sizeof body, "%d", i);
+    len = r->write_properties ? r->write_properties(head + 12, sizeof head - 12, i) : 2;
+    rabbit_write(fd, 2, 1, head, 12 + len);
+    rabbit_write(fd, 3, 1, body, strlen(body));
+}
+
 static inline void rabbit_deliver_locked(fake_rabbit *r, int fd)
 {
-    char deliver[] = "\0\x3c\0\x3c\1c\0\0\0\0\0\0\0\0\0\0\1q", head[] = "\0\x3c\0\0\0\0\0\0\0\0\0\1\0", body[3];
-    int i;
+    int credit = r->prefetch;
 
-    for (i = 0; i < r->n_messages && r->n_out < r->prefetch; i++) {
+    for (int i = 0; i < r->n_messages; i++)
+        if (r->messages[i].tag > r->subscribed_tag)
+            credit--;
+    for (int i = 0; i < r->n_messages && credit > 0; i++) {
         if (r->messages[i].is_acked || r->messages[i].tag)
             continue;
         r->messages[i].tag = ++r->last_tag;
+        credit--;
         r->n_out++;
         r->most_out = r->n_out > r->most_out ? r->n_out : r->most_out;
-        deliver[13] = (char)r->last_tag;
-        deliver[14] = (char)r->messages[i].is_again;
-        rabbit_write(fd, 1, 1, deliver, sizeof deliver - 1);
-        head[11] = (char)(1 + (i > 9));
-        rabbit_write(fd, 2, 1, head, sizeof head);
-        rabbit_write(fd, 3, 1, body, (size_t)snprintf(body, sizeof body, "%d", i));
+        rabbit_send_locked(r, fd, i);
     }
 }
 
@@ -122,6 +144,8 @@ static inline void rabbit_take_answer_locked(fake_rabbit *r, int fd, const rabbi
     uint64_t tag = rabbit_number(f->data + 4, 8);
     int i = 0;
 
+    if (tag == 0 && !is_done) /* all of them, which the end of the connection requeues */
+        return;
     while (i < r->n_messages && r->messages[i].tag != tag)
         i++;
     if (i < r->n_messages) {
@@ -185,7 +209,14 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         r->prefetch = (int)rabbit_number(f->data + 8, 2);
         RABBIT_SAY(fd, 1, "\0\x3c\0\x0b");
         break;
+    case 60030:
+        RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
+        break;
     case 60020:
+        snprintf(r->consumer_tag, sizeof r->consumer_tag, "%.*s", f->data[7 + f->data[6]],
+                 (const char *)f->data + 8 + f->data[6]);
+        r->subscribed_tag = r->last_tag;
+        r->n_subscriptions++;
         RABBIT_SAY(fd, 1, "\0\x3c\0\x15\1c");
         break;
     case 60090:

@@ -120,3 +120,20 @@ li_slice lii_unpack_byte_array(lii_unpacker *u, lii_json_value array)
     }
     return lii_piece(bytes, len);
 }
+
+/* RabbitMQ's strings are {"bytes":[...]}. Numbers, Booleans, arrays and tables stay JSON. */
+void lii_unpack_broker_headers(lii_unpacker *u, lii_json_value headers)
+{
+    lii_json_value name, value;
+
+    for (size_t at = 0; lii_json_next(headers, &at, &name, &value);) {
+        li_slice type = value.type == LII_JSON_NUMBER ? LII_S("Number") : LII_S("String");
+        li_slice text = lii_unpack_string(u, value);
+
+        if (value.type == LII_JSON_OBJECT)
+            text = lii_unpack_byte_array(u, lii_json_get(value, "bytes", LI_Z));
+        if (!text.ptr && value.type != LII_JSON_NULL)
+            text = lii_piece(value.ptr, value.len);
+        lii_unpacker_add_header(u, lii_unpack_string(u, name), type, text);
+    }
+}

@@ -1,5 +1,5 @@
 /* unpacker.h - decodes the members of a record in a JSON event into the slices and headers of a li_batch_record.
- * mapping/records/event.c and event_sqs.c use it. The first error stays, so a caller checks once for each record. */
+ * mapping/records/event.c and the sources of queues use it. The first error stays, so a caller checks once for each record. */
 #ifndef LII_BASE_FORMAT_UNPACKER_H
 #define LII_BASE_FORMAT_UNPACKER_H
 
@@ -32,5 +32,8 @@ li_slice lii_unpack_base64(lii_unpacker *unpacker, lii_json_value object, const 
 
 li_slice lii_unpack_string(lii_unpacker *unpacker, lii_json_value string);
 li_slice lii_unpack_byte_array(lii_unpacker *unpacker, lii_json_value array); /* absent if it is anything else */
+
+/* Adds a header for each member of RabbitMQ's "headers" or ActiveMQ's "properties". */
+void lii_unpack_broker_headers(lii_unpacker *unpacker, lii_json_value headers);
 
 #endif

@@ -68,13 +68,18 @@ static li_slice text_of(pn_atom_t atom, char out[ATOM_MOST])
     return lii_slice(out, LI_Z);
 }
 
-static void member(lii_json_writer *w, const char *name, li_slice text)
+/* Returns where the value is. */
+static lii_message_span member(lii_json_writer *w, const char *name, li_slice text)
 {
+    size_t at;
+
     lii_json_key(w, name);
+    at = w->out->len;
     if (text.ptr)
         lii_json_string(w, text.ptr, text.len);
     else
         lii_json_null(w);
+    return (lii_message_span){ at, w->out->len };
 }
 
 static void number(lii_json_writer *w, const char *name, int64_t value)
@@ -103,7 +108,6 @@ static void properties(lii_json_writer *w, pn_data_t *map)
     char digits[ATOM_MOST];
     li_slice name;
 
-    lii_json_key(w, "properties");
     lii_json_open(w, '{');
     pn_data_rewind(map);
     if (pn_data_next(map) && pn_data_type(map) == PN_MAP && pn_data_enter(map))
@@ -179,7 +183,7 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
         made_ms = (int64_t)event->arrival_ms;
     lii_json_begin(&w, &event->text);
     lii_json_open(&w, '{');
-    member(&w, "messageID", text_of(pn_message_get_id(message), id));
+    event->id = member(&w, "messageID", text_of(pn_message_get_id(message), id));
     member(&w, "messageType", lii_slice(kind, LI_Z));
     number(&w, "timestamp", made_ms);
     number(&w, "deliveryMode", pn_message_is_durable(message) ? JMS_PERSISTENT : JMS_NON_PERSISTENT);
@@ -198,7 +202,11 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     number(&w, "priority", pn_message_get_priority(message));
     number(&w, "brokerInTime", made_ms);
     number(&w, "brokerOutTime", (int64_t)event->arrival_ms);
+    lii_json_key(&w, "properties");
+    event->headers.at = event->text.len;
     properties(&w, pn_message_properties(message));
+    event->headers.end = event->text.len;
+    event->sent_ms = made_ms > 0 ? (uint64_t)made_ms : 0;
     lii_buf_add(&event->body, data.ptr, data.len);
     if (event->text.status != LI_OK)
         return event->text.status;

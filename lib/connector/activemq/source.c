@@ -261,6 +261,13 @@ static li_status activemq_settle(void *self, const li_source_lane *lane, const l
     return status;
 }
 
+static li_status activemq_read_record(void *self, const li_item *item, li_batch_record *record, li_record_taker take,
+                                      void *user)
+{
+    (void)self;
+    return lii_message_read(item->internal, record, lii_piece(NULL, 0), take, user);
+}
+
 /* ---- the event */
 
 static li_status activemq_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
@@ -279,12 +286,12 @@ static li_status activemq_encode(void *self, const li_item *const *items, size_t
 
 /* ---- how it is made */
 
-static const li_source_ops ops = { LII_BROKER_METHODS,          .name = "activemq",
-                                   .lanes = lii_broker_lanes,   .fetch = activemq_fetch,
-                                   .encode = activemq_encode,   .settle = activemq_settle,
-                                   .release = activemq_release, .next_ready_ms = activemq_next_ready_ms,
-                                   .stop = activemq_stop,       .close = activemq_close,
-                                   .free = activemq_free };
+static const li_source_ops ops = {
+    LII_BROKER_METHODS,        .name = "activemq",          .lanes = lii_broker_lanes,
+    .fetch = activemq_fetch,   .encode = activemq_encode,   .read = activemq_read_record,
+    .settle = activemq_settle, .release = activemq_release, .next_ready_ms = activemq_next_ready_ms,
+    .stop = activemq_stop,     .close = activemq_close,     .free = activemq_free
+};
 
 li_status li_activemq_options_init(li_activemq_options *options, size_t size)
 {

@@ -462,17 +462,28 @@ static li_status sqs_start(void *self, const li_source_lane *lane, const li_sour
     return LI_OK;
 }
 
-static void give_item(li_item *item, lii_sqs_received *m)
+static void give_item(const lii_sqs_source *s, li_item *item, lii_sqs_received *m)
 {
     memset(item, 0, sizeof *item);
     item->identifier = m->id;
-    item->group = m->group;
+    if (s->is_fifo) /* the groups of a standard queue have no order */
+        item->group = m->group;
     item->trace = m->trace;
     item->arrival_ms = m->sent_ms;
     item->lease_until_ms = m->until_ms;
     item->data = m->body.ptr;
     item->data_len = m->body.len;
     item->internal = m;
+}
+
+static li_status sqs_read_record(void *self, const li_item *item, li_batch_record *record, li_record_taker take,
+                                 void *user)
+{
+    const lii_sqs_received *m = item->internal;
+
+    if (m->sequence.len > 0)
+        record->position = m->sequence;
+    return lii_sqs_read(self, item, record, take, user);
 }
 
 /* Messages that have waited here for too long are the queue's again. */
@@ -506,7 +517,7 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
     status = all ? LI_OK : s->trouble;
     s->trouble = LI_OK;
     for (; all && fetch->n < fetch->max && all->n_given < all->n; all->n_given++)
-        give_item(&fetch->items[fetch->n++], &all->messages[all->n_given]);
+        give_item(s, &fetch->items[fetch->n++], &all->messages[all->n_given]);
     if (all && fetch->n > 0) {
         fetch->internal = all;
         all->refs++;
@@ -587,7 +598,7 @@ static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = sqs_start,             \
     .fetch = sqs_fetch, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = sqs_settle,                         \
     .release = sqs_release, .next_ready_ms = sqs_next_ready_ms, .stop = sqs_stop, .close = sqs_close, .free = sqs_free,               \
-    .data = &lii_sqs_data, .view = lii_sqs_view, .backlog = lii_sqs_backlog
+    .data = &lii_sqs_data, .view = lii_sqs_view, .read = sqs_read_record, .backlog = lii_sqs_backlog
 
 #define STANDARD METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS
 #define FIFO METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS, .traits = &fifo_traits

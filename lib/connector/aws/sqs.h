@@ -17,8 +17,8 @@ enum { LII_SQS_AT_ONCE = 10 };
 enum { LII_SQS_MAPPING_REQUESTS = 10, LII_SQS_REQUESTS = 32 };
 
 typedef struct lii_sqs_received {
-    lii_sqs_record sqs;                       /* first: the methods of event_sqs.h look for it */
-    li_slice id, receipt, group, trace, body; /* unescaped, as long as the reception */
+    lii_sqs_record sqs;                                 /* first: the methods of event_sqs.h look for it */
+    li_slice id, receipt, group, sequence, trace, body; /* unescaped, as long as the reception */
     uint64_t sent_ms;
     uint64_t until_ms, valid_ms; /* it is ours, by the engine's clock and by the client's */
 } lii_sqs_received;

@@ -179,14 +179,16 @@ static li_status open_source(li_engine *engine, li_part_consumer *c, const lii_a
     return create_source(consumer, target, *queue, region, err);
 }
 
-/* The target is not the queue's ARN, which the engine's other records may use. */
+/* The target is not the queue's ARN, which the engine's other records may use. The number keeps queues of
+ * the same name in other accounts or at other endpoints apart. */
 static void open_destination(li_part_consumer *c, lii_sqs_consumer *consumer)
 {
-    const lii_sqs_source *s = consumer->source;
+    static atomic_uint n_opened;
 
     atomic_fetch_add(&consumer->refs, 1);
     c->destination = (li_destination){ &lii_sqs_letters, consumer };
-    snprintf(c->on_failure, sizeof c->on_failure, "sqs://%s/%s", s->setup.region, consumer->dead_letters);
+    snprintf(c->on_failure, sizeof c->on_failure, "sqs://%s#%u", consumer->dead_letters,
+             atomic_fetch_add(&n_opened, 1) + 1);
 }
 
 li_status lii_sqs_consumer_open(li_engine *engine, li_part_consumer *c, li_error *err)

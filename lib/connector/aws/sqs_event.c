@@ -46,7 +46,6 @@ static void write_message_attributes(lii_json_writer *w, lii_json_value all)
     lii_json_value name, a;
     size_t at = 0;
 
-    lii_json_key(w, "messageAttributes");
     lii_json_open(w, '{');
     while (all.type == LII_JSON_OBJECT && lii_json_next(all, &at, &name, &a)) {
         if (w->needs_comma)
@@ -80,7 +79,11 @@ static void write_record(lii_buf *out, lii_json_value m, const li_source_host *h
     member_or_empty(&w, "body", lii_json_get(m, "Body", LI_Z));
     r->body_end = out->len - at;
     write_attributes(&w, lii_json_get(m, "Attributes", LI_Z));
+    lii_json_key(&w, "messageAttributes");
+    r->attributes_at = out->len - at;
     write_message_attributes(&w, lii_json_get(m, "MessageAttributes", LI_Z));
+    r->attributes_end = out->len - at;
+    r->allocator = out->allocator;
     member(&w, "md5OfBody", lii_json_get(m, "MD5OfBody", LI_Z));
     member(&w, "md5OfMessageAttributes", lii_json_get(m, "MD5OfMessageAttributes", LI_Z));
     lii_json_member_string(&w, "eventSource", "aws:sqs", LI_Z);
@@ -103,6 +106,14 @@ static li_slice add_text(lii_buf *out, lii_json_value text)
     return s;
 }
 
+static uint64_t number_of(lii_json_value attributes, const char *name)
+{
+    char digits[24] = "";
+
+    lii_json_text(lii_json_get(attributes, name, LI_Z), digits, sizeof digits - 1);
+    return strtoull(digits, NULL, 10);
+}
+
 static void settle_text(const lii_buf *text, li_slice *s)
 {
     s->ptr = text->data + (uintptr_t)s->ptr;
@@ -121,7 +132,6 @@ li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_s
     messages = lii_json_get(lii_json_root(answer->data, answer->len), "Messages", LI_Z);
     while (messages.type == LII_JSON_ARRAY && all->n < LII_SQS_AT_ONCE && lii_json_next(messages, &at, NULL, &m)) {
         lii_sqs_received *r = &all->messages[all->n];
-        char sent[24] = "";
 
         attributes = lii_json_get(m, "Attributes", LI_Z);
         if (m.type != LII_JSON_OBJECT)
@@ -133,8 +143,9 @@ li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_s
         r->body = add_text(&all->text, lii_json_get(m, "Body", LI_Z));
         r->group = add_text(&all->text, lii_json_get(attributes, "MessageGroupId", LI_Z));
         r->trace = add_text(&all->text, lii_json_get(attributes, "AWSTraceHeader", LI_Z));
-        lii_json_text(lii_json_get(attributes, "SentTimestamp", LI_Z), sent, sizeof sent - 1);
-        r->sent_ms = strtoull(sent, NULL, 10);
+        r->sequence = add_text(&all->text, lii_json_get(attributes, "SequenceNumber", LI_Z));
+        r->sent_ms = r->sqs.sent_ms = number_of(attributes, "SentTimestamp");
+        r->sqs.receive_count = number_of(attributes, "ApproximateReceiveCount");
         all->n++;
     }
     for (i = 0; all->text.status == LI_OK && i < all->n; i++) {
@@ -146,6 +157,7 @@ li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_s
         settle_text(&all->text, &r->body);
         settle_text(&all->text, &r->group);
         settle_text(&all->text, &r->trace);
+        settle_text(&all->text, &r->sequence);
     }
     return all->text.status;
 }

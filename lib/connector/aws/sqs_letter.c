@@ -38,7 +38,7 @@ static void letter_sent(lii_aws_request *r)
     li_status status = r->status;
     char text[LII_AWS_TEXT];
 
-    if ((status == LI_E_INVALID || status == LI_E_TOO_LARGE) && l->message.n_attributes > l->n_own) {
+    if (status == LI_E_INVALID && l->message.n_attributes > l->n_own) {
         l->message.n_attributes = l->n_own;
         send_letter(l);
         return;

@@ -243,6 +243,18 @@ static void give_item(li_item *item, const lii_shards_record *r)
     item->internal = (void *)(uintptr_t)r;
 }
 
+/* An item's sequence is a checkpoint, which has more than the sequence number. DynamoDB's events have whole seconds. */
+li_status lii_shards_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user)
+{
+    const lii_shard_source *s = self;
+
+    (void)item;
+    record->position = record->id;
+    if (s->service == &lii_dynamodb)
+        record->time_ms -= record->time_ms % 1000;
+    return take(user, record, lii_piece(NULL, 0));
+}
+
 /* The latest record is where it was when the mapping began: that is waited for, but not for long (ESM-105). */
 static void wait_for_position_locked(lii_aws_shard *shard)
 {

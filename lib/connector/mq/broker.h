@@ -7,6 +7,7 @@
 #ifndef LII_CONNECTOR_MQ_BROKER_H
 #define LII_CONNECTOR_MQ_BROKER_H
 
+#include <lambdainvoke/batch.h>
 #include <lambdainvoke/part.h>
 #include <lambdainvoke/sources.h>
 
@@ -76,9 +77,15 @@ extern const li_source_traits lii_broker_traits;
     .view = lii_broker_view, .traits = &lii_broker_traits
 
 /* ---- message.c: an object each in the event, whose data are in base64 behind all else that it has */
+typedef struct lii_message_span { /* where a JSON value is in the text */
+    size_t at, end;
+} lii_message_span;
+
 typedef struct lii_message { /* li_item.internal begins with it */
     lii_buf text;            /* {"messageID":…,"priority":4 and no more */
     lii_buf body;
+    lii_message_span id, headers;
+    uint64_t sent_ms; /* 0: unknown */
     uint64_t arrival_ms;
     uint32_t generation;
     char identifier[36];
@@ -87,6 +94,9 @@ typedef struct lii_message { /* li_item.internal begins with it */
 void lii_message_init(lii_message *message, const li_allocator *allocator);
 void lii_message_fini(lii_message *message);
 void lii_message_give(lii_message *message, lii_broker *b, li_item *item);
+/* Does the work of li_source_ops.read, and passes properties on to take. */
+li_status lii_message_read(const lii_message *message, li_batch_record *record, li_slice properties,
+                           li_record_taker take, void *user);
 /* What scratch has, the messages, tail. */
 li_status lii_messages_write(lii_buf *scratch, const li_item *const *items, size_t n, const char *tail,
                              const li_writer *out);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
+#include "base/format/unpacker.h"
 #include "connector/mq/broker.h"
 
 void lii_message_init(lii_message *m, const li_allocator *allocator)
@@ -31,6 +32,31 @@ void lii_message_give(lii_message *m, lii_broker *b, li_item *item)
     item->data = m->body.data;
     item->data_len = m->body.len;
     item->internal = m;
+}
+
+static lii_json_value value_in(const lii_message *m, lii_message_span span)
+{
+    return lii_json_root(m->text.data + span.at, span.end - span.at);
+}
+
+/* The ID and the headers are read back from the event's text, so that each type has the same form as in a JSON event. */
+li_status lii_message_read(const lii_message *m, li_batch_record *record, li_slice properties, li_record_taker take,
+                           void *user)
+{
+    lii_unpacker u;
+    li_status status;
+
+    lii_unpacker_init(&u, m->text.allocator);
+    lii_unpacker_begin(&u, m->text.len);
+    record->value = lii_piece(m->body.len > 0 ? m->body.data : "", m->body.len);
+    record->id = lii_unpack_string(&u, value_in(m, m->id));
+    record->time_ms = m->sent_ms;
+    lii_unpack_broker_headers(&u, value_in(m, m->headers));
+    status = lii_unpacker_end(&u, record);
+    if (status == LI_OK)
+        status = take(user, record, properties);
+    lii_unpacker_fini(&u);
+    return status;
 }
 
 size_t lii_broker_encoded_size(void *self, const li_item *item)

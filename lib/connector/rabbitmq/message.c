@@ -8,14 +8,19 @@
 
 enum { DEPTH = 16 }; /* of lists and tables in headers */
 
-static void text(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag,
-                 amqp_bytes_t value)
+/* Returns where the value is. */
+static lii_message_span text(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag,
+                             amqp_bytes_t value)
 {
+    size_t at;
+
     lii_json_key(w, name);
+    at = w->out->len;
     if (p->_flags & flag)
         lii_json_string(w, value.bytes, value.len);
     else
         lii_json_null(w);
+    return (lii_message_span){ at, w->out->len };
 }
 
 static void number(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag,
@@ -147,6 +152,7 @@ static void table(lii_json_writer *w, const amqp_table_t *all, int depth)
 
 void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, int is_again)
 {
+    static const uint64_t year_10000_s = 253402300800u;
     static const amqp_table_t none = { 0, NULL };
     lii_json_writer w;
 
@@ -157,13 +163,17 @@ void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, i
     text(&w, "contentType", p, AMQP_BASIC_CONTENT_TYPE_FLAG, p->content_type);
     text(&w, "contentEncoding", p, AMQP_BASIC_CONTENT_ENCODING_FLAG, p->content_encoding);
     lii_json_key(&w, "headers");
+    m->event.headers.at = w.out->len;
     table(&w, p->_flags & AMQP_BASIC_HEADERS_FLAG ? &p->headers : &none, 0);
+    m->event.headers.end = w.out->len;
     number(&w, "deliveryMode", p, AMQP_BASIC_DELIVERY_MODE_FLAG, p->delivery_mode);
     number(&w, "priority", p, AMQP_BASIC_PRIORITY_FLAG, p->priority);
     text(&w, "correlationId", p, AMQP_BASIC_CORRELATION_ID_FLAG, p->correlation_id);
     text(&w, "replyTo", p, AMQP_BASIC_REPLY_TO_FLAG, p->reply_to);
     text(&w, "expiration", p, AMQP_BASIC_EXPIRATION_FLAG, p->expiration);
-    text(&w, "messageId", p, AMQP_BASIC_MESSAGE_ID_FLAG, p->message_id);
+    m->event.id = text(&w, "messageId", p, AMQP_BASIC_MESSAGE_ID_FLAG, p->message_id);
+    if ((p->_flags & AMQP_BASIC_TIMESTAMP_FLAG) && p->timestamp < year_10000_s)
+        m->event.sent_ms = p->timestamp * 1000;
     lii_json_key(&w, "timestamp");
     if (p->_flags & AMQP_BASIC_TIMESTAMP_FLAG)
         date(&w, p->timestamp);

@@ -211,6 +211,18 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
     return LI_OK;
 }
 
+static li_status rabbit_read_record(void *self, const li_item *item, li_batch_record *record, li_record_taker take,
+                                    void *user)
+{
+    const lii_rabbit_message *m = item->internal;
+    size_t at = m->exchange_len + m->routing_key_len;
+
+    (void)self;
+    record->exchange = lii_piece(m->envelope.data, m->exchange_len);
+    record->routing_key = lii_piece(m->envelope.data + m->exchange_len, m->routing_key_len);
+    return lii_message_read(&m->event, record, lii_piece(m->envelope.data + at, m->envelope.len - at), take, user);
+}
+
 /* ---- the event */
 
 static li_status rabbit_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
@@ -239,6 +251,7 @@ static const li_source_ops ops = { LII_BROKER_METHODS,
                                    .lanes = rabbit_lanes,
                                    .fetch = rabbit_fetch,
                                    .encode = rabbit_encode,
+                                   .read = rabbit_read_record,
                                    .settle = rabbit_settle,
                                    .release = rabbit_release,
                                    .next_ready_ms = rabbit_next_ready_ms,

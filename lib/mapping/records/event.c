@@ -186,23 +186,6 @@ static void unpack_kafka(lii_unpacker *u, lii_json_value json, li_batch_record *
         unpack_kafka_header(u, header);
 }
 
-/* RabbitMQ's strings are {"bytes":[...]}. Numbers, Booleans, arrays and tables stay JSON. */
-static void unpack_broker_headers(lii_unpacker *u, lii_json_value headers)
-{
-    lii_json_value name, value;
-
-    for (size_t at = 0; lii_json_next(headers, &at, &name, &value);) {
-        li_slice type = value.type == LII_JSON_NUMBER ? LII_S("Number") : LII_S("String");
-        li_slice text = lii_unpack_string(u, value);
-
-        if (value.type == LII_JSON_OBJECT)
-            text = lii_unpack_byte_array(u, lii_json_get(value, "bytes", LI_Z));
-        if (!text.ptr && value.type != LII_JSON_NULL)
-            text = raw_json(value);
-        lii_unpacker_add_header(u, lii_unpack_string(u, name), type, text);
-    }
-}
-
 static void unpack_rabbitmq(lii_unpacker *u, lii_json_value json, li_batch_record *r)
 {
     lii_json_value properties = lii_unpack_member(u, json, "basicProperties", LII_JSON_OBJECT);
@@ -213,7 +196,7 @@ static void unpack_rabbitmq(lii_unpacker *u, lii_json_value json, li_batch_recor
     r->value = lii_unpack_base64(u, json, "data");
     r->id = lii_unpack_text(u, properties, "messageId");
     r->time_ms = java_date_ms(lii_unpack_text(u, properties, "timestamp"));
-    unpack_broker_headers(u, lii_unpack_member(u, properties, "headers", LII_JSON_OBJECT));
+    lii_unpack_broker_headers(u, lii_unpack_member(u, properties, "headers", LII_JSON_OBJECT));
 }
 
 static void unpack_activemq(lii_unpacker *u, lii_json_value json, li_batch_record *r)
@@ -222,7 +205,7 @@ static void unpack_activemq(lii_unpacker *u, lii_json_value json, li_batch_recor
     r->id = lii_unpack_text(u, json, "messageID");
     r->partition = lii_unpack_text(u, lii_unpack_member(u, json, "destination", LII_JSON_OBJECT), "physicalName");
     r->time_ms = whole_member(u, json, "timestamp");
-    unpack_broker_headers(u, lii_unpack_member(u, json, "properties", LII_JSON_OBJECT));
+    lii_unpack_broker_headers(u, lii_unpack_member(u, json, "properties", LII_JSON_OBJECT));
 }
 
 static void unpack_documentdb(lii_unpacker *u, lii_json_value json, li_batch_record *r)

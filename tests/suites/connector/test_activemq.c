@@ -15,6 +15,7 @@
 #include "support/contracts.h"
 #include "support/bad_broker.h"
 #include "support/certificate.h"
+#include "support/compare_records.h"
 #include "support/fake_activemq.h"
 #include "contract/patient_run.h"
 
@@ -628,6 +629,50 @@ START_TEST(test_esm_148_a_broker_whose_certificate_does_not_fit_is_not_told_the_
 }
 END_TEST
 
+/* ---- records */
+
+static void decorate_at_random(pn_message_t *m, int index)
+{
+    pn_data_t *map = pn_message_properties(m);
+    lii_random random;
+    char bytes[12];
+
+    lii_random_seed(&random, (uint64_t)index);
+    pn_message_set_creation_time(m, (int64_t)random_below(&random, 4) - 1);
+    if (random_below(&random, 2))
+        pn_message_set_id(m, (pn_atom_t){ .type = PN_NULL });
+    pn_data_clear(pn_message_body(m));
+    pn_data_put_binary(pn_message_body(m), pn_bytes(random_bytes(&random, bytes, sizeof bytes), bytes));
+    pn_data_put_map(map);
+    pn_data_enter(map);
+    for (size_t n = random_below(&random, 4); n > 0; n--) {
+        pn_data_put_string(map, pn_bytes(random_bytes(&random, bytes, sizeof bytes), bytes));
+        if (random_below(&random, 2))
+            pn_data_put_string(map, pn_bytes(random_bytes(&random, bytes, sizeof bytes), bytes));
+        else
+            pn_data_put_long(map, (int64_t)lii_random_u64(&random));
+    }
+    pn_data_exit(map);
+}
+
+START_TEST(test_random_messages_give_the_same_records_as_their_event)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    comparison c = { 0 };
+    world w;
+
+    there.decorate = decorate_at_random;
+    for (int i = 0; i < 100; i++)
+        fake_put(&there, "");
+    world_new(&w);
+    spec.source = *source_at(there.port);
+    spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
+    compare_records(&w, &spec, &c, 100);
+    world_free(&w);
+    ck_assert_uint_gt(c.n_headers, 0);
+}
+END_TEST
+
 Suite *suite_activemq(void);
 Suite *suite_activemq(void)
 {
@@ -654,6 +699,7 @@ Suite *suite_activemq(void)
         tcase_add_loop_test(t, test_esm_148_a_broker_whose_certificate_does_not_fit_is_not_told_the_password, 0, 3);
     else
         printf("skipped: certificates of brokers: openssl is missing\n");
+    tcase_add_test(t, test_random_messages_give_the_same_records_as_their_event);
     suite_add_tcase(s, t);
     tcase_add_loop_test(bad, test_esm_20_a_broker_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0,
                         N_BAD_BROKERS);

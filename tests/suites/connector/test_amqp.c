@@ -10,6 +10,7 @@
 #include "support/api_help.h"
 
 #include "support/bad_broker.h"
+#include "support/compare_records.h"
 #include "support/fake_rabbit.h"
 #include "support/stored.h"
 
@@ -744,6 +745,165 @@ START_TEST(test_esm_41_an_update_changes_the_access_to_a_broker_and_keeps_the_vi
 }
 END_TEST
 
+/* ---- records */
+
+static size_t write_random_properties(char *out, size_t size, int index)
+{
+    static const char kinds[] = "tbIlfdTVSxAF";
+    amqp_table_entry_t headers[6];
+    amqp_basic_properties_t p = { .headers = { 0, headers } };
+    char bytes[6][12];
+    lii_random random;
+
+    lii_random_seed(&random, (uint64_t)index);
+    for (int i = 0; i < 6; i++) {
+        amqp_field_value_t *v = &headers[i].value;
+
+        headers[i].key = (amqp_bytes_t){ random_bytes(&random, bytes[i], sizeof bytes[i]), bytes[i] };
+        v->kind = (uint8_t)kinds[random_below(&random, strlen(kinds))];
+        v->value.u64 = lii_random_u64(&random);
+        if (v->kind == 'S' || v->kind == 'x')
+            v->value.bytes = headers[i].key;
+        else if (v->kind == 'A')
+            v->value.array = (amqp_array_t){ i > 0, &headers[0].value };
+        else if (v->kind == 'F')
+            v->value.table = (amqp_table_t){ i > 0, headers };
+    }
+    p._flags = (amqp_flags_t)lii_random_u64(&random) &
+               (AMQP_BASIC_HEADERS_FLAG | AMQP_BASIC_MESSAGE_ID_FLAG | AMQP_BASIC_TIMESTAMP_FLAG);
+    p.headers.num_entries = (int)random_below(&random, 7);
+    p.message_id = headers[0].key;
+    p.timestamp = lii_random_u64(&random) >> (22 + random_below(&random, 12));
+    return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
+}
+
+START_TEST(test_random_messages_give_the_same_records_as_their_event)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    comparison c = { 0 };
+    fake_rabbit rabbit;
+    world w;
+
+    rabbit_start(&rabbit, RABBIT_MOST);
+    pthread_mutex_lock(&rabbit.lock);
+    rabbit.write_properties = write_random_properties;
+    pthread_mutex_unlock(&rabbit.lock);
+    world_new(&w);
+    spec.source = *source_at(rabbit.port);
+    spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
+    compare_records(&w, &spec, &c, RABBIT_MOST);
+    world_free(&w);
+    rabbit_stop(&rabbit);
+    ck_assert_uint_gt(c.n_headers, 0);
+    ck_assert_str_eq(c.route, "x/q");
+}
+END_TEST
+
+/* ---- consumers. tests/brokers/queue_consumers.py has the cases for a real broker. */
+
+static const li_item *fetch_one(li_fetch *fetch, li_item *item)
+{
+    *fetch = (li_fetch){ .size = sizeof *fetch, .items = item, .max = 1, .wanted = 2 };
+    while (alone.source->ops->fetch(alone.source->self, NULL, 0, fetch) == LI_OK && fetch->n == 0)
+        poll(NULL, 0, 1);
+    return item;
+}
+
+/* 1: every second message is held, and the last of them is returned. */
+START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
+{
+    enum { N = 20 };
+    li_fetch fetches[N];
+    li_item items[N];
+    const li_item *item;
+
+    rabbit_start(&alone.rabbit, N);
+    heard_new(&alone.h);
+    alone.h.host.is_consumer = 1;
+    alone.source = source_at(alone.rabbit.port);
+    ck_assert_int_eq(alone.source->ops->open(alone.source->self, &alone.h.host, NULL), LI_OK);
+    for (int i = 0; i < N; i++) {
+        item = fetch_one(&fetches[i], &items[i]);
+        if (_i == 0 || i % 2 == 0)
+            alone.source->ops->settle(alone.source->self, NULL, &item, 1, LI_SETTLE_DONE, 0);
+    }
+    if (_i == 1) {
+        alone.source->ops->settle(alone.source->self, NULL, &item, 1, LI_SETTLE_RETRY, 0);
+        item = fetch_one(&alone.fetch, alone.items);
+        ck_assert(text_is(item->data, item->data_len, "19"));
+    }
+    for (int i = 0; i < N; i++)
+        alone.source->ops->release(alone.source->self, &fetches[i]);
+    close_alone();
+    for (int i = 0; i < N; i++)
+        ck_assert_int_eq(alone.rabbit.messages[i].is_acked, _i == 0 || i % 2 == 0);
+    ck_assert_int_eq(alone.rabbit.n_wrong, 0);
+    ck_assert_int_eq(alone.rabbit.prefetch, 4);
+    ck_assert_int_eq(alone.rabbit.n_subscriptions > 1, _i);
+}
+END_TEST
+
+static const struct {
+    const char *where, *group, *dead_letters, *text;
+} consumer_cases[] = {
+    { "amqps://me:hunter2@127.0.0.1:5,127.0.0.2/shop", NULL, "dead", "amqps://127.0.0.1:5,127.0.0.2/shop#orders" },
+    { "amqp://me:x@hunter2@127.0.0.1", NULL, "dead", "#orders" },
+    { "amqp://me:hunter2@127.0.0.1:x", NULL, NULL, "HOST[:PORT]" },
+    { "http://me:hunter2@127.0.0.1", NULL, NULL, "must begin with amqp:// or amqps://" },
+    { NULL, NULL, NULL, "must begin with" },
+    { "amqp://127.0.0.1", "shipping", NULL, "no consumer groups" },
+    { "amqp://127.0.0.1", NULL, "", "1 to 255 bytes" },
+};
+
+START_TEST(test_a_consumer_is_opened_or_refused_without_its_password)
+{
+    li_part_consumer c = { .size = sizeof c,
+                           .where = consumer_cases[_i].where,
+                           .name = "orders",
+                           .group = consumer_cases[_i].group,
+                           .dead_letters = consumer_cases[_i].dead_letters };
+    li_error err = LI_ERROR_INIT;
+    const char *text = err.text;
+
+    if (li_part_amqp()->open_consumer(NULL, &c, &err) == LI_OK) {
+        text = c.source_arn;
+        c.source.ops->free(c.source.self);
+        c.destination.ops->free(c.destination.self);
+    }
+    check_contains(text, consumer_cases[_i].text);
+    check_lacks(text, "hunter2");
+    check_lacks(c.on_failure, "hunter2");
+}
+END_TEST
+
+static void keep_status(void *user, li_status status)
+{
+    atomic_store((atomic_int *)user, status);
+}
+
+/* 0: the server hangs up. 1: it says nothing, and the destination is freed. */
+START_TEST(test_a_dead_letter_without_a_broker_fails_with_the_reason)
+{
+    char where[80], why[300] = "";
+    li_part_consumer c = { .size = sizeof c, .where = where, .name = "orders", .dead_letters = "dead" };
+    li_record record = { .size = sizeof record, .kind = LI_RECORD_CONSUMED, .error = why, .error_size = sizeof why };
+    atomic_int status = LI_OK;
+    bad_broker broker;
+
+    bad_broker_new(&broker, "", 0, _i == 0);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", broker.port);
+    ck_assert_int_eq(li_part_amqp()->open_consumer(NULL, &c, NULL), LI_OK);
+    ck_assert_int_eq(c.destination.ops->put(c.destination.self, &record, keep_status, &status, NULL), LI_OK);
+    while (_i == 0 && atomic_load(&status) == LI_OK)
+        poll(NULL, 0, 1);
+    c.destination.ops->free(c.destination.self);
+    c.source.ops->free(c.source.self);
+    bad_broker_free(&broker);
+    ck_assert_int_ne(atomic_load(&status), LI_OK);
+    ck_assert_msg(strstr(why, "(host 127.0.0.1, port ") || (_i == 1 && strstr(why, "has stopped")), "%s", why);
+}
+END_TEST
+
 Suite *suite_amqp(void);
 Suite *suite_amqp(void)
 {
@@ -777,6 +937,11 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_queue_whose_depth_is_refused_is_still_read);
     tcase_add_test(t, test_a_failed_login_leaves_the_other_sockets_of_the_process_alone);
     tcase_add_loop_test(t, test_the_reason_of_a_closed_channel_or_connection_is_reported, 0, 2);
+    tcase_add_test(t, test_random_messages_give_the_same_records_as_their_event);
+    tcase_add_loop_test(t, test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages, 0, 2);
+    tcase_add_loop_test(t, test_a_consumer_is_opened_or_refused_without_its_password, 0,
+                        sizeof consumer_cases / sizeof consumer_cases[0]);
+    tcase_add_loop_test(t, test_a_dead_letter_without_a_broker_fails_with_the_reason, 0, 2);
     suite_add_tcase(s, t);
     return s;
 }

@@ -7,6 +7,8 @@
 #include <lambdainvoke/aws.h>
 #include <lambdainvoke/sources.h>
 
+#include "base/base64.h"
+#include "support/compare_records.h"
 #include "support/fake_aws.h"
 
 #define ORDERS "arn:aws:sqs:us-east-1:000000000000:orders"
@@ -934,6 +936,83 @@ START_TEST(test_connecting_refuses_a_service_that_the_library_has_no_client_for)
 }
 END_TEST
 
+/* ---- records */
+
+/* In a form, $ stands for a random text, * for random base64, # for a digit, and @ for a number that increases. */
+static void add_random(lii_buf *out, lii_random *random, const char *form)
+{
+    static const char *const pieces[] = { "a", " ", "\\\"", "\\\\", "\\n", "\\u00e9", "\\ud83d\\ude00", "\xc3\xa9" };
+    char bytes[9];
+
+    for (; *form; form++) {
+        if (*form == '$') {
+            for (size_t n = random_below(random, 5); n > 0; n--)
+                lii_buf_add_z(out, pieces[random_below(random, sizeof pieces / sizeof pieces[0])]);
+        } else if (*form == '*') {
+            lii_base64(out, bytes, random_bytes(random, bytes, sizeof bytes));
+        } else if (*form == '#') {
+            lii_buf_add_u64(out, random_below(random, 10));
+        } else if (*form == '@') {
+            lii_buf_add_u64(out, out->len);
+        } else {
+            lii_buf_add_byte(out, *form);
+        }
+    }
+}
+
+#define RANDOM_MESSAGE(more) \
+    "{\"MessageId\":\"@\",\"Body\":\"$\",\"Attributes\":{\"SentTimestamp\":\"1###\",\"ApproximateReceiveCount\":\"1#\"," \
+    "\"MessageGroupId\":\"g$\"" more "},\"MessageAttributes\":{\"a$\":{\"DataType\":\"String\",\"StringValue\":\"$\"}," \
+    "\"b\":{\"DataType\":\"Binary.#\",\"BinaryValue\":\"*\"}}}"
+
+static const struct {
+    const char *arn, *form;
+    unsigned left_out;
+} random_sources[] = {
+    { ORDERS, RANDOM_MESSAGE(""), 0 },
+    { ORDERS ".fifo", RANDOM_MESSAGE(",\"SequenceNumber\":\"@\""), 0 },
+    { CLICKS,
+      "{\"PartitionKey\":\"$\",\"SequenceNumber\":\"@\",\"Data\":\"*\",\"ApproximateArrivalTimestamp\":1.7###########E9}",
+      0 },
+    { PEOPLE,
+      "{\"eventID\":\"@\",\"eventSource\":\"aws:dynamodb\",\"dynamodb\":{\"ApproximateCreationDateTime\":17########.#,"
+      "\"Keys\":{\"id\": {\"S\":\"$\"}},\"NewImage\":{\"b\":{\"B\":\"*\"}},\"SequenceNumber\":\"@\"}}",
+      SAME_BUT_PARTITION },
+};
+
+START_TEST(test_random_messages_give_the_same_records_as_their_event)
+{
+    static char response[8000];
+    static comparison c;
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    int is_queue = _i % 4 < 2;
+    lii_random random;
+    lii_buf list;
+
+    lii_random_seed(&random, (uint64_t)_i);
+    lii_buf_init(&list, &lii_malloc_allocator);
+    for (int i = 0; i < 10; i++) {
+        add_random(&list, &random, random_sources[_i % 4].form);
+        lii_buf_add_byte(&list, i < 9 ? ',' : '\0');
+    }
+    snprintf(response, sizeof response, "{\"%s\":[%s],\"NextShardIterator\":\"i\"}", is_queue ? "Messages" : "Records",
+             list.data);
+    lii_buf_fini(&list);
+    fake_always(&fake, "DescribeStream",
+                "{\"StreamDescription\":{\"Shards\":[{\"ShardId\":\"shardId-1\"}]},"
+                "\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":1.6E9}}");
+    fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-1\"}]}");
+    fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
+    fake_say(&fake, is_queue ? "ReceiveMessage" : "GetRecords", 200, FAKE_WHOLE, response);
+    fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\"}");
+    spec.source_arn = li_z(random_sources[_i % 4].arn);
+    spec.position = is_queue ? 0 : LI_POSITION_TRIM_HORIZON;
+    c = (comparison){ .left_out = random_sources[_i % 4].left_out };
+    compare_records(&w, &spec, &c, 10);
+    ck_assert_uint_eq(c.n_headers, is_queue ? 20 : 0);
+}
+END_TEST
+
 Suite *suite_aws(void)
 {
     Suite *suite = suite_create("aws");
@@ -988,6 +1067,7 @@ Suite *suite_aws(void)
     tcase_add_test(stream, test_esm_203_a_batch_that_was_given_up_goes_into_a_bucket_with_its_event);
     tcase_add_loop_test(stream, test_gs_33_behind_each_fault_of_a_server_the_record_arrives, 0,
                         sizeof faults / sizeof faults[0]);
+    tcase_add_loop_test(stream, test_random_messages_give_the_same_records_as_their_event, 0, 12);
     suite_add_tcase(suite, stream);
     return suite;
 }
