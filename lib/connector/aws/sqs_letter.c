@@ -11,7 +11,6 @@ enum { MAX_ATTRIBUTES = 10, N_OUR_ATTRIBUTES = 2, TIMEOUT_MS = 15000 };
 typedef struct letter {
     lii_aws_request request;
     li_record message;
-    li_record_attribute attributes[MAX_ATTRIBUTES];
     size_t n_own; /* the attributes that the message came with */
     li_destination_done done;
     void *user;
@@ -73,27 +72,13 @@ static li_record message_of(const li_record *record, int is_fifo)
     li_record message = *record;
 
     message.kind = LI_RECORD_MESSAGE;
+    if (message.n_attributes > MAX_ATTRIBUTES)
+        message.n_attributes = MAX_ATTRIBUTES;
     if (!is_fifo)
         message.deduplication_id.len = 0;
     else if (message.group.len == 0)
         message.group = message.deduplication_id;
     return message;
-}
-
-/* A message that was a dead letter before has our attributes already, and a name must be unique. */
-static void choose_attributes(letter *l, const li_record *record)
-{
-    const li_record_attribute *ours = record->attributes + record->n_attributes - N_OUR_ATTRIBUTES;
-    size_t n = 0;
-
-    for (const li_record_attribute *a = record->attributes; a < ours && n < MAX_ATTRIBUTES; a++)
-        if (!lii_slice_equal(a->name, ours[0].name) && !lii_slice_equal(a->name, ours[1].name))
-            l->attributes[n++] = *a;
-    l->n_own = n;
-    for (size_t i = 0; i < N_OUR_ATTRIBUTES && n < MAX_ATTRIBUTES; i++)
-        l->attributes[n++] = ours[i];
-    l->message.attributes = l->attributes;
-    l->message.n_attributes = n;
 }
 
 static li_status put_letter(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
@@ -113,7 +98,7 @@ static li_status put_letter(void *self, const li_record *record, li_destination_
     l->request.done = letter_sent;
     l->request.user = l;
     l->message = message_of(record, lii_sqs_is_fifo(lii_slice(consumer->dead_letters, LI_Z)));
-    choose_attributes(l, record);
+    l->n_own = record->n_attributes - N_OUR_ATTRIBUTES;
     l->done = done;
     l->user = user;
     write_url(consumer, l->url);

@@ -1,0 +1,271 @@
+"""li_consume on a real RabbitMQ and on the emulator of SQS. queue_cases.py starts the servers, and queue_consumer.c is the consumer.
+
+The cases mostly wait for timeouts, so those of one server run side by side."""
+import concurrent.futures
+import contextlib
+import datetime
+import decimal
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import time
+import traceback
+
+import boto3
+import pika
+from harness import ServerProcess, wait_until
+
+
+class Consumer(ServerProcess):
+    def __init__(self, uri, workers, *queues):
+        super().__init__([os.environ["QUEUE_CONSUMER"], uri, str(workers), *queues], env={})
+
+    def __exit__(self, *error):
+        self.stop_and_check()
+
+    def runs(self, word=""):
+        return re.findall(rf"run ({word}.*)\n", self.read_log())
+
+    def wait_for_runs(self, word, n):
+        wait_until(f"{n} runs of {word}", lambda: len(self.runs(word)) >= n, server=self)
+
+
+def numbered(word, n):
+    return [f"{word} {i:05}" for i in range(n)]
+
+
+def side_by_side(cases):
+    def passes(case):
+        try:
+            case[0](*case[1:])
+        except Exception:
+            print(f"{case[0].__name__}{case[2:]}: {traceback.format_exc()}", flush=True)
+            return False
+        return True
+
+    with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool:
+        assert all(pool.map(passes, cases))
+
+
+# ---- RabbitMQ
+
+class Rabbit:
+    def __init__(self, env):
+        self.env = env
+        self.uri = f"amqp://test:test@127.0.0.1:{env['RABBITMQ_PORT']}"
+        self.folder = pathlib.Path(env["RABBITMQ_CERTIFICATE"]).parent
+
+    @contextlib.contextmanager
+    def channel(self):
+        with pika.BlockingConnection(pika.URLParameters(self.uri + "/?heartbeat=0")) as connection:
+            yield connection.channel()
+
+    def fill(self, queue, bodies=(), properties=None, **arguments):
+        with self.channel() as channel:
+            channel.queue_declare(queue, durable=True, arguments={"x-" + name.replace("_", "-"): value for name, value in arguments.items()})
+            for body in bodies:
+                channel.basic_publish("", queue, body, properties)
+            if bodies:
+                self.wait_for_depth(queue, len(bodies))
+
+    def depth(self, queue):
+        with self.channel() as channel:
+            return channel.queue_declare(queue, passive=True).method.message_count
+
+    def wait_for_depth(self, queue, n):
+        wait_until(lambda: f"{n} messages in {queue}, which has {self.depth(queue)}", lambda: self.depth(queue) == n, interval_s=0.2)
+
+    def take(self, queue):
+        with self.channel() as channel:
+            wait_until(f"a message in {queue}", lambda: self.depth(queue), interval_s=0.2)
+            return channel.basic_get(queue, auto_ack=True)[1:]
+
+    def call(self, function):
+        """Calls "MODULE FUNCTION [ARGUMENTS]" in the broker, as rabbitmqctl would."""
+        prefix = os.environ.get("LI_RABBITMQ_PREFIX") or os.environ.get("VENV", "build/venv") + "/rabbitmq/usr"
+        program = next(pathlib.Path(prefix).glob("lib/erlang/erts-*/bin/erl_call"))
+        subprocess.run([program, "-address", f"127.0.0.1:{self.env['DIST_PORT']}", "-h", "test@localhost", "-a", function],
+                       env={"HOME": str(self.folder)}, stdout=subprocess.DEVNULL, check=True)
+
+
+def held_messages_stop_no_others(rabbit, kind, is_single):
+    queue = f"held-{kind}-{is_single}"
+    good = numbered("good", 300)
+    bodies = [body for pair in zip(numbered("poison", 300), good) for body in pair]
+    rabbit.fill(queue, bodies, queue_type=kind, single_active_consumer=is_single)
+    with Consumer(rabbit.uri, 4, queue, "") as consumer:
+        consumer.wait_for_runs("good", 300)
+    assert sorted(consumer.runs("good")) == good
+    rabbit.wait_for_depth(queue, 300)
+
+
+def clean_stops_repeat_nothing(rabbit, kind):
+    queue = f"stops-{kind}"
+    bodies = numbered("work", 6000)
+    rabbit.fill(queue, bodies, queue_type=kind)
+    runs = []
+    while len(runs) < len(bodies):
+        with Consumer(rabbit.uri, 64, queue, "") as consumer:
+            consumer.wait_for_runs("work", min(500, len(bodies) - len(runs)))
+        runs += consumer.runs()
+    assert sorted(runs) == bodies, f"{len(runs) - len(set(runs))} were repeated"
+
+
+def a_busy_consumer_keeps_its_connection_and_leaves_the_rest(rabbit):
+    """Its prefetched messages exceed the socket's buffers."""
+    rabbit.fill("busy", [body.ljust(7_000_000) for body in numbered("gate", 6)] + numbered("gate", 94))
+    with Consumer(rabbit.uri, 1, "busy", "") as consumer:
+        consumer.wait_for_runs("gate", 1)
+        time.sleep(40)      # the broker's timeout for writing is 30 seconds
+        assert 60 <= rabbit.depth("busy") < 100
+        consumer.send_signal(signal.SIGUSR1)
+        consumer.wait_for_runs("gate", 100)
+    assert len(set(consumer.runs())) == len(consumer.runs()) == 100
+
+
+def a_dead_letter_waits_for_its_queue_and_is_unchanged(rabbit):
+    headers = {"n": 2**40, "b": b"\xff", "l": [1, {"a": None}], "t": True, "d": decimal.Decimal("1.5"), "at": datetime.datetime(2020, 1, 2)}
+    kept = {"content_type": "a/b", "message_id": b"\xfe", "priority": 3, "timestamp": 5, "correlation_id": "c", "reply_to": "r"}
+    body = b"poison\0\xff" * 50_000
+    rabbit.fill("typed", [body], pika.BasicProperties(headers={**headers, "CC": ["typed"], "lambdainvoke-error": "old"},
+                                                      expiration="900000", user_id="test", **kept))
+    rabbit.call('rabbit_auth_backend_internal add_user [#Bin<117>, #Bin<112,119>, #Bin<117>]')     # u:pw
+    rabbit.call('rabbit_auth_backend_internal set_permissions [#Bin<117>, #Bin<47>, #Bin<>, #Bin<46>, #Bin<46>, #Bin<117>]')
+    login = rabbit.folder / "login"
+    login.touch(0o600)
+    login.write_text("u:pw\n")
+    uri = f"amqps://localhost:{rabbit.env['RABBITMQ_TLS_PORT']}?cacertfile={rabbit.env['RABBITMQ_CERTIFICATE']}&loginfile={login}"
+    with Consumer(uri, 2, "typed", "typed-dead") as consumer:
+        consumer.wait_for_log("the dead-letter queue typed-dead does not exist")
+        consumer.wait_for_log("NO_ROUTE")
+        rabbit.fill("typed-dead", queue_type="classic")
+        properties, letter = rabbit.take("typed-dead")
+    assert letter == body and properties.delivery_mode == 2 and properties.expiration is None
+    assert {name: getattr(properties, name) for name in kept} == kept
+    assert "as told" in properties.headers.pop("lambdainvoke-error") and "typed" in properties.headers.pop("lambdainvoke-origin")
+    moved = {"lambdainvoke-cc": ["typed"], "lambdainvoke-expiration": "900000", "lambdainvoke-user-id": "test"}
+    assert properties.headers == {**headers, **moved}, properties.headers
+    assert len(consumer.runs()) == 2 and rabbit.depth("typed") == 0
+
+
+def a_refused_dead_letter_stays_in_its_source(rabbit):
+    rabbit.fill("full", numbered("poison", 101))
+    rabbit.fill("full-dead", max_length=100, overflow="reject-publish")
+    with Consumer(rabbit.uri, 2, "full", "full-dead") as consumer:
+        consumer.wait_for_log("its queue is full")
+    rabbit.wait_for_depth("full", 1)
+    assert rabbit.depth("full-dead") == 100
+
+
+def wrong_settings_are_logged(rabbit):
+    for uri, text in ((rabbit.uri, "no queue 'absent'"), (rabbit.uri + "/other", "vhost other"),
+                      (rabbit.uri.replace(":test", ":hunter2"), "ACCESS_REFUSED")):
+        with Consumer(uri, 1, "absent", "") as consumer:
+            consumer.wait_for_log(text)
+        assert "hunter2" not in consumer.read_log()
+
+
+def an_alarm_blocks_only_dead_letters(rabbit):
+    """The large letter does not fit into the socket's buffers."""
+    rabbit.fill("small", ["poison", "gate"])
+    rabbit.fill("large", ["poison".ljust(15_000_000)])
+    rabbit.fill("alarm-dead")
+    rabbit.call("vm_memory_monitor set_vm_memory_high_watermark [0.00001]")
+    with Consumer(rabbit.uri, 2, "large", "alarm-dead") as large:
+        with Consumer(rabbit.uri, 2, "small", "alarm-dead") as small:
+            small.wait_for_log("the broker blocks publishers")
+        rabbit.wait_for_depth("small", 1)
+        large.wait_for_log(r"\(host 127.0.0.1, port")
+        rabbit.call("vm_memory_monitor set_vm_memory_high_watermark [0.6]")
+        wait_until("the large letter", lambda: len(rabbit.take("alarm-dead")[1]) == 15_000_000)
+
+
+def rabbitmq_consumers(env):
+    rabbit = Rabbit(env)
+    kinds = ("classic", "quorum")
+    side_by_side([*((held_messages_stop_no_others, rabbit, kind, is_single) for kind in kinds for is_single in (False, True)),
+                  *((clean_stops_repeat_nothing, rabbit, kind) for kind in kinds),
+                  (a_busy_consumer_keeps_its_connection_and_leaves_the_rest, rabbit),
+                  (a_dead_letter_waits_for_its_queue_and_is_unchanged, rabbit),
+                  (a_refused_dead_letter_stays_in_its_source, rabbit),
+                  (wrong_settings_are_logged, rabbit)])
+    an_alarm_blocks_only_dead_letters(rabbit)
+
+
+# ---- SQS
+
+class Sqs:
+    def __init__(self, env):
+        self.uri = env["SQS_ENDPOINT"]
+        self.client = boto3.client("sqs", "us-east-1", endpoint_url=self.uri, aws_access_key_id="test", aws_secret_access_key="test")
+
+    def fill(self, queue, bodies=(), **more):
+        fifo = {"FifoQueue": "true", "ContentBasedDeduplication": "true"} if queue.endswith(".fifo") else {}
+        url = self.client.create_queue(QueueName=queue, Attributes=fifo)["QueueUrl"]
+        for at in range(0, len(bodies), 10):
+            entries = [{"Id": str(i), "MessageBody": body, **more} for i, body in enumerate(bodies[at:at + 10])]
+            self.client.send_message_batch(QueueUrl=url, Entries=entries)
+        return url
+
+    def depth(self, url):
+        names = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
+        attributes = self.client.get_queue_attributes(QueueUrl=url, AttributeNames=names)["Attributes"]
+        return sum(int(attributes[name]) for name in names)
+
+    def take(self, url):
+        request = {"QueueUrl": url, "AttributeNames": ["All"], "MessageAttributeNames": ["All"], "WaitTimeSeconds": 1, "VisibilityTimeout": 900}
+        return wait_until(f"a message in {url}", lambda: self.client.receive_message(**request).get("Messages"))[0]
+
+
+def one_engine_consumes_a_name_a_url_and_an_arn(sqs):
+    urls = [sqs.fill(name, numbered("poison", 30) + numbered(f"good {name}", 100)) for name in "abc"]
+    with Consumer(sqs.uri, 8, "a", "", urls[1], "", "arn:aws:sqs:us-east-1:000000000000:c", "", "absent", "") as consumer:
+        consumer.wait_for_runs("good", 300)
+        consumer.wait_for_log("GetQueueUrl failed")
+    assert len(set(consumer.runs("good"))) == len(consumer.runs("good")) == 300
+    assert [sqs.depth(url) for url in urls] == [30] * 3
+
+
+def a_slow_message_stays_invisible(sqs, workers):
+    url = sqs.fill(f"slow{workers}", ["gate"])
+    with Consumer(sqs.uri, workers, url, "") as consumer:
+        consumer.wait_for_runs("gate", 1)
+        for _ in range(2):      # the visibility timeout is 30 seconds
+            assert not sqs.client.receive_message(QueueUrl=url, WaitTimeSeconds=18).get("Messages")
+    assert consumer.runs() == ["gate"] and sqs.depth(url) == 0
+
+
+def a_group_keeps_its_order_and_its_dead_letter(sqs):
+    rest = numbered("work", 25)
+    sqs.fill("groups.fifo", ["once", "poison", *rest], MessageGroupId="first")
+    url = sqs.fill("groups.fifo", numbered("other", 25), MessageGroupId="second")
+    with Consumer(sqs.uri, 8, "groups.fifo", "groups-dead.fifo") as consumer:
+        consumer.wait_for_log("the dead-letter queue groups-dead.fifo does not exist")
+        consumer.wait_for_log("SendMessage failed")
+        consumer.wait_for_runs("other", 25)
+        assert consumer.runs("other") == numbered("other", 25) and not consumer.runs("work")
+        letter = sqs.take(sqs.fill("groups-dead.fifo"))
+        consumer.wait_for_runs("work", 25)
+    assert consumer.runs("(?!other)") == ["once", "once", "poison", "poison", *rest]
+    assert letter["Body"] == "poison" and letter["Attributes"]["MessageGroupId"] == "first" and sqs.depth(url) == 0
+
+
+def a_dead_letter_keeps_its_attributes(sqs, n):
+    own = {f"a{i}": {"DataType": "Number.int", "StringValue": str(i)} for i in range(1, n)}
+    own["bytes"] = {"DataType": "Binary", "BinaryValue": b"\0\xff"}
+    body = 'poison "\\ \t \U0001f600'
+    dead = sqs.fill(f"attributes{n}-dead")
+    with Consumer(sqs.uri, 1, sqs.fill(f"attributes{n}", [body], MessageAttributes=own), dead):
+        letter = sqs.take(dead)
+    attributes = letter["MessageAttributes"]
+    assert letter["Body"] == body and {name: attributes.pop(name) for name in own} == own
+    assert list(attributes) == ["lambdainvoke-origin", "lambdainvoke-error"][:10 - n]
+
+
+def sqs_consumers(env):
+    sqs = Sqs(env)
+    side_by_side([(one_engine_consumes_a_name_a_url_and_an_arn, sqs), (a_group_keeps_its_order_and_its_dead_letter, sqs),
+                  *((a_slow_message_stays_invisible, sqs, workers) for workers in (1, 4)),
+                  *((a_dead_letter_keeps_its_attributes, sqs, n) for n in (1, 9, 10))])

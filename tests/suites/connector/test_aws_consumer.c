@@ -1,0 +1,202 @@
+/* test_aws_consumer.c - li_consume on a mock of SQS: names, regions, keys, and failures that an emulator does not have.
+ * tests/brokers/queue_consumers.py has the other rules. */
+#define TIMEOUT_MS 30000
+#include "support/fixture.h"
+
+#include <lambdainvoke/aws.h>
+#include <lambdainvoke/consume.h>
+
+#include "support/fake_aws.h"
+
+#define MESSAGE "{\"MessageId\":\"a\",\"ReceiptHandle\":\"r-a\",\"Body\":\"text\"}"
+#define FIVE MESSAGE "," MESSAGE "," MESSAGE "," MESSAGE "," MESSAGE
+#define ACCEPTED "{\"Successful\":[{\"Id\":\"0\"}]}"
+
+static world w;
+static fake_aws fake;
+static char uri[60], warnings[8000];
+static pthread_mutex_t warnings_lock = PTHREAD_MUTEX_INITIALIZER;
+static li_consume_options options;
+static li_error err;
+
+static void keep_line(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    (void)level;
+    pthread_mutex_lock(&warnings_lock);
+    snprintf(warnings + strlen(warnings), sizeof warnings - strlen(warnings), "%.*s\n", (int)len, text);
+    pthread_mutex_unlock(&warnings_lock);
+}
+
+/* The environment sends every request to the mock. */
+static void setup(void)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_NO_HANDLERS, "lines", keep_line };
+    static const li_logger logger = { &ops, NULL };
+    li_engine_options engine_options = LI_ENGINE_OPTIONS_INIT;
+
+    fake_start(&fake);
+    snprintf(uri, sizeof uri, "http://127.0.0.1:%d", fake.port);
+    clearenv();
+    setenv("HOME", "/nonexistent", 1);
+    setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+    setenv("AWS_ENDPOINT_URL", uri, 1);
+    setenv("AWS_ACCESS_KEY_ID", "invented", 1);
+    setenv("AWS_SECRET_ACCESS_KEY", "invented", 1);
+    fake_always(&fake, "GetQueueUrl", "{\"QueueUrl\":\"http://127.0.0.1/111122223333/orders\"}");
+    fake_always(&fake, "Batch", ACCEPTED);
+    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &w.clock), LI_OK);
+    engine_options.clock = w.clock;
+    engine_options.logger = &logger;
+    ck_assert_int_eq(li_engine_new(&w.engine, &engine_options, NULL), LI_OK);
+    li_consume_options_init(&options, sizeof options);
+    li_error_init(&err, sizeof err);
+}
+
+static void teardown(void)
+{
+    world_free(&w);
+    fake_stop(&fake);
+}
+
+static int32_t fail_record(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)user;
+    return li_batch_fail(invocation, record, "as told");
+}
+
+static li_status consume(const char *where, const char *name)
+{
+    return li_consume(w.engine, li_part_aws(), where, name, fail_record, &options, NULL, &err);
+}
+
+static void let_time_pass(void)
+{
+    ck_assert_int_eq(li_clock_advance(w.clock, 100 * LI_MS_NS, NULL), LI_OK);
+    poll(NULL, 0, 1);
+}
+
+static void wait_for(const char *action, const char *part, int n)
+{
+    for (int i = 0; i < 20000 && fake_count(&fake, action, part, NULL) < n; i++)
+        let_time_pass();
+    ck_assert_msg(fake_count(&fake, action, part, NULL) >= n, "%s %s", action, part);
+}
+
+static void wait_for_warning(const char *text)
+{
+    int is_logged = 0;
+
+    for (int i = 0; i < 20000 && !is_logged; i++) {
+        let_time_pass();
+        pthread_mutex_lock(&warnings_lock);
+        is_logged = strstr(warnings, text) != NULL;
+        pthread_mutex_unlock(&warnings_lock);
+    }
+    ck_assert_msg(is_logged, "%s", text);
+}
+
+START_TEST(test_a_name_a_url_and_an_arn_choose_the_queue_and_its_region)
+{
+    static const char *const cases[][2] = { { "orders", "eu-north-1" },
+                                            { "https://sqs.eu-west-2.invalid/111122223333/orders", "eu-west-2" },
+                                            { "arn:aws-cn:sqs:cn-north-1:111122223333:orders", "cn-north-1" } };
+
+    setenv("AWS_REGION", "eu-north-1", 1);
+    ck_assert_msg(consume(_i % 2 ? uri : NULL, cases[_i / 2][0]) == LI_OK, "%s", err.text);
+    wait_for("ReceiveMessage", "/111122223333/orders\"", 1);
+    ck_assert_int_eq(fake_count(&fake, "GetQueueUrl", "", NULL), _i < 2);
+    ck_assert_str_eq(fake.regions[0], cases[_i / 2][1]);
+    ck_assert_str_eq(fake.keys[0], "invented");
+}
+END_TEST
+
+static void check_refused(const char *where, const char *name, const char *text)
+{
+    ck_assert_int_eq(consume(where, name), LI_E_INVALID);
+    check_contains(err.text, text);
+    check_lacks(err.text, "hunter2");
+}
+
+START_TEST(test_wrong_arguments_are_refused_with_what_is_right)
+{
+    check_refused(NULL, "orders", "set AWS_REGION");
+    check_refused(uri, "or ders", "name, URL or ARN");
+    check_refused(uri, "http://127.0.0.1/orders", "name, URL or ARN");
+    check_refused("http://me:hunter2@127.0.0.1", "orders", "https://HOST");
+    options.dead_letters = "arn:aws:sqs:eu-west-1:111122223333:dead";
+    check_refused(uri, "orders", "give only its name");
+    options.dead_letters = "orders";
+    check_refused(uri, "arn:aws:sqs:eu-west-1:111122223333:orders", "must differ");
+    options.dead_letters = NULL;
+    options.group = "shipping";
+    check_refused(uri, "orders", "no consumer groups");
+}
+END_TEST
+
+START_TEST(test_a_refused_key_is_reported_until_it_works)
+{
+    fake_add(&fake, "GetQueueUrl", 403, FAKE_WHOLE, "{\"__type\":\"InvalidClientTokenId\"}", 1);
+    ck_assert_int_eq(consume(uri, "orders"), LI_OK);
+    wait_for_warning("GetQueueUrl failed (HTTP 403): InvalidClientTokenId");
+    ck_assert_int_ne(li_engine_check_backends(w.engine, NULL), LI_OK);
+    fake_always(&fake, "GetQueueUrl", "{\"QueueUrl\":\"http://127.0.0.1/1/orders\"}");
+    wait_for("ReceiveMessage", "/1/orders", 1);
+}
+END_TEST
+
+START_TEST(test_a_held_message_that_cannot_be_extended_is_reported)
+{
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE "]}");
+    fake_say(&fake, "ChangeMessageVisibilityBatch", 403, FAKE_WHOLE, "{\"__type\":\"AccessDenied\"}");
+    ck_assert_int_eq(consume(uri, "orders"), LI_OK);
+    wait_for_warning("lack the IAM action sqs:ChangeMessageVisibility");
+}
+END_TEST
+
+START_TEST(test_a_dead_letter_needs_a_confirmation_and_sheds_our_attributes_if_it_must)
+{
+    const char *last = NULL;
+
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE "]}");
+    fake_say(&fake, "SendMessage", 200, FAKE_WHOLE, "<html></html>");
+    fake_say(&fake, "SendMessage", 400, FAKE_WHOLE, "{\"__type\":\"InvalidParameterValue\"}");
+    fake_say(&fake, "SendMessage", 200, FAKE_WHOLE, "{\"MessageId\":\"b\"}");
+    options.dead_letters = "dead.fifo";
+    options.attempts = 1;
+    ck_assert_int_eq(consume(uri, "orders"), LI_OK);
+    wait_for("DeleteMessageBatch", "r-a", 1);
+    ck_assert_int_eq(fake_count(&fake, "SendMessage", "lambdainvoke-error", NULL), 2);
+    ck_assert_int_eq(fake_count(&fake, "SendMessage", "/111122223333/dead.fifo\"", &last), 3);
+    check_contains(last, "\"MessageBody\":\"text\",\"MessageGroupId\":\"a\",\"MessageDeduplicationId\":\"a\"");
+}
+END_TEST
+
+START_TEST(test_full_responses_open_more_receives)
+{
+    for (int i = 0; i < 6; i++)
+        fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" FIVE "," FIVE "]}");
+    fake_add(&fake, "ReceiveMessage", 200, FAKE_NEVER, "", 1);
+    fake_add(&fake, "Batch", 400, FAKE_WHOLE, "{}", 1); /* so that the end repeats nothing */
+    options.parallel = 512;
+    ck_assert_int_eq(consume(uri, _i ? "orders.fifo" : "orders"), LI_OK);
+    wait_for("ReceiveMessage", "\"MaxNumberOfMessages\":10", 6 + 32);
+}
+END_TEST
+
+Suite *suite_aws_consumer(void);
+Suite *suite_aws_consumer(void)
+{
+    Suite *suite = suite_create("aws_consumer");
+    TCase *t = tcase_create("sqs");
+
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_loop_test(t, test_a_name_a_url_and_an_arn_choose_the_queue_and_its_region, 0, 6);
+    tcase_add_test(t, test_wrong_arguments_are_refused_with_what_is_right);
+    tcase_add_test(t, test_a_refused_key_is_reported_until_it_works);
+    tcase_add_test(t, test_a_held_message_that_cannot_be_extended_is_reported);
+    tcase_add_test(t, test_a_dead_letter_needs_a_confirmation_and_sheds_our_attributes_if_it_must);
+    tcase_add_loop_test(t, test_full_responses_open_more_receives, 0, 2);
+    suite_add_tcase(suite, t);
+    return suite;
+}
