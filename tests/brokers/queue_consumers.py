@@ -82,12 +82,12 @@ class Rabbit:
             wait_until(f"a message in {queue}", lambda: self.depth(queue), interval_s=0.2)
             return channel.basic_get(queue, auto_ack=True)[1:]
 
-    def call(self, function):
-        """Calls "MODULE FUNCTION [ARGUMENTS]" in the broker, as rabbitmqctl would."""
+    def call(self, arguments):
+        """Calls "MODULE, FUNCTION, [ARGUMENTS]" in the broker, as rabbitmqctl would."""
         prefix = os.environ.get("LI_RABBITMQ_PREFIX") or os.environ.get("VENV", "build/venv") + "/rabbitmq/usr"
-        program = next(pathlib.Path(prefix).glob("lib/erlang/erts-*/bin/erl_call"))
-        subprocess.run([program, "-address", f"127.0.0.1:{self.env['DIST_PORT']}", "-h", "test@localhost", "-a", function],
-                       env={"HOME": str(self.folder)}, stdout=subprocess.DEVNULL, check=True)
+        subprocess.run([os.path.abspath(f"{prefix}/lib/erlang/bin/erl"), "-noinput", "-start_epmd", "false", "-sname", "test@localhost", "-eval",
+                        f"ok = rpc:call(li{self.env['RABBITMQ_PORT']}@localhost, {arguments}), halt()."],
+                       env={**os.environ, "HOME": str(self.folder), "ERL_EPMD_PORT": self.env["EPMD_PORT"]}, cwd=self.folder, check=True)
 
 
 def held_messages_stop_no_others(rabbit, kind, is_single):
@@ -110,6 +110,7 @@ def clean_stops_repeat_nothing(rabbit, kind):
         with Consumer(rabbit.uri, 64, queue, "") as consumer:
             consumer.wait_for_runs("work", min(500, len(bodies) - len(runs)))
         runs += consumer.runs()
+        assert "lambdainvoke" not in consumer.read_log(), re.findall("lambdainvoke.*", consumer.read_log())
     assert sorted(runs) == bodies, f"{len(runs) - len(set(runs))} were repeated"
 
 
@@ -131,8 +132,8 @@ def a_dead_letter_waits_for_its_queue_and_is_unchanged(rabbit):
     body = b"poison\0\xff" * 50_000
     rabbit.fill("typed", [body], pika.BasicProperties(headers={**headers, "CC": ["typed"], "lambdainvoke-error": "old"},
                                                       expiration="900000", user_id="test", **kept))
-    rabbit.call('rabbit_auth_backend_internal add_user [#Bin<117>, #Bin<112,119>, #Bin<117>]')     # u:pw
-    rabbit.call('rabbit_auth_backend_internal set_permissions [#Bin<117>, #Bin<47>, #Bin<>, #Bin<46>, #Bin<46>, #Bin<117>]')
+    rabbit.call('rabbit_auth_backend_internal, add_user, [<<"u">>, <<"pw">>, <<"test">>]')
+    rabbit.call('rabbit_auth_backend_internal, set_permissions, [<<"u">>, <<"/">>, <<"^$">>, <<"amq.default">>, <<"typed">>, <<"test">>]')
     login = rabbit.folder / "login"
     login.touch(0o600)
     login.write_text("u:pw\n")
@@ -172,13 +173,13 @@ def an_alarm_blocks_only_dead_letters(rabbit):
     rabbit.fill("small", ["poison", "gate"])
     rabbit.fill("large", ["poison".ljust(15_000_000)])
     rabbit.fill("alarm-dead")
-    rabbit.call("vm_memory_monitor set_vm_memory_high_watermark [0.00001]")
+    rabbit.call("vm_memory_monitor, set_vm_memory_high_watermark, [0.00001]")
     with Consumer(rabbit.uri, 2, "large", "alarm-dead") as large:
         with Consumer(rabbit.uri, 2, "small", "alarm-dead") as small:
             small.wait_for_log("the broker blocks publishers")
         rabbit.wait_for_depth("small", 1)
         large.wait_for_log(r"\(host 127.0.0.1, port")
-        rabbit.call("vm_memory_monitor set_vm_memory_high_watermark [0.6]")
+        rabbit.call("vm_memory_monitor, set_vm_memory_high_watermark, [0.6]")
         wait_until("the large letter", lambda: len(rabbit.take("alarm-dead")[1]) == 15_000_000)
 
 

@@ -37,6 +37,7 @@ typedef struct fake_rabbit {
     uint64_t last_tag;
     char consumer_tag[64]; /* of the latest basic.consume */
     int n_subscriptions;
+    int next_prefetch;       /* basic.qos applies to later subscriptions */
     uint64_t subscribed_tag; /* the deliveries up to this one do not count toward its prefetch */
     size_t (*write_properties)(char *out, size_t size, int index); /* NULL: messages have none */
 } fake_rabbit;
@@ -206,13 +207,17 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         rabbit_tell_depth_locked(r, fd, f->channel);
         break;
     case 60010:
-        r->prefetch = (int)rabbit_number(f->data + 8, 2);
+        r->next_prefetch = (int)rabbit_number(f->data + 8, 2);
         RABBIT_SAY(fd, 1, "\0\x3c\0\x0b");
         break;
     case 60030:
-        RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
+        if (!f->data[f->len - 1]) /* nowait */
+            RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
         break;
     case 60020:
+        if (memmem(f->data, f->len, "wake-", 5)) /* it is canceled at once */
+            break;
+        r->prefetch = r->next_prefetch;
         snprintf(r->consumer_tag, sizeof r->consumer_tag, "%.*s", f->data[7 + f->data[6]],
                  (const char *)f->data + 8 + f->data[6]);
         r->subscribed_tag = r->last_tag;

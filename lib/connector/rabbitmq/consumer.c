@@ -8,17 +8,43 @@
 #include "base/error.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { DRAIN_MS = 2500, MAX_CAPACITY = UINT16_MAX / 2 };
+enum { DRAIN_MS = 2500, PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20 };
+
+/* The mapping runs up to one capacity of messages and queues another. The third covers acknowledgements in flight. */
+enum { CAPACITIES = 3 };
 
 /* ---- the prefetch */
 
+static size_t smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The capacity rises at once. It falls at the end of a period, when the handler has become slower. */
+static void note_demand(lii_rabbit *r, size_t wanted)
+{
+    uint64_t now_ms = lii_broker_now_ms(&r->broker);
+
+    if (r->first)
+        r->demand.average_size = (r->demand.average_size * 7 + r->first->body_size) / 8;
+    if (wanted > r->demand.capacity)
+        r->demand.capacity = wanted;
+    if (r->subscription.n_fetched + wanted > r->demand.peak)
+        r->demand.peak = r->subscription.n_fetched + wanted;
+    if (now_ms < r->demand.period_end_ms)
+        return;
+    r->demand.capacity = smaller(r->demand.capacity, r->demand.peak);
+    r->demand.peak = 0;
+    r->demand.period_end_ms = now_ms + PERIOD_MS;
+}
+
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch)
 {
-    size_t wanted = fetch->wanted > fetch->max ? fetch->wanted : fetch->max;
+    size_t limit;
 
-    if (wanted > r->capacity)
-        r->capacity = wanted < MAX_CAPACITY ? wanted : MAX_CAPACITY;
-    return (uint32_t)r->capacity * 2;
+    note_demand(r, fetch->wanted > fetch->max ? fetch->wanted : fetch->max);
+    limit = smaller(CAPACITIES + PREFETCH_BYTES / (r->demand.average_size + 1), UINT16_MAX);
+    return (uint32_t)smaller(r->demand.capacity * CAPACITIES, limit);
 }
 
 static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
@@ -27,23 +53,41 @@ static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
         lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHANNEL, id, method));
 }
 
-/* The new subscription comes first, because an auto-delete queue is deleted with its last one. */
-static void replace_subscription(lii_rabbit *r, uint32_t prefetch)
+static void send_consume(lii_rabbit *r, const char *tag, uint32_t prefetch)
 {
     amqp_basic_qos_t qos = { .prefetch_count = (uint16_t)prefetch };
-    amqp_basic_consume_t consume = { .queue = amqp_cstring_bytes(r->broker.queue) };
-    amqp_basic_cancel_t cancel = { amqp_cstring_bytes(r->subscription.tag), 0 };
+    amqp_basic_consume_t consume = { .queue = amqp_cstring_bytes(r->broker.queue),
+                                     .consumer_tag = amqp_cstring_bytes(tag),
+                                     .nowait = 1 };
+
+    send_request(r, AMQP_BASIC_QOS_METHOD, &qos);
+    send_request(r, AMQP_BASIC_CONSUME_METHOD, &consume);
+}
+
+/* A response could be mistaken for the one that link.c awaits before it closes the connection. */
+static void send_cancel(lii_rabbit *r, const char *tag)
+{
+    amqp_basic_cancel_t cancel = { .consumer_tag = amqp_cstring_bytes(tag), .nowait = 1 };
+
+    send_request(r, AMQP_BASIC_CANCEL_METHOD, &cancel);
+}
+
+/* The new subscription comes first, because an auto-delete queue is deleted with its last one. After the cancel of its
+ * single active consumer, a classic queue delivers nothing until something else happens, so a brief one follows. */
+static void replace_subscription(lii_rabbit *r, uint32_t prefetch)
+{
     char tag[sizeof r->subscription.tag];
 
     r->prefetch = prefetch;
     r->subscription.number++;
     r->subscription.n_fetched = 0;
     snprintf(tag, sizeof tag, "%.40s-%u", r->broker.host->uuid, (unsigned)r->subscription.number);
-    consume.consumer_tag = amqp_cstring_bytes(tag);
-    send_request(r, AMQP_BASIC_QOS_METHOD, &qos);
-    send_request(r, AMQP_BASIC_CONSUME_METHOD, &consume);
-    send_request(r, AMQP_BASIC_CANCEL_METHOD, &cancel);
+    send_consume(r, tag, prefetch);
+    send_cancel(r, r->subscription.tag);
     memcpy(r->subscription.tag, tag, sizeof tag);
+    snprintf(tag, sizeof tag, "wake-%u", (unsigned)r->subscription.number);
+    send_consume(r, tag, 1);
+    send_cancel(r, tag);
 }
 
 /* ---- messages */
@@ -69,14 +113,15 @@ static void requeue_returned(lii_rabbit *r)
     lii_buf_clear(&r->failed_tags);
 }
 
-/* Without held messages, the mapping needs half of the prefetch. The rest covers acknowledgements in flight. */
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
 {
     uint32_t prefetch = lii_rabbit_consumer_prefetch(r, fetch);
-    size_t wanted = fetch->wanted < r->capacity ? fetch->wanted : r->capacity;
+    size_t needed = r->subscription.n_fetched + smaller(fetch->wanted, prefetch / CAPACITIES);
+    int is_too_small = needed > r->prefetch - r->prefetch / (2 * CAPACITIES);
+    int is_too_large = prefetch < r->prefetch / 4;
 
     requeue_returned(r);
-    if (r->subscription.n_fetched + wanted > r->prefetch - r->prefetch / 4)
+    if (is_too_small || is_too_large)
         replace_subscription(r, prefetch);
 }
 

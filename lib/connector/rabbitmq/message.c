@@ -152,7 +152,7 @@ static void table(lii_json_writer *w, const amqp_table_t *all, int depth)
 
 void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, int is_again)
 {
-    static const uint64_t year_10000_s = 253402300800u;
+    static const uint64_t last_ms = 253402300799000u; /* of the year 9999, where the dates of events end */
     static const amqp_table_t none = { 0, NULL };
     lii_json_writer w;
 
@@ -172,8 +172,8 @@ void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, i
     text(&w, "replyTo", p, AMQP_BASIC_REPLY_TO_FLAG, p->reply_to);
     text(&w, "expiration", p, AMQP_BASIC_EXPIRATION_FLAG, p->expiration);
     m->event.id = text(&w, "messageId", p, AMQP_BASIC_MESSAGE_ID_FLAG, p->message_id);
-    if ((p->_flags & AMQP_BASIC_TIMESTAMP_FLAG) && p->timestamp < year_10000_s)
-        m->event.sent_ms = p->timestamp * 1000;
+    if (p->_flags & AMQP_BASIC_TIMESTAMP_FLAG)
+        m->event.sent_ms = p->timestamp < last_ms / 1000 ? p->timestamp * 1000 : last_ms;
     lii_json_key(&w, "timestamp");
     if (p->_flags & AMQP_BASIC_TIMESTAMP_FLAG)
         date(&w, p->timestamp);

@@ -73,10 +73,15 @@ typedef struct lii_rabbit {
     } depth;
     struct {
         char tag[64];
-        uint32_t number;       /* from 1 */
-        size_t n_fetched;      /* its messages that the mapping has fetched and has not settled */
-    } subscription;            /* the latest basic.consume */
-    size_t capacity;           /* of a consumer: the most messages that its mapping has wanted at once */
+        uint32_t number;  /* from 1 */
+        size_t n_fetched; /* its messages that the mapping has fetched and has not settled */
+    } subscription;       /* the latest basic.consume */
+    struct {
+        size_t capacity;     /* the most messages that the mapping has lately wanted at once */
+        size_t peak;         /* in this period, the most that it has had and wanted together */
+        size_t average_size; /* of recent bodies */
+        uint64_t period_end_ms;
+    } demand;                  /* of a consumer */
     char unchecked_queue[256]; /* a consumer's dead-letter queue, until the broker has said whether it exists */
 } lii_rabbit;
 

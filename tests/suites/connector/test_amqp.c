@@ -838,8 +838,25 @@ START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
     for (int i = 0; i < N; i++)
         ck_assert_int_eq(alone.rabbit.messages[i].is_acked, _i == 0 || i % 2 == 0);
     ck_assert_int_eq(alone.rabbit.n_wrong, 0);
-    ck_assert_int_eq(alone.rabbit.prefetch, 4);
+    ck_assert_int_eq(alone.rabbit.prefetch, 6);
     ck_assert_int_eq(alone.rabbit.n_subscriptions > 1, _i);
+}
+END_TEST
+
+START_TEST(test_the_prefetch_falls_with_a_slower_handler_or_larger_messages)
+{
+    li_fetch fetch = { .max = 1, .wanted = 1000 };
+    lii_rabbit_message large = { .body_size = 8 << 20 };
+    lii_rabbit r = { .broker.host = &alone.h.host };
+
+    heard_new(&alone.h);
+    ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 3000);
+    fetch.wanted = 100;
+    ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 3000);
+    alone.h.now_ms += 10000;
+    ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 300);
+    r.first = &large;
+    ck_assert_uint_lt(lii_rabbit_consumer_prefetch(&r, &fetch), 70);
 }
 END_TEST
 
@@ -942,6 +959,7 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_a_consumer_is_opened_or_refused_without_its_password, 0,
                         sizeof consumer_cases / sizeof consumer_cases[0]);
     tcase_add_loop_test(t, test_a_dead_letter_without_a_broker_fails_with_the_reason, 0, 2);
+    tcase_add_test(t, test_the_prefetch_falls_with_a_slower_handler_or_larger_messages);
     suite_add_tcase(s, t);
     return s;
 }

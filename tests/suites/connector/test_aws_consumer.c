@@ -9,7 +9,7 @@
 #include "support/fake_aws.h"
 
 #define MESSAGE "{\"MessageId\":\"a\",\"ReceiptHandle\":\"r-a\",\"Body\":\"text\"}"
-#define FIVE MESSAGE "," MESSAGE "," MESSAGE "," MESSAGE "," MESSAGE
+#define FIVE "{},{},{},{},{}" /* without receipts, so they need no deletion */
 #define ACCEPTED "{\"Successful\":[{\"Id\":\"0\"}]}"
 
 static world w;
@@ -172,15 +172,28 @@ START_TEST(test_a_dead_letter_needs_a_confirmation_and_sheds_our_attributes_if_i
 }
 END_TEST
 
+static int32_t accept_record(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)invocation;
+    (void)record;
+    (void)user;
+    return LI_DONE;
+}
+
 START_TEST(test_full_responses_open_more_receives)
 {
+    li_engine *engine;
+
     for (int i = 0; i < 6; i++)
         fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" FIVE "," FIVE "]}");
     fake_add(&fake, "ReceiveMessage", 200, FAKE_NEVER, "", 1);
-    fake_add(&fake, "Batch", 400, FAKE_WHOLE, "{}", 1); /* so that the end repeats nothing */
-    options.parallel = 512;
-    ck_assert_int_eq(consume(uri, _i ? "orders.fifo" : "orders"), LI_OK);
-    wait_for("ReceiveMessage", "\"MaxNumberOfMessages\":10", 6 + 32);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 150, NULL), LI_OK);
+    ck_assert_int_eq(
+        li_consume(engine, li_part_aws(), uri, _i ? "orders.fifo" : "orders", accept_record, NULL, NULL, NULL), LI_OK);
+    wait_for("ReceiveMessage", "\"MaxNumberOfMessages\":10", 6 + 14);
+    ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
 END_TEST
 
