@@ -90,6 +90,8 @@ def test_the_scheme_chooses_the_library_and_errors_are_explained():
     host = f"127.0.0.1:{reserve_port()}"
     for arguments, text in (
         (f"kafka://{host} orders", "a Kafka consumer needs a group"),
+        (f"amqp://{host} orders --group g", "RabbitMQ has no consumer groups"),
+        (f"http://{host} orders --group g", "SQS has no consumer groups"),
         (f"{host} orders", "the address must begin with"),
         (f"kafka://{host} orders --attempts 3x", "--attempts must be a positive number"),
         (f"kafka://{host} orders --typo 1", "unknown option --typo"),
