@@ -13,6 +13,9 @@ enum { DRAIN_MS = 2500, PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20 };
 /* The mapping runs up to one capacity of messages and queues another. The third covers acknowledgements in flight. */
 enum { CAPACITIES = 3 };
 
+/* A quorum queue writes an acknowledgement to disk before it delivers more, so one sample of work is added. */
+enum { SAMPLE_MS = 100, MAX_SAMPLE = 256 };
+
 /* ---- the prefetch */
 
 static size_t smaller(size_t a, size_t b)
@@ -20,21 +23,37 @@ static size_t smaller(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* The capacity rises at once. It falls at the end of a period, when the handler has become slower. */
+static void raise_to(size_t *value, size_t least)
+{
+    if (*value < least)
+        *value = least;
+}
+
+static void note_rate(lii_rabbit *r, uint64_t now_ms)
+{
+    if (now_ms < r->demand.sample_end_ms)
+        return;
+    raise_to(&r->demand.peak_rate, smaller((size_t)(r->broker.n_given - r->demand.n_given), MAX_SAMPLE));
+    raise_to(&r->demand.rate, r->demand.peak_rate);
+    r->demand.n_given = r->broker.n_given;
+    r->demand.sample_end_ms = now_ms + SAMPLE_MS;
+}
+
+/* The capacity and the rate rise at once. They fall at the end of a period, when the handler has become slower. */
 static void note_demand(lii_rabbit *r, size_t wanted)
 {
     uint64_t now_ms = lii_broker_now_ms(&r->broker);
 
     if (r->first)
         r->demand.average_size = (r->demand.average_size * 7 + r->first->body_size) / 8;
-    if (wanted > r->demand.capacity)
-        r->demand.capacity = wanted;
-    if (r->subscription.n_fetched + wanted > r->demand.peak)
-        r->demand.peak = r->subscription.n_fetched + wanted;
+    raise_to(&r->demand.capacity, wanted);
+    raise_to(&r->demand.peak, r->subscription.n_fetched + wanted);
+    note_rate(r, now_ms);
     if (now_ms < r->demand.period_end_ms)
         return;
     r->demand.capacity = smaller(r->demand.capacity, r->demand.peak);
-    r->demand.peak = 0;
+    r->demand.rate = r->demand.peak_rate;
+    r->demand.peak = r->demand.peak_rate = 0;
     r->demand.period_end_ms = now_ms + PERIOD_MS;
 }
 
@@ -44,7 +63,7 @@ uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch)
 
     note_demand(r, fetch->wanted > fetch->max ? fetch->wanted : fetch->max);
     limit = smaller(CAPACITIES + PREFETCH_BYTES / (r->demand.average_size + 1), UINT16_MAX);
-    return (uint32_t)smaller(r->demand.capacity * CAPACITIES, limit);
+    return (uint32_t)smaller(r->demand.capacity * CAPACITIES + r->demand.rate, limit);
 }
 
 static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
@@ -117,7 +136,7 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
 {
     uint32_t prefetch = lii_rabbit_consumer_prefetch(r, fetch);
     size_t needed = r->subscription.n_fetched + smaller(fetch->wanted, prefetch / CAPACITIES);
-    int is_too_small = needed > r->prefetch - r->prefetch / (2 * CAPACITIES);
+    int is_too_small = needed > r->prefetch - r->prefetch / (2 * CAPACITIES) || prefetch > r->prefetch * 2;
     int is_too_large = prefetch < r->prefetch / 4;
 
     requeue_returned(r);

@@ -81,6 +81,10 @@ typedef struct lii_rabbit {
         size_t peak;         /* in this period, the most that it has had and wanted together */
         size_t average_size; /* of recent bodies */
         uint64_t period_end_ms;
+        size_t rate;      /* the most messages that it has lately fetched in one sample */
+        size_t peak_rate; /* the same in this period */
+        uint64_t sample_end_ms;
+        uint64_t n_given;      /* before this sample */
     } demand;                  /* of a consumer */
     char unchecked_queue[256]; /* a consumer's dead-letter queue, until the broker has said whether it exists */
 } lii_rabbit;

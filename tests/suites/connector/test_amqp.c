@@ -843,7 +843,7 @@ START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
 }
 END_TEST
 
-START_TEST(test_the_prefetch_falls_with_a_slower_handler_or_larger_messages)
+START_TEST(test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages)
 {
     li_fetch fetch = { .max = 1, .wanted = 1000 };
     lii_rabbit_message large = { .body_size = 8 << 20 };
@@ -855,6 +855,9 @@ START_TEST(test_the_prefetch_falls_with_a_slower_handler_or_larger_messages)
     ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 3000);
     alone.h.now_ms += 10000;
     ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 300);
+    r.broker.n_given = 50;
+    alone.h.now_ms += 100;
+    ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 350);
     r.first = &large;
     ck_assert_uint_lt(lii_rabbit_consumer_prefetch(&r, &fetch), 70);
 }
@@ -959,7 +962,7 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_a_consumer_is_opened_or_refused_without_its_password, 0,
                         sizeof consumer_cases / sizeof consumer_cases[0]);
     tcase_add_loop_test(t, test_a_dead_letter_without_a_broker_fails_with_the_reason, 0, 2);
-    tcase_add_test(t, test_the_prefetch_falls_with_a_slower_handler_or_larger_messages);
+    tcase_add_test(t, test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages);
     suite_add_tcase(s, t);
     return s;
 }
