@@ -93,7 +93,7 @@ class Rabbit:
 def held_messages_stop_no_others(rabbit, kind, is_single):
     queue = f"held-{kind}-{is_single}"
     good = numbered("good", 300)
-    bodies = [body for pair in zip(numbered("poison", 300), good) for body in pair]
+    bodies = [body for pair in zip(numbered("poison", 300), good, strict=True) for body in pair]
     rabbit.fill(queue, bodies, queue_type=kind, single_active_consumer=is_single)
     with Consumer(rabbit.uri, 4, queue, "") as consumer:
         consumer.wait_for_runs("good", 300)
@@ -160,6 +160,20 @@ def a_refused_dead_letter_stays_in_its_source(rabbit):
     assert rabbit.depth("full-dead") == 100
 
 
+def an_old_delivery_acknowledges_nothing_on_a_new_connection(rabbit):
+    rabbit.fill("lost", ["gate", "poison old"])
+    with Consumer(rabbit.uri, 2, "lost", "") as consumer, rabbit.channel() as channel:
+        consumer.wait_for_runs("poison old", 1)
+        channel.queue_delete("lost")
+        consumer.wait_for_log("the broker has canceled the consumer")
+        rabbit.fill("lost")
+        for body in ("poison new", "good"):
+            channel.basic_publish("", "lost", body)
+        consumer.send_signal(signal.SIGUSR1)
+        consumer.wait_for_runs("good", 1)
+    assert rabbit.take("lost")[1] == b"poison new" and rabbit.depth("lost") == 0
+
+
 def wrong_settings_are_logged(rabbit):
     for uri, text in ((rabbit.uri, "no queue 'absent'"), (rabbit.uri + "/other", "vhost other"),
                       (rabbit.uri.replace(":test", ":hunter2"), "ACCESS_REFUSED")):
@@ -191,6 +205,7 @@ def rabbitmq_consumers(env):
                   (a_busy_consumer_keeps_its_connection_and_leaves_the_rest, rabbit),
                   (a_dead_letter_waits_for_its_queue_and_is_unchanged, rabbit),
                   (a_refused_dead_letter_stays_in_its_source, rabbit),
+                  (an_old_delivery_acknowledges_nothing_on_a_new_connection, rabbit),
                   (wrong_settings_are_logged, rabbit)])
     an_alarm_blocks_only_dead_letters(rabbit)
 

@@ -178,7 +178,7 @@ li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t
     if (status != LI_OK)
         return status;
     status = lii_aws_connection_new(engine, endpoints, n, &o, &p, err);
-    if (status != LI_OK)
+    if (!p)
         return status;
     finder.user = d.self = p;
     status = li_destination_add(engine, "aws:client", LI_Z, &d, err);
