@@ -78,6 +78,8 @@ lii_env *lii_idle_pop_locked(lii_version *version, int which, li_slice tenant)
 {
     lii_env **link = &version->locked.idle, *env;
 
+    if (which == LII_POP_PROVISIONED && version->locked.provisioned.allocated == 0)
+        return NULL;
     for (; (env = *link) != NULL; link = &env->next_idle)
         if ((which == LII_POP_PROVISIONED ? env->is_provisioned : !env->is_provisioned && (env->has_credit || which == LII_POP_ANY)) &&
             (tenant.len > 0 ? lii_slice_is(tenant, env->tenant) : env->tenant[0] == '\0')) {
