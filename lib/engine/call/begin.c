@@ -82,6 +82,8 @@ static void call_settled(li_invocation *inv)
     if (c->loan)
         lii_loan_end(inv);
     lii_result_borrow(&result, inv);
+    if (!c->loan || !c->loan->is_of_consumer) /* which has no use for it */
+        lii_trace_copy(inv, result.trace, sizeof result.trace);
     if (c->stream && result.function_error == LI_FUNCTION_ERROR_NONE)
         result.payload_len = 0;  /* it was given in pieces */
     tell(c, &result, is_gone);

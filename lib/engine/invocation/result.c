@@ -78,7 +78,6 @@ void lii_result_borrow(li_invoke_result *r, li_invocation *inv)
         r->log_tail_len = inv->log.len - tail_start(inv);
     }
     fill_common(r, inv);
-    lii_trace_copy(inv, r->trace, sizeof r->trace);
 }
 
 li_status lii_result_copy(li_invoke_result *r, li_invocation *inv)

@@ -8,8 +8,8 @@
 #include "base/list.h"
 #include "mapping/plan/slot.h"
 
-/* A failing message keeps its whole fetch in memory, so those of a queue are small. */
-enum { STREAM_FETCH_LEAST = 32, QUEUE_FETCH_MOST = 16 };
+/* A failing message keeps its whole fetch in memory, so fetches are small. */
+enum { STREAM_FETCH = 64, QUEUE_FETCH_MOST = 16 };
 
 /* ---- a pairing heap by rank, which needs no memory of its own */
 
@@ -339,7 +339,7 @@ static int hand_out(lii_plan *p, lii_plan_partition *partition, lii_action *a, l
 
 static int fetch_tasks(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
-    size_t n = p->n_startable;
+    size_t n = p->options.is_queue ? p->n_startable : STREAM_FETCH;
 
     if (partition->tasks.ready || partition->tasks.unseen || partition->is_ended)
         return 0;
@@ -347,8 +347,6 @@ static int fetch_tasks(lii_plan *p, lii_plan_partition *partition, uint64_t now_
         return 0;
     if (!lii_is_due(partition->ready_ms, now_ms, a))
         return 0;
-    if (!p->options.is_queue && n < STREAM_FETCH_LEAST)
-        n = STREAM_FETCH_LEAST;
     a->wanted = n;
     if (p->options.is_queue && n > QUEUE_FETCH_MOST)
         n = QUEUE_FETCH_MOST;
