@@ -158,7 +158,7 @@ static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m,
 
     if (is_full && may_wait(&k->buffer, now_ms))
         return 0;
-    r = lii_kafka_record_new(k, m);
+    r = lii_kafka_record_new(k, lane, m);
     if (!r) {
         lii_kafka_trouble(k, RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE, "out of memory for a record");
         return 0;
@@ -272,16 +272,19 @@ void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
     lane->unfetched = from;
 }
 
-static void release_before(const lii_kafka *k, lii_kafka_lane *lane, const lii_kafka_record *kept)
+static void release_before(lii_kafka *k, lii_kafka_lane *lane, const lii_kafka_record *kept)
 {
     while (lane->first && lane->first != kept) {
         lii_kafka_record *r = lane->first;
 
         lane->first = r->next;
-        lii_kafka_record_release(k, r);
+        lii_kafka_block_release(k, r->block);
     }
-    if (!lane->first)
-        lane->last = NULL;
+    if (lane->first)
+        return;
+    lane->last = NULL;
+    lii_kafka_block_release(k, lane->block);
+    lane->block = NULL;
 }
 
 /* The record is gone if its partition has been lost. */

@@ -17,15 +17,12 @@ static size_t digits_of(size_t len)
     return (len + 2) / 3 * 4;
 }
 
-size_t lii_kafka_headers_size(const rd_kafka_headers_t *headers)
+size_t lii_kafka_headers_size(const lii_kafka_record *record)
 {
     size_t size = 0;
-    size_t i, len;
-    const char *name;
-    const void *value;
 
-    for (i = 0; headers && rd_kafka_header_get_all(headers, i, &name, &value, &len) == RD_KAFKA_RESP_ERR_NO_ERROR; i++)
-        size += strlen(name) * ESCAPED + len * NUMBERED + 12;
+    for (size_t i = 0; i < record->n_headers; i++)
+        size += record->headers[i].name.len * ESCAPED + record->headers[i].value.len * NUMBERED + 12;
     return size;
 }
 
@@ -64,22 +61,21 @@ static char *put_number(char *at, int64_t number)
     return put(at, digit, (size_t)(digits + sizeof digits - digit));
 }
 
-/* Bytes of headers are Java's, -128 to 127 (ESM-141). */
-static void write_headers(lii_buf *out, const rd_kafka_headers_t *headers)
+/* The bytes of a header are signed numbers, as in Java (ESM-141). */
+static void write_headers(lii_buf *out, const lii_kafka_record *record)
 {
     lii_json_writer w;
-    const char *name;
-    const void *value;
-    size_t i, k, len;
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '[');
-    for (i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &len) == RD_KAFKA_RESP_ERR_NO_ERROR; i++) {
+    for (size_t i = 0; i < record->n_headers; i++) {
+        const li_record_attribute *header = &record->headers[i];
+
         lii_json_open(&w, '{');
-        lii_json_key_text(&w, name, strlen(name));
+        lii_json_key_text(&w, header->name.ptr, header->name.len);
         lii_json_open(&w, '[');
-        for (k = 0; value && k < len; k++)
-            lii_json_int(&w, ((const signed char *)value)[k]);
+        for (size_t k = 0; k < header->value.len; k++)
+            lii_json_int(&w, ((const signed char *)header->value.ptr)[k]);
         lii_json_close(&w, ']');
         lii_json_close(&w, '}');
     }
@@ -130,11 +126,11 @@ static void write_record(lii_kafka *k, lii_buf *out, const li_item *item, int wi
         at = put_bytes(at, item->data, item->data_len);
     }
     at = PUT(at, ",\"headers\":");
-    if (!record->headers)
+    if (record->n_headers == 0)
         at = PUT(at, "[]}");
     out->len = (size_t)(at - out->data);
-    if (record->headers) {
-        write_headers(out, record->headers);
+    if (record->n_headers > 0) {
+        write_headers(out, record);
         lii_buf_add_byte(out, '}');
     }
 }

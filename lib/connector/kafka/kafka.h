@@ -26,6 +26,7 @@ enum { LII_KAFKA_TOPIC_MOST = 249, LII_KAFKA_REGION = 32 };
 
 typedef struct lii_kafka_login lii_kafka_login;
 typedef struct lii_kafka_token lii_kafka_token;
+typedef struct lii_kafka_block lii_kafka_block;
 typedef struct lii_kafka_producer lii_kafka_producer;
 
 /* Who signs the tokens of MSK's IAM authentication. */
@@ -71,20 +72,20 @@ typedef struct lii_kafka_topics {
     struct lii_kafka *first; /* the sources that have a producer */
 } lii_kafka_topics;
 
-/* A copy of a message: li_item.internal. Its lane has one reference until it is finished, and each fetch has one. */
+/* A copy of a message: li_item.internal. It holds its block until it is finished and its fetches are released. */
 typedef struct lii_kafka_record {
     struct lii_kafka_record *next;
-    rd_kafka_headers_t *headers; /* NULL: it has none */
-    li_slice key, value;         /* ptr NULL: it has none */
+    lii_kafka_block *block;
+    li_slice key, value; /* ptr NULL: it has none */
     int64_t offset;
     int64_t resume_at; /* the offset to commit when it is finished */
     int64_t timestamp;
     size_t size; /* of its headers in an event, at most */
     int32_t partition;
     int32_t is_append_time;
-    int32_t refs;
-    char digits[20]; /* of the offset */
-    char data[];
+    uint32_t n_headers;
+    char digits[20];               /* of the offset */
+    li_record_attribute headers[]; /* all bytes follow them */
 } lii_kafka_record;
 
 /* A partition that is or was assigned. An offset of -1 is unknown. */
@@ -92,6 +93,7 @@ typedef struct lii_kafka_lane {
     struct lii_kafka_lane *next;
     lii_kafka_record *first, *last; /* the unfinished records */
     lii_kafka_record *unfetched;    /* the first of them that the engine does not have */
+    lii_kafka_block *block;         /* it holds the one that is being filled; may be NULL */
     size_t bytes;                   /* of the unfetched ones */
     int64_t committed;
     int64_t finished;       /* the offset to commit */
@@ -116,6 +118,8 @@ typedef struct lii_kafka_buffer {
     size_t moved, consumed;  /* bytes since the fetchers were last woken, and since brisk_until_ms was set */
     uint64_t brisk_until_ms; /* until then, the handlers count as fast */
     size_t n_starved;
+    lii_kafka_block *spares; /* record.c */
+    size_t n_spares;
 } lii_kafka_buffer;
 
 /* The search for the offsets at which newly assigned partitions begin (start_offset.c). */
@@ -282,10 +286,12 @@ void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane);
 void lii_kafka_buffer_review(lii_kafka *k); /* about once a second */
 
 /* ---- record.c */
-lii_kafka_record *lii_kafka_record_new(const lii_kafka *k, rd_kafka_message_t *message); /* NULL: out of memory */
+lii_kafka_record *lii_kafka_record_new(lii_kafka *k, lii_kafka_lane *lane,
+                                       rd_kafka_message_t *message); /* NULL: out of memory */
 void lii_kafka_record_lend(lii_kafka_record *record, li_item *item);
 li_status lii_kafka_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
-void lii_kafka_record_release(const lii_kafka *k, lii_kafka_record *record);
+void lii_kafka_block_release(lii_kafka *k, lii_kafka_block *block); /* NULL is fine */
+void lii_kafka_spares_free(lii_kafka *k);
 
 /* ---- lag.c */
 int lii_kafka_lag_tick(void *consumer);
@@ -305,7 +311,7 @@ void lii_kafka_start_offset_end(lii_kafka *k);  /* also frees the result */
 char *lii_kafka_digits(char *at, const char *data, size_t len);
 
 /* ---- event.c: the bytes of events, and what filters and failure records say */
-size_t lii_kafka_headers_size(const rd_kafka_headers_t *headers);
+size_t lii_kafka_headers_size(const lii_kafka_record *record);
 size_t lii_kafka_size(void *self, const li_item *item);
 li_status lii_kafka_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);
 li_status lii_kafka_view(void *self, const li_item *item, const li_writer *out, li_slice data[2]);

@@ -69,6 +69,7 @@ static void kafka_free(void *self)
         rd_kafka_conf_destroy(k->producer_conf);
     lii_kafka_login_free(k->login);
     lii_kafka_clusters_release(k->own);
+    lii_kafka_spares_free(k);
     lii_buf_fini(&k->text);
     lii_buf_fini(&k->head);
     lii_free(&allocator, k->topic);
@@ -174,7 +175,7 @@ static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wa
 static void kafka_release(void *self, li_fetch *fetch)
 {
     for (size_t i = 0; i < fetch->n; i++)
-        lii_kafka_record_release(self, fetch->items[i].internal);
+        lii_kafka_block_release(self, ((lii_kafka_record *)fetch->items[i].internal)->block);
     fetch->n = 0;
 }
 
