@@ -4,11 +4,11 @@
 #include "mapping/consumer/consumer.h"
 
 enum {
-    TICK_MS = 5,        /* while tasks are queued, results are collected this often */
-    QUEUED_MOST = 1024, /* besides one task for each runner */
-    RUNNER_NS = 3000,   /* the turn's work for a record limits how many runners a quick handler can use */
-    GAP_MS = 5000,      /* the work of one key that may lie before a finished record */
-    KEY_LEAST = 4,      /* but always so many records */
+    TICK_MS = 5,       /* while tasks are queued, results are collected this often */
+    QUEUED_MOST = 256, /* besides one task for each runner */
+    RUNNER_NS = 8000,  /* the turn's work for a record limits how many runners a quick handler can use */
+    GAP_MS = 5000,     /* the work of one key that may lie before a finished record */
+    KEY_LEAST = 4,     /* but always so many records */
     FIRST_GUESS_MS = 100,
     LETTER_MS = 5000, /* how long a shutdown waits for a dead letter */
     NO_MEMORY_MS = 1000
@@ -185,22 +185,22 @@ void lii_consumer_run(lii_consumer *c, const lii_action *a, uint64_t now_ms)
 
 /* ---- the end of a turn */
 
-/* More runners would only compete for the queue. That no longer holds once the queue stands still. */
+/* More runners would only compete for the queue. That no longer holds once all of them are stuck in their handlers. */
 static uint64_t useful_runners(const lii_consumer *c, int is_moving)
 {
-    if (!is_moving)
-        return parallel_of(c);
-    return smaller(parallel_of(c), 1 + c->average_ns / RUNNER_NS);
+    return is_moving ? smaller(parallel_of(c), 1 + c->average_ns / RUNNER_NS) : parallel_of(c);
 }
 
 /* Returns when the queue needs another look. */
 static uint64_t start_runners(lii_consumer *c, uint64_t now_ms)
 {
-    int is_moving = c->poller->mapping->registry->is_real_time && now_ms < c->result_ms + TICK_MS;
+    int is_moving, has_tick;
     uint64_t n;
-    int has_tick;
 
     pthread_mutex_lock(&c->lock);
+    if (c->locked.n_coming > 0 && c->average_ns < RUNNER_NS) /* that runner may be the one in this turn */
+        c->result_ms = now_ms;
+    is_moving = c->poller->mapping->registry->is_real_time && now_ms < c->result_ms + TICK_MS;
     n = smaller(what_is_left(smaller(c->locked.n_queued, c->n_workers), c->locked.n_coming),
                 what_is_left(useful_runners(c, is_moving), c->locked.n_active));
     has_tick = (is_moving && c->locked.n_queued > 0) || c->locked.first_result;

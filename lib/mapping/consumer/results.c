@@ -5,7 +5,7 @@
 #include "base/utf8.h"
 #include "mapping/consumer/consumer.h"
 
-enum { SAMPLES = 256, REFUSED_MS = 1000, DELETED_AT_ONCE = 256 };
+enum { SAMPLES = 1024, REFUSED_MS = 1000, DELETED_AT_ONCE = 256 };
 
 /* What the results of one turn add up to. */
 typedef struct tally {
