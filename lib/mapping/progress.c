@@ -17,11 +17,12 @@ static int is_polling_locked(const li_mapping *m)
     return m->locked.is_live && m->locked.is_open && m->poller;
 }
 
-/* Opens the lock. Meanwhile this thread has the mapping's turn. */
+/* Opens the lock. Meanwhile this thread has the mapping's turn, so a stop must wait: others may leave work for the next one. */
 static void refresh_locked(li_mapping *m)
 {
-    if (m->locked.is_busy)
+    if (m->locked.is_busy || li_engine_is_stopping(m->engine))
         return;
+    lii_engine_count_delivery(m->engine, 1);
     m->locked.is_busy = 1;
     m->locked.thread = pthread_self();
     pthread_mutex_unlock(&m->registry->lock);
@@ -32,6 +33,7 @@ static void refresh_locked(li_mapping *m)
     m->locked.is_busy = 0;
     if (m->locked.is_again)
         lii_mapping_hurry_locked(m);
+    lii_engine_count_delivery(m->engine, -1);
 }
 
 static const lii_partition *next_shown_locked(const li_mapping *m, size_t *at)

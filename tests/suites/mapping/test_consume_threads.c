@@ -125,6 +125,37 @@ START_TEST(test_a_slow_record_among_quick_ones_delays_only_its_key)
 }
 END_TEST
 
+static atomic_int is_probing;
+
+static void *probe(void *unused)
+{
+    while (is_probing)
+        li_engine_check_backends(engine, NULL);
+    return unused;
+}
+
+/* A health check takes the mapping's turn on its own thread. */
+START_TEST(test_a_health_check_does_not_cut_a_stop_short)
+{
+    pthread_t thread;
+
+    blocked_to = 0;
+    begin(4);
+    send_records(80, 2);
+    AWAIT(n_done == 40);
+    is_probing = 1;
+    ck_assert_int_eq(pthread_create(&thread, NULL, probe, NULL), 0);
+    ck_assert_int_eq(li_engine_stop(engine, 0, NULL, NULL), LI_E_TIMEOUT);
+    open_gate();
+    while (li_engine_stop(engine, 0, NULL, NULL) != LI_OK)
+        sched_yield();
+    is_probing = 0;
+    pthread_join(thread, NULL);
+    ck_assert_int_eq(committed(), 80);
+    end(80, 80);
+}
+END_TEST
+
 /* Record 0 holds up records 2, 4 and 6, while 1, 3 and 5 finish. */
 START_TEST(test_a_stop_fills_the_gaps_and_starts_nothing_else)
 {
@@ -173,6 +204,7 @@ Suite *suite_consume_threads(void)
     tcase_add_test(tcase, test_a_slow_record_among_quick_ones_delays_only_its_key);
     tcase_add_test(tcase, test_a_stop_fills_the_gaps_and_starts_nothing_else);
     tcase_add_test(tcase, test_a_retry_waits_for_a_handler_that_has_timed_out);
+    tcase_add_loop_test(tcase, test_a_health_check_does_not_cut_a_stop_short, 0, 5);
     suite_add_tcase(suite, tcase);
     return suite;
 }
