@@ -139,6 +139,7 @@ static inline uint64_t lii_id_number(const void *id)
     memcpy(words, id, sizeof words);
     return (words[0] ^ (words[1] << 31 | words[1] >> 33)) * UINT64_C(0x9E3779B97F4A7C15);
 }
+int lii_invocation_is_event(const li_invocation *invocation);            /* it is asynchronous */
 int lii_invocation_goes_on(const li_invocation *invocation);             /* it timed out, and its handler still has it */
 _Atomic(void *) *lii_invocation_turn(li_invocation *invocation);         /* what the part keeps with it, from begin to end; NULL else */
 const li_id *lii_invocation_id(const li_invocation *invocation, const char **binding);  /* and what its function is bound to, as li_function_info has it */

@@ -105,6 +105,11 @@ const char *li_invocation_get_payload(const li_invocation *inv, size_t *len)
     return inv->payload;
 }
 
+int lii_invocation_is_event(const li_invocation *inv)
+{
+    return inv->lane != NULL;
+}
+
 int lii_invocation_goes_on(const li_invocation *inv)
 {
     return atomic_load(&inv->state) == LII_INV_ABANDONED;

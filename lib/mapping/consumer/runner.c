@@ -122,6 +122,8 @@ static void note_result(lii_runner *r, li_status status, const li_invoke_result 
                             li_strerror(status));
     else if (result->function_error != LI_FUNCTION_ERROR_NONE)
         note_function_error(r, result);
+    else if (r->loan.records.has_unreported)
+        lii_task_set_result(r->consumer, task, LII_TASK_FAILED, r->loan.records.error);
     else
         task->result.outcome = LII_TASK_DONE;
 }

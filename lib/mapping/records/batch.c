@@ -61,7 +61,7 @@ static li_status read_from_event(batch_state *b, li_invocation *invocation, int 
         b->message = lii_copy_text(b->records.allocator, err.text, LI_Z);
     if (has_loan)
         b->records.report = of_mapping;
-    else if (is_durable || lii_is_relayed()) /* neither can tell what its mapping takes */
+    else if (is_durable || lii_is_relayed() || lii_invocation_is_event(invocation)) /* nobody may read a response */
         b->records.report = LII_REPORT_NOTHING;
     return status;
 }
@@ -202,12 +202,31 @@ static void fail_record(batch_state *b, const li_batch_record *record, li_slice 
         b->fails_whole = 1;
 }
 
+static void tell_mapping(li_invocation *invocation, const char *message, int has_unreported)
+{
+    lii_records_loan *loan = lock_records_loan(invocation);
+
+    if (loan) {
+        size_t len = lii_utf8_cut(message, strlen(message), sizeof loan->error - 1);
+
+        loan->has_unreported = has_unreported;
+        memcpy(loan->error, message, len);
+        loan->error[len] = '\0';
+        for (size_t i = 0; i < len; i++) /* it becomes part of one log line */
+            if ((unsigned char)message[i] < ' ')
+                loan->error[i] = ' ';
+    }
+    lii_loan_unlock(invocation);
+}
+
+/* The failure counts even if the handler then responds without li_batch_respond. */
 int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, const char *message)
 {
     batch_state *b = batch_state_of(invocation);
 
     if (b->status == LI_OK)
         fail_record(b, record, lii_slice(message, LI_Z));
+    tell_mapping(invocation, batch_error_text(b), 1);
     return LI_FAILED;
 }
 
@@ -274,29 +293,12 @@ static int write_item_failures(const batch_state *b, lii_buf *text)
     return lii_buf_add_z(text, "]}") == LI_OK;
 }
 
-static void tell_mapping(li_invocation *invocation, const char *message)
-{
-    lii_records_loan *loan = lock_records_loan(invocation);
-
-    if (loan) {
-        size_t len = lii_utf8_cut(message, strlen(message), sizeof loan->error - 1);
-
-        memcpy(loan->error, message, len);
-        loan->error[len] = '\0';
-        for (size_t i = 0; i < len; i++) /* it becomes part of one log line */
-            if ((unsigned char)message[i] < ' ')
-                loan->error[i] = ' ';
-    }
-    lii_loan_unlock(invocation);
-}
-
 static int32_t respond_partially(const batch_state *b, li_invocation *invocation)
 {
     int32_t verdict = LI_FAILED;
     lii_buf text;
 
-    if (b->message)
-        tell_mapping(invocation, b->message);
+    tell_mapping(invocation, b->message ? b->message : "", 0);
     lii_buf_init(&text, b->records.allocator);
     if (!write_item_failures(b, &text))
         fail_invocation(invocation, "RecordFailed", batch_error_text(b));

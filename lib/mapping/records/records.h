@@ -41,7 +41,8 @@ typedef struct lii_records_loan {
     li_status (*read)(struct lii_records_loan *loan, lii_records *records);
     /* The handler could not get its records, so its result must not count. It is called under the loan's lock. */
     void (*discard_result)(struct lii_records_loan *loan, li_status why);
-    char error[256]; /* the first message of a partial batch response, for the mapping's log and figures */
+    char error[256];    /* why the first record has failed, for the mapping's log and figures */
+    int has_unreported; /* a record has failed that no response names, so a success must not count */
 } lii_records_loan;
 
 /* ---- copy.c */

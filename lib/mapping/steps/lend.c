@@ -182,6 +182,7 @@ void lii_lend(lii_batch_loan *loan, const lii_partition *partition, uint32_t att
     loan->records.read = read_loan;
     loan->records.discard_result = discard_loan_result;
     loan->records.error[0] = '\0';
+    loan->records.has_unreported = 0;
     loan->partition = partition;
     loan->status = LI_OK;
     loan->is_read = 0;

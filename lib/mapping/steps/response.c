@@ -142,7 +142,7 @@ static void describe_failure(lii_polled_batch *b, const li_invoke_result *result
     const char *hint = "";
     size_t room;
 
-    if (is_report && b->loan.records.error[0])
+    if (result->function_error == LI_FUNCTION_ERROR_NONE && b->loan.records.error[0])
         payload = lii_slice(b->loan.records.error, LI_Z);
     else if (is_report && traits && traits->report == LI_REPORT_OFFSET &&
              !lii_memmem(payload.ptr, payload.len, "\"offset\"", 8))
@@ -178,7 +178,7 @@ static void log_failure(const lii_polled_batch *b)
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
 {
     const lii_poller *p = b->poller;
-    int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE ||
+    int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE || b->loan.records.has_unreported ||
                     (p->options.tumbling_ms && !lii_window_take(b, result));
     int is_reporting = lii_report_counts(p->mapping->info.response_types, result->payload, result->payload_len);
     lii_plan_slot *slot;

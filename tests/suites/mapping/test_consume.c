@@ -489,7 +489,8 @@ START_TEST(test_a_binding_takes_records_in_poll_mode)
     pass(3600000);
     first = next_of("0", 1);
     other = next_of("1", 1);
-    MUST(li_respond_error(first, "Error", "once"));
+    li_batch_fail(first, li_batch_get(first, 0), "a plain response does not undo this");
+    MUST(li_respond(first, NULL, 0));
     ck_assert_int_eq(li_batch_respond(other), LI_DONE);
     records[1].n_done++;
     pass(1000);

@@ -364,6 +364,35 @@ START_TEST(test_a_failure_counts_with_a_schema_registry_and_in_a_durable_functio
 }
 END_TEST
 
+static int32_t forget_to_respond(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    return note_record(invocation, li_batch_next(invocation), user);
+}
+
+START_TEST(test_a_failure_counts_without_a_response_and_in_an_asynchronous_event)
+{
+    li_invoke_options event = LI_INVOKE_OPTIONS_INIT;
+    li_invoke_result result = LI_INVOKE_RESULT_INIT;
+
+    open_source(STANDARD, 1);
+    t.handler = forget_to_respond;
+    t.n_failures = 1;
+    put_letters("b");
+    create_mapping();
+    advance_s(&w, 600);
+    ck_assert_str_eq(t.seen, "bb");
+
+    t.handler = NULL;
+    t.n_failures = 1;
+    event.type = LI_EVENT;
+    li_invoke(w.engine, "f", LI_Z, "{\"Records\":[{\"eventSource\":\"aws:sqs\",\"messageId\":\"1\",\"body\":\"b\"}]}",
+              LI_Z, &event, &result, NULL);
+    advance_s(&w, 600);
+    ck_assert_str_eq(t.seen, "bbbb");
+}
+END_TEST
+
 static void note_error(void *user, const li_partition_progress *progress)
 {
     (void)user;
@@ -824,6 +853,7 @@ Suite *suite_records(void)
         test_a_topic_refuses_invalid_and_oversized_headers,
         test_a_partial_response_repeats_only_the_failed_record_and_no_other_mapping_loses_it,
         test_a_failure_counts_with_a_schema_registry_and_in_a_durable_function,
+        test_a_failure_counts_without_a_response_and_in_an_asynchronous_event,
         test_the_error_of_a_record_reaches_the_mapping,
         test_no_record_is_lost_when_any_allocation_fails,
         test_a_single_record_takes_two_allocations,
