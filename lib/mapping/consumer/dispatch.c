@@ -7,8 +7,6 @@ enum {
     TICK_MS = 5,       /* while tasks are queued, results are collected this often */
     QUEUED_MOST = 256, /* besides one task for each runner */
     RUNNER_NS = 8000,  /* the turn's work for a record limits how many runners a quick handler can use */
-    GAP_MS = 5000,     /* the work of one key that may lie before a finished record */
-    KEY_LEAST = 4,     /* but always so many records */
     FIRST_GUESS_MS = 100,
     LETTER_MS = 5000, /* how long a shutdown waits for a dead letter */
     NO_MEMORY_MS = 1000
@@ -140,7 +138,8 @@ void lii_consumer_begin_turn(lii_consumer *c, uint64_t now_ms)
     if (p->plan.is_held || !p->plan.is_wanted || p->has_revoked)
         lii_consumer_withdraw(c);
     p->has_revoked = 0;
-    p->plan.key_most = (uint32_t)smaller(KEY_LEAST + GAP_MS * LI_MS_NS / c->average_ns, UINT32_MAX);
+    lii_consumer_extend(c, now_ms);
+    p->plan.average_ns = c->average_ns;
     p->plan.n_startable = room_for_tasks(c, now_ms);
 }
 

@@ -19,9 +19,17 @@ static int can_extend(const lii_poller *p)
     return p->options.is_queue && (ops->caps & LI_SOURCE_LEASED) && (ops->change || ops->extend);
 }
 
+/* Without the spare thread, a running handler can keep the mapping from extending anything. */
+static uint64_t blocked_ms(const lii_poller *p)
+{
+    int has_spare = lii_engine_is_threaded(p->engine) && p->mapping->timer.urgency;
+
+    return has_spare || !p->mapping->registry->is_real_time ? 0 : p->timeout_ms;
+}
+
 uint64_t lii_consumer_hold_ms(const lii_poller *p)
 {
-    return can_extend(p) ? FIRST_MS : p->timeout_ms;
+    return can_extend(p) ? FIRST_MS + blocked_ms(p) : p->timeout_ms;
 }
 
 void lii_task_hold(const lii_poller *p, lii_task *task, lii_plan_record *record)
@@ -31,33 +39,47 @@ void lii_task_hold(const lii_poller *p, lii_task *task, lii_plan_record *record)
         record->until_ms = lii_engine_steady_ms(p->engine) + HELD_MOST_MS;
 }
 
+static int has_lapsed_message(const lii_plan_partition *queue, uint64_t now_ms)
+{
+    for (lii_plan_task *t = queue->tasks.first; t; t = t->later)
+        if (!t->is_out && (lii_task_of(t)->hidden_until_ms <= now_ms || t->record->until_ms <= now_ms))
+            return 1;
+    return 0;
+}
+
 static void extend_queue(const lii_partition *queue, uint64_t now_ms)
 {
+    uint64_t more_ms = blocked_ms(queue->poller);
     const li_item *items[AT_ONCE];
     size_t n = 0;
 
     for (lii_plan_task *t = queue->plan.tasks.first; t; t = t->later) {
-        if (lii_task_of(t)->hidden_until_ms < now_ms + MARGIN_MS) {
-            lii_task_of(t)->hidden_until_ms = now_ms + EXTENDED_MS;
+        if (lii_task_of(t)->hidden_until_ms < now_ms + MARGIN_MS + more_ms) {
+            lii_task_of(t)->hidden_until_ms = now_ms + EXTENDED_MS + more_ms;
             items[n++] = lii_task_item(t);
         }
         if (n == AT_ONCE || !t->later) {
-            lii_settle(queue, items, n, LI_SETTLE_EXTEND, EXTENDED_MS);
+            lii_settle(queue, items, n, LI_SETTLE_EXTEND, EXTENDED_MS + more_ms);
             n = 0;
         }
     }
 }
 
+/* Once the queue has taken a waiting message back, all waiting ones are given back, so that each group comes again in order. */
 uint64_t lii_consumer_extend(lii_consumer *c, uint64_t now_ms)
 {
-    const lii_poller *p = c->poller;
+    lii_poller *p = c->poller;
 
-    if (!can_extend(p) || p->plan.bytes == 0)
+    if (!p->options.is_queue || p->plan.bytes == 0)
         return UINT64_MAX;
     if (now_ms < c->extend_ms)
         return c->extend_ms;
-    for (lii_plan_partition *each = p->plan.first; each; each = each->next)
-        extend_queue(lii_partition_of(each), now_ms);
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next) {
+        if (has_lapsed_message(each, now_ms))
+            lii_consumer_give_back(lii_partition_of(each), lii_plan_tasks_drop(&p->plan, each, 0));
+        if (can_extend(p))
+            extend_queue(lii_partition_of(each), now_ms);
+    }
     c->extend_ms = now_ms + LOOK_MS;
     return c->extend_ms;
 }

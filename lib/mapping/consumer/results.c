@@ -51,7 +51,7 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
     }
     partition->work_ms = t->now_ms;
     p->progress_ms = t->now_ms;
-    lii_plan_task_finished(&p->plan, &task->plan);
+    lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 
 static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)

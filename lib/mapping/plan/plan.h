@@ -47,7 +47,8 @@ typedef struct lii_plan_key {
     lii_plan_task *next; /* the first task of another key in the same bucket */
     lii_plan_task *last; /* NULL: this task is not the first of a key */
     uint32_t n;
-    int32_t has_failed; /* since the key last had no records */
+    uint32_t n_finished;  /* since it last got a record */
+    uint64_t duration_ns; /* of its recent records; 0: unknown */
 } lii_plan_key;
 
 /* An unfinished record of a keyed plan. The caller zeroes it, and sets the first three members. */
@@ -62,7 +63,7 @@ struct lii_plan_task {
     lii_plan_task *child, *next;    /* in a heap. While it is out, next links the caller's lists */
     lii_plan_key of_key;
     uint64_t number;   /* its place in the partition, from 1 */
-    uint64_t rank;     /* in its heap */
+    uint64_t rank;     /* in its heap. While it is out, since when */
     uint32_t attempts; /* that have failed */
     uint32_t n_unsent; /* failures of its dead letter */
     int32_t is_spent;  /* it has no attempts left, so running it means sending its dead letter */
@@ -78,6 +79,7 @@ typedef struct lii_plan_tasks {
     lii_plan_task *failing; /* the oldest that has failed */
     size_t n, n_failing;
     uint64_t n_added;
+    size_t newest_size;       /* of a record */
     uint64_t newest_finished; /* a number */
 } lii_plan_tasks;
 
@@ -201,7 +203,7 @@ typedef struct lii_plan {
     int32_t lacks_caller; /* set by the poller: in poll mode, nobody would take a batch, so none is invoked */
     int32_t wants_caller; /* that has kept a batch from starting; the poller clears it */
     int32_t is_full;      /* LII_FULL_*: whether the records of all partitions together fill a batch */
-    uint32_t key_most;    /* set by the caller: a keyed stream looks no further than so many records of one key */
+    uint64_t average_ns;  /* set by the caller: how long a task takes */
     int32_t may_finish;   /* set by the caller: a keyed partition that is leaving or held first fills its gaps */
 } lii_plan;
 
@@ -278,7 +280,8 @@ void lii_plan_discarded(lii_plan *plan, lii_plan_slot *slot);
 void lii_plan_early(lii_plan_slot *slot); /* the state of its tumbling window is too large */
 
 /* ---- facts about a task that is out */
-void lii_plan_task_finished(lii_plan *plan, lii_plan_task *task);  /* it has succeeded, or its dead letter has */
+void lii_plan_task_finished(lii_plan *plan, lii_plan_task *task,
+                            uint64_t duration_ns);                 /* it has succeeded, or its dead letter has */
 void lii_plan_task_withdrawn(lii_plan *plan, lii_plan_task *task); /* it did not begin */
 /* Its attempt or its dead letter has failed. wait_ms is UINT64_MAX for the usual backoff. */
 void lii_plan_task_failed(lii_plan *plan, lii_plan_task *task, int is_final, uint64_t wait_ms, uint64_t now_ms);

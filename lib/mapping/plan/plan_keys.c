@@ -1,8 +1,8 @@
 /* plan_keys.c - the part of the plan for consumers, whose records run singly and wait only for their own key. plan.c
- * asks for actions, and consumer/dispatch.c reports the results.
+ * asks for actions, and consumer/results.c reports the results.
  *
  * The oldest record that may run goes first. Even so, a stream gets gaps: unfinished records before finished ones. A
- * checkpoint cannot pass them, so a partition fills its gaps before it is given up. key_most keeps that short. */
+ * checkpoint cannot pass them, so a partition fills its gaps before it is given up. A key may lag only a little, which keeps that short. */
 #include <string.h>
 
 #include "base/list.h"
@@ -10,6 +10,17 @@
 
 /* A failing message keeps its whole fetch in memory, so fetches are small. */
 enum { STREAM_FETCH = 64, QUEUE_FETCH_MOST = 16 };
+
+enum {
+    LAG_MS = 5000,      /* the work that may wait behind one key */
+    LAG_LEAST = 4,      /* but always so many records */
+    GUESS_MS = 100,     /* for a key that has finished no record */
+    STUCK_MS = 2000,    /* a record is stuck after this, */
+    STUCK_FACTOR = 4,   /* if it also takes so many times as long as expected */
+    CATCH_UP_FACTOR = 2 /* a key that lags too much finishes so many records for each that it gets */
+};
+
+#define NS_PER_MS UINT64_C(1000000)
 
 /* ---- a pairing heap by rank, which needs no memory of its own */
 
@@ -89,8 +100,26 @@ static void make_ready(lii_plan_task *t)
     heap_push(&t->partition->tasks.ready, t, is_new_dead_letter(t) ? 0 : t->number);
 }
 
-/* Makes a task ready, or puts it behind its key. Returns 0 if that key is too far behind, and has not failed. */
-static int admit(const lii_plan *p, lii_plan_task *t)
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* A key whose first record fails or is stuck may lag without limit, because the other keys must go on. */
+static int key_has_room(const lii_plan *p, const lii_plan_task *first, uint64_t now_ms, lii_action *a)
+{
+    const lii_plan_key *key = &first->of_key;
+    uint64_t each_ns = key->duration_ns ? key->duration_ns : larger(p->average_ns, GUESS_MS * NS_PER_MS);
+
+    if (p->options.is_queue || key->n < LAG_LEAST + LAG_MS * NS_PER_MS / each_ns)
+        return 1;
+    if (first->attempts > 0 || key->n_finished >= CATCH_UP_FACTOR)
+        return 1;
+    return first->is_out && lii_is_due(first->rank + larger(STUCK_MS, STUCK_FACTOR * each_ns / NS_PER_MS), now_ms, a);
+}
+
+/* Makes a task ready, or puts it behind its key. Returns 0 if its partition must wait for that key. */
+static int admit(const lii_plan *p, lii_plan_task *t, uint64_t now_ms, lii_action *a)
 {
     lii_plan_task **first = t->key ? find_key(p, t) : NULL;
     lii_plan_key *key;
@@ -104,8 +133,9 @@ static int admit(const lii_plan *p, lii_plan_task *t)
         return 1;
     }
     key = &(*first)->of_key;
-    if (key->n >= p->key_most && !key->has_failed && !p->options.is_queue)
+    if (!key_has_room(p, *first, now_ms, a))
         return 0;
+    key->n_finished = 0;
     key->last->behind = t;
     key->last = t;
     key->n++;
@@ -147,6 +177,7 @@ void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *
         all->first = t;
     all->last = t;
     all->n++;
+    all->newest_size = record->size;
     if (!all->unseen)
         all->unseen = t;
     if (p->options.is_queue) {
@@ -190,7 +221,7 @@ static void remove_task(lii_plan *p, const lii_plan_task *t)
 
 /* ---- results */
 
-static void take_in(lii_plan *p, lii_plan_task *t)
+static void end_run(lii_plan *p, lii_plan_task *t)
 {
     LII_ASSERT(t->is_out);
     t->is_out = 0;
@@ -198,11 +229,14 @@ static void take_in(lii_plan *p, lii_plan_task *t)
     p->n_running--;
 }
 
-void lii_plan_task_finished(lii_plan *p, lii_plan_task *t)
+void lii_plan_task_finished(lii_plan *p, lii_plan_task *t, uint64_t duration_ns)
 {
     lii_plan_partition *partition = t->partition;
+    lii_plan_key *key = &t->of_key;
 
-    take_in(p, t);
+    key->duration_ns = larger(1, key->duration_ns ? (3 * key->duration_ns + duration_ns) / 4 : duration_ns);
+    key->n_finished++;
+    end_run(p, t);
     remove_task(p, t);
     t->record->is_finished = 1;
     if (t->number > partition->tasks.newest_finished)
@@ -213,7 +247,7 @@ void lii_plan_task_finished(lii_plan *p, lii_plan_task *t)
 
 void lii_plan_task_withdrawn(lii_plan *p, lii_plan_task *t)
 {
-    take_in(p, t);
+    end_run(p, t);
     make_ready(t);
 }
 
@@ -227,19 +261,17 @@ static void count_attempt(const lii_plan *p, lii_plan_task *t, int is_final)
         all->failing = t;
     if (t->attempts < INT32_MAX)
         t->attempts++;
-    t->of_key.has_failed = 1;
     t->is_spent = is_final || t->attempts == p->options.max_attempts;
 }
 
-/* A task wakes when its message returns to the queue at the latest. */
 static void delay(lii_plan_task *t, uint64_t due_ms)
 {
-    heap_push(&t->partition->tasks.delayed, t, due_ms < t->record->until_ms ? due_ms : t->record->until_ms);
+    heap_push(&t->partition->tasks.delayed, t, due_ms);
 }
 
 void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t wait_ms, uint64_t now_ms)
 {
-    take_in(p, t);
+    end_run(p, t);
     if (t->is_spent) {
         t->n_unsent++;
         delay(t, now_ms + lii_plan_backoff_ms(t->n_unsent));
@@ -273,7 +305,7 @@ lii_plan_task *lii_plan_tasks_drop(lii_plan *p, lii_plan_partition *partition, i
             t->of_key.n = 1;
         }
         if (t->is_out && is_all)
-            take_in(p, t);
+            end_run(p, t);
         if (t->is_out)
             continue;
         remove_task(p, t);
@@ -287,16 +319,11 @@ lii_plan_task *lii_plan_tasks_drop(lii_plan *p, lii_plan_partition *partition, i
 
 /* ---- actions */
 
-/* Whether the partition has a task that could run. A message that the queue has taken back is forgotten, and comes again. */
-static int find_ready(lii_plan *p, lii_plan_tasks *all, uint64_t now_ms)
+static int find_ready(const lii_plan *p, lii_plan_tasks *all, uint64_t now_ms, lii_action *a)
 {
-    for (;;) {
-        while (!all->ready && all->unseen && admit(p, all->unseen))
-            all->unseen = all->unseen->later;
-        if (!all->ready || all->ready->record->until_ms > now_ms)
-            return all->ready != NULL;
-        remove_task(p, heap_pop(&all->ready));
-    }
+    while (!all->ready && all->unseen && admit(p, all->unseen, now_ms, a))
+        all->unseen = all->unseen->later;
+    return all->ready != NULL;
 }
 
 /* Whatever follows a failing record will run again anyway. */
@@ -308,7 +335,7 @@ int lii_keyed_must_finish(const lii_plan *p, const lii_plan_partition *partition
     if (!t || !p->may_finish)
         return 0;
     if (is_new_dead_letter(t))
-        return p->options.has_dead_letters;
+        return 1;
     if (p->options.is_queue || t->number > all->newest_finished)
         return 0;
     return !all->failing || t->number < all->failing->number;
@@ -322,7 +349,7 @@ static int has_room(lii_plan *p, lii_plan_partition *partition)
 }
 
 /* Adds the oldest ready task to the action. Returns 0 if it has to wait. */
-static int hand_out(lii_plan *p, lii_plan_partition *partition, lii_action *a, lii_plan_task **last)
+static int hand_out(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a, lii_plan_task **last)
 {
     lii_plan_task *t = partition->tasks.ready;
 
@@ -331,10 +358,19 @@ static int hand_out(lii_plan *p, lii_plan_partition *partition, lii_action *a, l
     heap_pop(&partition->tasks.ready);
     LII_LIST_ADD(a->tasks, *last, t);
     t->is_out = 1;
+    t->rank = now_ms;
     partition->n_busy++;
     p->n_running++;
     p->n_startable--;
     return lii_action_set(a, LII_ACTION_RUN, partition, a->n + 1);
+}
+
+/* How many more records fit into the budget, if they are as large as the last one. */
+static size_t count_affordable(const lii_plan *p, const lii_plan_tasks *all)
+{
+    if (all->newest_size == 0 || p->bytes >= p->options.ahead_bytes)
+        return 1;
+    return 1 + (p->options.ahead_bytes - p->bytes) / all->newest_size;
 }
 
 static int fetch_tasks(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
@@ -350,6 +386,8 @@ static int fetch_tasks(lii_plan *p, lii_plan_partition *partition, uint64_t now_
     a->wanted = n;
     if (p->options.is_queue && n > QUEUE_FETCH_MOST)
         n = QUEUE_FETCH_MOST;
+    if (n > count_affordable(p, &partition->tasks))
+        n = count_affordable(p, &partition->tasks);
     return lii_action_set(a, LII_ACTION_FETCH, partition, n < p->options.fetch_max ? n : p->options.fetch_max);
 }
 
@@ -362,7 +400,7 @@ int lii_keyed_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, 
         return 0;
     while (all->delayed && lii_is_due(all->delayed->rank, now_ms, a))
         make_ready(heap_pop(&all->delayed));
-    while (find_ready(p, all, now_ms) && hand_out(p, partition, a, &last))
+    while (find_ready(p, all, now_ms, a) && hand_out(p, partition, now_ms, a, &last))
         continue;
     return last || fetch_tasks(p, partition, now_ms, a);
 }
@@ -374,7 +412,7 @@ int lii_keyed_wind_down(lii_plan *p, lii_plan_partition *partition, uint64_t now
     if (partition->lost_ms > now_ms && lii_keyed_must_finish(p, partition)) {
         if (!has_room(p, partition))
             return 0;
-        while (lii_keyed_must_finish(p, partition) && hand_out(p, partition, a, &last))
+        while (lii_keyed_must_finish(p, partition) && hand_out(p, partition, now_ms, a, &last))
             continue;
         return last != NULL;
     }

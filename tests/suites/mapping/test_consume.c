@@ -391,12 +391,14 @@ END_TEST
 
 /* ---- positions */
 
-/* Key 0 has half of the records, so it would fall behind by 150 seconds. */
+/* Key 0 has half of the records, so it would fall behind by 150 seconds. In the second case the other keys take no time, and in
+ * the third it has failed once. */
 START_TEST(test_a_slow_key_leaves_a_gap_that_a_rebalance_can_fill)
 {
     begin(TOPIC);
     for (int i = 0; i < RECORDS_MOST; i++)
-        send_record(i % 2 ? i : 0)->takes_ms = 100;
+        send_record(i % 2 ? i : 0)->takes_ms = _i == 1 && i % 2 ? 0 : 100;
+    records[0].n_failures = _i == 2;
     consume();
     pass(25000);
     ck_assert_int_gt(count_finished(), committed());
@@ -405,6 +407,21 @@ START_TEST(test_a_slow_key_leaves_a_gap_that_a_rebalance_can_fill)
     ck_assert_int_eq(count_running(), 0);
     ck_assert_int_eq(count_finished(), committed());
     ck_assert_int_lt(committed(), 1000);
+    end();
+}
+END_TEST
+
+START_TEST(test_a_stuck_record_delays_only_its_key)
+{
+    begin(TOPIC);
+    for (int i = 0; i < 1000; i++)
+        send_record(i % 2);
+    records[0].takes_ms = 60000;
+    consume();
+    pass(2000);
+    ck_assert_int_eq(count_finished(), 500);
+    pass(60000);
+    check_once();
     end();
 }
 END_TEST
@@ -609,7 +626,8 @@ Suite *suite_consume(void)
     tcase_add_loop_test(tcase, test_a_record_waits_while_its_dead_letter_fails, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_without_a_destination_nothing_is_dropped, 0, N_KINDS);
     tcase_add_test(tcase, test_a_message_is_held_for_less_than_12_hours);
-    tcase_add_test(tcase, test_a_slow_key_leaves_a_gap_that_a_rebalance_can_fill);
+    tcase_add_loop_test(tcase, test_a_slow_key_leaves_a_gap_that_a_rebalance_can_fill, 0, 3);
+    tcase_add_test(tcase, test_a_stuck_record_delays_only_its_key);
     tcase_add_loop_test(tcase, test_random_work_with_interruptions, 0, 48);
     tcase_add_loop_test(tcase, test_a_binding_takes_records_in_poll_mode, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_consumer_can_be_explored, 0, 3);
