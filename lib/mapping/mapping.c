@@ -222,6 +222,8 @@ void lii_mapping_put_back(li_mapping *m)
     lii_mappings *r = m->registry;
     li_mapping *next, **link;
 
+    if (m->consumer && m->locked.is_removed)
+        lii_consumer_removed(m);
     close_source(m);
     pthread_mutex_lock(&r->lock);
     next = m->locked.is_removed ? lii_mapping_find(r, lii_slice(m->info.uuid, LI_Z)) : NULL;

@@ -183,12 +183,9 @@ static li_status open_source(li_engine *engine, li_part_consumer *c, const lii_a
  * the same name in other accounts or at other endpoints apart. */
 static void open_destination(li_part_consumer *c, lii_sqs_consumer *consumer)
 {
-    static atomic_uint n_opened;
-
     atomic_fetch_add(&consumer->refs, 1);
     c->destination = (li_destination){ &lii_sqs_letters, consumer };
-    snprintf(c->on_failure, sizeof c->on_failure, "sqs://%s#%u", consumer->dead_letters,
-             atomic_fetch_add(&n_opened, 1) + 1);
+    snprintf(c->on_failure, sizeof c->on_failure, "sqs://%s", consumer->dead_letters);
 }
 
 li_status lii_sqs_consumer_open(li_engine *engine, li_part_consumer *c, li_error *err)

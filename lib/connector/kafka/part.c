@@ -396,18 +396,15 @@ static li_status put_dead_letter(void *self, const li_record *record, li_destina
     return put(self, &letter, done, user, err);
 }
 
-/* Consumers on different clusters can have dead-letter topics of the same name, so each gets a target of its own. */
 static void open_dead_letters(clusters *c, li_part_consumer *consumer)
 {
     static const li_destination_ops ops = {
         sizeof ops, 1, LI_DESTINATION_DURABLE, "kafka", put_dead_letter, lii_kafka_clusters_release
     };
-    static atomic_uint n_opened;
     lii_kafka *k = consumer->source.self;
 
     snprintf(c->dead_target, sizeof c->dead_target, "kafka://%s", consumer->dead_letters);
-    snprintf(consumer->on_failure, sizeof consumer->on_failure, "%s#%u", c->dead_target,
-             atomic_fetch_add(&n_opened, 1) + 1);
+    snprintf(consumer->on_failure, sizeof consumer->on_failure, "%s", c->dead_target);
     k->dead_topic = c->dead_target + strlen("kafka://");
     atomic_fetch_add(&c->refs, 1);
     consumer->destination = (li_destination){ &ops, c };

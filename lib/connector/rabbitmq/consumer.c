@@ -162,15 +162,13 @@ void lii_rabbit_consumer_drain(lii_rabbit *r)
 /* The number keeps consumers with different logins from replacing each other's destination. */
 static li_status open_dead_letters(li_part_consumer *c, lii_rabbit *r, li_error *err)
 {
-    static atomic_uint n_opened;
     li_source link;
     li_status status = lii_broker_open_uri(c->where, c->dead_letters, lii_rabbit_schemes, lii_rabbit_make, &link, err);
 
     if (status != LI_OK)
         return status;
     snprintf(r->unchecked_queue, sizeof r->unchecked_queue, "%s", c->dead_letters);
-    snprintf(c->on_failure, sizeof c->on_failure, "%s#%u", ((const lii_broker *)link.self)->arn,
-             atomic_fetch_add(&n_opened, 1) + 1);
+    snprintf(c->on_failure, sizeof c->on_failure, "%s", ((const lii_broker *)link.self)->arn);
     if (lii_rabbit_publisher_new(link.self, &c->destination) != LI_OK)
         return lii_no_memory(err, "a destination");
     return LI_OK;

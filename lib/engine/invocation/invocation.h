@@ -275,7 +275,7 @@ void lii_invocation_unpin(li_invocation *invocation);
 
 void lii_loan_end(li_invocation *invocation);
 void lii_loan_build_event(li_invocation *invocation);
-li_status lii_loan_wish(li_invocation *invocation, uint64_t retry_after_ms);
+li_status lii_loan_set_retry(li_invocation *invocation, uint64_t retry_after_ms);
 
 /* ---- respond.c */
 

@@ -38,7 +38,7 @@ void lii_loan_build_event(li_invocation *inv)
     inv->payload_len = inv->event.len;
 }
 
-li_status lii_loan_wish(li_invocation *inv, uint64_t retry_after_ms)
+li_status lii_loan_set_retry(li_invocation *inv, uint64_t retry_after_ms)
 {
     lii_loan *loan = lii_loan_lock(inv);
     int is_taken = loan && loan->is_of_consumer;

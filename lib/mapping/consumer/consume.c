@@ -1,6 +1,7 @@
 /* consume.c - li_consume: checks its arguments, has the part open the source, and creates the function and its mapping. */
 #include <stdio.h>
 
+#include "base/log.h"
 #include "base/options.h"
 #include "base/sha256.h"
 #include "mapping/consumer/consumer.h"
@@ -8,14 +9,14 @@
 
 enum { ATTEMPTS = 10, TIMEOUT_MS = 300000, MEMORY_BYTES = 64 << 20, NAME_MOST = 64, OTHER_INVOCATIONS = 100 };
 
-/* A function with this description may be registered again, because an earlier consumer has left it. */
+/* A function with this description may be registered again, because a previous run has stored it. */
 static const char description[] = "The handler of li_consume";
 
 /* One call of li_consume. */
 typedef struct consume_call {
     li_engine *engine;
     const li_part *part;
-    li_part_consumer ends;
+    li_part_consumer request;
     lii_consumer_settings *settings;
     const char *function;
     char default_function[NAME_MOST + 1];
@@ -79,18 +80,18 @@ static li_status check_arguments(const consume_call *call, li_error *err)
     const li_consume_options *o = &call->settings->options;
     const li_part *part = call->part;
 
-    if (!call->ends.name)
+    if (!call->request.name)
         return refuse("name", "the name of the topic or queue is missing", err);
     if (o->parallel > LII_PARALLEL_MOST)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "parallel",
                          "parallel must be between 1 and %d, but is %u", LII_PARALLEL_MOST, (unsigned)o->parallel);
-    if (call->ends.dead_letters && o->on_dead_letter)
+    if (call->request.dead_letters && o->on_dead_letter)
         return refuse("dead_letters", "set either dead_letters or on_dead_letter, but not both", err);
-    if (call->ends.dead_letters && strcmp(call->ends.dead_letters, call->ends.name) == 0)
+    if (call->request.dead_letters && strcmp(call->request.dead_letters, call->request.name) == 0)
         return refuse("dead_letters", "dead_letters must differ from the source, where each would fail again", err);
-    if (!part && call->ends.where)
+    if (!part && call->request.where)
         return refuse("part", "an address needs a part; pass li_part_kafka(), li_part_amqp() or li_part_aws()", err);
-    if (part && call->ends.source.ops)
+    if (part && call->request.source.ops)
         return refuse("source", "pass either a part or a source of your own, but not both", err);
     if (part && (part->size < offsetof(li_part, open_consumer) + sizeof part->open_consumer || !part->open_consumer))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, "part",
@@ -103,12 +104,12 @@ static li_status check_arguments(const consume_call *call, li_error *err)
 static const char *name_function(consume_call *call)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-    const char *name = call->ends.name;
+    const char *name = call->request.name;
     char *text = call->default_function;
     size_t len = 0;
 
-    if (call->ends.group)
-        len = (size_t)snprintf(text, NAME_MOST, "%.*s-", NAME_MOST / 2, call->ends.group);
+    if (call->request.group)
+        len = (size_t)snprintf(text, NAME_MOST, "%.*s-", NAME_MOST / 2, call->request.group);
     if (len + strlen(name) > NAME_MOST)
         name += len + strlen(name) - NAME_MOST;
     memcpy(text + len, name, strlen(name) + 1);
@@ -126,27 +127,28 @@ static li_status check_function(const consume_call *call, li_error *err)
         return LI_OK;
     if (strcmp(info.description, description) == 0 && !lii_function_has_mappings(call->engine, call->function))
         return LI_OK;
-    return lii_error(err, LI_E_CONFLICT, LI_DETAIL_MAPPING_EXISTS, call->function,
-                     "the function %s exists already; give this consumer another name with the option function",
-                     call->function);
+    return lii_error(
+        err, LI_E_CONFLICT, LI_DETAIL_MAPPING_EXISTS, call->function,
+        "the function %s exists already; give this consumer another name with the option function, or wait until a removed one has stopped",
+        call->function);
 }
 
 /* ---- the steps */
 
-static li_status open_ends(consume_call *call, li_error *err)
+static li_status open_source(consume_call *call, li_error *err)
 {
-    li_part_consumer *ends = &call->ends;
+    li_part_consumer *request = &call->request;
     li_status status;
 
-    if (ends->source.ops) {
-        snprintf(ends->source_arn, sizeof ends->source_arn, "%s", ends->name);
-        return ends->dead_letters ? lii_local_open_dead_letters(call->engine, ends, err) : LI_OK;
+    if (request->source.ops) {
+        snprintf(request->source_arn, sizeof request->source_arn, "%s", request->name);
+        return request->dead_letters ? lii_local_open_dead_letters(call->engine, request, err) : LI_OK;
     }
     if (!call->part)
-        return lii_local_open_consumer(call->engine, ends, err);
-    status = call->part->open_consumer(call->engine, ends, err);
+        return lii_local_open_consumer(call->engine, request, err);
+    status = call->part->open_consumer(call->engine, request, err);
     if (status != LI_OK)
-        ends->source.ops = NULL;
+        request->source.ops = NULL;
     return status;
 }
 
@@ -163,8 +165,10 @@ static void raise_limit(li_engine *engine, const char *name, int64_t least)
 {
     int64_t value = 0;
 
-    if (li_config_get(engine, name, &value) == LI_OK && value < least)
-        li_config_set(engine, name, least, NULL);
+    if (li_config_get(engine, name, &value) == LI_OK && value < least &&
+        li_config_set(engine, name, least, NULL) == LI_OK)
+        lii_log(lii_engine_logger(engine), LI_LOG_INFO, "a consumer has raised %s from %lld to %lld", name,
+                (long long)value, (long long)least);
 }
 
 static li_status register_function(const consume_call *call, li_error *err)
@@ -192,10 +196,10 @@ static li_status register_function(const consume_call *call, li_error *err)
 /* The checkpoints of a local stream are stored under the mapping's UUID, so the next run must get the same one. */
 static void choose_id(const consume_call *call)
 {
-    char text[NAME_MOST + 1 + sizeof call->ends.source_arn];
+    char text[NAME_MOST + 1 + sizeof call->request.source_arn];
     uint8_t digest[LII_SHA256_SIZE];
 
-    snprintf(text, sizeof text, "%.*s %s", NAME_MOST, call->function, call->ends.source_arn);
+    snprintf(text, sizeof text, "%.*s %s", NAME_MOST, call->function, call->request.source_arn);
     lii_sha256(text, strlen(text), digest);
     memcpy(call->settings->id.bytes, digest, sizeof call->settings->id.bytes);
 }
@@ -209,18 +213,37 @@ static li_status create_mapping(consume_call *call, li_mapping **mapping, li_err
         return status;
     choose_id(call);
     spec.function = lii_slice(call->function, LI_Z);
-    spec.source_arn = lii_slice(call->ends.source_arn, LI_Z);
-    spec.on_failure = lii_slice(call->ends.on_failure, LI_Z);
+    spec.source_arn = lii_slice(call->request.source_arn, LI_Z);
+    spec.on_failure = lii_slice(call->request.on_failure, LI_Z);
     spec.batch_size = 1;
-    spec.source = call->ends.source;
-    call->ends.source.ops = NULL;
+    spec.source = call->request.source;
+    call->request.source.ops = NULL;
     status = lii_mapping_create_consumer(call->engine, &spec, call->settings, mapping, err);
     if (status != LI_OK)
         li_function_remove(call->engine, call->function, LI_Z, NULL);
     return status;
 }
 
-/* After an error the destination stays, because another consumer may have the same one. */
+/* Consumers on different brokers can have dead-letter queues of the same name, so each gets a target of its own. */
+static li_status add_destination(consume_call *call, li_error *err)
+{
+    char *target = call->request.on_failure;
+    size_t len = strnlen(target, sizeof call->request.on_failure - NAME_MOST - 2);
+
+    if (!call->request.destination.ops)
+        return LI_OK;
+    snprintf(target + len, NAME_MOST + 2, "#%.*s", NAME_MOST, call->function);
+    call->settings->has_destination = 1;
+    return li_destination_add(call->engine, target, LI_Z, &call->request.destination, err);
+}
+
+void lii_consumer_removed(const li_mapping *m)
+{
+    li_function_remove(m->engine, m->name, LI_Z, NULL);
+    if (m->consumer->has_destination)
+        li_destination_remove(m->engine, m->options.on_failure, LI_Z);
+}
+
 static li_status create_consumer(consume_call *call, li_mapping **mapping, li_error *err)
 {
     li_status status = check_arguments(call, err);
@@ -231,10 +254,14 @@ static li_status create_consumer(consume_call *call, li_mapping **mapping, li_er
         call->function = name_function(call);
     status = check_function(call, err);
     if (status == LI_OK)
-        status = open_ends(call, err);
-    if (status == LI_OK && call->ends.destination.ops)
-        status = li_destination_add(call->engine, call->ends.on_failure, LI_Z, &call->ends.destination, err);
-    return status == LI_OK ? create_mapping(call, mapping, err) : status;
+        status = open_source(call, err);
+    if (status == LI_OK)
+        status = add_destination(call, err);
+    if (status == LI_OK)
+        status = create_mapping(call, mapping, err);
+    if (status != LI_OK && call->settings->has_destination)
+        li_destination_remove(call->engine, call->request.on_failure, LI_Z);
+    return status;
 }
 
 li_status li_consume(li_engine *engine, const li_part *part, const char *where, const char *name,
@@ -247,19 +274,19 @@ li_status li_consume(li_engine *engine, const li_part *part, const char *where, 
 
     if (status == LI_E_NOTSUP) /* the options are of a later release, but their user and source are still ours */
         o = *options;
-    call.ends = (li_part_consumer){ .size = sizeof call.ends,
-                                    .where = null_if_empty(where),
-                                    .name = null_if_empty(name),
-                                    .group = null_if_empty(o.group),
-                                    .dead_letters = null_if_empty(o.dead_letters),
-                                    .source = o.source };
+    call.request = (li_part_consumer){ .size = sizeof call.request,
+                                       .where = null_if_empty(where),
+                                       .name = null_if_empty(name),
+                                       .group = null_if_empty(o.group),
+                                       .dead_letters = null_if_empty(o.dead_letters),
+                                       .source = o.source };
     if (status == LI_OK)
         status = lii_mappings_get(engine, &registry, err);
     if (status == LI_OK) {
         call.settings = settings_new(engine, handler, &o);
         status = call.settings ? create_consumer(&call, mapping, err) : lii_no_memory(err, "a consumer");
     }
-    lii_source_free(&call.ends.source);
+    lii_source_free(&call.request.source);
     if (!call.settings && o.release)
         o.release(o.user);
     lii_consumer_settings_release(call.settings);

@@ -17,6 +17,7 @@ struct lii_consumer_settings {
     li_record_handler handler;
     li_consume_options options; /* with the defaults filled in, and without its texts and its source */
     li_id id;                   /* of the mapping; the same in each run */
+    int has_destination;        /* of its own, which ends with it */
 };
 
 /* REFUSED: the function was not invoked, so no attempt is counted. */
@@ -40,12 +41,12 @@ typedef struct lii_runner lii_runner;
 struct lii_consumer {
     lii_poller *poller;
     const lii_consumer_settings *settings;
-    lii_runner *runners;  /* all of them */
-    uint64_t average_ns;  /* of the handler */
-    uint32_t n_samples;   /* in that average */
-    uint32_t n_workers;   /* as of this turn */
-    uint32_t n_letters;   /* dead letters that are out */
-    uint32_t n_unrefused; /* how many tasks may be out until refused_ms */
+    lii_runner *runners; /* all of them */
+    uint64_t average_ns; /* of the handler */
+    uint32_t n_samples;  /* in that average */
+    uint32_t n_workers;  /* as of this turn */
+    uint32_t n_letters;  /* dead letters that are out */
+    uint32_t n_accepted; /* how many tasks may be out until refused_ms */
     uint64_t refused_ms;
     uint64_t letter_ms;   /* when the newest dead letter was handed out */
     uint64_t result_ms;   /* when a turn last got a result, or filled the empty queue */
@@ -59,10 +60,10 @@ struct lii_consumer {
         lii_plan_task *first_result, *last_result;
         lii_runner *idle;
         uint32_t n_queued;
-        uint32_t n_active; /* runners */
-        uint32_t n_coming; /* those of them that have no task, and will look for one */
-        int has_tick;      /* a turn comes soon, so a result need not ask for one */
-        int is_finishing;  /* the queued tasks may start during the shutdown */
+        uint32_t n_active;  /* runners */
+        uint32_t n_seeking; /* those of them that have no task, and will look for one */
+        int has_tick;       /* a turn comes soon, so a result need not ask for one */
+        int is_finishing;   /* the queued tasks may start during the shutdown */
     } locked;
     lii_plan_task *keys[LII_KEY_BUCKETS];
 };
@@ -78,7 +79,8 @@ static inline const li_item *lii_task_item(const lii_plan_task *task)
 }
 
 /* ---- consume.c */
-void lii_consumer_settings_release(void *settings); /* NULL is fine */
+void lii_consumer_removed(const li_mapping *mapping); /* its function and its destination go too */
+void lii_consumer_settings_release(void *settings);   /* NULL is fine */
 
 /* ---- dispatch.c, in the mapping's turn */
 li_status lii_consumer_open(lii_poller *poller, li_error *err); /* also sets the options of the plan */

@@ -106,7 +106,7 @@ static uint32_t room_for_tasks(lii_consumer *c, uint64_t now_ms)
     if (p->pulled)
         room = n_invoked < parallel_of(c) ? 1 : 0;
     if (now_ms < c->refused_ms)
-        return (uint32_t)smaller(room, what_is_left(c->n_unrefused, n_invoked));
+        return (uint32_t)smaller(room, what_is_left(c->n_accepted, n_invoked));
     return room;
 }
 
@@ -197,10 +197,10 @@ static uint64_t start_runners(lii_consumer *c, uint64_t now_ms)
     uint64_t n;
 
     pthread_mutex_lock(&c->lock);
-    if (c->locked.n_coming > 0 && c->average_ns < RUNNER_NS) /* that runner may be the one in this turn */
+    if (c->locked.n_seeking > 0 && c->average_ns < RUNNER_NS) /* that runner may be the one in this turn */
         c->result_ms = now_ms;
     is_moving = c->poller->mapping->registry->is_real_time && now_ms < c->result_ms + TICK_MS;
-    n = smaller(what_is_left(smaller(c->locked.n_queued, c->n_workers), c->locked.n_coming),
+    n = smaller(what_is_left(smaller(c->locked.n_queued, c->n_workers), c->locked.n_seeking),
                 what_is_left(useful_runners(c, is_moving), c->locked.n_active));
     has_tick = (is_moving && c->locked.n_queued > 0) || c->locked.first_result;
     c->locked.has_tick = has_tick;

@@ -158,9 +158,9 @@ static void count_invocations(lii_consumer *c, const tally *t)
 static void slow_down(lii_consumer *c, const tally *t)
 {
     lii_consumer_withdraw(c);
-    c->n_unrefused = c->poller->plan.n_running - c->n_letters;
+    c->n_accepted = c->poller->plan.n_running - c->n_letters;
     if (t->n_done > 0)
-        c->n_unrefused++;
+        c->n_accepted++;
     c->refused_ms = t->now_ms + REFUSED_MS;
 }
 

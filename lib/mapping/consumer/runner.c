@@ -252,13 +252,13 @@ static void retire_locked(lii_runner *r, int wants_turn)
         lii_mapping_wake(m);
 }
 
-/* For a runner that counts as coming. It ends if it gets no task. */
+/* For a runner that counts as seeking. It ends if it gets no task. */
 static int take(lii_runner *r)
 {
     lii_consumer *c = r->consumer;
 
     pthread_mutex_lock(&c->lock);
-    c->locked.n_coming--;
+    c->locked.n_seeking--;
     if (!has_task_locked(c)) {
         retire_locked(r, c->locked.first || c->locked.first_result);
         return 0;
@@ -281,7 +281,7 @@ static int exchange(lii_runner *r, int must_yield)
     needs_turn = is_refused || !c->locked.has_tick || !has_task_locked(c);
     r->task = needs_turn || must_yield ? NULL : pop_locked(c);
     if (!r->task)
-        c->locked.n_coming++;
+        c->locked.n_seeking++;
     pthread_mutex_unlock(&c->lock);
     if (r->task)
         return 1;
@@ -342,7 +342,7 @@ static lii_runner *activate(lii_consumer *c, lii_task *task)
         c->locked.idle = r->next_idle;
         c->locked.n_active++;
         if (!task)
-            c->locked.n_coming++;
+            c->locked.n_seeking++;
     }
     pthread_mutex_unlock(&c->lock);
     if (!r)
@@ -363,7 +363,7 @@ int lii_runner_start(lii_consumer *c)
     if (go_on_after(r, STEP_TAKE, 0))
         return 1;
     pthread_mutex_lock(&c->lock);
-    c->locked.n_coming--;
+    c->locked.n_seeking--;
     retire_locked(r, 0);
     return 0;
 }

@@ -184,7 +184,7 @@ li_status lii_local_open_dead_letters(li_engine *engine, li_part_consumer *c, li
         return lii_no_memory(err, "a dead-letter destination");
     memcpy(c->destination.self, &found, sizeof found);
     c->destination.ops = &letter_ops;
-    snprintf(c->on_failure, sizeof c->on_failure, "%s#dead-letters", found.arn);
+    snprintf(c->on_failure, sizeof c->on_failure, "%s", found.arn);
     return LI_OK;
 }
 

@@ -371,6 +371,7 @@ START_TEST(test_without_a_destination_nothing_is_dropped)
     ck_assert_int_eq(records[0].n_runs, 1);
     MUST(li_mapping_remove(w.engine, uuid, LI_Z, &why));
     pass(0);
+    ck_assert_int_eq(n_released, 1);
     consume();
     check_once();
     end();
