@@ -378,12 +378,18 @@ template <class Handler> li_handler entry_of(const each_record<Handler> &) noexc
 template <class Handler> struct consumer {
     Handler handler;
     dead_letter_receiver on_dead_letter;
+    li_engine *owner;
 };
 
 template <class Consumer> li_status receive_dead_letter(void *user, const li_batch_record *plain, const char *why)
 {
     try {
         static_cast<Consumer *>(user)->on_dead_letter(record(plain), why);
+    } catch (const std::exception &failure) {
+        char line[1024];
+        std::snprintf(line, sizeof line, "the dead-letter callback has failed: %s", failure.what());
+        li_part_log(static_cast<Consumer *>(user)->owner, LI_LOG_WARN, line);
+        return LI_E_IO;
 #ifdef __GLIBCXX__
     } catch (abi::__forced_unwind &) {
         throw;
@@ -890,7 +896,7 @@ class engine
         li_consume_options plain = options.get();
         li_error detail = LI_ERROR_INIT;
         li_mapping *mapping = nullptr;
-        plain.user = new consumer{ std::move(handler), options.on_dead_letter_ };
+        plain.user = new consumer{ std::move(handler), options.on_dead_letter_, get() };
         plain.release = [](void *user) { delete static_cast<consumer *>(user); };
         if (options.on_dead_letter_)
             plain.on_dead_letter = &internal::receive_dead_letter<consumer>;
