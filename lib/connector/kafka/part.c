@@ -417,12 +417,17 @@ static li_status open_consumer_on(clusters *c, li_engine *engine, li_part_consum
                                    .uri = lii_slice(consumer->where ? consumer->where : "", LI_Z) };
     li_kafka_options o = LI_KAFKA_OPTIONS_INIT;
     li_status status = add_endpoint(c, engine, &endpoint, err);
+    const char *stores;
 
     if (status != LI_OK)
         return status;
     if (c->all[0].is_looked_up)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "where",
                          "a consumer needs the addresses of its brokers instead of *");
+    stores = lii_kafka_setting(&c->all[0], "enable.auto.offset.store");
+    if (stores && strcmp(stores, "false") != 0)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "where",
+                         "enable.auto.offset.store could commit unfinished records; remove it from the address");
     o.topic = lii_slice(consumer->name, LI_Z);
     o.group = lii_slice(consumer->group, LI_Z);
     status = source_new(c, &c->all[0], engine, &o, lii_json_root("{}", 2), &consumer->source, err);

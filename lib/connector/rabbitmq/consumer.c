@@ -159,7 +159,6 @@ void lii_rabbit_consumer_drain(lii_rabbit *r)
 
 /* ---- opening */
 
-/* The number keeps consumers with different logins from replacing each other's destination. */
 static li_status open_dead_letters(li_part_consumer *c, lii_rabbit *r, li_error *err)
 {
     li_source link;
