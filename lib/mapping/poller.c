@@ -275,6 +275,25 @@ static uint64_t run_batches(lii_poller *p, uint64_t now_ms)
     return due_ms;
 }
 
+/* During a shutdown, a handler can outlast the revocation of its partition. The group must not assign others meanwhile. */
+static void leave_if_revoked(lii_poller *p)
+{
+    const li_mapping *m = p->mapping;
+    const lii_plan_partition *each = p->plan.first;
+    int has_group = m->consumer->has_part && (m->ops.caps & LI_SOURCE_REVOKES) && !p->options.is_queue && m->ops.stop;
+
+    if (!p->is_stopping)
+        p->has_left = 0;
+    if (!p->is_stopping || p->has_left || !has_group || p->plan.n_running == 0)
+        return;
+    while (each && each->state == LII_PARTITION_STOPPED)
+        each = each->next;
+    if (each)
+        return;
+    m->ops.stop(m->source.self, NULL);
+    p->has_left = p->has_partitions = 1;
+}
+
 /* A consumer that stops still fills its gaps. In poll mode, a shutdown has sent the callers away that it needs for this. */
 static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
 {
@@ -283,6 +302,7 @@ static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
     p->plan.may_finish = can_run || (can_invoke(p) && !(p->pulled && p->is_stopping));
     lii_consumer_begin_turn(p->consumer, now_ms);
     due_ms = carry_out(p, now_ms);
+    leave_if_revoked(p);
     own_ms = lii_consumer_end_turn(p->consumer, now_ms);
     return own_ms < due_ms ? own_ms : due_ms;
 }
@@ -329,7 +349,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
     set_wanted(p, is_wanted || !m->ops.traits);
     set_held(p, !can_run || is_early || lease != LII_LEASE_HELD);
     p->plan.n_before = t->n_before;
-    if (p->has_partitions && p->plan.is_wanted) {
+    if (p->has_partitions && p->plan.is_wanted && !p->has_left) {
         status = lii_partitions_list(p);
         if (status != LI_OK) {
             note_trouble(p, status);

@@ -506,6 +506,52 @@ START_TEST(dead_letters_of_a_consumer_wait_for_their_topic_and_are_unchanged)
 }
 END_TEST
 
+START_TEST(consumer_from_latest_commits_its_start)
+{
+    create_topic(topic, 1);
+    send_to_each(1, 5, 10);
+    consume(there.servers, "?auto.offset.reset=latest", topic, NULL);
+    WAIT_UNTIL(member_progress(&a).position == 5);
+    send_text("fails");
+    WAIT_UNTIL(n_read == 1);
+    member_stop(&a);
+    prepare(&a);
+    consume(there.servers, "?auto.offset.reset=latest", topic, NULL);
+    WAIT_UNTIL(n_read == 2);
+}
+END_TEST
+
+static int32_t hang_while_held(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)invocation;
+    (void)record;
+    (void)user;
+    b.n_batches++;
+    while (b.is_held)
+        poll(NULL, 0, 10);
+    return LI_DONE;
+}
+
+START_TEST(stopping_consumer_leaves_its_group_despite_a_hanging_handler)
+{
+    li_consume_options options = { .size = sizeof options, .group = topic };
+    char where[400];
+
+    create_topic(topic, 2);
+    send_text("hangs");
+    prepare(&b);
+    b.is_held = 1;
+    snprintf(where, sizeof where, "kafka://%s", there.servers);
+    ck_assert_int_eq(li_consume(b.engine, li_part_kafka(), where, topic, hang_while_held, &options, NULL, NULL), LI_OK);
+    WAIT_UNTIL(b.n_batches == 1);
+    ck_assert_int_eq(li_engine_stop(b.engine, 0, NULL, NULL), LI_E_TIMEOUT);
+    consume(there.servers, "", topic, NULL);
+    WAIT_UNTIL(member_progress(&a).n_partitions == 2);
+    b.is_held = 0;
+    member_stop(&b);
+}
+END_TEST
+
 START_TEST(mistakes_of_a_consumer_are_reported)
 {
     li_error err = LI_ERROR_INIT;
@@ -513,6 +559,9 @@ START_TEST(mistakes_of_a_consumer_are_reported)
     ck_assert_int_eq(li_consume(a.engine, li_part_kafka(), "kafka://127.0.0.1:1", topic, add_hash, NULL, NULL, &err),
                      LI_E_INVALID);
     ck_assert_str_eq(err.subject, "group");
+    li_consume(a.engine, li_part_kafka(), "kafka://127.0.0.1:1?enable.auto.offset.store=true", topic, add_hash,
+               &(li_consume_options){ .size = sizeof(li_consume_options), .group = "g" }, NULL, &err);
+    ck_assert_str_eq(err.subject, "where");
     consume(getenv("KAFKA_SASL_BROKERS"),
             "?security.protocol=SASL_PLAINTEXT&sasl.mechanisms=PLAIN&sasl.username=test&sasl.password=mistaken", "one",
             NULL);
@@ -560,6 +609,8 @@ int main(int argc, char **argv)
                                  memory_with_120_partitions,
                                  events_equal_their_records_and_pass_powertools,
                                  dead_letters_of_a_consumer_wait_for_their_topic_and_are_unchanged,
+                                 consumer_from_latest_commits_its_start,
+                                 stopping_consumer_leaves_its_group_despite_a_hanging_handler,
                                  mistakes_of_a_consumer_are_reported,
                                  NULL };
 

@@ -163,11 +163,12 @@ typedef struct lii_kafka {
     int32_t is_classic;  /* the group uses Kafka's classic protocol */
     int32_t will_rejoin; /* librdkafka joins again after the next assignment */
     int32_t is_closing;
-    int32_t has_held_lane; /* lii_kafka_commit_holds has refused a fetch */
-    uint64_t quiet_ms;     /* how long commits wait after a heartbeat */
-    uint64_t unsettled_ms; /* since when it has been outside its group or in a rebalance; 0: it is not */
-    int32_t concern;       /* what the mapping shows while librdkafka reports no error (health.c) */
-    char position[24];     /* for li_source_backlog */
+    int32_t is_from_latest; /* a new group starts at latest_ms */
+    int32_t has_held_lane;  /* lii_kafka_commit_holds has refused a fetch */
+    uint64_t quiet_ms;      /* how long commits wait after a heartbeat */
+    uint64_t unsettled_ms;  /* since when it has been outside its group or in a rebalance; 0: it is not */
+    int32_t concern;        /* what the mapping shows while librdkafka reports no error (health.c) */
+    char position[24];      /* for li_source_backlog */
     rd_kafka_topic_partition_list_t *leaving; /* the group wants them back; NULL: none */
     lii_kafka_start_offset start_offset;
     lii_buf text;            /* a record, while it is written */

@@ -147,7 +147,7 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, target.ptr, target.len,
                         "the endpoint for %.*s must have the form kafka://HOST:PORT,…[?SETTING=VALUE&…]",
                         LII_TEXT(target));
-    c->target = strndup(target.ptr, target.len);
+    c->target = copy_slice(target);
     c->servers = strndup(uri.ptr + sizeof scheme - 1, len - (sizeof scheme - 1));
     if (rest)
         c->text = strndup(rest + 1, (size_t)(end - rest - 1));

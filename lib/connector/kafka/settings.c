@@ -126,6 +126,13 @@ li_status lii_kafka_configure(lii_kafka *k, const li_kafka_options *o, li_error 
  * repeat nothing in any version of librdkafka (commit.c). The mapping sends a dead letter again after its timeout. */
 void lii_kafka_configure_consumer(lii_kafka *k, const li_kafka_options *o)
 {
+    const char *reset = given(o, "auto.offset.reset");
+
+    /* librdkafka would not commit the start, and would skip a failing first record at the next one. */
+    k->is_from_latest = reset && (strcasecmp(reset, "latest") == 0 || strcasecmp(reset, "largest") == 0 ||
+                                  strcasecmp(reset, "end") == 0);
+    if (k->is_from_latest)
+        lii_kafka_set(k->conf, "auto.offset.reset", "earliest", NULL);
     if (k->is_classic && !given(o, "partition.assignment.strategy"))
         lii_kafka_set(k->conf, "partition.assignment.strategy", "range,roundrobin", NULL);
     if (!given(o, "message.timeout.ms") && !given(o, "delivery.timeout.ms"))

@@ -17,7 +17,7 @@ static void check_group(const lii_kafka *k)
     rd_kafka_conf_get(k->conf, "group.id", setting, &size);
     if (setting[0] && strcmp(setting, group) != 0)
         lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0,
-                         "the setting group.id is ignored; set ConsumerGroupId, or li_kafka_options.group in C");
+                         "the setting group.id is ignored; set ConsumerGroupId, or the option group in C");
     if (!k->group && lii_kafka_host_reports(k->host) && !k->host->is_stored)
         lii_kafka_report(
             k->host, LI_SOURCE_WARNING, NULL, 0,
@@ -35,6 +35,8 @@ static li_status kafka_open(void *self, const li_source_host *host, li_error *er
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
                         "the Kafka source needs a li_source_host of release 0.2 or later");
     k->host = host;
+    if (host->from->kind == LI_POSITION_LATEST)
+        k->is_from_latest = 1;
     status = lii_kafka_destination_open(k, err);
     if (status != LI_OK)
         return status;

@@ -89,7 +89,7 @@ static int64_t choose(const lii_kafka *k, const rd_kafka_topic_partition_t *foun
 {
     if (found->offset < 0 || found->offset >= end)
         return end;
-    if (k->host->from->kind != LI_POSITION_LATEST || found->offset != future)
+    if (!k->is_from_latest || found->offset != future)
         return found->offset;
     lii_kafka_report(
         k->host, LI_SOURCE_WARNING, NULL, 0,
@@ -135,7 +135,7 @@ static rd_kafka_resp_err_t find(lii_kafka *k)
         return err;
     for (int i = 0; i < p->committed->cnt; i++)
         p->partitions->elems[i].offset = p->committed->elems[i].offset;
-    if (k->host->from->kind == LI_POSITION_TRIM_HORIZON)
+    if (k->host->from->kind == LI_POSITION_TRIM_HORIZON && !k->is_from_latest)
         return RD_KAFKA_RESP_ERR_NO_ERROR;
     if (p->n_old == 0)
         p->n_old = count_known(p->partitions);

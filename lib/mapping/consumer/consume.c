@@ -146,6 +146,7 @@ static li_status open_source(consume_call *call, li_error *err)
     }
     if (!call->part)
         return lii_local_open_consumer(call->engine, request, err);
+    call->settings->has_part = 1;
     status = call->part->open_consumer(call->engine, request, err);
     if (status != LI_OK)
         request->source.ops = NULL;

@@ -17,6 +17,7 @@ struct lii_consumer_settings {
     li_record_handler handler;
     li_consume_options options; /* with the defaults filled in, and without its texts and its source */
     li_id id;                   /* of the mapping; the same in each run */
+    int has_part;               /* which has opened its source */
     int has_destination;        /* of its own, which ends with it */
 };
 
