@@ -78,6 +78,7 @@ struct li_mapping {
         int32_t is_open;               /* its source is */
         int32_t is_ended;              /* its source has failed for good; 2: and the journal has that */
         uint64_t turn_ms;              /* when the running turn began on a real clock, or 0 */
+        int32_t has_run;               /* it has had a turn */
         int32_t is_busy;               /* a turn is running */
         pthread_t thread;              /* on this one */
         int32_t woken;                 /* poller.c: how its timer was made due since it last ran; 0: it was not */

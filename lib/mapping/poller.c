@@ -446,7 +446,7 @@ void lii_mapping_poll(lii_timer *timer)
         pthread_mutex_unlock(lock);
         return;
     }
-    m->locked.is_busy = 1;
+    m->locked.is_busy = m->locked.has_run = 1;
     m->locked.thread = pthread_self();
     do
         due_ms = turn_locked(m);

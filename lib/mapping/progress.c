@@ -180,6 +180,13 @@ static int is_turn_stuck_locked(const li_mapping *m)
     return m->locked.turn_ms != 0 && lii_engine_steady_ms(m->engine) >= m->locked.turn_ms + stall_ms;
 }
 
+static int is_unstarted_locked(const li_mapping *m)
+{
+    enum { START_MS = 2000 };
+
+    return m->consumer && !m->locked.has_run && li_engine_now_ms(m->engine) >= m->info.created_ms + START_MS;
+}
+
 /* A replaced mapping counts until it has ended, because its successor waits for it. */
 static li_status check_locked(li_mapping *m, li_error *err)
 {
@@ -192,11 +199,16 @@ static li_status check_locked(li_mapping *m, li_error *err)
         return LI_OK;
     if (m->locked.is_removed && m->locked.in_flight == 0)
         return LI_OK;
+    if (is_unstarted_locked(m))
+        return unhealthy(m, m->info.source_arn, "has not begun; call li_engine_start", err);
     refresh_locked(m);
     while ((partition = next_shown_locked(m, &at)) != NULL) {
         if (partition->figures.is_stuck)
             return unhealthy(m, m->info.source_arn,
                              "holds a failed record that no dead-letter destination takes; see the log", err);
+        if (partition->figures.is_stalled && m->consumer)
+            return unhealthy(m, m->info.source_arn, "has a record that keeps failing or does not finish; see the log",
+                             err);
         if (partition->figures.is_stalled)
             return unhealthy(m, m->info.source_arn, "has work and makes no progress; see its figures and the log", err);
     }

@@ -179,8 +179,6 @@ static li_status open_source(li_engine *engine, li_part_consumer *c, const lii_a
     return create_source(consumer, target, *queue, region, err);
 }
 
-/* The target is not the queue's ARN, which the engine's other records may use. The number keeps queues of
- * the same name in other accounts or at other endpoints apart. */
 static void open_destination(li_part_consumer *c, lii_sqs_consumer *consumer)
 {
     atomic_fetch_add(&consumer->refs, 1);

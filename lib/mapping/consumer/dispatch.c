@@ -1,5 +1,6 @@
 /* dispatch.c - keeps a consumer's queue of tasks filled, and starts runners for them. The turn in poller.c calls it. */
 #include "base/list.h"
+#include "base/log.h"
 #include "base/table.h"
 #include "mapping/consumer/consumer.h"
 
@@ -31,6 +32,11 @@ li_status lii_consumer_open(lii_poller *p, li_error *err)
     c = lii_zalloc(p->allocator, sizeof *c);
     if (!c)
         return lii_no_memory(err, "a consumer");
+    if (m->consumer->has_part && !m->registry->is_real_time)
+        lii_log(
+            lii_mapping_logger(m), LI_LOG_WARN,
+            "%s: the engine has a virtual clock, so it reads %s only while you advance that; in C++, give the engine a number of workers",
+            m->name, m->info.source_arn);
     c->poller = p;
     c->settings = m->consumer;
     c->average_ns = FIRST_GUESS_MS * LI_MS_NS;

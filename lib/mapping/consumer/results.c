@@ -43,14 +43,14 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
 {
     lii_partition *partition = lii_partition_of(task->plan.partition);
 
+    partition->work_ms = t->now_ms;
+    p->progress_ms = t->now_ms;
     if (p->options.is_queue) {
         if (t->queue != partition || t->n_deleted == DELETED_AT_ONCE)
             delete_messages(t);
         t->queue = partition;
         t->deleted[t->n_deleted++] = lii_task_item(&task->plan);
     }
-    partition->work_ms = t->now_ms;
-    p->progress_ms = t->now_ms;
     lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 

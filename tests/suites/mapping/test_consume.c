@@ -13,8 +13,8 @@ typedef struct sent {
     int key;
     int n_failures; /* attempts that are to fail */
     int is_final;
-    uint64_t retry_after_ms, takes_ms;
     int n_runs, n_done, n_dead;
+    uint64_t retry_after_ms, takes_ms;
     uint64_t starts_ms[8], end_ms;
 } sent;
 

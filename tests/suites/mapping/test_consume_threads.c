@@ -65,7 +65,8 @@ static void begin(uint32_t n_workers)
     MUST(li_engine_new(&engine, &quiet, &why));
     MUST(li_local_log_new(engine, &orders, &topic, &why));
     MUST(li_consume(engine, NULL, NULL, "orders", handle, &options, NULL, &why));
-    MUST(li_engine_start(engine, n_workers, &why));
+    if (n_workers > 0)
+        MUST(li_engine_start(engine, n_workers, &why));
 }
 
 static void open_gate(void)
@@ -101,6 +102,15 @@ START_TEST(test_each_of_many_workers_gets_a_record)
     AWAIT(n_begun >= 300);
     ck_assert_int_eq(n_begun, 300);
     end(1000, 1000);
+}
+END_TEST
+
+START_TEST(test_an_engine_that_is_not_started_is_unhealthy)
+{
+    begin(0);
+    AWAIT(li_engine_check_backends(engine, &why) != LI_OK);
+    check_contains(why.text, "li_engine_start");
+    end(0, 0);
 }
 END_TEST
 
@@ -205,6 +215,7 @@ Suite *suite_consume_threads(void)
     tcase_add_test(tcase, test_a_stop_fills_the_gaps_and_starts_nothing_else);
     tcase_add_test(tcase, test_a_retry_waits_for_a_handler_that_has_timed_out);
     tcase_add_loop_test(tcase, test_a_health_check_does_not_cut_a_stop_short, 0, 5);
+    tcase_add_test(tcase, test_an_engine_that_is_not_started_is_unhealthy);
     suite_add_tcase(suite, tcase);
     return suite;
 }
