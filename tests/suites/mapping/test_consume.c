@@ -120,6 +120,7 @@ static void begin_with(int of_kind, const li_allocator *allocator)
 {
     static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_NO_HANDLERS, "test", keep_line };
     static const li_logger logger = { &ops, NULL };
+    li_clock_virtual_options clock = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     li_engine_options engine = LI_ENGINE_OPTIONS_INIT;
     li_local_stream_options s = LI_LOCAL_STREAM_OPTIONS_INIT;
     li_local_queue_options q = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -131,7 +132,8 @@ static void begin_with(int of_kind, const li_allocator *allocator)
     options = (li_consume_options)LI_CONSUME_OPTIONS_INIT;
     options.parallel = 8;
     options.release = count_release;
-    MUST(li_clock_virtual_new(NULL, NULL, &w.clock));
+    clock.watchdog_ms = 1; /* in poll mode, it would wait for a caller */
+    MUST(li_clock_virtual_new(NULL, &clock, &w.clock));
     engine.clock = w.clock;
     engine.logger = &logger;
     engine.allocator = allocator;
