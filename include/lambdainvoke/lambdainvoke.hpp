@@ -920,7 +920,9 @@ class engine
         const li_status status = li_engine_check_backends(get(), &detail);
         if (status == LI_OK)
             return std::nullopt;
-        return error(status, &detail);
+        if (!detail.subject[0])
+            return error(status, &detail);
+        return error(status, std::string(detail.subject) + ": " + detail.text, detail.detail);
     }
 
     /* Replaces the function's retry settings and destinations. */
