@@ -108,8 +108,9 @@ static int is_for_history(int32_t step)
            step == LI_STEP_DELIVERY_FAILED || step == LI_STEP_RECURSION;
 }
 
-void lii_journal_unlogged(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why)
+void lii_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why)
 {
+    char text[LI_ID_TEXT_SIZE] = "";
     uint64_t now;
 
     if (id && lii_history_is_on(engine) && is_for_history(step))
@@ -117,24 +118,15 @@ void lii_journal_unlogged(li_engine *engine, int32_t step, const li_id *id, cons
     if (step < LI_STEP_INIT ? !lii_journal_has_lines(engine) : !lii_journal_has_steps(engine))
         return;
     now = lii_now_ns(engine);
-    pthread_mutex_lock(&engine->journal.lock);
-    if (step < LI_STEP_INIT || LII_CONFIG(engine, journal_steps) || engine->journal.callback)
-        lii_journal_add_locked(engine, step, id, function, attempt, why, now);
-    pthread_mutex_unlock(&engine->journal.lock);
-}
-
-void lii_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why)
-{
-    int is_failure = step > LI_STEP_SUCCEEDED && step < LI_STEP_INIT;
-
-    if (is_failure && engine->logger && lii_journal_has_lines(engine)) {
-        char text[LI_ID_TEXT_SIZE] = "";
-
+    if (engine->logger && step > LI_STEP_SUCCEEDED && step < LI_STEP_INIT) {     /* it failed, or cannot be read */
         if (id)
             li_id_format(id, text);
         lii_log(engine->logger, LI_LOG_WARN, "%s %s: %s, %s", function, text, li_step_name(step), why);
     }
-    lii_journal_unlogged(engine, step, id, function, attempt, why);
+    pthread_mutex_lock(&engine->journal.lock);
+    if (step < LI_STEP_INIT || LII_CONFIG(engine, journal_steps) || engine->journal.callback)
+        lii_journal_add_locked(engine, step, id, function, attempt, why, now);
+    pthread_mutex_unlock(&engine->journal.lock);
 }
 
 li_status li_journal_listen(li_engine *engine, li_journal_callback callback, void *user)

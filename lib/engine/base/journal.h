@@ -36,8 +36,6 @@ static inline int lii_journal_has_lines(const li_engine *engine)
 
 /* Write a line if somebody wants it. function and why live as long as the engine, or are static. */
 void lii_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why);
-/* The same, but the end of a failed event is not also logged as a warning. */
-void lii_journal_unlogged(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why);
 
 /* Add one line under journal.lock: for callers that write several of one time. */
 void lii_journal_add_locked(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt,

@@ -624,15 +624,13 @@ LII_COLD li_status li_event_count(li_engine *engine, li_event_counts *counts)
     return lii_options_write(counts, &c, sizeof c);
 }
 
-/* The journal and the metrics count a stored failed event as dropped, as AWS would. The log must not, because the event is not lost. */
-static void report_kept(const lii_lease_end *end, const char *why)
+/* The journal calls such an event dropped, which sounds as if it were lost. */
+static void log_that_it_is_kept(const lii_lease_end *end)
 {
-    const lii_lane *lane = end->lane;
     char id[LI_ID_TEXT_SIZE];
 
     li_id_format(&end->header.id, id);
-    lii_log(lane->engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried (%s)", lane->name, id, why);
-    lii_journal_unlogged(lane->engine, LI_STEP_DROPPED, &end->header.id, lane->name, lii_event_starts(&end->header), why);
+    lii_log(end->lane->engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", end->lane->name, id);
 }
 
 static void count_failure(const lii_lease_end *end)
@@ -685,10 +683,9 @@ static void report(const lii_lease_end *end, li_status removed, const char *reco
     if (engine->metrics_ops.sample)
         lii_measure(engine, "AsyncEventsDropped", lane->function->name, lane->name, NULL, state != LI_EVENT_SUCCEEDED,
                     lii_engine_date_of(engine, now_ms));
+    lii_journal(engine, step_of(state), &end->header.id, lane->name, lii_event_starts(&end->header), why);
     if (end->outcome.is_kept)
-        report_kept(end, why);
-    else
-        lii_journal(engine, step_of(state), &end->header.id, lane->name, lii_event_starts(&end->header), why);
+        log_that_it_is_kept(end);
 }
 
 static void report_later(const lii_lease_end *end, li_status removed)

@@ -156,7 +156,7 @@ static void a_job_queue_has_its_own_defaults()
     assert(moved.failed().at(0).error_type == "std::range_error");
     assert(moved.function_spec().timeout_ms == LI_JOBS_TIMEOUT_MS);
     assert(lambdainvoke::engine().function_spec().timeout_ms == 3000);
-    assert(warnings.size() == 26); /* each attempt, and that it is kept */
+    assert(warnings.size() == 27); /* each attempt, the job's end, and that it is kept */
     assert(warnings[0].find("HTTP 503") != std::string::npos);
 }
 

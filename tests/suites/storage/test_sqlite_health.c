@@ -132,11 +132,10 @@ START_TEST(test_rel_2_the_logger_is_told_of_each_event_that_did_not_succeed)
     ck_assert_int_eq(li_clock_advance(w.clock, 300000 * LI_MS_NS, NULL), LI_OK);
     li_id_format(&id, id_text);
     snprintf(line, sizeof line, "scripted %s: dropped, retries-exhausted-without-destination", id_text);
-    ck_assert_int_eq(n_lines, 1);
-    if (_i == 0)
-        ck_assert_str_eq(lines[0], line);
-    else
-        check_contains(lines[0], "kept with the failed events, so it can be retried (retries-exhausted");
+    ck_assert_int_eq(n_lines, 1 + _i);
+    ck_assert_str_eq(lines[0], line);
+    if (_i == 1)
+        check_contains(lines[1], "kept with the failed events");
 }
 END_TEST
 
