@@ -117,7 +117,7 @@ static void map_failing(const world *w)
 
 static void make_event(void *arg, size_t n)
 {
-    static const li_slice key = { "key", 3 };
+    const lii_stream_content content = { .key = li_z("key"), .data = lii_slice(body, SIZE) };
     const li_local_stream *stream = ((const world *)arg)->stream;
     lii_stream_record record;
     size_t i;
@@ -130,7 +130,7 @@ static void make_event(void *arg, size_t n)
         lii_write_digits(1099511627777 + i, record.sequence_text);
         if (i > 0)
             lii_buf_add_byte(&event, ',');
-        lii_kind_stream.write(stream, &stream->shards[0], &record, key, lii_slice(body, SIZE), &event);
+        lii_kind_stream.write(stream, &stream->shards[0], &record, &content, &event);
     }
     lii_buf_add_z(&event, "]}");
     if (event.status != LI_OK)
