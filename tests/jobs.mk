@@ -151,7 +151,8 @@ NAMED_guides := $(GUIDE_JOBS)
 NAMED_sanitized := $(SANITIZED_JOBS)
 named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
 all_named = $(sort $(foreach name,$(1),$(call named,$(name),$(2))))
-chosen = $(call longest_first,$(filter-out $(call all_named,$(EXCEPT),$(1)),$(if $(T),$(call all_named,$(T),$(1)),$(1))))
+asked_for = $(if $(T),$(call all_named,$(T),$(1)),$(1))
+chosen = $(call longest_first,$(filter-out $(call all_named,$(EXCEPT),$(1) $(call asked_for,$(1))),$(call asked_for,$(1))))
 
 # A long job that starts last would keep the run waiting while the processors are idle.
 LONGEST = $(call once,longest,sed '/^\#/d; s/ .*//' tests/longest.txt)
