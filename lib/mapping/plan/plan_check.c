@@ -59,7 +59,6 @@ static void check_partition_records(const lii_plan_partition *partition)
 
 static void check_tasks(const lii_plan_partition *partition)
 {
-    const lii_plan_task *failing = NULL;
     size_t n = 0;
     size_t n_out = 0;
     size_t n_failing = 0;
@@ -74,13 +73,13 @@ static void check_tasks(const lii_plan_partition *partition)
             n_out++;
         if (t->attempts > 0) {
             n_failing++;
-            failing = t;
+            LII_ASSERT((t == partition->tasks.failing) == (n_failing == partition->tasks.n_failing)); /* the oldest */
         }
     }
     LII_ASSERT(n == partition->tasks.n);
     LII_ASSERT(n_out == partition->n_busy);
     LII_ASSERT(n_failing == partition->tasks.n_failing);
-    LII_ASSERT(failing == partition->tasks.failing);
+    LII_ASSERT(n_failing > 0 || !partition->tasks.failing);
 }
 
 /* Returns how many of its slots run a batch. That is 0 for a scaled queue, whose running slots are in no list. */
