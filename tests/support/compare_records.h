@@ -1,11 +1,11 @@
-/* compare_records.h - runs same_records.h on a connector's mapping, for the suites of connector/. Include it after
- * fixture.h. */
+/* compare_records.h - runs same_records.h on a connector's mapping, for the suites of connector/. */
 #ifndef TESTS_SUPPORT_COMPARE_RECORDS_H
 #define TESTS_SUPPORT_COMPARE_RECORDS_H
 
 #include <poll.h>
 
 #include "base/random.h"
+#include "support/fixture.h"
 #include "support/same_records.h"
 
 typedef struct comparison {
