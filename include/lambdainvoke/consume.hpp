@@ -83,7 +83,7 @@ class record
     {
         return bytes(record_->exchange);
     }
-    /* The value of the last header of this name. It is absent if there is none. */
+    /* The value of the last header of this name, or an absent value if no header has it. */
     bytes header(const std::string &name) const noexcept
     {
         const li_record_attribute *found = li_batch_header(record_, name.c_str());

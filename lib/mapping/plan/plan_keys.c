@@ -22,7 +22,7 @@ enum {
 
 #define NS_PER_MS UINT64_C(1000000)
 
-/* ---- a pairing heap by rank, which needs no memory of its own */
+/* ---- a pairing heap by rank, which allocates nothing */
 
 static lii_plan_task *heap_merge(lii_plan_task *root, lii_plan_task *other)
 {
