@@ -26,6 +26,8 @@ static const struct {
     { "failed.events", 1000000 },
     { "schedule.missed_once", 1 },
     { "limits.timeout_max_ms", 86400000 },
+    { "poll.registered_only", 1 },
+    { "poll.hold_timed_out", 1 },
 };
 
 static int has_scheme(const li_part *part, const char *where)

@@ -17,7 +17,9 @@
  *     recursion.limit        0             a job may queue its own successor
  *     failed.events          1000000       failed jobs are stored, up to failed.bytes
  *     schedule.missed_once   1             a missed schedule runs once
- *     limits.timeout_max_ms  86400000      a timeout may be up to one day */
+ *     limits.timeout_max_ms  86400000      a timeout may be up to one day
+ *     poll.registered_only   1             li_next skips functions that only others register
+ *     poll.hold_timed_out    1             a job counts toward its limit until li_respond */
 #ifndef LAMBDAINVOKE_JOBS_H
 #define LAMBDAINVOKE_JOBS_H
 

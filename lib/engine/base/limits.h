@@ -107,7 +107,11 @@
     X(poll_ahead, "poll.ahead", 0, 0, 1,                                                                                                  \
       "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock") \
     X(mapping_stall_ms, "mapping.stall_ms", 60000, 1, INT32_MAX,                                                                          \
-      "how long a partition may fail, or have work without progress beyond its batching window and the function's timeout, before the health check reports it")
+      "how long a partition may fail, or have work without progress beyond its batching window and the function's timeout, before the health check reports it") \
+    X(poll_registered, "poll.registered_only", 0, 0, 1,                                                                                   \
+      "1: once this process has registered a function, the events of other functions in poll mode wait until it registers them or asks for them by name") \
+    X(poll_hold, "poll.hold_timed_out", 0, 0, 1,                                                                                          \
+      "1: in poll mode, an event that has timed out counts toward the concurrency limits until its caller responds")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

@@ -47,6 +47,7 @@ typedef struct lii_slot_users {
     void (*stuck_locked)(lii_thread *worker);                /* its handler hangs: what it holds is for others */
     void (*stuck)(lii_thread *worker);                       /* the same without the lock: what it has taken goes back */
     void (*process_free_locked)(li_function *function);      /* it was throttled for lack of a process, and can have one now */
+    void (*wanted_locked)(li_function *function);            /* in poll mode, its events no longer wait for another process */
 } lii_slot_users;
 
 /* A member of a circular list, or its head, which has no owner. */
@@ -196,6 +197,7 @@ struct li_engine {
             size_t n_existing;   /* functions that exist */
             size_t n_versions;   /* published ones, removed ones too */
             size_t n_aliases;
+            int64_t has_registered;  /* this process has registered a function */
         } known;
         struct {                 /* event/targets.c */
             lii_table destinations;  /* target -> lii_target_entry */

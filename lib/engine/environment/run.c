@@ -515,8 +515,13 @@ static LII_COLD void outlive_timeout(li_invocation *inv)
     give_back(env, LII_ANSWER_NONE);
 }
 
-/* Nobody has answered in time. The caller is told now; the environment goes when the late answer comes, or at once when nobody
- * works on it. */
+/* Lambda kills the execution environment at a timeout, which frees its concurrency. In a job queue, the caller still runs the job. */
+static int keeps_concurrency(const li_invocation *inv)
+{
+    return inv->lane && inv->polled == LII_POLLED_TAKEN && LII_CONFIG(inv->engine, poll_hold);
+}
+
+/* Reports the timeout. The execution environment is discarded after the late response, or at once if nobody has taken the invocation. */
 static LII_COLD void time_out_pending_locked(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
@@ -525,7 +530,8 @@ static LII_COLD void time_out_pending_locked(li_invocation *inv)
     abandon(inv);
     inv->end_ns = inv->deadline_ns;
     inv->is_telling = 1;
-    lii_credit_give_locked(inv->function, inv->env);
+    if (!keeps_concurrency(inv))
+        lii_credit_give_locked(inv->function, inv->env);
     if (is_waiting)
         lii_poll_forget_locked(inv);
     lii_external_end_locked(inv);

@@ -133,7 +133,7 @@ static size_t batch_size(const lii_lane *lane, uint64_t capacity)
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code)
 {
     if (code)
-        return code->is_parked && !code->handler.handler;
+        return (code->is_parked && !code->handler.handler) || lii_is_polled_elsewhere_locked(lane->function, code);
     return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
 }
 
@@ -623,4 +623,12 @@ static LII_COLD void stuck(lii_thread *worker)
     lii_batch_give_back(worker->batch);
 }
 
-const lii_slot_users lii_lane_slot_users = { slot_free_locked, stuck_locked, stuck, process_free_locked };
+/* The lanes are offered at once, for a caller who does not wait. The review withdraws those that have nothing due. */
+static LII_COLD void offer_lanes_locked(li_function *function)
+{
+    for (lii_lane *lane = function->locked.lanes; lane; lane = lane->next)
+        lii_offer_add_locked(function->engine, &lane->offer, function, &lane->timer);
+    lii_offers_review_locked(function->engine);
+}
+
+const lii_slot_users lii_lane_slot_users = { slot_free_locked, stuck_locked, stuck, process_free_locked, offer_lanes_locked };

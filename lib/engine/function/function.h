@@ -184,7 +184,7 @@ struct li_function {
     int32_t was_removed;             /* engine.lock: by a call; one that does not exist for another reason is not known yet */
     size_t name_len;
     atomic_int has_rate_limit;
-    uint32_t reserved;               /* to the end of the line that each call reads */
+    int32_t is_wanted;               /* engine.lock: this process has registered it, or has asked for it by name in poll mode */
     struct {                         /* engine.lock */
         int64_t reserved;            /* LI_UNRESERVED or the cap */
         lii_lane *lanes;
@@ -216,6 +216,15 @@ struct li_function {
     atomic_ullong longer[2][LI_HISTOGRAM_BUCKETS];  /* by LI_HISTOGRAM_*; the first of each stays 0: it has the rest of all */
     lii_version latest;
 };
+
+/* Whether the code is in poll mode, and its work is left to a process that has registered the function. code may be NULL. A process that
+ * registers nothing can only mean to take everything. */
+static inline int lii_is_polled_elsewhere_locked(const li_function *function, const lii_code *code)
+{
+    if (function->is_wanted || !code || code->binding != LII_BIND_POLL)
+        return 0;
+    return function->engine->locked.known.has_registered && LII_CONFIG(function->engine, poll_registered);
+}
 
 /* ---- find.c */
 

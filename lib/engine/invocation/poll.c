@@ -75,11 +75,42 @@ LII_COLD void lii_poll_forget_locked(li_invocation *inv)
     inv->next = NULL;
 }
 
+static int is_left_to_others_locked(const li_function *function)
+{
+    return lii_is_polled_elsewhere_locked(function, function->latest.locked.code);
+}
+
+void lii_poll_want_locked(li_function *function)
+{
+    int has_waited = is_left_to_others_locked(function);
+
+    function->is_wanted = 1;
+    if (has_waited)
+        function->engine->slot_users->wanted_locked(function);
+}
+
+void lii_poll_review_unwanted(li_engine *engine)
+{
+    li_function *function;
+    size_t i = 0;
+
+    pthread_mutex_lock(&engine->lock);
+    while ((function = lii_function_next_locked(engine, &i)) != NULL)
+        if (!function->is_wanted && function->latest.locked.code && function->latest.locked.code->binding == LII_BIND_POLL)
+            engine->slot_users->wanted_locked(function);
+    pthread_mutex_unlock(&engine->lock);
+}
+
+static int is_for_caller_locked(const li_invocation *inv, const li_function *function)
+{
+    return function ? inv->function == function : !is_left_to_others_locked(inv->function);
+}
+
 static li_invocation *take_waiting_locked(li_engine *engine, const li_function *function)
 {
     li_invocation *inv = engine->locked.polls.first_waiting;
 
-    while (inv && function && inv->function != function)
+    while (inv && !is_for_caller_locked(inv, function))
         inv = inv->next;
     if (!inv)
         return NULL;
@@ -121,6 +152,7 @@ static li_invocation *take_locked(li_engine *engine, const li_function *function
     return inv;
 }
 
+/* Asking for a function by name counts as registering it. */
 static li_status find_locked(li_engine *engine, const char *name, size_t name_len, li_function **out)
 {
     *out = NULL;
@@ -129,7 +161,10 @@ static li_status find_locked(li_engine *engine, const char *name, size_t name_le
     *out = lii_function_lookup_locked(engine, name, lii_len(name, name_len));
     if (!*out || !(*out)->latest.locked.code)
         return LI_E_NOT_FOUND;
-    return (*out)->latest.locked.code->binding == LII_BIND_POLL ? LI_OK : LI_E_INVALID;
+    if ((*out)->latest.locked.code->binding != LII_BIND_POLL)
+        return LI_E_INVALID;
+    lii_poll_want_locked(*out);
+    return LI_OK;
 }
 
 static void note_start(li_invocation *inv)
@@ -193,7 +228,9 @@ static lii_taker *taker_for_locked(const li_function *function)
 {
     lii_taker *taker = first_free(function->locked.takers);
 
-    return taker ? taker : first_free(function->engine->locked.polls.takers);
+    if (taker || is_left_to_others_locked(function))
+        return taker;
+    return first_free(function->engine->locked.polls.takers);
 }
 
 /* The link that points to a taker. With NULL, it is the end of the list. */

@@ -34,6 +34,8 @@ void lii_poll_fill(li_invocation *invocation); /* only if lii_poll_has_caller */
 
 /* ---- poll.c */
 
+void lii_poll_want_locked(li_function *function); /* sets is_wanted, and offers the events that have waited for that */
+void lii_poll_review_unwanted(li_engine *engine); /* poll.registered_only has changed */
 int lii_poll_has_had_caller_locked(const li_engine *engine);
 /* Whether a thread that has asked for an invocation still exists. */
 int lii_poll_has_live_caller_locked(const li_engine *engine, int counts_self);

@@ -320,7 +320,13 @@ static li_status prepare_locked(registration *g, li_error *err)
     return status;
 }
 
-/* The code that it had, to be released. */
+static void note_registered_locked(li_function *function)
+{
+    lii_poll_want_locked(function);
+    function->engine->locked.known.has_registered = 1;
+}
+
+/* Makes the registration visible. Returns the previous code, which the caller releases. */
 static lii_code *commit_locked(registration *g)
 {
     li_engine *engine = g->engine;
@@ -332,6 +338,7 @@ static lii_code *commit_locked(registration *g)
     if (g->fresh)
         lii_function_link_locked(function);
     g->fresh = NULL;
+    note_registered_locked(function);
     if (old)
         g->code->active_ns = old->active_ns;
     else if (LII_CONFIG(engine, pending_ms) > 0)
@@ -375,6 +382,7 @@ static li_status upsert(registration *g, li_function **out, li_error *err)
         return status;
     lii_settings_lock(engine);
     if (is_unchanged_locked(g)) {
+        note_registered_locked(lii_function_lookup_locked(engine, g->name.ptr, g->name.len));
         lii_settings_unlock(engine);
         lii_code_release(engine, g->code);
         return LI_OK;
