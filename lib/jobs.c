@@ -121,3 +121,13 @@ li_status li_jobs_register(li_engine *engine, const char *name, li_handler handl
     spec.timeout_ms = LI_JOBS_TIMEOUT_MS;
     return li_function_register(engine, &spec, NULL, err);
 }
+
+li_status li_jobs_register_poll(li_engine *engine, const char *name, uint32_t timeout_ms, li_error *err)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = lii_slice(name, LI_Z);
+    spec.binding = LII_S("poll:");
+    spec.timeout_ms = timeout_ms > 0 ? timeout_ms : LI_JOBS_TIMEOUT_MS;
+    return li_function_register(engine, &spec, NULL, err);
+}

@@ -52,6 +52,13 @@ LI_API li_status li_jobs_open(li_engine **engine, const li_part *part, const cha
  * Errors: those of li_function_register. Threads: any. Since 0.5. */
 LI_API li_status li_jobs_register(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err);
 
+/* Register a kind of job for poll mode, in which you take its jobs with li_next instead of giving a handler. Call it at
+ * each start, before li_next. The guide jobs-in-other-languages.md has workers in Python, Node.js and Go.
+ *   name        as for li_jobs_register
+ *   timeout_ms  0: LI_JOBS_TIMEOUT_MS
+ * Errors: those of li_function_register. Threads: any. Since 0.7. */
+LI_API li_status li_jobs_register_poll(li_engine *engine, const char *name, uint32_t timeout_ms, li_error *err);
+
 /* Set the priority of a function's jobs (default: 0). When a worker, a step or a caller in poll mode becomes free, it
  * starts a due job of the highest priority, so a steady load of those starves the others. Running jobs are not
  * interrupted. In poll mode, a worker must first offer a new job, so a caller may still get one of lower priority for a

@@ -46,7 +46,8 @@ static li_status check_name(li_slice name, li_error *err)
                         "a function name must have 1 to 64 characters, but has %zu", name.len);
     if (!lii_name_is_plain(name))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_FUNCTION_NAME, name,
-                         "a function name must have 1 to 64 characters of a-z, A-Z, 0-9, - and _, but is \"%.*s\"");
+                         "a function name must have 1 to 64 characters of a-z, A-Z, 0-9, - and _, but is \"%.*s\"; "
+                         "write - in place of other characters, such as dots");
     return LI_OK;
 }
 
