@@ -78,7 +78,8 @@ LI_API li_status li_engine_discard(li_engine *engine);
  * nothing, where it returns a count) in such a child, before it takes any lock. NULL, and a call in the process that made the engine, do
  * nothing. A child of _Fork or of a raw clone is detected only on Linux 4.14 or later.
  * To daemonize, fork before li_engine_start and while no other thread uses SQLite. This call then also closes a queue in SQLite, and the child
- * can open that file again once the parent has ended. Otherwise the file stays locked until the child ends or execs.
+ * can open that file again once the parent has ended. Any other child cannot open it before an exec. Other processes can, because fork
+ * closes the file's lock and control socket in the child. After _Fork or a raw clone, only this call closes them.
  * Threads: the child's one. Spec: REL-48. Since 0.1. */
 LI_API void li_engine_abandon(li_engine *engine);
 

@@ -21,8 +21,8 @@
  * A FILE-wal that is not FILE's is never played over it; it is called FILE-wal-old then.
  *
  * On Linux, the library takes SQLite's locks as open file description locks. A second copy of SQLite in this process respects them, no
- * close of the file elsewhere in the process drops them, and a child of fork does not inherit them (it does inherit FILE-lock; see
- * li_engine_abandon). To spare the locks of others, the library keeps its descriptors of a file open while another connection has a
+ * close of the file elsewhere in the process drops them, and a child of fork does not inherit them (nor FILE-lock, once an engine
+ * has the file). To spare the locks of others, the library keeps its descriptors of a file open while another connection has a
  * lock on it. It reuses them, and closes them when it next closes any file. Descriptors of an io in the options are closed at once. On
  * Windows, SQLite's own locks are safe. On other systems, and with any VFS other than "unix", this process must not open the files by
  * other means or with a second copy of SQLite, and the engine warns.

@@ -4,7 +4,7 @@
  * and holds nothing of the engine while it waits for them. */
 #include "base/error.h"
 #include "base/io.h"
-#include "base/os.h"
+#include "base/os_fork.h"
 #include "base/private.h"
 #include "engine/extend.h"
 
@@ -28,6 +28,7 @@ typedef struct control_listener {
     li_engine *engine;
     int is_listening;
     lii_os_listener socket;
+    lii_os_fork_hook fork_hook;
     char path[4096 + sizeof LII_CONTROL_SUFFIX];
     pthread_t thread;
     control_client clients[MAX_CLIENTS];
@@ -172,6 +173,32 @@ static void abandon_listener(lii_controller *controller)
             lii_os_close(l->clients[i].fd);
 }
 
+static void abandon_listener_at_fork(void *self)
+{
+    abandon_listener(self);
+}
+
+static int open_listener_socket(control_listener *l, const char *file)
+{
+    int got = lii_os_fork_hook_add(&l->fork_hook, abandon_listener_at_fork, l, NULL);
+
+    if (got < 0)
+        return got;
+    lii_os_forks_block();
+    got = lii_os_listen(&l->socket, l->path, file);
+    l->is_listening = got == 0;
+    lii_os_forks_unblock();
+    return got;
+}
+
+static void close_listener_socket(control_listener *l)
+{
+    lii_os_forks_block();
+    l->is_listening = 0;
+    lii_os_listener_close(&l->socket, l->path);
+    lii_os_forks_unblock();
+}
+
 static void free_listener(void *self)
 {
     control_listener *l = self;
@@ -179,10 +206,11 @@ static void free_listener(void *self)
     if (l->is_listening) {
         lii_os_listener_interrupt(&l->socket);
         pthread_join(l->thread, NULL);
-        lii_os_listener_close(&l->socket, l->path);
+        close_listener_socket(l);
     }
     for (size_t i = 0; i < MAX_CLIENTS; i++)
         drop_client(&l->clients[i]);
+    lii_os_fork_hook_remove(&l->fork_hook);
     pthread_mutex_destroy(&l->controller.lock);
     lii_free(lii_engine_allocator(l->engine), l);
 }
@@ -206,7 +234,7 @@ static li_status start_listener_locked(control_listener *l, const char *file, li
     int got;
 
     snprintf(l->path, sizeof l->path, "%.4095s" LII_CONTROL_SUFFIX, file);
-    got = lii_os_listen(&l->socket, l->path, file);
+    got = open_listener_socket(l, file);
     if (got == -ENOTSUP && !LII_OS_HAS_SOCKETS)
         return lii_os_lacks(err, "the control socket", "call the functions of jobs.h instead");
     if (got == -EEXIST)
@@ -216,10 +244,9 @@ static li_status start_listener_locked(control_listener *l, const char *file, li
         return lii_error(err, lii_io_status(got), LI_DETAIL_NONE, l->path, "cannot create the control socket (%s): %s",
                          strerror(-got), l->path);
     if (lii_spawn(&l->thread, serve_clients, l) != 0) {
-        lii_os_listener_close(&l->socket, l->path);
+        close_listener_socket(l);
         return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot create the thread of the control socket");
     }
-    l->is_listening = 1;
     return LI_OK;
 }
 

@@ -1,8 +1,9 @@
 /* abandon.c - lets go of the file in a child of fork, for li_engine_abandon. Nothing is written, and the parent keeps its locks.
  *
- * Closing FILE-lock is not enough. SQLite's own VFS remembers the locks of a process in memory, which the child inherits without the locks. A
- * new connection beside the inherited ones would take none, and the next program that reads the file would delete its log. So the child
- * either closes everything, or keeps FILE-lock, which stops it from opening the file again. */
+ * The child has usually closed FILE-lock at the fork (lock.c). That is not enough for it to open the file again. SQLite's own VFS
+ * remembers the locks of a process in memory, which the child inherits without the locks. A new connection beside the inherited ones
+ * would take none, and the next program that reads the file would delete its log. So the child either closes everything, or keeps its
+ * fork hook, for which lii_sq_lock refuses the file. */
 #include "storage/sqlite/sqlite.h"
 
 static int is_unlocked(pthread_mutex_t *mutex)
@@ -53,6 +54,7 @@ void lii_sq_abandon(void *self)
 {
     lii_sq *q = self;
 
+    lii_sq_lock_leave(q);
     if (!was_idle(q))
         return;
     close_inherited(&q->outbox_db);

@@ -35,8 +35,8 @@ static li_status busy(lii_sq *q, li_error *err)
 
     if (lii_io_pread(&q->io, q->lock_fd, &page, sizeof page, 0) == (int64_t)sizeof page && memcmp(page.magic, magic, sizeof magic) == 0)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
-                        "%s is open in process %llu; stop that process first, or use another file. If it has ended, a child "
-                        "that it forked still has the file (see li_engine_abandon)", q->path,
+                        "%s is open in process %llu; stop that process first, or use another file. A standby can wait for "
+                        "it with sqlite:FILE?wait=forever", q->path,
                         (unsigned long long)page.pid);
     return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z, "%s is open in another process", q->path);
 }
@@ -66,17 +66,70 @@ static void map(lii_sq *q)
 
     if (make_room(q, len) != 0)
         return;
+    lii_os_forks_block();
     at = lii_os_map(q->lock_fd, len);
-    if (!at)
-        return;
-    q->marks = (lii_sq_mark *)(void *)((char *)at + MARKS_AT);
-    q->n_marks = MARKS;
+    if (at) {
+        q->marks = (lii_sq_mark *)(void *)((char *)at + MARKS_AT);
+        q->n_marks = MARKS;
+    }
+    lii_os_forks_unblock();
+}
+
+static void unmap_marks(lii_sq *q)
+{
+    if (q->marks)
+        lii_os_unmap(page_of(q), MARKS_AT + MARKS * sizeof(lii_sq_mark));
+    q->marks = NULL;
+    q->n_marks = 0;
+}
+
+static int open_lock_file(lii_sq *q, int flags, unsigned mode)
+{
+    int file;
+
+    lii_os_forks_block();
+    file = lii_io_open(&q->io, q->side, flags, mode);
+    if (file >= 0)
+        q->lock_fd = file;
+    lii_os_forks_unblock();
+    return file;
 }
 
 static void let_go(lii_sq *q)
 {
+    lii_os_forks_block();
+    unmap_marks(q);
     lii_io_close(&q->io, q->lock_fd);
     q->lock_fd = -1;
+    lii_os_forks_unblock();
+}
+
+/* The mapping holds the lock as the descriptor does. The application's io is not called, because it may need a mutex. */
+void lii_sq_lock_leave(void *self)
+{
+    lii_sq *q = self;
+
+    unmap_marks(q);
+    if (q->lock_fd >= 0)
+        lii_os_close(q->lock_fd);
+    q->lock_fd = -1;
+    q->has_left_lock = 1;
+}
+
+static li_status refuse_inherited(const lii_sq *q, li_error *err)
+{
+    return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
+                    "%s was open when this process was forked; fork before li_engine_start and call li_engine_abandon in the child, or exec",
+                    q->path);
+}
+
+li_status lii_sq_lock_keep_from_children(lii_sq *q, li_error *err)
+{
+    if (q->has_left_lock)
+        return refuse_inherited(q, err);
+    if (lii_os_fork_hook_add(&q->fork_hook, lii_sq_lock_leave, q, q->path) != 0)
+        return lii_no_memory(err, "a fork handler");
+    return LI_OK;
 }
 
 /* Waits while a command such as `lambdainvoke jobs` has the file. Its visit may begin or end during the attempt, so this
@@ -101,16 +154,15 @@ static int take(lii_sq *q, const char **doing)
     int file, is_new, got;
 
     *doing = "open it";
-    file = lii_io_open(&q->io, q->side, O_RDWR | O_CREAT | O_EXCL, 0600);
+    file = open_lock_file(q, O_RDWR | O_CREAT | O_EXCL, 0600);
     is_new = file >= 0;
     if (file == -EEXIST) {
-        file = lii_io_open(&q->io, q->side, O_RDWR, 0);
+        file = open_lock_file(q, O_RDWR, 0);
         if (file == -ENOENT)
             return -EEXIST;
     }
     if (file < 0)
         return file;
-    q->lock_fd = file;
     *doing = "lock it";
     got = lock_after_visits(q, file);
     q->is_lock_new = is_new && got >= 0;
@@ -129,6 +181,8 @@ li_status lii_sq_lock(lii_sq *q, li_error *err)
     const char *doing;
     int got, n = 0;
 
+    if (lii_os_is_inherited(q->path))    /* see abandon.c */
+        return refuse_inherited(q, err);
     strcpy(q->side + strlen(q->path), "-lock");
     while (((got = take(q, &doing)) == -EEXIST || (got == 0 && is_removed(q))) && ++n < TRIES)
         if (got == 0)
@@ -158,12 +212,9 @@ void lii_sq_lock_forget(lii_sq *q)
 
 void lii_sq_unlock(lii_sq *q)
 {
-    if (q->marks)
-        lii_os_unmap(page_of(q), MARKS_AT + MARKS * sizeof(lii_sq_mark));
-    q->marks = NULL;
-    q->n_marks = 0;
     if (q->lock_fd >= 0)
         let_go(q);
+    lii_os_fork_hook_remove(&q->fork_hook);
 }
 
 int lii_sq_marks_are_ours(const lii_sq *q)

@@ -141,6 +141,8 @@ static li_status open_for(purpose use, const li_sqlite_options *options, li_queu
     }
     q->is_visit = use == FOR_VISIT;
     status = lii_sq_new_name_check(q->path, err);
+    if (status == LI_OK)         /* another thread may fork while a standby waits */
+        status = lii_sq_lock_keep_from_children(q, err);
     if (status == LI_OK)
         status = lii_sq_file_open(q, o.vfs, o.io != NULL, err);
     if (status == LI_OK && use == FOR_JOBS)
@@ -150,6 +152,7 @@ static li_status open_for(purpose use, const li_sqlite_options *options, li_queu
         destroy(q);
         return status;
     }
+    lii_os_fork_hook_remove(&q->fork_hook);      /* until an engine has the file */
     atomic_store(&q->refs, (unsigned)((queue != NULL) + (store != NULL)));
     if (queue) {
         queue->ops = &lii_sq_queue_ops;

@@ -112,7 +112,9 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     if (q->host)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
                         "the queue of %s is already in use by another engine", q->path);
-    status = lii_sq_clock_check(q, host->is_virtual, err);
+    status = lii_sq_lock_keep_from_children(q, err);
+    if (status == LI_OK)
+        status = lii_sq_clock_check(q, host->is_virtual, err);
     if (status != LI_OK)
         return status;
     q->host = host;

@@ -30,6 +30,7 @@
 #include "base/heap.h"
 #include "base/io.h"
 #include "base/options.h"
+#include "base/os_fork.h"
 #include "base/os.h"
 #include "base/sharing.h"
 #include "base/slice.h"
@@ -218,6 +219,8 @@ typedef struct lii_sq {
     lii_sq_locking locking;
     lii_sq_vfs *vfs;             /* passes SQLite's reads and writes through the caller's io; NULL: there is none */
     atomic_uint refs;            /* queue, store */
+    lii_os_fork_hook fork_hook;
+    int has_left_lock;           /* this is a child of fork, and FILE-lock has stayed with the parent */
     int lock_fd;
     int is_lock_new;             /* FILE-lock was made by this opening, which has the lock */
     int file_fd;                 /* of the file, for fallocate; -1: another VFS; closed after the connections */
@@ -398,6 +401,9 @@ void lii_sq_vfs_end(lii_sq *q);                /* after the connections */
 
 /* ---- lock.c: FILE-lock */
 li_status lii_sq_lock(lii_sq *q, li_error *err);
+/* From now on, a child of fork does not inherit the lock. Until an engine has the file, a daemon's child may go on with it. */
+li_status lii_sq_lock_keep_from_children(lii_sq *q, li_error *err);
+void lii_sq_lock_leave(void *self);      /* in a child of fork */
 void lii_sq_unlock(lii_sq *q);
 int lii_sq_lock_is_signed(const lii_sq *q);   /* by another opening: there was a file */
 void lii_sq_lock_sign(lii_sq *q);

@@ -11,7 +11,9 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
     if (q->store_host)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
                         "the store of %s is already in use by another engine", q->path);
-    status = lii_sq_clock_check(q, host->is_virtual, err);
+    status = lii_sq_lock_keep_from_children(q, err);
+    if (status == LI_OK)
+        status = lii_sq_clock_check(q, host->is_virtual, err);
     if (status == LI_OK)
         q->store_host = host;
     return status;
