@@ -36,7 +36,8 @@ extern "C" {
 /* Open or create a job queue. It runs nothing until you start it or drive it.
  *   engine   out: owned by the caller, li_engine_free
  *   part     li_part_sqlite() or li_part_postgres(). NULL: the jobs are in memory, or in the queue and store of options
- *   where    for SQLite a path, or a URI that begins with "sqlite:"; for PostgreSQL a URI; NULL without a part
+ *   where    for SQLite a path, or a URI that begins with "sqlite:"; for PostgreSQL a URI; NULL without a part.
+ *            With "sqlite:FILE?wait=forever" or "?wait=SECONDS", a standby waits while another process has the file
  *   logger   gets the warnings, for example li_logger_stderr(); borrowed for the engine's life. NULL: that of options
  *   options  as for li_engine_new, for example with a virtual clock; may be NULL
  * Errors: LI_E_INVALID where does not suit the part, or both part and options give a storage; those of li_part_open and

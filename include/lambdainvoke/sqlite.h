@@ -64,10 +64,12 @@ typedef struct li_sqlite_options {
     uint32_t page_bytes;         /* of a new file; default 32768 */
     const li_io *io;             /* under FILE, FILE-wal and FILE-lock: our own calls and SQLite's, by a VFS over vfs. ops are copied;
                                     self is the file's from the call on if ops->free is given. NULL: the system's, without that VFS */
+    uint64_t wait_ms;            /* how long a standby waits while another process has the file, or LI_NEVER (default: 0). A signal
+                                    handler does not end the wait. In a URI, it is wait=SECONDS or wait=forever. Since 0.7 */
 } li_sqlite_options;
 #define LI_SQLITE_OPTIONS_INIT                                                                           \
     { sizeof(li_sqlite_options), { NULL, 0 }, NULL, NULL, UINT64_C(16777216), 0u, UINT64_C(1209600000), \
-      1000u, LI_SYNC_FULL, LI_SQLITE_CHECK_QUICK, 32768u, NULL }
+      1000u, LI_SYNC_FULL, LI_SQLITE_CHECK_QUICK, 32768u, NULL, 0u }
 LI_API li_status li_sqlite_options_init(li_sqlite_options *options, size_t size);
 
 /* Open or make a file. It is one process's at a time, and stays so until what was asked for has been freed.

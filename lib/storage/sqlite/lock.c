@@ -7,7 +7,7 @@
 
 #include "storage/sqlite/sqlite.h"
 
-enum { MARKS_AT = 4096, MARKS = 16384, TRIES = 1000, VISIT_MS = 60000, VISIT_POLL_MS = 5 };
+enum { MARKS_AT = 4096, MARKS = 16384, TRIES = 1000, VISIT_MS = 60000, VISIT_POLL_MS = 5, STANDBY_POLL_MS = 50 };
 
 typedef struct lock_page {
     char magic[8];
@@ -148,6 +148,20 @@ static int lock_after_visits(lii_sq *q, int file)
     }
 }
 
+/* A standby polls, because a blocking lock has no timeout. */
+static int lock_after_owner(lii_sq *q, int file)
+{
+    uint64_t began_ns = lii_os_now_ns();
+
+    for (;;) {
+        int got = lock_after_visits(q, file);
+
+        if (got != -EAGAIN || (lii_os_now_ns() - began_ns) / LI_MS_NS >= q->options.wait_ms)
+            return got;
+        sqlite3_sleep(STANDBY_POLL_MS);
+    }
+}
+
 /* Open FILE-lock, made if it is not there, and lock it. 0; less: why not, *doing what; -EEXIST: it has gone meanwhile. */
 static int take(lii_sq *q, const char **doing)
 {
@@ -164,7 +178,7 @@ static int take(lii_sq *q, const char **doing)
     if (file < 0)
         return file;
     *doing = "lock it";
-    got = lock_after_visits(q, file);
+    got = lock_after_owner(q, file);
     q->is_lock_new = is_new && got >= 0;
     return got < 0 ? got : 0;
 }

@@ -196,6 +196,10 @@ static int read_pair(li_sqlite_options *o, li_slice pair)
             o->sync = syncs[i].value;
             return 0;
         }
+    if (lii_slice_is(pair, "wait=forever")) {
+        o->wait_ms = LI_NEVER;
+        return 0;
+    }
     if (n == 0 || pair.len - n - 1 == 0 || pair.len - n - 1 >= sizeof digits)
         return -1;
     memcpy(digits, equals + 1, pair.len - n - 1);
@@ -207,6 +211,8 @@ static int read_pair(li_sqlite_options *o, li_slice pair)
         o->quota_bytes = value;
     else if (lii_slice_is(lii_slice(pair.ptr, n), "cache"))
         o->cache_bytes = value;
+    else if (lii_slice_is(lii_slice(pair.ptr, n), "wait"))
+        o->wait_ms = value < LI_NEVER / 1000 ? value * 1000 : LI_NEVER;
     else
         return -1;
     return 0;
@@ -228,7 +234,8 @@ static li_status read_uri(li_slice uri, li_sqlite_options *o, li_error *err)
 
         if (read_pair(o, pair) != 0)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, pair.ptr, pair.len,
-                            "invalid SQLite option \"%.*s\"; the valid options are sync=full|interval|none, quota=BYTES and cache=BYTES",
+                            "invalid SQLite option \"%.*s\"; the valid options are sync=full|interval|none, quota=BYTES, cache=BYTES and "
+                            "wait=SECONDS|forever",
                             LII_TEXT(pair));
         rest = next;
     }
@@ -265,7 +272,7 @@ static li_status open_jobs(li_slice where, const li_allocator *allocator, li_que
 const li_part *li_part_sqlite(void)
 {
     static const li_part_scheme schemes[] = {
-        { sizeof(li_part_scheme), "sqlite", "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES]", open_uri },
+        { sizeof(li_part_scheme), "sqlite", "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES&wait=SECONDS]", open_uri },
     };
     static const li_part part = { sizeof part, 1, 0, "sqlite", "SQLite " SQLITE_VERSION, schemes, 1, NULL, NULL, NULL, open_jobs, NULL };
 
