@@ -63,7 +63,7 @@ typedef struct li_failed_event {
     const char *function;
     const char *qualifier;       /* as requested; "" for none */
     const char *error_type;      /* of the last attempt; "" if the event ended without one */
-    const char *error_message;   /* its first 1024 bytes, or why the event ended without an attempt */
+    const char *error_message;   /* up to 1024 bytes from both of its ends, or why the event ended without an attempt */
     li_slice payload;
     uint64_t accepted_ms;        /* Unix milliseconds of the engine */
     uint64_t failed_ms;

@@ -124,7 +124,7 @@ typedef struct li_job {
     uint64_t payload_len;      /* of the whole payload */
     li_slice unique_key;       /* empty if it has none */
     const char *error_type;    /* of the last failed attempt; "" before the first */
-    const char *error_message; /* its first 1024 bytes */
+    const char *error_message; /* up to 1024 bytes; a longer one loses its middle */
     uint64_t accepted_ms;
     uint64_t due_ms;        /* when its next attempt is due, or the running one was; 0 for a failed job */
     uint64_t failed_ms;     /* when the last failed attempt ended; 0 before the first */

@@ -20,6 +20,7 @@ enum { LI_LOGGER_FAILURES = 2 };
 
 /* One event is one line: text has no line end; control bytes and invalid UTF-8 come escaped (REL-84). A line of a handler that has more
  * than 256 KB arrives as several lines. Any other message is cut at about that size, and then ends in "[truncated]".
+ * A handler's error message loses its middle instead.
  * Any thread, many at once; must not call the engine. */
 typedef struct li_logger_ops {
     size_t size;

@@ -72,6 +72,39 @@ static inline size_t lii_utf8_cut(const char *text, size_t len, size_t max)
     return ((unsigned char)text[n] & 0xC0) == 0x80 ? max : n;
 }
 
+/* text has len bytes, at least 16: the first len / 2 of a longer text, and then its last ones. This marks the gap without splitting a
+ * character, adds a NUL, and returns the new length, which is at most len. */
+static inline size_t lii_utf8_join_ends(char *text, size_t len)
+{
+    static const char gap[] = " [...] ";
+    const size_t gap_len = sizeof gap - 1;
+    size_t head = lii_utf8_cut(text, len, len / 2 - 1), tail = len / 2 - 1 + gap_len;
+
+    for (int i = 0; i < 3 && tail < len && ((unsigned char)text[tail] & 0xC0) == 0x80; i++)
+        tail++;
+    memcpy(text + head, gap, gap_len);
+    memmove(text + head + gap_len, text + tail, len - tail);
+    len = head + gap_len + len - tail;
+    text[len] = '\0';
+    return len;
+}
+
+/* Copies an error message with a NUL, and returns its length. A message that is too long loses its middle, because some languages put
+ * the cause first and others last. out_size is more than 16, and out may be text. */
+static inline size_t lii_utf8_shorten(const char *text, size_t len, char *out, size_t out_size)
+{
+    const size_t most = out_size - 1, tail_len = most - most / 2;
+
+    if (len <= most) {
+        memmove(out, text, len);
+        out[len] = '\0';
+        return len;
+    }
+    memmove(out, text, most / 2);
+    memmove(out + most / 2, text + len - tail_len, tail_len);
+    return lii_utf8_join_ends(out, most);
+}
+
 /* The length of the white space character that begins a C string, or 0. White space is what Python's str.strip removes, because boto3 and the
  * SAM CLI read their files with it. It includes line ends and the no-break space. */
 static inline size_t lii_utf8_space(const char *text)

@@ -119,7 +119,7 @@ static void print_row(lii_json_value job, int columns, int64_t now_ms)
         printf("  ");
         cli_print_text(cli_member(job, "error_type"), ERROR_COLUMNS);
         printf("%s", has_text(job, "error_type") ? ": " : "");
-        cli_print_text(cli_member(job, "error_message"), ERROR_COLUMNS);
+        cli_print_error(cli_member(job, "error_message"));
     }
     putchar('\n');
 }

@@ -116,6 +116,17 @@ void cli_print_text(lii_json_value text, int width)
     free(out);
 }
 
+void cli_print_error(lii_json_value text)
+{
+    char line[LINE + 1];
+    size_t len = text.type == LII_JSON_STRING ? lii_json_text_shorten(text, line, sizeof line) : 0;
+
+    for (size_t i = 0; i < len; i++)
+        if (line[i] == '\n' || line[i] == '\r' || line[i] == '\t')
+            line[i] = ' ';
+    put(line, len);
+}
+
 /* Where a line ends: at its newline, else before the last word that does not fit; *next: where the following one
  * begins. */
 static size_t line_of(const char *text, size_t len, int room, size_t *next)

@@ -5,6 +5,7 @@
 
 #include "base/cold.h"
 #include "base/slice.h"
+#include "base/utf8.h"
 #include "json/plain.h"
 
 typedef const unsigned char *bytes;
@@ -282,6 +283,31 @@ size_t lii_json_text(lii_json_value string, char *out, size_t out_size)
         needed += len;
     }
     return needed;
+}
+
+size_t lii_json_text_shorten(lii_json_value string, char *out, size_t out_size)
+{
+    const size_t most = out_size - 1;
+    size_t left = lii_json_text(string, out, most), at = most / 2, len;
+    const char *piece;
+    bytes p, end;
+    char few[4];
+
+    if (left <= most) {
+        out[left] = '\0';
+        return left;
+    }
+    inside(string, &p, &end);
+    while ((piece = next_piece(&p, end, 0, few, &len)) != NULL) {
+        left -= len;
+        if (left < most - at) {  /* the rest of the string does not fill out, so the end of this piece is kept */
+            size_t n = most - at - left;
+
+            memcpy(out + at, piece + len - n, n);
+            at += n;
+        }
+    }
+    return lii_utf8_join_ends(out, most);
 }
 
 size_t lii_json_unescape(const char *raw, size_t len, char *out)

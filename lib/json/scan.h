@@ -54,6 +54,8 @@ int lii_json_next(lii_json_value container, size_t *at, lii_json_value *key, lii
 /* A string's text unescaped into out: the length it needs (may be more than out_size; then out is cut). Lone surrogates
  * become U+FFFD. */
 size_t lii_json_text(lii_json_value string, char *out, size_t out_size);
+/* lii_utf8_shorten for the unescaped text of a string. */
+size_t lii_json_text_shorten(lii_json_value string, char *out, size_t out_size);
 /* A string without its quotes (len raw bytes) unescaped into out, which has room for len: the length. A lone surrogate
  * becomes the three bytes that UTF-8 would have for it, and so equals nothing else. */
 size_t lii_json_unescape(const char *raw, size_t len, char *out);

@@ -259,12 +259,10 @@ static void describe_error(const lii_ending *e, char *out, size_t out_size)
                  "or allow_recursion in C++");
         return;
     }
-    lii_record_error_message(e, out, out_size);
+    lii_record_error_ends(e, out);
     if (out[0])
         return;
-    if (e->has_response && e->response_len > 0)
-        snprintf(out, out_size, "%.*s", (int)(e->response_len < 1024 ? e->response_len : 1024), e->response);
-    else if (e->condition == LI_CONDITION_EVENT_AGE_EXCEEDED)
+    if (e->condition == LI_CONDITION_EVENT_AGE_EXCEEDED)
         snprintf(out, out_size, "the event reached its maximum age while it waited");
     else if (e->condition == LI_CONDITION_ZERO_CONCURRENCY)
         snprintf(out, out_size, "the function's reserved concurrency is 0");

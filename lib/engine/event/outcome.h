@@ -51,6 +51,9 @@ void lii_delivery_begin(li_engine *engine, const lii_ending *ending);
 void lii_delivery_begin_again(lii_lane *lane, const li_lease *lease); /* its outcome was written before a crash */
 li_status lii_record_make(const li_engine *engine, const lii_ending *ending, uint64_t time_ms, int is_raw,
                           lii_buf *out);
+/* The error message for a stored job, or else its whole error document, with both ends. out has more than 1024 bytes. */
+void lii_record_error_ends(const lii_ending *ending, char *out);
+/* The first kilobyte of the error message, which AWS gives a dead letter. */
 void lii_record_error_message(const lii_ending *ending, char *out, size_t out_size);
 
 /* ---- failed.c: events that have failed for good, in the store */

@@ -1,5 +1,6 @@
 /* record.c - pure: the invocation record of a finished event, and what a dead letter says of its error. */
 #include "base/base64.h"
+#include "base/utf8.h"
 #include "engine/event/event.h"
 #include "json/scan.h"
 #include "json/write.h"
@@ -110,6 +111,23 @@ static size_t incomplete_end(const char *text, size_t len)
 }
 
 enum { MESSAGE_MAX = 1024 };
+
+void lii_record_error_ends(const lii_ending *e, char *out)
+{
+    out[0] = '\0';
+    if (e->error_message)
+        lii_utf8_shorten(e->error_message, strlen(e->error_message), out, MESSAGE_MAX + 1);
+    if (out[0] || !e->has_response || e->response_len == 0)
+        return;
+    if (lii_json_check(e->response, e->response_len, LII_JSON_DEPTH, NULL) == 0) {
+        lii_json_value message = lii_json_get(lii_json_root(e->response, e->response_len), "errorMessage", LI_Z);
+
+        if (message.type == LII_JSON_STRING)
+            lii_json_text_shorten(message, out, MESSAGE_MAX + 1);
+    }
+    if (!out[0])
+        lii_utf8_shorten(e->response, e->response_len, out, MESSAGE_MAX + 1);
+}
 
 void lii_record_error_message(const lii_ending *e, char *out, size_t out_size)
 {

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/private.h"
+#include "base/utf8.h"
 #include "engine/base/history.h"
 #include "engine/invocation/invocation.h"
 #include "json/scan.h"
@@ -170,6 +171,8 @@ void lii_log_failure(li_invocation *inv, const char *what)
     lii_buf_init(&cause, &inv->engine->allocator);
     add_member(&cause, document, "errorType");
     add_member(&cause, document, "errorMessage");
+    if (cause.len > LII_LOG_LINE)
+        cause.len = lii_utf8_shorten(cause.data, cause.len, cause.data, LII_LOG_LINE);
     if (cause.len > 0 && cause.status == LI_OK)  /* any other error document is shown as it is */
         shown = lii_slice(cause.data, cause.len);
     lii_log(logger, LI_LOG_ERROR, "%s %s: %s failed: %.*s", inv->function->name, li_invocation_get_request_id(inv), what,

@@ -93,9 +93,10 @@ static void take_failure(const lii_consumer *c, lii_task *task, tally *t)
 
 static void show_error(lii_blockage *blockage, const char *prefix, const char *error)
 {
-    size_t len = lii_utf8_cut(error, strlen(error), sizeof blockage->error - strlen(prefix) - 1);
+    size_t at = strlen(prefix);
 
-    snprintf(blockage->error, sizeof blockage->error, "%s%.*s", prefix, (int)len, error);
+    memcpy(blockage->error, prefix, at);
+    lii_utf8_shorten(error, strlen(error), blockage->error + at, sizeof blockage->error - at);
 }
 
 static void take_refusal(lii_consumer *c, lii_task *task, tally *t)

@@ -53,10 +53,14 @@ static int go_on_after(lii_runner *r, runner_step step, uint64_t wait_ms)
 
 void lii_task_set_result(const lii_consumer *c, lii_task *task, lii_task_outcome outcome, const char *error)
 {
+    char text[LII_TASK_ERROR_MOST + 1];
+    size_t len;
+
     task->result.outcome = outcome;
-    if (error)
-        task->result.error =
-            lii_copy_text(c->poller->allocator, error, lii_utf8_cut(error, strlen(error), LII_TASK_ERROR_MOST));
+    if (!error)
+        return;
+    len = lii_utf8_shorten(error, strlen(error), text, sizeof text);
+    task->result.error = lii_copy_text(c->poller->allocator, text, len);
 }
 
 void lii_task_post(lii_consumer *c, lii_task *task)
@@ -73,12 +77,12 @@ void lii_task_post(lii_consumer *c, lii_task *task)
 static void note_function_error(const lii_runner *r, const li_invoke_result *result)
 {
     lii_json_value message = lii_json_get(lii_json_root(result->payload, result->payload_len), "errorMessage", LI_Z);
-    char text[LII_TASK_ERROR_MOST + 8] = "";
+    char text[LII_TASK_ERROR_MOST + 1] = "";
 
     if (message.type == LII_JSON_STRING)
-        lii_json_text(message, text, sizeof text - 1);
+        lii_json_text_shorten(message, text, sizeof text);
     if (!text[0])
-        snprintf(text, sizeof text, "%.*s", (int)result->payload_len, result->payload);
+        lii_utf8_shorten(result->payload, result->payload_len, text, sizeof text);
     lii_task_set_result(r->consumer, r->task, LII_TASK_FAILED, text);
 }
 

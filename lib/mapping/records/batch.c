@@ -207,13 +207,11 @@ static void tell_mapping(li_invocation *invocation, const char *message, int has
     lii_records_loan *loan = lock_records_loan(invocation);
 
     if (loan) {
-        size_t len = lii_utf8_cut(message, strlen(message), sizeof loan->error - 1);
+        size_t len = lii_utf8_shorten(message, strlen(message), loan->error, sizeof loan->error);
 
         loan->has_unreported = has_unreported;
-        memcpy(loan->error, message, len);
-        loan->error[len] = '\0';
         for (size_t i = 0; i < len; i++) /* it becomes part of one log line */
-            if ((unsigned char)message[i] < ' ')
+            if ((unsigned char)loan->error[i] < ' ')
                 loan->error[i] = ' ';
     }
     lii_loan_unlock(invocation);

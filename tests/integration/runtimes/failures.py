@@ -172,7 +172,7 @@ def test_a_line_of_256_kb_is_whole_and_a_longer_one_is_split(p):
     assert "".join(parts) == "€" * 200000 + "END" and max(len(part.encode()) for part in parts) <= LINE
     p.host.invoke("App", {"do": "raise", "n": 2 * LINE})
     line = p.wait("invocation failed: ValueError")
-    assert line.endswith("m [truncated]") and len(line) > LINE
+    assert "m [...] m" in line and len(line) > LINE
 
 
 def test_all_output_of_the_initialisation_is_printed(p):
