@@ -167,6 +167,17 @@ static li_status read_list(reader *r)
     }
 }
 
+/* Sunday is in the range twice, so a step must not wrap around. */
+unsigned lii_cron_crontab_weekdays(li_slice text)
+{
+    const field weekdays = { 0, 7, fields[WEEKDAYS].names, 1, memchr(text.ptr, '/', text.len) == NULL, "" };
+    reader r = { .e = text, .end = text.len, .f = &weekdays };
+
+    if (read_list(&r) != LI_OK)
+        return 0;
+    return (unsigned)((r.set[0] | r.set[0] >> 7) & 0x7F);
+}
+
 /* L, LW, L-n and nW; anything else is a list. */
 static li_status read_days(reader *r, lii_cron_days *days)
 {

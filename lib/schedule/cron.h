@@ -29,6 +29,13 @@ typedef struct lii_cron_days {
 /* Parse the six fields that stand in bytes at to end of the expression. Errors as li_schedule_new. */
 li_status lii_cron_read(li_slice expression, size_t at, size_t end, int is_strict, int is_rule, lii_cron *cron, li_error *err);
 
+/* Reads the day-of-week field of a crontab, in which 0 and 7 are Sunday. Returns bit 0 for Sunday to bit 6 for Saturday, or 0 if the
+ * field is invalid. */
+unsigned lii_cron_crontab_weekdays(li_slice text);
+
+/* crontab.c: if the invalid expression has five fields, this replaces the message of err with one that shows its form with six. */
+void lii_crontab_explain(li_slice expression, int is_strict, li_error *err);
+
 /* Fill days from the rule, and take the years away that have no such day. */
 void lii_cron_fill(lii_cron *cron, const lii_cron_days *days);
 

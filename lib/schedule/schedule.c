@@ -296,8 +296,11 @@ li_status li_schedule_new(const li_allocator *allocator, const char *expression,
     s->end_s = o.end_s;
     s->created_s = o.created_s;
     status = lii_zones_get(o.zones, &s->allocator, o.zone, &s->zone, err);
-    if (status == LI_OK)
+    if (status == LI_OK) {
         status = parse(s, lii_slice(expression, expression_len), &o, err);
+        if (status != LI_OK)
+            lii_crontab_explain(lii_slice(expression, expression_len), o.is_strict, err);
+    }
     if (status == LI_OK)
         *schedule = s;
     else

@@ -312,6 +312,20 @@ static const struct near_expression {
     { "rate(5\302\240minutes)", 6, "non-ASCII" },
     { "cron(0\302\2409 ? * MON-FRI *)", 6, "non-ASCII" },
     { "cron(0 9 ? * MON\342\200\223FRI *)", 16, "non-ASCII" },
+    { "0 3 * * *", 0, "write cron(0 3 * * ? *)" },
+    { "cron(*/5 * 1,15 * *)", 19, "write cron(*/5 * 1,15 * ? *)" },
+    { "cron(0 10 * * ?)", 15, "write cron(0 10 * * ? *)" },
+    { "30 9 * * 1-5", 0, "write cron(30 9 ? * MON-FRI *)" },
+    { "0 0 * * 0", 0, "write cron(0 0 ? * SUN *)" },
+    { "0 0 * * 5-7", 0, "write cron(0 0 ? * SUN,FRI-SAT *)" },
+    { "0 0 * 6 */2", 0, "write cron(0 0 ? 6 SUN,TUE,THU,SAT *)" },
+    { "0 0 * * sat-sun", 0, "write cron(0 0 ? * SUN,SAT *)" },
+    { "0 0 ? * 2", 0, "write cron(0 0 ? * 2 *), in which weekday 1 is Sunday" },
+    { "30 4 1,15 * 5", 0, "two schedules, cron(30 4 1,15 * ? *) and cron(30 4 ? * FRI *)" },
+    { "0 0 */2 * 1", 0, "one day field must be ?" },
+    { "0 0 * * 8", 0, "one day field must be ?" },
+    { "0 24 * * *", 0, "one day field must be ?" },
+    { "once a day at three", 0, "it must begin with" },
 };
 
 START_TEST(test_an_expression_that_is_nearly_right_is_told_what_is_wrong)
