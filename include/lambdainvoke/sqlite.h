@@ -147,7 +147,7 @@ LI_API li_status li_sqlite_export(const char *path, size_t path_len, li_sqlite_r
  * Errors: as li_sqlite_check; LI_E_CONFLICT to exists; LI_E_NOSPC. A half copy is removed. Threads: any. Since 0.1. */
 LI_API li_status li_sqlite_backup(const char *path, size_t path_len, const char *to, size_t to_len, li_error *err);
 
-/* The part, for li_part_open: "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES]". */
+/* The part, for li_part_open: "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES&wait=SECONDS]". */
 LI_API const li_part *li_part_sqlite(void);
 
 #ifdef __cplusplus

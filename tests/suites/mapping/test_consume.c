@@ -25,7 +25,7 @@ static li_local_stream *stream;
 static li_local_queue *queue;
 static int kind, n_records, n_released;
 static sent records[RECORDS_MOST];
-static char uuid[LI_ID_TEXT_SIZE], log_text[20000], dead_error[200];
+static char uuid[LI_ID_TEXT_SIZE], log_text[20000], dead_error[1200];
 static li_status dead_status;
 
 static uint64_t now_ms(void)
@@ -342,6 +342,34 @@ START_TEST(test_a_dead_letter_has_its_bytes_origin_and_error)
 }
 END_TEST
 
+static int32_t fail_at_length(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    char message[5000];
+
+    (void)user;
+    snprintf(message, sizeof message, "first %04000d last", 0);
+    MUST(li_invocation_no_retry(invocation));
+    if (record->value.ptr[0] == '0')
+        return li_batch_fail(invocation, record, message);
+    MUST(li_invocation_fail(invocation, "Error", message));
+    return LI_FAILED;
+}
+
+START_TEST(test_a_long_error_keeps_both_ends)
+{
+    begin(TOPIC);
+    options.on_dead_letter = take_dead_letter;
+    consume_with(fail_at_length);
+    for (int i = 0; i < 2; i++) {
+        send_record(0);
+        pass(60000);
+        ck_assert_int_eq(records[i].n_dead, 1);
+        ck_assert_msg(strstr(dead_error, "first 0") && strstr(dead_error, "0 last"), "%s", dead_error);
+    }
+    end();
+}
+END_TEST
+
 START_TEST(test_a_record_waits_while_its_dead_letter_fails)
 {
     begin(_i);
@@ -626,6 +654,7 @@ Suite *suite_consume(void)
     tcase_add_test(tcase, test_the_timeout_is_for_one_record);
     tcase_add_test(tcase, test_the_others_go_on_until_the_budget_is_full);
     tcase_add_test(tcase, test_a_dead_letter_has_its_bytes_origin_and_error);
+    tcase_add_test(tcase, test_a_long_error_keeps_both_ends);
     tcase_add_loop_test(tcase, test_a_record_waits_while_its_dead_letter_fails, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_without_a_destination_nothing_is_dropped, 0, N_KINDS);
     tcase_add_test(tcase, test_a_message_is_held_for_less_than_12_hours);
