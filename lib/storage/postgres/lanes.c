@@ -35,6 +35,7 @@ li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *
     lanes->name = copy;
     lanes->name_len = (uint32_t)len;
     lanes->first_until_ms = UINT64_MAX;
+    lanes->due_before_take = UINT64_MAX;
     *number = (uint32_t)q->locked.n_lanes++;
     return LI_OK;
 }

@@ -18,7 +18,7 @@ uint64_t lii_pg_next_due(void *self, uint32_t number)
     lane = number < q->locked.n_lanes ? &q->locked.lanes[number] : NULL;
     is_known = !lane || lane->is_due_known || lane->id == 0;
     if (lane && lane->is_due_known)
-        due = lane->next_due;
+        due = lane->next_due < lane->due_before_take ? lane->next_due : lane->due_before_take;
     if (lane && !is_known) {
         lane->is_due_known = 1;
         lane->next_due = UINT64_MAX;

@@ -8,6 +8,7 @@
  *   schema.c   all statements
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
  *   held.c     puts that wait for a lock of another session, outside those transactions
+ *   take_round.c   all takes that wait become one transaction
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   jobs.c     events by state, and the index of failed ones
  *   lanes.c    lanes, and what is in them
@@ -202,8 +203,9 @@ typedef struct lii_pg_lane {
     lii_pg_event *leases;
     uint64_t from_due; /* a take begins where the last one ended: what ended before may still lie there */
     uint64_t from_key;
-    uint64_t from_start_ms; /* monotonic: when one last began at the start */
-    uint64_t next_due;      /* what next_due says, if it is known */
+    uint64_t from_start_ms;   /* monotonic: when one last began at the start */
+    uint64_t next_due;        /* what next_due says, if it is known */
+    uint64_t due_before_take; /* stands in for next_due while a take asks for it again; otherwise UINT64_MAX */
     int is_due_known;
     int is_woken;     /* the engine was told of due events, and has not come for them yet */
     int is_asked_for; /* the engine knows it */
@@ -394,6 +396,10 @@ struct lii_pg {
             int is_enabled;          /* 0: no keeper would retry them, so a commit waits for all locks */
             int has_warned;
         } held;
+        struct { /* take_round.c: the threads that wait for the next round */
+            struct lii_pg_taker *first, *last;
+            int has_leader;
+        } takers;
     } locked;
     struct {                   /* of who holds keep.lock */
         lii_pg_watched *hosts; /* the others, by number */
@@ -422,6 +428,7 @@ struct lii_pg {
         lii_os_wakeup wakeup;
         atomic_int is_stopping;
         uint64_t look_ms;    /* monotonic: when it next asks for due events and changed settings */
+        uint64_t looked_ms;  /* monotonic: when the last such poll ended */
         uint64_t n_listened; /* keep.n_opened of the connection that listens */
     } watching;
     struct {                 /* of who holds lend.lock */
@@ -557,9 +564,18 @@ uint64_t lii_pg_held_due_locked(const lii_pg *q); /* monotonic: when to call lii
 void lii_pg_held_retry(lii_pg *q);
 int lii_pg_is_held(lii_pg *q, const li_id *id);
 
-/* ---- take.c */
+/* ---- take_round.c */
 li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
                       size_t *n);
+
+/* ---- take.c, list.c */
+uint64_t lii_pg_new_lease_locked(lii_pg *q); /* 0: other hosts may consider this one dead, so it must take nothing */
+void lii_pg_lose_take(lii_pg *q, uint64_t lease); /* frees the rows with this lease for the next take */
+/* Reads the intact rows of a take, in order. events has room for all rows. After LI_E_NOMEM, *n is 0. */
+li_status lii_pg_read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
+                             size_t *n);
+/* After LI_E_NOMEM, the events go back to the queue. */
+li_status lii_pg_lease_all_locked(lii_pg *q, lii_pg_event **events, size_t n, uint64_t until_ms, li_lease *leases);
 li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t until_ms, li_lease *lease);
 uint64_t lii_pg_next_due(void *self, uint32_t number);
 void lii_pg_each(void *self, uint32_t number,
@@ -570,6 +586,7 @@ li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);
 uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number); /* in the database; 0: none */
 /* Two arguments more: leases and hosts whose events are free, beside those that nobody took. */
 void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2]);
+void lii_pg_begin_free(lii_pg *q, lii_buf arrays[2]); /* the same arrays, for several calls */
 void lii_pg_end_free(lii_buf arrays[2]);
 uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail,
                     uint32_t tail_len);

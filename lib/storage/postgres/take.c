@@ -1,4 +1,4 @@
-/* take.c - events are leased, found and listed. */
+/* take.c - turns rows into leased events, for take_round.c, and takes a single event by its ID. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,8 +12,6 @@ uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint3
 
     return sum ^ lii_crc_by_words(&q->crc, 0, tail, tail_len) * 5 ^ payload_len;
 }
-
-enum { FROM_START_MS = 1000, MOST = 256 }; /* events of one take */
 
 /* ---- rows become events */
 
@@ -89,8 +87,7 @@ static void set_aside(lii_pg *q, lii_pg_event *e)
     lii_pg_note(q, LI_QUEUE_NOTE_QUARANTINED, &id, name, "checksum mismatch");
 }
 
-/* All rows of a take, in order; events has room for them. LI_E_NOMEM: none. */
-static li_status read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
+li_status lii_pg_read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
                              size_t *n)
 {
     int i;
@@ -122,8 +119,8 @@ static li_status read_events(lii_pg *q, const PGresult *result, uint32_t lane, u
 
 /* ---- the take */
 
-/* Rows that nobody holds: hosts that are gone had them, or takes of ours whose answer never came. */
-void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2])
+/* A leased row is free if its host is gone, or if the response to our own take was lost. */
+void lii_pg_begin_free(lii_pg *q, lii_buf arrays[2])
 {
     size_t i;
 
@@ -137,6 +134,11 @@ void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2])
     for (i = 0; i < q->locked.n_gone; i++)
         lii_pg_array_add_number(&arrays[1], q->locked.gone[i]);
     pthread_mutex_unlock(&q->lock);
+}
+
+void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2])
+{
+    lii_pg_begin_free(q, arrays);
     lii_pg_add_array(call, &arrays[0]);
     lii_pg_add_array(call, &arrays[1]);
 }
@@ -147,16 +149,14 @@ void lii_pg_end_free(lii_buf arrays[2])
     lii_buf_fini(&arrays[1]);
 }
 
-/* Who may have been taken for dead takes nothing until it knows better. */
-static uint64_t new_lease_locked(lii_pg *q)
+uint64_t lii_pg_new_lease_locked(lii_pg *q)
 {
     if (q->locked.id == 0 || (atomic_load(&q->has_keeper) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2))
         return 0;
     return (uint64_t)q->locked.id << LII_PG_HOST_SHIFT | ++q->locked.next_lease;
 }
 
-/* What it took is free for the next one. */
-static void lose_take(lii_pg *q, uint64_t lease)
+void lii_pg_lose_take(lii_pg *q, uint64_t lease)
 {
     pthread_mutex_lock(&q->lock);
     if (q->locked.n_lost_takes == LII_PG_LOST_TAKES)
@@ -166,15 +166,11 @@ static void lose_take(lii_pg *q, uint64_t lease)
     pthread_mutex_unlock(&q->lock);
 }
 
-/* Hand them out. LI_E_NOMEM: they wait again. */
-static li_status lease_all(lii_pg *q, lii_pg_event **events, size_t n, uint64_t until_ms, li_lease *leases)
+li_status lii_pg_lease_all_locked(lii_pg *q, lii_pg_event **events, size_t n, uint64_t until_ms, li_lease *leases)
 {
-    li_status status;
-    size_t i;
+    li_status status = lii_pg_slots_reserve_locked(q, n);
 
-    pthread_mutex_lock(&q->lock);
-    status = lii_pg_slots_reserve_locked(q, n);
-    for (i = 0; i < n; i++) {
+    for (size_t i = 0; i < n; i++) {
         if (status == LI_OK) {
             lii_pg_lease_fill(events[i], lii_pg_lease_begin_locked(q, events[i], until_ms), &leases[i]);
         } else {
@@ -182,118 +178,7 @@ static li_status lease_all(lii_pg *q, lii_pg_event **events, size_t n, uint64_t 
             lii_pg_changed_locked(q, events[i]);
         }
     }
-    pthread_mutex_unlock(&q->lock);
     return status;
-}
-
-static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
-                           size_t *n)
-{
-    uint64_t lease;
-    uint64_t clock_ms = lii_pg_clock_ms();
-    uint64_t from_due = 0;
-    uint64_t from_key = 0;
-    lii_pg_event *events[MOST];
-    lii_pg_call calls[3];
-    PGresult *results[3];
-    lii_pg_lane *lane;
-    lii_buf taken[2], waits[2];
-    li_status status;
-
-    *n = 0;
-    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
-    lii_pg_call_init(&calls[1], LII_PG_TAKE);
-    lii_pg_call_init(&calls[2], LII_PG_NEXT_DUE);
-    pthread_mutex_lock(&q->lock);
-    lane = &q->locked.lanes[number];
-    lane->is_woken = 0;
-    /* nobody has ever put anything into it, or nothing is due; what other hosts put the keeper finds */
-    if (lane->id == 0 || (atomic_load(&q->is_threaded) && lane->is_due_known && now_ms < lane->next_due)) {
-        pthread_mutex_unlock(&q->lock);
-        return LI_OK;
-    }
-    lease = new_lease_locked(q);
-    if (lease == 0) {
-        pthread_mutex_unlock(&q->lock);
-        return LI_E_BUSY;
-    }
-    if (atomic_load(&q->is_threaded) && clock_ms - lane->from_start_ms < FROM_START_MS) {
-        from_due = lane->from_due;
-        from_key = lane->from_key;
-    } else {
-        lane->from_start_ms = clock_ms;
-    }
-    lane->from_due = from_due;
-    lane->from_key = from_key;
-    lane->is_due_known = 1; /* what is put from now on lowers it */
-    lane->next_due = UINT64_MAX;
-    lii_pg_add_number(&calls[1], lease);
-    lii_pg_add_number(&calls[1], lane->id);
-    lii_pg_add_number(&calls[2], lane->id);
-    pthread_mutex_unlock(&q->lock);
-    lii_pg_add_number(&calls[1], lii_pg_to_db(q, now_ms));
-    lii_pg_add_number(&calls[1], from_due);
-    lii_pg_add_number(&calls[1], from_key);
-    lii_pg_add_number(&calls[1], max);
-    lii_pg_add_number(&calls[2], from_due);
-    lii_pg_add_number(&calls[2], from_key);
-    lii_pg_add_free(q, &calls[1], taken);
-    lii_pg_add_number(&calls[1], q->sharing != NULL);
-    lii_pg_add_free(q, &calls[2], waits);
-    status = lii_pg_ask(q, &q->take, calls, 3, results, NULL);
-    if (status == LI_OK)
-        status = read_events(q, results[1], number, lease, events, n);
-    if (status != LI_OK)
-        lose_take(q, lease);
-    if (status == LI_OK) {
-        pthread_mutex_lock(&q->lock);
-        lane = &q->locked.lanes[number];
-        if (PQntuples(results[2]) > 0 && lii_pg_from_db(q, lii_pg_number(results[2], 0, 0)) < lane->next_due)
-            lane->next_due = lii_pg_from_db(q, lii_pg_number(results[2], 0, 0));
-        if (*n > 0 && lane->from_due == from_due && lane->from_key == from_key) {
-            lane->from_due = events[*n - 1]->row_due;
-            lane->from_key = events[*n - 1]->key;
-        }
-        pthread_mutex_unlock(&q->lock);
-        status = lease_all(q, events, *n, until_ms, leases);
-    }
-    if (status != LI_OK) {
-        *n = 0;
-        pthread_mutex_lock(&q->lock);
-        q->locked.lanes[number].is_due_known = 0;
-        pthread_mutex_unlock(&q->lock);
-    }
-    lii_pg_clear(results, 3);
-    lii_pg_end_free(taken);
-    lii_pg_end_free(waits);
-    return status;
-}
-
-li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
-                      size_t *n)
-{
-    lii_pg *q = self;
-    li_status status = LI_OK;
-    size_t more = 0;
-
-    *n = 0;
-    if (!atomic_load(&q->is_threaded))
-        lii_pg_flush(q); /* nobody else writes what was delayed */
-    if (!atomic_load(&q->has_keeper))
-        lii_pg_beat(q);
-    pthread_mutex_lock(&q->lock);
-    if (number >= q->locked.n_lanes)
-        status = LI_E_NOT_FOUND;
-    else
-        *n = lii_pg_take_expired_locked(q, &q->locked.lanes[number], now_ms, until_ms, max, leases);
-    pthread_mutex_unlock(&q->lock);
-    if (status != LI_OK || *n == max)
-        return status;
-    pthread_mutex_lock(&q->take.lock);
-    status = take_rows(q, number, now_ms, until_ms, max - *n < MOST ? max - *n : MOST, leases + *n, &more);
-    pthread_mutex_unlock(&q->take.lock);
-    *n += more;
-    return *n > 0 ? LI_OK : status;
 }
 
 /* ---- one of them, and what waits */
@@ -359,7 +244,7 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     size_t n = 0;
 
     pthread_mutex_lock(&q->lock);
-    mine = new_lease_locked(q);
+    mine = lii_pg_new_lease_locked(q);
     pthread_mutex_unlock(&q->lock);
     if (mine == 0)
         return LI_E_IO;
@@ -370,11 +255,13 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     pthread_mutex_lock(&q->take.lock);
     status = lii_pg_ask_free(q, &call, &result);
     if (status == LI_OK)
-        status = read_events(q, result, number, mine, event, &n);
+        status = lii_pg_read_events(q, result, number, mine, event, &n);
     if (status != LI_OK)
-        lose_take(q, mine);
+        lii_pg_lose_take(q, mine);
+    pthread_mutex_lock(&q->lock);
     if (status == LI_OK)
-        status = n == 1 ? lease_all(q, event, 1, until_ms, lease) : LI_E_STATE;
+        status = n == 1 ? lii_pg_lease_all_locked(q, event, 1, until_ms, lease) : LI_E_STATE;
+    pthread_mutex_unlock(&q->lock);
     PQclear(result);
     pthread_mutex_unlock(&q->take.lock);
     return status == LI_E_UNKNOWN ? LI_E_IO : status;
