@@ -4,7 +4,8 @@
  *
  * It polls, which finds everything. Each heartbeat includes a poll, and only an engine that runs events polls in between.
  * NOTIFY only shortens the wait for the events that another engine has sent. It is no part of the transaction that stores
- * them, because PostgreSQL commits notifying transactions one at a time. */
+ * them, because PostgreSQL commits notifying transactions one at a time. For the same reason submit() does not notify.
+ * Its caller may send a NOTIFY without a payload, which asks for a poll. */
 #include <poll.h>
 #include <stdlib.h>
 
@@ -132,6 +133,7 @@ static void poll_database(lii_pg *q)
     lii_pg_look_calls(q, calls, arrays);
     status = lii_pg_ask(q, &q->keep, calls, LII_PG_LOOK_CALLS, results, NULL);
     ended_ms = lii_pg_clock_ms();
+    q->watching.looked_ms = ended_ms;
     q->watching.look_ms = UINT64_MAX; /* after an error, the next heartbeat tries again */
     if (status == LI_OK) {
         q->watching.look_ms = ended_ms + LOOK_MS + LOOK_SHARE * (ended_ms - began_ms);
@@ -173,6 +175,12 @@ static void listen_if_useful(lii_pg *q)
     q->watching.n_listened = q->keep.n_opened;
 }
 
+static void poll_by(lii_pg *q, uint64_t ms)
+{
+    if (ms < q->watching.look_ms)
+        q->watching.look_ms = ms;
+}
+
 static void read_notification(lii_pg *q, char *payload)
 {
     uint64_t owner = strtoull(payload, &payload, 10);
@@ -185,8 +193,7 @@ static void read_notification(lii_pg *q, char *payload)
         return;
     report_settings(q, revision, stamp);
     wake_lane(q, lane, 0);
-    if (soon_ms < q->watching.look_ms)
-        q->watching.look_ms = soon_ms;
+    poll_by(q, soon_ms);
 }
 
 static void read_notifications(lii_pg *q)
@@ -196,7 +203,10 @@ static void read_notifications(lii_pg *q)
     if (q->keep.conn && !PQconsumeInput(q->keep.conn))
         lii_pg_disconnect(&q->keep);
     while (q->keep.conn && (notification = PQnotifies(q->keep.conn)) != NULL) {
-        read_notification(q, notification->extra);
+        if (notification->extra[0])
+            read_notification(q, notification->extra);
+        else
+            poll_by(q, q->watching.looked_ms + NOTIFY_MS);
         PQfreemem(notification);
     }
 }

@@ -75,6 +75,36 @@ START_TEST(test_an_idle_sender_makes_only_its_heartbeats)
 }
 END_TEST
 
+static int has_new_line(FILE *log, const char *part)
+{
+    char line[4000];
+
+    clearerr(log);
+    while (fgets(line, sizeof line, log))
+        if (strstr(line, part))
+            return 1;
+    return 0;
+}
+
+/* After a failed poll, the next one is that of the heartbeat, so only the notification can start the second job. */
+START_TEST(test_a_notification_without_a_payload_causes_only_a_poll)
+{
+    FILE *log = open_log_at_end();
+
+    uri_options = "&ttl=3600000&options=-clog_statement%3Dall";
+    open_worker(&one, WORKERS);
+    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}')");
+    WAIT_UNTIL(ask_number("SELECT count(*) FROM lambdainvoke.event") == 0);
+    pg_ask(&server, "ALTER TABLE lambdainvoke.lane RENAME TO hidden");
+    WAIT_UNTIL(has_new_line(log, "\"lambdainvoke.lane\" does not exist"));
+    pg_ask(&server, "ALTER TABLE lambdainvoke.hidden RENAME TO lane");
+    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}'); NOTIFY lambdainvoke");
+    WAIT_UNTIL(one.runs == 2);
+    ck_assert_msg(!has_new_line(log, ".setting"), "the worker has read its settings again");
+    fclose(log);
+}
+END_TEST
+
 static uint64_t n_pending(process *p)
 {
     li_event_counts counts = LI_EVENT_COUNTS_INIT;
@@ -333,6 +363,7 @@ Suite *suite_postgres_idle(void)
     tcase_add_checked_fixture(tcase, set_up, free_processes);
     tcase_set_timeout(tcase, 50);
     tcase_add_loop_test(tcase, test_an_idle_sender_makes_only_its_heartbeats, 0, SENDERS);
+    tcase_add_test(tcase, test_a_notification_without_a_payload_causes_only_a_poll);
     tcase_add_test(tcase, test_a_sudden_backlog_is_counted_in_full);
     tcase_add_loop_test(tcase, test_a_failing_query_does_not_stop_the_others, 0, sizeof failures / sizeof failures[0]);
     tcase_add_loop_test(tcase, test_an_idle_worker_does_not_search_each_lane, 0, 2);
