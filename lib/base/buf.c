@@ -80,7 +80,7 @@ li_status lii_buf_add_byte(lii_buf *buf, char byte)
     return lii_buf_add(buf, &byte, 1);
 }
 
-LII_COLD li_status lii_buf_add_u64(lii_buf *buf, uint64_t number)
+li_status lii_buf_add_u64(lii_buf *buf, uint64_t number)
 {
     char digits[20];
     size_t at = sizeof digits;

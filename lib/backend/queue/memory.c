@@ -192,8 +192,8 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
         l->bytes -= lii_memory_bytes(e);
         bytes += lii_memory_bytes(e);
         events++;
-        if (q->locked.errors.count > 0)
-            lii_memory_forget_error(q, e);
+        if (e->error)
+            lii_free(&q->allocator, e->error);
         if (!q->locked.pins || !lii_memory_is_kept(q, e))
             lii_memory_recycle(q, e, &out);
     }
@@ -334,7 +334,7 @@ static LII_COLD void queue_free(void *self)
 
         lii_memory_expire(q, l, UINT64_MAX);
         while ((out = lii_memory_pop_due(l, UINT64_MAX)) != NULL) {
-            lii_memory_forget_error(q, out);
+            lii_free(&q->allocator, out->error);
             lii_free(&q->allocator, out);
         }
         lii_set_fini(&l->later, NULL, NULL);
@@ -343,7 +343,6 @@ static LII_COLD void queue_free(void *self)
     lii_free(&q->allocator, q->locked.lanes);
     lii_free(&q->allocator, q->locked.slots);
     lii_table_fini(&q->locked.names);
-    lii_table_fini(&q->locked.errors);
     lii_block_fini(&q->in.blocks, &q->allocator);
     pthread_mutex_destroy(&q->in.lock);
     pthread_mutex_destroy(&q->lock);
@@ -387,7 +386,6 @@ LII_COLD li_status li_queue_memory_new(const li_allocator *allocator, li_queue *
         return LI_E_NOMEM;
     }
     lii_table_init(&q->locked.names, &q->allocator);
-    lii_table_init(&q->locked.errors, &q->allocator);
     queue->ops = &memory_ops;
     queue->self = q;
     return LI_OK;

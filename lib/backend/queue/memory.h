@@ -38,6 +38,7 @@ typedef struct lii_memory_event {
         };
         lii_set_node node;                 /* in a lane's set */
     };
+    struct lii_memory_error *error;        /* of note_error; NULL: none */
 } lii_memory_event;
 
 _Static_assert(offsetof(lii_memory_event, sequence) == offsetof(lii_memory_event, node) + offsetof(lii_set_node, sequence),
@@ -129,7 +130,6 @@ typedef struct lii_memory_queue {
         uint32_t free_slot;
         uint32_t reserved;
         lii_memory_pin *pins;
-        lii_table errors;        /* request ID -> the text of note_error (memory_manage.c) */
     } locked;
 } lii_memory_queue;
 
@@ -224,7 +224,6 @@ li_status lii_memory_list(void *self, uint32_t number, int32_t state, uint64_t n
                           li_queue_visitor each, void *user);
 li_status lii_memory_get(void *self, uint32_t number, const li_id *id, li_queue_visitor each, void *user);
 void lii_memory_note_error(void *self, uint64_t token, const char *text, size_t len);
-void lii_memory_forget_error(lii_memory_queue *queue, const lii_memory_event *event);
 li_status lii_memory_follow_dates(void *self, int64_t offset_ms);             /* lii_dates.follow */
 
 #endif

@@ -6,36 +6,30 @@
 
 /* ---- last errors */
 
-typedef struct last_error {
-    li_id id;
+typedef struct lii_memory_error {
     size_t len;
     char text[];
-} last_error;
-
-void lii_memory_forget_error(lii_memory_queue *q, const lii_memory_event *e)
-{
-    lii_free(&q->allocator, lii_table_remove(&q->locked.errors, (const char *)e->header.id.bytes, sizeof(li_id)));
-}
+} lii_memory_error;
 
 void lii_memory_note_error(void *self, uint64_t token, const char *text, size_t len)
 {
     lii_memory_queue *q = self;
-    last_error *error = lii_alloc(&q->allocator, sizeof *error + len);
+    lii_memory_error *error = lii_alloc(&q->allocator, sizeof *error + len);
+    lii_memory_error *unused = error;
     uint32_t number;
 
-    pthread_mutex_lock(&q->lock);
-    number = lii_memory_lease_find(q, token);
-    if (number != 0)
-        lii_memory_forget_error(q, q->locked.slots[number].event);
-    if (number != 0 && error) {
-        error->id = q->locked.slots[number].event->header.id;
+    if (error) {
         error->len = len;
         memcpy(error->text, text, len);
-        if (lii_table_put(&q->locked.errors, (const char *)error->id.bytes, sizeof(li_id), error, NULL) == LI_OK)
-            error = NULL;
+    }
+    pthread_mutex_lock(&q->lock);
+    number = lii_memory_lease_find(q, token);
+    if (number != 0) {
+        unused = q->locked.slots[number].event->error;
+        q->locked.slots[number].event->error = error;
     }
     pthread_mutex_unlock(&q->lock);
-    lii_free(&q->allocator, error);
+    lii_free(&q->allocator, unused);
 }
 
 /* ---- one event */
@@ -119,9 +113,9 @@ li_status lii_memory_take_id(void *self, uint32_t number, const li_id *id, uint6
     return status;
 }
 
-static void visit(const lii_memory_queue *q, lii_memory_event *e, int is_leased, li_queue_visitor each, void *user)
+static void visit(lii_memory_event *e, int is_leased, li_queue_visitor each, void *user)
 {
-    const last_error *error = lii_table_get(&q->locked.errors, (const char *)e->header.id.bytes, sizeof(li_id));
+    const lii_memory_error *error = e->error;
     const li_queue_entry entry = { .size = sizeof entry,
                                    .header = e->header,
                                    .payload = lii_piece(lii_memory_payload(e), e->header.payload_len),
@@ -140,7 +134,7 @@ li_status lii_memory_get(void *self, uint32_t number, const li_id *id, li_queue_
     lii_memory_event *e = l ? find(q, l, id, &is_leased) : NULL;
 
     if (e)
-        visit(q, e, is_leased, each, user);
+        visit(e, is_leased, each, user);
     pthread_mutex_unlock(&q->lock);
     return e ? LI_OK : LI_E_NOT_FOUND;
 }
@@ -229,7 +223,7 @@ li_status lii_memory_list(void *self, uint32_t number, int32_t state, uint64_t n
         if (!node)
             break;
         *cursor = lii_set_position(node);
-        visit(q, lii_memory_event_of(node), state == LI_JOB_RUNNING, each, user);
+        visit(lii_memory_event_of(node), state == LI_JOB_RUNNING, each, user);
     }
     if (l && state == LI_JOB_RUNNING)
         remove_leased(q, l);

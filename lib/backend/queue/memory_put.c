@@ -242,6 +242,7 @@ static size_t block_bytes(const li_queue_event *given)
 static void fill(lii_memory_event *e, const li_queue_event *given)
 {
     e->header = given->header;
+    e->error = NULL;
     if (given->header.payload_len)
         memcpy(lii_memory_payload(e), given->payload, given->header.payload_len);
     if (given->header.tail_len)

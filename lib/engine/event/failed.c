@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "engine/event/event.h"
+#include "json/write.h"
 
 enum { REMOVALS = 64 }; /* events that one write removes */
 
@@ -287,9 +288,9 @@ static lii_failed_origin origin_of(const lii_ending *e)
     return origin;
 }
 
-static li_status write_row(const lii_ending *e, lii_failed_origin origin, lii_buf *out)
+static li_status write_row(const lii_ending *e, lii_buf *out)
 {
-    lii_failed_row row = { .condition = e->condition, .origin = origin };
+    lii_failed_row row = { .condition = e->condition, .origin = origin_of(e) };
 
     snprintf(row.function, sizeof row.function, "%s", e->lane->function->name);
     snprintf(row.qualifier, sizeof row.qualifier, "%s", e->lane->qualifier);
@@ -314,10 +315,31 @@ li_status lii_failed_encode(const lii_ending *e, lii_failed_rows *rows)
     rows->payload_len = e->payload_len;
     lii_buf_init(&rows->row, allocator);
     lii_buf_init(&rows->input, allocator);
-    status = write_row(e, origin_of(e), &rows->row);
+    status = write_row(e, &rows->row);
     if (status != LI_OK)
         return status;
     return lii_failed_input_write(payload, lii_slice(e->tenant, LI_Z), unique_key, &rows->input);
+}
+
+/* Writes only the members of a row that the event itself does not have. inspect.c reads them. */
+static li_status write_last_error(const lii_ending *e, lii_buf *out)
+{
+    enum { USUAL_SIZE = 256 };
+    lii_failed_row row;
+    lii_json_writer w;
+
+    row.error_type[0] = '\0';
+    if (e->has_response && e->response_len > 0)
+        lii_failed_row_set_type(&row, lii_piece(e->response, e->response_len));
+    describe_error(e, row.error_message, sizeof row.error_message);
+    lii_buf_reserve(out, USUAL_SIZE);
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "errorType", row.error_type, LI_Z);
+    lii_json_member_string(&w, "errorMessage", row.error_message, LI_Z);
+    lii_json_member_u64(&w, "failedMs", li_engine_now_ms(e->lane->engine));
+    lii_json_close(&w, '}');
+    return out->status;
 }
 
 void lii_failed_note_error(const lii_ending *e)
@@ -328,7 +350,7 @@ void lii_failed_note_error(const lii_ending *e)
     if (!engine->queue_ops.note_error)
         return;
     lii_buf_init(&row, &engine->allocator);
-    if (write_row(e, (lii_failed_origin){ 0, 0 }, &row) == LI_OK)
+    if (write_last_error(e, &row) == LI_OK)
         engine->queue_ops.note_error(engine->queue, e->token, row.data, row.len);
     lii_buf_fini(&row);
 }
