@@ -48,7 +48,7 @@ LII_COLD uint64_t lii_credits_lend(void *user, const char *name, uint64_t n)
             if (atomic_load_explicit(&engine->n_blocked, memory_order_relaxed) > 0)
                 engine->slot_users->slot_free_locked(function);
         }
-        used = function->locked.reserved > 0 ? function->locked.credits : 0;
+        used = function->locked.reserved > 0 ? function->locked.credits + function->locked.n_claimed : 0;
     }
     pthread_mutex_unlock(&engine->lock);
     lii_envs_retire_list(retired, LI_RETIRE_UPDATED);

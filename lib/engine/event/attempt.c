@@ -439,8 +439,8 @@ static LII_COLD int is_delayed(lii_lane *lane, const li_lease *lease, uint64_t n
     return 1;
 }
 
-/* Starts an event, ends it or gives it back. After NO_SLOT, its lane waits. */
-static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, void (*done)(li_invocation *inv))
+/* Starts an event, ends it or gives it back. After NO_SLOT, its lane waits. batch is NULL for a suspect. */
+static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, lii_batch *batch, void (*done)(li_invocation *inv))
 {
     char version[24];
     li_slice trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
@@ -468,12 +468,14 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, vo
         lii_lease_give_back(lane, lease);
         return NO_SLOT;
     }
+    if (batch)
+        lii_claim_release(batch);
     return attempt_start(lane, lease, env, now_ms, trace, done);
 }
 
 LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease)
 {
-    return !lii_lease_end_if_over(lane, lease) && attempt(lane, lease, lii_suspect_done) == STARTED;
+    return !lii_lease_end_if_over(lane, lease) && attempt(lane, lease, NULL, lii_suspect_done) == STARTED;
 }
 
 /* ---- all that a lane took at once */
@@ -515,6 +517,8 @@ void lii_batch_run(lii_batch *batch, int what)
     for (; batch->at < batch->n; batch->at++) {
         const li_lease *lease = &batch->leases[batch->at];
 
+        if (lii_lease_stored_state(lease) == LII_LEASE_SUSPECT) /* its handler may run inside lii_suspect_add */
+            lii_claim_release(batch);
         if (lii_lease_end_if_over(lane, lease))
             continue;
         if (what == LII_LANE_GONE && lii_lease_stored_state(lease) != LII_LEASE_EXECUTION)
@@ -526,8 +530,9 @@ void lii_batch_run(lii_batch *batch, int what)
         else if (lii_is_suspect(lane, lease))
             lii_suspect_add(lane, lease);
         else
-            has_slots = attempt(lane, lease, lii_attempt_done) != NO_SLOT;
+            has_slots = attempt(lane, lease, batch, lii_attempt_done) != NO_SLOT;
     }
+    lii_claim_release(batch);
 }
 
 LII_COLD int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms)

@@ -11,6 +11,7 @@ struct lii_batch {
     size_t n;
     size_t at;                   /* the one that runs */
     struct lii_fast *fast;       /* NULL: not on the fast path */
+    size_t n_claimed;            /* claim.c */
 };
 
 /* ---- retry.c: an event's failures and age, and whether it is retried */

@@ -5,6 +5,7 @@
  *
  *   accept.c     check, name and put; the caller is told when the queue has it
  *   lane.c       when slots are free, lease as many events as can start
+ *   claim.c      lets several threads wait for PostgreSQL together
  *   lease.c      decides what a leased event needs, and ends one that needs no attempt
  *   attempt.c    run one; lii_attempt_done asks retry.c: lii_attempt_later puts it back, lii_attempt_end ends it
  *   ending.c     lii_delivery_begin stores a failed event, and finds its destination and its dead-letter queue

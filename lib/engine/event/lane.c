@@ -175,8 +175,9 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
 {
     li_function *function = lane->function;
     lii_code *code = lii_code_locked(function, lane->qualifier);
-    size_t n_allowed = LII_BATCH;
-    uint64_t allowed_ns = 0;
+    size_t n_claimed = function->locked.n_claimed;
+    size_t n_allowed = n_claimed + LII_BATCH;
+    uint64_t allowed_ns = 0, capacity;
     int is_pulled;
 
     *max = LII_BATCH;
@@ -199,7 +200,7 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     }
     lii_lane_unblock_locked(lane);
     if (function->locked.rate_limit)
-        n_allowed = lii_rate_allows_locked(function, now, LII_BATCH, &allowed_ns);
+        n_allowed = lii_rate_allows_locked(function, now, n_allowed, &allowed_ns);
     if (n_allowed == 0) {
         lii_lane_arm_locked(lane, allowed_ns);
         return LII_LANE_WAITS;
@@ -207,9 +208,14 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     is_pulled = code->binding == LII_BIND_POLL && lii_code_is_pulled(lane->engine, code);
     if (is_pulled && !lii_poll_has_caller(function))
         return LII_LANE_PULLED;
-    *max = batch_size(lane, lii_pool_make_room_locked(function, lii_version_locked(function, lane->qualifier, 0)));
-    if (*max > n_allowed)
-        *max = n_allowed;
+    capacity = lii_pool_make_room_locked(function, lii_version_locked(function, lane->qualifier, 0));
+    if (capacity > n_allowed)
+        capacity = n_allowed;
+    if (n_claimed > 0 && capacity <= n_claimed) {
+        lane->claims.is_waiting = 1;
+        return n_allowed > n_claimed && lane->claims.n_invitations > 0 ? LII_LANE_CLAIMED : LII_LANE_WAITS;
+    }
+    *max = batch_size(lane, capacity - n_claimed);
     return is_pulled ? LII_LANE_PULLED : LII_LANE_RUNS;
 }
 
@@ -404,33 +410,64 @@ static LII_COLD void update_offer_locked(lii_lane *lane, uint64_t due_ms)
     }
 }
 
+/* Fills the batch, which stays empty after an error. */
+static li_status take_batch(lii_batch *batch, li_lease *leases, uint64_t now_ms, size_t max)
+{
+    lii_lane *lane = batch->lane;
+    li_status status = lii_queue_take(lane->engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch->n);
+
+    if (status != LI_OK)
+        batch->n = 0;
+    if (batch->n_claimed > 0)
+        lii_claim_taken(batch);
+    return status;
+}
+
 /* In poll mode, a turn leases one event if it runs for a caller, and otherwise none. A queue may withhold a due event, for example at a
  * limit on its leases. The lane then pauses, or the caller would never return. */
-static LII_COLD void pulled_turn(lii_lane *lane, uint64_t now_ms)
+static LII_COLD void pulled_turn(lii_batch *batch, li_lease *leases, uint64_t now_ms)
 {
+    lii_lane *lane = batch->lane;
     li_engine *engine = lane->engine;
     int has_caller = lii_poll_has_caller(lane->function);
-    li_lease lease;
-    lii_batch batch = { lane, &lease, 0, 0, NULL };
     li_status taken = LI_OK;
     uint64_t due_ms;
 
     if (has_caller)
-        taken = lii_queue_take(engine, lane->number, now_ms, lease_end(lane, now_ms), 1, &lease, &batch.n);
+        taken = take_batch(batch, leases, now_ms, 1);
     due_ms = taken == LI_OK ? engine->queue_ops.next_due(engine->queue, lane->number) : 0;
-    if (taken != LI_OK || (has_caller && batch.n == 0 && due_ms <= now_ms)) {
+    if (taken != LI_OK || (has_caller && batch->n == 0 && due_ms <= now_ms)) {
         lii_offer_set(engine, &lane->offer, NULL, NULL);
         lii_lane_arm_again(lane, taken, lii_engine_steady_ms(engine) + WITHHELD_WAIT_MS);
+        lii_claim_release(batch);
         return;
     }
     pthread_mutex_lock(&engine->lock);
     if (has_caller)
         lane->owed_ms = 0;
-    if (batch.n > 0 && lane->n_last_takes > 0)
+    if (batch->n > 0 && lane->n_last_takes > 0)
         lane->n_last_takes--;
     update_offer_locked(lane, due_ms);
     pthread_mutex_unlock(&engine->lock);
-    lii_batch_run(&batch, LII_LANE_RUNS);
+    lii_batch_run(batch, LII_LANE_RUNS);
+}
+
+/* Claims the events that this turn is going to start. Returns 1 if it has invited another worker. */
+static LII_COLD int claim_turn_locked(lii_batch *batch, int what, size_t max, uint64_t now_ns)
+{
+    if (what == LII_LANE_PULLED && lii_poll_has_caller(batch->lane->function))
+        lii_claim_locked(batch, 1);
+    if (what != LII_LANE_RUNS)
+        return 0;
+    lii_claim_locked(batch, max);
+    return lii_claim_invite_locked(batch->lane, now_ns);
+}
+
+static void let_next_be_chosen(li_engine *engine, int *is_chosen)
+{
+    if (*is_chosen)
+        lii_lane_has_taken(engine);
+    *is_chosen = 0;
 }
 
 /* One turn of a lane. 1: another is to follow at once, since its worker holds it. *is_chosen becomes 0 if it has called lii_lane_has_taken. */
@@ -439,24 +476,34 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
     li_engine *engine = lane->engine;
     uint64_t now_ns = lii_now_ns(engine), now_ms = lii_ms_of_ns(engine, now_ns);
     li_lease leases[LII_BATCH];
-    lii_batch batch = { lane, leases, 0, 0, NULL };
+    lii_batch batch = { .lane = lane, .leases = leases };
     li_status taken;
     size_t max;
-    int what, is_held;
+    int what, is_held, has_invited = 0;
 
     lii_lock_soon(&engine->lock);
     what = lane_begin_locked(lane, worker, *may_hold, now_ns, &max);
     is_held = worker && worker->held == lane;
     if (lane->offer.function && (what != LII_LANE_PULLED || max == 0))
         lii_offer_withdraw_locked(engine, &lane->offer);
+    if (engine->sharing.ops && max > 0)
+        has_invited = claim_turn_locked(&batch, what, max, now_ns);
     pthread_mutex_unlock(&engine->lock);
+    if (has_invited) /* the lane has its place among the others again */
+        let_next_be_chosen(engine, is_chosen);
     if (what == LII_LANE_WAITS) {
         tell_parked(lane);
+        return 0;
+    }
+    if (what == LII_LANE_CLAIMED) {
+        if (lii_credits_borrow(lane->function))
+            lii_lane_arm_again(lane, LI_OK, now_ms);
         return 0;
     }
     if (((engine->queue_ops.caps & LI_QUEUE_SHARED) || engine->awaits_code) && what == LII_LANE_RUNS &&
         !lii_function_is_runnable(lane->function, lane->qualifier)) {
         lii_lane_arm_again(lane, LI_E_NOTSUP, now_ms);
+        lii_claim_release(&batch);
         return 0;
     }
     if (max == 0) {
@@ -464,22 +511,20 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
         return 0;
     }
     if (what == LII_LANE_PULLED) {
-        pulled_turn(lane, now_ms);
+        pulled_turn(&batch, leases, now_ms);
         return 0;
     }
     if (is_held)
         taken = take_soon(lane, now_ms, max, leases, &batch.n);
     else
-        taken = lii_queue_take(engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch.n);
+        taken = take_batch(&batch, leases, now_ms, max);
     if (taken != LI_OK)
         batch.n = 0;
     if (!is_held)
         lii_lane_arm_again(lane, taken, batch.n == max ? now_ms : engine->queue_ops.next_due(engine->queue, lane->number));
     else if (batch.n == 0)
         *may_hold = 0;           /* the next look is the last */
-    if (*is_chosen)
-        lii_lane_has_taken(engine);
-    *is_chosen = 0;
+    let_next_be_chosen(engine, is_chosen);
     if (what == LII_LANE_RUNS || batch.n == 0 || confirm_failure(&batch, what))
         run_batch_of(worker, &batch, what, is_held ? now_ns : lii_now_ns(engine));
     return is_held && (batch.n == 0 || worker->held == lane);

@@ -32,6 +32,11 @@ struct lii_lane {                    /* engine.lock */
         uint64_t n_dropped;          /* and not logged yet */
         int64_t is_scheduled;        /* the timer is set or runs */
     } deleted;
+    struct {                         /* claim.c */
+        uint32_t n_threads;          /* that have a claim */
+        uint32_t n_invitations;      /* up to so many of them invite another worker */
+        int is_waiting;              /* claims have used up a limit of the function, and the next release wakes the lane */
+    } claims;
     uint64_t n_refused;              /* delivery.c: its deliveries that wait in memory, because the queue or the store has refused them */
     uint64_t n_expiring;             /* unsettled.c: its unsettled leases that could not be extended; it takes no events meanwhile */
     int32_t is_blocked;
@@ -69,8 +74,9 @@ static inline void lii_queue_note_put(li_engine *engine, li_status status)
 
 /* ---- lane.c */
 
-/* What can be done with a lane's events now. PULLED: they run, but each needs a caller in poll mode. */
-enum { LII_LANE_RUNS = 1, LII_LANE_GONE, LII_LANE_ZERO, LII_LANE_WAITS, LII_LANE_PULLED };
+/* What can be done with a lane's events now. PULLED: they run, but each needs a caller in poll mode. CLAIMED: there is a backlog, and other
+ * threads have claimed all free slots of this process. */
+enum { LII_LANE_RUNS = 1, LII_LANE_GONE, LII_LANE_ZERO, LII_LANE_WAITS, LII_LANE_PULLED, LII_LANE_CLAIMED };
 
 li_status lii_lane_get_locked(li_function *function, const char *qualifier, lii_lane **out, li_error *err); /* made when missing */
 void lii_lane_run(lii_timer *timer);
@@ -98,6 +104,13 @@ static inline void lii_lane_ran(lii_lane *lane, uint64_t took_ns)
     atomic_store_explicit(&lane->typical_ns,
                           (atomic_load_explicit(&lane->typical_ns, memory_order_relaxed) * 7 + took_ns) / 8, memory_order_relaxed);
 }
+
+/* ---- claim.c */
+
+void lii_claim_locked(lii_batch *batch, size_t n);            /* before a take of n events, where n is at least 1 */
+int lii_claim_invite_locked(lii_lane *lane, uint64_t now_ns); /* returns 1 if it has armed the lane for another worker */
+void lii_claim_taken(lii_batch *batch);                       /* after the take. It empties the batch if a pause or a stop has come meanwhile */
+void lii_claim_release(lii_batch *batch);                     /* does nothing if the batch has no claim */
 
 /* ---- priority.c, rate_limit.c */
 
