@@ -75,7 +75,6 @@ golang-go           command -v go
 npm                 command -v npm
 python3-venv        python3 -c "import ensurepip"
 libuv1-dev          pkg-config --exists libuv
-libevent-dev        pkg-config --exists libevent
 libssl-dev          pkg-config --exists libcrypto
 libglib2.0-dev      pkg-config --exists glib-2.0
 '

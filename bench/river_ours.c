@@ -1,6 +1,7 @@
 /* river_ours.c FILE|URI JOBS - our side of bench_river.py. Each sender sends JOBS jobs, and each
  * line of the output has the name of a measurement and its value. With "probe" for JOBS, it is the other process, which
- * sends the jobs whose delay is measured. */
+ * sends the jobs whose delay is measured. With a third argument, "callbacks" or "poll", it only runs a backlog of JOBS
+ * jobs that take 5 ms each. */
 #include "bench.h"
 
 #include <pthread.h>
@@ -14,6 +15,7 @@
 #include <lambdainvoke/sqlite.h>
 
 enum { SENDERS = 16, WORKERS = 100, PROBES = 51 };
+enum { SLOW_WORKERS = 64, SLOW_US = 5000 };
 
 static li_engine *engine;
 static _Thread_local li_error err = LI_ERROR_INIT;
@@ -130,15 +132,77 @@ static void open_queue(const li_part *part, const char *where)
     must(li_engine_new(&engine, &options, &err));
 }
 
+/* ---- jobs that take time */
+
+static int32_t run_slow_job(li_invocation *invocation, void *environment, void *user)
+{
+    usleep(SLOW_US);
+    return run_job(invocation, environment, user);
+}
+
+static void *poll_slow_jobs(void *unused)
+{
+    li_invocation *job;
+
+    while (li_next(engine, "job", LI_Z, 1000, &job) == LI_OK)
+        if (job && run_slow_job(job, NULL, NULL) == LI_DONE)
+            must(li_respond(job, NULL, 0));
+    return unused;
+}
+
+static void send_backlog(int n)
+{
+    li_event_request *jobs = calloc((size_t)n, sizeof *jobs);
+    char payload[256];
+
+    must(jobs ? LI_OK : LI_E_NOMEM);
+    snprintf(payload, sizeof payload, "[0,\"%0206d\"]", 0);
+    for (int i = 0; i < n; i++)
+        jobs[i] = (li_event_request){ sizeof *jobs, li_z("job"), li_z(payload), NULL };
+    must(li_invoke_events(engine, jobs, (size_t)n, NULL, NULL, &err));
+    free(jobs);
+}
+
+static int measure_slow_jobs(const li_part *part, const char *where, int n, int is_poll)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    int n_callers = is_poll ? SLOW_WORKERS : 0;
+    pthread_t callers[SLOW_WORKERS];
+    uint64_t began_ns;
+
+    spec.name = li_z("job");
+    if (is_poll)
+        spec.binding = li_z("poll:");
+    else
+        spec.handler = run_slow_job;
+    must(li_jobs_open(&engine, part, where, NULL, NULL, &err));
+    must(li_function_register(engine, &spec, NULL, &err));
+    send_backlog(n);
+    began_ns = bench_now_ns();
+    must(li_engine_start(engine, is_poll ? 1 : SLOW_WORKERS, &err));
+    for (int i = 0; i < n_callers; i++)
+        must(pthread_create(&callers[i], NULL, poll_slow_jobs, NULL) == 0 ? LI_OK : LI_E_NOMEM);
+    await_jobs(n);
+    print_rate("slow", n, began_ns);
+    must(li_engine_stop(engine, 60000, NULL, NULL));
+    for (int i = 0; i < n_callers; i++)
+        pthread_join(callers[i], NULL);
+    return li_engine_free(engine) != LI_OK;
+}
+
 int main(int argc, char **argv)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    const li_part *part;
     int is_shared;
 
-    if (argc != 3)
+    if (argc < 3)
         return 2;
     is_shared = strstr(argv[1], "://") != NULL;
-    open_queue(is_shared ? li_part_postgres() : li_part_sqlite(), argv[1]);
+    part = is_shared ? li_part_postgres() : li_part_sqlite();
+    if (argc > 3)
+        return measure_slow_jobs(part, argv[1], atoi(argv[2]), strcmp(argv[3], "poll") == 0);
+    open_queue(part, argv[1]);
     if (strcmp(argv[2], "probe") == 0) {
         send_probes();
         return li_engine_free(engine) != LI_OK;

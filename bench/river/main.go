@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -69,6 +70,29 @@ func printDelay(name string, delaysMs chan float64) {
 	fmt.Println(name, all[probes/2])
 }
 
+func newWorker[Tx any](driver riverdriver.Driver[Tx], workers *river.Workers, width int) *river.Client[Tx] {
+	return must(river.NewClient(driver, &river.Config{Workers: workers, Logger: quiet, FetchCooldown: time.Millisecond,
+		FetchPollInterval: 20 * time.Millisecond, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: width}}}))
+}
+
+func measureSlowJobs[Tx any](driver riverdriver.Driver[Tx], n int) {
+	var left sync.WaitGroup
+	left.Add(n)
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(func(context.Context, *river.Job[args]) error {
+		time.Sleep(5 * time.Millisecond)
+		left.Done()
+		return nil
+	}))
+	client := newWorker(driver, workers, 64)
+	must(client.InsertMany(ctx, slices.Repeat([]river.InsertManyParams{{Args: args{Text: text}}}, n)))
+	must(0, driver.GetExecutor().Exec(ctx, "ANALYZE river_job")) // as autovacuum would, for a good query plan
+	printRate("slow", n, func() {
+		must(0, client.Start(ctx))
+		left.Wait()
+	})
+}
+
 func measure[Tx any](driver riverdriver.Driver[Tx]) {
 	if os.Args[2] == "probe" {
 		sendProbes(must(river.NewClient(driver, &river.Config{Logger: quiet, FetchCooldown: time.Millisecond})))
@@ -76,6 +100,10 @@ func measure[Tx any](driver riverdriver.Driver[Tx]) {
 	}
 	each := must(strconv.Atoi(os.Args[2]))
 	must(must(rivermigrate.New(driver, &rivermigrate.Config{Logger: quiet})).Migrate(ctx, rivermigrate.DirectionUp, nil))
+	if len(os.Args) > 3 {
+		measureSlowJobs(driver, each)
+		return
+	}
 	var done atomic.Int64
 	delaysMs := make(chan float64, probes)
 	workers := river.NewWorkers()
@@ -86,8 +114,7 @@ func measure[Tx any](driver riverdriver.Driver[Tx]) {
 		done.Add(1)
 		return nil
 	}))
-	client := must(river.NewClient(driver, &river.Config{Workers: workers, Logger: quiet, FetchCooldown: time.Millisecond,
-		FetchPollInterval: 20 * time.Millisecond, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: 1000}}}))
+	client := newWorker(driver, workers, 1000)
 	send := func() {
 		for range each {
 			must(client.Insert(ctx, args{Text: text}, nil))
