@@ -33,10 +33,11 @@ void lii_claim_taken(lii_batch *batch)
     int is_full = batch->n == batch->n_claimed;
     int has_backlog = is_full &&
                       engine->queue_ops.next_due(engine->queue, lane->number) <= lii_engine_steady_ms(engine);
+    uint32_t n_workers = lii_engine_workers(engine);
     int may_start;
 
     pthread_mutex_lock(&engine->lock);
-    if (has_backlog && lane->claims.n_invitations < engine->locked.workers.n_wanted)
+    if (has_backlog && lane->claims.n_invitations < n_workers)
         lane->claims.n_invitations += GROWTH;
     may_start = lii_lane_may_start_locked(lane);
     pthread_mutex_unlock(&engine->lock);
