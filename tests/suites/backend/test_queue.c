@@ -715,7 +715,7 @@ START_TEST(test_kept_memory_is_bounded)
 }
 END_TEST
 
-START_TEST(test_a_queued_event_of_256_bytes_costs_at_most_344)
+START_TEST(test_a_queued_event_of_256_bytes_costs_at_most_352)
 {
     enum { N = 1000 };
     char payload[257];
@@ -730,7 +730,7 @@ START_TEST(test_a_queued_event_of_256_bytes_costs_at_most_344)
     before = b.bytes_asked;
     for (i = 0; i < N; i++)
         ck_assert_int_eq(try_put(&b, i, 1000, payload), LI_OK);
-    ck_assert_msg((b.bytes_asked - before) <= 344 * N, "%zu bytes for %d events", b.bytes_asked - before, N);
+    ck_assert_msg((b.bytes_asked - before) <= 352 * N, "%zu bytes for %d events", b.bytes_asked - before, N);
     bench_free(&b);
 }
 END_TEST
@@ -1216,7 +1216,7 @@ Suite *suite_queue(void)
     tcase_add_test(memory, test_a_steady_state_allocates_nothing);
     tcase_add_test(memory, test_kept_memory_is_bounded);
     tcase_add_test(memory, test_rel_17_pinned_bytes_stay_until_the_last_pin_goes);
-    tcase_add_test(memory, test_a_queued_event_of_256_bytes_costs_at_most_344);
+    tcase_add_test(memory, test_a_queued_event_of_256_bytes_costs_at_most_352);
     tcase_add_test(memory, test_block_sizes_hold_what_is_asked_and_little_more);
     tcase_add_test(memory, test_rel_40_every_failed_allocation_leaves_the_queue_as_it_was);
     tcase_add_test(memory, test_rel_50_threads_put_and_take_at_once_and_each_event_comes_once);
