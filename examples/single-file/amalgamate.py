@@ -425,8 +425,20 @@ def write_forwarding_headers(root: Path, folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for name in headers(root):
         save(folder / f"{name}.h", '#include "../../lambdainvoke.h"\n')
-    for name in ("lambdainvoke", "consume"):
-        save(folder / f"{name}.hpp", '#include "../../lambdainvoke.hpp"\n')
+
+
+def write_wrapper(root: Path, folder: Path) -> None:
+    """lambdainvoke.hpp gets the C++ headers that it includes. The others, such as test.hpp, are copied."""
+    sources = {path.name: path.read_text("utf-8") for path in (root / "include/lambdainvoke").glob("*.hpp")}
+
+    def inline(name: str) -> str:
+        save(folder / "include/lambdainvoke" / name, '#include "../../lambdainvoke.hpp"\n')
+        return re.sub(r"#include <lambdainvoke/(\w+\.hpp)>\n", lambda match: inline(match[1]), sources.pop(name, ""))
+
+    wrapper = re.sub(r"#if __has_include.*?#endif\n", "", inline("lambdainvoke.hpp"), flags=re.S)  # lambdainvoke.h has all headers
+    save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
+    for name, text in sources.items():
+        save(folder / "include/lambdainvoke" / name, text)
 
 
 def main():
@@ -435,11 +447,8 @@ def main():
     said = f"liblambdainvoke {version}, made by `make amalgamation` from its sources. MIT license: see LICENSE. */\n"
     folder.mkdir(parents=True, exist_ok=True)
     write_header(root, folder / "lambdainvoke.h", said)
-    wrapper = (root / "include/lambdainvoke/lambdainvoke.hpp").read_text("utf-8")
-    wrapper = wrapper.replace("#include <lambdainvoke/consume.hpp>\n", (root / "include/lambdainvoke/consume.hpp").read_text("utf-8"))
-    wrapper = re.sub(r"#if __has_include.*?#endif\n", "", wrapper, flags=re.S)  # lambdainvoke.h has all headers
-    save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
     write_forwarding_headers(root, folder / "include/lambdainvoke")
+    write_wrapper(root, folder)
     cmake, meson = [], []
     for part, uses, packages, lowest, files in libraries(root):
         if part == "core":

@@ -1,0 +1,156 @@
+/* backends.hpp - storage, loggers, destinations and retry policies in C++. */
+#ifndef LAMBDAINVOKE_BACKENDS_HPP
+#define LAMBDAINVOKE_BACKENDS_HPP
+
+#include <lambdainvoke/errors.hpp>
+
+#if __has_include(<lambdainvoke/sqlite.h>)
+#include <lambdainvoke/sqlite.h>
+#endif
+#if __has_include(<lambdainvoke/postgres.h>)
+#include <lambdainvoke/postgres.h>
+#endif
+
+#include <cstdio>
+#include <functional>
+#include <type_traits>
+#include <utility>
+
+namespace lambdainvoke
+{
+
+namespace internal
+{
+
+template <class Receiver>
+li_status receive(void *self, const li_record *sent, li_destination_done done, void *user, li_error *)
+{
+    try {
+        (*static_cast<Receiver *>(self))(std::string_view(sent->body.ptr, sent->body.len));
+#ifdef __GLIBCXX__
+    } catch (abi::__forced_unwind &) {
+        throw;
+#endif
+    } catch (const std::exception &failure) {
+        if (sent->error)
+            std::snprintf(sent->error, sent->error_size, "%s", failure.what());
+        return LI_E_BUSY; /* which is retryable */
+    } catch (...) {
+        return LI_E_BUSY;
+    }
+    done(user, LI_OK);
+    return LI_OK;
+}
+
+} // namespace internal
+
+/* The queue and the store of an engine. They are closed if no engine takes them. */
+class storage
+{
+  public:
+    /* In memory: events end with the process. */
+    storage() noexcept = default;
+
+    /* Takes a queue and a store that have been opened, for example by li_part_open. */
+    storage(li_queue queue, li_store store) noexcept : queue_(queue), store_(store)
+    {
+    }
+    storage(storage &&other) noexcept : queue_(std::exchange(other.queue_, {})), store_(std::exchange(other.store_, {}))
+    {
+    }
+    storage &operator=(storage &&other) noexcept
+    {
+        std::swap(queue_, other.queue_);
+        std::swap(store_, other.store_);
+        return *this;
+    }
+    ~storage()
+    {
+        if (queue_.ops && queue_.ops->free)
+            queue_.ops->free(queue_.self);
+        if (store_.ops && store_.ops->free)
+            store_.ops->free(store_.self);
+    }
+
+  private:
+    friend class engine;
+    li_queue queue_{};
+    li_store store_{};
+};
+
+#ifdef LAMBDAINVOKE_SQLITE_H
+/* Opens or creates an SQLite file. Link with lambdainvoke-sqlite. */
+inline storage sqlite(const std::string &path, li_sqlite_options options = LI_SQLITE_OPTIONS_INIT)
+{
+    li_error detail = LI_ERROR_INIT;
+    li_queue queue;
+    li_store store;
+    options.path = { path.data(), path.size() };
+    check(li_sqlite_open(&options, &queue, &store, &detail), &detail);
+    return { queue, store };
+}
+#endif
+
+#ifdef LAMBDAINVOKE_POSTGRES_H
+/* Connects to a database by a URI of li_part_postgres. Link with lambdainvoke-postgres. */
+inline storage postgres(const std::string &uri)
+{
+    const li_part *part = li_part_postgres();
+    li_error detail = LI_ERROR_INIT;
+    li_queue queue;
+    li_store store;
+    if (uri.rfind("postgres", 0) != 0) /* the message leaves the text out, because it may hold a password */
+        throw error(LI_E_INVALID, "the database must be given as a URI, such as postgresql://USER@HOST/DATABASE");
+    check(li_part_open(&part, 1, uri.data(), uri.size(), nullptr, &queue, &store, &detail), &detail);
+    return { queue, store };
+}
+#endif
+
+/* Receives the warnings of a job queue. It is li_logger_stderr(), another li_logger that outlives the engine, or a
+ * callable that takes a line. The callable gets what li_logger_stderr would print. It may be called by several threads
+ * at once, and must not call the engine. An exception that it throws is ignored. */
+class warning_sink
+{
+  public:
+    warning_sink(const li_logger *borrowed = nullptr) noexcept : borrowed_(borrowed)
+    {
+    }
+    template <class Receiver, class = std::enable_if_t<std::is_invocable_v<Receiver &, std::string_view>>>
+    warning_sink(Receiver receiver) : owned_(new callable{ std::move(receiver), {} })
+    {
+        static const li_logger_ops ops = { sizeof(li_logger_ops), 1, int{ LI_LOGGER_NO_HANDLERS } | LI_LOGGER_FAILURES,
+                                           "c++", &forward };
+        owned_->plain = { &ops, owned_.get() };
+    }
+    const li_logger *get() const noexcept
+    {
+        return owned_ ? &owned_->plain : borrowed_;
+    }
+
+  private:
+    struct callable {
+        std::function<void(std::string_view)> receive;
+        li_logger plain;
+    };
+
+    static void forward(void *self, int32_t level, const char *text, size_t text_len)
+    {
+        try {
+            if (level <= LI_LOG_WARN)
+                static_cast<callable *>(self)->receive({ text, text_len });
+#ifdef __GLIBCXX__
+        } catch (abi::__forced_unwind &) {
+            throw;
+#endif
+        } catch (...) { /* it must not unwind through the library, and there is no other place to report it */
+            return;
+        }
+    }
+
+    const li_logger *borrowed_ = nullptr;
+    std::unique_ptr<callable> owned_;
+};
+
+} // namespace lambdainvoke
+
+#endif

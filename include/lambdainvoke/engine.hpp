@@ -1,0 +1,642 @@
+/* engine.hpp - the engine in C++, and the two functions that make one a job queue. */
+#ifndef LAMBDAINVOKE_ENGINE_HPP
+#define LAMBDAINVOKE_ENGINE_HPP
+
+#include <lambdainvoke/backends.hpp>
+#include <lambdainvoke/handler.hpp>
+#include <lambdainvoke/jobs.hpp>
+
+#include <typeinfo>
+
+namespace lambdainvoke
+{
+
+namespace internal
+{
+
+struct clock_end {
+    void operator()(li_clock *clock) const noexcept
+    {
+        li_clock_free(clock);
+    }
+};
+
+struct engine_end {
+    void operator()(li_engine *engine) const noexcept
+    {
+        if (li_engine_free(engine) == LI_E_BUSY) {
+            li_engine_stop(engine, UINT64_MAX, nullptr, nullptr);
+            li_engine_free(engine);
+        }
+    }
+};
+
+} // namespace internal
+
+class engine
+{
+  public:
+    /* Creates an engine on a virtual clock, which moves only in advance(). */
+    engine() : engine(default_options())
+    {
+    }
+
+    /* Creates an engine on the system clock, with this number of worker threads. */
+    explicit engine(uint32_t workers) : engine(default_options(), workers)
+    {
+    }
+
+    /* The same two with options, such as a region, a logger or a persistent queue. Begin with LI_ENGINE_OPTIONS_INIT.
+     * If options.clock is set, the engine runs on that clock, which must outlive it. */
+    explicit engine(li_engine_options options)
+    {
+        li_clock *clock = nullptr;
+        if (!options.clock) {
+            check(li_clock_virtual_new(options.allocator, nullptr, &clock));
+            clock_.reset(options.clock = clock);
+        }
+        make(options);
+    }
+
+    engine(const li_engine_options &options, uint32_t workers)
+    {
+        make(options);
+        start(workers);
+    }
+
+    /* Creates an engine on this storage, with Lambda's retries and timeout. open_jobs has defaults that suit a job queue
+     * better. It keeps the last 10,000 failed events. It has the system clock, unless options.clock is set, and runs
+     * nothing until you call start() or run(). */
+    explicit engine(storage events, li_engine_options options = LI_ENGINE_OPTIONS_INIT)
+    {
+        options.queue = std::exchange(events.queue_, {});
+        options.store = std::exchange(events.store_, {});
+        make(options);
+        set("failed.events", 10000);
+        set("async.throttle_wake", 2);
+    }
+
+    /* Waits for running handlers, which may still use this object. That is why it does not leave the engine to
+     * std::unique_ptr, which in libc++ is already null while its deleter runs. */
+    ~engine()
+    {
+        if (!engine_)
+            return;
+        engine_.get_deleter()(get());
+        static_cast<void>(engine_.release());
+    }
+
+    engine(engine &&) = default;
+    engine &operator=(engine &&other) noexcept
+    {
+        engine_.swap(other.engine_); /* the engine must be freed before its clock and its logger */
+        clock_.swap(other.clock_);
+        std::swap(logger_, other.logger_);
+        std::swap(timeout_ms_, other.timeout_ms_);
+        return *this;
+    }
+
+    /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
+     * exception that it throws becomes a function error. For the batches of a mapping, pass each_record(callable). */
+    template <class Handler> void function(const std::string &name, Handler handler)
+    {
+        function(name, std::move(handler), function_spec());
+    }
+
+    /* The default settings of a function. The timeout is one hour after open_jobs, and otherwise 3 seconds. */
+    li_function_spec function_spec() const noexcept
+    {
+        li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+        spec.timeout_ms = timeout_ms_.value_or(spec.timeout_ms);
+        return spec;
+    }
+
+    /* Registers a callable with other settings. Begin with function_spec(). */
+    template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec)
+    {
+        li_error detail = LI_ERROR_INIT;
+        spec.name = { name.data(), name.size() };
+        spec.handler = internal::entry_of(handler);
+        spec.user = new Handler(std::move(handler));
+        spec.release = [](void *user) { delete static_cast<Handler *>(user); };
+        check(li_function_register(get(), &spec, nullptr, &detail), &detail);
+    }
+
+    /* Registers a callable with a timeout. */
+    template <class Handler> void function(const std::string &name, Handler handler, std::chrono::milliseconds timeout)
+    {
+        li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+        spec.timeout_ms = static_cast<uint32_t>(std::min<uint64_t>(internal::milliseconds(timeout), UINT32_MAX));
+        function(name, std::move(handler), spec);
+    }
+
+    /* Consumes a topic or queue (li_consume), and returns the mapping. The handler takes a const record &, and
+     * optionally a context &. Several workers call it at once. An exception fails only that record. */
+    template <class Handler>
+    li_mapping *consume(const li_part *part, const std::string &where, const std::string &name, Handler handler,
+                        const consume_options &options = {})
+    {
+        using consumer = internal::consumer<Handler>;
+        li_consume_options plain = options.get();
+        li_error detail = LI_ERROR_INIT;
+        li_mapping *mapping = nullptr;
+        plain.user = new consumer{ std::move(handler), options.on_dead_letter_, get() };
+        plain.release = [](void *user) { delete static_cast<consumer *>(user); };
+        if (options.on_dead_letter_)
+            plain.on_dead_letter = &internal::receive_dead_letter<consumer>;
+        check(li_consume(get(), part, where.c_str(), name.c_str(), &internal::run_record<consumer>, &plain, &mapping,
+                         &detail),
+              &detail);
+        return mapping;
+    }
+
+    /* Consumes a local queue, topic or stream. */
+    template <class Handler>
+    li_mapping *consume(const std::string &name, Handler handler, const consume_options &options = {})
+    {
+        return consume(nullptr, "", name, std::move(handler), options);
+    }
+
+    /* The health check (li_engine_check_backends). Returns the reason if a backend or a consumer is failing. */
+    [[nodiscard]] std::optional<error> outage() const
+    {
+        li_error detail = LI_ERROR_INIT;
+        const li_status status = li_engine_check_backends(get(), &detail);
+        if (status == LI_OK)
+            return std::nullopt;
+        if (!detail.subject[0])
+            return error(status, &detail);
+        return error(status, std::string(detail.subject) + ": " + detail.text, detail.detail);
+    }
+
+    /* Replaces the function's retry settings and destinations. */
+    void configure(std::string_view name, const event_config &config)
+    {
+        const li_event_config plain = config.get();
+        li_error detail = LI_ERROR_INIT;
+        check(li_event_config_put(get(), name.data(), name.size(), nullptr, 0, &plain, nullptr, &detail), &detail);
+    }
+
+    /* Limits how many of a function's events run at once, in all processes together. The limit is stored, and stays
+     * until you pass lambdainvoke::unlimited. */
+    void limit(std::string_view name, int64_t at_once)
+    {
+        li_error detail = LI_ERROR_INIT;
+        if (at_once < 1) /* a reserved concurrency of 0 would make the events fail */
+            throw error(LI_E_INVALID, "the limit must be at least 1, but is " + std::to_string(at_once) +
+                                          "; to start no events, call pause");
+        const int64_t reserved = at_once == unlimited ? LI_UNRESERVED : at_once;
+        check(li_function_set_concurrency(get(), name.data(), name.size(), reserved, &detail), &detail);
+    }
+
+    /* When workers are scarce, the due jobs of a higher priority start first (default: 0). It applies to this process,
+     * and is not stored. */
+    void priority(const std::string &name, int32_t level)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_jobs_set_priority(get(), name.c_str(), level, &detail), &detail);
+    }
+
+    /* Starts at most so many of a function's jobs in any period, or any number after lambdainvoke::unlimited. It applies
+     * to this process, and is not stored. */
+    void rate_limit(const std::string &name, int64_t starts, std::chrono::milliseconds period)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_jobs_set_rate_limit(get(), name.c_str(), starts, internal::milliseconds(period), &detail), &detail);
+    }
+
+    /* A paused function accepts events, but no process starts them. The pause is stored. */
+    void pause(std::string_view name)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_function_pause(get(), name.data(), name.size(), &detail), &detail);
+    }
+    void resume(std::string_view name)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_function_resume(get(), name.data(), name.size(), &detail), &detail);
+    }
+
+    /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". Call it at each start. The
+     * schedule is stored, and stays until you call unschedule. */
+    void schedule(std::string_view name, std::string_view expression, const schedule_options &options = {})
+    {
+        const std::string_view id = options.id_ ? std::string_view(*options.id_) : name;
+        std::string json = "{\"expression\":" + internal::quoted(expression);
+        json += ",\"input\":" + internal::quoted(options.payload_);
+        if (options.timezone_)
+            json += ",\"timezone\":" + internal::quoted(*options.timezone_);
+        json += "}";
+
+        li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+        li_error detail = LI_ERROR_INIT;
+        spec.kind = li_z("schedule");
+        spec.id = { id.data(), id.size() };
+        spec.function = { name.data(), name.size() };
+        spec.options = { json.data(), json.size() };
+        check(li_trigger_put(get(), &spec, nullptr, &detail), &detail);
+    }
+
+    /* Removes a recurring job by its ID. Returns false if there is none. */
+    bool unschedule(std::string_view id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        const li_status status = li_trigger_remove(get(), id.data(), id.size(), &detail);
+        if (status != LI_E_NOT_FOUND)
+            check(status, &detail);
+        return status == LI_OK;
+    }
+
+#ifdef LAMBDAINVOKE_SQLITE_H
+    /* Turns the rows of an outbox table in another SQLite database into events (li_sqlite_outbox_attach). */
+    void outbox(std::string_view path)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_sqlite_outbox_attach(get(), path.data(), path.size(), &detail), &detail);
+    }
+
+    /* Lets `lambdainvoke jobs` reach this queue while the program runs. It starts a thread (li_sqlite_control_listen). */
+    void listen()
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_sqlite_control_listen(get(), &detail), &detail);
+    }
+#endif
+
+    /* Turns off recursive loop detection for a function. Without this, a chain of events in which each handler sends
+     * the next one fails when it reaches the function for the 17th time. */
+    void allow_recursion(std::string_view name)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_function_set_recursion(get(), name.data(), name.size(), LI_RECURSION_ALLOW, &detail), &detail);
+    }
+
+    /* Registers a callable that takes an invocation record as JSON, under a name for on_success and on_failure. If it
+     * throws, the record is sent again: for ten days after open_jobs and test_jobs, and otherwise twice. It must not
+     * call the engine. */
+    template <class Receiver> void destination(std::string_view name, Receiver receiver)
+    {
+        static const li_destination_ops ops = { sizeof(li_destination_ops),
+                                                1,
+                                                0,
+                                                "c++",
+                                                &internal::receive<Receiver>,
+                                                [](void *self) { delete static_cast<Receiver *>(self); } };
+        const li_destination added = { &ops, new Receiver(std::move(receiver)) };
+        li_error detail = LI_ERROR_INIT;
+        check(li_destination_add(get(), name.data(), name.size(), &added, &detail), &detail);
+    }
+
+    /* Changes a setting of lambdainvoke-limits(7). */
+    void set(const std::string &name, int64_t value)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_config_set(get(), name.c_str(), value, &detail), &detail);
+    }
+
+    /* Starts worker threads. */
+    void start(uint32_t workers)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_engine_start(get(), workers, &detail), &detail);
+    }
+
+    /* Stops the workers, and waits this long for running handlers. Returns false if some still run. The destructor
+     * waits for them without a limit. */
+    bool stop(std::chrono::milliseconds patience)
+    {
+        const li_status status = li_engine_stop(get(), internal::milliseconds(patience), nullptr, nullptr);
+        if (status != LI_E_TIMEOUT)
+            check(status);
+        return status == LI_OK;
+    }
+
+    /* For an event loop of your own, instead of start(): call run() once, and then whenever fd() is readable. */
+    int fd()
+    {
+        const int32_t descriptor = li_engine_fd(get());
+        if (descriptor < 0)
+            throw error(descriptor);
+        return descriptor;
+    }
+    void run()
+    {
+        const li_status status = li_engine_run_until_idle(get(), nullptr);
+        if (status == LI_E_STATE)
+            throw error(status,
+                        "run() cannot be used while worker threads run the events; use either start() or run()");
+        if (status == LI_E_MISUSE)
+            throw error(status, "run() must not be called from a handler or a callback, or by two threads at once");
+        check(status);
+    }
+
+    /* Invokes synchronously and returns the response. Throws function_error if the handler fails. */
+    std::string invoke(std::string_view name, std::string_view payload = "{}")
+    {
+        struct result : li_invoke_result {
+            result() : li_invoke_result(LI_INVOKE_RESULT_INIT)
+            {
+            }
+            result(const result &) = delete;
+            result &operator=(const result &) = delete;
+            ~result()
+            {
+                li_invoke_result_fini(this);
+            }
+        } answer;
+        li_error detail = LI_ERROR_INIT;
+        check(li_invoke(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &answer, &detail),
+              &detail);
+        std::string text(answer.payload ? answer.payload : "", answer.payload_len);
+        if (answer.function_error != LI_FUNCTION_ERROR_NONE)
+            throw function_error(text);
+        return text;
+    }
+
+    /* Queues an event, and returns its ID when it is stored. For a duplicate, that is the first event's ID. */
+    li_id send(std::string_view name, std::string_view payload = "{}", const send_options &options = send_options())
+    {
+        const li_invoke_options plain = options.get();
+        const li_event_request request = request_of(name, payload, plain);
+        li_error detail = LI_ERROR_INIT;
+        size_t n_queued = 0;
+        li_id id;
+        const li_status status = li_invoke_events(get(), &request, 1, &id, &n_queued, &detail);
+        if (status == LI_E_JSON)
+            throw error(status,
+                        std::string(detail.text) + "; to send other payloads, register \"" + std::string(name) +
+                            "\" with the flag LI_FUNCTION_RAW",
+                        detail.detail);
+        check(status, &detail);
+        if (options.is_duplicate_)
+            *options.is_duplicate_ = n_queued == 0;
+        return id;
+    }
+
+    /* Queues all these events or none, in one transaction. Returns how many are new; the others were duplicates. */
+    size_t send_batch(const std::vector<batch_entry> &jobs)
+    {
+        std::vector<li_invoke_options> options(jobs.size());
+        std::vector<li_event_request> requests(jobs.size());
+        for (size_t i = 0; i < jobs.size(); i++) {
+            if (jobs[i].options.is_duplicate_)
+                throw error(LI_E_INVALID, "report_duplicate works only with send; use the result of send_batch");
+            options[i] = jobs[i].options.get();
+            requests[i] = request_of(jobs[i].function, jobs[i].payload, options[i]);
+        }
+        li_error detail = LI_ERROR_INIT;
+        size_t n_queued = 0;
+        if (!jobs.empty())
+            check(li_invoke_events(get(), requests.data(), requests.size(), nullptr, &n_queued, &detail), &detail);
+        return n_queued;
+    }
+
+    /* Counts the events of one function, or of all. */
+    job_counts counts(std::string_view name = {}) const
+    {
+        li_metrics metrics = LI_METRICS_INIT;
+        const li_status status = li_metrics_get(get(), name.empty() ? nullptr : name.data(), name.size(), &metrics);
+        if (status == LI_E_NOT_FOUND)
+            throw error(status, "function \"" + std::string(name) + "\" not found");
+        check(status);
+        return { metrics.pending, metrics.leased, metrics.succeeded, metrics.delivered + metrics.dropped };
+    }
+
+    /* Counts the jobs of each function by state, in order of name, or those of one. */
+    std::vector<function_jobs> count_jobs(const std::string &name = {}) const
+    {
+        return internal::collect<li_job_counts>([&](li_job_counts_visitor each, void *user, li_error *detail) {
+            return li_jobs_count(get(), name.empty() ? nullptr : name.c_str(), each, user, detail);
+        });
+    }
+
+    /* Returns a page of a function's jobs in one state. For the next page, pass its member `next` as the cursor. */
+    job_page list_jobs(const std::string &name, job_state state, const std::string &cursor = {},
+                       size_t most = 100) const
+    {
+        char next[LI_JOBS_CURSOR_SIZE] = "";
+        cursor.copy(next, sizeof next - 1);
+        auto jobs = internal::collect<li_job>([&](li_job_visitor each, void *user, li_error *detail) {
+            return li_jobs_list(get(), name.c_str(), static_cast<int32_t>(state), next, most, each, user, detail);
+        });
+        return { std::move(jobs), next };
+    }
+
+    /* Returns a job that waits, runs or has failed for good, with its whole payload. */
+    job_info get_job(const li_id &id) const
+    {
+        auto found = internal::collect<li_job>([&](li_job_visitor each, void *user, li_error *detail) {
+            return li_job_get(get(), &id, each, user, detail);
+        });
+        return std::move(found.at(0));
+    }
+
+    /* Makes a waiting job due now, ahead of the other jobs of its function. */
+    void run_now(const li_id &id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_job_run_now(get(), &id, &detail), &detail);
+    }
+
+    /* Cancels a job that waits or runs (li_job_cancel). Returns true if it was running. */
+    bool cancel_job(const li_id &id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        int32_t was_running = 0;
+        check(li_job_cancel(get(), &id, &was_running, &detail), &detail);
+        return was_running != 0;
+    }
+
+    /* Removes an event that waits, and throws if it runs. */
+    void cancel(const li_id &id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_event_cancel(get(), &id, &detail), &detail);
+    }
+
+    /* Calls visit with each event that has failed for good, of one function or of all, newest first. Only one payload is
+     * in memory at a time. visit takes a const failed_event &, may call the engine, and may return false to stop. */
+    template <class Visitor> void each_failed(Visitor visit, std::string_view name = {}) const
+    {
+        struct listing {
+            Visitor &visit;
+            std::exception_ptr failure;
+        } list{ visit, nullptr };
+        const auto next = [](void *user, const li_failed_event *event) noexcept -> int32_t {
+            auto &to = *static_cast<listing *>(user);
+            try {
+                if constexpr (std::is_void_v<std::invoke_result_t<Visitor &, failed_event>>) {
+                    to.visit(copy_of(*event));
+                    return 0;
+                } else {
+                    return !to.visit(copy_of(*event));
+                }
+            } catch (...) {
+                to.failure = std::current_exception();
+                return 1;
+            }
+        };
+        li_error detail = LI_ERROR_INIT;
+        check(li_event_each_failed(get(), name.empty() ? nullptr : name.data(), name.size(), next, &list, &detail),
+              &detail);
+        if (list.failure)
+            std::rethrow_exception(list.failure);
+    }
+
+    /* Returns the same events with all their payloads, which can take up to failed.bytes of memory. */
+    std::vector<failed_event> failed(std::string_view name = {}) const
+    {
+        std::vector<failed_event> events;
+        each_failed([&](failed_event event) { events.push_back(std::move(event)); }, name);
+        return events;
+    }
+
+    /* Sends a failed event again, and returns the new event's ID. */
+    li_id redrive(const li_id &id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_id again;
+        check(li_event_redrive(get(), &id, &again, &detail), &detail);
+        return again;
+    }
+
+    /* Sends the failed jobs of one function or of all again, oldest first, and of each unique key only the newest.
+     * Returns the result of each; see li_jobs_retry_all. */
+    std::vector<retried_job> retry_all(const std::string &name = {})
+    {
+        struct listing {
+            std::vector<retried_job> jobs;
+            std::exception_ptr failure;
+        } list;
+        const auto next = [](void *user, const li_retried_job *job) noexcept {
+            auto &to = *static_cast<listing *>(user);
+            try {
+                to.jobs.push_back({ job->id, job->new_id, job->is_replaced != 0, std::nullopt });
+                if (job->error)
+                    to.jobs.back().failure.emplace(job->error->status, job->error);
+            } catch (...) {
+                to.failure = std::current_exception();
+            }
+        };
+        li_error detail = LI_ERROR_INIT;
+        check(li_jobs_retry_all(get(), name.empty() ? nullptr : name.c_str(), next, &list, &detail), &detail);
+        if (list.failure)
+            std::rethrow_exception(list.failure);
+        return std::move(list.jobs);
+    }
+
+    /* Deletes a failed event. */
+    void discard(const li_id &id)
+    {
+        li_error detail = LI_ERROR_INIT;
+        check(li_event_discard(get(), &id, &detail), &detail);
+    }
+
+    /* Returns the outcome of an event, without its invocation record. With PostgreSQL, call it in the process that sent
+     * the event, because other processes may not know the ID. */
+    li_outcome outcome(const li_id &id) const
+    {
+        li_outcome outcome = LI_OUTCOME_INIT;
+        const li_status status = li_event_outcome(get(), &id, &outcome);
+        if (status == LI_E_NOT_FOUND)
+            throw error(status,
+                        "event " + lambdainvoke::to_string(id) + " is unknown, or its outcome is no longer stored");
+        check(status);
+        li_outcome_fini(&outcome);
+        return outcome;
+    }
+
+    /* The engine's date. Use it for send_options::at in code that is also tested on a virtual clock. */
+    std::chrono::system_clock::time_point now() const
+    {
+        return internal::date(li_engine_now_ms(get()));
+    }
+
+    /* Advances the virtual clock, and runs everything that becomes due on the way. */
+    void advance(std::chrono::nanoseconds time)
+    {
+        const li_status status = li_clock_advance(clock(), internal::forward_ns("advance()", time), nullptr);
+        if (status == LI_E_NOTSUP)
+            throw error(status, "advance() needs a virtual clock; pass one in li_engine_options.clock, or call run()");
+        check(status);
+    }
+
+    li_engine *get() const noexcept
+    {
+        return engine_.get();
+    }
+    li_clock *clock() const noexcept
+    {
+        return engine_ ? li_engine_get_clock(get()) : nullptr;
+    }
+
+  private:
+    friend engine open_jobs(const li_part *, const std::string &, warning_sink, const li_engine_options &);
+    friend engine test_jobs(warning_sink);
+
+    engine(const li_part *part, const std::string &where, warning_sink warnings, const li_engine_options &options)
+        : logger_(std::move(warnings)), timeout_ms_(LI_JOBS_TIMEOUT_MS)
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_engine *opened = nullptr;
+        if (where.find('\0') != where.npos)
+            throw error(LI_E_INVALID, "the location of a job queue must not contain NUL");
+        check(li_jobs_open(&opened, part, where.c_str(), logger_.get(), &options, &detail), &detail);
+        engine_.reset(opened);
+    }
+
+    static li_event_request request_of(std::string_view name, std::string_view payload,
+                                       const li_invoke_options &options) noexcept
+    {
+        return { sizeof(li_event_request), { name.data(), name.size() }, { payload.data(), payload.size() }, &options };
+    }
+
+    static failed_event copy_of(const li_failed_event &event)
+    {
+        return { event.id,         event.function,      std::string(event.payload.ptr, event.payload.len),
+                 event.error_type, event.error_message, internal::date(event.failed_ms),
+                 event.attempts };
+    }
+
+    static li_engine_options default_options() noexcept
+    {
+        return LI_ENGINE_OPTIONS_INIT;
+    }
+
+    void make(const li_engine_options &options)
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_engine *made = nullptr;
+        check(li_engine_new(&made, &options, &detail), &detail);
+        engine_.reset(made);
+    }
+
+    /* The logger, and the virtual clock if this object created it, are destroyed after the engine. */
+    warning_sink logger_;
+    std::optional<uint32_t> timeout_ms_;
+    std::unique_ptr<li_clock, internal::clock_end> clock_;
+    std::unique_ptr<li_engine, internal::engine_end> engine_;
+};
+
+/* Opens or creates a job queue with the defaults of jobs.h. It runs nothing until you call start() or run().
+ *   part   li_part_sqlite() with a path, li_part_postgres() with a URI, or nullptr with "" for jobs in memory */
+inline engine open_jobs(const li_part *part, const std::string &where, warning_sink warnings = {},
+                        const li_engine_options &options = LI_ENGINE_OPTIONS_INIT)
+{
+    return engine(part, where, std::move(warnings), options);
+}
+
+/* Creates a job queue for a test: it has the same defaults, is in memory, and has a virtual clock. */
+inline engine test_jobs(warning_sink warnings = {})
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    check(li_clock_virtual_new(nullptr, nullptr, &options.clock));
+    std::unique_ptr<li_clock, internal::clock_end> clock(options.clock);
+    engine jobs(nullptr, "", std::move(warnings), options);
+    jobs.clock_ = std::move(clock);
+    return jobs;
+}
+
+} // namespace lambdainvoke
+
+#endif

@@ -1,0 +1,295 @@
+/* jobs.hpp - the options and results of events and jobs in C++. The guide job-queue.md teaches them. */
+#ifndef LAMBDAINVOKE_JOBS_HPP
+#define LAMBDAINVOKE_JOBS_HPP
+
+#include <lambdainvoke/errors.hpp>
+
+#include <utility>
+#include <vector>
+
+namespace lambdainvoke
+{
+
+/* For event_config::retries, engine::limit and event_config::max_age. */
+inline constexpr int64_t unlimited = LI_UNLIMITED;
+inline constexpr std::chrono::seconds unlimited_age{ LI_UNLIMITED };
+
+/* How a function's events are retried, and where their results go. li_event_config has the rules. A value that is not
+ * set is the engine's default: that of jobs.h after open_jobs, and otherwise Lambda's 2 retries within 6 hours. */
+class event_config
+{
+  public:
+    event_config &retries(int64_t most) noexcept
+    {
+        config_.max_retries = most;
+        return *this;
+    }
+    event_config &max_age(std::chrono::seconds age) noexcept
+    {
+        config_.max_age_s = age.count();
+        return *this;
+    }
+    /* The wait before the first retry, which doubles with each further one, up to the cap. */
+    event_config &backoff(std::chrono::milliseconds first, std::chrono::milliseconds cap) noexcept
+    {
+        config_.backoff_ms = first.count();
+        config_.backoff_max_ms = cap.count();
+        return *this;
+    }
+    event_config &jitter(int percent) noexcept
+    {
+        config_.jitter_percent = percent;
+        return *this;
+    }
+    /* These take an ARN, or a name that was given to engine::destination. */
+    event_config &on_success(std::string target)
+    {
+        on_success_ = std::move(target);
+        return *this;
+    }
+    event_config &on_failure(std::string target)
+    {
+        on_failure_ = std::move(target);
+        return *this;
+    }
+
+    /* The result points into this object. */
+    li_event_config get() const noexcept
+    {
+        li_event_config config = config_;
+        config.on_success = internal::slice(on_success_);
+        config.on_failure = internal::slice(on_failure_);
+        return config;
+    }
+
+  private:
+    li_event_config config_ = LI_EVENT_CONFIG_INIT;
+    std::optional<std::string> on_success_;
+    std::optional<std::string> on_failure_;
+};
+
+/* When an event is due, and which key keeps it from being queued twice. li_event_submit has the rules. */
+class send_options
+{
+  public:
+    send_options &after(std::chrono::milliseconds delay) noexcept
+    {
+        options_.delay_ms = internal::milliseconds(delay);
+        return *this;
+    }
+    send_options &at(std::chrono::system_clock::time_point time) noexcept
+    {
+        options_.not_before_ms =
+            internal::milliseconds(std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch()));
+        return *this;
+    }
+    send_options &unique_key(std::string key)
+    {
+        unique_key_ = std::move(key);
+        return *this;
+    }
+    /* Makes this send replace the payload and time of the job that has its unique_key (LI_INVOKE_REPLACE). */
+    send_options &replace() noexcept
+    {
+        options_.flags |= LI_INVOKE_REPLACE;
+        return *this;
+    }
+    send_options &idempotency_key(std::string key)
+    {
+        idempotency_key_ = std::move(key);
+        return *this;
+    }
+    /* Makes engine::send set this variable: true if a key was taken, so that nothing was queued. */
+    send_options &report_duplicate(bool &is_duplicate) noexcept
+    {
+        is_duplicate_ = &is_duplicate;
+        return *this;
+    }
+
+    /* The result points into this object. */
+    li_invoke_options get() const noexcept
+    {
+        li_invoke_options options = options_;
+        options.unique_key = internal::slice(unique_key_);
+        options.idempotency_key = internal::slice(idempotency_key_);
+        return options;
+    }
+
+  private:
+    friend class engine;
+    bool *is_duplicate_ = nullptr;
+    li_invoke_options options_ = LI_INVOKE_OPTIONS_INIT;
+    std::optional<std::string> unique_key_;
+    std::optional<std::string> idempotency_key_;
+};
+
+/* One event of engine::send_batch. */
+struct batch_entry {
+    std::string function;
+    std::string payload = "{}";
+    send_options options = {};
+};
+
+/* The payload and the time zone of a recurring job, and the name by which it is changed or removed. */
+class schedule_options
+{
+  public:
+    /* JSON (default: {}). */
+    schedule_options &payload(std::string json)
+    {
+        payload_ = std::move(json);
+        return *this;
+    }
+    /* For cron(), such as "Europe/Berlin" (default: UTC). */
+    schedule_options &timezone(std::string name)
+    {
+        timezone_ = std::move(name);
+        return *this;
+    }
+    /* Needed only if a function has several schedules (default: the function's name). */
+    schedule_options &id(std::string name)
+    {
+        id_ = std::move(name);
+        return *this;
+    }
+
+  private:
+    friend class engine;
+    std::string payload_ = "{}";
+    std::optional<std::string> timezone_;
+    std::optional<std::string> id_;
+};
+
+/* With PostgreSQL, waiting includes the events that other processes run, and may be a few seconds old. The other
+ * numbers are those of this engine, since it was opened. */
+struct job_counts {
+    uint64_t waiting;
+    uint64_t running;
+    uint64_t succeeded;
+    uint64_t failed; /* for good; cancelled and purged events count too */
+};
+
+/* A copy of an li_retried_job. */
+struct retried_job {
+    li_id id;
+    li_id new_id;
+    bool is_replaced;
+    std::optional<error> failure; /* why it stays among the failed jobs */
+};
+
+/* A copy of an li_failed_event. */
+struct failed_event {
+    li_id id;
+    std::string function;
+    std::string payload;
+    std::string error_type;
+    std::string error_message;
+    std::chrono::system_clock::time_point failed_at;
+    uint32_t attempts;
+};
+
+enum class job_state {
+    due = LI_JOB_DUE,
+    scheduled = LI_JOB_SCHEDULED,
+    retrying = LI_JOB_RETRYING,
+    running = LI_JOB_RUNNING,
+    failed = LI_JOB_FAILED
+};
+
+/* A copy of an li_job_counts. */
+struct function_jobs {
+    std::string function;
+    uint64_t due;
+    uint64_t scheduled;
+    uint64_t retrying;
+    uint64_t running;
+    uint64_t failed;
+    std::optional<std::chrono::system_clock::time_point> oldest_due_at;
+    bool is_paused;
+};
+
+/* A copy of an li_job. */
+struct job_info {
+    li_id id;
+    std::string function;
+    job_state state;
+    std::string payload; /* in a page, only its beginning */
+    uint64_t payload_size;
+    std::string unique_key;
+    uint32_t attempts;
+    std::string error_type;
+    std::string error_message;
+    std::chrono::system_clock::time_point accepted_at;
+    std::optional<std::chrono::system_clock::time_point> due_at;
+    std::optional<std::chrono::system_clock::time_point> failed_at;
+};
+
+struct job_page {
+    std::vector<job_info> jobs;
+    std::string next; /* the cursor of the next page; empty after the last */
+};
+
+namespace internal
+{
+
+inline std::optional<std::chrono::system_clock::time_point> date_if_set(uint64_t unix_ms) noexcept
+{
+    if (unix_ms == 0)
+        return std::nullopt;
+    return date(unix_ms);
+}
+
+inline function_jobs copy_of(const li_job_counts &counts)
+{
+    return { counts.function,
+             counts.due,
+             counts.scheduled,
+             counts.retrying,
+             counts.running,
+             counts.failed,
+             date_if_set(counts.oldest_due_ms),
+             counts.is_paused != 0 };
+}
+
+inline job_info copy_of(const li_job &job)
+{
+    return { job.id,
+             job.function,
+             static_cast<job_state>(job.state),
+             std::string(job.payload.ptr, job.payload.len),
+             job.payload_len,
+             std::string(job.unique_key.ptr, job.unique_key.len),
+             job.attempts,
+             job.error_type,
+             job.error_message,
+             date(job.accepted_ms),
+             date_if_set(job.due_ms),
+             date_if_set(job.failed_ms) };
+}
+
+/* Calls list with a visitor, its user and an li_error, and returns copies of what was visited. */
+template <class Item, class List> auto collect(List list)
+{
+    struct collection {
+        std::vector<decltype(copy_of(std::declval<Item>()))> copies;
+        bool is_out_of_memory;
+    } all{ {}, false };
+    const auto visit = [](void *user, const Item *item) noexcept {
+        try {
+            static_cast<collection *>(user)->copies.push_back(copy_of(*item));
+        } catch (const std::bad_alloc &) {
+            static_cast<collection *>(user)->is_out_of_memory = true;
+        }
+    };
+    li_error detail = LI_ERROR_INIT;
+    check(list(+visit, &all, &detail), &detail);
+    if (all.is_out_of_memory)
+        throw std::bad_alloc();
+    return std::move(all.copies);
+}
+
+} // namespace internal
+
+} // namespace lambdainvoke
+
+#endif
