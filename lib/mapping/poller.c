@@ -5,6 +5,7 @@
 
 #include "backend/queue/local_queue.h"
 #include "mapping/consumer/consumer.h"
+#include "base/log.h"
 
 enum { END_IS_NEW = 1, END_IS_IN_JOURNAL = 2 }; /* li_mapping.locked.is_ended */
 
@@ -251,14 +252,31 @@ typedef struct turn {
     uint32_t n_before; /* the batches that those mappings have in flight */
 } turn;
 
+/* With a shared store, another process may have the handler. */
+static void warn_of_missing_handler(lii_poller *p)
+{
+    const li_mapping *m = p->mapping;
+    li_function_info info = { .size = sizeof info };
+
+    if (p->lacks_handler || li_settings_is_shared(m->engine))
+        return;
+    if (li_function_describe(m->engine, m->name, LI_Z, NULL, 0, &info, NULL) != LI_OK)
+        return;
+    p->lacks_handler = 1;
+    lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s does not read %s, because its function has no handler",
+            m->name, m->info.uuid, m->info.source_arn);
+}
+
 /* Whether this server can invoke the function. Updates p->timeout_ms and p->pulled. */
 static int can_invoke(lii_poller *p)
 {
     const li_mapping *m = p->mapping;
     int is_poll;
 
-    if (lii_function_timeout(m->engine, m->name, &p->timeout_ms, &is_poll) != LI_OK)
+    if (lii_function_timeout(m->engine, m->name, &p->timeout_ms, &is_poll) != LI_OK) {
+        warn_of_missing_handler(p);
         return 0;
+    }
     p->pulled = is_poll ? lii_function_pulled(m->engine, m->name) : NULL;
     return !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
 }

@@ -180,6 +180,7 @@ struct lii_poller {
     int32_t has_kafka_metrics;                  /* so is the group KafkaMetrics */
     int32_t reads_records;                      /* the last handler did, so events are built on demand */
     int32_t is_stopping;                        /* the engine is shutting down, so this turn starts no batch */
+    int32_t lacks_handler;                      /* and that has been logged */
     int32_t has_left;                           /* its group, for the rest of that shutdown */
     int32_t has_begun;                          /* the store has a checkpoint of this mapping */
     int32_t is_listed;                          /* the partitions have been listed at least once */

@@ -173,6 +173,24 @@ static void log_failure(const lii_polled_batch *b)
             m->info.uuid, b->error, place);
 }
 
+/* As on AWS, the records count as done. That is seldom what the handler's author wanted. */
+static void warn_of_ignored_report(li_mapping *m, li_slice response)
+{
+    static const char member[] = "batchItemFailures";
+    lii_json_value failures, first;
+    size_t at = 0;
+
+    if (response.len == 0 || !lii_memmem(response.ptr, response.len, member, strlen(member)))
+        return;
+    if (lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) != 0)
+        return;
+    failures = lii_json_get(lii_json_root(response.ptr, response.len), member, LI_Z);
+    if (failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &first))
+        lii_incident_report(m, LII_INCIDENT_WARNING, 1,
+                            " ignores the handler's batchItemFailures, so those records are not retried; "
+                            "add ReportBatchItemFailures to its FunctionResponseTypes");
+}
+
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
 {
     const lii_poller *p = b->poller;
@@ -195,6 +213,8 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
         lii_batch_of(slot)->n_done = n;
         b->n_all_done += n;
     }
+    if (!is_failed && !is_reporting)
+        warn_of_ignored_report(p->mapping, lii_piece(result->payload, result->payload_len));
     if (b->n == 0 && !is_failed) /* the final invocation of a tumbling window */
         b->n_done = b->n_all_done = 1;
     if (is_failed || b->n_all_done < b->n)
