@@ -1,6 +1,7 @@
 /* fuzz_pattern.c - patterns and events from bytes. The first byte says how the others are read: as the text of a pattern; as a
  * pattern, a newline and an event; or as the seeds of a pattern and an event that are valid, whose verdict is compared with
  * that of an evaluator written apart, alone and among other patterns. */
+#undef NDEBUG
 #include <assert.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -2,6 +2,7 @@
  * RTTI, and runs it. example_consumer.py has the same calls with Kafka's client. */
 #include <lambdainvoke/lambdainvoke.hpp>
 
+#undef NDEBUG
 #include <cassert>
 #include <future>
 #include <iostream>

@@ -2,6 +2,7 @@
  * destructor. cpp-jobs.sh builds it without RTTI, and runs it. */
 #include <lambdainvoke/lambdainvoke.hpp>
 
+#undef NDEBUG
 #include <cassert>
 #include <future>
 #include <iostream>

@@ -7,6 +7,7 @@
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
+#undef NDEBUG
 #include <assert.h>
 #include <poll.h>
 #include <pthread.h>
