@@ -52,6 +52,10 @@ typedef int32_t (*li_durable_work)(li_durable *durable, void *user);
 LI_API li_status li_durable_give(li_durable *durable, const char *data, size_t len);
 LI_API li_status li_durable_fail(li_durable *durable, const char *error_type, const char *message);
 
+/* Get the error of the operation that has last returned LI_FAILED, in the form of li_durable_info.error. It is valid until
+ * the next operation, and may be empty after a timeout. Since 0.7. */
+LI_API const char *li_durable_get_error(const li_durable *durable, size_t *len);
+
 /* Get the number of the current attempt of a step, starting at 1. Since 0.2. */
 LI_API uint32_t li_durable_get_attempt(const li_durable *durable);
 

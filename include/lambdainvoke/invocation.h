@@ -43,6 +43,13 @@ typedef void (*li_variable_visitor)(void *user, const char *name, const char *va
 LI_API void li_invocation_each_variable(li_invocation *invocation, li_variable_visitor each, void *user);
 LI_API li_engine *li_invocation_get_engine(const li_invocation *invocation);
 
+/* Get an environment variable of the function: one of its own, from a template or li_function_set_variable, or one that Lambda sets, such as
+ * AWS_REGION. The variables of this process are not included.
+ * Returns: the value, which lives as long as the execution environment; NULL if it is not set, or if memory runs out at the first call.
+ * Threads: the one that has the invocation or the init. Since 0.7. */
+LI_API const char *li_invocation_get_variable(li_invocation *invocation, const char *name);
+LI_API const char *li_init_get_variable(li_init *init, const char *name);
+
 /* A line (or piece) of the invocation's log: the end of it is what Tail gives. Any bytes; kept up to log.bytes. With
  * LI_LOG_FORMAT_JSON each call is a record, dropped when its level is below application_log_level (function.h).
  * Errors: LI_E_NOMEM. Threads: those of the handler, one at a time. Spec: INV-152, INV-706. Since 0.1. */

@@ -143,6 +143,8 @@ uint64_t lii_os_peak_bytes(void); /* of resident memory; 0: unknown */
 int lii_os_has_arm_crc(void);     /* whether this is a 64-bit ARM processor with the CRC-32C instructions */
 /* A copy of an environment variable in UTF-8, which the caller frees. NULL: it is not set, or out of memory. */
 char *lii_os_variable(const char *name);
+/* Sets one, or removes it if value is NULL. Returns 0 or -1. It is not thread-safe, so only the test kit calls it. */
+int lii_os_set_variable(const char *name, const char *value);
 
 /* ---- the descriptor of li_engine_fd (os_wakeup.c). The caller serializes the calls. */
 

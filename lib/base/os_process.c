@@ -109,6 +109,11 @@ char *lii_os_variable(const char *name)
     return strdup(value);
 }
 
+int lii_os_set_variable(const char *name, const char *value)
+{
+    return value ? setenv(name, value, 1) : unsetenv(name);
+}
+
 #endif
 
 #if defined LII_OS_WASI

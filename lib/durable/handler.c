@@ -131,6 +131,12 @@ li_status li_durable_fail(li_durable *d, const char *error_type, const char *mes
     return d->error.status;
 }
 
+const char *li_durable_get_error(const li_durable *d, size_t *len)
+{
+    *len = d ? d->error.len : 0;
+    return *len > 0 ? d->error.data : "";
+}
+
 uint32_t li_durable_get_attempt(const li_durable *d)
 {
     return d ? d->attempt : 0;

@@ -339,11 +339,30 @@ typedef struct lii_stored {
 li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
 void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
 
+/* The test kit of an engine (lib/kit). enter precedes each handler and init, and leave follows it. If enter returns 0, the attempt fails
+ * without either. */
+typedef struct lii_harness {
+    int (*enter)(struct lii_harness *harness, li_invocation *invocation, int is_init);
+    void (*leave)(struct lii_harness *harness);
+    int has_template;
+} lii_harness;
+void lii_engine_set_harness(li_engine *engine, lii_harness *harness); /* before anything runs */
+lii_harness *lii_engine_harness(const li_engine *engine);             /* NULL: the engine is not a test */
+/* Adds a line to the timeline of a test. Other engines ignore it. */
+void lii_harness_note(li_engine *engine, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The environment variables as NAME NUL VALUE NUL, up to an empty name. A later one takes precedence. NULL: out of memory. */
+const char *lii_invocation_variables(li_invocation *invocation);
+/* Gives a function the handler of a spec, or the one that is registered under a symbol, and keeps its settings. A published version keeps
+ * a handler that it has, except in a test. The spec's release is called as by li_function_register. */
+struct li_function_spec;
+li_status lii_function_set_handler(li_engine *engine, const char *name, const struct li_function_spec *spec, li_error *err);
+li_status lii_function_share_handler(li_engine *engine, const char *name, const char *symbol, li_error *err);
+
 /* One registry a topic, freed with the engine (before functions and queues go) in reverse order of this list. */
 enum { LII_REGISTRY_BUSES = 0, LII_REGISTRY_TRIGGERS = 1, LII_REGISTRY_MAPPINGS = 2, LII_REGISTRY_POLICIES = 3,
        LII_REGISTRY_LATER = 4, LII_REGISTRY_STREAMS = 5, LII_REGISTRY_ROLES = 6, LII_REGISTRY_LOCAL_STREAMS = 7,
        LII_REGISTRY_DURABLE = 8, LII_REGISTRY_TOPICS = 9, LII_REGISTRY_POLLS = 10, LII_REGISTRY_FEEDER = 11,
-       LII_REGISTRY_VERDICTS = 12, LII_REGISTRY_CONTROL = 13, LII_REGISTRY_COUNT = 14 };
+       LII_REGISTRY_VERDICTS = 12, LII_REGISTRY_CONTROL = 13, LII_REGISTRY_NAMES = 14, LII_REGISTRY_COUNT = 15 };
 
 /* The next two take up to LII_FAILED_BATCH failed events (base/format/failed.h). */
 typedef struct lii_redrive {

@@ -78,7 +78,7 @@ enum { LII_DETOUR_SAMPLES = 1,   /* there is a metrics sink */
        LII_DETOUR_FAULTS = 8,    /* one can throttle or run */
        LII_DETOUR_RATE = 16,     /* throttle.request_rate */
        LII_DETOUR_HISTORY = 128, /* history.bytes */
-       LII_DETOUR_OBSERVER = 256,        /* li_private_observer_set */
+       LII_DETOUR_OBSERVER = 256,        /* li_private_observer_set, or a harness */
        LII_DETOUR_CALLS = 415,   /* any of these */
        LII_DETOUR_RECORDS = 32,  /* outcomes.records: of events alone, as the next */
        LII_DETOUR_CANCELS = 512, /* li_job_cancel has cancelled a running event */
@@ -156,6 +156,7 @@ struct li_engine {
     lii_clock_user clock_user;
     const lii_slot_users *slot_users;
     const struct li_private_observer *observer;  /* invocation/observer.c; NULL: none */
+    lii_harness *harness;        /* NULL: it is not a test */
     const lii_turns *turns;      /* environment/run.c; NULL: no function is durable */
     atomic_ullong turns_found;   /* event/outcome.c: events of executions that the queue had, */
     atomic_ullong turns_sum;     /* and what their ids add up to */

@@ -52,6 +52,7 @@ struct lii_env {
         uint64_t slice_end_ns;   /* 0: its first invocation has not ended */
         int64_t is_counted;      /* against the limit on processes. It then waits in the idle list and never in a slot */
     } process;
+    char *variables;             /* NULL until lii_invocation_variables is called */
     char log_stream[136];        /* "" until lii_env_log_stream is called */
     char tenant[LI_TENANT_MAX + 1]; /* never changes; "": none */
 };

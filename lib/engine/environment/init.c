@@ -247,6 +247,23 @@ static LII_COLD void cancel(li_invocation *inv)
     inv->code->handler.executor.cancel_init(inv->code->handler.user, &inv->init, inv->env->environment);
 }
 
+static int32_t call_init(li_invocation *inv, void **environment)
+{
+    lii_harness *harness = inv->engine->harness;
+    const lii_code *code = inv->code;
+    int32_t verdict;
+
+    if (harness && !harness->enter(harness, inv, 1))
+        return LI_FAILED;
+    if (code->binding == LII_BIND_EXECUTOR)
+        verdict = code->handler.executor.init(code->handler.user, &inv->init, environment);
+    else
+        verdict = code->handler.init(&inv->init, code->handler.user, environment);
+    if (harness)
+        harness->leave(harness);
+    return verdict;
+}
+
 static LII_COLD int32_t try_once(li_invocation *inv, int32_t phase)
 {
     static const char *const names[] = { "on-demand", "in-invoke", "provisioned" };
@@ -261,10 +278,7 @@ static LII_COLD int32_t try_once(li_invocation *inv, int32_t phase)
     inv->response = NULL;
     *environment = NULL;
     lii_frame_push(&frame, inv->engine);
-    if (code->binding == LII_BIND_EXECUTOR)
-        verdict = code->handler.executor.init(code->handler.user, &inv->init, environment);
-    else
-        verdict = code->handler.init(&inv->init, code->handler.user, environment);
+    verdict = call_init(inv, environment);
     lii_frame_pop(&frame);
     if (verdict == LI_PENDING && code->binding == LII_BIND_EXECUTOR && code->handler.executor.cancel_init) {
         verdict = wait_for_it(inv);

@@ -91,6 +91,7 @@ void lii_env_retire(lii_env *env, int32_t reason)
     lii_invocation_free(env->invocation);
     lii_code_release(engine, code);
     lii_closures_end(engine);
+    lii_free(&engine->allocator, env->variables);
     lii_free(&engine->allocator, env);
 }
 

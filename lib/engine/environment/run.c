@@ -168,13 +168,18 @@ static int32_t call_handler(li_invocation *inv)
 {
     lii_env *env = inv->env;
     const lii_code *code = inv->code;
+    lii_harness *harness = inv->engine->harness;
     lii_frame frame;
-    int32_t verdict;
+    int32_t verdict = LI_FAILED;
 
     inv->in_handler = 1;
     lii_frame_push_handler(&frame, inv);
-    verdict = code->binding == LII_BIND_C ? code->handler.handler(inv, env->environment, code->handler.user)
-                                          : code->handler.executor.run(code->handler.user, inv, env->environment);
+    if (!harness || harness->enter(harness, inv, 0)) {
+        verdict = code->binding == LII_BIND_C ? code->handler.handler(inv, env->environment, code->handler.user)
+                                              : code->handler.executor.run(code->handler.user, inv, env->environment);
+        if (harness)
+            harness->leave(harness);
+    }
     lii_frame_pop(&frame);
     inv->in_handler = 0;
     return verdict;

@@ -254,3 +254,80 @@ li_status li_handler_register(li_engine *engine, const char *symbol, size_t symb
     given.user = user;
     return put(engine, &given, 0, NULL);
 }
+
+/* ---- a new handler for one function */
+
+static int takes_handler(const lii_version *version)
+{
+    const lii_code *code = version->locked.code;
+
+    if (!code || code->binding != LII_BIND_C)
+        return 0;
+    return version->number == 0 || !code->handler.handler || version->engine->harness;
+}
+
+/* If memory runs out, some versions may have the new handler. */
+static li_status set_handler_locked(li_function *function, const lii_handler *given, lii_env **retired, li_error *err)
+{
+    li_engine *engine = function->engine;
+    lii_handler *handler;
+
+    if (!given || !takes_handler(&function->latest))
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_HANDLER_MISSING, function->name,
+                         "%s cannot take a handler in C; replace it with li_function_register", function->name);
+    handler = lii_handler_ready_locked(engine, lii_handler_symbol(function->latest.locked.code).ptr);
+    if (!handler)
+        return lii_no_memory(err, "a handler");
+    if (handler != given)
+        lii_handler_put_locked(engine, handler, given);
+    for (lii_version *version = &function->latest; version; version = version->next) {
+        lii_code *code;
+
+        if (!takes_handler(version))
+            continue;
+        code = lii_alloc(&engine->allocator, sizeof *code);
+        if (!code)
+            return lii_no_memory(err, "a handler");
+        rebind_version_locked(engine, version, code, handler->symbol, retired);
+    }
+    return LI_OK;
+}
+
+/* If given is NULL, the handler is that of the symbol. */
+static li_status set_handler(li_engine *engine, const char *name, const lii_handler *given, const char *symbol, li_error *err)
+{
+    lii_env *retired = NULL;
+    lii_target_ref target;
+    li_status status = lii_function_find(engine, name, LI_Z, lii_slice(NULL, 0), &target, err);
+
+    if (status != LI_OK)
+        return status;
+    lii_note_running(engine, LII_HAS_HANDLERS);
+    lii_settings_begin(engine);
+    pthread_mutex_lock(&engine->lock);
+    status = set_handler_locked(target.function, given ? given : find_locked(engine, symbol), &retired, err);
+    pthread_mutex_unlock(&engine->lock);
+    lii_settings_end(engine);
+    lii_envs_retire_list(retired, LI_RETIRE_UPDATED);
+    return status;
+}
+
+li_status lii_function_share_handler(li_engine *engine, const char *name, const char *symbol, li_error *err)
+{
+    li_status status = set_handler(engine, name, NULL, symbol, err);
+
+    lii_closures_end(engine);
+    return status;
+}
+
+li_status lii_function_set_handler(li_engine *engine, const char *name, const li_function_spec *spec, li_error *err)
+{
+    lii_handler given = { .handler = spec->handler, .init = spec->init, .fini = spec->fini, .user = spec->user };
+    li_status status = lii_closure_new(engine, spec, &given.closure, err);
+
+    if (status == LI_OK)
+        status = set_handler(engine, name, &given, NULL, err);
+    lii_closure_release(engine, given.closure);
+    lii_closures_end(engine);
+    return status;
+}

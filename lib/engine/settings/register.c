@@ -407,18 +407,18 @@ static li_status upsert(registration *g, li_function **out, li_error *err)
     return LI_OK;
 }
 
-static li_status closure_new(registration *g, li_error *err)
+li_status lii_closure_new(li_engine *engine, const li_function_spec *spec, lii_closure **closure, li_error *err)
 {
-    if (!g->spec.release)
+    if (!spec->release)
         return LI_OK;
-    g->closure = lii_zalloc(&g->engine->allocator, sizeof *g->closure);
-    if (!g->closure) {
-        g->spec.release(g->spec.user);
+    *closure = lii_zalloc(&engine->allocator, sizeof **closure);
+    if (!*closure) {
+        spec->release(spec->user);
         return lii_no_memory(err, "a function");
     }
-    atomic_init(&g->closure->refs, 1);
-    g->closure->release = g->spec.release;
-    g->closure->user = g->spec.user;
+    atomic_init(&(*closure)->refs, 1);
+    (*closure)->release = spec->release;
+    (*closure)->user = spec->user;
     return LI_OK;
 }
 
@@ -435,7 +435,7 @@ static li_status take(li_engine *engine, const li_function_spec *given, li_funct
     status = lii_options_read(&g.spec, sizeof g.spec, given, "li_function_spec", err);
     if (status != LI_OK)
         return status;
-    status = closure_new(&g, err);
+    status = lii_closure_new(engine, &g.spec, &g.closure, err);
     if (status == LI_OK)
         status = upsert(&g, out, err);
     lii_closure_release(engine, g.closure);

@@ -217,6 +217,15 @@ static void tell_mapping(li_invocation *invocation, const char *message, int has
     lii_loan_unlock(invocation);
 }
 
+/* A partial batch response does not say why a record has failed, so a test's timeline does. */
+static void note_in_timeline(li_invocation *invocation, const li_batch_record *record, li_slice message)
+{
+    if (record)
+        lii_harness_note(li_invocation_get_engine(invocation), "%s fails the record \"%.*s\": %.*s",
+                         li_invocation_get_function_name(invocation), LII_TEXT(record->value), (int)message.len,
+                         message.ptr ? message.ptr : "");
+}
+
 /* The failure counts even if the handler then responds without li_batch_respond. */
 int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, const char *message)
 {
@@ -224,6 +233,7 @@ int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, 
 
     if (b->status == LI_OK)
         fail_record(b, record, lii_slice(message, LI_Z));
+    note_in_timeline(invocation, record, lii_slice(message, LI_Z));
     tell_mapping(invocation, batch_error_text(b), 1);
     return LI_FAILED;
 }
@@ -336,6 +346,8 @@ static int note_verdict(batch_state *b, li_invocation *invocation, const li_batc
     if (taken < 0)
         return 0;
     if (taken || verdict != LI_DONE) {
+        if (!b->fails_whole && !b->records.all[record->index]->is_failed)
+            note_in_timeline(invocation, record, lii_piece(document.data, document.len));
         fail_record(b, record, lii_piece(document.data, document.len));
         lii_buf_fini(&document);
     }
