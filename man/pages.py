@@ -380,6 +380,7 @@ def page_of(header, texts):
 # lambdainvoke(3) lists the pages in this order. Each row has a title, an introduction and the headers.
 FOR_APPLICATIONS = [
     ("Read first", "These four pages are enough to invoke functions synchronously and asynchronously.", "engine function invoke event"),
+    ("Functions, queues, triggers and mappings by name", "", "wiring"),
     ("Writing a handler", "", "invocation stream"),
     ("Retries, failed events and destinations", "", "control retry destination local_queue"),
     ("Persistent storage", "", "jobs sqlite postgres part"),
@@ -388,7 +389,7 @@ FOR_APPLICATIONS = [
     ("Triggers and event source mappings", "",
      "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
     ("Versions, aliases and provisioned concurrency", "", "version"),
-    ("Testing", "", "clock testing explore"),
+    ("Testing", "", "test clock testing explore"),
     ("Errors, metrics and logs", "", "status journal history metrics log"),
     ("Running functions in child processes", "", "process"),
     ("Common types", "", "types"),

@@ -41,9 +41,11 @@
 #include <lambdainvoke/status.h>
 #include <lambdainvoke/store.h>
 #include <lambdainvoke/stream.h>
+#include <lambdainvoke/test.h>
 #include <lambdainvoke/testing.h>
 #include <lambdainvoke/trigger.h>
 #include <lambdainvoke/types.h>
 #include <lambdainvoke/version.h>
+#include <lambdainvoke/wiring.h>
 
 #endif

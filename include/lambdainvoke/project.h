@@ -142,6 +142,31 @@ typedef struct li_project_code {
 LI_API li_status li_project_locate_code(li_project *project, const li_template_call *call, const char *input,
                                         const char *path, const li_project_code **code, li_error *err);
 
+/* The flags of li_test_options. The first serves all routes without authorizers, API keys and IAM authorization. The
+ * second is LI_APPLY_ENFORCE_PERMISSIONS. */
+enum { LI_TEST_NO_AUTHORIZERS = 1, LI_TEST_ENFORCE_PERMISSIONS = 2 };
+
+typedef struct li_test_options {
+    size_t size;
+    const char *const *parameters; /* NAME=VALUE strings, which take precedence over those of samconfig */
+    size_t n_parameters;
+    uint32_t flags;    /* LI_TEST_* */
+    uint32_t reserved; /* 0 */
+} li_test_options;
+#define LI_TEST_OPTIONS_INIT { sizeof(li_test_options), NULL, 0u, 0u, 0u }
+LI_API li_status li_test_options_init(li_test_options *options, size_t size);
+
+/* Create a project's resources in a test (test.h). Then give its functions their handlers with li_function_add. Warnings
+ * and errors go to the report, and to the test's logger or else to standard error. A later load sees the exports.
+ *   path     as for li_project_read
+ *   options  may be NULL
+ * Errors: those of li_project_read and li_project_apply; LI_E_MISUSE the engine is not a test. Since 0.7. */
+LI_API li_status li_test_load(li_engine *test, const char *path, const li_test_options *options, li_error *err);
+
+/* Create a test in the region of the project's samconfig, and load the project. After an error, *test is NULL.
+ * Since 0.7. */
+LI_API li_status li_test_open(li_engine **test, const char *path, const li_test_options *options, li_error *err);
+
 #ifdef __cplusplus
 }
 #endif

@@ -153,6 +153,36 @@ LI_API li_status li_private_explore_sdk(li_engine *engine, li_invocation *invoca
                                         const li_writer *reply);
 #define LII_OWN_REQUEST_HEADER "x-lambdainvoke-own"
 
+/* ---- the core: names and tests (lib/wiring, lib/kit) */
+
+/* Note that a template calls a resource by this alias. type is an LI_RESOURCE_*. Errors: LI_E_NOMEM. */
+LI_API li_status li_private_name_declare(li_engine *engine, int32_t type, const char *alias, const char *name);
+
+/* The state of one settle(). The Python package repeats these declarations. new returns NULL if memory runs out. */
+typedef struct li_private_settling li_private_settling;
+LI_API uint64_t li_private_settling_default(uint64_t n_inputs); /* max_runs for so many messages and events */
+LI_API li_private_settling *li_private_settling_new(li_engine *engine, uint64_t max_runs);
+LI_API void li_private_settling_free(li_private_settling *settling);
+/* Call it before each run. Errors: LI_E_FULL this is a loop. */
+LI_API li_status li_private_settling_count(li_private_settling *settling, const char *function, li_error *err);
+/* Call it after each step of the clock. Returns LI_OK if nothing is pending, and LI_E_WOULD_BLOCK for another step.
+ * Errors: LI_E_RECURSION; LI_E_BUSY the pending work never runs; LI_E_NOMEM. */
+LI_API li_status li_private_settling_check(li_private_settling *settling, li_error *err);
+
+/* What liblambdainvoke-template adds to a test. close is called before the engine is freed, and free after it. */
+struct li_http_occurrence;
+typedef struct li_private_test_project {
+    li_status (*send)(struct li_private_test_project *project, const struct li_http_occurrence *request,
+                      li_trigger_answered done, void *user);
+    void (*close)(struct li_private_test_project *project);
+    void (*free)(struct li_private_test_project *project);
+} li_private_test_project;
+/* Returns where the test keeps it, or NULL with LI_E_MISUSE in err if the engine is not a test. */
+LI_API li_private_test_project **li_private_test_get_project(li_engine *test, li_error *err);
+/* Both take the JSON of li_project_describe. Errors: LI_E_NOMEM. */
+LI_API void li_private_test_add_problems(li_engine *test, li_slice description);
+LI_API li_status li_private_test_add_resources(li_engine *test, li_slice description);
+
 /* ---- the core: corrections for moto */
 
 /* Returns 1 if a shard of a DynamoDB stream has the ID that moto gives to all its shards. */

@@ -38,6 +38,8 @@ samples base json
 durable base json
 explore base json
 control base json
+wiring base json
+kit base json wiring
 executor base
 api base json iam
 template base json
@@ -83,6 +85,8 @@ service engine/extend.h
 service backend/queue/local_queue.h
 explore engine/extend.h
 control engine/extend.h
+wiring engine/extend.h
+wiring backend/queue/local_queue.h
 durable engine/extend.h
 samples trigger/template.h
 '

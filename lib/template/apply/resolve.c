@@ -3,6 +3,8 @@
  * call. */
 #include <ctype.h>
 
+#include <lambdainvoke/wiring.h>
+
 #include "template/apply/reference.h"
 #include "template/reader.h"
 
@@ -437,6 +439,17 @@ static void find_handler(const lii_apply *a, const char *id, cJSON *input)
     }
 }
 
+/* li_function_add needs the logical ID. A server's functions run in processes, so it does not collect these names. */
+static void declare_function(lii_apply *a, const char *id, const cJSON *input)
+{
+    li_engine *engine = a->stack->engine;
+
+    if (a->is_listing || li_handler_is_there(engine, "proc:", LI_Z))
+        return;
+    if (li_private_name_declare(engine, LI_RESOURCE_FUNCTION, id, lii_member_text(input, "FunctionName")) != LI_OK)
+        a->is_out_of_memory = 1;
+}
+
 /* DynamoDB chooses the ARN of a table's stream. */
 static void find_stream(const lii_apply *a, cJSON *input)
 {
@@ -483,6 +496,7 @@ cJSON *lii_apply_resolve(lii_apply *a)
         give_variables(a, input);
         replace_missing_layers(a, input);
         find_handler(a, call->logical_id, input);
+        declare_function(a, call->logical_id, input);
     } else if (strcmp(call->name, "CreateAlias") == 0 && !a->is_listing) {
         replace_missing_version(a, input);
         drop_unusable_weights(a, input);

@@ -1,0 +1,111 @@
+/* wiring.h - add functions, queues, triggers and event source mappings by name, each with one call.
+ *
+ * These calls are short forms of those in function.h, local_queue.h, trigger.h and mapping.h, and have their errors too.
+ * All strings end in NUL, and are copied. A name that does not exist gives LI_E_NOT_FOUND, with the names that do. Any
+ * thread may call them. With a persistent store, make the same calls at each start. */
+#ifndef LAMBDAINVOKE_WIRING_H
+#define LAMBDAINVOKE_WIRING_H
+
+#include <lambdainvoke/batch.h>
+#include <lambdainvoke/function.h>
+#include <lambdainvoke/local_queue.h>
+#include <lambdainvoke/sources.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Register a handler, with Lambda's default settings. A template's function keeps the template's settings, and its
+ * logical ID works as its name. A test that has loaded a template refuses all other names. Since 0.7. */
+LI_API li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err);
+
+/* Do the same for a handler that li_batch_each calls with each record of a batch. Since 0.7. */
+LI_API li_status li_function_add_records(li_engine *engine, const char *name, li_record_handler handler, void *user,
+                                         li_error *err);
+
+/* Do the same with a spec. A template's function takes only its handler, init, fini, user and release. Since 0.7. */
+LI_API li_status li_function_add_with(li_engine *engine, const li_function_spec *spec, li_error *err);
+
+/* Set an environment variable of a function's $LATEST, for li_invocation_get_variable. Do not change the function on
+ * another thread meanwhile.
+ * Errors: LI_E_INVALID the name is empty, has "=" or is reserved by Lambda, or a text is not UTF-8. Since 0.7. */
+LI_API li_status li_function_set_variable(li_engine *engine, const char *function, const char *name, const char *value,
+                                          li_error *err);
+
+/* Create a local queue, which is a FIFO queue if its name ends in ".fifo".
+ *   dead_letters  the queue to which a message moves after max_receives receives. It is created if it does not exist.
+ *                 NULL: none, and max_receives must be 0
+ * Since 0.7. */
+LI_API li_status li_local_queue_add(li_engine *engine, const char *name, const char *dead_letters,
+                                    uint64_t max_receives, li_error *err);
+
+/* Do the same with all options of a queue. Since 0.7. */
+LI_API li_status li_local_queue_add_with(li_engine *engine, const li_local_queue_options *options, li_error *err);
+
+/* Create an event source mapping. A stream may also be a Kafka topic or a table, and is read from its oldest record
+ * unless the spec has a position.
+ *   source  the name of a local queue or stream, or any ARN
+ *   spec    the other settings; a batch_size of 0 is 10 for a queue and 100 for a stream. NULL: those sizes, and
+ *           LI_MAPPING_REPORT_IF_PRESENT
+ * Since 0.7. */
+LI_API li_status li_function_on_queue(li_engine *engine, const char *function, const char *source,
+                                      const li_mapping_spec *spec, li_error *err);
+LI_API li_status li_function_on_stream(li_engine *engine, const char *function, const char *source,
+                                       const li_mapping_spec *spec, li_error *err);
+
+/* Give a function a trigger of any kind in lambdainvoke-triggers(7). This calls li_services_add. The trigger's ID is
+ * FUNCTION-KIND-N, where N counts these calls from 1. The same call in the next run therefore updates a stored trigger.
+ * If a later version of your program has fewer triggers, it must remove the others with li_trigger_remove.
+ *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others
+ * Since 0.7. */
+LI_API li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options,
+                                li_error *err);
+
+/* Do the same for the new objects of a bucket, for a local SNS topic, for a schedule such as "rate(5 minutes)", and for
+ * a route such as "GET /orders/{id}" of the HTTP API whose apiId is "api". Since 0.7. */
+LI_API li_status li_function_on_upload(li_engine *engine, const char *function, const char *bucket, li_error *err);
+LI_API li_status li_function_on_topic(li_engine *engine, const char *function, const char *topic, li_error *err);
+LI_API li_status li_function_on_schedule(li_engine *engine, const char *function, const char *expression,
+                                         li_error *err);
+LI_API li_status li_function_on_http(li_engine *engine, const char *function, const char *route, li_error *err);
+
+/* Send text to a local queue. For bytes, attributes or a FIFO queue's group, use the second function. Since 0.7. */
+LI_API li_status li_message_send(li_engine *engine, const char *queue, const char *text, li_error *err);
+LI_API li_status li_message_send_with(li_local_queue *queue, li_local_send *message, li_error *err);
+
+/* Report a new object of this size, as li_s3_occur does. The bucket must have a trigger, or be that of a test's
+ * template. Since 0.7. */
+LI_API li_status li_s3_upload(li_engine *engine, const char *bucket, const char *key, uint64_t size, li_error *err);
+
+/* The types of li_resource_find. A stream is a Kinesis stream, a Kafka topic or the stream of a table. Buckets and
+ * event buses are known from their triggers, and from a test's template. */
+enum {
+    LI_RESOURCE_FUNCTION = 0,
+    LI_RESOURCE_QUEUE = 1,
+    LI_RESOURCE_STREAM = 2,
+    LI_RESOURCE_TOPIC = 3,
+    LI_RESOURCE_BUS = 4,
+    LI_RESOURCE_BUCKET = 5
+};
+
+typedef struct li_resource {
+    size_t size;
+    li_local_queue *queue;   /* NULL for other types */
+    li_local_stream *stream; /* NULL for other types */
+    char name[296];          /* the physical name; for a function, with the qualifier that was given */
+    char arn[520];
+    int32_t is_declared; /* 1: a template has created it */
+    uint32_t reserved;
+} li_resource;
+#define LI_RESOURCE_INIT { sizeof(li_resource), NULL, NULL, { 0 }, { 0 }, 0, 0u }
+LI_API li_status li_resource_init(li_resource *resource, size_t size);
+
+/* Get the ARN and the handle of a resource, for example to use a queue as a destination. In a test, the name may also be
+ * a logical ID, with or without CDK's hash. Since 0.7. */
+LI_API li_status li_resource_find(li_engine *engine, int32_t type, const char *name, li_resource *resource,
+                                  li_error *err);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,90 @@
+/* kit.h - the test kit behind lambdainvoke/test.h. A kit is the harness of one engine, and only one thread uses it.
+ *
+ *   kit.c         creates and frees a test, watches its handlers, and advances its clock
+ *   settling.c    decides when work has settled, and recognizes a loop; the Python package uses it too
+ *   variables.c   gives the process a function's environment variables
+ *   project.c     takes the description of a template from lib/template/bridge/test.c
+ *   call.c        makes the calls that have a response, and http.c finds the API of a request
+ *   report.c      reads the engine's history, which also has the kit's notes
+ *   explore.c     runs a test once for each fault
+ *
+ * The kit allocates with malloc, so that the faults that a test injects into its engine do not affect it. */
+#ifndef LII_KIT_KIT_H
+#define LII_KIT_KIT_H
+
+#include <lambdainvoke/test.h>
+
+#include "base/buf.h"
+#include "json/scan.h"
+#include "wiring/wiring.h"
+
+/* A call that waits for its response. One that was given up stays allocated, because the response may still come. */
+typedef struct lii_kit_call {
+    struct lii_kit_call *next;
+    li_test_response response;
+    lii_buf texts;
+    lii_buf headers;
+    uint64_t n_matched;
+    int has_response;
+    int has_returned;
+} lii_kit_call;
+
+typedef struct lii_kit_api {
+    char logical_id[LII_RESOURCE_NAME_SIZE];
+    char prefix[LII_RESOURCE_NAME_SIZE]; /* of its paths */
+    char *routes;                        /* a JSON list; NULL for a function URL */
+} lii_kit_api;
+
+typedef struct lii_kit {
+    lii_harness harness;
+    li_engine *engine;
+    li_clock *own_clock;
+    li_logger_ops logger_ops;
+    li_logger logger;
+    const li_logger *user_logger; /* may be NULL */
+    uint64_t start_ms;
+    uint64_t max_runs;
+    li_private_settling *settling; /* while the kit advances the clock */
+    li_error failure;              /* no handler runs until a call has returned it */
+    lii_buf running;               /* the variables of each handler that runs, as pointers, the innermost last */
+    lii_buf displaced;             /* variables.c */
+    li_private_test_project *project;
+    lii_buf apis;
+    lii_buf warnings;
+    lii_buf skipped;
+    int is_quiet; /* an earlier scenario has shown the warnings */
+    lii_kit_call *calls;
+    lii_buf text;
+    lii_buf report;
+} lii_kit;
+
+/* NULL: the engine is not a test, and err has LI_E_MISUSE. */
+lii_kit *lii_kit_of(li_engine *engine, li_error *err);
+/* Returns the failure that a handler's run has caused, or else status. */
+li_status lii_kit_finish(lii_kit *kit, li_status status, li_error *err);
+/* Advances the clock until the flag is set. */
+li_status lii_kit_await(lii_kit *kit, const int *is_done, li_error *err);
+
+/* variables is a list as lii_invocation_variables returns it. NULL restores those of the test. */
+li_status lii_kit_set_variables(lii_kit *kit, const char *variables);
+
+lii_kit_call *lii_kit_call_new(lii_kit *kit);
+void lii_kit_call_answered(void *call, const li_trigger_answer *answer);
+/* status is that of beginning the call. */
+li_status lii_kit_call_wait(lii_kit *kit, lii_kit_call *call, li_status status, const li_test_response **response,
+                            li_error *err);
+void lii_kit_calls_free(lii_kit *kit);
+
+/* Adds text without line breaks or control characters. A long text loses its middle. */
+void lii_kit_add_line(lii_buf *out, li_slice text);
+
+/* The text is cut to fit, and is "" for a value that is not a string. */
+static inline const char *lii_kit_read_text(lii_json_value value, char *text, size_t size)
+{
+    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, text, size - 1) : 0;
+
+    text[len < size ? len : size - 1] = '\0';
+    return text;
+}
+
+#endif

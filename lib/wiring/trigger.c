@@ -1,0 +1,139 @@
+/* trigger.c - the calls of lambdainvoke/wiring.h that add a trigger, and the one that reports an upload. */
+#include <lambdainvoke/services.h>
+
+#include "json/scan.h"
+#include "json/write.h"
+#include "wiring/wiring.h"
+
+static li_status put_trigger(li_engine *engine, const char *function, const char *kind, const char *options,
+                             li_error *err)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    li_resource target = LI_RESOURCE_INIT;
+    li_status status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &target, err);
+    char id[LII_RESOURCE_NAME_SIZE + 64];
+    uint64_t number;
+    size_t len;
+
+    if (status == LI_OK)
+        status = li_services_add(engine, err);
+    if (status != LI_OK)
+        return status;
+    len = (size_t)snprintf(id, sizeof id, "%.*s-%.28s", (int)strcspn(target.name, ":"), target.name, kind);
+    number = lii_names_count(engine, id);
+    if (number == 0)
+        return lii_no_memory(err, "a trigger");
+    snprintf(id + len, sizeof id - len, "-%llu", (unsigned long long)number);
+    spec.id = li_z(id);
+    spec.kind = li_z(kind);
+    spec.function = li_z(target.name);
+    spec.options = li_z(options);
+    return li_trigger_put(engine, &spec, NULL, err);
+}
+
+/* Frees the options. */
+static li_status put_written(li_engine *engine, const char *function, const char *kind, lii_buf *options, li_error *err)
+{
+    li_status status;
+
+    if (lii_buf_add_byte(options, '\0') == LI_OK)
+        status = put_trigger(engine, function, kind, options->data, err);
+    else
+        status = lii_no_memory(err, "a trigger");
+    lii_buf_fini(options);
+    return status;
+}
+
+#define NEW_OBJECTS "\"events\":[\"s3:ObjectCreated:*\"],"
+
+static int has_bucket_without_events(const char *options)
+{
+    lii_json_value object;
+
+    if (lii_json_check(options, strlen(options), LII_JSON_DEPTH, NULL) != 0)
+        return 0;
+    object = lii_json_root(options, strlen(options));
+    return lii_json_get(object, "bucket", LI_Z).type != LII_JSON_NONE &&
+           lii_json_get(object, "events", LI_Z).type == LII_JSON_NONE;
+}
+
+li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options, li_error *err)
+{
+    lii_buf completed;
+
+    if (!engine || !kind || !options)
+        return lii_is_null(err, "engine, kind or options");
+    if (strcmp(kind, "s3") != 0 || !has_bucket_without_events(options))
+        return put_trigger(engine, function, kind, options, err);
+    lii_buf_init(&completed, lii_engine_allocator(engine));
+    lii_buf_addf(&completed, "{" NEW_OBJECTS "%s", strchr(options, '{') + 1);
+    return put_written(engine, function, kind, &completed, err);
+}
+
+/* members is the JSON of the options, up to the value of the last one. */
+static li_status put_with_text(li_engine *engine, const char *function, const char *kind, const char *members,
+                               const char *value, li_error *err)
+{
+    lii_buf options;
+
+    if (!engine || !value)
+        return lii_is_null(err, "an argument");
+    lii_buf_init(&options, lii_engine_allocator(engine));
+    lii_buf_addf(&options, "{%s\"", members);
+    lii_json_escape(&options, value, strlen(value));
+    lii_buf_add_z(&options, "\"}");
+    return put_written(engine, function, kind, &options, err);
+}
+
+static const char *physical_bucket(li_engine *engine, const char *bucket, char name[LII_RESOURCE_NAME_SIZE])
+{
+    if (!engine || !bucket || lii_engine_check_fork(engine, NULL) != LI_OK)
+        return bucket;
+    return lii_names_translate(engine, LI_RESOURCE_BUCKET, bucket, name) ? name : bucket;
+}
+
+li_status li_function_on_upload(li_engine *engine, const char *function, const char *bucket, li_error *err)
+{
+    char name[LII_RESOURCE_NAME_SIZE];
+
+    return put_with_text(engine, function, "s3", NEW_OBJECTS "\"bucket\":", physical_bucket(engine, bucket, name), err);
+}
+
+li_status li_function_on_topic(li_engine *engine, const char *function, const char *topic, li_error *err)
+{
+    li_resource found = LI_RESOURCE_INIT;
+    li_status status = li_resource_find(engine, LI_RESOURCE_TOPIC, topic, &found, err);
+
+    return status == LI_OK ? put_with_text(engine, function, "sns", "\"topic\":", found.arn, err) : status;
+}
+
+li_status li_function_on_schedule(li_engine *engine, const char *function, const char *expression, li_error *err)
+{
+    return put_with_text(engine, function, "schedule", "\"expression\":", expression, err);
+}
+
+li_status li_function_on_http(li_engine *engine, const char *function, const char *route, li_error *err)
+{
+    return put_with_text(engine, function, "apigw-http", "\"apiId\":\"api\",\"routeKey\":", route, err);
+}
+
+/* With the setting s3.event_bridge, any bucket may have a rule in place of a trigger. */
+li_status li_s3_upload(li_engine *engine, const char *bucket, const char *key, uint64_t size, li_error *err)
+{
+    li_s3_occurrence upload = LI_S3_OCCURRENCE_INIT;
+    li_resource found = LI_RESOURCE_INIT;
+    char name[LII_RESOURCE_NAME_SIZE];
+    int64_t goes_to_bus = 0;
+    uint64_t n_matched = 0;
+    li_status status;
+
+    upload.bucket = li_z(physical_bucket(engine, bucket, name));
+    upload.key = li_z(key);
+    upload.object_size = size;
+    status = li_s3_occur(engine, &upload, &n_matched, err);
+    if (status != LI_OK || n_matched > 0)
+        return status;
+    lii_harness_note(engine, "no S3 trigger matches the upload of %s to %s", key, bucket);
+    li_config_get(engine, "s3.event_bridge", &goes_to_bus);
+    return goes_to_bus ? LI_OK : li_resource_find(engine, LI_RESOURCE_BUCKET, bucket, &found, err);
+}
