@@ -42,6 +42,18 @@ li_status receive(void *self, const li_record *sent, li_destination_done done, v
     return LI_OK;
 }
 
+template <class Receiver> void add_destination(li_engine *owner, std::string_view name, Receiver receiver)
+{
+    static const li_destination_ops ops = { sizeof(li_destination_ops),
+                                            1,
+                                            0,
+                                            "c++",
+                                            &receive<Receiver>,
+                                            [](void *self) { delete static_cast<Receiver *>(self); } };
+    const li_destination added = { &ops, new Receiver(std::move(receiver)) };
+    checked(li_destination_add, owner, name.data(), name.size(), &added);
+}
+
 } // namespace internal
 
 /* The queue and the store of an engine. They are closed if no engine takes them. */
@@ -150,6 +162,48 @@ class warning_sink
     const li_logger *borrowed_ = nullptr;
     std::unique_ptr<callable> owned_;
 };
+
+/* What a retry_policy knows about an event whose handler has failed. */
+struct failed_attempt {
+    uint32_t failures;             /* including this one */
+    uint32_t max_retries;          /* the function's setting, which the policy need not obey */
+    std::chrono::milliseconds age; /* since the event was first due */
+    uint64_t random;               /* from the engine's seeded generator, for jitter */
+};
+
+namespace internal
+{
+
+template <class Policy>
+li_status ask_policy(void *self, const li_retry_limits *limits, int32_t fault, uint32_t failures, uint64_t age_ms,
+                     uint64_t random, int32_t *verdict, uint64_t *wait_ms)
+{
+    if (fault != LI_FAULT_FUNCTION)
+        return li_retry_next(limits, fault, failures, age_ms, verdict, wait_ms);
+    const failed_attempt attempt = { failures, limits->max_retries, std::chrono::milliseconds(age_ms), random };
+    std::optional<std::chrono::milliseconds> wait;
+    if (internal::caught([&] { wait = (*static_cast<Policy *>(self))(attempt); }))
+        return LI_E_IO;
+    *verdict = wait ? LI_VERDICT_RETRY : LI_VERDICT_EXHAUSTED;
+    *wait_ms = wait ? milliseconds(*wait) : 0;
+    return LI_OK;
+}
+
+} // namespace internal
+
+/* Makes a callable into li_engine_options.retry, for one engine. It takes a const failed_attempt &, and returns the wait
+ * before the next attempt, or std::nullopt to give up. Several workers may call it at once, and it must not call the
+ * engine. Lambda's policy decides after a throttle, and after an exception. The maximum age still applies. */
+template <class Policy> [[nodiscard]] li_retry_policy retry_policy(Policy policy)
+{
+    static const li_retry_policy_ops ops = { sizeof(li_retry_policy_ops),
+                                             1,
+                                             0,
+                                             "c++",
+                                             &internal::ask_policy<Policy>,
+                                             [](void *self) { delete static_cast<Policy *>(self); } };
+    return { &ops, new Policy(std::move(policy)) };
+}
 
 } // namespace lambdainvoke
 

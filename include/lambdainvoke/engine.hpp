@@ -2,11 +2,7 @@
 #ifndef LAMBDAINVOKE_ENGINE_HPP
 #define LAMBDAINVOKE_ENGINE_HPP
 
-#include <lambdainvoke/backends.hpp>
-#include <lambdainvoke/handler.hpp>
-#include <lambdainvoke/jobs.hpp>
-
-#include <typeinfo>
+#include <lambdainvoke/function.hpp>
 
 namespace lambdainvoke
 {
@@ -21,10 +17,19 @@ struct clock_end {
     }
 };
 
+struct test_access;
+
+/* A test has both members. */
 struct engine_end {
+    void (*free_test)(li_engine *test);
+    end_flag has_ended;
+
     void operator()(li_engine *engine) const noexcept
     {
-        if (li_engine_free(engine) == LI_E_BUSY) {
+        if (free_test) {
+            *has_ended = true;
+            free_test(engine);
+        } else if (li_engine_free(engine) == LI_E_BUSY) {
             li_engine_stop(engine, UINT64_MAX, nullptr, nullptr);
             li_engine_free(engine);
         }
@@ -33,6 +38,7 @@ struct engine_end {
 
 } // namespace internal
 
+/* Holds functions, their events and their sources. It can be moved. Its methods throw lambdainvoke::error. */
 class engine
 {
   public:
@@ -97,10 +103,19 @@ class engine
     }
 
     /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
-     * exception that it throws becomes a function error. For the batches of a mapping, pass each_record(callable). */
-    template <class Handler> void function(const std::string &name, Handler handler)
+     * exception that it throws becomes a function error. each_record, respond_later, cold_start and durable wrap
+     * handlers of other forms. A template's function keeps the template's settings. */
+    template <class Handler> function_handle function(const std::string &name, Handler handler)
     {
-        function(name, std::move(handler), function_spec());
+        const li_function_spec spec = bind(name, std::move(handler), function_spec());
+        internal::checked(li_function_add_with, get(), &spec);
+        return function(name);
+    }
+
+    /* Finds a function. This and the other lookups throw for a wrong name, with the names that exist. */
+    function_handle function(const std::string &name) const
+    {
+        return { get(), name };
     }
 
     /* The default settings of a function. The timeout is one hour after open_jobs, and otherwise 3 seconds. */
@@ -111,23 +126,131 @@ class engine
         return spec;
     }
 
-    /* Registers a callable with other settings. Begin with function_spec(). */
-    template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec)
+    /* Registers a callable, and replaces all of the function's settings. Begin with function_spec(). */
+    template <class Handler> function_handle function(const std::string &name, Handler handler, li_function_spec spec)
     {
-        li_error detail = LI_ERROR_INIT;
-        spec.name = { name.data(), name.size() };
-        spec.handler = internal::entry_of(handler);
-        spec.user = new Handler(std::move(handler));
-        spec.release = [](void *user) { delete static_cast<Handler *>(user); };
-        check(li_function_register(get(), &spec, nullptr, &detail), &detail);
+        spec = bind(name, std::move(handler), spec);
+        internal::checked(li_function_register, get(), &spec, nullptr);
+        return function(name);
     }
 
     /* Registers a callable with a timeout. */
-    template <class Handler> void function(const std::string &name, Handler handler, std::chrono::milliseconds timeout)
+    template <class Handler>
+    function_handle function(const std::string &name, Handler handler, std::chrono::milliseconds timeout)
     {
         li_function_spec spec = LI_FUNCTION_SPEC_INIT;
         spec.timeout_ms = static_cast<uint32_t>(std::min<uint64_t>(internal::milliseconds(timeout), UINT32_MAX));
-        function(name, std::move(handler), spec);
+        return function(name, std::move(handler), spec);
+    }
+
+    /* Creates an SQS queue, which is a FIFO queue if its name ends in ".fifo". */
+    local_queue add_queue(const std::string &name, const queue_options &options = {})
+    {
+        li_local_queue_options plain = options.get();
+        plain.name = internal::slice_of(name);
+        internal::checked(li_local_queue_add_with, get(), &plain);
+        return queue(name);
+    }
+
+    /* Creates a Kinesis stream. */
+    local_stream add_stream(const std::string &name, uint32_t shards = 1)
+    {
+        return add_shards(li_local_stream_new, name, shards);
+    }
+
+    /* Creates a Kafka topic, which stream() finds. */
+    local_stream add_kafka_topic(const std::string &name, uint32_t partitions = 1)
+    {
+        return add_shards(li_local_log_new, name, partitions);
+    }
+
+    /* Creates the stream of a DynamoDB table, with new and old images. */
+    local_stream add_table_stream(const std::string &name, std::string_view key = "id", std::string_view sort_key = {})
+    {
+        li_local_table_options options = LI_LOCAL_TABLE_OPTIONS_INIT;
+        options.name = internal::slice_of(name);
+        options.partition_key = internal::slice_of(key);
+        options.sort_key = { sort_key.data(), sort_key.size() };
+        internal::checked(li_local_table_new, get(), &options, nullptr);
+        return stream(name);
+    }
+
+    /* Creates an SNS topic, unless it exists. */
+    local_topic add_topic(const std::string &name)
+    {
+        li_local_topic_options options = LI_LOCAL_TOPIC_OPTIONS_INIT;
+        li_error detail = LI_ERROR_INIT;
+        options.name = internal::slice_of(name);
+        internal::checked(li_services_add, get());
+        const li_status status = li_local_topic_new(get(), &options, &detail);
+        if (status != LI_E_CONFLICT)
+            check(status, &detail);
+        return topic(name);
+    }
+
+    /* Finds a queue. */
+    local_queue queue(const std::string &name) const
+    {
+        return { get(), name };
+    }
+    /* Finds a Kinesis stream, a Kafka topic or the stream of a table. */
+    local_stream stream(const std::string &name) const
+    {
+        return { get(), name };
+    }
+    /* Finds an SNS topic. */
+    local_topic topic(const std::string &name) const
+    {
+        return { get(), name };
+    }
+    /* Finds an EventBridge bus. A rule creates its bus. */
+    local_bus bus(const std::string &name = "default") const
+    {
+        internal::checked(li_services_add, get());
+        return { get(), name };
+    }
+
+    /* Reports a new object to the S3 triggers of a bucket. No object is stored. */
+    void upload(const std::string &bucket, const std::string &key, uint64_t size = 0)
+    {
+        internal::checked(li_s3_upload, get(), bucket.c_str(), key.c_str(), size);
+    }
+
+    /* Reports a source event, in the JSON of lambdainvoke-triggers(7). Returns the number of triggers that match. */
+    uint64_t occur(std::string_view kind, std::string_view json)
+    {
+        uint64_t n_matched = 0;
+        internal::checked(li_trigger_occur, get(), kind.data(), kind.size(), json.data(), json.size(), &n_matched);
+        return n_matched;
+    }
+
+    /* Does the same, and later calls done with the service's response, from any thread. */
+    void occur(std::string_view kind, std::string_view json, std::function<void(const service_response &)> done)
+    {
+        using waiter = std::pair<li_engine *, decltype(done)>;
+        const auto answered = [](void *user, const li_trigger_answer *answer) {
+            const std::unique_ptr<waiter> own(static_cast<waiter *>(user));
+            if (const auto failure = internal::caught([&] { own->second(internal::copy_response(*answer)); }))
+                internal::log_exception(own->first, "the callback of occur()", failure);
+        };
+        auto waiting = std::make_unique<waiter>(get(), std::move(done));
+        internal::checked(li_trigger_occur_begin, get(), kind.data(), kind.size(), json.data(), json.size(), +answered,
+                          waiting.get());
+        static_cast<void>(waiting.release());
+    }
+
+    /* Resumes the execution that waits in durable_context::callback. */
+    void complete_callback(const std::string &id, std::string_view result)
+    {
+        internal::checked(li_durable_answer, get(), id.c_str(), LI_Z, LI_DURABLE_SUCCEED, result.data(), result.size());
+    }
+
+    /* Resumes it with a durable_error. */
+    void fail_callback(const std::string &id, std::string_view type, std::string_view message)
+    {
+        const std::string json = "{\"ErrorType\":" + internal::quoted(type) +
+                                 ",\"ErrorMessage\":" + internal::quoted(message) + "}";
+        internal::checked(li_durable_answer, get(), id.c_str(), LI_Z, LI_DURABLE_FAIL, json.data(), json.size());
     }
 
     /* Consumes a topic or queue (li_consume), and returns the mapping. The handler takes a const record &, and
@@ -193,32 +316,29 @@ class engine
      * and is not stored. */
     void priority(const std::string &name, int32_t level)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_jobs_set_priority(get(), name.c_str(), level, &detail), &detail);
+        internal::checked(li_jobs_set_priority, get(), name.c_str(), level);
     }
 
     /* Starts at most so many of a function's jobs in any period, or any number after lambdainvoke::unlimited. It applies
      * to this process, and is not stored. */
     void rate_limit(const std::string &name, int64_t starts, std::chrono::milliseconds period)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_jobs_set_rate_limit(get(), name.c_str(), starts, internal::milliseconds(period), &detail), &detail);
+        internal::checked(li_jobs_set_rate_limit, get(), name.c_str(), starts, internal::milliseconds(period));
     }
 
     /* A paused function accepts events, but no process starts them. The pause is stored. */
     void pause(std::string_view name)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_function_pause(get(), name.data(), name.size(), &detail), &detail);
+        internal::checked(li_function_pause, get(), name.data(), name.size());
     }
     void resume(std::string_view name)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_function_resume(get(), name.data(), name.size(), &detail), &detail);
+        internal::checked(li_function_resume, get(), name.data(), name.size());
     }
 
     /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". Call it at each start. The
-     * schedule is stored, and stays until you call unschedule. */
+     * schedule is stored, and stays until you call unschedule. The handler gets the options' payload; for AWS's scheduled
+     * event, use function_handle::on_schedule. */
     void schedule(std::string_view name, std::string_view expression, const schedule_options &options = {})
     {
         const std::string_view id = options.id_ ? std::string_view(*options.id_) : name;
@@ -251,15 +371,13 @@ class engine
     /* Turns the rows of an outbox table in another SQLite database into events (li_sqlite_outbox_attach). */
     void outbox(std::string_view path)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_sqlite_outbox_attach(get(), path.data(), path.size(), &detail), &detail);
+        internal::checked(li_sqlite_outbox_attach, get(), path.data(), path.size());
     }
 
     /* Lets `lambdainvoke jobs` reach this queue while the program runs. It starts a thread (li_sqlite_control_listen). */
     void listen()
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_sqlite_control_listen(get(), &detail), &detail);
+        internal::checked(li_sqlite_control_listen, get());
     }
 #endif
 
@@ -267,8 +385,7 @@ class engine
      * the next one fails when it reaches the function for the 17th time. */
     void allow_recursion(std::string_view name)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_function_set_recursion(get(), name.data(), name.size(), LI_RECURSION_ALLOW, &detail), &detail);
+        internal::checked(li_function_set_recursion, get(), name.data(), name.size(), LI_RECURSION_ALLOW);
     }
 
     /* Registers a callable that takes an invocation record as JSON, under a name for on_success and on_failure. If it
@@ -276,29 +393,19 @@ class engine
      * call the engine. */
     template <class Receiver> void destination(std::string_view name, Receiver receiver)
     {
-        static const li_destination_ops ops = { sizeof(li_destination_ops),
-                                                1,
-                                                0,
-                                                "c++",
-                                                &internal::receive<Receiver>,
-                                                [](void *self) { delete static_cast<Receiver *>(self); } };
-        const li_destination added = { &ops, new Receiver(std::move(receiver)) };
-        li_error detail = LI_ERROR_INIT;
-        check(li_destination_add(get(), name.data(), name.size(), &added, &detail), &detail);
+        internal::add_destination(get(), name, std::move(receiver));
     }
 
     /* Changes a setting of lambdainvoke-limits(7). */
     void set(const std::string &name, int64_t value)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_config_set(get(), name.c_str(), value, &detail), &detail);
+        internal::checked(li_config_set, get(), name.c_str(), value);
     }
 
     /* Starts worker threads. */
     void start(uint32_t workers)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_engine_start(get(), workers, &detail), &detail);
+        internal::checked(li_engine_start, get(), workers);
     }
 
     /* Stops the workers, and waits this long for running handlers. Returns false if some still run. The destructor
@@ -434,8 +541,7 @@ class engine
     /* Makes a waiting job due now, ahead of the other jobs of its function. */
     void run_now(const li_id &id)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_job_run_now(get(), &id, &detail), &detail);
+        internal::checked(li_job_run_now, get(), &id);
     }
 
     /* Cancels a job that waits or runs (li_job_cancel). Returns true if it was running. */
@@ -450,8 +556,7 @@ class engine
     /* Removes an event that waits, and throws if it runs. */
     void cancel(const li_id &id)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_event_cancel(get(), &id, &detail), &detail);
+        internal::checked(li_event_cancel, get(), &id);
     }
 
     /* Calls visit with each event that has failed for good, of one function or of all, newest first. Only one payload is
@@ -528,8 +633,7 @@ class engine
     /* Deletes a failed event. */
     void discard(const li_id &id)
     {
-        li_error detail = LI_ERROR_INIT;
-        check(li_event_discard(get(), &id, &detail), &detail);
+        internal::checked(li_event_discard, get(), &id);
     }
 
     /* Returns the outcome of an event, without its invocation record. With PostgreSQL, call it in the process that sent
@@ -573,6 +677,32 @@ class engine
   private:
     friend engine open_jobs(const li_part *, const std::string &, warning_sink, const li_engine_options &);
     friend engine test_jobs(warning_sink);
+    friend struct internal::test_access;
+
+    explicit engine(std::unique_ptr<li_engine, internal::engine_end> test) : engine_(std::move(test))
+    {
+    }
+
+    /* The call that registers the result owns its user. */
+    template <class Handler> li_function_spec bind(const std::string &name, Handler handler, li_function_spec spec)
+    {
+        using binding = internal::binding<Handler>;
+        binding::prepare(get(), spec);
+        spec.name = internal::slice_of(name);
+        spec.handler = &binding::run;
+        spec.user = new binding{ std::move(handler), engine_.get_deleter().has_ended };
+        spec.release = [](void *user) { delete static_cast<binding *>(user); };
+        return spec;
+    }
+
+    local_stream add_shards(decltype(&li_local_stream_new) create, const std::string &name, uint32_t shards)
+    {
+        li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
+        options.name = internal::slice_of(name);
+        options.n_shards = shards;
+        internal::checked(create, get(), &options, nullptr);
+        return stream(name);
+    }
 
     engine(const li_part *part, const std::string &where, warning_sink warnings, const li_engine_options &options)
         : logger_(std::move(warnings)), timeout_ms_(LI_JOBS_TIMEOUT_MS)

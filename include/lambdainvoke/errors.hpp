@@ -13,6 +13,8 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <typeinfo>
+
 #include <cxxabi.h>
 
 namespace lambdainvoke
@@ -35,10 +37,11 @@ class error : public std::runtime_error
     {
         return status_;
     }
+    /* An LI_DETAIL_* code. */
     int32_t detail() const noexcept
     {
         return detail_;
-    } /* LI_DETAIL_… */
+    }
 
   private:
     li_status status_;
@@ -52,6 +55,7 @@ class function_error : public std::runtime_error
     using std::runtime_error::runtime_error;
 };
 
+/* Throws an error unless the status of a C function is LI_OK. */
 inline void check(li_status status, const li_error *detail = nullptr)
 {
     if (status != LI_OK)
@@ -135,6 +139,70 @@ inline uint64_t milliseconds(std::chrono::milliseconds time) noexcept
 inline li_slice slice(const std::optional<std::string> &text) noexcept
 {
     return text ? li_slice{ text->data(), text->size() } : li_slice{ nullptr, 0 };
+}
+
+inline li_slice slice_of(std::string_view text) noexcept
+{
+    return { text.data() ? text.data() : "", text.size() };
+}
+
+inline std::string text_of(li_slice text)
+{
+    return text.ptr ? std::string(text.ptr, text.len) : std::string();
+}
+
+/* Calls a C function whose last parameter is an li_error, and throws if it fails. */
+template <class Function, class... Arguments> void checked(Function function, Arguments... arguments)
+{
+    li_error detail = LI_ERROR_INIT;
+    lambdainvoke::check(function(arguments..., &detail), &detail);
+}
+
+/* Runs work inside a C callback, and returns its exception, which must not unwind through the library. */
+template <class Work> std::exception_ptr caught(Work work)
+{
+    try {
+        work();
+#ifdef __GLIBCXX__
+    } catch (abi::__forced_unwind &) { /* pthread_cancel: swallowing it would abort the process */
+        throw;
+#endif
+    } catch (...) {
+        return std::current_exception();
+    }
+    return nullptr;
+}
+
+/* Calls list with a C callback and its user. The callback passes each item to each, until that throws. */
+template <class Item, class List, class Visitor> void visit(List list, Visitor each)
+{
+    struct listing {
+        Visitor &each;
+        std::exception_ptr failure;
+    } state{ each, nullptr };
+    const auto next = [](void *user, const Item *item) {
+        auto &to = *static_cast<listing *>(user);
+        if (!to.failure)
+            to.failure = internal::caught([&] { to.each(*item); });
+    };
+    list(+next, &state);
+    if (state.failure)
+        std::rethrow_exception(state.failure);
+}
+
+/* Calls report with the class and the message of an exception. typeid would not compile with -fno-rtti. */
+template <class Reporter> void describe(const std::exception_ptr &failure, Reporter report)
+{
+    try {
+        std::rethrow_exception(failure);
+    } catch (const std::exception &thrown) {
+        int status = 0;
+        std::unique_ptr<char, decltype(&std::free)> name(
+            abi::__cxa_demangle(abi::__cxa_current_exception_type()->name(), nullptr, nullptr, &status), &std::free);
+        report(name ? name.get() : "std::exception", thrown.what());
+    } catch (...) {
+        report("exception", "the handler threw an exception that is not a std::exception");
+    }
 }
 
 /* Returns the text as a JSON string. */

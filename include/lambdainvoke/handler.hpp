@@ -13,6 +13,21 @@
 namespace lambdainvoke
 {
 
+namespace internal
+{
+
+inline std::optional<std::string> optional_text(const char *text)
+{
+    if (!text)
+        return std::nullopt;
+    return text;
+}
+
+/* It becomes true when a test is freed, which ends its pending invocations. It is null for other engines. */
+using end_flag = std::shared_ptr<std::atomic<bool>>;
+
+} // namespace internal
+
 /* The optional second parameter of a handler. It is valid while the handler runs. */
 class context
 {
@@ -20,14 +35,17 @@ class context
     explicit context(li_invocation *invocation) noexcept : invocation_(invocation)
     {
     }
+    /* It is the same in all attempts of an event. */
     std::string_view request_id() const
     {
         return li_invocation_get_request_id(invocation_);
     }
+    /* The first attempt is 1. */
     uint32_t attempt() const
     {
         return li_invocation_get_attempt(invocation_);
     }
+    /* The time until the timeout. */
     std::chrono::milliseconds remaining() const
     {
         return std::chrono::milliseconds(li_invocation_remaining_ms(invocation_));
@@ -42,6 +60,12 @@ class context
     {
         return li_invocation_is_cancelled(invocation_) != 0;
     }
+    /* An environment variable of the function (li_invocation_get_variable), if it is set. */
+    std::optional<std::string> env(const std::string &name) const
+    {
+        return internal::optional_text(li_invocation_get_variable(invocation_, name.c_str()));
+    }
+    /* Adds a line to the function's log. */
     void log(std::string_view line) const
     {
         check(li_invocation_log(invocation_, line.data(), line.size()));
@@ -60,6 +84,55 @@ class context
     li_invocation *invocation_;
 };
 
+/* The optional parameter of the callable of cold_start. It is valid while that runs. */
+class init_context
+{
+  public:
+    explicit init_context(li_init *init) noexcept : init_(init)
+    {
+    }
+    /* An environment variable of the function, if it is set. */
+    std::optional<std::string> env(const std::string &name) const
+    {
+        return internal::optional_text(li_init_get_variable(init_, name.c_str()));
+    }
+    void log(std::string_view line) const
+    {
+        check(li_init_log(init_, line.data(), line.size()));
+    }
+    /* On a virtual clock, adds this time to the duration of the cold start. */
+    void simulate(std::chrono::nanoseconds time) const
+    {
+        li_init_simulate(init_, internal::forward_ns("simulate()", time));
+    }
+    li_init *get() const noexcept
+    {
+        return init_;
+    }
+
+  private:
+    li_init *init_;
+};
+
+/* Gives each execution environment a handler of its own. The callable runs at each cold start, may take an
+ * init_context &, and returns a handler of any other form. That handler runs one invocation at a time, and is destroyed
+ * with its environment. Several workers may call the callable at once. */
+template <class Factory> struct cold_start {
+    explicit cold_start(Factory callable) : factory(std::move(callable))
+    {
+    }
+    Factory factory;
+};
+
+/* A handler that takes (std::string_view payload, lambdainvoke::responder) and optionally a context &, and may return
+ * before it has responded. Copy the payload if you need it later. */
+template <class Handler> struct respond_later {
+    explicit respond_later(Handler callable) : handler(std::move(callable))
+    {
+    }
+    Handler handler;
+};
+
 namespace internal
 {
 
@@ -71,13 +144,20 @@ template <class Handler, class Payload> auto call(Handler &handler, Payload payl
         return handler(payload);
 }
 
-/* The class of the exception that is being handled becomes the error type. typeid would not compile with -fno-rtti. */
-inline void fail(li_invocation *invocation, const std::exception &failure)
+/* Fails with the exception that is being handled. */
+inline void fail(li_invocation *invocation)
 {
-    int status = 0;
-    std::unique_ptr<char, decltype(&std::free)> name(
-        abi::__cxa_demangle(abi::__cxa_current_exception_type()->name(), nullptr, nullptr, &status), &std::free);
-    li_invocation_fail(invocation, name ? name.get() : "std::exception", failure.what());
+    describe(std::current_exception(),
+             [&](const char *type, const char *message) { li_invocation_fail(invocation, type, message); });
+}
+
+inline void log_exception(li_engine *owner, const char *thrower, const std::exception_ptr &failure)
+{
+    describe(failure, [&](const char *, const char *message) {
+        char line[1024];
+        std::snprintf(line, sizeof line, "%s has failed: %s", thrower, message);
+        li_part_log(owner, LI_LOG_WARN, line);
+    });
 }
 
 /* Returns the verdict of the work, or turns its exception into a failure. */
@@ -92,39 +172,60 @@ template <class Work> int32_t guard(li_invocation *invocation, Work work)
     } catch (const snooze &wish) {
         if (li_invocation_snooze(invocation, milliseconds(wish.delay())) == LI_OK)
             return LI_DONE;
-        fail(invocation, wish);
+        fail(invocation);
     } catch (const retry_after &failure) {
         li_invocation_retry_after(invocation, milliseconds(failure.delay())); /* refused if there are no retries */
-        fail(invocation, failure);
-    } catch (const no_retry &failure) {
+        fail(invocation);
+    } catch (const no_retry &) {
         li_invocation_no_retry(invocation);
-        fail(invocation, failure);
-    } catch (const std::exception &failure) {
-        fail(invocation, failure);
+        fail(invocation);
+    } catch (const std::exception &) {
+        fail(invocation);
     } catch (...) {
         li_invocation_fail(invocation, "exception", "the handler threw an exception that is not a std::exception");
     }
     return LI_FAILED;
 }
 
-template <class Handler> int32_t run(li_invocation *invocation, void *, void *user)
+inline std::string_view payload_of(li_invocation *invocation) noexcept
 {
-    return internal::guard(invocation, [&]() -> int32_t {
-        auto &handler = *static_cast<Handler *>(user);
-        size_t len = 0;
-        const char *payload = li_invocation_get_payload(invocation, &len);
-        const std::string_view event(payload, len);
+    size_t len = 0;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+    return { payload, len };
+}
+
+inline int32_t respond(li_invocation *invocation, std::string_view response) noexcept
+{
+    return li_invocation_respond(invocation, response.data(), response.size()) == LI_OK ? LI_DONE : LI_FAILED;
+}
+
+/* How the engine runs a handler. Each other form of handler specializes it. run may throw. */
+template <class Handler> struct form {
+    static_assert(
+        std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
+        "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &); "
+        "wrap any other in each_record, respond_later, durable, cold_start or aws_handler");
+
+    static int32_t run(li_invocation *invocation, Handler &handler, const end_flag &)
+    {
+        const std::string_view event = payload_of(invocation);
         context around(invocation);
-        if constexpr (std::is_void_v<decltype(call(handler, event, around))>) {
-            call(handler, event, around);
+        if constexpr (std::is_void_v<decltype(internal::call(handler, event, around))>) {
+            internal::call(handler, event, around);
             return LI_DONE;
         } else {
-            const auto &result = call(handler, event, around);
-            const std::string_view answer(result);
-            return li_invocation_respond(invocation, answer.data(), answer.size()) == LI_OK ? LI_DONE : LI_FAILED;
+            const auto &result = internal::call(handler, event, around);
+            return respond(invocation, std::string_view(result));
         }
-    });
-}
+    }
+};
+
+/* What a form needs before it is registered. */
+template <class Handler> struct needs {
+    static void prepare(li_engine *, li_function_spec &)
+    {
+    }
+};
 
 /* Owner is an each_record or a consumer. */
 template <class Owner> int32_t run_record(li_invocation *invocation, const li_batch_record *plain, void *user)
@@ -143,20 +244,95 @@ template <class Owner> int32_t run_record(li_invocation *invocation, const li_ba
     });
 }
 
-template <class Handler> li_handler entry_of(const Handler &) noexcept
+template <class Handler> struct form<each_record<Handler>> {
+    static int32_t run(li_invocation *invocation, each_record<Handler> &each, const end_flag &)
+    {
+        return li_batch_each(invocation, &run_record<each_record<Handler>>, &each);
+    }
+};
+
+/* The user of a function's spec. */
+template <class Handler> struct binding {
+    Handler handler;
+    end_flag has_ended;
+
+    static void prepare(li_engine *owner, li_function_spec &spec)
+    {
+        needs<Handler>::prepare(owner, spec);
+    }
+    static int32_t run(li_invocation *invocation, void *, void *user)
+    {
+        auto &self = *static_cast<binding *>(user);
+        return internal::guard(invocation,
+                               [&] { return form<Handler>::run(invocation, self.handler, self.has_ended); });
+    }
+};
+
+template <class Factory> auto make_handler(Factory &factory, init_context around)
 {
-    static_assert(
-        std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
-        "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &)");
-    return &run<Handler>;
+    if constexpr (std::is_invocable_v<Factory &, init_context &>)
+        return factory(around);
+    else
+        return factory();
 }
 
-template <class Handler> li_handler entry_of(const each_record<Handler> &) noexcept
+/* Each execution environment is the binding of the handler that the factory has returned. */
+template <class Factory> struct binding<cold_start<Factory>> {
+    using made = binding<decltype(internal::make_handler(std::declval<Factory &>(), init_context(nullptr)))>;
+
+    cold_start<Factory> handler;
+    end_flag has_ended;
+
+    static void prepare(li_engine *owner, li_function_spec &spec)
+    {
+        made::prepare(owner, spec);
+        spec.init = &start;
+        spec.fini = [](void *environment, void *, int32_t) { delete static_cast<made *>(environment); };
+    }
+    static int32_t start(li_init *init, void *user, void **environment)
+    {
+        auto &self = *static_cast<binding *>(user);
+        const auto failure = internal::caught([&] {
+            *environment = new made{ internal::make_handler(self.handler.factory, init_context(init)), self.has_ended };
+        });
+        if (!failure)
+            return LI_DONE;
+        describe(failure, [&](const char *type, const char *message) { li_init_fail(init, type, message); });
+        return LI_FAILED;
+    }
+    static int32_t run(li_invocation *invocation, void *environment, void *)
+    {
+        return made::run(invocation, nullptr, environment);
+    }
+};
+
+/* What the copies of a responder share. */
+class pending
 {
-    return [](li_invocation *invocation, void *, void *user) {
-        return li_batch_each(invocation, &run_record<each_record<Handler>>, user);
-    };
-}
+  public:
+    pending(li_invocation *invocation, end_flag has_ended) noexcept
+        : invocation_(invocation), has_ended_(std::move(has_ended))
+    {
+    }
+    pending(const pending &) = delete;
+    pending &operator=(const pending &) = delete;
+    ~pending()
+    {
+        if (li_invocation *open = take())
+            li_invocation_fail(open, "NoResponse", "the handler destroyed its responder without a response");
+    }
+    /* Only the first caller gets the invocation. */
+    li_invocation *take() noexcept
+    {
+        if (has_ended_ && *has_ended_)
+            return nullptr;
+        return invocation_.exchange(nullptr);
+    }
+
+  private:
+    std::atomic<li_invocation *> invocation_;
+    end_flag has_ended_;
+};
 
 /* The user of li_consume. */
 template <class Handler> struct consumer {
@@ -167,22 +343,70 @@ template <class Handler> struct consumer {
 
 template <class Consumer> li_status receive_dead_letter(void *user, const li_batch_record *plain, const char *why)
 {
-    try {
-        static_cast<Consumer *>(user)->on_dead_letter(record(plain), why);
-    } catch (const std::exception &failure) {
-        char line[1024];
-        std::snprintf(line, sizeof line, "the dead-letter callback has failed: %s", failure.what());
-        li_part_log(static_cast<Consumer *>(user)->owner, LI_LOG_WARN, line);
-        return LI_E_IO;
-#ifdef __GLIBCXX__
-    } catch (abi::__forced_unwind &) {
-        throw;
-#endif
-    } catch (...) {
-        return LI_E_IO;
-    }
-    return LI_OK;
+    auto &self = *static_cast<Consumer *>(user);
+    const auto failure = internal::caught([&] { self.on_dead_letter(record(plain), why); });
+    if (!failure)
+        return LI_OK;
+    log_exception(self.owner, "the dead-letter callback", failure);
+    return LI_E_IO;
 }
+
+} // namespace internal
+
+/* Completes the invocation of a respond_later handler, from any thread. It can be copied, and the first completion counts.
+ * If the last copy is destroyed before that, the invocation fails. Destroy all copies before their engine, unless that is
+ * a test. */
+class responder
+{
+  public:
+    /* Returns false if the invocation has timed out, or is complete already. */
+    bool respond(std::string_view json = "null") const noexcept
+    {
+        li_invocation *open = take();
+        return open && li_invocation_respond(open, json.data(), json.size()) == LI_OK;
+    }
+    /* Ends it with a function error, and returns false as respond does. */
+    bool fail(const std::string &type, const std::string &message) const noexcept
+    {
+        li_invocation *open = take();
+        return open && li_invocation_fail(open, type.c_str(), message.c_str()) == LI_OK;
+    }
+
+  private:
+    template <class> friend struct internal::form;
+
+    explicit responder(std::shared_ptr<internal::pending> shared) noexcept : pending_(std::move(shared))
+    {
+    }
+    li_invocation *take() const noexcept
+    {
+        return pending_ ? pending_->take() : nullptr;
+    }
+
+    std::shared_ptr<internal::pending> pending_;
+};
+
+namespace internal
+{
+
+template <class Handler> struct form<respond_later<Handler>> {
+    static int32_t run(li_invocation *invocation, respond_later<Handler> &later, const end_flag &has_ended)
+    {
+        const auto shared = std::make_shared<pending>(invocation, has_ended);
+        context around(invocation);
+        const auto failure = internal::caught([&] {
+            if constexpr (std::is_invocable_v<Handler &, std::string_view, responder, context &>)
+                later.handler(payload_of(invocation), responder(shared), around);
+            else
+                later.handler(payload_of(invocation), responder(shared));
+        });
+        if (failure && shared->take())
+            std::rethrow_exception(failure);
+        if (failure) /* the response counts */
+            log_exception(li_invocation_get_engine(invocation), "a handler that has responded", failure);
+        return LI_PENDING;
+    }
+};
 
 } // namespace internal
 

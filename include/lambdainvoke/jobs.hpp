@@ -270,22 +270,10 @@ inline job_info copy_of(const li_job &job)
 /* Calls list with a visitor, its user and an li_error, and returns copies of what was visited. */
 template <class Item, class List> auto collect(List list)
 {
-    struct collection {
-        std::vector<decltype(copy_of(std::declval<Item>()))> copies;
-        bool is_out_of_memory;
-    } all{ {}, false };
-    const auto visit = [](void *user, const Item *item) noexcept {
-        try {
-            static_cast<collection *>(user)->copies.push_back(copy_of(*item));
-        } catch (const std::bad_alloc &) {
-            static_cast<collection *>(user)->is_out_of_memory = true;
-        }
-    };
-    li_error detail = LI_ERROR_INIT;
-    check(list(+visit, &all, &detail), &detail);
-    if (all.is_out_of_memory)
-        throw std::bad_alloc();
-    return std::move(all.copies);
+    std::vector<decltype(copy_of(std::declval<Item>()))> copies;
+    internal::visit<Item>([&](auto each, void *user) { internal::checked(list, each, user); },
+                          [&](const Item &item) { copies.push_back(copy_of(item)); });
+    return copies;
 }
 
 } // namespace internal

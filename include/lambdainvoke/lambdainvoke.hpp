@@ -16,7 +16,7 @@
  *
  * engine.consume() reads Kafka, RabbitMQ or SQS, which the guide consume.md describes.
  *
- * engine.get() returns the li_engine, for the rest of the C API. */
+ * test.hpp and aws_lambda_cpp.hpp are not included here. engine.get() returns the li_engine, for the rest of the C API. */
 #ifndef LAMBDAINVOKE_LAMBDAINVOKE_HPP
 #define LAMBDAINVOKE_LAMBDAINVOKE_HPP
 
