@@ -77,8 +77,10 @@ python3-venv        python3 -c "import ensurepip"
 libuv1-dev          pkg-config --exists libuv
 libssl-dev          pkg-config --exists libcrypto
 libglib2.0-dev      pkg-config --exists glib-2.0
+libgtest-dev        pkg-config --exists gtest
 '
 site_needs='
+doxygen             command -v doxygen
 mandoc              command -v mandoc
 python3-venv        python3 -c "import ensurepip"
 '
@@ -96,6 +98,8 @@ musl-tools          command -v musl-gcc
 ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
 awscli              /usr/bin/aws --version
 libjna-java         test -f /usr/share/java/jna.jar
+doxygen             command -v doxygen
+catch2              pkg-config --exists catch2
 libcmocka-dev       pkg-config --exists cmocka
 sqlite3             command -v sqlite3
 wrk                 command -v wrk

@@ -56,7 +56,11 @@ target_link_libraries(app lambdainvoke::match)
 EOT
     { env -u MAKEFLAGS cmake -S "$tmp/fetch" -B "$tmp/fetch/build" && env -u MAKEFLAGS cmake --build "$tmp/fetch/build" -j 2; } >"$tmp/log" 2>&1 || { cat "$tmp/log"; exit 1; }
     [ "$("$tmp/fetch/build/app")" = "$VERSION 1" ] || fail 'the program of FetchContent'
-    said="$said, FetchContent"
+    cp -R "$repository/examples/test-kit" "$tmp/kit"
+    (cd "$tmp/kit" && unset MAKEFLAGS CFLAGS CXXFLAGS &&
+        cmake -B build -DLAMBDAINVOKE_GIT="file://$repository" -DLAMBDAINVOKE_TAG="$(git -C "$repository" rev-parse HEAD)" &&
+        cmake --build build -j 2 && ctest --test-dir build --no-tests=error --output-on-failure) >"$tmp/log" 2>&1 || { cat "$tmp/log"; exit 1; }
+    said="$said, FetchContent with the test kit"
 fi
 if ! command -v meson >/dev/null; then
     echo 'skipped: meson is missing: make all-deps'
