@@ -48,7 +48,7 @@ DEPS := deps site-deps test-deps lint-deps all-deps platform-deps broker-deps re
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
 
-site-deps: ## Zensical and mandoc, for `make site`
+site-deps: ## Zensical, mandoc and Doxygen, for `make site`
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh site
 
 test-deps: ## deps, and what `make check` needs
@@ -287,7 +287,8 @@ man: $(CLI) ## make the manual pages again from the headers and man/examples
 	BUILD='$(O)' $(PYTHON) man/pages.py
 
 site: ## the guides and the manual pages as HTML with a search, in build/site; needs site-deps
-	@[ -x $(VENV)/zensical/bin/zensical ] && command -v mandoc >/dev/null || { echo 'Zensical or mandoc is missing: make site-deps'; exit 1; }
+	@[ -x $(VENV)/zensical/bin/zensical ] && command -v mandoc >/dev/null && command -v doxygen >/dev/null || \
+	    { echo 'Zensical, mandoc or Doxygen is missing: make site-deps'; exit 1; }
 	$(Q)$(PYTHON) man/site/build.py $(VENV)/zensical/bin/zensical $(BUILD)/site
 	@echo 'To read it at http://127.0.0.1:8000, run: python3 -m http.server --bind 127.0.0.1 --directory $(BUILD)/site'
 

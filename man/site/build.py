@@ -1,6 +1,6 @@
 """build.py ZENSICAL FOLDER - builds the site from the Markdown files and the manual pages, for `make site`.
 
-Zensical, a successor of MkDocs, writes the HTML and the search index.
+Zensical, a successor of MkDocs, writes the HTML and the search index. Doxygen writes the C++ reference.
 
 Each page has the path of its source, so the links that work in the repository work here too. The navigation is the README's
 table of guides. A broken link fails the build.
@@ -93,6 +93,7 @@ def make_navigation() -> list[dict[str, Any]]:
         {"Rules and limits": list_references()},
         {"Commands and formats": list_manual_pages("*.[18]", "*.[57]")},
         {"C reference": list_manual_pages("lambdainvoke.3") + list_headers()},
+        {"C++ reference": "cpp/index.html"},
         {"The project": OTHER_PAGES},
     ]
 
@@ -206,6 +207,12 @@ def list_broken_links(site: Path) -> Iterator[str]:
                 yield f"{file}: the link to {link} is broken"
 
 
+def write_cpp_reference(site: Path) -> None:
+    settings = read("man/site/Doxyfile") + f'OUTPUT_DIRECTORY = "{site}"\n'
+    if subprocess.run(["doxygen", "-"], input=settings, cwd=ROOT, encoding="utf-8", check=False).returncode != 0:
+        sys.exit("Doxygen has failed")
+
+
 def main(zensical: str, site: Path) -> None:
     with tempfile.TemporaryDirectory() as work:
         write_sources(Path(work, "docs"))
@@ -217,6 +224,7 @@ def main(zensical: str, site: Path) -> None:
     for file in site.rglob("*.html"):
         to_top = "../" * (len(file.relative_to(site).parts) - 1)
         file.write_text(link_names(file.read_text(encoding="utf-8"), to_top), encoding="utf-8")
+    write_cpp_reference(site)
     if broken := list(list_broken_links(site)):
         sys.exit("\n".join(broken))
 

@@ -16,6 +16,9 @@ builder = runpy.run_path(str(HERE / "../../../man/site/build.py"))
 
 with tempfile.TemporaryDirectory() as top:
     builder["main"](VENV / "zensical/bin/zensical", Path(top, "manual"))
+    assert 'cpp/index.html"' in Path(top, "manual/index.html").read_text()
+    assert "until nothing is pending" in Path(top, "manual/cpp/classlambdainvoke_1_1test.html").read_text()
+    assert not list(Path(top, "manual/cpp").glob("*internal*"))
     with ServerProcess([sys.executable, "-um", "http.server", "--bind", "127.0.0.1", "--directory", top, "0"]) as server:
         url = server.wait_for_log(r"\((http://\S+/)\)")[1] + "manual/"
         subprocess.run(["node", HERE / "website.mjs", shutil.which("chromium"), url], check=True,
