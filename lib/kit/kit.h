@@ -15,8 +15,21 @@
 #include <lambdainvoke/test.h>
 
 #include "base/buf.h"
+#include "base/table.h"
 #include "json/scan.h"
 #include "wiring/wiring.h"
+
+/* Only settling.c uses its members. */
+struct li_private_settling {
+    li_engine *engine;
+    lii_table functions;
+    uint64_t max_runs;
+    uint64_t step;
+    uint64_t instant_ns;
+    uint64_t n_counted, n_at_instant, n_in_step, n_idle_steps;
+    int has_execution;
+    int is_out_of_memory;
+};
 
 /* A call that waits for its response. One that was given up stays allocated, because the response may still come. */
 typedef struct lii_kit_call {

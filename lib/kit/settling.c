@@ -5,7 +5,6 @@
  * pending work. The runs of a single instant are limited separately. */
 #include <stdlib.h>
 
-#include "base/table.h"
 #include "kit/kit.h"
 
 enum { USUAL_RUNS = 5000, RUNS_FOR_EACH_INPUT = 10, IDLE_STEPS_FOR_EACH_RUN = 10 };
@@ -14,17 +13,6 @@ typedef struct busy_function {
     uint64_t step; /* the last one before which it had pending work */
     char name[];
 } busy_function;
-
-struct li_private_settling {
-    li_engine *engine;
-    lii_table functions;
-    uint64_t max_runs;
-    uint64_t step;
-    uint64_t instant_ns;
-    uint64_t n_counted, n_at_instant, n_in_step, n_idle_steps;
-    int has_execution;
-    int is_out_of_memory;
-};
 
 uint64_t li_private_settling_default(uint64_t n_inputs)
 {
