@@ -1,9 +1,9 @@
 /* failed.c - the store's index of failed events: the methods count_failed and list_failed.
  *
- * Pages use an index on expressions over the rows' JSON, so SQLite keeps it up to date for any release that writes the
+ * Both use an index on expressions over the rows' JSON, so SQLite keeps it up to date for any release that writes the
  * file, and the file's version stays the same. Without the index, they are only slower. */
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 
 #include "storage/sqlite/sqlite.h"
 
@@ -53,96 +53,81 @@ static li_status status_of_step(int rc)
     return rc == SQLITE_DONE || rc == SQLITE_ROW ? LI_OK : lii_sq_read_status(rc);
 }
 
-/* ---- counting. It reads the table in order, because SQLite would look up the row of each entry of the index. */
+/* ---- counting. SQLite reads only the index for the rows that it counts or skips. */
 
-enum { COUNT_ROWS = 1000 }; /* rows that are read at once; the workers need the connection too */
+#define ROWS_AFTER "FROM setting WHERE " IS_FAILED " AND " FUNCTION_OF " = ?1 AND " ORDER_OF " > ?2"
 
-typedef struct failed_count {
-    uint64_t n;
-    char function[];
-} failed_count;
+enum { COUNT_ROWS = 10000 }; /* rows that are counted at once; the workers need the connection too */
 
-/* Reads the functions of the rows after a key, each with a NUL. The key becomes the last one, or empty at the end. */
-static li_status read_functions(lii_sq *q, lii_buf *key, lii_buf *names)
+/* Runs a statement with up to three parameters: the function, the position and COUNT_ROWS. Its one value replaces the
+ * content of result, which may be one of the arguments, and is empty if there is no row. */
+static li_status select_value(lii_sq *q, const char *sql, const lii_buf *function, const lii_buf *position,
+                              lii_buf *result)
 {
-    static const char sql[] = "SELECT key, " FUNCTION_OF " FROM setting WHERE tab = x'6661696c6564' AND key > ? "
-                              "ORDER BY key";
     sqlite3_stmt *st = NULL;
     li_status status;
     int rc = SQLITE_DONE;
 
     pthread_mutex_lock(&q->read.lock);
-    status = prepare_for(q, sql, lii_piece(key->data, key->len), &st);
-    for (int i = 0; status == LI_OK && i < COUNT_ROWS && (rc = sqlite3_step(st)) == SQLITE_ROW; i++) {
-        li_slice name = lii_sq_column(st, 1);
+    status = prepare_for(q, sql, lii_piece(function->data, function->len), &st);
+    if (status == LI_OK && position)
+        status = lii_sq_status(
+            sqlite3_bind_text(st, 2, position->len ? position->data : "", (int)position->len, SQLITE_TRANSIENT));
+    if (sqlite3_bind_parameter_count(st) == 3)
+        sqlite3_bind_int(st, 3, COUNT_ROWS);
+    lii_buf_clear(result);
+    if (status == LI_OK && (rc = sqlite3_step(st)) == SQLITE_ROW) {
+        li_slice value = lii_sq_column(st, 0);
 
-        lii_buf_add(names, name.ptr, name.len);
-        status = lii_buf_add_byte(names, '\0');
-    }
-    lii_buf_clear(key);
-    if (status == LI_OK && rc == SQLITE_ROW) {
-        li_slice last = lii_sq_column(st, 0);
-
-        status = lii_buf_add(key, last.ptr, last.len);
+        status = lii_buf_add(result, value.ptr, value.len);
     }
     sqlite3_finalize(st);
     pthread_mutex_unlock(&q->read.lock);
     return status == LI_OK ? status_of_step(rc) : status;
 }
 
-static li_status count_name(lii_table *counts, const char *name)
+static li_status count_rows(lii_sq *q, const lii_buf *function, uint64_t *n)
 {
-    size_t len = strlen(name);
-    failed_count *count = lii_table_get(counts, name, len);
-
-    if (count) {
-        count->n++;
-        return LI_OK;
-    }
-    count = lii_table_reserve(counts, 1) == LI_OK ? lii_alloc(counts->allocator, sizeof *count + len) : NULL;
-    if (!count)
-        return LI_E_NOMEM;
-    count->n = 1;
-    memcpy(count->function, name, len);
-    return lii_table_put(counts, count->function, len, count, NULL);
-}
-
-static li_status count_rows(lii_sq *q, lii_table *counts)
-{
+    static const char count[] = "SELECT count(*) FROM (SELECT 1 " ROWS_AFTER " LIMIT ?3)";
+    static const char skip[] = "SELECT " ORDER_OF " " ROWS_AFTER " ORDER BY 1 LIMIT 1 OFFSET ?3 - 1";
+    lii_buf position;
     li_status status;
-    lii_buf names;
-    lii_buf key;
+    lii_buf digits;
 
-    lii_buf_init(&names, &q->allocator);
-    lii_buf_init(&key, &q->allocator);
+    lii_buf_init(&position, &q->allocator);
+    lii_buf_init(&digits, &q->allocator);
     do {
-        lii_buf_clear(&names);
-        status = read_functions(q, &key, &names);
-        for (size_t at = 0; status == LI_OK && at < names.len; at += strlen(names.data + at) + 1)
-            status = count_name(counts, names.data + at);
-    } while (status == LI_OK && key.len > 0);
-    lii_buf_fini(&key);
-    lii_buf_fini(&names);
+        status = select_value(q, count, function, &position, &digits);
+        if (status == LI_OK)
+            status = lii_buf_add_byte(&digits, '\0');
+        if (status != LI_OK)
+            break;
+        *n += strtoull(digits.data, NULL, 10);
+        status = select_value(q, skip, function, &position, &position);
+    } while (status == LI_OK && position.len > 0);
+    lii_buf_fini(&digits);
+    lii_buf_fini(&position);
     return status;
 }
 
 li_status lii_sq_count_failed(void *self, void (*each)(void *user, li_slice function, uint64_t n), void *user)
 {
+    static const char next[] = "SELECT " FUNCTION_OF " FROM setting WHERE " IS_FAILED " AND " FUNCTION_OF
+                               " > ?1 ORDER BY 1 LIMIT 1";
     lii_sq *q = self;
-    const lii_table_slot *slot;
-    lii_table counts;
+    lii_buf function;
     li_status status;
 
-    lii_table_init(&counts, &q->allocator);
-    status = count_rows(q, &counts);
-    for (size_t i = 0; (slot = lii_table_next(&counts, &i)) != NULL; i++) {
-        failed_count *count = slot->value;
+    lii_buf_init(&function, &q->allocator);
+    while ((status = select_value(q, next, &function, NULL, &function)) == LI_OK && function.len > 0) {
+        uint64_t n = 0;
 
-        if (status == LI_OK && slot->key_len > 0)
-            each(user, lii_piece(slot->key, slot->key_len), count->n);
-        lii_free(&q->allocator, count);
+        status = count_rows(q, &function, &n);
+        if (status != LI_OK)
+            break;
+        each(user, lii_piece(function.data, function.len), n);
     }
-    lii_table_fini(&counts);
+    lii_buf_fini(&function);
     return status;
 }
 

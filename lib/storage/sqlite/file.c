@@ -77,7 +77,7 @@ static const char schema_1[] =
     "CREATE TABLE state(seq INTEGER PRIMARY KEY, head BLOB NOT NULL);"
     "CREATE TABLE outcome(seq INTEGER PRIMARY KEY, outcome INTEGER NOT NULL, sum INTEGER NOT NULL, record BLOB NOT NULL);"
     "CREATE TABLE quarantine(seq INTEGER PRIMARY KEY, at_ms INTEGER NOT NULL, why TEXT NOT NULL, head BLOB, data BLOB);"
-    "CREATE TABLE setting(tab BLOB, key BLOB, value BLOB NOT NULL, sum INTEGER NOT NULL, PRIMARY KEY(tab, key)) WITHOUT ROWID;";
+    LII_SQ_CREATE_SETTING;
 
 /* keys of accepted events: they outlive their rows */
 static const char schema_2[] =
@@ -389,6 +389,8 @@ static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int ha
     sqlite3_wal_hook(q->db.writer, note_frames, q);
     if (lii_sq_log_open(q, has_log) != SQLITE_OK)
         return lii_sq_error(q, q->db.writer, "starting its write-ahead log", err);
+    open_own(q);
+    lii_sq_settings_convert(q);
     lii_sq_failed_index(q);
     if (sqlite3_open_v2(q->path, &q->read.reader, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
         return q->read.reader ? lii_sq_error(q, q->read.reader, "opening it to read", err) : LI_E_NOMEM;
@@ -419,7 +421,6 @@ li_status lii_sq_file_open(lii_sq *q, const char *vfs, int through_io, li_error 
     if (status != LI_OK)
         return status;
     lii_sq_lock_sign(q);
-    open_own(q);
     return prepare(q, err);
 }
 

@@ -123,6 +123,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
         q->host = NULL;
     else if (q->is_compact)
         lii_sq_tidy(q);
+    if (q->has_slow_settings)
+        lii_sq_note(q, "the store keeps its older format, in which large values are slow; a start converts it if the disk and the quota have space");
     return status;
 }
 

@@ -41,6 +41,9 @@
  * They change how a file is synced and not how often, and every sync mode needs them so that a checkpoint survives a power loss. */
 #define LII_SQ_FULL_FSYNC "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON"
 
+/* The table has rowids, so that a search compares only keys, and never loads the large values that it passes. */
+#define LII_SQ_CREATE_SETTING "CREATE TABLE setting(tab BLOB, key BLOB, value BLOB NOT NULL, sum INTEGER NOT NULL, PRIMARY KEY(tab, key));"
+
 enum {
     LII_SQ_APPLICATION = 0x4C414D49,   /* "LAMI": of the file's header */
     LII_SQ_SCHEMA = 3,
@@ -214,6 +217,7 @@ typedef struct lii_sq {
     char *side;                  /* FILE-lock, FILE-wal: a buffer to make their names */
     li_sqlite_options options;   /* path, vfs and io are not kept */
     int is_compact;              /* opened for a job queue: the log is short and not filled in advance, and the file shrinks */
+    int has_slow_settings;       /* the table setting could not be converted (convert.c) */
     int is_visit;                /* opened by a command, for which other processes wait */
     lii_io io;
     lii_sq_locking locking;
@@ -486,6 +490,9 @@ li_status lii_sq_count(void *self, uint32_t lane, uint64_t now_ms, li_queue_coun
 li_status lii_sq_list(void *self, uint32_t lane, int32_t state, uint64_t now_ms, li_queue_cursor *cursor, size_t max,
                       li_queue_visitor each, void *user);
 li_status lii_sq_get(void *self, uint32_t lane, const li_id *id, li_queue_visitor each, void *user);
+
+/* ---- convert.c */
+void lii_sq_settings_convert(lii_sq *q);       /* before the file is in use */
 
 /* ---- failed.c: the index of failed events */
 void lii_sq_failed_index(lii_sq *q);           /* creates it if it can; before the file is in use */
