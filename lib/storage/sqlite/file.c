@@ -314,13 +314,13 @@ static li_status read_meta(lii_sq *q, li_error *err)
     return LI_OK;
 }
 
-/* Opens the descriptors with which space is reserved. That of the file is closed after the connections, because with some VFSs a close
- * drops their locks. */
-static void open_own(lii_sq *q)
+/* Opens the descriptor with which the log's space is reserved, and reserves this many bytes if it can. */
+static void open_own_log(lii_sq *q, uint64_t bytes)
 {
-    q->file_fd = lii_sq_descriptor_open(q, O_RDWR, &q->file);
     strcpy(q->side + strlen(q->path), "-wal");
     q->wal_fd = lii_io_open(&q->io, q->side, O_RDWR, 0);
+    if (q->wal_fd >= 0 && bytes > 0)
+        lii_os_reserve(q->wal_fd, 0, bytes);
 }
 
 static li_status prepare(lii_sq *q, li_error *err)
@@ -366,9 +366,14 @@ static li_status prepare(lii_sq *q, li_error *err)
 
 static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int has_log, li_error *err)
 {
+    uint64_t log_bytes = 0;
     int64_t actual = 0;
     li_status status;
 
+    /* It is closed after the connections, because with some VFSs a close drops their locks. */
+    q->file_fd = lii_sq_descriptor_open(q, O_RDWR, &q->file);
+    if (!has_log && !is_new)
+        log_bytes = lii_sq_spare_release(q);
     if (sqlite3_open_v2(q->path, &q->db.writer, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
         return q->db.writer ? lii_sq_error(q, q->db.writer, "opening it", err) : LI_E_NOMEM;
     status = set_up_writer(q, has_log, err);
@@ -389,7 +394,7 @@ static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int ha
     sqlite3_wal_hook(q->db.writer, note_frames, q);
     if (lii_sq_log_open(q, has_log) != SQLITE_OK)
         return lii_sq_error(q, q->db.writer, "starting its write-ahead log", err);
-    open_own(q);
+    open_own_log(q, log_bytes);
     lii_sq_settings_convert(q);
     lii_sq_failed_index(q);
     if (sqlite3_open_v2(q->path, &q->read.reader, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
@@ -445,13 +450,15 @@ void lii_sq_file_close(lii_sq *q)
     lii_sq_frames_end(q);
     if (q->wal_fd >= 0)
         lii_io_close(&q->io, q->wal_fd);
-    if (q->file_fd >= 0) {
+    if (q->file_fd >= 0 && q->db.number) { /* a file that was refused stays untouched */
         lii_os_info st;
 
         if (lii_os_fstat(q->file_fd, &st) == 0 && lii_io_truncate(&q->io, q->file_fd, st.size) < 0)  /* gives reserved blocks back */
             atomic_store(&q->is_full, 1);
-        lii_sq_descriptor_close(q, q->file_fd, q->file);
+        if (q->is_compact || q->is_visit)
+            lii_sq_spare_keep(q);
     }
+    lii_sq_descriptor_close(q, q->file_fd, q->file);
     q->wal_fd = q->file_fd = -1;
     q->file = NULL;
     lii_sq_vfs_end(q);

@@ -5,7 +5,7 @@
 
 #include "storage/sqlite/sqlite.h"
 
-enum { STEP = 8 << 20, SMALL_STEP = 64 << 10 };
+enum { STEP = 8 << 20, SMALL_STEP = 64 << 10, SPARE = 2 << 20 };
 
 /* Of what is reserved and not asked about: on a small disk no more than this part of it. */
 static uint64_t at_most(lii_sq *q, uint64_t bytes, uint64_t part)
@@ -86,6 +86,34 @@ void lii_sq_reserve_again(lii_sq *q)
         q->wal_reserved = 0;
         reserve(q, q->wal_fd, &q->wal_reserved, at_most(q, LII_SQ_RESERVE, 16));
     }
+}
+
+/* A closed file has no log and no index of it, and SQLite cannot open it without creating both. The spare blocks lie after the
+ * file's end, so they are no part of its size or of a copy. */
+void lii_sq_spare_keep(lii_sq *q)
+{
+    uint64_t bytes = SPARE;
+    lii_os_info st;
+
+    if (lii_os_fstat(q->file_fd, &st) != 0)
+        return;
+    while (bytes > 0 && lii_os_reserve(q->file_fd, st.size, bytes) == -ENOSPC)
+        bytes -= SMALL_STEP;
+}
+
+/* Only a disk that is nearly full gets the spare blocks back. A quarter of them is left for the index and the file's growth. */
+uint64_t lii_sq_spare_release(lii_sq *q)
+{
+    uint64_t available = 0;
+    uint64_t total = 0;
+    lii_os_info st;
+
+    if (q->file_fd < 0 || lii_os_disk_space(q->file_fd, &total, &available) != 0 || available >= SPARE)
+        return 0;
+    if (lii_os_fstat(q->file_fd, &st) != 0 || lii_io_truncate(&q->io, q->file_fd, st.size) < 0)
+        return 0;
+    atomic_store(&q->is_full, 1); /* so that the log is checkpointed before it outgrows its share */
+    return SPARE - SPARE / 4;
 }
 
 /* VACUUM copies the pages that are in use through memory while commits wait, so they must be few. The ratio keeps its writes a small

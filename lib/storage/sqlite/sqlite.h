@@ -428,6 +428,8 @@ void lii_sq_refused(lii_sq *q, uint64_t bytes);  /* with db.lock; a put found no
 li_status lii_sq_check(void *self, li_error *err); /* the method check */
 void lii_sq_log_fill(lii_sq *q);                 /* with db.lock */
 void lii_sq_reserve_again(lii_sq *q);            /* with db.lock; after a checkpoint */
+void lii_sq_spare_keep(lii_sq *q);               /* at the close: reserves the space that the next opening needs */
+uint64_t lii_sq_spare_release(lii_sq *q);        /* before SQLite opens a file that has no log; returns the bytes for the log, or 0 */
 int lii_sq_should_shrink(lii_sq *q);             /* with db.lock */
 int lii_sq_shrink(lii_sq *q);                    /* with db.lock, before a checkpoint; returns SQLite's status */
 
