@@ -87,7 +87,8 @@ LI_API li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queu
 
 /* Turn each row that any process commits to the table lambdainvoke_outbox of another SQLite database into exactly one event, and delete the
  * row. The table is created if it is missing. A row has a function, and optionally a payload, a run_at in Unix seconds and a unique_key. An
- * invalid row stays, with the reason in its column error, so register the functions first. The engine reads the table while it runs, until it
+ * invalid row stays, with the reason in its column error. If only its function is missing, it is queued once that exists.
+ * The engine reads the table while it runs, until it
  * is freed. On Linux it does so after each commit and at least every 250 ms, and starts a helper thread for inotify, also in driven mode. Without
  * inotify, it reads every 50 ms. Failures after this call go to the logger and are retried. The guide outbox.md has the details.
  *   engine  has its queue in SQLite, and the real clock

@@ -216,16 +216,20 @@ static void log_warning(const lii_outbox *box, const char *what, const li_error 
     li_part_log(box->engine, LI_LOG_WARN, line);
 }
 
-static void log_invalid_rows(const lii_outbox *box)
+static void note_refused_rows(lii_outbox *box)
 {
-    char what[80];
-    size_t i;
+    for (size_t i = 0; i < box->n_rows; i++) {
+        const lii_outbox_row *row = &box->rows[i];
+        int lacks_function = row->error.detail == LI_DETAIL_FUNCTION_NOT_FOUND;
+        char what[80];
 
-    for (i = 0; i < box->n_rows; i++) {
-        if (!box->rows[i].error.text[0])
+        if (!row->error.text[0])
             continue;
-        snprintf(what, sizeof what, "row %lld of the outbox is invalid", (long long)box->rows[i].id);
-        log_warning(box, what, &box->rows[i].error);
+        if (lacks_function)
+            lii_outbox_note_missing(box, row->function);
+        snprintf(what, sizeof what, "row %lld of the outbox %s", (long long)row->id,
+                 lacks_function ? "waits for its function" : "is invalid");
+        log_warning(box, what, &row->error);
     }
 }
 
@@ -234,7 +238,7 @@ static li_status settle_rows(lii_outbox *box, li_error *err)
     li_status status = lii_outbox_settle(box, err);
 
     if (status == LI_OK)
-        log_invalid_rows(box);
+        note_refused_rows(box);
     return status;
 }
 
@@ -264,7 +268,7 @@ static li_status move_rows(lii_outbox *box, li_error *err)
     return settle_rows(box, err);
 }
 
-/* The rows of an unfinished batch come before any new ones. */
+/* The rows of an unfinished batch come first. New ones also wait for a review, which may find older rows. */
 static li_status read_batch(lii_outbox *box, li_error *err)
 {
     li_status status = lii_outbox_connect(box, err);
@@ -275,6 +279,9 @@ static li_status read_batch(lii_outbox *box, li_error *err)
         return status;
     if (box->may_have_receipts)
         sweep_receipts(box);
+    status = lii_outbox_review_step(box, err);
+    if (status != LI_OK || box->review.is_due)
+        return status;
     return lii_outbox_claim(box, err);
 }
 
@@ -301,7 +308,7 @@ static int32_t feed_result(const lii_outbox *box, li_status status)
         return LI_PRIVATE_FEED_BUSY;
     if (status != LI_OK)
         return LI_PRIVATE_FEED_FAILED;
-    return box->n_rows > 0 ? LI_PRIVATE_FEED_MORE : LI_PRIVATE_FEED_EMPTY;
+    return box->n_rows > 0 || box->review.is_due ? LI_PRIVATE_FEED_MORE : LI_PRIVATE_FEED_EMPTY;
 }
 
 static int32_t poll_outbox(void *self)
@@ -332,6 +339,7 @@ static void free_outbox(void *self)
     lii_outbox_free_rows(box);
     lii_outbox_disconnect(box);
     lii_sq_locking_end(&box->locking);
+    lii_buf_fini(&box->review.names);
     lii_free(&q->allocator, box);
     atomic_store(&q->has_outbox, 0);
 }
@@ -407,6 +415,7 @@ li_status li_sqlite_outbox_attach(li_engine *engine, const char *path, size_t pa
     }
     box->engine = engine;
     box->q = q;
+    lii_buf_init(&box->review.names, &q->allocator);
     box->may_have_receipts = 1;
     lii_id_hex(q->store_id, sizeof q->store_id, box->queue_id);
     status = start_outbox(box, lii_slice(path, path_len), err);

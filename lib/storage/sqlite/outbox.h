@@ -31,6 +31,14 @@ typedef struct lii_outbox_row {
     li_error error; /* its text is empty unless the row is invalid */
 } lii_outbox_row;
 
+/* The search for refused rows whose function exists by now (outbox_missing.c). */
+typedef struct lii_outbox_review {
+    int is_due;
+    int64_t next_id;
+    size_t n_names;
+    lii_buf names; /* of the functions that are still missing, each with a NUL */
+} lii_outbox_review;
+
 typedef struct lii_outbox {
     li_engine *engine;
     lii_sq *q;       /* its member outbox_db is our connection */
@@ -45,6 +53,7 @@ typedef struct lii_outbox {
     int may_have_receipts;
     li_status warned;         /* the failure that was logged last */
     uint64_t busy_warning_ns; /* when a lock has lasted long enough for a warning; 0: the last poll met no lock */
+    lii_outbox_review review;
     size_t n_rows;
     lii_outbox_row rows[LII_OUTBOX_ROWS];
 } lii_outbox;
@@ -57,6 +66,17 @@ li_status lii_outbox_claim(lii_outbox *box, li_error *err); /* claims a batch of
 li_status lii_outbox_read(lii_outbox *box, li_error *err);  /* reads the rows that this queue has claimed */
 li_status lii_outbox_settle(lii_outbox *box, li_error *err);
 void lii_outbox_free_rows(lii_outbox *box);
+li_status lii_outbox_result(lii_outbox *box, int rc, li_error *err); /* turns SQLite's status into ours */
+li_status lii_outbox_error(sqlite3 *db, const char *path, int rc,
+                           li_error *err); /* the same for a failure of any connection */
+int lii_outbox_begin_writing(lii_outbox *box);
+li_status lii_outbox_end_writing(lii_outbox *box, int rc, li_error *err);
+
+/* outbox_missing.c */
+void lii_outbox_note_missing(lii_outbox *box,
+                             li_slice function); /* a row was refused, because this function is missing */
+void lii_outbox_review_begin(lii_outbox *box);
+li_status lii_outbox_review_step(lii_outbox *box, li_error *err); /* repeat it while review.is_due */
 
 /* outbox_large.c. After the first, a statement fails with SQLITE_TOOBIG in place of loading a value that is far too large
  * for a job. It returns the previous SQLITE_LIMIT_LENGTH, which the caller restores. */

@@ -1,4 +1,4 @@
-/* outbox_table.c - all that the outbox reads and writes in the application's database. outbox.c calls it. */
+/* outbox_table.c - opens the application's database, and claims, reads and settles its rows. outbox.c calls it. */
 #include <stdio.h>
 
 #include "storage/sqlite/outbox.h"
@@ -18,7 +18,22 @@ static const char outbox_schema[] =
     "SELECT id, function, payload, run_at, unique_key, error, claim FROM lambdainvoke_outbox LIMIT 0;"
     "CREATE INDEX IF NOT EXISTS lambdainvoke_outbox_claim ON lambdainvoke_outbox(claim) WHERE error IS NULL";
 
-static li_status result_of(lii_outbox *box, int rc, li_error *err)
+/* A connection parses the whole schema, and reports syntax that it does not know as SQLITE_CORRUPT. */
+li_status lii_outbox_error(sqlite3 *db, const char *path, int rc, li_error *err)
+{
+    static const char unparsed[] = "malformed database schema ";
+    const char *message = sqlite3_errcode(db) == rc ? sqlite3_errmsg(db) : sqlite3_errstr(rc);
+    li_status status = lii_sq_status(rc);
+
+    if (status == LI_E_CORRUPT && strncmp(message, unparsed, strlen(unparsed)) == 0)
+        return lii_error(
+            err, status, LI_DETAIL_SQLITE_FILE, path,
+            "SQLite %s cannot parse the schema entry %.90s. If that is newer SQL, link this program with a newer SQLite (%s)",
+            sqlite3_libversion(), message + strlen(unparsed), path);
+    return lii_error(err, status, LI_DETAIL_SQLITE_FILE, path, "%s: %s", path, message);
+}
+
+li_status lii_outbox_result(lii_outbox *box, int rc, li_error *err)
 {
     li_status status = lii_sq_status(rc);
 
@@ -27,7 +42,7 @@ static li_status result_of(lii_outbox *box, int rc, li_error *err)
     if (status == LI_E_NOMEM)
         return lii_no_memory(err, "the outbox");
     if (rc != SQLITE_ERROR)
-        return lii_error(err, status, LI_DETAIL_SQLITE_FILE, box->path, "%s: %s", box->path, sqlite3_errstr(rc));
+        return lii_outbox_error(box->q->outbox_db, box->path, rc, err);
     box->has_table = 0;
     return lii_error(
         err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, box->path,
@@ -86,11 +101,11 @@ static li_status check_id_column(lii_outbox *box, li_error *err)
     int is_rowid;
 
     if (rc != SQLITE_OK)
-        return result_of(box, rc, err);
+        return lii_outbox_result(box, rc, err);
     is_rowid = sqlite3_step(st) == SQLITE_ROW;
     rc = sqlite3_finalize(st);
     if (rc != SQLITE_OK || is_rowid)
-        return result_of(box, rc, err);
+        return lii_outbox_result(box, rc, err);
     return lii_error(err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, box->path,
                      "%s: the column id of lambdainvoke_outbox must be declared as INTEGER PRIMARY KEY", box->path);
 }
@@ -118,7 +133,7 @@ static int can_checkpoint_beside_writers(void)
 static li_status open_database(lii_outbox *box, li_error *err)
 {
     int rc = sqlite3_open_v2(box->path, &box->q->outbox_db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, box->vfs);
-    li_status status = result_of(box, rc, err);
+    li_status status = lii_outbox_result(box, rc, err);
 
     if (status == LI_OK && sqlite3_db_readonly(box->q->outbox_db, "main"))
         status = lii_error(err, LI_E_DENIED, LI_DETAIL_SQLITE_FILE, box->path, "%s must be writable by this user",
@@ -146,32 +161,33 @@ li_status lii_outbox_connect(lii_outbox *box, li_error *err)
         status = open_database(box, err);
     if (status != LI_OK || box->has_table)
         return status;
-    status = result_of(box, sqlite3_exec(box->q->outbox_db, outbox_schema, NULL, NULL, NULL), err);
+    status = lii_outbox_result(box, sqlite3_exec(box->q->outbox_db, outbox_schema, NULL, NULL, NULL), err);
     if (status == LI_OK)
         status = check_id_column(box, err);
     if (status == LI_OK)
-        status = result_of(box, warn_of_other_claims(box), err);
+        status = lii_outbox_result(box, warn_of_other_claims(box), err);
     box->has_table = status == LI_OK;
+    lii_outbox_review_begin(box);
     return status;
 }
 
 /* ---- transactions */
 
 /* With a rollback journal, this waits for readers before the work is done, instead of at the commit. */
-static int begin_writing(lii_outbox *box)
+int lii_outbox_begin_writing(lii_outbox *box)
 {
     return sqlite3_exec(box->q->outbox_db, "BEGIN EXCLUSIVE", NULL, NULL, NULL);
 }
 
 /* Commits if rc is SQLITE_OK, and otherwise rolls back. */
-static li_status end_writing(lii_outbox *box, int rc, li_error *err)
+li_status lii_outbox_end_writing(lii_outbox *box, int rc, li_error *err)
 {
     sqlite3 *db = box->q->outbox_db;
     li_status status;
 
     if (rc == SQLITE_OK)
         rc = sqlite3_exec(db, "COMMIT", NULL, NULL, NULL);
-    status = result_of(box, rc, err);
+    status = lii_outbox_result(box, rc, err);
     if (!sqlite3_get_autocommit(db) && lii_sq_run(db, "ROLLBACK") != LI_OK)
         lii_outbox_disconnect(box);
     return status;
@@ -230,7 +246,7 @@ li_status lii_outbox_read(lii_outbox *box, li_error *err)
     int usual_limit;
 
     if (rc != SQLITE_OK)
-        return result_of(box, rc, err);
+        return lii_outbox_result(box, rc, err);
     usual_limit = lii_outbox_limit_values(box);
     while (has_memory && sqlite3_step(st) == SQLITE_ROW)
         has_memory = copy_row(box, st, &box->rows[box->n_rows++]);
@@ -238,7 +254,7 @@ li_status lii_outbox_read(lii_outbox *box, li_error *err)
     sqlite3_limit(box->q->outbox_db, SQLITE_LIMIT_LENGTH, usual_limit);
     if (rc == SQLITE_TOOBIG)
         rc = box->n_rows > 0 ? SQLITE_OK : read_large_row(box, "SELECT id " CLAIMED_ROWS);
-    return result_of(box, has_memory ? rc : SQLITE_NOMEM, err);
+    return lii_outbox_result(box, has_memory ? rc : SQLITE_NOMEM, err);
 }
 
 void lii_outbox_free_rows(lii_outbox *box)
@@ -292,15 +308,15 @@ li_status lii_outbox_claim(lii_outbox *box, li_error *err)
     if (rc == SQLITE_TOOBIG)
         rc = read_large_row(box, "SELECT id " NEW_ROWS);
     if (rc != SQLITE_OK || n_rows == 0)
-        return result_of(box, rc, err);
-    rc = begin_writing(box);
+        return lii_outbox_result(box, rc, err);
+    rc = lii_outbox_begin_writing(box);
     if (rc == SQLITE_OK)
         rc = prepare_with(box, sql, n_rows, &st);
     if (rc == SQLITE_OK) {
         sqlite3_step(st);
         rc = sqlite3_finalize(st);
     }
-    status = end_writing(box, rc, err);
+    status = lii_outbox_end_writing(box, rc, err);
     if (status != LI_OK)
         return status;
     return lii_outbox_read(box, err);
@@ -331,7 +347,7 @@ li_status lii_outbox_settle(lii_outbox *box, li_error *err)
 {
     sqlite3_stmt *deleting = NULL;
     sqlite3_stmt *keeping = NULL;
-    int rc = begin_writing(box);
+    int rc = lii_outbox_begin_writing(box);
     size_t i;
 
     for (i = 0; i < box->n_rows && rc == SQLITE_OK; i++) {
@@ -346,5 +362,5 @@ li_status lii_outbox_settle(lii_outbox *box, li_error *err)
     }
     sqlite3_finalize(deleting);
     sqlite3_finalize(keeping);
-    return end_writing(box, rc, err);
+    return lii_outbox_end_writing(box, rc, err);
 }
