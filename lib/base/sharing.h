@@ -43,6 +43,7 @@ typedef struct lii_sharing {
     /* The queue's half. */
     const lii_sharing_ops *ops; /* NULL: the queue is not shared, or the clock is virtual */
     void *self;
+    int is_visit; /* a command has opened the queue, so the engine need not read the events that wait */
 
     lii_dates dates;
     lii_quarantine quarantine;

@@ -156,13 +156,22 @@ static li_status explain_missing_call(jobs_client *c)
         holder);
 }
 
+/* A program may be waiting for the file. A role that may only read has no heartbeat, with which it would learn of new
+ * lanes and dead workers. */
+static int should_reopen(const jobs_client *c)
+{
+    if (!c->engine || lii_os_now_ns() <= c->release_ns)
+        return 0;
+    return jobs_client_has_file(c) || li_engine_check(c->engine, NULL) == LI_E_DENIED;
+}
+
 li_status jobs_send(jobs_client *c, const char *request, size_t len)
 {
     uint64_t deadline_ns = 0;
 
     if (len >= LII_CONTROL_MAX_REQUEST)
         return lii_error(&c->err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, "the request is too long");
-    if (jobs_client_has_file(c) && lii_os_now_ns() > c->release_ns) {
+    if (should_reopen(c)) {
         jobs_client_release(c);
         usleep(PAUSE_MS * 1000);
     }

@@ -489,34 +489,51 @@ static li_status read_control_request(control_request *r, const char *text, size
     return status;
 }
 
+/* Whether this is a command whose role in PostgreSQL may not write. The request then gets that error. */
+static int is_read_only(control_request *r)
+{
+    li_error why = LI_ERROR_INIT;
+    li_queue queue;
+
+    if (li_private_engine_get_queue(r->engine, &queue, NULL) != LI_OK || !queue.ops->check)
+        return 0;
+    if (queue.ops->check(queue.self, &why) != LI_E_DENIED)
+        return 0;
+    r->err = why;
+    return 1;
+}
+
 static li_status run_control_request(control_request *r)
 {
+    enum { NEEDS_ID = 1, WRITES = 2 };
     static const struct {
         const char *name;
         li_status (*run)(control_request *r);
-        int needs_id;
+        int flags;
     } operations[] = {
         { "count", control_count, 0 },
         { "list", control_list, 0 },
-        { "show", control_show, 1 },
-        { "run-now", control_run_now, 1 },
-        { "cancel", control_cancel, 1 },
-        { "retry", control_retry, 1 },
-        { "discard", control_discard, 1 },
-        { "pause", control_pause, 0 },
-        { "resume", control_resume, 0 },
-        { "retry-batch", control_retry_batch, 0 },
-        { "queue-batch", control_retry_batch, 0 },
-        { "discard-batch", control_discard_batch, 0 },
+        { "show", control_show, NEEDS_ID },
+        { "run-now", control_run_now, NEEDS_ID | WRITES },
+        { "cancel", control_cancel, NEEDS_ID | WRITES },
+        { "retry", control_retry, NEEDS_ID | WRITES },
+        { "discard", control_discard, NEEDS_ID | WRITES },
+        { "pause", control_pause, WRITES },
+        { "resume", control_resume, WRITES },
+        { "retry-batch", control_retry_batch, WRITES },
+        { "queue-batch", control_retry_batch, WRITES },
+        { "discard-batch", control_discard_batch, WRITES },
         { "quarantine", control_quarantine, 0 },
-        { "restore", control_quarantine, 0 },
+        { "restore", control_quarantine, WRITES },
     };
 
     for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
         if (strcmp(r->op, operations[i].name) != 0)
             continue;
-        if (operations[i].needs_id && li_id_parse(r->id_text, LI_Z, &r->id) != LI_OK)
+        if ((operations[i].flags & NEEDS_ID) && li_id_parse(r->id_text, LI_Z, &r->id) != LI_OK)
             return refuse_control_member(r, "id", "a job's ID", r->id_text);
+        if ((operations[i].flags & WRITES) && is_read_only(r))
+            return LI_E_DENIED;
         return operations[i].run(r);
     }
     return refuse_unknown_control(r, "operation", r->op);

@@ -308,7 +308,7 @@ static li_status recover_lane(li_engine *engine, const char *name, li_error *err
         lii_lane_arm_locked(lane, due_ms == UINT64_MAX ? LI_NEVER : lii_engine_ns_of_ms(engine, due_ms));
     }
     pthread_mutex_unlock(&engine->lock);
-    if (status == LI_OK && engine->queue_ops.each)
+    if (status == LI_OK && engine->queue_ops.each && !engine->sharing.is_visit)
         engine->queue_ops.each(engine->queue, lane->number, lii_outcome_recover, lane);
     return status;
 }

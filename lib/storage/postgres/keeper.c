@@ -165,6 +165,11 @@ li_status lii_pg_host_begin(lii_pg *q, li_error *err)
     li_status status;
     int is_taken;
 
+    if (q->is_reader) {
+        lii_pg_ask_clock(q, &q->keep);
+        ask_for_hosts(q);
+        return LI_OK;
+    }
     for (;;) {
         status = register_host(q, &is_taken, err);
         if (!is_taken)
@@ -423,6 +428,11 @@ li_status lii_pg_check(void *self, li_error *err)
     uint64_t silent_ms = lii_pg_silent_ms(q);
     li_status status = LI_OK;
 
+    if (q->is_reader)
+        return lii_fail(
+            err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0,
+            "the database role may only read the tables in the schema %s; to change jobs, use the workers' role",
+            q->schema);
     pthread_mutex_lock(&q->lock);
     if (q->locked.trouble[0])
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s", q->locked.trouble);

@@ -261,21 +261,23 @@ static li_status name_host(lii_pg *q, li_error *err)
     return LI_OK;
 }
 
-/* Before a setting is read: which change was the last, who we are, and whether a pooler is between us and the server:
- * it has a process id of its own. */
+/* Runs before any setting is read. It gets our number, inherits the rows of a dead host, and notes the last change. It
+ * also detects a connection pooler, whose process ID differs from the server's. */
 static li_status begin(lii_pg *q, li_error *err)
 {
     PGresult *results[4];
     lii_pg_call calls[4];
     li_status status = lii_pg_new_number(q);
 
-    if (status != LI_OK)
+    q->is_reader = q->is_visit && status == LI_E_DENIED;
+    if (status != LI_OK && !q->is_reader)
         return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0,
                         "%s: the database role has no write permission on the tables in the schema %s", q->place,
                         q->schema);
     q->owner = q->batch.id;
-    lii_pg_call_init(&calls[0], LII_PG_INHERIT);
-    lii_pg_add_number(&calls[0], q->owner);
+    lii_pg_call_init(&calls[0], q->is_reader ? LII_PG_SESSION : LII_PG_INHERIT);
+    if (!q->is_reader)
+        lii_pg_add_number(&calls[0], q->owner);
     lii_pg_call_init(&calls[1], LII_PG_CHANGED);
     lii_pg_add_number(&calls[1], 0);
     lii_pg_add_number(&calls[1], 0);
@@ -369,6 +371,7 @@ li_status lii_pg_open(li_slice uri, const li_allocator *given, int may_make, lii
 
     if (!q)
         return status == LI_OK ? lii_no_memory(err, "a queue") : status;
+    q->is_visit = !may_make;
     status = connect_to(q, uri, err);
     if (status == LI_OK)
         status = lii_pg_schema_ready(q, may_make, err);

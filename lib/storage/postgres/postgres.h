@@ -289,6 +289,8 @@ struct lii_pg {
     atomic_int has_keeper;  /* the keeper and the lender run; otherwise the engine's calls do their work */
     atomic_int is_stepped;  /* the application steps the engine and has handlers, so it does not only send */
     atomic_int has_peers;   /* other hosts were alive at the last heartbeat */
+    int is_visit;           /* a command has opened it, and needs no estimate of the queue's size */
+    int is_reader;          /* a visit whose role may not write: it is no host, and has no keeper */
     int is_watching;        /* lii_sharing_ops.watch is on */
     lii_sharing *sharing;   /* NULL: the host is no engine, or has a virtual clock */
     /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */

@@ -445,6 +445,8 @@ static li_status watch(void *self, int is_on)
 {
     lii_pg *q = self;
 
+    if (q->is_reader)
+        return LI_OK;
     q->is_watching = is_on;
     if (is_on) {
         lii_pg_holding_begin(q);
@@ -503,6 +505,7 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     if (q->sharing) {
         q->sharing->ops = &sharing_ops;
         q->sharing->self = q;
+        q->sharing->is_visit = q->is_visit;
         q->sharing->dates.follow = lii_pg_follow_dates;
         q->sharing->dates.self = q;
         q->sharing->quarantine = lii_pg_quarantine(q);

@@ -396,12 +396,20 @@ char *lii_pg_sql_text(const lii_pg *q, const char *text)
     return NULL;
 }
 
+/* A visit only needs to know which lanes have events, so it counts one of each. */
+static const char *text_of_statement(const lii_pg *q, int i)
+{
+    if (q->is_visit && (i == LII_PG_COUNTS || i == LII_PG_FEW_COUNTS))
+        return COUNTS_OF("@.lane l, LATERAL (SELECT * FROM @.event WHERE lane = l.id ORDER BY due, key LIMIT 1) AS e");
+    return texts[i] ? texts[i] : lii_pg_message_sql[i];
+}
+
 int lii_pg_sql_make(lii_pg *q)
 {
     int i;
 
     for (i = 0; i < LII_PG_N_SQL; i++) {
-        q->sql[i] = lii_pg_sql_text(q, texts[i] ? texts[i] : lii_pg_message_sql[i]);
+        q->sql[i] = lii_pg_sql_text(q, text_of_statement(q, i));
         if (!q->sql[i])
             return -1;
         snprintf(q->names[i], sizeof q->names[i], "lambdainvoke %08x",

@@ -89,6 +89,8 @@ static int has_many_short_lanes(lii_pg *q)
     enum { FEW_LANES = 8, ENTRIES_PER_SEARCH = 200 };
     uint64_t n_events;
 
+    if (q->is_visit) /* it has not counted them */
+        return 0;
     pthread_mutex_lock(&q->lock);
     n_events = q->locked.n_counted;
     pthread_mutex_unlock(&q->lock);
