@@ -71,7 +71,7 @@ LI_API li_status li_jobs_set_priority(li_engine *engine, const char *name, int32
 /* Start at most n of a function's jobs in any period_ms. Retries count too, but synchronous calls and the batches of
  * mappings do not. The other jobs wait without using an attempt. The limit belongs to this process, and is not stored.
  *   n          1 to 1,000,000, or LI_UNLIMITED to remove the limit. The engine keeps 8 bytes for each
- *   period_ms  1 to 366 days
+ *   period_ms  from 1 millisecond to 366 days
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM. Threads: any. Since 0.6. */
 LI_API li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms,
                                         li_error *err);
@@ -153,6 +153,25 @@ LI_API li_status li_jobs_list(li_engine *engine, const char *name, int32_t state
  * Errors: LI_E_NOT_FOUND it is unknown, has succeeded or was removed; LI_E_NOTSUP the queue lacks the method get;
  *         LI_E_NOMEM; those of the queue and the store. Threads: any. Since 0.6. */
 LI_API li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor each, void *user, li_error *err);
+
+/* Find the job that has a unique key, for li_job_get, li_job_run_now or li_job_cancel. Neither this call nor those then
+ * search the queue. Only a job that waits or runs has a key. If a running job has a successor, this finds the successor.
+ *   name  the function's name, with ":QUALIFIER" if the job was sent with one
+ *   key   1 to LI_IDEMPOTENCY_KEY_MAX bytes; key_len may be LI_Z
+ *   id    out
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION name or key; LI_E_NOTSUP a shared queue other than PostgreSQL's on the real
+ *         clock; those of the queue. Threads: any. Since 0.7. */
+LI_API li_status li_job_find(li_engine *engine, const char *name, const char *key, size_t key_len, li_id *id,
+                             li_error *err);
+
+/* Make all of a function's retrying or scheduled jobs due now, behind those that are due already. They keep their
+ * attempts. A job that fails again during the call waits for its next attempt as usual.
+ *   name   a function's name without a qualifier. An unknown one has no jobs
+ *   state  LI_JOB_RETRYING or LI_JOB_SCHEDULED
+ *   n      out, may be NULL: the number of jobs whose time has changed
+ * Errors: LI_E_VALIDATION name or state; LI_E_NOTSUP the queue lacks the method list or take_id; LI_E_NOMEM; those of
+ *         the queue. Some jobs may be due then. Threads: any. Since 0.7. */
+LI_API li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err);
 
 /* Make a waiting job due now, ahead of the other jobs of its function. It keeps its attempts. A pause and the
  * function's limits still apply, and a successor still waits for its predecessor.

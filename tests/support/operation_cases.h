@@ -293,6 +293,30 @@ START_TEST(test_a_job_runs_now_ahead_of_the_backlog_and_keeps_its_attempts)
 }
 END_TEST
 
+START_TEST(test_all_jobs_of_a_state_run_now)
+{
+    uint64_t n;
+
+    add_slow();
+    set_retries("slow", 5);
+    submit("slow", "1", NULL);
+    run_due();
+    end_slow(1);
+    submit_after("slow", "2", HOUR_S);
+    DONE(li_jobs_run_all_now(w.engine, "slow", LI_JOB_RETRYING, &n, &why));
+    ck_assert_uint_eq(n, 1);
+    run_due();
+    end_slow(1);
+    ck_assert_str_eq(pending.payloads, "1 1 ");
+    DONE(li_jobs_run_all_now(w.engine, "slow", LI_JOB_SCHEDULED, NULL, &why));
+    restart();
+    ck_assert_str_eq(counts_of("slow"), "slow 1 0 1 0 0 0s\n");
+    DONE(li_jobs_run_all_now(w.engine, "unknown", LI_JOB_SCHEDULED, &n, &why));
+    ck_assert_uint_eq(n, 0);
+    ck_assert_int_eq(li_jobs_run_all_now(w.engine, "slow", LI_JOB_FAILED, &n, &why), LI_E_VALIDATION);
+}
+END_TEST
+
 START_TEST(test_a_cancelled_handler_sees_it_and_its_job_is_neither_retried_nor_kept)
 {
     for (int retries = 0; retries < 2; retries++) {
@@ -373,6 +397,7 @@ static inline void add_operation_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_page_has_the_beginning_of_a_payload_and_one_job_all_of_it);
     tcase_add_test(tcase, test_a_waiting_job_shows_its_last_error_also_after_a_restart);
     tcase_add_test(tcase, test_a_job_runs_now_ahead_of_the_backlog_and_keeps_its_attempts);
+    tcase_add_test(tcase, test_all_jobs_of_a_state_run_now);
     tcase_add_test(tcase, test_a_cancelled_handler_sees_it_and_its_job_is_neither_retried_nor_kept);
     tcase_add_test(tcase, test_a_cancelled_job_that_succeeds_has_succeeded_and_leaves_no_request);
     tcase_add_test(tcase, test_a_bad_request_for_a_page_says_what_is_right);

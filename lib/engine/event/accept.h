@@ -36,6 +36,7 @@ li_status lii_key_restore(void *engine, uint32_t lane, const char *key, size_t k
                           uint64_t accepted_ms); /* li_queue_host.key */
 li_status lii_unique_key_restore(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id); /* li_queue_host.unique_key */
 void lii_unique_key_release(li_engine *engine, const li_id *id);    /* that event has ended */
+int lii_unique_key_find(const lii_lane *lane, li_slice key, li_id *id); /* 0: no event has it. The queue must not be shared */
 void lii_keys_free(li_engine *engine);
 /* After a send with LI_INVOKE_REPLACE, events can share a unique key. Each is then the successor of the one before. */
 int lii_key_is_replaced(li_engine *engine, const li_id *id);        /* it has a successor that was accepted */

@@ -209,6 +209,24 @@ li_status lii_unique_key_restore(void *user, uint32_t lane, const char *key, siz
     return status;
 }
 
+LII_COLD int lii_unique_key_find(const lii_lane *lane, li_slice key, li_id *id)
+{
+    char text[sizeof lane->number + LI_IDEMPOTENCY_KEY_MAX];
+    li_engine *engine = lane->engine;
+    const lii_key *holder;
+
+    memcpy(text, &lane->number, sizeof lane->number);
+    memcpy(text + sizeof lane->number, key.ptr, key.len);
+    pthread_mutex_lock(&engine->lock);
+    holder = lii_table_get(&engine->locked.keys.unique, text, sizeof lane->number + key.len);
+    if (holder && holder->is_pending && holder->prev) /* a replacement that is not stored yet */
+        holder = holder->prev;
+    if (holder)
+        *id = holder->id;
+    pthread_mutex_unlock(&engine->lock);
+    return holder != NULL;
+}
+
 /* Takes engine.lock, and returns the unique key of an event, or NULL. */
 static lii_key *lock_key_of(li_engine *engine, const li_id *id)
 {

@@ -1,5 +1,5 @@
-/* inspect.c - li_jobs_count, li_jobs_list and li_job_get. The jobs that wait or run come from the queue, and the failed
- * ones from the store. Each is copied first, because a visitor may call the engine. */
+/* inspect.c - li_jobs_count, li_jobs_list, li_job_get and li_job_find. The jobs that wait or run come from the queue,
+ * and the failed ones from the store. Each is copied first, because a visitor may call the engine. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@ const char *li_job_state_name(int32_t state)
     return state >= LI_JOB_DUE && state <= LI_JOB_FAILED ? names[state - LI_JOB_DUE] : NULL;
 }
 
-static li_status check_call(li_engine *engine, const char *name, li_error *err)
+li_status lii_jobs_check_call(li_engine *engine, const char *name, li_error *err)
 {
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
@@ -39,7 +39,7 @@ static li_status cannot_read(li_status status, li_error *err)
 }
 
 /* A function that does not exist may still have lanes. Returns NULL if the engine has never heard of it. */
-static li_function *look_up(li_engine *engine, const char *name)
+li_function *lii_jobs_function(li_engine *engine, const char *name)
 {
     li_function *function;
 
@@ -118,7 +118,7 @@ static li_status count_lane(const lii_lane *lane, li_job_counts *counts)
 static li_status count_function(li_engine *engine, li_job_counts *counts)
 {
     li_status status = lii_lanes_open(engine, counts->function, NULL);
-    li_function *function = look_up(engine, counts->function);
+    li_function *function = lii_jobs_function(engine, counts->function);
     int exists = 0;
 
     if (function) {
@@ -165,7 +165,7 @@ li_status li_jobs_count(li_engine *engine, const char *name, li_job_counts_visit
 
     if (!engine || !each)
         return lii_is_null(err, "engine or each");
-    status = check_call(engine, name, err);
+    status = lii_jobs_check_call(engine, name, err);
     if (status != LI_OK)
         return status;
     if (!engine->queue_ops.count)
@@ -338,7 +338,7 @@ li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor each, vo
 
     if (!engine || !id || !each)
         return lii_is_null(err, "engine, id or each");
-    status = check_call(engine, NULL, err);
+    status = lii_jobs_check_call(engine, NULL, err);
     if (status != LI_OK)
         return status;
     li_id_format(id, key);
@@ -354,6 +354,51 @@ li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor each, vo
     if (status == LI_E_NOT_FOUND)
         return lii_event_missing(id, state, err);
     return hand_out(&list, status, each, user, err);
+}
+
+/* ---- a job by its unique key */
+
+static li_status find_holder(li_engine *engine, const char *function_name, const char *lane_name, li_slice key,
+                             li_id *id)
+{
+    li_function *function = lii_jobs_function(engine, function_name);
+    lii_lane *lane = NULL;
+
+    if (lii_queue_may_ask_others(engine))
+        return engine->sharing.ops->find_unique(engine->sharing.self, lane_name, key, id);
+    if (engine->queue_ops.caps & LI_QUEUE_SHARED)
+        return LI_E_NOTSUP;
+    while (function && (lane = lii_lane_next(function, lane)) != NULL)
+        if (strcmp(lane->name, lane_name) == 0 && lii_unique_key_find(lane, key, id))
+            return LI_OK;
+    return LI_E_NOT_FOUND;
+}
+
+li_status li_job_find(li_engine *engine, const char *name, const char *key, size_t key_len, li_id *id, li_error *err)
+{
+    li_invoke_options sent = LI_INVOKE_OPTIONS_INIT;
+    char function[LII_FAILED_FUNCTION_SIZE];
+    li_status status;
+
+    if (!engine || !name || !key || !id)
+        return lii_is_null(err, "engine, name, key or id");
+    sent.unique_key = lii_slice(key, key_len);
+    snprintf(function, sizeof function, "%.*s", (int)strcspn(name, ":"), name);
+    status = lii_jobs_check_call(engine, function, err);
+    if (status == LI_OK)
+        status = lii_key_check(engine, &sent, err);
+    if (status != LI_OK)
+        return status;
+    status = find_holder(engine, function, name, sent.unique_key, id);
+    if (status == LI_E_NOTSUP)
+        return lii_error(err, status, LI_DETAIL_BACKEND_METHOD, "key",
+                         "this shared queue cannot find a job by its key; use li_jobs_list");
+    if (status == LI_E_NOT_FOUND)
+        return lii_error(
+            err, status, LI_DETAIL_EVENT_NOT_FOUND, "key",
+            "no job of %.100s with this unique key waits or runs; it may have succeeded or failed, or not be queued yet",
+            name);
+    return status == LI_OK ? LI_OK : cannot_read(status, err);
 }
 
 /* ---- pages */
@@ -420,7 +465,7 @@ static li_status list_queued(job_list *list, const char *name, int32_t state, si
 {
     li_engine *engine = list->engine;
     li_status status = lii_lanes_open(engine, name, NULL);
-    li_function *function = look_up(engine, name);
+    li_function *function = lii_jobs_function(engine, name);
     lii_lane *lane = NULL;
 
     while (status == LI_OK && list->n < max && function && (lane = lii_lane_next(function, lane)) != NULL) {
@@ -459,7 +504,7 @@ li_status li_jobs_list(li_engine *engine, const char *name, int32_t state, char 
 
     if (!engine || !name || !cursor || !each)
         return lii_is_null(err, "engine, name, cursor or each");
-    status = check_call(engine, name, err);
+    status = lii_jobs_check_call(engine, name, err);
     if (status == LI_OK)
         status = check_page(engine, state, max, err);
     if (status == LI_OK)

@@ -136,6 +136,16 @@ li_status lii_lanes_open(li_engine *engine, const char *function, li_error *err)
 /* Waits until the queue has stored the ends of leases. */
 li_status lii_queue_commit(li_engine *engine, li_error *err);
 
+/* ---- inspect.c */
+
+li_status lii_jobs_check_call(li_engine *engine, const char *name, li_error *err); /* name may be NULL */
+li_function *lii_jobs_function(li_engine *engine, const char *name);
+
+/* ---- hasten.c */
+
+/* Makes the events of a lane that are in a state (LI_JOB_*) due now, and adds their number to *n. lane is NULL for records. */
+li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, int32_t state, uint64_t *n, li_error *err);
+
 /* ---- deleted.c: the events of a function, version or alias that was deleted */
 
 void lii_deleted_count_locked(li_function *function); /* it is being deleted, and is still paused if it was */

@@ -59,8 +59,7 @@ li_status lii_pg_count_states(void *self, uint32_t number, uint64_t now_ms, li_q
 }
 
 /* The row has ENTRY_COLUMNS. */
-static void visit_entry(const lii_pg *q, const PGresult *result, int row, uint32_t number, li_queue_visitor each,
-                        void *user)
+static void visit_entry(lii_pg *q, const PGresult *result, int row, uint32_t number, li_queue_visitor each, void *user)
 {
     li_queue_entry entry = { .size = sizeof entry };
     li_event_header *h = &entry.header;
@@ -78,6 +77,8 @@ static void visit_entry(const lii_pg *q, const PGresult *result, int row, uint32
     entry.tail = lii_pg_bytes(result, row, 9).ptr;
     entry.error = lii_pg_bytes(result, row, 10);
     entry.is_leased = lii_pg_number(result, row, 11) != 0;
+    if (lii_pg_number(result, row, 1) == lii_pg_number(result, row, 3)) /* it is not in the index event_moved */
+        lii_pg_remember_row(q, &h->id, lii_pg_number(result, row, 0));
     each(user, &entry);
 }
 
@@ -122,7 +123,7 @@ li_status lii_pg_get(void *self, uint32_t number, const li_id *id, li_queue_visi
     li_status status;
 
     begin_question(q, LII_PG_GET_EVENT, number, &question);
-    lii_pg_add_bytes(&question.call, id->bytes, sizeof id->bytes);
+    lii_pg_add_id(q, &question.call, id);
     status = end_question(q, &question, &result);
     if (status == LI_OK && PQntuples(result) == 0)
         status = LI_E_NOT_FOUND;

@@ -26,6 +26,80 @@ li_status lii_pg_search(lii_pg *q, const lii_pg_call *call, PGresult **result)
     return status == LI_E_UNKNOWN ? LI_E_IO : status;
 }
 
+/* ---- remembered rows. One that is forgotten or out of date only costs a search. */
+
+/* A command lists all scheduled jobs before it hastens them. */
+enum { MAX_KNOWN_ROWS = 1 << 16, MAX_KNOWN_ROWS_OF_VISIT = 1 << 22 };
+
+typedef struct known_row {
+    li_id id;
+    uint64_t row;
+} known_row;
+
+void lii_pg_forget_rows_locked(lii_pg *q)
+{
+    const lii_table_slot *slot;
+
+    for (size_t i = 0; (slot = lii_table_next(&q->locked.rows, &i)) != NULL; i++)
+        lii_free(&q->allocator, slot->value);
+    lii_table_fini(&q->locked.rows);
+    lii_table_init(&q->locked.rows, &q->allocator);
+}
+
+void lii_pg_remember_row(lii_pg *q, const li_id *id, uint64_t row)
+{
+    size_t max = q->is_visit ? MAX_KNOWN_ROWS_OF_VISIT : MAX_KNOWN_ROWS;
+    known_row *known = lii_alloc(&q->allocator, sizeof *known);
+    void *unused = NULL;
+
+    if (!known)
+        return;
+    *known = (known_row){ *id, row };
+    pthread_mutex_lock(&q->lock);
+    if (q->locked.rows.count >= max)
+        lii_pg_forget_rows_locked(q);
+    if (lii_table_put(&q->locked.rows, (const char *)known->id.bytes, sizeof id->bytes, known, &unused) != LI_OK)
+        unused = known;
+    pthread_mutex_unlock(&q->lock);
+    lii_free(&q->allocator, unused);
+}
+
+void lii_pg_add_id(lii_pg *q, lii_pg_call *call, const li_id *id)
+{
+    const known_row *known;
+
+    lii_pg_add_bytes(call, id->bytes, sizeof id->bytes);
+    pthread_mutex_lock(&q->lock);
+    known = lii_table_get(&q->locked.rows, (const char *)id->bytes, sizeof id->bytes);
+    lii_pg_add_number(call, known ? known->row : 0);
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* ---- questions */
+
+li_status lii_pg_find_unique(void *self, const char *lane, li_slice key, li_id *id)
+{
+    lii_pg *q = self;
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+
+    if (q->version < LII_PG_HAS_UNIQUE)
+        return LI_E_NOT_FOUND;
+    lii_pg_call_init(&call, LII_PG_FIND_UNIQUE);
+    lii_pg_add_bytes(&call, lane, strlen(lane));
+    lii_pg_add_bytes(&call, key.ptr, key.len);
+    status = lii_pg_search(q, &call, &result);
+    if (status == LI_OK && PQntuples(result) == 0)
+        status = LI_E_NOT_FOUND;
+    if (status == LI_OK) {
+        memcpy(id->bytes, lii_pg_bytes(result, 0, 0).ptr, sizeof id->bytes);
+        lii_pg_remember_row(q, id, lii_pg_number(result, 0, 1));
+    }
+    PQclear(result);
+    return status;
+}
+
 /* Makes the engine open the lane whose ID and name are the first two columns of the row. */
 static li_status open_lane(lii_pg *q, const PGresult *result, int row, uint32_t *number)
 {
@@ -50,7 +124,7 @@ li_status lii_pg_locate(void *self, const li_id *id, li_event_header *header)
 
     memset(header, 0, sizeof *header);
     lii_pg_call_init(&call, LII_PG_LOCATE);
-    lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
+    lii_pg_add_id(q, &call, id);
     status = lii_pg_search(q, &call, &result);
     if (status == LI_OK && PQntuples(result) == 0)
         status = LI_E_NOT_FOUND;

@@ -88,7 +88,7 @@ enum {
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST) \
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
-    X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE)
+    X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -349,6 +349,7 @@ struct lii_pg {
     pthread_cond_t idle;     /* a turn ended, or a write was answered */
     struct {
         lii_table names; /* lane name -> number + 1 */
+        lii_table rows;  /* locate.c: the rows of recently found events, by ID */
         lii_pg_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
@@ -504,6 +505,11 @@ li_status lii_pg_list_failed(void *self, li_slice function, uint64_t before_ms, 
 /* Runs a question that may take long, after this host's own writes. The caller clears the result, also after an error. */
 li_status lii_pg_search(lii_pg *q, const lii_pg_call *call, PGresult **result);
 li_status lii_pg_locate(void *self, const li_id *id, li_event_header *header);
+li_status lii_pg_find_unique(void *self, const char *lane, li_slice key, li_id *id);
+/* Most IDs are in no index. These remember the primary key of an event's row, so that the next calls need no search. */
+void lii_pg_remember_row(lii_pg *q, const li_id *id, uint64_t row);
+void lii_pg_add_id(lii_pg *q, lii_pg_call *call, const li_id *id); /* two arguments: the ID, and its row or 0 */
+void lii_pg_forget_rows_locked(lii_pg *q);
 li_status lii_pg_open_lanes(void *self, const char *function);
 li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n);
 

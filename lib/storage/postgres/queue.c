@@ -477,6 +477,7 @@ static const lii_sharing_ops sharing_ops = {
     .locate = lii_pg_locate,
     .open_lanes = lii_pg_open_lanes,
     .count_lane = lii_pg_count_lane,
+    .find_unique = lii_pg_find_unique,
 };
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)

@@ -47,9 +47,11 @@
 #define PAGE(events, condition) ENTRY_COLUMNS("substring(payload FOR 256)") "FROM " events " WHERE lane = $3::bigint " \
     "AND (due, key) > ($4::bigint, $5::bigint) AND due <= $6::bigint AND " condition " ORDER BY due, key LIMIT $7::bigint"
 #define FAILED_ROWS "FROM @.setting WHERE tab = 'failed'"
-/* The key of an event. Only delayed and retried events have an index of their IDs. The others are searched from the front.
+/* The key of an event. Only delayed and retried events have an index of their IDs. The others are searched from the front,
+ * unless they are in the row that locate.c remembers.
  * Without OFFSET 0, the server would use parallel workers, which do not stop at the first match. */
-#define KEY_OF(lane, id) "(SELECT key FROM @.event WHERE id = " id "::uuid AND due <> accepted AND lane + 0 = " lane "::bigint " \
+#define KEY_OF(lane, id, row) "(SELECT key FROM @.event WHERE key = " row "::bigint AND id = " id "::uuid AND lane + 0 = " lane "::bigint " \
+    "UNION ALL SELECT key FROM @.event WHERE id = " id "::uuid AND due <> accepted AND lane + 0 = " lane "::bigint " \
     "UNION ALL SELECT key FROM (SELECT key, id FROM @.event WHERE lane = " lane "::bigint ORDER BY due, key OFFSET 0) AS e " \
     "WHERE id = " id "::uuid LIMIT 1)"
 #define LOCK_ENDS(ms) "expires = clock_timestamp() + " ms " * interval '1 millisecond'"
@@ -185,10 +187,13 @@ static const char *const texts[LII_PG_N_SQL] = {
         "$4") ", "
               "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane + 0 = $2::bigint AND key = $3::bigint "
               "AND " IS_FREE("$4", "$5") " LIMIT 1 FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
-    [LII_PG_FIND_ID] = "SELECT key FROM @.event WHERE key = " KEY_OF("$1", "$2"),
+    [LII_PG_FIND_ID] = "SELECT key FROM @.event WHERE key = " KEY_OF("$1", "$2", "$3"),
+    [LII_PG_FIND_UNIQUE] =
+        "SELECT id, key FROM @.event WHERE unique_key = $2::bytea AND lane + 0 = (SELECT id FROM @.lane WHERE name = $1::bytea)",
     /* Only delayed and retried events have an index of their IDs. The others are searched lane by lane, as in KEY_OF. */
     [LII_PG_LOCATE] =
-        "SELECT l.id::bigint, l.name, e.accepted FROM (SELECT lane, accepted FROM @.event WHERE id = $1::uuid AND due <> accepted "
+        "SELECT l.id::bigint, l.name, e.accepted FROM (SELECT lane, accepted FROM @.event WHERE key = $2::bigint AND id = $1::uuid "
+        "UNION ALL SELECT lane, accepted FROM @.event WHERE id = $1::uuid AND due <> accepted "
         "UNION ALL SELECT lane, accepted FROM (SELECT * FROM @.event WHERE lane > 0 ORDER BY lane, due, key OFFSET 0) AS walk "
         "WHERE id = $1::uuid LIMIT 1) AS e, "
         "LATERAL (SELECT id, name FROM @.lane WHERE id = e.lane OFFSET 0) AS l",
@@ -365,7 +370,7 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_LIST_RUNNING] =
         PAGE("(SELECT * FROM @.event WHERE lane = $3::bigint ORDER BY due, key LIMIT " TEXT_OF(LII_PG_FEW) ") AS e",
              "NOT " IS_WAITING),
-    [LII_PG_GET_EVENT] = ENTRY_COLUMNS("payload") "FROM @.event WHERE key = " KEY_OF("$3", "$4"),
+    [LII_PG_GET_EVENT] = ENTRY_COLUMNS("payload") "FROM @.event WHERE key = " KEY_OF("$3", "$4", "$5"),
     [LII_PG_COUNT_FAILED] =
         "WITH RECURSIVE f (name) AS (SELECT '' COLLATE \"C\" UNION ALL SELECT (SELECT min(" LII_PG_FAILED_FUNCTION
         ") " FAILED_ROWS " AND " LII_PG_FAILED_FUNCTION " > f.name) FROM f WHERE name IS NOT NULL) "

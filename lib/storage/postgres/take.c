@@ -223,7 +223,7 @@ static li_status find_key(lii_pg *q, uint32_t lane, const li_id *id, uint64_t *k
 
     lii_pg_call_init(&call, LII_PG_FIND_ID);
     lii_pg_add_number(&call, lane);
-    lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
+    lii_pg_add_id(q, &call, id);
     status = lii_pg_search(q, &call, &result);
     if (status == LI_OK && PQntuples(result) == 0)
         status = LI_E_NOT_FOUND;

@@ -399,6 +399,32 @@ START_TEST(test_freeing_a_queue_in_memory_warns_of_its_records)
 }
 END_TEST
 
+START_TEST(test_a_job_is_found_by_its_unique_key)
+{
+    char long_key[LI_IDEMPOTENCY_KEY_MAX + 1] = "";
+    li_id qualified, successor, first, found;
+
+    add_slow();
+    first = submit_unique("slow", "k");
+    run_due();
+    DONE(li_job_find(w.engine, "slow", "k", LI_Z, &found, &why));
+    ck_assert(is_same(found, first));
+    DONE(li_job_cancel(w.engine, &found, NULL, &why));
+    successor = submit_unique("slow", "k");
+    qualified = submit_unique("scripted:$LATEST", "k");
+    DONE(li_job_find(w.engine, "slow", "key", 1, &found, &why));
+    ck_assert(is_same(found, successor));
+    DONE(li_job_find(w.engine, "scripted:$LATEST", "k", LI_Z, &found, &why));
+    ck_assert(is_same(found, qualified));
+    end_slow(1);
+    end_slow(0);
+    ck_assert_int_eq(li_job_find(w.engine, "slow", "k", LI_Z, &found, &why), LI_E_NOT_FOUND);
+    ck_assert_int_eq(li_job_find(w.engine, "unknown", "k", LI_Z, &found, &why), LI_E_NOT_FOUND);
+    ck_assert_int_eq(li_job_find(w.engine, "a b", "k", LI_Z, &found, &why), LI_E_VALIDATION);
+    ck_assert_int_eq(li_job_find(w.engine, "slow", long_key, sizeof long_key, &found, &why), LI_E_VALIDATION);
+}
+END_TEST
+
 Suite *suite_jobs(void)
 {
     Suite *suite = suite_create("jobs");
@@ -407,6 +433,7 @@ Suite *suite_jobs(void)
     tcase_add_checked_fixture(tcase, set_up_jobs, tear_down_jobs);
     tcase_set_timeout(tcase, 60);
     add_job_cases(tcase);
+    tcase_add_test(tcase, test_a_job_is_found_by_its_unique_key);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
     add_record_cases(tcase);
