@@ -1,6 +1,6 @@
 /* sharing.h - the private interface between an engine on a real clock and a queue that processes share, which is the one
  * in PostgreSQL. The engine passes it as li_queue_host.internal, and the queue fills in its half when it opens. The other
- * queues use only its members dates and quarantine. */
+ * queues use only its members dates, quarantine and outbox. */
 #ifndef LII_BASE_SHARING_H
 #define LII_BASE_SHARING_H
 
@@ -10,6 +10,7 @@
 #include <lambdainvoke/event.h>
 
 #include "base/dates.h"
+#include "base/outbox_view.h"
 #include "base/quarantine.h"
 
 typedef struct lii_sharing_ops {
@@ -49,6 +50,7 @@ typedef struct lii_sharing {
 
     lii_dates dates;
     lii_quarantine quarantine;
+    lii_outbox_view outbox;
 } lii_sharing;
 
 /* These two return NULL if the clock is virtual, or the host is no engine. */

@@ -2,7 +2,12 @@
  * `lambdainvoke jobs` when it opens the queue itself.
  *
  *     op                        members                         response
- *     count                     function?                       now_ms, functions, quarantined
+ *     count                     function?                       now_ms, functions, quarantined, destinations,
+ *                                                               outbox, destinations_error?, outbox_error?
+ *     outbox                    function? limit? cursor?        rows, cursor
+ *     find                      function, unique_key            id
+ *     run-all                   function, state                 function, jobs
+ *     run-records                                               records
  *     list                      function? state? limit? cursor? now_ms, jobs, cursor, is_unknown
  *     show                      id                              now_ms, job
  *     run-now, discard          id                              id
@@ -25,6 +30,7 @@
 #include "base/base64.h"
 #include "base/error.h"
 #include "base/format/failed.h"
+#include "base/outbox_view.h"
 #include "base/private.h"
 #include "base/slice.h"
 #include "base/utf8.h"
@@ -41,6 +47,7 @@ typedef struct control_request {
     char state[MEMBER_SIZE];
     char cursor[MEMBER_SIZE];
     char id_text[MEMBER_SIZE];
+    char unique_key[MEMBER_SIZE];
     li_id id;
     li_id ids[LII_FAILED_BATCH];
     size_t n_ids;
@@ -231,7 +238,103 @@ static void fill_control_page_from(void *user, const li_job_counts *counts)
         fill_control_page(user, counts->function);
 }
 
-/* ---- the operations */
+/* ---- work that waits, but is not a job: rows of the outbox, and records for destinations */
+
+static void put_outbox_counts(void *user, const lii_outbox_entry *entry)
+{
+    control_request *r = user;
+
+    r->n_jobs++;
+    lii_json_open(&r->out, '{');
+    lii_json_member_string(&r->out, "function", entry->function.ptr, entry->function.len);
+    lii_json_member_u64(&r->out, "waiting", entry->n_waiting);
+    lii_json_member_u64(&r->out, "errors", entry->n_errors);
+    lii_json_member_string(&r->out, "error_message", entry->error.ptr, entry->error.len);
+    lii_json_close(&r->out, '}');
+}
+
+static void put_waiting_records(void *user, const lii_waiting_records *records)
+{
+    control_request *r = user;
+
+    lii_json_open(&r->out, '{');
+    lii_json_member_string(&r->out, "destination", records->target.ptr, records->target.len);
+    lii_json_member_u64(&r->out, "waiting", records->n);
+    put_control_time(r, "due_ms", records->due_ms);
+    lii_json_member_string(&r->out, "error_message", records->error.ptr, records->error.len);
+    lii_json_close(&r->out, '}');
+}
+
+/* An error here must not hide the counts of the jobs. Records are not counted by function. */
+static void put_other_counts(control_request *r)
+{
+    const lii_outbox_query query = { 1, r->function, INT64_MIN, LI_EVENT_PAGE, put_outbox_counts, r };
+    li_error why = LI_ERROR_INIT;
+    li_status status;
+
+    lii_json_key(&r->out, "outbox");
+    lii_json_open(&r->out, '[');
+    status = lii_engine_read_outbox(r->engine, &query, &why);
+    lii_json_close(&r->out, ']');
+    if (status != LI_OK)
+        put_control_text(r, "outbox_error", why.text);
+    if (r->function[0])
+        return;
+    lii_json_key(&r->out, "destinations");
+    lii_json_open(&r->out, '[');
+    status = lii_undelivered_count(r->engine, put_waiting_records, r, &why);
+    lii_json_close(&r->out, ']');
+    if (status != LI_OK)
+        put_control_text(r, "destinations_error", why.text);
+}
+
+/* The row after the page is the cursor. An ID is a string, because JavaScript's numbers cannot hold every one. */
+static void put_outbox_row(void *user, const lii_outbox_entry *entry)
+{
+    control_request *r = user;
+
+    snprintf(r->cursor, sizeof r->cursor, "%lld", (long long)entry->id);
+    if (++r->n_jobs > r->limit)
+        return;
+    lii_json_open(&r->out, '{');
+    put_control_text(r, "id", r->cursor);
+    lii_json_member_string(&r->out, "function", entry->function.ptr, entry->function.len);
+    lii_json_member_string(&r->out, "error_message", entry->error.ptr, entry->error.len);
+    put_control_bytes(r, "payload", entry->payload);
+    lii_json_close(&r->out, '}');
+}
+
+static li_status control_outbox(control_request *r)
+{
+    lii_outbox_query query = { 0, r->function, INT64_MIN, r->limit + 1, put_outbox_row, r };
+    char *end = r->cursor;
+    li_status status;
+
+    if (r->cursor[0])
+        query.first_id = strtoll(r->cursor, &end, 10);
+    if (*end)
+        return refuse_control_member(r, "cursor", "that of the previous page", r->cursor);
+    lii_json_key(&r->out, "rows");
+    lii_json_open(&r->out, '[');
+    status = lii_engine_read_outbox(r->engine, &query, &r->err);
+    lii_json_close(&r->out, ']');
+    put_control_text(r, "cursor", r->n_jobs > r->limit ? r->cursor : "");
+    return status;
+}
+
+static li_status control_run_records(control_request *r)
+{
+    uint64_t n = 0;
+    li_status status;
+
+    if (r->function[0])
+        return refuse_control_member(r, "function", "left out for records", r->function);
+    status = lii_undelivered_run_now(r->engine, &n, &r->err);
+    lii_json_member_u64(&r->out, "records", n);
+    return status;
+}
+
+/* ---- the operations on jobs */
 
 static li_status control_list(control_request *r)
 {
@@ -266,6 +369,10 @@ static li_status control_count(control_request *r)
     lii_json_open(&r->out, '[');
     status = li_jobs_count(r->engine, r->function[0] ? r->function : NULL, put_control_counts, r, &r->err);
     lii_json_close(&r->out, ']');
+    if (status == LI_OK || status == LI_E_NOT_FOUND)
+        put_other_counts(r);
+    if (status == LI_E_NOT_FOUND && r->n_jobs > 0) /* only the outbox knows the function so far */
+        status = LI_OK;
     lii_json_key(&r->out, "quarantined"); /* null if it cannot be read, which must not hide the other counts */
     if (status == LI_OK && lii_quarantine_count(r->engine, &n_quarantined) == LI_OK)
         lii_json_u64(&r->out, n_quarantined);
@@ -286,6 +393,28 @@ static li_status control_run_now(control_request *r)
 {
     put_control_id(r, "id", &r->id);
     return li_job_run_now(r->engine, &r->id, &r->err);
+}
+
+static li_status control_run_all(control_request *r)
+{
+    int32_t state = strcmp(r->state, "scheduled") == 0 ? LI_JOB_SCHEDULED : LI_JOB_RETRYING;
+    li_status status;
+    uint64_t n;
+
+    if (strcmp(r->state, li_job_state_name(state)) != 0)
+        return refuse_control_member(r, "state", "retrying or scheduled", r->state);
+    status = li_jobs_run_all_now(r->engine, r->function, state, &n, &r->err);
+    put_control_text(r, "function", r->function);
+    lii_json_member_u64(&r->out, "jobs", n);
+    return status;
+}
+
+static li_status control_find(control_request *r)
+{
+    li_status status = li_job_find(r->engine, r->function, r->unique_key, LI_Z, &r->id, &r->err);
+
+    put_control_id(r, "id", &r->id);
+    return status;
 }
 
 static li_status control_cancel(control_request *r)
@@ -447,7 +576,7 @@ static li_status read_control_member(control_request *r, lii_json_value key, lii
         char *text;
     } members[] = {
         { "op", r->op },         { "function", r->function }, { "state", r->state },
-        { "cursor", r->cursor }, { "id", r->id_text },
+        { "cursor", r->cursor }, { "id", r->id_text },        { "unique_key", r->unique_key },
     };
     char name[MEMBER_SIZE] = "";
 
@@ -513,6 +642,10 @@ static li_status run_control_request(control_request *r)
     } operations[] = {
         { "count", control_count, 0 },
         { "list", control_list, 0 },
+        { "outbox", control_outbox, 0 },
+        { "find", control_find, 0 },
+        { "run-all", control_run_all, WRITES },
+        { "run-records", control_run_records, WRITES },
         { "show", control_show, NEEDS_ID },
         { "run-now", control_run_now, NEEDS_ID | WRITES },
         { "cancel", control_cancel, NEEDS_ID | WRITES },

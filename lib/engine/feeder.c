@@ -219,3 +219,10 @@ li_status li_private_engine_get_queue(li_engine *engine, li_queue *queue, li_err
     queue->self = engine->queue;
     return LI_OK;
 }
+
+li_status lii_engine_read_outbox(li_engine *engine, const lii_outbox_query *query, li_error *err)
+{
+    const lii_outbox_view *outbox = &engine->sharing.outbox;
+
+    return outbox->read ? outbox->read(outbox->self, query, err) : LI_OK;
+}

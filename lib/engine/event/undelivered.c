@@ -19,7 +19,8 @@
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
-#define LANE_PREFIX "$records:"
+#define LANE_FAMILY "$records"
+#define LANE_PREFIX LANE_FAMILY ":"
 
 enum {
     BUSY_WAIT_MS = 1000,        /* after an error of the queue, or while the destination's backlog is full */
@@ -28,7 +29,7 @@ enum {
 };
 
 /* The tags of a record's tail. They are stored, so they never change. */
-enum { TAG_FACTS = 256, TAG_FIRST_TEXT = 257, TAG_FIRST_ATTRIBUTE = 512 };
+enum { TAG_FACTS = 256, TAG_FIRST_TEXT = 257, TAG_FIRST_ERROR = 511, TAG_FIRST_ATTRIBUTE = 512 };
 
 /* The members of li_record that are stored, in the order of their tags. */
 static const size_t texts[] = {
@@ -92,7 +93,7 @@ static void add_text(lii_buf *tail, size_t tag, li_slice text)
     add_tagged(tail, tag, text.ptr, text.len, 1);
 }
 
-static li_status write_tail(const li_record *record, lii_buf *tail)
+static void write_tail(const li_record *record, lii_buf *tail)
 {
     const facts fixed = { record->id, record->time_ms, record->kind, record->is_success };
 
@@ -109,7 +110,6 @@ static li_status write_tail(const li_record *record, lii_buf *tail)
         add_text(tail, TAG_FIRST_ATTRIBUTE + 3 * i + 1, record->attributes[i].type);
         add_text(tail, TAG_FIRST_ATTRIBUTE + 3 * i + 2, record->attributes[i].value);
     }
-    return tail->status;
 }
 
 static li_slice read_text(const li_lease *lease, size_t tag)
@@ -350,7 +350,9 @@ static li_status put(li_engine *engine, addition *a)
     li_status status;
 
     lii_buf_init(&tail, &engine->allocator);
-    status = write_tail(record, &tail);
+    write_tail(record, &tail);
+    add_text(&tail, TAG_FIRST_ERROR, lii_slice(lii_sending_why(a->sending), LI_Z));
+    status = tail.status;
     lii_engine_new_id(engine, &event.header.id);
     event.header.accepted_ms = lii_engine_steady_ms(engine);
     event.header.due_ms = event.header.accepted_ms + a->sending->wait_ms;
@@ -463,6 +465,8 @@ static void settle(const attempt *a, lii_send_result result)
         remove_record(engine, &a->lease);
     } else if (result == LII_SEND_RETRY) {
         warn_of_outage(a->lane, s);
+        if (engine->queue_ops.note_error)
+            engine->queue_ops.note_error(engine->queue, a->lease.token, lii_sending_why(s), strlen(lii_sending_why(s)));
         put_back(a->lane, &a->lease, s->n_attempts, lii_engine_steady_ms(engine) + s->wait_ms);
     } else {
         LII_ASSERT(result == LII_SEND_DISCARDED);
@@ -565,6 +569,89 @@ static void run_lane(lii_timer *timer)
         arm(lane, lii_engine_steady_ms(engine));
     else
         arm(lane, engine->queue_ops.next_due(engine->queue, lane->number));
+}
+
+/* ---- for `lambdainvoke jobs` */
+
+/* Gets the numbers of all lanes, also of those that another process has just created. The caller frees them. */
+static li_status list_record_lanes(li_engine *engine, uint32_t **numbers, size_t *n, li_error *err)
+{
+    li_status status = lii_lanes_open(engine, LANE_FAMILY, err);
+    const record_lane *lane;
+    size_t i = 0;
+
+    *n = 0;
+    pthread_mutex_lock(&engine->lock);
+    *numbers = lii_calloc(&engine->allocator, engine->locked.record_lanes.count + 1, sizeof **numbers);
+    while (*numbers && (lane = next_lane_locked(engine, &i)) != NULL)
+        (*numbers)[(*n)++] = lane->number;
+    pthread_mutex_unlock(&engine->lock);
+    return *numbers ? status : lii_no_memory(err, "the destinations");
+}
+
+typedef struct record_count {
+    lii_waiting_records records;
+    lii_waiting_records_visitor each;
+    void *user;
+    int is_reported;
+} record_count;
+
+/* A lane's name has only a hash of its target, so the target comes from one of its records. */
+static void report_with_record(void *user, const li_queue_entry *entry)
+{
+    const li_lease stored = { .header = &entry->header, .tail = entry->tail };
+    record_count *count = user;
+
+    count->records.target = read_text(&stored, TAG_FIRST_TEXT);
+    count->records.error = entry->error.len > 0 ? entry->error : read_text(&stored, TAG_FIRST_ERROR);
+    count->is_reported = 1;
+    count->each(count->user, &count->records);
+}
+
+static li_status count_record_lane(li_engine *engine, uint32_t number, record_count count, li_error *err)
+{
+    li_queue_counts counts = { .size = sizeof counts, .first_due_ms = UINT64_MAX };
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+    li_status status = engine->queue_ops.count(engine->queue, number, now_ms, &counts);
+
+    count.records.n = counts.due + counts.scheduled + counts.running;
+    count.records.due_ms = lii_engine_date_of(engine, counts.first_due_ms == UINT64_MAX ? now_ms : counts.first_due_ms);
+    count.is_reported = count.records.n == 0;
+    for (int32_t state = LI_JOB_DUE; state <= LI_JOB_RUNNING && status == LI_OK && !count.is_reported; state++) {
+        li_queue_cursor cursor = { 0, 0 };
+
+        status = engine->queue_ops.list(engine->queue, number, state, now_ms, &cursor, 1, report_with_record, &count);
+    }
+    if (status != LI_OK)
+        return lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot read the waiting records: %s", li_strerror(status));
+    return LI_OK;
+}
+
+li_status lii_undelivered_count(li_engine *engine, lii_waiting_records_visitor each, void *user, li_error *err)
+{
+    uint32_t *numbers;
+    li_status status;
+    size_t n;
+
+    if (!engine->queue_ops.count || !engine->queue_ops.list)
+        return LI_OK;
+    status = list_record_lanes(engine, &numbers, &n, err);
+    for (size_t i = 0; i < n && status == LI_OK; i++)
+        status = count_record_lane(engine, numbers[i], (record_count){ .each = each, .user = user }, err);
+    lii_free(&engine->allocator, numbers);
+    return status;
+}
+
+li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err)
+{
+    uint32_t *numbers;
+    size_t n_lanes;
+    li_status status = list_record_lanes(engine, &numbers, &n_lanes, err);
+
+    for (size_t i = 0; i < n_lanes && status == LI_OK; i++)
+        status = lii_hasten_lane(engine, NULL, numbers[i], LI_JOB_SCHEDULED, n, err);
+    lii_free(&engine->allocator, numbers);
+    return status;
 }
 
 /* ---- the end of the engine */

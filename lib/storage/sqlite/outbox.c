@@ -318,11 +318,11 @@ static int32_t poll_outbox(void *self)
     li_status status;
     int32_t result;
 
-    atomic_store(&box->q->is_reading_outbox, 1);
+    atomic_fetch_add(&box->q->is_reading_outbox, 1);
     status = read_batch(box, &err);
     if (status == LI_OK && box->n_rows > 0)
         status = box->rows[0].is_large ? settle_rows(box, &err) : move_rows(box, &err);
-    atomic_store(&box->q->is_reading_outbox, 0);
+    atomic_fetch_sub(&box->q->is_reading_outbox, 1);
     report_poll(box, status, &err);
     result = feed_result(box, status);
     lii_outbox_free_rows(box);
@@ -384,6 +384,9 @@ static li_status start_outbox(lii_outbox *box, li_slice path, li_error *err)
         lii_options_write(err, &why, sizeof why);
         return status;
     }
+    if (lii_sq_outbox_remember(box->q, box->path) != LI_OK)
+        li_part_log(box->engine, LI_LOG_WARN,
+                    "cannot store the path of the outbox, so `lambdainvoke jobs` may not show its rows");
     if (li_private_engine_feed(box->engine, &feeder) != LI_OK)
         return lii_no_memory(err, "the outbox");
     return LI_OK;

@@ -118,6 +118,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     if (status != LI_OK)
         return status;
     q->host = host;
+    if (lii_sharing_of(host))
+        lii_sharing_of(host)->outbox = (lii_outbox_view){ lii_sq_outbox_read, q };
     status = lii_sq_load(q, err);
     if (status != LI_OK)
         q->host = NULL;

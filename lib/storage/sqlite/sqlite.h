@@ -327,7 +327,7 @@ typedef struct lii_sq {
     } locked;
     atomic_int has_outbox;
     sqlite3 *outbox_db;          /* the connection to the application's database, which outbox.c owns; may be NULL */
-    atomic_int is_reading_outbox; /* a thread is using outbox_db */
+    atomic_int is_reading_outbox; /* how many threads are using the application's database */
     pthread_t committer;
 } lii_sq;
 
@@ -492,6 +492,10 @@ li_status lii_sq_count(void *self, uint32_t lane, uint64_t now_ms, li_queue_coun
 li_status lii_sq_list(void *self, uint32_t lane, int32_t state, uint64_t now_ms, li_queue_cursor *cursor, size_t max,
                       li_queue_visitor each, void *user);
 li_status lii_sq_get(void *self, uint32_t lane, const li_id *id, li_queue_visitor each, void *user);
+
+/* ---- outbox_view.c */
+li_status lii_sq_outbox_remember(lii_sq *q, const char *path); /* path is absolute */
+li_status lii_sq_outbox_read(void *self, const lii_outbox_query *query, li_error *err);
 
 /* ---- convert.c */
 void lii_sq_settings_convert(lii_sq *q);       /* before the file is in use */
