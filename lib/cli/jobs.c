@@ -5,11 +5,24 @@
 #include <string.h>
 
 #include "base/slice.h"
+#include "base/utf8.h"
 
 static const char command[] = "jobs";
 
 /* The options and words that a subcommand takes. */
-enum { FUNCTION = 1, PAGE = 2, JSON = 4, ALL = 8, PORT = 16, ONE_ID = 32, IDS = 64, NAME = 128, QUARANTINE = 256 };
+enum {
+    FUNCTION = 1,
+    PAGE = 2,
+    JSON = 4,
+    ALL = 8,
+    PORT = 16,
+    ONE_ID = 32,
+    IDS = 64,
+    NAME = 128,
+    QUARANTINE = 256,
+    STATE = 512,
+    KEY = 1024,
+};
 
 typedef struct subcommand {
     const char *name;
@@ -22,6 +35,9 @@ typedef struct arguments {
     jobs_request request;
     const char *limit;
     const char *port;
+    const char *key;
+    char found_id[LI_ID_TEXT_SIZE]; /* of the job that has the key */
+    char *found_words[1];
     unsigned port_number;
     int is_json;
     int is_all;
@@ -37,12 +53,13 @@ static void print_pause(lii_json_value response)
 
 static const subcommand subcommands[] = {
     { "count", JSON | FUNCTION, jobs_print_counts },
-    { "list", JSON | FUNCTION | PAGE, jobs_print_list },
-    { "show", JSON | ONE_ID, jobs_print_job },
+    { "list", JSON | FUNCTION | PAGE | STATE, jobs_print_list },
+    { "outbox", JSON | FUNCTION | PAGE, jobs_print_outbox },
+    { "show", JSON | ONE_ID | KEY, jobs_print_job },
     { "pause", JSON | NAME, print_pause },
     { "resume", JSON | NAME, print_pause },
-    { "run-now", JSON | IDS, NULL },
-    { "cancel", JSON | IDS, NULL },
+    { "run-now", JSON | IDS | KEY | ALL, NULL },
+    { "cancel", JSON | IDS | KEY, NULL },
     { "retry", JSON | IDS | ALL, NULL },
     { "discard", JSON | IDS | ALL, NULL },
     { "quarantine", JSON | QUARANTINE, NULL },
@@ -69,32 +86,65 @@ static int read_number(const char *text, unsigned min, unsigned max, unsigned *n
     return *number >= min && *number <= max;
 }
 
+static int is_run_all(const arguments *a)
+{
+    return a->is_all && strcmp(a->subcommand->name, "run-now") == 0;
+}
+
+static int check_state(const arguments *a)
+{
+    const char *state = a->request.state;
+
+    if (!state)
+        return CLI_OK;
+    if (!(a->subcommand->takes & STATE) && !is_run_all(a))
+        return cli_usage(command, "--state applies only to list and run-now --all", NULL);
+    if (is_run_all(a) && lii_word_place("scheduled retrying", ' ', lii_slice(state, LI_Z)) < 0)
+        return cli_usage(command, "--state must be retrying or scheduled, but is", state);
+    if (lii_word_place("due scheduled retrying running failed", ' ', lii_slice(state, LI_Z)) < 0)
+        return cli_usage(command, "--state must be due, scheduled, retrying, running or failed, but is", state);
+    return CLI_OK;
+}
+
+static int check_key(const arguments *a)
+{
+    size_t len = strlen(a->key);
+
+    if (!(a->subcommand->takes & KEY))
+        return cli_usage(command, "--key applies only to show, run-now and cancel", NULL);
+    if (!a->request.function)
+        return cli_usage(command, "--key needs --function, because each function has its own keys", NULL);
+    if (a->n_words > 0 || a->is_all)
+        return cli_usage(command, "--key cannot be combined with IDs or --all", NULL);
+    if (len == 0 || len > LI_IDEMPOTENCY_KEY_MAX || lii_utf8_end(a->key, len) != len)
+        return cli_usage(command, "--key must have 1 to 256 bytes of UTF-8", NULL);
+    return CLI_OK;
+}
+
 static int check_options(arguments *a)
 {
     const jobs_request *r = &a->request;
     int takes = a->subcommand->takes;
 
     if (a->is_all && !(takes & ALL))
-        return cli_usage(command, "--all applies only to retry, discard and restore", NULL);
+        return cli_usage(command, "--all applies only to run-now, retry, discard and restore", NULL);
     if (r->function && (takes & QUARANTINE))
         return cli_usage(command, "--function does not apply to the quarantine", NULL);
-    if (r->function && !(takes & FUNCTION) && !a->is_all)
-        return cli_usage(command, "--function applies only to count, list and --all", NULL);
-    if ((r->state || r->cursor || a->limit) && !(takes & PAGE))
-        return cli_usage(command, "--state, --limit and --cursor apply only to list", NULL);
+    if (r->function && !(takes & FUNCTION) && !a->is_all && !a->key)
+        return cli_usage(command, "--function applies only to count, list, outbox, --key and --all", NULL);
+    if ((r->cursor || a->limit) && !(takes & PAGE))
+        return cli_usage(command, "--limit and --cursor apply only to list and outbox", NULL);
     if (a->is_json && !(takes & JSON))
         return cli_usage(command, "--json does not apply to web", NULL);
     if (a->port && !(takes & PORT))
         return cli_usage(command, "--port applies only to web", NULL);
     if (r->function && !r->function[0])
         return cli_usage(command, "--function must not be empty", NULL);
-    if (r->state && lii_word_place("due scheduled retrying running failed", ' ', lii_slice(r->state, LI_Z)) < 0)
-        return cli_usage(command, "--state must be due, scheduled, retrying, running or failed, but is", r->state);
     if (a->limit && !read_number(a->limit, 1, LI_EVENT_PAGE, &a->request.limit))
         return cli_usage(command, "--limit must be between 1 and 1000, but is", a->limit);
     if (a->port && !read_number(a->port, 0, 65535, &a->port_number))
         return cli_usage(command, "--port must be between 0 and 65535, but is", a->port);
-    return CLI_OK;
+    return check_state(a);
 }
 
 static int check_words(arguments *a)
@@ -102,10 +152,16 @@ static int check_words(arguments *a)
     int takes = a->subcommand->takes;
     li_id id;
 
+    if (a->key)
+        return check_key(a);
     if ((takes & (ONE_ID | NAME)) && a->n_words != 1)
-        return cli_usage(command, takes & NAME ? "expected one function's name" : "expected one job's ID", NULL);
+        return cli_usage(
+            command, takes & NAME ? "expected one function's name" : "expected one job's ID, or --function and --key",
+            NULL);
     if ((takes & IDS) && (a->n_words > 0) == (a->is_all > 0))
-        return cli_usage(command, takes & ALL ? "give either IDs or --all" : "expected the IDs of jobs", NULL);
+        return cli_usage(command,
+                         takes & ALL ? "give either IDs or --all" : "expected the IDs of jobs, or --function and --key",
+                         NULL);
     if (!(takes & (ONE_ID | IDS | NAME)) && a->n_words > 0)
         return cli_usage(command, "unexpected argument", a->words[0]);
     for (int i = 0; i < a->n_words && !(takes & NAME); i++)
@@ -140,6 +196,22 @@ static int check_function(jobs_client *c, const char *name)
     return CLI_OK;
 }
 
+/* Replaces the function and the key with the ID of their job. */
+static int resolve_key(jobs_client *c, arguments *a)
+{
+    lii_json_value found =
+        jobs_ask(c, (jobs_request){ .op = "find", .function = a->request.function, .unique_key = a->key });
+
+    if (found.type == LII_JSON_NONE)
+        return CLI_FAILED;
+    a->found_words[0] = jobs_text(found, "id", a->found_id, sizeof a->found_id);
+    a->words = a->found_words;
+    a->n_words = 1;
+    a->request.id = a->found_id;
+    a->request.function = NULL;
+    return CLI_OK;
+}
+
 /* The file is closed before the output, which may wait for a pager. */
 static int run_subcommand(jobs_client *c, const arguments *a)
 {
@@ -147,9 +219,11 @@ static int run_subcommand(jobs_client *c, const arguments *a)
 
     if (a->subcommand->takes & PORT)
         return jobs_serve_page(c, a->port_number);
-    if (a->request.function && (a->subcommand->takes & (PAGE | ALL)) &&
+    if (a->request.function && (a->subcommand->takes & (STATE | ALL)) &&
         check_function(c, a->request.function) != CLI_OK)
         return CLI_FAILED;
+    if (is_run_all(a))
+        return jobs_run_all_now(c, a->request.function, a->request.state, a->is_json);
     if (a->subcommand->takes & IDS)
         return change_jobs(c, a);
     if (a->subcommand->takes & QUARANTINE)
@@ -173,6 +247,7 @@ static int run(int argc, char **argv)
                                    { "limit", &a.limit, NULL },
                                    { "cursor", &a.request.cursor, NULL },
                                    { "port", &a.port, NULL },
+                                   { "key", &a.key, NULL },
                                    { "all", NULL, &a.is_all },
                                    { "json", NULL, &a.is_json },
                                    { NULL, NULL, NULL } };
@@ -197,7 +272,9 @@ static int run(int argc, char **argv)
     if (check_options(&a) != CLI_OK || check_words(&a) != CLI_OK)
         return CLI_USAGE;
     jobs_client_init(&client, command, argv[first]);
-    status = run_subcommand(&client, &a);
+    status = a.key ? resolve_key(&client, &a) : CLI_OK;
+    if (status == CLI_OK)
+        status = run_subcommand(&client, &a);
     if (client.was_refused && (a.subcommand->takes & (ONE_ID | IDS)) && !(a.subcommand->takes & QUARANTINE))
         jobs_mention_quarantined(&client, a.words, (size_t)a.n_words);
     jobs_client_fini(&client);
@@ -208,7 +285,8 @@ const cli_command cli_jobs = {
     command, "FILE|URL [SUBCOMMAND] [option ...]", "see and repair the jobs of a job queue, also while it runs",
     "FILE is the SQLite file of a job queue, and URL is postgresql://HOST/DATABASE.\n"
     "\n"
-    "  count                 print each function's jobs by state, and the age of its oldest due job (the default)\n"
+    "  count                 print each function's jobs by state, and the age of its oldest due job (the default);\n"
+    "                        also the rows that wait in the outbox, and the records that wait for destinations\n"
     "  list                  print one page of jobs, by function and state\n"
     "  show ID               print a job with its payload, attempts, next time and last error\n"
     "  run-now ID ...        make waiting jobs due now, ahead of the others of their function\n"
@@ -216,6 +294,7 @@ const cli_command cli_jobs = {
     "  retry ID ...          queue failed jobs again, oldest first, each with a new ID and new retries; of those\n"
     "                        with one unique key, the newest is queued and the others are deleted\n"
     "  discard ID ...        delete failed jobs\n"
+    "  outbox                print one page of the outbox's rows that have errors\n"
     "  quarantine            print the jobs that were set aside as damaged, and which of them are intact\n"
     "  restore ID ...        queue intact jobs of the quarantine again, as retry does\n"
     "  pause FUNCTION        start no more jobs of this function\n"
@@ -223,11 +302,14 @@ const cli_command cli_jobs = {
     "  web                   serve a page for all of this on 127.0.0.1 until Ctrl-C, and print its secret URL\n"
     "\n"
     "  --json                print JSON: one line, or one for each changed or quarantined job\n"
-    "  --function NAME       count, list, --all: only the jobs of this function\n"
-    "  --state STATE         list: only due, scheduled, retrying, running or failed jobs\n"
-    "  --limit N             list: the jobs on a page, up to 1000 (default: 50)\n"
-    "  --cursor CURSOR       list: continue after the page that printed this cursor\n"
-    "  --all                 retry, discard: all failed jobs, instead of IDs; restore: the whole quarantine\n"
+    "  --function NAME       count, list, outbox, --all: only the jobs of this function\n"
+    "  --key KEY             show, run-now, cancel: the job of --function with this unique key, instead of an ID\n"
+    "  --state STATE         list: only due, scheduled, retrying, running or failed jobs;\n"
+    "                        run-now --all: only retrying or only scheduled jobs\n"
+    "  --limit N             list, outbox: the size of a page, up to 1000 (default: 50)\n"
+    "  --cursor CURSOR       list, outbox: continue after the page that printed this cursor\n"
+    "  --all                 retry, discard: all failed jobs, instead of IDs; restore: the whole quarantine;\n"
+    "                        run-now: all jobs and records that wait for a retry\n"
     "  --port PORT           web: the port (default: any free one)\n"
     "\n"
     "A program that has FILE open must call li_sqlite_control_listen, or listen() in C++. Only the file's owner and root\n"

@@ -31,6 +31,7 @@ typedef struct jobs_request {
     unsigned limit;
     const li_id *ids;
     size_t n_ids;
+    const char *unique_key;
 } jobs_request;
 
 void jobs_client_init(jobs_client *c, const char *command, const char *uri);
@@ -69,6 +70,11 @@ int jobs_retry(jobs_client *c, jobs_change *change, const li_id *ids,
 /* Closes the file if the output is blocked, so that a pager does not keep it from a program that starts. */
 void jobs_await_output(jobs_client *c);
 
+/* ---- jobs_hasten.c */
+
+/* `run-now --all`. The function and the state may be NULL. Returns the exit status. */
+int jobs_run_all_now(jobs_client *c, const char *function, const char *state, int is_json);
+
 /* ---- jobs_quarantine.c */
 
 /* Prints a line for each of the first 100 IDs that is in the quarantine. */
@@ -82,6 +88,7 @@ int jobs_restore(jobs_client *c, jobs_change *change, const li_id *ids, size_t n
 void jobs_print_json(lii_json_value response);
 void jobs_print_counts(lii_json_value response);
 void jobs_print_list(lii_json_value response);
+void jobs_print_outbox(lii_json_value response);
 void jobs_print_job(lii_json_value response);
 
 /* ---- jobs_web.c */

@@ -88,7 +88,9 @@ static int change_job(jobs_client *c, jobs_change *change, const char *id, int *
 static int collect_pages(jobs_client *c, const char *function, lii_buf *jobs)
 {
     char cursor[2 * LI_JOBS_CURSOR_SIZE] = "";
-    jobs_request request = { "list", function, "failed", cursor, NULL, LI_EVENT_PAGE, NULL, 0 };
+    jobs_request request = {
+        .op = "list", .function = function, .state = "failed", .cursor = cursor, .limit = LI_EVENT_PAGE
+    };
 
     do {
         lii_json_value page = jobs_ask(c, request);

@@ -139,19 +139,17 @@ static li_status send_to_program(jobs_client *c, const char *request, size_t len
     return status;
 }
 
-/* Of the library's message, only the part that names the process applies. */
+/* Of the library's message, only the part that names the process applies. The path would leave no space for the advice. */
 static li_status explain_missing_call(jobs_client *c)
 {
-    char holder[sizeof c->err.text];
-    char *advice;
+    const char *named = strstr(c->err.text, " is open in process ");
+    char holder[40] = " is open in another process";
 
-    memcpy(holder, c->err.text, sizeof holder);
-    advice = strstr(holder, "; stop that process");
-    if (advice)
-        *advice = '\0';
+    if (named && strchr(named, ';'))
+        snprintf(holder, sizeof holder, "%.*s", (int)strcspn(named, ";"), named);
     return lii_error(
         &c->err, LI_E_BUSY, LI_DETAIL_NONE, NULL,
-        "%.200s, which has no control socket, so only that process can retry or discard, or show the jobs. "
+        "the file%s, which has no control socket, so only that process can retry or discard, or show the jobs. "
         "Add li_sqlite_control_listen(engine, &err) to the program (in C++: jobs.listen()) and restart it, or stop it",
         holder);
 }
@@ -249,6 +247,7 @@ lii_json_value jobs_try(jobs_client *c, jobs_request request)
     add_member(&w, "state", request.state);
     add_member(&w, "cursor", request.cursor);
     add_member(&w, "id", request.id);
+    add_member(&w, "unique_key", request.unique_key);
     if (request.n_ids > 0)
         add_ids(&w, request.ids, request.n_ids);
     if (request.limit > 0)

@@ -8,7 +8,7 @@
 #include "base/utf8.h"
 #include "cli/jobs.h"
 
-enum { LABEL_COLUMNS = 12, PAYLOAD_COLUMNS = 28, ERROR_COLUMNS = 60, SPAN_SIZE = 32 };
+enum { LABEL_COLUMNS = 12, PAYLOAD_COLUMNS = 28, ERROR_COLUMNS = 80, REASON_COLUMNS = 256, SPAN_SIZE = 32 };
 
 /* JSON allows the C1 and bidi controls in a string, so everything beyond ASCII is escaped. */
 void jobs_print_json(lii_json_value response)
@@ -53,14 +53,14 @@ static void print_relative(int64_t ms, int64_t now_ms, int columns)
     printf("%-*s", columns, text);
 }
 
-/* The width of the column of functions, whose names are ASCII. */
-static int measure_names(lii_json_value rows)
+/* The width of a column of names, which are usually ASCII. Its heading is as long as the member's name. */
+static int measure_names(lii_json_value rows, const char *member)
 {
-    int columns = (int)strlen("FUNCTION");
+    int columns = (int)strlen(member);
     lii_json_value row;
 
     for (size_t at = 0; lii_json_next(rows, &at, NULL, &row);) {
-        int len = (int)cli_member(row, "function").len - 2;
+        int len = (int)cli_member(row, member).len - 2;
 
         if (len > columns)
             columns = len;
@@ -68,12 +68,68 @@ static int measure_names(lii_json_value rows)
     return columns;
 }
 
+static int has_text(lii_json_value object, const char *name)
+{
+    return cli_member(object, name).len > 2;
+}
+
+static void end_with_error(lii_json_value row)
+{
+    if (has_text(row, "error_message"))
+        printf("  ");
+    cli_print_ends(cli_member(row, "error_message"), REASON_COLUMNS);
+    putchar('\n');
+}
+
+static void warn_of_uncounted(lii_json_value response, const char *member, const char *what)
+{
+    char why[REASON_COLUMNS];
+
+    cli_tame(jobs_text(response, member, why, sizeof why));
+    fflush(stdout);
+    if (why[0])
+        fprintf(stderr, "%s are not counted: %s\n", what, why);
+}
+
+static void print_outbox_counts(lii_json_value rows)
+{
+    int columns = measure_names(rows, "function");
+    int64_t n_errors = 0;
+    lii_json_value row;
+
+    for (size_t at = 0, n = 0; lii_json_next(rows, &at, NULL, &row); n++) {
+        if (n == 0)
+            printf("\n%-*s %9s %9s  %s\n", columns, "OUTBOX", "WAITING", "ERRORS", "ERROR");
+        cli_print_text(cli_member(row, "function"), -columns);
+        printf(" %9" PRId64 " %9" PRId64, jobs_number(row, "waiting"), jobs_number(row, "errors"));
+        end_with_error(row);
+        n_errors += jobs_number(row, "errors");
+    }
+    if (n_errors > 0)
+        puts("The subcommand `outbox` lists the rows that have errors.");
+}
+
+static void print_destinations(lii_json_value rows, int64_t now_ms)
+{
+    int columns = measure_names(rows, "destination");
+    lii_json_value row;
+
+    for (size_t at = 0, n = 0; lii_json_next(rows, &at, NULL, &row); n++) {
+        if (n == 0)
+            printf("\n%-*s %9s  %-12s  %s\n", columns, "DESTINATION", "RECORDS", "NEXT ATTEMPT", "LAST ERROR");
+        cli_print_text(cli_member(row, "destination"), -columns);
+        printf(" %9" PRId64 "  ", jobs_number(row, "waiting"));
+        print_relative(jobs_number(row, "due_ms"), now_ms, 12);
+        end_with_error(row);
+    }
+}
+
 void jobs_print_counts(lii_json_value response)
 {
     static const char *const states[] = { "due", "scheduled", "retrying", "running", "failed" };
     lii_json_value rows = cli_member(response, "functions");
     int64_t now_ms = jobs_number(response, "now_ms");
-    int columns = measure_names(rows);
+    int columns = measure_names(rows, "function");
     lii_json_value row;
 
     printf("%-*s %9s %9s %9s %9s %9s  %10s  %s\n", columns, "FUNCTION", "DUE", "SCHEDULED", "RETRYING", "RUNNING",
@@ -89,6 +145,10 @@ void jobs_print_counts(lii_json_value response)
             format_span(now_ms - oldest_ms, age);
         printf("  %10s  %s\n", age, cli_member(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
     }
+    print_outbox_counts(cli_member(response, "outbox"));
+    print_destinations(cli_member(response, "destinations"), now_ms);
+    warn_of_uncounted(response, "outbox_error", "The rows of the outbox");
+    warn_of_uncounted(response, "destinations_error", "The records for destinations");
     if (jobs_number(response, "quarantined") > 0)
         printf("\nQuarantined jobs: %" PRId64 ". The subcommand `quarantine` lists them.\n",
                jobs_number(response, "quarantined"));
@@ -96,9 +156,13 @@ void jobs_print_counts(lii_json_value response)
         fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
 }
 
-static int has_text(lii_json_value job, const char *name)
+/* A negative width pads the column. */
+static void print_preview(lii_json_value row, int width)
 {
-    return cli_member(job, name).len > 2;
+    if (cli_member(row, "payload").type == LII_JSON_STRING)
+        cli_print_text(cli_member(row, "payload"), width);
+    else
+        printf("%*s", width < 0 ? width : 0, "(binary)");
 }
 
 static void print_row(lii_json_value job, int columns, int64_t now_ms)
@@ -111,25 +175,33 @@ static void print_row(lii_json_value job, int columns, int64_t now_ms)
     cli_print_text(cli_member(job, "state"), -9);
     printf("  %8" PRId64 "  ", jobs_number(job, "attempts"));
     print_relative(due_ms > 0 ? due_ms : jobs_number(job, "failed_ms"), now_ms, 13);
-    if (cli_member(job, "payload").type == LII_JSON_STRING)
-        cli_print_text(cli_member(job, "payload"), has_error ? -PAYLOAD_COLUMNS : PAYLOAD_COLUMNS);
-    else
-        printf("%-*s", has_error ? PAYLOAD_COLUMNS : 0, "(binary)");
+    print_preview(job, has_error ? -PAYLOAD_COLUMNS : PAYLOAD_COLUMNS);
     if (has_error) {
         printf("  ");
         cli_print_text(cli_member(job, "error_type"), ERROR_COLUMNS);
         printf("%s", has_text(job, "error_type") ? ": " : "");
-        cli_print_error(cli_member(job, "error_message"));
+        cli_print_ends(cli_member(job, "error_message"), ERROR_COLUMNS);
     }
     putchar('\n');
+}
+
+static void end_page(lii_json_value response, size_t n_rows, const char *if_empty)
+{
+    char cursor[2 * LI_JOBS_CURSOR_SIZE];
+
+    fflush(stdout);
+    cli_tame(jobs_text(response, "cursor", cursor, sizeof cursor));
+    if (cursor[0])
+        fprintf(stderr, "For the next page, add --cursor '%s'\n", cursor);
+    else if (n_rows == 0)
+        fprintf(stderr, "%s\n", if_empty);
 }
 
 void jobs_print_list(lii_json_value response)
 {
     lii_json_value rows = cli_member(response, "jobs");
     int64_t now_ms = jobs_number(response, "now_ms");
-    int columns = measure_names(rows);
-    char cursor[2 * LI_JOBS_CURSOR_SIZE];
+    int columns = measure_names(rows, "function");
     lii_json_value row;
     size_t n = 0;
 
@@ -139,12 +211,45 @@ void jobs_print_list(lii_json_value response)
                    "DUE/FAILED", PAYLOAD_COLUMNS, "PAYLOAD", "LAST ERROR");
         print_row(row, columns, now_ms);
     }
-    fflush(stdout);
-    cli_tame(jobs_text(response, "cursor", cursor, sizeof cursor));
-    if (cursor[0])
-        fprintf(stderr, "For the next page, add --cursor '%s'\n", cursor);
-    else if (n == 0)
-        fprintf(stderr, "No jobs.\n");
+    end_page(response, n, "No jobs.");
+}
+
+void jobs_print_outbox(lii_json_value response)
+{
+    lii_json_value rows = cli_member(response, "rows");
+    int columns = measure_names(rows, "function");
+    int id_columns = measure_names(rows, "id");
+    lii_json_value row;
+    size_t n = 0;
+
+    for (size_t at = 0; lii_json_next(rows, &at, NULL, &row); n++) {
+        if (n == 0)
+            printf("%-*s  %-*s  %-*s  %s\n", id_columns, "ID", columns, "FUNCTION", PAYLOAD_COLUMNS, "PAYLOAD",
+                   "ERROR");
+        cli_print_text(cli_member(row, "id"), -(id_columns + 2));
+        cli_print_text(cli_member(row, "function"), -(columns + 2));
+        print_preview(row, -PAYLOAD_COLUMNS);
+        end_with_error(row);
+    }
+    end_page(response, n, "No outbox rows with errors.");
+}
+
+/* Turns CRLF into LF and tabs into spaces, and removes the line ends at the end. Returns the new length. */
+static size_t normalize_lines(char *text, size_t len)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] == '\0')
+            text[n++] = '?';
+        else if (text[i] == '\t')
+            text[n++] = ' ';
+        else if (text[i] != '\r' || text[i + 1] != '\n')
+            text[n++] = text[i];
+    }
+    while (n > 0 && text[n - 1] == '\n')
+        n--;
+    return n;
 }
 
 /* Prints a whole text. Its further lines are indented like the first. */
@@ -162,10 +267,7 @@ static void print_field(const char *label, lii_json_value job, const char *name)
         return;
     printf("%-*s%s", LABEL_COLUMNS, label, has_text(job, encoded_name) ? "(base64) " : "");
     text = calloc(1, value.len);
-    len = text ? lii_json_text(value, text, value.len) : 0;
-    for (size_t i = 0; i < len; i++)
-        if (text[i] == '\0' || text[i] == '\t')
-            text[i] = text[i] ? ' ' : '?';
+    len = text ? normalize_lines(text, lii_json_text(value, text, value.len)) : 0;
     if (text)
         cli_tame(text);
     for (size_t i = 0; i < len; i++) {

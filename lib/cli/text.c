@@ -93,38 +93,69 @@ void cli_tame(char *text)
             memset(text + at, '?', n);
 }
 
+/* Prints at most this many columns, and returns how many. A number at the end is kept, as in parallel-bran..17. */
+static int put_shortened(const char *text, size_t len, int most)
+{
+    int digits = 0;
+    int columns;
+    size_t n = fit(text, len, most, &columns);
+
+    if (n == len || most <= 10) {
+        put(text, n);
+        return columns;
+    }
+    while (digits < 5 && text[len - 1 - (size_t)digits] >= '0' && text[len - 1 - (size_t)digits] <= '9')
+        digits++;
+    put(text, fit(text, len, most - 2 - digits, &columns));
+    return columns + printf("..%.*s", digits, text + len - digits);
+}
+
 void cli_print_text(lii_json_value text, int width)
 {
-    int most = width < 0 ? -width : width;
-    int columns;
-    int digits = 0;
-    size_t len, n;
+    size_t len;
     char *out = plain(text, &len);
 
-    n = fit(out, len, most, &columns);
-    if (n < len && most > 10) { /* what counts them stays: parallel-bran..17 */
-        while (digits < 5 && out[len - 1 - (size_t)digits] >= '0' && out[len - 1 - (size_t)digits] <= '9')
-            digits++;
-        n = fit(out, len, most - 2 - digits, &columns);
-        put(out, n);
-        columns += printf("..%.*s", digits, out + len - digits);
-    } else {
-        put(out, n);
-    }
-    for (; width < 0 && columns < most; columns++)
+    for (int columns = put_shortened(out, len, abs(width)); columns < -width; columns++)
         putchar(' ');
     free(out);
 }
 
-void cli_print_error(lii_json_value text)
+static int is_space(char c)
 {
-    char line[LINE + 1];
-    size_t len = text.type == LII_JSON_STRING ? lii_json_text_shorten(text, line, sizeof line) : 0;
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
 
-    for (size_t i = 0; i < len; i++)
-        if (line[i] == '\n' || line[i] == '\r' || line[i] == '\t')
-            line[i] = ' ';
-    put(line, len);
+static li_slice trim(const char *begin, const char *end)
+{
+    while (begin < end && is_space(*begin))
+        begin++;
+    while (begin < end && is_space(end[-1]))
+        end--;
+    return (li_slice){ begin, (size_t)(end - begin) };
+}
+
+/* A stack trace has its cause in the first line, or in Python in the last. */
+void cli_print_ends(lii_json_value text, int width)
+{
+    size_t len;
+    char *out = plain(text, &len);
+    li_slice rest = out ? trim(out, out + len) : (li_slice){ "", 0 };
+    const char *first_end = memchr(rest.ptr, '\n', rest.len);
+
+    if (first_end) {
+        li_slice first = trim(rest.ptr, first_end);
+        const char *last = rest.ptr + rest.len;
+
+        while (last[-1] != '\n')
+            last--;
+        put_shortened(first.ptr, first.len, width);
+        printf(" ... ");
+        rest = trim(last, rest.ptr + rest.len);
+    } else if (rest.len > (size_t)width) {
+        rest = trim(out, out + lii_json_text_shorten(text, out, (size_t)width + 1));
+    }
+    put_shortened(rest.ptr, rest.len, width);
+    free(out);
 }
 
 /* Where a line ends: at its newline, else before the last word that does not fit; *next: where the following one

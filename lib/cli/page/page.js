@@ -34,9 +34,15 @@ const relative = (ms, now) => (ms > now ? `in ${span(ms - now)}` : `${span(now -
 const link = (name, tab) => `#${view.token}/${enc(name)}/${tab}`;
 // Invisible characters are spelled out, because some of them reorder the text around them.
 const visible = (text) => text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
-const bytes = (job, name) => (name in job ? visible(job[name]) : `(base64) ${job[`${name}_base64`]}`);
+const bytes = (job, name) => (name in job ? visible(job[name].replaceAll("\r\n", "\n")) : `(base64) ${job[`${name}_base64`]}`);
 const lastError = (job) => [bytes(job, "error_type"), bytes(job, "error_message")].filter(Boolean).join(": ");
 const headings = (...texts) => tr(texts.map((text) => el("th", { scope: "col" }, text)));
+
+// A stack trace has its cause in the first line, or in Python in the last.
+function ends(text) {
+  const lines = text.trim().split("\n");
+  return lines.length > 1 ? [el("div", {}, lines[0]), el("div", {}, `… ${lines.at(-1).trim()}`)] : lines[0];
+}
 
 // ---- changes
 
@@ -166,6 +172,58 @@ function countsRow(counts, now) {
   );
 }
 
+const errorCell = (entry) => el("td", { className: "text bad" }, ends(bytes(entry, "error_message")));
+
+async function showOutboxErrors(cursor = "") {
+  const page = await call({ op: "outbox", cursor, limit: PAGE_JOBS });
+  const cells = (entry) => [td(entry.id), td(visible(entry.function)), el("td", { className: "text" }, bytes(entry, "payload")), errorCell(entry)];
+  fill(
+    $("#job"),
+    line(el("h1", {}, "Outbox rows with errors")),
+    small("A row whose function is missing runs when a worker has it. Correct any other row and set its error to NULL, or delete it."),
+    el(
+      "table",
+      { className: "list waiting" },
+      headings("ID", "Function", "Payload", "Error"),
+      page.rows.map((entry) => tr(cells(entry))),
+    ),
+    line(
+      button("Next", () => showOutboxErrors(page.cursor), { disabled: !page.cursor }),
+      button("Close", () => $("#job").close(), { className: "end" }),
+    ),
+  );
+  if (!$("#job").open) $("#job").showModal();
+}
+
+// A program of release 0.6 sends none of these members.
+function showOtherCounts({ outbox = [], destinations = [], outbox_error, destinations_error, now_ms }) {
+  const sendNow = () => change({ op: "run-records" }, (result) => `Made ${plural(result.records, "record")} due.`);
+  const hasErrors = outbox.some((entry) => entry.errors > 0);
+  fill(
+    $("#outbox"),
+    outbox.length > 0 && headings("Outbox", "Waiting", "Errors", hasErrors ? plain("Show rows with errors", () => showOutboxErrors()) : ""),
+    outbox.map((entry) => tr(td(visible(entry.function)), td(number(entry.waiting)), td(number(entry.errors)), errorCell(entry))),
+  );
+  fill(
+    $("#destinations"),
+    destinations.length > 0 && headings("Destination", "Records", "Next attempt", "Last error", plain("Send all now", sendNow)),
+    destinations.map((entry) => tr(td(visible(entry.destination)), td(number(entry.waiting)), td(relative(entry.due_ms, now_ms)), errorCell(entry), td(""))),
+  );
+  const problems = [outbox_error && `The rows of the outbox are not counted: ${outbox_error}`, destinations_error].filter(Boolean);
+  $("#uncounted").textContent = visible(problems.join("; "));
+  $("#uncounted").hidden = problems.length === 0;
+}
+
+// A unique key may look like an ID, so the text is tried as both.
+async function findJob(text) {
+  const isId = /^[0-9a-f-]{36}$/i.test(text);
+  const found = await call({ op: "find", function: view.name, unique_key: text }).catch((error) => {
+    if (!isId) throw error;
+    return { id: text };
+  });
+  await showJob(found.id);
+}
+
 function countClass(tab, n) {
   if (n === 0) return "mute";
   return { retrying: "warn", failed: "bad" }[tab];
@@ -178,7 +236,7 @@ function jobRow(job, now) {
     el("td", { title: `${instant(time)} UTC` }, relative(time, now)),
     td(job.attempts),
     el("td", { className: "cut" }, bytes(job, "payload")),
-    el("td", { className: "cut bad" }, lastError(job)),
+    el("td", { className: "cut bad" }, ends(lastError(job))),
     td(actions(job)),
   );
 }
@@ -193,6 +251,8 @@ function showJobs(counts, page) {
   const total = counts[view.state];
   const tab = (name) =>
     el("a", { href: link(view.name, name), "aria-current": name === view.state && "page" }, `${capital(name)} ${number(counts[name])}`);
+  const request = { op: "run-all", function: counts.function, state: view.state };
+  const runAll = () => change(request, (result) => `Made ${plural(result.jobs, "job")} due.`);
   $("#title").textContent = visible(view.name);
   fill($("#states"), STATES.map(tab));
   fill(
@@ -204,6 +264,7 @@ function showJobs(counts, page) {
   if (!view.isChangingAll)
     fill(
       $("#bulk"),
+      ["retrying", "scheduled"].includes(view.state) && total > 0 && careful("Run all now", runAll),
       view.state === "failed" &&
         total > 0 && [
           careful("Retry all", () => changeAll(retryAll, counts.function, "Retried")),
@@ -228,8 +289,10 @@ function refreshLater(ms) {
 }
 
 async function load(turn) {
-  const { functions, now_ms, quarantined } = await call({ op: "count" });
+  const counted = await call({ op: "count" });
+  const { functions, now_ms, quarantined } = counted;
   if (turn !== view.turn) return;
+  showOtherCounts(counted);
   const counts = functions.find((f) => f.function === view.name) ?? functions.find((f) => STATES.some((s) => f[s])) ?? functions[0];
   view.name = counts?.function ?? "";
   view.state ||= counts ? (STATES.findLast((s) => s !== "running" && counts[s]) ?? "due") : "";
@@ -270,7 +333,7 @@ $("#refresh").onclick = refresh;
 $("#search").onsubmit = (event) => {
   event.preventDefault();
   attempt(event.target, async () => {
-    await showJob(event.target.elements.job.value.trim());
+    await findJob(event.target.elements.job.value.trim());
     event.target.reset();
   });
 };
