@@ -3,7 +3,7 @@
  * lines on standard input, printing "ok" or the error after each:
  *
  *     send FUNCTION COUNT DELAY_MS KEY PAYLOAD   KEY and PAYLOAD are hexadecimal, or - for none
- *     set NAME VALUE | listen | chdir | fork | start */
+ *     set NAME VALUE | outbox PATH | register NAME | ledger | listen | chdir | fork | start */
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
@@ -116,6 +116,30 @@ static li_status leave_child(void)
     _exit(0);
 }
 
+/* Each error has the number of its call. */
+static li_status refuse_record(void *user, const li_record *record)
+{
+    static _Atomic int n_calls;
+
+    snprintf(record->error, record->error_size, "call %d", ++n_calls);
+    return LI_E_IO;
+}
+
+/* Gives `mail` a destination that is down. */
+static li_status add_ledger(li_error *err)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+    li_destination ledger;
+    li_status status = li_destination_callback_new(refuse_record, NULL, &ledger);
+
+    config.on_success = li_z("app://ledger");
+    if (status == LI_OK)
+        status = li_destination_add(engine, "app://ledger", LI_Z, &ledger, err);
+    if (status == LI_OK)
+        status = li_config_set(engine, "delivery.wait_ms", 3600000, err);
+    return status == LI_OK ? li_event_config_put(engine, "mail", LI_Z, NULL, 0, &config, NULL, err) : status;
+}
+
 static li_status obey(char *line, li_error *err)
 {
     const char *word = strtok(line, " \n");
@@ -124,6 +148,12 @@ static li_status obey(char *line, li_error *err)
         return send_jobs(err);
     if (strcmp(word, "listen") == 0)
         return li_sqlite_control_listen(engine, err);
+    if (strcmp(word, "outbox") == 0)
+        return li_sqlite_outbox_attach(engine, strtok(NULL, "\n"), LI_Z, err);
+    if (strcmp(word, "register") == 0)
+        return add(strtok(NULL, "\n"), mail, NULL, err);
+    if (strcmp(word, "ledger") == 0)
+        return add_ledger(err);
     if (strcmp(word, "chdir") == 0)
         return chdir("/") == 0 ? LI_OK : LI_E_IO;
     if (strcmp(word, "fork") == 0)

@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import shutil
 import socket
 import sqlite3
@@ -136,6 +137,45 @@ class WithWorkers(QueueCase):
         self.assertEqual(self.jobs("retry", *chosen).count("discarded, because the newer job"), 1)
         self.assertEqual([job["payload"] for job in self.json("list", "--function", "invoice")["jobs"]], list("2345"))
 
+    def test_a_job_is_chosen_by_function_and_key_or_in_bulk(self) -> None:
+        program = self.restart_paused(self.program, "mail")
+        program.send("mail", b"keyed", key="ä 7".encode(), delay_ms=HOUR_MS)
+        program.send("mail", n=120, delay_ms=HOUR_MS)
+        if not self.is_running:
+            program.stop()
+        key = ["--function", "mail", "--key", "ä 7"]
+        job = self.json("show", *key)["job"]
+        self.assertEqual(job["payload"], "keyed")
+        self.assertIn("no job of webhook", self.jobs("show", "--function", "webhook", "--key", "ä 7", status=1))
+        self.assertEqual(self.jobs("run-now", *key), f"{job['id']} is due now\n")
+        self.assertEqual(self.jobs("cancel", *key), f"{job['id']} cancelled\n")
+        self.jobs("cancel", *key, status=1)
+
+        self.assertRegex(self.jobs("run-now", "--all"), "^webhook: 1 job is due now\nScheduled jobs keep .* 123 ")
+        scheduled = ["--all", "--function", "mail", "--state", "scheduled"]
+        self.assertEqual(self.json("run-now", *scheduled), {"function": "mail", "jobs": 123})
+        self.await_count("mail", "due", 123)
+        if not self.is_running:
+            self.launch("listen", "start")
+        wait_until("a second attempt", lambda: self.attempts() == [2])
+
+    def attempts(self) -> list[int]:
+        return [job["attempts"] for job in self.json("list", "--state", "retrying")["jobs"]]
+
+    def test_waiting_records_are_counted_and_sent(self) -> None:
+        program = self.program if self.is_running else self.launch("listen", "start")
+        program.tell("ledger")
+        program.send("mail", n=3)
+        wait_until("three records", lambda: [row["waiting"] for row in self.json()["destinations"]] == [3])
+        if not self.is_running:
+            program.stop()
+        self.assertRegex(self.jobs(), r"\napp://ledger +3  in \w+ +call [123]\n")
+        self.assertIn("Destinations: 3 records are due now", self.jobs("run-now", "--all"))
+        if self.is_running:
+            wait_until("a newer error", lambda: re.search("call [456]", self.jobs()))
+        else:
+            self.assertRegex(self.jobs(), r"\napp://ledger +3  \w+ ago")
+
     def test_jobs_are_repaired(self) -> None:
         first, second, _ = self.ids("mail", "scheduled")
         self.assertEqual(self.jobs("pause", "mail"), "mail paused\n")
@@ -205,6 +245,35 @@ class WithPostgres(WithWorkers):
             f"DELETE FROM event; UPDATE aside SET payload = 'x' WHERE payload = '{damaged.decode()}'"
         )
 
+    def test_a_role_that_may_only_read_can_look(self) -> None:
+        self.db.ask("CREATE ROLE viewer LOGIN IN ROLE pg_read_all_data")
+        self.db.ask(f"SELECT {self.schema}.submit('video', '7', '1 hour', 'k')")
+        self.where = self.where.replace("test@", "viewer@")
+        self.assertRegex(self.jobs(), r"\nvideo +0 +1 ")
+        self.assertEqual(len(self.json("list")["jobs"]), 10)
+        job = self.json("show", "--function", "video", "--key", "k")["job"]
+        for words in ["cancel", job["id"]], ["pause", "mail"], ["retry", "--all"], ["run-now", "--all"]:
+            self.assertIn("may only read", self.jobs(*words, status=1))
+
+    def rows_read(self) -> int:
+        """A session reports its statistics when it ends."""
+        sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'lambdainvoke'"
+        wait_until("the sessions have ended", lambda: self.db.ask(sessions) == "0")
+        table = f"pg_stat_user_tables WHERE relid = '{self.schema}.event'::regclass"
+        return int(self.db.ask(f"SELECT seq_tup_read + idx_tup_fetch FROM {table}"))
+
+    def test_a_page_and_a_key_need_no_scan(self) -> None:
+        self.program.stop()
+        self.db.ask(f"SELECT count({self.schema}.submit('video', '1', '0', n::text)) FROM generate_series(1, 5000) n")
+        self.db.ask(f"SELECT count({self.schema}.submit('video', '2', '1 hour')) FROM generate_series(1, 20)")
+        before = self.rows_read()
+        self.jobs("list", "--function", "video")
+        for subcommand, key in ("show", "5000"), ("run-now", "4999"), ("cancel", "4998"):
+            self.jobs(subcommand, "--function", "video", "--key", key)
+        self.assertLess(self.rows_read() - before, 2500)
+        self.assertIn("video: 20 jobs", self.jobs("run-now", "--all", "--state", "scheduled"))
+        self.assertLess(self.rows_read() - before, 20000)
+
     def test_tables_are_neither_created_nor_upgraded(self) -> None:
         self.program.stop()
         self.db.ask(
@@ -222,6 +291,101 @@ class WithPostgres(WithWorkers):
         self.assertNotIn("sesame", self.jobs(status=1) + self.command("jobs", "list", self.where, status=2))
 
 
+class Outbox(QueueCase):
+    def insert(self, rows: str) -> None:
+        self.sql(f"INSERT INTO lambdainvoke_outbox (function, payload) {rows}")
+
+    def await_rows(self, *expected: tuple[str, int, int]) -> None:
+        def counted() -> list[tuple[str, int, int]]:
+            return [(row["function"], row["waiting"], row["errors"]) for row in self.json()["outbox"]]
+
+        wait_until(f"the outbox has {expected}", lambda: counted() == list(expected))
+
+    def test_rows_are_shown_and_run_when_their_function_appears(self) -> None:
+        self.launch_with_outbox().stop()
+        self.insert("VALUES ('mail', 1), ('audio', 2), (char(27, 10), 3)")
+        self.insert("WITH n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n LIMIT 1100) SELECT 'video', i FROM n")
+        self.assertRegex(self.jobs("--function", "video"), r"\nOUTBOX.*\nvideo +1100 +0\n$")
+        program = self.launch_with_outbox("start")
+        self.await_rows(("video", 0, 1100), ("\x1b\n", 0, 1), ("audio", 0, 1))
+        self.assertNotIn("\x1b", self.jobs() + self.jobs("outbox"))
+        self.assertRegex(self.jobs("outbox", "--limit", "1"), r"\n2 +audio +2 +function not found.*\n.*--cursor '3'")
+        self.assertEqual([row["id"] for row in self.json("outbox", "--cursor", "1102")["rows"]], ["1102", "1103"])
+        program.tell("register audio")
+        wait_until("its job has run", lambda: program.ask("listen") and "ran 2" in program.ran)
+        program.stop()
+
+        program = self.launch_with_outbox("register video")
+        self.jobs("pause", "video")
+        program.tell("start")
+        self.await_rows(("\x1b\n", 0, 1))
+        self.assertEqual(self.counts("video")["due"], 1100)
+
+    def test_a_moved_folder_works_and_a_missing_database_hides_no_job(self) -> None:
+        self.launch_with_outbox().stop()
+        self.insert("VALUES ('mail', 1)")
+        copy = shutil.copytree(self.folder, self.folder / "copy")
+        os.remove(self.folder / "app.db")
+        self.assertRegex(self.jobs(), "\nwebhook .*\nThe rows of the outbox are not counted: .*app.db")
+        self.where = str(copy / "jobs.db")
+        self.await_rows(("mail", 1, 0))
+        self.assertEqual([path.name for path in copy.glob("app*")], ["app.db"])
+
+    def test_newer_sql_in_the_schema_is_not_called_damage(self) -> None:
+        with contextlib.closing(sqlite3.connect(self.folder / "app.db")) as db:
+            db.executescript("""CREATE VIEW items AS SELECT 1; PRAGMA writable_schema = ON;
+                UPDATE sqlite_master SET sql = 'CREATE VIEW items AS SOME FUTURE SYNTAX'""")
+        refusal = self.launch().ask(f"outbox {self.folder}/app.db")
+        self.assertRegex(refusal, r"^SQLite 3\.[\d.]+ cannot parse the schema entry \(items\).*a newer SQLite")
+
+    def bytes_read_for_rows(self) -> int:
+        def bytes_read() -> int:
+            return int(Path(f"/proc/{program.process.pid}/io").read_text().split()[1])
+
+        program = self.launch_with_outbox()
+        self.insert("WITH n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n LIMIT 100) SELECT 'mail', i FROM n")
+        before = bytes_read()
+        program.tell("start")
+        wait_until("the rows have moved", lambda: not self.sql("SELECT 1 FROM lambdainvoke_outbox"))
+        n_bytes = bytes_read() - before
+        self.assertEqual(self.counts("invoice")["failed"], 20)
+        program.stop()
+        return n_bytes
+
+    def test_large_failed_jobs_are_not_read_also_in_an_older_file(self) -> None:
+        program = self.launch("listen", "start")
+        program.send("invoice", b"x" * 1000000, n=20)
+        self.await_count("invoice", "failed", 20)
+        program.stop()
+        self.assertLess(self.bytes_read_for_rows(), 1000000)
+        with contextlib.closing(sqlite3.connect(self.where)) as file:
+            file.executescript("""ALTER TABLE setting RENAME TO newer;
+                CREATE TABLE setting(tab BLOB, key BLOB, value BLOB, sum INTEGER, PRIMARY KEY(tab, key)) WITHOUT ROWID;
+                INSERT INTO setting SELECT * FROM newer; DROP TABLE newer""")
+        self.launch(where=f"sqlite:{self.where}?quota=50000000").stop()
+        self.assertIn("WITHOUT", self.sql("SELECT sql FROM sqlite_master WHERE name = 'setting'", "jobs.db")[0][0])
+        self.launch().kill()
+        self.assertLess(self.bytes_read_for_rows(), 1000000)
+        self.assertIn(" 0 damaged", self.command("queue", "check", self.where))
+
+
+class FailedJobs(QueueCase):
+    def test_an_error_of_several_lines_shows_both_ends(self) -> None:
+        self.fail_invoice(self.launch("listen", "start"), b"Traceback:\r\n  File a.py\r\nKeyError: 7\r\n")
+        self.assertRegex(self.jobs("list"), r"HttpError: Traceback: \.\.\. KeyError: 7\n$")
+        shown = self.jobs("show", *self.ids("invoice", "failed"))
+        self.assertRegex(shown, r"\nError {7}Traceback:\n {14}File a.py\n {12}KeyError: 7\nPayload")
+
+    def test_they_are_counted_in_several_steps(self) -> None:
+        program = self.launch("listen", "start")
+        self.fail_invoice(program)
+        program.stop()
+        copies = """WITH n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n LIMIT 20000) INSERT INTO setting
+            SELECT tab, CAST(i AS BLOB), value, sum FROM setting, n WHERE tab = CAST('failed' AS BLOB)"""
+        self.sql(copies, "jobs.db")
+        self.assertEqual(self.counts("invoice")["failed"], 20001)
+
+
 class Socket(QueueCase):
     def connect(self, request: bytes = b"") -> socket.socket:
         client = self.enterContext(socket.socket(socket.AF_UNIX))
@@ -235,8 +399,9 @@ class Socket(QueueCase):
         return b""
 
     def test_without_the_call_the_command_says_what_to_add(self) -> None:
+        self.where += "x" * 80
         program = self.launch("start")
-        self.assertRegex(self.jobs(status=1), f"process {program.process.pid},.*Add li_sqlite_control_listen")
+        self.assertRegex(self.jobs(status=1), f"process {program.process.pid},.*Add li_sqlite_control_listen.*stop it")
 
     def test_the_call_is_refused_where_it_cannot_work(self) -> None:
         self.assertIn("needs an engine with a queue in SQLite", self.launch(where="").ask("listen"))
@@ -247,6 +412,8 @@ class Socket(QueueCase):
         for words in [], ["web"], ["retry", "--all"]:
             self.assertIn("No such file", self.jobs(*words, status=1))
         for line in "retry", "cancel --all", "show 7", "list --state late", "list --limit 0", "pause", "web --json":
+            self.jobs(*line.split(), status=2)
+        for line in "show --key k", "retry --function f --key k", "run-now --all --state failed", "outbox --state due":
             self.jobs(*line.split(), status=2)
         self.assertEqual(os.listdir(self.folder), [])
 

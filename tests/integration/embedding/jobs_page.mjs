@@ -35,6 +35,17 @@ try {
   await save("jobs");
   await press("#jobs", "Cancel", 2);
   await shows("#states", "Retrying 11");
+  await press("#bulk", "Run all now", 2);
+  await shows("#done", "Made 11 jobs due");
+
+  await shows("#destinations", "call 1");
+  await press("#destinations", "Send all now");
+  await shows("#destinations", "call 2");
+  await shows("#outbox", "function not found");
+  await press("#outbox", "Show rows");
+  await shows("#job", "<img src=x>");
+  await save("outbox");
+  await press("#job", "Close");
 
   await press("#counts", "100,000");
   await shows("#pager", "1–50 of 100,000");
@@ -63,6 +74,9 @@ try {
   await press("#counts", "invoice");
   await shows("#pager", "1–50 of 60");
   await save("failed");
+  await page.type("#search input", "taken\n");
+  await shows("#job", "Unique keytaken");
+  await press("#job", "Close");
   await press("#jobs", "");
   await shows("#job", "Last error");
   await save("job");

@@ -11,6 +11,7 @@ import unittest
 from urllib.parse import urlsplit
 
 from embedding.jobs_program import BUILD, HERE, HOUR_MS, QueueCase, build_program
+from harness import wait_until
 from project import NODE
 from serve import skip_part
 
@@ -54,7 +55,10 @@ class Page(QueueCase):
         if not chromium or not os.path.isdir(os.path.join(NODE, "puppeteer-core")):
             skip_part("chromium or puppeteer-core is missing: make all-deps, where there is npm")
             return
-        program = self.launch("listen", "start")
+        program = self.launch_with_outbox("ledger", "start")
+        self.sql("INSERT INTO lambdainvoke_outbox (function, payload) VALUES ('video', '<img src=x>')")
+        program.send("mail")
+        wait_until("a record waits", lambda: self.json()["destinations"])
         self.jobs("pause", "mail")
         program.send("mail", n=100000)
         program.send("mail", "<img src=x onerror=document.title='ran'>\u202e".encode(), delay_ms=HOUR_MS)

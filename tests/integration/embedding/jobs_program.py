@@ -1,7 +1,9 @@
 """Builds and operates the program of jobs_command.c, for jobs_command.py and jobs_page.py."""
 
+import contextlib
 import json
 import os
+import sqlite3
 import subprocess
 import tempfile
 import unittest
@@ -84,6 +86,14 @@ class QueueCase(unittest.TestCase):
 
     def json(self, *words: str) -> Any:
         return json.loads(self.jobs(*words, "--json"))
+
+    def sql(self, statement: str, file: str = "app.db") -> list[Any]:
+        with contextlib.closing(sqlite3.connect(self.folder / file, timeout=120)) as db, db:
+            return db.execute(statement).fetchall()
+
+    def launch_with_outbox(self, *lines: str) -> Program:
+        self.sql("PRAGMA journal_mode = WAL")
+        return self.launch("listen", f"outbox {self.folder}/app.db", *lines)
 
     def counts(self, function: str) -> dict[str, Any]:
         return self.json("--function", function)["functions"][0]
