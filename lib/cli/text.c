@@ -77,7 +77,7 @@ static void put(const char *text, size_t len)
 static char *plain(lii_json_value text, size_t *len)
 {
     size_t size = text.type == LII_JSON_STRING ? text.len : 0;
-    char *out = malloc(size + 1);
+    char *out = calloc(1, size + 1);
 
     *len = out && size > 0 ? lii_json_text(text, out, size) : 0;
     return out;
@@ -140,13 +140,13 @@ void cli_print_ends(lii_json_value text, int width)
     size_t len;
     char *out = plain(text, &len);
     li_slice rest = out ? trim(out, out + len) : (li_slice){ "", 0 };
-    const char *first_end = memchr(rest.ptr, '\n', rest.len);
+    const char *first_end = rest.len > 0 ? memchr(rest.ptr, '\n', rest.len) : NULL;
 
     if (first_end) {
         li_slice first = trim(rest.ptr, first_end);
         const char *last = rest.ptr + rest.len;
 
-        while (last[-1] != '\n')
+        while (last > first_end && last[-1] != '\n')
             last--;
         put_shortened(first.ptr, first.len, width);
         printf(" ... ");
