@@ -84,7 +84,7 @@ for file in "$@"; do
         *.c | *.h | *.md) plain="$plain $file" ;;
         examples/python/src/lambdainvoke/*.py) packages="$packages examples/python/src/lambdainvoke" ;;
         lib/launcher/*.py) packages="$packages lib/launcher/lambdainvoke_dev" ;;
-        lib/*.py | .ci/*.py | man/*.py) packages="$packages $file" ;;
+        lib/*.py | .ci/*.py | man/*.py | examples/jobs/*.py) packages="$packages $file" ;;
     esac
 done
 # shellcheck disable=SC2086  # a list

@@ -119,7 +119,7 @@ clang-format==23.1.5 ruff==0.17.7 mypy==2.4.1 awslambdaric==4.2.2 setuptools==84
 auditwheel==6.8.2 aws-durable-execution-sdk-python==3.0.1
 aws-durable-execution-sdk-python-testing==1.4.0 pyyaml==6.0.3 websockets==17.4 moto[dynamodb,s3]==5.2.7
 time-machine==3.6.0 greenlet==3.5.6 freezegun==1.5.5 mangum==0.22.0 pytest-xdist==3.9.0 pytest-cov==7.1.0 flask==3.1.3 flask-cors==6.0.5
-attrs==26.1.0'
+attrs==26.1.0 gunicorn==27.0.1'
 release_needs='
 gcc-mingw-w64-x86-64-posix  command -v x86_64-w64-mingw32-gcc-posix
 patchelf            command -v patchelf
@@ -567,6 +567,7 @@ case ${1:-} in
         node_packages node-libraries $node_libraries
         # shellcheck disable=SC2086  # a list
         node_packages toolkit $toolkit
+        node_packages koffi koffi@3.5.0
         node_packages iam @cloud-copilot/iam-simulate@0.1.173
         # shellcheck disable=SC2086  # a list
         [ -d "$VENV/xray" ] || "$VENV/bin/pip" install -q --disable-pip-version-check --no-deps --target "$VENV/xray" $xray || echo "left out: $xray"
