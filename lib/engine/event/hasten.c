@@ -6,7 +6,7 @@
 
 enum { HASTEN_BATCH = 100 };
 
-typedef struct hastening {
+typedef struct lane_move {
     li_engine *engine;
     lii_lane *lane;
     uint32_t number;
@@ -14,18 +14,18 @@ typedef struct hastening {
     lii_buf ids;
     size_t n_listed; /* on the last page */
     uint64_t n_moved;
-} hastening;
+} lane_move;
 
 static void collect_if_later(void *user, const li_queue_entry *entry)
 {
-    hastening *h = user;
+    lane_move *h = user;
 
     h->n_listed++;
     if (entry->header.due_ms > h->now_ms)
         lii_buf_add(&h->ids, &entry->header.id, sizeof(li_id));
 }
 
-static li_status collect_later_events(hastening *h, int32_t state)
+static li_status collect_later_events(lane_move *h, int32_t state)
 {
     li_queue_cursor cursor = { 0, 0 };
     li_status status;
@@ -39,7 +39,7 @@ static li_status collect_later_events(hastening *h, int32_t state)
 }
 
 /* All events are leased before the first is put back, so that PostgreSQL commits their new times together. */
-static li_status hasten_batch(hastening *h, const li_id *ids, size_t n_ids)
+static li_status hasten_batch(lane_move *h, const li_id *ids, size_t n_ids)
 {
     lii_lease_end ends[HASTEN_BATCH];
     li_status status = LI_OK;
@@ -66,7 +66,7 @@ static li_status hasten_batch(hastening *h, const li_id *ids, size_t n_ids)
     return status;
 }
 
-static li_status hasten_collected(hastening *h)
+static li_status hasten_collected(lane_move *h)
 {
     const li_id *ids = (const li_id *)(void *)h->ids.data;
     size_t n = h->ids.len / sizeof *ids;
@@ -79,7 +79,7 @@ static li_status hasten_collected(hastening *h)
 
 li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, int32_t state, uint64_t *n, li_error *err)
 {
-    hastening h = { .engine = engine, .lane = lane, .number = number, .now_ms = lii_engine_steady_ms(engine) };
+    lane_move h = { .engine = engine, .lane = lane, .number = number, .now_ms = lii_engine_steady_ms(engine) };
     li_status committed;
     li_status status;
 
