@@ -20,14 +20,14 @@ void lii_kit_calls_free(lii_kit *kit)
     }
 }
 
-static void free_returned_calls(lii_kit *kit)
+static void free_other_calls(lii_kit *kit, const lii_kit_call *current)
 {
     lii_kit_call **link = &kit->calls;
 
     while (*link) {
         lii_kit_call *call = *link;
 
-        if (call->has_response && call->has_returned) {
+        if (call != current && call->has_response && call->has_returned) {
             *link = call->next;
             kit_call_free(call);
         } else {
@@ -95,7 +95,7 @@ li_status lii_kit_call_wait(lii_kit *kit, lii_kit_call *call, li_status status, 
     else
         call->has_response = 1;
     if (kit->running.len == 0)
-        free_returned_calls(kit);
+        free_other_calls(kit, call);
     call->has_returned = 1;
     if (call->texts.status != LI_OK || call->headers.status != LI_OK)
         status = lii_no_memory(err, "a response");
