@@ -544,6 +544,22 @@ class engine
         internal::checked(li_job_run_now, get(), &id);
     }
 
+    /* Makes all of a function's retrying or scheduled jobs due now, and returns their number. */
+    uint64_t run_all_now(const std::string &name, job_state state = job_state::retrying)
+    {
+        uint64_t n = 0;
+        internal::checked(li_jobs_run_all_now, get(), name.c_str(), static_cast<int32_t>(state), &n);
+        return n;
+    }
+
+    /* Returns the ID of the job that has this unique key, and throws if there is none. */
+    li_id find_job(const std::string &name, std::string_view unique_key) const
+    {
+        li_id id;
+        internal::checked(li_job_find, get(), name.c_str(), unique_key.data(), unique_key.size(), &id);
+        return id;
+    }
+
     /* Cancels a job that waits or runs (li_job_cancel). Returns true if it was running. */
     bool cancel_job(const li_id &id)
     {

@@ -309,8 +309,19 @@ static void priorities_and_rate_limits_order_the_starts()
     assert(order == "hhlh");
 }
 
+static void a_job_is_found_by_its_key()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    jobs.function("mail", [](std::string_view) {});
+    jobs.send("mail", "7", lambdainvoke::send_options().after(1h).unique_key("k"));
+    assert(jobs.get_job(jobs.find_job("mail", "k")).payload == "7");
+    assert(jobs.run_all_now("mail") == 0);
+    assert(jobs.run_all_now("mail", lambdainvoke::job_state::scheduled) == 1);
+}
+
 int main()
 try {
+    a_job_is_found_by_its_key();
     long_chains_need_allow_recursion();
     retry_all_reports_each_job();
     ids_convert_to_text_and_back();
