@@ -19,8 +19,9 @@ struct clock_end {
 
 struct test_access;
 
-/* A test has both members. */
+/* Only a test has these members. They are pointers, so that other programs do not link the test kit. */
 struct engine_end {
+    void (*advance_test)(li_engine *test, uint64_t duration_ns);
     void (*free_test)(li_engine *test);
     end_flag has_ended;
 
@@ -104,7 +105,7 @@ class engine
 
     /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
      * exception that it throws becomes a function error. each_record, respond_later, cold_start and durable wrap
-     * handlers of other forms. A template's function keeps the template's settings. */
+     * handlers of other forms. A template's function keeps its settings, and any other gets the defaults. */
     template <class Handler> function_handle function(const std::string &name, Handler handler)
     {
         const li_function_spec spec = bind(name, std::move(handler), function_spec());
@@ -428,6 +429,8 @@ class engine
     }
     void run()
     {
+        if (engine_.get_deleter().advance_test)
+            return advance({});
         const li_status status = li_engine_run_until_idle(get(), nullptr);
         if (status == LI_E_STATE)
             throw error(status,
@@ -552,11 +555,15 @@ class engine
         return n;
     }
 
-    /* Returns the ID of the job that has this unique key, and throws if there is none. */
-    li_id find_job(const std::string &name, std::string_view unique_key) const
+    /* Returns the ID of the waiting or running job that has this unique key, if there is one. */
+    std::optional<li_id> find_job(const std::string &name, std::string_view key) const
     {
+        li_error detail = LI_ERROR_INIT;
         li_id id;
-        internal::checked(li_job_find, get(), name.c_str(), unique_key.data(), unique_key.size(), &id);
+        const li_status status = li_job_find(get(), name.c_str(), key.data(), key.size(), &id, &detail);
+        if (status == LI_E_NOT_FOUND)
+            return std::nullopt;
+        check(status, &detail);
         return id;
     }
 
@@ -675,7 +682,10 @@ class engine
     /* Advances the virtual clock, and runs everything that becomes due on the way. */
     void advance(std::chrono::nanoseconds time)
     {
-        const li_status status = li_clock_advance(clock(), internal::forward_ns("advance()", time), nullptr);
+        const uint64_t duration_ns = internal::forward_ns("advance()", time);
+        if (const auto advance_test = engine_.get_deleter().advance_test)
+            return advance_test(get(), duration_ns);
+        const li_status status = li_clock_advance(clock(), duration_ns, nullptr);
         if (status == LI_E_NOTSUP)
             throw error(status, "advance() needs a virtual clock; pass one in li_engine_options.clock, or call run()");
         check(status);

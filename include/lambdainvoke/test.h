@@ -95,7 +95,13 @@ LI_API const char *li_test_report(li_engine *test);
 /* Add a line to the timeline. Since 0.7. */
 LI_API void li_test_note(li_engine *test, const char *text);
 
-/* Sets up and runs a test, and returns 1 if it has passed. It must return, so it cannot use assertions that abort. */
+/* Inject the faults of a plan, as li_faults_apply does.
+ * Errors: LI_E_NOT_FOUND or LI_E_INVALID a "function" is not the physical name of one, and no fault is injected.
+ * Since 0.7. */
+LI_API li_status li_test_inject(li_engine *test, const char *plan, li_error *err);
+
+/* Sets up and runs a test, and returns 1 if it has passed. It must return, so it cannot use assertions that abort.
+ * The engine is freed afterwards, so a fini or release callback must not use its local variables. */
 typedef int32_t (*li_test_body)(li_engine *test, void *user);
 
 /* Run a test once for each fault that can happen on AWS, each time in a new engine (explore.h).

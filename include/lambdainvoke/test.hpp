@@ -89,11 +89,20 @@ class request_options
 namespace internal
 {
 
+template <class Function, class... Arguments> void drive(Function function, li_engine *test, Arguments... arguments)
+{
+    li_error detail = LI_ERROR_INIT;
+    const li_status status = function(test, arguments..., &detail);
+    if (status != LI_OK)
+        throw error(status, std::string(detail.text) + "\n" + li_test_report(test), detail.detail);
+}
+
 struct test_access {
     static engine adopt(li_engine *plain, void (*free_test)(li_engine *))
     {
         std::unique_ptr<li_engine, decltype(free_test)> owned(plain, free_test);
-        engine_end end = { free_test, std::make_shared<std::atomic<bool>>(false) };
+        const auto advance = [](li_engine *test, uint64_t duration_ns) { drive(li_test_advance, test, duration_ns); };
+        engine_end end = { advance, free_test, std::make_shared<std::atomic<bool>>(false) };
         return engine(std::unique_ptr<li_engine, engine_end>(owned.release(), std::move(end)));
     }
 };
@@ -123,31 +132,11 @@ class test : public engine
         options.load(li_test_load, get(), path);
     }
 
-    /* Finds a function. */
-    function_handle function(const std::string &name) const
-    {
-        return engine::function(name);
-    }
-    /* Registers a handler, as engine::function does. After a template, the name must be that of an existing function. */
-    template <class Handler> function_handle function(const std::string &name, Handler handler)
-    {
-        return engine::function(name, std::move(handler));
-    }
-    /* Creates a function with a timeout or an li_function_spec, also beside those of a template. */
-    template <class Handler, class Settings>
-    function_handle function(const std::string &name, Handler handler, Settings settings)
-    {
-        li_resource known = LI_RESOURCE_INIT;
-        if (li_resource_find(get(), LI_RESOURCE_FUNCTION, name.c_str(), &known, nullptr) == LI_OK && known.is_declared)
-            throw error(LI_E_CONFLICT, name + " has the settings of its template; pass only the handler");
-        return engine::function(name, std::move(handler), settings);
-    }
-
     /* Invokes synchronously and returns the response. Throws function_error if the handler fails. */
     std::string invoke(const std::string &name, std::string_view payload = "{}")
     {
         const li_test_response *response = nullptr;
-        drive(li_test_invoke, name.c_str(), payload.data(), payload.size(), &response);
+        internal::drive(li_test_invoke, get(), name.c_str(), payload.data(), payload.size(), &response);
         std::string body(response->body, response->body_len);
         if (response->function_error != LI_FUNCTION_ERROR_NONE)
             throw function_error(body);
@@ -177,7 +166,7 @@ class test : public engine
         plain.caller = internal::slice(options.caller_);
         plain.api_id = internal::slice(options.api_);
         const li_test_response *response = nullptr;
-        drive(li_test_http_with, &plain, &response);
+        internal::drive(li_test_http_with, get(), &plain, &response);
         return internal::copy_response(*response);
     }
 
@@ -185,20 +174,14 @@ class test : public engine
     service_response request(const std::string &kind, const std::string &json)
     {
         const li_test_response *response = nullptr;
-        drive(li_test_occur, kind.c_str(), json.c_str(), &response);
+        internal::drive(li_test_occur, get(), kind.c_str(), json.c_str(), &response);
         return internal::copy_response(*response);
     }
 
     /* Advances the clock until nothing is pending. Throws if work has no handler, or never ends. */
     void settle()
     {
-        drive(li_test_settle);
-    }
-
-    /* Advances the clock, and runs everything that becomes due on the way. */
-    void advance(std::chrono::nanoseconds time)
-    {
-        drive(li_test_advance, internal::forward_ns("advance()", time));
+        internal::drive(li_test_settle, get());
     }
 
     /* Sets how many runs count as an endless loop (li_test_set_max_runs). */
@@ -207,10 +190,10 @@ class test : public engine
         check(li_test_set_max_runs(get(), most));
     }
 
-    /* Injects the faults of a JSON plan (li_faults_apply). */
-    void faults(std::string_view plan)
+    /* Injects the faults of a JSON plan (li_test_inject). */
+    void faults(const std::string &plan)
     {
-        internal::checked(li_faults_apply, get(), plan.data(), plan.size());
+        internal::checked(li_test_inject, get(), plan.c_str());
     }
 
     /* How often a function's handler has run. */
@@ -245,7 +228,8 @@ class test : public engine
     }
 
     /* Runs body once for each fault that can happen on AWS, each time with a new test. body returns whether it has passed,
-     * and an exception fails it. Throws an error with the fault and its timeline, or else returns a summary. */
+     * and an exception fails it. Throws an error with the fault and its timeline, or else returns a summary.
+     * The handlers are destroyed after body has returned, so their destructors must not use its variables. */
     static std::string explore(std::function<bool(test &)> body,
                                const li_explore_options &options = LI_EXPLORE_OPTIONS_INIT)
     {
@@ -281,13 +265,6 @@ class test : public engine
         li_engine *plain = nullptr;
         options.load(li_test_open, &plain, path);
         return plain;
-    }
-    template <class Function, class... Arguments> void drive(Function call, Arguments... arguments)
-    {
-        li_error detail = LI_ERROR_INIT;
-        const li_status status = call(get(), arguments..., &detail);
-        if (status != LI_OK)
-            throw error(status, detail.text + ("\n" + report()), detail.detail);
     }
 };
 

@@ -15,8 +15,9 @@
 extern "C" {
 #endif
 
-/* Register a handler, with Lambda's default settings. A template's function keeps the template's settings, and its
- * logical ID works as its name. A test that has loaded a template refuses all other names. Since 0.7. */
+/* Register a handler, and give its function Lambda's default settings. A template's function keeps its settings instead.
+ * Its logical ID works as the name here. Outside a test, an ID that differs from the FunctionName also creates a second
+ * function for li_invoke. A test that has loaded a template refuses new names. Since 0.7. */
 LI_API li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err);
 
 /* Do the same for a handler that li_batch_each calls with each record of a batch. Since 0.7. */
@@ -54,8 +55,10 @@ LI_API li_status li_function_on_stream(li_engine *engine, const char *function, 
                                        const li_mapping_spec *spec, li_error *err);
 
 /* Give a function a trigger of any kind in lambdainvoke-triggers(7). This calls li_services_add. The trigger's ID is
- * FUNCTION-KIND-N, where N counts these calls from 1. The same call in the next run therefore updates a stored trigger.
- * If a later version of your program has fewer triggers, it must remove the others with li_trigger_remove.
+ * FUNCTION-KIND-N, where N counts these calls from 1.
+ *
+ * With a store, a run's first call for a function and a kind updates that trigger, and removes the later ones. Only the
+ * first can therefore be a rate. If you stop making any such call, remove the trigger with li_trigger_remove.
  *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others
  * Since 0.7. */
 LI_API li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options,

@@ -344,6 +344,7 @@ void lii_backends_free(const li_engine_options *options); /* those that an engin
 typedef struct lii_harness {
     int (*enter)(struct lii_harness *harness, li_invocation *invocation, int is_init);
     void (*leave)(struct lii_harness *harness);
+    li_status (*check_registration)(struct lii_harness *harness, li_slice function, li_error *err); /* by li_function_register */
     int has_template;
 } lii_harness;
 void lii_engine_set_harness(li_engine *engine, lii_harness *harness); /* before anything runs */

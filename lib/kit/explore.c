@@ -1,5 +1,41 @@
-/* explore.c - li_test_explore, which gives each scenario of an explorer a new test. */
+/* explore.c - the faults of a test: a plan whose names are checked, or a new test for each scenario of an explorer. */
+#include <lambdainvoke/testing.h>
+
 #include "kit/kit.h"
+
+typedef struct plan_check {
+    li_engine *test;
+    li_status status;
+    li_error *err;
+} plan_check;
+
+static void check_fault(void *user, const li_fault_report *fault)
+{
+    int names_target = strncmp(fault->what, "destination_", strlen("destination_")) == 0;
+    li_resource function = LI_RESOURCE_INIT;
+    plan_check *c = user;
+
+    if (c->status != LI_OK || names_target || !fault->subject[0])
+        return;
+    c->status = li_resource_find(c->test, LI_RESOURCE_FUNCTION, fault->subject, &function, c->err);
+    function.name[strcspn(function.name, ":")] = '\0';
+    if (c->status == LI_OK && strcmp(function.name, fault->subject) != 0)
+        c->status = lii_error(c->err, LI_E_INVALID, LI_DETAIL_FAULT_PLAN, fault->subject,
+                              "a fault must name the function %s as \"%s\"", fault->subject, function.name);
+}
+
+li_status li_test_inject(li_engine *test, const char *plan, li_error *err)
+{
+    plan_check check = { test, LI_OK, err };
+    li_status status = lii_kit_of(test, err) ? li_faults_apply(test, plan, LI_Z, err) : LI_E_MISUSE;
+
+    if (status != LI_OK)
+        return status;
+    li_faults_report(test, check_fault, &check);
+    if (check.status != LI_OK)
+        li_faults_clear(test);
+    return check.status;
+}
 
 typedef struct explored_test {
     li_test_body body;

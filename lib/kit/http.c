@@ -132,6 +132,10 @@ static li_status route_request(lii_kit *kit, const li_http_occurrence *request, 
     lii_harness_note(kit->engine, "the test sends %s %s", request->method.ptr, request->target.ptr);
     if (!kind && kit->apis.len > 0)
         return send_to_project(kit, *request, call, err);
+    if (!kind && request->api_id.ptr &&
+        li_trigger_each_at(kit->engine, request->api_id.ptr, request->api_id.len, note_http_kind, (void *)&kind) == 0)
+        return lii_blame(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, lii_measured(request->api_id),
+                         "there is no API \"%.*s\"; give the apiId of a route, or none");
     if (!kind)
         li_trigger_each(kit->engine, NULL, 0, note_http_kind, (void *)&kind);
     if (!kind)

@@ -62,6 +62,8 @@ static int kit_enter(lii_harness *harness, li_invocation *invocation, int is_ini
     }
     if (!variables || lii_buf_add(&kit->running, (const void *)&variables, sizeof variables) != LI_OK)
         return 0;
+    if (!is_init)
+        lii_names_count(kit->engine, LII_COUNT_RUNS, li_invocation_get_function_name(invocation), 1);
     use_innermost_variables(kit);
     return 1;
 }
@@ -72,6 +74,17 @@ static void kit_leave(lii_harness *harness)
 
     kit->running.len -= sizeof(const char *);
     use_innermost_variables(kit);
+}
+
+static li_status kit_check_registration(lii_harness *harness, li_slice function, li_error *err)
+{
+    char given[LII_RESOURCE_NAME_SIZE], name[LII_RESOURCE_NAME_SIZE];
+
+    snprintf(given, sizeof given, "%.*s", LII_TEXT(function));
+    if (!lii_names_translate(((lii_kit *)(void *)harness)->engine, LI_RESOURCE_FUNCTION, given, name))
+        return LI_OK;
+    return lii_blame(err, LI_E_CONFLICT, LI_DETAIL_FUNCTION_EXISTS, function,
+                     "%.*s has the settings of its template; pass only the handler, in C with li_function_add");
 }
 
 /* The engine never logs under the locks that the history needs. */
@@ -135,7 +148,8 @@ static lii_kit *kit_new(li_engine_options *options)
         return NULL;
     }
     each_buffer(kit, init_with_malloc);
-    kit->harness = (lii_harness){ .enter = kit_enter, .leave = kit_leave };
+    kit->harness =
+        (lii_harness){ .enter = kit_enter, .leave = kit_leave, .check_registration = kit_check_registration };
     kit->failure.size = sizeof kit->failure;
     kit->logger_ops = (li_logger_ops){ sizeof kit->logger_ops, 1, LI_LOGGER_NO_HANDLERS, "test", kit_log };
     kit->logger = (li_logger){ &kit->logger_ops, kit };

@@ -30,6 +30,7 @@ static int32_t lack_handler(li_invocation *invocation, void *environment, void *
     lii_kit *kit = lii_kit_of(li_invocation_get_engine(invocation), NULL);
 
     (void)environment;
+    lii_names_count(kit->engine, LII_COUNT_RUNS, li_invocation_get_function_name(invocation), -1);
     lii_error(&kit->failure, LI_E_STATE, LI_DETAIL_NONE, logical_id,
               "%s was invoked, but has no handler; give it one in the test", (const char *)logical_id);
     li_invocation_fail(invocation, "Test.NoHandler", kit->failure.text);

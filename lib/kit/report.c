@@ -207,14 +207,13 @@ static li_status find_in_test(li_engine *test, int32_t type, const char *name, l
 
 int64_t li_test_count_runs(li_engine *test, const char *function, li_error *err)
 {
-    li_metrics metrics = LI_METRICS_INIT;
     li_resource found = LI_RESOURCE_INIT;
     li_status status = find_in_test(test, LI_RESOURCE_FUNCTION, function, &found, err);
 
     if (status != LI_OK)
         return status;
-    status = li_metrics_get(test, found.name, strcspn(found.name, ":"), &metrics);
-    return status == LI_OK ? (int64_t)metrics.invocations : lii_failed(err, status);
+    found.name[strcspn(found.name, ":")] = '\0';
+    return lii_names_count(test, LII_COUNT_RUNS, found.name, 0);
 }
 
 int64_t li_test_count_messages(li_engine *test, const char *queue, li_error *err)

@@ -21,6 +21,37 @@ static li_status add_to_template(li_engine *engine, const char *name, const li_f
     return status;
 }
 
+static void keep_attributes(void *attributes, const char *json, size_t len)
+{
+    lii_buf_add(attributes, json, len);
+}
+
+/* li_invoke knows no logical IDs, and programs invoke the name that they have registered. The handler therefore also
+ * gets a function of that name, with the timeout, the memory and the variables of the template's. */
+static li_status add_with_twin(li_engine *engine, const char *declared, const char *name, li_function_spec *spec,
+                               li_error *err)
+{
+    const uint32_t copied = LI_FUNCTION_SET_TIMEOUT | LI_FUNCTION_SET_MEMORY | LI_FUNCTION_SET_ATTRIBUTES;
+    li_function_info info = { .size = sizeof info };
+    li_status status = li_function_register(engine, spec, NULL, err);
+    lii_buf attributes;
+
+    lii_buf_init(&attributes, lii_engine_allocator(engine));
+    if (status == LI_OK)
+        status = li_function_describe(engine, declared, LI_Z, NULL, 0, &info, err);
+    if (status == LI_OK)
+        status = li_function_get_attributes(engine, declared, LI_Z, NULL, 0, keep_attributes, &attributes, err);
+    if (attributes.status != LI_OK)
+        status = lii_no_memory(err, "a function");
+    spec->timeout_ms = info.timeout_ms;
+    spec->memory_mb = info.memory_mb;
+    spec->attributes = lii_piece(attributes.data, attributes.len);
+    if (status == LI_OK)
+        status = li_function_update(engine, spec, copied, err);
+    lii_buf_fini(&attributes);
+    return status == LI_OK ? lii_function_share_handler(engine, declared, name, err) : status;
+}
+
 li_status li_function_add_with(li_engine *engine, const li_function_spec *given, li_error *err)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -44,10 +75,7 @@ li_status li_function_add_with(li_engine *engine, const li_function_spec *given,
         return li_function_register(engine, &spec, NULL, err);
     if (strcmp(declared.name, name) == 0)
         return lii_function_set_handler(engine, name, &spec, err);
-
-    /* li_invoke knows no logical IDs. As before a template is applied, the handler also gets a function of that name. */
-    status = li_function_register(engine, &spec, NULL, err);
-    return status == LI_OK ? lii_function_share_handler(engine, declared.name, name, err) : status;
+    return add_with_twin(engine, declared.name, name, &spec, err);
 }
 
 li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err)

@@ -1,14 +1,14 @@
 /* names.c - an engine's table of the names that its templates give to resources. lib/template and the test kit fill it,
- * and resource.c reads it. The same table counts triggers for trigger.c. Nothing here is stored. */
+ * and resource.c reads it. The same table counts triggers, and a test's runs. Nothing here is stored. */
 #include <pthread.h>
 
 #include "base/table.h"
 #include "wiring/wiring.h"
 
-enum { KEY_SIZE = 600, COUNTER_TYPE = 9 };
+enum { KEY_SIZE = 600 };
 
 typedef struct name_entry {
-    uint64_t count;
+    int64_t count;
     char name[LII_RESOURCE_NAME_SIZE];
     char key[]; /* the type as a digit, and then the alias */
 } name_entry;
@@ -113,17 +113,19 @@ void lii_names_each(li_engine *engine, int32_t type, void (*each)(void *user, co
     pthread_mutex_unlock(&r->lock);
 }
 
-uint64_t lii_names_count(li_engine *engine, const char *key)
+int64_t lii_names_count(li_engine *engine, int32_t counter, const char *key, int64_t n)
 {
     name_registry *r = lock_names(engine, 1);
     name_entry *entry;
-    uint64_t count = 0;
+    int64_t count = 0;
 
     if (!r)
         return 0;
-    entry = find_entry_locked(r, COUNTER_TYPE, key, 1);
-    if (entry)
-        count = ++entry->count;
+    entry = find_entry_locked(r, counter, key, 1);
+    if (entry) {
+        entry->count += n;
+        count = entry->count;
+    }
     pthread_mutex_unlock(&r->lock);
     return count;
 }

@@ -5,30 +5,62 @@
 #include "json/write.h"
 #include "wiring/wiring.h"
 
+enum { PREFIX_SIZE = 96, ID_SIZE = PREFIX_SIZE + 24 };
+
+/* An earlier version of the program may have made other calls, or the same in another order. */
+static li_status remove_later_triggers(li_engine *engine, const char *prefix, li_error *err)
+{
+    li_status status = LI_OK;
+    char id[ID_SIZE];
+
+    for (long number = 2; status == LI_OK; number++) {
+        snprintf(id, sizeof id, "%s-%ld", prefix, number);
+        status = li_trigger_remove(engine, id, LI_Z, NULL);
+    }
+    return status == LI_E_NOT_FOUND ? LI_OK : lii_failed(err, status);
+}
+
+/* A rate that is created again at each start might never fire. */
+static li_status choose_trigger_id(li_engine *engine, const li_trigger_spec *spec, char id[ID_SIZE], li_error *err)
+{
+    const char *function = spec->function.ptr;
+    char prefix[PREFIX_SIZE];
+    int64_t number;
+
+    snprintf(prefix, sizeof prefix, "%.*s-%.28s", (int)strcspn(function, ":"), function, spec->kind.ptr);
+    number = lii_names_count(engine, LII_COUNT_TRIGGERS, prefix, 1);
+    if (number == 0)
+        return lii_no_memory(err, "a trigger");
+    snprintf(id, ID_SIZE, "%s-%lld", prefix, (long long)number);
+    if (!lii_store_is_given(engine))
+        return LI_OK;
+    if (number == 1)
+        return remove_later_triggers(engine, prefix, err);
+    if (!strstr(spec->options.ptr, "\"rate("))
+        return LI_OK;
+    return lii_error(
+        err, LI_E_INVALID, LI_DETAIL_NONE, function,
+        "with a store, only the first schedule of %s can be a rate; use cron(), or li_trigger_put with an ID",
+        function);
+}
+
 static li_status put_trigger(li_engine *engine, const char *function, const char *kind, const char *options,
                              li_error *err)
 {
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
     li_resource target = LI_RESOURCE_INIT;
     li_status status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &target, err);
-    char id[LII_RESOURCE_NAME_SIZE + 64];
-    uint64_t number;
-    size_t len;
+    char id[ID_SIZE] = "";
 
-    if (status == LI_OK)
-        status = li_services_add(engine, err);
-    if (status != LI_OK)
-        return status;
-    len = (size_t)snprintf(id, sizeof id, "%.*s-%.28s", (int)strcspn(target.name, ":"), target.name, kind);
-    number = lii_names_count(engine, id);
-    if (number == 0)
-        return lii_no_memory(err, "a trigger");
-    snprintf(id + len, sizeof id - len, "-%llu", (unsigned long long)number);
     spec.id = li_z(id);
     spec.kind = li_z(kind);
     spec.function = li_z(target.name);
     spec.options = li_z(options);
-    return li_trigger_put(engine, &spec, NULL, err);
+    if (status == LI_OK)
+        status = li_services_add(engine, err);
+    if (status == LI_OK)
+        status = choose_trigger_id(engine, &spec, id, err);
+    return status == LI_OK ? li_trigger_put(engine, &spec, NULL, err) : status;
 }
 
 /* Frees the options. */
@@ -46,27 +78,41 @@ static li_status put_written(li_engine *engine, const char *function, const char
 
 #define NEW_OBJECTS "\"events\":[\"s3:ObjectCreated:*\"],"
 
-static int has_bucket_without_events(const char *options)
+static const char *physical_bucket(li_engine *engine, const char *bucket, char name[LII_RESOURCE_NAME_SIZE])
 {
-    lii_json_value object;
+    if (!engine || !bucket || lii_engine_check_fork(engine, NULL) != LI_OK)
+        return bucket;
+    return lii_names_translate(engine, LI_RESOURCE_BUCKET, bucket, name) ? name : bucket;
+}
 
-    if (lii_json_check(options, strlen(options), LII_JSON_DEPTH, NULL) != 0)
-        return 0;
-    object = lii_json_root(options, strlen(options));
-    return lii_json_get(object, "bucket", LI_Z).type != LII_JSON_NONE &&
-           lii_json_get(object, "events", LI_Z).type == LII_JSON_NONE;
+/* Adds the default events, and replaces a bucket's logical ID. */
+static void complete_s3_options(li_engine *engine, lii_json_value object, lii_json_value bucket, lii_buf *out)
+{
+    char given[LII_RESOURCE_NAME_SIZE] = "";
+    char name[LII_RESOURCE_NAME_SIZE];
+
+    lii_json_text(bucket, given, sizeof given - 1);
+    lii_buf_add_z(out, lii_json_get(object, "events", LI_Z).type == LII_JSON_NONE ? "{" NEW_OBJECTS : "{");
+    lii_buf_add(out, object.ptr + 1, (size_t)(bucket.ptr - object.ptr)); /* with the opening quote */
+    lii_json_escape(out, physical_bucket(engine, given, name), LI_Z);
+    lii_buf_add_z(out, bucket.ptr + bucket.len - 1);
 }
 
 li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options, li_error *err)
 {
+    lii_json_value object, bucket;
     lii_buf completed;
 
     if (!engine || !kind || !options)
         return lii_is_null(err, "engine, kind or options");
-    if (strcmp(kind, "s3") != 0 || !has_bucket_without_events(options))
+    if (strcmp(kind, "s3") != 0 || lii_json_check(options, strlen(options), LII_JSON_DEPTH, NULL) != 0)
+        return put_trigger(engine, function, kind, options, err);
+    object = lii_json_root(options, strlen(options));
+    bucket = lii_json_get(object, "bucket", LI_Z);
+    if (bucket.type != LII_JSON_STRING)
         return put_trigger(engine, function, kind, options, err);
     lii_buf_init(&completed, lii_engine_allocator(engine));
-    lii_buf_addf(&completed, "{" NEW_OBJECTS "%s", strchr(options, '{') + 1);
+    complete_s3_options(engine, object, bucket, &completed);
     return put_written(engine, function, kind, &completed, err);
 }
 
@@ -83,13 +129,6 @@ static li_status put_with_text(li_engine *engine, const char *function, const ch
     lii_json_escape(&options, value, strlen(value));
     lii_buf_add_z(&options, "\"}");
     return put_written(engine, function, kind, &options, err);
-}
-
-static const char *physical_bucket(li_engine *engine, const char *bucket, char name[LII_RESOURCE_NAME_SIZE])
-{
-    if (!engine || !bucket || lii_engine_check_fork(engine, NULL) != LI_OK)
-        return bucket;
-    return lii_names_translate(engine, LI_RESOURCE_BUCKET, bucket, name) ? name : bucket;
 }
 
 li_status li_function_on_upload(li_engine *engine, const char *function, const char *bucket, li_error *err)
@@ -112,9 +151,14 @@ li_status li_function_on_schedule(li_engine *engine, const char *function, const
     return put_with_text(engine, function, "schedule", "\"expression\":", expression, err);
 }
 
+/* The route has no authorizer, so it passes on any claims that a test gives. */
 li_status li_function_on_http(li_engine *engine, const char *function, const char *route, li_error *err)
 {
-    return put_with_text(engine, function, "apigw-http", "\"apiId\":\"api\",\"routeKey\":", route, err);
+    const char *members = "\"apiId\":\"api\",\"routeKey\":";
+
+    if (engine && lii_engine_harness(engine))
+        members = "\"apiId\":\"api\",\"caller\":\"ANY\",\"routeKey\":";
+    return put_with_text(engine, function, "apigw-http", members, route, err);
 }
 
 /* With the setting s3.event_bridge, any bucket may have a rule in place of a trigger. */

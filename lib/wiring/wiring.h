@@ -20,8 +20,10 @@ enum { LII_RESOURCE_NAME_SIZE = sizeof((li_resource *)NULL)->name };
 int lii_names_translate(li_engine *engine, int32_t type, const char *alias, char name[LII_RESOURCE_NAME_SIZE]);
 /* each must not call the engine. */
 void lii_names_each(li_engine *engine, int32_t type, void (*each)(void *user, const char *alias), void *user);
-/* Returns 1 for the first call with this key, 2 for the second, and 0 if memory runs out. */
-uint64_t lii_names_count(li_engine *engine, const char *key);
+/* Adds to the counter of this key, which begins at 0. Returns the sum, or 0 if memory runs out. The keys are
+ * FUNCTION-KIND for triggers, and FUNCTION for the runs of a test. */
+enum { LII_COUNT_TRIGGERS = 8, LII_COUNT_RUNS = 9 };
+int64_t lii_names_count(li_engine *engine, int32_t counter, const char *key, int64_t n);
 
 /* Collects the names that are most like a wrong one, for its error message. Set wrong, and zero the rest. */
 enum { LII_CHOICES_SHOWN = 12, LII_CHOICE_SIZE = 100 };

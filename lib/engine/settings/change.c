@@ -146,6 +146,27 @@ static li_status check_before_merge(li_engine *engine, li_function_spec s, li_er
 enum { ALL_SETTINGS = LI_FUNCTION_SET_DESCRIPTION | LI_FUNCTION_SET_TIMEOUT | LI_FUNCTION_SET_MEMORY | LI_FUNCTION_SET_DEAD_LETTER |
                       LI_FUNCTION_SET_LOGGING | LI_FUNCTION_SET_ATTRIBUTES | LI_FUNCTION_SET_ISOLATION };
 
+/* The events of a template go to its AutoPublishAlias, so a test's change must reach the published versions too. */
+static li_status follow_latest_locked(li_function *function, lii_env **retired, li_error *err)
+{
+    for (lii_version *version = function->latest.next; version; version = version->next) {
+        lii_code *old = version->locked.code;
+        lii_code *code;
+
+        if (!old)
+            continue;
+        code = lii_alloc(&function->engine->allocator, sizeof *code);
+        if (!code)
+            return lii_no_memory(err, "a version");
+        lii_code_copy(code, function->latest.locked.code);
+        memcpy(code->version, old->version, sizeof code->version);
+        version->locked.code = code;
+        lii_version_changed_locked(version, retired);
+        lii_code_release(function->engine, old);
+    }
+    return LI_OK;
+}
+
 li_status li_function_update(li_engine *engine, const li_function_spec *spec, uint32_t mask, li_error *err)
 {
     li_function_spec s = LI_FUNCTION_SPEC_INIT;
@@ -191,8 +212,10 @@ li_status li_function_update(li_engine *engine, const li_function_spec *spec, ui
         lii_function_stamp_locked(function, &stamp);
         lii_function_changed_locked(function, &retired);
     }
+    if (status == LI_OK && engine->harness && engine->harness->has_template)
+        status = follow_latest_locked(function, &retired, err);
     lii_settings_unlock(engine);
-    lii_code_release(engine, status == LI_OK ? old : code);
+    lii_code_release(engine, old ? old : code);
     lii_closures_end(engine);
     lii_envs_retire_list(retired, LI_RETIRE_UPDATED);
     return status;

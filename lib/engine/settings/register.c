@@ -377,6 +377,8 @@ static li_status upsert(registration *g, li_function **out, li_error *err)
 
     g->name = lii_measured(g->spec.name);
     status = check_name(g->name, err);
+    if (status == LI_OK && engine->harness && g->mode == MODE_REGISTER)
+        status = engine->harness->check_registration(engine->harness, g->name, err);
     if (status == LI_OK)
         status = code_new(engine, &g->spec, g->name, &g->code, err);
     if (status != LI_OK)

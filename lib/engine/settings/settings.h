@@ -62,12 +62,15 @@ void lii_aliases_free_locked(li_function *function);
 li_status lii_attributes_read(li_engine *engine, li_slice json, lii_attributes **out, li_error *err);
 void lii_attributes_write(lii_json_writer *w, const char *name, const lii_attributes *attributes);  /* a member, if there are any */
 
+/* ---- register.c */
+
+/* Leaves *closure alone if the spec has no release. After an error, it has called release. */
+li_status lii_closure_new(li_engine *engine, const li_function_spec *spec, lii_closure **closure, li_error *err);
+
 /* ---- handler.c */
 
 /* The handler of a symbol, or a new one and room for it; NULL: no memory. Put makes it known as given, which cannot fail while
  * no other is made; drop frees one that was not put. */
-/* Leaves *closure alone if the spec has no release. After an error, it has called release. */
-li_status lii_closure_new(li_engine *engine, const li_function_spec *spec, lii_closure **closure, li_error *err);
 li_slice lii_handler_symbol(const lii_code *code);                /* "SYMBOL" of "c:SYMBOL", "SCHEME:" of others; ends in a NUL or goes on */
 void lii_handler_bind(lii_code *code, const lii_handler *handler); /* a fresh code that has none */
 li_status lii_executor_read(lii_handler *handler, const li_executor *executor, li_error *err);

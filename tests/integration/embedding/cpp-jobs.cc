@@ -314,7 +314,8 @@ static void a_job_is_found_by_its_key()
     auto jobs = lambdainvoke::test_jobs();
     jobs.function("mail", [](std::string_view) {});
     jobs.send("mail", "7", lambdainvoke::send_options().after(1h).unique_key("k"));
-    assert(jobs.get_job(jobs.find_job("mail", "k")).payload == "7");
+    assert(jobs.get_job(jobs.find_job("mail", "k").value()).payload == "7");
+    assert(!jobs.find_job("mail", "other"));
     assert(jobs.run_all_now("mail") == 0);
     assert(jobs.run_all_now("mail", lambdainvoke::job_state::scheduled) == 1);
 }

@@ -114,7 +114,9 @@ static void topics_buses_and_routes()
     app.advance(1h);
     for (const char *part : { "extra", R"({"sum":5})", "Scheduled Event" })
         assert(has(app.logs("f"), part));
-    const auto response = app.http("POST", "/orders/7", "{}", request_options().header("X-Till", "3"));
+    const auto response =
+        app.http("POST", "/orders/7", "{}", request_options().header("X-Till", "3").claims(R"({"sub":"u"})"));
+    assert(has(response.body, R"("sub":"u")"));
     assert(has(response.body, R"("x-till":"3")") && response.header("CONTENT-TYPE") == "application/json");
     int status = 0;
     app.occur("apigw-http", R"({"method":"GET","target":"/"})", [&](const auto &got) { status = got.status; });
@@ -166,6 +168,7 @@ static void a_cold_start_makes_the_state()
                                         [count = std::move(count)](string_view) { return std::to_string((*count)++); };
                                 }));
     assert(has(error_of([&] { app.invoke("f"); }), "std::invalid_argument"));
+    assert(app.runs("f") == 0);
     f.env("FIRST", "5");
     assert(app.invoke("f") == "5");
     assert(app.invoke("f") == "6");
@@ -237,7 +240,7 @@ static void a_template_keeps_its_settings()
 {
     test app("template.yaml");
     app.queue("Orders").send("bad");
-    assert(has(error_of([&] { app.settle(); }), "Ship was invoked, but has no handler"));
+    assert(has(error_of([&] { static_cast<engine &>(app).run(); }), "Ship was invoked, but has no handler"));
     assert(has(error_of([&] { app.function("Ship", tell_timeout, 1s); }), "settings of its template"));
     app.function("Ship", tell_timeout);
     assert(app.invoke("Ship") == "20000");

@@ -112,9 +112,13 @@ START_TEST(test_work_without_a_handler_fails_the_test)
 
     MUST(li_test_load(app, path, &options, &why));
     FAILS(cause_work(_i), LI_E_STATE, "Ship was invoked, but has no handler");
+    ck_assert_int_eq(li_test_count_runs(app, "Ship", &why), 0);
     MUST(li_function_add(app, _i % 2 ? "Ship" : "shop-ship", look_around, NULL, &why));
     MUST(cause_work(_i));
     ck_assert_str_eq(seen, "a \"b\" a \"b\" shop-ship 20000");
+    MUST(li_function_set_variable(app, "Ship", "WORD", "c", &why));
+    MUST(cause_work(_i));
+    ck_assert_str_eq(seen, "c c shop-ship 20000");
     ck_assert_ptr_null(getenv("WORD"));
 }
 END_TEST
@@ -142,6 +146,9 @@ START_TEST(test_wrong_names_are_refused_with_the_right_ones)
     FAILS(li_test_occur(app, "sns", "{\"topic\":\"News\",\"message\":\"m\"}", NULL, &why), LI_E_INVALID,
           "arn:aws:sns:us-east-1:000000000000:News");
     FAILS(li_test_occur(app, "s3", "{\"bucket\":\"none\",\"key\":\"k\"}", NULL, &why), LI_E_NOT_FOUND, "no trigger");
+    FAILS(li_test_inject(app, "{\"faults\":[{\"do\":\"fail\",\"function\":\"Ship\"}]}", &why), LI_E_INVALID,
+          "shop-ship");
+    FAILS(li_function_on(app, "Web", "s3", "{\"bucket\":\"Photos\"}", &why), LI_E_INVALID, "overlap");
     FAILS(li_local_queue_add(app, "in", "dead", 0, &why), LI_E_INVALID, "both");
     FAILS(li_function_set_variable(app, "Web", "AWS_REGION", "x", &why), LI_E_INVALID, "reserves");
 }
@@ -289,10 +296,48 @@ START_TEST(test_an_ordinary_engine_takes_a_handler_after_its_template)
     MUST(li_function_add(engine, _i ? "Ship" : "shop-ship", look_around, NULL, &why));
     MUST(li_clock_advance(options.clock, LI_MINUTE_NS, NULL));
     ck_assert_str_eq(seen, "- hello - 20000");
+    MUST(li_invoke(engine, _i ? "Ship" : "shop-ship", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+    ck_assert_str_eq(seen, "- hello - 20000");
     li_project_free(project);
     MUST(li_api_free(api));
     MUST(li_engine_free(engine));
     li_stack_free(stack);
+}
+END_TEST
+
+static void restart_on(const li_store *store)
+{
+    static li_store_ops borrowed;
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+    li_test_free(app);
+    borrowed = *store->ops;
+    borrowed.free = NULL;
+    options.store = (li_store){ &borrowed, store->self };
+    MUST(li_test_new(&app, &options, &why));
+    MUST(li_function_add(app, "f", look_around, NULL, &why));
+}
+
+START_TEST(test_an_edited_program_replaces_its_stored_triggers)
+{
+    li_store store;
+
+    MUST(li_store_memory_new(NULL, &store));
+    restart_on(&store);
+    MUST(li_function_on_http(app, "f", "GET /a", &why));
+    MUST(li_function_on_http(app, "f", "GET /b", &why));
+    MUST(li_function_on_schedule(app, "f", "rate(1 hour)", &why));
+    MUST(li_function_on_schedule(app, "f", "cron(0 3 * * ? *)", &why));
+    FAILS(li_function_on_schedule(app, "f", "rate(7 days)", &why), LI_E_INVALID, "only the first");
+    restart_on(&store);
+    MUST(li_function_on_http(app, "f", "GET /b", &why));
+    MUST(li_function_on_schedule(app, "f", "cron(0 3 * * ? *)", &why));
+    MUST(li_test_advance(app, 24 * LI_HOUR_NS, &why));
+    MUST(li_test_http(app, "GET", "/a", NULL, &response, &why));
+    ck_assert_int_eq(li_test_count_runs(app, "f", &why), 1);
+    li_test_free(app);
+    app = NULL;
+    store.ops->free(store.self);
 }
 END_TEST
 
@@ -353,6 +398,7 @@ Suite *suite_kit(void)
     tcase_add_test(tcase, test_a_long_report_keeps_its_errors);
     tcase_add_loop_test(tcase, test_an_ignored_partial_batch_response_is_a_warning, 0, 2);
     tcase_add_loop_test(tcase, test_an_ordinary_engine_takes_a_handler_after_its_template, 0, 2);
+    tcase_add_test(tcase, test_an_edited_program_replaces_its_stored_triggers);
     tcase_add_test(tcase, test_a_failed_allocation_leaks_nothing);
     suite_add_tcase(suite, tcase);
     return suite;
