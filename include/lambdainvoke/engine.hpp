@@ -211,10 +211,16 @@ class engine
         return { get(), name };
     }
 
-    /* Reports a new object to the S3 triggers of a bucket. No object is stored. */
-    void upload(const std::string &bucket, const std::string &key, uint64_t size = 0)
+    /* Finds a bucket, for its physical name. */
+    resource_handle bucket(const std::string &name) const
     {
-        internal::checked(li_s3_upload, get(), bucket.c_str(), key.c_str(), size);
+        return { get(), LI_RESOURCE_BUCKET, name };
+    }
+
+    /* Reports a new object to the S3 triggers of a bucket. No object is stored. */
+    void upload(const std::string &bucket_name, const std::string &key, uint64_t size = 0)
+    {
+        internal::checked(li_s3_upload, get(), bucket_name.c_str(), key.c_str(), size);
     }
 
     /* Reports a source event, in the JSON of lambdainvoke-triggers(7). Returns the number of triggers that match. */

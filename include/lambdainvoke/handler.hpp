@@ -215,6 +215,8 @@ template <class Handler> struct form {
             return LI_DONE;
         } else {
             const auto &result = internal::call(handler, event, around);
+            static_assert(std::is_constructible_v<std::string_view, decltype(result)>,
+                          "a handler must return void or JSON as text, such as a std::string");
             return respond(invocation, std::string_view(result));
         }
     }

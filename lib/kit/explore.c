@@ -43,6 +43,7 @@ typedef struct explored_test {
     li_explorer *explorer;
     lii_buf timeline; /* of the last scenario that has failed */
     int has_run;
+    int has_run_handler;
 } explored_test;
 
 static li_status run_scenario(explored_test *x, li_error *err)
@@ -62,6 +63,12 @@ static li_status run_scenario(explored_test *x, li_error *err)
     kit->is_quiet = x->has_run;
     x->has_run = 1;
     has_passed = x->body(test, x->user) > 0 && kit->failure.status == LI_OK;
+    if (kit->has_run)
+        x->has_run_handler = 1;
+    if (!x->has_run_handler) {
+        li_test_note(test, "no handler has run, so nothing can be explored; let the test settle before it checks");
+        has_passed = 0;
+    }
     if (!has_passed) {
         lii_buf_clear(&x->timeline);
         lii_buf_add_z(&x->timeline, li_test_report(test));

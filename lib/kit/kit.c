@@ -45,8 +45,9 @@ static void count_run(lii_kit *kit, const char *function)
     if (!kit->settling || li_private_settling_count(kit->settling, function, &loop) == LI_OK)
         return;
     lii_error(&kit->failure, LI_E_FULL, LI_DETAIL_NONE, function,
-              "%s, the last of %s; if that is intended, raise max_runs or advance the clock instead", loop.text,
-              function);
+              "%s, the last of %s; a record that always fails needs a dead-letter queue or MaximumRetryAttempts; "
+              "if this is no loop, raise max_runs",
+              loop.text, function);
 }
 
 static int kit_enter(lii_harness *harness, li_invocation *invocation, int is_init)
@@ -62,6 +63,7 @@ static int kit_enter(lii_harness *harness, li_invocation *invocation, int is_ini
     }
     if (!variables || lii_buf_add(&kit->running, (const void *)&variables, sizeof variables) != LI_OK)
         return 0;
+    kit->has_run = 1;
     if (!is_init)
         lii_names_count(kit->engine, LII_COUNT_RUNS, li_invocation_get_function_name(invocation), 1);
     use_innermost_variables(kit);

@@ -62,9 +62,11 @@ typedef struct lii_kit {
     lii_buf running;               /* the variables of each handler that runs, as pointers, the innermost last */
     lii_buf displaced;             /* variables.c */
     li_private_test_project *project;
+    uint64_t before_load; /* the history's sequence when the last load began */
     lii_buf apis;
     lii_buf warnings;
     lii_buf skipped;
+    int has_run;  /* any handler */
     int is_quiet; /* an earlier scenario has shown the warnings */
     lii_kit_call *calls;
     lii_buf text;

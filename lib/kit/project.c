@@ -2,6 +2,8 @@
  * and its warnings. Each function gets a handler that fails the test, until the test gives it another. */
 #include <stdlib.h>
 
+#include <lambdainvoke/history.h>
+
 #include "base/log.h"
 #include "kit/kit.h"
 
@@ -107,21 +109,46 @@ static li_status add_aliases(li_engine *engine, int32_t type, lii_json_value ali
 
 /* ---- problems */
 
+static void show_problem(lii_kit *kit, int32_t level, const char *text)
+{
+    lii_kit_add_line(&kit->warnings, lii_slice(text, LI_Z));
+    if (!kit->is_quiet)
+        lii_log(kit->user_logger ? kit->user_logger : li_logger_stderr(), level, "%s", text);
+}
+
+/* The Lambda API reports some problems itself, such as a runtime that AWS no longer accepts. */
+static int32_t add_finding(void *kit, const li_history_entry *entry)
+{
+    char text[2000];
+
+    if (entry->kind != LI_HISTORY_FINDING)
+        return 0;
+    snprintf(text, sizeof text, "%.*s", (int)entry->text.len, entry->text.ptr);
+    show_problem(kit, LI_LOG_WARN, text);
+    return 0;
+}
+
+static int32_t stop_reading(void *user, const li_history_entry *entry)
+{
+    (void)user;
+    (void)entry;
+    return 1;
+}
+
 static void add_problem(lii_kit *kit, lii_json_value problem)
 {
-    const li_logger *logger = kit->user_logger ? kit->user_logger : li_logger_stderr();
     int is_error = lii_json_get(problem, "IsError", LI_Z).type == LII_JSON_TRUE;
     lii_json_value line = lii_json_get(problem, "Line", LI_Z);
     char file[LII_RESOURCE_NAME_SIZE], text[2000], whole[2400];
 
     lii_kit_read_text(lii_json_get(problem, "Text", LI_Z), text, sizeof text);
-    if (read_member(problem, "File", file)[0])
-        snprintf(whole, sizeof whole, "%s:%.*s: %s", file, (int)line.len, line.ptr, text);
-    else
+    if (!read_member(problem, "File", file)[0])
         snprintf(whole, sizeof whole, "%s", text);
-    lii_kit_add_line(&kit->warnings, lii_slice(whole, LI_Z));
-    if (!kit->is_quiet)
-        lii_log(logger, is_error ? LI_LOG_ERROR : LI_LOG_WARN, "%s", whole);
+    else if (line.ptr[0] == '0')
+        snprintf(whole, sizeof whole, "%s: %s", file, text);
+    else
+        snprintf(whole, sizeof whole, "%s:%.*s: %s", file, (int)line.len, line.ptr, text);
+    show_problem(kit, is_error ? LI_LOG_ERROR : LI_LOG_WARN, whole);
 }
 
 static void add_skipped(lii_kit *kit, lii_json_value resource)
@@ -134,11 +161,15 @@ static void add_skipped(lii_kit *kit, lii_json_value resource)
 
 /* ---- for lib/template */
 
+/* Each load begins with this call. */
 li_private_test_project **li_private_test_get_project(li_engine *test, li_error *err)
 {
     lii_kit *kit = lii_kit_of(test, err);
 
-    return kit ? &kit->project : NULL;
+    if (!kit)
+        return NULL;
+    kit->before_load = li_history_each(test, 0, stop_reading, NULL);
+    return &kit->project;
 }
 
 void li_private_test_add_problems(li_engine *test, li_slice description)
@@ -162,6 +193,7 @@ li_status li_private_test_add_resources(li_engine *test, li_slice description)
     lii_json_value type, each;
 
     kit->harness.has_template = 1;
+    li_history_each(test, kit->before_load, add_finding, kit);
     for (size_t at = 0; status == LI_OK && lii_json_next(resources, &at, NULL, &each);)
         status = add_resource(kit, each);
     for (size_t at = 0; status == LI_OK && lii_json_next(aliases, &at, &type, &each);)

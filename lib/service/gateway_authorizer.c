@@ -366,14 +366,18 @@ void lii_gateway_authorize(li_trigger *t, lii_occasion *occasion)
     lii_buf_init(&identity, lii_engine_allocator(t->engine));
     lii_buf_init(&cached, identity.allocator);
     has_identity = read_identity(authorizer, t, &occasion->occurrence, &identity);
-    if (identity.status != LI_OK)
-        refuse(t, occasion, LII_GATEWAY_AUTHORIZER_FAILED); /* NOLINT(bugprone-branch-clone) */
-    else if (!has_identity)
-        refuse(t, occasion, LII_GATEWAY_UNAUTHORIZED);
-    else if (identity.len > 0 && lii_authorizer_cached(authorizer, lii_buf_slice(&identity), &cached))
-        apply(t, occasion, lii_buf_slice(&cached), 0);
-    else if (invoke(authorizer, t, occasion, lii_buf_slice(&identity)) != LI_OK)
+    if (identity.status != LI_OK) { /* NOLINT(bugprone-branch-clone) */
         refuse(t, occasion, LII_GATEWAY_AUTHORIZER_FAILED);
+    } else if (!has_identity) {
+        lii_harness_note(t->engine,
+                         "the authorizer's identity source, such as the header Authorization, is missing or invalid");
+        refuse(t, occasion, LII_GATEWAY_UNAUTHORIZED);
+    } else if (identity.len > 0 && lii_authorizer_cached(authorizer, lii_buf_slice(&identity), &cached)) {
+        lii_harness_note(t->engine, "the authorizer's last response for this identity is cached, and is used again");
+        apply(t, occasion, lii_buf_slice(&cached), 0);
+    } else if (invoke(authorizer, t, occasion, lii_buf_slice(&identity)) != LI_OK) {
+        refuse(t, occasion, LII_GATEWAY_AUTHORIZER_FAILED);
+    }
     lii_buf_fini(&identity);
     lii_buf_fini(&cached);
     lii_trigger_release(authorizer);

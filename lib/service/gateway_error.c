@@ -57,8 +57,8 @@ void lii_gateway_log(const li_trigger *t, const lii_occurrence *o, const char *w
 {
     const lii_http *h = o->state;
 
-    lii_log(lii_failure_logger(lii_engine_logger(t->engine)), LI_LOG_ERROR, "%s: %.*s %.*s: %s: %s",
-            lii_trigger_label(t), LII_TEXT(h->method), LII_TEXT(lii_http_route_path(t)), what, why);
+    lii_log(lii_trigger_failure_logger(t), LI_LOG_ERROR, "%s: %.*s %.*s: %s: %s", lii_trigger_label(t),
+            LII_TEXT(h->method), LII_TEXT(lii_http_route_path(t)), what, why);
 }
 
 static const char *default_type_of(const struct error *e)

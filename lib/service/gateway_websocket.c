@@ -139,9 +139,8 @@ static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const 
                                 out, NULL, &err);
     }
     if (status != LI_OK)
-        lii_log(lii_failure_logger(lii_engine_logger(t->engine)), LI_LOG_ERROR, "%s: route %.*s: %s failed: %s",
-                lii_trigger_label(t), LII_TEXT(lii_option_text(t, "routeKey")), option,
-                err.text[0] ? err.text : li_strerror(status));
+        lii_log(lii_trigger_failure_logger(t), LI_LOG_ERROR, "%s: route %.*s: %s failed: %s", lii_trigger_label(t),
+                LII_TEXT(lii_option_text(t, "routeKey")), option, err.text[0] ? err.text : li_strerror(status));
     lii_buf_fini(&text);
     return status;
 }

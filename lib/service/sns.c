@@ -237,7 +237,7 @@ static li_status read(lii_occurrence *o, li_error *err)
     arena.at = m->texts;
     m->topic = lii_arena_text(&arena, get(o, "topic", "TopicArn"));
     if (m->topic.len > 0 && !memchr(m->topic.ptr, ':', m->topic.len))
-        return lii_occurrence_wrong("topic", err, "it must be an ARN, such as arn:%s:sns:%s:%s:%.*s", li_engine_get_partition(o->engine),
+        return lii_occurrence_wrong("topic", err, "it must be an ARN, such as arn:%s:sns:%s:%s:TOPIC-NAME, but is %.*s", li_engine_get_partition(o->engine),
                                     li_engine_get_region(o->engine), li_engine_get_account(o->engine), LII_TEXT(m->topic));
     m->subject = lii_arena_text(&arena, get(o, "subject", "Subject"));
     m->id = lii_arena_text(&arena, get(o, "messageId", "MessageId"));

@@ -169,11 +169,18 @@ static uint64_t chosen(const li_trigger *t, const char *option, uint64_t standar
     return lii_field_find(t->kind->fields, option) != SIZE_MAX ? (uint64_t)lii_option_number(t, option) : standard;
 }
 
+const li_logger *lii_trigger_failure_logger(const li_trigger *t)
+{
+    const li_logger *logger = lii_engine_logger(t->engine);
+
+    return lii_engine_harness(t->engine) ? logger : lii_failure_logger(logger);
+}
+
 /* Report the failures that only the calling service sees. The engine reports function errors and throttles itself. */
 static void log_failure(const lii_trigger_delivery *d, li_status status, const li_invoke_result *result)
 {
     const li_trigger *t = d->trigger;
-    const li_logger *logger = lii_failure_logger(lii_engine_logger(t->engine));
+    const li_logger *logger = lii_trigger_failure_logger(t);
     const lii_reaction *a = &d->occasion->answer;
     char id[LI_ID_TEXT_SIZE];
 

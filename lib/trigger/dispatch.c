@@ -269,6 +269,8 @@ static void answer_at_once(lii_occasion *o, size_t n)
         return;
     a->status = n > 0 ? 202 : kind->type == LI_REQUEST_RESPONSE ? 404 : 200;
     a->verdict = n > 0 ? "accepted" : "nobody";
+    if (n == 0)
+        lii_harness_note(o->engine, "no route or trigger of the kind %s matches", kind->name);
     if (n == 0 && kind->code && kind->code->nobody)
         kind->code->nobody(&o->occurrence, a);
 }

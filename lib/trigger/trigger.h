@@ -374,4 +374,7 @@ lii_iam_verdict lii_policy_judge(li_engine *engine, li_slice function, const cha
                       li_slice token);
 int lii_policies_are_loaded(li_engine *engine);      /* it tries to load them */
 
+/* The logger for failures that only the calling service sees, or NULL. A test's timeline always gets them. */
+const li_logger *lii_trigger_failure_logger(const li_trigger *trigger);
+
 #endif

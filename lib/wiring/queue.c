@@ -61,7 +61,9 @@ li_status li_message_send_with(li_local_queue *queue, li_local_send *message, li
     name = li_local_queue_get_name(queue);
     reason = li_strerror(status);
     if (status == LI_E_VALIDATION && li_local_queue_is_fifo(queue))
-        reason = "a FIFO queue needs a message group, IDs of at most 128 bytes, at most 10 attributes and no delay";
+        reason = !message->group.ptr
+                     ? "a FIFO queue needs a message group"
+                     : "a FIFO queue takes IDs of at most 128 bytes, at most 10 attributes and no delay";
     return lii_error(err, status, LI_DETAIL_NONE, name, "cannot send to %s: %s", name, reason);
 }
 

@@ -262,6 +262,7 @@ static void a_test_is_explored()
         return total == 1;
     };
     assert(has(error_of([&] { test::explore(body); }), "shop-ship gets {"));
+    assert(has(error_of([] { test::explore([](test &) { return true; }); }), "no handler has run"));
     is_idempotent = true;
     assert(has(test::explore(body), "scenarios"));
     assert(has(error_of([] { test::explore([](test &app) { return app.runs("f") == 0; }); }), "no function \"f\""));

@@ -144,7 +144,7 @@ START_TEST(test_wrong_names_are_refused_with_the_right_ones)
     FAILS(li_test_http(app, "GET", "/shop", NULL, NULL, &why), LI_E_NOT_FOUND, "GET /ship, GET /rest");
     FAILS(li_test_http(app, "get", "/ship", NULL, NULL, &why), LI_E_INVALID, "upper case");
     FAILS(li_test_occur(app, "sns", "{\"topic\":\"News\",\"message\":\"m\"}", NULL, &why), LI_E_INVALID,
-          "arn:aws:sns:us-east-1:000000000000:News");
+          "arn:aws:sns:us-east-1:000000000000:TOPIC-NAME");
     FAILS(li_test_occur(app, "s3", "{\"bucket\":\"none\",\"key\":\"k\"}", NULL, &why), LI_E_NOT_FOUND, "no trigger");
     FAILS(li_test_inject(app, "{\"faults\":[{\"do\":\"fail\",\"function\":\"Ship\"}]}", &why), LI_E_INVALID,
           "shop-ship");
@@ -171,6 +171,13 @@ START_TEST(test_a_request_finds_its_api_and_warnings_are_shown)
     MUST(li_test_http_with(app, &request, &response, &why));
     ck_assert_int_eq(response->status, 201);
     ck_assert_int_eq(li_test_count_runs(app, "Web", &why), 3);
+
+    MUST(li_function_add(app, "Web", look_around, "{\"OK\":true}", &why));
+    MUST(li_test_http(app, "GET", "/rest", NULL, &response, &why));
+    ck_assert_ptr_nonnull(strstr(li_test_report(app), "malformed response"));
+    request.api_id = li_z("ServerlessRestApi");
+    MUST(li_test_http_with(app, &request, &response, &why));
+    ck_assert_ptr_nonnull(strstr(li_test_report(app), "no route or trigger"));
 }
 END_TEST
 
