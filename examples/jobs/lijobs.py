@@ -74,24 +74,30 @@ class Task(Generic[P]):
         return replace(self, delay=delay, key=key)
 
     def send(self, db: Any, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Queues a job in the transaction of `db`, a synchronous connection or cursor of sqlite3 or psycopg."""
+        """Queues a job in the transaction of `db`, a cursor, or a connection of sqlite3, psycopg or SQLAlchemy."""
         signature = inspect.signature(self.handler)
         arguments = dict(**signature.bind_partial(*args).arguments, **kwargs)
         signature.bind(**arguments)  # a wrong call fails here, and not in the worker
         payload = json.dumps(arguments, allow_nan=False)
+        execute = getattr(db, "exec_driver_sql", None) or db.execute  # SQLAlchemy's execute takes no plain SQL
         if self.queue.is_postgres:
             sql = "SELECT lambdainvoke.submit(%s, %s::json, make_interval(secs => %s), %s::text)"
-            db.execute(sql, (self.name, payload, self.delay, self.key))
+            result = execute(sql, (self.name, payload, self.delay, self.key))
         else:
-            sql = "INSERT INTO lambdainvoke_outbox (function, payload, run_at, unique_key) VALUES (?, ?, ?, ?)"
-            db.execute(sql, (self.name, payload, time.time() + self.delay if self.delay else None, self.key))
+            sql = "INSERT INTO lambdainvoke_outbox (function, payload, run_at, unique_key) VALUES (:name, :json, :at, :key)"
+            run_at = time.time() + self.delay if self.delay else None
+            result = execute(sql, {"name": self.name, "json": payload, "at": run_at, "key": self.key})
+        if inspect.isawaitable(result):
+            raise TypeError(f"{self.name} was not queued, because send needs a synchronous connection")
 
 
 class Queue:
-    def __init__(self, database: str) -> None:
+    def __init__(self, database: str | os.PathLike[str]) -> None:
         """`database` is the path of the application's SQLite file, or a PostgreSQL URI."""
-        self.database = database
-        self.is_postgres = "://" in database
+        self.database = os.fspath(database)
+        self.is_postgres = self.database.startswith(("postgresql://", "postgres://"))
+        if "://" in self.database and not self.is_postgres:
+            raise ValueError("the database must be the path of a SQLite file, or a URI that begins with postgresql://")
         self.tasks: dict[str, Task[...]] = {}
 
     def task(self, *, name: str | None = None, retries: int = 24, backoff: float = 5, timeout: float = 3600,
@@ -124,21 +130,27 @@ class Result:
 
 def run_handler(queue: Queue, name: str, payload: bytes) -> Result:
     try:
-        value = queue.tasks[name](**json.loads(payload))
+        value = queue.tasks[name].handler(**json.loads(payload))
         if inspect.iscoroutine(value):
             asyncio.run(value)
     except Snooze as snooze:
         return Result(snooze_ms=snooze.ms)
-    except Exception as error:
-        return Result(type(error).__name__, traceback.format_exc().rstrip(), isinstance(error, NoRetry))
+    except BaseException as error:  # including sys.exit
+        traceback.print_exc()
+        # The queue stores both ends of a long message, so begin with the error's text and the handler's own frame.
+        frames = error.__traceback__.tb_next if error.__traceback__ else None
+        trace = "".join(traceback.format_exception(type(error), error, frames, chain=False)).rstrip()
+        return Result(type(error).__name__, f"{str(error)[:200]}\n{trace}", isinstance(error, NoRetry))
     return Result()
 
 
 def serve(queue: Queue, pipe: Connection) -> None:
     # The worker's death closes standard input. The kernel then kills this process group, even if a handler is stuck.
-    fcntl.fcntl(0, fcntl.F_SETOWN, -os.getpid())
-    fcntl.fcntl(0, fcntl.F_SETSIG, signal.SIGKILL)
-    fcntl.fcntl(0, fcntl.F_SETFL, os.O_ASYNC)
+    worker = os.dup(0)
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a program that a handler starts must not wait for input
+    fcntl.fcntl(worker, fcntl.F_SETOWN, -os.getpid())
+    fcntl.fcntl(worker, fcntl.F_SETSIG, signal.SIGKILL)
+    fcntl.fcntl(worker, fcntl.F_SETFL, os.O_ASYNC)
     signal.signal(signal.SIGTERM, lambda *_: None)  # systemd sends it to all processes, but the worker ends the jobs
     os.register_at_fork(after_in_child=lambda: signal.signal(signal.SIGTERM, signal.SIG_DFL))
     pipe.send("ready")
@@ -152,7 +164,7 @@ class Child:
         self.pipe, theirs = Pipe()
         with theirs:
             fd = theirs.fileno()
-            command = [sys.executable, "-u", "-m", __name__, target, f"--child={fd}"]
+            command = [sys.executable, "-u", "-Xfaulthandler", "-m", __name__, target, f"--child={fd}"]
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, pass_fds=[fd], start_new_session=True)
 
     def is_alive(self) -> bool:
@@ -236,8 +248,19 @@ class Worker:
         while not self.engine and not self.is_stopping():
             call(self.li.li_jobs_open, byref(self.engine), *arguments, allow=LI_E_BUSY)
 
-    def register(self, task: Task[...]) -> None:
-        li, engine, name = self.li, self.engine, task.name.encode()
+    def check_tasks(self) -> None:
+        """Tries the tasks on a queue in memory, so that a wrong option is found while the old worker still runs."""
+        engine = c_void_p()
+        call(self.li.li_jobs_open, byref(engine), None, None, None, None)
+        for task in self.queue.tasks.values():
+            try:
+                self.register(engine, task)
+            except RuntimeError as error:
+                sys.exit(f"task {task.name}: {error}")
+        self.li.li_engine_free(engine)
+
+    def register(self, engine: c_void_p, task: Task[...]) -> None:
+        li, name = self.li, task.name.encode()
         config = EventConfig(ctypes.sizeof(EventConfig), max_age_s=-1, max_retries=task.retries,
                              backoff_ms=max(1, int(task.backoff * 1000)), backoff_max_ms=86_400_000)
         call(li.li_jobs_register_poll, engine, name, math.ceil(task.timeout * 1000))
@@ -295,11 +318,12 @@ class Worker:
     def run(self, processes: int, grace: float) -> None:
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: self.stop(grace))
+        self.check_tasks()
         self.open()
         if not self.engine:
             return
         for task in self.queue.tasks.values():
-            self.register(task)
+            self.register(self.engine, task)
         if not self.queue.is_postgres:
             call(self.li.li_sqlite_outbox_attach, self.engine, os.fsencode(self.queue.database), LI_Z)
             call(self.li.li_sqlite_control_listen, self.engine)

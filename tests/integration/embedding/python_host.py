@@ -1,6 +1,7 @@
 """The example host examples/jobs/lijobs.py runs the jobs of a Flask application under gunicorn, on SQLite and on PostgreSQL.
 
 The application is python_host_shop.py. Every fifth order is rolled back after its jobs were sent."""
+import asyncio
 import collections
 import contextlib
 import http.client
@@ -9,8 +10,11 @@ import os
 import signal
 import sqlite3
 import subprocess
+import sys
 import tempfile
+import unittest
 from pathlib import Path
+from types import SimpleNamespace
 
 from database import database
 from harness import ServerProcess, read_lines, wait_until
@@ -108,7 +112,12 @@ def check_handlers(shop):
     [failed] = shop.await_jobs("trouble", "failed", 1)
     assert failed["attempts"] == 1 and failed["error_message"].endswith("x\nthe cause"), failed
     listing = shop.command("list", "--function", "trouble", "--state", "failed")
-    assert "NoRetry: Traceback" in listing and " the cause\n" in listing, listing
+    assert "NoRetry: xxx" in listing and " the cause\n" in listing, listing
+
+    shop.post("/send/leave/goodbye")
+    [failed] = shop.await_jobs("leave", "failed", 1)
+    message, _, first_frame, *_ = failed["error_message"].splitlines()
+    assert message == "goodbye" and first_frame.endswith("in leave"), failed
 
     [failed] = shop.await_jobs("hang", "failed", 1)
     assert failed["attempts"] == 2 and "timed out" in failed["error_message"], failed
@@ -121,6 +130,32 @@ def check_handlers(shop):
     shop.command("cancel", shop.await_jobs("hold", "running", 1)[0]["id"])
     wait_until("the end of the cancelled job", lambda: has_ended(cancelled.pid))
     shop.await_jobs("hold", "running", 0)
+
+
+def check_wrong_schedule(shop):
+    """The worker must not stand by, and then fail when the old one has gone."""
+    worker = shop.start(3, "lijobs", "python_host_shop:jobs")
+    assert worker.wait(120) == 1
+    assert "task leave: not a schedule" in worker.log_tail(), worker.log_tail()
+    worker.stop()  # or the harness would report its exit as a failure
+
+
+def check_senders():
+    """SQLAlchemy and Django are not installed, so small objects stand in for their connections."""
+    sys.path.insert(0, str(ROOT / "examples/jobs"))
+    sys.dont_write_bytecode = True
+    import lijobs
+
+    task = lijobs.Queue(Path("shop.db")).task(name="ship")(lambda order: None)
+    rows = []
+    task.send(SimpleNamespace(exec_driver_sql=lambda sql, row: rows.append(row)), 1)
+    assert rows[0]["json"] == '{"order": 1}', rows
+    task.send(SimpleNamespace(execute=lambda sql, row: sql % row), 2)  # as Django logs a query with DEBUG
+    raises = unittest.TestCase().assertRaisesRegex
+    with contextlib.closing(asyncio.sleep(0)) as coroutine, raises(TypeError, "ship was not queued"):
+        task.send(SimpleNamespace(execute=lambda sql, row: coroutine), 3)
+    with raises(ValueError, "the path of a SQLite file"):
+        lijobs.Queue("sqlite:///shop.db")
 
 
 def check_kill(shop, worker):
@@ -179,6 +214,7 @@ def check(uri=None):
         worker = shop.start_worker(1, is_first=True)
         web = shop.start_web(1)
         check_handlers(shop)
+        check_wrong_schedule(shop)
         shop.start_worker(1).stop_and_check()
         worker = check_kill(shop, worker)
         worker = check_deployment(shop, worker, web)
@@ -189,6 +225,7 @@ def check(uri=None):
 
 
 if __name__ == "__main__":
+    check_senders()
     with database("-c", "fsync=off") as server:
         server.ask(ORDERS)
         n_postgres = check(server.uri())

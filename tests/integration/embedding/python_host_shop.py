@@ -1,9 +1,12 @@
-"""The application of python_host.py. Release 2 adds the task `invoice`. Each handler writes its start into the file `ledger`."""
+"""The application of python_host.py. Release 2 adds the task `invoice`, and release 3 has a wrong schedule.
+
+Each handler writes its start into the file `ledger`."""
 import asyncio
 import contextlib
 import os
 import sqlite3
 import subprocess
+import sys
 import time
 
 import lijobs
@@ -25,6 +28,7 @@ def ship(order):
 
 @jobs.task()
 def hold(gate):
+    assert sys.stdin.read() == ""
     note("hold", gate)
     while not os.path.exists(gate):
         time.sleep(0.02)
@@ -48,6 +52,11 @@ async def trouble(kind):
     if kind == "crash":
         os._exit(3)
     raise lijobs.Snooze(0.01) if kind == "snooze" else KeyError(kind)
+
+
+@jobs.task(retries=0, schedule="30 3 * * *" if RELEASE == 3 else None)
+def leave(message):
+    raise SystemExit(message) from ValueError("x" * 5000)
 
 
 if RELEASE >= 2:
