@@ -323,6 +323,13 @@ static void open_own_log(lii_sq *q, uint64_t bytes)
         lii_os_reserve(q->wal_fd, 0, bytes);
 }
 
+/* REPLACE alone gives the row a new rowid, and so writes two or three pages instead of one. */
+#if SQLITE_VERSION_NUMBER >= 3024000
+#define SETTING_IN_PLACE " ON CONFLICT(tab, key) DO UPDATE SET value = excluded.value, sum = excluded.sum"
+#else
+#define SETTING_IN_PLACE ""
+#endif
+
 static li_status prepare(lii_sq *q, li_error *err)
 {
     lii_sq_statements *s = &q->db.st;
@@ -343,7 +350,7 @@ static li_status prepare(lii_sq *q, li_error *err)
         { &s->drop_events, "DELETE FROM event WHERE seq BETWEEN ? AND ?" },
         { &s->drop_states, "DELETE FROM state WHERE seq BETWEEN ? AND ?" },
         { &s->drop_outcomes, "DELETE FROM outcome WHERE seq BETWEEN ? AND ?" },
-        { &s->setting, "INSERT OR REPLACE INTO setting(tab, key, value, sum) VALUES(?, ?, ?, ?)" },
+        { &s->setting, "INSERT OR REPLACE INTO setting(tab, key, value, sum) VALUES(?, ?, ?, ?)" SETTING_IN_PLACE },
         { &s->unset, "DELETE FROM setting WHERE tab = ? AND key = ?" },
         { &s->key, "INSERT OR REPLACE INTO idempotency(lane, key, id, accepted_ms, sum) VALUES(?, ?, ?, ?, ?)" },
         { &s->old_keys, "DELETE FROM idempotency WHERE accepted_ms < ?" },

@@ -258,6 +258,37 @@ START_TEST(test_a_standby_waits_for_the_file)
 }
 END_TEST
 
+/* ---- the store */
+
+static int64_t count_written(void *n_bytes, int32_t file, const void *data, size_t len, uint64_t at)
+{
+    *(size_t *)n_bytes += len;
+    return li_io_system()->ops->pwrite(NULL, file, data, len, at);
+}
+
+/* Checkpoints and schedules are overwritten all the time. */
+START_TEST(test_overwriting_a_row_of_the_store_writes_one_page)
+{
+    li_store_change row = { .table = { "t", 1 }, .key = { "k", 1 }, .value = { "1", 1 } };
+    li_sqlite_options options = LI_SQLITE_OPTIONS_INIT;
+    li_io_ops ops = *li_io_system()->ops;
+    size_t n_bytes = 0;
+    const li_io io = { &ops, &n_bytes };
+    li_store store;
+
+    ops.pwrite = count_written;
+    options.path = li_z(file_of(0, ""));
+    options.io = &io;
+    MUST(li_sqlite_open(&options, NULL, &store, &why));
+    MUST(store.ops->write(store.self, &row, 1, &why));
+    n_bytes = 0;
+    row.value = (li_slice){ "22", 2 };
+    MUST(store.ops->write(store.self, &row, 1, &why));
+    ck_assert_uint_eq(n_bytes / options.page_bytes, 1);
+    store.ops->free(store.self);
+}
+END_TEST
+
 Suite *suite_sqlite_workers(void)
 {
     Suite *suite = suite_create("sqlite_workers");
@@ -271,6 +302,7 @@ Suite *suite_sqlite_workers(void)
     tcase_add_test(tcase, test_shortening_splits_no_character_at_any_size);
     tcase_add_loop_test(tcase, test_the_child_of_a_killed_worker_keeps_neither_lock_nor_socket, 0, N_FORKS);
     tcase_add_test(tcase, test_a_standby_waits_for_the_file);
+    tcase_add_test(tcase, test_overwriting_a_row_of_the_store_writes_one_page);
     suite_add_tcase(suite, tcase);
     return suite;
 }
