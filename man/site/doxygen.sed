@@ -3,3 +3,5 @@
 1s|^/\* ([a-z_]+\.hpp) - |/** @file\n * \1: |
 s|^( {0,4})/\* |\1/** |
 s|^( {4}[a-z].*;) +/\* |\1 /**< |
+# Empties the private sections. Doxygen would link to their structs and friends, although it does not show them.
+/^  private:/,/^(\};|  public:|  protected:)/s|^    .*||
