@@ -358,16 +358,23 @@ static const struct {
 static li_status look_for_record(void *user, li_slice event, li_slice *answer, li_error *err)
 {
     (void)err;
+    n_worked++;
     check_contains(event.ptr, user);
-    *answer = li_z("{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"PENDING\"}");
+    *answer = li_z("{\"Calls\":[" ALL ",[\"c0-1\",\"STEP\",null]," CHARGE "],\"Status\":\"PENDING\"}");
     return LI_OK;
 }
 
 START_TEST(test_replay_gives_a_map_its_record_whatever_form_its_result_has)
 {
+    li_error err = LI_ERROR_INIT;
+    li_status status;
+
+    n_worked = 0;
     snprintf(history, sizeof history, PROGRAM, maps[_i].result, "");
-    li_durable_replay_program(w.engine, "f", LI_Z, history, LI_Z, look_for_record, (void *)(uintptr_t)maps[_i].record,
-                              NULL);
+    status = li_durable_replay_program(w.engine, "f", LI_Z, history, LI_Z, look_for_record,
+                                       (void *)(uintptr_t)maps[_i].record, &err);
+    ck_assert_msg(status == LI_OK, "%s: %s", li_strerror(status), err.text);
+    ck_assert_int_eq(n_worked, 1);
 }
 END_TEST
 
