@@ -26,7 +26,7 @@ import traceback
 from pathlib import Path
 
 from embedding.combinations_cluster import TTL_S, Cluster
-from embedding.combinations_model import POISON_DEATHS, UNLIMITED, Function, Job, Violation, require
+from embedding.combinations_model import POISON_DEATHS, UNLIMITED, Function, Job, Repetition, Violation, require
 from embedding.combinations_operations import WEIGHTS, Operations
 from embedding.combinations_records import Feeder
 from database import Database, database
@@ -424,7 +424,7 @@ class Scenario:
 
 
 def run_seed(seed: int, program: Path, postgres: Database | None) -> str:
-    """Return "passed", "skipped" or "failed"."""
+    """Return "passed", "skipped" or "failed". A missed heartbeat excuses a repeated job, but no loss and no stall."""
     storage = STORAGES[seed % len(STORAGES)]
     way = WAYS[seed % len(WAYS)]
     title = f"seed {seed} ({storage}, {way})"
@@ -440,8 +440,8 @@ def run_seed(seed: int, program: Path, postgres: Database | None) -> str:
                 Scenario(seed, storage, cluster).run()
             except Exception as error:  # an error of the test itself also needs its seed and steps
                 problem = error if isinstance(error, Violation) else traceback.format_exc()
-                if storage == "postgres" and cluster.was_starved():
-                    print(f"skipped: {title}: a process could send no heartbeat for {TTL_S} seconds", flush=True)
+                if isinstance(error, Repetition) and storage == "postgres" and cluster.was_starved():
+                    print(f"skipped: {title}: a process could send no heartbeat for {TTL_S} seconds: {error}", flush=True)
                     return "skipped"
                 print("\n".join([f"---- {title}", *cluster.history, f"{title} FAILED: {problem}\n"]), flush=True)
                 return "failed"

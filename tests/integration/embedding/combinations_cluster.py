@@ -31,6 +31,7 @@ class Cluster:
         self.began = time.monotonic()
         self.reader, self.writer = os.pipe()
         self.incomplete_line = b""
+        self.has_missed_heartbeats = False
 
     def close(self) -> None:
         for process in self.processes.values():
@@ -46,6 +47,7 @@ class Cluster:
         if not select.select([self.reader], [], [], wait_s)[0]:
             return []
         *lines, self.incomplete_line = (self.incomplete_line + os.read(self.reader, 1 << 20)).split(b"\n")
+        self.has_missed_heartbeats |= any(b"missed its heartbeats" in line for line in lines)
         return [line.decode() for line in lines]
 
     def listen(self, wait_s: float = 0.02) -> None:
@@ -140,7 +142,6 @@ class Cluster:
     def was_starved(self) -> bool:
         """Whether the machine was so busy that a living process counted as dead. Its jobs may then run twice."""
         deadline = time.monotonic() + 2 * TTL_S
-        lines = list(self.history)
-        while time.monotonic() < deadline:
-            lines += self.read_lines(0.1)
-        return any("missed its heartbeats" in line for line in lines)
+        while not self.has_missed_heartbeats and time.monotonic() < deadline:
+            self.read_lines(0.1)
+        return self.has_missed_heartbeats

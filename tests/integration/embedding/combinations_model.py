@@ -18,9 +18,13 @@ class Violation(AssertionError):
     """The job queue has broken a promise."""
 
 
-def require(condition: object, problem: str) -> None:
+class Repetition(Violation):
+    """A job, or its concurrency slot, was given out again. That is right only if its process has counted as dead."""
+
+
+def require(condition: object, problem: str, kind: type[Violation] = Violation) -> None:
     if not condition:
-        raise Violation(problem)
+        raise kind(problem)
 
 
 @dataclass
@@ -147,13 +151,13 @@ class Model:
             job.deaths, job.has_replaced = holder.deaths, True
             del self.jobs[holder.number]
 
-    def _check_order(self, job: Job) -> None:
+    def _check_order(self, job: Job, kind: type[Violation]) -> None:
         for other in self.with_key_of(job):
             # The key is free once a handler has ended. If the queue fails to store that end, a crash repeats the job.
             if self.may_fail_acks and min(job, other, key=lambda one: one.number).deaths:
                 continue
-            require(not other.running_in, f"{job} has started beside {other}, which has its key")
-            require(other.number < job.number or not other.results, f"{job} has started after the newer {other}")
+            require(not other.running_in, f"{job} has started beside {other}, which has its key", Repetition)
+            require(other.number < job.number or not other.results, f"{job} has started after the newer {other}", kind)
 
     def accepted(self, job: Job, id: str) -> None:
         """Check the ID that a send has returned, which is that of an earlier job if the key was taken."""
@@ -187,20 +191,21 @@ class Model:
             job.is_gone, job.may_repeat = False, True
         if job.is_hastened:
             job.is_distant, job.earliest = False, 0.0
+        kind = Repetition if job.running_in or job.results else Violation
         require(not job.is_distant, f"{job} has started days early")
-        require(now >= job.earliest - ROUNDING_S, f"{job} has started {job.earliest - now:.3f} seconds early")
-        require(not job.running_in, f"{job} has started while it is running")
-        require(not job.is_gone and not job.must_be_over(), f"{job} has started again after its end")
-        require(not job.must_not_start and not job.is_cancelled, f"{job} has started, although it was withdrawn")
+        require(now >= job.earliest - ROUNDING_S, f"{job} has started {job.earliest - now:.3f} seconds early", kind)
+        require(not job.running_in, f"{job} has started while it is running", kind)
+        require(not job.is_gone and not job.must_be_over(), f"{job} has started again after its end", kind)
+        require(not job.must_not_start and not job.is_cancelled, f"{job} has started, although it was withdrawn", kind)
         if job.key[0] == "replace":
-            self._check_order(job)
+            self._check_order(job, kind)
         if rate_limit := self.rate_limits.get((process, function.name)):
             rate_limit.count(job, now)
         is_counted_right = abs(attempt - 1 - job.results.count("fail")) <= job.deaths
-        require(is_counted_right, f"{job} has started as attempt {attempt}")
+        require(is_counted_right, f"{job} has started as attempt {attempt}", kind)
         beside = [other for other in self.running() if other.function is function and other.counts_for_limit]
         has_slot = function.ceiling == UNLIMITED or len(beside) < function.ceiling
-        require(has_slot, f"{job} has started beside {len(beside)} others, with a limit of {function.ceiling}")
+        require(has_slot, f"{job} has started beside {len(beside)} others, with a limit of {function.ceiling}", Repetition)
         job.id = id
         job.running_in = job.last_process = process
         self.starts.append(job)

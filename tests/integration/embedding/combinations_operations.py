@@ -3,7 +3,7 @@
 import time
 from typing import TYPE_CHECKING
 
-from embedding.combinations_model import UNLIMITED, Function, Job, RateLimit, require
+from embedding.combinations_model import UNLIMITED, Function, Job, RateLimit, Repetition, require
 
 if TYPE_CHECKING:
     from embedding.combinations import Scenario
@@ -114,6 +114,7 @@ class Operations:
         state = self.cluster.tell(self.scenario.any_process(), "cancel", job.id)
         job.is_distant = False
         if was_running:
+            require(state != "waiting", f"{job} is running, but also waits in the queue", Repetition)
             require(state == "running", f"{job} is running, but li_job_cancel has found it {state}")
             self.cluster.wait(lambda: self.is_seen_as_cancelled(job), lambda: f"{job} does not see its cancellation")
         if state == "waiting":
