@@ -228,7 +228,6 @@ resume_run()
 read_allowed_skips()
 {
     sed '/^#/d; /^$/d; s/^/^skipped: /' "$allowed_skips" >"$logs/allowed" || refuse "cannot read $allowed_skips"
-    [ -d ../shared ] || echo '^skipped: .*[.][.]/shared' >>"$logs/allowed"
     grep -E -f "$logs/allowed" /dev/null || [ $? = 1 ] || refuse "a line of $allowed_skips is not an extended regular expression"
 }
 

@@ -29,7 +29,7 @@ FROZEN_GUIDE_JOBS := $(foreach release,$(RELEASES),$(call page_jobs,$(release)/,
 GUIDE_JOBS := $(call page_jobs,,$(PAGES)) $(FROZEN_GUIDE_JOBS)
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
-# A job is in exactly one of five groups. Jobs that start a server, or that mostly wait for the disk, are named here.
+# A job is in exactly one of six groups. Jobs that start a server, or that mostly wait for the disk, are named here.
 GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka kafka_offsets kafka_reports sqlite_copies sqlite_faults sqlite_file) \
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
 	cluster_settings combinations combinations_lmdb convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
@@ -37,9 +37,11 @@ GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws ka
 	compat/database-% brokers/kafka-eager brokers/kafka-consumer brokers/rabbitmq, \
 	$(SUITE_JOBS) $(SCRIPT_JOBS) $(BROKER_JOBS))
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
+# These need data of other projects, which a clone does not have.
+GROUP_outside := integration/sample_shapes integration/templates
 SMOKE_JOB := integration/host
-GROUP_integration := $(filter-out $(GROUP_servers) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
-GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS)) brokers/ledger_rules
+GROUP_integration := $(filter-out $(GROUP_servers) $(GROUP_outside) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
+GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_outside) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS)) brokers/ledger_rules
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
 # The quick suites and programs again, under AddressSanitizer and UBSan. As jobs of this make, they can share a pool with the others.
 SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)))
@@ -49,7 +51,7 @@ RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX=
 	LEFT_OUT='$(LEFT_OUT)' VERSION='$(VERSION)' HOST='$(HOST)' sh tests/run.sh $(RESULTS) $(@:job/%=%)
 skip = sh -c 'echo "$(1)"; exit 77'
 
-.PHONY: $(addprefix job/,$(GROUP_all) $(BROKER_JOBS) $(LONG_JOBS) $(SANITIZED_JOBS))
+.PHONY: $(addprefix job/,$(GROUP_all) $(GROUP_outside) $(BROKER_JOBS) $(LONG_JOBS) $(SANITIZED_JOBS))
 $(addprefix job/,$(SUITE_JOBS)): job/suite/%: $(TEST_PROG)
 	$(RUN) $(if $(TEST_PROG),$(TEST_PROG) $*,$(call skip,Check is missing: make test-deps))
 $(addprefix job/,$(filter program/%,$(PROGRAM_JOBS))): job/program/%: $(O)/tests/%
@@ -168,7 +170,7 @@ run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status
 	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
-.PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-all
+.PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-outside check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
 	+@$(call run_jobs,$(call chosen,$(GROUP_quick) $(if $(T),$(filter suite/%,$(GROUP_servers)))))
 
@@ -190,6 +192,11 @@ check-released: ## the last release's tests of the Python, Node and Go packages,
 
 check-guides: ## the commands of the README and of the guides in man/guide; T=NAME
 	+@$(call run_jobs,$(call chosen,$(GUIDE_JOBS)))
+
+# The suite has this test case only if SAMPLE_EVENTS is set. `make check` runs its other cases.
+check-outside: export CK_RUN_CASE := outside
+check-outside: ## the checks on events and templates of other projects; SAMPLE_EVENTS=FOLDER TEMPLATES=FOLDER
+	+@$(call run_jobs,$(call chosen,$(GROUP_outside) $(if $(SAMPLE_EVENTS),suite/trigger_kinds)))
 
 check-all: ## check, check-integration, check-servers, check-packages and check-guides, with one total
 	+@$(call run_jobs,$(call chosen,$(GROUP_all)))

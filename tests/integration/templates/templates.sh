@@ -1,7 +1,8 @@
-# Templates that people have, and what must come of them: where their folder lies beside the project, or is named by TEMPLATES.
+# A dry run of each template in the folder TEMPLATES must give the results of SAM's translator. `make check-outside` runs this.
 cd "$(dirname "$0")/../../.." || exit 1
-judge=${TEMPLATES:-../shared/'data'/templates}/check.py
-[ -f "$judge" ] || { echo "$judge is missing; it comes with the templates of other projects"; exit 77; }
+[ -n "${TEMPLATES:-}" ] || { echo 'TEMPLATES is not set; see "Outside data" in tests/README.md'; exit 77; }
+judge=$TEMPLATES/check.py
+[ -f "$judge" ] || { echo "TEMPLATES must name a folder with check.py, but is $TEMPLATES"; exit 1; }
 command -v python3 >/dev/null || { echo 'python3 is missing'; exit 77; }
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 tmp=$(mktemp -d) || exit 1

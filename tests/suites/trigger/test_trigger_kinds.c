@@ -2,7 +2,7 @@
 #include "support/scarce.h"
 #include "support/trigger_help.h"
 
-#include <unistd.h>
+#include <stdlib.h>
 
 static keeper kept;
 
@@ -594,8 +594,8 @@ END_TEST
 
 /* ---- samples of others (TRG-213) */
 
-/* Other projects have recorded these events, so they are not in the repository. */
-#define RECORDED_EVENTS "../shared/events"
+/* Other projects have recorded these events, so they are not in the repository. `make check-outside` runs this test. */
+static const char *recorded_folder;
 
 static char *read_file(const char *path, size_t *len)
 {
@@ -654,11 +654,11 @@ START_TEST(test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind)
 {
     const struct sample *s = &samples[_i];
     li_error err = LI_ERROR_INIT;
-    char path[256], *text;
+    char path[4096], *text;
     size_t len;
     world w;
 
-    snprintf(path, sizeof path, RECORDED_EVENTS "/%s.json", s->file);
+    snprintf(path, sizeof path, "%s/%s.json", recorded_folder, s->file);
     text = read_file(path, &len);
     ck_assert_msg(text != NULL, "cannot read %s", path);
     services_new(&w);
@@ -711,12 +711,13 @@ Suite *suite_trigger_kinds(void)
     tcase_add_test(c, test_trg_212_no_kind_is_half_made_without_memory);
     suite_add_tcase(s, c);
     c = tcase_create("samples");
-    if (access(RECORDED_EVENTS, F_OK) == 0)
-        tcase_add_loop_test(c, test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind, 0, n_samples);
-    else
-        for (int i = 0; i < n_samples; i++)
-            printf("skipped: " RECORDED_EVENTS "/%s.json is missing\n", samples[i].file);
     tcase_add_test(c, test_trg_213_a_document_of_another_shape_is_told_what_it_lacks);
     suite_add_tcase(s, c);
+    recorded_folder = getenv("SAMPLE_EVENTS");
+    if (recorded_folder && recorded_folder[0]) {
+        c = tcase_create("outside");
+        tcase_add_loop_test(c, test_trg_213_recorded_events_of_others_have_the_shape_of_their_kind, 0, n_samples);
+        suite_add_tcase(s, c);
+    }
     return s;
 }
