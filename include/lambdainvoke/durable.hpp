@@ -86,7 +86,7 @@ class durable_context : public context
     }
 
     /* Suspends the execution until engine::complete_callback is called, and returns its result. announce gets the ID for
-     * that call, and may be called more than once. A timeout of 0 is none. */
+     * that call, and may be called more than once. 0 means no timeout. */
     std::string callback(const std::string &name, const std::function<void(const std::string &id)> &announce,
                          std::chrono::seconds timeout = {})
     {

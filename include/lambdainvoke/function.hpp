@@ -70,7 +70,7 @@ class mapping_options
         spec_.max_age_ms = internal::milliseconds(age);
         return *this;
     }
-    /* For a stream: an ARN, or a name of engine::destination, that is told of discarded records. */
+    /* For a stream: an ARN, or a name of engine::destination, that gets the failure records. */
     mapping_options &on_failure(std::string target)
     {
         on_failure_ = std::move(target);

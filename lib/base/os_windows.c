@@ -462,7 +462,9 @@ uint64_t lii_os_peak_bytes(void)
 /* An empty value removes the variable. */
 int lii_os_set_variable(const char *name, const char *value)
 {
-    return _putenv_s(name, value ? value : "") == 0 ? 0 : -1;
+    if (!value)
+        value = "";
+    return _putenv_s(name, value) == 0 ? 0 : -1;
 }
 
 /* getenv would read the C library's copy, which is not UTF-8, and misses what a host with another C library has set. */
