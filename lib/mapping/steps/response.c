@@ -140,14 +140,16 @@ static void describe_failure(lii_polled_batch *b, const li_invoke_result *result
     const li_source_traits *traits = b->poller->mapping->ops.traits;
     li_slice payload = lii_piece(result->payload ? result->payload : "", result->payload_len);
     const char *hint = "";
+    size_t room;
 
     if (result->function_error == LI_FUNCTION_ERROR_NONE && b->loan.records.error[0])
         payload = lii_slice(b->loan.records.error, LI_Z);
     else if (is_report && traits && traits->report == LI_REPORT_OFFSET &&
              !lii_memmem(payload.ptr, payload.len, "\"offset\"", 8))
         hint = "itemIdentifier must have the form {\"partition\":\"TOPIC-0\",\"offset\":10}, but the response is ";
-    memcpy(b->error, hint, strlen(hint));
-    lii_utf8_shorten(payload.ptr, payload.len, b->error + strlen(hint), sizeof b->error - strlen(hint));
+    room = sizeof b->error - strlen(hint) - 1;
+    payload.len = lii_utf8_cut(payload.ptr, payload.len, room);
+    snprintf(b->error, sizeof b->error, "%s%.*s", hint, (int)payload.len, payload.ptr);
 }
 
 /* Only the first of consecutive failures is logged. */
