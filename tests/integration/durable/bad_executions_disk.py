@@ -7,7 +7,6 @@ import os
 import pathlib
 import sqlite3
 import subprocess
-import tarfile
 import tempfile
 import urllib.parse
 import uuid
@@ -110,8 +109,7 @@ def a_damaged_row(folder):
 
 def a_file_of_release_0_1(folder):
     port = reserve_port()
-    with tarfile.open(OLD) as archive:
-        archive.extractall(folder, filter="data")
+    subprocess.run(["tar", "--no-same-owner", "-xf", OLD, "-C", folder], check=True)
     for life in "stopped", "killed":
         for name in life, "again":                       # and in the life after
             with lives_in(os.path.join(folder, life), port, "virtual-auto") as (host, turns):
