@@ -1,11 +1,11 @@
 #!/bin/sh
-# needs.sh build|test|lint|all|node|release|platforms|brokers|kafka|crates|vscode|site - install what `make`, `make check`, the linters, every other test,
-# `make node`, `make release`, the cross builds, `make check-brokers` or `make check-kafka-logins` need. Debian's packages are installed as root or
-# through sudo; without either, or without apt, the script prints the command. Anything that is already there is left alone.
+# needs.sh build|test|lint|ci|all|node|release|platforms|brokers|kafka|crates|vscode|site - install what `make`, `make check`, the linters, .ci/run,
+# every other test, `make node`, `make release`, the cross builds, `make check-brokers` or `make check-kafka-logins` need. Debian's packages are
+# installed as root or through sudo; without either, or without apt, the script prints the command. Anything that is already there is left alone.
 # `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
 #
-# `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
-# is installed) into $VENV, and Go modules into $GODIR.
+# `ci` and `all` also fetch what Debian does not have: Python and Node packages and the servers of conda-forge (if micromamba
+# is installed) into $VENV. `all` adds large tools such as the SAM CLI, and puts Go modules into $GODIR.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -87,28 +87,30 @@ python3-venv        python3 -c "import ensurepip"
 zensical=zensical==0.1.6
 prettier=prettier@3.10.3
 node_linters='eslint@10.17.0 typescript@7.1.2 @types/node@26.6.12'
-clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
-all_needs="
+ci_needs='
 iproute2            command -v ip
 bubblewrap          command -v bwrap
 postgresql          ls /usr/lib/postgresql/*/bin/postgres
 pgbouncer           test -x /usr/sbin/pgbouncer
-valgrind            command -v valgrind
-musl-tools          command -v musl-gcc
-${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
 awscli              /usr/bin/aws --version
-libjna-java         test -f /usr/share/java/jna.jar
-doxygen             command -v doxygen
 catch2              pkg-config --exists catch2
 libcmocka-dev       pkg-config --exists cmocka
 sqlite3             command -v sqlite3
+cmake               command -v cmake
+'
+clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
+all_needs="
+valgrind            command -v valgrind
+musl-tools          command -v musl-gcc
+${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
+libjna-java         test -f /usr/share/java/jna.jar
+doxygen             command -v doxygen
 wrk                 command -v wrk
 redis-tools         command -v redis-check-rdb
 chromium            command -v chromium
 autoconf            command -v autoconf
 automake            command -v automake
 libtool             command -v libtoolize
-cmake               command -v cmake
 meson               command -v meson
 debhelper           command -v dh
 chrpath             command -v chrpath
@@ -499,20 +501,42 @@ python_folder() # a folder for PYTHONPATH, and pip's arguments: tests are skippe
     "$VENV/bin/pip" install -q --disable-pip-version-check --no-warn-conflicts --target "$folder" "$@" || echo "left out: $*"
 }
 
+# Installs the tools for .ci/run that do not come from apt. Each installer uses one processor at most, so they run side by side.
 # shellcheck disable=SC2086  # lists
-all_python_packages()
+ci_tools()
 {
-    python_packages
-    { webassembly_tools || echo 'left out: the compiler of the npm package'; } &
-    launcher_cache &
-    python_program sam "$sam_cli" &
-    durable_package
+    mkdir -p "$VENV"
+    {
+        python_packages
+        launcher_cache &
+        durable_package
+        python_folder libraries $libraries
+        wait
+    } &
+    python_job=$!
+    {
+        node_packages node $node_needs
+        node_packages prettier "$prettier"
+        node_packages eslint $node_linters
+        cpp_runtime_library
+    } &
     python_program ministack "$aws_server"
+    maven_packages kafka "$kafka_server"
+    unpack_rabbitmq
+    conda_program mongodb mongod "$mongo_server"
+    wait $python_job || { wait; exit 1; }
+    wait
+}
+
+# shellcheck disable=SC2086  # lists
+other_python_packages()
+{
+    { webassembly_tools || echo 'left out: the compiler of the npm package'; } &
+    python_program sam "$sam_cli" &
     python_program chalice "$chalice"
     python_program zensical "$zensical"
     python_folder debugpy "$debugpy"
     python_folder aioboto3 "$async_sdk"
-    python_folder libraries $libraries
     python_folder http-clients $http_clients
     python_folder old-boto3 "$old_boto3"
     python_folder xray --no-deps $xray
@@ -522,8 +546,6 @@ all_python_packages()
 # shellcheck disable=SC2086  # lists
 other_node_packages()
 {
-    node_packages prettier "$prettier"
-    node_packages eslint $node_linters
     node_packages node-sdks $node_sdks
     node_packages node-early $node_early
     node_packages node-libraries $node_libraries
@@ -534,12 +556,11 @@ other_node_packages()
     node_packages frameworks $frameworks
 }
 
-all_conda_programs()
+other_conda_programs()
 {
     conda_program s3 minio "$s3_server"
     conda_program tofu tofu "$tofu"
     conda_program terraform-aws plugins "$terraform_provider"
-    conda_program mongodb mongod "$mongo_server"
     conda_program delve dlv "$delve"
 }
 
@@ -584,21 +605,15 @@ case ${1:-} in
     lint) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs"; python_packages; node_packages prettier "$prettier"
         # shellcheck disable=SC2086  # a list
         node_packages eslint $node_linters ;;
-    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$all_needs$broker_needs"
-        mkdir -p "$VENV"
-        # Each installer uses one processor at most, so they run side by side.
-        all_python_packages &
-        python_job=$!
+    ci) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs$ci_needs$broker_needs"; ci_tools ;;
+    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$ci_needs$all_needs$broker_needs"
+        ci_tools # it must end first: two Mavens must not share a repository, and npm would remove the link of readme-install.sh
+        other_python_packages &
         other_node_packages &
-        { compiled_functions; maven_packages kafka "$kafka_server"; } & # two Mavens must not share a repository at once
-        unpack_rabbitmq &
-        all_conda_programs
-        # shellcheck disable=SC2086  # a list
-        node_packages node $node_needs
-        sh .ci/readme-install.sh & # it uses micromamba, and adds a link that npm would remove
-        cpp_runtime_library
+        compiled_functions &
+        other_conda_programs
+        sh .ci/readme-install.sh & # it uses micromamba too
         go_packages
-        wait $python_job || { wait; exit 1; }
         wait ;;
     *) sed -n '2,8s/^# //p' "$0" >&2; exit 2 ;;
 esac
