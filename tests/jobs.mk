@@ -80,8 +80,9 @@ $(FOLDER_PROGS): $(call objects,tests/main.c $(WRAPPER_SRC)) $(O)/tests/support.
 
 .PHONY: sanitized-programs quick-programs
 quick-programs: $(FOLDER_PROGS) $(OTHER_TESTS) $(FUZZ_TESTS)
+# Optimizing the instrumented code would take longer than it saves in these tests.
 sanitized-programs:
-	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O1 -g1 -fsanitize-undefined-trap-on-error' quick-programs
+	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O0 -g1 -fsanitize-undefined-trap-on-error' quick-programs
 job/sanitized/%: private SAN := address,undefined
 job/sanitized/%: private O := $(BUILD)/san-address-undefined
 $(addprefix job/,$(filter sanitized/suite/%,$(SANITIZED_JOBS))): job/sanitized/suite/%: sanitized-programs
@@ -141,7 +142,7 @@ JOBS ?= $(shell echo $$((2 * $$(nproc))))
 
 # The jobs of a group, or those that T names. A name is the last part of a job's name, or all of it; "all" names every suite, "slow" the suites of
 # check-servers, and "quick" the others. "programs" names the simulations, the allocation tests and the fuzzers' corpora. "integration",
-# "servers", "packages", "guides" and "sanitized" name those groups. EXCEPT takes the same names.
+# "servers", "packages", "guides" and "sanitized" name those groups, and "nightly" the jobs in nightly.txt. EXCEPT takes the same names.
 NAMED_all := $(SUITE_JOBS)
 NAMED_slow := $(filter suite/%,$(GROUP_servers))
 NAMED_quick := $(filter suite/%,$(GROUP_quick))
@@ -151,6 +152,8 @@ NAMED_servers := $(GROUP_servers)
 NAMED_packages := $(GROUP_packages)
 NAMED_guides := $(GUIDE_JOBS)
 NAMED_sanitized := $(SANITIZED_JOBS)
+NAMED_nightly = $(foreach job,$(call once,nightly,sed '/^\#/d' tests/nightly.txt),\
+	$(or $(filter $(job),$(GROUP_all) $(SANITIZED_JOBS)),$(error tests/nightly.txt names $(job), but there is no such job)))
 named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
 all_named = $(sort $(foreach name,$(1),$(call named,$(name),$(2))))
 asked_for = $(if $(T),$(call all_named,$(T),$(1)),$(1))
