@@ -202,4 +202,4 @@ check-outside: ## the checks on events and templates of other projects; SAMPLE_E
 	+@$(call run_jobs,$(call chosen,$(GROUP_outside) $(if $(SAMPLE_EVENTS),suite/trigger_kinds)))
 
 check-all: ## check, check-integration, check-servers, check-packages and check-guides, with one total
-	+@$(call run_jobs,$(call chosen,$(GROUP_all)))
+	+@$(call run_jobs,$(call chosen,$(GROUP_all) $(filter $(T),$(SANITIZED_JOBS))))
