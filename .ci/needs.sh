@@ -607,7 +607,8 @@ case ${1:-} in
         node_packages eslint $node_linters ;;
     ci) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs$ci_needs$broker_needs"; ci_tools ;;
     all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$ci_needs$all_needs$broker_needs"
-        ci_tools # it must end first: two Mavens must not share a repository, and npm would remove the link of readme-install.sh
+        # ci_tools must end first. Two Mavens must not share a repository, and npm would remove the link that readme-install.sh adds.
+        ci_tools
         other_python_packages &
         other_node_packages &
         compiled_functions &
