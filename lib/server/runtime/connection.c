@@ -136,8 +136,12 @@ static void connection_free(runtime_connection *c)
 
 void connections_free(runtimes *all)
 {
-    while (all->connections)
-        connection_free(all->connections);
+    runtime_connection *next;
+
+    for (runtime_connection *c = all->connections; c; c = next) {
+        next = c->next;
+        connection_free(c);
+    }
 }
 
 /* ---- responses, on any thread. They are written at once, and whatever the socket does not take is left to the thread
