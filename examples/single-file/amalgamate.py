@@ -13,6 +13,7 @@ import re
 import shutil
 import sys
 from collections import Counter
+from functools import lru_cache
 from pathlib import Path
 
 TOKEN = re.compile(
@@ -36,6 +37,7 @@ class Source:
         self.tokens = self.scan(text)
         self.statements = list(self.split())
         self.members = self.find_members()
+        self.declarations = {statement[0]: self.find_declared(statement) for statement in self.statements}
 
     @staticmethod
     def scan(text):
@@ -91,7 +93,10 @@ class Source:
         return self.tokens[i][1]
 
     def declared(self, statement):
-        """(names of the statement's objects, types and constants; whether it is a function)"""
+        """Returns the names that a statement declares, and whether it declares a function."""
+        return self.declarations[statement[0]]
+
+    def find_declared(self, statement: list[tuple[int, int]]) -> tuple[list[str], bool]:
         top = [i for i, depth in statement if depth == 0]
         words = [self.word(i) for i in top]
         names, is_function = [], False
@@ -125,6 +130,12 @@ class Source:
         return names, is_function
 
 
+@lru_cache(maxsize=None)
+def read_source(root: Path, file: str) -> Source:
+    """Parses each file only once, although every part has a copy of the lowest files."""
+    return Source(file, (root / file).read_text("utf-8"))
+
+
 def changed(source, names, before, left_out):
     """The text with names changed, texts put before tokens, and without some statements."""
     out, last = [], 0
@@ -156,6 +167,7 @@ class Amalgam:
     def __init__(self, root, lowest, files):
         self.root, self.lowest, self.files, self.sources = root, lowest, sorted(lowest + files, key=lambda file: file == LAST), {}
         self.done, self.system = set(), []
+        self.stem_counts = Counter(Path(file).stem for file in self.files)
         for file in self.files:
             self.read(file)
         self.static_macros = {
@@ -169,9 +181,8 @@ class Amalgam:
     def read(self, file):
         if file in self.sources:
             return
-        text = (self.root / file).read_text("utf-8")
-        self.sources[file] = Source(file, text)
-        for kind, name in INCLUDE.findall(text):
+        self.sources[file] = read_source(self.root, file)
+        for kind, name in INCLUDE.findall(self.sources[file].text):
             if kind == '"':
                 self.read("lib/" + name)
 
@@ -242,7 +253,7 @@ class Amalgam:
                 own.update(names)
         room, stem = Path(file).parent.name, Path(file).stem
         met = {name for name in own if (self.counts[name] > 1 or "_" not in name and name not in self.tags) and not name.startswith("lii_")}
-        is_alone = sum(Path(f).stem == stem for f in self.files) == 1
+        is_alone = self.stem_counts[stem] == 1
         return {name: f"{name}_{stem}" if is_alone and f"{name}_{stem}" not in self.counts else f"{name}_{room}_{stem}" for name in met}
 
     def made_static(self, file):
