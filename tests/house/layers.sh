@@ -152,12 +152,12 @@ calls() # objects, their subfolders from the highest down, their sources: lines 
 {
     (cd "$1" && find . -name '*.o' | sed 's|^\./||' | while read -r object; do
         [ -z "${3:-}" ] || [ -f "$3/${object%o}c" ] || continue      # its source was moved since an earlier build
-        nm "$object" | awk -v o="$object" 'NF == 3 && $2 ~ /[TDBRVW]/ { print "has", $3, o } NF == 2 && $1 == "U" { print "asks", $2, o }'
-    done) | awk -v rooms="$2" '
+        echo "$object"
+    done | xargs -r nm -A -P) | awk -F ':? ' -v rooms="$2" '
         function room(path, part) { return split(path, part, "/") > 1 ? part[1] : "" }
         BEGIN { n = split(rooms, word, " "); for (i = 1; i <= n; i++) level[word[i]] = n - i + 1; level[""] = n + 1 }
-        $1 == "has" { where[$2] = $3 }
-        $1 == "asks" { asks[++m] = $2; by[m] = $3 }
+        $3 ~ /[TDBRVW]/ { where[$2] = $1 }
+        $3 == "U" { asks[++m] = $2; by[m] = $1 }
         END { for (i = 1; i <= m; i++) if (asks[i] in where && where[asks[i]] != "names.o" &&
                   level[room(where[asks[i]])] > level[room(by[i])]) print by[i], asks[i], where[asks[i]] }'
 }
