@@ -7,7 +7,8 @@
 # tools. Status 77 means that the check was skipped.
 #
 # A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
-# checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share.
+# checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share. LINT_CACHE=off checks every file,
+# and is faster than an empty cache.
 # LINT_NODES limits the states that the static analyzer explores for each function (default: 225000). CI lowers it to save time.
 set -eu
 cd "$(dirname "$0")/.."
@@ -22,12 +23,21 @@ clang-analyzer-*,-clang-analyzer-security.insecureAPI.*,\
 cert-con*,cert-err52-cpp,cert-exp42-c,cert-fio38-c,cert-flp*,cert-mem57-cpp,cert-oop57-cpp,cert-pos*,cert-sig30-c,cert-str34-c"
 cache=${LINT_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/lambdainvoke/lint}
 
+run_clang_tidy() # the flags of $file
+{
+    clang-tidy --quiet --warnings-as-errors='*' --checks="$checks" "$file" -- "$@" 2>/dev/null || exit 1
+}
+
 if [ "${1:-}" = --tidy ]; then # a file and its flags; the script calls itself like this, several at a time
     file=$2
     shift 2
     [ -z "${LINT_NODES:-}" ] || set -- "$@" -Xclang -analyzer-config -Xclang "max-nodes=$LINT_NODES"
+    if [ "$cache" = off ]; then
+        run_clang_tidy "$@"
+        exit
+    fi
     sum=$({ echo "$TIDY_VERSION $checks $*"; cat "$file"; clang -E -C "$@" "$file"; } 2>&1 | sed "s|$TIDY_TMP||g" | sha256sum | cut -c 1-64)
-    [ -e "$cache/$sum" ] || clang-tidy --quiet --warnings-as-errors='*' --checks="$checks" "$file" -- "$@" 2>/dev/null || exit 1
+    [ -e "$cache/$sum" ] || run_clang_tidy "$@"
     touch "$cache/$sum"
     exit
 fi
@@ -91,8 +101,10 @@ done
 packages=$(printf '%s\n' $packages | sort -u)
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
-mkdir -p "$cache"
-find "$cache" -type f -mtime +30 -delete
+if [ "$cache" != off ]; then
+    mkdir -p "$cache"
+    find "$cache" -type f -mtime +30 -delete
+fi
 TIDY_VERSION=$(clang-tidy --version | grep -i version) TIDY_TMP=$tmp
 export TIDY_VERSION TIDY_TMP
 count() { echo $#; }
