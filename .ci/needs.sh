@@ -335,7 +335,7 @@ maven_packages() # folder, a list of GROUP:ARTIFACT:VERSION: their jars and thos
 
 launcher_cache() # what `lambdainvoke dev` installs, with its own code; tests have their own Serverless Framework
 {
-    XDG_CACHE_HOME=$(cd "$VENV" && pwd -P)/cache PYTHONPATH=lib/launcher PIP_QUIET=1 npm_config_loglevel=error "$VENV/bin/python" -B -c \
+    XDG_CACHE_HOME=$(cd "$VENV" && pwd -P)/cache PYTHONPATH=lib/launcher PIP_QUIET=1 npm_config_loglevel=error "${PYTHON:-python3}" -B -c \
         'from lambdainvoke_dev.cache import *; Installer(has_consent=True).provide(MINISTACK, BOTO3, ESBUILD, SDK_2, SDK_3)'
 }
 
@@ -506,12 +506,11 @@ python_folder() # a folder for PYTHONPATH, and pip's arguments: tests are skippe
 ci_tools()
 {
     mkdir -p "$VENV"
+    launcher_cache &
     {
         python_packages
-        launcher_cache &
         durable_package
         python_folder libraries $libraries
-        wait
     } &
     python_job=$!
     {
