@@ -7,8 +7,8 @@
 # tools. Status 77 means that the check was skipped.
 #
 # A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
-# checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share. LINT_CACHE=off checks every file,
-# and is faster than an empty cache.
+# checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share. LINT_CACHE=off disables the cache,
+# which is faster than filling an empty one.
 # LINT_NODES limits the states that the static analyzer explores for each function (default: 225000). CI lowers it to save time.
 set -eu
 cd "$(dirname "$0")/.."
@@ -23,7 +23,7 @@ clang-analyzer-*,-clang-analyzer-security.insecureAPI.*,\
 cert-con*,cert-err52-cpp,cert-exp42-c,cert-fio38-c,cert-flp*,cert-mem57-cpp,cert-oop57-cpp,cert-pos*,cert-sig30-c,cert-str34-c"
 cache=${LINT_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/lambdainvoke/lint}
 
-run_clang_tidy() # the flags of $file
+run_clang_tidy() # arguments: the compiler flags for $file
 {
     clang-tidy --quiet --warnings-as-errors='*' --checks="$checks" "$file" -- "$@" 2>/dev/null || exit 1
 }
