@@ -132,7 +132,7 @@ class Source:
 
 @lru_cache(maxsize=None)
 def read_source(root: Path, file: str) -> Source:
-    """Parses each file only once, although every part has a copy of the lowest files."""
+    """Parses each file once. The libraries share the result, so callers must not modify it."""
     return Source(file, (root / file).read_text("utf-8"))
 
 
