@@ -134,6 +134,7 @@ static void connection_free(runtime_connection *c)
     free(c);
 }
 
+/* The loop saves `next`, because clang's analyzer cannot tell that connection_free changes the head of the list. */
 void connections_free(runtimes *all)
 {
     runtime_connection *next;
