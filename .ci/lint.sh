@@ -4,9 +4,9 @@
 #
 # Without arguments, this checks the newer files that files.sh lists, the README and the guides. With `--since COMMIT`, it leaves out the
 # C and C++ files that have not changed and do not themselves include a header whose code has changed. `make lint-deps` installs the
-# tools. Status 77 means that the check was skipped.
+# tools. Status 77 means that the check was skipped. To see the findings in a header, name the header itself.
 #
-# A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
+# A file that passed clang-tidy is not checked again until it, its preprocessed text, its flags or the checks change. The
 # checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share. LINT_CACHE=off disables the cache,
 # which is faster than filling an empty one.
 # LINT_NODES limits the states that the static analyzer explores for each function (default: 225000). CI lowers it to save time.
@@ -84,6 +84,7 @@ fi
 
 c='' plain='' python='' packages='' javascript=''
 for file in "$@"; do
+    [ -f "$file" ] || { echo "$file is not a file; give its path from the project's top folder" >&2; exit 2; }
     case $file in
         *.c | *.cc | *.h) c="$c $file" ;;
         *.py) python="$python $file" ;;
