@@ -622,7 +622,7 @@ static li_status read_control_request(control_request *r, const char *text, size
 static int is_read_only(control_request *r)
 {
     li_error why = LI_ERROR_INIT;
-    li_queue queue;
+    li_queue queue = { 0 };
 
     if (li_private_engine_get_queue(r->engine, &queue, NULL) != LI_OK || !queue.ops->check)
         return 0;
