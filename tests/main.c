@@ -42,6 +42,8 @@ int main(int argc, char **argv)
 
     if (argc == 3 && strcmp(argv[1], "--worker") == 0)
         return run_as_worker(argv[2]);
+    setenv("CK_DEFAULT_TIMEOUT", "60", 0); /* as in run.sh, so that the deadline of support/wait.h comes first */
+    setenv("CK_TIMEOUT_MULTIPLIER", "3", 0);
     runner = srunner_create(NULL);
     for (t = topics; t->name != NULL; t++)
         if (t->suite != NULL && is_wanted(t->name, argc, argv)) {

@@ -1,5 +1,7 @@
 /* kafka_cases.c - the rules of the Kafka connector that only a real broker can show. kafka_cases.sh builds and runs it. Its
  * argument is the name of a case. Without one, it lists them. */
+#define WAIT_SECONDS 200 /* all cases share one broker, and some wait for its timeouts */
+
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>

@@ -21,6 +21,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "support/wait.h"
+
 enum {
     FAKE_WHOLE = 0,
     FAKE_HALF = 1,
@@ -243,7 +245,7 @@ static inline void fake_stop(fake_aws *f)
     shutdown(f->fd, SHUT_RDWR);
     pthread_join(f->thread, NULL);
     close(f->fd);
-    while (atomic_load(&f->n_open) > 0)
+    WAIT_WHILE(atomic_load(&f->n_open) > 0)
         poll(NULL, 0, 1);
     for (i = 0; i < f->n_asked; i++)
         free(f->asked[i]);

@@ -14,9 +14,7 @@
 #include <string.h>
 
 #include "support/kafka_help.h"
-
-/* The test's timeout ends a wait, and Check then names this line. */
-#define WAIT_UNTIL(condition) do { mark_point(); poll(NULL, 0, 20); } while (!(condition))
+#include "support/wait.h"
 
 typedef struct member {
     li_kafka_options options;

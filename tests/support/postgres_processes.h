@@ -1,5 +1,5 @@
 /* postgres_processes.h - engines on real clocks that stand for processes which share a database, and the fixtures of
- * their suites. A test waits for what it expects, so a lack of progress shows as its timeout. */
+ * their suites. */
 #ifndef TESTS_SUPPORT_POSTGRES_PROCESSES_H
 #define TESTS_SUPPORT_POSTGRES_PROCESSES_H
 
@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 
 #include "support/postgres.h"
+#include "support/wait.h"
 
 enum { LOOP, WORKERS, WAYS };
 #define HOUR_MS INT64_C(3600000)
@@ -33,8 +34,13 @@ static process one, two, sender;
 static const char *uri_options = "";
 
 #define OK(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
-#define WAIT_UNTIL(condition) while (!(condition)) usleep(5000)
-#define RUN_UNTIL(p, condition) for (run_due(p); !(condition); run_due(p)) await_work(p)
+#define RUN_UNTIL(p, condition) \
+    do { \
+        run_due(p); \
+        WAIT_LOOP(!(condition), "until " #condition) \
+            if (await_work(p)) \
+                run_due(p); \
+    } while (0)
 
 static inline int32_t task(li_invocation *invocation, void *environment, void *user)
 {
@@ -45,7 +51,8 @@ static inline int32_t task(li_invocation *invocation, void *environment, void *u
     p->runs++;
     if (p->inside)
         p->inside();
-    WAIT_UNTIL(!p->is_held);
+    while (p->is_held)
+        usleep(5000);
     return p->fails ? LI_FAILED : LI_DONE;
 }
 
@@ -111,12 +118,13 @@ static inline void run_due(process *p)
         OK(li_engine_run_until_idle(p->engine, NULL));
 }
 
-static inline void await_work(process *p)
+/* Returns 0 if the descriptor has not become readable. A step must not follow then, as it would hide a lost wake-up. */
+static inline int await_work(process *p)
 {
     if (p->way == LOOP)
-        poll(&(struct pollfd){ li_engine_fd(p->engine), POLLIN, 0 }, 1, -1);
-    else
-        usleep(5000);
+        return poll(&(struct pollfd){ li_engine_fd(p->engine), POLLIN, 0 }, 1, wait_limit_ms()) > 0;
+    usleep(5000);
+    return 1;
 }
 
 static inline li_id send_after(process *p, int64_t delay_ms)

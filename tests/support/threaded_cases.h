@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "support/operation_cases.h"
+#include "support/wait.h"
 
 enum { N_WORKERS = 4, N_SENDERS = 4, N_SENDS = 100, N_RANKED = 50 };
 
@@ -28,13 +29,13 @@ static inline void add_jobs(void *n, const li_job_counts *counts)
 
 static inline void stop_when_empty(void)
 {
-    uint64_t n;
+    uint64_t n = 1;
 
-    do {
+    WAIT_WHILE(n > 0) {
         usleep(2000);
         n = 0;
         DONE(li_jobs_count(w.engine, NULL, add_jobs, &n, &why));
-    } while (n > 0);
+    }
     DONE(li_engine_stop(w.engine, UINT64_MAX, NULL, NULL));
 }
 

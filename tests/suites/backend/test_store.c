@@ -1,5 +1,6 @@
 /* test_store.c - stores of settings: the one in memory, and what an engine does with its store. */
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -169,7 +170,7 @@ static void let_another_run(void)
     int i;
 
     ck_assert_int_eq(pthread_create(&l.other, NULL, other_thread, NULL), 0);
-    while (!atomic_load(&l.has_begun))
+    WAIT_WHILE(!atomic_load(&l.has_begun))
         sched_yield();
     for (i = 0; i < 20 && !atomic_load(&l.is_done); i++)
         nanosleep(&moment, NULL);

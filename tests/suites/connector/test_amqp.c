@@ -13,6 +13,7 @@
 #include "support/compare_records.h"
 #include "support/fake_rabbit.h"
 #include "support/stored.h"
+#include "support/wait.h"
 
 START_TEST(test_esm_130_a_message_has_all_properties_and_null_for_those_that_were_not_sent)
 {
@@ -174,7 +175,7 @@ START_TEST(test_a_failed_login_leaves_the_other_sockets_of_the_process_alone)
     source = source_at(broker.port);
     ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
     ck_assert_int_eq(source->ops->fetch(source->self, NULL, 0, &fetch), LI_OK);
-    while (heard_posts(&h) == 0)
+    WAIT_WHILE(heard_posts(&h) == 0)
         poll(NULL, 0, 1);
     for (int i = 0; i < N_PAIRS; i++)
         ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, pairs[i]), 0);
@@ -333,14 +334,15 @@ END_TEST
 
 static char first_of(const li_source *source, li_fetch *fetch, li_item *item)
 {
-    do {
+    fetch->n = 0;
+    WAIT_WHILE(fetch->n == 0) {
         memset(fetch, 0, sizeof *fetch);
         fetch->size = sizeof *fetch;
         fetch->items = item;
         fetch->max = 1;
         poll(NULL, 0, 1);
         ck_assert_int_eq(source->ops->fetch(source->self, NULL, 0, fetch), LI_OK);
-    } while (fetch->n == 0);
+    }
     return ((const lii_rabbit_message *)item->internal)->event.body.data[0];
 }
 
@@ -438,7 +440,7 @@ static int64_t lag_alone(void)
 
 static void wait_for_lag(int64_t n)
 {
-    while (lag_alone() != n) {
+    WAIT_WHILE(lag_alone() != n) {
         ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
         alone.source->ops->release(alone.source->self, &alone.fetch);
         poll(NULL, 0, 1);
@@ -804,7 +806,7 @@ END_TEST
 static const li_item *fetch_one(li_fetch *fetch, li_item *item)
 {
     *fetch = (li_fetch){ .size = sizeof *fetch, .items = item, .max = 1, .wanted = 2 };
-    while (alone.source->ops->fetch(alone.source->self, NULL, 0, fetch) == LI_OK && fetch->n == 0)
+    WAIT_WHILE(alone.source->ops->fetch(alone.source->self, NULL, 0, fetch) == LI_OK && fetch->n == 0)
         poll(NULL, 0, 1);
     return item;
 }
@@ -914,7 +916,7 @@ START_TEST(test_a_dead_letter_without_a_broker_fails_with_the_reason)
     snprintf(where, sizeof where, "amqp://127.0.0.1:%d", broker.port);
     ck_assert_int_eq(li_part_amqp()->open_consumer(NULL, &c, NULL), LI_OK);
     ck_assert_int_eq(c.destination.ops->put(c.destination.self, &record, keep_status, &status, NULL), LI_OK);
-    while (_i == 0 && atomic_load(&status) == LI_OK)
+    WAIT_WHILE(_i == 0 && atomic_load(&status) == LI_OK)
         poll(NULL, 0, 1);
     c.destination.ops->free(c.destination.self);
     c.source.ops->free(c.source.self);

@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "support/compare_records.h"
 #include "support/fake_aws.h"
+#include "support/wait.h"
 
 #define ORDERS "arn:aws:sqs:us-east-1:000000000000:orders"
 #define MESSAGE(id, body)                                                                                                           \
@@ -666,7 +667,7 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
     ck_assert_uint_eq(n, 2);
     unknown.id = lii_slice("c", 1);
     ck_assert_int_eq(source.ops->start(source.self, &unknown, &from), LI_E_NOT_FOUND); /* which asks for another list */
-    while (atomic_load(&lists) < 2)
+    WAIT_WHILE(atomic_load(&lists) < 2)
         poll(NULL, 0, 1);
     ck_assert_int_eq(lanes[0].id.ptr[0], 'a');
     ck_assert_int_eq(source.ops->lanes(source.self, lanes, 2, &n), LI_OK);

@@ -8,6 +8,7 @@
 #include <lambdainvoke/sources.h>
 
 #include "support/fake_aws.h"
+#include "support/wait.h"
 
 static world w;
 static fake_aws fake;
@@ -66,7 +67,7 @@ static void map(const char *service, const char *arn, int32_t position)
 /* The test's timeout ends the loop if the function is never invoked. */
 static void wait_for_runs(int n)
 {
-    while (n_runs < n) {
+    WAIT_WHILE(n_runs < n) {
         ck_assert_int_eq(li_clock_advance(w.clock, 10 * LI_MS_NS, NULL), LI_OK);
         poll(NULL, 0, 1);
     }

@@ -1,5 +1,7 @@
 /* test_kafka.c - mappings of topics, on librdkafka's own mock cluster: events, commits, positions, and partitions that
  * move. */
+#define WAIT_SECONDS 60 /* a rebalance of the mock cluster waits for its timeouts */
+
 #include <lambdainvoke/kafka.h>
 #include <lambdainvoke/sources.h>
 
@@ -7,6 +9,7 @@
 #include "connector/kafka/kafka.h"
 #include "support/fixture.h"
 #include "support/kafka_help.h"
+#include "support/wait.h"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -206,8 +209,8 @@ START_TEST(test_esm_144_what_is_finished_is_committed_while_the_next_batch_runs)
     f.held = 20;
     map(engine, "held", LI_POSITION_TRIM_HORIZON, 1);
     wait_for(&f.runs, 20);
-    while (committed_of(there.servers, "held", "orders", 0) < 19)
-        ;
+    WAIT_WHILE(committed_of(there.servers, "held", "orders", 0) < 19)
+        continue;
     pthread_mutex_lock(&f.lock);
     ck_assert_int_eq(f.runs, 20);
     f.held = 0;
@@ -239,8 +242,8 @@ START_TEST(test_esm_144_what_is_finished_is_committed_while_a_mapping_that_was_d
     f.held = 20;
     snprintf(disabled, sizeof disabled, "%s", li_mapping_get_uuid(map(engine, "held", LI_POSITION_TRIM_HORIZON, 1)));
     wait_for(&f.runs, 20);
-    while (committed_of(there.servers, "held", "orders", 0) < 19)
-        ;
+    WAIT_WHILE(committed_of(there.servers, "held", "orders", 0) < 19)
+        continue;
     pthread_mutex_lock(&f.lock);
     ck_assert_int_eq(f.runs, 20);
     f.held = 0;
@@ -312,9 +315,9 @@ START_TEST(test_gs_20_esm_293_partitions_move_to_a_new_member_and_nothing_is_los
     map(two, "moving", LI_POSITION_TRIM_HORIZON, 10);
     put(50, 100);
     wait_for(&f.n_seen, 100 * PARTITIONS);
-    while (committed_of(there.servers, "moving", "orders", 0) < 100 ||
+    WAIT_WHILE(committed_of(there.servers, "moving", "orders", 0) < 100 ||
            committed_of(there.servers, "moving", "orders", 3) < 100)
-        ;
+        continue;
     engine_end(two);
     engine_end(one);
 }
@@ -326,8 +329,8 @@ START_TEST(test_esm_143_a_mapping_begins_at_the_end_or_at_a_time_and_then_where_
 
     put(0, 5);
     map(engine, "late", LI_POSITION_LATEST, 10);
-    while (committed_of(there.servers, "late", "orders", 3) < 5) /* its place is kept before there is a record */
-        ;
+    WAIT_WHILE(committed_of(there.servers, "late", "orders", 3) < 5) /* its place is kept before there is a record */
+        continue;
     ck_assert_int_eq(f.runs, 0);
     engine_end(engine);
     put(5, 10);

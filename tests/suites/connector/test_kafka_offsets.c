@@ -1,10 +1,13 @@
 /* test_kafka_offsets.c - where a mapping of a Kafka topic resumes, and what it does when the broker refuses a fetch or
  * a commit. The broker is librdkafka's mock cluster. */
+#define WAIT_SECONDS 60 /* a rebalance of the mock cluster waits for its timeouts */
+
 #include <lambdainvoke/kafka.h>
 #include <lambdainvoke/sources.h>
 
 #include "support/fixture.h"
 #include "support/kafka_help.h"
+#include "support/wait.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -77,7 +80,7 @@ static void consume_all(void)
     spec.batch_size = 100;
     ck_assert_msg(li_mapping_create(engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
     for (partition = 0; partition < PARTITIONS; partition++)
-        while (committed_of(there.servers, "group", "orders", partition) < RECORDS)
+        WAIT_WHILE(committed_of(there.servers, "group", "orders", partition) < RECORDS)
             poll(NULL, 0, 100);
 }
 

@@ -1,5 +1,7 @@
 /* test_kafka_reports.c - what a mapping of a Kafka topic reports, its dead letters and its buffer. The broker is librdkafka's mock
  * cluster. brokers/kafka_cases.c has the cases that need a real one. */
+#define WAIT_SECONDS 60 /* a rebalance of the mock cluster waits for its timeouts */
+
 #include "connector/kafka/kafka.h"
 #include "support/kafka_watch.h"
 

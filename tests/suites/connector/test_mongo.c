@@ -8,6 +8,7 @@
 #include "support/mongo_stage.h"
 #include "support/mongod.h"
 #include "support/same_records.h"
+#include "support/wait.h"
 #include "contract/patient_run.h"
 
 static mongod there;
@@ -135,7 +136,7 @@ static uint64_t next_second_ms(void)
 {
     uint64_t now_ms = (uint64_t)time(NULL) * 1000 + 1000;
 
-    while ((uint64_t)time(NULL) * 1000 < now_ms)
+    WAIT_WHILE((uint64_t)time(NULL) * 1000 < now_ms)
         poll(NULL, 0, 10);
     ck_assert_int_eq(li_clock_advance(w.clock, (now_ms - li_engine_now_ms(w.engine)) * LI_MS_NS, NULL), LI_OK);
     return now_ms;

@@ -6,6 +6,7 @@
 
 #include "support/fixture.h"
 #include "support/place.h"
+#include "support/wait.h"
 
 #include <lambdainvoke/sqlite.h>
 
@@ -755,7 +756,7 @@ START_TEST(test_dur_29_a_turn_that_timed_out_adds_nothing_to_its_execution)
     ck_assert_int_eq(li_function_register(w.engine, &spec, NULL, &err), LI_OK);
     ck_assert_int_eq(li_engine_start(w.engine, 1, &err), LI_OK);
     ck_assert_int_eq(li_durable_start(w.engine, "f", LI_Z, "1", 1, NULL, arn, &err), LI_OK);
-    while (!strstr(read_history(), "InvocationCompleted"))
+    WAIT_WHILE(!strstr(read_history(), "InvocationCompleted"))
         poll(NULL, 0, 1);
     atomic_store(&may_return, 1);
     ck_assert_int_eq(li_engine_stop(w.engine, 20000, NULL, NULL), LI_OK);

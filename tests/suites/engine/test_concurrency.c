@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "support/fixture.h"
+#include "support/wait.h"
 
 static world w;
 static li_error err;
@@ -542,10 +543,8 @@ START_TEST(test_rel_12_events_taken_with_one_that_hangs_go_to_another_worker)
     while (!gate.is_open)
         pthread_cond_wait(&gate.changed, &gate.lock);
     pthread_mutex_unlock(&gate.lock);
-    do {
-        ck_assert_int_eq(li_event_count(engine, &c), LI_OK);
+    WAIT_WHILE(li_event_count(engine, &c) != LI_OK || c.pending + c.leased > 0)
         sched_yield();
-    } while (c.pending + c.leased > 0);
     ck_assert_uint_eq(c.succeeded, 50 + BEHIND);
     ck_assert_uint_eq(c.dropped, 1);
     ck_assert_int_eq(atomic_load(&n_ran), 50 + BEHIND + 1);  /* none ran twice */

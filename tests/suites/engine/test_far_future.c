@@ -5,6 +5,7 @@
 
 #include "base/clock_private.h"
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #define YEAR_MS (UINT64_C(365) * 86400000)
 
@@ -131,12 +132,12 @@ START_TEST(test_workers_sleep_until_an_event_that_is_due_in_years)
     open_engine(counting);
     id = submit_after(delays_ms[_i]);
     ck_assert_int_eq(li_engine_start(engine, WORKERS, NULL), LI_OK);
-    while (atomic_load(&n_waits) == 0)
+    WAIT_WHILE(atomic_load(&n_waits) == 0)
         poll(NULL, 0, 1);
     poll(NULL, 0, QUIET_MS); /* a busy loop would wait thousands of times */
     ck_assert_int_lt(atomic_load(&n_waits), FEW_WAITS);
     submit_after(5);
-    while (atomic_load(&n_runs) == 0)
+    WAIT_WHILE(atomic_load(&n_runs) == 0)
         poll(NULL, 0, 1);
     ck_assert_int_eq(li_event_get(engine, &id, &info, NULL), LI_OK);
     ck_assert_int_eq(info.state, LI_EVENT_WAITING);

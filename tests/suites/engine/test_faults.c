@@ -1,5 +1,6 @@
 /* test_faults.c - faults on demand: plans that an engine follows, and decorators that make backends fail. */
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #include <lambdainvoke/api.h>
 
@@ -937,10 +938,9 @@ START_TEST(test_rel_50_a_threaded_engine_lives_with_waits_that_end_early)
     ck_assert_int_eq(li_engine_start(engine, 2, NULL), LI_OK);
     for (i = 0; i < 50; i++)
         ck_assert_int_eq(li_invoke_event(engine, "echo", LI_Z, "{}", LI_Z, NULL, NULL, NULL), LI_OK);
-    for (;;) {
+    c.succeeded = 0;
+    WAIT_WHILE(c.succeeded != 50) {
         ck_assert_int_eq(li_event_count(engine, &c), LI_OK);
-        if (c.succeeded == 50)
-            break;
         sched_yield();
     }
     ck_assert_int_eq(li_engine_stop(engine, 5000, NULL, NULL), LI_OK);

@@ -4,6 +4,7 @@
 
 #define TIMEOUT_MS 30000
 #include "support/failing.h"
+#include "support/wait.h"
 
 #define OK(call) ck_assert_int_eq((call), LI_OK)
 #define TARGET "test://records"
@@ -821,11 +822,11 @@ START_TEST(test_rel_110_workers_and_a_poll_loop_repeat_an_ack)
     fail_calls("queue.ack", ALWAYS, LI_E_IO);
     for (int i = 0; i < N_JOBS; i++)
         OK(send_plain_job());
-    while (n_runs < N_JOBS || n_warnings == 0)
+    WAIT_WHILE(n_runs < N_JOBS || n_warnings == 0)
         wait_a_moment(n_workers);
     ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_E_IO);
     recover();
-    while (counts().succeeded < N_JOBS || li_engine_check_backends(w.engine, NULL) != LI_OK)
+    WAIT_WHILE(counts().succeeded < N_JOBS || li_engine_check_backends(w.engine, NULL) != LI_OK)
         wait_a_moment(n_workers);
     OK(li_engine_stop(w.engine, 60000, NULL, NULL));
     ck_assert_int_eq(n_runs, N_JOBS);
@@ -839,9 +840,9 @@ START_TEST(test_rel_110_workers_stop_during_an_outage_and_leave_the_job_in_the_q
     open_on_real_clock(2);
     fail_calls("queue.ack", ALWAYS, LI_E_IO);
     OK(send_job());
-    while (n_warnings == 0)
+    WAIT_WHILE(n_warnings == 0)
         wait_a_moment(2);
-    while (li_engine_stop(w.engine, 200, NULL, NULL) == LI_E_TIMEOUT)
+    WAIT_WHILE(li_engine_stop(w.engine, 200, NULL, NULL) == LI_E_TIMEOUT)
         continue;
     ck_assert_uint_eq(real_stats().leased, 1);
     check_state(LI_EVENT_RUNNING);

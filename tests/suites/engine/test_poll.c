@@ -2,6 +2,7 @@
  * in integration/embedding/combinations.py. */
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #include <lambdainvoke/sources.h>
 #include <pthread.h>
@@ -558,7 +559,7 @@ END_TEST
 static uint64_t late_next_due(void *self, uint32_t lane)
 {
     is_looking = 1;
-    while (!li_engine_is_stopping(w.engine))
+    WAIT_WHILE(!li_engine_is_stopping(w.engine))
         sched_yield();
     return real_queue.next_due(self, lane);
 }
@@ -568,7 +569,7 @@ START_TEST(test_a_stop_does_not_wait_for_an_event_that_a_worker_finds_meanwhile)
     use_own_queue(late_next_due);
     OK(li_engine_start(w.engine, 1, NULL));
     send_events("a", 1);
-    while (!is_looking)
+    WAIT_WHILE(!is_looking)
         sched_yield();
     OK(li_engine_stop(w.engine, 10000, NULL, NULL));
     check_counts(1, 0);
@@ -615,7 +616,7 @@ START_TEST(test_blocked_callers_share_events_and_batches_and_a_stop_wakes_them)
         send_events(i % 2 ? "a" : "b", 1);
         OK(li_local_queue_send(queue, "x", 1, NULL, 0, NULL));
     }
-    while (n_done < 2 * N_EVENTS)
+    WAIT_WHILE(n_done < 2 * N_EVENTS)
         sched_yield();
     OK(li_engine_stop(w.engine, WAIT_MS, NULL, NULL));
     for (int i = 0; i < N_CALLERS; i++)
@@ -631,7 +632,7 @@ static void leave_backlog(int n)
 {
     send_events("a", n + 1);
     run_one("a", "a", WAIT_MS);
-    while (li_engine_external(w.engine) == 0)
+    WAIT_WHILE(li_engine_external(w.engine) == 0)
         sched_yield();
 }
 
@@ -675,7 +676,7 @@ START_TEST(test_a_stop_waits_for_a_caller_that_pauses_until_its_thread_ends)
     n_done = 0;
     send_events("a", n_wanted + 1);
     ck_assert_int_eq(pthread_create(&caller, NULL, take_with_pauses, &n_wanted), 0);
-    while (li_engine_external(w.engine) == 0)
+    WAIT_WHILE(li_engine_external(w.engine) == 0)
         sched_yield();
     OK(li_engine_stop(w.engine, 3600000, NULL, NULL));
     pthread_join(caller, NULL);
@@ -717,7 +718,7 @@ START_TEST(test_a_stop_times_out_for_a_caller_that_has_returned_from_a_pause)
     n_done = 0;
     leave_backlog(3);
     ck_assert_int_eq(pthread_create(&stopper, NULL, stop_in_time, &status), 0);
-    while (!li_engine_is_stopping(w.engine))
+    WAIT_WHILE(!li_engine_is_stopping(w.engine))
         sched_yield();
     take_with_pauses(&n_wanted);
     pthread_join(stopper, NULL);
@@ -767,7 +768,7 @@ START_TEST(test_a_cancel_that_races_with_an_event_leaves_nothing_started)
         for (int k = 0; k < i % 8; k++)
             sched_yield();
         n_called += li_next_cancel(w.engine, "a", LI_Z, &t) == LI_E_NOT_FOUND;
-        while (t.n_ended < n_called)
+        WAIT_WHILE(t.n_ended < n_called)
             sched_yield();
         OK(li_function_purge(w.engine, "a", LI_Z, NULL, 0, NULL, NULL));
     }

@@ -1,5 +1,6 @@
 /* test_steps.c - an engine without storage while the wall clock steps: events, schedules, messages and durable waits. */
 #include "support/step_cases.h"
+#include "support/wait.h"
 
 #include <lambdainvoke/durable.h>
 
@@ -64,7 +65,7 @@ START_TEST(test_idle_workers_notice_a_step)
     ck_assert_int_eq(li_engine_start(rig.w.engine, 2, NULL), LI_OK);
     poll(NULL, 0, 100);
     step_clock(DAY_MS);
-    while (rig.n_runs == 0)
+    WAIT_WHILE(rig.n_runs == 0)
         poll(NULL, 0, 10);
     ck_assert_int_eq(li_engine_stop(rig.w.engine, 60000, NULL, NULL), LI_OK);
     ck_assert_int_eq(rig.n_runs, 1);

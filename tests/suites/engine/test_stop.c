@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "support/fixture.h"
+#include "support/wait.h"
 
 static li_engine *engine;
 static _Atomic(li_invocation *) pending;
@@ -22,7 +23,7 @@ static int32_t go_pending(li_invocation *invocation, void *environment, void *us
 
 static void wait_for_start(int n)
 {
-    while (atomic_load(&n_started) < n || !atomic_load(&pending))
+    WAIT_WHILE(atomic_load(&n_started) < n || !atomic_load(&pending))
         poll(NULL, 0, 1);
 }
 
@@ -36,7 +37,7 @@ static void wait_until_stopping(void)
     li_invoke_options dry_run = LI_INVOKE_OPTIONS_INIT;
 
     dry_run.type = LI_DRY_RUN;
-    while (li_invoke(engine, "echo", LI_Z, "1", 1, &dry_run, NULL, NULL) != LI_E_CLOSED)
+    WAIT_WHILE(li_invoke(engine, "echo", LI_Z, "1", 1, &dry_run, NULL, NULL) != LI_E_CLOSED)
         poll(NULL, 0, 1);
 }
 
@@ -176,7 +177,7 @@ START_TEST(test_rel_65_a_draining_engine_accepts_calls_and_runs_its_memory_queue
     complete();
     wait_for_start(2);
     complete();
-    while (li_engine_drain(engine) == LI_E_BUSY)
+    WAIT_WHILE(li_engine_drain(engine) == LI_E_BUSY)
         poll(NULL, 0, 1);
     ck_assert_uint_eq(counts().succeeded, 2);
 }

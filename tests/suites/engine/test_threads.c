@@ -8,6 +8,7 @@
 
 #include "engine/extend.h"
 #include "support/fixture.h"
+#include "support/wait.h"
 
 static li_engine *engine;
 
@@ -830,7 +831,7 @@ static void sleep_past(lii_timer *timer)
 {
     const uint64_t *due_ns = timer->user;
 
-    while (lii_engine_now_ns(engine) < *due_ns + 20 * LI_MS_NS)
+    WAIT_WHILE(lii_engine_now_ns(engine) < *due_ns + 20 * LI_MS_NS)
         usleep(1000);
 }
 
@@ -858,7 +859,7 @@ static void run_until_cancelled(lii_timer *timer)
 {
     lii_timer_set(engine, timer, lii_engine_now_ns(engine) + 3600 * LI_SECOND_NS);
     *(atomic_int *)timer->user = 1;
-    while (li_engine_next_deadline(engine) != LI_NEVER)
+    WAIT_WHILE(li_engine_next_deadline(engine) != LI_NEVER)
         usleep(1000);
 }
 
@@ -876,7 +877,7 @@ START_TEST(test_another_thread_can_cancel_a_running_timer_of_a_driven_engine)
 
     ck_assert_int_eq(lii_timer_set(engine, &timer, 0), LI_OK);
     ck_assert_int_eq(pthread_create(&stepper, NULL, step_once, NULL), 0);
-    while (!is_running)
+    WAIT_WHILE(!is_running)
         usleep(1000);
     lii_timer_cancel(engine, &timer);
     pthread_join(stepper, NULL);

@@ -1,6 +1,7 @@
 /* test_workers.c - C handlers in processes of their own: a crash is an error of the function, and the rest is as in
  * this process. */
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -145,7 +146,7 @@ START_TEST(test_the_invocation_after_an_idle_worker_has_died_succeeds)
 
     ck_assert_int_gt(pid, 1);
     ck_assert_int_eq(kill(pid, SIGKILL), 0);
-    while (kill(pid, 0) == 0)
+    WAIT_WHILE(kill(pid, 0) == 0)
         usleep(1000);
     check_contains(call("{}"), "\"calls\":1,");
 }

@@ -5,10 +5,10 @@
 #include <time.h>
 
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
-/* The suite's timeout ends a wait that is in vain. */
-#define AWAIT(condition) while (!(condition)) nanosleep(&(struct timespec){ .tv_nsec = 2000000 }, NULL)
+#define AWAIT WAIT_UNTIL
 
 enum { KEYS_MOST = 1024 };
 
@@ -157,7 +157,7 @@ START_TEST(test_a_health_check_does_not_cut_a_stop_short)
     ck_assert_int_eq(pthread_create(&thread, NULL, probe, NULL), 0);
     ck_assert_int_eq(li_engine_stop(engine, 0, NULL, NULL), LI_E_TIMEOUT);
     open_gate();
-    while (li_engine_stop(engine, 0, NULL, NULL) != LI_OK)
+    WAIT_WHILE(li_engine_stop(engine, 0, NULL, NULL) != LI_OK)
         sched_yield();
     is_probing = 0;
     pthread_join(thread, NULL);

@@ -3,6 +3,7 @@
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
 #include "support/scarce.h"
+#include "support/wait.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -1235,7 +1236,7 @@ static void create_again(li_engine *engine, const li_mapping_spec *spec, li_mapp
 {
     li_status status;
 
-    while ((status = li_mapping_create(engine, spec, mapping, &err)) == LI_E_FULL)
+    WAIT_WHILE((status = li_mapping_create(engine, spec, mapping, &err)) == LI_E_FULL)
         sched_yield();
     ck_assert_int_eq(status, LI_OK);
 }

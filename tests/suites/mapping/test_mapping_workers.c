@@ -5,10 +5,10 @@
 #include <time.h>
 
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
-/* The suite's timeout ends a wait that is in vain. */
-#define AWAIT(condition) while (!(condition)) nanosleep(&(struct timespec){ .tv_nsec = 1000000 }, NULL)
+#define AWAIT WAIT_UNTIL
 
 enum { PARTITIONS_MOST = 12 };
 

@@ -9,6 +9,7 @@
 #include "support/same_records.h"
 #include "support/scarce.h"
 #include "support/stored.h"
+#include "support/wait.h"
 
 enum { STANDARD, FIFO, STREAM, TOPIC, TABLE, N_KINDS };
 enum { BY_BATCH_FAIL, BY_INVOCATION_FAIL, BY_RETURN, N_WAYS };
@@ -595,7 +596,7 @@ static int32_t overrun_once(li_invocation *invocation, void *environment, void *
     if (!record) /* a busy machine has used up the timeout */
         return LI_FAILED;
     if (atomic_fetch_add(&n_threaded_runs, 1) == 1) {
-        while (!lii_invocation_goes_on(invocation))
+        WAIT_WHILE(!lii_invocation_goes_on(invocation))
             poll(NULL, 0, 1);
         ck_assert_ptr_null(li_batch_next(invocation));
     } else {
@@ -621,7 +622,7 @@ START_TEST(test_a_worker_may_use_its_batch_after_a_timeout_and_the_record_comes_
     put_letters("abc");
     create_mapping();
     ck_assert_int_eq(li_engine_start(w.engine, 2, NULL), LI_OK);
-    while (!(atomic_load(&n_threaded_records) & 4))
+    WAIT_WHILE(!(atomic_load(&n_threaded_records) & 4))
         poll(NULL, 0, 1);
     ck_assert_int_eq(atomic_load(&n_threaded_records), 7);
     ck_assert_int_eq(li_engine_stop(w.engine, 60000, NULL, NULL), LI_OK);

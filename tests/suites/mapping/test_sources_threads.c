@@ -5,6 +5,7 @@
 
 #include "mapping/local/stream.h"
 #include "support/fixture.h"
+#include "support/wait.h"
 
 #include <dirent.h>
 #include <pthread.h>
@@ -211,7 +212,7 @@ static int threads_of_process(void)
 /* The kernel lists a joined thread a little longer. The test's timeout ends the wait. */
 static void wait_for_thread_count(int n)
 {
-    while (threads_of_process() != n)
+    WAIT_WHILE(threads_of_process() != n)
         sched_yield();
 }
 

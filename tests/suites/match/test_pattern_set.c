@@ -8,6 +8,7 @@
 #include "support/pattern_help.h"
 #include "support/count.h"
 #include "support/naive_pattern.h"
+#include "support/wait.h"
 
 static li_pattern_set *new_set(const li_allocator *allocator)
 {
@@ -209,7 +210,7 @@ START_TEST(test_pat_124_many_threads_match_while_one_changes)
     for (i = 0; i < READERS; i++)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, read_on, &c), 0);
     change_on(&c, 6);
-    while (atomic_load(&c.n_events) < 50)
+    WAIT_WHILE(atomic_load(&c.n_events) < 50)
         sched_yield();
     atomic_store(&c.is_done, 1);
     for (i = 0; i < READERS; i++)

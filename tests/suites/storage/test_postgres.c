@@ -14,6 +14,7 @@
 #include "storage/postgres/postgres.h"
 #include "support/contracts.h"
 #include "support/postgres.h"
+#include "support/wait.h"
 
 static pg_server server;
 
@@ -485,7 +486,7 @@ static void wait_for_runs(lending *all, int host, unsigned n)
 {
     unsigned before = atomic_load(&all->runs[host]);
 
-    while (atomic_load(&all->runs[host]) - before < n)
+    WAIT_WHILE(atomic_load(&all->runs[host]) - before < n)
         usleep(1000);
 }
 
@@ -501,7 +502,7 @@ START_TEST(test_inv_305_reserved_concurrency_is_one_number_for_all_hosts)
             _exit(be_host(all, i));
     for (i = 1; i <= HOSTS; i++) /* each has its turn */
         wait_for_runs(all, i, 20);
-    while (atomic_load(&all->running) == 0)
+    WAIT_WHILE(atomic_load(&all->running) == 0)
         continue;
     victim = atomic_load(&all->runner);
     kill(hosts[victim], SIGSTOP); /* so that it is known whether it dies in its handler */

@@ -1,5 +1,6 @@
 /* test_postgres_idle.c - what an idle process asks the database, and what it still finds although it asks little. */
 #include "support/postgres_processes.h"
+#include "support/wait.h"
 
 enum { LANES = 500 };
 
@@ -8,7 +9,7 @@ static void await_beats(int64_t n)
     static const char beats[] = "SELECT beat FROM lambdainvoke.host ORDER BY id DESC LIMIT 1";
     int64_t until = ask_number(beats) + n;
 
-    while (ask_number(beats) < until)
+    WAIT_WHILE(ask_number(beats) < until)
         usleep(50000);
 }
 
@@ -238,11 +239,11 @@ START_TEST(test_a_process_polls_as_soon_as_it_runs_events)
         one.way = WORKERS;
         OK(li_engine_start(one.engine, 1, &why));
     }
-    while (one.runs == 0) {
+    WAIT_WHILE(one.runs == 0) {
         if (_i == STEPS)
             usleep(5000);
         else
-            await_work(&one);
+            ck_assert(await_work(&one));
         run_due(&one);
     }
 }

@@ -5,6 +5,7 @@
 #include <lambdainvoke/postgres.h>
 
 #include "support/postgres.h"
+#include "support/wait.h"
 
 static pg_server server;
 
@@ -157,7 +158,7 @@ START_TEST(test_the_released_flag_still_tells_of_a_change)
     ck_assert_int_eq(li_engine_start(two, 1, NULL), LI_OK);
     ck_assert_int_eq(li_postgres_is_changed(&store), 0);
     ck_assert_int_eq(reserve(one, 5), LI_OK);
-    while (!li_postgres_is_changed(&store))
+    WAIT_WHILE(!li_postgres_is_changed(&store))
         usleep(10000);
     ck_assert_int_eq(li_engine_stop(one, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_stop(two, 10000, NULL, NULL), LI_OK);

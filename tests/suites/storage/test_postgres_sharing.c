@@ -1,6 +1,7 @@
 /* test_postgres_sharing.c - engines on real clocks that share a database, in each way of running: with workers, in a poll
  * loop, and only sending. A test waits for what it expects, so a lack of progress shows as its timeout. */
 #include "support/postgres_processes.h"
+#include "support/wait.h"
 
 /* ---- events */
 
@@ -303,7 +304,7 @@ START_TEST(test_a_schedule_of_a_sender_fires_in_a_running_process)
     spec.function = li_z("task");
     spec.options = li_z("{\"expression\":\"rate(1 minute)\"}");
     OK(li_trigger_put(sender.engine, &spec, NULL, &why));
-    while (one.runs == 0) {
+    WAIT_WHILE(one.runs == 0) {
         skipped_ns += 500000000; /* so that the test need not wait for a minute */
         usleep(5000);
         run_due(&one);

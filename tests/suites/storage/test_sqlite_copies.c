@@ -1,6 +1,7 @@
 /* test_sqlite_copies.c - a file of events and what lies beside it: removed, copied, brought back and mixed up. What
  * comes out are the right events, or a refusal that says what is missing. */
 #include "support/numbered.h"
+#include "support/wait.h"
 
 #include <sched.h>
 #include <sqlite3.h>
@@ -51,7 +52,7 @@ static void turn_log(const li_queue *q)
     uint32_t before = number_of_file(), now;
 
     ck_assert_int_eq(q->ops->drive(q->self, 1), LI_OK);
-    while ((now = number_of_file()) == before || (now & 255) != 0) /* else the time-out of tests says so */
+    WAIT_WHILE((now = number_of_file()) == before || (now & 255) != 0)
         sched_yield();
     ck_assert_int_eq(q->ops->drive(q->self, 0), LI_OK);
 }

@@ -9,6 +9,7 @@
 #include "storage/sqlite/sqlite.h"
 #include "support/long_lane.h"
 #include "support/place.h"
+#include "support/wait.h"
 
 static uint64_t clock_ms;
 static int n_quarantined, n_states, n_hints;
@@ -530,7 +531,7 @@ START_TEST(test_rel_31_the_log_goes_into_the_file_when_nothing_happens)
     }
     ck_assert_int_eq(q.ops->put(q.self, e, N, told, NULL, NULL), LI_OK);
     q.ops->flush(q.self);
-    while (size_of(file_of(1, "")) < N * LEN)    /* else the time-out of tests says so */
+    WAIT_WHILE(size_of(file_of(1, "")) < N * LEN)
         sched_yield();
     close_queue(&q);
     free(payload);

@@ -11,6 +11,7 @@
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
 #include "support/threaded_cases.h"
+#include "support/wait.h"
 
 /* A file is for either a virtual clock or the real one. */
 static void open_sqlite(li_engine_options *options)
@@ -53,7 +54,7 @@ START_TEST(test_an_outbox_row_runs_after_its_keys_job_was_cancelled)
                      NULL, NULL),
         SQLITE_OK);
     sqlite3_close(application);
-    while (strcmp(pages_of("slow", LI_JOB_SCHEDULED, 9), "2 |") != 0) {
+    WAIT_WHILE(strcmp(pages_of("slow", LI_JOB_SCHEDULED, 9), "2 |") != 0) {
         usleep(1000);
         run_due();
     }
@@ -125,7 +126,7 @@ static void start_with_outage(int n_jobs)
     for (int i = 0; i < n_jobs; i++)
         submit("echo", "{}", NULL);
     MUST(li_engine_start(w.engine, 2, &why));
-    while (atomic_load(&n_refused) < n_jobs)
+    WAIT_WHILE(atomic_load(&n_refused) < n_jobs)
         usleep(1000);
 }
 
@@ -141,7 +142,7 @@ START_TEST(test_a_shutdown_during_an_outage_neither_waits_nor_loses_the_record)
     open_in_real_time();
     MUST(li_jobs_register(w.engine, "echo", scripted, &w.script, &why));
     add_ledger();
-    while (ledger.n_received == 0) {
+    WAIT_WHILE(ledger.n_received == 0) {
         MUST(li_engine_run_until_idle(w.engine, NULL));
         usleep(1000);
     }
@@ -156,13 +157,13 @@ START_TEST(test_a_destination_that_blocks_holds_only_one_worker)
     open_in_real_time();
     MUST(li_config_set(w.engine, "delivery.wait_ms", 20, &why));
     start_with_outage(10);
-    while (metrics_of(NULL).succeeded < 10)
+    WAIT_WHILE(metrics_of(NULL).succeeded < 10)
         usleep(1000);
     atomic_store(&is_blocking, 1);
-    while (atomic_load(&n_blocked) == 0)
+    WAIT_WHILE(atomic_load(&n_blocked) == 0)
         usleep(1000);
     id = submit("scripted", "{}", NULL);
-    while (outcome_of(id).state != LI_EVENT_SUCCEEDED)
+    WAIT_WHILE(outcome_of(id).state != LI_EVENT_SUCCEEDED)
         usleep(1000);
     ck_assert_int_eq(atomic_load(&n_blocked), 1);
     atomic_store(&is_blocking, 0);

@@ -1,6 +1,7 @@
 /* test_sqlite_places.c - what is called a file of events and is none; one that may only be read; the thread that writes
  * it. */
 #include "support/numbered.h"
+#include "support/wait.h"
 
 #include <sched.h>
 #include <signal.h>
@@ -274,7 +275,7 @@ START_TEST(test_rel_49_signals_are_the_programs_but_a_crash_is_met_where_it_happ
     memset(&e, 0, sizeof e);
     e.payload = "";
     ck_assert_int_eq(q.ops->put(q.self, &e, 1, note_mask, NULL, NULL), LI_OK);
-    while (!atomic_load(&is_told))
+    WAIT_WHILE(!atomic_load(&is_told))
         sched_yield();
     for (i = 0; i < sizeof open / sizeof open[0]; i++)
         ck_assert_int_eq(sigismember(&blocked, open[i]), 0);

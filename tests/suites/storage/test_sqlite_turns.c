@@ -8,6 +8,7 @@
 #include "engine/extend.h"
 #include "storage/sqlite/sqlite.h"
 #include "support/place.h"
+#include "support/wait.h"
 
 static li_engine *engine;
 static lii_sq *file;
@@ -32,7 +33,7 @@ static int32_t sync_late(void *self, int32_t descriptor)
     (void)self;
     if (atomic_exchange(&is_armed, 0)) {
         ck_assert_int_eq(pthread_create(&writer, NULL, change_setting, NULL), 0);
-        while (atomic_load(&file->idle.ends.n_waiting) == 0)
+        WAIT_WHILE(atomic_load(&file->idle.ends.n_waiting) == 0)
             poll(NULL, 0, 1);
     }
     return li_io_system()->ops->fdatasync(li_io_system()->self, descriptor);
