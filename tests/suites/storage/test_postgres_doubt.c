@@ -12,6 +12,7 @@
 #include <sys/un.h>
 
 #include "support/postgres.h"
+#include "support/wait.h"
 
 #define MARK "is this one here?"
 enum { RELAY_PORT = 5444, PAIRS = 32 };
@@ -19,6 +20,8 @@ enum { RELAY_PORT = 5444, PAIRS = 32 };
 static pg_server server;
 static int door;
 static atomic_int is_armed, n_cut, is_over;
+static atomic_int cuts_marked_response; /* like is_armed, but MARK is in the response instead of the request */
+static pthread_t relay_thread;
 
 /* ---- the relay: each client has a connection to the server, and bytes go both ways */
 
@@ -34,6 +37,11 @@ static struct sockaddr_un address_of(int port)
 static int is_ready(const char *text, ssize_t n)
 {
     return n >= 6 && memcmp(text + n - 6, "Z\0\0\0\5", 5) == 0;
+}
+
+static int has_mark(const char *text, ssize_t n)
+{
+    return n > 0 && memmem(text, (size_t)n, MARK, strlen(MARK));
 }
 
 static ssize_t pass(int from, int to, char *text, size_t size, int is_dropped)
@@ -63,11 +71,15 @@ static void *relay(void *user)
             if (client >= 0 && fds[1 + 2 * i].revents) {
                 len = pass(client, there, text, sizeof text, 0);
                 is_ended = len <= 0;
-                if (len > 0 && memmem(text, (size_t)len, MARK, strlen(MARK)) && atomic_exchange(&is_armed, 0))
+                if (has_mark(text, len) && atomic_exchange(&is_armed, 0))
                     doubted[i] = 1;
             }
             if (there >= 0 && !is_ended && fds[2 + 2 * i].revents) {
-                len = pass(there, client, text, sizeof text, doubted[i]);
+                len = recv(there, text, sizeof text, MSG_PEEK);
+                if (has_mark(text, len) && atomic_exchange(&cuts_marked_response, 0))
+                    doubted[i] = 1;
+                if (len > 0)
+                    len = pass(there, client, text, (size_t)len, doubted[i]);
                 is_ended = len <= 0 || (doubted[i] && is_ready(text, len));
                 n_cut += len > 0 && is_ended;
             }
@@ -88,6 +100,24 @@ static void *relay(void *user)
         if (fds[i].fd >= 0)
             close(fds[i].fd);
     return NULL;
+}
+
+static void start_relay(void)
+{
+    struct sockaddr_un address = address_of(RELAY_PORT);
+
+    unlink(address.sun_path);
+    door = socket(AF_UNIX, SOCK_STREAM, 0);
+    ck_assert_int_eq(bind(door, (struct sockaddr *)&address, sizeof address), 0);
+    ck_assert_int_eq(listen(door, 16), 0);
+    ck_assert_int_eq(pthread_create(&relay_thread, NULL, relay, NULL), 0);
+}
+
+static void stop_relay(void)
+{
+    atomic_store(&is_over, 1);
+    pthread_join(relay_thread, NULL);
+    close(door);
 }
 
 /* ---- */
@@ -182,16 +212,10 @@ START_TEST(test_rel_33_a_commit_whose_answer_was_lost_is_looked_up_and_not_sent_
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     const li_part *part = li_part_postgres();
-    struct sockaddr_un address = address_of(RELAY_PORT);
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
-    pthread_t thread;
     li_id id;
 
-    door = socket(AF_UNIX, SOCK_STREAM, 0);
-    ck_assert_int_eq(bind(door, (struct sockaddr *)&address, sizeof address), 0);
-    ck_assert_int_eq(listen(door, 16), 0);
-    ck_assert_int_eq(pthread_create(&thread, NULL, relay, NULL), 0);
     ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, "&port=5444&schema=doubt"), LI_Z, NULL, &options.queue,
                                &options.store, &err) == LI_OK,
                   "%s", err.text);
@@ -213,9 +237,45 @@ START_TEST(test_rel_33_a_commit_whose_answer_was_lost_is_looked_up_and_not_sent_
     ck_assert_int_eq(count_of("the database has fsync=off"), 1);
     ck_assert_int_eq(li_engine_stop(engine, 1000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
-    atomic_store(&is_over, 1);
-    pthread_join(thread, NULL);
-    close(door);
+}
+END_TEST
+
+static int32_t count_run(li_invocation *invocation, void *environment, void *n_runs)
+{
+    (void)invocation;
+    (void)environment;
+    atomic_fetch_add((atomic_int *)n_runs, 1);
+    return LI_DONE;
+}
+
+/* The row has the lease of a process that is alive, so no other rule would free it. */
+START_TEST(test_the_job_of_a_take_whose_response_was_lost_runs_once)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    const li_part *part = li_part_postgres();
+    const char *uri = pg_uri(&server, "&port=5444&schema=lost_take&ttl=60000");
+    atomic_int n_runs = 0;
+    li_engine *engine;
+
+    ck_assert_int_eq(li_part_open(&part, 1, uri, LI_Z, NULL, &options.queue, &options.store, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
+    spec.name = li_z("task");
+    spec.handler = count_run;
+    spec.user = &n_runs;
+    ck_assert_int_eq(li_function_register(engine, &spec, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_invoke_event(engine, "task", LI_Z, "\"" MARK "\"", LI_Z, NULL, NULL, NULL), LI_OK);
+    atomic_store(&cuts_marked_response, 1);
+    WAIT_WHILE(n_cut == 0)
+        ck_assert_int_eq(li_engine_step(engine, NULL), LI_OK);
+    ck_assert_int_eq(n_runs, 0);
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lost_take.event WHERE lease <> 0"), "1");
+
+    ck_assert_int_eq(li_engine_start(engine, 2, NULL), LI_OK);
+    WAIT_UNTIL(strcmp(pg_ask(&server, "SELECT count(*) FROM lost_take.event"), "0") == 0);
+    ck_assert_int_eq(li_engine_stop(engine, 60000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(n_runs, 1);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
 END_TEST
 
@@ -240,8 +300,10 @@ Suite *suite_postgres_doubt(void)
         return s;
     }
     tcase_add_unchecked_fixture(c, begin, end);
+    tcase_add_checked_fixture(c, start_relay, stop_relay);
     tcase_set_timeout(c, 120);
     tcase_add_test(c, test_rel_33_a_commit_whose_answer_was_lost_is_looked_up_and_not_sent_again);
+    tcase_add_test(c, test_the_job_of_a_take_whose_response_was_lost_runs_once);
     suite_add_tcase(s, c);
     return s;
 }

@@ -4,6 +4,8 @@
  * delays each query as a network would, and waits while the test holds the gate. */
 #include "support/postgres_processes.h"
 
+#include "engine/event/event.h"
+
 enum { THREADS = 32, BACKLOG = 100, LIMIT = 20 };
 enum { CALLBACKS, POLL, MODES };
 
@@ -220,6 +222,43 @@ START_TEST(test_all_threads_go_on_after_a_lost_connection)
 }
 END_TEST
 
+static int waits_for_claim(const char *name)
+{
+    int waits = 0;
+
+    pthread_mutex_lock(&one.engine->lock);
+    for (size_t i = 0; i < one.engine->locked.lanes.n; i++) {
+        const lii_lane *lane = one.engine->locked.lanes.by_number[i];
+
+        if (lane && strcmp(lane->name, name) == 0)
+            waits = lane->claims.is_waiting;
+    }
+    pthread_mutex_unlock(&one.engine->lock);
+    return waits;
+}
+
+/* The function's own lane has claimed the only slot. The alias has no take or invocation whose end would wake it. */
+START_TEST(test_an_alias_goes_on_when_another_lane_releases_its_claim)
+{
+    li_alias_spec alias = LI_ALIAS_SPEC_INIT;
+
+    add_backlog("task", _i, 1);
+    alias.name = li_z("live");
+    alias.function_version = li_z("$LATEST");
+    OK(li_alias_create(one.engine, "task", LI_Z, &alias, NULL, &why));
+    OK(li_function_set_concurrency(one.engine, "task", LI_Z, 1, &why));
+    one.is_held = 0;
+    close_gate();
+    start_threads(_i);
+    WAIT_UNTIL(ask_number("SELECT count(*) " AT_THE_GATE) > 0);
+    OK(li_invoke_event(one.engine, "task:live", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+    WAIT_UNTIL(waits_for_claim("task:live"));
+    PQfinish(gate);
+    WAIT_UNTIL(one.runs == 2);
+    stop_threads();
+}
+END_TEST
+
 /* The takes are slow, so each search from the start is followed by a rest. */
 START_TEST(test_a_job_that_appears_before_a_backlog_runs)
 {
@@ -254,6 +293,7 @@ Suite *suite_postgres_takes(void)
     tcase_add_loop_test(tcase, test_jobs_that_arrive_during_a_pause_go_back, 0, MODES);
     tcase_add_loop_test(tcase, test_all_threads_go_on_after_a_lost_connection, 0, MODES);
     tcase_add_loop_test(tcase, test_a_job_that_appears_before_a_backlog_runs, 0, MODES);
+    tcase_add_loop_test(tcase, test_an_alias_goes_on_when_another_lane_releases_its_claim, 0, MODES);
     suite_add_tcase(suite, tcase);
     return suite;
 }
