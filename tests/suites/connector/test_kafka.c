@@ -316,7 +316,7 @@ START_TEST(test_gs_20_esm_293_partitions_move_to_a_new_member_and_nothing_is_los
     put(50, 100);
     wait_for(&f.n_seen, 100 * PARTITIONS);
     WAIT_WHILE(committed_of(there.servers, "moving", "orders", 0) < 100 ||
-           committed_of(there.servers, "moving", "orders", 3) < 100)
+               committed_of(there.servers, "moving", "orders", 3) < 100)
         continue;
     engine_end(two);
     engine_end(one);
