@@ -146,7 +146,7 @@ li_status lii_sq_byte_order_check(lii_sq *q, sqlite3 *db, li_error *err)
                     "Open or export it on a %s-endian machine", q->path, order, own_byte_order(), order);
 }
 
-static int number_of(sqlite3 *db, const char *pragma, int64_t *out)
+int lii_sq_number_of(sqlite3 *db, const char *pragma, int64_t *out)
 {
     sqlite3_stmt *st;
     int rc = sqlite3_prepare_v2(db, pragma, -1, &st, NULL);
@@ -163,7 +163,7 @@ static li_status migrate(lii_sq *q, sqlite3 *db, li_error *err)
 {
     char pragma[100];
     int64_t version = 0;
-    li_status status = lii_sq_status(number_of(db, "PRAGMA user_version", &version));
+    li_status status = lii_sq_status(lii_sq_number_of(db, "PRAGMA user_version", &version));
     int is_new = version == 0;
 
     if (status != LI_OK)
@@ -398,7 +398,9 @@ static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int ha
         status = read_meta(q, err);
     if (status != LI_OK)
         return status;
-    number_of(q->db.writer, "PRAGMA page_size", &actual);
+    if (q->is_log_jump && lii_sq_lock_is_ahead(q)) /* the log is that of another queue with an equal header */
+        return lii_sq_log_lost(q, &(lii_sq_log){ .is_there = 1 }, err);
+    lii_sq_number_of(q->db.writer, "PRAGMA page_size", &actual);
     q->db.page_bytes = (uint32_t)actual;
     sqlite3_wal_hook(q->db.writer, note_frames, q);
     if (lii_sq_log_open(q, has_log) != SQLITE_OK)

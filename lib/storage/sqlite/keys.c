@@ -95,6 +95,8 @@ void lii_sq_keys_forget(lii_sq *q)
 
     if (!q->db.has_keys || !q->host || atomic_load(&q->is_broken))
         return;
+    if (lii_sq_log_begin(q) != SQLITE_OK) /* the deletion may be the first transaction of a log */
+        return;
     sqlite3_bind_int64(st, 1, (sqlite3_int64)q->host->keys_since(q->host->engine));
     sqlite3_step(st);
     sqlite3_reset(st);           /* what could not be forgotten is forgotten next time */

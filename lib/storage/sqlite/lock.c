@@ -237,6 +237,12 @@ int lii_sq_marks_are_ours(const lii_sq *q)
            memcmp(page_of(q)->store_id, q->store_id, sizeof q->store_id) == 0;
 }
 
+int lii_sq_lock_is_ahead(const lii_sq *q)
+{
+    return lii_sq_lock_is_signed(q) && page_of(q)->opened == q->opened + 1 &&
+           memcmp(page_of(q)->store_id, q->store_id, sizeof q->store_id) == 0;
+}
+
 int lii_sq_lock_is_signed(const lii_sq *q)
 {
     static const uint8_t nobody[16];

@@ -94,6 +94,7 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
     if (out->page_bytes == 1)
         out->page_bytes = 65536;
     out->number = lii_sq_big32(h + 40);
+    memcpy(out->header, h, sizeof out->header);
     return LI_OK;
 }
 
@@ -170,7 +171,7 @@ li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log
     li_status status;
 
     strcpy(q->side + strlen(q->path), "-wal");
-    status = lii_sq_log_scan(&q->io, q->side, file->page_bytes, file->number, &q->allocator, log, &why);
+    status = lii_sq_log_scan(&q->io, q->side, file, &q->allocator, log, &why);
     *kind = lii_sq_log_kind(file->number, log);
     if (status == LI_E_CORRUPT && log->is_there && *kind != LII_SQ_LOG_OWN)
         return LI_OK; /* not this file's damage */
@@ -262,6 +263,7 @@ li_status lii_sq_clear_way(lii_sq *q, const lii_sq_outside *file, int *has_log, 
     if (status != LI_OK)
         return status;
     *has_log = kind == LII_SQ_LOG_OWN;
+    q->is_log_jump = *has_log && lii_sq_log_is_jump(&log);
     q->torn_frames = *has_log ? log.torn : 0;
     if (kind == LII_SQ_LOG_OTHER && log.has_more)
         return put_aside(q, err);

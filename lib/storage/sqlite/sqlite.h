@@ -194,6 +194,7 @@ typedef struct lii_sq_outside {
     uint32_t number;             /* which ties it to its log (tie.c) */
     int is_empty;                /* there is a file of 0 bytes */
     unsigned mode;               /* of that file */
+    unsigned char header[100];   /* SQLite's */
 } lii_sq_outside;
 
 /* Its log, before SQLite reads it (wal.c). */
@@ -203,6 +204,8 @@ typedef struct lii_sq_log {
     int has_more;                /* than numbers: something may have been accepted in it */
     int has_number_of_file;      /* it has been put into that, or was being put */
     uint32_t number;             /* of its first transaction; 0: that has none */
+    uint32_t first_number;       /* the first in any transaction; 0: there is none */
+    int renumbers_file;          /* lii_sq_is_renumbered, for the header that has first_number */
     uint64_t torn;               /* frames at its end that were never committed */
 } lii_sq_log;
 
@@ -219,6 +222,7 @@ typedef struct lii_sq {
     li_sqlite_options options;   /* path, vfs and io are not kept */
     int is_compact;              /* opened for a job queue: the log is short and not filled in advance, and the file shrinks */
     int has_slow_settings;       /* the table setting could not be converted (convert.c) */
+    int is_log_jump;             /* lii_sq_log_is_jump, for the log that this start has found */
     int is_visit;                /* opened by a command, for which other processes wait */
     lii_io io;
     lii_sq_locking locking;
@@ -361,6 +365,7 @@ li_status lii_sq_run(sqlite3 *db, const char *sql);
 void lii_sq_cache(lii_sq *q, int kb);
 li_status lii_sq_file_open(lii_sq *q, const char *vfs, int through_io, li_error *err);
 void lii_sq_file_close(lii_sq *q);
+int lii_sq_number_of(sqlite3 *db, const char *pragma, int64_t *out); /* returns SQLite's status */
 li_status lii_sq_meta_get(sqlite3 *db, const char *key, char *out, size_t out_size); /* "" when it is not there */
 li_status lii_sq_meta_set(sqlite3 *db, const char *key, const char *value, size_t len);
 li_status lii_sq_byte_order_check(lii_sq *q, sqlite3 *db, li_error *err);
@@ -389,7 +394,10 @@ li_status lii_sq_log_lost(const lii_sq *q, const lii_sq_log *log, li_error *err)
 /* Only what is FILE's lies beside it then. */
 li_status lii_sq_clear_way(lii_sq *q, const lii_sq_outside *file, int *has_log, li_error *err);
 
-/* ---- tie.c: the numbers of FILE and log. All but the first with db.lock; SQLite's status */
+/* ---- tie.c: the numbers of FILE and log. Those that take q need db.lock, and return SQLite's status */
+/* Whether a new connection turns the first database header into the second by setting only the number. */
+int lii_sq_is_renumbered(const unsigned char *before, const unsigned char *after);
+int lii_sq_log_is_jump(const lii_sq_log *log);   /* only its header ties it to the file, and no number */
 int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log);
 int lii_sq_log_open(lii_sq *q, int has_log);     /* before anything is written */
 int lii_sq_log_begin(lii_sq *q);                 /* in a transaction; if that fails its caller brings db.number back */
@@ -397,7 +405,7 @@ int lii_sq_log_turn(lii_sq *q, int *is_over);    /* a checkpoint; *is_over: all 
 int lii_sq_log_close(lii_sq *q);                 /* SQLITE_OK: the file is whole when SQLite has closed it */
 
 /* ---- wal.c */
-li_status lii_sq_log_scan(const lii_io *io, const char *path, uint32_t page_bytes, uint32_t number_of_file,
+li_status lii_sq_log_scan(const lii_io *io, const char *path, const lii_sq_outside *file,
                           const li_allocator *allocator, lii_sq_log *log, li_error *err);
 
 /* ---- vfs.c: SQLite over q->io. `below` is SQLite's name of the VFS for all that an io has no method for; NULL: the default one */
@@ -411,6 +419,7 @@ li_status lii_sq_lock(lii_sq *q, li_error *err);
 li_status lii_sq_lock_keep_from_children(lii_sq *q, li_error *err);
 void lii_sq_lock_leave(void *self);      /* in a child of fork */
 void lii_sq_unlock(lii_sq *q);
+int lii_sq_lock_is_ahead(const lii_sq *q);       /* FILE-lock has seen a start that the database lacks */
 int lii_sq_lock_is_signed(const lii_sq *q);   /* by another opening: there was a file */
 void lii_sq_lock_sign(lii_sq *q);
 void lii_sq_lock_forget(lii_sq *q);           /* with the lock: FILE-lock goes if this opening has made it */

@@ -13,8 +13,12 @@
  * The first transaction of a log makes FILE with that log WHOLE. Before the log goes into FILE, FILE is FILLING; when
  * all of it is there FILE is LACKING, and only then does the next log begin. So whatever a copy of FILE caught, alone
  * or with a log, is seen. Programs that change the schema, and SQLite's ways to copy a file, add 1 or begin at 1, and
- * need no log. Files of 0.1 have no number (it is below 256), nor have their logs: SQLite plays them as ever. */
+ * need no log. Files of 0.1 have no number (it is below 256), nor have their logs: SQLite plays them as ever.
+ *
+ * Each start jumps to a random number, so that two copies of a file do not accept each other's logs. A kill can come
+ * after any transaction, so a log must never begin with that jump unless FILE is WHOLE. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/random.h"
 #include "storage/sqlite/sqlite.h"
@@ -36,6 +40,27 @@ static int is_whole(uint32_t number)
     return id_of(number) == 0 || ((number & 255) != LACKING && (number & 255) != FILLING);
 }
 
+/* The offsets are those of https://sqlite.org/fileformat2.html#the_database_header. A connection's first write of that
+ * page adds 1 to the change counter, and replaces the last eight bytes of the header. */
+int lii_sq_is_renumbered(const unsigned char *before, const unsigned char *after)
+{
+    enum { COUNTER = 24, AFTER_COUNTER = 28, NUMBER = 40, AFTER_NUMBER = 44, VERSIONS = 92 };
+
+    if (lii_sq_big32(after + COUNTER) != lii_sq_big32(before + COUNTER) + 1)
+        return 0;
+    return memcmp(before + AFTER_COUNTER, after + AFTER_COUNTER, NUMBER - AFTER_COUNTER) == 0 &&
+           memcmp(before + AFTER_NUMBER, after + AFTER_NUMBER, VERSIONS - AFTER_NUMBER) == 0;
+}
+
+/* Releases 0.2 to 0.7 began a log with the jump if a kill had left that log empty. Such a log has no data, and its
+ * first header directly follows the file's. */
+int lii_sq_log_is_jump(const lii_sq_log *log)
+{
+    if (log->has_more || log->has_number_of_file)
+        return 0;
+    return log->renumbers_file && (log->number & 255) == FILLING;
+}
+
 int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log)
 {
     int is_numbered = id_of(number_of_file) != 0;
@@ -49,29 +74,54 @@ int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log)
         return LII_SQ_LOG_OWN;
     if (id_of(log->number) == 0 && !needs_log)
         return LII_SQ_LOG_OWN;
-    return needs_log ? LII_SQ_LOG_LOST : LII_SQ_LOG_OTHER;
+    if (!needs_log)
+        return LII_SQ_LOG_OTHER;
+    /* Up to release 0.7, a log could begin by deleting old idempotency keys, without a number. */
+    if (id_of(log->first_number) == next_id(number_of_file))
+        return LII_SQ_LOG_OWN;
+    return lii_sq_log_is_jump(log) ? LII_SQ_LOG_OWN : LII_SQ_LOG_LOST;
 }
 
 /* ---- while the file is open. With db.lock; what SQLite says */
 
-static int set(lii_sq *q, const char *format, uint32_t state)
+static int write_number(lii_sq *q, uint32_t number)
+{
+    char sql[40];
+
+    snprintf(sql, sizeof sql, "PRAGMA schema_version = %u", number);
+    return sqlite3_exec(q->db.writer, sql, NULL, NULL, NULL);
+}
+
+static int set(lii_sq *q, uint32_t state)
 {
     uint32_t number = next_id(q->db.number) << 8 | state;
-    char sql[120];
-    int rc;
+    int rc = write_number(q, number);
 
-    snprintf(sql, sizeof sql, format, number);
-    rc = sqlite3_exec(q->db.writer, sql, NULL, NULL, NULL);
     if (rc == SQLITE_OK)
         q->db.number = number;
     return rc;
 }
 
-/* SQLite flushes the log before it copies from it: a number that is to be copied at once need not be flushed before. */
+/* If the next number is a jump, this writes the stored one again. That ties the log to the file, even if it was empty. */
+static int tie_before_jump(lii_sq *q)
+{
+    int64_t stored = 0;
+    int rc = lii_sq_number_of(q->db.writer, "PRAGMA schema_version", &stored);
+
+    if (rc != SQLITE_OK || stored == q->db.number || is_whole((uint32_t)stored))
+        return rc;
+    return write_number(q, (uint32_t)stored);
+}
+
+/* Sets a number just before a checkpoint. It needs no sync, because SQLite syncs the log before it copies from it. */
 static int set_to_copy(lii_sq *q, uint32_t state)
 {
-    int rc = set(q, "PRAGMA synchronous = NORMAL; PRAGMA schema_version = %u", state);
+    int rc = sqlite3_exec(q->db.writer, "PRAGMA synchronous = NORMAL", NULL, NULL, NULL);
 
+    if (rc == SQLITE_OK)
+        rc = tie_before_jump(q);
+    if (rc == SQLITE_OK)
+        rc = set(q, state);
     if (q->options.sync == LI_SYNC_FULL)
         sqlite3_exec(q->db.writer, "PRAGMA synchronous = FULL", NULL, NULL, NULL);
     return rc;
@@ -114,7 +164,7 @@ int lii_sq_log_begin(lii_sq *q)
 {
     if (is_whole(q->db.number))
         return SQLITE_OK;
-    return set(q, "PRAGMA schema_version = %u", WHOLE);
+    return set(q, WHOLE);
 }
 
 /* Nothing may be accepted before the file says that it has a log: who reads it is waited for. */

@@ -100,8 +100,8 @@ static li_status damaged(const char *path, uint64_t frame, li_error *err)
                     "events, run: lambdainvoke queue check FILE, lambdainvoke queue export FILE", path, (unsigned long long)frame);
 }
 
-/* What ties the log to its file (tie.c), from a frame that is good. */
-static void note_number(const wal *w, uint32_t number_of_file, lii_sq_log *log)
+/* Notes the facts of a good frame by which tie.c decides whether the log belongs to the file. */
+static void note_number(const wal *w, const lii_sq_outside *file, lii_sq_log *log)
 {
     enum { NUMBER_AT = 40 };
     uint32_t number = lii_sq_big32(w->frame + FRAME_HEADER + NUMBER_AT);
@@ -112,14 +112,18 @@ static void note_number(const wal *w, uint32_t number_of_file, lii_sq_log *log)
     }
     if (log->is_empty)
         log->number = number;
-    if (number == number_of_file)
+    if (log->first_number == 0) {
+        log->first_number = number;
+        log->renumbers_file = lii_sq_is_renumbered(file->header, w->frame + FRAME_HEADER);
+    }
+    if (number == file->number)
         log->has_number_of_file = 1;
 }
 
 /* A transaction is synced before the next begins, so a crash of the machine can only tear the last one. A bad frame with a
  * commit behind it, and something good behind that, is damage to what was accepted: refused. Bad frames in the last
  * transaction are counted: whether they were torn, or damaged later, nobody can tell. */
-static li_status scan(wal *w, const char *path, uint32_t number_of_file, lii_sq_log *log, li_error *err)
+static li_status scan(wal *w, const char *path, const lii_sq_outside *file, lii_sq_log *log, li_error *err)
 {
     uint64_t number = 0, n_open = 0, first_bad = 0;
     int is_bad = 0, is_over = 0, is_commit, kind;
@@ -132,7 +136,7 @@ static li_status scan(wal *w, const char *path, uint32_t number_of_file, lii_sq_
             first_bad = number;
         }
         if (!is_bad) {
-            note_number(w, number_of_file, log);
+            note_number(w, file, log);
             log->is_empty = log->is_empty && !is_commit;
         }
         is_over = is_over || (is_bad && is_commit);
@@ -160,7 +164,7 @@ static li_status scan_headless(wal *w, const char *path, li_error *err)
     return LI_OK;
 }
 
-li_status lii_sq_log_scan(const lii_io *io, const char *path, uint32_t page_bytes, uint32_t number_of_file,
+li_status lii_sq_log_scan(const lii_io *io, const char *path, const lii_sq_outside *file,
                           const li_allocator *allocator, lii_sq_log *log, li_error *err)
 {
     li_status status = LI_OK;
@@ -175,7 +179,7 @@ li_status lii_sq_log_scan(const lii_io *io, const char *path, uint32_t page_byte
     if (w.fd < 0)
         return w.fd == -ENOENT ? LI_OK
                                : lii_fail(err, lii_io_status(w.fd), LI_DETAIL_SQLITE_FILE, path, LI_Z, "%s: %s", path, strerror(-w.fd));
-    w.page_bytes = page_bytes;
+    w.page_bytes = file->page_bytes;
     header = begin(&w);
     log->is_there = header == HEADER_GOOD || header == HEADER_OTHER;
     if (header == HEADER_OTHER) {
@@ -185,7 +189,7 @@ li_status lii_sq_log_scan(const lii_io *io, const char *path, uint32_t page_byte
     } else if (header != HEADER_NONE) {
         w.frame = lii_alloc(allocator, FRAME_HEADER + w.page_bytes);
         status = !w.frame                ? LI_E_NOMEM
-                 : header == HEADER_GOOD ? scan(&w, path, number_of_file, log, err)
+                 : header == HEADER_GOOD ? scan(&w, path, file, log, err)
                                          : scan_headless(&w, path, err);
         lii_free(allocator, w.frame);
     }
