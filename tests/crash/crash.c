@@ -3,7 +3,10 @@
  *
  * crash HOST MODULE.so ROUNDS [EVENTS]: EVENTS acceptances a round at least, then a kill at a random moment. Exit status 0:
  * each accepted event has come to one terminal state, in one way; attempts only rose; the times of acceptance stayed; and of each
- * event whose function always fails there is a dead letter, in a local queue of the same file. */
+ * event whose function always fails there is a dead letter, in a local queue of the same file.
+ *
+ * Starts are killed too, several in a row and each at a random write: while they create the file, migrate it or recover it. That needs
+ * ptrace. Run this program in the project's root, where it finds the file to migrate. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -13,8 +16,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ptrace.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -154,7 +159,7 @@ static void *client_main(void *user)
 
 /* ---- the host */
 
-static pid_t start_host(void)
+static pid_t spawn_host(int is_traced)
 {
     pid_t pid;
 
@@ -167,11 +172,18 @@ static pid_t start_host(void)
 
         dup2(nowhere, STDOUT_FILENO);
         setenv("LEDGER", path_ledger, 1);
+        if (is_traced && ptrace(PTRACE_TRACEME, 0, NULL, NULL) != 0)
+            die("ptrace");
         execl(host_path, host_path, "--listen", "127.0.0.1:0", "--port-file", path_port, "--data", dir, "--handlers",
               module_path, "--workers", "2", (char *)NULL);
         _exit(127);
     }
     return pid;
+}
+
+static pid_t start_host(void)
+{
+    return spawn_host(0);
 }
 
 /* Until it listens. 0: it ended by itself. */
@@ -203,6 +215,65 @@ static void kill_host(pid_t pid, int signal)
     atomic_store(&port, 0);
     kill(pid, signal);
     waitpid(pid, NULL, 0);
+}
+
+/* ---- kills during a start */
+
+/* Returns the signal that has stopped the traced server. */
+static int await_stop(pid_t pid)
+{
+    int status;
+
+    errno = 0;
+    if (waitpid(pid, &status, 0) != pid || !WIFSTOPPED(status))
+        die("the server did not start");
+    return WSTOPSIG(status);
+}
+
+static int is_about_to_write(pid_t pid)
+{
+    struct __ptrace_syscall_info call;
+
+    if (ptrace(PTRACE_GET_SYSCALL_INFO, pid, sizeof call, &call) < 0)
+        die("ptrace");
+    if (call.op != PTRACE_SYSCALL_INFO_ENTRY || call.entry.nr != SYS_pwrite64)
+        return 0;
+    return call.entry.args[2] > 1; /* single bytes only extend the log's index */
+}
+
+/* Starts the server, and kills it before its nth write, or when it listens. */
+static void kill_at_write(int n)
+{
+    enum { AT_SYSTEM_CALL = SIGTRAP | 0x80 };
+    pid_t pid = spawn_host(1);
+    long signal = 0;
+
+    await_stop(pid);
+    ptrace(PTRACE_SETOPTIONS, pid, NULL, (long)(PTRACE_O_TRACESYSGOOD | PTRACE_O_EXITKILL));
+    while (n > 0 && access(path_port, F_OK) != 0) {
+        ptrace(PTRACE_SYSCALL, pid, NULL, signal);
+        signal = await_stop(pid);
+        if (signal != AT_SYSTEM_CALL)
+            continue;
+        signal = 0;
+        if (is_about_to_write(pid))
+            n--;
+    }
+    kill_host(pid, SIGKILL);
+}
+
+/* Returns the number of kills. Most come early, because a start that follows another has little to recover. */
+static int kill_starts(void)
+{
+    enum { KILLS = 8, FEW_WRITES = 12, MANY_WRITES = 60 };
+    int i;
+
+    for (i = 0; i < KILLS; i++) {
+        int n_writes = i % 4 == 0 ? MANY_WRITES : FEW_WRITES;
+
+        kill_at_write(1 + rand_r(&seed) % n_writes);
+    }
+    return KILLS;
 }
 
 /* ---- the ledger */
@@ -366,7 +437,6 @@ static int report(const book *b, int rounds, int kills)
 static void begin(void)
 {
     const char *tmp = getenv("TMPDIR");
-    int i;
 
     snprintf(dir, sizeof dir, "%.150s/li-crash-XXXXXX", tmp ? tmp : "/tmp");
     if (!mkdtemp(dir))
@@ -374,6 +444,12 @@ static void begin(void)
     snprintf(path_db, sizeof path_db, "%s/lambdainvoke.db", dir);
     snprintf(path_ledger, sizeof path_ledger, "%s/ledger", dir);
     snprintf(path_port, sizeof path_port, "%s/port", dir);
+}
+
+static void start_clients(void)
+{
+    int i;
+
     for (i = 0; i < CLIENTS; i++) {
         clients[i].seed = seed + (unsigned)i + 1;
         pthread_create(&clients[i].thread, NULL, client_main, &clients[i]);
@@ -424,7 +500,7 @@ static void read_letters(book *b)
     count(b);
 }
 
-static void remove_all(void)
+static void remove_files(void)
 {
     static const char *const ends[] = { "", "-wal", "-shm", "-lock" };
     char path[300];
@@ -436,7 +512,47 @@ static void remove_all(void)
     }
     unlink(path_ledger);
     unlink(path_port);
+}
+
+static void remove_all(void)
+{
+    remove_files();
     rmdir(dir);
+}
+
+static void copy_old_file(void)
+{
+    static const char old[] = "tests/data/schema-1.db";
+    char block[4096];
+    FILE *in = fopen(old, "rb");
+    FILE *out = fopen(path_db, "wb");
+    size_t n;
+
+    if (!in || !out)
+        die(in ? path_db : old);
+    while ((n = fread(block, 1, sizeof block, in)) > 0)
+        if (fwrite(block, 1, n, out) != n)
+            die(path_db);
+    fclose(in);
+    if (fclose(out) != 0)
+        die(path_db);
+}
+
+/* The server must start after kills while it creates or migrates its file. Returns the number of kills. */
+static int kill_first_starts(int is_migration)
+{
+    pid_t pid;
+    int kills;
+
+    if (is_migration)
+        copy_old_file();
+    kills = kill_starts();
+    pid = start_host();
+    if (!wait_port(pid))
+        die("the server did not start");
+    kill_host(pid, SIGTERM);
+    remove_files();
+    return kills;
 }
 
 int main(int argc, char **argv)
@@ -455,8 +571,13 @@ int main(int argc, char **argv)
     seed = getenv("SEED") ? (unsigned)strtoul(getenv("SEED"), NULL, 10) : (unsigned)now_ms();
     printf("SEED=%u\n", seed);
     begin();
-    for (i = 0; i < rounds; kills++)
+    for (i = 0; i < rounds; i++)
+        kills += kill_first_starts(i % 2 == 0);
+    start_clients();
+    for (i = 0; i < rounds; kills++) {
         i += live(events);
+        kills += kill_starts();
+    }
     atomic_store(&is_over, 1);
     for (i = 0; i < CLIENTS; i++)
         pthread_join(clients[i].thread, NULL);
