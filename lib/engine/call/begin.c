@@ -157,7 +157,7 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     exchange(c, inv);
     if (lii_call_own_input(inv, payload, len, o, target->qualifier) != LI_OK) {
         give_back(c, inv);
-        atomic_store(&inv->state, LII_INV_IDLE);
+        lii_invocation_move(inv, LII_INV_IDLE);
         lii_env_release(env);
         return lii_no_memory(err, "the payload");
     }

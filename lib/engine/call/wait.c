@@ -237,7 +237,7 @@ static li_status call_and_wait(lii_env *env, const char *payload, size_t len, co
     inv->owner = &w;
     on_worker = env->code->run_on == LI_RUN_WORKER && atomic_load_explicit(&engine->is_threaded, memory_order_relaxed);
     if ((on_worker || caller) && lii_call_own_input(inv, payload, len, o, qualifier) != LI_OK) {
-        atomic_store(&inv->state, LII_INV_IDLE);
+        lii_invocation_move(inv, LII_INV_IDLE);
         lii_env_release(env);
         return lii_no_memory(err, "the payload");
     }

@@ -59,7 +59,7 @@ static inline __attribute__((always_inline)) li_status end_fast(li_invocation *i
     lii_env *env = inv->env;
     li_status status = LI_OK;
 
-    atomic_store_explicit(&inv->state, LII_INV_SETTLED, memory_order_relaxed);
+    lii_invocation_move(inv, LII_INV_SETTLED);
     lii_env_count(env, took_ns, 0);
     if (result)
         status = fill(result, inv, took_ns);

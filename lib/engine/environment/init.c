@@ -222,7 +222,7 @@ static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
     return LI_FAILED;
 }
 
-/* It said PENDING: wait for the rest, if that is not there yet. */
+/* The init has returned LI_PENDING. Returns its result if li_init_complete has come already, and otherwise sets its deadline. */
 static LII_COLD int32_t wait_for_it(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
@@ -232,11 +232,12 @@ static LII_COLD int32_t wait_for_it(li_invocation *inv)
     verdict = inv->init.verdict;
     if (verdict == LI_PENDING) {
         lii_env_leave_locked(inv->env);
-        atomic_store(&inv->state, LII_INV_INITIALISING);
-        if (lii_invocation_watch_locked(inv, inv->init.began_ns + limit_ns(inv)) == LI_OK)
+        if (lii_invocation_watch_locked(inv, inv->init.began_ns + limit_ns(inv)) == LI_OK) {
+            lii_invocation_move(inv, LII_INV_INITIALISING);
             lii_hold_locked(inv);
-        else
+        } else {
             inv->init.verdict = verdict = OVERRAN;
+        }
     }
     pthread_mutex_unlock(&engine->lock);
     return verdict;
@@ -368,7 +369,7 @@ LII_COLD int32_t lii_init_end_locked(li_invocation *inv)
         return LI_PENDING;
     }
     lii_external_end_locked(inv);
-    atomic_store(&inv->state, LII_INV_RUNNING);
+    lii_invocation_move(inv, inv->init.phase == AHEAD ? LII_INV_IDLE : LII_INV_RUNNING);
     pthread_mutex_unlock(&engine->lock);
     verdict = try_again(inv, judge(inv, verdict));
     if (inv->init.phase != AHEAD)

@@ -41,7 +41,7 @@ static LII_COLD void replace_locked(li_invocation *inv)
     inv->deferral = LII_DEFERRAL_GONE;
     inv->deadline.run = deadline_run;
     inv->deadline.user = inv;
-    atomic_store(&inv->state, LII_INV_INITIALISING);
+    lii_invocation_move(inv, LII_INV_INITIALISING);
     lii_deadline_cancel_locked(inv->engine, &inv->deadline);
     lii_hold_locked(inv);
     lii_post_locked(inv);
@@ -110,7 +110,7 @@ static LII_COLD int go_pending(li_invocation *inv)
     } else if (answered == 1) {
         inv->deadline.run = deadline_run;
         inv->deadline.user = inv;
-        atomic_store(&inv->state, LII_INV_COMPLETING);
+        lii_invocation_move(inv, LII_INV_COMPLETING);
         lii_hold_locked(inv);
     } else if (inv->deferral == LII_DEFERRAL_GONE) {
         replace_locked(inv);
@@ -118,7 +118,7 @@ static LII_COLD int go_pending(li_invocation *inv)
         inv->out_of_memory = 1;
         ready = 1;
     } else {
-        atomic_store(&inv->state, LII_INV_PENDING);
+        lii_invocation_move(inv, LII_INV_PENDING);
         if (inv->wants_hold)
             lii_hold_locked(inv);
     }
@@ -142,7 +142,7 @@ static LII_COLD int go_polling(li_invocation *inv)
         pthread_mutex_unlock(&engine->lock);
         return 1;
     }
-    atomic_store(&inv->state, LII_INV_PENDING);
+    lii_invocation_move(inv, LII_INV_PENDING);
     lii_hold_locked(inv);
     lii_poll_hand_over_locked(inv);
     return 0;
@@ -158,7 +158,7 @@ static LII_COLD int go_simulated(li_invocation *inv)
     due = inv->start_ns + (total > inv->code->timeout_ns ? inv->code->timeout_ns : total);
     pthread_mutex_lock(&engine->lock);
     lii_env_leave_locked(inv->env);
-    atomic_store(&inv->state, LII_INV_SIMULATED);
+    lii_invocation_move(inv, LII_INV_SIMULATED);
     ready = lii_invocation_watch_locked(inv, due) != LI_OK;
     pthread_mutex_unlock(&engine->lock);
     return ready;
@@ -364,7 +364,7 @@ void lii_invocation_settle(li_invocation *inv)
     lii_env *env = inv->env;
 
     if (atomic_load_explicit(&inv->state, memory_order_relaxed) != LII_INV_ABANDONED)
-        atomic_store_explicit(&inv->state, LII_INV_SETTLED, memory_order_relaxed);
+        lii_invocation_move(inv, LII_INV_SETTLED);
     lii_answer_make(inv);
     if (inv->wants_tail)
         lii_log_report(inv, &inv->log);
@@ -501,7 +501,7 @@ static LII_COLD void abandon(li_invocation *inv)
 {
     inv->answer_kind = LII_ANSWER_TIMEOUT;
     atomic_store(&inv->is_cancelled, 1);
-    atomic_store(&inv->state, LII_INV_ABANDONED);
+    lii_invocation_move(inv, LII_INV_ABANDONED);
     inv->env->state = LII_ENV_ABANDONED;
     inv->env->is_abandoned = 1;
 }
@@ -613,7 +613,7 @@ static LII_COLD int32_t renew_locked(li_invocation *inv)
 {
     inv->deferral = LII_DEFERRAL_NONE;
     lii_external_end_locked(inv);
-    atomic_store(&inv->state, LII_INV_RUNNING);
+    lii_invocation_move(inv, LII_INV_RUNNING);
     pthread_mutex_unlock(&inv->engine->lock);
     return lii_env_renew(inv);
 }

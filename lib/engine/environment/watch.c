@@ -115,7 +115,7 @@ static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
 
     inv->answer_kind = LII_ANSWER_TIMEOUT;
     atomic_store(&inv->is_cancelled, 1);
-    atomic_store(&inv->state, LII_INV_ABANDONED);
+    lii_invocation_move(inv, LII_INV_ABANDONED);
     inv->env->state = LII_ENV_ABANDONED;
     inv->env->is_abandoned = 1;
     lii_env_leave_locked(inv->env);

@@ -22,7 +22,7 @@ int lii_job_add(li_invocation *inv)
         engine->locked.workers.jobs_last = inv;
         pthread_cond_signal(&engine->work);
     } else {
-        atomic_store(&inv->state, LII_INV_IDLE);
+        lii_invocation_move(inv, LII_INV_IDLE);
     }
     pthread_mutex_unlock(&engine->lock);
     return is_taken;
@@ -47,7 +47,7 @@ void lii_jobs_refuse_locked(li_engine *engine)
         li_invocation *inv = job_pop_locked(engine);
         lii_env *env = inv->env;
 
-        atomic_store(&inv->state, LII_INV_IDLE);
+        lii_invocation_move(inv, LII_INV_IDLE);
         pthread_mutex_unlock(&engine->lock);
         inv->on_settled(inv);
         lii_invocation_drop_response(inv);

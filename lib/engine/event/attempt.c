@@ -395,7 +395,7 @@ static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lea
     inv->trace_in_len = trace.len;
     inv->is_on_worker = atomic_load_explicit(&engine->is_threaded, memory_order_relaxed) != 0;
     if (lend_input(inv, lease, trace) != LI_OK) {
-        atomic_store(&inv->state, LII_INV_IDLE);
+        lii_invocation_move(inv, LII_INV_IDLE);
         lii_env_release(env);
         attempt_system_error(lane, lease);
         return NOT_STARTED;

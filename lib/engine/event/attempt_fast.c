@@ -136,7 +136,7 @@ static void succeed(fast *f, li_invocation *inv, uint64_t took_ns)
     li_engine *engine = f->engine;
     lii_lane *lane = f->lane;
 
-    atomic_store_explicit(&inv->state, LII_INV_SETTLED, memory_order_relaxed);
+    lii_invocation_move(inv, LII_INV_SETTLED);
     lii_env_count(inv->env, took_ns, 0);
     lii_lane_ran(lane, took_ns);
     if (f->n_done == 0)

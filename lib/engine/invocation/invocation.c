@@ -79,8 +79,8 @@ void lii_invocation_free(li_invocation *inv)
         return;
     lii_invocation_unpin(inv);
     lii_invocation_drop_response(inv);
-    if (lii_invocation_is_retained(inv))
-        atomic_store(&inv->state, LII_INV_SETTLED);
+    if (lii_invocation_is_retained(inv) && atomic_load(&inv->state) != LII_INV_SETTLED)
+        lii_invocation_move(inv, LII_INV_SETTLED);
     drop_share(inv, LII_REFS_OWN);       /* those who retain it have it to themselves, and the last of them frees it */
 }
 

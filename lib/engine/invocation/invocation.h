@@ -11,12 +11,13 @@
  *   SETTLED     it is answered
  *   ABANDONED   it timed out, and the handler (or the declared rest of it) still goes on
  *
- * The thread that runs the handler changes the state by itself; everybody else does under engine.lock. `guard` keeps response
- * and log from being written while a time-out reads them. Environments run invocations (environment/run.c); calls and events
+ * Only lii_invocation_move changes the state. Every thread but the handler's holds engine.lock for that. `guard` keeps the response
+ * and the log from being written while a timeout reads them. Environments run invocations (environment/run.c); calls and events
  * are told of the end through `on_settled`. */
 #ifndef LII_ENGINE_INVOCATION_INVOCATION_H
 #define LII_ENGINE_INVOCATION_INVOCATION_H
 
+#include "base/invariant.h"
 #include "engine/base/history.h"
 #include "engine/function/function.h"
 
@@ -169,6 +170,40 @@ struct li_invocation {
     char arn[320];
 };
 
+/* ---- the state */
+
+static inline int lii_invocation_may_move(uint32_t from, uint32_t to)
+{
+    switch (from) {
+    case LII_INV_IDLE:           /* a provisioned environment is initialized before its first invocation */
+        return to == LII_INV_RUNNING || to == LII_INV_INITIALISING;
+    case LII_INV_RUNNING:        /* it becomes idle if it is refused before its handler starts */
+        return to != LII_INV_RUNNING;
+    case LII_INV_INITIALISING:
+        return to == LII_INV_RUNNING || to == LII_INV_IDLE;
+    case LII_INV_PENDING:        /* a deferred invocation may need a new environment */
+        return to == LII_INV_COMPLETING || to == LII_INV_ABANDONED || to == LII_INV_INITIALISING;
+    case LII_INV_COMPLETING:
+        return to == LII_INV_SETTLED || to == LII_INV_SIMULATED;
+    case LII_INV_SIMULATED:
+        return to == LII_INV_SETTLED || to == LII_INV_ABANDONED;
+    case LII_INV_ABANDONED:
+        return to == LII_INV_SETTLED;
+    case LII_INV_SETTLED:
+        return to == LII_INV_RUNNING;
+    default:
+        return 0;
+    }
+}
+
+/* The store can be relaxed, because other threads act on the state only under engine.lock or the guard. li_engine_discard ends
+ * invocations in any state. */
+static inline void lii_invocation_move(li_invocation *inv, uint32_t to)
+{
+    LII_ASSERT(lii_invocation_may_move(atomic_load(&inv->state), to) || inv->engine->is_freeing);
+    atomic_store_explicit(&inv->state, to, memory_order_relaxed);
+}
+
 /* ---- an invocation begins */
 
 /* Make it fresh. Whoever first writes into its buffers clears them. */
@@ -194,7 +229,7 @@ static inline void lii_invocation_prepare(li_invocation *inv, const char *payloa
     inv->delivery = 0;
     inv->deferral = LII_DEFERRAL_NONE;
     inv->attempt = 1;
-    atomic_store_explicit(&inv->state, LII_INV_RUNNING, memory_order_relaxed);
+    lii_invocation_move(inv, LII_INV_RUNNING);
     atomic_store_explicit(&inv->is_cancelled, 0, memory_order_relaxed);
     atomic_store_explicit(&inv->has_answer, 0, memory_order_relaxed);
     inv->on_settled = NULL;
@@ -221,7 +256,7 @@ static inline void lii_invocation_refresh(li_invocation *inv, const char *payloa
     inv->response_len = 0;
     inv->answer_kind = LII_ANSWER_NONE;
     inv->wants_hold = inv->is_stream = inv->has_id_text = inv->has_trace = inv->has_arn = inv->has_attachment = 0;
-    atomic_store_explicit(&inv->state, LII_INV_RUNNING, memory_order_relaxed);
+    lii_invocation_move(inv, LII_INV_RUNNING);
     atomic_store_explicit(&inv->has_answer, 0, memory_order_relaxed);
 }
 

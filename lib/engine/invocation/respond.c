@@ -92,7 +92,7 @@ static li_status answer_begin(li_invocation *inv, int own)
     if (state == LII_INV_RUNNING && atomic_load(&inv->has_answer) == 0) {
         atomic_store(&inv->has_answer, 1);
     } else if (state == LII_INV_PENDING) {
-        atomic_store(&inv->state, LII_INV_COMPLETING);
+        lii_invocation_move(inv, LII_INV_COMPLETING);
         lii_deadline_cancel_locked(engine, &inv->deadline);
         lii_hold_locked(inv);                   /* time waits for the answer that is being written */
     } else if (state == LII_INV_ABANDONED && atomic_load(&inv->has_answer) == 0) {
