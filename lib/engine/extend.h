@@ -209,7 +209,8 @@ typedef struct lii_timer {
     void (*run)(struct lii_timer *timer);
     void *user;
     uint32_t state;     /* the engine's */
-    int16_t is_once;    /* 1: run may free the timer; such a one cannot be cancelled while it runs */
+    int8_t keeps_lock;  /* 1: run is called under engine.lock and unlocks it, so no thread can act between the expiry and run */
+    int8_t is_once;     /* 1: run may free the timer; such a one cannot be cancelled while it runs */
     atomic_short is_passive;   /* 1: it repeats for ever, or waits for someone outside, so li_engine_pending does not count it */
     const char *function;      /* the function of a mapping, for li_engine_pending; NULL for other timers */
     pthread_t runner;   /* the engine's */

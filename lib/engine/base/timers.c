@@ -251,7 +251,7 @@ int lii_timer_withdraw(li_engine *engine, lii_timer *timer)
     return is_set;
 }
 
-/* Runs a timer that has just left this heap, without the lock. One that may free itself is not touched afterwards. */
+/* Runs a timer that has just left this heap, and unlocks the engine meanwhile. A timer that may free itself is not touched afterwards. */
 static void run_locked(li_engine *engine, const lii_heap *heap, lii_timer *timer)
 {
     int stays = heap == &engine->locked.timers.heap && !timer->is_once;
@@ -264,7 +264,8 @@ static void run_locked(li_engine *engine, const lii_heap *heap, lii_timer *timer
     }
     engine->locked.timers.n_running++;
     lii_timers_hand_over_locked(engine);
-    pthread_mutex_unlock(&engine->lock);
+    if (!timer->keeps_lock)
+        pthread_mutex_unlock(&engine->lock);
     lii_frame_push(&frame, engine);
     timer->run(timer);
     lii_frame_pop(&frame);

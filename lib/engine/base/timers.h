@@ -2,7 +2,7 @@
  *
  * Two heaps share one sequence: `timers` for all that is to be done, and `deadlines` for the time-outs of invocations. A driven
  * step serves both in one order. In a threaded engine workers serve the first and the timekeeper the second
- * (environment/workers.c). A timer runs once for each time that it is set, with no lock held. */
+ * (environment/workers.c). A timer runs once for each time that it is set, with no lock held unless it has keeps_lock. */
 #ifndef LII_ENGINE_BASE_TIMERS_H
 #define LII_ENGINE_BASE_TIMERS_H
 

@@ -24,12 +24,8 @@ static LII_COLD void invalid_entrypoint(li_invocation *inv)
     inv->answer_kind = LII_ANSWER_UNHANDLED;
 }
 
-static void deadline_run(lii_timer *timer);
-
 LII_COLD li_status lii_invocation_watch_locked(li_invocation *inv, uint64_t due_ns)
 {
-    inv->deadline.run = deadline_run;
-    inv->deadline.user = inv;
     return lii_deadline_set_locked(inv->engine, &inv->deadline, due_ns);
 }
 
@@ -39,8 +35,6 @@ LII_COLD li_status lii_invocation_watch_locked(li_invocation *inv, uint64_t due_
 static LII_COLD void replace_locked(li_invocation *inv)
 {
     inv->deferral = LII_DEFERRAL_GONE;
-    inv->deadline.run = deadline_run;
-    inv->deadline.user = inv;
     lii_invocation_move(inv, LII_INV_INITIALISING);
     lii_deadline_cancel_locked(inv->engine, &inv->deadline);
     lii_hold_locked(inv);
@@ -64,9 +58,7 @@ int32_t li_invocation_resume(li_invocation *inv, int32_t verdict)
 
     pthread_mutex_lock(&engine->lock);
     state = atomic_load(&inv->state);
-    /* A deadline that has left its heap is about to run. */
-    is_in_time = inv->deferral == LII_DEFERRAL_WAITING &&
-                 (state == LII_INV_RUNNING || (state == LII_INV_PENDING && inv->deadline.node.place != 0));
+    is_in_time = inv->deferral == LII_DEFERRAL_WAITING && (state == LII_INV_RUNNING || state == LII_INV_PENDING);
     if (is_in_time && verdict == LI_DONE) {
         inv->deferral = LII_DEFERRAL_NONE;
         inv->start_ns = lii_now_ns(engine);
@@ -108,8 +100,6 @@ static LII_COLD int go_pending(li_invocation *inv)
     if (answered == 2) {
         ready = 1;
     } else if (answered == 1) {
-        inv->deadline.run = deadline_run;
-        inv->deadline.user = inv;
         lii_invocation_move(inv, LII_INV_COMPLETING);
         lii_hold_locked(inv);
     } else if (inv->deferral == LII_DEFERRAL_GONE) {
@@ -632,12 +622,11 @@ static LII_COLD void go_on_locked(li_invocation *inv)
     lii_invocation_finish(inv);
 }
 
-/* Each of these is entered with the lock and leaves it open. */
-static LII_COLD void deadline_run(lii_timer *timer)
+/* Acts on the state in which the timer has expired, and unlocks the engine. */
+static LII_COLD void deadline_run_locked(lii_timer *timer)
 {
     li_invocation *inv = timer->user;
 
-    pthread_mutex_lock(&inv->engine->lock);
     switch (atomic_load(&inv->state)) {
     case LII_INV_PENDING:
         if (inv->deferral == LII_DEFERRAL_WAITING)
@@ -654,7 +643,8 @@ static LII_COLD void deadline_run(lii_timer *timer)
     case LII_INV_INITIALISING:
         go_on_locked(inv);
         break;
-    default:                     /* LII_INV_COMPLETING */
+    default:
+        LII_ASSERT(atomic_load(&inv->state) == LII_INV_COMPLETING);
         complete_pending_locked(inv);
         break;
     }
@@ -697,6 +687,7 @@ void lii_invocation_attach(li_invocation *inv, lii_env *env)
     env->invocation = inv;
     if (!inv)
         return;
+    inv->deadline = (lii_timer){ .run = deadline_run_locked, .user = inv, .keeps_lock = 1, .is_once = 1 };
     inv->env = env;
     inv->tenant = env->tenant;
     inv->code = env->code;

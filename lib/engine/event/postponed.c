@@ -20,6 +20,7 @@ static void again_run(lii_timer *timer)
         list = inv->next;
         inv->next = NULL;
         if (!inv->is_postponed) {
+            pthread_mutex_lock(&engine->lock);
             inv->deadline.run(&inv->deadline);
             continue;
         }

@@ -13,7 +13,6 @@ li_invocation *lii_invocation_new(li_engine *engine)
     inv->engine = engine;
     atomic_init(&inv->refs, LII_REFS_OWN);
     inv->qualifier = "";
-    inv->deadline.is_once = 1;
     lii_buf_init(&inv->response_buf, &engine->allocator);
     lii_buf_init(&inv->log, &engine->allocator);
     lii_buf_init(&inv->input, &engine->allocator);

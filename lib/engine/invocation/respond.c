@@ -136,13 +136,13 @@ static void answer_post(li_invocation *inv, int own)
         lii_external_end_locked(inv);
         atomic_fetch_add(&engine->external, is_here);    /* the engine is not freed meanwhile */
     }
-    if (!is_here)
-        lii_fd_signal_locked(engine);
-    pthread_mutex_unlock(&engine->lock);         /* from here on it may be freed, unless the rest is done here */
     if (is_here) {
         inv->deadline.run(&inv->deadline);
         atomic_fetch_sub(&engine->external, 1);
+        return;
     }
+    lii_fd_signal_locked(engine);
+    pthread_mutex_unlock(&engine->lock);         /* from here on the invocation may be freed */
 }
 
 /* The first answer after PENDING completes; own: inside the handler, where the last one counts. */
