@@ -183,10 +183,10 @@ static li_status wait_for(li_engine *engine, waiter *w, li_error *err)
     return w->status == LI_OK ? LI_OK : lii_failed(err, w->status);
 }
 
-/* It has run on this thread, or went pending (is_ready 0). */
+/* Gets the result of a handler that has run on this thread. Without is_ready it is pending, and a worker may have ended it already. */
 static li_status call_end(li_invocation *inv, int is_ready, waiter *w, li_invocation *caller, li_error *err)
 {
-    li_engine *engine = inv->engine;
+    li_engine *engine = w->engine;
     li_status status = LI_OK;
     uint64_t took;
 

@@ -126,11 +126,11 @@ void lii_invocation_attach(li_invocation *invocation, lii_env *env); /* for all 
  * comes later, through on_settled. */
 int lii_invocation_run(li_invocation *invocation);
 int lii_invocation_returned(li_invocation *invocation, int32_t verdict); /* the same, from where the handler has returned */
-void lii_turn_left(li_invocation *invocation);            /* after a time-out nobody has it any more: a durable function is told */
 const char *lii_env_log_stream(lii_env *env);             /* by the thread that has the environment */
 void lii_invocation_settle(li_invocation *invocation);    /* make the answer and count it; before on_settled */
 void lii_invocation_finish(li_invocation *invocation);    /* after on_settled: the environment goes back */
 void lii_job_run(li_invocation *invocation);              /* all of these in order */
+void lii_invocation_finish_late(li_invocation *invocation, int keeps_environment); /* an abandoned handler has ended */
 li_status lii_invocation_watch_locked(li_invocation *invocation, uint64_t due_ns); /* its deadline, in whichever state */
 void lii_quarantine_free(li_engine *engine);
 /* Ask the fault plan. 1: the handler is not to be called, and *verdict is what it would have returned. */
@@ -138,6 +138,14 @@ int lii_fault_runs(li_invocation *invocation, int32_t *verdict);
 /* explore.c: inject the faults of the start of an invocation. 1: it is to have a cold start. */
 int lii_explore_invocation(li_invocation *invocation);
 void lii_explore_answered(li_invocation *invocation); /* explore.c: note how an invocation has ended */
+
+/* ---- timeout.c: an invocation times out while its handler goes on */
+
+void lii_timeout_begin_locked(li_invocation *invocation, uint64_t end_ns);
+void lii_timeout_report(li_invocation *invocation); /* settles it, and tells its owner */
+/* These two unlock the engine, and the invocation may be gone afterwards. */
+void lii_timeout_pending_locked(li_invocation *invocation);                  /* the whole timeout of a pending invocation */
+void lii_timeout_returned_locked(li_invocation *invocation, int32_t verdict); /* the handler has returned after the report */
 
 /* ---- workers.c: the threads of a threaded engine */
 

@@ -97,9 +97,9 @@ static LII_COLD int go_pending(li_invocation *inv)
     inv->was_pending = 1;
     lii_env_leave_locked(inv->env);
     answered = atomic_load(&inv->has_answer);
-    if (answered == 2) {
+    if (answered == LII_RESPONSE_GIVEN) {
         ready = 1;
-    } else if (answered == 1) {
+    } else if (answered == LII_RESPONSE_WRITING) {
         lii_invocation_move(inv, LII_INV_COMPLETING);
         lii_hold_locked(inv);
     } else if (inv->deferral == LII_DEFERRAL_GONE) {
@@ -196,7 +196,7 @@ static void read_verdict(li_invocation *inv, int32_t verdict)
 /* The turn of an execution that waits: all has been said. */
 static int is_asleep(const li_invocation *inv)
 {
-    return inv->engine->turns && atomic_load(&inv->has_answer) == 2 && inv->response == inv->engine->turns->asleep;
+    return inv->engine->turns && atomic_load(&inv->has_answer) == LII_RESPONSE_GIVEN && inv->response == inv->engine->turns->asleep;
 }
 
 static int go_on(li_invocation *inv, int32_t verdict);
@@ -240,12 +240,6 @@ uint64_t lii_turns_found(const li_engine *engine, uint64_t *sum)
     if (sum)
         *sum = atomic_load(&engine->turns_sum);
     return atomic_load(&engine->turns_found);
-}
-
-void lii_turn_left(li_invocation *inv)
-{
-    if (inv->header.function_failures == LII_TURNS && inv->engine->turns)
-        inv->engine->turns->left(inv);
 }
 
 /* A durable function begins or goes on with an execution. 1: it need not run for that, *verdict is its answer. */
@@ -388,10 +382,9 @@ static LII_COLD void rest(li_invocation *inv)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* Its environment goes on with another: one that has rested, or a new one. */
-static LII_COLD void leave_environment(lii_env *env)
+/* Makes room for one more resting object. Returns the one that has left, or NULL if there is none to use again. */
+static LII_COLD li_invocation *take_rested(li_engine *engine)
 {
-    li_engine *engine = env->function->engine;
     li_invocation *out = NULL, *fresh = NULL;
 
     pthread_mutex_lock(&engine->lock);
@@ -406,10 +399,17 @@ static LII_COLD void leave_environment(lii_env *env)
         }
     }
     pthread_mutex_unlock(&engine->lock);
-    if (!fresh)
-        fresh = lii_invocation_new(engine);
     lii_invocation_free(out);
-    lii_invocation_attach(fresh, env);
+    return fresh;
+}
+
+/* Gives the environment another invocation object. */
+static LII_COLD void leave_environment(lii_env *env)
+{
+    li_engine *engine = env->function->engine;
+    li_invocation *rested = take_rested(engine);
+
+    lii_invocation_attach(rested ? rested : lii_invocation_new(engine), env);
 }
 
 LII_COLD void lii_quarantine_free(li_engine *engine)
@@ -464,6 +464,33 @@ static LII_COLD void finish_and_tell(li_invocation *inv)
     rest(inv);
 }
 
+LII_COLD void lii_invocation_finish_late(li_invocation *inv, int keeps_environment)
+{
+    li_engine *engine = inv->engine;
+    lii_env *env = inv->env;
+
+    if (inv->header.function_failures == LII_TURNS && engine->turns)
+        engine->turns->left(inv);
+    lii_invocation_drop_response(inv);
+    pthread_mutex_lock(&engine->lock);
+    lii_invocation_move(inv, LII_INV_SETTLED);
+    env->is_abandoned = 0;
+    if (!keeps_environment)
+        lii_env_unlink_locked(env);
+    pthread_mutex_unlock(&engine->lock);
+    if (keeps_environment) {
+        env->last_used_ns = inv->end_ns;
+        leave_environment(env);
+        give_back(env, LII_ANSWER_NONE);
+    } else {
+        env->invocation = NULL;
+        lii_env_retire(env, LI_RETIRE_TIMEOUT);
+        lii_invocation_free(take_rested(engine));
+    }
+    lii_invocation_unpin(inv);
+    rest(inv);
+}
+
 LII_COLD void lii_job_run(li_invocation *inv)
 {
     if (!lii_invocation_run(inv))
@@ -487,72 +514,6 @@ static LII_COLD void settle_and_tell(li_invocation *inv)
         inv->on_settled(inv);
 }
 
-static LII_COLD void abandon(li_invocation *inv)
-{
-    inv->answer_kind = LII_ANSWER_TIMEOUT;
-    atomic_store(&inv->is_cancelled, 1);
-    lii_invocation_move(inv, LII_INV_ABANDONED);
-    inv->env->state = LII_ENV_ABANDONED;
-    inv->env->is_abandoned = 1;
-}
-
-/* On Managed Instances, other invocations run in the same process, so a timeout does not end the environment. */
-static LII_COLD void outlive_timeout(li_invocation *inv)
-{
-    lii_env *env = inv->env;
-
-    pthread_mutex_lock(&inv->engine->lock);
-    env->is_abandoned = 0;
-    pthread_mutex_unlock(&inv->engine->lock);
-    env->last_used_ns = inv->end_ns;
-    leave_environment(env);
-    lii_invocation_free(inv);
-    give_back(env, LII_ANSWER_NONE);
-}
-
-/* Lambda kills the execution environment at a timeout, which frees its concurrency. In a job queue, the caller still runs the job. */
-static int keeps_concurrency(const li_invocation *inv)
-{
-    return inv->lane && inv->polled == LII_POLLED_TAKEN && LII_CONFIG(inv->engine, poll_hold);
-}
-
-/* Reports the timeout. The execution environment is discarded after the late response, or at once if nobody has taken the invocation. */
-static LII_COLD void time_out_pending_locked(li_invocation *inv)
-{
-    li_engine *engine = inv->engine;
-    int is_waiting = inv->polled == LII_POLLED_WAITS, is_over;     /* for li_next: nobody works on it */
-
-    abandon(inv);
-    inv->end_ns = inv->deadline_ns;
-    inv->is_telling = 1;
-    if (!keeps_concurrency(inv))
-        lii_credit_give_locked(inv->function, inv->env);
-    if (is_waiting)
-        lii_poll_forget_locked(inv);
-    lii_external_end_locked(inv);
-    pthread_mutex_unlock(&engine->lock);
-    lii_invocation_pin(inv);
-    if (inv->code->binding == LII_BIND_EXECUTOR && inv->code->handler.executor.cancel) {
-        lii_frame frame;
-
-        lii_frame_push_handler(&frame, inv);             /* what it answers inside is its end, and not late */
-        inv->code->handler.executor.cancel(inv->code->handler.user, inv, inv->env->environment);
-        lii_frame_pop(&frame);
-    }
-    settle_and_tell(inv);
-    pthread_mutex_lock(&engine->lock);
-    inv->is_telling = 0;
-    is_over = is_waiting || atomic_load(&inv->has_answer);    /* the answer came while this was told */
-    pthread_mutex_unlock(&engine->lock);
-    if (!is_over)
-        return;
-    lii_turn_left(inv);
-    if ((inv->code->flags & LI_FUNCTION_MANAGED) && (inv->code->handler.executor.caps & LI_EXECUTOR_MANAGED))
-        outlive_timeout(inv);
-    else
-        lii_env_discard(inv->env, LI_RETIRE_TIMEOUT);
-}
-
 /* The answer came from elsewhere. Its declared duration may still have to pass. */
 static LII_COLD void complete_pending_locked(li_invocation *inv)
 {
@@ -569,33 +530,33 @@ static LII_COLD void complete_pending_locked(li_invocation *inv)
     lii_invocation_finish(inv);
 }
 
-/* The declared duration is over, or as much of it as the time-out allows: then the rest keeps the environment. */
+/* The simulated duration is over, or has reached the timeout. In that case the rest of it keeps the environment busy. */
 static LII_COLD void end_simulated_locked(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    int overruns = inv->simulated_ns > inv->code->timeout_ns;
 
-    inv->end_ns = inv->start_ns + (overruns ? inv->code->timeout_ns : inv->simulated_ns);
-    if (overruns)
-        abandon(inv);
-    pthread_mutex_unlock(&engine->lock);
-    settle_and_tell(inv);
-    if (!overruns) {
+    if (inv->simulated_ns <= inv->code->timeout_ns) {
+        inv->end_ns = inv->start_ns + inv->simulated_ns;
+        pthread_mutex_unlock(&engine->lock);
+        settle_and_tell(inv);
         lii_invocation_finish(inv);
         return;
     }
+    lii_timeout_begin_locked(inv, inv->start_ns + inv->code->timeout_ns);
+    pthread_mutex_unlock(&engine->lock);
+    lii_timeout_report(inv);
     pthread_mutex_lock(&engine->lock);
     lii_invocation_watch_locked(inv, inv->start_ns + inv->simulated_ns);    /* cannot fail: the heap had a place for it a moment ago */
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* What went on after a time-out is over: its late answer is here, or its declared duration has passed. */
+/* The late response has come, which has counted itself, or the simulated duration has passed. */
 static LII_COLD void end_abandoned_locked(li_invocation *inv)
 {
-    inv->function->locked.sums.late_results += !inv->was_pending;
+    if (!inv->was_pending)
+        inv->function->locked.sums.late_results++;
     pthread_mutex_unlock(&inv->engine->lock);
-    lii_turn_left(inv);
-    lii_env_discard(inv->env, LI_RETIRE_TIMEOUT);
+    lii_invocation_finish_late(inv, 0);
 }
 
 /* Retire the environment that never took a deferred invocation, and initialise another. Opens the lock. */
@@ -632,7 +593,7 @@ static LII_COLD void deadline_run_locked(lii_timer *timer)
         if (inv->deferral == LII_DEFERRAL_WAITING)
             give_up_waiting_locked(inv);
         else
-            time_out_pending_locked(inv);
+            lii_timeout_pending_locked(inv);
         break;
     case LII_INV_SIMULATED:
         end_simulated_locked(inv);

@@ -3,7 +3,6 @@
  * A worker says in its own words what it runs and until when; the timekeeper reads them. Who ends the run is settled by one
  * compare and exchange of the state, from running to idle by the worker or to abandoned by the timekeeper. A state carries
  * the number of its run, so that the timekeeper never takes one run for the next. */
-#include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
 
@@ -87,39 +86,21 @@ int lii_watch_end(li_invocation *inv, int goes_on)
 LII_COLD void lii_watch_late(li_invocation *inv, int32_t verdict)
 {
     li_engine *engine = inv->engine;
-    int stays;
 
     pthread_mutex_lock(&engine->lock);
     while (inv->is_telling)
         pthread_cond_wait(&engine->changed, &engine->lock);
     lii_worker_away_locked(lii_self, LII_AWAY_STUCK, 0);
     atomic_fetch_sub(&lii_self->watch.state, ABANDONED - IDLE); /* or its next batch would not be watched */
-    stays = verdict == LI_PENDING && atomic_load(&inv->has_answer) == 0;
-    if (verdict == LI_PENDING)
-        inv->was_pending = 1;
-    else
-        inv->function->locked.sums.late_results++;
-    pthread_mutex_unlock(&engine->lock);
-    if (stays)
-        return;                  /* its completion ends the environment */
-    lii_turn_left(inv);
-    if (verdict != LI_PENDING)
-        lii_journal(engine, LI_STEP_LATE, &inv->id, inv->function->name, inv->attempt, "returned");
-    lii_env_discard(inv->env, LI_RETIRE_TIMEOUT);
+    lii_timeout_returned_locked(inv, verdict);
 }
 
-/* The handler goes on; its environment is its alone, and the caller gets the time-out now. */
+/* Reports the timeout of a handler that still runs, and replaces its worker. Unlocks the engine meanwhile. */
 static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
 {
     li_engine *engine = inv->engine;
 
-    inv->answer_kind = LII_ANSWER_TIMEOUT;
-    atomic_store(&inv->is_cancelled, 1);
-    lii_invocation_move(inv, LII_INV_ABANDONED);
-    inv->env->state = LII_ENV_ABANDONED;
-    inv->env->is_abandoned = 1;
-    lii_env_leave_locked(inv->env);
-    inv->end_ns = inv->deadline_ns;
+    lii_timeout_begin_locked(inv, inv->deadline_ns);
     inv->is_telling = 1;
     lii_watch_batch_end(worker);
     lii_worker_away_locked(worker, LII_AWAY_STUCK, 1);
@@ -127,10 +108,7 @@ static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
     engine->slot_users->stuck_locked(worker);
     pthread_mutex_unlock(&engine->lock);
     engine->slot_users->stuck(worker);
-    lii_invocation_pin(inv);
-    lii_invocation_settle(inv);
-    if (inv->on_settled)
-        inv->on_settled(inv);
+    lii_timeout_report(inv);
     pthread_mutex_lock(&engine->lock);
     inv->is_telling = 0;
     pthread_cond_broadcast(&engine->changed);

@@ -30,6 +30,14 @@ enum { LII_INV_IDLE = 0, LII_INV_RUNNING, LII_INV_PENDING, LII_INV_COMPLETING, L
 /* Whether the environment has still to take an invocation (li_invocation_defer), or never will and is to be replaced. */
 enum { LII_DEFERRAL_NONE = 0, LII_DEFERRAL_WAITING, LII_DEFERRAL_GONE };
 
+/* How far the handler's response has come. */
+enum {
+    LII_RESPONSE_NONE = 0,
+    LII_RESPONSE_WRITING,        /* a thread outside the handler is writing it */
+    LII_RESPONSE_GIVEN,
+    LII_RESPONSE_LATE            /* it came from outside the handler after the timeout, and is counted */
+};
+
 /* What the handler's answer is. */
 enum { LII_ANSWER_NONE = 0, LII_ANSWER_OK, LII_ANSWER_UNHANDLED, LII_ANSWER_HANDLED, LII_ANSWER_EXIT, LII_ANSWER_TIMEOUT };
 
@@ -106,7 +114,7 @@ struct li_invocation {
     atomic_uint state;           /* LII_INV_*; changes under engine.lock except by the running thread */
     atomic_uint refs;            /* LII_REFS_OWN as long as the engine has it, and one for each retain */
     atomic_int is_cancelled;
-    atomic_int has_answer;
+    atomic_int has_answer;       /* LII_RESPONSE_* */
     int32_t exit_status;
     atomic_int guard;            /* response and log, against a time-out while the handler runs */
     int32_t in_handler;
@@ -123,6 +131,7 @@ struct li_invocation {
     lii_lane *lane;              /* of an event */
     int32_t last_path;           /* LII_PATH_*: its last run did nothing but what that way and a handler can */
     int32_t is_telling;          /* engine.lock: the timekeeper tells its time-out; its worker waits for that */
+    int32_t awaits_response;     /* engine.lock: it is abandoned, and only its late response is missing */
     li_queue_pin pin;
     int32_t is_pinned;           /* the queue keeps the bytes of the lease for the handler that overran */
     int32_t condition;           /* of an event that has ended, and the reason when nothing takes it */
@@ -231,7 +240,7 @@ static inline void lii_invocation_prepare(li_invocation *inv, const char *payloa
     inv->attempt = 1;
     lii_invocation_move(inv, LII_INV_RUNNING);
     atomic_store_explicit(&inv->is_cancelled, 0, memory_order_relaxed);
-    atomic_store_explicit(&inv->has_answer, 0, memory_order_relaxed);
+    atomic_store_explicit(&inv->has_answer, LII_RESPONSE_NONE, memory_order_relaxed);
     inv->on_settled = NULL;
     inv->simulated_ns = 0;
     inv->init_ns = 0;
@@ -257,7 +266,7 @@ static inline void lii_invocation_refresh(li_invocation *inv, const char *payloa
     inv->answer_kind = LII_ANSWER_NONE;
     inv->wants_hold = inv->is_stream = inv->has_id_text = inv->has_trace = inv->has_arn = inv->has_attachment = 0;
     lii_invocation_move(inv, LII_INV_RUNNING);
-    atomic_store_explicit(&inv->has_answer, 0, memory_order_relaxed);
+    atomic_store_explicit(&inv->has_answer, LII_RESPONSE_NONE, memory_order_relaxed);
 }
 
 /* Whether the handler is done, in time, with an answer that fits. */

@@ -74,7 +74,7 @@ static int take_failure_locked(li_invocation *inv, lii_buf *out)
     inv->answer_kind = LII_ANSWER_NONE;
     inv->response = NULL;
     inv->response_len = 0;
-    atomic_store(&inv->has_answer, 0);
+    atomic_store(&inv->has_answer, LII_RESPONSE_NONE);
     return 1;
 }
 
@@ -84,7 +84,7 @@ int lii_invocation_take_failure(li_invocation *inv, lii_buf *out)
 {
     int taken;
 
-    if (atomic_load(&inv->has_answer) == 0)
+    if (atomic_load(&inv->has_answer) == LII_RESPONSE_NONE)
         return 0;
     if (lii_current(inv->engine) != inv)
         return -1;

@@ -17,20 +17,20 @@ static LII_COLD int is_own_frame(const li_invocation *inv)
     return 0;
 }
 
-static void count_late_locked(li_invocation *inv)
+/* Counts a discarded response, and unlocks the engine. The invocation may be gone from then on. */
+static LII_COLD void count_late_locked(li_invocation *inv)
 {
-    if (inv->function)
-        inv->function->locked.sums.late_results++;
-    else
-        inv->engine->locked.sums.late_results++;
-}
+    li_engine *engine = inv->engine;
+    li_function *function = inv->function;
+    uint32_t attempt = inv->attempt;
+    li_id id = inv->id;
 
-static void count_late(li_invocation *inv)
-{
-    pthread_mutex_lock(&inv->engine->lock);
-    count_late_locked(inv);
-    pthread_mutex_unlock(&inv->engine->lock);
-    lii_journal(inv->engine, LI_STEP_LATE, &inv->id, inv->function ? inv->function->name : "", inv->attempt, "discarded");
+    if (function)
+        function->locked.sums.late_results++;
+    else
+        engine->locked.sums.late_results++;
+    pthread_mutex_unlock(&engine->lock);
+    lii_journal(engine, LI_STEP_LATE, &id, function ? function->name : "", attempt, "discarded");
 }
 
 void lii_hold_locked(li_invocation *inv)
@@ -72,77 +72,122 @@ void lii_post_locked(li_invocation *inv)
         lii_postpone_locked(inv);
 }
 
-/* May this thread answer now? Inside the handler: yes, until it is abandoned. From elsewhere: the first one only; the
- * time-out is called off until the answer is posted. */
-static li_status answer_begin(li_invocation *inv, int own)
+/* Discards a response that comes after the timeout or after another response, and unlocks the engine. One from inside the handler
+ * is counted when the handler returns (environment/timeout.c). */
+static LII_COLD li_status refuse_response_locked(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    li_function *function = NULL;
-    li_status status = LI_OK;
-    uint32_t state = atomic_load(&inv->state), attempt = 0;
-    int is_late = 0;
-    li_id id;
+    int is_inside = is_own_frame(inv);
+    int is_first = atomic_load(&inv->state) == LII_INV_ABANDONED && atomic_load(&inv->has_answer) == LII_RESPONSE_NONE;
 
-    if (lii_is_shut(engine))
-        return lii_shut(engine, NULL);
-    if (own && state == LII_INV_RUNNING)
-        return LI_OK;
-    pthread_mutex_lock(&engine->lock);
-    state = atomic_load(&inv->state);
-    if (state == LII_INV_RUNNING && atomic_load(&inv->has_answer) == 0) {
-        atomic_store(&inv->has_answer, 1);
-    } else if (state == LII_INV_PENDING) {
-        lii_invocation_move(inv, LII_INV_COMPLETING);
-        lii_deadline_cancel_locked(engine, &inv->deadline);
-        lii_hold_locked(inv);                   /* time waits for the answer that is being written */
-    } else if (state == LII_INV_ABANDONED && atomic_load(&inv->has_answer) == 0) {
-        atomic_store(&inv->has_answer, 1);      /* the environment can go now, or when the handler is back */
-        if (inv->was_pending && !inv->is_telling && lii_deadline_set_locked(engine, &inv->deadline, lii_now_ns(engine)) != LI_OK)
+    if (is_first)
+        atomic_store(&inv->has_answer, is_inside ? LII_RESPONSE_GIVEN : LII_RESPONSE_LATE);
+    if (is_first && inv->awaits_response) {
+        inv->awaits_response = 0;
+        if (lii_deadline_set_locked(engine, &inv->deadline, lii_now_ns(engine)) != LI_OK)
             lii_postpone_locked(inv);
-        status = LI_E_STATE;
-    } else {
-        status = LI_E_STATE;
     }
-    if (status != LI_OK && !is_own_frame(inv)) {    /* a handler that overran is counted when it returns */
-        id = inv->id;
-        function = inv->function;
-        attempt = inv->attempt;
-        is_late = 1;
+    if (is_inside)
+        pthread_mutex_unlock(&engine->lock);
+    else
         count_late_locked(inv);
-    }
-    pthread_mutex_unlock(&engine->lock);            /* from here on the invocation may be gone */
-    if (is_late)
-        lii_journal(engine, LI_STEP_LATE, &id, function ? function->name : "", attempt, "discarded");
-    return status;
+    return LI_E_STATE;
 }
 
-static void answer_post(li_invocation *inv, int own)
+/* The timeout has overtaken a response that was begun in time. */
+static LII_COLD li_status undo_response_locked(li_invocation *inv)
+{
+    if (atomic_load(&inv->has_answer) == LII_RESPONSE_WRITING && !is_own_frame(inv))
+        atomic_store(&inv->has_answer, LII_RESPONSE_NONE);
+    return refuse_response_locked(inv);
+}
+
+/* Outside the handler, only the first response counts. A pending invocation can no longer time out after this. */
+static li_status claim_response(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    int is_here = 0;
+    uint32_t state;
 
-    if (own) {
-        atomic_store_explicit(&inv->has_answer, 2, memory_order_relaxed);
-        return;
-    }
     pthread_mutex_lock(&engine->lock);
-    atomic_store(&inv->has_answer, 2);
-    if (atomic_load(&inv->state) == LII_INV_COMPLETING) {
-        /* a worker's turn: what follows may call a destination, and time-outs must not wait for that */
-        is_here = !inv->lane && !inv->stream && inv->answer_kind != LII_ANSWER_EXIT &&
-                  inv->code->handler.executor.caps & LI_EXECUTOR_TELLS && atomic_load(&engine->is_threaded);
-        if (!is_here)
-            lii_post_locked(inv);
-        lii_external_end_locked(inv);
-        atomic_fetch_add(&engine->external, is_here);    /* the engine is not freed meanwhile */
+    state = atomic_load(&inv->state);
+    if (state == LII_INV_PENDING) {
+        lii_invocation_move(inv, LII_INV_COMPLETING);
+        lii_deadline_cancel_locked(engine, &inv->deadline);
+        lii_hold_locked(inv);                   /* a virtual clock waits for the response */
+    } else if (state != LII_INV_RUNNING || atomic_load(&inv->has_answer) != LII_RESPONSE_NONE) {
+        return refuse_response_locked(inv);
     }
-    if (is_here) {
+    atomic_store(&inv->has_answer, LII_RESPONSE_WRITING);
+    pthread_mutex_unlock(&engine->lock);
+    return LI_OK;
+}
+
+/* Takes the guard, unless the invocation has timed out. The report of the timeout may then be reading the response. */
+static inline int guard_in_time(li_invocation *inv)
+{
+    lii_guard_lock(inv);
+    if (atomic_load_explicit(&inv->state, memory_order_relaxed) != LII_INV_ABANDONED)
+        return 1;
+    lii_guard_unlock(inv);
+    return 0;
+}
+
+/* After LI_OK, the caller has the guard, writes the response, and calls answer_post. */
+static inline li_status answer_begin(li_invocation *inv, int own)
+{
+    if (lii_is_shut(inv->engine))
+        return lii_shut(inv->engine, NULL);
+    if (!own && claim_response(inv) != LI_OK)
+        return LI_E_STATE;
+    if (guard_in_time(inv))
+        return LI_OK;
+    pthread_mutex_lock(&inv->engine->lock);
+    return undo_response_locked(inv);
+}
+
+/* Usually a worker completes the invocation, because that may call a destination. */
+static int completes_here(const li_invocation *inv)
+{
+    int is_plain_call = !inv->lane && !inv->stream && inv->answer_kind != LII_ANSWER_EXIT;
+
+    return is_plain_call && (inv->code->handler.executor.caps & LI_EXECUTOR_TELLS) && atomic_load(&inv->engine->is_threaded);
+}
+
+/* Completes a pending invocation. If its handler has not returned yet, the handler's thread does that. */
+static li_status post_claimed_response(li_invocation *inv, li_status status)
+{
+    li_engine *engine = inv->engine;
+    uint32_t state;
+
+    pthread_mutex_lock(&engine->lock);
+    state = atomic_load(&inv->state);
+    if (state == LII_INV_ABANDONED)
+        return undo_response_locked(inv);
+    atomic_store(&inv->has_answer, LII_RESPONSE_GIVEN);
+    if (state == LII_INV_COMPLETING && completes_here(inv)) {
+        lii_external_end_locked(inv);
+        atomic_fetch_add(&engine->external, 1);  /* the engine is not freed meanwhile */
         inv->deadline.run(&inv->deadline);
         atomic_fetch_sub(&engine->external, 1);
-        return;
+        return status;
+    }
+    if (state == LII_INV_COMPLETING) {
+        lii_post_locked(inv);
+        lii_external_end_locked(inv);
     }
     lii_fd_signal_locked(engine);
     pthread_mutex_unlock(&engine->lock);         /* from here on the invocation may be freed */
+    return status;
+}
+
+/* Releases the guard. Returns status, or LI_E_STATE if the timeout has come meanwhile. */
+static inline li_status answer_post(li_invocation *inv, int own, li_status status)
+{
+    lii_guard_unlock(inv);
+    if (!own)
+        return post_claimed_response(inv, status);
+    atomic_store_explicit(&inv->has_answer, LII_RESPONSE_GIVEN, memory_order_relaxed);
+    return status;
 }
 
 /* The first answer after PENDING completes; own: inside the handler, where the last one counts. */
@@ -154,69 +199,14 @@ static inline int answers_own(const li_invocation *inv)
     return (is_outermost || is_own_frame(inv)) && atomic_load(&inv->state) == LII_INV_RUNNING;
 }
 
-li_status li_invocation_respond(li_invocation *inv, const char *data, size_t len)
-{
-    int own = answers_own(inv);
-    li_status status;
-
-    if (!data && len > 0 && len != LI_Z)
-        return LI_E_INVALID;
-    len = lii_len(data, len);
-    if (inv->is_stream && len > 0) {     /* the last piece */
-        status = li_invocation_stream(inv, data, len);
-        if (status != LI_OK && status != LI_E_TOO_LARGE)
-            return status;
-        len = 0;
-    }
-    status = answer_begin(inv, own);
-    if (status != LI_OK)
-        return status;
-    lii_guard_lock(inv);
-    if (!inv->is_stream) {
-        lii_invocation_drop_given(inv);
-        lii_buf_clear(&inv->response_buf);
-        status = lii_buf_add(&inv->response_buf, data, len);
-        inv->response = !data ? NULL : len > 0 ? inv->response_buf.data : "";
-        inv->response_len = len;
-    }
-    inv->answer_kind = LII_ANSWER_OK;
-    inv->out_of_memory = status != LI_OK;
-    lii_guard_unlock(inv);
-    answer_post(inv, own);
-    return status;
-}
-
-li_status li_invocation_respond_give(li_invocation *inv, char *data, size_t len, void (*release)(void *user, char *data),
-                                     void *user)
-{
-    int own = answers_own(inv);
-    li_status status = data || len == 0 ? answer_begin(inv, own) : LI_E_INVALID;
-
-    if (status != LI_OK) {
-        if (data && release)
-            release(user, data);
-        return status;
-    }
-    lii_guard_lock(inv);
-    lii_invocation_drop_given(inv);
-    inv->given = data;
-    inv->given_release = release;
-    inv->given_user = user;
-    inv->response = data;
-    inv->response_len = lii_len(data, len);
-    inv->answer_kind = LII_ANSWER_OK;
-    lii_guard_unlock(inv);
-    answer_post(inv, own);
-    return LI_OK;
-}
-
-/* For a caller that wants it whole: what is over the limit is not kept, the answer says that it is too large. */
+/* Collects a chunk for a caller that does not stream. Bytes beyond the limit are dropped, and the invocation then fails. */
 static li_status gather(li_invocation *inv, const char *data, size_t len)
 {
     size_t limit = (size_t)LII_CONFIG(inv->engine, sync_response_bytes);
     li_status status = LI_OK;
 
-    lii_guard_lock(inv);
+    if (!guard_in_time(inv))
+        return LI_E_STATE;
     if (!inv->is_stream)
         lii_buf_clear(&inv->response_buf);
     inv->is_stream = 1;
@@ -230,24 +220,78 @@ static li_status gather(li_invocation *inv, const char *data, size_t len)
     return status;
 }
 
-li_status li_invocation_stream(li_invocation *inv, const char *data, size_t len)
+static li_status write_chunk(li_invocation *inv, const char *data, size_t len)
 {
-    uint32_t state;
+    uint32_t state = atomic_load(&inv->state);
+
+    if (lii_is_shut(inv->engine))
+        return lii_shut(inv->engine, NULL);
+    if (state != LII_INV_RUNNING && state != LII_INV_PENDING)
+        return LI_E_STATE;
+    return inv->stream ? lii_stream_chunk(inv, data, len) : gather(inv, data, len);
+}
+
+li_status li_invocation_respond(li_invocation *inv, const char *data, size_t len)
+{
+    int own = answers_own(inv);
     li_status status;
 
     if (!data && len > 0 && len != LI_Z)
         return LI_E_INVALID;
-    if (lii_is_shut(inv->engine))
-        return lii_shut(inv->engine, NULL);
-    state = atomic_load(&inv->state);
-    if (state != LII_INV_RUNNING && state != LII_INV_PENDING)
-        status = LI_E_STATE;
-    else if (inv->stream)
-        status = lii_stream_chunk(inv, data, lii_len(data, len));
-    else
-        status = gather(inv, data, lii_len(data, len));
-    if (status == LI_E_STATE && !is_own_frame(inv))      /* a handler that overran is counted when it returns */
-        count_late(inv);
+    len = lii_len(data, len);
+    if (inv->is_stream && len > 0) {     /* the last chunk; a late one still ends the invocation */
+        status = write_chunk(inv, data, len);
+        if (status != LI_OK && status != LI_E_TOO_LARGE && status != LI_E_STATE)
+            return status;
+        len = 0;
+    }
+    status = answer_begin(inv, own);
+    if (status != LI_OK)
+        return status;
+    if (!inv->is_stream) {
+        lii_invocation_drop_given(inv);
+        lii_buf_clear(&inv->response_buf);
+        status = lii_buf_add(&inv->response_buf, data, len);
+        inv->response = !data ? NULL : len > 0 ? inv->response_buf.data : "";
+        inv->response_len = len;
+    }
+    inv->answer_kind = LII_ANSWER_OK;
+    inv->out_of_memory = status != LI_OK;
+    return answer_post(inv, own, status);
+}
+
+li_status li_invocation_respond_give(li_invocation *inv, char *data, size_t len, void (*release)(void *user, char *data),
+                                     void *user)
+{
+    int own = answers_own(inv);
+    li_status status = data || len == 0 ? answer_begin(inv, own) : LI_E_INVALID;
+
+    if (status != LI_OK) {
+        if (data && release)
+            release(user, data);
+        return status;
+    }
+    lii_invocation_drop_given(inv);
+    inv->given = data;
+    inv->given_release = release;
+    inv->given_user = user;
+    inv->response = data;
+    inv->response_len = lii_len(data, len);
+    inv->answer_kind = LII_ANSWER_OK;
+    return answer_post(inv, own, LI_OK);
+}
+
+li_status li_invocation_stream(li_invocation *inv, const char *data, size_t len)
+{
+    li_status status;
+
+    if (!data && len > 0 && len != LI_Z)
+        return LI_E_INVALID;
+    status = write_chunk(inv, data, lii_len(data, len));
+    if (status == LI_E_STATE && !is_own_frame(inv)) {    /* a handler that overran is counted when it returns */
+        pthread_mutex_lock(&inv->engine->lock);
+        count_late_locked(inv);
+    }
     return status;
 }
 
@@ -258,7 +302,6 @@ static li_status answer_with_document(li_invocation *inv, int32_t kind, const ch
 
     if (status != LI_OK)
         return status;
-    lii_guard_lock(inv);
     if (!inv->lane || !inv->is_stream) {     /* an event that streamed has succeeded (INV-223) */
         lii_invocation_drop_given(inv);
         lii_buf_clear(&inv->response_buf);
@@ -268,9 +311,7 @@ static li_status answer_with_document(li_invocation *inv, int32_t kind, const ch
         inv->answer_kind = kind;
         inv->out_of_memory = status != LI_OK;
     }
-    lii_guard_unlock(inv);
-    answer_post(inv, own);
-    return status;
+    return answer_post(inv, own, status);
 }
 
 li_status li_invocation_fail(li_invocation *inv, const char *error_type, const char *message)
@@ -303,12 +344,9 @@ li_status li_invocation_exit(li_invocation *inv, int32_t exit_status)
 
     if (status != LI_OK)
         return status;
-    lii_guard_lock(inv);
     inv->answer_kind = LII_ANSWER_EXIT;
     inv->exit_status = exit_status;
-    lii_guard_unlock(inv);
-    answer_post(inv, own);
-    return LI_OK;
+    return answer_post(inv, own, LI_OK);
 }
 
 void li_invocation_simulate(li_invocation *inv, uint64_t duration_ns)

@@ -277,23 +277,21 @@ enum { AT_SECOND = 7, AT_ROOT = 16, ROOT_LEN = 40, AT_PARENT = 48, PARENT_LEN = 
 
 /* Root and Sampled of the caller, unknown keys too, and a Parent of this attempt's own (INV-153). Both ids come from the
  * request id, so that all attempts share Root and a seed gives the same text. */
-const char *li_invocation_get_trace(li_invocation *inv)
+static void write_trace(li_invocation *inv)
 {
     li_slice given = lii_slice(inv->trace_in, inv->trace_in_len), root, sampled, pair;
     line l = { inv->trace, sizeof inv->trace, 0 };
     char own[sizeof plain];
     size_t at = 0;
 
-    if (inv->has_trace)
-        return inv->trace;
-    inv->has_trace = 1;
     memcpy(own, plain, sizeof own);
     write_hex(own + AT_SECOND, lii_engine_date_of(inv->engine, inv->engine->open_ms) / 1000, 8);
     lii_id_hex(inv->id.bytes, 12, own + AT_ROOT);
     write_hex(own + AT_PARENT, lii_hash(inv->id.bytes, 16) ^ (inv->attempt * UINT64_C(0x9E3779B97F4A7C15)), PARENT_LEN);
     if (given.len == 0) {
         write_hex(own + AT_LINEAGE, inv->function->lineage, 8);
-        return memcpy(inv->trace, own, sizeof own);
+        memcpy(inv->trace, own, sizeof own);
+        return;
     }
     root = find_pair(given, "Root=");
     sampled = find_pair(given, "Sampled=");
@@ -306,6 +304,16 @@ const char *li_invocation_get_trace(li_invocation *inv)
             add_text(&l, LII_S(";"));
             add_text(&l, pair);
         }
+}
+
+/* The report of a timeout may ask at the same time as the handler. */
+const char *li_invocation_get_trace(li_invocation *inv)
+{
+    lii_guard_lock(inv);
+    if (!inv->has_trace)
+        write_trace(inv);
+    inv->has_trace = 1;
+    lii_guard_unlock(inv);
     return inv->trace;
 }
 
