@@ -158,6 +158,11 @@ typedef struct lii_loan {
     uint32_t attempt;
     int32_t is_of_consumer;  /* it may start during a shutdown, and its handler may set retry_after_ms */
     uint64_t retry_after_ms; /* or LII_RETRY_* */
+    int32_t awaits_handler;  /* after a timeout, the lender waits for the end of the handler */
+    struct {                 /* the engine's, under its lock */
+        li_invocation *invocation;
+        struct lii_timer *timer;
+    } overrun;
 } lii_loan;
 
 /* As li_invoke_begin, with a payload that is not copied. It is not empty, and its buffer is given to the invocation: event has another one,
@@ -177,9 +182,12 @@ void lii_attachment_set(li_invocation *invocation, lii_attachment *attachment);
 /* Moves the error document of li_invocation_fail to out, and returns 1; 0 without one. -1: the result stands, or out is NULL. */
 int lii_invocation_take_failure(li_invocation *invocation, lii_buf *out);
 
-/* Whether the handler of an invocation that has timed out still works: on one of the engine's threads, or as a pending one. */
-typedef enum lii_overrun { LII_OVERRUN_NONE, LII_OVERRUN_THREAD, LII_OVERRUN_PENDING } lii_overrun;
-lii_overrun lii_invocation_overrun(li_engine *engine, const char *function, const li_id *id);
+/* For a loan with awaits_handler, from the call of done on. The loan must stay until is_overrun has returned 0, or it is forgotten.
+ * A pending handler may never respond, so it counts as ended 15 minutes after its timeout, which is Lambda's longest timeout. */
+int lii_loan_is_overrun(li_engine *engine, lii_loan *loan); /* its handler has timed out, and has not ended */
+/* Sets the timer for the handler's end, but for latest_ns at the latest. It may run earlier. Errors: LI_E_NOMEM. */
+li_status lii_loan_await_handler(li_engine *engine, lii_loan *loan, struct lii_timer *timer, uint64_t latest_ns);
+void lii_loan_forget_handler(li_engine *engine, lii_loan *loan);
 
 /* A destination by its target, retained until it is released; NULL and why: there is none, or no more may be made. */
 typedef struct lii_target_entry lii_target_entry;

@@ -121,8 +121,7 @@ typedef struct lii_polled_batch {
     size_t n_done;            /* records of this slot that succeeded */
     size_t n_all_done;        /* records of the whole batch that succeeded */
     uint32_t handler_attempt; /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
-    int32_t is_overrun_logged;
-    uint64_t overrun_ms;         /* since when it waits for its handler, which has timed out; 0: it does not */
+    uint64_t n_overrun_looks;    /* while it waits for a handler that has timed out; 0: it does not */
     char error[LII_ERROR_SHOWN]; /* of the last result, if a record failed */
     lii_blockage blockage;
     lii_batch_loan loan;

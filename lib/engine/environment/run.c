@@ -477,6 +477,7 @@ LII_COLD void lii_invocation_finish_late(li_invocation *inv, int keeps_environme
     env->is_abandoned = 0;
     if (!keeps_environment)
         lii_env_unlink_locked(env);
+    lii_overrun_end_locked(inv);
     pthread_mutex_unlock(&engine->lock);
     if (keeps_environment) {
         env->last_used_ns = inv->end_ns;

@@ -17,6 +17,7 @@ LII_COLD void lii_timeout_begin_locked(li_invocation *inv, uint64_t end_ns)
     inv->env->state = LII_ENV_ABANDONED;
     inv->env->is_abandoned = 1;
     lii_env_leave_locked(inv->env);
+    lii_overrun_begin_locked(inv);
 }
 
 /* Taking the guard waits for a handler that is writing its response or its log. Later writers see the new state. */

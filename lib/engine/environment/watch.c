@@ -115,27 +115,6 @@ static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
     lii_jobs_refuse_locked(engine);
 }
 
-static lii_overrun overrun_locked(const li_function *function, const li_id *id)
-{
-    for (const lii_version *version = &function->latest; version; version = version->next)
-        for (const lii_env *env = version->locked.all; env; env = env->next_all)
-            if (env->is_abandoned && env->invocation && memcmp(&env->invocation->id, id, sizeof *id) == 0)
-                return env->invocation->was_pending ? LII_OVERRUN_PENDING : LII_OVERRUN_THREAD;
-    return LII_OVERRUN_NONE;
-}
-
-LII_COLD lii_overrun lii_invocation_overrun(li_engine *engine, const char *name, const li_id *id)
-{
-    const li_function *function;
-    lii_overrun overrun;
-
-    pthread_mutex_lock(&engine->lock);
-    function = lii_function_lookup_locked(engine, name, strcspn(name, ":"));
-    overrun = function ? overrun_locked(function, id) : LII_OVERRUN_NONE;
-    pthread_mutex_unlock(&engine->lock);
-    return overrun;
-}
-
 void lii_watch_rest(void)
 {
     unsigned long long state = atomic_load_explicit(&lii_self->watch.state, memory_order_relaxed);

@@ -171,6 +171,7 @@ struct li_invocation {
     _Atomic(void *) turn;        /* of engine->turns */
     li_init init;
     lii_loan *loan;              /* guard; NULL: it has none */
+    lii_loan *overrun_loan;      /* engine.lock: its lender waits for the end of the abandoned handler; or NULL */
     lii_attachment *attachment;
     lii_buf event;               /* the payload, if it was built on demand */
     li_invocation *next;         /* jobs, polls, quarantine, postponed */
@@ -320,6 +321,11 @@ void lii_invocation_unpin(li_invocation *invocation);
 void lii_loan_end(li_invocation *invocation);
 void lii_loan_build_event(li_invocation *invocation);
 li_status lii_loan_set_retry(li_invocation *invocation, uint64_t retry_after_ms);
+
+/* ---- overrun.c */
+
+void lii_overrun_begin_locked(li_invocation *invocation);
+void lii_overrun_end_locked(li_invocation *invocation);
 
 /* ---- respond.c */
 

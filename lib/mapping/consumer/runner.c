@@ -9,9 +9,7 @@
 
 enum {
     SLICE_MS = 20,  /* after this, a runner lets the engine's other work go first */
-    TASK_NS = 1000, /* roughly what a task takes besides its handler */
-    LOOK_MS = 100,
-    PENDING_MOST_MS = 900000
+    TASK_NS = 1000 /* roughly what a task takes besides its handler */
 };
 
 /* What a runner's timer does next. */
@@ -29,8 +27,6 @@ struct lii_runner {
     lii_batch_loan loan;
     atomic_int n_awaited; /* the call's return and its result. The thread that brings the later one goes on */
     int is_repeated;      /* the explorer delivers the task a second time */
-    li_id id;             /* of a failed invocation */
-    uint64_t overrun_ms;
 };
 
 static void run(lii_timer *timer);
@@ -94,15 +90,13 @@ static void set_overrun(lii_runner *r, const lii_partition *partition)
 }
 
 /* A handler that has timed out cannot be ended, and would overwrite the work of its retry or of its key's next record. */
-static void note_overrun(lii_runner *r, const li_id *id)
+static void note_overrun(lii_runner *r)
 {
     li_mapping *m = mapping_of(r);
     li_slice name = r->item->sequence.len > 0 ? r->item->sequence : r->item->identifier;
 
-    if (!m->registry->is_real_time || lii_invocation_overrun(m->engine, m->name, id) == LII_OVERRUN_NONE)
+    if (!lii_loan_is_overrun(m->engine, &r->loan.records.base))
         return;
-    r->id = *id;
-    r->overrun_ms = lii_engine_steady_ms(m->engine);
     set_overrun(r, r->loan.partition);
     lii_incident_report(m, LII_INCIDENT_WARNING, 1,
                         ": record %.*s of %s has timed out, and it and its key wait until the handler returns",
@@ -117,7 +111,7 @@ static void note_result(lii_runner *r, li_status status, const li_invoke_result 
     if (status == LI_OK) {
         task->result.duration_ns = result->duration_ns;
         if (result->function_error != LI_FUNCTION_ERROR_NONE)
-            note_overrun(r, &result->request_id);
+            note_overrun(r);
         status = r->loan.status;
     }
     task->result.retry_after_ms = r->loan.records.base.retry_after_ms;
@@ -167,6 +161,7 @@ static int invoke(lii_runner *r)
 
     r->item = lii_task_item(task);
     lii_lend(&r->loan, lii_partition_of(task->partition), task->attempts + 1, 0);
+    r->loan.records.base.awaits_handler = m->registry->is_real_time && !r->is_repeated;
     options.flags = LI_INVOKE_TRUSTED;
     if (r->item->trace.len > 0)
         options.trace = r->item->trace;
@@ -179,15 +174,16 @@ static int invoke(lii_runner *r)
     return atomic_fetch_sub(&r->n_awaited, 1) == 1;
 }
 
-/* A pending handler may never respond after its timeout, so it gets only as long as Lambda's longest timeout. */
+/* If memory runs out for the timer, the record goes on without waiting. */
 static int handler_has_ended(lii_runner *r)
 {
-    const li_mapping *m = mapping_of(r);
-    int is_waited_for = lii_engine_steady_ms(m->engine) < r->overrun_ms + PENDING_MOST_MS &&
-                        lii_invocation_overrun(m->engine, m->name, &r->id) != LII_OVERRUN_NONE;
+    li_engine *engine = mapping_of(r)->engine;
+    lii_loan *loan = &r->loan.records.base;
 
-    if (is_waited_for && go_on_after(r, STEP_CONCLUDE, LOOK_MS))
+    r->step = STEP_CONCLUDE;
+    if (lii_loan_is_overrun(engine, loan) && lii_loan_await_handler(engine, loan, &r->timer, LI_NEVER) == LI_OK)
         return 0;
+    lii_loan_forget_handler(engine, loan);
     set_overrun(r, NULL);
     return 1;
 }
@@ -398,6 +394,7 @@ void lii_runners_free(lii_consumer *c)
         lii_runner *r = c->runners;
 
         c->runners = r->next;
+        lii_loan_forget_handler(c->poller->engine, &r->loan.records.base);
         lii_timer_cancel(c->poller->engine, &r->timer);
         lii_free(c->poller->allocator, r);
     }

@@ -134,6 +134,7 @@ static void invoke(lii_polled_batch *b)
     size_t i;
 
     lii_lend(&b->loan, lii_partition_of(b->slot.partition), b->handler_attempt, b->has_event);
+    b->loan.records.base.awaits_handler = m->registry->is_real_time && !is_unordered(b->poller) && !b->is_repeated;
     b->loan.slots = b->first;
     b->loan.items = b->items;
     b->loan.n = b->n;
@@ -165,7 +166,7 @@ static void run(lii_timer *timer)
 
     if (b->reason) {
         lii_failure_records_send(b);
-    } else if (b->overrun_ms != 0) {
+    } else if (b->n_overrun_looks > 0) {
         lii_batch_post(b);
     } else if (lii_queued_take(b)) {
         invoke(b);
@@ -235,6 +236,7 @@ void lii_batch_free(lii_polled_batch *b)
 {
     lii_plan_record *r;
 
+    lii_loan_forget_handler(b->poller->engine, &b->loan.records.base);
     lii_timer_cancel(b->poller->engine, &b->timer);
     for (r = b->slot.first; r && b->poller->options.is_scaled; r = r->behind)
         r->next = r->behind;
@@ -522,50 +524,42 @@ static int explore_duplicate(lii_polled_batch *b)
     return 1;
 }
 
-/* A pending handler may never respond after its timeout, so it gets only as long as Lambda's longest timeout. */
-static int handler_still_runs(const lii_polled_batch *b, uint64_t now_ms)
+static void warn_of_overrun(const lii_polled_batch *b)
 {
-    enum { PENDING_MOST_MS = 900000 };
-    const li_mapping *m = b->poller->mapping;
-    lii_overrun overrun;
-
-    if (b->reason || b->function_error == LI_FUNCTION_ERROR_NONE || is_unordered(b->poller) ||
-        !m->registry->is_real_time)
-        return 0;
-    overrun = lii_invocation_overrun(m->engine, m->name, &b->id);
-    if (overrun == LII_OVERRUN_PENDING)
-        return b->overrun_ms == 0 || now_ms < b->overrun_ms + PENDING_MOST_MS;
-    return overrun == LII_OVERRUN_THREAD;
-}
-
-/* A handler that has timed out cannot be ended, and would overwrite the work of later batches. So its batch stays in flight,
- * and is posted again for another look. A process that is being killed is gone by the second look, and causes no warning. */
-static int waits_for_handler(lii_polled_batch *b, uint64_t now_ms)
-{
-    enum { LOOK_MS = 100 };
     char place[LII_PLACE_SIZE];
 
-    if (!handler_still_runs(b, now_ms)) {
-        b->overrun_ms = 0;
-        b->is_overrun_logged = 0;
+    lii_batch_place(b, place);
+    lii_incident_report(
+        b->poller->mapping, LII_INCIDENT_WARNING, 1,
+        " waits for a handler that has timed out, to keep the order of %s; the timeout must cover a whole batch. "
+        "If you update or disable the mapping now, all its partitions wait",
+        place);
+}
+
+/* A handler that has timed out cannot be ended, and would overwrite the work of later batches. So its batch stays in
+ * flight, and is posted again when the handler ends. It is also posted each second, to keep its messages invisible. A
+ * process that is being killed is gone within the grace period, and causes no warning. */
+static int waits_for_handler(lii_polled_batch *b, uint64_t now_ms)
+{
+    enum { GRACE_MS = 100, HOLD_EVERY_MS = 1000 };
+    li_engine *engine = b->poller->engine;
+    lii_loan *loan = &b->loan.records.base;
+    uint64_t next_ms = now_ms + (b->n_overrun_looks == 0 ? GRACE_MS : HOLD_EVERY_MS);
+    int has_succeeded = b->status == LI_OK && b->function_error == LI_FUNCTION_ERROR_NONE;
+
+    if (has_succeeded || !lii_loan_is_overrun(engine, loan)) {
+        b->n_overrun_looks = 0;
         return 0;
     }
-    if (b->overrun_ms != 0 && !b->is_overrun_logged) {
-        lii_batch_place(b, place);
-        lii_incident_report(
-            b->poller->mapping, LII_INCIDENT_WARNING, 1,
-            " waits for a handler that has timed out, to keep the order of %s; the timeout must cover a whole batch. "
-            "If you update or disable the mapping now, all its partitions wait",
-            place);
-        b->is_overrun_logged = 1;
-    }
-    if (b->overrun_ms == 0)
-        b->overrun_ms = now_ms;
-    else
+    if (b->n_overrun_looks == 1)
+        warn_of_overrun(b);
+    if (b->n_overrun_looks > 0)
         lii_figures_note_overrun(b, now_ms);
+    b->n_overrun_looks++;
     if (b->poller->options.is_scaled)
         lii_settle_hold(b, now_ms);
-    start(b, lii_engine_ns_of_ms(b->poller->engine, now_ms + LOOK_MS));
+    if (lii_loan_await_handler(engine, loan, &b->timer, lii_engine_ns_of_ms(engine, next_ms)) != LI_OK)
+        lii_batch_post(b);
     return 1;
 }
 
