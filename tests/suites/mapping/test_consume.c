@@ -641,6 +641,29 @@ START_TEST(test_a_failed_allocation_loses_no_record)
 }
 END_TEST
 
+/* Kafka orders the records of a partition, so the same key in another partition does not wait for a failing record. */
+START_TEST(test_one_key_in_two_partitions_has_two_orders)
+{
+    li_local_stream_options wide = LI_LOCAL_STREAM_OPTIONS_INIT;
+
+    begin(TOPIC);
+    wide.name = li_z("wide");
+    wide.n_shards = 2;
+    MUST(li_local_log_new(w.engine, &wide, &stream, &why));
+    MUST(li_consume(w.engine, NULL, NULL, "wide", handle, &options, NULL, &why));
+    send_record(7)->n_failures = ALWAYS;
+    send_record(7);
+    pass(5000);
+    records[n_records++] = (sent){ .key = NO_KEY };
+    MUST(li_local_log_put(stream, 1, "k7", LI_Z, "2", LI_Z, NULL));
+    pass(5000);
+    ck_assert_int_gt(records[0].n_runs, 1);
+    ck_assert_int_eq(records[1].n_runs, 0);
+    ck_assert_int_eq(records[2].n_done, 1);
+    end();
+}
+END_TEST
+
 Suite *suite_consume(void);
 Suite *suite_consume(void)
 {
@@ -665,6 +688,7 @@ Suite *suite_consume(void)
     tcase_add_loop_test(tcase, test_a_consumer_can_be_explored, 0, 3);
     tcase_add_test(tcase, test_wrong_arguments_are_refused);
     tcase_add_loop_test(tcase, test_a_failed_allocation_loses_no_record, 0, N_KINDS);
+    tcase_add_test(tcase, test_one_key_in_two_partitions_has_two_orders);
     suite_add_tcase(suite, tcase);
     return suite;
 }
