@@ -1,7 +1,7 @@
 /* storm.c - threads that create, remove, change, alias and invoke the same four names at once, with triggers, mappings, policies
- * and faults; at the end every accepted event has ended and the sums agree (REL-1, REL-42, REL-50).
+ * and faults; at the end every accepted event has ended and the sums agree (REL-1, REL-42, REL-50). storm_wiring.h adds consumers and short calls.
  *
- *   storm [SECONDS [THREADS [SEED]]]      standard: 1 second, 16 threads; then as long with queue and store in a file */
+ *   storm [SECONDS [THREADS [SEED]]]      standard: 1 second, 16 threads; then twice as long in a file, with a restart halfway */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -16,6 +16,8 @@
 #ifdef TORTURE_SQLITE
 #include <lambdainvoke/sqlite.h>
 #endif
+
+#include "storm_wiring.h"
 
 #define ARN "arn:aws:lambda:us-east-1:000000000000:function:"
 #define QUEUE "arn:aws:sqs:us-east-1:000000000000:"
@@ -38,15 +40,17 @@ static atomic_ullong accepted, refused, calls, answers_due, answers, operations;
 static struct {
     pthread_mutex_t lock;
     li_invocation *list[HELD];
+    int is_record[HELD];
     int n;
-} held = { PTHREAD_MUTEX_INITIALIZER, { NULL }, 0 };
+} held = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-static int hold(li_invocation *invocation)
+static int hold(li_invocation *invocation, int is_record)
 {
     int taken = 0;
 
     pthread_mutex_lock(&held.lock);
     if (held.n < HELD) {
+        held.is_record[held.n] = is_record;
         held.list[held.n++] = invocation;
         taken = 1;
     }
@@ -54,17 +58,28 @@ static int hold(li_invocation *invocation)
     return taken;
 }
 
+static int hold_record(li_invocation *invocation)
+{
+    return hold(invocation, 1);
+}
+
 static int complete_one(void)
 {
     li_invocation *invocation = NULL;
+    int is_record = 0;
 
     pthread_mutex_lock(&held.lock);
-    if (held.n > 0)
+    if (held.n > 0) {
         invocation = held.list[--held.n];
+        is_record = held.is_record[held.n];
+    }
     pthread_mutex_unlock(&held.lock);
     if (!invocation)
         return 0;
-    li_invocation_respond(invocation, "\"later\"", 7);
+    if (is_record)
+        wiring_respond(invocation);
+    else
+        li_invocation_respond(invocation, "\"later\"", 7);
     li_invocation_release(invocation);
     return 1;
 }
@@ -95,8 +110,10 @@ static int32_t works(li_invocation *invocation, void *environment, void *user)
 static int32_t waits(li_invocation *invocation, void *environment, void *user)
 {
     (void)environment, (void)user;
+    if (payload_number(invocation) % 7 == 0)
+        poll(NULL, 0, SHORT_TIMEOUT_MS);
     li_invocation_retain(invocation);
-    if (hold(invocation))
+    if (hold(invocation, 0))
         return LI_PENDING;
     li_invocation_release(invocation);
     return LI_DONE;
@@ -170,7 +187,7 @@ static void register_one(weather *w, const char *name)
         spec.fini = end_environment;
     }
     spec.run_on = draw(w, 2) ? LI_RUN_INLINE : LI_RUN_WORKER;
-    spec.timeout_ms = 200;
+    spec.timeout_ms = draw(w, 2) ? 200 : SHORT_TIMEOUT_MS;
     spec.reserved_concurrency = draw(w, 3) ? LI_UNRESERVED : (int64_t)draw(w, 4);
     if (draw(w, 3) == 0)
         spec.dead_letter_target = li_z(QUEUE "dead");
@@ -313,7 +330,8 @@ static const struct source {
       "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:t\",\"message\":\"m\"}" },
     { "events", "{\"ruleName\":\"r\",\"pattern\":{\"source\":[\"storm\"],\"detail\":{\"n\":[{\"numeric\":[\">\",3]}]}}}",
       "{\"source\":\"storm\",\"detailType\":\"t\",\"detail\":{\"n\":7}}" },
-    { "alb", "{\"loadBalancer\":\"lb\",\"targetGroup\":\"tg\"}", "{\"method\":\"GET\",\"target\":\"/a?b=c\"}" },
+    { "alb", "{\"targetGroup\":\"arn:aws:elasticloadbalancing:us-east-1:000000000000:targetgroup/tg/1\"}",
+      "{\"method\":\"GET\",\"target\":\"/a?b=c\"}" },
     { "schedule", "{\"name\":\"often\",\"expression\":\"rate(1 minute)\"}", NULL },
 };
 
@@ -463,7 +481,11 @@ static void do_something(weather *w)
 {
     const char *name = names[draw(w, NAMES)];
 
-    switch (draw(w, 18)) {
+    switch (draw(w, 20)) {
+    case 18:
+    case 19:
+        wiring_step(draw(w, 1u << 20), name);
+        break;
     case 16:
         map_one(w, name);
         break;
@@ -655,9 +677,10 @@ static int open_file(const char *path, li_engine_options *options)
 #endif
 }
 
-/* path NULL: queue and store are in memory. */
-static int storm(double seconds, uint32_t n, uint64_t seed, const char *path)
+/* path NULL: queue and store are in memory. With leaves_records, the next storm on this file has to finish the waiting records. */
+static int storm(double seconds, uint32_t n, uint64_t seed, const char *path, int leaves_records)
 {
+    static const li_logger silent = { NULL, NULL };
     li_retry_aws_options quick = LI_RETRY_AWS_OPTIONS_INIT;
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     static weather each[THREADS_MAX];
@@ -672,6 +695,7 @@ static int storm(double seconds, uint32_t n, uint64_t seed, const char *path)
     memset(each, 0, sizeof each);
     if (path && !open_file(path, &options))
         return 1;
+    options.logger = &silent;
     quick.function_wait_ms = quick.system_wait_ms = 1;
     quick.system_cap_ms = 4;
     if (li_retry_aws_new(&quick, &options.retry) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
@@ -681,7 +705,7 @@ static int storm(double seconds, uint32_t n, uint64_t seed, const char *path)
     add_queue("done");
     add_queue("dead");
     add_queue("work");
-    if (li_engine_start(engine, WORKERS, NULL) != LI_OK)
+    if (!wiring_begin(engine, hold_record) || li_engine_start(engine, WORKERS, NULL) != LI_OK)
         return 1;
     for (i = 0; i < n; i++) {
         each[i].state = seed * UINT64_C(0x9E3779B97F4A7C15) + i + 1;
@@ -694,8 +718,10 @@ static int storm(double seconds, uint32_t n, uint64_t seed, const char *path)
     for (i = 0; i < n; i++)
         pthread_join(threads[i], NULL);
     calm();
+    wiring.is_calm = 1;
+    bad = !leaves_records && !wiring_settle(complete_one, 2 * PATIENCE_S);
     counts = settle();
-    bad = check(&counts);
+    bad += check(&counts);
     if (!end()) {
         printf("the engine does not stop\n");
         bad++;
@@ -712,7 +738,7 @@ int main(int argc, char **argv)
 
     if (n == 0 || n > THREADS_MAX)
         return 1;
-    bad = storm(seconds, n, seed, NULL);
+    bad = storm(seconds, n, seed, NULL, 0);
 #ifdef TORTURE_SQLITE
     {
         static const char *const ends[] = { "", "-wal", "-shm", "-lock" };
@@ -723,7 +749,8 @@ int main(int argc, char **argv)
         if (!mkdtemp(folder))
             return 1;
         snprintf(path, sizeof path, "%s/events.db", folder);
-        bad += storm(seconds, n, seed, path);
+        bad += storm(seconds, n, seed, path, 1);
+        bad += storm(seconds, n, seed + 1, path, 0);
         for (i = 0; i < 4; i++) {
             snprintf(path, sizeof path, "%s/events.db%s", folder, ends[i]);
             unlink(path);
