@@ -117,10 +117,10 @@ typedef struct lii_polled_batch {
     int32_t function_error; /* of the last response */
     int32_t status_code;    /* 0: there was no response */
     char version[24];
-    int32_t is_repeated;      /* the explorer has delivered it a second time */
-    size_t n_done;            /* records of this slot that succeeded */
-    size_t n_all_done;        /* records of the whole batch that succeeded */
-    uint32_t handler_attempt; /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
+    int32_t is_repeated;         /* the explorer has delivered it a second time */
+    size_t n_done;               /* records of this slot that succeeded */
+    size_t n_all_done;           /* records of the whole batch that succeeded */
+    uint32_t handler_attempt;    /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
     uint64_t n_overrun_looks;    /* while it waits for a handler that has timed out; 0: it does not */
     char error[LII_ERROR_SHOWN]; /* of the last result, if a record failed */
     lii_blockage blockage;

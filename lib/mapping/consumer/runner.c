@@ -8,7 +8,7 @@
 #include "mapping/consumer/consumer.h"
 
 enum {
-    SLICE_MS = 20,  /* after this, a runner lets the engine's other work go first */
+    SLICE_MS = 20, /* after this, a runner lets the engine's other work go first */
     TASK_NS = 1000 /* roughly what a task takes besides its handler */
 };
 

@@ -85,6 +85,33 @@ static void skip(uint64_t ms)
     skipped_ns += ms * LI_MS_NS;
 }
 
+/* ---- an allocator that stops at a large block, until the test clears is_allocator_held */
+
+static char slow_response[500000];
+static atomic_int is_allocator_held;
+
+static void *resize_block(void *self, void *block, size_t size)
+{
+    (void)self;
+    if (scripted && size >= sizeof slow_response && the_way == BY_CALLBACK) {
+        is_allocator_held = 1;
+        while (is_allocator_held)
+            poll(NULL, 0, 1);
+    }
+    return realloc(block, size);
+}
+
+static void *new_block(void *self, size_t size)
+{
+    return resize_block(self, NULL, size);
+}
+
+static void free_block(void *self, void *block)
+{
+    (void)self;
+    free(block);
+}
+
 /* ---- handlers */
 
 static void respond(li_invocation *invocation)
@@ -245,7 +272,9 @@ static void invoke(void)
         break;
     case BY_ROUTE:
         MUST(li_function_on_http(engine, "f", "GET /", &why));
-        MUST(li_trigger_occur_begin(engine, "apigw-http", LI_Z, "{\"apiId\":\"api\",\"method\":\"GET\",\"target\":\"/\"}", LI_Z, take_reaction, NULL, &why));
+        MUST(li_trigger_occur_begin(engine, "apigw-http", LI_Z,
+                                    "{\"apiId\":\"api\",\"method\":\"GET\",\"target\":\"/\"}", LI_Z, take_reaction,
+                                    NULL, &why));
         break;
     case BY_QUEUE:
     case BY_FIFO_QUEUE:
@@ -256,7 +285,8 @@ static void invoke(void)
         send_record();
         break;
     default:
-        MUST(li_invoke_event(engine, the_way == BY_DURABLE_EVENT ? "f:$LATEST" : "f", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+        MUST(li_invoke_event(engine, the_way == BY_DURABLE_EVENT ? "f:$LATEST" : "f", LI_Z, "{}", LI_Z, NULL, NULL,
+                             &why));
     }
 }
 
@@ -291,6 +321,8 @@ static void add_function(li_handler handler)
 static void begin(way of_way, li_handler handler)
 {
     static const li_clock_ops ops = { sizeof ops, 1, 0, "skipping", read_ns, read_ms, nap, NULL };
+    static const li_allocator_ops blocks = { sizeof blocks, 1, 0, "stopping", new_block, resize_block, free_block };
+    static const li_allocator allocator = { &blocks, NULL };
     static const li_logger silent = { NULL, NULL };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
@@ -299,6 +331,7 @@ static void begin(way of_way, li_handler handler)
     command = has_returned = n_later = n_results = n_timeouts = n_cancels = 0;
     MUST(li_clock_new(NULL, &ops, NULL, &clock_of_engine));
     options.clock = clock_of_engine;
+    options.allocator = &allocator;
     options.logger = &silent;
     MUST(li_engine_new(&engine, &options, &why));
     if (the_way == BY_DURABLE_EVENT)
@@ -456,6 +489,35 @@ END_TEST
 
 /* ---- a response at the very moment of the timeout */
 
+static void *respond_slowly(void *status)
+{
+    *(li_status *)status = li_invocation_respond(scripted, slow_response, sizeof slow_response);
+    return NULL;
+}
+
+/* The allocator holds the response up while it is copied. Meanwhile the timeout passes, and the handler returns. */
+START_TEST(test_a_timeout_overtakes_a_response_that_is_being_written)
+{
+    li_status status = LI_OK;
+    pthread_t responder;
+
+    begin(BY_CALLBACK, handle);
+    start_scripted();
+    ck_assert_int_eq(pthread_create(&responder, NULL, respond_slowly, &status), 0);
+    WAIT_UNTIL(is_allocator_held);
+    skip(TIMEOUT_MS);
+    WAIT_UNTIL(li_invocation_extend(scripted, 0) == LI_E_STATE);
+    play('P', 0);
+    is_allocator_held = 0;
+    pthread_join(responder, NULL);
+    ck_assert_int_eq(status, LI_E_STATE);
+    WAIT_UNTIL(n_results == 1 && metrics().environments == 0);
+    ck_assert_int_eq(n_timeouts, 1);
+    ck_assert_uint_eq(metrics().late_results, 1);
+    end();
+}
+END_TEST
+
 enum { N_RACING = 500, N_RACES = 20 };
 
 static li_invocation *racing[N_RACING];
@@ -509,6 +571,7 @@ Suite *suite_timeout_orders(void)
                 tcase_add_loop_test(in_order, test_rel_17_return_timeout_and_response_come_in_any_order, 100 * w + o,
                                     100 * w + o + 1);
     tcase_add_loop_test(in_order, test_a_second_late_response_is_refused, 0, 2);
+    tcase_add_test(races, test_a_timeout_overtakes_a_response_that_is_being_written);
     tcase_add_loop_test(races, test_a_response_that_meets_its_timeout_gives_one_result, 0, 2);
     suite_add_tcase(suite, in_order);
     suite_add_tcase(suite, races);
