@@ -43,7 +43,7 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-DEPS := deps site-deps test-deps lint-deps ci-deps all-deps platform-deps broker-deps release-deps
+DEPS := deps site-deps test-deps lint-deps all-deps platform-deps broker-deps release-deps
 .PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
@@ -57,10 +57,7 @@ test-deps: ## deps, and what `make check` needs
 lint-deps: ## test-deps, and the formatters and linters of `make precommit`
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh lint
 
-ci-deps: ## lint-deps, and the clients and servers that .ci/run needs
-	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh ci
-
-all-deps: ## ci-deps, and the clients, servers and tools that check-all and the benchmarks need
+all-deps: ## lint-deps, and the clients, servers and tools that check-all and the benchmarks need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' GODIR='$(GODIR)' sh .ci/needs.sh all
 
 platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make check-platforms` needs

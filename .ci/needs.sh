@@ -1,11 +1,11 @@
 #!/bin/sh
-# needs.sh build|test|lint|ci|all|node|release|platforms|brokers|kafka|crates|vscode|site - install what `make`, `make check`, the linters, .ci/run,
+# needs.sh build|test|lint|all|node|release|platforms|brokers|kafka|crates|vscode|site - install what `make`, `make check`, the linters,
 # every other test, `make node`, `make release`, the cross builds, `make check-brokers` or `make check-kafka-logins` need. Debian's packages are
 # installed as root or through sudo; without either, or without apt, the script prints the command. Anything that is already there is left alone.
 # `needs.sh wheel-tests` only prints the packages that a wheel's tests need.
 #
-# `ci` and `all` also fetch what Debian does not have: Python and Node packages and the servers of conda-forge (if micromamba
-# is installed) into $VENV. `all` adds large tools such as the SAM CLI, and puts Go modules into $GODIR.
+# `all` also fetches what Debian does not have: Python and Node packages and the servers of conda-forge (if micromamba
+# is installed) into $VENV, and Go modules into $GODIR.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -87,7 +87,8 @@ python3-venv        python3 -c "import ensurepip"
 zensical=zensical==0.1.6
 prettier=prettier@3.10.3
 node_linters='eslint@10.17.0 typescript@7.1.2 @types/node@26.6.12'
-ci_needs='
+clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
+all_needs="
 iproute2            command -v ip
 bubblewrap          command -v bwrap
 postgresql          ls /usr/lib/postgresql/*/bin/postgres
@@ -97,9 +98,6 @@ catch2              pkg-config --exists catch2
 libcmocka-dev       pkg-config --exists cmocka
 sqlite3             command -v sqlite3
 cmake               command -v cmake
-'
-clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
-all_needs="
 valgrind            command -v valgrind
 musl-tools          command -v musl-gcc
 ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
@@ -501,9 +499,9 @@ python_folder() # a folder for PYTHONPATH, and pip's arguments: tests are skippe
     "$VENV/bin/pip" install -q --disable-pip-version-check --no-warn-conflicts --target "$folder" "$@" || echo "left out: $*"
 }
 
-# Installs the tools for .ci/run that do not come from apt. Each installer uses one processor at most, so they run side by side.
+# Installs the most used tools that do not come from apt. Each installer uses one processor at most, so they run side by side.
 # shellcheck disable=SC2086  # lists
-ci_tools()
+common_tools()
 {
     mkdir -p "$VENV"
     launcher_cache &
@@ -604,10 +602,9 @@ case ${1:-} in
     lint) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs"; python_packages; node_packages prettier "$prettier"
         # shellcheck disable=SC2086  # a list
         node_packages eslint $node_linters ;;
-    ci) : "${VENV:?}"; packages "$build_needs$test_needs$lint_needs$ci_needs$broker_needs"; ci_tools ;;
-    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$ci_needs$all_needs$broker_needs"
-        # ci_tools must end first. Two Mavens must not share a repository, and npm would remove the link that readme-install.sh adds.
-        ci_tools
+    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$lint_needs$all_needs$broker_needs"
+        # common_tools must end first. Two Mavens must not share a repository, and npm would remove the link that readme-install.sh adds.
+        common_tools
         other_python_packages &
         other_node_packages &
         compiled_functions &

@@ -45,13 +45,17 @@ GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_outside) 
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
 # The quick suites and programs again, under AddressSanitizer and UBSan. As jobs of this make, they can share a pool with the others.
 SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)))
+# The core's suites that use threads, under ThreadSanitizer. The suite schema needs librdkafka, in whose threads that sanitizer crashes.
+CORE_SUITE_SRC := $(filter-out $(patsubst %,tests/suites/%/%,api connector server storage template) %/test_schema.c,$(TEST_SRC))
+THREADED_SRC := $(shell grep -lE 'pthread_|li_engine_start|li_process|threaded_cases' $(CORE_SUITE_SRC) </dev/null)
+TSAN_JOBS := $(patsubst test_%.c,tsan/suite/%,$(notdir $(THREADED_SRC)))
 
 # Scripts and suites get these variables.
 RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX='$(CXX)' CFLAGS='$(CFLAGS)' MAKE='$(MAKE_COMMAND)' \
 	LEFT_OUT='$(LEFT_OUT)' VERSION='$(VERSION)' HOST='$(HOST)' sh tests/run.sh $(RESULTS) $(@:job/%=%)
 skip = sh -c 'echo "$(1)"; exit 77'
 
-.PHONY: $(addprefix job/,$(GROUP_all) $(GROUP_outside) $(BROKER_JOBS) $(LONG_JOBS) $(SANITIZED_JOBS))
+.PHONY: $(addprefix job/,$(GROUP_all) $(GROUP_outside) $(BROKER_JOBS) $(LONG_JOBS) $(SANITIZED_JOBS) $(TSAN_JOBS))
 $(addprefix job/,$(SUITE_JOBS)): job/suite/%: $(TEST_PROG)
 	$(RUN) $(if $(TEST_PROG),$(TEST_PROG) $*,$(call skip,Check is missing: make test-deps))
 $(addprefix job/,$(filter program/%,$(PROGRAM_JOBS))): job/program/%: $(O)/tests/%
@@ -89,6 +93,20 @@ $(addprefix job/,$(filter sanitized/suite/%,$(SANITIZED_JOBS))): job/sanitized/s
 	$(RUN) $(call folder_program,$(call suites,$*)) $*
 $(addprefix job/,$(filter sanitized/program/%,$(SANITIZED_JOBS))): job/sanitized/program/%: sanitized-programs
 	$(RUN) $(O)/tests/$*
+
+# These suites use only two of the optional libraries, so the others and the server are not built with ThreadSanitizer.
+THREADED_PARTS := $(filter api sqlite,$(PARTS_MADE))
+$(O)/tests/check-threaded: $(call objects,tests/main.c $(WRAPPER_SRC) $(THREADED_SRC)) $(O)/tests/support.a $(THREADED_PARTS:%=$(O)/liblambdainvoke-%.a) $(CORE_A)
+	$(call say,LD,$@)
+	$(Q)$(LINK) $(WRAPPED) -o $@ $^ $(call pkg,libs,check $(foreach p,$(THREADED_PARTS),$(call part_packages,$(p)))) $(CJSON_LIBS) -lm
+
+.PHONY: tsan-program
+tsan-program:
+	+@$(MAKE) --no-print-directory SAN=thread CFLAGS='-O0 -g1' $(BUILD)/san-thread/tests/check-threaded
+job/tsan/%: private SAN := thread
+job/tsan/%: private O := $(BUILD)/san-thread
+$(addprefix job/,$(TSAN_JOBS)): job/tsan/suite/%: tsan-program
+	$(RUN) $(O)/tests/check-threaded $*
 
 # Each package is built once, for all jobs that use it. Two jobs write the pkg-config files for a prefix of their own.
 $(addprefix job/,$(GROUP_packages)): $(if $(SAN),,$(BUILD)/lambdainvoke-single-$(VERSION).tar.gz)
@@ -142,7 +160,7 @@ JOBS ?= $(shell echo $$((2 * $$(nproc))))
 
 # The jobs of a group, or those that T names. A name is the last part of a job's name, or all of it; "all" names every suite, "slow" the suites of
 # check-servers, and "quick" the others. "programs" names the simulations, the allocation tests and the fuzzers' corpora. "integration",
-# "servers", "packages", "guides" and "sanitized" name those groups, and "nightly" the jobs in nightly.txt. EXCEPT takes the same names.
+# "servers", "packages", "guides", "sanitized" and "tsan" name those groups, and "nightly" the jobs in nightly.txt. EXCEPT takes the same names.
 NAMED_all := $(SUITE_JOBS)
 NAMED_slow := $(filter suite/%,$(GROUP_servers))
 NAMED_quick := $(filter suite/%,$(GROUP_quick))
@@ -152,8 +170,9 @@ NAMED_servers := $(GROUP_servers)
 NAMED_packages := $(GROUP_packages)
 NAMED_guides := $(GUIDE_JOBS)
 NAMED_sanitized := $(SANITIZED_JOBS)
+NAMED_tsan := $(TSAN_JOBS)
 NAMED_nightly = $(foreach job,$(call once,nightly,sed '/^\#/d' tests/nightly.txt),\
-	$(or $(filter $(job),$(GROUP_all) $(SANITIZED_JOBS)),$(error tests/nightly.txt names $(job), but there is no such job)))
+	$(or $(filter $(job),$(GROUP_all) $(SANITIZED_JOBS) $(TSAN_JOBS)),$(error tests/nightly.txt names $(job), but there is no such job)))
 named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
 all_named = $(sort $(foreach name,$(1),$(call named,$(name),$(2))))
 asked_for = $(if $(T),$(call all_named,$(T),$(1)),$(1))
@@ -170,7 +189,7 @@ make_jobs = $(MAKE) -k --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$
 run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status=0; \
 	$(call make_jobs,$(1)) RUN=@: || status=1; \
 	[ -z '$(BUILD_ONLY)' ] || exit $$status; \
-	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs || status=1; \
+	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs -o tsan-program || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
 .PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-outside check-all
@@ -202,4 +221,4 @@ check-outside: ## the checks on events and templates of other projects; SAMPLE_E
 	+@$(call run_jobs,$(call chosen,$(GROUP_outside) $(if $(SAMPLE_EVENTS),suite/trigger_kinds)))
 
 check-all: ## check, check-integration, check-servers, check-packages and check-guides, with one total
-	+@$(call run_jobs,$(call chosen,$(GROUP_all) $(filter $(T),$(SANITIZED_JOBS))))
+	+@$(call run_jobs,$(call chosen,$(GROUP_all) $(filter $(T),$(SANITIZED_JOBS) $(TSAN_JOBS))))

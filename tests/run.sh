@@ -58,7 +58,7 @@ took=$(awk -F '[ms ]+' -v began="$began" -v now="$(now)" 'NR == 2 { printf "%.1f
 
 passed=0 failed=0 said=$(tail -n 1 "$log")
 [ $status = 77 ] || sed -n "s,^skipped: \($name: \|${name##*/}: \)\?,skipped: $name: ,p" "$log" | tee "$file.result"
-case $name in suite/* | sanitized/suite/*)
+case $name in suite/* | */suite/*)
     read -r checks failures errors <<EOF
 $(sed -n 's/.*Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\).*/\1 \2 \3/p' "$log" | tail -n 1)
 EOF

@@ -88,6 +88,14 @@ for name in $(sed -n '/^| after a change/,/^$/p' tests/README.md | cut -d '|' -f
     grep -qx -e "$name" "$tmp/steps" || case $name in .ci/*) ;; *) fail "tests/README.md names the step $name, which no script has" ;; esac
 done
 
+# Only these jobs test the packages, the launcher and the core's locking, so .ci/run must not leave them out.
+sed '/^#/d; /^$/d; s/%/.*/' tests/nightly.txt >"$tmp/left-out"
+{
+    printf '%s\n' packages/python packages/node packages/go integration/aws_identity tsan/suite/threads
+    ls tests/integration/develop/launcher*.sh | sed 's|.*/|integration/|; s|\.sh$||'
+} >"$tmp/required"
+! grep -x -f "$tmp/left-out" "$tmp/required" >"$tmp/output" || fail 'tests/nightly.txt must not name these jobs'
+
 mkdir "$tmp/results"
 sh tests/run.sh "$tmp/results" house/part sh -c 'echo "skipped: no tape drive"; echo done' >/dev/null
 sh tests/run.sh "$tmp/results" house/whole sh -c 'echo "skipped: no tape"; exit 77' >/dev/null
