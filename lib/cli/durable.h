@@ -3,6 +3,8 @@
 #ifndef CLI_DURABLE_H
 #define CLI_DURABLE_H
 
+#include <stdio.h>
+
 #include "base/buf.h"
 #include "json/scan.h"
 
@@ -24,8 +26,9 @@ int cli_time_line(const char *history, size_t len);
 lii_json_value cli_member(lii_json_value object, const char *name);
 /* Text for a terminal, which no name can steer; cut to so many columns, or filled up to them when width is negative. */
 void cli_print_text(lii_json_value text, int width);
+void cli_print_text_to(FILE *to, lii_json_value text, int width);
 /* Prints an error on one line: its first and last line, each in up to this many columns. A single line loses its middle. */
-void cli_print_ends(lii_json_value text, int width);
+void cli_print_ends(FILE *to, lii_json_value text, int width);
 /* A long one: broken between words into so many lines at most, of which the first begins at column. Ends with a
  * newline. */
 void cli_print_lines(lii_json_value text, int column, int most);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/time.h"
 #include "base/utf8.h"
@@ -41,7 +42,7 @@ static const char *format_span(int64_t ms, char out[SPAN_SIZE])
     return out;
 }
 
-static void print_relative(int64_t ms, int64_t now_ms, int columns)
+static void print_relative(FILE *to, int64_t ms, int64_t now_ms, int columns)
 {
     char span[SPAN_SIZE];
     char text[SPAN_SIZE + 8];
@@ -50,7 +51,7 @@ static void print_relative(int64_t ms, int64_t now_ms, int columns)
         snprintf(text, sizeof text, "in %s", format_span(ms - now_ms, span));
     else
         snprintf(text, sizeof text, "%s ago", format_span(now_ms - ms, span));
-    printf("%-*s", columns, text);
+    fprintf(to, "%-*s", columns, text);
 }
 
 /* The width of a column of names, which are usually ASCII. Its heading is as long as the member's name. */
@@ -73,12 +74,12 @@ static int has_text(lii_json_value object, const char *name)
     return cli_member(object, name).len > 2;
 }
 
-static void end_with_error(lii_json_value row)
+static void end_with_error(FILE *to, lii_json_value row)
 {
     if (has_text(row, "error_message"))
-        printf("  ");
-    cli_print_ends(cli_member(row, "error_message"), REASON_COLUMNS);
-    putchar('\n');
+        fprintf(to, "  ");
+    cli_print_ends(to, cli_member(row, "error_message"), REASON_COLUMNS);
+    fputc('\n', to);
 }
 
 static void warn_of_uncounted(lii_json_value response, const char *member, const char *what)
@@ -91,7 +92,7 @@ static void warn_of_uncounted(lii_json_value response, const char *member, const
         fprintf(stderr, "%s are not counted: %s\n", what, why);
 }
 
-static void print_outbox_counts(lii_json_value rows)
+static void print_outbox_counts(FILE *to, lii_json_value rows)
 {
     int columns = measure_names(rows, "function");
     int64_t n_errors = 0;
@@ -99,29 +100,46 @@ static void print_outbox_counts(lii_json_value rows)
 
     for (size_t at = 0, n = 0; lii_json_next(rows, &at, NULL, &row); n++) {
         if (n == 0)
-            printf("\n%-*s %9s %9s  %s\n", columns, "OUTBOX", "WAITING", "ERRORS", "ERROR");
-        cli_print_text(cli_member(row, "function"), -columns);
-        printf(" %9" PRId64 " %9" PRId64, jobs_number(row, "waiting"), jobs_number(row, "errors"));
-        end_with_error(row);
+            fprintf(to, "\n%-*s %9s %9s  %s\n", columns, "OUTBOX", "WAITING", "ERRORS", "ERROR");
+        cli_print_text_to(to, cli_member(row, "function"), -columns);
+        fprintf(to, " %9" PRId64 " %9" PRId64, jobs_number(row, "waiting"), jobs_number(row, "errors"));
+        end_with_error(to, row);
         n_errors += jobs_number(row, "errors");
     }
     if (n_errors > 0)
-        puts("The subcommand `outbox` lists the rows that have errors.");
+        fputs("The subcommand `outbox` lists the rows that have errors.\n", to);
 }
 
-static void print_destinations(lii_json_value rows, int64_t now_ms)
+static void print_destinations(FILE *to, lii_json_value rows, int64_t now_ms)
 {
     int columns = measure_names(rows, "destination");
     lii_json_value row;
 
     for (size_t at = 0, n = 0; lii_json_next(rows, &at, NULL, &row); n++) {
         if (n == 0)
-            printf("\n%-*s %9s  %-12s  %s\n", columns, "DESTINATION", "RECORDS", "NEXT ATTEMPT", "LAST ERROR");
-        cli_print_text(cli_member(row, "destination"), -columns);
-        printf(" %9" PRId64 "  ", jobs_number(row, "waiting"));
-        print_relative(jobs_number(row, "due_ms"), now_ms, 12);
-        end_with_error(row);
+            fprintf(to, "\n%-*s %9s  %-12s  %s\n", columns, "DESTINATION", "RECORDS", "NEXT ATTEMPT", "LAST ERROR");
+        cli_print_text_to(to, cli_member(row, "destination"), -columns);
+        fprintf(to, " %9" PRId64 "  ", jobs_number(row, "waiting"));
+        print_relative(to, jobs_number(row, "due_ms"), now_ms, 12);
+        end_with_error(to, row);
     }
+}
+
+/* Scripts expect one line for each function, so only a terminal gets these on the standard output. */
+static void print_further_counts(lii_json_value response, int64_t now_ms)
+{
+    FILE *to = isatty(STDOUT_FILENO) ? stdout : stderr;
+
+    fflush(stdout);
+    print_outbox_counts(to, cli_member(response, "outbox"));
+    print_destinations(to, cli_member(response, "destinations"), now_ms);
+    warn_of_uncounted(response, "outbox_error", "The rows of the outbox");
+    warn_of_uncounted(response, "destinations_error", "The records for destinations");
+    if (jobs_number(response, "quarantined") > 0)
+        fprintf(to, "\nQuarantined jobs: %" PRId64 ". The subcommand `quarantine` lists them.\n",
+                jobs_number(response, "quarantined"));
+    else if (cli_member(response, "quarantined").type == LII_JSON_NULL)
+        fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
 }
 
 void jobs_print_counts(lii_json_value response)
@@ -145,15 +163,7 @@ void jobs_print_counts(lii_json_value response)
             format_span(now_ms - oldest_ms, age);
         printf("  %10s  %s\n", age, cli_member(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
     }
-    print_outbox_counts(cli_member(response, "outbox"));
-    print_destinations(cli_member(response, "destinations"), now_ms);
-    warn_of_uncounted(response, "outbox_error", "The rows of the outbox");
-    warn_of_uncounted(response, "destinations_error", "The records for destinations");
-    if (jobs_number(response, "quarantined") > 0)
-        printf("\nQuarantined jobs: %" PRId64 ". The subcommand `quarantine` lists them.\n",
-               jobs_number(response, "quarantined"));
-    else if (cli_member(response, "quarantined").type == LII_JSON_NULL)
-        fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
+    print_further_counts(response, now_ms);
 }
 
 /* A negative width pads the column. */
@@ -174,13 +184,13 @@ static void print_row(lii_json_value job, int columns, int64_t now_ms)
     cli_print_text(cli_member(job, "function"), -(columns + 2));
     cli_print_text(cli_member(job, "state"), -9);
     printf("  %8" PRId64 "  ", jobs_number(job, "attempts"));
-    print_relative(due_ms > 0 ? due_ms : jobs_number(job, "failed_ms"), now_ms, 13);
+    print_relative(stdout, due_ms > 0 ? due_ms : jobs_number(job, "failed_ms"), now_ms, 13);
     print_preview(job, has_error ? -PAYLOAD_COLUMNS : PAYLOAD_COLUMNS);
     if (has_error) {
         printf("  ");
         cli_print_text(cli_member(job, "error_type"), ERROR_COLUMNS);
         printf("%s", has_text(job, "error_type") ? ": " : "");
-        cli_print_ends(cli_member(job, "error_message"), ERROR_COLUMNS);
+        cli_print_ends(stdout, cli_member(job, "error_message"), ERROR_COLUMNS);
     }
     putchar('\n');
 }
@@ -229,7 +239,7 @@ void jobs_print_outbox(lii_json_value response)
         cli_print_text(cli_member(row, "id"), -(id_columns + 2));
         cli_print_text(cli_member(row, "function"), -(columns + 2));
         print_preview(row, -PAYLOAD_COLUMNS);
-        end_with_error(row);
+        end_with_error(stdout, row);
     }
     end_page(response, n, "No outbox rows with errors.");
 }
@@ -287,7 +297,7 @@ static void print_time(const char *label, int64_t ms, int64_t now_ms)
         return;
     lii_time_s((uint64_t)ms, date);
     printf("%-*s%s (", LABEL_COLUMNS, label, date);
-    print_relative(ms, now_ms, 0);
+    print_relative(stdout, ms, now_ms, 0);
     puts(")");
 }
 

@@ -63,15 +63,15 @@ static size_t fit(const char *text, size_t len, int most, int *columns)
     return at;
 }
 
-static void put(const char *text, size_t len)
+static void put(FILE *to, const char *text, size_t len)
 {
     size_t at, n;
 
     for (at = 0; at < len; at += n)
         if (measure(text + at, len - at, &n) < 0)
-            putchar('?');
+            fputc('?', to);
         else
-            fwrite(text + at, 1, n, stdout);
+            fwrite(text + at, 1, n, to);
 }
 
 static char *plain(lii_json_value text, size_t *len)
@@ -94,30 +94,35 @@ void cli_tame(char *text)
 }
 
 /* Prints at most this many columns, and returns how many. A number at the end is kept, as in parallel-bran..17. */
-static int put_shortened(const char *text, size_t len, int most)
+static int put_shortened(FILE *to, const char *text, size_t len, int most)
 {
     int digits = 0;
     int columns;
     size_t n = fit(text, len, most, &columns);
 
     if (n == len || most <= 10) {
-        put(text, n);
+        put(to, text, n);
         return columns;
     }
     while (digits < 5 && text[len - 1 - (size_t)digits] >= '0' && text[len - 1 - (size_t)digits] <= '9')
         digits++;
-    put(text, fit(text, len, most - 2 - digits, &columns));
-    return columns + printf("..%.*s", digits, text + len - digits);
+    put(to, text, fit(text, len, most - 2 - digits, &columns));
+    return columns + fprintf(to, "..%.*s", digits, text + len - digits);
 }
 
-void cli_print_text(lii_json_value text, int width)
+void cli_print_text_to(FILE *to, lii_json_value text, int width)
 {
     size_t len;
     char *out = plain(text, &len);
 
-    for (int columns = put_shortened(out, len, abs(width)); columns < -width; columns++)
-        putchar(' ');
+    for (int columns = put_shortened(to, out, len, abs(width)); columns < -width; columns++)
+        fputc(' ', to);
     free(out);
+}
+
+void cli_print_text(lii_json_value text, int width)
+{
+    cli_print_text_to(stdout, text, width);
 }
 
 static int is_space(char c)
@@ -135,7 +140,7 @@ static li_slice trim(const char *begin, const char *end)
 }
 
 /* A stack trace has its cause in the first line, or in Python in the last. */
-void cli_print_ends(lii_json_value text, int width)
+void cli_print_ends(FILE *to, lii_json_value text, int width)
 {
     size_t len;
     char *out = plain(text, &len);
@@ -148,13 +153,13 @@ void cli_print_ends(lii_json_value text, int width)
 
         while (last > first_end && last[-1] != '\n')
             last--;
-        put_shortened(first.ptr, first.len, width);
-        printf(" ... ");
+        put_shortened(to, first.ptr, first.len, width);
+        fputs(" ... ", to);
         rest = trim(last, rest.ptr + rest.len);
     } else if (rest.len > (size_t)width) {
         rest = trim(out, out + lii_json_text_shorten(text, out, (size_t)width + 1));
     }
-    put_shortened(rest.ptr, rest.len, width);
+    put_shortened(to, rest.ptr, rest.len, width);
     free(out);
 }
 
@@ -193,7 +198,7 @@ void cli_print_lines(lii_json_value text, int column, int most)
 
     for (at = 0; at < len && lines < most; at += next, lines++) {
         n = line_of(out + at, len - at, LINE - (lines ? 0 : column), &next);
-        put(out + at, n);
+        put(stdout, out + at, n);
         putchar('\n');
     }
     if (len == 0)

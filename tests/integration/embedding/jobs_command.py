@@ -321,6 +321,30 @@ class Outbox(QueueCase):
         self.await_rows(("\x1b\n", 0, 1))
         self.assertEqual(self.counts("video")["due"], 1100)
 
+    def test_only_a_terminal_gets_the_further_tables_on_the_standard_output(self) -> None:
+        program = self.launch_with_outbox()
+        program.send("mail")
+        program.stop()
+        self.sql("INSERT INTO quarantine SELECT seq + 1, unixepoch() * 1000, 'sum', head, data FROM event", self.where)
+        self.insert("VALUES ('mail', 1)")
+        command = [BUILD / "lambdainvoke", "jobs", self.where, "--function", "mail"]
+        further = r"\nOUTBOX.*\nmail +1 +0\n\nQuarantined jobs: 1\..*\n$"
+
+        piped = subprocess.run(command, capture_output=True, check=True, text=True)
+        self.assertRegex(piped.stdout, r"^FUNCTION.*\nmail .*\n\Z")
+        self.assertRegex(piped.stderr, further)
+        merged = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True)
+        self.assertRegex(merged, r"^FUNCTION.*\nmail .*\n" + further)
+
+        screen, terminal = os.openpty()
+        subprocess.run(command, stdout=terminal, stderr=subprocess.DEVNULL, check=True)
+        os.close(terminal)
+        shown = ""
+        with open(screen) as lines, contextlib.suppress(OSError):  # a closed terminal ends with EIO
+            for line in lines:
+                shown += line
+        self.assertRegex(shown, r"^FUNCTION.*\nmail .*\n" + further)
+
     def test_a_moved_folder_works_and_a_missing_database_hides_no_job(self) -> None:
         self.launch_with_outbox().stop()
         self.insert("VALUES ('mail', 1)")
