@@ -139,7 +139,8 @@ LI_API void li_invocation_release(li_invocation *invocation);
  * An event or a batch starts only when a caller takes it. Until then it waits in its queue or source, uses no attempt, and another process
  * may run it. A synchronous call starts at once, and comes first. It times out if nobody takes it within limits.init_ms plus its timeout.
  *   name        plain name of the function. Since 0.6, NULL stands for all functions in poll mode, which then take turns. In a job
- *               queue (jobs.h), a process that has registered functions gets only those, and those that it has asked for by name
+ *               queue (jobs.h), a process that has registered functions in poll mode gets only those, and those that it has asked
+ *               for by name
  *   wait_ms     real milliseconds to wait; 0: none. A driven engine is stepped meanwhile. With a virtual clock, this does not wait
  *   invocation  out; NULL if none came in time (LI_OK)
  * The call takes the event from the queue on this thread, so it may wait for a database even if wait_ms is 0.

@@ -109,7 +109,7 @@
     X(mapping_stall_ms, "mapping.stall_ms", 60000, 1, INT32_MAX,                                                                          \
       "how long a partition may fail, or have work without progress beyond its batching window and the function's timeout, before the health check reports it") \
     X(poll_registered, "poll.registered_only", 0, 0, 1,                                                                                   \
-      "1: once this process has registered a function, the events of other functions in poll mode wait until it registers them or asks for them by name") \
+      "1: once this process has registered a function in poll mode, the events of other such functions wait until it registers them or asks for them by name") \
     X(poll_hold, "poll.hold_timed_out", 0, 0, 1,                                                                                          \
       "1: in poll mode, an event that has timed out counts toward the concurrency limits until its caller responds")
 

@@ -199,6 +199,7 @@ struct li_engine {
             size_t n_versions;   /* published ones, removed ones too */
             size_t n_aliases;
             int64_t has_registered;  /* this process has registered a function */
+            int64_t has_registered_poll; /* and one of them was in poll mode */
         } known;
         struct {                 /* event/targets.c */
             lii_table destinations;  /* target -> lii_target_entry */
@@ -331,6 +332,7 @@ struct li_engine {
     atomic_ullong keeper_wakes_ns;   /* base/timers.h: when the timekeeper looks next by itself; 0: it is awake */
     atomic_ullong external;          /* invocation/invocation.c: held invocations */
     atomic_ullong external_ends;
+    atomic_ullong has_asked_for_any; /* invocation/offer.c: a caller in poll mode has passed NULL as the name */
     atomic_ullong n_offers;          /* invocation/offer.c */
 
     struct {                         /* event/outcome.c: accepted events and how they ended */

@@ -286,20 +286,34 @@ static li_status take_soon(lii_lane *lane, uint64_t now_ms, size_t max, li_lease
     return status;
 }
 
-/* Other hosts may have other functions: of a lane whose handler is missing here that is said once. */
+/* Returns why the lane's events are left to another process, or NULL. */
+static const char *parked_warning_locked(const lii_lane *lane)
+{
+    const lii_code *code = lii_code_locked(lane->function, lane->qualifier);
+    int is_shared = (lane->engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
+
+    if (lii_is_polled_elsewhere_locked(lane->function, code))
+        return "this process has no handler for the function; its events stay queued until a process registers it for poll mode, "
+               "or asks for them with li_next";
+    if (is_shared && lane->is_recovered && lii_lane_is_parked_locked(lane, code))
+        return "this process has no handler for the function; its events stay queued for a process that has one";
+    return NULL;
+}
+
+/* Warns once for each lane. A lane also has turns while it is empty, and those need no warning. */
 static LII_COLD void tell_parked(lii_lane *lane)
 {
-    static const char why[] = "this process has no handler for the function; its events stay queued for a process that has one";
     li_engine *engine = lane->engine;
-    int is_news;
+    const char *why;
 
     pthread_mutex_lock(&engine->lock);
-    is_news = (engine->queue_ops.caps & LI_QUEUE_SHARED) && lane->is_recovered == 1 &&
-              lii_lane_is_parked_locked(lane, lii_code_locked(lane->function, lane->qualifier));
-    if (is_news)
-        lane->is_recovered = 2;
+    why = lane->has_warned_parked ? NULL : parked_warning_locked(lane);
+    if (why && engine->queue_ops.next_due(engine->queue, lane->number) == UINT64_MAX)
+        why = NULL;
+    if (why)
+        lane->has_warned_parked = 1;
     pthread_mutex_unlock(&engine->lock);
-    if (!is_news)
+    if (!why)
         return;
     lii_journal(engine, LI_STEP_ENGINE, NULL, lane->name, 0, why);
     lii_log(engine->logger, LI_LOG_WARN, "%s: %s", lane->name, why);

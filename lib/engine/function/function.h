@@ -219,12 +219,17 @@ struct li_function {
 };
 
 /* Whether the code is in poll mode, and its work is left to a process that has registered the function. code may be NULL. A process that
- * registers nothing can only mean to take everything. */
+ * registers nothing can only mean to take everything. So does a process that has only callbacks, once it asks for any function. Until
+ * then it may never poll, so it must not take the leases of such a function's mappings, or stop a virtual clock for a caller. */
 static inline int lii_is_polled_elsewhere_locked(const li_function *function, const lii_code *code)
 {
-    if (function->is_wanted || !code || code->binding != LII_BIND_POLL)
+    const li_engine *engine = function->engine;
+
+    if (function->is_wanted || !code || code->binding != LII_BIND_POLL || !LII_CONFIG(engine, poll_registered))
         return 0;
-    return function->engine->locked.known.has_registered && LII_CONFIG(function->engine, poll_registered);
+    if (engine->locked.known.has_registered_poll)
+        return 1;
+    return engine->locked.known.has_registered && !atomic_load(&engine->has_asked_for_any);
 }
 
 /* ---- find.c */

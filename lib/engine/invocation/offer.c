@@ -47,6 +47,15 @@ li_function *lii_function_pulled(li_engine *engine, const char *name)
     return is_pulled ? target.function : NULL;
 }
 
+void lii_poll_want_any(li_engine *engine)
+{
+    if (atomic_load(&engine->has_asked_for_any))
+        return;
+    atomic_store(&engine->has_asked_for_any, 1);
+    if (LII_CONFIG(engine, poll_registered))
+        lii_poll_review_unwanted(engine);
+}
+
 /* ---- the list */
 
 static void append_locked(li_engine *engine, lii_offer *offer)

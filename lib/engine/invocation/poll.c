@@ -364,6 +364,8 @@ li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, vo
     if (lii_is_shut(engine))
         return lii_shut(engine, NULL);
     lii_note_running(engine, LII_HAS_HANDLERS);
+    if (!name)
+        lii_poll_want_any(engine);
     taker = lii_alloc(&engine->allocator, sizeof *taker);
     if (!taker)
         return LI_E_NOMEM;
@@ -453,6 +455,8 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
     if (wait_ms > 0 && lii_inside(engine))
         return LI_E_MISUSE;
     lii_note_running(engine, LII_HAS_HANDLERS);
+    if (!name)
+        lii_poll_want_any(engine);
     for (;;) {
         while (may_step && lii_step(engine)) {
         }

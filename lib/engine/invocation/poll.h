@@ -36,6 +36,7 @@ void lii_poll_fill(li_invocation *invocation); /* only if lii_poll_has_caller */
 
 void lii_poll_want_locked(li_function *function); /* sets is_wanted, and offers the events that have waited for that */
 void lii_poll_review_unwanted(li_engine *engine); /* poll.registered_only has changed */
+void lii_poll_want_any(li_engine *engine);        /* a caller has passed NULL as the name */
 int lii_poll_has_had_caller_locked(const li_engine *engine);
 /* Whether a thread that has asked for an invocation still exists. */
 int lii_poll_has_live_caller_locked(const li_engine *engine, int counts_self);

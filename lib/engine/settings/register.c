@@ -321,10 +321,12 @@ static li_status prepare_locked(registration *g, li_error *err)
     return status;
 }
 
-static void note_registered_locked(li_function *function)
+static void note_registered_locked(li_function *function, const lii_code *code)
 {
     lii_poll_want_locked(function);
     function->engine->locked.known.has_registered = 1;
+    if (code->binding == LII_BIND_POLL)
+        function->engine->locked.known.has_registered_poll = 1;
 }
 
 /* Makes the registration visible. Returns the previous code, which the caller releases. */
@@ -339,7 +341,7 @@ static lii_code *commit_locked(registration *g)
     if (g->fresh)
         lii_function_link_locked(function);
     g->fresh = NULL;
-    note_registered_locked(function);
+    note_registered_locked(function, g->code);
     if (old)
         g->code->active_ns = old->active_ns;
     else if (LII_CONFIG(engine, pending_ms) > 0)
@@ -385,7 +387,7 @@ static li_status upsert(registration *g, li_function **out, li_error *err)
         return status;
     lii_settings_lock(engine);
     if (is_unchanged_locked(g)) {
-        note_registered_locked(lii_function_lookup_locked(engine, g->name.ptr, g->name.len));
+        note_registered_locked(lii_function_lookup_locked(engine, g->name.ptr, g->name.len), g->code);
         lii_settings_unlock(engine);
         lii_code_release(engine, g->code);
         return LI_OK;

@@ -10,13 +10,26 @@
 
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, why.text)
 
+static int n_parked_warnings;
+
+static void count_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    static const char wanted[] = "video: this process has no handler";
+
+    (void)self;
+    if (level == LI_LOG_WARN && memmem(text, len, wanted, sizeof wanted - 1))
+        n_parked_warnings++;
+}
+
 static void start_worker(const char *function)
 {
+    static const li_logger_ops ops = { sizeof ops, 1, 0, "count", count_warning };
+    static const li_logger logger = { &ops, NULL };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
     options.clock = w.clock;
     MUST(li_engine_free(w.engine));
-    MUST(li_jobs_open(&w.engine, li_part_sqlite(), file_of(0, ""), NULL, &options, &why));
+    MUST(li_jobs_open(&w.engine, li_part_sqlite(), file_of(0, ""), &logger, &options, &why));
     if (function)
         MUST(li_jobs_register_poll(w.engine, function, 0, &why));
 }
@@ -24,6 +37,7 @@ static void start_worker(const char *function)
 static void set_up(void)
 {
     why = (li_error)LI_ERROR_INIT;
+    n_parked_warnings = 0;
     set_up_place();
     memset(&w, 0, sizeof w);
     MUST(li_clock_virtual_new(NULL, NULL, &w.clock));
@@ -73,6 +87,7 @@ START_TEST(test_a_job_waits_for_a_worker_that_wants_its_function)
     MUST(li_clock_advance(w.clock, LI_HOUR_NS, &left_ns));
     ck_assert_uint_eq(left_ns, 0);
     MUST(li_next_cancel(w.engine, NULL, 0, &job));
+    ck_assert_int_eq(n_parked_warnings, 1);
 
     if (_i == BY_REGISTERING)
         MUST(li_jobs_register_poll(w.engine, "video", 0, &why));
@@ -85,6 +100,54 @@ START_TEST(test_a_job_waits_for_a_worker_that_wants_its_function)
     ck_assert_uint_eq(li_invocation_get_attempt(job), 1);
     ck_assert_uint_eq(li_invocation_remaining_ms(job), LI_JOBS_TIMEOUT_MS);
     finish(job, "video");
+}
+END_TEST
+
+START_TEST(test_the_warning_comes_with_the_first_job_that_waits)
+{
+    start_worker("video");
+    submit("video", "{}", NULL);
+    finish(take(NULL), "video");
+    start_worker("mail");
+    ck_assert_ptr_null(take(NULL));
+    ck_assert_int_eq(n_parked_warnings, 0);
+    for (int i = 0; i < 2; i++) {
+        submit("video", "{}", NULL);
+        ck_assert_ptr_null(take(NULL));
+        ck_assert_int_eq(n_parked_warnings, 1);
+    }
+}
+END_TEST
+
+static int32_t do_nothing(li_invocation *job, void *user)
+{
+    (void)job;
+    (void)user;
+    return LI_DONE;
+}
+
+enum { ASKS_AT_ONCE, ASKS_LATER, BEGINS_LATER, N_TIMES };
+
+START_TEST(test_a_worker_with_only_callbacks_gets_the_jobs_of_stored_functions)
+{
+    li_invocation *job = NULL;
+    uint64_t left_ns = 0;
+
+    start_worker("video");
+    submit("video", "{}", NULL);
+    start_worker(NULL);
+    MUST(li_jobs_register(w.engine, "cleanup", do_nothing, NULL, &why));
+    if (_i != ASKS_AT_ONCE)
+        MUST(li_clock_advance(w.clock, LI_HOUR_NS, &left_ns));
+    ck_assert_msg(left_ns == 0, "the clock waits for a caller in a process that has never polled");
+    if (_i == BEGINS_LATER) {
+        MUST(li_next_begin(w.engine, NULL, 0, keep, &job));
+        MUST(li_engine_run_until_idle(w.engine, NULL));
+    } else {
+        job = take(NULL);
+    }
+    finish(job, "video");
+    ck_assert_int_eq(n_parked_warnings, _i == ASKS_AT_ONCE ? 0 : 1);
 }
 END_TEST
 
@@ -297,6 +360,8 @@ Suite *suite_sqlite_workers(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 120);
     tcase_add_loop_test(tcase, test_a_job_waits_for_a_worker_that_wants_its_function, 0, N_WAYS);
+    tcase_add_test(tcase, test_the_warning_comes_with_the_first_job_that_waits);
+    tcase_add_loop_test(tcase, test_a_worker_with_only_callbacks_gets_the_jobs_of_stored_functions, 0, N_TIMES);
     tcase_add_test(tcase, test_a_hung_job_counts_until_its_caller_responds);
     tcase_add_loop_test(tcase, test_a_stored_error_keeps_both_ends, 0, 4);
     tcase_add_test(tcase, test_shortening_splits_no_character_at_any_size);
