@@ -103,6 +103,8 @@ $(O)/tests/check-threaded: $(call objects,tests/main.c $(WRAPPER_SRC) $(THREADED
 .PHONY: tsan-program
 tsan-program:
 	+@$(MAKE) --no-print-directory SAN=thread CFLAGS='-O0 -g1' $(BUILD)/san-thread/tests/check-threaded
+# Some tests take half a minute of processor time under this sanitizer.
+job/tsan/%: export CK_TIMEOUT_MULTIPLIER ?= 9
 job/tsan/%: private SAN := thread
 job/tsan/%: private O := $(BUILD)/san-thread
 $(addprefix job/,$(TSAN_JOBS)): job/tsan/suite/%: tsan-program

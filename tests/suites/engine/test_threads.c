@@ -604,7 +604,11 @@ static int32_t some_fail(li_invocation *invocation, void *environment, void *use
     return LI_DONE;
 }
 
+#ifdef __SANITIZE_THREAD__
+enum { N_EVENTS = 100000, N_BATCH = 500 }; /* a million would take longer than wait_until_ended waits */
+#else
 enum { N_EVENTS = 1000000, N_BATCH = 500 };
+#endif
 
 START_TEST(test_rel_1_a_million_events_on_two_workers_each_end_once)
 {
