@@ -329,6 +329,8 @@ int lii_settings_is_applying(const li_engine *engine);
 /* For the start of a public function, because an engine that is never stepped has no other occasion: applies the changes of other engines that are
  * known to exist, or with is_forced, asks the store for them. The caller holds no lock. Returns 1 if it has refreshed. engine may be NULL. */
 int lii_settings_catch_up(li_engine *engine, int is_forced);
+/* li_settings_watch turns that step off, because the application may hold a lock that its callback takes. This function, for our own tables, does not. */
+li_status lii_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user, li_error *err);
 /* li_function_describe without that step, for callers that hold a lock. */
 li_status lii_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
                                 li_function_info *info, li_error *err);

@@ -124,5 +124,5 @@ li_status li_services_add(li_engine *engine, li_error *err)
 {
     li_status status = li_trigger_kinds_add(engine, &kinds, err);
 
-    return status == LI_OK && li_settings_is_shared(engine) ? li_settings_watch(engine, "topic", lii_topic_follow, engine, err) : status;
+    return status == LI_OK && li_settings_is_shared(engine) ? lii_settings_watch(engine, "topic", lii_topic_follow, engine, err) : status;
 }

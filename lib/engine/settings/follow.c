@@ -379,22 +379,16 @@ static li_status report_existing(li_engine *engine, const table_watcher *w, li_e
     return LI_OK;
 }
 
-li_status li_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user,
-                            li_error *err)
+li_status lii_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user,
+                             li_error *err)
 {
     table_watcher given = { NULL, table, changed, user };
     table_watcher **link;
     li_status status;
-    lii_follower *f;
+    lii_follower *f = engine->follower;
 
-    if (!engine || !table || !changed)
-        return lii_is_null(err, "engine, table or callback");
-    if (lii_is_forked(engine))
-        return lii_forked(err);
-    f = engine->follower;
     if (!f)
         return report_existing(engine, &given, err);
-    atomic_store(&engine->has_watchers, 1);
     lii_note_running(engine, LII_HAS_HANDLERS); /* a watcher waits for changes as a handler does for events */
     pthread_mutex_lock(&f->lock);
     link = &f->locked.watchers;
@@ -410,6 +404,18 @@ li_status li_settings_watch(li_engine *engine, const char *table, li_settings_ch
     }
     pthread_mutex_unlock(&f->lock);
     return status;
+}
+
+li_status li_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user,
+                            li_error *err)
+{
+    if (!engine || !table || !changed)
+        return lii_is_null(err, "engine, table or callback");
+    if (lii_is_forked(engine))
+        return lii_forked(err);
+    if (engine->follower)
+        atomic_store(&engine->has_watchers, 1);
+    return lii_settings_watch(engine, table, changed, user, err);
 }
 
 void li_settings_unwatch(li_engine *engine, const void *user)
