@@ -438,14 +438,13 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     return status;
 }
 
-static void drop_lane(void *user, uint32_t number, const char *name, size_t name_len)
+/* Returns the number of events that it has dropped. */
+static uint64_t drop_lane(li_engine *engine, uint32_t number)
 {
-    li_engine *engine = user;
+    uint64_t n_dropped = 0;
     li_lease lease;
     size_t n = 0;
 
-    (void)name;
-    (void)name_len;
     while (engine->queue_ops.take(engine->queue, number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK && n == 1) {
         lii_lane *lane = number < engine->locked.lanes.n ? engine->locked.lanes.by_number[number] : NULL;
 
@@ -453,20 +452,30 @@ static void drop_lane(void *user, uint32_t number, const char *name, size_t name
                     li_drop_name(LI_DROP_ENGINE_FREED));
         engine->queue_ops.ack(engine->queue, &lease.token, 1);
         lii_outcome_counted(engine, LI_EVENT_DROPPED, 1);
+        n_dropped++;
     }
+    return n_dropped;
 }
 
-/* Events that wait in a queue that ends with us: dropped, one line each. Lanes are listed first: take must not run under
- * the queue's own walk. */
+/* Drops the events of a queue in memory, and logs their number. After li_engine_discard, some may be leased. A test often ends with events
+ * left, so a virtual clock gets no warning. */
 static void drop_waiting(li_engine *engine)
 {
+    li_queue_stats stats = { .size = sizeof stats };
+    unsigned long long n_lost = 0;
     size_t i;
 
     if (engine->queue_ops.caps & LI_QUEUE_DURABLE)
         return;
     lii_undelivered_discard_all(engine);
+    engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
+    if (stats.leased > engine->locked.unsettled.n)
+        n_lost = stats.leased - engine->locked.unsettled.n;
     for (i = 0; i < engine->locked.lanes.n; i++)
-        drop_lane(engine, (uint32_t)i, NULL, 0);
+        n_lost += drop_lane(engine, (uint32_t)i);
+    if (n_lost > 0)
+        lii_log(engine->logger, engine->is_virtual ? LI_LOG_INFO : LI_LOG_WARN,
+                "dropped %llu unfinished %s, because the engine has ended and its queue is in memory", n_lost, n_lost == 1 ? "event" : "events");
 }
 
 /* Whether the engine has steps, threads, deliveries, leased events, or handlers that run or are pending. A pending handler that has timed out
