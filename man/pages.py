@@ -402,7 +402,7 @@ FOR_SERVERS = [
 
 # The functions on the pages of FOR_APPLICATIONS that only servers and bindings need.
 SERVER_FUNCTIONS = """
-    aws_relay_free aws_relay_new aws_relay_send durable_checkpoint durable_replay_program durable_state engine_external
+    aws_relay_free aws_relay_new aws_relay_send durable_checkpoint durable_replay_program durable_state engine_close engine_external
     engine_get_logger explore_sdk_faults function_annotate function_create function_get_annotations function_get_attributes function_get_flags
     handler_is_there history_add http_caller_check http_choose_api init_complete init_describe init_exit init_fail_document init_get_attributes
     init_get_initialization_type init_get_log_stream invocation_defer invocation_each_variable invocation_exit invocation_extend

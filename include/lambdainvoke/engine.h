@@ -59,6 +59,7 @@ LI_API li_status li_engine_new(li_engine **engine, const li_engine_options *opti
 
 /* End the engine and all it owns: functions, triggers, mappings, local queues, backends. NULL is fine. Events still in
  * a queue in memory are dropped with reason engine-freed, one journal line each; in a durable queue they stay.
+ * The number of dropped events is logged as a warning, or at LI_LOG_INFO on a virtual clock.
  * Errors: LI_E_BUSY work in flight (a handler runs, an event is leased) or threads run: stop first; the engine is whole.
  * Threads: one, when no other call is under way. Spec: REL-43, REL-65. Since 0.1. */
 LI_API li_status li_engine_free(li_engine *engine);
@@ -117,6 +118,20 @@ LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
  * It accepts all calls and events, so that running handlers can use it from anywhere. Turn other callers away yourself.
  * Errors: LI_E_BUSY work is running or due. Threads: any. Spec: REL-65. Since 0.3. */
 LI_API li_status li_engine_drain(li_engine *engine);
+
+/* Returns 1 if li_engine_close may interrupt this pending invocation. It runs under a lock, and must not call the engine. */
+typedef int32_t (*li_interruptible)(void *user, const li_invocation *invocation);
+
+/* Stop an engine for good, although pending handlers may never respond. This is for the destructor of a language binding. Afterwards, call
+ * li_engine_free, and li_engine_discard if that returns LI_E_BUSY.
+ * It waits for running handlers as li_engine_stop does, and interrupts each invocation that stays pending for grace_ms. Its caller gets the
+ * error Engine.Closed. Its event or batch stays in its queue, and uses up no retry. A late response fails with LI_E_STATE, and must not be made
+ * after the engine is freed. A driven engine interrupts all invocations at once, and is stepped for at most grace_ms to store their results.
+ * On a virtual clock it is not stepped, and events stay unfinished.
+ *   grace_ms       real milliseconds; 0: only refuse new work, until a later call completes the stop
+ *   may_interrupt  chooses among the invocations of an engine with workers, which waits for the others; NULL: all
+ * Errors: LI_E_MISUSE inside a handler or callback, where the call only refuses new work; LI_E_FORKED. Threads: one at a time. Since 0.8. */
+LI_API li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible may_interrupt, void *user);
 
 /* Returns 1 while the engine is being stopped or drained, and otherwise 0. A long handler can check it and end early. Threads: any. Since 0.5. */
 LI_API int32_t li_engine_is_stopping(const li_engine *engine);

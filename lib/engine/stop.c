@@ -3,12 +3,11 @@
  * An engine passes through the phases LII_PHASE_* of base/state.h. Timers keep running until the last phase, because
  * they deliver the results of pending handlers, acknowledge batches and send records to destinations. Only the places
  * that start work look at the phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
+#include "engine/stop.h"
+
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
-
-/* Not every kind of work signals engine.changed when it ends: a call on the fast path takes no lock. */
-enum { POLL_MS = 5 };
 
 /* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
 int lii_has_invocations_locked(li_function *function)
@@ -79,15 +78,18 @@ static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t deadline_
 }
 
 /* Returns 0 if there is still work at the deadline. */
-static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t deadline_ms)
+static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t deadline_ms,
+                                  void (*review_locked)(void *user), void *user)
 {
     while (lii_phase(engine) == LII_PHASE_STOPPING && lii_has_work_locked(engine)) {
         uint64_t now = lii_os_now_ns();
-        uint64_t next = now + POLL_MS * LI_MS_NS;
+        uint64_t next = now + LII_STOP_POLL_MS * LI_MS_NS;
 
         end_last_takes_if_quiet_locked(engine, deadline_ms, now < deadline ? (deadline - now) / LI_MS_NS : 0);
         if (now >= deadline)
             return 0;
+        if (review_locked)
+            review_locked(user);
         lii_os_cond_wait(&engine->changed, &engine->lock, next < deadline ? next : deadline);
     }
     return 1;
@@ -153,7 +155,7 @@ static void tell_registries(li_engine *engine)
 
 /* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a
  * crash. */
-static void prepare_for_exit(li_engine *engine)
+void lii_stop_prepare_for_exit(li_engine *engine)
 {
     tell_registries(engine);
     lii_unsettled_flush(engine, 0);
@@ -194,7 +196,7 @@ li_status li_engine_drain(li_engine *engine)
 }
 
 /* Events in memory would be lost, so callers in poll mode may still take them. */
-static void begin_stop_locked(li_engine *engine)
+void lii_stop_begin_locked(li_engine *engine)
 {
     atomic_store(&engine->phase, LII_PHASE_STOPPING);
     engine->locked.polls.has_slow_caller = 0;
@@ -203,20 +205,15 @@ static void begin_stop_locked(li_engine *engine)
     pthread_cond_broadcast(&engine->changed); /* for li_next */
 }
 
-li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
-                         void (*report)(void *user, const li_id *id, const char *function), void *user)
+li_status lii_stop(li_engine *engine, uint64_t deadline_ms, void (*review_locked)(void *user), void *user)
 {
     uint64_t deadline = lii_os_after_ms(deadline_ms);
     int is_threaded, is_stopped;
 
-    if (!engine)
-        return LI_E_INVALID;
-    if (lii_is_forked(engine))
-        return LI_E_FORKED;
     pthread_mutex_lock(&engine->lock);
     is_threaded = atomic_load(&engine->is_threaded);
     if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING)
-        begin_stop_locked(engine);
+        lii_stop_begin_locked(engine);
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);
         if (!lii_inside(engine) && deadline_ms > 0)
@@ -225,7 +222,8 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     }
     give_back_locked(engine);
     if (is_threaded)
-        is_stopped = wait_until_idle_locked(engine, deadline, deadline_ms) && lii_workers_end_locked(engine, deadline);
+        is_stopped = wait_until_idle_locked(engine, deadline, deadline_ms, review_locked, user) &&
+                     lii_workers_end_locked(engine, deadline);
     else
         is_stopped = !lii_has_work_locked(engine);
     if (is_stopped) {
@@ -235,9 +233,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     pthread_mutex_unlock(&engine->lock);
     if (!is_stopped) {
         if (deadline_ms > 0)
-            prepare_for_exit(engine);
-        if (report)
-            report_running(engine, report, user);
+            lii_stop_prepare_for_exit(engine);
         return LI_E_TIMEOUT;
     }
     lii_unsettled_flush(engine, deadline);
@@ -246,6 +242,21 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     tell_registries(engine);
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "stop");
     return LI_OK;
+}
+
+li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
+                         void (*report)(void *user, const li_id *id, const char *function), void *user)
+{
+    li_status status;
+
+    if (!engine)
+        return LI_E_INVALID;
+    if (lii_is_forked(engine))
+        return LI_E_FORKED;
+    status = lii_stop(engine, deadline_ms, NULL, NULL);
+    if (status == LI_E_TIMEOUT && report)
+        report_running(engine, report, user);
+    return status;
 }
 
 int32_t li_engine_is_stopping(const li_engine *engine)

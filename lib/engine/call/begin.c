@@ -81,6 +81,10 @@ static void call_settled(li_invocation *inv)
         return;
     if (c->loan)
         lii_loan_end(inv);
+    if (c->loan && inv->answer.function_error != LI_FUNCTION_ERROR_NONE && atomic_load(&c->engine->is_interrupting)) {
+        call_refused(c, LI_E_CLOSED, NULL); /* so the batch uses no attempt */
+        return;
+    }
     lii_result_borrow(&result, inv);
     if (!c->loan || !c->loan->is_of_consumer) /* which has no use for it */
         lii_trace_copy(inv, result.trace, sizeof result.trace);

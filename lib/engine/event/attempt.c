@@ -132,7 +132,7 @@ static LII_COLD void attempt_succeeded(li_invocation *inv, uint64_t end_ms)
     lii_attempt_end(inv);
 }
 
-static LII_COLD void attempt_snoozed(li_invocation *inv, uint64_t end_ms)
+static LII_COLD void attempt_snoozed(li_invocation *inv, uint64_t end_ms, uint64_t delay_ms)
 {
     li_event_header *header = &inv->header;
 
@@ -144,7 +144,7 @@ static LII_COLD void attempt_snoozed(li_invocation *inv, uint64_t end_ms)
     if (drop_if_withdrawn(inv->lane, header, inv->lease_token))
         return;
     lii_journal(inv->engine, LI_STEP_RETRY, &header->id, inv->lane->name, inv->attempt, "snooze");
-    lii_attempt_later(inv->lane, inv->lease_token, header, end_ms + atomic_load(&inv->snooze_ms));
+    lii_attempt_later(inv->lane, inv->lease_token, header, end_ms + delay_ms);
 }
 
 /* after_ms is what the handler has asked for. */
@@ -189,9 +189,11 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
     if (inv->header.function_failures == LII_TURNS && inv->engine->turns)
         turn_done(inv, end_ms);
     else if (after_ms == LII_RETRY_SNOOZE && inv->answer_kind != LII_ANSWER_TIMEOUT)
-        attempt_snoozed(inv, end_ms);
+        attempt_snoozed(inv, end_ms, atomic_load(&inv->snooze_ms));
     else if (inv->answer.function_error == LI_FUNCTION_ERROR_NONE)
         attempt_succeeded(inv, end_ms);
+    else if (atomic_load(&inv->engine->is_interrupting))
+        attempt_snoozed(inv, end_ms, 0);
     else
         attempt_failed(inv, end_ms, after_ms == LII_RETRY_SNOOZE ? LII_RETRY_BY_POLICY : after_ms);
 }

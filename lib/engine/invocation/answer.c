@@ -152,6 +152,10 @@ void lii_answer_make(li_invocation *inv)
     }
     switch (inv->answer_kind) {
     case LII_ANSWER_TIMEOUT:
+        if (atomic_load(&inv->engine->is_interrupting)) {
+            own_document(inv, "Engine.Closed", "the engine has ended before the handler responded", 1);
+            break;
+        }
         inv->answer.duration_ns = inv->code->timeout_ns;
         timeout_document(inv);
         break;

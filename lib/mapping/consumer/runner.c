@@ -108,6 +108,8 @@ static void note_result(lii_runner *r, li_status status, const li_invoke_result 
 {
     lii_task *task = r->task;
 
+    if (status == LI_E_CLOSED) /* li_engine_close has interrupted the handler */
+        note_overrun(r);
     if (status == LI_OK) {
         task->result.duration_ns = result->duration_ns;
         if (result->function_error != LI_FUNCTION_ERROR_NONE)
