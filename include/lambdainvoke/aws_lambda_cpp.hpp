@@ -57,7 +57,7 @@ template <class Handler> int32_t run_aws_handler(li_invocation *invocation, Hand
 }
 
 template <class Handler> struct form<aws_handler<Handler>> {
-    static int32_t run(li_invocation *invocation, aws_handler<Handler> &wrapped, const end_flag &)
+    static int32_t run(li_invocation *invocation, aws_handler<Handler> &wrapped, const shared_lifetime &)
     {
         return internal::run_aws_handler(invocation, wrapped.handler);
     }
@@ -70,7 +70,7 @@ struct aws_program_run {
 inline thread_local aws_program_run *running_aws_program = nullptr;
 
 template <class Main> struct form<aws_program<Main>> {
-    static int32_t run(li_invocation *invocation, aws_program<Main> &wrapped, const end_flag &)
+    static int32_t run(li_invocation *invocation, aws_program<Main> &wrapped, const shared_lifetime &)
     {
         aws_program_run own = { invocation, std::nullopt };
         aws_program_run *outer = std::exchange(running_aws_program, &own);

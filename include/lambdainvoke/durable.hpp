@@ -167,7 +167,7 @@ template <class Handler> struct needs<durable<Handler>> {
 };
 
 template <class Handler> struct form<durable<Handler>> {
-    static int32_t run(li_invocation *invocation, durable<Handler> &wrapped, const end_flag &)
+    static int32_t run(li_invocation *invocation, durable<Handler> &wrapped, const shared_lifetime &)
     {
         durable_context around(invocation);
         std::optional<std::string> response;

@@ -10,32 +10,7 @@ namespace lambdainvoke
 namespace internal
 {
 
-struct clock_end {
-    void operator()(li_clock *clock) const noexcept
-    {
-        li_clock_free(clock);
-    }
-};
-
 struct test_access;
-
-/* Only a test has these members. They are pointers, so that other programs do not link the test kit. */
-struct engine_end {
-    void (*advance_test)(li_engine *test, uint64_t duration_ns);
-    void (*free_test)(li_engine *test);
-    end_flag has_ended;
-
-    void operator()(li_engine *engine) const noexcept
-    {
-        if (free_test) {
-            *has_ended = true;
-            free_test(engine);
-        } else if (li_engine_free(engine) == LI_E_BUSY) {
-            li_engine_stop(engine, UINT64_MAX, nullptr, nullptr);
-            li_engine_free(engine);
-        }
-    }
-};
 
 } // namespace internal
 
@@ -55,17 +30,17 @@ class engine
 
     /* The same two with options, such as a region, a logger or a persistent queue. Begin with LI_ENGINE_OPTIONS_INIT.
      * If options.clock is set, the engine runs on that clock, which must outlive it. */
-    explicit engine(li_engine_options options)
+    explicit engine(li_engine_options options) : engine(std::make_shared<internal::lifetime>())
     {
         li_clock *clock = nullptr;
         if (!options.clock) {
             check(li_clock_virtual_new(options.allocator, nullptr, &clock));
-            clock_.reset(options.clock = clock);
+            life_->clock.reset(options.clock = clock);
         }
         make(options);
     }
 
-    engine(const li_engine_options &options, uint32_t workers)
+    engine(const li_engine_options &options, uint32_t workers) : engine(std::make_shared<internal::lifetime>())
     {
         make(options);
         start(workers);
@@ -75,6 +50,7 @@ class engine
      * better. It keeps the last 10,000 failed events. It has the system clock, unless options.clock is set, and runs
      * nothing until you call start() or run(). */
     explicit engine(storage events, li_engine_options options = LI_ENGINE_OPTIONS_INIT)
+        : engine(std::make_shared<internal::lifetime>())
     {
         options.queue = std::exchange(events.queue_, {});
         options.store = std::exchange(events.store_, {});
@@ -83,22 +59,22 @@ class engine
         set("async.throttle_wake", 2);
     }
 
-    /* Waits for running handlers, which may still use this object. That is why it does not leave the engine to
-     * std::unique_ptr, which in libc++ is already null while its deleter runs. */
+    /* Waits for running handlers, which may still use this object. With workers, it also gives open responders 3 seconds.
+     * Their invocations are then interrupted: a caller gets an error, and a stored job runs again after the next start,
+     * without using up an attempt. Events in memory are dropped, so call drain() first.
+     *
+     * Inside a handler or callback, the destructor returns at once. The engine then ends when the method that runs the
+     * handler returns, or else on a new thread. A C function that was given get() must have returned before. */
     ~engine()
     {
-        if (!engine_)
-            return;
-        engine_.get_deleter()(get());
-        static_cast<void>(engine_.release());
+        if (get())
+            life_->end();
     }
 
     engine(engine &&) = default;
     engine &operator=(engine &&other) noexcept
     {
-        engine_.swap(other.engine_); /* the engine must be freed before its clock and its logger */
-        clock_.swap(other.clock_);
-        std::swap(logger_, other.logger_);
+        life_.swap(other.life_);
         std::swap(timeout_ms_, other.timeout_ms_);
         return *this;
     }
@@ -226,6 +202,7 @@ class engine
     /* Reports a source event, in the JSON of lambdainvoke-triggers(7). Returns the number of triggers that match. */
     uint64_t occur(std::string_view kind, std::string_view json)
     {
+        const internal::lifetime::use in_use(life_.get());
         uint64_t n_matched = 0;
         internal::checked(li_trigger_occur, get(), kind.data(), kind.size(), json.data(), json.size(), &n_matched);
         return n_matched;
@@ -234,13 +211,16 @@ class engine
     /* Does the same, and later calls done with the service's response, from any thread. */
     void occur(std::string_view kind, std::string_view json, std::function<void(const service_response &)> done)
     {
-        using waiter = std::pair<li_engine *, decltype(done)>;
+        using waiter = std::pair<internal::shared_lifetime, decltype(done)>;
         const auto answered = [](void *user, const li_trigger_answer *answer) {
             const std::unique_ptr<waiter> own(static_cast<waiter *>(user));
+            if (own->first->free_test && own->first->has_ended()) /* the test's variables may be gone */
+                return;
             if (const auto failure = internal::caught([&] { own->second(internal::copy_response(*answer)); }))
-                internal::log_exception(own->first, "the callback of occur()", failure);
+                internal::log_exception(own->first->plain, "the callback of occur()", failure);
         };
-        auto waiting = std::make_unique<waiter>(get(), std::move(done));
+        const internal::lifetime::use in_use(life_.get());
+        auto waiting = std::make_unique<waiter>(life_, std::move(done));
         internal::checked(li_trigger_occur_begin, get(), kind.data(), kind.size(), json.data(), json.size(), +answered,
                           waiting.get());
         static_cast<void>(waiting.release());
@@ -412,13 +392,39 @@ class engine
     /* Starts worker threads. */
     void start(uint32_t workers)
     {
+        const internal::lifetime::use in_use(life_.get());
         internal::checked(li_engine_start, get(), workers);
     }
 
-    /* Stops the workers, and waits this long for running handlers. Returns false if some still run. The destructor
-     * waits for them without a limit. */
+    /* The first step of a shutdown (li_engine_drain). It runs the due events and messages that are only in memory, and
+     * starts no more stored jobs. Returns false if work is still running or due after this real time. Delayed events
+     * and later retries do not count. Without workers, the handlers run on this thread. */
+    bool drain(std::chrono::milliseconds patience)
+    {
+        const internal::lifetime::use in_use(life_.get());
+        li_engine *const plain = get();
+        const auto began = std::chrono::steady_clock::now();
+        for (;;) {
+            const li_status status = li_engine_drain(plain);
+            if (status != LI_E_BUSY) {
+                check(status);
+                return true;
+            }
+            if (std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began) >= patience)
+                return false;
+            uint64_t n_steps = 0;
+            if (li_engine_step(plain, &n_steps) == LI_E_MISUSE)
+                throw error(LI_E_MISUSE, "drain() must not be called from a handler or a callback");
+            if (n_steps == 0)
+                std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        }
+    }
+
+    /* Stops the workers, and waits this long for running handlers and open responders. Returns false if some still run.
+     * Waiting events stay in their queue, so call drain() first if that is in memory. */
     bool stop(std::chrono::milliseconds patience)
     {
+        const internal::lifetime::use in_use(life_.get());
         const li_status status = li_engine_stop(get(), internal::milliseconds(patience), nullptr, nullptr);
         if (status != LI_E_TIMEOUT)
             check(status);
@@ -435,7 +441,8 @@ class engine
     }
     void run()
     {
-        if (engine_.get_deleter().advance_test)
+        const internal::lifetime::use in_use(life_.get());
+        if (life_->advance_test)
             return advance({});
         const li_status status = li_engine_run_until_idle(get(), nullptr);
         if (status == LI_E_STATE)
@@ -449,6 +456,7 @@ class engine
     /* Invokes synchronously and returns the response. Throws function_error if the handler fails. */
     std::string invoke(std::string_view name, std::string_view payload = "{}")
     {
+        const internal::lifetime::use in_use(life_.get());
         struct result : li_invoke_result {
             result() : li_invoke_result(LI_INVOKE_RESULT_INIT)
             {
@@ -689,8 +697,9 @@ class engine
     void advance(std::chrono::nanoseconds time)
     {
         const uint64_t duration_ns = internal::forward_ns("advance()", time);
-        if (const auto advance_test = engine_.get_deleter().advance_test)
-            return advance_test(get(), duration_ns);
+        const internal::lifetime::use in_use(life_.get());
+        if (life_ && life_->advance_test)
+            return life_->advance_test(get(), duration_ns);
         const li_status status = li_clock_advance(clock(), duration_ns, nullptr);
         if (status == LI_E_NOTSUP)
             throw error(status, "advance() needs a virtual clock; pass one in li_engine_options.clock, or call run()");
@@ -699,11 +708,11 @@ class engine
 
     li_engine *get() const noexcept
     {
-        return engine_.get();
+        return life_ ? life_->plain : nullptr;
     }
     li_clock *clock() const noexcept
     {
-        return engine_ ? li_engine_get_clock(get()) : nullptr;
+        return life_ ? li_engine_get_clock(get()) : nullptr;
     }
 
   private:
@@ -711,7 +720,7 @@ class engine
     friend engine test_jobs(warning_sink);
     friend struct internal::test_access;
 
-    explicit engine(std::unique_ptr<li_engine, internal::engine_end> test) : engine_(std::move(test))
+    explicit engine(internal::shared_lifetime life) noexcept : life_(std::move(life))
     {
     }
 
@@ -722,7 +731,7 @@ class engine
         binding::prepare(get(), spec);
         spec.name = internal::slice_of(name);
         spec.handler = &binding::run;
-        spec.user = new binding{ std::move(handler), engine_.get_deleter().has_ended };
+        spec.user = new binding{ std::move(handler), life_ };
         spec.release = [](void *user) { delete static_cast<binding *>(user); };
         return spec;
     }
@@ -737,14 +746,13 @@ class engine
     }
 
     engine(const li_part *part, const std::string &where, warning_sink warnings, const li_engine_options &options)
-        : logger_(std::move(warnings)), timeout_ms_(LI_JOBS_TIMEOUT_MS)
+        : engine(std::make_shared<internal::lifetime>())
     {
-        li_error detail = LI_ERROR_INIT;
-        li_engine *opened = nullptr;
+        life_->logger = std::move(warnings);
+        timeout_ms_ = LI_JOBS_TIMEOUT_MS;
         if (where.find('\0') != where.npos)
             throw error(LI_E_INVALID, "the location of a job queue must not contain NUL");
-        check(li_jobs_open(&opened, part, where.c_str(), logger_.get(), &options, &detail), &detail);
-        engine_.reset(opened);
+        internal::checked(li_jobs_open, &life_->plain, part, where.c_str(), life_->logger.get(), &options);
     }
 
     static li_event_request request_of(std::string_view name, std::string_view payload,
@@ -767,17 +775,11 @@ class engine
 
     void make(const li_engine_options &options)
     {
-        li_error detail = LI_ERROR_INIT;
-        li_engine *made = nullptr;
-        check(li_engine_new(&made, &options, &detail), &detail);
-        engine_.reset(made);
+        internal::checked(li_engine_new, &life_->plain, &options);
     }
 
-    /* The logger, and the virtual clock if this object created it, are destroyed after the engine. */
-    warning_sink logger_;
+    internal::shared_lifetime life_; /* null after a move */
     std::optional<uint32_t> timeout_ms_;
-    std::unique_ptr<li_clock, internal::clock_end> clock_;
-    std::unique_ptr<li_engine, internal::engine_end> engine_;
 };
 
 /* Opens or creates a job queue with the defaults of jobs.h. It runs nothing until you call start() or run().
@@ -795,7 +797,7 @@ inline engine test_jobs(warning_sink warnings = {})
     check(li_clock_virtual_new(nullptr, nullptr, &options.clock));
     std::unique_ptr<li_clock, internal::clock_end> clock(options.clock);
     engine jobs(nullptr, "", std::move(warnings), options);
-    jobs.clock_ = std::move(clock);
+    jobs.life_->clock = std::move(clock);
     return jobs;
 }
 

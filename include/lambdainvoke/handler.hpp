@@ -3,7 +3,7 @@
 #define LAMBDAINVOKE_HANDLER_HPP
 
 #include <lambdainvoke/consume.hpp>
-#include <lambdainvoke/errors.hpp>
+#include <lambdainvoke/lifetime.hpp>
 
 #include <atomic>
 #include <cstdio>
@@ -22,9 +22,6 @@ inline std::optional<std::string> optional_text(const char *text)
         return std::nullopt;
     return text;
 }
-
-/* It becomes true when a test is freed, which ends its pending invocations. It is null for other engines. */
-using end_flag = std::shared_ptr<std::atomic<bool>>;
 
 } // namespace internal
 
@@ -206,7 +203,7 @@ template <class Handler> struct form {
         "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &); "
         "wrap any other in each_record, respond_later, durable, cold_start or aws_handler");
 
-    static int32_t run(li_invocation *invocation, Handler &handler, const end_flag &)
+    static int32_t run(li_invocation *invocation, Handler &handler, const shared_lifetime &)
     {
         const std::string_view event = payload_of(invocation);
         context around(invocation);
@@ -247,7 +244,7 @@ template <class Owner> int32_t run_record(li_invocation *invocation, const li_ba
 }
 
 template <class Handler> struct form<each_record<Handler>> {
-    static int32_t run(li_invocation *invocation, each_record<Handler> &each, const end_flag &)
+    static int32_t run(li_invocation *invocation, each_record<Handler> &each, const shared_lifetime &)
     {
         return li_batch_each(invocation, &run_record<each_record<Handler>>, &each);
     }
@@ -256,7 +253,7 @@ template <class Handler> struct form<each_record<Handler>> {
 /* The user of a function's spec. */
 template <class Handler> struct binding {
     Handler handler;
-    end_flag has_ended;
+    shared_lifetime life;
 
     static void prepare(li_engine *owner, li_function_spec &spec)
     {
@@ -265,8 +262,7 @@ template <class Handler> struct binding {
     static int32_t run(li_invocation *invocation, void *, void *user)
     {
         auto &self = *static_cast<binding *>(user);
-        return internal::guard(invocation,
-                               [&] { return form<Handler>::run(invocation, self.handler, self.has_ended); });
+        return internal::guard(invocation, [&] { return form<Handler>::run(invocation, self.handler, self.life); });
     }
 };
 
@@ -283,7 +279,7 @@ template <class Factory> struct binding<cold_start<Factory>> {
     using made = binding<decltype(internal::make_handler(std::declval<Factory &>(), init_context(nullptr)))>;
 
     cold_start<Factory> handler;
-    end_flag has_ended;
+    shared_lifetime life;
 
     static void prepare(li_engine *owner, li_function_spec &spec)
     {
@@ -295,7 +291,7 @@ template <class Factory> struct binding<cold_start<Factory>> {
     {
         auto &self = *static_cast<binding *>(user);
         const auto failure = internal::caught([&] {
-            *environment = new made{ internal::make_handler(self.handler.factory, init_context(init)), self.has_ended };
+            *environment = new made{ internal::make_handler(self.handler.factory, init_context(init)), self.life };
         });
         if (!failure)
             return LI_DONE;
@@ -312,28 +308,37 @@ template <class Factory> struct binding<cold_start<Factory>> {
 class pending
 {
   public:
-    pending(li_invocation *invocation, end_flag has_ended) noexcept
-        : invocation_(invocation), has_ended_(std::move(has_ended))
+    pending(li_invocation *invocation, shared_lifetime life) : invocation_(invocation), life_(std::move(life))
     {
+        life_->add_open(invocation);
     }
     pending(const pending &) = delete;
     pending &operator=(const pending &) = delete;
     ~pending()
     {
-        if (li_invocation *open = take())
-            li_invocation_fail(open, "NoResponse", "the handler destroyed its responder without a response");
+        complete(li_invocation_fail, "NoResponse", "the handler destroyed its responder without a response");
     }
     /* Only the first caller gets the invocation. */
     li_invocation *take() noexcept
     {
-        if (has_ended_ && *has_ended_)
-            return nullptr;
-        return invocation_.exchange(nullptr);
+        li_invocation *open = invocation_.exchange(nullptr);
+        if (open)
+            life_->remove_open(open);
+        return open;
+    }
+    /* Calls a C function with the invocation, unless that is complete or its engine has ended. */
+    template <class Function, class... Arguments> bool complete(Function function, Arguments... arguments) noexcept
+    {
+        li_invocation *open = take();
+        if (!open)
+            return false;
+        const lifetime::use in_use(life_.get());
+        return !life_->has_ended() && function(open, arguments...) == LI_OK;
     }
 
   private:
     std::atomic<li_invocation *> invocation_;
-    end_flag has_ended_;
+    shared_lifetime life_;
 };
 
 /* The user of li_consume. */
@@ -356,22 +361,19 @@ template <class Consumer> li_status receive_dead_letter(void *user, const li_bat
 } // namespace internal
 
 /* Completes the invocation of a respond_later handler, from any thread. It can be copied, and the first completion counts.
- * If the last copy is destroyed before that, the invocation fails. Destroy all copies before their engine, unless that is
- * a test. */
+ * If the last copy is destroyed before that, the invocation fails. It may outlive its engine; see engine::~engine. */
 class responder
 {
   public:
-    /* Returns false if the invocation has timed out, or is complete already. */
+    /* Returns false if the invocation has timed out or is complete already, or if its engine has ended. */
     bool respond(std::string_view json = "null") const noexcept
     {
-        li_invocation *open = take();
-        return open && li_invocation_respond(open, json.data(), json.size()) == LI_OK;
+        return pending_ && pending_->complete(li_invocation_respond, json.data(), json.size());
     }
     /* Ends it with a function error, and returns false as respond does. */
     bool fail(const std::string &type, const std::string &message) const noexcept
     {
-        li_invocation *open = take();
-        return open && li_invocation_fail(open, type.c_str(), message.c_str()) == LI_OK;
+        return pending_ && pending_->complete(li_invocation_fail, type.c_str(), message.c_str());
     }
 
   private:
@@ -379,10 +381,6 @@ class responder
 
     explicit responder(std::shared_ptr<internal::pending> shared) noexcept : pending_(std::move(shared))
     {
-    }
-    li_invocation *take() const noexcept
-    {
-        return pending_ ? pending_->take() : nullptr;
     }
 
     std::shared_ptr<internal::pending> pending_;
@@ -392,9 +390,9 @@ namespace internal
 {
 
 template <class Handler> struct form<respond_later<Handler>> {
-    static int32_t run(li_invocation *invocation, respond_later<Handler> &later, const end_flag &has_ended)
+    static int32_t run(li_invocation *invocation, respond_later<Handler> &later, const shared_lifetime &life)
     {
-        const auto shared = std::make_shared<pending>(invocation, has_ended);
+        const auto shared = std::make_shared<pending>(invocation, life);
         context around(invocation);
         const auto failure = internal::caught([&] {
             if constexpr (std::is_invocable_v<Handler &, std::string_view, responder, context &>)

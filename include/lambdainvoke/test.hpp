@@ -115,9 +115,15 @@ struct test_access {
     static engine adopt(li_engine *plain, void (*free_test)(li_engine *))
     {
         std::unique_ptr<li_engine, decltype(free_test)> owned(plain, free_test);
-        const auto advance = [](li_engine *test, uint64_t duration_ns) { drive(li_test_advance, test, duration_ns); };
-        engine_end end = { advance, free_test, std::make_shared<std::atomic<bool>>(false) };
-        return engine(std::unique_ptr<li_engine, engine_end>(owned.release(), std::move(end)));
+        auto life = std::make_shared<lifetime>();
+        life->advance_test = [](li_engine *test, uint64_t duration_ns) { drive(li_test_advance, test, duration_ns); };
+        life->free_test = free_test;
+        life->plain = owned.release();
+        return engine(std::move(life));
+    }
+    static lifetime::use use(const engine &test) noexcept
+    {
+        return lifetime::use(test.life_.get());
     }
 };
 
@@ -150,6 +156,7 @@ class test : public engine
     std::string invoke(const std::string &name, std::string_view payload = "{}")
     {
         const li_test_response *response = nullptr;
+        const auto in_use = internal::test_access::use(*this);
         internal::drive(li_test_invoke, get(), name.c_str(), payload.data(), payload.size(), &response);
         std::string body(response->body, response->body_len);
         if (response->function_error != LI_FUNCTION_ERROR_NONE)
@@ -180,6 +187,7 @@ class test : public engine
         plain.caller = internal::slice(options.caller_);
         plain.api_id = internal::slice(options.api_);
         const li_test_response *response = nullptr;
+        const auto in_use = internal::test_access::use(*this);
         internal::drive(li_test_http_with, get(), &plain, &response);
         return internal::copy_response(*response);
     }
@@ -188,6 +196,7 @@ class test : public engine
     service_response request(const std::string &kind, const std::string &json)
     {
         const li_test_response *response = nullptr;
+        const auto in_use = internal::test_access::use(*this);
         internal::drive(li_test_occur, get(), kind.c_str(), json.c_str(), &response);
         return internal::copy_response(*response);
     }
@@ -195,6 +204,7 @@ class test : public engine
     /* Advances the clock until nothing is pending. Throws if work has no handler, or never ends. */
     void settle()
     {
+        const auto in_use = internal::test_access::use(*this);
         internal::drive(li_test_settle, get());
     }
 
