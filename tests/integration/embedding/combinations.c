@@ -7,7 +7,8 @@
  * It reads one command at a time from its standard input, and responds with a line "NAME ok ..." or "NAME error ...".
  * Handlers print "NAME start ..." and "NAME end ...", and the destination "NAME record ID". All processes print into one pipe, which orders their lines.
  * A job's payload is a JSON string of its name and its kind. A quick job succeeds, a failing job fails, and any other
- * job waits until the command "release" gives it a result. combinations_mappings.h adds event source mappings. */
+ * job waits until the command "release" gives it a result. combinations_mappings.h adds event source mappings, and
+ * combinations_wiring.h consumers and short calls. */
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
@@ -26,6 +27,7 @@
 #include "combinations_faults.h"
 #include "combinations_mappings.h"
 #include "combinations_operations.h"
+#include "combinations_wiring.h"
 #ifdef WITH_LMDB
 #include "../../../examples/lmdb/backends.h"
 #endif
@@ -335,6 +337,8 @@ static void execute_command(void)
     status = run_command(commands, words);
     if (status == LI_E_NOTSUP)
         status = run_command(operation_commands, words);
+    if (status == LI_E_NOTSUP)
+        status = run_command(wiring_commands, words);
     if (status == LI_OK)
         say("ok %s", response);
     else if (status == LI_E_NOTSUP)
@@ -412,6 +416,8 @@ static int take_job(uint64_t wait_ms)
         must(status);
     if (!invocation)
         return 0;
+    if (take_item_invocation(invocation))
+        return 1;
     if (strcmp(li_invocation_get_function_name(invocation), CONSUMER) == 0) {
         if (consume(invocation, NULL, NULL) == LI_DONE)
             li_respond(invocation, NULL, 0); /* on a busy machine, the batch may have timed out */
@@ -571,6 +577,7 @@ int main(int argc, char **argv)
         register_function(functions[i], handle, TIMEOUT_MS);
     register_function(CONSUMER, consume, CONSUMER_TIMEOUT_MS);
     must(add_sources());
+    add_routes(is_poll_mode);
     if (n_threads > 0)
         must(li_engine_start(engine, (uint32_t)n_threads, &err));
     for (int i = 0; i < n_callers; i++)
@@ -585,6 +592,7 @@ int main(int argc, char **argv)
         pthread_join(callers[i], NULL);
     if (n_callers > 0)
         must(li_engine_run_until_idle(engine, NULL)); /* a caller may have taken a job after the stop */
+    end_routes();
     must(li_engine_free(engine));
     return 0;
 }

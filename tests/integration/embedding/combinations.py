@@ -3,11 +3,13 @@
 A seed chooses the storage, the processes (combinations.c) and the steps. Slow handlers wait until a step releases them.
 After most steps, the test waits until no job is left that must start, so only a stall can time out. The kinds of step
 depend on the seed alone, but the job that a step picks also depends on the order in which threads have run.
-Between the steps, combinations_records.py feeds event source mappings. combinations_operations.py has more kinds of step.
+Between the steps, combinations_records.py feeds event source mappings, and combinations_wiring.py feeds consumers and
+the functions of wiring.h. combinations_operations.py has more kinds of step.
 
     SEEDS=1..100       the seeds to run
     STORAGE=lmdb       runs all seeds on the backends of examples/lmdb, as combinations_lmdb.sh does
-    WITHOUT=clock,kill leaves out these kinds of step; "feed" leaves out the mappings
+    WITHOUT=clock,kill leaves out these kinds of step; "feed" leaves out the mappings, and "route" the consumers and
+                       short calls, which need release 0.8
     FAULTS=10          the weight of the steps in which backends fail (default: 1)
     PATIENCE=10        the seconds after which a stall is reported
     BUILD=DIRECTORY    the library to test; the headers are in DIRECTORY/../include if that exists
@@ -29,6 +31,7 @@ from embedding.combinations_cluster import TTL_S, Cluster
 from embedding.combinations_model import POISON_DEATHS, UNLIMITED, Function, Job, Repetition, Violation, require
 from embedding.combinations_operations import WEIGHTS, Operations
 from embedding.combinations_records import Feeder
+from embedding.combinations_wiring import Router
 from database import Database, database
 
 
@@ -72,6 +75,7 @@ class Scenario:
         self.random = random.Random(seed)
         self.schedules: list[Job] = []
         self.feeder = Feeder(seed, cluster, FAULTS)
+        self.router = Router(seed, cluster)
         # The processes of a queue share the binding of its functions, so all of them or none are in poll mode.
         self.modes = POLL_MODES if seed % 3 == 1 else MODES
         # Only the library's own queues carry a step of the clock over a restart, so a seed on LMDB has just one of them.
@@ -82,6 +86,8 @@ class Scenario:
 
     def run(self) -> None:
         steps = self.choose_steps()
+        if "route" not in WITHOUT:
+            self.router.choose_routes(self.storage, self.may_restart)
         modes = [mode for mode in self.modes if not mode.endswith("sender") or self.may_restart]
         for _ in range(self.random.randint(1, 3) if self.model.is_shared else 1):
             self.cluster.start(self.random.choice(modes))
@@ -100,12 +106,14 @@ class Scenario:
             if self.random.random() < 0.7:
                 self.settle()
             self.feeder.step()
+            self.router.step()
         self.cluster.note("the end")
         self.drain()
         self.feeder.end()
         self.check_results()
         if HAS_OPERATIONS and "inspect" not in WITHOUT:
             self.operations.step_inspect()
+        self.finish_items()
         for name in list(self.cluster.processes):
             self.cluster.stop(name)
 
@@ -201,6 +209,13 @@ class Scenario:
             for job in running:
                 self.release(job, "ok")
             self.settle()
+
+    def finish_items(self) -> None:
+        """Each route has a timeout and a pending handler around a restart."""
+        self.router.send_to_all()
+        if self.may_restart:
+            self.restart(self.any_process(), self.random.choice([mode for mode in self.modes if "sender" not in mode]))
+        self.router.catch_up()
 
     def check_results(self) -> None:
         name = self.any_process()

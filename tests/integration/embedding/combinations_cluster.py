@@ -9,6 +9,7 @@ from pathlib import Path
 
 from embedding.combinations_model import Job, Model, Violation, require
 from embedding.combinations_records import Records
+from embedding.combinations_wiring import Items
 from harness import TIMEOUT_S
 
 PATIENCE_S = float(os.environ.get("PATIENCE", TIMEOUT_S))
@@ -22,6 +23,8 @@ class Cluster:
         self.program, self.way, self.where = program, way, where
         self.model = Model(is_shared=storage == "postgres")
         self.records = Records(is_local_queue_durable=storage != "lmdb")  # that store has no submit
+        self.items = Items()
+        self.routes: list[str] = []
         self.records_file = Path(folder, "records")
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.modes: dict[str, str] = {}  # also of the processes that have ended
@@ -57,7 +60,7 @@ class Cluster:
                 self.responses[name] = " ".join(words)
                 continue
             self.note(f"        {line}")
-            require(what in ("start", "end", "record", "batch", "settled", "log"), f"a call has failed: {line}")
+            require(what in ("start", "end", "record", "batch", "settled", "item", "log"), f"a call has failed: {line}")
             if what == "start":
                 self.model.started(name, int(words[0]), words[1], float(words[2]), attempt=int(words[3]))
             if what == "end":
@@ -68,6 +71,8 @@ class Cluster:
                 self.records.ran(words[0], words[1], [int(word) for word in words[2:]])
             if what == "settled":
                 self.records.settled(int(words[0]))
+            if what == "item":
+                self.items.reported(name, int(words[0]), words[1], words[2])
 
     def wait(self, condition: Callable[[], object], problem: Callable[[], str], exiting: str = "") -> None:
         deadline = time.monotonic() + PATIENCE_S
@@ -101,7 +106,8 @@ class Cluster:
         threads = mode.removeprefix("poll-")
         self.model.workers[name] = int({"loop": "1", "sender": "0"}.get(threads, threads))
         command = [self.program, name, self.way, self.where, mode, str(self.clock_offset_ms), self.records_file]
-        self.processes[name] = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=self.writer)
+        variables = os.environ | {"ROUTES": ",".join(self.routes)}
+        self.processes[name] = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=self.writer, env=variables)
         self.response(name)
 
     def reap(self, name: str) -> int:

@@ -27,6 +27,7 @@ static struct server {
     fault_plan faults;
     atomic_int n_records;
     record records[MAX_RECORDS];
+    atomic_int item_runs[MAX_RECORDS]; /* of combinations_wiring.h */
 } *server;
 
 typedef struct source {
