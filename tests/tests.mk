@@ -59,6 +59,7 @@ $(OTHER_TESTS) $(FUZZ_TESTS): $(O)/tests/%: $(O)/obj/tests/%.o $(PARTS_A) $(CORE
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 
 include tests/jobs.mk
+include tests/drill/drill.mk
 
 # Builds the suites and does not run them.
 .PHONY: check-program

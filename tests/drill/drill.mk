@@ -1,0 +1,17 @@
+# drill.mk - builds and runs the drill, which tests/README.md describes.
+
+DRILL_LACKS := $(filter-out $(PARTS_MADE),sqlite postgres aws kafka amqp activemq mongo)
+# The brokers' clients are Debian's packages.
+DRILL_PYTHON ?= /usr/bin/python3
+
+$(O)/tests/drill/worker: $(call objects,tests/drill/worker.c) $(PARTS_A) $(CORE_A)
+	$(call say,LD,$@)
+	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
+
+job/drill/drill_rules:
+	$(RUN) $(PYTHON) -B tests/drill/judge_test.py
+
+.PHONY: check-drill
+check-drill: $(if $(DRILL_LACKS),,$(O)/tests/drill/worker) ## incidents on each storage, source and destination; T="postgres/silent sqlite", T=list
+	$(if $(DRILL_LACKS),@echo 'the drill needs these optional libraries: $(DRILL_LACKS); run make deps'; exit 1)
+	@set -f; BUILD='$(abspath $(O))' VENV='$(abspath $(VENV))' $(DRILL_PYTHON) -B tests/drill/run.py $(T)

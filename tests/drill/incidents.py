@@ -1,0 +1,350 @@
+"""The rows of the drill's table. To add one, write a script with @row, which runs on each subject that has the traits it needs.
+
+A script starts when work flows steadily. It marks the incident with `cell.incident()`, and then undoes it. cell.py watches the recovery."""
+from __future__ import annotations
+
+import signal
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from cell import INCIDENT_S, Cell
+from database import Database
+from judge import ALARM_S, LATENCY_S, RECOVERY_S, Expected
+from subjects import PLAIN_STREAM
+
+Script = Callable[[Cell], None]
+
+# Why an incident makes no sense for a subject that lacks a trait.
+LACKS = {
+    "network":     "a local file has no connection and no login",
+    "hosts":       "its address is no list of hosts that the connector tries in order",
+    "partitions":  "it has no partitions",
+    "replica":     "neither an open file nor a service of AWS goes back to an older state",
+    "writes":      "the engine stores nothing in it",
+    "jobs":        "it is no storage of jobs",
+    "leases":      "only PostgreSQL has heartbeats and leases between processes",
+    "work":        "a destination runs no handler",
+    "destination": "it is no destination",
+    "source":      "it has no mapping",
+    "ordered":     "a mapping of an SQS queue does not wait for a single message",
+    "consumer":    "only a consumer runs single records on all workers",
+    "kafka":       "only Kafka has instance IDs",
+    "rabbitmq":    "only RabbitMQ has this type of queue",
+}
+# These cells make sense, but the drill cannot cause their incidents. The names are patterns.
+NOT_BUILT = {
+    "sqlite/slow sqlite/silent": "it needs a file system that can be delayed",
+    "kafka*/older-state rabbitmq*/older-state activemq/older-state mongodb/older-state": "it needs a broker of its own, and a copy of its data",
+    "kafka*/full rabbitmq*/full activemq/full kafka*/read-only rabbitmq*/read-only activemq/read-only": "it needs a broker of its own",
+    "mongodb/login-refused mongodb/node-lost": "the test server has no users, and only one member",
+    "kafka*/node-lost": "it needs a cluster; `make check-brokers KIND=kafka-cluster` kills a node, but samples no health",
+}
+
+SILENCE = "time.?out|timed out|respon|answer|silen|heartbeat|reach|no success"
+NO_CONNECTION = "refused|connect|reach"
+NO_LOGIN = "log.?in|auth|denied|access|password|expired"
+NO_SPACE = "full|space|capacity|unavailable"
+NO_WRITE = "read.only|write|I/O|input/output"
+HANDLER_FAILS = "planned by the drill|fail"
+
+
+@dataclass
+class Incident:
+    script: Script
+    needs: list[str]
+    expected: Expected
+    stream: tuple[str, ...]      # replaces the subject's
+    settings: dict[str, str]     # for worker.c and the subject
+
+
+INCIDENTS: dict[str, Incident] = {}
+
+
+def row(name: str, needs: str = "", stream: tuple[str, ...] = (), settings: dict[str, str] | None = None, **expected) -> Callable[[Script], Script]:
+    """The other keyword arguments are those of judge.Expected."""
+    def add(script: Script) -> Script:
+        INCIDENTS[name] = Incident(script, needs.split(), Expected(**expected), stream, settings or {})
+        return script
+    return add
+
+
+def switch(cell: Cell, set_fault: Callable[[bool], object], seconds: float = INCIDENT_S) -> None:
+    with cell.incident():
+        set_fault(True)
+        cell.wait(seconds)
+    set_fault(False)
+
+
+def restart(cell: Cell) -> None:
+    with cell.no_stream():
+        cell.worker.kill()
+        cell.worker = cell.start_worker()
+
+
+# ---- the other side fails
+
+@row("refused", "network", cause=NO_CONNECTION, may_repeat=True)
+def refuse_connections(cell: Cell, meanwhile: Script = Cell.wait) -> None:
+    with cell.incident():
+        cell.subject.proxy.refuse()
+        cell.subject.proxy.disconnect()
+        meanwhile(cell)
+    cell.subject.proxy.listen()
+
+
+@row("refused-briefly", "network", may_repeat=True)
+def refuse_briefly(cell: Cell) -> None:
+    refuse_connections(cell, lambda _: cell.wait(10))
+
+
+@row("silent", "network", cause=SILENCE, may_repeat=True)
+def go_silent(cell: Cell) -> None:
+    switch(cell, cell.subject.proxy.set_silent)
+
+
+@row("silent-while-busy", "source", settings={"WORKERS": "1", "TIMEOUT_S": "150"}, stream=("short",), cause=SILENCE, may_repeat=True)
+def go_silent_while_busy(cell: Cell) -> None:
+    with cell.holding(1):
+        go_silent(cell)
+
+
+@row("node-lost", "hosts", settings={"HAS_SECOND_HOST": "1"}, may_repeat=True)
+def lose_node(cell: Cell) -> None:
+    """The first host never returns. The incident counts as over when it must have been noticed."""
+    with cell.incident():
+        cell.subject.proxy.refuse()
+        cell.subject.proxy.set_silent(True)
+        cell.wait(ALARM_S)
+
+
+@row("partition-lost", "partitions", settings={"LOSES_PARTITION": "1"}, cause="partition|leader|shard", may_repeat=True)
+def lose_partition(cell: Cell) -> None:
+    switch(cell, cell.subject.lose_partition)
+
+
+@row("login-refused", "network", cause=NO_LOGIN, may_repeat=True)
+def refuse_logins(cell: Cell) -> None:
+    switch(cell, cell.subject.refuse_logins)
+
+
+@row("slow", "network", may_repeat=True)
+def respond_slowly(cell: Cell) -> None:
+    """Each response takes three seconds. Either some work finishes, or the health check fails."""
+    with cell.incident():
+        cell.subject.proxy.delay_s = 3
+        cell.wait(INCIDENT_S - ALARM_S)
+        signs = ("dead" if "destination" in cell.subject.traits else "end", "unhealthy")
+        before = cell.ledger.texts(*signs)
+        cell.wait(ALARM_S)
+        cell.check(2, cell.ledger.texts(*signs) != before, f"nothing finished for {ALARM_S} s, and the health check passed")
+    cell.subject.proxy.delay_s = 0
+
+
+@row("full", "writes", settings={"HAS_SMALL_DISK": "1"}, cause=NO_SPACE, may_repeat=True)
+def fill_up(cell: Cell) -> None:
+    switch(cell, cell.subject.set_full)
+
+
+@row("read-only", "jobs", cause=NO_WRITE, may_repeat=True)
+@row("read-only-steps", "jobs", stream=("step", "short"), cause=NO_WRITE, may_repeat=True)
+def refuse_writes(cell: Cell) -> None:
+    def is_reported() -> bool:
+        return any(text.startswith("li_engine_check:") for text in cell.ledger.texts("unhealthy"))
+
+    with cell.incident():
+        cell.subject.set_read_only(cell, True)
+        cell.wait(LATENCY_S)
+        cell.check(2, is_reported(), f"li_engine_check still passed after {LATENCY_S} s of failed writes")
+        cell.wait(INCIDENT_S - LATENCY_S)
+    cell.subject.set_read_only(cell, False)
+
+
+@row("missed-schedule", "jobs", may_repeat=True)
+def miss_schedule(cell: Cell) -> None:
+    """The storage takes no writes at the schedule's second time."""
+    cell.require("the schedule's first run", lambda: cell.ledger.texts("tick"))
+    cell.wait(45)
+    switch(cell, lambda is_on: cell.subject.set_read_only(cell, is_on), 30)
+    has_three_runs = cell.until(lambda: len(cell.ledger.texts("tick")) >= 3, RECOVERY_S)
+    cell.check(1, has_three_runs, "the schedule did not make up for the run that the queue refused")
+
+
+@row("refused-uploads", "jobs", stream=("upload",), backoff_s=60)
+def refuse_uploads(cell: Cell) -> None:
+    """S3 events meet a queue that has reached its limit."""
+    switch(cell, lambda is_on: cell.worker.tell(f"set limits.queued_bytes {1 if is_on else 1 << 30}"), 15)
+
+
+@row("older-state", "replica", may_repeat=True)
+def fail_over(cell: Cell) -> None:
+    """The standby has a job's lease, but not its end."""
+    primary = cell.subject.database
+    standby = Database(primary.folder, primary.programs, primary.user, "standby")
+    standby.run("pg_basebackup", "-R", "-c", "fast", "-N", "-D", standby.data, "-d", primary.uri())
+    cell.stack.callback(standby.stop)
+    standby.start(*cell.subject.OPTIONS)
+    with cell.incident():
+        with cell.holding(1, "mailbox") as (job,):
+            replicated = set(cell.ledger.texts("accepted"))
+            position = primary.ask("SELECT pg_current_wal_insert_lsn()")
+            cell.require("the standby to catch up", lambda: standby.ask(f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t")
+            standby.ask("SELECT pg_promote()")
+        cell.wait(4)
+        primary.stop(signal.SIGQUIT)
+        for item in set(cell.ledger.texts("sent")) - replicated:
+            cell.ledger.write("forgotten", item)
+    cell.subject.proxy.target = standby.port
+    cell.wait(RECOVERY_S)
+    successor = cell.send("keyed", "mailbox")
+    cell.check(3, cell.until(lambda: successor in cell.ledger.texts("end"), LATENCY_S), f"{job} has finished, but its unique key stays taken")
+
+
+@row("slow-poll", "leases", is_quiet=True, keeps_pace=True)
+def slow_down_poll(cell: Cell) -> None:
+    """The query LII_PG_DUE_LANES takes six seconds, as beside a million uncommitted jobs. A row security policy makes it sleep."""
+    database = cell.subject.database
+    with cell.incident():
+        database.ask("""
+            CREATE FUNCTION delay_poll() RETURNS boolean STABLE LANGUAGE plpgsql AS $$ BEGIN
+                IF current_query() LIKE '%WITH RECURSIVE few%' THEN
+                    RAISE LOG 'the poll is delayed';
+                    PERFORM pg_sleep_until(statement_timestamp() + interval '6 seconds');
+                END IF;
+                RETURN true;
+            END $$;
+            CREATE POLICY delay_poll ON lambdainvoke.event USING (delay_poll());
+            ALTER TABLE lambdainvoke.event ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")
+        cell.wait()
+    database.ask("CREATE OR REPLACE FUNCTION delay_poll() RETURNS boolean STABLE LANGUAGE plpgsql AS 'BEGIN RETURN true; END'")
+    assert "the poll is delayed" in database.process.read_log(), "no query was delayed; has the text of LII_PG_DUE_LANES changed?"
+
+
+# ---- our process fails
+
+@row("killed", "work", may_repeat=True)
+def kill(cell: Cell) -> None:
+    """All interrupted work must run again at the same time."""
+    is_parallel = cell.subject.traits & {"jobs", "consumer"}
+    with cell.holding(8 if is_parallel else 1) as items:
+        def waiting() -> set[str]:
+            return items - set(cell.ledger.texts("begin", who=cell.worker.name))
+
+        with cell.incident():
+            cell.wait(2)
+            restart(cell)
+        cell.until(lambda: not waiting(), 30 if "jobs" in cell.subject.traits else RECOVERY_S)
+        cell.check(3, not waiting(), f"{len(waiting())} of {len(items)} interrupted items wait beside idle workers")
+
+
+@row("killed-while-refused", "destination", may_repeat=True)
+def kill_while_refused(cell: Cell) -> None:
+    def wait_and_restart(_: Cell) -> None:
+        cell.wait(10)
+        restart(cell)
+
+    refuse_connections(cell, wait_and_restart)
+
+
+@row("frozen", "leases", may_repeat=True)
+def freeze(cell: Cell) -> None:
+    """The process is declared dead, and returns while another one runs its job."""
+    with cell.holding(1) as (job,):
+        peer = cell.start_worker(IS_PEER="1")
+        with cell.incident():
+            cell.worker.send_signal(signal.SIGSTOP)
+            cell.require("the other process to take the job", lambda: job in cell.ledger.texts("begin", who=peer.name))
+        cell.worker.send_signal(signal.SIGCONT)
+        has_stopped = cell.until(lambda: job in cell.ledger.texts("cancelled", who=cell.worker.name), 30)
+        cell.check(1, has_stopped, f"{job} runs on beside its successor, and is not asked to stop")
+        cell.check(1, not cell.ledger.texts("cancelled", who=peer.name), "the successor was cancelled")
+
+
+@row("fenced", "kafka", settings={"KAFKA_OPTIONS": "&group.instance.id=pod-0"}, may_repeat=True, backoff_s=30)
+def fence(cell: Cell) -> None:
+    """A second member has the same instance ID for a while, which is a fatal error of librdkafka."""
+    with cell.incident():
+        twin = cell.start_worker(IS_PEER="1")
+        cell.require("the second member to get a record", lambda: cell.ledger.texts("begin", who=twin.name))
+        cell.wait(40)
+        twin.kill()
+    readers = [entry.who for entry in cell.ledger.read() if entry.event == "begin"]
+    changes = sum(readers[i] != readers[i - 1] for i in range(1, len(readers)))
+    cell.check(3, changes <= 12, f"the two members took the topic from each other {changes} times in 40 s")
+
+
+# ---- handlers fail
+
+@row("all-fail", "source", stream=("short",), cause=HANDLER_FAILS, backoff_s=30)
+def fail_all(cell: Cell) -> None:
+    with cell.flag("failing"), cell.incident():
+        cell.wait()
+
+
+@row("one-keeps-failing", "source ordered", stream=PLAIN_STREAM, settings={"DEAD_LETTERS": "", "ATTEMPTS": "", "BATCH": "1"},
+     cause=HANDLER_FAILS, backoff_s=30)
+def fail_one(cell: Cell) -> None:
+    with cell.flag("stuck"), cell.incident():
+        cell.send("stuck")
+        cell.wait()
+
+
+@row("hung-handler", "source ordered", stream=("short",), settings={"TIMEOUT_S": "5"}, cause="timed out|timeout", may_repeat=True)
+def hang(cell: Cell) -> None:
+    with cell.holding(1), cell.incident():
+        cell.wait()
+
+
+# ---- nothing fails. The usual stream of a job queue or a consumer has a few bad items, which become dead letters
+
+@row("steady", is_quiet=True, keeps_pace=True)
+def go_on(cell: Cell) -> None:
+    with cell.incident():
+        cell.wait()
+
+
+@row("idle", is_quiet=True, keeps_pace=True)
+def idle(cell: Cell) -> None:
+    with cell.no_stream():
+        go_on(cell)
+
+
+@row("long-job", "work", stream=("short",), settings={"WORKERS": "1", "TIMEOUT_S": "150"}, is_quiet=True)
+def run_long_job(cell: Cell) -> None:
+    with cell.holding(1):
+        go_on(cell)
+
+
+@row("backlog", "work", stream=("short",), settings={"WORKERS": "1", "TIMEOUT_S": "150"}, is_quiet=True)
+def work_off_backlog(cell: Cell) -> None:
+    for _ in range(INCIDENT_S):
+        cell.send("second")
+    go_on(cell)
+
+
+@row("paused", "work", stream=("short",), is_quiet=True)
+def pause(cell: Cell) -> None:
+    """A function is paused, or a mapping is disabled."""
+    switch(cell, lambda is_on: cell.worker.tell(f"pause {int(is_on)}"))
+
+
+@row("rate-limit", "jobs", is_quiet=True)
+def limit_rate(cell: Cell) -> None:
+    switch(cell, lambda is_on: cell.worker.tell(f"hourly-limit {1 if is_on else 10000}"))
+
+
+@row("stream-queue", "rabbitmq consumer", settings={"QUEUE_ARGUMENTS": '{"x-queue-type": "stream"}'}, is_quiet=True)
+def send_bursts(cell: Cell) -> None:
+    """Bursts with a few failures make a consumer want another prefetch."""
+    with cell.incident():
+        for _ in range(4):
+            for number in range(300):
+                cell.send("short" if number % 50 else "flaky")
+            cell.wait(10)
+
+
+@row("single-active", "rabbitmq consumer", settings={"QUEUE_ARGUMENTS": '{"x-single-active-consumer": true}'}, is_quiet=True)
+def stay_active(cell: Cell) -> None:
+    standby = cell.start_worker(IS_PEER="1")
+    send_bursts(cell)
+    taken = cell.ledger.texts("begin", who=standby.name)
+    cell.check(4, not taken, f"the standby took over without a cause, and got {len(taken)} messages")
