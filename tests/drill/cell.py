@@ -60,7 +60,7 @@ class Cell:
     def __init__(self, subject: Subject, incident: Incident, stack: contextlib.ExitStack) -> None:
         self.subject = subject
         self.stack = stack
-        self.name = Path.cwd().name      # of its queue or topic
+        self.name = f"orders{time.monotonic_ns()}"      # of its queue or topic. The incident's name would pass for a cause in the log
         self.ledger = Timeline(Path("ledger"))
         self.is_flowing = False
         self.settings = {"WORKERS": "16", "TIMEOUT_S": "300", "BATCH": "10", **subject.settings, **incident.settings}

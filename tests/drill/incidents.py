@@ -27,6 +27,7 @@ LACKS = {
     "destination": "it is no destination",
     "source":      "it has no mapping",
     "ordered":     "a mapping of an SQS queue does not wait for a single message",
+    "retries":     "an ActiveMQ mapping rejects a message at its sixth failure, and work goes on",
     "consumer":    "only a consumer runs single records on all workers",
     "kafka":       "only Kafka has instance IDs",
     "rabbitmq":    "only RabbitMQ has this type of queue",
@@ -280,7 +281,7 @@ def fail_all(cell: Cell) -> None:
         cell.wait()
 
 
-@row("one-keeps-failing", "source ordered", stream=PLAIN_STREAM, settings={"DEAD_LETTERS": "", "ATTEMPTS": "", "BATCH": "1"},
+@row("one-keeps-failing", "source ordered retries", stream=PLAIN_STREAM, settings={"DEAD_LETTERS": "", "ATTEMPTS": "", "BATCH": "1"},
      cause=HANDLER_FAILS, backoff_s=30)
 def fail_one(cell: Cell) -> None:
     with cell.flag("stuck"), cell.incident():

@@ -199,7 +199,7 @@ class Sqs(Source, OnAws):
 
 class AwsStream(Source, OnAws):
     def __init__(self, service: str, resource: str) -> None:
-        super().__init__("ordered partitions")
+        super().__init__("ordered retries partitions")
         self.service = service
         self.name = arn(service, resource)
 
@@ -217,14 +217,14 @@ class AwsStream(Source, OnAws):
 
 
 SOURCES = {
-    "kafka":             Kafka("kafka ordered partitions"),
-    "kafka-consumer":    Kafka("kafka ordered partitions consumer"),
-    "rabbitmq":          RabbitMq("rabbitmq ordered hosts"),
-    "rabbitmq-consumer": RabbitMq("rabbitmq ordered hosts consumer"),
+    "kafka":             Kafka("kafka ordered retries partitions"),
+    "kafka-consumer":    Kafka("kafka ordered retries partitions consumer"),
+    "rabbitmq":          RabbitMq("rabbitmq ordered retries hosts"),
+    "rabbitmq-consumer": RabbitMq("rabbitmq ordered retries hosts consumer"),
     "activemq":          ActiveMq("ordered hosts"),
-    "mongodb":           MongoDb("ordered"),
+    "mongodb":           MongoDb("ordered retries"),
     "sqs":               Sqs(""),
-    "sqs-consumer":      Sqs("ordered consumer"),
+    "sqs-consumer":      Sqs("ordered retries consumer"),
     "kinesis":           AwsStream("kinesis", "stream/orders"),
     "dynamodb":          AwsStream("dynamodb", "table/orders/stream/2026-01-01T00:00:00.000"),
 }
