@@ -59,9 +59,10 @@ class engine
         set("async.throttle_wake", 2);
     }
 
-    /* Waits for running handlers, which may still use this object. With workers, it also gives open responders 3 seconds.
-     * Their invocations are then interrupted: a caller gets an error, and a stored job runs again after the next start,
-     * without using up an attempt. Events in memory are dropped, so call drain() first.
+    /* Waits for running handlers, which may still use this object. With workers, it also waits for open responders until
+     * their timeouts, or for 3 seconds if stop() has returned false. The remaining invocations are interrupted: a caller
+     * gets an error, and a stored job runs again after the next start, without using up an attempt. Events in memory are
+     * dropped, so call drain() first.
      *
      * Inside a handler or callback, the destructor returns at once. The engine then ends when the method that runs the
      * handler returns, or else on a new thread. A C function that was given get() must have returned before. */
@@ -428,6 +429,7 @@ class engine
         const li_status status = li_engine_stop(get(), internal::milliseconds(patience), nullptr, nullptr);
         if (status != LI_E_TIMEOUT)
             check(status);
+        life_->has_stop_timed_out = status == LI_E_TIMEOUT;
         return status == LI_OK;
     }
 

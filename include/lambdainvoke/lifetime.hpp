@@ -61,6 +61,7 @@ class lifetime : public std::enable_shared_from_this<lifetime>
     };
 
     li_engine *plain = nullptr;
+    std::atomic<bool> has_stop_timed_out{ false }; /* otherwise workers wait for each responder until its timeout */
     /* The logger, and a virtual clock that the wrapper has created, are destroyed after the engine. */
     warning_sink logger;
     std::unique_ptr<li_clock, clock_end> clock;
@@ -104,11 +105,11 @@ class lifetime : public std::enable_shared_from_this<lifetime>
   private:
     static constexpr uint64_t grace_ms = 3000; /* the default timeout of a function */
 
-    static int32_t is_open(void *user, const li_invocation *invocation) noexcept
+    static int32_t may_interrupt(void *user, const li_invocation *invocation) noexcept
     {
         auto &self = *static_cast<lifetime *>(user);
         const std::lock_guard<std::mutex> locked(self.lock_);
-        return self.open_.count(invocation) > 0;
+        return self.has_stop_timed_out && self.open_.count(invocation) > 0;
     }
 
     use *use_on_this_thread() const noexcept
@@ -131,15 +132,15 @@ class lifetime : public std::enable_shared_from_this<lifetime>
     {
         const bool is_virtual = li_clock_is_virtual(li_engine_get_clock(plain)) != 0;
         if (!is_virtual)
-            li_engine_close(plain, grace_ms, &is_open, this);
+            li_engine_close(plain, grace_ms, &may_interrupt, this);
         has_ended_ = true;
         while (n_uses_ > 0) {
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
             if (!is_virtual) /* the call may have become pending only now */
-                li_engine_close(plain, grace_ms, &is_open, this);
+                li_engine_close(plain, grace_ms, &may_interrupt, this);
         }
         if (is_virtual)
-            li_engine_close(plain, grace_ms, &is_open, this);
+            li_engine_close(plain, grace_ms, &may_interrupt, this);
         if (free_test)
             free_test(plain);
         else if (li_engine_free(plain) == LI_E_BUSY)

@@ -84,6 +84,35 @@ static void require_jobs(int n_expected)
     REQUIRE(n_runs == n_expected && jobs.failed().empty());
 }
 
+/* Without this, the destructor of an engine with workers waits for the timeouts of its responders. */
+static void lose_patience(engine &app, driver by)
+{
+    if (by == WORKERS)
+        app.stop(1ms);
+}
+
+static void without_stop_the_destructor_waits(bool is_responded)
+{
+    std::promise<responder> waiting;
+    std::future<bool> response;
+    std::optional<responder> open;
+    auto opened = waiting.get_future();
+    {
+        engine app = create(WORKERS);
+        auto keep = [&](string_view, const responder &later) { waiting.set_value(later); };
+        app.function("f", respond_later(keep), is_responded ? 900s : 4s).retries(0);
+        app.send("f");
+        open = opened.get();
+        if (is_responded)
+            response = std::async(std::launch::async, [&] {
+                std::this_thread::sleep_for(4s);
+                return open->respond();
+            });
+    }
+    REQUIRE(!is_responded || response.get());
+    REQUIRE(open_file().failed().size() == (is_responded ? 0 : 1));
+}
+
 static void end_with_responder(driver by, invocation how, holder who, bool has_timed_out)
 {
     const bool is_stored = by == WORKERS || by == LOOP;
@@ -123,6 +152,8 @@ static void end_with_responder(driver by, invocation how, holder who, bool has_t
     if (who == THREAD)
         response = std::async(std::launch::async, [&] { return outside->respond("7"); });
 
+    if (who != THREAD && !has_timed_out)
+        lose_patience(*app, by);
     app.reset();
 
     const bool has_responded = response.valid() && response.get();
@@ -157,6 +188,7 @@ static void a_stream_discards_no_interrupted_batch(driver by)
         .on_stream(app.add_stream("s"), mapping_options().retries(0).on_failure("discarded"));
     app.stream("s").put("record");
     run_until(app, by, "the handler runs", [&] { return is_open.load(); });
+    lose_patience(app, by);
 }
 
 static void a_job_that_waits_for_a_responder_runs_again()
@@ -169,6 +201,7 @@ static void a_job_that_waits_for_a_responder_runs_again()
         app.function("f", [&](string_view) { app.invoke("inner"); }).retries(0);
         app.send("f");
         opened.wait();
+        lose_patience(app, WORKERS);
     }
     require_jobs(1);
 }
@@ -197,6 +230,7 @@ static void end_in_poll_mode(driver by)
                 REQUIRE(li_respond(taken, "1", 1) == LI_OK);
             });
             opened.wait();
+            lose_patience(app, WORKERS);
         }
     }
     require_jobs(by == WORKERS ? 1 : 2);
@@ -273,6 +307,7 @@ static void drain_runs_the_due_events(driver by)
         REQUIRE(app.drain(std::chrono::milliseconds::max()) && n_runs == 200);
         app.send("open");
         REQUIRE(!app.drain(100ms));
+        lose_patience(app, by);
     }
     const bool has_warned = warnings.find("dropped 2 unfinished events") != string::npos;
     REQUIRE(has_warned == (by != VIRTUAL));
@@ -304,6 +339,8 @@ int main(int argc, char **argv)
 {
     chosen = argc > 1 ? argv[1] : "";
     start("nested", a_job_that_waits_for_a_responder_runs_again);
+    start("patient", without_stop_the_destructor_waits, false);
+    start("patient", without_stop_the_destructor_waits, true);
     for (const driver by : { WORKERS, LOOP, VIRTUAL, KIT }) {
         for (const invocation how : { EVENT, CALL, REQUEST, BATCH })
             for (const holder who : { CLOSURE, THREAD, SURVIVOR })
