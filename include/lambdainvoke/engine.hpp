@@ -65,7 +65,8 @@ class engine
      * dropped, so call drain() first.
      *
      * Inside a handler or callback, the destructor returns at once. The engine then ends when the method that runs the
-     * handler returns, or else on a new thread. A C function that was given get() must have returned before. */
+     * handler returns, or else on a new thread. Other calls, such as send() or a C function that was given get(), must
+     * have returned before. An li_invocation of the C API must not be used afterwards. */
     ~engine()
     {
         if (get())
@@ -444,7 +445,7 @@ class engine
     void run()
     {
         const internal::lifetime::use in_use(life_.get());
-        if (life_->advance_test)
+        if (life_ && life_->advance_test)
             return advance({});
         const li_status status = li_engine_run_until_idle(get(), nullptr);
         if (status == LI_E_STATE)

@@ -90,7 +90,7 @@ class lifetime : public std::enable_shared_from_this<lifetime>
         return has_ended_;
     }
 
-    /* The end interrupts only the invocations that have a responder, because nothing protects the holder of any other. */
+    /* With workers, the end interrupts only the invocations that have a responder. Nothing protects other holders. */
     void add_open(const li_invocation *invocation)
     {
         const std::lock_guard<std::mutex> locked(lock_);

@@ -2,8 +2,8 @@
  * wrapper calls it.
  *
  * An invocation is interrupted by moving its timeout to the present, so a late response is as harmless as after any
- * timeout. From the first interruption on, no failure counts (is_interrupting), because a handler may fail only
- * through an interrupted call of its own. */
+ * timeout. From the first interruption on, no failure of stored work counts (is_interrupting), because a handler may
+ * fail only through an interrupted call of its own. */
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 #include "engine/stop.h"
@@ -33,20 +33,15 @@ static void interrupt_if_due_locked(const engine_closing *c, li_invocation *inv)
     lii_deadline_set_locked(c->engine, &inv->deadline, now_ns); /* cannot fail: the timer only moves */
 }
 
-/* Each pending invocation has its timer among the deadlines. If moving one hides another, the next call finds that. */
+/* The deadlines are the timers of invocations. If moving one hides another, the next call finds that. */
 static void interrupt_due_locked(void *closing)
 {
     const engine_closing *c = closing;
     const lii_heap_node *node;
     size_t at = 0;
 
-    while ((node = lii_heap_next(&c->engine->locked.timers.deadlines, &at)) != NULL) {
-        const lii_timer *timer = (const void *)node;
-        int is_of_invocation = (uintptr_t)timer == (uintptr_t)timer->user + offsetof(li_invocation, deadline);
-
-        if (is_of_invocation)
-            interrupt_if_due_locked(c, timer->user);
-    }
+    while ((node = lii_heap_next(&c->engine->locked.timers.deadlines, &at)) != NULL)
+        interrupt_if_due_locked(c, ((const lii_timer *)(const void *)node)->user);
 }
 
 /* ---- without workers */
@@ -179,6 +174,7 @@ static void refuse_new_work_locked(li_engine *engine)
 li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible may_interrupt, void *user)
 {
     engine_closing closing = { engine, 0, grace_ms, may_interrupt, user };
+    li_status status = LI_OK;
     int is_inside;
 
     if (!engine)
@@ -195,7 +191,12 @@ li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible
         return LI_OK;
     closing.began_ns = lii_now_ns(engine);
     if (atomic_load(&engine->is_threaded))
-        return lii_stop(engine, UINT64_MAX, interrupt_due_locked, &closing);
-    close_driven(engine, grace_ms);
-    return LI_OK;
+        status = lii_stop(engine, UINT64_MAX, interrupt_due_locked, &closing);
+    else
+        close_driven(engine, grace_ms);
+    pthread_mutex_lock(&engine->lock);
+    if (atomic_load(&engine->is_interrupting)) /* or a further step would start the interrupted events again */
+        refuse_new_work_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+    return status;
 }

@@ -180,6 +180,15 @@ static LII_COLD void attempt_failed(li_invocation *inv, uint64_t end_ms, uint64_
     lii_attempt_later(lane, inv->lease_token, header, end_ms + wait_ms);
 }
 
+/* Whether li_engine_close has caused this failure. It may also have interrupted a call that the handler made, so a stored event
+ * gets the benefit of the doubt. An event in memory would be lost, and goes to its destination instead. */
+static int is_interrupted(const li_invocation *inv, uint64_t after_ms)
+{
+    if (!atomic_load(&inv->engine->is_interrupting))
+        return 0;
+    return inv->answer_kind == LII_ANSWER_TIMEOUT || (lii_engine_is_durable(inv->engine) && after_ms != LII_RETRY_NEVER);
+}
+
 LII_COLD void lii_attempt_done(li_invocation *inv)
 {
     uint64_t end_ms = lii_ms_of_ns(inv->engine, inv->end_ns);
@@ -192,7 +201,7 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
         attempt_snoozed(inv, end_ms, atomic_load(&inv->snooze_ms));
     else if (inv->answer.function_error == LI_FUNCTION_ERROR_NONE)
         attempt_succeeded(inv, end_ms);
-    else if (atomic_load(&inv->engine->is_interrupting))
+    else if (is_interrupted(inv, after_ms))
         attempt_snoozed(inv, end_ms, 0);
     else
         attempt_failed(inv, end_ms, after_ms == LII_RETRY_SNOOZE ? LII_RETRY_BY_POLICY : after_ms);
