@@ -125,15 +125,14 @@ const li_id *lii_invocation_id(const li_invocation *inv, const char **binding)
     return &inv->id;
 }
 
-/* The report of a timeout may ask at the same time as the handler. */
 const char *li_invocation_get_request_id(li_invocation *inv)
 {
-    lii_guard_lock(inv);
+    lii_text_guard_lock(inv);
     if (!inv->has_id_text) {
         li_id_format(&inv->id, inv->id_text);
         inv->has_id_text = 1;
     }
-    lii_guard_unlock(inv);
+    lii_text_guard_unlock(inv);
     return inv->id_text;
 }
 

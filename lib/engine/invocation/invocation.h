@@ -175,6 +175,7 @@ struct li_invocation {
     lii_attachment *attachment;
     lii_buf event;               /* the payload, if it was built on demand */
     li_invocation *next;         /* jobs, polls, quarantine, postponed */
+    atomic_int text_guard;       /* of id_text and trace while they are built */
     char id_text[LI_ID_TEXT_SIZE];
     char trace[640];
     char arn[320];
@@ -301,6 +302,19 @@ static inline void lii_guard_lock(li_invocation *invocation)
 static inline void lii_guard_unlock(li_invocation *invocation)
 {
     atomic_store_explicit(&invocation->guard, 0, memory_order_release);
+}
+
+/* The request ID and the trace are built on demand, perhaps by the handler and the report of its timeout at once. They have a lock
+ * of their own, because a release callback may ask for them under the guard. */
+static inline void lii_text_guard_lock(li_invocation *invocation)
+{
+    while (atomic_exchange_explicit(&invocation->text_guard, 1, memory_order_acquire))
+        sched_yield();
+}
+
+static inline void lii_text_guard_unlock(li_invocation *invocation)
+{
+    atomic_store_explicit(&invocation->text_guard, 0, memory_order_release);
 }
 
 /* ---- invocation.c */

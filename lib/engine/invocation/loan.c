@@ -28,8 +28,10 @@ void lii_loan_build_event(li_invocation *inv)
     if (!inv->lacks_event)
         return;
     inv->lacks_event = 0;
-    if (lii_loan_lock(inv))
-        loan = *inv->loan;
+    if (lii_loan_lock(inv)) {
+        loan.write_event = inv->loan->write_event;
+        loan.lender = inv->loan->lender;
+    }
     lii_loan_unlock(inv);
     lii_buf_clear(&inv->event);
     if (!loan.write_event || loan.write_event(loan.lender, inv, &inv->event) != LI_OK)

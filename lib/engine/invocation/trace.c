@@ -306,14 +306,13 @@ static void write_trace(li_invocation *inv)
         }
 }
 
-/* The report of a timeout may ask at the same time as the handler. */
 const char *li_invocation_get_trace(li_invocation *inv)
 {
-    lii_guard_lock(inv);
+    lii_text_guard_lock(inv);
     if (!inv->has_trace)
         write_trace(inv);
     inv->has_trace = 1;
-    lii_guard_unlock(inv);
+    lii_text_guard_unlock(inv);
     return inv->trace;
 }
 
