@@ -119,8 +119,9 @@ START_TEST(test_the_warning_comes_with_the_first_job_that_waits)
 }
 END_TEST
 
-static int32_t do_nothing(li_invocation *job, void *user)
+static int32_t do_nothing(li_invocation *job, void *environment, void *user)
 {
+    (void)environment;
     (void)job;
     (void)user;
     return LI_DONE;
