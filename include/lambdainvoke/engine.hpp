@@ -423,7 +423,7 @@ class engine
     }
 
     /* Stops the workers, and waits this long for running handlers and open responders. Returns false if some still run.
-     * Waiting events stay in their queue, so call drain() first if that is in memory. */
+     * Call drain() first if the engine has no workers, or if its waiting events are in memory. */
     bool stop(std::chrono::milliseconds patience)
     {
         const internal::lifetime::use in_use(life_.get());
