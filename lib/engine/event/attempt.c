@@ -528,7 +528,7 @@ void lii_batch_run(lii_batch *batch, int what)
     for (; batch->at < batch->n; batch->at++) {
         const li_lease *lease = &batch->leases[batch->at];
 
-        if (lii_lease_stored_state(lease) == LII_LEASE_SUSPECT) /* its handler may run inside lii_suspect_add */
+        if (lii_is_suspect(lease)) /* its handler may run inside lii_suspect_add */
             lii_claim_release(batch);
         if (lii_lease_end_if_over(lane, lease))
             continue;
@@ -538,7 +538,7 @@ void lii_batch_run(lii_batch *batch, int what)
             end_zero(lane, lease);
         else if (!has_slots || !lii_batch_goes_on(batch))
             lii_lease_give_back(lane, lease);
-        else if (lii_is_suspect(lane, lease))
+        else if (lii_is_suspect(lease))
             lii_suspect_add(lane, lease);
         else
             has_slots = attempt(lane, lease, batch, lii_attempt_done) != NO_SLOT;

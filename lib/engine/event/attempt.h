@@ -94,9 +94,9 @@ li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one 
 /* 1: a fault delivers the event again after *delay_ms, so its success is not recorded. */
 int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms);
 
-/* ---- suspects.c: events that were running when a process died */
+/* ---- suspects.c: events that were running when a process died twice */
 
-int lii_is_suspect(lii_lane *lane, const li_lease *lease);
+int lii_is_suspect(const li_lease *lease);
 void lii_suspect_add(lii_lane *lane, const li_lease *lease); /* runs it now or later, or gives it back */
 void lii_suspect_done(li_invocation *invocation);            /* its on_settled */
 void lii_suspects_free(li_engine *engine);

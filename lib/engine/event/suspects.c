@@ -1,9 +1,9 @@
-/* suspects.c - runs the events that were running when a process died, so that only the one that kills it fails.
+/* suspects.c - runs the events that were running when a process died twice, so that only the one that kills it fails.
  *
- * Suspects run one at a time, beside other events. A suspect for which one more crash would be the last runs alone: no
- * other event starts, and it waits for those that run. The suspects that wait stay leased, so that they hold up nothing
- * in their lanes. attempt.c calls this file. */
+ * One more crash would be a suspect's last, so it runs alone: no other event starts, and it waits for those that run.
+ * The suspects that wait stay leased, so that they hold up nothing in their lanes. attempt.c calls this file. */
 #include "base/list.h"
+#include "base/log.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
@@ -16,25 +16,11 @@ typedef struct lii_suspect {
     li_lease lease;
 } lii_suspect;
 
-static int must_run_alone(const li_lease *lease)
+/* The first interruption proves nothing, because its cause is usually a deployment or a lost machine. A durable execution
+ * survives many more crashes. */
+int lii_is_suspect(const li_lease *lease)
 {
-    return lease->lost_starts + 1 >= LII_LOST_STARTS;
-}
-
-/* A durable execution survives many more crashes. An executor's handler has a process of its own, so one crash of ours
- * is no reason to slow it down. */
-int lii_is_suspect(lii_lane *lane, const li_lease *lease)
-{
-    const lii_code *code;
-    int is_suspect;
-
-    if (lii_lease_stored_state(lease) != LII_LEASE_SUSPECT)
-        return 0;
-    pthread_mutex_lock(&lane->engine->lock);
-    code = lii_code_locked(lane->function, lane->qualifier);
-    is_suspect = must_run_alone(lease) || (code && code->binding != LII_BIND_EXECUTOR);
-    pthread_mutex_unlock(&lane->engine->lock);
-    return is_suspect;
+    return lii_lease_stored_state(lease) == LII_LEASE_SUSPECT && lease->lost_starts + 1 >= LII_LOST_STARTS;
 }
 
 static void give_back(lii_lane *lane, const li_lease *lease, uint64_t due_ms)
@@ -120,7 +106,7 @@ static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
     if (!s || engine->locked.suspects.is_running)
         return NULL;
     *may_start = lii_lane_may_start_locked(s->lane);
-    if (*may_start && must_run_alone(&s->lease) && !isolate_locked(engine)) {
+    if (*may_start && !isolate_locked(engine)) {
         look_again_locked(engine, !was_isolating);
         return NULL;
     }
@@ -137,6 +123,17 @@ static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
     return s;
 }
 
+static void log_suspect(const lii_suspect *s)
+{
+    char id[LI_ID_TEXT_SIZE];
+
+    li_id_format(&s->lease.header->id, id);
+    lii_log(
+        s->lane->engine->logger, LI_LOG_WARN,
+        "%s %s: this event was interrupted twice in a row, so it runs alone, and no other event starts until it ends",
+        s->lane->name, id);
+}
+
 static void run_next(lii_timer *timer)
 {
     li_engine *engine = timer->user;
@@ -148,10 +145,12 @@ static void run_next(lii_timer *timer)
     pthread_mutex_unlock(&engine->lock);
     if (!s)
         return;
-    if (may_start)
+    if (may_start) {
+        log_suspect(s);
         store_results(engine);
-    else
+    } else {
         give_back(s->lane, &s->lease, s->lease.header->due_ms);
+    }
     if (!may_start || !lii_attempt_suspect(s->lane, &s->lease))
         end_turn(engine);
     lii_free(&engine->allocator, s);

@@ -278,6 +278,6 @@ class Model:
         beside = [other for other in running if other.function is job.function]
         if job.function.limit != UNLIMITED and len(beside) >= job.function.limit:
             return False
-        # The suspects of a crash take turns, and one that has its last chance holds up all jobs until it is alone.
+        # A job that has its last chance after crashes holds up all jobs until it is alone.
         has_last_chance = any(other.deaths >= POISON_DEATHS - 1 for other in self.pending())
-        return not (running and (job.deaths or has_last_chance))
+        return not (running and has_last_chance)

@@ -1,0 +1,129 @@
+/* test_sqlite_incidents.c - work goes on after a kill, a full queue, a destination's outage and write errors. The engine
+ * has a SQLite file and a real clock, which the tests move forward. The drill has the same incidents in real time. */
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include <lambdainvoke/durable.h>
+#include <lambdainvoke/sqlite.h>
+
+#include "support/stepped_clock.h"
+
+#define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, rig.err.text)
+
+static char folder[40], path[60], log_text[20000];
+
+static void keep_line(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    if (level == LI_LOG_WARN)
+        snprintf(log_text + strlen(log_text), sizeof log_text - strlen(log_text), "%.*s\n", (int)len, text);
+}
+
+static int count_warnings(const char *text)
+{
+    int n = 0;
+
+    for (const char *at = strstr(log_text, text); at; at = strstr(at + 1, text))
+        n++;
+    return n;
+}
+
+static void open_sqlite(li_engine_options *options)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_NO_HANDLERS, "test", keep_line };
+    static const li_logger logger = { &ops, NULL };
+    li_sqlite_options file = LI_SQLITE_OPTIONS_INIT;
+
+    file.path = li_z(path);
+    file.sync = LI_SYNC_NONE;
+    options->logger = &logger;
+    MUST(li_sqlite_open(&file, &options->queue, &options->store, &rig.err));
+}
+
+static void set_up(void)
+{
+    snprintf(folder, sizeof folder, "/tmp/li-incidents-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(folder));
+    snprintf(path, sizeof path, "%s/jobs.db", folder);
+    log_text[0] = '\0';
+    rig_set_up(open_sqlite);
+}
+
+static void tear_down(void)
+{
+    rig_tear_down();
+    unlink(path);
+    snprintf(path, sizeof path, "%s/jobs.db-lock", folder);
+    unlink(path);
+    rmdir(folder);
+}
+
+static li_status send_to(const char *function)
+{
+    return li_invoke_event(rig.w.engine, function, LI_Z, "{}", LI_Z, NULL, NULL, &rig.err);
+}
+
+static void pass_seconds(int n)
+{
+    for (int i = 0; i < n; i++)
+        pass_time(1000);
+}
+
+/* ---- kills */
+
+enum { N_LONG_JOBS = 16 };
+
+static li_invocation *running[N_LONG_JOBS];
+static int n_running;
+
+static int32_t keep_running(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    running[n_running++] = invocation;
+    return LI_PENDING;
+}
+
+static void start_long_jobs(void)
+{
+    rig_open();
+    add_function(rig.w.engine, "long", keep_running, NULL);
+    pass_seconds(2);
+}
+
+static void send_long_jobs(void)
+{
+    start_long_jobs();
+    for (int i = 0; i < N_LONG_JOBS; i++)
+        MUST(send_to("long"));
+    run_what_is_due();
+}
+
+START_TEST(test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two)
+{
+    int is_killed_twice = _i;
+
+    in_killed_process(send_long_jobs);
+    if (is_killed_twice)
+        in_killed_process(start_long_jobs);
+    start_long_jobs();
+    for (int n_left = N_LONG_JOBS; n_left > 0; n_left--) {
+        ck_assert_int_eq(n_running, is_killed_twice ? 1 : n_left);
+        MUST(li_invocation_respond(running[--n_running], NULL, 0));
+        pass_seconds(2);
+    }
+    ck_assert_int_eq(count_warnings("so it runs alone"), is_killed_twice ? N_LONG_JOBS : 0);
+}
+END_TEST
+
+Suite *suite_sqlite_incidents(void);
+Suite *suite_sqlite_incidents(void)
+{
+    Suite *suite = suite_create("sqlite_incidents");
+    TCase *tcase = tcase_create("incidents");
+
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
