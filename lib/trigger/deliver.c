@@ -71,6 +71,7 @@ static void journal(const lii_trigger_delivery *d, const li_id *id, const char *
 
 static void unlink_waiting(lii_triggers *r, lii_trigger_delivery *d)
 {
+    atomic_fetch_sub(&r->n_waiting, 1);
     if (d->prev)
         d->prev->next = d->next;
     else if (r->locked.waiting == d)
@@ -107,6 +108,7 @@ static int wait_for_next(lii_trigger_delivery *d, uint64_t wait_ms)
     if (d->next)
         d->next->prev = d;
     r->locked.waiting = d;
+    atomic_fetch_add(&r->n_waiting, 1);
     status = lii_timer_set(engine, &d->timer, lii_engine_now_ns(engine) + wait_ms * LI_MS_NS);
     if (status != LI_OK)
         unlink_waiting(r, d);
@@ -114,11 +116,27 @@ static int wait_for_next(lii_trigger_delivery *d, uint64_t wait_ms)
     return status == LI_OK;
 }
 
+/* A service without rules of its own retries for a day, with at most limits.deliveries events in memory. NULL: no retry. */
+static const lii_service_retry *retry_of(const li_trigger *t, li_status status, lii_service_retry *storage)
+{
+    static const lii_retry_phase backoff = { UINT32_MAX, 1000, 20000 };
+    static const lii_service_retry for_a_day = { &backoff, 1, 86400000, 0, 0 };
+    int may_pass = status == LI_E_FULL || lii_is_outage(status);
+    int64_t limit = 0;
+
+    if (t->kind->code && t->kind->code->retry)
+        return t->kind->code->retry(t, storage);
+    if (t->kind->retry)
+        return t->kind->retry;
+    li_config_get(t->engine, "limits.deliveries", &limit);
+    return may_pass && atomic_load(&lii_triggers_bare(t->engine)->n_waiting) < limit ? &for_a_day : NULL;
+}
+
 static void refused(lii_trigger_delivery *d, li_status status)
 {
     li_trigger *t = d->trigger;
     lii_service_retry mine;
-    const lii_service_retry *retry = t->kind->code && t->kind->code->retry ? t->kind->code->retry(t, &mine) : t->kind->retry;
+    const lii_service_retry *retry = retry_of(t, status, &mine);
     uint64_t wait_ms = 0;
 
     journal(d, NULL, li_status_name(status));

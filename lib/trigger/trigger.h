@@ -120,6 +120,7 @@ struct lii_triggers {
         lii_try *tries;          /* of services that wait for the answer */
     } locked;
     li_engine *engine;
+    atomic_llong n_waiting;      /* the length of locked.waiting */
     const li_allocator *allocator;
     lii_timer timer;             /* of the earliest schedule */
     li_zones *zones;             /* the engine's options', or own_zones */

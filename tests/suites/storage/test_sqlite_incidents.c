@@ -116,6 +116,29 @@ START_TEST(test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two
 }
 END_TEST
 
+/* ---- a queue that refuses events */
+
+static void set_queue_full(int is_full)
+{
+    MUST(li_config_set(rig.w.engine, "limits.queued_bytes", is_full ? 1 : 1 << 20, &rig.err));
+}
+
+START_TEST(test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged)
+{
+    rig_open();
+    MUST(li_config_set(rig.w.engine, "limits.deliveries", 2, &rig.err));
+    MUST(li_function_on_upload(rig.w.engine, "job", "uploads", &rig.err));
+    set_queue_full(1);
+    for (int i = 0; i < 3; i++)
+        MUST(li_s3_upload(rig.w.engine, "uploads", "cat.jpg", 1, &rig.err));
+    pass_seconds(100);
+    set_queue_full(0);
+    pass_seconds(25);
+    ck_assert_int_eq(rig.n_runs, 2);
+    ck_assert_int_eq(count_warnings("is lost"), 1);
+}
+END_TEST
+
 Suite *suite_sqlite_incidents(void);
 Suite *suite_sqlite_incidents(void)
 {
@@ -124,6 +147,7 @@ Suite *suite_sqlite_incidents(void)
 
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
+    tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged);
     suite_add_tcase(suite, tcase);
     return suite;
 }
