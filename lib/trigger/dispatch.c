@@ -467,27 +467,32 @@ li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user
     return LI_OK;
 }
 
-void lii_fire(li_trigger *t, uint64_t time_ms, uint64_t last_ms)
+li_status lii_fire(li_trigger *t, uint64_t time_ms, uint64_t last_ms, li_trigger_answered done, void *user)
 {
     lii_occasion *o = NULL;
 
     if (t->kind->code->fired) {
         t->kind->code->fired(t, time_ms);
-        return;
+        return LI_OK;
     }
     if (lii_occasion_new(t->engine, t->kind, NULL, 0, &o, NULL) != LI_OK) {
         lii_trigger_failed(t, LI_E_NOMEM);
         lii_trigger_release(t);
-        return;
+        return LI_E_NOMEM;
     }
     o->occurrence.time_ms = time_ms;
+    o->occurrence.caller_retries = done != NULL;
     o->last_ms = last_ms;
+    o->done = done;
+    o->user = user;
     atomic_fetch_add(&o->refs, 1);
     atomic_fetch_add(&o->open, 1);
     if (lii_deliver(t, o, 1) != LI_OK) {
         lii_trigger_failed(t, LI_E_NOMEM);
         lii_trigger_release(t);
+        lii_occasion_refuse(o, LI_E_NOMEM);
         lii_occasion_settle(o);
     }
     lii_occasion_settle(o);
+    return LI_OK;
 }

@@ -301,7 +301,7 @@ li_status lii_firing_resume_locked(lii_triggers *r, li_trigger *t)
     return start_locked(r, t, f, go_on_after(f, done_ms, now_ms), 0);
 }
 
-/* ---- firings that a flexible window puts off */
+/* ---- firings that wait for their flexible window, or for the queue's response */
 
 /* One firing. A late one stands for all times of the grid from at_ms to last_ms. */
 typedef struct grid_run {
@@ -315,8 +315,19 @@ struct lii_delayed {
     li_trigger *trigger;
     grid_run run;
     int32_t is_reported;      /* registry lock: the log says that it will be lost */
+    int32_t is_sent;          /* it waits for the queue */
+    atomic_int n_awaited;     /* the queue's response, and the return of the sending call. The later one ends the run */
+    li_status refusal;
     lii_delayed *next, *prev; /* registry lock */
 };
+
+static void link_delayed_locked(lii_triggers *r, lii_delayed *d)
+{
+    d->next = r->locked.delayed;
+    if (d->next)
+        d->next->prev = d;
+    r->locked.delayed = d;
+}
 
 static void unlink_delayed_locked(lii_triggers *r, lii_delayed *d)
 {
@@ -333,7 +344,7 @@ void lii_delayed_report_locked(lii_triggers *r)
     lii_delayed *d;
 
     for (d = r->locked.delayed; d; d = d->next) {
-        if (!d->is_reported)
+        if (!d->is_reported && !d->is_sent)
             lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
                     "%s: an event of trigger %s is lost when the process exits: it is waiting in memory within its flexible time window",
                     lii_trigger_label(d->trigger), d->trigger->id);
@@ -353,18 +364,134 @@ void lii_delayed_free(lii_triggers *r)
     }
 }
 
-/* Delivers the event and stores the time of the run. It removes a trigger that has nothing more to do (TRG-66). It takes over
- * a reference. */
-static void fire(li_trigger *t, grid_run run)
+/* Stores the time of a run, and removes a trigger that has nothing more to do (TRG-66). Takes over a reference. */
+static void finish_run(li_trigger *t, grid_run run)
 {
-    if (run.at_ms) {
-        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-        lii_fire(t, run.at_ms, run.last_ms);
+    if (run.at_ms)
         lii_last_run_store(t, run.last_ms);
-    }
     if (run.is_last && lii_firing_of(t)->is_deleted_after)
         li_trigger_remove(t->engine, t->id, LI_Z, NULL);
     lii_trigger_release(t);
+}
+
+/* Makes the run due again in a second. From then on, the rule for missed runs applies to it. */
+static void rewind_locked(lii_triggers *r, li_trigger *t, grid_run run)
+{
+    enum { AGAIN_MS = 1000 };
+    lii_firing *f = lii_firing_of(t);
+
+    if (lii_heap_set(&r->locked.due, &t->due, li_engine_now_ms(r->engine) + AGAIN_MS, t->sequence) != LI_OK)
+        return;
+    if (!f->has_next || run.at_ms < f->next_ms)
+        f->next_ms = run.at_ms;
+    f->has_next = 1;
+    f->done_ms = f->next_ms - 1;
+    set_timer_locked(r);
+}
+
+/* The trigger may have been updated meanwhile, so this looks it up again. */
+static void rewind_schedule(lii_triggers *r, const li_trigger *t, grid_run run)
+{
+    li_trigger *listed = lii_trigger_retain(r, lii_slice(t->id, LI_Z));
+
+    if (!listed)
+        return;
+    pthread_mutex_lock(&r->locked.lock);
+    if (listed->is_enabled && lii_firing_of(listed) && is_same_schedule(listed, t))
+        rewind_locked(r, listed, run);
+    pthread_mutex_unlock(&r->locked.lock);
+    lii_trigger_release(listed);
+}
+
+/* A run is done only when the queue has its event. Takes over a reference. */
+static void conclude_run(li_trigger *t, grid_run run, li_status refusal)
+{
+    lii_triggers *r = lii_triggers_bare(t->engine);
+    lii_firing *f = lii_firing_of(t);
+    int was_refused;
+
+    pthread_mutex_lock(&r->locked.lock);
+    was_refused = f->is_refused;
+    f->is_refused = refusal != LI_OK;
+    pthread_mutex_unlock(&r->locked.lock);
+    if (refusal == LI_OK) {
+        finish_run(t, run);
+        return;
+    }
+    if (!was_refused)
+        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: cannot queue a run of trigger %s: %s; %s", lii_trigger_label(t), t->id,
+                li_strerror(refusal),
+                makes_up_one(t, f) ? "it runs when the queue works again" : "each run is retried for a minute, and then skipped");
+    rewind_schedule(r, t, run);
+    lii_trigger_release(t);
+}
+
+static void sending_over(lii_timer *timer)
+{
+    lii_delayed *d = timer->user;
+    lii_triggers *r = lii_triggers_bare(d->trigger->engine);
+
+    pthread_mutex_lock(&r->locked.lock);
+    unlink_delayed_locked(r, d);
+    pthread_mutex_unlock(&r->locked.lock);
+    conclude_run(d->trigger, d->run, d->refusal);
+    lii_free(r->allocator, d);
+}
+
+/* The queue's own thread may call this, and must not write to the store. If memory runs out, the run is not stored as done. */
+static void run_answered(void *user, const li_trigger_answer *answer)
+{
+    lii_delayed *d = user;
+    li_engine *engine = d->trigger->engine;
+
+    d->refusal = answer->refusal;
+    if (atomic_fetch_sub(&d->n_awaited, 1) == 1)
+        lii_timer_set(engine, &d->timer, lii_engine_now_ns(engine));
+}
+
+/* The flush usually brings the response at once, so that a stop finds the run stored. Takes over a reference. */
+static void send_run(li_trigger *t, grid_run run)
+{
+    lii_triggers *r = lii_triggers_bare(t->engine);
+    lii_delayed *d = lii_alloc(r->allocator, sizeof *d);
+
+    if (!d) {
+        conclude_run(t, run, LI_E_NOMEM);
+        return;
+    }
+    *d = (lii_delayed){ .timer = { .run = sending_over, .user = d, .is_once = 1 }, .trigger = t, .run = run, .is_sent = 1, .n_awaited = 2 };
+    pthread_mutex_lock(&r->locked.lock);
+    link_delayed_locked(r, d);
+    pthread_mutex_unlock(&r->locked.lock);
+    atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
+    if (lii_fire(t, run.at_ms, run.last_ms, run_answered, d) != LI_OK)
+        run_answered(d, &(li_trigger_answer){ .refusal = LI_E_NOMEM });
+    if (lii_last_run_is_kept(t))
+        lii_engine_flush_queue(t->engine);
+    if (atomic_fetch_sub(&d->n_awaited, 1) == 1)
+        sending_over(&d->timer);
+}
+
+/* EventBridge's rules and schedules have a retry policy and a dead-letter queue instead. */
+static int repeats_refused_runs(const li_trigger *t)
+{
+    const lii_kind_code *code = t->kind->code;
+
+    return t->type == LI_EVENT && !code->retry && !code->fired;
+}
+
+/* Delivers the event of a run, unless that is skipped. Takes over a reference. */
+static void fire(li_trigger *t, grid_run run)
+{
+    if (run.at_ms && repeats_refused_runs(t)) {
+        send_run(t, run);
+        return;
+    }
+    if (run.at_ms) {
+        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
+        lii_fire(t, run.at_ms, run.last_ms, NULL, NULL);
+    }
+    finish_run(t, run);
 }
 
 static void delay_over(lii_timer *timer)
@@ -413,10 +540,7 @@ static int put_off(lii_triggers *r, li_trigger *t, grid_run run, uint64_t window
     d->trigger = t;
     d->run = run;
     pthread_mutex_lock(&r->locked.lock);
-    d->next = r->locked.delayed;
-    if (d->next)
-        d->next->prev = d;
-    r->locked.delayed = d;
+    link_delayed_locked(r, d);
     status = lii_timer_set(r->engine, &d->timer, ns_of_date(r, run.at_ms + draw_ms(r->engine, window_ms)));
     if (status != LI_OK)
         unlink_delayed_locked(r, d);
@@ -451,7 +575,8 @@ static grid_run take_run_locked(lii_triggers *r, li_trigger *t, uint64_t now_ms)
 {
     lii_firing *f = lii_firing_of(t);
     grid_run run = { f->next_ms, f->next_ms, 0 };
-    int is_missed = now_ms - f->next_ms > LATE_MS && is_on_real_clock(r);
+    uint64_t late_ms = f->is_refused ? LATE_MS + f->window_ms : LATE_MS; /* it was first sent within its window */
+    int is_missed = now_ms - f->next_ms > late_ms && (is_on_real_clock(r) || f->is_refused);
 
     if (is_missed && makes_up_one(t, f)) {
         run.last_ms = last_due_ms(f, now_ms);
@@ -508,7 +633,7 @@ void lii_firing_run(lii_timer *timer)
     uint64_t now_ms = li_engine_now_ms(r->engine);
     grid_run run = { 0, 0, 0 };
     li_status status = LI_OK;
-    uint64_t window_ms;
+    uint64_t window_ms = 0;
     li_trigger *t;
 
     pthread_mutex_lock(&r->locked.lock);
@@ -519,6 +644,8 @@ void lii_firing_run(lii_timer *timer)
         status = check_last_run_locked(r, t);
     if (t && status == LI_OK && t == first_due_locked(r, now_ms))
         run = take_run_locked(r, t, now_ms);
+    if (t && !lii_firing_of(t)->is_refused)
+        window_ms = lii_firing_of(t)->window_ms;
     if (status == LI_OK)
         set_timer_locked(r);
     else
@@ -526,7 +653,6 @@ void lii_firing_run(lii_timer *timer)
     pthread_mutex_unlock(&r->locked.lock);
     if (!t)
         return;
-    window_ms = lii_firing_of(t)->window_ms;
     if (!run.at_ms || !window_ms || !put_off(r, t, run, window_ms))
         fire(t, run);
 }

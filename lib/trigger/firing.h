@@ -17,6 +17,7 @@ typedef struct lii_firing {
     uint64_t done_ms;         /* the grid's times up to this date have run, or are skipped */
     int32_t has_next;         /* 0: the grid has no more times */
     int32_t is_unchecked;     /* 1: the store may know of a later run than done_ms */
+    int32_t is_refused;       /* 1: the queue has refused its last run, which is logged */
     int32_t has_missed_option; /* 0: the setting schedule.missed_once counts instead of makes_up_one */
     uint64_t window_ms;       /* a firing comes anywhere in it, from the grid's time on; 0: at the grid's time */
     int32_t keeps_base;       /* 1: counted from the trigger's creation (Scheduler); 0: from each enabling (rules) */

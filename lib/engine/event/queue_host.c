@@ -96,6 +96,12 @@ LII_COLD int lii_engine_is_durable(const li_engine *engine)
     return (engine->queue_ops.caps & LI_QUEUE_DURABLE) != 0;
 }
 
+LII_COLD void lii_engine_flush_queue(li_engine *engine)
+{
+    if (engine->queue_ops.flush)
+        engine->queue_ops.flush(engine->queue);
+}
+
 /* This library's queue and store in one database commit in the order of the requests, so the two can share a commit.
  * The exception is a put that waits for a new lane in PostgreSQL. */
 LII_COLD int lii_engine_order_writes(li_engine *engine)

@@ -139,6 +139,41 @@ START_TEST(test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged)
 }
 END_TEST
 
+static const struct {
+    const char *options;
+    int outage_s, restarts, n_runs;
+} refused_runs[] = {
+    { "{\"expression\":\"rate(1 hour)\"}", 13, 0, 1 },
+    { "{\"expression\":\"rate(1 hour)\"}", 200, 0, 0 },
+    { "{\"expression\":\"rate(1 hour)\",\"missed\":\"one\"}", 4 * 3600, 0, 1 },
+    { "{\"expression\":\"rate(1 hour)\",\"missed\":\"one\"}", 200, 1, 1 },
+    { "{\"expression\":\"at(2027-01-01T01:00:00)\",\"missed\":\"one\",\"afterCompletion\":\"DELETE\"}", 200, 1, 1 },
+};
+
+START_TEST(test_a_scheduled_run_that_the_queue_refuses_counts_as_missed)
+{
+    rig_open();
+    MUST(li_function_on(rig.w.engine, "job", "schedule", refused_runs[_i].options, &rig.err));
+    set_queue_full(1);
+    pass_time(HOUR_MS);
+    for (int i = 0; i < 10; i++)
+        pass_time((int64_t)refused_runs[_i].outage_s * 100);
+    ck_assert_int_eq(count_warnings("cannot queue a run"), 1);
+    if (refused_runs[_i].restarts) {
+        rig_close();
+        rig_open();
+    }
+    set_queue_full(0);
+    pass_seconds(5);
+    ck_assert_int_eq(rig.n_runs, refused_runs[_i].n_runs);
+    rig_close();
+    rig.skipped_ms += 10 * MINUTE_MS; /* beyond the idempotency key */
+    rig_open();
+    pass_seconds(5);
+    ck_assert_int_eq(rig.n_runs, refused_runs[_i].n_runs);
+}
+END_TEST
+
 Suite *suite_sqlite_incidents(void);
 Suite *suite_sqlite_incidents(void)
 {
@@ -148,6 +183,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
     tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged);
+    tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
     suite_add_tcase(suite, tcase);
     return suite;
 }
