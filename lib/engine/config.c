@@ -299,6 +299,8 @@ li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_e
     lii_settings_begin(engine);          /* what was checked against the old value is there when it is written */
     status = set(engine, row, value, err);
     lii_settings_end(engine);
+    if (status == LI_OK && strncmp(name, "delivery.", strlen("delivery.")) == 0)
+        atomic_store(&engine->has_delivery_settings, 1);
     if (value == 0 && strcmp(name, "poll.registered_only") == 0)
         lii_poll_review_unwanted(engine);
     lii_offers_review(engine);           /* for poll.ahead */

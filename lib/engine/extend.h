@@ -291,7 +291,9 @@ void lii_send(lii_sending *sending);       /* makes one attempt, on this thread 
 void lii_send_again(lii_sending *sending); /* makes one after wait_ms, on a timer */
 const char *lii_sending_why(const lii_sending *sending); /* describes the last failure */
 int lii_sendings_are_too_many(li_engine *engine);        /* more than limits.deliveries */
-int lii_undelivered_is_on(const li_engine *engine);      /* the setting delivery.queued */
+enum { LII_QUEUED_ATTEMPTS = 25, LII_QUEUED_WAIT_MS = 5000 }; /* of a record in a job queue, and of the default below */
+int lii_undelivered_is_default(const li_engine *engine); /* persistent storage, a real clock, and no delivery.* setting */
+int lii_undelivered_is_on(const li_engine *engine);      /* by that default, or by the setting delivery.queued */
 
 /* In poll mode, work that could start lists an offer, and waits for a caller (invocation/offer.c). The caller then runs the function
  * of the offer's timer on its own thread, so that function must allow concurrent runs, and its timer must live as long as the engine.

@@ -108,6 +108,7 @@ struct li_engine {
     atomic_int phase;            /* LII_PHASE_*; changed under lock */
     atomic_int is_threaded;
     atomic_int is_isolating;     /* event/suspects.c: one event is to run alone, so no other starts; changed under lock */
+    atomic_int has_delivery_settings; /* event/undelivered.c: one of delivery.* has been set */
     atomic_int has_priorities;   /* event/priority.c, invocation/poll.c: a function has had a priority; set under lock */
     void *queue;
 

@@ -86,19 +86,26 @@ static int is_transient(li_status status)
 
 static int has_attempts_left(const li_engine *engine, uint32_t n_attempts)
 {
+    if (lii_undelivered_is_default(engine))
+        return n_attempts < LII_QUEUED_ATTEMPTS;
     return n_attempts < LII_CONFIG(engine, delivery_attempts);
 }
 
-static uint64_t wait_after(const li_engine *engine, uint32_t n_attempts)
+static uint64_t wait_after(const li_engine *engine, li_status status, uint32_t n_attempts)
 {
-    return lii_backoff((uint64_t)LII_CONFIG(engine, delivery_wait_ms), WAIT_MAX_MS, n_attempts - 1);
+    uint64_t first_ms = (uint64_t)LII_CONFIG(engine, delivery_wait_ms);
+
+    if (lii_undelivered_is_default(engine) && is_transient(status))
+        first_ms = LII_QUEUED_WAIT_MS;
+    return lii_backoff(first_ms, WAIT_MAX_MS, n_attempts - 1);
 }
 
+/* Without delivery.queued, a destination that does not exist is a permanent refusal. */
 static int is_retried_from_queue(const lii_sending *s)
 {
-    int has_queue = s->owner->is_queue || lii_undelivered_is_on(s->engine);
-
-    return has_queue && (s->obstacle == LII_OBSTACLE_MISSING || is_transient(s->status));
+    if (s->obstacle == LII_OBSTACLE_MISSING && !is_transient(s->status))
+        return s->owner->is_queue || LII_CONFIG(s->engine, delivery_queued);
+    return (s->owner->is_queue || lii_undelivered_is_on(s->engine)) && is_transient(s->status);
 }
 
 static int is_retried_from_memory(const lii_sending *s)
@@ -169,7 +176,7 @@ void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_
     else
         lii_outage_fail(&entry->outage, LII_METHOD_PUT, status, NULL);
     if (n_attempts > 0 && has_attempts_left(engine, n_attempts) && is_transient(status))
-        lii_outage_prolong(&entry->outage, LII_METHOD_PUT, wait_after(engine, n_attempts));
+        lii_outage_prolong(&entry->outage, LII_METHOD_PUT, wait_after(engine, status, n_attempts));
 }
 
 /* ---- the destination's backlog (REL-64) */
@@ -321,7 +328,7 @@ static void attempt_failed(lii_sending *s)
         return;
     }
     s->n_attempts++;
-    s->wait_ms = wait_after(s->engine, s->n_attempts);
+    s->wait_ms = wait_after(s->engine, s->status, s->n_attempts);
     is_retried = is_for_queue ? has_attempts_left(s->engine, s->n_attempts) : is_retried_from_memory(s);
     if (!is_retried)
         s->owner->done(s, LII_SEND_DISCARDED);

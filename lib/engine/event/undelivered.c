@@ -1,5 +1,5 @@
 /* undelivered.c - keeps the records that a destination could not take in the engine's queue, and sends them again. The
- * setting delivery.queued turns this on. sender.c adds a record after its first attempt.
+ * setting delivery.queued turns this on, and so does persistent storage. sender.c adds a record after its first attempt.
  *
  * A record is an entry of its own in the queue, so its event can end and free its unique key. It is as durable as an
  * event, counts toward limits.queued_events, and holds no lease while it waits. Its body is the entry's payload, its
@@ -67,9 +67,16 @@ typedef struct attempt {
     li_record_attribute attributes[ATTRIBUTES_MAX];
 } attempt;
 
+int lii_undelivered_is_default(const li_engine *engine)
+{
+    int is_test = engine->is_virtual || engine->harness;
+
+    return lii_engine_is_durable(engine) && !is_test && !atomic_load(&engine->has_delivery_settings);
+}
+
 int lii_undelivered_is_on(const li_engine *engine)
 {
-    return LII_CONFIG(engine, delivery_queued) != 0;
+    return LII_CONFIG(engine, delivery_queued) != 0 || lii_undelivered_is_default(engine);
 }
 
 /* ---- the stored form */
@@ -434,7 +441,7 @@ static int is_left_to_others(const attempt *a)
 {
     li_engine *engine = a->lane->engine;
 
-    if (!lii_undelivered_is_on(engine))
+    if (!LII_CONFIG(engine, delivery_queued))
         return 1;
     return (engine->queue_ops.caps & LI_QUEUE_SHARED) &&
            lii_engine_steady_ms(engine) < a->lease.header->due_ms + LEFT_TO_OTHERS_MS;

@@ -174,6 +174,77 @@ START_TEST(test_a_scheduled_run_that_the_queue_refuses_counts_as_missed)
 }
 END_TEST
 
+/* ---- a destination's outage */
+
+#define DEAD_LETTERS "arn:aws:sqs:us-east-1:000000000000:dead"
+
+static li_status destination_status;
+static int n_letters;
+
+static li_status take_letter(void *user, const li_record *record)
+{
+    (void)user;
+    (void)record;
+    if (destination_status == LI_OK)
+        n_letters++;
+    return destination_status;
+}
+
+static int32_t fail_for_good(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    rig.n_runs++;
+    li_invocation_no_retry(invocation);
+    return LI_FAILED;
+}
+
+static void open_with_destination(li_status status)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    li_destination destination;
+
+    destination_status = status;
+    spec.name = li_z("failing");
+    spec.handler = fail_for_good;
+    spec.dead_letter_target = li_z(DEAD_LETTERS);
+    rig_open();
+    MUST(li_destination_callback_new(take_letter, NULL, &destination));
+    MUST(li_destination_add(rig.w.engine, DEAD_LETTERS, LI_Z, &destination, &rig.err));
+    MUST(li_function_register(rig.w.engine, &spec, NULL, &rig.err));
+}
+
+static const struct {
+    const char *setting;
+    int value;
+    li_status status;
+    int n_letters;
+} letters[] = {
+    { NULL, 0, LI_E_BUSY, 1 },
+    { NULL, 0, LI_E_IO, 1 },
+    { NULL, 0, LI_E_DENIED, 0 },
+    { "delivery.queued", 0, LI_E_BUSY, 0 },
+    { "delivery.attempts", 3, LI_E_BUSY, 0 },
+};
+
+START_TEST(test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default)
+{
+    n_letters = 0;
+    open_with_destination(letters[_i].status);
+    if (letters[_i].setting)
+        MUST(li_config_set(rig.w.engine, letters[_i].setting, letters[_i].value, &rig.err));
+    MUST(send_to("failing"));
+    pass_seconds(100);
+    ck_assert_int_eq(li_engine_check_backends(rig.w.engine, NULL), letters[_i].n_letters ? LI_E_IO : LI_OK);
+    rig_close();
+    open_with_destination(LI_OK);
+    pass_time(10 * MINUTE_MS);
+    ck_assert_int_eq(n_letters, letters[_i].n_letters);
+    ck_assert_int_eq(count_warnings("discarded the dead letter"), 1 - letters[_i].n_letters);
+    ck_assert_int_eq(rig.n_runs, 1);
+}
+END_TEST
+
 Suite *suite_sqlite_incidents(void);
 Suite *suite_sqlite_incidents(void)
 {
@@ -184,6 +255,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
     tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged);
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
+    tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);
     suite_add_tcase(suite, tcase);
     return suite;
 }
