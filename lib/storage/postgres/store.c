@@ -166,7 +166,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
                         "another server changed the settings during this change; try again");
     if (w.status == LI_E_CONFLICT)
         return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "another server changed this setting first");
-    return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "%s: a setting change could not be written: %s", q->place,
+    return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "%s: cannot write to the store: %s", q->place,
                     li_strerror(w.status));
 }
 

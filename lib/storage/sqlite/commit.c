@@ -181,7 +181,7 @@ static void fail_all(lii_sq *q, lii_sq_request *requests, li_status status)
         }
 }
 
-static void break_off(lii_sq *q)
+void lii_sq_break_off(lii_sq *q)
 {
     if (!atomic_exchange(&q->is_broken, 1))
         lii_sq_note(q, "the queue is read-only because a disk write failed; close and reopen it");
@@ -195,7 +195,7 @@ static li_status judge(lii_sq *q, lii_sq_request *requests, int rc, int is_late)
     lii_sq_request *r;
 
     if (is_sync || rc == SQLITE_READONLY || (rc & 0xff) == SQLITE_CORRUPT)
-        break_off(q);
+        lii_sq_break_off(q);
     if (status == LI_E_NOSPC)
         lii_sq_refused(q, 0);
     for (r = requests; r && status == LI_E_NOSPC; r = r->next)
@@ -205,7 +205,7 @@ static li_status judge(lii_sq *q, lii_sq_request *requests, int rc, int is_late)
         return status;
     rc = lii_sq_transaction(q, NULL, &is_late);
     if (rc == SQLITE_IOERR_FSYNC || rc == SQLITE_IOERR_DIR_FSYNC)
-        break_off(q);
+        lii_sq_break_off(q);
     return lii_sq_status(rc);
 }
 
@@ -219,7 +219,7 @@ static void sync_log(lii_sq *q)
     if (now - q->db.synced_ms < q->options.sync_interval_ms)
         return;
     if (lii_io_sync(&q->io, q->wal_fd) < 0)
-        break_off(q);
+        lii_sq_break_off(q);
     q->db.synced_ms = now;
     q->db.is_synced = 1;
 }
@@ -231,7 +231,7 @@ static void checkpoint(lii_sq *q)
     if (atomic_load(&q->is_broken))
         return;
     if (lii_sq_should_shrink(q) && lii_sq_shrink(q) == SQLITE_IOERR_FSYNC) {
-        break_off(q);
+        lii_sq_break_off(q);
         return;
     }
     rc = lii_sq_log_turn(q, &is_over);
@@ -241,7 +241,7 @@ static void checkpoint(lii_sq *q)
     }
     lii_sq_reserve_again(q);
     if (rc == SQLITE_IOERR_FSYNC || rc == SQLITE_IOERR_DIR_FSYNC)
-        break_off(q);
+        lii_sq_break_off(q);
 }
 
 static int has_work_locked(const lii_sq *q)
@@ -392,6 +392,7 @@ void lii_sq_commit(lii_sq *q)
         rc = lii_sq_transaction(q, requests, &is_late);
         if (rc != SQLITE_OK)
             left = judge(q, requests, rc, is_late);
+        lii_sq_note_write(q, rc, has_room ? bytes : 0);
         q->db.is_synced = 0;
     }
     pthread_mutex_lock(&q->lock);

@@ -213,10 +213,12 @@ void lii_sq_refused(lii_sq *q, uint64_t bytes)
 li_status lii_sq_check(void *self, li_error *err)
 {
     lii_sq *q = self;
+    int has_failed = atomic_load(&q->is_full) || atomic_load(&q->unwritten) > 0;
 
-    /* during a commit the last answer holds: a disk that hangs must not hold up who asks how it does */
-    if (atomic_load(&q->is_full) && !atomic_load(&q->is_broken) && pthread_mutex_trylock(&q->db.lock) == 0) {
+    /* During a commit the last result holds, so that a disk that hangs does not block the check. */
+    if (has_failed && !atomic_load(&q->is_broken) && pthread_mutex_trylock(&q->db.lock) == 0) {
         look_again(q);
+        lii_sq_try_write(q);
         pthread_mutex_unlock(&q->db.lock);
     }
     if (atomic_load(&q->is_broken))
@@ -224,5 +226,7 @@ li_status lii_sq_check(void *self, li_error *err)
                         "a disk write failed: events are rejected until the queue is reopened");
     if (atomic_load(&q->is_full))
         return lii_fail(err, LI_E_NOSPC, LI_DETAIL_SQLITE_FULL, q->path, LI_Z, "the disk or the quota is full: events are rejected");
+    if (atomic_load(&q->unwritten) > 0)
+        return lii_fail(err, LI_E_IO, LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "cannot write to the file: events are rejected until a write succeeds");
     return LI_OK;
 }

@@ -283,6 +283,7 @@ typedef struct lii_sq {
     } read;
     atomic_int is_broken;        /* read-only: a sync failed */
     atomic_int is_full;
+    atomic_ullong unwritten;     /* write_errors.c: the size of the largest write that has failed and not yet succeeded; 0: none */
     lii_crc_table crc;
 
     const li_queue_host *host;   /* NULL: no engine has the queue */
@@ -433,6 +434,11 @@ void lii_sq_frames_gather(lii_sq *q);
 int lii_sq_frames_done(lii_sq *q, int rc);     /* rc: of the commit; SQLite's status */
 void lii_sq_frames_end(lii_sq *q);             /* the connection is closed */
 
+/* ---- write_errors.c: both need db.lock */
+
+void lii_sq_note_write(lii_sq *q, int rc, uint64_t bytes);
+void lii_sq_try_write(lii_sq *q);
+
 /* ---- space.c */
 int lii_sq_has_room(lii_sq *q, uint64_t bytes);  /* with db.lock; 0: the disk or the quota is full */
 void lii_sq_refused(lii_sq *q, uint64_t bytes);  /* with db.lock; a put found no room */
@@ -483,6 +489,7 @@ void lii_sq_ask_locked(lii_sq *q, lii_sq_request *request);
 void lii_sq_changed_locked(lii_sq *q, lii_sq_event *event);
 li_status lii_sq_drive(lii_sq *q, int is_threaded);
 void lii_sq_note(lii_sq *q, const char *why);
+void lii_sq_break_off(lii_sq *q); /* makes the queue read-only until it is reopened */
 
 /* ---- events.c: what is in memory */
 /* payload NULL: its bytes are only on disk */

@@ -257,7 +257,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     if (status == LI_OK)
         return LI_OK;
     return lii_fail(err, status, status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
-                    "%s: a setting change could not be written: %s", q->path, li_strerror(status));
+                    "%s: cannot write to the store: %s", q->path, li_strerror(status));
 }
 
 /* The committer writes it, or the flush of our queue. Without a queue that the same engine has, nobody would. */

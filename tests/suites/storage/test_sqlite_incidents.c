@@ -245,6 +245,52 @@ START_TEST(test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default)
 }
 END_TEST
 
+/* ---- write errors */
+
+/* Writes fail with EFBIG once the write-ahead log has grown by this much. Check's own file stays smaller than the log. */
+static void limit_writes(rlim_t growth)
+{
+    struct rlimit limit = { RLIM_INFINITY, RLIM_INFINITY };
+    char log_path[80];
+    struct stat info;
+
+    snprintf(log_path, sizeof log_path, "%s-wal", path);
+    ck_assert_int_eq(stat(log_path, &info), 0);
+    if (growth != RLIM_INFINITY)
+        limit.rlim_cur = (rlim_t)info.st_size + growth;
+    signal(SIGXFSZ, SIG_IGN);
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+}
+
+static void open_with_long_log(void)
+{
+    rig_open();
+    MUST(li_durable_add(rig.w.engine, &rig.err));
+    for (int i = 0; i < 50; i++)
+        MUST(send_to("job"));
+    await_runs(50);
+    rig.n_runs = 0;
+}
+
+START_TEST(test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds)
+{
+    open_with_long_log();
+    limit_writes(0);
+    for (int i = 0; i < 3; i++) {
+        ck_assert_int_ne(send_to("job"), LI_OK);
+        pass_time(MINUTE_MS);
+        ck_assert_int_eq(li_engine_check(rig.w.engine, &rig.err), LI_E_IO);
+        check_contains(rig.err.text, "cannot write");
+    }
+    limit_writes(RLIM_INFINITY);
+    MUST(li_engine_check(rig.w.engine, &rig.err));
+    ck_assert_int_eq(count_warnings("cannot write to the file"), 1);
+    ck_assert_int_eq(count_warnings("can be written again"), 1);
+    MUST(send_to("job"));
+    await_runs(1);
+}
+END_TEST
+
 Suite *suite_sqlite_incidents(void);
 Suite *suite_sqlite_incidents(void)
 {
@@ -256,6 +302,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged);
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
     tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);
+    tcase_add_test(tcase, test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds);
     suite_add_tcase(suite, tcase);
     return suite;
 }
