@@ -60,7 +60,7 @@ LI_API const char *li_durable_get_error(const li_durable *durable, size_t *len);
 LI_API uint32_t li_durable_get_attempt(const li_durable *durable);
 
 /* Run a step and checkpoint its result. The result is stored when this returns. After a crash before that, the step
- * runs again. Since 0.2. */
+ * runs again. After a failed checkpoint, it runs again when the store works. Since 0.2. */
 LI_API int32_t li_durable_step(li_durable *durable, const char *name, li_durable_work work, void *user,
                                li_slice *result);
 

@@ -133,7 +133,9 @@ struct lii_durables {
         uint64_t awaiting;  /* of them, those that others wake */
     } measures;
     pthread_mutex_t jobs_lock;
-    lii_job *jobs;          /* those that run; jobs_lock */
+    lii_job *jobs; /* those that run; jobs_lock */
+    atomic_size_t
+        unwritten; /* store.c: the size of a checkpoint that has failed; 0: a trial write has succeeded since */
     atomic_ullong swept_ms; /* when ended ones were last forgotten */
     int32_t is_recovered;   /* each that runs has its event */
     struct {                /* clean.c: what the engine before has left */
@@ -198,6 +200,7 @@ li_status lii_live_catch_up(lii_live *live);
 /* Events to the store, and then into the execution. An error: nothing has happened. LI_E_CONFLICT: another host was
  * first, and what it wrote has been taken in: decide again. */
 li_status lii_live_commit(lii_live *live, lii_events *events, li_error *err);
+li_status lii_durables_check_store(lii_durables *r); /* whether a step that runs now can probably be checkpointed */
 /* The same for what would be said again after a crash, by time or by the handler: it is written with what comes next,
  * the end of the turn at the latest. Where hosts share the history, at once. */
 li_status lii_live_note(lii_live *live, lii_events *events, li_error *err);

@@ -117,6 +117,8 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
         l = adopt(inv, lii_slice(*payload, *len), &status);
     if (l) {
         status = lii_live_run_timers(l, NULL);
+        if (status == LI_OK && l->x.status == LI_DURABLE_RUNNING)
+            status = lii_durables_check_store(l->registry);
         if (status == LI_OK)
             status = lii_tenant_keep(l->registry, &l->id, l->x.tenant);
     }

@@ -163,7 +163,6 @@ li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *
 void lii_queue_host_init(li_engine *engine);
 void lii_queue_changed(li_engine *engine);                      /* after put, ack, delay, resolve: a driven engine flushes */
 void lii_queue_wake_locked(li_engine *engine, uint32_t lane);   /* the lane of events or records with this number looks at the queue */
-li_status lii_queue_check(li_engine *engine, li_error *err);    /* the queue's own part of li_engine_check */
 /* Call take_id and extend, and note the result for the health check. The leases have no end. */
 li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease);
 li_status lii_queue_extend(li_engine *engine, uint64_t token);

@@ -291,6 +291,51 @@ START_TEST(test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succee
 }
 END_TEST
 
+static int n_steps;
+
+/* The first run lets the log take small writes, but not this result. */
+static int32_t charge(li_durable *durable, void *user)
+{
+    static const char receipt[200000];
+
+    (void)user;
+    if (n_steps++ == 0)
+        limit_writes(sizeof receipt * 3 / 4);
+    li_durable_give(durable, receipt, sizeof receipt);
+    return LI_DONE;
+}
+
+static int32_t run_order(li_invocation *invocation, void *environment, void *user)
+{
+    int32_t verdict = li_durable_step(li_durable_of(invocation), "charge", charge, user, NULL);
+
+    (void)environment;
+    if (verdict == LI_DONE)
+        rig.n_runs++;
+    return verdict;
+}
+
+START_TEST(test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_written)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("order");
+    spec.handler = run_order;
+    spec.flags = LI_FUNCTION_DURABLE;
+    open_with_long_log();
+    MUST(li_function_register(rig.w.engine, &spec, NULL, &rig.err));
+    MUST(send_to("order:$LATEST"));
+    pass_seconds(100);
+    limit_writes(RLIM_INFINITY);
+    ck_assert_int_eq(n_steps, 1);
+    pass_seconds(5);
+    ck_assert_int_eq(n_steps, 2);
+    ck_assert_int_eq(rig.n_runs, 1);
+    MUST(li_engine_check(rig.w.engine, &rig.err));
+    MUST(li_engine_check_backends(rig.w.engine, &rig.err));
+}
+END_TEST
+
 Suite *suite_sqlite_incidents(void);
 Suite *suite_sqlite_incidents(void)
 {
@@ -303,6 +348,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
     tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);
     tcase_add_test(tcase, test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds);
+    tcase_add_test(tcase, test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_written);
     suite_add_tcase(suite, tcase);
     return suite;
 }
