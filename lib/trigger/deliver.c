@@ -117,10 +117,11 @@ static int wait_for_next(lii_trigger_delivery *d, uint64_t wait_ms)
 }
 
 /* A service without rules of its own retries for a day, with at most limits.deliveries events in memory. NULL: no retry. */
-static const lii_service_retry *retry_of(const li_trigger *t, li_status status, lii_service_retry *storage)
+static const lii_service_retry *retry_of(const lii_trigger_delivery *d, li_status status, lii_service_retry *storage)
 {
     static const lii_retry_phase backoff = { UINT32_MAX, 1000, 20000 };
     static const lii_service_retry for_a_day = { &backoff, 1, 86400000, 0, 0 };
+    const li_trigger *t = d->trigger;
     int may_pass = status == LI_E_FULL || lii_is_outage(status);
     int64_t limit = 0;
 
@@ -129,14 +130,16 @@ static const lii_service_retry *retry_of(const li_trigger *t, li_status status, 
     if (t->kind->retry)
         return t->kind->retry;
     li_config_get(t->engine, "limits.deliveries", &limit);
-    return may_pass && atomic_load(&lii_triggers_bare(t->engine)->n_waiting) < limit ? &for_a_day : NULL;
+    if (d->attempts == 1 && atomic_load(&lii_triggers_bare(t->engine)->n_waiting) >= limit)
+        return NULL;
+    return may_pass ? &for_a_day : NULL;
 }
 
 static void refused(lii_trigger_delivery *d, li_status status)
 {
     li_trigger *t = d->trigger;
     lii_service_retry mine;
-    const lii_service_retry *retry = retry_of(t, status, &mine);
+    const lii_service_retry *retry = retry_of(d, status, &mine);
     uint64_t wait_ms = 0;
 
     journal(d, NULL, li_status_name(status));

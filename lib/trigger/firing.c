@@ -421,7 +421,7 @@ static void conclude_run(li_trigger *t, grid_run run, li_status refusal)
     if (!was_refused)
         lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: cannot queue a run of trigger %s: %s; %s", lii_trigger_label(t), t->id,
                 li_strerror(refusal),
-                makes_up_one(t, f) ? "it runs when the queue works again" : "each run is retried for a minute, and then skipped");
+                makes_up_one(t, f) ? "it runs when the queue works again" : "it is retried for a minute, and then skipped");
     rewind_schedule(r, t, run);
     lii_trigger_release(t);
 }
@@ -472,12 +472,13 @@ static void send_run(li_trigger *t, grid_run run)
         sending_over(&d->timer);
 }
 
-/* EventBridge's rules and schedules have a retry policy and a dead-letter queue instead. */
+/* EventBridge's rules and schedules have a retry policy and a dead-letter queue instead. Runs in a flexible window are retried
+ * from memory too (deliver.c), because they come in any order, and a rewind would repeat later ones. */
 static int repeats_refused_runs(const li_trigger *t)
 {
     const lii_kind_code *code = t->kind->code;
 
-    return t->type == LI_EVENT && !code->retry && !code->fired;
+    return t->type == LI_EVENT && !code->retry && !code->fired && lii_firing_of(t)->window_ms == 0;
 }
 
 /* Delivers the event of a run, unless that is skipped. Takes over a reference. */
@@ -575,12 +576,12 @@ static grid_run take_run_locked(lii_triggers *r, li_trigger *t, uint64_t now_ms)
 {
     lii_firing *f = lii_firing_of(t);
     grid_run run = { f->next_ms, f->next_ms, 0 };
-    uint64_t late_ms = f->is_refused ? LATE_MS + f->window_ms : LATE_MS; /* it was first sent within its window */
-    int is_missed = now_ms - f->next_ms > late_ms && (is_on_real_clock(r) || f->is_refused);
+    int is_missed = now_ms - f->next_ms > LATE_MS && (is_on_real_clock(r) || f->is_refused);
 
     if (is_missed && makes_up_one(t, f)) {
         run.last_ms = last_due_ms(f, now_ms);
     } else if (is_missed) {
+        f->is_refused = 0; /* so that the next refused run is logged too */
         run.at_ms = 0;
         run.last_ms = now_ms - LATE_MS - 1;
     }
@@ -633,7 +634,7 @@ void lii_firing_run(lii_timer *timer)
     uint64_t now_ms = li_engine_now_ms(r->engine);
     grid_run run = { 0, 0, 0 };
     li_status status = LI_OK;
-    uint64_t window_ms = 0;
+    uint64_t window_ms;
     li_trigger *t;
 
     pthread_mutex_lock(&r->locked.lock);
@@ -644,8 +645,6 @@ void lii_firing_run(lii_timer *timer)
         status = check_last_run_locked(r, t);
     if (t && status == LI_OK && t == first_due_locked(r, now_ms))
         run = take_run_locked(r, t, now_ms);
-    if (t && !lii_firing_of(t)->is_refused)
-        window_ms = lii_firing_of(t)->window_ms;
     if (status == LI_OK)
         set_timer_locked(r);
     else
@@ -653,6 +652,7 @@ void lii_firing_run(lii_timer *timer)
     pthread_mutex_unlock(&r->locked.lock);
     if (!t)
         return;
+    window_ms = lii_firing_of(t)->window_ms;
     if (!run.at_ms || !window_ms || !put_off(r, t, run, window_ms))
         fire(t, run);
 }
