@@ -9,7 +9,7 @@
  * record waits for a retry, and a shutdown waits for it too.
  *
  * Since 0.8, an engine with a durable queue and a real clock has a job queue's three delivery.* settings, until you set any of them.
- * li_config_get does not show that. A record for a destination that does not exist is still discarded.
+ * li_config_get does not show that. A new record for a destination that does not exist is still discarded, and a stored one waits for it.
  *
  * With the setting delivery.queued, as in a job queue (jobs.h), a record whose first attempt fails is stored in the engine's queue. Its event
  * then ends as succeeded or delivered, and frees its unique key. The same holds for dead letters and for the failure records of event source
