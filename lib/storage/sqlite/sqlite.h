@@ -359,6 +359,8 @@ int lii_sq_head_read(const lii_sq *q, const unsigned char *head, size_t head_len
 int lii_sq_state_read(const lii_sq *q, const unsigned char *head, size_t head_len, uint64_t seq, li_event_header *header, uint32_t *more);
 
 /* ---- file.c */
+
+enum { LII_SQ_BUSY_MS = 10000 }; /* how long a write waits for the lock of another connection */
 li_status lii_sq_status(int rc);
 li_status lii_sq_read_status(int rc);         /* the same, but never LI_E_CORRUPT, which is for a row that was read and is wrong */
 li_status lii_sq_error(lii_sq *q, sqlite3 *db, const char *doing, li_error *err);

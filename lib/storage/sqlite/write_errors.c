@@ -40,10 +40,12 @@ void lii_sq_try_write(lii_sq *q)
 
     if (!zeros)
         return;
+    sqlite3_busy_timeout(q->db.writer, 0); /* a health check does not wait for another connection's lock */
     rc = lii_sq_transaction(q, &request, &is_late);
     row.is_removal = 1;
     if (rc == SQLITE_OK)
         rc = lii_sq_transaction(q, &request, &is_late);
+    sqlite3_busy_timeout(q->db.writer, LII_SQ_BUSY_MS);
     if (rc == SQLITE_IOERR_FSYNC || rc == SQLITE_IOERR_DIR_FSYNC)
         lii_sq_break_off(q);
     lii_sq_note_write(q, rc, size - 1);
