@@ -123,6 +123,8 @@ struct lii_durables {
     struct lii_deferred *deferred; /* deferred.c: timers that have not run; lock */
     lii_table calls;               /* chained_invoke.c: functions that were invoked and have not answered; lock */
     lii_table tenants;             /* tenant.c: of invocations that run; lock */
+    lii_table unwritten;           /* unwritten.c: executions whose checkpoint has failed; lock */
+    atomic_int has_unwritten;      /* that table has ever had an entry */
     uint64_t made_ms;
     pthread_mutex_t starting; /* a named one: looked for and written */
     lii_timer first;          /* recovers what the store has */
@@ -133,9 +135,7 @@ struct lii_durables {
         uint64_t awaiting;  /* of them, those that others wake */
     } measures;
     pthread_mutex_t jobs_lock;
-    lii_job *jobs; /* those that run; jobs_lock */
-    atomic_size_t
-        unwritten; /* store.c: the size of a checkpoint that has failed; 0: a trial write has succeeded since */
+    lii_job *jobs;          /* those that run; jobs_lock */
     atomic_ullong swept_ms; /* when ended ones were last forgotten */
     int32_t is_recovered;   /* each that runs has its event */
     struct {                /* clean.c: what the engine before has left */
@@ -147,6 +147,12 @@ struct lii_durables {
 
 /* Hosts that share the executions know of each other's events within this time. */
 enum { LII_YOUNG_MS = 30000 };
+
+/* ---- unwritten.c */
+void lii_unwritten_note(lii_durables *r, const li_id *id, size_t size);
+li_status lii_unwritten_check(lii_durables *r, const li_id *id); /* LI_OK: the execution may run a step */
+void lii_unwritten_forget(lii_durables *r, const li_id *id);
+void lii_unwritten_end(lii_durables *r);
 
 /* ---- registry.c */
 /* NULL: durable functions are not enabled; call li_durable_add for this engine */
@@ -200,7 +206,6 @@ li_status lii_live_catch_up(lii_live *live);
 /* Events to the store, and then into the execution. An error: nothing has happened. LI_E_CONFLICT: another host was
  * first, and what it wrote has been taken in: decide again. */
 li_status lii_live_commit(lii_live *live, lii_events *events, li_error *err);
-li_status lii_durables_check_store(lii_durables *r); /* whether a step that runs now can probably be checkpointed */
 /* The same for what would be said again after a crash, by time or by the handler: it is written with what comes next,
  * the end of the turn at the latest. Where hosts share the history, at once. */
 li_status lii_live_note(lii_live *live, lii_events *events, li_error *err);

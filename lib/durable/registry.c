@@ -43,6 +43,7 @@ static void end(void *registry)
     lii_deferred_end_all(r);
     lii_calls_end(r);
     lii_tenants_end(r);
+    lii_unwritten_end(r);
     lii_waiters_free(r, r->gone);
     pthread_mutex_destroy(&r->jobs_lock);
     pthread_mutex_destroy(&r->measures.lock);
@@ -62,6 +63,7 @@ static void *make(li_engine *engine)
     r->turns.next = r->turns.before = r->expected = &r->turns;
     lii_table_init(&r->calls, allocator);
     lii_table_init(&r->tenants, allocator);
+    lii_table_init(&r->unwritten, allocator);
     pthread_mutex_init(&r->lock, NULL);
     pthread_mutex_init(&r->starting, NULL);
     pthread_mutex_init(&r->jobs_lock, NULL);

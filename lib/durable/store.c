@@ -387,45 +387,13 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
         status = old_row.status;
     if (status == LI_OK && n > 0)
         status = lii_store_write(r->engine, changes, n, err);
-    if (lii_is_outage(status) && status != LI_E_NOMEM && head_row.len + event_row.len > atomic_load(&r->unwritten))
-        atomic_store(&r->unwritten, head_row.len + event_row.len);
+    if (lii_is_outage(status) && status != LI_E_NOMEM && l->has_turn)
+        lii_unwritten_note(r, &l->id, head_row.len + event_row.len);
     if (status == LI_OK && is_given)
         atomic_store(&r->left.stands, 0);
     lii_buf_fini(&head_row);
     lii_buf_fini(&event_row);
     lii_buf_fini(&old_row);
-    return status;
-}
-
-/* The row has the size of the failed checkpoint, because a smaller one may still fit on a full disk. */
-static li_status write_trial_row(const lii_durables *r, size_t size)
-{
-    char *zeros = lii_calloc(r->allocator, 1, size);
-    li_store_change row = { .table = LII_S("trial"), .key = LII_S("write"), .value = { zeros, size } };
-    li_status status = zeros ? lii_store_write(r->engine, &row, 1, NULL) : LI_E_NOMEM;
-
-    lii_free(r->allocator, zeros);
-    row.value = lii_piece(NULL, 0);
-    row.is_removal = 1;
-    return status == LI_OK ? lii_store_write(r->engine, &row, 1, NULL) : status;
-}
-
-/* A shared queue starts no event while its database fails. On a full disk, executions go on while their checkpoints fit,
- * because that frees space. */
-li_status lii_durables_check_store(lii_durables *r)
-{
-    size_t size = atomic_load(&r->unwritten);
-    li_status status;
-
-    if (lii_engine_is_shared(r->engine))
-        return LI_OK;
-    if (lii_queue_check(r->engine, NULL) == LI_E_IO)
-        return LI_E_IO;
-    if (size == 0)
-        return LI_OK;
-    status = write_trial_row(r, size);
-    if (status == LI_OK)
-        atomic_compare_exchange_strong(&r->unwritten, &size, 0);
     return status;
 }
 

@@ -118,7 +118,7 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
     if (l) {
         status = lii_live_run_timers(l, NULL);
         if (status == LI_OK && l->x.status == LI_DURABLE_RUNNING)
-            status = lii_durables_check_store(l->registry);
+            status = lii_unwritten_check(l->registry, &l->id);
         if (status == LI_OK)
             status = lii_tenant_keep(l->registry, &l->id, l->x.tenant);
     }
@@ -350,6 +350,7 @@ static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
 
     if (!r)
         return;
+    lii_unwritten_forget(r, id);
     l = lii_live_open(r, id, &status);
     if (!l)
         return;

@@ -336,6 +336,57 @@ START_TEST(test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_wr
 }
 END_TEST
 
+/* ---- a store that has room only for small rows */
+
+static const li_store_ops *sqlite_store;
+static size_t row_bytes_most;
+
+static li_status write_small_rows(void *self, const li_store_change *changes, size_t n, li_error *err)
+{
+    for (size_t i = 0; i < n; i++)
+        if (changes[i].value.len > row_bytes_most)
+            return LI_E_NOSPC;
+    return sqlite_store->write(self, changes, n, err);
+}
+
+static void open_nearly_full(li_engine_options *options)
+{
+    static li_store_ops ops;
+
+    open_sqlite(options);
+    sqlite_store = options->store.ops;
+    ops = *sqlite_store;
+    ops.write = write_small_rows;
+    options->store.ops = &ops;
+}
+
+START_TEST(test_a_checkpoint_that_does_not_fit_holds_up_only_its_own_execution)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    rig.open_storage = open_nearly_full;
+    row_bytes_most = 10000;
+    n_steps = 1; /* so that the step sets no limit */
+    rig_open();
+    MUST(li_durable_add(rig.w.engine, &rig.err));
+    spec.flags = LI_FUNCTION_DURABLE;
+    for (int is_small = 0; is_small < 2; is_small++) {
+        spec.name = li_z(is_small ? "small" : "order");
+        spec.handler = is_small ? note_run : run_order;
+        MUST(li_function_register(rig.w.engine, &spec, NULL, &rig.err));
+        MUST(send_to(is_small ? "small:$LATEST" : "order:$LATEST"));
+        pass_seconds(50);
+    }
+    ck_assert_int_eq(n_steps, 2);
+    ck_assert_int_eq(rig.n_runs, 1);
+    ck_assert_int_eq(li_engine_check_backends(rig.w.engine, NULL), LI_E_IO);
+    row_bytes_most = SIZE_MAX;
+    pass_seconds(5);
+    ck_assert_int_eq(n_steps, 3);
+    ck_assert_int_eq(rig.n_runs, 2);
+}
+END_TEST
+
 Suite *suite_sqlite_incidents(void);
 Suite *suite_sqlite_incidents(void)
 {
@@ -349,6 +400,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);
     tcase_add_test(tcase, test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds);
     tcase_add_test(tcase, test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_written);
+    tcase_add_test(tcase, test_a_checkpoint_that_does_not_fit_holds_up_only_its_own_execution);
     suite_add_tcase(suite, tcase);
     return suite;
 }
