@@ -527,6 +527,7 @@ void lii_batch_run(lii_batch *batch, int what)
         lii_attempt_fast(batch);
     for (; batch->at < batch->n; batch->at++) {
         const li_lease *lease = &batch->leases[batch->at];
+        uint64_t began_ns = lii_now_ns(lane->engine);
 
         if (lii_is_suspect(lease)) /* its handler may run inside lii_suspect_add */
             lii_claim_release(batch);
@@ -542,6 +543,8 @@ void lii_batch_run(lii_batch *batch, int what)
             lii_suspect_add(lane, lease);
         else
             has_slots = attempt(lane, lease, batch, lii_attempt_done) != NO_SLOT;
+        if (batch->at + 1 < batch->n && lii_batch_must_commit(lane->engine, lii_now_ns(lane->engine) - began_ns))
+            lii_engine_flush_queue(lane->engine);
     }
     lii_claim_release(batch);
 }

@@ -73,6 +73,13 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->on_settled = lii_attempt_done;
 }
 
+/* An engine without workers commits after each batch. After a slow handler it commits at once, or a kill would repeat minutes of
+ * finished work. */
+static inline int lii_batch_must_commit(const li_engine *engine, uint64_t took_ns)
+{
+    return took_ns >= 10 * LI_MS_NS && !engine->is_virtual && !atomic_load_explicit(&engine->is_threaded, memory_order_relaxed);
+}
+
 /* During a shutdown, or while a suspect runs alone, events that were taken but not started go back, and their lane decides again. */
 static inline int lii_batch_goes_on(const lii_batch *batch)
 {

@@ -235,6 +235,11 @@ static int run_one(fast *f, const li_lease *lease)
         detour(f, inv, verdict);
         read_clock(f);
     }
+    if (lii_batch_must_commit(f->engine, took_ns)) {
+        settle_done(f);
+        lii_engine_flush_queue(f->engine);
+        read_clock(f);
+    }
     return 1;
 }
 

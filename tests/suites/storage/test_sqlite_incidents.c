@@ -116,6 +116,38 @@ START_TEST(test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two
 }
 END_TEST
 
+static int32_t take_a_second(li_invocation *invocation, void *environment, void *user)
+{
+    rig.skipped_ms += 1000;
+    if (rig.n_runs == 10)
+        raise(SIGKILL);
+    return note_run(invocation, environment, user);
+}
+
+static int is_warm;
+
+static void die_in_a_backlog(void)
+{
+    rig_open();
+    add_function(rig.w.engine, "job", take_a_second, NULL);
+    for (int i = 0; i < 30; i++) {
+        MUST(send_to("job"));
+        if (is_warm && i == 0)
+            run_what_is_due();
+    }
+    run_what_is_due();
+}
+
+START_TEST(test_a_kill_repeats_no_slow_job_that_has_finished_without_workers)
+{
+    is_warm = _i;
+    in_killed_process(die_in_a_backlog);
+    rig_open();
+    pass_time(MINUTE_MS);
+    ck_assert_int_eq(rig.n_runs, 20);
+}
+END_TEST
+
 /* ---- a queue that refuses events */
 
 static void set_queue_full(int is_full)
@@ -401,6 +433,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_test(tcase, test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds);
     tcase_add_test(tcase, test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_written);
     tcase_add_test(tcase, test_a_checkpoint_that_does_not_fit_holds_up_only_its_own_execution);
+    tcase_add_loop_test(tcase, test_a_kill_repeats_no_slow_job_that_has_finished_without_workers, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
