@@ -25,8 +25,9 @@ import (
 )
 
 const maxRunning = 16
+const grace = 25 * time.Second // for running jobs at a stop
 
-// A handler's context ends at the job's timeout.
+// A handler's context ends at the job's timeout, or when the job is cancelled.
 var handlers = map[string]func(context.Context, []byte) error{"ship": ship}
 
 func ship(_ context.Context, payload []byte) error {
@@ -70,6 +71,20 @@ func open(database string) (engine *C.li_engine) {
 	return engine
 }
 
+func watchCancel(ctx context.Context, cancel context.CancelFunc, job *C.li_invocation, ended chan<- struct{}) {
+	defer close(ended)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second):
+			if C.li_invocation_is_cancelled(job) != 0 {
+				cancel()
+			}
+		}
+	}
+}
+
 func run(job *C.li_invocation) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -78,7 +93,12 @@ func run(job *C.li_invocation) (err error) {
 	}()
 	timeout := time.Duration(C.li_invocation_remaining_ms(job)) * time.Millisecond
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
+	watchEnded := make(chan struct{})
+	go watchCancel(ctx, cancel, job, watchEnded)
+	defer func() {
+		cancel()
+		<-watchEnded // the job is invalid after its response
+	}()
 	var size C.size_t
 	payload := unsafe.Pointer(C.li_invocation_get_payload(job, &size))
 	name := C.GoString(C.li_invocation_get_function_name(job))
@@ -117,7 +137,18 @@ func main() {
 			takeJobs(stop, engine)
 		}()
 	}
-	group.Wait()
+	finished := make(chan struct{})
+	go func() {
+		group.Wait()
+		close(finished)
+	}()
+	<-stop.Done()
+	select {
+	case <-finished:
+	case <-time.After(grace):
+		C.li_engine_stop(engine, 100, nil, nil) // it times out, and the running jobs keep their attempts
+		return
+	}
 	check(C.li_engine_stop(engine, 10000, nil, nil))
 	check(C.li_engine_free(engine))
 }

@@ -4,6 +4,9 @@ const { promisify } = require('node:util')
 const koffi = require('koffi')
 
 const MAX_RUNNING = 16
+const GRACE_MS = 25000 // for running jobs at a stop
+
+// A handler's second argument is an AbortSignal for the job's timeout and its cancellation.
 const handlers = {
   async ship({ order }) {
     if (!order) throw new Error('the job has no order')
@@ -27,6 +30,7 @@ const start = li.func('int li_engine_start(void *, uint32_t, _Inout_ li_error *)
 const next = promisify(li.func('int li_next(void *, str, size_t, uint64_t, _Out_ void **)').async)
 const nameOf = li.func('str li_invocation_get_function_name(void *)')
 const payloadOf = li.func('void *li_invocation_get_payload(void *, _Out_ size_t *)')
+const isCancelled = li.func('int li_invocation_is_cancelled(void *)')
 const respond = li.func('int li_respond(void *, str, size_t)')
 const respondError = li.func('int li_respond_error(void *, str, str)')
 const stop = li.func('int li_engine_stop(void *, uint64_t, void *, void *)')
@@ -45,14 +49,24 @@ function call(func, ...args) {
 
 // Each job needs a response, even after its timeout.
 async function run(job) {
+  const controller = new AbortController()
+  const watch = setInterval(() => isCancelled(job) && controller.abort(), 1000)
   try {
     const size = [0]
     const payload = koffi.decode(payloadOf(job, size), 'char', Number(size[0]))
-    await handlers[nameOf(job)](JSON.parse(payload))
+    await handlers[nameOf(job)](JSON.parse(payload), controller.signal)
   } catch (error) {
     return respondError(job, String(error?.name ?? 'Error'), String(error?.stack ?? error))
+  } finally {
+    clearInterval(watch)
   }
   return respond(job, null, 0)
+}
+
+// The stop times out, and the running jobs keep their attempts.
+function interrupt(engine) {
+  stop(engine, 100, null, null)
+  process.exit()
 }
 
 async function main(database = 'shop.db') {
@@ -65,7 +79,12 @@ async function main(database = 'shop.db') {
   call(start, engine, 2)
 
   let isStopping = false
-  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => (isStopping = true))
+  let grace
+  const beginStop = () => {
+    isStopping = true
+    grace ??= setTimeout(interrupt, GRACE_MS, engine)
+  }
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, beginStop)
   console.log('ready')
   const running = new Set()
   let wake = () => {}
@@ -80,6 +99,7 @@ async function main(database = 'shop.db') {
     if (running.size >= MAX_RUNNING) await new Promise(resolve => (wake = resolve))
   }
   await Promise.all(running)
+  clearTimeout(grace)
   check(stop(engine, 10000, null, null))
   check(free(engine))
 }
