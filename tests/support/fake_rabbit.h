@@ -207,8 +207,9 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         rabbit_tell_depth_locked(r, fd, f->channel);
         break;
     case 60010:
-        r->next_prefetch = (int)rabbit_number(f->data + 8, 2);
-        RABBIT_SAY(fd, 1, "\0\x3c\0\x0b");
+        if (f->channel == 1)
+            r->next_prefetch = (int)rabbit_number(f->data + 8, 2);
+        RABBIT_SAY(fd, f->channel, "\0\x3c\0\x0b");
         break;
     case 60030:
         if (!f->data[f->len - 1]) /* nowait */

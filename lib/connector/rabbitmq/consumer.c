@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { DRAIN_MS = 2500, PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20 };
+enum { PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20 };
 
 /* The mapping runs up to one capacity of messages and queues another. The third covers acknowledgements in flight. */
 enum { CAPACITIES = 3 };
@@ -142,19 +142,6 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     requeue_returned(r);
     if (is_too_small || is_too_large)
         replace_subscription(r, prefetch);
-}
-
-/* The mapping does not fetch while all handlers are busy, but RabbitMQ closes a connection to which it cannot write for
- * 30 seconds. The source therefore has its lanes listed regularly, and reads the socket then. */
-void lii_rabbit_consumer_drain(lii_rabbit *r)
-{
-    const li_source_host *host = r->broker.host;
-
-    lii_rabbit_read(r);
-    lii_rabbit_depth_request(r);
-    if (r->first)
-        host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
-    host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + DRAIN_MS);
 }
 
 /* ---- opening */

@@ -1,6 +1,9 @@
 /* depth.c - asks the broker how many messages wait in the queue, for the mapping's lag. source.c sends a passive
  * queue.declare every few seconds, and link.c passes the response on. Nothing waits for it. The same request
- * shows once whether a consumer's dead-letter queue exists. */
+ * shows once whether a consumer's dead-letter queue exists.
+ *
+ * The requests are also the heartbeat by which link.c notices a silent broker. If the broker refuses them, a basic.qos
+ * takes their place, which has no effect on this channel. */
 #include <stdio.h>
 
 #include "connector/rabbitmq/rabbit.h"
@@ -23,6 +26,7 @@ void lii_rabbit_depth_begin(lii_rabbit *r)
     amqp_channel_open_t request = { amqp_empty_bytes };
 
     r->depth.n = -1;
+    r->depth.is_refused = 0;
     send_method(r, AMQP_CHANNEL_OPEN_METHOD, &request);
     if (r->unchecked_queue[0])
         send_check(r, AMQP_CHANNEL_OPEN_METHOD, &request);
@@ -31,27 +35,37 @@ void lii_rabbit_depth_begin(lii_rabbit *r)
 void lii_rabbit_depth_request(lii_rabbit *r)
 {
     amqp_queue_declare_t request = { .queue = amqp_cstring_bytes(r->broker.queue), .passive = 1 };
+    amqp_basic_qos_t heartbeat = { 0 };
 
-    if (r->broker.state == LII_BROKER_OPEN && r->depth.due_ms <= lii_broker_now_ms(&r->broker))
+    if (r->broker.state != LII_BROKER_OPEN || r->depth.due_ms > lii_broker_now_ms(&r->broker))
+        return;
+    if (r->depth.is_refused)
+        send_method(r, AMQP_BASIC_QOS_METHOD, &heartbeat);
+    else
         send_method(r, AMQP_QUEUE_DECLARE_METHOD, &request);
 }
 
 static void take_refusal(lii_rabbit *r, const amqp_channel_close_t *refusal)
 {
     amqp_channel_close_ok_t response = { 0 };
+    amqp_channel_open_t reopen = { amqp_empty_bytes };
     char text[400];
 
     snprintf(text, sizeof text, "the lag is unknown, because the broker refuses a passive queue.declare: %.*s",
              (int)refusal->reply_text.len, (const char *)refusal->reply_text.bytes);
     lii_broker_report(&r->broker, LI_SOURCE_WARNING, text);
     r->depth.n = -1;
+    r->depth.is_refused = 1;
     send_method(r, AMQP_CHANNEL_CLOSE_OK_METHOD, &response);
+    send_method(r, AMQP_CHANNEL_OPEN_METHOD, &reopen);
 }
 
 void lii_rabbit_depth_take(lii_rabbit *r, const amqp_method_t *response)
 {
     if (response->id == AMQP_CHANNEL_OPEN_OK_METHOD) {
         r->depth.due_ms = 0;
+    } else if (response->id == AMQP_BASIC_QOS_OK_METHOD) {
+        r->depth.due_ms = lii_broker_now_ms(&r->broker) + INTERVAL_MS;
     } else if (response->id == AMQP_CHANNEL_CLOSE_METHOD) {
         take_refusal(r, response->decoded);
     } else if (response->id == AMQP_QUEUE_DECLARE_OK_METHOD) {

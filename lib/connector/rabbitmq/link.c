@@ -80,8 +80,8 @@ static amqp_socket_t *new_socket(lii_rabbit *r)
     return socket;
 }
 
-/* No heartbeats: they are sent only while somebody reads, and a function may run for a quarter of an hour. TCP looks
- * after the line. */
+/* No heartbeats: they are sent only while somebody reads, and a function may run for a quarter of an hour. A source notices
+ * silence through depth.c, and keepalive covers an idle publisher. */
 static void keep_alive(int fd)
 {
     int on = 1;
@@ -176,7 +176,8 @@ static void *connect_thread(void *user)
     lii_rabbit *r = user;
 
     r->status = LI_OK;
-    if (lii_rabbit_log_in(r))
+    r->has_logged_in = lii_rabbit_log_in(r);
+    if (r->has_logged_in && !r->is_probe)
         subscribe(r);
     atomic_store_explicit(&r->is_done, 1, memory_order_release); /* pairs with lii_rabbit_connected's acquire */
     r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
@@ -184,8 +185,10 @@ static void *connect_thread(void *user)
     return NULL;
 }
 
-void lii_rabbit_connect(lii_rabbit *r)
+void lii_rabbit_connect(lii_rabbit *r, int is_probe)
 {
+    r->is_probe = is_probe;
+    lii_owed_clear(&r->owed);
     r->connection = amqp_new_connection();
     r->broker.generation++;
     r->subscription.number++;
@@ -213,10 +216,16 @@ void lii_rabbit_connected(lii_rabbit *r)
     if (r->broker.state != LII_BROKER_CONNECTING || !atomic_load_explicit(&r->is_done, memory_order_acquire))
         return;
     if (r->status == LI_OK) {
+        r->needs_probe = 0;
         lii_broker_opened(&r->broker);
-        lii_rabbit_depth_begin(r);
+        if (r->is_probe)
+            lii_rabbit_close(r);
+        else
+            lii_rabbit_depth_begin(r);
         return;
     }
+    if (!r->is_probe) /* a probe would hide a failure of the subscription, such as a missing queue */
+        r->needs_probe = !r->has_logged_in;
     r->broker.state = LII_BROKER_LOST;
     lii_broker_failed(&r->broker, r->status, r->reason, r->why);
     lii_rabbit_close(r);
@@ -274,7 +283,7 @@ static void close_gracefully(lii_rabbit *r)
 {
     struct timeval most = { GOOD_BYE_S, 0 };
 
-    if (r->broker.is_consumer)
+    if (r->broker.is_consumer && !r->is_probe)
         unsubscribe(r);
     amqp_set_rpc_timeout(r->connection, &most);
     amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
@@ -306,6 +315,23 @@ static void lose(lii_rabbit *r, const char *what, amqp_bytes_t why)
     snprintf(text, sizeof text, "%s: %.*s", what, (int)why.len, (const char *)why.bytes);
     lii_broker_report(&r->broker, LI_SOURCE_WARNING, text);
     r->broker.again_ms = lii_broker_now_ms(&r->broker) + RECONNECT_MS;
+    r->needs_probe = 1;
+    lii_broker_lost(&r->broker);
+}
+
+/* Silence counts as a failed connection attempt, so the health check fails and the next host is tried. */
+static void check_silence(lii_rabbit *r)
+{
+    char text[80];
+
+    if (r->broker.state != LII_BROKER_OPEN || r->depth.due_ms != UINT64_MAX)
+        return;
+    lii_owed_begin(&r->owed);
+    if (!lii_owed_is_overdue(&r->owed))
+        return;
+    snprintf(text, sizeof text, "a request has timed out after %d seconds of silence", LII_OWED_LIMIT_S);
+    lii_broker_failed(&r->broker, LI_E_TIMEOUT, NULL, text);
+    r->needs_probe = 1;
     lii_broker_lost(&r->broker);
 }
 
@@ -435,11 +461,13 @@ void lii_rabbit_read(lii_rabbit *r)
 
         if (status == AMQP_STATUS_TIMEOUT)
             break;
+        lii_owed_clear(&r->owed);
         if (status == AMQP_STATUS_OK)
             status = take_frame(r, &frame);
         lii_rabbit_check(r, status);
         amqp_maybe_release_buffers(r->connection);
     }
+    check_silence(r);
 }
 
 void lii_rabbit_watch(lii_rabbit *r)

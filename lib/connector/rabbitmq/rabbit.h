@@ -22,6 +22,7 @@
 
 #include <lambdainvoke/amqp.h>
 
+#include "connector/access/owed.h"
 #include "connector/mq/broker.h"
 
 enum { LII_RABBIT_BACK_MS = 3000 }; /* what was given back is waited for as long as it comes, and no longer than this */
@@ -45,9 +46,13 @@ typedef struct lii_rabbit {
     lii_broker broker; /* first */
     amqp_connection_state_t connection;
     uint32_t prefetch;
-    int32_t status;     /* what the thread has come to: a li_status */
-    const char *reason; /* a StateTransitionReason; NULL: none */
+    lii_owed owed;       /* any frame, while a request of depth.c is in flight */
+    int32_t needs_probe; /* the broker has not been reached since a connection failed */
+    int32_t is_probe;    /* this connection only logs in, for the health check */
+    int32_t status;      /* what the thread has come to: a li_status */
+    const char *reason;  /* a StateTransitionReason; NULL: none */
     char why[200];
+    int32_t has_logged_in;
     pthread_t thread;
     _Atomic int is_done;    /* the thread has set status */
     _Atomic int is_closing; /* nobody waits for it any more */
@@ -69,7 +74,8 @@ typedef struct lii_rabbit {
     struct {
         int64_t n;        /* ready messages and our unacknowledged ones; -1: unknown */
         uint64_t read_ms; /* when the broker reported them */
-        uint64_t due_ms;  /* of the next request; UINT64_MAX: one is in flight, or was refused */
+        uint64_t due_ms;  /* of the next request; UINT64_MAX: one is in flight */
+        int32_t is_refused;
     } depth;
     struct {
         char tag[64];
@@ -99,7 +105,6 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *consumer
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch);
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch); /* before each fetch from an open connection */
 void lii_rabbit_consumer_return(lii_rabbit *r, uint64_t tag);
-void lii_rabbit_consumer_drain(lii_rabbit *r);
 
 /* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
 li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination);
@@ -113,7 +118,7 @@ amqp_basic_properties_t *lii_rabbit_letter_properties(const li_record *record, c
  * status, reason and why. */
 int lii_rabbit_log_in(lii_rabbit *r);
 int lii_rabbit_succeeded(lii_rabbit *r, amqp_rpc_reply_t reply);
-void lii_rabbit_connect(lii_rabbit *r);
+void lii_rabbit_connect(lii_rabbit *r, int is_probe);
 void lii_rabbit_connected(lii_rabbit *r); /* looks whether it is, and says so */
 void lii_rabbit_close(lii_rabbit *r);
 void lii_rabbit_read(lii_rabbit *r);              /* what has arrived; the connection may turn out to be lost */

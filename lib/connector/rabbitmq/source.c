@@ -5,6 +5,8 @@
 #include "connector/rabbitmq/rabbit.h"
 #include "json/write.h"
 
+enum { TEND_MS = 2500 };
+
 static void rabbit_close(void *self)
 {
     lii_broker_close(self);
@@ -26,17 +28,30 @@ static void rabbit_stop(void *self, const li_source_lane *lane)
     lii_rabbit *r = self;
     int was_lost = r->broker.state == LII_BROKER_LOST;
 
-    if (lane)
+    if (lane || r->is_probe)
         lii_rabbit_close(r);
     lii_broker_stopped(&r->broker, was_lost);
 }
 
+/* The mapping does not fetch while all handlers are busy, so the source has its lanes listed regularly. The health check
+ * then still follows the broker. RabbitMQ would also close a connection to which it cannot write for 30 seconds. */
+static void tend_connection(lii_rabbit *r)
+{
+    const li_source_host *host = r->broker.host;
+
+    lii_rabbit_connected(r);
+    if (r->needs_probe && lii_broker_may_connect(&r->broker))
+        lii_rabbit_connect(r, 1);
+    lii_rabbit_read(r);
+    lii_rabbit_depth_request(r);
+    if (r->first)
+        host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
+    host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + TEND_MS);
+}
+
 static li_status rabbit_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
 {
-    lii_rabbit *r = self;
-
-    if (r->broker.is_consumer)
-        lii_rabbit_consumer_drain(r);
+    tend_connection(self);
     return lii_broker_lanes(self, lanes, max, n);
 }
 
@@ -104,7 +119,7 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
     if (lii_broker_may_connect(&r->broker)) {
         /* With an empty lane, max is a batch. */
         r->prefetch = r->broker.is_consumer ? lii_rabbit_consumer_prefetch(r, fetch) : (uint32_t)fetch->max;
-        lii_rabbit_connect(r);
+        lii_rabbit_connect(r, 0);
     }
     lii_rabbit_connected(r);
     lii_rabbit_read(r);

@@ -490,6 +490,64 @@ START_TEST(test_a_queue_whose_depth_is_refused_is_still_read)
 }
 END_TEST
 
+/* A mapping whose workers are all busy makes only this call. */
+static size_t count_lanes(void)
+{
+    size_t n;
+
+    ck_assert_int_eq(alone.source->ops->lanes(alone.source->self, NULL, 0, &n), LI_OK);
+    return n;
+}
+
+/* The broker is silent until the caller unlocks it. */
+static lii_rabbit *open_with_overdue_request(int refuses_depth)
+{
+    lii_rabbit *r;
+
+    open_alone(refuses_depth);
+    r = alone.source->self;
+    WAIT_UNTIL(count_lanes() == 1 && r->depth.due_ms == alone.h.now_ms + 5000);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    for (int i = 0; i < 3; i++) {
+        alone.h.now_ms += 3600000; /* a virtual clock does not count */
+        ck_assert_uint_eq(count_lanes(), 1);
+    }
+    ck_assert_uint_ne(r->owed.deadline_ns, 0);
+    r->owed.deadline_ns = 1;
+    return r;
+}
+
+START_TEST(test_a_silent_broker_and_its_return_are_noticed_without_a_fetch)
+{
+    const li_source_lane lane = { .size = sizeof lane };
+
+    open_with_overdue_request(_i);
+    ck_assert_uint_eq(count_lanes(), 0);
+    ck_assert_int_eq(alone.h.status, LI_E_TIMEOUT);
+    check_contains(alone.h.text, "45 seconds of silence (host 127.0.0.1");
+    alone.source->ops->stop(alone.source->self, &lane);
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    alone.h.now_ms += 2500;
+    WAIT_UNTIL(count_lanes() == 1 && alone.h.status == LI_OK);
+    ck_assert_uint_eq(fetch_alone(), 0);
+    close_alone();
+    ck_assert_int_eq(alone.rabbit.n_subscriptions, 2);
+}
+END_TEST
+
+START_TEST(test_a_response_that_is_read_late_is_not_silence)
+{
+    const lii_rabbit *r = open_with_overdue_request(0);
+    struct pollfd response = { .fd = r->fd, .events = POLLIN };
+
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    ck_assert_int_eq(poll(&response, 1, TIMEOUT_MS), 1);
+    ck_assert_uint_eq(count_lanes(), 1);
+    ck_assert_int_eq(alone.h.status, LI_OK);
+    close_alone();
+}
+END_TEST
+
 START_TEST(test_the_reason_of_a_closed_channel_or_connection_is_reported)
 {
     open_alone(0);
@@ -965,6 +1023,8 @@ Suite *suite_amqp(void)
                         sizeof consumer_cases / sizeof consumer_cases[0]);
     tcase_add_loop_test(t, test_a_dead_letter_without_a_broker_fails_with_the_reason, 0, 2);
     tcase_add_test(t, test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages);
+    tcase_add_loop_test(t, test_a_silent_broker_and_its_return_are_noticed_without_a_fetch, 0, 2);
+    tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
     suite_add_tcase(s, t);
     return s;
 }
