@@ -140,6 +140,8 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     int is_too_large = prefetch < r->prefetch / 4;
 
     requeue_returned(r);
+    if (r->may_be_stream) /* a new subscription would begin at its end */
+        return;
     if (is_too_small || is_too_large)
         replace_subscription(r, prefetch);
 }

@@ -188,6 +188,7 @@ static void *connect_thread(void *user)
 void lii_rabbit_connect(lii_rabbit *r, int is_probe)
 {
     r->is_probe = is_probe;
+    r->may_be_stream = 1;
     lii_owed_clear(&r->owed);
     r->connection = amqp_new_connection();
     r->broker.generation++;
@@ -385,6 +386,26 @@ static void reject_huge(lii_rabbit *r)
     r->half = NULL;
 }
 
+static int has_stream_offset(const amqp_basic_properties_t *p)
+{
+    if (!(p->_flags & AMQP_BASIC_HEADERS_FLAG))
+        return 0;
+    for (int i = 0; i < p->headers.num_entries; i++)
+        if (lii_slice_is(lii_piece(p->headers.entries[i].key.bytes, p->headers.entries[i].key.len), "x-stream-offset"))
+            return 1;
+    return 0;
+}
+
+/* AMQP does not tell the type of a queue, but a stream adds a header to each message. */
+static void detect_stream(lii_rabbit *r, const amqp_basic_properties_t *properties)
+{
+    r->may_be_stream = r->may_be_stream && has_stream_offset(properties);
+    if (r->may_be_stream && r->last_tag == 0)
+        lii_broker_report(
+            &r->broker, LI_SOURCE_WARNING,
+            "the queue is a stream, whose position is not stored, so a restart or a reconnection skips messages; use a quorum queue");
+}
+
 /* This function and the next two return a status of librabbitmq. */
 static int begin_message(lii_rabbit *r, const amqp_basic_deliver_t *delivery)
 {
@@ -411,6 +432,7 @@ static int take_content(lii_rabbit *r, const amqp_frame_t *f)
 
     if (f->frame_type == AMQP_FRAME_HEADER) {
         m->body_size = f->payload.properties.body_size;
+        detect_stream(r, f->payload.properties.decoded);
         lii_rabbit_write(m, f->payload.properties.decoded, m->is_again);
         lii_buf_add(&m->envelope, f->payload.properties.raw.bytes, f->payload.properties.raw.len);
     } else if (f->frame_type == AMQP_FRAME_BODY) {

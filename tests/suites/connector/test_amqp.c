@@ -903,6 +903,36 @@ START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
 }
 END_TEST
 
+static size_t write_stream_offset(char *out, size_t size, int index)
+{
+    amqp_table_entry_t offset = { amqp_cstring_bytes("x-stream-offset"), { AMQP_FIELD_KIND_I64, { .i64 = index } } };
+    amqp_basic_properties_t p = { ._flags = AMQP_BASIC_HEADERS_FLAG, .headers = { 1, &offset } };
+
+    return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
+}
+
+START_TEST(test_a_stream_keeps_its_subscription_and_gets_a_warning)
+{
+    enum { PREFETCH = 6 };
+
+    rabbit_start(&alone.rabbit, PREFETCH);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.write_properties = write_stream_offset;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    heard_new(&alone.h);
+    alone.h.host.is_consumer = 1;
+    alone.source = source_at(alone.rabbit.port);
+    ck_assert_int_eq(alone.source->ops->open(alone.source->self, &alone.h.host, NULL), LI_OK);
+    for (int i = 0; i < PREFETCH; i++) {
+        fetch_one(&alone.fetch, alone.items);
+        alone.source->ops->release(alone.source->self, &alone.fetch);
+    }
+    close_alone();
+    ck_assert_int_eq(alone.rabbit.n_subscriptions, 1);
+    check_contains(alone.h.text, "a stream, whose position is not stored");
+}
+END_TEST
+
 START_TEST(test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages)
 {
     li_fetch fetch = { .max = 1, .wanted = 1000 };
@@ -1025,6 +1055,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages);
     tcase_add_loop_test(t, test_a_silent_broker_and_its_return_are_noticed_without_a_fetch, 0, 2);
     tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
+    tcase_add_test(t, test_a_stream_keeps_its_subscription_and_gets_a_warning);
     suite_add_tcase(s, t);
     return s;
 }
