@@ -246,7 +246,8 @@ static void rebalance(lii_kafka *k, rd_kafka_event_t *event)
 {
     const rd_kafka_topic_partition_list_t *partitions = rd_kafka_event_topic_partition_list(event);
     rd_kafka_resp_err_t err = rd_kafka_event_error(event);
-    int was_outside = k->is_troubled == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED || lii_kafka_is_unreachable(k);
+    int was_outside = k->is_troubled == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED ||
+                      k->is_troubled == RD_KAFKA_RESP_ERR__FATAL || lii_kafka_is_unreachable(k);
 
     lii_kafka_start_offset_end(k);
     lii_kafka_set_joining(k->consumer, 0);
@@ -445,7 +446,8 @@ void lii_kafka_leave(lii_kafka *k)
         assign(k, k->start_offset.partitions);
     lii_kafka_start_offset_end(k);
     answer_group(k);
-    commit_last(k);
+    if (!rd_kafka_fatal_error(k->client, NULL, 0))
+        commit_last(k);
     if (lii_kafka_has_uncommitted(k)) {
         lii_kafka_commit_if_safe(k);
         lii_kafka_report(k->host, LI_SOURCE_COMMIT_FAILED, NULL, 0,

@@ -29,6 +29,7 @@ static const struct trouble {
       "Cluster failed to authorize Lambda" },
     { RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", NULL },
     { RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL, LI_E_CONFLICT, "ESM_CONFIG_NOT_VALID", NULL },
+    { RD_KAFKA_RESP_ERR__FATAL, LI_E_IO, "the Kafka client has had a fatal error", "The client will be replaced" },
 };
 
 static int is_login_failure(int32_t err)

@@ -1,10 +1,13 @@
 /* renew.c - keeps the login of a mapping up to date. It waits for the secrets before the first client is created. While
  * the cluster refuses the login or does not respond, it fetches them again with backoff, and replaces the client if
- * they have changed. source.c calls it. */
+ * they have changed. It also replaces a client that has had a fatal error. source.c calls it. */
 #include "base/backoff.h"
 #include "connector/kafka/login.h"
 
 enum { REFETCH_MS = 1000, REFETCH_MOST_MS = 60000 };
+
+/* Two members with one group.instance.id fence each other at each join, so only a long calm resets the backoff. */
+enum { REJOIN_MS = 5000, REJOIN_MOST_MS = 30000, CALM_MS = 300000 };
 
 /* The mapping has one timer for this, which a pending commit needs sooner. */
 static void ask_again(const lii_kafka *k, uint64_t now_ms)
@@ -69,11 +72,28 @@ static void replace_client(lii_kafka *k)
         lii_kafka_leave(k);
 }
 
+/* librdkafka never recovers from a fatal error. The mapping shows it until the next client has joined the group. */
+static void check_fatal_error(lii_kafka *k)
+{
+    uint64_t now_ms = k->host->now_ms(k->host->host);
+    char why[512];
+
+    if (!rd_kafka_fatal_error(k->client, why, sizeof why))
+        return;
+    if (now_ms > k->rejoin_ms + CALM_MS)
+        k->n_fatal = 0;
+    k->rejoin_ms = now_ms + lii_backoff(REJOIN_MS, REJOIN_MOST_MS, k->n_fatal++);
+    lii_kafka_trouble(k, RD_KAFKA_RESP_ERR__FATAL, why);
+    replace_client(k);
+}
+
 li_status lii_kafka_keep_up(lii_kafka *k)
 {
     lii_access *access = lii_kafka_login_access(k->login);
     int has_values;
 
+    if (k->client && !k->is_renewing)
+        check_fatal_error(k);
     if (k->client && !k->is_renewing)
         lii_kafka_serve(k);
     has_values = !access || poll_access(k, access);
@@ -81,6 +101,10 @@ li_status lii_kafka_keep_up(lii_kafka *k)
         replace_client(k);
     if (k->client || !has_values)
         return LI_OK;
+    if (k->host->now_ms(k->host->host) < k->rejoin_ms) {
+        k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, k->rejoin_ms);
+        return LI_OK;
+    }
     k->version = access ? lii_access_version(access) : 0;
     if (lii_kafka_join(k) != LI_OK)
         return LI_E_IO;

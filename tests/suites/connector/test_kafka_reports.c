@@ -7,7 +7,7 @@
 
 #ifndef __SANITIZE_THREAD__
 
-enum { API_PRODUCE = 0, API_OFFSET_COMMIT = 8 };
+enum { API_PRODUCE = 0, API_OFFSET_COMMIT = 8, API_HEARTBEAT = 12 };
 
 static cluster there;
 static member one;
@@ -125,6 +125,23 @@ START_TEST(test_a_partition_pauses_while_its_commits_keep_failing)
 }
 END_TEST
 
+START_TEST(test_a_client_is_replaced_after_a_fatal_error)
+{
+    static const char *const quick[] = { "heartbeat.interval.ms", "200", "session.timeout.ms", "6000", NULL };
+
+    one.options.settings = quick;
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    rd_kafka_mock_push_request_errors(there.mock, API_HEARTBEAT, 1, RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) != LI_OK);
+    WAIT_UNTIL(watch_has(watch.log, "The client will be replaced") && watch_has(watch.log, "fenced"));
+    produce_many(there.producer, "orders", 0, 5, 1);
+    WAIT_UNTIL(member_progress(&one).position == 6);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
+}
+END_TEST
+
 START_TEST(test_a_missing_group_and_the_warnings_of_librdkafka_are_logged)
 {
     static const char *const settings[] = { "group.id", "mine", "sasl.mechanisms", "PLAIN", NULL };
@@ -157,6 +174,7 @@ Suite *suite_kafka_reports(void)
                         0, 2);
     tcase_add_test(t, test_a_partition_pauses_while_its_commits_keep_failing);
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
+    tcase_add_test(t, test_a_client_is_replaced_after_a_fatal_error);
     suite_add_tcase(s, t);
 #endif
     return s;
