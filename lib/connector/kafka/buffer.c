@@ -165,6 +165,7 @@ static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m,
     }
     move_to(k, lane, r->offset);
     lane->expected++;
+    lii_owed_clear(&lane->owed);
     lane->last_timestamp = r->timestamp;
     LII_LIST_ADD(lane->first, lane->last, r);
     if (!lane->unfetched)

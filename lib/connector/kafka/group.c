@@ -84,6 +84,7 @@ static void open_lane(lii_kafka *k, lii_kafka_lane *lane, int64_t start, int64_t
     lane->finished = lane->expected;
     lane->committed = committed < 0 ? -1 : committed;
     lane->end = -1;
+    lii_owed_clear(&lane->owed);
     lane->last_timestamp = INT64_MIN;
     lane->until_ms = 0;
     lane->is_given = 0;

@@ -1,10 +1,11 @@
 /* health.c - tells the mapping what is wrong with its consumer, in AWS's words (ESM-20, 148). An error of librdkafka comes first.
- * Without one, the mapping shows a concern: a rebalance that does not end, or an on-failure topic that cannot be used. */
+ * Without one, the mapping shows a concern: a rebalance that does not end, a partition that cannot be read, or an
+ * on-failure topic that cannot be used. */
 #include <stdio.h>
 
 #include "connector/kafka/kafka.h"
 
-enum { CONCERN_NONE, CONCERN_REBALANCE, CONCERN_DEAD_TOPIC };
+enum { CONCERN_NONE, CONCERN_REBALANCE, CONCERN_PARTITION, CONCERN_DEAD_TOPIC };
 
 /* librdkafka has no code of its own for a client certificate that the broker refuses. */
 #define CERTIFICATE_REFUSED RD_KAFKA_RESP_ERR__BEGIN
@@ -46,8 +47,17 @@ int lii_kafka_is_unreachable(const lii_kafka *k)
            err == RD_KAFKA_RESP_ERR__RESOLVE || is_login_failure(err);
 }
 
+static const lii_kafka_lane *find_unreadable(const lii_kafka *k)
+{
+    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        if (!lane->until_ms && lii_owed_is_overdue(&lane->owed))
+            return lane;
+    return NULL;
+}
+
 static void show_concern(const lii_kafka *k)
 {
+    const lii_kafka_lane *unreadable = k->concern == CONCERN_PARTITION ? find_unreadable(k) : NULL;
     char text[600];
 
     if (k->concern == CONCERN_REBALANCE) {
@@ -56,6 +66,11 @@ static void show_concern(const lii_kafka *k)
             "PROBLEM: The consumer has waited for %llu seconds to get its partitions in the group %.200s. Check the group's other members and its coordinator.",
             (unsigned long long)(lii_kafka_real_ms() - k->unsettled_ms) / 1000, k->group ? k->group : k->host->uuid);
         k->host->state(k->host->host, LI_E_TIMEOUT, "the consumer group does not finish its rebalance", text);
+    } else if (unreadable) {
+        snprintf(text, sizeof text,
+                 "PROBLEM: The partition %s has been unavailable for %d seconds (%s). Check its leader.",
+                 unreadable->id, LII_OWED_LIMIT_S, rd_kafka_err2str(unreadable->lookup_err));
+        k->host->state(k->host->host, LI_E_TIMEOUT, "a Kafka partition cannot be read", text);
     } else if (k->concern == CONCERN_DEAD_TOPIC) {
         snprintf(
             text, sizeof text,
@@ -129,6 +144,8 @@ void lii_kafka_check_health(lii_kafka *k)
 
     if (is_stuck(k))
         concern = CONCERN_REBALANCE;
+    else if (find_unreadable(k))
+        concern = CONCERN_PARTITION;
     else if (atomic_load(&k->dead_topic_err))
         concern = CONCERN_DEAD_TOPIC;
     if (concern == k->concern)

@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "base/format/event_log.h"
 #include "base/slice.h"
+#include "connector/access/owed.h"
 
 enum { LII_KAFKA_TOPIC_MOST = 249, LII_KAFKA_REGION = 32 };
 
@@ -102,6 +103,8 @@ typedef struct lii_kafka_lane {
     int64_t last_timestamp; /* of the record before expected */
     uint64_t fed_ms;        /* when it last had all the records that it needed, by lii_kafka_real_ms */
     uint64_t until_ms;      /* the deadline of its revocation; 0: it is ours */
+    lii_owed owed;          /* its end or a record, since a lookup of the end has failed */
+    rd_kafka_resp_err_t lookup_err;
     int32_t partition;
     int32_t is_given;      /* the engine knows it */
     int32_t is_queue_kept; /* in partition_queues */

@@ -21,7 +21,17 @@ static void replace_list(lii_kafka_client *c, rd_kafka_topic_partition_list_t **
         rd_kafka_topic_partition_list_destroy(old);
 }
 
-/* A failed lookup leaves the offsets negative. The request may have to wait behind a fetch. */
+/* Each partition gets its end or an error. librdkafka can skip a partition without a leader, and still report success. */
+static void look_up_ends(rd_kafka_t *handle, rd_kafka_topic_partition_list_t *list, int wait_ms)
+{
+    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(handle, list, wait_ms);
+
+    for (int i = 0; i < list->cnt; i++)
+        if (list->elems[i].offset < 0 && !list->elems[i].err)
+            list->elems[i].err = err ? err : RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+}
+
+/* The request may have to wait behind a fetch. */
 int lii_kafka_lag_tick(void *consumer)
 {
     lii_kafka_client *c = consumer;
@@ -32,7 +42,7 @@ int lii_kafka_lag_tick(void *consumer)
     list = c->owned ? rd_kafka_topic_partition_list_copy(c->owned) : rd_kafka_topic_partition_list_new(0);
     pthread_mutex_unlock(&c->lock);
     if (list->cnt > 0)
-        rd_kafka_offsets_for_times(c->handle, list, wait_ms);
+        look_up_ends(c->handle, list, wait_ms);
     replace_list(c, &c->ends, list);
     pthread_mutex_lock(&c->host_lock);
     if (c->host)
@@ -70,6 +80,16 @@ static int64_t count_from(const lii_kafka_lane *lane, const lii_kafka_record *re
     return end - from;
 }
 
+static void take_end(lii_kafka_lane *lane, const rd_kafka_topic_partition_t *result)
+{
+    lane->lookup_err = result->err;
+    lane->end = result->err ? -1 : result->offset;
+    if (result->err)
+        lii_owed_begin(&lane->owed);
+    else
+        lii_owed_clear(&lane->owed);
+}
+
 int lii_kafka_lag_update(lii_kafka *k)
 {
     rd_kafka_topic_partition_list_t *ends;
@@ -89,7 +109,7 @@ int lii_kafka_lag_update(lii_kafka *k)
 
         if (!lane || lane->until_ms)
             continue;
-        lane->end = ends->elems[i].err ? -1 : ends->elems[i].offset;
+        take_end(lane, &ends->elems[i]);
         if (lane->end >= 0)
             n_known++;
         if (count_from(lane, lane->first) > 0)

@@ -3,6 +3,7 @@
 #define WAIT_SECONDS 60 /* a rebalance of the mock cluster waits for its timeouts */
 
 #include "connector/kafka/kafka.h"
+#include "mapping/mapping.h"
 #include "support/kafka_watch.h"
 
 #ifndef __SANITIZE_THREAD__
@@ -142,6 +143,38 @@ START_TEST(test_a_client_is_replaced_after_a_fatal_error)
 }
 END_TEST
 
+/* Skips the wait. Returns 0 if the partition owes nothing. */
+static int make_overdue(int32_t partition)
+{
+    lii_kafka_lane *lane;
+    int is_owing;
+
+    pthread_mutex_lock(&one.mapping->turn_lock);
+    lane = lii_kafka_lane_at(one.spec.source.self, partition);
+    is_owing = lane && lane->owed.deadline_ns != 0;
+    if (is_owing)
+        lane->owed.deadline_ns = 1;
+    pthread_mutex_unlock(&one.mapping->turn_lock);
+    return is_owing;
+}
+
+START_TEST(test_a_partition_without_a_leader_is_unhealthy_while_another_works)
+{
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    rd_kafka_mock_partition_set_leader(there.mock, "orders", 1, -1);
+    WAIT_UNTIL(make_overdue(1));
+    produce_many(there.producer, "orders", 0, 1, 1);
+    WAIT_UNTIL(watch_has(watch.log, "The partition orders-1 has been unavailable"));
+    produce_many(there.producer, "orders", 0, 1, 1);
+    WAIT_UNTIL(member_progress(&one).position == 3);
+    ck_assert_int_ne(li_engine_check_backends(one.engine, NULL), LI_OK);
+    rd_kafka_mock_partition_set_leader(there.mock, "orders", 1, 1);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
+}
+END_TEST
+
 START_TEST(test_a_missing_group_and_the_warnings_of_librdkafka_are_logged)
 {
     static const char *const settings[] = { "group.id", "mine", "sasl.mechanisms", "PLAIN", NULL };
@@ -175,6 +208,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_a_partition_pauses_while_its_commits_keep_failing);
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     tcase_add_test(t, test_a_client_is_replaced_after_a_fatal_error);
+    tcase_add_test(t, test_a_partition_without_a_leader_is_unhealthy_while_another_works);
     suite_add_tcase(s, t);
 #endif
     return s;
