@@ -51,7 +51,7 @@ typedef struct fake_aws {
     char keys[FAKE_ASKED][32];    /* the access key ID that signed each */
     double times_ms[FAKE_ASKED];  /* when each arrived, by the monotonic clock */
     int n_asked;
-    atomic_int n_open, is_let;
+    atomic_int n_open, n_accepted, is_let;
 } fake_aws;
 
 typedef struct fake_peer {
@@ -212,6 +212,7 @@ static inline void *fake_main(void *argument)
         p->fake = f;
         p->fd = fd;
         atomic_fetch_add(&f->n_open, 1);
+        atomic_fetch_add(&f->n_accepted, 1);
         if (pthread_create(&thread, NULL, fake_peer_main, p) == 0)
             pthread_detach(thread);
     }

@@ -23,6 +23,7 @@ struct lii_aws {
     lii_aws_request *waiting, *running; /* the thread's own, as all below */
     CURL *idle[16];                     /* handles without a request */
     size_t n_idle;
+    uint64_t timed_out_ns;  /* when a request last timed out; 0: none has */
     li_aws_credentials key; /* the last one that was taken from keys */
     uint64_t generation;
     char why_no_key[LII_AWS_MESSAGE];
@@ -130,6 +131,8 @@ static void finish(lii_aws *c, lii_aws_request *r, CURLcode code)
 {
     long http = 0;
 
+    if (code == CURLE_OPERATION_TIMEDOUT)
+        c->timed_out_ns = lii_os_now_ns();
     if (r->easy)
         curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &http);
     lii_aws_judge(r, (int)code, http, header_of(r, "x-amzn-ErrorType"));
@@ -180,6 +183,14 @@ static const li_aws_credentials *key_for(const lii_aws *c, const lii_aws_request
     return &dummy;
 }
 
+/* Connections tend to go silent together, as after the failover of a NAT gateway. Those from before the last timeout are
+ * therefore not used again. libcurl counts whole seconds, and 0 would mean no limit. */
+static void avoid_old_connections(const lii_aws *c, CURL *easy)
+{
+    if (c->timed_out_ns != 0)
+        curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, (long)((lii_os_now_ns() - c->timed_out_ns) / 1000000000 + 1));
+}
+
 static void transfer(lii_aws *c, lii_aws_request *r, const char *url)
 {
     CURLcode code = CURLE_OUT_OF_MEMORY;
@@ -192,6 +203,7 @@ static void transfer(lii_aws *c, lii_aws_request *r, const char *url)
         r->easy = curl_easy_init();
     if (r->easy) {
         curl_easy_reset(r->easy);
+        avoid_old_connections(c, r->easy);
         code = (CURLcode)lii_aws_set_up(r, key_for(c, r), &c->network, url);
     }
     if (code == CURLE_OK && curl_multi_add_handle(c->multi, r->easy) == CURLM_OK)

@@ -6,6 +6,7 @@
 #include <lambdainvoke/aws.h>
 #include <lambdainvoke/consume.h>
 
+#include "connector/aws/aws.h"
 #include "support/fake_aws.h"
 
 #define MESSAGE "{\"MessageId\":\"a\",\"ReceiptHandle\":\"r-a\",\"Body\":\"text\"}"
@@ -206,6 +207,48 @@ START_TEST(test_a_consumer_does_not_use_the_long_visibility_timeout_of_its_queue
 }
 END_TEST
 
+static void note_done(lii_aws_request *request)
+{
+    atomic_store((atomic_int *)request->user, 1);
+}
+
+static li_status request_from(const lii_aws_endpoint *endpoint, const fake_aws *server, uint32_t timeout_ms)
+{
+    atomic_int is_done = 0;
+    lii_aws_request request;
+
+    snprintf(uri, sizeof uri, "http://127.0.0.1:%d", server->port);
+    lii_aws_request_begin(&request, endpoint, "");
+    request.action = "AmazonSQS.ListQueues";
+    request.timeout_ms = timeout_ms;
+    request.done = note_done;
+    request.user = &is_done;
+    lii_aws_send(&request, 0);
+    WAIT_UNTIL(atomic_load(&is_done));
+    lii_aws_request_end(&request);
+    return request.status;
+}
+
+START_TEST(test_connections_from_before_a_timeout_are_not_used_again)
+{
+    char service[] = "sqs";
+    lii_aws_endpoint endpoint = { .client = lii_aws_new(&lii_malloc_allocator), .service = service, .uri = uri };
+    static fake_aws silent;
+
+    fake_start(&silent);
+    fake_say(&silent, "ListQueues", 200, FAKE_NEVER, "{}");
+    ck_assert(lii_aws_start(endpoint.client));
+    ck_assert_int_eq(request_from(&endpoint, &fake, TIMEOUT_MS), LI_OK);
+    ck_assert_int_ne(request_from(&endpoint, &silent, 3200), LI_OK);
+    ck_assert_int_eq(request_from(&endpoint, &fake, TIMEOUT_MS), LI_OK);
+    ck_assert_int_eq(request_from(&endpoint, &fake, TIMEOUT_MS), LI_OK);
+    ck_assert_int_eq(fake.n_accepted, 2);
+    lii_aws_stop(endpoint.client);
+    lii_aws_free(endpoint.client);
+    fake_stop(&silent);
+}
+END_TEST
+
 Suite *suite_aws_consumer(void);
 Suite *suite_aws_consumer(void)
 {
@@ -220,6 +263,7 @@ Suite *suite_aws_consumer(void)
     tcase_add_test(t, test_a_dead_letter_needs_a_confirmation_and_sheds_our_attributes_if_it_must);
     tcase_add_loop_test(t, test_full_responses_open_more_receives, 0, 2);
     tcase_add_test(t, test_a_consumer_does_not_use_the_long_visibility_timeout_of_its_queue);
+    tcase_add_test(t, test_connections_from_before_a_timeout_are_not_used_again);
     suite_add_tcase(suite, t);
     return suite;
 }
