@@ -100,6 +100,19 @@ static int is_strange(const bson_error_t *e)
     return e->domain == MONGOC_ERROR_SERVER_SELECTION && strstr(e->message, "TLS handshake failed") != NULL;
 }
 
+static int is_unreachable(const bson_error_t *e)
+{
+    return e->domain == MONGOC_ERROR_SERVER_SELECTION || e->domain == MONGOC_ERROR_STREAM;
+}
+
+/* The first host of the URI, or its name for the SRV lookup. */
+static const char *host_of(const lii_mongo *s)
+{
+    const mongoc_host_list_t *hosts = mongoc_uri_get_hosts(s->server->uri);
+
+    return hosts ? hosts->host_and_port : mongoc_uri_get_srv_hostname(s->server->uri);
+}
+
 static int is_login_refused(const bson_error_t *e)
 {
     if (e->domain == MONGOC_ERROR_CLIENT)
@@ -123,6 +136,8 @@ static li_status status_of(const bson_error_t *e, const char **reason)
     if (is_lost(e))
         *reason = "the change stream no longer contains the resume position; create a new event "
                   "source mapping";
+    else if (is_unreachable(e))
+        *reason = "the server does not respond";
     else
         *reason = "the server sent an unexpected response";
     if (is_lost(e))
@@ -144,7 +159,10 @@ static void tell_locked(lii_mongo *s, const bson_error_t *e)
         if (is_not_enabled(e))
             advice = "PROBLEM: Change streams are not enabled yet. Run modifyChangeStreams for this "
                      "database or collection; the mapping keeps trying. The server said: ";
-        snprintf(text, sizeof text, "%s%s", advice, e->message);
+        if (is_unreachable(e))
+            snprintf(text, sizeof text, "%s (endpoint %.180s)", e->message, host_of(s));
+        else
+            snprintf(text, sizeof text, "%s%s", advice, e->message);
         li_uri_redact(text, sizeof text, mongoc_uri_get_string(s->server->uri), LI_Z);
         if (is_strange(e))
             message = "Lambda failed to authenticate server";

@@ -101,6 +101,18 @@ static void wait_until_shown(const char *part)
         li_mapping_settings(w.engine, uuid, LI_Z, copy_settings, settings);
 }
 
+START_TEST(test_a_server_that_breaks_every_connection_is_reported_as_not_responding)
+{
+    li_mapping_info info = { .size = sizeof info };
+
+    __atomic_store_n(&there.cuts, 100000, __ATOMIC_RELEASE);
+    ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
+    while (li_mapping_describe(w.engine, uuid, LI_Z, &info) != LI_OK || !strstr(info.reason, "the server"))
+        go_on();
+    ck_assert_str_eq(info.reason, "the server does not respond");
+}
+END_TEST
+
 START_TEST(test_esm_163_error_136_is_retried_if_change_streams_are_not_enabled_yet)
 {
     li_mapping_info info = { .size = sizeof info };
@@ -165,6 +177,7 @@ Suite *suite_mongo_faults(void)
     tcase_add_test(t, test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_disables_the_mapping);
     tcase_add_test(t, test_esm_163_error_136_is_retried_if_change_streams_are_not_enabled_yet);
     tcase_add_test(t, test_esm_41_esm_164_what_cannot_be_right_is_refused_at_once_and_no_password_is_told);
+    tcase_add_test(t, test_a_server_that_breaks_every_connection_is_reported_as_not_responding);
     suite_add_tcase(s, t);
     return s;
 }
