@@ -50,7 +50,7 @@ connector/access base json
 connector/kafka base json connector/access
 connector/mongo base json connector/access
 connector/mq base json connector/access
-connector/rabbitmq base json connector/mq
+connector/rabbitmq base json connector/mq connector/access
 connector/activemq base json connector/mq
 server/common base json
 server/runtime base json server/common
