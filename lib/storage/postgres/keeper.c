@@ -286,7 +286,7 @@ static void read_hosts(lii_pg *q, const PGresult *result)
     uint64_t *gone = lii_alloc(&q->allocator, ((size_t)rows + 1) * sizeof *gone);
     size_t n = 0;
 
-    if (q->keeping.n_opened != q->keep.n_opened)
+    if (q->keeping.n_opened != q->keep.n_opened && !lii_pg_has_pulse(q))
         q->keeping.n_hosts = 0; /* there was a gap: nobody is known to have stood still */
     q->keeping.n_opened = q->keep.n_opened;
     for (int i = 0; gone && i < rows; i++) {
@@ -305,14 +305,15 @@ static void read_hosts(lii_pg *q, const PGresult *result)
 
 /* ---- the heartbeat */
 
-/* The calls of a heartbeat. All that a host asks regularly is in this one transaction. The calls from AT_QUESTIONS on are
- * optional, and only the keeper's thread adds them. */
-enum { AT_BEAT, AT_HOSTS, AT_QUESTIONS, BEAT_CALLS = AT_QUESTIONS + 5 + LII_PG_LOOK_CALLS };
+/* The calls of a heartbeat. All that a host asks regularly is in this one transaction. It begins with optional questions,
+ * which only the keeper's thread adds. The two calls below come last, so that a slow question does not keep the host's
+ * row locked against pulse.c. */
+enum { AT_BEAT, AT_HOSTS, LAST_CALLS, BEAT_CALLS = 5 + LII_PG_LOOK_CALLS + LAST_CALLS };
 
 typedef struct heartbeat {
     lii_pg_call calls[BEAT_CALLS];
     PGresult *results[BEAT_CALLS];
-    size_t n; /* calls; afterwards, those that have a result */
+    size_t n; /* questions; afterwards, those that have a result */
     int is_count_due;
 } heartbeat;
 
@@ -331,40 +332,66 @@ static void log_warning(lii_pg *q, li_slice why)
     lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
 }
 
-/* Leaves the question that failed out of the next heartbeats, so that the others succeed. Warns once for each question. */
-static void skip_failed_question(lii_pg *q, const heartbeat *h, const li_error *err)
+/* Leaves the question that failed out of the next heartbeats, so that the others succeed. Warns once for each question.
+ * Returns 0 if none has failed. */
+static int skip_failed_question(lii_pg *q, const heartbeat *h, const li_error *err)
 {
     char text[400];
 
-    for (size_t i = AT_QUESTIONS; i < h->n; i++) {
+    for (size_t i = 0; i < h->n; i++) {
         int sql = h->calls[i].sql;
 
-        if (PQresultStatus(h->results[i]) != PGRES_FATAL_ERROR)
+        if (!h->results[i] || PQresultStatus(h->results[i]) != PGRES_FATAL_ERROR)
             continue;
         q->keeping.n_skips[sql] = SKIPS;
         snprintf(text, sizeof text, "a periodic query failed, and will be retried: %.300s", err->text);
         if (!q->keeping.has_warned[sql])
             log_warning(q, lii_slice(text, LI_Z));
         q->keeping.has_warned[sql] = 1;
-        return;
+        return 1;
     }
+    return 0;
 }
 
-/* If a question fails, the heartbeat is repeated without any, because a second timeout could make this host look dead.
- * The other questions then go with the next heartbeat. */
+void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running)
+{
+    lii_buf_init(running, &q->allocator);
+    lii_pg_write_running(q, running);
+    lii_pg_call_init(call, LII_PG_BEAT);
+    lii_pg_add_number(call, q->locked.id);
+    if (running->status == LI_OK)
+        lii_pg_add_bytes(call, running->data, running->len);
+    else
+        lii_pg_add_bytes(call, "{}", 2);
+    lii_pg_add_number(call, (uint64_t)atomic_load(&q->is_leaving));
+}
+
+static li_status try_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
+{
+    li_status status;
+    lii_buf running;
+
+    lii_pg_clear(h->results, BEAT_CALLS);
+    lii_pg_beat_call(q, &h->calls[h->n + AT_BEAT], &running);
+    lii_pg_call_init(&h->calls[h->n + AT_HOSTS], LII_PG_HOSTS);
+    status = lii_pg_ask(q, &q->keep, h->calls, h->n + LAST_CALLS, h->results, err);
+    lii_buf_fini(&running);
+    return status;
+}
+
+/* If a question fails or times out, the heartbeat is repeated without any. The other questions then go with the next
+ * heartbeat. */
 static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
 {
     uint64_t asked_ms = lii_pg_clock_ms();
-    li_status status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
+    li_status status = try_heartbeat(q, h, err);
 
     /* the connection was closed while it was idle */
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
-        status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
-    if (status != LI_OK && PQresultStatus(h->results[AT_HOSTS]) == PGRES_TUPLES_OK) {
-        skip_failed_question(q, h, err);
-        lii_pg_clear(h->results, h->n);
-        h->n = AT_QUESTIONS;
-        status = lii_pg_ask(q, &q->keep, h->calls, h->n, h->results, err);
+        status = try_heartbeat(q, h, err);
+    if (status != LI_OK && (skip_failed_question(q, h, err) || lii_pg_has_pulse(q))) {
+        h->n = 0;
+        status = try_heartbeat(q, h, err);
     }
     if (status != LI_OK)
         h->n = 0;
@@ -382,26 +409,15 @@ static void note_outage(lii_pg *q, int was_down, int is_down)
 }
 
 /* Sends a heartbeat, and registers this host again if the others have declared it dead. */
-static void give_sign(lii_pg *q, heartbeat *h)
+static li_status give_sign(lii_pg *q, heartbeat *h)
 {
     uint64_t asked_ms = lii_pg_clock_ms();
     li_error err = LI_ERROR_INIT;
     int is_gone, is_taken, was_down;
     li_status status;
-    lii_pg_call *call = &h->calls[AT_BEAT];
-    lii_buf running;
 
-    lii_buf_init(&running, &q->allocator);
-    lii_pg_write_running(q, &running);
-    lii_pg_call_init(call, LII_PG_BEAT);
-    lii_pg_add_number(call, q->locked.id);
-    if (running.status == LI_OK)
-        lii_pg_add_bytes(call, running.data, running.len);
-    else
-        lii_pg_add_bytes(call, "{}", 2);
-    lii_pg_add_number(call, (uint64_t)atomic_load(&q->is_leaving));
     status = send_heartbeat(q, h, &err);
-    is_gone = status == LI_OK && PQntuples(h->results[AT_BEAT]) == 0;
+    is_gone = status == LI_OK && PQntuples(h->results[h->n + AT_BEAT]) == 0;
     pthread_mutex_lock(&q->lock);
     was_down = q->locked.trouble[0] != '\0';
     snprintf(q->locked.trouble, sizeof q->locked.trouble, "%.199s", status == LI_OK ? "" : err.text);
@@ -409,15 +425,15 @@ static void give_sign(lii_pg *q, heartbeat *h)
         q->locked.commit_trouble[0] = '\0';
     if (is_gone)
         q->locked.id = 0;
-    else if (status == LI_OK)
+    else if (status == LI_OK && asked_ms > q->locked.alive_ms)
         q->locked.alive_ms = asked_ms;
     pthread_mutex_unlock(&q->lock);
-    lii_buf_fini(&running);
     note_outage(q, was_down, status != LI_OK);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
         lii_pg_note(
             q, LI_QUEUE_NOTE_STATE, NULL, NULL,
             "this server missed its heartbeats and was considered dead, so the events it was running may run twice");
+    return status;
 }
 
 /* The heartbeat is a write, so it also finds a database that only reads. One that hangs is reported before the TTL is
@@ -532,9 +548,9 @@ static int is_count_quick(lii_pg *q)
 /* Removes the questions that have failed recently. */
 static void leave_out_failed(lii_pg *q, heartbeat *h)
 {
-    size_t n = AT_QUESTIONS;
+    size_t n = 0;
 
-    for (size_t i = AT_QUESTIONS; i < h->n; i++) {
+    for (size_t i = 0; i < h->n; i++) {
         if (q->keeping.n_skips[h->calls[i].sql] > 0)
             q->keeping.n_skips[h->calls[i].sql]--;
         else
@@ -566,7 +582,7 @@ static void add_questions(lii_pg *q, heartbeat *h, lii_buf arrays[2])
 /* Returns NULL if the question was left out. */
 static const PGresult *result_of(const heartbeat *h, int sql)
 {
-    for (size_t i = AT_QUESTIONS; i < h->n; i++)
+    for (size_t i = 0; i < h->n; i++)
         if (h->calls[i].sql == sql)
             return h->results[i];
     return NULL;
@@ -596,20 +612,20 @@ static void read_answers(lii_pg *q, const heartbeat *h, uint64_t asked_ms)
         lii_pg_count_beside(q);
 }
 
-/* If the questions get no results, the count stays due, and the poll is tried alone. */
+/* If the questions get no results, the count stays due, and the poll is tried alone. During an outage there are no
+ * questions, because a slow one would delay the recovery. */
 static void beat_and_ask(lii_pg *q, int has_keeper)
 {
     uint64_t asked_ms = lii_pg_host_ms(q);
-    heartbeat h = { .n = AT_QUESTIONS };
+    int has_questions = has_keeper && q->locked.trouble[0] == '\0'; /* only this thread writes it */
+    heartbeat h = { .n = 0 };
     lii_buf arrays[2];
 
-    lii_pg_call_init(&h.calls[AT_HOSTS], LII_PG_HOSTS);
-    if (has_keeper)
+    if (has_questions)
         add_questions(q, &h, arrays);
-    give_sign(q, &h);
-    if (h.n > AT_HOSTS)
-        read_hosts(q, h.results[AT_HOSTS]);
-    if (h.n > AT_QUESTIONS) {
+    if (give_sign(q, &h) == LI_OK)
+        read_hosts(q, h.results[h.n + AT_HOSTS]);
+    if (h.n > 0) {
         read_answers(q, &h, asked_ms);
     } else if (has_keeper && q->keep.conn) {
         q->watching.look_ms = 0;
@@ -617,7 +633,7 @@ static void beat_and_ask(lii_pg *q, int has_keeper)
             q->keeping.counted_ms = 0;
     }
     lii_pg_clear(h.results, BEAT_CALLS);
-    if (has_keeper)
+    if (has_questions)
         lii_pg_end_free(arrays);
 }
 

@@ -267,18 +267,26 @@ void lii_pg_clear(PGresult **results, size_t n)
     }
 }
 
-/* Wait until something can be read or written. 0: the deadline has passed, or the host is cut off. */
+/* Waits until something can be read or written. Returns 0 if the deadline has passed, or the host is cut off. The
+ * keeper goes on sending heartbeats meanwhile. */
 static int wait_for(lii_pg *q, lii_pg_link *link, int wants_write, uint64_t until_ms)
 {
-    enum { LOOK_MS = 250 };
+    enum { LOOK_MS = 250, LOOKS_PER_TTL = 4 * LII_PG_BEATS };
     struct pollfd p = { PQsocket(link->conn), (short)(POLLIN | (wants_write ? POLLOUT : 0)), 0 };
+    int owes_heartbeats = link == &q->keep && lii_pg_is_keeper();
+    uint64_t began_ms = lii_pg_clock_ms();
+    uint64_t look_ms = LOOK_MS;
     uint64_t now_ms;
 
+    if (owes_heartbeats && q->ttl_ms / LOOKS_PER_TTL < look_ms)
+        look_ms = q->ttl_ms / LOOKS_PER_TTL + 1;
     while ((now_ms = lii_pg_clock_ms()) < until_ms) {
-        if (poll(&p, 1, until_ms - now_ms < LOOK_MS ? (int)(until_ms - now_ms) : LOOK_MS) != 0)
+        if (poll(&p, 1, (int)(until_ms - now_ms < look_ms ? until_ms - now_ms : look_ms)) != 0)
             return 1;
         if (is_cut_off(q, link))
             break;
+        if (owes_heartbeats)
+            lii_pg_pulse(q, now_ms - began_ms);
     }
     return 0;
 }

@@ -13,6 +13,7 @@
  *   jobs.c     events by state, and the index of failed ones
  *   lanes.c    lanes, and what is in them
  *   keeper.c   heartbeats, dead hosts and maintenance
+ *   pulse.c    heartbeats while the keeper waits for a slow query
  *   watch.c    the keeper's thread, which also notices the events and settings of other hosts
  *   clock.c    converts between the host's clock and the database's
  *   dates.c    moves the events that wait for a date, after a step of the host's wall clock
@@ -412,6 +413,7 @@ struct lii_pg {
         size_t cap_hosts;
         uint64_t n_opened; /* of the connection on which they were watched */
         uint64_t beat_ms;  /* monotonic: when we last did what we do from time to time */
+        uint64_t pulse_ms; /* monotonic: the last heartbeat of pulse.c; 0: none */
         uint64_t counted_ms;
         uint64_t count_took_ms;
         uint64_t count_moves;  /* locked.moves when the count under way began */
@@ -484,6 +486,7 @@ void lii_pg_keeper_wake_locked(lii_pg *q); /* it may have work sooner than it ha
 int lii_pg_is_keeper(void);                /* whether this is the keeper's thread */
 int lii_pg_runs_events(const lii_pg *q);   /* 0: the engine only sends */
 void lii_pg_start_polling(void *self);     /* lii_sharing_ops.start_polling */
+void lii_pg_wake_all(lii_pg *q);           /* the engine must look for events and settings itself */
 /* A poll for due events and changed settings, as calls of a transaction on keep. The caller ends arrays with
  * lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. */
 enum { LII_PG_LOOK_CALLS = 3 };
@@ -639,6 +642,11 @@ void lii_pg_beat(lii_pg *q); /* what is due now; by the keeper, or by whom drive
 li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* names, and what is in them; asks with keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
 li_status lii_pg_check(void *self, li_error *err);
+void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running); /* the caller frees running after the call */
+
+/* ---- pulse.c; with keep.lock */
+void lii_pg_pulse(lii_pg *q, uint64_t waited_ms); /* sends a heartbeat if one is late */
+int lii_pg_has_pulse(const lii_pg *q);            /* such a heartbeat has just been written */
 
 /* ---- credit.c */
 void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);

@@ -72,6 +72,21 @@ static void wake_lanes(lii_pg *q, const PGresult *due, int is_beat)
     }
 }
 
+void lii_pg_wake_all(lii_pg *q)
+{
+    size_t n_lanes;
+
+    if (q->sharing)
+        q->sharing->settings_changed(q->host->engine);
+    if (!lii_pg_runs_events(q))
+        return;
+    pthread_mutex_lock(&q->lock);
+    n_lanes = q->locked.n_lanes;
+    pthread_mutex_unlock(&q->lock);
+    for (uint32_t number = 0; number < n_lanes; number++)
+        wake_lane(q, lii_pg_id_of_lane(q, number), 0);
+}
+
 static void report_settings(lii_pg *q, uint64_t revision, uint64_t stamp)
 {
     int is_applied;

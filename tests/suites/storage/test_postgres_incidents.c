@@ -1,0 +1,71 @@
+/* test_postgres_incidents.c - work goes on through slow queries, outages and failovers, or the process says why not. */
+#include "support/postgres_processes.h"
+
+#define SESSIONS "FROM pg_stat_activity WHERE usename = 'worker'"
+
+static void run_sql(const char *sql)
+{
+    const char *error = pg_ask(&server, sql);
+
+    ck_assert_msg(!strstr(error, "ERROR"), "%s: %s", sql, error);
+}
+
+/* Limits and policies do not apply to a superuser. */
+static void set_up_role(void)
+{
+    set_up();
+    pg_ask(&server, "CREATE ROLE worker; GRANT ALL ON DATABASE postgres TO worker");
+    run_sql("ALTER ROLE worker LOGIN CONNECTION LIMIT -1");
+    uri_options = "&user=worker&ttl=2000";
+}
+
+static void await_beats(int64_t n)
+{
+    static const char beats[] = "SELECT sum(beat) FROM lambdainvoke.host";
+    int64_t until = ask_number(beats) + n;
+
+    WAIT_WHILE(ask_number(beats) < until)
+        usleep(50000);
+}
+
+START_TEST(test_a_slow_poll_stops_neither_heartbeats_nor_jobs)
+{
+    PGconn *blocker = PQconnectdb(pg_uri(&server, ""));
+
+    open_worker(&one, WORKERS);
+    send_after(&one, HOUR_MS);
+    PQclear(PQexec(blocker, "SELECT pg_advisory_lock(7)"));
+    run_sql("CREATE FUNCTION lambdainvoke.delay() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN "
+            "IF current_query() LIKE '%WITH RECURSIVE few%' THEN PERFORM pg_advisory_xact_lock(7); END IF; "
+            "RETURN true; END $$; CREATE POLICY delay ON lambdainvoke.event USING (lambdainvoke.delay()); "
+            "ALTER TABLE lambdainvoke.event ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
+    WAIT_UNTIL(ask_number("SELECT count(*) " SESSIONS " AND wait_event = 'advisory'") > 0);
+    run_sql("ALTER ROLE worker CONNECTION LIMIT 0");
+    await_beats(2);
+    run_sql("ALTER ROLE worker CONNECTION LIMIT -1");
+    await_beats(4);
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) == LI_OK);
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1);
+    run_sql("SELECT lambdainvoke.submit('task', '{}')");
+    WAIT_UNTIL(one.runs == 2);
+    PQfinish(blocker);
+}
+END_TEST
+
+Suite *suite_postgres_incidents(void)
+{
+    Suite *suite = suite_create("postgres_incidents");
+    TCase *tcase = tcase_create("incidents");
+
+    if (!pg_find(&server)) {
+        printf("skipped: postgres_incidents: no PostgreSQL server is installed: make all-deps\n");
+        return suite;
+    }
+    tcase_add_unchecked_fixture(tcase, start_server, stop_server);
+    tcase_add_checked_fixture(tcase, set_up_role, free_processes);
+    tcase_set_timeout(tcase, 90);
+    tcase_add_test(tcase, test_a_slow_poll_stops_neither_heartbeats_nor_jobs);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
