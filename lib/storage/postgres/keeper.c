@@ -317,19 +317,35 @@ typedef struct heartbeat {
     int is_count_due;
 } heartbeat;
 
-/* Logs a warning. The journal points to its text, so the text is stored, and the number of warnings is limited. The
- * journal also puts it into JSON without escapes. */
-static void log_warning(lii_pg *q, li_slice why)
+/* Returns a lasting copy of a text, because the journal points to it. The journal also puts it into JSON without
+ * escapes. Returns NULL if there are too many different texts. */
+static const char *keep_text(lii_pg *q, li_slice why)
 {
-    char *text = q->keeping.n_told < LII_PG_TOLD ? lii_copy_text(&q->allocator, why.ptr, why.len) : NULL;
+    char *text = lii_copy_text(&q->allocator, why.ptr, why.len);
+    size_t i = 0;
 
     if (!text)
-        return;
+        return NULL;
     for (char *c = text; *c; c++)
-        if (*c == '"' || *c == '\\' || *c < ' ' || *c > '~')
+        if (*c == '"')
+            *c = '\'';
+        else if (*c == '\\' || *c < ' ' || *c > '~')
             *c = '?';
-    q->keeping.told[q->keeping.n_told++] = text;
-    lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
+    while (i < q->keeping.n_told && strcmp(q->keeping.told[i], text) != 0)
+        i++;
+    if (i == q->keeping.n_told && i < LII_PG_TOLD)
+        q->keeping.told[q->keeping.n_told++] = text;
+    else
+        lii_free(&q->allocator, text);
+    return i < LII_PG_TOLD ? q->keeping.told[i] : NULL;
+}
+
+static void log_warning(lii_pg *q, li_slice why)
+{
+    const char *text = keep_text(q, why);
+
+    if (text)
+        lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
 }
 
 /* Leaves the question that failed out of the next heartbeats, so that the others succeed. Warns once for each question.
@@ -399,13 +415,20 @@ static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
 }
 
 /* An idle engine makes no call that could fail, so only its log can tell of an outage. */
-static void note_outage(lii_pg *q, int was_down, int is_down)
+static void note_outage(lii_pg *q, const li_error *err)
 {
-    if (is_down && !was_down)
-        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL,
-                    "cannot write to the database: no event starts until it works again");
-    if (was_down && !is_down)
-        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the database works again");
+    static const char outage[] = "cannot write to the database: no event starts until it works again";
+    const char *kept;
+    char text[400];
+
+    snprintf(text, sizeof text, "%s (%.300s)", outage, err->text);
+    kept = keep_text(q, lii_slice(text, LI_Z));
+    lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, kept ? kept : outage);
+}
+
+static void note_recovery(lii_pg *q)
+{
+    lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the database works again");
 }
 
 /* Sends a heartbeat, and registers this host again if the others have declared it dead. */
@@ -428,7 +451,10 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
     else if (status == LI_OK && asked_ms > q->locked.alive_ms)
         q->locked.alive_ms = asked_ms;
     pthread_mutex_unlock(&q->lock);
-    note_outage(q, was_down, status != LI_OK);
+    if (status != LI_OK && !was_down)
+        note_outage(q, &err);
+    if (status == LI_OK && was_down)
+        note_recovery(q);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
         lii_pg_note(
             q, LI_QUEUE_NOTE_STATE, NULL, NULL,

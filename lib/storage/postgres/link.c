@@ -207,7 +207,8 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     if (link->conn && PQstatus(link->conn) == CONNECTION_OK && link->n_demotions == atomic_load(&q->n_demotions))
         return LI_OK;
     lii_pg_disconnect(link);
-    if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS) /* others have just waited for it */
+    /* Others have just waited for it. The keeper tries anyway, because its error goes into the log. */
+    if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS && !lii_pg_is_keeper())
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: not connected to the database", q->place);
     link->n_demotions = atomic_load(&q->n_demotions);
     link->conn = PQconnectdbParams(names, values, 1);

@@ -53,6 +53,26 @@ START_TEST(test_a_slow_poll_stops_neither_heartbeats_nor_jobs)
 }
 END_TEST
 
+static void close_sessions(void)
+{
+    run_sql("SELECT pg_terminate_backend(pid) " SESSIONS);
+}
+
+static void refuse_logins(void)
+{
+    run_sql("ALTER ROLE worker NOLOGIN");
+    close_sessions();
+}
+
+START_TEST(test_the_log_names_the_cause_of_an_outage)
+{
+    open_on(&sender, NULL);
+    await_beats(1);
+    refuse_logins();
+    WAIT_UNTIL(has_logged(&sender, "is not permitted to log in"));
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -66,6 +86,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_checked_fixture(tcase, set_up_role, free_processes);
     tcase_set_timeout(tcase, 90);
     tcase_add_test(tcase, test_a_slow_poll_stops_neither_heartbeats_nor_jobs);
+    tcase_add_test(tcase, test_the_log_names_the_cause_of_an_outage);
     suite_add_tcase(suite, tcase);
     return suite;
 }
