@@ -335,10 +335,10 @@ int lii_pg_pause(lii_pg *q, unsigned ms)
     return !is_stopping;
 }
 
-/* Whoever waits learns of a failure in time; the first that fails has patience, since servers fail over, those after it
- * have none. */
+/* Retries during the first seconds of an outage, which may be a failover. Later batches of that outage fail at once. */
 static li_status write_batch(lii_pg *q, lii_pg_batch *b)
 {
+    uint64_t failing_ms = atomic_load(&q->batch.failing_ms);
     li_status status;
     int is_there;
 
@@ -360,13 +360,15 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
             if (status == LI_OK || (q->commit.conn && !q->batch.is_doubted))
                 break; /* done, or the server has refused it */
         }
-        if (q->batch.failing_ms == 0)
-            q->batch.failing_ms = lii_pg_clock_ms();
-        if (lii_pg_clock_ms() - q->batch.failing_ms > LII_PG_PATIENCE_MS || !lii_pg_pause(q, LII_PG_AGAIN_MS))
+        if (failing_ms == 0) {
+            failing_ms = lii_pg_clock_ms();
+            atomic_store(&q->batch.failing_ms, failing_ms);
+        }
+        if (lii_pg_clock_ms() - failing_ms > LII_PG_PATIENCE_MS || !lii_pg_pause(q, LII_PG_AGAIN_MS))
             return q->batch.is_doubted && b->n_calls > 0 ? LI_E_UNKNOWN : LI_E_IO;
     }
     if (status == LI_OK)
-        q->batch.failing_ms = 0;
+        atomic_store(&q->batch.failing_ms, 0);
     return status;
 }
 

@@ -428,6 +428,7 @@ static void note_outage(lii_pg *q, const li_error *err)
 
 static void note_recovery(lii_pg *q)
 {
+    atomic_store(&q->batch.failing_ms, 0);
     lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the database works again");
 }
 

@@ -337,12 +337,12 @@ struct lii_pg {
     const li_store_host *store_host;
     int is_closing; /* the engine is told nothing any more */
 
-    struct {                  /* of who has the turn */
-        uint64_t id;          /* of our row of batches; 0: none yet */
-        uint64_t number;      /* of the last commit that is known to be there */
-        int is_doubted;       /* the next one may be there, too */
-        uint64_t failing_ms;  /* monotonic: when the first commit of a row failed; 0: they go well */
-        uint64_t notified_ms; /* monotonic: when other hosts were last told of new events */
+    struct {                      /* of who has the turn */
+        uint64_t id;              /* of our row of batches; 0: none yet */
+        uint64_t number;          /* of the last commit that is known to be there */
+        int is_doubted;           /* the next one may be there, too */
+        atomic_ullong failing_ms; /* monotonic: the first failed commit of this outage, or 0; the keeper resets it */
+        uint64_t notified_ms;     /* monotonic: when other hosts were last told of new events */
         lii_buf arrays[LII_PG_ARRAYS];
     } batch;
 

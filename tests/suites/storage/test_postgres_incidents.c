@@ -73,6 +73,30 @@ START_TEST(test_the_log_names_the_cause_of_an_outage)
 }
 END_TEST
 
+static void *allow_logins_soon(void *unused)
+{
+    usleep(500000);
+    pg_ask(&server, "ALTER ROLE worker LOGIN");
+    return unused;
+}
+
+START_TEST(test_a_send_is_retried_in_each_outage)
+{
+    pthread_t thread;
+    li_id id;
+
+    open_worker(&one, LOOP);
+    refuse_logins();
+    ck_assert_int_ne(li_invoke_event(one.engine, "task", LI_Z, "{}", LI_Z, NULL, &id, NULL), LI_OK);
+    run_sql("ALTER ROLE worker LOGIN");
+    WAIT_UNTIL(has_logged(&one, "the database works again"));
+    refuse_logins();
+    ck_assert_int_eq(pthread_create(&thread, NULL, allow_logins_soon, NULL), 0);
+    send_after(&one, HOUR_MS);
+    pthread_join(thread, NULL);
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -87,6 +111,7 @@ Suite *suite_postgres_incidents(void)
     tcase_set_timeout(tcase, 90);
     tcase_add_test(tcase, test_a_slow_poll_stops_neither_heartbeats_nor_jobs);
     tcase_add_test(tcase, test_the_log_names_the_cause_of_an_outage);
+    tcase_add_test(tcase, test_a_send_is_retried_in_each_outage);
     suite_add_tcase(suite, tcase);
     return suite;
 }
