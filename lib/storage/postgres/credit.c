@@ -59,8 +59,22 @@ static void add_function(lii_pg_call *call, int sql, const lii_pg_credit *c)
     lii_pg_add_bytes(call, c->name, strlen(c->name));
 }
 
+/* A function with a limit cannot run without credits, so a failure goes to the log and to the health check. */
+static void report(lii_pg *q, const lii_pg_credit *c, li_status status, const li_error *err)
+{
+    char text[500];
+
+    if (status == LI_OK) {
+        lii_pg_note(q, LI_QUEUE_NOTE_READABLE, NULL, NULL, "");
+        return;
+    }
+    snprintf(text, sizeof text, "cannot get the reserved concurrency of %s: %.300s", c->name, err->text);
+    lii_pg_note(q, LI_QUEUE_NOTE_UNREADABLE, NULL, NULL, text);
+}
+
 static li_status ask_for_more(lii_pg *q, lii_pg_credit *c, uint64_t reserved, uint64_t timeout_ms, uint64_t *n)
 {
+    li_error err = LI_ERROR_INIT;
     PGresult *results[2];
     lii_pg_call calls[2];
     li_status status;
@@ -73,9 +87,10 @@ static li_status ask_for_more(lii_pg *q, lii_pg_credit *c, uint64_t reserved, ui
     lii_pg_add_number(&calls[1], timeout_ms);
     lii_pg_add_number(&calls[1], c->next);
     if (c->made >= reserved)
-        status = lii_pg_ask(q, &q->lend, &calls[1], 1, &results[1], NULL);
+        status = lii_pg_ask(q, &q->lend, &calls[1], 1, &results[1], &err);
     else
-        status = lii_pg_ask(q, &q->lend, calls, 2, results, NULL);
+        status = lii_pg_ask(q, &q->lend, calls, 2, results, &err);
+    report(q, c, status, &err);
     *n = status == LI_OK ? (uint64_t)PQntuples(results[1]) : 0;
     if (c->made < reserved)
         lii_pg_clear(results, 1);
@@ -127,6 +142,8 @@ void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t
 static void give_back(lii_pg *q, lii_pg_credit *c)
 {
     uint64_t used = q->host->lend(q->host->engine, c->name, 0);
+    li_error err = LI_ERROR_INIT;
+    li_status status;
     PGresult *result;
     lii_pg_call call;
 
@@ -136,7 +153,9 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     add_function(&call, LII_PG_GIVE_BACK, c);
     lii_pg_add_number(&call, q->lending.host);
     lii_pg_add_number(&call, c->held);
-    c->is_doubted = lii_pg_ask(q, &q->lend, &call, 1, &result, NULL) != LI_OK;
+    status = lii_pg_ask(q, &q->lend, &call, 1, &result, &err);
+    report(q, c, status, &err);
+    c->is_doubted = status != LI_OK;
     c->is_yielding = !c->is_doubted && lii_pg_number(result, 0, 0) != 0;
     if (c->is_yielding)
         c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS; /* it is their turn */

@@ -97,6 +97,20 @@ START_TEST(test_a_send_is_retried_in_each_outage)
 }
 END_TEST
 
+START_TEST(test_a_limit_without_a_connection_is_reported)
+{
+    open_worker(&one, WORKERS);
+    OK(li_function_set_concurrency(one.engine, "task", LI_Z, 1, &why));
+    run_sql("ALTER ROLE worker CONNECTION LIMIT 0");
+    send_after(&one, 0);
+    WAIT_UNTIL(has_logged(&one, "too many connections"));
+    ck_assert_int_eq(li_engine_check_backends(one.engine, NULL), LI_E_IO);
+    run_sql("ALTER ROLE worker CONNECTION LIMIT -1");
+    WAIT_UNTIL(one.runs == 1);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -112,6 +126,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_test(tcase, test_a_slow_poll_stops_neither_heartbeats_nor_jobs);
     tcase_add_test(tcase, test_the_log_names_the_cause_of_an_outage);
     tcase_add_test(tcase, test_a_send_is_retried_in_each_outage);
+    tcase_add_test(tcase, test_a_limit_without_a_connection_is_reported);
     suite_add_tcase(suite, tcase);
     return suite;
 }
