@@ -448,6 +448,11 @@ static li_status wrong_tables(const lii_pg *q, const PGresult *result, li_error 
         return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0,
                         "%s: the database role has no permission to use the tables in the schema %s", q->place,
                         q->schema);
+    if (PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 0)
+        return lii_fail(
+            err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,
+            "%s: the table %s.meta is empty, as after pg_dump --schema-only; run the SQL of: lambdainvoke queue schema",
+            q->place, q->schema);
     if (PQresultStatus(result) == PGRES_TUPLES_OK || (state && strcmp(state, "42703") == 0))
         return lii_fail(
             err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,

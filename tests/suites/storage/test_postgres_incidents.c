@@ -111,6 +111,20 @@ START_TEST(test_a_limit_without_a_connection_is_reported)
 }
 END_TEST
 
+START_TEST(test_tables_without_rows_are_refused_with_the_remedy)
+{
+    const li_part *part = li_part_postgres();
+    li_queue queue;
+
+    open_on(&sender, NULL);
+    OK(li_engine_free(sender.engine));
+    sender.engine = NULL;
+    run_sql("DELETE FROM lambdainvoke.meta");
+    ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &queue, NULL, &why), LI_E_CORRUPT);
+    ck_assert_msg(strstr(why.text, "lambdainvoke queue schema"), "%s", why.text);
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -127,6 +141,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_test(tcase, test_the_log_names_the_cause_of_an_outage);
     tcase_add_test(tcase, test_a_send_is_retried_in_each_outage);
     tcase_add_test(tcase, test_a_limit_without_a_connection_is_reported);
+    tcase_add_test(tcase, test_tables_without_rows_are_refused_with_the_remedy);
     suite_add_tcase(suite, tcase);
     return suite;
 }
