@@ -34,6 +34,8 @@ typedef struct lii_sharing_ops {
     li_status (*count_lane)(void *self, uint32_t lane, uint64_t *n); /* waiting and leased events */
     /* Asks the database for the event that has a unique key. LI_E_NOT_FOUND: none has. */
     li_status (*find_unique)(void *self, const char *lane, li_slice key, li_id *id);
+    /* Whether the event of this lease is due again or has a newer lease, so that its handler should stop. */
+    int (*is_superseded)(void *self, uint64_t token);
 } lii_sharing_ops;
 
 typedef struct lii_sharing {

@@ -189,6 +189,14 @@ static int is_interrupted(const li_invocation *inv, uint64_t after_ms)
     return inv->answer_kind == LII_ANSWER_TIMEOUT || (lii_engine_is_durable(inv->engine) && after_ms != LII_RETRY_NEVER);
 }
 
+/* A handler that has lost its lease is asked to stop, so its failure must not spend an attempt. */
+static int is_superseded(const li_invocation *inv)
+{
+    const lii_sharing *sharing = &inv->engine->sharing;
+
+    return sharing->ops && sharing->ops->is_superseded(sharing->self, inv->lease_token);
+}
+
 LII_COLD void lii_attempt_done(li_invocation *inv)
 {
     uint64_t end_ms = lii_ms_of_ns(inv->engine, inv->end_ns);
@@ -201,7 +209,7 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
         attempt_snoozed(inv, end_ms, atomic_load(&inv->snooze_ms));
     else if (inv->answer.function_error == LI_FUNCTION_ERROR_NONE)
         attempt_succeeded(inv, end_ms);
-    else if (is_interrupted(inv, after_ms))
+    else if (is_interrupted(inv, after_ms) || is_superseded(inv))
         attempt_snoozed(inv, end_ms, 0);
     else
         attempt_failed(inv, end_ms, after_ms == LII_RETRY_SNOOZE ? LII_RETRY_BY_POLICY : after_ms);

@@ -206,6 +206,10 @@ int32_t li_invocation_is_cancelled(const li_invocation *inv)
     if (atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed))
         return 1;
     if (inv->lane && !lii_is_shut(inv->engine)) {
+        const lii_sharing *sharing = &inv->engine->sharing;
+
+        if (sharing->ops && sharing->ops->is_superseded(sharing->self, inv->lease_token))
+            return 1;
         lii_catch_up(inv->engine);
         if (lii_is_cancelled(inv->engine, &inv->id))
             return 1;

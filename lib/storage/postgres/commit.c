@@ -311,6 +311,8 @@ static li_status look_up(lii_pg *q, int *is_there, li_error *err)
     } else if (status == LI_OK) {
         number = lii_pg_number(result, 0, 0);
         *is_there = number > q->batch.number;
+        if (number < q->batch.number)
+            atomic_store(&q->has_gap, 1);
         q->batch.number = number;
     }
     lii_pg_clear(&result, 1);
@@ -423,12 +425,13 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
     uint32_t lane;
     int is_due;
 
-    if (status != LI_OK) {
-        pthread_mutex_lock(&q->lock);
+    pthread_mutex_lock(&q->lock);
+    q->locked.writing = NULL;
+    if (status != LI_OK)
         q->locked.again = b->changes;
-        pthread_mutex_unlock(&q->lock);
+    pthread_mutex_unlock(&q->lock);
+    if (status != LI_OK)
         return;
-    }
     for (e = b->changes; e; e = next) {
         next = e->next;
         lane = e->header.lane;
@@ -551,6 +554,7 @@ static void commit(lii_pg *q)
     pthread_mutex_lock(&q->lock);
     gather_locked(q);
     lii_pg_batch_take_locked(q, &b);
+    q->locked.writing = b.changes;
     pthread_mutex_unlock(&q->lock);
     began_ns = lii_os_now_ns();
     status = write_or_hold(q, &b);

@@ -432,6 +432,16 @@ static void note_recovery(lii_pg *q)
     lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the database works again");
 }
 
+/* A pooler can hide a failover, but a counter that has gone back shows it. beat is NULL if the heartbeat has failed. */
+static void detect_gap(lii_pg *q, const PGresult *beat)
+{
+    uint64_t n_beats = PQntuples(beat) > 0 ? lii_pg_number(beat, 0, 0) : 0;
+
+    if (n_beats <= q->keeping.n_beats)
+        atomic_store(&q->has_gap, 1);
+    q->keeping.n_beats = n_beats;
+}
+
 /* Sends a heartbeat, and registers this host again if the others have declared it dead. */
 static li_status give_sign(lii_pg *q, heartbeat *h)
 {
@@ -441,6 +451,7 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
     li_status status;
 
     status = send_heartbeat(q, h, &err);
+    detect_gap(q, status == LI_OK ? h->results[h->n + AT_BEAT] : NULL);
     is_gone = status == LI_OK && PQntuples(h->results[h->n + AT_BEAT]) == 0;
     pthread_mutex_lock(&q->lock);
     was_down = q->locked.trouble[0] != '\0';
@@ -679,6 +690,8 @@ void lii_pg_beat(lii_pg *q)
         pthread_mutex_unlock(&q->keep.lock);
         return;
     }
+    if (has_keeper)
+        lii_pg_reconcile(q);
     raise_oldest(q);
     read_version(q);
     if (has_keeper)

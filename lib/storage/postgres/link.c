@@ -214,6 +214,8 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     link->conn = PQconnectdbParams(names, values, 1);
     if (PQstatus(link->conn) == CONNECTION_OK) {
         PQsetNoticeReceiver(link->conn, notice, link);
+        if (link->n_opened > 0 && (link == &q->keep || link == &q->commit))
+            atomic_store(&q->has_gap, 1);
         link->n_opened++;
         link->failed_ms = 0;
         return LI_OK;

@@ -14,6 +14,7 @@
  *   lanes.c    lanes, and what is in them
  *   keeper.c   heartbeats, dead hosts and maintenance
  *   pulse.c    heartbeats while the keeper waits for a slow query
+ *   reconcile.c   compares the host's leases with the table's after a gap
  *   watch.c    the keeper's thread, which also notices the events and settings of other hosts
  *   clock.c    converts between the host's clock and the database's
  *   dates.c    moves the events that wait for a date, after a step of the host's wall clock
@@ -89,7 +90,7 @@ enum {
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST) \
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
-    X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE)
+    X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -175,10 +176,11 @@ struct lii_pg_event {
     uint32_t slot;
     uint8_t lost;
     uint8_t outcome;
-    uint8_t change;     /* LII_PG_ENDED, …; 0: leased */
-    uint8_t is_marked;  /* the take has already counted its start in the row */
-    uint8_t is_started; /* its handler was entered during this lease */
-    struct {            /* as in li_outcome; state 0: it has not failed */
+    uint8_t change;        /* LII_PG_ENDED, …; 0: leased */
+    uint8_t is_marked;     /* the take has already counted its start in the row */
+    uint8_t is_started;    /* its handler was entered during this lease */
+    uint8_t is_superseded; /* its row is due again, or has a newer lease */
+    struct {               /* as in li_outcome; state 0: it has not failed */
         uint8_t state;
         uint8_t condition;
         uint8_t drop_reason;
@@ -292,6 +294,7 @@ struct lii_pg {
     atomic_int has_keeper;  /* the keeper and the lender run; otherwise the engine's calls do their work */
     atomic_int is_stepped;  /* the application steps the engine and has handlers, so it does not only send */
     atomic_int has_peers;   /* other hosts were alive at the last heartbeat */
+    atomic_int has_gap;     /* the leases in the table may differ from those in memory */
     int is_visit;           /* a command has opened it, and needs no estimate of the queue's size */
     int is_reader;          /* a visit whose role may not write: it is no host, and has no keeper */
     int is_watching;        /* lii_sharing_ops.watch is on */
@@ -366,24 +369,26 @@ struct lii_pg {
         uint64_t moves; /* of events into and out of the queue, by us */
         lii_pg_request *first, *last;
         lii_pg_event *changed_first, *changed_last;
-        lii_pg_event *again; /* changes of a commit that failed */
-        uint64_t asked;      /* requests ever */
-        uint64_t settled;    /* of them, those that a commit has decided */
-        uint64_t answered;   /* and those whose callers know */
-        uint64_t changed;    /* changes ever */
-        uint64_t written;    /* of them, those that a commit has tried */
-        uint64_t n_flushing; /* threads in lii_pg_flush, or waiting for a message's commit */
-        uint64_t n_nested;   /* of them, those inside a callback of a commit */
-        uint64_t n_expected; /* the next commit waits for so many requests ... */
-        uint64_t gather_ns;  /* ... until this monotonic time */
+        lii_pg_event *writing; /* changes of the commit that is under way */
+        lii_pg_event *again;   /* changes of a commit that failed */
+        uint64_t asked;        /* requests ever */
+        uint64_t settled;      /* of them, those that a commit has decided */
+        uint64_t answered;     /* and those whose callers know */
+        uint64_t changed;      /* changes ever */
+        uint64_t written;      /* of them, those that a commit has tried */
+        uint64_t n_flushing;   /* threads in lii_pg_flush, or waiting for a message's commit */
+        uint64_t n_nested;     /* of them, those inside a callback of a commit */
+        uint64_t n_expected;   /* the next commit waits for so many requests ... */
+        uint64_t gather_ns;    /* ... until this monotonic time */
         int is_committing;
         int is_stopping;
         uint32_t *by_id; /* number + 1 of the lane with this id in the database; 0: none */
         uint32_t cap_by_id;
         uint32_t id; /* this host's number; 0: it has none now, and takes nothing */
         uint64_t next_lease;
-        uint64_t alive_ms; /* monotonic: our last sign of life that was written */
-        uint64_t *gone;    /* numbers of hosts that are gone and may still have leases */
+        uint64_t n_ended_takes; /* next_lease, without a take that is under way */
+        uint64_t alive_ms;      /* monotonic: our last sign of life that was written */
+        uint64_t *gone;         /* numbers of hosts that are gone and may still have leases */
         size_t n_gone;
         uint64_t lost_takes[LII_PG_LOST_TAKES]; /* leases whose answer did not come */
         size_t n_lost_takes;
@@ -420,6 +425,8 @@ struct lii_pg {
         int count_is_quiet;    /* nothing was on its way then */
         uint64_t n_used_lanes; /* lanes in which the last count found events */
         uint64_t forgot_ms;
+        uint64_t n_beats;        /* the counter in our row, at the last heartbeat */
+        uint64_t reconcile_ms;   /* monotonic: leases are not compared before */
         int has_raised_oldest;   /* older releases are locked out */
         uint64_t last_lane;      /* the highest id that we know */
         uint64_t counted_lane;   /* and knew at the last count */
@@ -647,6 +654,9 @@ void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running); /* the ca
 /* ---- pulse.c; with keep.lock */
 void lii_pg_pulse(lii_pg *q, uint64_t waited_ms); /* sends a heartbeat if one is late */
 int lii_pg_has_pulse(const lii_pg *q);            /* such a heartbeat has just been written */
+
+/* ---- reconcile.c; with keep.lock */
+void lii_pg_reconcile(lii_pg *q);
 
 /* ---- credit.c */
 void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);

@@ -468,6 +468,19 @@ static int awaits_lane(void *self)
     return n > 0;
 }
 
+static int queue_is_superseded(void *self, uint64_t token)
+{
+    lii_pg *q = self;
+    const lii_pg_event *e;
+    int is_marked;
+
+    pthread_mutex_lock(&q->lock);
+    e = find_locked(q, token);
+    is_marked = e && e->is_superseded;
+    pthread_mutex_unlock(&q->lock);
+    return is_marked;
+}
+
 static const lii_sharing_ops sharing_ops = {
     .watch = watch,
     .start_polling = lii_pg_start_polling,
@@ -478,6 +491,7 @@ static const lii_sharing_ops sharing_ops = {
     .open_lanes = lii_pg_open_lanes,
     .count_lane = lii_pg_count_lane,
     .find_unique = lii_pg_find_unique,
+    .is_superseded = queue_is_superseded,
 };
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)

@@ -212,6 +212,13 @@ static const char *const texts[LII_PG_N_SQL] = {
             "$4",
             "$5") ")::int::bigint, key FROM @.event "
                   "WHERE lane = $1::bigint AND (due, key) > ($2::bigint, $3::bigint) ORDER BY due, key LIMIT 1000",
+    [LII_PG_FREE_STRANDED] =
+        "UPDATE @.event SET lease = 0, is_entered = false WHERE lease BETWEEN $1::bigint AND $2::bigint "
+        "AND (key, lease) NOT IN (SELECT * FROM unnest($3::bigint[], $4::bigint[])) AND lease <> ALL($5::bigint[]) RETURNING 1",
+    /* After a failover, another event may have the same key. A lease under an earlier number of this host is free. */
+    [LII_PG_SUPERSEDED] =
+        "SELECT h.slot, h.lease FROM unnest($1::bigint[], $2::bigint[], $3::uuid[], $4::bigint[]) AS h (key, lease, id, slot) "
+        "JOIN @.event e USING (key, id) WHERE h.slot > 0 AND (e.lease <> h.lease OR h.lease >> 40 <> $5::bigint)",
     [LII_PG_INTERRUPT] =
         "UPDATE @.event SET is_entered = false WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[])",
     [LII_PG_START] =

@@ -243,16 +243,18 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     uint64_t mine;
     size_t n = 0;
 
+    pthread_mutex_lock(&q->take.lock);
     pthread_mutex_lock(&q->lock);
     mine = lii_pg_new_lease_locked(q);
     pthread_mutex_unlock(&q->lock);
-    if (mine == 0)
+    if (mine == 0) {
+        pthread_mutex_unlock(&q->take.lock);
         return LI_E_IO;
+    }
     lii_pg_call_init(&call, LII_PG_TAKE_ID);
     lii_pg_add_number(&call, mine);
     lii_pg_add_number(&call, lii_pg_id_of_lane(q, number));
     lii_pg_add_number(&call, key);
-    pthread_mutex_lock(&q->take.lock);
     status = lii_pg_ask_free(q, &call, &result);
     if (status == LI_OK)
         status = lii_pg_read_events(q, result, number, mine, event, &n);
@@ -261,6 +263,7 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     pthread_mutex_lock(&q->lock);
     if (status == LI_OK)
         status = n == 1 ? lii_pg_lease_all_locked(q, event, 1, until_ms, lease) : LI_E_STATE;
+    q->locked.n_ended_takes = q->locked.next_lease;
     pthread_mutex_unlock(&q->lock);
     PQclear(result);
     pthread_mutex_unlock(&q->take.lock);

@@ -294,6 +294,7 @@ static void lead_round_locked(lii_pg *q)
         status = ask_for_events(q, &r);
         pthread_mutex_lock(&q->lock);
     }
+    q->locked.n_ended_takes = q->locked.next_lease;
     pthread_mutex_unlock(&q->take.lock);
     q->locked.takers.has_leader = 0;
     if (q->locked.takers.first)

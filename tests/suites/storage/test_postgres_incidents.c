@@ -125,6 +125,80 @@ START_TEST(test_tables_without_rows_are_refused_with_the_remedy)
 }
 END_TEST
 
+static atomic_int n_stopped;
+
+static int32_t run_until_stopped(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    one.runs++;
+    while (one.is_held) {
+        if (li_invocation_is_cancelled(invocation)) {
+            n_stopped++;
+            return LI_FAILED;
+        }
+        usleep(5000);
+    }
+    return LI_DONE;
+}
+
+/* The job has one attempt, and occupies the only worker. */
+static void start_long_job(void)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    open_on(&one, NULL);
+    spec.name = li_z("task");
+    spec.handler = run_until_stopped;
+    spec.timeout_ms = 600000;
+    OK(li_function_register(one.engine, &spec, NULL, &why));
+    set_retries(&one, 0);
+    one.is_held = 1;
+    OK(li_engine_start(one.engine, 1, &why));
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1);
+}
+
+START_TEST(test_a_row_whose_end_was_lost_runs_again)
+{
+    start_long_job();
+    run_sql("CREATE TABLE lambdainvoke.standby AS TABLE lambdainvoke.event");
+    one.is_held = 0;
+    WAIT_UNTIL(ask_number("SELECT count(*) FROM lambdainvoke.event") == 0);
+    await_beats(2);
+    run_sql("INSERT INTO lambdainvoke.event OVERRIDING SYSTEM VALUE TABLE lambdainvoke.standby");
+    if (_i == 0)
+        close_sessions();
+    else /* behind a pooler */
+        run_sql("UPDATE lambdainvoke.host SET beat = 0");
+    WAIT_UNTIL(one.runs == 2);
+}
+END_TEST
+
+static const struct {
+    const char *sql;
+    int n_stopped;
+    int n_runs;
+} gaps[] = {
+    { "SELECT 'nothing has changed'", 0, 1 },
+    { "DELETE FROM lambdainvoke.event", 0, 1 },
+    { "UPDATE lambdainvoke.event SET lease = 0", 1, 2 },
+    { "UPDATE lambdainvoke.event SET lease = 99::bigint << 40", 1, 1 },
+    { "UPDATE lambdainvoke.host SET is_gone = true", 1, 2 },
+};
+
+START_TEST(test_only_a_superseded_handler_is_asked_to_stop)
+{
+    start_long_job();
+    run_sql(gaps[_i].sql);
+    close_sessions();
+    WAIT_UNTIL(n_stopped == gaps[_i].n_stopped && one.runs == gaps[_i].n_runs);
+    await_beats(3);
+    ck_assert_int_eq(n_stopped, gaps[_i].n_stopped);
+    ck_assert_int_eq(one.runs, gaps[_i].n_runs);
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -142,6 +216,8 @@ Suite *suite_postgres_incidents(void)
     tcase_add_test(tcase, test_a_send_is_retried_in_each_outage);
     tcase_add_test(tcase, test_a_limit_without_a_connection_is_reported);
     tcase_add_test(tcase, test_tables_without_rows_are_refused_with_the_remedy);
+    tcase_add_loop_test(tcase, test_a_row_whose_end_was_lost_runs_again, 0, 2);
+    tcase_add_loop_test(tcase, test_only_a_superseded_handler_is_asked_to_stop, 0, sizeof gaps / sizeof gaps[0]);
     suite_add_tcase(suite, tcase);
     return suite;
 }
