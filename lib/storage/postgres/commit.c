@@ -505,9 +505,16 @@ static void notify_others(lii_pg *q, const lii_pg_batch *b)
             }
 }
 
-/* Keeps the reason why the database could not be reached for lii_pg_check, where a sender finds it. */
+/* Keeps the reason for a failure for lii_pg_check, where a sender finds it. Heartbeats and deletions need no space, so
+ * only a put shows that a full disk has room again. That state also expires, because an unhealthy server may get no puts. */
 static void note_trouble_locked(lii_pg *q, const lii_pg_batch *b, li_status status)
 {
+    enum { FULL_MS = 30000 };
+
+    if (status == LI_E_NOSPC)
+        q->locked.full_until_ms = lii_pg_clock_ms() + FULL_MS;
+    else if (status == LI_OK && lii_pg_next_of(b->requests, LII_PG_A_PUT))
+        q->locked.full_until_ms = 0;
     q->locked.commit_trouble[0] = '\0';
     if (status != LI_OK && !q->commit.conn)
         snprintf(q->locked.commit_trouble, sizeof q->locked.commit_trouble, "%.199s", b->error.text);

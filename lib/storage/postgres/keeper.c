@@ -493,6 +493,9 @@ li_status lii_pg_check(void *self, li_error *err)
     else if (q->locked.commit_trouble[0])
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s",
                           q->locked.commit_trouble);
+    else if (lii_pg_clock_ms() < q->locked.full_until_ms)
+        status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s: its disk is full",
+                          q->place);
     else if (silent_ms > q->ttl_ms / LII_PG_BEATS * (LII_PG_BEATS - 2))
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database has not responded for %llu ms",
                           q->place, (unsigned long long)silent_ms);

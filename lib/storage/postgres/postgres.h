@@ -394,6 +394,7 @@ struct lii_pg {
         size_t n_lost_takes;
         char trouble[200];        /* why the last heartbeat failed; "": it did not */
         char commit_trouble[200]; /* the same for the last commit, until a heartbeat succeeds */
+        uint64_t full_until_ms;   /* monotonic: until then, the disk counts as full */
         uint64_t n_counted;       /* events that the last count found */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
         uint64_t late;            /* ends that came too late */
@@ -590,7 +591,7 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
 
 /* ---- take.c, list.c */
 uint64_t lii_pg_new_lease_locked(lii_pg *q); /* 0: other hosts may consider this one dead, so it must take nothing */
-void lii_pg_lose_take(lii_pg *q, uint64_t lease); /* frees the rows with this lease for the next take */
+void lii_pg_lose_take(lii_pg *q, uint64_t lease, li_status status); /* frees the rows of a take that has failed */
 /* Reads the intact rows of a take, in order. events has room for all rows. After LI_E_NOMEM, *n is 0. */
 li_status lii_pg_read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
                              size_t *n);

@@ -156,8 +156,10 @@ uint64_t lii_pg_new_lease_locked(lii_pg *q)
     return (uint64_t)q->locked.id << LII_PG_HOST_SHIFT | ++q->locked.next_lease;
 }
 
-void lii_pg_lose_take(lii_pg *q, uint64_t lease)
+void lii_pg_lose_take(lii_pg *q, uint64_t lease, li_status status)
 {
+    if (status != LI_E_UNKNOWN && status != LI_E_NOMEM) /* it has leased nothing */
+        return;
     pthread_mutex_lock(&q->lock);
     if (q->locked.n_lost_takes == LII_PG_LOST_TAKES)
         q->locked.id = 0; /* so many: this host gives itself up, and all that it has with it */
@@ -259,7 +261,7 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     if (status == LI_OK)
         status = lii_pg_read_events(q, result, number, mine, event, &n);
     if (status != LI_OK)
-        lii_pg_lose_take(q, mine);
+        lii_pg_lose_take(q, mine, status);
     pthread_mutex_lock(&q->lock);
     if (status == LI_OK)
         status = n == 1 ? lii_pg_lease_all_locked(q, event, 1, until_ms, lease) : LI_E_STATE;

@@ -207,7 +207,7 @@ static li_status ask_for_events(lii_pg *q, take_round *r)
         return LI_OK;
     for (size_t i = 0; i < r->n_events; i++)
         lii_free(&q->allocator, r->events[i]);
-    lii_pg_lose_take(q, r->lease);
+    lii_pg_lose_take(q, r->lease, status);
     return status;
 }
 

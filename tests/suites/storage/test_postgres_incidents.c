@@ -199,6 +199,27 @@ START_TEST(test_only_a_superseded_handler_is_asked_to_stop)
 }
 END_TEST
 
+START_TEST(test_a_full_disk_is_reported_and_costs_no_lease)
+{
+    li_id waiting, id;
+
+    start_long_job();
+    waiting = send_after(&one, HOUR_MS);
+    run_sql("CREATE FUNCTION lambdainvoke.no_space() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END'; "
+            "CREATE TRIGGER no_space BEFORE INSERT OR UPDATE ON lambdainvoke.event "
+            "FOR EACH ROW EXECUTE FUNCTION lambdainvoke.no_space()");
+    for (int i = 0; i < 70; i++) /* more takes than a host may lose */
+        ck_assert_int_ne(li_event_cancel(one.engine, &waiting, NULL), LI_OK);
+    ck_assert_int_eq(li_invoke_event(one.engine, "task", LI_Z, "{}", LI_Z, NULL, &id, NULL), LI_E_NOSPC);
+    await_beats(2);
+    ck_assert_int_ne(li_engine_check(one.engine, NULL), LI_OK);
+    run_sql("DROP TRIGGER no_space ON lambdainvoke.event");
+    send_after(&one, HOUR_MS);
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) == LI_OK);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.host"), 1);
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -218,6 +239,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_test(tcase, test_tables_without_rows_are_refused_with_the_remedy);
     tcase_add_loop_test(tcase, test_a_row_whose_end_was_lost_runs_again, 0, 2);
     tcase_add_loop_test(tcase, test_only_a_superseded_handler_is_asked_to_stop, 0, sizeof gaps / sizeof gaps[0]);
+    tcase_add_test(tcase, test_a_full_disk_is_reported_and_costs_no_lease);
     suite_add_tcase(suite, tcase);
     return suite;
 }
