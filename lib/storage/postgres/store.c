@@ -10,12 +10,17 @@
 static li_status store_open(void *self, const li_store_host *host, li_error *err)
 {
     lii_pg *q = self;
+    li_status status;
 
     if (q->store_host)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this store is already in use by another engine",
                         q->place);
-    q->store_host = host;
-    return LI_OK;
+    pthread_mutex_lock(&q->take.lock);
+    status = lii_pg_connect(q, &q->take, err); /* the first read could not return the reason for a failure */
+    pthread_mutex_unlock(&q->take.lock);
+    if (status == LI_OK)
+        q->store_host = host;
+    return status;
 }
 
 static li_status ask(lii_pg *q, const lii_pg_call *call, PGresult **result)

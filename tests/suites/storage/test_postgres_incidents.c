@@ -220,6 +220,19 @@ START_TEST(test_a_full_disk_is_reported_and_costs_no_lease)
 }
 END_TEST
 
+START_TEST(test_a_start_names_the_connection_limit)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    const li_part *part = li_part_postgres();
+
+    WAIT_UNTIL(ask_number("SELECT count(*) " SESSIONS) == 0);
+    run_sql("ALTER ROLE worker CONNECTION LIMIT 2");
+    OK(li_part_open(&part, 1, pg_uri(&server, uri_options), LI_Z, NULL, &options.queue, &options.store, &why));
+    ck_assert_int_eq(li_engine_new(&one.engine, &options, &why), LI_E_IO);
+    ck_assert_msg(strstr(why.text, "too many connections"), "%s", why.text);
+}
+END_TEST
+
 Suite *suite_postgres_incidents(void)
 {
     Suite *suite = suite_create("postgres_incidents");
@@ -240,6 +253,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_loop_test(tcase, test_a_row_whose_end_was_lost_runs_again, 0, 2);
     tcase_add_loop_test(tcase, test_only_a_superseded_handler_is_asked_to_stop, 0, sizeof gaps / sizeof gaps[0]);
     tcase_add_test(tcase, test_a_full_disk_is_reported_and_costs_no_lease);
+    tcase_add_test(tcase, test_a_start_names_the_connection_limit);
     suite_add_tcase(suite, tcase);
     return suite;
 }
