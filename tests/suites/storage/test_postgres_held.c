@@ -387,10 +387,11 @@ START_TEST(test_the_run_of_a_schedule_is_not_stored_before_its_event)
     spec.function = li_z("task:$LATEST");
     spec.options = li_z("{\"expression\":\"rate(1 minute)\",\"timezone\":\"UTC\"}"); /* its first run is now */
     OK(li_trigger_put(one.engine, &spec, NULL, &why));
-    RUN_UNTIL(&one, has_logged(&one, "cannot store the last run"));
+    RUN_UNTIL(&one, has_logged(&one, "a send has waited"));
     ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.setting WHERE tab = 'last-run'"), 0);
     end_with(session, "ROLLBACK");
     RUN_UNTIL(&one, one.runs > 0);
+    RUN_UNTIL(&one, ask_number("SELECT count(*) FROM lambdainvoke.setting WHERE tab = 'last-run'") == 1);
 }
 END_TEST
 
