@@ -33,7 +33,8 @@ class Worker(subprocess.Popen):
     def __init__(self, name: str, settings: dict[str, str], ledger: Timeline) -> None:
         sanitizers = {key: value for key, value in os.environ.items() if key.endswith("SAN_OPTIONS")}
         super().__init__([f"{os.environ['BUILD']}/tests/drill/worker"], env={"HOME": os.getcwd(), **sanitizers, **settings},
-                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace")
+                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
+                         start_new_session=True)      # an orphaned process group gets SIGHUP if a member is stopped
         self.name = name
         self.is_killed = False
         spawn(self._read, ledger)
