@@ -160,8 +160,8 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
     lii_json_member_u64(&w, "MaxNumberOfMessages", max);
     lii_json_member_u64(&w, "WaitTimeSeconds", WAIT_S);
-    if (s->override_ms)
-        lii_json_member_u64(&w, "VisibilityTimeout", s->override_ms / 1000);
+    if (s->longer_ms)
+        lii_json_member_u64(&w, "VisibilityTimeout", s->longer_ms / 1000);
     lii_json_key(&w, "AttributeNames"); /* old servers know only this one */
     lii_json_raw(&w, "[\"All\"]", 7);
     lii_json_key(&w, "MessageSystemAttributeNames");
@@ -171,7 +171,7 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     if (s->is_fifo)
         lii_json_member_string(&w, "ReceiveRequestAttemptId", x->attempt, LI_Z);
     lii_json_close(&w, '}');
-    x->hidden_ms = s->override_ms ? s->override_ms : s->visibility_ms;
+    x->hidden_ms = s->longer_ms ? s->longer_ms : s->visibility_ms;
     x->asked = max;
     s->n_asked += max;
     s->n_receives++;
@@ -537,11 +537,9 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
             ask_locked(s);
         } else if (s->is_known) {
             if (fetch->hold_ms > s->visibility_ms)
-                s->override_ms = fetch->hold_ms + LONGER_MS;
-            else if (s->consumer) /* it keeps extending a short timeout, so that messages return soon after a kill */
-                s->override_ms = fetch->hold_ms;
+                s->longer_ms = fetch->hold_ms + LONGER_MS;
             else
-                s->override_ms = 0;
+                s->longer_ms = 0;
             poll_locked(s, fetch->max, fetch->wanted);
         }
     }

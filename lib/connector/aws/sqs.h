@@ -92,7 +92,7 @@ typedef struct lii_sqs_source {
     lii_aws_health health;
     uint32_t failure;            /* of setup and receives, for lii_aws_tell */
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
-    uint64_t override_ms;        /* the one that receives ask for instead; 0: none (ESM-82) */
+    uint64_t longer_ms;          /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
     char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;
     lii_sqs_reception *first, **last; /* not all fetched */

@@ -198,15 +198,6 @@ START_TEST(test_full_responses_open_more_receives)
 }
 END_TEST
 
-START_TEST(test_a_consumer_does_not_use_the_long_visibility_timeout_of_its_queue)
-{
-    fake_always(&fake, "GetQueueAttributes", "{\"Attributes\":{\"VisibilityTimeout\":\"900\"}}");
-    ck_assert_int_eq(consume(uri, "orders"), LI_OK);
-    wait_for("ReceiveMessage", "", 1);
-    ck_assert_int_gt(fake_count(&fake, "ReceiveMessage", "\"VisibilityTimeout\":30,", NULL), 0);
-}
-END_TEST
-
 static void note_done(lii_aws_request *request)
 {
     atomic_store((atomic_int *)request->user, 1);
@@ -262,7 +253,6 @@ Suite *suite_aws_consumer(void)
     tcase_add_test(t, test_a_held_message_that_cannot_be_extended_is_reported);
     tcase_add_test(t, test_a_dead_letter_needs_a_confirmation_and_sheds_our_attributes_if_it_must);
     tcase_add_loop_test(t, test_full_responses_open_more_receives, 0, 2);
-    tcase_add_test(t, test_a_consumer_does_not_use_the_long_visibility_timeout_of_its_queue);
     tcase_add_test(t, test_connections_from_before_a_timeout_are_not_used_again);
     suite_add_tcase(suite, t);
     return suite;
