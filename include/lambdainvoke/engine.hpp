@@ -426,11 +426,12 @@ class engine
      * Call drain() first if the engine has no workers, or if its waiting events are in memory. */
     bool stop(std::chrono::milliseconds patience)
     {
-        const internal::lifetime::use in_use(life_.get());
+        internal::lifetime *const life = life_.get(); /* a handler may destroy this object meanwhile */
+        const internal::lifetime::use in_use(life);
         const li_status status = li_engine_stop(get(), internal::milliseconds(patience), nullptr, nullptr);
         if (status != LI_E_TIMEOUT)
             check(status);
-        life_->has_stop_timed_out = status == LI_E_TIMEOUT;
+        life->has_stop_timed_out = status == LI_E_TIMEOUT;
         return status == LI_OK;
     }
 
