@@ -3,6 +3,7 @@
 A script starts when work flows steadily. It marks the incident with `cell.incident()`, and then undoes it. cell.py watches the recovery."""
 from __future__ import annotations
 
+import itertools
 import signal
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -268,9 +269,11 @@ def fence(cell: Cell) -> None:
         cell.require("the second member to get a record", lambda: cell.ledger.texts("begin", who=twin.name))
         cell.wait(40)
         twin.kill()
-    readers = [entry.who for entry in cell.ledger.read() if entry.event == "begin"]
-    changes = sum(readers[i] != readers[i - 1] for i in range(1, len(readers)))
-    cell.check(3, changes <= 12, f"the two members took the topic from each other {changes} times in 40 s")
+    # Both members read until one learns that it is fenced, so the number of changes says nothing. The backoff shows as a time alone.
+    begins = [entry for entry in cell.ledger.read() if entry.event == "begin"]
+    turns = [list(entries) for _, entries in itertools.groupby(begins, lambda entry: entry.who)]
+    longest = max(turn[-1].time - turn[0].time for turn in turns[1:])
+    cell.check(3, longest >= 4, f"the two members fence each other in a tight loop: neither read alone for more than {longest:.1f} s")
 
 
 # ---- handlers fail
