@@ -103,7 +103,7 @@
     X(idle_tenants, "env.idle_tenants", 100, 0, 1000000,                                                                                  \
       "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")          \
     X(delivery_queued, "delivery.queued", 0, 0, 1,                                                                                        \
-      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too. With persistent storage and a real clock, records wait so for 25 attempts unless a delivery.* setting is given") \
+      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too; with persistent storage and a real clock, records wait so for 25 attempts unless a delivery.* setting is given") \
     X(poll_ahead, "poll.ahead", 0, 0, 1,                                                                                                  \
       "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock") \
     X(mapping_stall_ms, "mapping.stall_ms", 60000, 1, INT32_MAX,                                                                          \
