@@ -189,7 +189,8 @@ static int is_interrupted(const li_invocation *inv, uint64_t after_ms)
     return inv->answer_kind == LII_ANSWER_TIMEOUT || (lii_engine_is_durable(inv->engine) && after_ms != LII_RETRY_NEVER);
 }
 
-/* A handler that has lost its lease is asked to stop, so its failure must not spend an attempt. */
+/* A handler that has lost its lease is asked to stop, so its failure must not spend an attempt. If it has seen that request,
+ * even a success may be incomplete. */
 static int is_superseded(const li_invocation *inv)
 {
     const lii_sharing *sharing = &inv->engine->sharing;
@@ -201,15 +202,16 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
 {
     uint64_t end_ms = lii_ms_of_ns(inv->engine, inv->end_ns);
     uint64_t after_ms = atomic_load(&inv->retry_after_ms);
+    int was_stopped = atomic_load(&inv->is_cancelled) && is_superseded(inv);
 
     lii_lane_ran(inv->lane, inv->answer.duration_ns);
     if (inv->header.function_failures == LII_TURNS && inv->engine->turns)
         turn_done(inv, end_ms);
     else if (after_ms == LII_RETRY_SNOOZE && inv->answer_kind != LII_ANSWER_TIMEOUT)
         attempt_snoozed(inv, end_ms, atomic_load(&inv->snooze_ms));
-    else if (inv->answer.function_error == LI_FUNCTION_ERROR_NONE)
+    else if (inv->answer.function_error == LI_FUNCTION_ERROR_NONE && !was_stopped)
         attempt_succeeded(inv, end_ms);
-    else if (is_interrupted(inv, after_ms) || is_superseded(inv))
+    else if (was_stopped || is_interrupted(inv, after_ms) || is_superseded(inv))
         attempt_snoozed(inv, end_ms, 0);
     else
         attempt_failed(inv, end_ms, after_ms == LII_RETRY_SNOOZE ? LII_RETRY_BY_POLICY : after_ms);

@@ -195,6 +195,13 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
     return !lii_recursion_stops(lane->function, lii_tail_find(lease->tail, len, LI_TAIL_TRACE));
 }
 
+/* Whether the handler has snoozed its event, or was asked to stop. */
+static int may_run_again(const li_invocation *inv)
+{
+    return atomic_load_explicit(&inv->retry_after_ms, memory_order_relaxed) == LII_RETRY_SNOOZE ||
+           atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed);
+}
+
 /* 0: this one needs the general way from its start. */
 static int run_one(fast *f, const li_lease *lease)
 {
@@ -229,7 +236,7 @@ static int run_one(fast *f, const li_lease *lease)
     read_clock(f);
     inv->end_ns = f->now_ns;
     took_ns = inv->end_ns - inv->start_ns;
-    if (lii_invocation_is_plain(inv, verdict, took_ns) && atomic_load_explicit(&inv->retry_after_ms, memory_order_relaxed) != LII_RETRY_SNOOZE) {
+    if (lii_invocation_is_plain(inv, verdict, took_ns) && !may_run_again(inv)) {
         succeed(f, inv, took_ns);
     } else {
         detour(f, inv, verdict);

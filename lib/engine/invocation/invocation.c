@@ -200,15 +200,27 @@ int lii_is_cancelled(li_engine *engine, const li_id *id)
     return is_cancelled;
 }
 
+/* Returns 1 if the handler has lost its lease, and notes for lii_attempt_done that it was told. A durable handler is not told,
+ * because the result of a step that stopped early would be checkpointed. */
+static int stop_if_superseded(li_invocation *inv)
+{
+    const lii_sharing *sharing = &inv->engine->sharing;
+
+    if (!sharing->ops || !sharing->ops->is_superseded(sharing->self, inv->lease_token))
+        return 0;
+    if (inv->header.function_failures == LII_TURNS)
+        return 0;
+    atomic_store(&inv->is_cancelled, 1);
+    return 1;
+}
+
 /* It reads the requests of other processes itself, because every worker may be in a handler. */
 int32_t li_invocation_is_cancelled(const li_invocation *inv)
 {
     if (atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed))
         return 1;
     if (inv->lane && !lii_is_shut(inv->engine)) {
-        const lii_sharing *sharing = &inv->engine->sharing;
-
-        if (sharing->ops && sharing->ops->is_superseded(sharing->self, inv->lease_token))
+        if (stop_if_superseded((li_invocation *)(uintptr_t)inv))
             return 1;
         lii_catch_up(inv->engine);
         if (lii_is_cancelled(inv->engine, &inv->id))
