@@ -653,8 +653,8 @@ static void read_answers(lii_pg *q, const heartbeat *h, uint64_t asked_ms)
         lii_pg_count_beside(q);
 }
 
-/* If the questions get no results, the count stays due, and the poll is tried alone. During an outage there are no
- * questions, because a slow one would delay the recovery. */
+/* If the questions get no results, the count stays due, and the poll is tried alone. During an outage the only
+ * question is whether the tables can be read, because a slow one would delay the recovery. */
 static void beat_and_ask(lii_pg *q, int has_keeper)
 {
     uint64_t asked_ms = lii_pg_host_ms(q);
@@ -664,9 +664,11 @@ static void beat_and_ask(lii_pg *q, int has_keeper)
 
     if (has_questions)
         add_questions(q, &h, arrays);
+    else if (has_keeper)
+        lii_pg_call_init(&h.calls[h.n++], LII_PG_AWAIT_TABLES);
     if (give_sign(q, &h) == LI_OK)
         read_hosts(q, h.results[h.n + AT_HOSTS]);
-    if (h.n > 0) {
+    if (has_questions && h.n > 0) {
         read_answers(q, &h, asked_ms);
     } else if (has_keeper && q->keep.conn) {
         q->watching.look_ms = 0;

@@ -20,21 +20,26 @@ static lii_pg_link *borrow_link(lii_pg *q)
     return pthread_mutex_trylock(&q->starts.lock) == 0 ? &q->starts : NULL;
 }
 
-/* Returns 1 if the heartbeat was written. */
+/* Returns 1 if the heartbeat was written. A locked table fails it, because no event can start then, and the health check
+ * must say so. The lock timeout comes before the client's, which would close the connection. */
 static int send_pulse(lii_pg *q, lii_pg_link *link)
 {
+    enum { AT_TIMEOUT, AT_TABLES, AT_BEAT, N_CALLS };
     uint64_t usual_ms = link->answer_ms;
     int was_connected = link->conn != NULL;
-    PGresult *result;
-    lii_pg_call call;
+    PGresult *results[N_CALLS];
+    lii_pg_call calls[N_CALLS];
     lii_buf running;
     int is_written;
 
-    lii_pg_beat_call(q, &call, &running);
+    lii_pg_call_init(&calls[AT_TIMEOUT], LII_PG_LOCK_TIMEOUT);
+    lii_pg_add_number(&calls[AT_TIMEOUT], q->ttl_ms / LII_PG_BEATS / 2);
+    lii_pg_call_init(&calls[AT_TABLES], LII_PG_AWAIT_TABLES);
+    lii_pg_beat_call(q, &calls[AT_BEAT], &running);
     link->answer_ms = q->ttl_ms / 2;
-    is_written = lii_pg_ask(q, link, &call, 1, &result, NULL) == LI_OK && PQntuples(result) == 1;
+    is_written = lii_pg_ask(q, link, calls, N_CALLS, results, NULL) == LI_OK && PQntuples(results[AT_BEAT]) == 1;
     link->answer_ms = usual_ms;
-    PQclear(result);
+    lii_pg_clear(results, N_CALLS);
     lii_buf_fini(&running);
     if (!was_connected)
         lii_pg_disconnect(link);

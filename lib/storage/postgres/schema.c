@@ -238,6 +238,10 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_BEAT] =
         "UPDATE @.host SET beat = beat + 1, running = convert_from($2::bytea, 'UTF8')::json, is_leaving = $3::bigint <> 0 "
         "WHERE id = $1::bigint AND NOT is_gone RETURNING beat",
+    /* Waits while VACUUM FULL or ALTER TABLE keeps a table from being read. A SELECT would already wait when it is
+     * prepared, where no lock timeout applies. */
+    [LII_PG_AWAIT_TABLES] =
+        "DO 'BEGIN LOCK @.meta, @.setting, @.lane, @.idempotency, @.event, @.change IN ACCESS SHARE MODE; END'",
     [LII_PG_HOSTS] = "SELECT id::bigint, beat, is_gone::int::bigint FROM @.host ORDER BY id",
     [LII_PG_GONE] =
         "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",
