@@ -340,7 +340,7 @@ static const char *keep_text(lii_pg *q, li_slice why)
     return i < LII_PG_TOLD ? q->keeping.told[i] : NULL;
 }
 
-static void log_warning(lii_pg *q, li_slice why)
+void lii_pg_warn(lii_pg *q, li_slice why)
 {
     const char *text = keep_text(q, why);
 
@@ -348,25 +348,35 @@ static void log_warning(lii_pg *q, li_slice why)
         lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
 }
 
-/* Leaves the question that failed out of the next heartbeats, so that the others succeed. Warns once for each question.
- * Returns 0 if none has failed. */
-static int skip_failed_question(lii_pg *q, const heartbeat *h, const li_error *err)
+/* Leaves a question out of the next heartbeats, so that the others succeed. Warns once for each question. */
+static void skip_question(lii_pg *q, int sql, const li_error *err)
 {
     char text[400];
 
-    for (size_t i = 0; i < h->n; i++) {
-        int sql = h->calls[i].sql;
+    q->keeping.n_skips[sql] = SKIPS;
+    snprintf(text, sizeof text, "a periodic query failed, and will be retried: %.300s", err->text);
+    if (!q->keeping.has_warned[sql])
+        lii_pg_warn(q, lii_slice(text, LI_Z));
+    q->keeping.has_warned[sql] = 1;
+}
 
+/* Returns 0 if no question has an error as its result. */
+static int skip_failed_question(lii_pg *q, const heartbeat *h, const li_error *err)
+{
+    for (size_t i = 0; i < h->n; i++) {
         if (!h->results[i] || PQresultStatus(h->results[i]) != PGRES_FATAL_ERROR)
             continue;
-        q->keeping.n_skips[sql] = SKIPS;
-        snprintf(text, sizeof text, "a periodic query failed, and will be retried: %.300s", err->text);
-        if (!q->keeping.has_warned[sql])
-            log_warning(q, lii_slice(text, LI_Z));
-        q->keeping.has_warned[sql] = 1;
+        skip_question(q, h->calls[i].sql, err);
         return 1;
     }
     return 0;
+}
+
+/* After a timeout, no result shows which question was slow. These two read the events, and also run outside heartbeats. */
+static void skip_slow_questions(lii_pg *q, const li_error *err)
+{
+    skip_question(q, LII_PG_DUE_LANES, err);
+    q->keeping.n_skips[LII_PG_FEW_COUNTS] = SKIPS;
 }
 
 void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running)
@@ -405,6 +415,8 @@ static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
     /* the connection was closed while it was idle */
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
         status = try_heartbeat(q, h, err);
+    if (status == LI_E_UNKNOWN && lii_pg_has_pulse(q))
+        skip_slow_questions(q, err);
     if (status != LI_OK && (skip_failed_question(q, h, err) || lii_pg_has_pulse(q))) {
         h->n = 0;
         status = try_heartbeat(q, h, err);
@@ -562,7 +574,7 @@ static void read_health(lii_pg *q, const PGresult *result)
     atomic_store(&q->told.snapshot_s, lii_pg_number(result, 0, 1));
     if (lii_pg_number(result, 0, 1) >= OLD_SNAPSHOT_S && pid != q->keeping.holder) {
         q->keeping.holder = pid;
-        log_warning(q, lii_pg_bytes(result, 0, 3));
+        lii_pg_warn(q, lii_pg_bytes(result, 0, 3));
     }
 }
 

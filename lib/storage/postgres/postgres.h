@@ -650,6 +650,7 @@ void lii_pg_beat(lii_pg *q); /* what is due now; by the keeper, or by whom drive
 li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* names, and what is in them; asks with keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
 li_status lii_pg_check(void *self, li_error *err);
+void lii_pg_warn(lii_pg *q, li_slice why);                             /* logs a copy of the text; with keep.lock */
 void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running); /* the caller frees running after the call */
 
 /* ---- pulse.c; with keep.lock */
