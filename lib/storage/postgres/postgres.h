@@ -267,6 +267,13 @@ typedef struct lii_pg_watched {
     uint64_t seen_ms; /* when it was last listed as alive */
 } lii_pg_watched;
 
+/* The schedule of one query of reconcile.c. */
+typedef struct lii_pg_comparison {
+    uint64_t next_ms; /* monotonic: it does not run before */
+    int is_needed;
+    int n_failures; /* in a row */
+} lii_pg_comparison;
+
 /* Reserved concurrency of a function. */
 typedef struct lii_pg_credit {
     char name[72];
@@ -427,7 +434,6 @@ struct lii_pg {
         uint64_t n_used_lanes; /* lanes in which the last count found events */
         uint64_t forgot_ms;
         uint64_t n_beats;        /* the counter in our row, at the last heartbeat */
-        uint64_t reconcile_ms;   /* monotonic: leases are not compared before */
         int has_raised_oldest;   /* older releases are locked out */
         uint64_t last_lane;      /* the highest id that we know */
         uint64_t counted_lane;   /* and knew at the last count */
@@ -438,6 +444,8 @@ struct lii_pg {
         size_t n_told;
         uint8_t n_skips[LII_PG_N_SQL];    /* how many more times a heartbeat leaves out this failed question */
         uint8_t has_warned[LII_PG_N_SQL]; /* of its failure */
+        lii_pg_comparison superseded;
+        lii_pg_comparison stranded;
     } keeping;
     struct { /* watch.c: of the keeper's thread */
         lii_os_wakeup wakeup;
