@@ -452,6 +452,7 @@ struct lii_pg {
         atomic_int is_stopping;
         uint64_t look_ms;    /* monotonic: when it next asks for due events and changed settings */
         uint64_t looked_ms;  /* monotonic: when the last such poll ended */
+        uint64_t sweep_ms;   /* monotonic: lii_pg_wake_all leaves out empty lanes until then */
         uint64_t n_listened; /* keep.n_opened of the connection that listens */
     } watching;
     struct {                 /* of who holds lend.lock */

@@ -72,8 +72,22 @@ static void wake_lanes(lii_pg *q, const PGresult *due, int is_beat)
     }
 }
 
+static int seems_empty(lii_pg *q, uint32_t number)
+{
+    int is_empty;
+
+    pthread_mutex_lock(&q->lock);
+    is_empty = q->locked.lanes[number].events == 0;
+    pthread_mutex_unlock(&q->lock);
+    return is_empty;
+}
+
+/* Each woken lane costs a query, so those that seem empty are woken at a limited rate. */
 void lii_pg_wake_all(lii_pg *q)
 {
+    enum { MS_PER_LANE = 10 };
+    uint64_t now_ms = lii_pg_clock_ms();
+    int wakes_empty = now_ms >= q->watching.sweep_ms;
     size_t n_lanes;
 
     if (q->sharing)
@@ -84,7 +98,10 @@ void lii_pg_wake_all(lii_pg *q)
     n_lanes = q->locked.n_lanes;
     pthread_mutex_unlock(&q->lock);
     for (uint32_t number = 0; number < n_lanes; number++)
-        wake_lane(q, lii_pg_id_of_lane(q, number), 0);
+        if (wakes_empty || !seems_empty(q, number))
+            wake_lane(q, lii_pg_id_of_lane(q, number), 0);
+    if (wakes_empty)
+        q->watching.sweep_ms = now_ms + MS_PER_LANE * n_lanes;
 }
 
 static void report_settings(lii_pg *q, uint64_t revision, uint64_t stamp)
