@@ -28,11 +28,12 @@ static void await_beats(int64_t n)
         usleep(50000);
 }
 
-START_TEST(test_a_slow_poll_stops_neither_heartbeats_nor_jobs)
+/* Starts a worker whose polls wait until the returned connection is closed. */
+static PGconn *block_polls(int way)
 {
     PGconn *blocker = PQconnectdb(pg_uri(&server, ""));
 
-    open_worker(&one, WORKERS);
+    open_worker(&one, way);
     send_after(&one, HOUR_MS);
     PQclear(PQexec(blocker, "SELECT pg_advisory_lock(7)"));
     run_sql("CREATE FUNCTION lambdainvoke.delay() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN "
@@ -40,6 +41,13 @@ START_TEST(test_a_slow_poll_stops_neither_heartbeats_nor_jobs)
             "RETURN true; END $$; CREATE POLICY delay ON lambdainvoke.event USING (lambdainvoke.delay()); "
             "ALTER TABLE lambdainvoke.event ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
     WAIT_UNTIL(ask_number("SELECT count(*) " SESSIONS " AND wait_event = 'advisory'") > 0);
+    return blocker;
+}
+
+START_TEST(test_a_slow_poll_stops_neither_heartbeats_nor_jobs)
+{
+    PGconn *blocker = block_polls(WORKERS);
+
     run_sql("ALTER ROLE worker CONNECTION LIMIT 0");
     await_beats(2);
     run_sql("ALTER ROLE worker CONNECTION LIMIT -1");
@@ -50,6 +58,44 @@ START_TEST(test_a_slow_poll_stops_neither_heartbeats_nor_jobs)
     run_sql("SELECT lambdainvoke.submit('task', '{}')");
     WAIT_UNTIL(one.runs == 2);
     PQfinish(blocker);
+}
+END_TEST
+
+/* A query that has timed out goes on in the server, where it could deadlock with the next test's DROP SCHEMA. */
+static void unblock(PGconn *blocker)
+{
+    PQfinish(blocker);
+    WAIT_UNTIL(ask_number("SELECT count(*) " SESSIONS " AND state = 'active'") == 0);
+}
+
+/* An engine that is not stepped polls only in its heartbeats. The long TTL lets pulses succeed on a busy machine. */
+START_TEST(test_a_poll_that_times_out_is_logged_and_left_out)
+{
+    PGconn *blocker;
+
+    uri_options = "&user=worker&ttl=15000";
+    blocker = block_polls(LOOP);
+    await_beats(2);
+    WAIT_UNTIL(has_logged(&one, "a periodic query failed"));
+    await_beats(2);
+    ck_assert_int_eq(ask_number("SELECT count(*) " SESSIONS " AND wait_event = 'advisory'"), 1);
+    unblock(blocker);
+}
+END_TEST
+
+START_TEST(test_a_locked_table_fails_the_check_until_it_is_unlocked)
+{
+    PGconn *blocker = PQconnectdb(pg_uri(&server, ""));
+
+    open_worker(&one, LOOP);
+    PQclear(PQexec(blocker, "BEGIN; LOCK lambdainvoke.event"));
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) != LI_OK);
+    WAIT_UNTIL(has_logged(&one, "no event starts until"));
+    sleep(1);
+    ck_assert(!has_logged(&one, "the database works again"));
+    ck_assert_int_eq(li_engine_check(one.engine, NULL), LI_E_IO);
+    unblock(blocker);
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) == LI_OK);
 }
 END_TEST
 
@@ -126,6 +172,7 @@ START_TEST(test_tables_without_rows_are_refused_with_the_remedy)
 END_TEST
 
 static atomic_int n_stopped;
+static int32_t stopped_verdict = LI_FAILED;
 
 static int32_t run_until_stopped(li_invocation *invocation, void *environment, void *user)
 {
@@ -135,15 +182,14 @@ static int32_t run_until_stopped(li_invocation *invocation, void *environment, v
     while (one.is_held) {
         if (li_invocation_is_cancelled(invocation)) {
             n_stopped++;
-            return LI_FAILED;
+            return stopped_verdict;
         }
         usleep(5000);
     }
     return LI_DONE;
 }
 
-/* The job has one attempt, and occupies the only worker. */
-static void start_long_job(void)
+static void start_only_worker(void)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
 
@@ -152,9 +198,15 @@ static void start_long_job(void)
     spec.handler = run_until_stopped;
     spec.timeout_ms = 600000;
     OK(li_function_register(one.engine, &spec, NULL, &why));
+    OK(li_engine_start(one.engine, 1, &why));
+}
+
+/* The job has one attempt, and occupies the only worker. */
+static void start_long_job(void)
+{
+    start_only_worker();
     set_retries(&one, 0);
     one.is_held = 1;
-    OK(li_engine_start(one.engine, 1, &why));
     send_after(&one, 0);
     WAIT_UNTIL(one.runs == 1);
 }
@@ -196,6 +248,41 @@ START_TEST(test_only_a_superseded_handler_is_asked_to_stop)
     await_beats(3);
     ck_assert_int_eq(n_stopped, gaps[_i].n_stopped);
     ck_assert_int_eq(one.runs, gaps[_i].n_runs);
+}
+END_TEST
+
+/* The fast path needs a warm execution environment, and a function without an event invoke config. */
+START_TEST(test_a_superseded_handler_that_returns_done_does_not_end_its_job)
+{
+    int is_fast = _i;
+
+    stopped_verdict = LI_DONE;
+    start_only_worker();
+    if (!is_fast)
+        set_retries(&one, 0);
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1 && ask_number("SELECT count(*) FROM lambdainvoke.event") == 0);
+    one.is_held = 1;
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 2);
+    /* Without this, the worker could take the row again before its deletion is committed. */
+    run_sql("UPDATE lambdainvoke.event SET due = due + 3600000");
+    run_sql("UPDATE lambdainvoke.host SET is_gone = true");
+    WAIT_UNTIL(one.runs == 3);
+    ck_assert_int_eq(n_stopped, 1);
+}
+END_TEST
+
+START_TEST(test_a_failed_search_for_stranded_rows_is_logged_and_handlers_still_stop)
+{
+    start_long_job();
+    run_sql(
+        "CREATE FUNCTION lambdainvoke.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN "
+        "IF current_query() LIKE '%(key, lease) NOT IN%' THEN RAISE 'planned failure'; END IF; RETURN NULL; END $$; "
+        "CREATE TRIGGER fail BEFORE UPDATE ON lambdainvoke.event EXECUTE FUNCTION lambdainvoke.fail()");
+    run_sql("UPDATE lambdainvoke.host SET is_gone = true");
+    WAIT_UNTIL(n_stopped == 1);
+    WAIT_UNTIL(has_logged(&one, "planned failure"));
 }
 END_TEST
 
@@ -246,12 +333,16 @@ Suite *suite_postgres_incidents(void)
     tcase_add_checked_fixture(tcase, set_up_role, free_processes);
     tcase_set_timeout(tcase, 90);
     tcase_add_test(tcase, test_a_slow_poll_stops_neither_heartbeats_nor_jobs);
+    tcase_add_test(tcase, test_a_poll_that_times_out_is_logged_and_left_out);
+    tcase_add_test(tcase, test_a_locked_table_fails_the_check_until_it_is_unlocked);
     tcase_add_test(tcase, test_the_log_names_the_cause_of_an_outage);
     tcase_add_test(tcase, test_a_send_is_retried_in_each_outage);
     tcase_add_test(tcase, test_a_limit_without_a_connection_is_reported);
     tcase_add_test(tcase, test_tables_without_rows_are_refused_with_the_remedy);
     tcase_add_loop_test(tcase, test_a_row_whose_end_was_lost_runs_again, 0, 2);
     tcase_add_loop_test(tcase, test_only_a_superseded_handler_is_asked_to_stop, 0, sizeof gaps / sizeof gaps[0]);
+    tcase_add_loop_test(tcase, test_a_superseded_handler_that_returns_done_does_not_end_its_job, 0, 2);
+    tcase_add_test(tcase, test_a_failed_search_for_stranded_rows_is_logged_and_handlers_still_stop);
     tcase_add_test(tcase, test_a_full_disk_is_reported_and_costs_no_lease);
     tcase_add_test(tcase, test_a_start_names_the_connection_limit);
     suite_add_tcase(suite, tcase);
