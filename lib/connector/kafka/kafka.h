@@ -143,9 +143,9 @@ typedef struct lii_kafka {
     lii_kafka_login *login;                /* NULL: conf has it */
     uint32_t version;                      /* of the fetched values that the client was created with */
     uint32_t n_refetches;
-    uint32_t n_fatal;                  /* recent fatal errors of librdkafka */
-    uint64_t rejoin_ms;                /* after one, no client is created before this time */
     uint64_t refetch_ms;               /* when they are fetched again; 0: nothing fails */
+    uint64_t rejoin_ms;                /* after a fatal error, no client is created before this time */
+    uint32_t n_fatal;                  /* recent fatal errors of librdkafka */
     int32_t is_fetching, is_unfetched; /* a lookup is in progress; the last one has failed */
     int32_t is_renewing;               /* the client is to be replaced */
     lii_kafka_topics *topics;          /* NULL: the source needs no producer */
