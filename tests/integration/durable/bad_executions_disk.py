@@ -12,7 +12,7 @@ import urllib.parse
 import uuid
 
 from durable.executions import CALLBACKS, WRONG, Execution, create, refused, zipped
-from harness import reserve_port
+from harness import reserve_port, wait_until
 from serve import BUILD, serve, skip
 from durable.turns import Turns
 
@@ -69,8 +69,10 @@ def a_full_disk(folder):
         no_room(host.call("POST", one.path + "/stop", json.dumps({"ErrorMessage": LARGE})), "a stop")
         assert json.loads(host.call("GET", one.path)[2])["Status"] == "RUNNING"
         turns.end(one.turn, Status="SUCCEEDED", Result=LARGE)
-        one.begin()                                      # its end could not be written: the function runs again, from what is known
+        # Its end could not be written, and it does not run again until there is room.
+        wait_until("the event to wait", lambda: b"\nlambdainvoke_events_pending 1\n" in host.call("GET", "/_lambdainvoke/metrics")[2])
         os.unlink(os.path.join(folder, "ballast"))
+        one.begin()
         assert one.token != token
         one.go_on(step("later", LARGE))
         assert host.call("POST", callback, "yes")[0] == 200
