@@ -13,7 +13,7 @@
 using namespace std::chrono_literals;
 namespace li = lambdainvoke;
 
-static std::atomic<int> n_records;
+static std::atomic<int> n_records, n_notices;
 static std::atomic<bool> is_hanging;
 
 template <typename Condition> static void wait_until(Condition holds)
@@ -44,6 +44,7 @@ static void print_event(std::string_view event, li::context &context)
     const char *kind = event.find("aws:s3") != event.npos ? "upload" : "notification";
 
     std::printf("%s by %s\n", kind, context.env("CARRIER").value_or("nobody").c_str());
+    n_notices++;
 }
 
 static void first_attempt(std::string_view body)
@@ -97,7 +98,7 @@ static void read(li::engine &jobs)
     jobs.upload("inbox", "cat.jpg");
     jobs.upload("archive", "dog.jpg");
     jobs.topic("news").publish("hello");
-    wait_until([] { return n_records >= 2; });
+    wait_until([] { return n_records >= 2 && n_notices >= 3; }); // those three calls return before their events are stored
     wait_for_jobs(jobs, "job");
     wait_for_jobs(jobs, "notice");
 }
