@@ -320,7 +320,7 @@ li_status lii_trigger_allowed_by_policy(const li_trigger *t);
 /* The same, and also LI_E_DENIED if the trigger's template lacks the permission and enforces that. */
 li_status lii_trigger_allowed(const li_trigger *t);
 /* One trigger that is due by the clock; takes over a reference to it. */
-/* lii_occasion describes last_ms. With done, an event that the queue refuses for now is not retried, and done gets the refusal.
+/* lii_occasion describes last_ms. With done, a transient refusal by the queue goes to done, and is not retried.
  * Errors: LI_E_NOMEM, and done is not called. */
 li_status lii_fire(li_trigger *trigger, uint64_t time_ms, uint64_t last_ms, li_trigger_answered done, void *user);
 void lii_deliveries_free(lii_triggers *triggers);    /* those that wait */

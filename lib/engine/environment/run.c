@@ -382,7 +382,7 @@ static LII_COLD void rest(li_invocation *inv)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* Makes room for one more resting object. Returns the one that has left, or NULL if there is none to use again. */
+/* Removes the oldest object from a full quarantine. Returns it if it can be used again, and otherwise NULL. */
 static LII_COLD li_invocation *take_rested(li_engine *engine)
 {
     li_invocation *out = NULL, *fresh = NULL;
