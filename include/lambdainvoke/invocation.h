@@ -30,7 +30,8 @@ LI_API const char *li_invocation_get_tenant(const li_invocation *invocation);   
 LI_API const char *li_invocation_get_initialization_type(const li_invocation *invocation);
 LI_API uint64_t li_invocation_get_deadline_ms(const li_invocation *invocation);   /* Unix milliseconds */
 LI_API uint64_t li_invocation_remaining_ms(const li_invocation *invocation);      /* 0 when passed */
-/* Returns 1 if the deadline has passed, the caller has gone, or li_job_cancel has cancelled the event. */
+/* Returns 1 if the deadline has passed, the caller has gone, or li_job_cancel has cancelled the event. It also returns 1 if
+ * this process has lost the event's lease in a shared queue, so that the event runs again elsewhere or later. */
 LI_API int32_t li_invocation_is_cancelled(const li_invocation *invocation);
 
 /* Receives an environment variable. The strings are valid during the call. is_default is 1 for a variable such as TZ, which the function's
