@@ -189,6 +189,7 @@ void lii_rabbit_connect(lii_rabbit *r, int is_probe)
 {
     r->is_probe = is_probe;
     r->may_be_stream = 1;
+    r->is_stream_reported = 0;
     lii_owed_clear(&r->owed);
     r->connection = amqp_new_connection();
     r->broker.generation++;
@@ -396,14 +397,18 @@ static int has_stream_offset(const amqp_basic_properties_t *p)
     return 0;
 }
 
-/* AMQP does not tell the type of a queue, but a stream adds a header to each message. */
-static void detect_stream(lii_rabbit *r, const amqp_basic_properties_t *properties)
+/* AMQP does not tell the type of a queue. A stream adds a header to each message, but a copy in an ordinary queue keeps
+ * that header, so the warning waits for the consumer count of depth.c. */
+static void report_stream(lii_rabbit *r)
 {
-    r->may_be_stream = r->may_be_stream && has_stream_offset(properties);
-    if (r->may_be_stream && r->last_tag == 0)
-        lii_broker_report(
-            &r->broker, LI_SOURCE_WARNING,
-            "the queue is a stream, whose position is not stored, so a restart or a reconnection skips messages; use a quorum queue");
+    int has_evidence = r->last_tag > 0 && (r->depth.n >= 0 || r->depth.is_refused);
+
+    if (!r->may_be_stream || !has_evidence || r->is_stream_reported)
+        return;
+    r->is_stream_reported = 1;
+    lii_broker_report(
+        &r->broker, LI_SOURCE_WARNING,
+        "the queue is a stream, whose position is not stored, so a restart or a reconnection skips messages; use a quorum queue");
 }
 
 /* This function and the next two return a status of librabbitmq. */
@@ -432,7 +437,7 @@ static int take_content(lii_rabbit *r, const amqp_frame_t *f)
 
     if (f->frame_type == AMQP_FRAME_HEADER) {
         m->body_size = f->payload.properties.body_size;
-        detect_stream(r, f->payload.properties.decoded);
+        r->may_be_stream = r->may_be_stream && has_stream_offset(f->payload.properties.decoded);
         lii_rabbit_write(m, f->payload.properties.decoded, m->is_again);
         lii_buf_add(&m->envelope, f->payload.properties.raw.bytes, f->payload.properties.raw.len);
     } else if (f->frame_type == AMQP_FRAME_BODY) {
@@ -489,6 +494,7 @@ void lii_rabbit_read(lii_rabbit *r)
         lii_rabbit_check(r, status);
         amqp_maybe_release_buffers(r->connection);
     }
+    report_stream(r);
     check_silence(r);
 }
 

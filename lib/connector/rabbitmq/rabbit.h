@@ -46,12 +46,13 @@ typedef struct lii_rabbit {
     lii_broker broker; /* first */
     amqp_connection_state_t connection;
     uint32_t prefetch;
-    int32_t may_be_stream; /* every message of this connection has had a stream offset, or none has arrived yet */
-    lii_owed owed;         /* any frame, while a request of depth.c is in flight */
-    int32_t needs_probe;   /* the broker has not been reached since a connection failed */
-    int32_t is_probe;      /* this connection only logs in, for the health check */
-    int32_t status;        /* what the thread has come to: a li_status */
-    const char *reason;    /* a StateTransitionReason; NULL: none */
+    int32_t may_be_stream; /* neither a message nor the consumer count has shown an ordinary queue */
+    int32_t is_stream_reported;
+    lii_owed owed;       /* any frame, while a request of depth.c is in flight */
+    int32_t needs_probe; /* the broker has not been reached since a connection failed */
+    int32_t is_probe;    /* this connection only logs in, for the health check */
+    int32_t status;      /* what the thread has come to: a li_status */
+    const char *reason;  /* a StateTransitionReason; NULL: none */
     char why[200];
     int32_t has_logged_in;
     pthread_t thread;

@@ -911,13 +911,18 @@ static size_t write_stream_offset(char *out, size_t size, int index)
     return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
 }
 
-START_TEST(test_a_stream_keeps_its_subscription_and_gets_a_warning)
+/* The cases are an ordinary queue, a stream, and a stream that refuses queue.declare. */
+START_TEST(test_only_a_stream_keeps_its_subscription_and_gets_a_warning)
 {
     enum { PREFETCH = 6 };
+    int is_stream = _i > 0;
+    const lii_rabbit *r;
 
     rabbit_start(&alone.rabbit, PREFETCH);
     pthread_mutex_lock(&alone.rabbit.lock);
     alone.rabbit.write_properties = write_stream_offset;
+    alone.rabbit.is_stream = is_stream;
+    alone.rabbit.refuses_depth = _i == 2;
     pthread_mutex_unlock(&alone.rabbit.lock);
     heard_new(&alone.h);
     alone.h.host.is_consumer = 1;
@@ -927,9 +932,15 @@ START_TEST(test_a_stream_keeps_its_subscription_and_gets_a_warning)
         fetch_one(&alone.fetch, alone.items);
         alone.source->ops->release(alone.source->self, &alone.fetch);
     }
+    r = alone.source->self;
+    WAIT_WHILE(r->depth.n < 0 && !r->depth.is_refused) {
+        poll(NULL, 0, 1);
+        ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
+    }
+    ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
     close_alone();
-    ck_assert_int_eq(alone.rabbit.n_subscriptions, 1);
-    check_contains(alone.h.text, "a stream, whose position is not stored");
+    ck_assert_int_eq(alone.rabbit.n_subscriptions == 1, is_stream);
+    ck_assert_int_eq(strstr(alone.h.text, "a stream, whose position is not stored") != NULL, is_stream);
 }
 END_TEST
 
@@ -1055,7 +1066,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages);
     tcase_add_loop_test(t, test_a_silent_broker_and_its_return_are_noticed_without_a_fetch, 0, 2);
     tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
-    tcase_add_test(t, test_a_stream_keeps_its_subscription_and_gets_a_warning);
+    tcase_add_loop_test(t, test_only_a_stream_keeps_its_subscription_and_gets_a_warning, 0, 3);
     suite_add_tcase(s, t);
     return s;
 }
