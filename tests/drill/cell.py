@@ -168,5 +168,7 @@ class Cell:
         self.wait(1)
         self.until(self.is_drained, judge.LATENCY_S)
         self.ledger.write("done")
-        expected = dataclasses.replace(expected, backoff_s=backoff_s, culprit=self.subject.culprit, has_schedule="jobs" in self.subject.traits)
+        cause = self.subject.causes.get(self._incident.name, expected.cause)
+        expected = dataclasses.replace(expected, cause=cause, culprit=self.subject.culprit, backoff_s=backoff_s,
+                                       has_schedule="jobs" in self.subject.traits)
         return judge.violations(self.ledger.read(), expected)

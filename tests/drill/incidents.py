@@ -9,7 +9,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from cell import INCIDENT_S, Cell
-from database import Database
 from judge import ALARM_S, LATENCY_S, RECOVERY_S, Expected
 from subjects import PLAIN_STREAM
 
@@ -18,10 +17,11 @@ Script = Callable[[Cell], None]
 # Why an incident makes no sense for a subject that lacks a trait.
 LACKS = {
     "network":     "a local file has no connection and no login",
-    "hosts":       "its address is no list of hosts that the connector tries in order",
+    "hosts":       "a file or a service of AWS has only one address",
     "partitions":  "it has no partitions",
     "replica":     "neither an open file nor a service of AWS goes back to an older state",
-    "writes":      "the engine stores nothing in it",
+    "writes":      "the engine adds no data to it: it reads, and at most acknowledges",
+    "read-only":   "a service of AWS has no read-only mode, and login-refused covers its refusals",
     "jobs":        "it is no storage of jobs",
     "leases":      "only PostgreSQL has heartbeats and leases between processes",
     "work":        "a destination runs no handler",
@@ -32,14 +32,6 @@ LACKS = {
     "consumer":    "only a consumer runs single records on all workers",
     "kafka":       "only Kafka has instance IDs",
     "rabbitmq":    "only RabbitMQ has this type of queue",
-}
-# These cells make sense, but the drill cannot cause their incidents. The names are patterns.
-NOT_BUILT = {
-    "sqlite/slow sqlite/silent": "it needs a file system that can be delayed",
-    "kafka*/older-state rabbitmq*/older-state activemq/older-state mongodb/older-state": "it needs a broker of its own, and a copy of its data",
-    "kafka*/full rabbitmq*/full activemq/full kafka*/read-only rabbitmq*/read-only activemq/read-only": "it needs a broker of its own",
-    "mongodb/login-refused mongodb/node-lost": "the test server has no users, and only one member",
-    "kafka*/node-lost": "it needs a cluster; `make check-brokers KIND=kafka-cluster` kills a node, but samples no health",
 }
 
 SILENCE = "time.?out|timed out|respon|answer|silen|heartbeat|reach|no success"
@@ -52,6 +44,7 @@ HANDLER_FAILS = "planned by the drill|fail"
 
 @dataclass
 class Incident:
+    name: str
     script: Script
     needs: list[str]
     expected: Expected
@@ -65,7 +58,7 @@ INCIDENTS: dict[str, Incident] = {}
 def row(name: str, needs: str = "", stream: tuple[str, ...] = (), settings: dict[str, str] | None = None, **expected) -> Callable[[Script], Script]:
     """The other keyword arguments are those of judge.Expected."""
     def add(script: Script) -> Script:
-        INCIDENTS[name] = Incident(script, needs.split(), Expected(**expected), stream, settings or {})
+        INCIDENTS[name] = Incident(name, script, needs.split(), Expected(**expected), stream, settings or {})
         return script
     return add
 
@@ -99,9 +92,9 @@ def refuse_briefly(cell: Cell) -> None:
     refuse_connections(cell, lambda _: cell.wait(10))
 
 
-@row("silent", "network", cause=SILENCE, may_repeat=True)
+@row("silent", cause=SILENCE, may_repeat=True)
 def go_silent(cell: Cell) -> None:
-    switch(cell, cell.subject.proxy.set_silent)
+    switch(cell, cell.subject.set_silent)
 
 
 @row("silent-while-busy", "source", settings={"WORKERS": "1", "TIMEOUT_S": "150"}, stream=("short",), cause=SILENCE, may_repeat=True)
@@ -110,16 +103,15 @@ def go_silent_while_busy(cell: Cell) -> None:
         go_silent(cell)
 
 
-@row("node-lost", "hosts", settings={"HAS_SECOND_HOST": "1"}, may_repeat=True)
+@row("node-lost", "hosts", settings={"HAS_SECOND_HOST": "1", "MOCKS_KAFKA": "1"}, may_repeat=True)
 def lose_node(cell: Cell) -> None:
     """The first host never returns. The incident counts as over when it must have been noticed."""
     with cell.incident():
-        cell.subject.proxy.refuse()
-        cell.subject.proxy.set_silent(True)
+        cell.subject.lose_node()
         cell.wait(ALARM_S)
 
 
-@row("partition-lost", "partitions", settings={"LOSES_PARTITION": "1"}, cause="partition|leader|shard", may_repeat=True)
+@row("partition-lost", "partitions", settings={"MOCKS_KAFKA": "1"}, cause="partition|leader|shard", may_repeat=True)
 def lose_partition(cell: Cell) -> None:
     switch(cell, cell.subject.lose_partition)
 
@@ -129,25 +121,23 @@ def refuse_logins(cell: Cell) -> None:
     switch(cell, cell.subject.refuse_logins)
 
 
-@row("slow", "network", may_repeat=True)
+@row("slow", may_repeat=True)
 def respond_slowly(cell: Cell) -> None:
-    """Each response takes three seconds. Either some work finishes, or the health check fails."""
-    with cell.incident():
-        cell.subject.proxy.delay_s = 3
+    """Each response or sync takes three seconds. Either some work finishes, or the health check fails."""
+    with cell.subject.slowed(cell), cell.incident():
         cell.wait(INCIDENT_S - ALARM_S)
         signs = ("dead" if "destination" in cell.subject.traits else "end", "unhealthy")
         before = cell.ledger.texts(*signs)
         cell.wait(ALARM_S)
         cell.check(2, cell.ledger.texts(*signs) != before, f"nothing finished for {ALARM_S} s, and the health check passed")
-    cell.subject.proxy.delay_s = 0
 
 
-@row("full", "writes", settings={"HAS_SMALL_DISK": "1"}, cause=NO_SPACE, may_repeat=True)
+@row("full", "writes", settings={"HAS_SMALL_DISK": "1", "MOCKS_KAFKA": "1"}, cause=NO_SPACE, may_repeat=True)
 def fill_up(cell: Cell) -> None:
-    switch(cell, cell.subject.set_full)
+    switch(cell, lambda is_on: cell.subject.set_full(cell, is_on))
 
 
-@row("read-only", "jobs", cause=NO_WRITE, may_repeat=True)
+@row("read-only", "writes read-only", settings={"HAS_OWN_USER": "1", "MOCKS_KAFKA": "1"}, cause=NO_WRITE, may_repeat=True)
 @row("read-only-steps", "jobs", stream=("step", "short"), cause=NO_WRITE, may_repeat=True)
 def refuse_writes(cell: Cell) -> None:
     def is_reported() -> bool:
@@ -156,7 +146,8 @@ def refuse_writes(cell: Cell) -> None:
     with cell.incident():
         cell.subject.set_read_only(cell, True)
         cell.wait(LATENCY_S)
-        cell.check(2, is_reported(), f"li_engine_check still passed after {LATENCY_S} s of failed writes")
+        if "jobs" in cell.subject.traits:
+            cell.check(2, is_reported(), f"li_engine_check still passed after {LATENCY_S} s of failed writes")
         cell.wait(INCIDENT_S - LATENCY_S)
     cell.subject.set_read_only(cell, False)
 
@@ -177,28 +168,9 @@ def refuse_uploads(cell: Cell) -> None:
     switch(cell, lambda is_on: cell.worker.tell(f"set limits.queued_bytes {1 if is_on else 1 << 30}"), 15)
 
 
-@row("older-state", "replica", may_repeat=True)
-def fail_over(cell: Cell) -> None:
-    """The standby has a job's lease, but not its end."""
-    primary = cell.subject.database
-    standby = Database(primary.folder, primary.programs, primary.user, "standby")
-    standby.run("pg_basebackup", "-R", "-c", "fast", "-N", "-D", standby.data, "-d", primary.uri())
-    cell.stack.callback(standby.stop)
-    standby.start(*cell.subject.OPTIONS)
-    with cell.incident():
-        with cell.holding(1, "mailbox") as (job,):
-            replicated = set(cell.ledger.texts("accepted"))
-            position = primary.ask("SELECT pg_current_wal_insert_lsn()")
-            cell.require("the standby to catch up", lambda: standby.ask(f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t")
-            standby.ask("SELECT pg_promote()")
-        cell.wait(4)
-        primary.stop(signal.SIGQUIT)
-        for item in set(cell.ledger.texts("sent")) - replicated:
-            cell.ledger.write("forgotten", item)
-    cell.subject.proxy.target = standby.port
-    cell.wait(RECOVERY_S)
-    successor = cell.send("keyed", "mailbox")
-    cell.check(3, cell.until(lambda: successor in cell.ledger.texts("end"), LATENCY_S), f"{job} has finished, but its unique key stays taken")
+@row("older-state", "replica", settings={"HAS_BACKUP": "1", "TIMEOUT_S": "300"}, may_repeat=True)
+def return_to_older_state(cell: Cell) -> None:
+    cell.subject.return_to_older_state(cell)
 
 
 @row("slow-poll", "leases", is_quiet=True, keeps_pace=True)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-import shlex
 import shutil
 import signal
 import subprocess
@@ -23,9 +22,9 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "integration"))
 from cell import Cell
-from incidents import INCIDENTS, LACKS, NOT_BUILT
+from incidents import INCIDENTS, LACKS
 from sources import SOURCES
-from subjects import DESTINATIONS, STORAGES, Postgres
+from subjects import DESTINATIONS, STORAGES, Postgres, start_server
 
 SUBJECTS = {**STORAGES, **DESTINATIONS, **SOURCES}
 TABLE = [f"{subject}/{incident}" for incident in INCIDENTS for subject in SUBJECTS]
@@ -36,9 +35,6 @@ start_lock = threading.Lock()
 
 def why_left_out(cell: str) -> str | None:
     subject, incident = cell.split("/")
-    for patterns, reason in NOT_BUILT.items():
-        if any(fnmatch(cell, pattern) for pattern in patterns.split()):
-            return f"not built: {reason}"
     for trait in INCIDENTS[incident].needs:
         if trait not in SUBJECTS[subject].traits:
             return f"left out: {LACKS[trait]}"
@@ -70,14 +66,6 @@ def enter_namespaces() -> None:
     os.environ["LI_IN_DRILL"] = "1"
     os.execvp("unshare", ["unshare", "--map-user=65534", "--map-group=65534", "--keep-caps", "--net", "--mount",
                           "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, "-B", *sys.argv])
-
-
-def start_server(kind: str, folder: Path, stack: contextlib.ExitStack) -> None:
-    """Cells find the server through their environment variables."""
-    script = HERE.parent / "brokers" / f"{kind}.sh"
-    stack.callback(subprocess.run, ["sh", script, "kill", folder], check=False)
-    subprocess.run(["sh", script, "start", folder], check=True)
-    os.environ.update(word.split("=", 1) for word in shlex.split((folder / "env").read_text()))
 
 
 def be_cell(name: str) -> None:

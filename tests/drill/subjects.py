@@ -7,6 +7,8 @@ import json
 import os
 import re
 import resource
+import shlex
+import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -15,11 +17,23 @@ from pathlib import Path
 from aws_mock import AwsMock, arn
 from cell import Cell
 from database import Database, database
+from judge import LATENCY_S, RECOVERY_S
 from mock_aws_services import Stream
 from proxy import HOST, Proxy
 
 # An ordered mapping runs one batch at a time. With more long items, it could not catch up within a minute.
 PLAIN_STREAM = ("long", *["short"] * 40)
+
+
+def control_server(kind: str, verb: str, folder: Path, check: bool = True) -> None:
+    subprocess.run(["sh", Path(__file__).parent.parent / "brokers" / f"{kind}.sh", verb, folder], check=check)
+
+
+def start_server(kind: str, folder: Path, stack: contextlib.ExitStack) -> None:
+    """Cells find the server through their environment variables."""
+    stack.callback(control_server, kind, "kill", folder, check=False)
+    control_server(kind, "start", folder)
+    os.environ.update(word.split("=", 1) for word in shlex.split((folder / "env").read_text()))
 
 
 class Subject:
@@ -28,6 +42,7 @@ class Subject:
     traits: set[str] = set()
     server = ""         # the script in tests/brokers whose server its cells share
     culprit = ""        # see judge.Expected
+    causes: dict[str, str] = {}      # replaces the cause of an incident that the client sees as another error
     backoff_s = 0
     stream = PLAIN_STREAM      # the kinds of items, which worker.c describes
     settings: dict[str, str] = {}
@@ -58,6 +73,19 @@ class Subject:
         if is_on:
             self.proxy.disconnect()
 
+    def set_silent(self, is_on: bool) -> None:
+        self.proxy.set_silent(is_on)
+
+    def lose_node(self) -> None:
+        self.proxy.refuse()
+        self.proxy.set_silent(True)
+
+    @contextlib.contextmanager
+    def slowed(self, cell: Cell) -> Iterator[None]:
+        self.proxy.delay_s = 3
+        yield
+        self.proxy.delay_s = 0
+
 
 class JobQueue(Subject):
     culprit = "queue|store|database|disk"
@@ -66,7 +94,7 @@ class JobQueue(Subject):
 
 
 class Sqlite(JobQueue):
-    traits = {"jobs", "work", "writes"}
+    traits = {"jobs", "work", "writes", "read-only"}
 
     def open(self, cell: Cell) -> dict[str, str]:
         os.mkdir("data")
@@ -75,7 +103,7 @@ class Sqlite(JobQueue):
             assert status == 0, f"cannot mount a tmpfs: {os.strerror(ctypes.get_errno())}"
         return {"STORAGE": "sqlite:data/jobs.db"}
 
-    def set_full(self, is_on: bool) -> None:
+    def set_full(self, _cell: Cell, is_on: bool) -> None:
         filler = Path("data/filler")
         if is_on:
             with filler.open("wb", buffering=0) as file:
@@ -87,11 +115,23 @@ class Sqlite(JobQueue):
         limit = 1 if is_on else resource.RLIM_INFINITY
         resource.prlimit(cell.worker.pid, resource.RLIMIT_FSIZE, (limit, resource.RLIM_INFINITY))
 
+    def set_silent(self, is_on: bool) -> None:
+        if is_on:
+            Path("silent-disk").touch()
+        else:
+            Path("silent-disk").unlink()
+
+    @contextlib.contextmanager
+    def slowed(self, cell: Cell) -> Iterator[None]:
+        with cell.flag("slow-disk"):
+            yield
+        assert cell.ledger.texts("delayed"), "no sync was delayed; does SQLite still call the functions of worker.c?"
+
 
 class Postgres(JobQueue):
     """Each cell has a server of its own."""
 
-    traits = {"jobs", "work", "writes", "network", "hosts", "replica", "leases"}
+    traits = {"jobs", "work", "writes", "read-only", "network", "hosts", "replica", "leases"}
     OPTIONS = ("-c", "fsync=off", "-c", "shared_buffers=16MB")
 
     @classmethod
@@ -117,7 +157,7 @@ class Postgres(JobQueue):
         if is_on:
             self.proxy.disconnect()
 
-    def set_full(self, is_on: bool) -> None:
+    def set_full(self, _cell: Cell, is_on: bool) -> None:
         """The table of jobs cannot grow, while heartbeats still fit into their page."""
         if not is_on:
             self.database.ask("CREATE OR REPLACE FUNCTION no_space() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'")
@@ -131,6 +171,28 @@ class Postgres(JobQueue):
     def set_read_only(self, _cell: Cell, is_on: bool) -> None:
         self.database.ask(f"ALTER SYSTEM SET default_transaction_read_only = {is_on}")
         self.database.ask("SELECT pg_reload_conf()")
+
+    def return_to_older_state(self, cell: Cell) -> None:
+        """The standby has a job's lease, but not its end."""
+        primary = self.database
+        standby = Database(primary.folder, primary.programs, primary.user, "standby")
+        standby.run("pg_basebackup", "-R", "-c", "fast", "-N", "-D", standby.data, "-d", primary.uri())
+        cell.stack.callback(standby.stop)
+        standby.start(*self.OPTIONS)
+        with cell.incident():
+            with cell.holding(1, "mailbox") as (job,):
+                replicated = set(cell.ledger.texts("accepted"))
+                position = primary.ask("SELECT pg_current_wal_insert_lsn()")
+                cell.require("the standby to catch up", lambda: standby.ask(f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t")
+                standby.ask("SELECT pg_promote()")
+            cell.wait(4)
+            primary.stop(signal.SIGQUIT)
+            for item in set(cell.ledger.texts("sent")) - replicated:
+                cell.ledger.write("forgotten", item)
+        self.proxy.target = standby.port
+        cell.wait(RECOVERY_S)
+        successor = cell.send("keyed", "mailbox")
+        cell.check(3, cell.until(lambda: successor in cell.ledger.texts("end"), LATENCY_S), f"{job} has finished, but its unique key stays taken")
 
 
 class OnAws(Subject):
@@ -150,7 +212,7 @@ class OnAws(Subject):
     def refuse_logins(self, is_on: bool) -> None:
         self.mock.fault = (400, "ExpiredToken", "The security token included in the request is expired") if is_on else None
 
-    def set_full(self, is_on: bool) -> None:
+    def set_full(self, _cell: Cell, is_on: bool) -> None:
         self.mock.fault = (503, "ServiceUnavailable", "The service has no capacity") if is_on else None
 
 

@@ -17,6 +17,7 @@ The other events are:
     warning TEXT, info TEXT         a line of the log
     stderr TEXT                     any other output
     tick                            the schedule has run
+    delayed                         a sync waits for the slow disk
     broken RULE TEXT                a check of the incident's own has failed
 """
 from __future__ import annotations

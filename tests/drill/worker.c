@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -30,7 +31,7 @@
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
 
-enum { NAME_SIZE = 64, TEXT_SIZE = 1500, POLL_US = 200000, LONG_S = 3, STEP_WAIT_S = 5 };
+enum { NAME_SIZE = 64, TEXT_SIZE = 1500, POLL_US = 200000, LONG_S = 3, STEP_WAIT_S = 5, SLOW_SYNC_S = 3 };
 
 static li_engine *engine;
 static li_mapping *mapping;
@@ -186,6 +187,30 @@ static li_status take_dead_letter(void *user, const li_record *record)
     find_item(record->body, item);
     note("dead", item);
     return LI_OK;
+}
+
+/* ---- the disk. These functions replace libc's, also for SQLite. */
+
+static void wait_for_disk(void)
+{
+    if (exists("slow-disk")) {
+        note("delayed", "-");
+        sleep(SLOW_SYNC_S);
+    }
+    while (exists("silent-disk"))
+        usleep(POLL_US);
+}
+
+__attribute__((visibility("default"))) int fsync(int fd)
+{
+    wait_for_disk();
+    return (int)syscall(SYS_fsync, fd);
+}
+
+__attribute__((visibility("default"))) int fdatasync(int fildes)
+{
+    wait_for_disk();
+    return (int)syscall(SYS_fdatasync, fildes);
 }
 
 /* ---- the log and the health checks */
