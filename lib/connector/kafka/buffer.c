@@ -179,11 +179,30 @@ static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m,
     return 1;
 }
 
+/* Only a fetch shows that reading is allowed again, and librdkafka reports an empty one only once for each offset. A
+ * seek makes it report the partition's end again. */
+static void note_denied(const lii_kafka *k, lii_kafka_lane *lane)
+{
+    rd_kafka_topic_partition_list_t *list;
+    rd_kafka_error_t *error;
+
+    if (!lane || lane->until_ms || lane->is_denied || lane->expected < 0)
+        return;
+    list = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = lane->expected;
+    error = rd_kafka_seek_partitions(k->client, list, 0);
+    lane->is_denied = !error;
+    rd_kafka_error_destroy(error);
+    rd_kafka_topic_partition_list_destroy(list);
+}
+
 /* Returns 0 if the message has to wait. */
 static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m, uint64_t now_ms)
 {
     int is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
 
+    if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+        note_denied(k, lane);
     if (m->err && !is_end) {
         lii_kafka_trouble(k, m->err, rd_kafka_message_errstr(m));
         return 1;
@@ -191,9 +210,12 @@ static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *
     if (!lane || lane->until_ms)
         return 1;
     note_fed(k, lane, now_ms);
+    lane->is_denied = 0;
     if (!is_end)
         return is_repeated(lane, m) || add_record(k, lane, m, now_ms);
     move_to(k, lane, m->offset);
+    if (k->is_troubled == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+        lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
     return 1;
 }
 

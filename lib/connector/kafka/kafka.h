@@ -108,6 +108,7 @@ typedef struct lii_kafka_lane {
     int32_t partition;
     int32_t is_given;      /* the engine knows it */
     int32_t is_queue_kept; /* in partition_queues */
+    int32_t is_denied;     /* its last fetch was not authorized */
     int32_t is_paused, is_starved;
     char id[LII_KAFKA_TOPIC_MOST + 13];
 } lii_kafka_lane;

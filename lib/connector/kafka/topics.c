@@ -137,6 +137,27 @@ static void begin_check(lii_kafka_producer *p)
     }
 }
 
+/* librdkafka never recovers from a fatal error, and fails all records that it holds. The client stays until their
+ * callbacks have returned, because these may send again. */
+static void discard_failed_client_locked(lii_kafka_producer *p)
+{
+    char why[512];
+
+    if (!p->client || !rd_kafka_fatal_error(p->client->handle, why, sizeof why))
+        return;
+    if (rd_kafka_outq_len(p->client->handle) > 0)
+        return;
+    lii_kafka_client_free(p->client);
+    p->client = NULL;
+    p->last_error[0] = '\0';
+    if (!p->source)
+        return;
+    lii_kafka_report(p->source->host, LI_SOURCE_WARNING, NULL, 0,
+                     "the producer of dead letters is replaced after a fatal error: %s", why);
+    if (p->source->dead_topic)
+        begin_check(p);
+}
+
 lii_kafka_producer *lii_kafka_producer_new(rd_kafka_conf_t *conf, const lii_kafka_iam *iam, lii_kafka *source)
 {
     lii_kafka_producer *p = calloc(1, sizeof *p);
@@ -276,6 +297,8 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, lii_kafka_producer *usual, c
     p = producer_of_locked(t, record);
     if (!p)
         p = usual;
+    if (p)
+        discard_failed_client_locked(p);
     if (!p)
         status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, topic,
                            "no Kafka cluster is configured for the destination kafka://%.200s", topic);

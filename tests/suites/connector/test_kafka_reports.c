@@ -8,7 +8,7 @@
 
 #ifndef __SANITIZE_THREAD__
 
-enum { API_PRODUCE = 0, API_OFFSET_COMMIT = 8, API_HEARTBEAT = 12 };
+enum { API_PRODUCE = 0, API_FETCH = 1, API_OFFSET_COMMIT = 8, API_HEARTBEAT = 12, API_INIT_PRODUCER_ID = 22 };
 
 static cluster there;
 static member one;
@@ -143,6 +143,43 @@ START_TEST(test_a_client_is_replaced_after_a_fatal_error)
 }
 END_TEST
 
+START_TEST(test_the_producer_of_dead_letters_is_replaced_after_a_fatal_error)
+{
+    static const char *const idempotent[] = { "enable.idempotence", "true", NULL };
+
+    rd_kafka_mock_topic_create(there.mock, "dead", 1, 1);
+    rd_kafka_mock_push_request_errors(there.mock, API_INIT_PRODUCER_ID, 1,
+                                      RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED);
+    produce_text(&there, "orders", 0, "k", "poison");
+    one.options.settings = idempotent;
+    one.spec.on_failure = li_z("kafka://dead");
+    one.spec.max_attempts = 1;
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    ck_assert_int_eq(end_of(there.producer, "dead"), 1);
+    ck_assert(watch_has(watch.log, "Cluster authorization failed"));
+}
+END_TEST
+
+START_TEST(test_an_authorization_error_clears_without_a_new_record)
+{
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    poll(NULL, 0, 1500); /* both partitions report their ends */
+    for (int i = 0; i < 1000; i++)
+        rd_kafka_mock_push_request_errors(there.mock, API_FETCH, 1, RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) != LI_OK);
+    poll(NULL, 0, 2000); /* the lookups of the lag still succeed */
+    ck_assert_int_ne(li_engine_check_backends(one.engine, NULL), LI_OK);
+    rd_kafka_mock_clear_request_errors(there.mock, API_FETCH);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
+    produce_many(there.producer, "orders", 0, 1, 1);
+    WAIT_UNTIL(member_progress(&one).position == 2);
+    ck_assert_int_eq(watch.n_handled, 2);
+}
+END_TEST
+
 /* Skips the wait. Returns 0 if the partition owes nothing. */
 static int make_overdue(int32_t partition)
 {
@@ -209,6 +246,8 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     tcase_add_test(t, test_a_client_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_a_partition_without_a_leader_is_unhealthy_while_another_works);
+    tcase_add_test(t, test_the_producer_of_dead_letters_is_replaced_after_a_fatal_error);
+    tcase_add_test(t, test_an_authorization_error_clears_without_a_new_record);
     suite_add_tcase(s, t);
 #endif
     return s;
