@@ -53,7 +53,7 @@ static void delivery_free(lii_trigger_delivery *d)
 /* The occasion need not wait any longer: what comes later is the service's own business. */
 static void told(lii_trigger_delivery *d)
 {
-    if (!d->occasion || d->is_told)
+    if (!d->occasion || d->is_told || d->occasion->awaits_retries)
         return;
     atomic_fetch_add_explicit(&d->occasion->refs, 1, memory_order_relaxed);
     d->is_told = 1;
@@ -72,6 +72,7 @@ static void journal(const lii_trigger_delivery *d, const li_id *id, const char *
 static void unlink_waiting(lii_triggers *r, lii_trigger_delivery *d)
 {
     atomic_fetch_sub(&r->n_waiting, 1);
+    atomic_fetch_sub(&d->trigger->n_waiting, 1);
     if (d->prev)
         d->prev->next = d->next;
     else if (r->locked.waiting == d)
@@ -109,6 +110,7 @@ static int wait_for_next(lii_trigger_delivery *d, uint64_t wait_ms)
         d->next->prev = d;
     r->locked.waiting = d;
     atomic_fetch_add(&r->n_waiting, 1);
+    atomic_fetch_add(&d->trigger->n_waiting, 1);
     status = lii_timer_set(engine, &d->timer, lii_engine_now_ns(engine) + wait_ms * LI_MS_NS);
     if (status != LI_OK)
         unlink_waiting(r, d);
@@ -116,22 +118,33 @@ static int wait_for_next(lii_trigger_delivery *d, uint64_t wait_ms)
     return status == LI_OK;
 }
 
-/* A service without rules of its own retries for a day, with at most limits.deliveries events in memory. NULL: no retry. */
+li_status lii_deliveries_check_room(const li_trigger *t, li_error *err)
+{
+    int has_own_rules = t->kind->retry || (t->kind->code && t->kind->code->retry);
+    int64_t limit = 0;
+
+    if (has_own_rules || atomic_load(&t->n_waiting) == 0)
+        return LI_OK;
+    li_config_get(t->engine, "limits.deliveries", &limit);
+    if (atomic_load(&lii_triggers_bare(t->engine)->n_waiting) < limit)
+        return LI_OK;
+    return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.deliveries",
+                     "%s: the queue has refused events of trigger %s, and limits.deliveries (%lld) lets no more wait; try again later",
+                     lii_trigger_label(t), t->id, (long long)limit);
+}
+
+/* A service without rules of its own retries for a day. NULL: no retry. */
 static const lii_service_retry *retry_of(const lii_trigger_delivery *d, li_status status, lii_service_retry *storage)
 {
     static const lii_retry_phase backoff = { UINT32_MAX, 1000, 20000 };
     static const lii_service_retry for_a_day = { &backoff, 1, 86400000, 0, 0 };
     const li_trigger *t = d->trigger;
     int may_pass = status == LI_E_FULL || lii_is_outage(status);
-    int64_t limit = 0;
 
     if (t->kind->code && t->kind->code->retry)
         return t->kind->code->retry(t, storage);
     if (t->kind->retry)
         return t->kind->retry;
-    li_config_get(t->engine, "limits.deliveries", &limit);
-    if (d->attempts == 1 && atomic_load(&lii_triggers_bare(t->engine)->n_waiting) >= limit)
-        return NULL;
     return may_pass ? &for_a_day : NULL;
 }
 
@@ -391,17 +404,21 @@ static li_status ask(lii_trigger_delivery *d, const li_invoke_options *options)
     return LI_OK;
 }
 
-void lii_deliveries_report_locked(lii_triggers *r)
+size_t lii_deliveries_report_locked(lii_triggers *r)
 {
-    lii_trigger_delivery *d;
+    size_t n = 0;
 
-    for (d = r->locked.waiting; d; d = d->next) {
-        if (!d->is_reported)
-            lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
-                    "%s: an event of trigger %s is lost when the process exits: it is waiting in memory for a retry after %s",
-                    lii_trigger_label(d->trigger), d->trigger->id, atomic_load(&d->trigger->last_result));
+    for (lii_trigger_delivery *d = r->locked.waiting; d; d = d->next) {
+        if (d->is_reported)
+            continue;
+        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
+                "%s: an event of trigger %s %s when the process exits: it is waiting in memory for a retry after %s",
+                lii_trigger_label(d->trigger), d->trigger->id, d->occasion->awaits_retries ? "counts as a missed run" : "is lost",
+                atomic_load(&d->trigger->last_result));
         d->is_reported = 1;
+        n++;
     }
+    return n;
 }
 
 void lii_deliveries_free(lii_triggers *r)
@@ -412,6 +429,8 @@ void lii_deliveries_free(lii_triggers *r)
     while ((d = r->locked.waiting) != NULL) {
         lii_timer_cancel(r->engine, &d->timer);
         unlink_waiting(r, d);
+        if (d->occasion->awaits_retries)
+            d->occasion->done = NULL;
         delivery_free(d);
     }
     while ((t = r->locked.tries) != NULL) {

@@ -440,6 +440,18 @@ static li_status read_occurrence(lii_occasion *o, li_error *err)
     return code && code->read ? code->read(&o->occurrence, err) : LI_OK;
 }
 
+/* The queue may refuse an event after the caller has returned, so the limit applies before the first delivery. An error frees the list. */
+static li_status check_takers(const lii_triggers *r, li_trigger **list, size_t n, li_error *err)
+{
+    li_status status = LI_OK;
+
+    for (size_t i = 0; i < n && status == LI_OK; i++)
+        status = lii_deliveries_check_room(list[i], err);
+    if (status != LI_OK)
+        forget(r, list, 0, n);
+    return status;
+}
+
 li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
 {
     lii_triggers *r = lii_triggers_get(o->engine);
@@ -449,6 +461,8 @@ li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user
 
     if (status == LI_OK && !is_refused(o))
         status = find_takers(r, o, &list, &n, err);
+    if (status == LI_OK && !lii_caller_retries(done, user))
+        status = check_takers(r, list, n, err);
     if (status != LI_OK) {
         lii_occasion_release(o);
         return status;
@@ -467,7 +481,7 @@ li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user
     return LI_OK;
 }
 
-li_status lii_fire(li_trigger *t, uint64_t time_ms, uint64_t last_ms, li_trigger_answered done, void *user)
+li_status lii_fire(li_trigger *t, uint64_t time_ms, uint64_t last_ms, int caller_retries, li_trigger_answered done, void *user)
 {
     lii_occasion *o = NULL;
 
@@ -481,7 +495,8 @@ li_status lii_fire(li_trigger *t, uint64_t time_ms, uint64_t last_ms, li_trigger
         return LI_E_NOMEM;
     }
     o->occurrence.time_ms = time_ms;
-    o->occurrence.caller_retries = done != NULL;
+    o->occurrence.caller_retries = caller_retries;
+    o->awaits_retries = done && !caller_retries;
     o->last_ms = last_ms;
     o->done = done;
     o->user = user;

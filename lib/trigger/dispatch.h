@@ -13,6 +13,7 @@ struct lii_occasion {
     void *user;
     uint64_t n_matched;
     uint64_t last_ms;            /* the latest scheduled time that this firing stands for; 0: it is no firing */
+    int64_t awaits_retries;      /* done is called only after the last retry */
     li_trigger *guard;           /* see lii_kind_code.guard; NULL: none */
     atomic_ullong n_refused;
     lii_reaction answer;           /* of the first trigger */
@@ -36,8 +37,11 @@ int lii_occasion_reroute(lii_occasion *o, const li_trigger *t);
 /* Lists at most max headers of a response, and returns their number. */
 size_t lii_reaction_list_headers(const lii_reaction *answer, li_trigger_header *list, size_t max);
 
-/* Log each event that waits in memory, once: for a retry (deliver.c), or within a flexible time window (firing.c). */
-void lii_deliveries_report_locked(lii_triggers *triggers);
-void lii_delayed_report_locked(lii_triggers *triggers);
+/* Log each event that waits in memory, once: for a retry (deliver.c), or within a flexible time window (firing.c).
+ * Both return the number of events that they have logged. */
+size_t lii_deliveries_report_locked(lii_triggers *triggers);
+size_t lii_delayed_report_locked(lii_triggers *triggers);
+/* LI_E_FULL if the trigger's events are being refused, and no more of them may wait in memory. */
+li_status lii_deliveries_check_room(const li_trigger *t, li_error *err);
 
 #endif

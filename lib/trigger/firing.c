@@ -308,7 +308,62 @@ typedef struct grid_run {
     uint64_t at_ms; /* the time in the event; 0: it was missed, and is skipped */
     uint64_t last_ms;
     int is_last;    /* the schedule has no later time */
+    struct lii_open_run *open; /* NULL: it is stored without regard to earlier runs */
 } grid_run;
+
+/* A run that may wait in memory, for its flexible window or for a retry. The store has only one time for each schedule, which must
+ * not pass such a run. A run that ends before an earlier one therefore leaves its time to that. The registry lock guards the list. */
+typedef struct lii_open_run {
+    struct lii_open_run *earlier, *later;
+    uint64_t last_ms;
+    int is_last;
+} lii_open_run;
+
+/* Returns NULL if memory runs out. */
+static lii_open_run *open_run_locked(lii_triggers *r, lii_firing *f, grid_run run)
+{
+    lii_open_run *open = lii_alloc(r->allocator, sizeof *open);
+
+    if (!open)
+        return NULL;
+    *open = (lii_open_run){ .earlier = f->newest_open, .last_ms = run.last_ms, .is_last = run.is_last };
+    if (open->earlier)
+        open->earlier->later = open;
+    f->newest_open = open;
+    return open;
+}
+
+/* Returns 0 if an earlier run is still open. Otherwise the run now also stands for the later ones that have ended. */
+static int close_run(li_trigger *t, grid_run *run)
+{
+    lii_triggers *r = lii_triggers_bare(t->engine);
+    lii_open_run *open = run->open;
+    int is_oldest;
+
+    pthread_mutex_lock(&r->locked.lock);
+    is_oldest = !open->earlier;
+    if (open->earlier) {
+        open->earlier->later = open->later;
+        open->earlier->last_ms = open->last_ms;
+        open->earlier->is_last = open->is_last;
+    }
+    if (open->later)
+        open->later->earlier = open->earlier;
+    else
+        lii_firing_of(t)->newest_open = open->earlier;
+    pthread_mutex_unlock(&r->locked.lock);
+    *run = (grid_run){ .at_ms = run->at_ms, .last_ms = open->last_ms, .is_last = open->is_last };
+    lii_free(r->allocator, open);
+    return is_oldest;
+}
+
+/* Ends a run without storing it. Takes over a reference. */
+static void drop_run(li_trigger *t, grid_run run)
+{
+    if (run.open)
+        close_run(t, &run);
+    lii_trigger_release(t);
+}
 
 struct lii_delayed {
     lii_timer timer;
@@ -339,17 +394,20 @@ static void unlink_delayed_locked(lii_triggers *r, lii_delayed *d)
         d->next->prev = d->prev;
 }
 
-void lii_delayed_report_locked(lii_triggers *r)
+size_t lii_delayed_report_locked(lii_triggers *r)
 {
-    lii_delayed *d;
+    size_t n = 0;
 
-    for (d = r->locked.delayed; d; d = d->next) {
-        if (!d->is_reported && !d->is_sent)
-            lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
-                    "%s: an event of trigger %s is lost when the process exits: it is waiting in memory within its flexible time window",
-                    lii_trigger_label(d->trigger), d->trigger->id);
+    for (lii_delayed *d = r->locked.delayed; d; d = d->next) {
+        if (d->is_reported || d->is_sent)
+            continue;
+        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
+                "%s: an event of trigger %s %s when the process exits: it is waiting in memory within its flexible time window",
+                lii_trigger_label(d->trigger), d->trigger->id, d->run.open ? "is left to the next start" : "is lost");
         d->is_reported = 1;
+        n++;
     }
+    return n;
 }
 
 void lii_delayed_free(lii_triggers *r)
@@ -359,14 +417,29 @@ void lii_delayed_free(lii_triggers *r)
     while ((d = r->locked.delayed) != NULL) {
         lii_timer_cancel(r->engine, &d->timer);
         unlink_delayed_locked(r, d);
-        lii_trigger_release(d->trigger);
+        drop_run(d->trigger, d->run);
         lii_free(r->allocator, d);
     }
+}
+
+/* Whether the trigger has been removed, or has got another schedule. */
+static int is_superseded(const li_trigger *t)
+{
+    li_trigger *listed = lii_trigger_retain(lii_triggers_bare(t->engine), lii_slice(t->id, LI_Z));
+    int is_same = listed && is_same_schedule(listed, t);
+
+    if (listed)
+        lii_trigger_release(listed);
+    return !is_same;
 }
 
 /* Stores the time of a run, and removes a trigger that has nothing more to do (TRG-66). Takes over a reference. */
 static void finish_run(li_trigger *t, grid_run run)
 {
+    if (run.open && (!close_run(t, &run) || is_superseded(t))) {
+        lii_trigger_release(t);
+        return;
+    }
     if (run.at_ms)
         lii_last_run_store(t, run.last_ms);
     if (run.is_last && lii_firing_of(t)->is_deleted_after)
@@ -423,7 +496,7 @@ static void conclude_run(li_trigger *t, grid_run run, li_status refusal)
                 li_strerror(refusal),
                 makes_up_one(t, f) ? "it runs when the queue works again" : "it is retried for a minute, and then skipped");
     rewind_schedule(r, t, run);
-    lii_trigger_release(t);
+    drop_run(t, run);
 }
 
 static void sending_over(lii_timer *timer)
@@ -464,7 +537,7 @@ static void send_run(li_trigger *t, grid_run run)
     link_delayed_locked(r, d);
     pthread_mutex_unlock(&r->locked.lock);
     atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-    if (lii_fire(t, run.at_ms, run.last_ms, run_answered, d) != LI_OK)
+    if (lii_fire(t, run.at_ms, run.last_ms, !run.open, run_answered, d) != LI_OK)
         run_answered(d, &(li_trigger_answer){ .refusal = LI_E_NOMEM });
     if (lii_last_run_is_kept(t))
         lii_engine_flush_queue(t->engine);
@@ -481,16 +554,22 @@ static int repeats_refused_runs(const li_trigger *t)
     return t->type == LI_EVENT && !code->retry && !code->fired && lii_firing_of(t)->window_ms == 0;
 }
 
+/* Whether a run can wait in memory, and a restart could make up for it. */
+static int has_open_runs(const li_trigger *t)
+{
+    return t->type == LI_EVENT && !t->kind->code->fired && !repeats_refused_runs(t) && lii_last_run_is_kept(t);
+}
+
 /* Delivers the event of a run, unless that is skipped. Takes over a reference. */
 static void fire(li_trigger *t, grid_run run)
 {
-    if (run.at_ms && repeats_refused_runs(t)) {
+    if (run.open || (run.at_ms && repeats_refused_runs(t))) {
         send_run(t, run);
         return;
     }
     if (run.at_ms) {
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-        lii_fire(t, run.at_ms, run.last_ms, NULL, NULL);
+        lii_fire(t, run.at_ms, run.last_ms, 0, NULL, NULL);
     }
     finish_run(t, run);
 }
@@ -511,7 +590,7 @@ static void delay_over(lii_timer *timer)
     if (is_enabled)
         fire(t, run);
     else
-        lii_trigger_release(t);
+        drop_run(t, run);
 }
 
 /* A time in the window, each as likely as any other, from the engine's seeded generator (TRG-65). */
@@ -571,22 +650,38 @@ static uint64_t last_due_ms(const lii_firing *f, uint64_t now_ms)
     return low_ms;
 }
 
+/* Due times before the result are missed. The latest is not missed during its flexible window. That does not hold for earlier
+ * times, because the store cannot say which of several overlapping runs were made. */
+static uint64_t missed_before_ms(const lii_firing *f, uint64_t now_ms)
+{
+    uint64_t late_ms = now_ms > LATE_MS ? now_ms - LATE_MS : 0;
+    uint64_t latest_ms;
+
+    if (f->window_ms == 0)
+        return late_ms;
+    latest_ms = last_due_ms(f, now_ms);
+    return latest_ms < late_ms && latest_ms + f->window_ms >= late_ms ? latest_ms : late_ms;
+}
+
 /* Takes the run that is due, and moves the schedule on. */
 static grid_run take_run_locked(lii_triggers *r, li_trigger *t, uint64_t now_ms)
 {
     lii_firing *f = lii_firing_of(t);
-    grid_run run = { f->next_ms, f->next_ms, 0 };
-    int is_missed = now_ms - f->next_ms > LATE_MS && (is_on_real_clock(r) || f->is_refused);
+    grid_run run = { f->next_ms, f->next_ms, 0, NULL };
+    uint64_t before_ms = missed_before_ms(f, now_ms);
+    int is_missed = f->next_ms < before_ms && (is_on_real_clock(r) || f->is_refused);
 
     if (is_missed && makes_up_one(t, f)) {
         run.last_ms = last_due_ms(f, now_ms);
     } else if (is_missed) {
         f->is_refused = 0; /* so that the next refused run is logged too */
         run.at_ms = 0;
-        run.last_ms = now_ms - LATE_MS - 1;
+        run.last_ms = before_ms - 1;
     }
     f->done_ms = run.last_ms;
     run.is_last = !move_on_locked(r, t, f, run.last_ms);
+    if (run.at_ms && has_open_runs(t))
+        run.open = open_run_locked(r, f, run);
     return run;
 }
 
@@ -632,7 +727,7 @@ void lii_firing_run(lii_timer *timer)
 {
     lii_triggers *r = timer->user;
     uint64_t now_ms = li_engine_now_ms(r->engine);
-    grid_run run = { 0, 0, 0 };
+    grid_run run = { 0, 0, 0, NULL };
     li_status status = LI_OK;
     uint64_t window_ms;
     li_trigger *t;

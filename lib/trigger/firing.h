@@ -15,6 +15,7 @@ typedef struct lii_firing {
     uint64_t base_ms;         /* what a rate counts from */
     uint64_t next_ms;         /* the grid's next time, as a date */
     uint64_t done_ms;         /* the grid's times up to this date have run, or are skipped */
+    struct lii_open_run *newest_open; /* of the runs that wait in memory; NULL: none */
     int32_t has_next;         /* 0: the grid has no more times */
     int32_t is_unchecked;     /* 1: the store may know of a later run than done_ms */
     int32_t is_refused;       /* 1: the queue has refused its last run, which is logged */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/format/names.h"
+#include "base/log.h"
 #include "trigger/dispatch.h"
 #include "trigger/firing.h"
 #include "trigger/trigger.h"
@@ -202,11 +203,14 @@ static uint64_t registry_count(void *registry)
 static void report_waiting(void *registry)
 {
     lii_triggers *r = registry;
+    size_t n;
 
     pthread_mutex_lock(&r->locked.lock);
-    lii_delayed_report_locked(r);
-    lii_deliveries_report_locked(r);
+    n = lii_delayed_report_locked(r);
+    n += lii_deliveries_report_locked(r);
     pthread_mutex_unlock(&r->locked.lock);
+    if (n > 1)
+        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN, "events of triggers that wait in memory and have not been queued: %zu", n);
 }
 
 static void *registry_make(li_engine *engine)

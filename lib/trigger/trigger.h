@@ -68,6 +68,7 @@ struct li_trigger {
     uint64_t stored_ms;          /* of a schedule from the store: when its row was written; 0: not known */
     atomic_ullong deliveries;
     atomic_ullong failures;
+    atomic_llong n_waiting;      /* its events that wait in memory for a retry */
     _Atomic(const char *) last_result; /* a word about the newest delivery; NULL: there was none */
     atomic_ullong last_ms;       /* when; set before it */
     _Atomic(const char *) warning;   /* what may go wrong with it, a sentence; NULL: nothing known */
@@ -320,9 +321,10 @@ li_status lii_trigger_allowed_by_policy(const li_trigger *t);
 /* The same, and also LI_E_DENIED if the trigger's template lacks the permission and enforces that. */
 li_status lii_trigger_allowed(const li_trigger *t);
 /* One trigger that is due by the clock; takes over a reference to it. */
-/* lii_occasion describes last_ms. With done, a transient refusal by the queue goes to done, and is not retried.
+/* lii_occasion describes last_ms. With caller_retries, a transient refusal by the queue goes to done, and is not retried.
+ * Otherwise done, which may be NULL, is called after the last retry, and not at all if the engine is freed before that.
  * Errors: LI_E_NOMEM, and done is not called. */
-li_status lii_fire(li_trigger *trigger, uint64_t time_ms, uint64_t last_ms, li_trigger_answered done, void *user);
+li_status lii_fire(li_trigger *trigger, uint64_t time_ms, uint64_t last_ms, int caller_retries, li_trigger_answered done, void *user);
 void lii_deliveries_free(lii_triggers *triggers);    /* those that wait */
 
 /* ---- react.c */

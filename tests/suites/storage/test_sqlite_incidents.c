@@ -155,19 +155,97 @@ static void set_queue_full(int is_full)
     MUST(li_config_set(rig.w.engine, "limits.queued_bytes", is_full ? 1 : 1 << 20, &rig.err));
 }
 
-START_TEST(test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged)
+START_TEST(test_a_refused_upload_is_retried_and_one_over_the_limit_fails)
 {
     rig_open();
     MUST(li_config_set(rig.w.engine, "limits.deliveries", 2, &rig.err));
     MUST(li_function_on_upload(rig.w.engine, "job", "uploads", &rig.err));
     set_queue_full(1);
-    for (int i = 0; i < 3; i++)
+    for (int i = 0; i < 2; i++)
         MUST(li_s3_upload(rig.w.engine, "uploads", "cat.jpg", 1, &rig.err));
+    ck_assert_int_eq(li_s3_upload(rig.w.engine, "uploads", "cat.jpg", 1, &rig.err), LI_E_FULL);
+    check_contains(rig.err.text, "limits.deliveries");
     pass_seconds(100);
     set_queue_full(0);
     pass_seconds(25);
     ck_assert_int_eq(rig.n_runs, 2);
-    ck_assert_int_eq(count_warnings("is lost"), 1);
+    ck_assert_int_eq(count_warnings("is lost"), 0);
+    MUST(li_s3_upload(rig.w.engine, "uploads", "cat.jpg", 1, &rig.err));
+}
+END_TEST
+
+START_TEST(test_uploads_that_wait_at_an_exit_are_logged_and_counted)
+{
+    rig_open();
+    MUST(li_function_on_upload(rig.w.engine, "job", "uploads", &rig.err));
+    set_queue_full(1);
+    for (int i = 0; i < 3; i++)
+        MUST(li_s3_upload(rig.w.engine, "uploads", "cat.jpg", 1, &rig.err));
+    rig_close();
+    ck_assert_int_eq(count_warnings("is lost when the process exits"), 3);
+    ck_assert_int_eq(count_warnings("have not been queued: 3\n"), 1);
+}
+END_TEST
+
+#define AT_ONE "\"cron(0 1 * * ? *)\""
+#define MAKE_UP ",\"missed\":\"one\""
+#define SCHEDULER(rest) "scheduler", "{\"name\":\"n\",\"expression\":" rest "}"
+#define WINDOW(minutes) ",\"flexible\":\"FLEXIBLE\",\"window\":" #minutes
+
+static const struct {
+    const char *kind, *options;
+    int outage_s, n_runs;
+} waiting_runs[] = {
+    { "events", "{\"ruleName\":\"r\",\"schedule\":" AT_ONE MAKE_UP "}", 200, 1 },
+    { SCHEDULER(AT_ONE), 10, 1 },
+    { SCHEDULER(AT_ONE), 200, 0 },
+    { SCHEDULER(AT_ONE WINDOW(1) MAKE_UP), 200, 1 },
+    { SCHEDULER(AT_ONE WINDOW(30)), 200, 1 },
+    { SCHEDULER(AT_ONE WINDOW(1)), 200, 0 },
+    { SCHEDULER("\"at(2027-01-01T01:00:00)\",\"afterCompletion\":\"DELETE\"" MAKE_UP), 200, 1 },
+};
+
+static void restart_and_pass_an_hour(void)
+{
+    rig_close();
+    rig_open();
+    MUST(li_services_add(rig.w.engine, &rig.err));
+    set_queue_full(0);
+    pass_seconds(2);
+    pass_time(HOUR_MS);
+}
+
+START_TEST(test_a_run_that_waits_in_memory_at_an_exit_counts_as_missed)
+{
+    rig_open();
+    MUST(li_function_on(rig.w.engine, "job", waiting_runs[_i].kind, waiting_runs[_i].options, &rig.err));
+    set_queue_full(1);
+    pass_time(HOUR_MS);
+    pass_seconds(waiting_runs[_i].outage_s);
+    for (int i = 0; i < 2; i++) {
+        restart_and_pass_an_hour();
+        ck_assert_int_eq(rig.n_runs, waiting_runs[_i].n_runs);
+    }
+}
+END_TEST
+
+START_TEST(test_a_later_run_does_not_hide_one_that_waits_for_a_retry)
+{
+    int is_retried = _i;
+
+    rig_open();
+    MUST(li_function_on(rig.w.engine, "job", SCHEDULER("\"cron(0,10 1 * * ? *)\"" MAKE_UP), &rig.err));
+    set_queue_full(1);
+    pass_time(HOUR_MS);
+    pass_seconds(595);
+    set_queue_full(0);
+    pass_seconds(10);
+    ck_assert_int_eq(rig.n_runs, 1);
+    if (is_retried)
+        pass_time(HOUR_MS);
+    rig.skipped_ms += 10 * MINUTE_MS; /* beyond the idempotency key */
+    restart_and_pass_an_hour();
+    ck_assert_int_eq(rig.n_runs, 2);
 }
 END_TEST
 
@@ -427,13 +505,16 @@ Suite *suite_sqlite_incidents(void)
 
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
-    tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_is_logged);
+    tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_fails);
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
     tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);
     tcase_add_test(tcase, test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds);
     tcase_add_test(tcase, test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_written);
     tcase_add_test(tcase, test_a_checkpoint_that_does_not_fit_holds_up_only_its_own_execution);
     tcase_add_loop_test(tcase, test_a_kill_repeats_no_slow_job_that_has_finished_without_workers, 0, 2);
+    tcase_add_test(tcase, test_uploads_that_wait_at_an_exit_are_logged_and_counted);
+    tcase_add_loop_test(tcase, test_a_run_that_waits_in_memory_at_an_exit_counts_as_missed, 0, 7);
+    tcase_add_loop_test(tcase, test_a_later_run_does_not_hide_one_that_waits_for_a_retry, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
