@@ -160,8 +160,8 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
     lii_json_member_u64(&w, "MaxNumberOfMessages", max);
     lii_json_member_u64(&w, "WaitTimeSeconds", WAIT_S);
-    if (s->longer_ms)
-        lii_json_member_u64(&w, "VisibilityTimeout", s->longer_ms / 1000);
+    if (s->override_ms)
+        lii_json_member_u64(&w, "VisibilityTimeout", s->override_ms / 1000);
     lii_json_key(&w, "AttributeNames"); /* old servers know only this one */
     lii_json_raw(&w, "[\"All\"]", 7);
     lii_json_key(&w, "MessageSystemAttributeNames");
@@ -171,7 +171,7 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     if (s->is_fifo)
         lii_json_member_string(&w, "ReceiveRequestAttemptId", x->attempt, LI_Z);
     lii_json_close(&w, '}');
-    x->hidden_ms = s->longer_ms ? s->longer_ms : s->visibility_ms;
+    x->hidden_ms = s->override_ms ? s->override_ms : s->visibility_ms;
     x->asked = max;
     s->n_asked += max;
     s->n_receives++;
@@ -502,6 +502,17 @@ static lii_sqs_reception *first_locked(lii_sqs_source *s)
     return all;
 }
 
+/* A consumer replaces a long visibility timeout too, so that its messages return soon after a kill. That is safe only
+ * once it is known to have the permission to extend them. */
+static uint64_t choose_override_locked(const lii_sqs_source *s, uint64_t hold_ms)
+{
+    uint64_t own_ms = hold_ms + LONGER_MS;
+    int is_too_short = s->visibility_ms < hold_ms;
+    int is_too_long = s->consumer && s->may_extend && s->visibility_ms > own_ms;
+
+    return is_too_short || is_too_long ? own_ms : 0;
+}
+
 static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
 {
     lii_sqs_source *s = self;
@@ -513,6 +524,7 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
     pthread_mutex_lock(&s->lock);
     s->is_stopped = 0;
     s->most = fetch->max;
+    s->override_ms = choose_override_locked(s, fetch->hold_ms);
     all = first_locked(s);
     status = all ? LI_OK : s->trouble;
     s->trouble = LI_OK;
@@ -536,10 +548,6 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
             s->refs++;
             ask_locked(s);
         } else if (s->is_known) {
-            if (fetch->hold_ms > s->visibility_ms)
-                s->longer_ms = fetch->hold_ms + LONGER_MS;
-            else
-                s->longer_ms = 0;
             poll_locked(s, fetch->max, fetch->wanted);
         }
     }

@@ -21,6 +21,7 @@ typedef struct lii_sqs_received {
     li_slice id, receipt, group, sequence, trace, body; /* unescaped, as long as the reception */
     uint64_t sent_ms;
     uint64_t until_ms, valid_ms; /* it is ours, by the engine's clock and by the client's */
+    int32_t was_extended;
 } lii_sqs_received;
 
 /* The answer to one ReceiveMessage. */
@@ -38,6 +39,7 @@ typedef struct lii_sqs_change {
     uint64_t until_ms; /* then its receipt is of no use */
     size_t len;
     uint32_t delay_s;
+    int32_t is_optional; /* it only shortens the queue's own visibility timeout */
     char receipt[];
 } lii_sqs_change;
 
@@ -92,7 +94,8 @@ typedef struct lii_sqs_source {
     lii_aws_health health;
     uint32_t failure;            /* of setup and receives, for lii_aws_tell */
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
-    uint64_t longer_ms;          /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
+    uint64_t override_ms;        /* the one that receives ask for instead; 0: none (ESM-82) */
+    int64_t may_extend;          /* SQS has accepted a ChangeMessageVisibility, and has not denied one since */
     char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;
     lii_sqs_reception *first, **last; /* not all fetched */

@@ -126,8 +126,13 @@ static void call_more_locked(lii_sqs_changes *all)
 /* An extension fails if it crosses the deletion of its message, or exceeds SQS's 12 hours. The queue is healthy then. */
 static void warn_about_entry_locked(const lii_sqs_sending *x)
 {
+    const lii_sqs_change *needed = x->sent;
     char text[LII_AWS_TEXT];
 
+    while (needed && needed->is_optional)
+        needed = needed->next;
+    if (!needed)
+        return;
     lii_aws_describe(&x->request, LI_E_INVALID, text);
     lii_host_report(x->source->host, LI_SOURCE_WARNING, x->source->name, 1, text);
 }
@@ -146,6 +151,8 @@ static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
         status = LI_E_JSON;
     else if (status == LI_OK && lii_json_next(lii_json_get(answer, "Failed", LI_Z), &at, NULL, &entry))
         status = lii_aws_judge_entry(&x->request, entry) == LI_E_DENIED ? LI_E_DENIED : LI_E_INVALID;
+    if (!x->all->is_done && answer.type == LII_JSON_OBJECT)
+        s->may_extend = status != LI_E_DENIED;
     if (s->consumer && status == LI_E_INVALID && !x->all->is_done) {
         warn_about_entry_locked(x);
         status = LI_OK;
@@ -171,9 +178,10 @@ static int is_return_denied_locked(lii_sqs_sending *x)
     if (s->consumer)
         lii_host_report(s->host, LI_SOURCE_WARNING, s->name, 1,
                         "AWS credentials lack the IAM action sqs:ChangeMessageVisibility, so slow and failed messages "
-                        "are delivered again while the consumer still has them");
+                        "are delivered again after the visibility timeout, even if the consumer still has them");
     else if (x->all->denied_until_ms == 0)
         li_part_log(s->endpoint->engine, LI_LOG_INFO, text);
+    s->may_extend = 0;
     x->all->denied_until_ms = lii_aws_now_ms() + DENIED_MS;
     return 1;
 }
@@ -243,6 +251,7 @@ li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, in
     c->next = NULL;
     c->until_ms = m->valid_ms;
     c->delay_s = (uint32_t)(delay_ms / 1000);
+    c->is_optional = delay_ms > 0 && !m->was_extended && m->valid_ms > lii_aws_now_ms() + delay_ms;
     c->len = m->receipt.len;
     memcpy(c->receipt, m->receipt.ptr, c->len);
     *all->last = c;
@@ -268,6 +277,7 @@ li_status lii_sqs_change_held(void *self, const li_source_change *change)
         if (m->valid_ms < until_ms)
             m->valid_ms = until_ms;
         status = lii_sqs_change_locked(s, m, is_done, change->delay_ms);
+        m->was_extended = 1;
     }
     pthread_mutex_unlock(&s->lock);
     if (status == LI_OK)

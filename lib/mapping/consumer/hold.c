@@ -47,6 +47,7 @@ static int has_lapsed_message(const lii_plan_partition *queue, uint64_t now_ms)
     return 0;
 }
 
+/* Renews the visibility timeouts that end soon, and shortens those that are the queue's own long one. */
 static void extend_queue(const lii_partition *queue, uint64_t now_ms)
 {
     uint64_t more_ms = blocked_ms(queue->poller);
@@ -54,7 +55,10 @@ static void extend_queue(const lii_partition *queue, uint64_t now_ms)
     size_t n = 0;
 
     for (lii_plan_task *t = queue->plan.tasks.first; t; t = t->later) {
-        if (lii_task_of(t)->hidden_until_ms < now_ms + MARGIN_MS + more_ms) {
+        int ends_soon = lii_task_of(t)->hidden_until_ms < now_ms + MARGIN_MS + more_ms;
+        int ends_late = lii_task_of(t)->hidden_until_ms > now_ms + EXTENDED_MS + LOOK_MS + more_ms;
+
+        if (ends_soon || ends_late) {
             lii_task_of(t)->hidden_until_ms = now_ms + EXTENDED_MS + more_ms;
             items[n++] = lii_task_item(t);
         }

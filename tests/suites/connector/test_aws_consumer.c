@@ -198,6 +198,27 @@ START_TEST(test_full_responses_open_more_receives)
 }
 END_TEST
 
+START_TEST(test_a_long_visibility_timeout_is_shortened_only_with_the_permission)
+{
+    static const char a_minute[] = "\"VisibilityTimeout\":60";
+    int is_denied = _i;
+
+    fake_always(&fake, "GetQueueAttributes", "{\"Attributes\":{\"VisibilityTimeout\":\"43200\"}}");
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE "]}");
+    if (is_denied)
+        fake_say(&fake, "ChangeMessageVisibilityBatch", 403, FAKE_WHOLE, "{\"__type\":\"AccessDenied\"}");
+    ck_assert_int_eq(consume(uri, "orders"), LI_OK);
+    wait_for("ChangeMessageVisibilityBatch", a_minute, 1);
+    if (!is_denied) {
+        wait_for("ReceiveMessage", a_minute, 1);
+        return;
+    }
+    wait_for_warning("lack the IAM action sqs:ChangeMessageVisibility");
+    wait_for("ReceiveMessage", "", fake_count(&fake, "ReceiveMessage", "", NULL) + 2);
+    ck_assert_int_eq(fake_count(&fake, "ReceiveMessage", "VisibilityTimeout", NULL), 0);
+}
+END_TEST
+
 static void note_done(lii_aws_request *request)
 {
     atomic_store((atomic_int *)request->user, 1);
@@ -254,6 +275,7 @@ Suite *suite_aws_consumer(void)
     tcase_add_test(t, test_a_dead_letter_needs_a_confirmation_and_sheds_our_attributes_if_it_must);
     tcase_add_loop_test(t, test_full_responses_open_more_receives, 0, 2);
     tcase_add_test(t, test_connections_from_before_a_timeout_are_not_used_again);
+    tcase_add_loop_test(t, test_a_long_visibility_timeout_is_shortened_only_with_the_permission, 0, 2);
     suite_add_tcase(suite, t);
     return suite;
 }
