@@ -24,6 +24,8 @@ static const struct skipped {
       "AppSync APIs are not served; " INVOKE " with an event from `lambdainvoke event appsync`" },
     { "AWS::Serverless::WebFunction", 1,
       "web functions are not run; use an AWS::Serverless::Function with a FunctionUrlConfig" },
+    { "AWS::Lambda::WebFunction", 1,
+      "web functions are not run; use an AWS::Lambda::Function with an AWS::Lambda::Url" },
     { "Custom::S3AutoDeleteObjects", 0, NULL }, /* CDK's housekeeping */
     { "Custom::LogRetention", 0, NULL },
     { "Custom::VpcRestrictDefaultSG", 0, NULL },
@@ -73,20 +75,46 @@ static const char *find_function(li_template *t, const lii_node *value)
     return NULL;
 }
 
-static void warn_about_skipped(li_template *t, const lii_resource *r)
+static const struct skipped *find_skipped(const char *type)
 {
     const struct skipped *s = skipped;
+
+    while (strncmp(type, s->prefix, strlen(s->prefix)) != 0)
+        s++;
+    return s;
+}
+
+static const char *find_function_of(li_template *t, const lii_resource *r)
+{
+    const char *function;
+
+    t->is_quiet++;
+    function = find_function(t, lii_value(t, r->properties));
+    t->is_quiet--;
+    return function;
+}
+
+const char *lii_ignored_reason(li_template *t, const lii_resource *r)
+{
+    const struct skipped *s = find_skipped(r->type);
+
+    if (lii_section_is_known(r->type) || !s->advice || lii_skipped_ref(t, r))
+        return NULL;
+    if (!s->is_always && !find_function_of(t, r))
+        return NULL;
+    return lii_tree_copy(&t->tree, s->advice, strcspn(s->advice, ";"));
+}
+
+static void warn_about_skipped(li_template *t, const lii_resource *r)
+{
+    const struct skipped *s = find_skipped(r->type);
     lii_node at = { .line = r->at->key_line, .column = r->at->key_column };
     const char *option = lii_server_advice(t, lii_is_state_machine(r->type) ? ", with --emulator URL" : "");
     const char *function;
 
-    while (strncmp(r->type, s->prefix, strlen(s->prefix)) != 0)
-        s++;
     if (!s->advice || lii_skipped_ref(t, r)) /* the emulator has created it */
         return;
-    t->is_quiet++;
-    function = find_function(t, lii_value(t, r->properties));
-    t->is_quiet--;
+    function = find_function_of(t, r);
     if (function)
         lii_warn_at(t, &at, "this %.100s refers to the function %.100s, but %s%s", r->type, function, s->advice,
                     option);

@@ -39,5 +39,7 @@ void lii_properties_warn(li_template *t, const char *section, const lii_node *pr
 
 /* ignored.c: warns about the properties of all resources, and about skipped resources that could invoke a function. */
 void lii_ignored_warn(li_template *t);
+/* The cause that this warning gives for a skipped resource, or NULL if the resource gets no warning. */
+const char *lii_ignored_reason(li_template *t, const lii_resource *r);
 
 #endif

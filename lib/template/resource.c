@@ -331,13 +331,18 @@ static const struct maker {
       "custom resources are not created, and their functions are not invoked" },
 };
 
-static const char *reason_for(const lii_resource *r)
+static const char *reason_for(li_template *t, const lii_resource *r)
 {
+    const char *reason;
+
     if (strncmp(r->type, "Custom::", 8) == 0)
         return "custom resources are not created, and their functions are not invoked";
     if (lii_is_api_part(r->type))
         return "it is applied to the routes of its API";
-    return r->of ? "only its name is used" : "it does not affect function invocations";
+    if (r->of)
+        return "only its name is used";
+    reason = lii_ignored_reason(t, r);
+    return reason ? reason : "it does not affect function invocations";
 }
 
 void lii_resource_calls(li_template *t, lii_resource *r)
@@ -353,5 +358,5 @@ void lii_resource_calls(li_template *t, lii_resource *r)
     else if (lii_is_existing_bucket(r))
         lii_make_existing_bucket(t, r);
     if (r->n_calls == 0 && !lii_is_api(r->type)) /* whose routes may be other resources */
-        lii_skip(t, r, m && m->reason ? m->reason : reason_for(r));
+        lii_skip(t, r, m && m->reason ? m->reason : reason_for(t, r));
 }
