@@ -72,6 +72,23 @@ START_TEST(test_jitter_spreads_the_retries_of_events_that_failed_together)
 }
 END_TEST
 
+START_TEST(test_the_default_timeout_of_jobs_fits_a_default_queue)
+{
+    ck_assert_int_eq(li_config_set(w.engine, "limits.timeout_max_ms", LI_JOBS_TIMEOUT_MS, &why), LI_OK);
+    ck_assert_int_eq(li_jobs_register(w.engine, "ship", scripted, &w.script, &why), LI_OK);
+    ck_assert_int_eq(li_local_queue_add(w.engine, "orders", NULL, 0, &why), LI_OK);
+    ck_assert_int_eq(li_function_on_queue(w.engine, "ship", "orders", NULL, &why), LI_OK);
+    ck_assert_int_eq(li_jobs_register(w.engine, "ship", scripted, &w.script, &why), LI_OK);
+    w.script.takes_ms = 600000;
+    w.script.fail_times = 1;
+    ck_assert_int_eq(li_message_send(w.engine, "orders", "text", &why), LI_OK);
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(w.script.runs, 1);
+    advance_s(&w, 3 * HOUR_S);
+    ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
 START_TEST(test_a_wrong_backoff_is_refused_and_an_update_keeps_the_rest)
 {
     li_event_config_info info = { .size = sizeof info };
@@ -455,6 +472,7 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_an_attempt_that_has_lost_its_lease_reads_no_tail_and_stores_no_failure);
     tcase_add_test(tcase, test_expired_and_delivered_events_are_listed_but_not_cancelled_ones);
     tcase_add_test(tcase, test_a_failed_event_that_cannot_be_stored_stays_in_the_queue);
+    tcase_add_test(tcase, test_the_default_timeout_of_jobs_fits_a_default_queue);
     suite_add_tcase(suite, tcase);
     return suite;
 }
