@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
+#include "engine/environment/hung.h"
 #include "engine/event/event.h"
 
 static uint64_t queue_now_ms(void *engine)
@@ -85,6 +86,8 @@ LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
     if (lii_is_forked(engine))
         return LI_E_FORKED;
     status = lii_outages_check(engine, err);
+    if (status == LI_OK)
+        status = lii_hung_jobs_check(engine, err);
     if (status != LI_OK)
         return status;
     mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
