@@ -202,8 +202,11 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     li_slice why;
     li_status status;
 
-    if (is_cut_off(q, link))
+    if (is_cut_off(q, link)) {
+        if (link == &q->commit) /* an error on an open connection counts as a refusal, which is not retried */
+            lii_pg_disconnect(link);
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database cannot be reached", q->place);
+    }
     if (link->conn && PQstatus(link->conn) == CONNECTION_OK && link->n_demotions == atomic_load(&q->n_demotions))
         return LI_OK;
     lii_pg_disconnect(link);
