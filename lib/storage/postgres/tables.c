@@ -328,6 +328,37 @@ static const char after_cancel[] =
     "    WHEN (NEW.sum IS NULL AND NEW.unique_key IS NULL AND substring(NEW.tail FOR 2) = decode('0600', 'hex'))\n"
     "    EXECUTE FUNCTION @.take_key();\n";
 
+/* The functions p that run with their owner's rights, each beside a table c that it writes. */
+#define DEFINERS \
+    "FROM (VALUES ('log_change', 'change'), ('follow_cancelled', 'event'), ('take_key', 'event')) d (function, tab)\n" \
+    "        JOIN pg_proc p ON p.oid = to_regprocedure('@.' || d.function || '()')\n" \
+    "        JOIN pg_class c ON c.oid = to_regclass('@.' || d.tab)"
+/* Those of after_cancel that belong to another role than their table, and that this role may not alter. */
+#define STRAY_DEFINERS \
+    DEFINERS " WHERE d.tab = 'event' AND p.proowner <> c.relowner AND NOT pg_has_role(p.proowner, 'USAGE')"
+
+/* A function belongs to the login that has created it, which may lose its rights later. This locks no table. Triggers
+ * fire without the privilege EXECUTE. */
+static const char secure_definers[] =
+    "DO $$ DECLARE f record; BEGIN\n"
+    "    FOR f IN SELECT p.oid::regprocedure AS name, c.relowner::regrole AS owner " DEFINERS "\n"
+    "        WHERE pg_has_role(p.proowner, 'USAGE')\n"
+    "        AND (p.proowner <> c.relowner OR has_function_privilege('public', p.oid, 'EXECUTE')) LOOP\n"
+    "        EXECUTE format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', f.name);\n"
+    "        BEGIN\n"
+    "            EXECUTE format('ALTER FUNCTION %s OWNER TO %s', f.name, f.owner);\n"
+    "        EXCEPTION WHEN insufficient_privilege THEN NULL; -- the table's owner lacks CREATE on the schema\n"
+    "        END;\n"
+    "    END LOOP;\n"
+    "END $$;\n";
+
+/* The schema's owner may drop a function that it may not alter. after_cancel must follow, and creates both again. */
+static const char drop_stray_definers[] = "DO $$ BEGIN\n"
+                                          "    IF EXISTS (SELECT " STRAY_DEFINERS ") THEN\n"
+                                          "        DROP FUNCTION @.follow_cancelled, @.take_key CASCADE;\n"
+                                          "    END IF;\n"
+                                          "END $$;\n";
+
 /* Only events that have failed are in it, and a take does not change its columns. */
 static const char retrying_index[] =
     "CREATE INDEX IF NOT EXISTS event_retrying ON @.event (lane, due, key) WHERE failures > 0;\n";
@@ -409,9 +440,11 @@ static const struct {
     { 6, replacing },
     { 6, retrying_index },
     { 6, "UPDATE @.meta SET version = 6 WHERE version < 6;\n" },
+    { 7, drop_stray_definers },
     { 7, after_cancel },
+    { 7, secure_definers },
     { 7, "UPDATE @.meta SET version = 7 WHERE version < 7;\n" },
-    { 0, failed_index } /* it locks another table, so add_index creates it */
+    { 0, failed_index } /* it locks another table, so try_repair creates it */
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
 
@@ -540,7 +573,7 @@ static li_status try_statements(lii_pg *q, li_error *err)
  * only briefly, and tries again after a pause. */
 
 #define SHORT_LOCK_TIMEOUT "SET LOCAL lock_timeout = '100ms'"
-enum { PAUSE_MS = 400, UPGRADE_TRIES = 20, INDEX_TRIES = 4 };
+enum { PAUSE_MS = 400, UPGRADE_TRIES = 20, REPAIR_TRIES = 4 };
 
 /* Commits if status is LI_OK, and rolls back otherwise. */
 static li_status end_transaction(lii_pg *q, li_status status, li_error *err)
@@ -595,19 +628,45 @@ static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
     }
 }
 
-/* For an index that the tables also work without. A role that does not own them leaves this to the administrator, and a
- * busy table to the next start. */
-static void add_index(lii_pg *q, const char *sql)
+/* Runs a repair that needs no new version, in one transaction. The list ends with NULL. A role that does not own the
+ * tables leaves the repair to the administrator, and a busy table to the next start. */
+static void try_repair(lii_pg *q, const char *const *statements)
 {
     for (int n_tries = 1;; n_tries++) {
         li_status status = run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; " SHORT_LOCK_TIMEOUT, NULL);
 
-        if (status == LI_OK)
-            status = run(q, sql, NULL);
-        if (end_transaction(q, status, NULL) != LI_E_BUSY || n_tries == INDEX_TRIES)
+        for (size_t i = 0; status == LI_OK && statements[i]; i++)
+            status = run(q, statements[i], NULL);
+        if (end_transaction(q, status, NULL) != LI_E_BUSY || n_tries == REPAIR_TRIES)
             return;
         usleep(PAUSE_MS * 1000);
     }
+}
+
+static int has_rows(lii_pg *q, const char *query)
+{
+    char *sql = lii_pg_sql_text(q, query);
+    PGresult *result = sql ? PQexec(q->commit.conn, sql) : NULL;
+    int has = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) > 0;
+
+    PQclear(result);
+    lii_free(&q->allocator, sql);
+    return has;
+}
+
+/* Release 0.7 left the triggers' functions to the login that upgraded the tables. */
+static void repair_definers(lii_pg *q)
+{
+    static const char powerless[] = "SELECT " DEFINERS " WHERE NOT has_table_privilege(p.proowner, c.oid, 'UPDATE')";
+
+    try_repair(q, (const char *const[]){ secure_definers, NULL });
+    if (has_rows(q, "SELECT " STRAY_DEFINERS " AND pg_has_role(c.relowner, 'USAGE')"))
+        try_repair(q, (const char *const[]){ drop_stray_definers, after_cancel, secure_definers, NULL });
+    if (!q->why_old[0] && has_rows(q, powerless))
+        snprintf(
+            q->why_old, sizeof q->why_old,
+            "the functions of the triggers belong to another role that may not write the tables, so sends with a key "
+            "can fail; as the owner of the schema, run the SQL of: lambdainvoke queue schema");
 }
 
 /* Names the session that has most likely blocked an upgrade: the oldest that has a lock on one of the tables. A role
@@ -647,7 +706,7 @@ static void keep_old_tables(lii_pg *q, const char *why)
 /* Also returns LI_OK if a permission or a lock prevents the upgrade of tables that are usable as they are. */
 static li_status upgrade(lii_pg *q, int wanted, li_error *err)
 {
-    char why[250] = "the role may not alter them; as their owner, run the SQL of: lambdainvoke queue schema";
+    char why[280] = "the role may not alter them; as their owner, run the SQL of: lambdainvoke queue schema";
     li_error failure = LI_ERROR_INIT;
     li_status status = LI_OK;
     char blocker[170];
@@ -661,7 +720,10 @@ static li_status upgrade(lii_pg *q, int wanted, li_error *err)
         return LI_OK;
     if (status == LI_E_BUSY) {
         name_blocker(q, blocker, sizeof blocker);
-        snprintf(why, sizeof why, "%s has locked them; start again when its transaction has ended", blocker);
+        snprintf(
+            why, sizeof why,
+            "%s has locked them; start again when its transaction has ended, or run the SQL of: lambdainvoke queue schema",
+            blocker);
     }
     if (q->version >= LII_PG_USABLE && (status == LI_E_BUSY || status == LI_E_DENIED)) {
         keep_old_tables(q, why);
@@ -692,8 +754,9 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
     if (status != LI_OK)
         return status;
     if (may_make && q->version <= LII_PG_SCHEMA) {
-        add_index(q, partial_index);
-        add_index(q, failed_index);
+        try_repair(q, (const char *const[]){ partial_index, NULL });
+        try_repair(q, (const char *const[]){ failed_index, NULL });
+        repair_definers(q);
     }
     return try_statements(q, err);
 }

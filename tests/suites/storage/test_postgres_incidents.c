@@ -143,6 +143,20 @@ START_TEST(test_a_send_is_retried_in_each_outage)
 }
 END_TEST
 
+START_TEST(test_the_first_send_is_retried_after_an_outage_has_outlasted_the_ttl)
+{
+    pthread_t thread;
+
+    open_worker(&one, LOOP);
+    send_after(&one, HOUR_MS);
+    refuse_logins();
+    sleep(4);
+    ck_assert_int_eq(pthread_create(&thread, NULL, allow_logins_soon, NULL), 0);
+    send_after(&one, HOUR_MS);
+    pthread_join(thread, NULL);
+}
+END_TEST
+
 START_TEST(test_a_limit_without_a_connection_is_reported)
 {
     open_worker(&one, WORKERS);
@@ -168,6 +182,65 @@ START_TEST(test_tables_without_rows_are_refused_with_the_remedy)
     run_sql("DELETE FROM lambdainvoke.meta");
     ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &queue, NULL, &why), LI_E_CORRUPT);
     ck_assert_msg(strstr(why.text, "lambdainvoke queue schema"), "%s", why.text);
+}
+END_TEST
+
+#define DEFINERS "SELECT count(*) FROM pg_proc WHERE pronamespace = 'lambdainvoke'::regnamespace AND prosecdef AND "
+
+static void start_and_exit(const char *options)
+{
+    uri_options = options;
+    open_on(&sender, NULL);
+    OK(li_engine_free(sender.engine));
+    sender.engine = NULL;
+}
+
+static li_status run_as_worker(void *user, const char *text, size_t len)
+{
+    char sql[20000];
+
+    (void)user;
+    snprintf(sql, sizeof sql, "SET client_min_messages = error; SET LOCAL ROLE worker; %.*s", (int)len, text);
+    run_sql(sql);
+    return LI_OK;
+}
+
+enum { BY_UPGRADE, BY_START, BY_SCRIPT, N_REPAIRS };
+
+START_TEST(test_triggers_outlive_the_login_that_has_created_them)
+{
+    start_and_exit("&user=worker");
+    pg_ask(&server, "CREATE ROLE rotated LOGIN");
+    run_sql("GRANT worker TO rotated; GRANT EXECUTE ON FUNCTION lambdainvoke.log_change TO PUBLIC");
+    if (_i == BY_UPGRADE) {
+        run_sql("SET client_min_messages = error; UPDATE lambdainvoke.meta SET version = 6; "
+                "DROP FUNCTION lambdainvoke.follow_cancelled, lambdainvoke.take_key CASCADE");
+        start_and_exit("&user=rotated");
+    } else {
+        run_sql("ALTER FUNCTION lambdainvoke.follow_cancelled OWNER TO rotated; "
+                "ALTER FUNCTION lambdainvoke.take_key OWNER TO rotated");
+    }
+    run_sql("REVOKE worker FROM rotated");
+    if (_i == BY_START)
+        start_and_exit("&user=worker");
+    if (_i == BY_SCRIPT)
+        OK(li_postgres_schema(NULL, 0, run_as_worker, NULL, &why));
+    run_sql("SELECT lambdainvoke.submit('task', '{}', '0', 'key')");
+    ck_assert_int_eq(ask_number(DEFINERS "proowner = 'worker'::regrole AND oid IN (SELECT tgfoid FROM pg_trigger)"), 3);
+    ck_assert_int_eq(ask_number(DEFINERS "has_function_privilege('public', oid, 'EXECUTE')"), 0);
+    ck_assert(!has_logged(&sender, "another role"));
+}
+END_TEST
+
+START_TEST(test_a_role_that_cannot_repair_the_triggers_warns)
+{
+    start_and_exit("&user=worker");
+    pg_ask(&server, "CREATE ROLE former; CREATE ROLE guest LOGIN");
+    run_sql("ALTER FUNCTION lambdainvoke.take_key OWNER TO former; GRANT USAGE ON SCHEMA lambdainvoke TO guest; "
+            "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA lambdainvoke TO guest");
+    uri_options = "&user=guest";
+    open_worker(&one, LOOP);
+    ck_assert_msg(has_logged(&one, "belong to another role"), "%s", one.log);
 }
 END_TEST
 
@@ -345,6 +418,9 @@ Suite *suite_postgres_incidents(void)
     tcase_add_test(tcase, test_a_failed_search_for_stranded_rows_is_logged_and_handlers_still_stop);
     tcase_add_test(tcase, test_a_full_disk_is_reported_and_costs_no_lease);
     tcase_add_test(tcase, test_a_start_names_the_connection_limit);
+    tcase_add_loop_test(tcase, test_triggers_outlive_the_login_that_has_created_them, 0, N_REPAIRS);
+    tcase_add_test(tcase, test_a_role_that_cannot_repair_the_triggers_warns);
+    tcase_add_test(tcase, test_the_first_send_is_retried_after_an_outage_has_outlasted_the_ttl);
     suite_add_tcase(suite, tcase);
     return suite;
 }
