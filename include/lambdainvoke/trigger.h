@@ -113,7 +113,7 @@ LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t pl
  *   occurrence  the source event, as a JSON object; lambdainvoke-triggers(7) lists its members. The kinds s3, events and sns also accept
  *               the event that a function gets. s3 also accepts the notifications and test events of S3-compatible servers
  *   n_matched   receives the number of triggers that matched; may be NULL
- * Errors: LI_E_INVALID the kind or the source event is invalid. Nothing was delivered then.
+ * Errors: LI_E_INVALID the kind or the source event is invalid, and nothing was delivered; LI_E_FULL limits.deliveries events await a retry.
  * Threads: any, also inside a handler. Spec: TRG-5, TRG-7. Since 0.1. */
 LI_API li_status li_trigger_occur(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                   size_t occurrence_len, uint64_t *n_matched, li_error *err);
@@ -262,7 +262,7 @@ LI_API li_status li_s3_occurrence_init(li_s3_occurrence *occurrence, size_t size
 /* Report an S3 event, as li_trigger_occur does for the kind "s3". No object is stored.
  *   occurrence  borrowed for the call
  *   n_matched   receives the number of triggers that matched; may be NULL
- * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_NOMEM. Nothing was delivered then.
+ * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_FULL as li_trigger_occur; LI_E_NOMEM. Nothing was delivered then.
  * Threads: any, also inside a handler. Since 0.1. */
 LI_API li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uint64_t *n_matched, li_error *err);
 
