@@ -42,6 +42,8 @@ typedef struct lii_sharing {
     /* The engine's half. The functions take li_queue_host.engine, and any thread may call them. */
     void (*settings_changed)(void *engine); /* the store has changes that the engine has not applied */
     void (*needs_flush)(void *engine);      /* the queue is retrying a put that an earlier flush has left unanswered */
+    /* Like LI_QUEUE_NOTE_UNREADABLE. The health check shows the static cause to anybody, and the log has the detail. */
+    void (*read_failed)(void *engine, const char *cause, const char *detail);
     uint64_t (*idempotency_ms)(void *engine);
     atomic_int has_caller_refreshed; /* the application has called li_settings_refresh, so it expects LI_E_CONFLICT */
 

@@ -118,8 +118,10 @@ static li_status init_conditions(li_engine *engine)
 static li_status take_queue(li_engine *engine, li_queue *given, li_error *err)
 {
     li_queue_ops *ops = &engine->queue_ops;
-    li_status status = given->ops ? LI_OK : li_queue_memory_new(&engine->allocator, given);
+    int is_default = !given->ops;
+    li_status status = is_default ? li_queue_memory_new(&engine->allocator, given) : LI_OK;
 
+    engine->outages.queue.never_blocks = is_default;
     if (status == LI_OK)
         status = lii_ops_read(ops, sizeof *ops, given->ops, "li_queue_ops", err);
     if (status != LI_OK)

@@ -197,8 +197,8 @@ lii_target_entry *lii_destination_find(li_engine *engine, const char *target, li
 int lii_destination_is_missing(li_engine *engine, const char *target); /* a record for it would fail now. This creates no queue */
 void lii_destination_release(li_engine *engine, lii_target_entry *entry);
 /* Hand it a record, once: nothing is tried again. LI_OK: done is called, now or later; the record is borrowed until then. */
-li_status lii_destination_put(const lii_target_entry *entry, const li_record *record, li_destination_done done, void *user);
-/* Records the result of a put for the log and the health check. n_attempts counts the record's attempts, including this one. It is 0 for a
+li_status lii_destination_put(lii_target_entry *entry, const li_record *record, li_destination_done done, void *user);
+/* Must follow each lii_destination_put. Records its result for the log and the health check. n_attempts counts the record's attempts, including this one. It is 0 for a
  * message, which is not sent again. */
 void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts);
 
@@ -271,6 +271,7 @@ struct lii_sending {
     li_record record;      /* the owner fills it in, except for size and error. target must end in a NUL */
     uint32_t n_attempts;   /* that have failed; the owner may set it */
     li_status status;      /* of the last attempt */
+    int is_remote; /* the last attempt went to a destination with LII_DESTINATION_REMOTE */
     lii_obstacle obstacle; /* of the last attempt */
     uint64_t wait_ms;
     li_engine *engine;

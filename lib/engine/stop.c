@@ -5,6 +5,7 @@
  * that start work look at the phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
 #include "engine/stop.h"
 
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -162,7 +163,7 @@ void lii_stop_prepare_for_exit(li_engine *engine)
     if (engine->queue_ops.interrupt)
         engine->queue_ops.interrupt(engine->queue);
     if (engine->queue_ops.flush)
-        engine->queue_ops.flush(engine->queue);
+        lii_call_flush(engine);
 }
 
 /* Opens the lock for a moment. */

@@ -51,8 +51,10 @@ static int is_routine(lii_method method, li_status status)
 /* A routine status is neither a failure nor a recovery. The health check shows a failure through the plan's longest backoff. */
 li_status lii_source_note(li_mapping *m, lii_method method, li_status status)
 {
-    if (!is_routine(method, status) && lii_outage_note(&m->outage, method, status) != LI_OK)
-        lii_outage_prolong(&m->outage, method, lii_plan_backoff_ms(UINT32_MAX));
+    if (status == LI_OK)
+        return lii_outage_note(&m->outage, method, LI_OK);
+    if (!is_routine(method, status))
+        lii_outage_report(&m->outage, method, &(lii_failure){ .status = status, .again_ms = lii_plan_backoff_ms(UINT32_MAX) });
     return status;
 }
 
@@ -129,22 +131,37 @@ static const char *problem_of(li_status status, const char *text, int is_result)
                ? "PROBLEM: Connection error. Please check your event source connection configuration." : "";
 }
 
+/* A reason is static, so it has no host or secret, unlike the text beside it. AWS's codes are put into words. */
+static const char *cause_of(const char *reason)
+{
+    static const struct {
+        const char *reason, *cause;
+    } codes[] = { { "EVENT_SOURCE_AUTHN_ERROR", "authentication has failed; check the login and the certificates" },
+                  { "EVENT_SOURCE_AUTHZ_ERROR", "the login lacks a permission" },
+                  { "ESM_CONFIG_NOT_VALID", "the mapping's configuration does not match its source" } };
+
+    for (size_t i = 0; reason && i < sizeof codes / sizeof codes[0]; i++)
+        if (strcmp(reason, codes[i].reason) == 0)
+            return codes[i].cause;
+    return reason;
+}
+
 /* The health check shows the failure until the source reports its recovery. host_state logs one that has a reason. */
 static void note_state(li_mapping *m, li_status status, const char *reason)
 {
-    if (status != LI_OK && reason)
-        lii_outage_show(&m->outage, LII_METHOD_STATE, status);
+    const lii_failure failure = { .status = status, .is_logged = reason != NULL, .cause = cause_of(reason), .again_ms = UINT64_MAX };
+
+    if (status == LI_OK)
+        lii_outage_note(&m->outage, LII_METHOD_STATE, LI_OK);
     else
-        lii_outage_note(&m->outage, LII_METHOD_STATE, status);
-    if (status != LI_OK)
-        lii_outage_prolong(&m->outage, LII_METHOD_STATE, UINT64_MAX);
+        lii_outage_report(&m->outage, LII_METHOD_STATE, &failure);
 }
 
 /* source.h documents the rules, at li_source_host.state. A healthy source does not clear the error of a missing schema decoder. */
 static void host_state(void *host, li_status status, const char *reason, const char *text)
 {
     li_mapping *m = host;
-    int is_result, is_new, is_enabled;
+    int is_result, is_new, is_enabled, has_recovered;
 
     pthread_mutex_lock(&m->registry->lock);
     if (status == LI_OK && m->locked.lacks_decoder) {
@@ -154,12 +171,15 @@ static void host_state(void *host, li_status status, const char *reason, const c
     }
     is_result = text && strncmp(text, prefix, sizeof prefix - 1) == 0;
     is_new = !m->locked.why || !reason || strcmp(m->locked.why, reason) != 0 || (is_result && strcmp(m->locked.problem, text) != 0);
+    has_recovered = status == LI_OK && m->locked.why;
     m->locked.trouble = status;
     m->locked.why = status != LI_OK ? reason : NULL;
     snprintf(m->locked.problem, sizeof m->locked.problem, "%s", problem_of(status, text, is_result));
     is_enabled = m->locked.is_enabled || !m->locked.is_live;
     pthread_mutex_unlock(&m->registry->lock);
     note_state(m, is_enabled ? status : LI_OK, reason);
+    if (has_recovered) /* at the level of the failure, so that the log shows how long it lasted */
+        lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s: the source works again", m->name, m->info.uuid);
     if (status == LI_OK || !reason)
         return;
     lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, reason);

@@ -50,10 +50,43 @@ static inline int is_named(const char *method, const char *prefix)
     return strncmp(method, prefix, len) == 0 && (method[len] == '\0' || method[len - 1] == '.');
 }
 
+/* The next call of this method hangs. It runs meanwhile, or else keeps its done for the test to call. */
+static struct {
+    const char *method;
+    void (*meanwhile)(void);
+    void (*done)(void *user, li_status status);
+    void *user;
+} hang;
+
+static inline int hangs(const char *method)
+{
+    if (!hang.method || strcmp(hang.method, method) != 0)
+        return 0;
+    hang.method = NULL;
+    return 1;
+}
+
+static inline void keep_done(void *user, li_status status)
+{
+    ck_assert_int_eq(status, LI_OK);
+    hang.user = user;
+}
+
+/* Returns the function that the method is to call in place of done. */
+static inline li_queue_done may_hang(const char *method, li_queue_done done)
+{
+    if (!hangs(method))
+        return done;
+    hang.done = done;
+    return keep_done;
+}
+
 static inline li_status failure(const char *method)
 {
     li_status status = LI_OK;
 
+    if (hangs(method))
+        hang.meanwhile();
     pthread_mutex_lock(&outage.lock);
     if (outage.times != 0 && is_named(method, outage.prefix)) {
         status = outage.status;
@@ -103,7 +136,7 @@ static inline li_status queue_put(void *self, const li_queue_event *events, size
         return LI_OK;
     }
     MAY_FAIL("queue.put");
-    return real_queue.put(self, events, n, done, user, err);
+    return real_queue.put(self, events, n, may_hang("queue.put.async", done), user, err);
 }
 
 static inline li_status queue_take(void *self, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max,
@@ -147,6 +180,7 @@ static inline li_status queue_resolve(void *self, uint64_t token, int32_t outcom
     (void)record;
     (void)len;
     MAY_FAIL("queue.resolve");
+    done = may_hang("queue.resolve.async", done);
     done(user, failure("queue.resolve.done"));
     return LI_OK;
 }
@@ -207,6 +241,7 @@ static inline li_status store_submit(void *self, const li_store_change *changes,
     li_status status = failure("store.submit.done");
 
     MAY_FAIL("store.submit");
+    done = may_hang("store.submit.async", done);
     done(user, status == LI_OK ? real_store.write(self, changes, n, NULL) : status);
     return LI_OK;
 }
@@ -275,6 +310,7 @@ static inline li_status destination_put(void *self, const li_record *record, li_
     MAY_FAIL("destination.put");
     if (status == LI_OK)
         n_records++;
+    done = may_hang("destination.put.async", done);
     done(user, status);
     return LI_OK;
 }

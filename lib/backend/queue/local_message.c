@@ -338,9 +338,11 @@ li_status lii_local_rows_write(lii_local_rows *rows, li_destination_done done, v
         return status;
     }
     if (status == LI_OK && n > 0) {
+        if (host->writing)
+            host->writing(host->owner, 0);
         status = host->store->write(host->store_self, changes, n, NULL);
         if (host->written)
-            host->written(host->owner, status);
+            host->written(host->owner, 0, status);
     }
     lii_local_rows_end(rows);
     return status;

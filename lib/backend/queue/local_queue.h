@@ -33,7 +33,8 @@ typedef struct lii_local_host {
     void *store_self;
     lii_cluster cluster;                      /* with ops, the messages are shared with other servers (local_shared.c) */
     void (*submitted)(void *owner);           /* called when rows wait for the store */
-    void (*written)(void *owner, li_status status); /* called with the result of each write or submit; may be NULL */
+    void (*writing)(void *owner, int is_submit); /* called before each write or submit; may be NULL */
+    void (*written)(void *owner, int is_submit, li_status status); /* called with its result; may be NULL */
     void (*dead_letter)(void *owner, size_t n); /* called when n messages have moved to the dead-letter queue; may be NULL */
     int32_t is_restored;                      /* 1: the queue is being read from the store */
     const atomic_llong *max_bytes;            /* of all messages of one queue; NULL: no limit */

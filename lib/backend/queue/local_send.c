@@ -273,17 +273,20 @@ static void stored(void *user, li_status status)
     const lii_local_host *host = &((sending *)user)->queue->host;
 
     if (host->written)
-        host->written(host->owner, status);
+        host->written(host->owner, 1, status);
     submitted(user, status);
 }
 
 static void submit(sending *first)
 {
+    const lii_local_host *host = &first->queue->host;
     li_status status;
     sending *s;
 
     for (s = first->next; s; s = s->next)
         lii_local_rows_take(&first->rows, &s->rows);
+    if (host->writing)
+        host->writing(host->owner, 1);
     status = lii_local_rows_write(&first->rows, stored, first);
     if (status != LI_OK)
         stored(first, status);

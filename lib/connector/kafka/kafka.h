@@ -20,8 +20,8 @@
 
 #include "base/buf.h"
 #include "base/format/event_log.h"
+#include "base/owed.h"
 #include "base/slice.h"
-#include "connector/access/owed.h"
 
 enum { LII_KAFKA_TOPIC_MOST = 249, LII_KAFKA_REGION = 32 };
 

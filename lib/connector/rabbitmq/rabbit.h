@@ -22,7 +22,7 @@
 
 #include <lambdainvoke/amqp.h>
 
-#include "connector/access/owed.h"
+#include "base/owed.h"
 #include "connector/mq/broker.h"
 
 enum { LII_RABBIT_BACK_MS = 3000 }; /* what was given back is waited for as long as it comes, and no longer than this */

@@ -373,7 +373,9 @@ struct li_engine {
     struct {                         /* whoever calls a backend notes the result here (outage.h) */
         lii_outage queue, store, retry;
         pthread_mutex_t lock;
-        lii_outage *first;           /* of those that have failures, including destinations and sources */
+        lii_outage *first;           /* of those that have been called, including destinations and sources */
+        atomic_ullong full_ms;       /* steady time from which a full queue is an outage; 0: its last put succeeded */
+        uint64_t watch_ns;           /* of the next lii_outages_watch; guarded by engine.lock */
     } outages;
 
     struct {                         /* base/history.c */

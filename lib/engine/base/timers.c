@@ -366,6 +366,7 @@ int lii_step(li_engine *engine)
     const lii_heap_entry *a, *b;
     uint64_t now;
     lii_heap *heap;
+    int must_watch;
     int ran = 0;
 
     if (lii_is_forked(engine))
@@ -388,7 +389,10 @@ int lii_step(li_engine *engine)
     }
     if (next_due_locked(engine) > now)
         fd_rearm_locked(engine, next_step_locked(engine, now));
+    must_watch = lii_outages_claim_watch_locked(engine, now);
     pthread_mutex_unlock(&engine->lock);
+    if (must_watch)
+        lii_outages_watch(engine);
     return ran;
 }
 

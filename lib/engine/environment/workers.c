@@ -144,6 +144,12 @@ static void *keeper_main(void *argument)
         }
         if (lii_watch_expire_locked(engine, now))
             continue;
+        if (lii_outages_claim_watch_locked(engine, now)) {
+            pthread_mutex_unlock(&engine->lock);
+            lii_outages_watch(engine);
+            pthread_mutex_lock(&engine->lock);
+            continue;
+        }
         runs_out = lii_watch_first_due(engine, now);
         lii_dates_look_locked(engine, now);
         due = lii_dates_wake_by_locked(engine, runs_out < due ? runs_out : due, now);

@@ -2,6 +2,7 @@
 
 #include "base/cold.h"
 #include "base/lock.h"
+#include "engine/base/calls.h"
 #include "engine/base/faults.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -479,13 +480,24 @@ static LII_COLD li_status claim_keys(submission *s, li_id *ids, li_error *err)
     return LI_OK;
 }
 
+static void queue_responded(void *user, li_status status)
+{
+    acceptance *a = user;
+
+    lii_outage_end_call(&a->engine->outages.queue, LII_ASYNC_PUT);
+    put_done(a, status);
+}
+
 static li_status call_queue(submission *s, li_error *err)
 {
     li_engine *engine = s->engine;
-    li_status status = engine->queue_ops.put(engine->queue, s->events, s->a->n, put_done, s->a, err);
+    li_status status;
 
+    lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_PUT);
+    status = lii_call_put(engine, s->events, s->a->n, queue_responded, s->a, err);
     if (status == LI_OK)
         return LI_OK;
+    lii_outage_end_call(&engine->outages.queue, LII_ASYNC_PUT);
     lii_queue_note_put(engine, status);
     return lii_backend_failed(err, status, "the queue's put");
 }
@@ -504,9 +516,11 @@ static LII_COLD li_status call_queue_to_replace(submission *s, li_id *id, li_err
         return call_queue(s, err);
     if (id)
         *id = s->events[0].header.id;
-    status = engine->queue_ops.replace(engine->queue, a->replacement.token, s->events, put_done, a, err);
+    lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_PUT);
+    status = engine->queue_ops.replace(engine->queue, a->replacement.token, s->events, queue_responded, a, err);
     if (status == LI_OK)
         return LI_OK;
+    lii_outage_end_call(&engine->outages.queue, LII_ASYNC_PUT);
     lii_queue_note_put(engine, status);
     lii_replacement_undo(&a->replacement);
     return lii_backend_failed(err, status, "the queue's replace");

@@ -1,5 +1,6 @@
 /* accept_fast.c - the fast path of one event into the queue, when it asks for nothing but to be run and nobody listens. It locks
  * nothing and allocates nothing of its own. accept.c handles every other case, errors included. */
+#include "engine/base/calls.h"
 #include "engine/base/faults.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
@@ -78,7 +79,7 @@ int lii_accept_fast(li_engine *engine, const li_event_request *given, li_id *id,
     event.header.tail_len = 0;
     event.payload = given->payload.ptr;
     event.tail = NULL;
-    if (engine->queue_ops.put(engine->queue, &event, 1, put_done, &accepted, NULL) != LI_OK)
+    if (lii_call_put(engine, &event, 1, put_done, &accepted, NULL) != LI_OK)
         return 0;
     if (id)
         lii_id_store(id, words);

@@ -1,6 +1,7 @@
 /* accept_wait.c - li_invoke_event and li_invoke_events: submit events as accept.c does, and wait until the queue has them. */
 #include <stddef.h>
 
+#include "engine/base/calls.h"
 #include "engine/event/event.h"
 
 typedef struct accept_waiter {
@@ -33,7 +34,7 @@ enum { PAUSE_MS = 10 };
 static void flush_locked(li_engine *engine)
 {
     pthread_mutex_unlock(&engine->lock);
-    engine->queue_ops.flush(engine->queue);
+    lii_call_flush(engine);
     pthread_mutex_lock(&engine->lock);
 }
 
@@ -108,7 +109,7 @@ static li_status submit_unique(accept_waiter *w, li_error *err)
             return status;
         }
         if (w->n > 1 && engine->queue_ops.flush) /* giving up its other keys has already moved the counter */
-            engine->queue_ops.flush(engine->queue);
+            lii_call_flush(engine);
         if (w->n > 1 && engine->sharing.ops && n_tries > 1)
             pause_before_retry(engine);
         lii_accept_wait(engine, &engine->locked.keys.n_settled, seen);

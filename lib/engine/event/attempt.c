@@ -3,6 +3,7 @@
 
 #include "base/cold.h"
 #include "base/tail.h"
+#include "engine/base/calls.h"
 #include "engine/base/faults.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
@@ -431,7 +432,7 @@ static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lea
                     lii_engine_date_of(engine, now_ms));
     lii_outcome_started(inv, now_ms);
     if (engine->queue_ops.start)
-        engine->queue_ops.start(engine->queue, lease->token, inv->header.starts);
+        lii_call_start(engine, lease->token, inv->header.starts);
     lii_job_run(inv);
     return STARTED;
 }
@@ -516,7 +517,7 @@ LII_COLD void lii_lane_throttled(lii_lane *lane)
     while ((taken = lii_queue_take(engine, lane->number, now_ms, UINT64_MAX, 1, &lease, &n)) == LI_OK && n == 1)
         if (!lii_lease_end_if_over(lane, &lease) && throttle(lane, &lease, &rules, 0))
             return;
-    lii_lane_arm_again(lane, taken, engine->queue_ops.next_due(engine->queue, lane->number));
+    lii_lane_arm_again(lane, taken, lii_call_next_due(engine, lane->number));
 }
 
 LII_COLD void lii_batch_give_back(lii_batch *batch)

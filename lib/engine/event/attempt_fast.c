@@ -1,5 +1,6 @@
 /* attempt_fast.c - the fast path of a lane's events: those that a worker has leased run one after the other in one warm
  * environment, as long as nothing is asked for but that they run. attempt.c handles every other case. */
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
 
@@ -83,7 +84,7 @@ static li_invocation *begin(fast *f, lii_env *env, const li_lease *lease)
     if (f->keeps_outcomes)
         lii_outcome_started(inv, f->now_ms);
     if (f->engine->queue_ops.start)
-        f->engine->queue_ops.start(f->engine->queue, lease->token, inv->header.starts);
+        lii_call_start(f->engine, lease->token, inv->header.starts);
     return inv;
 }
 
@@ -121,7 +122,7 @@ static void settle_done(fast *f)
 
     if (f->n_done == 0)
         return;
-    status = engine->queue_ops.ack(engine->queue, f->tokens, f->n_done);
+    status = lii_call_ack(engine, f->tokens, f->n_done);
     if (lii_lease_has_ended(status))
         count_successes(f->lane, f->n_done);
     else

@@ -3,6 +3,7 @@
  * A request is a row of the store, so it outlasts a crash and reaches the other processes, with any queue. Each engine
  * has a copy of these rows. attempt.c drops such an event instead of starting or retrying it. A timer removes the
  * requests whose events have left the queue, and cancels an event that was put back by a process that did not know yet. */
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -87,7 +88,7 @@ static li_status write_request(li_engine *engine, const li_id *id, int is_remova
 
     li_id_format(id, key);
     change.key = lii_slice(key, LI_Z);
-    return lii_store_note(engine, LII_METHOD_WRITE, engine->store_ops.write(engine->store, &change, 1, err));
+    return lii_call_write(engine, &change, 1, err);
 }
 
 /* A conflict means that another process has just written or removed the same row. */
@@ -130,7 +131,7 @@ li_status lii_cancels_restore(li_engine *engine, li_error *err)
     lii_buf ids;
 
     lii_buf_init(&ids, &engine->allocator);
-    status = engine->store_ops.each(engine->store, LII_S(LII_CANCELLED_TABLE), collect_id, &ids);
+    status = lii_call_each(engine, LII_S(LII_CANCELLED_TABLE), collect_id, &ids);
     if (status == LI_OK)
         status = ids.status;
     for (size_t at = 0; status == LI_OK && at < ids.len; at += sizeof(li_id))

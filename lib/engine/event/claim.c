@@ -7,6 +7,7 @@
  *
  * Callers in poll mode come by themselves. A worker invites the next one by arming the lane before its take. The number
  * of invitations grows while there is a backlog, so that a single event does not wake every worker. */
+#include "engine/base/calls.h"
 #include "engine/event/event.h"
 
 enum { GROWTH = 4 }; /* more invitations, for each take that leaves due events behind */
@@ -31,8 +32,7 @@ void lii_claim_taken(lii_batch *batch)
     lii_lane *lane = batch->lane;
     li_engine *engine = lane->engine;
     int is_full = batch->n == batch->n_claimed;
-    int has_backlog = is_full &&
-                      engine->queue_ops.next_due(engine->queue, lane->number) <= lii_engine_steady_ms(engine);
+    int has_backlog = is_full && lii_call_next_due(engine, lane->number) <= lii_engine_steady_ms(engine);
     uint32_t n_workers = lii_engine_workers(engine);
     int may_start;
 

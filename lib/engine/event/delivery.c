@@ -289,6 +289,7 @@ static void queue_responded(void *user, li_status status)
 {
     lii_delivery *d = user;
 
+    lii_outage_end_call(&d->engine->outages.queue, LII_ASYNC_RESOLVE);
     d->resolved = status;
     if (atomic_fetch_sub(&d->n_awaited, 1) == 1)
         lii_timer_set(d->engine, &d->timer, lii_now_ns(d->engine)); /* it is promised, so this cannot fail */
@@ -306,8 +307,12 @@ static void resolve(lii_delivery *d)
         return;
     }
     atomic_store(&d->n_awaited, 2);
+    lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_RESOLVE);
+    lii_outage_begin_call(&engine->outages.queue, LII_METHOD_RESOLVE);
     status = engine->queue_ops.resolve(engine->queue, d->ending.token, outcome, d->record.data, d->record.len, queue_responded, d);
+    lii_outage_end_call(&engine->outages.queue, LII_METHOD_RESOLVE);
     if (status != LI_OK) {
+        lii_outage_end_call(&engine->outages.queue, LII_ASYNC_RESOLVE);
         end_resolving(d, status);
         return;
     }

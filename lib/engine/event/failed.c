@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "engine/base/calls.h"
 #include "engine/event/event.h"
 #include "json/scan.h"
 #include "json/write.h"
@@ -65,8 +66,7 @@ static li_status read_list(li_engine *engine, li_slice function, entry **entries
 
     l.function = function;
     lii_buf_init(&l.entries, &engine->allocator);
-    status = engine->store_ops.each(engine->store, LII_S(LII_FAILED_TABLE), add_entry, &l);
-    lii_store_note(engine, LII_METHOD_EACH, status);
+    status = lii_call_each(engine, LII_S(LII_FAILED_TABLE), add_entry, &l);
     if (status == LI_OK)
         status = l.entries.status;
     *entries = (entry *)(void *)l.entries.data;
@@ -100,8 +100,7 @@ li_status lii_failed_count(li_engine *engine, void (*each)(void *user, li_slice 
 
     if (engine->store_ops.count_failed)
         return engine->store_ops.count_failed(engine->store, each, user);
-    return lii_store_note(engine, LII_METHOD_EACH,
-                          engine->store_ops.each(engine->store, LII_S(LII_FAILED_TABLE), count_row, &c));
+    return lii_call_each(engine, LII_S(LII_FAILED_TABLE), count_row, &c);
 }
 
 static int descending(const void *one, const void *other)
@@ -146,8 +145,7 @@ li_status lii_failed_page(li_engine *engine, const char *function, const lii_fai
         status = ops->list_failed(engine->store, lii_slice(function, LI_Z), before->failed_ms,
                                   lii_slice(before->key, LI_Z), max, add_position, &p);
     else
-        status = lii_store_note(engine, LII_METHOD_EACH,
-                                ops->each(engine->store, LII_S(LII_FAILED_TABLE), add_position, &p));
+        status = lii_call_each(engine, LII_S(LII_FAILED_TABLE), add_position, &p);
     n = positions->len / sizeof *before;
     if (n > 1)
         qsort(positions->data, n, sizeof *before, descending);
@@ -160,7 +158,7 @@ li_status lii_failed_page(li_engine *engine, const char *function, const lii_fai
 
 static li_status write_rows(li_engine *engine, const li_store_change *changes, size_t n, li_error *err)
 {
-    return lii_store_note(engine, LII_METHOD_WRITE, engine->store_ops.write(engine->store, changes, n, err));
+    return lii_call_write(engine, changes, n, err);
 }
 
 static void set_removals(li_store_change changes[2], const char *key)
@@ -433,9 +431,7 @@ static void take_input(void *user, const char *data, size_t len)
 static li_status get_row(li_engine *engine, li_slice table, const char *key,
                          void (*take)(void *user, const char *data, size_t len), lii_failed_event *event)
 {
-    li_status status = engine->store_ops.get(engine->store, table, lii_slice(key, LI_Z), take, event);
-
-    return lii_store_note(engine, LII_METHOD_GET, status);
+    return lii_call_get(engine, table, lii_slice(key, LI_Z), take, event);
 }
 
 li_status lii_failed_read(li_engine *engine, const char *key, lii_failed_event *event)

@@ -2,6 +2,7 @@
  *
  * The IDs are collected before any event is moved. Otherwise a job that fails again at once would be met again, and
  * could use up all its attempts during one call. */
+#include "engine/base/calls.h"
 #include "engine/event/event.h"
 
 enum { HASTEN_BATCH = 100 };
@@ -48,7 +49,7 @@ static li_status hasten_batch(lane_move *h, const li_id *ids, size_t n_ids)
     for (size_t i = 0; i < n_ids && status == LI_OK; i++) {
         li_lease lease;
 
-        status = h->engine->queue_ops.take_id(h->engine->queue, h->number, &ids[i], UINT64_MAX, &lease);
+        status = lii_call_take_id(h->engine, h->number, &ids[i], UINT64_MAX, &lease);
         if (status == LI_OK)
             ends[n++] = (lii_lease_end){ .lane = h->lane, .token = lease.token, .header = *lease.header };
         else if (status == LI_E_STATE || status == LI_E_NOT_FOUND) /* it has started or ended meanwhile */

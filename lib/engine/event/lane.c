@@ -4,6 +4,7 @@
 #include "base/cold.h"
 #include "base/lock.h"
 #include "base/log.h"
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -59,7 +60,7 @@ LII_COLD li_status lii_lane_get_locked(li_function *function, const char *qualif
         return lii_no_memory(err, "a lane");
     snprintf(lane->qualifier, sizeof lane->qualifier, "%s", qualifier);
     snprintf(lane->name, sizeof lane->name, "%s%s%s", function->name, qualifier[0] ? ":" : "", qualifier);
-    status = engine->queue_ops.lane(engine->queue, lane->name, strlen(lane->name), &lane->number, err);
+    status = lii_call_lane(engine, lane->name, strlen(lane->name), &lane->number, err);
     if (status == LI_OK && lanes_grow_locked(engine, lane->number) != 0)
         status = lii_no_memory(err, "a lane");
     if (status == LI_OK)
@@ -308,7 +309,7 @@ static LII_COLD void tell_parked(lii_lane *lane)
 
     pthread_mutex_lock(&engine->lock);
     why = lane->has_warned_parked ? NULL : parked_warning_locked(lane);
-    if (why && engine->queue_ops.next_due(engine->queue, lane->number) == UINT64_MAX)
+    if (why && lii_call_next_due(engine, lane->number) == UINT64_MAX)
         why = NULL;
     if (why)
         lane->has_warned_parked = 1;
@@ -383,7 +384,7 @@ static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
 {
     li_engine *engine = lane->engine;
     int is_patient = lii_lane_is_patient(lane);
-    uint64_t due_ms = is_patient ? engine->queue_ops.next_due(engine->queue, lane->number) : now_ms;
+    uint64_t due_ms = is_patient ? lii_call_next_due(engine, lane->number) : now_ms;
 
     if (due_ms > now_ms || lii_credits_borrow(lane->function)) {
         lii_lane_arm_again(lane, LI_OK, due_ms > now_ms ? due_ms : now_ms);
@@ -449,7 +450,7 @@ static LII_COLD void pulled_turn(lii_batch *batch, li_lease *leases, uint64_t no
 
     if (has_caller)
         taken = take_batch(batch, leases, now_ms, 1);
-    due_ms = taken == LI_OK ? engine->queue_ops.next_due(engine->queue, lane->number) : 0;
+    due_ms = taken == LI_OK ? lii_call_next_due(engine, lane->number) : 0;
     if (taken != LI_OK || (has_caller && batch->n == 0 && due_ms <= now_ms)) {
         lii_offer_set(engine, &lane->offer, NULL, NULL);
         lii_lane_arm_again(lane, taken, lii_engine_steady_ms(engine) + WITHHELD_WAIT_MS);
@@ -535,7 +536,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
     if (taken != LI_OK)
         batch.n = 0;
     if (!is_held)
-        lii_lane_arm_again(lane, taken, batch.n == max ? now_ms : engine->queue_ops.next_due(engine->queue, lane->number));
+        lii_lane_arm_again(lane, taken, batch.n == max ? now_ms : lii_call_next_due(engine, lane->number));
     else if (batch.n == 0)
         *may_hold = 0;           /* the next look is the last */
     let_next_be_chosen(engine, is_chosen);

@@ -2,6 +2,7 @@
 #ifndef LII_ENGINE_EVENT_LANE_H
 #define LII_ENGINE_EVENT_LANE_H
 
+#include "engine/base/calls.h"
 #include "engine/environment/environment.h"
 #include "engine/invocation/poll.h"
 
@@ -60,7 +61,7 @@ static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
 static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
                                        size_t *n)
 {
-    li_status status = engine->queue_ops.take(engine->queue, lane, now_ms, until_ms, max, leases, n);
+    li_status status = lii_call_take(engine, lane, now_ms, until_ms, max, leases, n);
 
     return lii_outage_note(&engine->outages.queue, LII_METHOD_TAKE, status);
 }
@@ -69,7 +70,11 @@ static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_
  * nor a recovery, because a single failed allocation must not take a server out of its load balancer. */
 static inline void lii_queue_note_put(li_engine *engine, li_status status)
 {
-    if (status == LI_OK || (status != LI_E_NOMEM && !engine->queue_ops.check))
+    if (status == LI_OK && atomic_load_explicit(&engine->outages.full_ms, memory_order_relaxed) != 0)
+        atomic_store(&engine->outages.full_ms, 0);
+    if (status == LI_E_FULL)
+        lii_outages_note_full(engine);
+    else if (status == LI_OK || (status != LI_E_NOMEM && !engine->queue_ops.check))
         lii_outage_note_response(&engine->outages.queue, LII_METHOD_PUT, status);
 }
 

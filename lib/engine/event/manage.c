@@ -1,4 +1,5 @@
 /* manage.c - single events looked at, listed, cancelled, sent again; a function's events paused, resumed, purged. */
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
 
@@ -256,7 +257,7 @@ li_status lii_queue_commit(li_engine *engine, li_error *err)
 {
     lii_offers_review(engine);
     if (engine->queue_ops.flush)
-        engine->queue_ops.flush(engine->queue);
+        lii_call_flush(engine);
     return lii_queue_check(engine, NULL) == LI_E_IO ? lii_queue_check(engine, err) : LI_OK;
 }
 

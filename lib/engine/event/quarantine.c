@@ -5,6 +5,7 @@
  * durable execution is only removed, because durable/recover.c replaces it. A row leaves the quarantine last. */
 #include <stdio.h>
 
+#include "engine/base/calls.h"
 #include "engine/event/event.h"
 
 /* A copy of an intact row. */
@@ -108,11 +109,11 @@ static li_status restore_record(restoration *r, const restored_row *row)
 {
     li_engine *engine = r->engine;
     li_queue_event event = { row->header, row->data.data, row->data.data + row->header.payload_len };
-    li_status status = engine->queue_ops.lane(engine->queue, row->lane, strlen(row->lane), &event.header.lane, NULL);
+    li_status status = lii_call_lane(engine, row->lane, strlen(row->lane), &event.header.lane, NULL);
     uint64_t n_answers = r->n_answers;
 
     if (status == LI_OK)
-        status = engine->queue_ops.put(engine->queue, &event, 1, record_restored, r, NULL);
+        status = lii_call_put(engine, &event, 1, record_restored, r, NULL);
     if (status != LI_OK)
         return status;
     lii_accept_wait(engine, &r->n_answers, n_answers);
@@ -147,8 +148,7 @@ static li_status restore_rows(restoration *r)
         r->changes[n_changes++] = restored_change(LII_FAILED_PAYLOADS, row->key, &row->data);
     }
     if (status == LI_OK && n_changes > 0)
-        status = lii_store_note(r->engine, LII_METHOD_WRITE,
-                                r->engine->store_ops.write(r->engine->store, r->changes, n_changes, NULL));
+        status = lii_call_write(r->engine, r->changes, n_changes, NULL);
     return status == LI_OK ? quarantine->remove(quarantine->self, r->numbers, r->n) : status;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/cold.h"
 #include "base/log.h"
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/hung.h"
@@ -31,13 +32,21 @@ static void queue_wake(void *user, uint32_t number)
     pthread_mutex_unlock(&engine->lock);
 }
 
+static void queue_read_failed(void *user, const char *cause, const char *detail)
+{
+    const lii_failure failure = { .status = LI_E_IO, .cause = cause, .detail = detail };
+    li_engine *engine = user;
+
+    lii_outage_report(&engine->outages.queue, LII_METHOD_STATE, &failure);
+}
+
 /* An event set aside is dropped, and one that was set aside while the queue opened was accepted before us (REL-1, REL-2). */
 static void queue_note(void *user, int32_t what, const li_id *id, const char *lane, const char *why)
 {
     li_engine *engine = user;
 
     if (what == LI_QUEUE_NOTE_UNREADABLE) {
-        lii_outage_fail(&engine->outages.queue, LII_METHOD_STATE, LI_E_IO, why);
+        queue_read_failed(engine, NULL, why);
         return;
     }
     if (what == LI_QUEUE_NOTE_READABLE) {
@@ -102,7 +111,7 @@ LII_COLD int lii_engine_is_durable(const li_engine *engine)
 LII_COLD void lii_engine_flush_queue(li_engine *engine)
 {
     if (engine->queue_ops.flush)
-        engine->queue_ops.flush(engine->queue);
+        lii_call_flush(engine);
 }
 
 /* This library's queue and store in one database commit in the order of the requests, so the two can share a commit.
@@ -114,7 +123,7 @@ LII_COLD int lii_engine_order_writes(li_engine *engine)
     int awaits_lane = sharing->ops && sharing->ops->awaits_lane(sharing->self);
 
     if (engine->queue_ops.flush && (!is_one_database || awaits_lane))
-        engine->queue_ops.flush(engine->queue);
+        lii_call_flush(engine);
     return !awaits_lane || !sharing->ops->awaits_lane(sharing->self);
 }
 
@@ -144,7 +153,7 @@ static void flush_run(lii_timer *timer)
 {
     li_engine *engine = timer->user;
 
-    engine->queue_ops.flush(engine->queue);
+    lii_call_flush(engine);
 }
 
 static uint64_t queue_keys_since(void *user)
@@ -172,6 +181,7 @@ void lii_queue_host_init(li_engine *engine)
     host->keys_since = queue_keys_since;
     host->unique_key = lii_unique_key_restore;
     engine->sharing.needs_flush = queue_needs_flush;
+    engine->sharing.read_failed = queue_read_failed;
     engine->flush.run = flush_run;
     engine->flush.user = engine;
     lii_dated_init(engine);
@@ -184,7 +194,7 @@ void lii_queue_changed(li_engine *engine)
     pthread_mutex_lock(&engine->lock);
     if (engine->flush.node.place == 0 && lii_timer_set_locked(engine, &engine->flush, lii_now_ns(engine)) != LI_OK) {
         pthread_mutex_unlock(&engine->lock);
-        engine->queue_ops.flush(engine->queue);     /* no memory for a timer: it is done here */
+        lii_call_flush(engine);     /* no memory for a timer: it is done here */
         return;
     }
     pthread_mutex_unlock(&engine->lock);
@@ -193,14 +203,14 @@ void lii_queue_changed(li_engine *engine)
 LII_COLD li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease)
 {
     li_engine *engine = lane->engine;
-    li_status status = engine->queue_ops.take_id(engine->queue, lane->number, id, UINT64_MAX, lease);
+    li_status status = lii_call_take_id(engine, lane->number, id, UINT64_MAX, lease);
 
     return lii_outage_note_response(&engine->outages.queue, LII_METHOD_TAKE_ID, status);
 }
 
 LII_COLD li_status lii_queue_extend(li_engine *engine, uint64_t token)
 {
-    li_status status = engine->queue_ops.extend ? engine->queue_ops.extend(engine->queue, token, UINT64_MAX) : LI_OK;
+    li_status status = engine->queue_ops.extend ? lii_call_extend(engine, token, UINT64_MAX) : LI_OK;
 
     return lii_outage_note_response(&engine->outages.queue, LII_METHOD_EXTEND, status);
 }

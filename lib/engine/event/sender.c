@@ -7,6 +7,7 @@
 #include "base/backoff.h"
 #include "base/invariant.h"
 #include "base/log.h"
+#include "base/remote.h"
 #include "engine/base/faults.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -110,8 +111,10 @@ static int is_retried_from_queue(const lii_sending *s)
 
 static int is_retried_from_memory(const lii_sending *s)
 {
+    int is_network_error = s->is_remote && (s->status == LI_E_IO || s->status == LI_E_TIMEOUT);
+
     if (!s->owner->is_mapping)
-        return li_status_is_retryable(s->status) && has_attempts_left(s->engine, s->n_attempts);
+        return (is_network_error || li_status_is_retryable(s->status)) && has_attempts_left(s->engine, s->n_attempts);
     return s->n_attempts < MAPPING_ATTEMPTS || (is_transient(s->status) && has_attempts_left(s->engine, s->n_attempts));
 }
 
@@ -162,21 +165,27 @@ const char *lii_sending_why(const lii_sending *s)
 
 /* With delivery.queued, undelivered.c logs the outage of a record's destination, or the record's owner logs its loss. The
  * next attempt may be hours away, and the health check shows the failure until then. */
-void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts)
+static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attempts)
 {
     const li_engine *engine = entry->outage.engine;
-    int is_logged = n_attempts > 0 && (lii_undelivered_is_on(engine) || !li_status_is_retryable(status));
+    lii_failure failure = { .status = status };
 
     if (!lii_is_outage(status)) {
         lii_outage_note(&entry->outage, LII_METHOD_PUT, LI_OK);
         return;
     }
-    if (is_logged)
-        lii_outage_show(&entry->outage, LII_METHOD_PUT, status);
-    else
-        lii_outage_fail(&entry->outage, LII_METHOD_PUT, status, NULL);
+    failure.is_logged = n_attempts > 0 && (lii_undelivered_is_on(engine) || !li_status_is_retryable(status));
+    if (status == LI_E_IO && (entry->ops.caps & LII_DESTINATION_REMOTE))
+        failure.cause = "the service is unreachable or has an internal error";
     if (n_attempts > 0 && has_attempts_left(engine, n_attempts) && is_transient(status))
-        lii_outage_prolong(&entry->outage, LII_METHOD_PUT, wait_after(engine, status, n_attempts));
+        failure.again_ms = wait_after(engine, status, n_attempts);
+    lii_outage_report(&entry->outage, LII_METHOD_PUT, &failure);
+}
+
+void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts)
+{
+    lii_outage_end_call(&entry->outage, LII_ASYNC_PUT);
+    note_put(entry, status, n_attempts);
 }
 
 /* ---- the destination's backlog (REL-64) */
@@ -231,7 +240,7 @@ static void leave_destination(lii_sending *s)
         atomic_store(&entry->failures, 0);
     else
         atomic_fetch_add(&entry->failures, 1);
-    lii_destination_note(entry, s->status, is_silent ? 0 : s->n_attempts + 1);
+    note_put(entry, s->status, is_silent ? 0 : s->n_attempts + 1);
     lii_destination_release(s->engine, entry);
     s->entry = NULL;
 }
@@ -246,6 +255,8 @@ static void responded(void *user, li_status status)
     sending_state from;
 
     pthread_mutex_lock(&engine->lock);
+    if (s->entry) /* not on the timer, which may wait for a worker */
+        lii_outage_end_call(&s->entry->outage, LII_ASYNC_PUT);
     s->response = status;
     from = move_locked(s, s->state == SENDING_ORPHANED ? SENDING_IDLE : SENDING_RESPONDED);
     if (from == SENDING_AWAITING)
@@ -350,7 +361,10 @@ static void end_put(lii_sending *s)
 
 static void attempt(lii_sending *s, lii_obstacle obstacle)
 {
+    li_status status;
+
     s->obstacle = obstacle;
+    s->is_remote = s->entry && (s->entry->ops.caps & LII_DESTINATION_REMOTE);
     if (s->owner->attempting)
         s->owner->attempting(s);
     if (obstacle != LII_OBSTACLE_NONE) {
@@ -358,7 +372,10 @@ static void attempt(lii_sending *s, lii_obstacle obstacle)
         return;
     }
     move(s, SENDING_CALLING);
-    if (has_response(s, lii_destination_put(s->entry, &s->record, responded, s)))
+    lii_outage_begin_call(&s->entry->outage, LII_METHOD_PUT);
+    status = lii_destination_put(s->entry, &s->record, responded, s);
+    lii_outage_end_call(&s->entry->outage, LII_METHOD_PUT);
+    if (has_response(s, status))
         end_put(s);
 }
 

@@ -4,6 +4,7 @@
  * The suspects that wait stay leased, so that they hold up nothing in their lanes. attempt.c calls this file. */
 #include "base/list.h"
 #include "base/log.h"
+#include "engine/base/calls.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
@@ -34,7 +35,7 @@ static void give_back(lii_lane *lane, const li_lease *lease, uint64_t due_ms)
 static void store_results(li_engine *engine)
 {
     if (engine->queue_ops.flush)
-        engine->queue_ops.flush(engine->queue);
+        lii_call_flush(engine);
 }
 
 static void end_turn(li_engine *engine)

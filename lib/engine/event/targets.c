@@ -42,8 +42,9 @@ void lii_destination_release(li_engine *engine, lii_target_entry *entry)
         entry_free(engine, entry);
 }
 
-li_status lii_destination_put(const lii_target_entry *entry, const li_record *record, li_destination_done done, void *user)
+li_status lii_destination_put(lii_target_entry *entry, const li_record *record, li_destination_done done, void *user)
 {
+    lii_outage_begin_call(&entry->outage, LII_ASYNC_PUT);
     return entry->ops.put(entry->self, record, done, user, NULL);
 }
 
@@ -385,8 +386,14 @@ static void owner_submitted(void *owner)
     lii_queue_changed(owner);
 }
 
-static void owner_written(void *owner, li_status status)
+static void owner_writing(void *owner, int is_submit)
 {
+    lii_outage_begin_call(lii_store_outage(owner), is_submit ? LII_ASYNC_SUBMIT : LII_METHOD_WRITE);
+}
+
+static void owner_written(void *owner, int is_submit, li_status status)
+{
+    lii_outage_end_call(lii_store_outage(owner), is_submit ? LII_ASYNC_SUBMIT : LII_METHOD_WRITE);
     lii_store_note(owner, LII_METHOD_WRITE, status);
 }
 
@@ -417,6 +424,7 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
     host->store = store->submit ? store : NULL;
     host->store_self = self;
     host->submitted = owner_submitted;
+    host->writing = owner_writing;
     host->written = owner_written;
     host->dead_letter = owner_dead_letter;
     snprintf(host->arn, sizeof host->arn, "arn:%.20s:sqs:%.64s:%.64s:", li_engine_get_partition(engine), li_engine_get_region(engine),

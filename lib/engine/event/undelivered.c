@@ -14,6 +14,7 @@
 #include "base/invariant.h"
 #include "base/log.h"
 #include "base/tail.h"
+#include "engine/base/calls.h"
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -202,7 +203,7 @@ static li_status get_lane_locked(li_engine *engine, const char *name, record_lan
 {
     record_lane *lane;
     uint32_t number;
-    li_status status = engine->queue_ops.lane(engine->queue, name, strlen(name), &number, NULL);
+    li_status status = lii_call_lane(engine, name, strlen(name), &number, NULL);
 
     if (status != LI_OK)
         return status;
@@ -247,7 +248,7 @@ li_status lii_undelivered_recover(li_engine *engine, const char *name, li_error 
 
     if (status != LI_OK)
         return lii_failed(err, status);
-    arm(lane, engine->queue_ops.next_due(engine->queue, lane->number));
+    arm(lane, lii_call_next_due(engine, lane->number));
     return LI_OK;
 }
 
@@ -341,6 +342,7 @@ static void added(void *user, li_status status)
     const addition a = *(addition *)user;
 
     lii_free(&a.lane->engine->allocator, user);
+    lii_outage_end_call(&a.lane->engine->outages.queue, LII_ASYNC_PUT);
     lii_queue_note_put(a.lane->engine, status);
     if (status == LI_OK)
         warn_of_outage(a.lane, a.sending);
@@ -370,7 +372,7 @@ static li_status put(li_engine *engine, addition *a)
     event.tail = tail.data;
     a->due_ms = event.header.due_ms;
     if (status == LI_OK)
-        status = engine->queue_ops.put(engine->queue, &event, 1, added, a, NULL);
+        status = lii_call_put(engine, &event, 1, added, a, NULL);
     lii_buf_fini(&tail);
     return status;
 }
@@ -392,8 +394,10 @@ li_status lii_undelivered_add(const lii_sending *sending, li_destination_done do
     if (!a)
         return LI_E_NOMEM;
     *a = (addition){ lane, sending, 0, done, user };
+    lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_PUT);
     status = put(engine, a);
     if (status != LI_OK) {
+        lii_outage_end_call(&engine->outages.queue, LII_ASYNC_PUT);
         lii_free(&engine->allocator, a);
         lii_queue_note_put(engine, status);
         return status;
@@ -575,7 +579,7 @@ static void run_lane(lii_timer *timer)
     else if (n == 1)
         arm(lane, lii_engine_steady_ms(engine));
     else
-        arm(lane, engine->queue_ops.next_due(engine->queue, lane->number));
+        arm(lane, lii_call_next_due(engine, lane->number));
 }
 
 /* ---- for `lambdainvoke jobs` */
@@ -675,7 +679,7 @@ static void discard_lane(const record_lane *lane)
         read_record(&lease, &record, attributes);
         lii_record_discarded(engine, &record, lii_record_function(engine, &record), 0, lease.header->system_failures,
                              "the engine was freed, and its queue is in memory");
-        engine->queue_ops.ack(engine->queue, &lease.token, 1);
+        lii_call_ack(engine, &lease.token, 1);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "base/cold.h"
 #include "base/invariant.h"
 #include "base/list.h"
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -32,8 +33,8 @@ static lii_method method_of(const lii_lease_end *end)
 static li_status call_queue(li_engine *engine, const lii_lease_end *end)
 {
     if (end->is_removal)
-        return engine->queue_ops.ack(engine->queue, &end->token, 1);
-    return engine->queue_ops.delay(engine->queue, end->token, &end->header);
+        return lii_call_ack(engine, &end->token, 1);
+    return lii_call_delay(engine, end->token, &end->header);
 }
 
 /* Returns 0 if the lease may still run out. A record's lease has no end. */
@@ -41,7 +42,7 @@ static int keep_lease(li_engine *engine, const lii_lease_end *end)
 {
     if (!end->lane || !engine->queue_ops.extend)
         return 1;
-    return !lii_is_outage(engine->queue_ops.extend(engine->queue, end->token, UINT64_MAX));
+    return !lii_is_outage(lii_call_extend(engine, end->token, UINT64_MAX));
 }
 
 int lii_unsettled_blocks_locked(const li_engine *engine)
@@ -52,9 +53,11 @@ int lii_unsettled_blocks_locked(const li_engine *engine)
 /* ---- adding */
 
 /* The health check shows the failure until finish ends it, because busy workers may not repeat the call for long. */
-static void show_until_settled(li_engine *engine, const lii_lease_end *end)
+static void report_until_settled(li_engine *engine, const lii_lease_end *end, li_status status)
 {
-    lii_outage_prolong(&engine->outages.queue, method_of(end), UINT64_MAX);
+    const lii_failure failure = { .status = status, .again_ms = UINT64_MAX };
+
+    lii_outage_report(&engine->outages.queue, method_of(end), &failure);
 }
 
 static void arm_locked(li_engine *engine, uint64_t wait_ms)
@@ -75,7 +78,7 @@ static void let_expire(li_engine *engine, const lii_lease_end *end)
     lii_log(engine->logger, LI_LOG_ERROR,
             "%s: out of memory after an error of the queue; the event runs again when its lease has ended", id);
     if (engine->queue_ops.extend)
-        engine->queue_ops.extend(engine->queue, end->token, until_ms);
+        lii_call_extend(engine, end->token, until_ms);
     if (end->lane)
         lii_lane_arm_again(end->lane, LI_OK, until_ms);
 }
@@ -87,12 +90,12 @@ LII_COLD void lii_unsettled_add(li_engine *engine, const lii_lease_end *end, li_
 
     LII_ASSERT(!lii_lease_has_ended(status));
     LII_ASSERT(end->is_removal || !end->done);
-    lii_outage_fail(&engine->outages.queue, method_of(end), status, NULL);
     if (!u) {
+        lii_outage_fail(&engine->outages.queue, method_of(end), status, NULL);
         let_expire(engine, end);
         return;
     }
-    show_until_settled(engine, end);
+    report_until_settled(engine, end, status);
     u->end = *end;
     u->may_have_ended = status == LI_E_UNKNOWN;
     u->may_expire = !keep_lease(engine, end);
@@ -126,7 +129,7 @@ static li_status remove_by_id(li_engine *engine, lii_unsettled *u)
     li_lease lease;
 
     if (engine->queue_ops.take_id)
-        status = engine->queue_ops.take_id(engine->queue, header->lane, &header->id, UINT64_MAX, &lease);
+        status = lii_call_take_id(engine, header->lane, &header->id, UINT64_MAX, &lease);
     switch (status) {
     case LI_OK:
         u->end.token = lease.token;
@@ -173,8 +176,7 @@ static void keep(li_engine *engine, lii_unsettled *u, li_status status)
     int is_extended = u->may_expire && keep_lease(engine, &u->end);
     uint64_t wait_ms;
 
-    lii_outage_fail(&engine->outages.queue, method_of(&u->end), status, NULL);
-    show_until_settled(engine, &u->end);
+    report_until_settled(engine, &u->end, status);
     wait_ms = lii_outage_wait_ms(&engine->outages.queue, FIRST_WAIT_MS);
     if (status == LI_E_UNKNOWN)
         u->may_have_ended = 1;

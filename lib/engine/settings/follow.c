@@ -198,7 +198,9 @@ static li_status refresh_settings(li_engine *engine, li_error *err)
 
         atomic_fetch_add(&f->n_begun, 1);
         f->locked.error = (li_error)LI_ERROR_INIT;
+        lii_outage_begin_call(&engine->outages.store, LII_METHOD_CHANGES);
         f->locked.status = engine->store_ops.changes(engine->store, apply_changes, engine, &f->locked.error);
+        lii_outage_end_call(&engine->outages.store, LII_METHOD_CHANGES);
         note_refresh(engine, f->locked.status, &f->locked.error);
         atomic_store(&f->n_handled, n_reported); /* after an error, the queue reports the changes again */
         atomic_store(&engine->refreshed_ns, lii_now_ns(engine));

@@ -1,4 +1,5 @@
 /* restore.c - settings read back at open. A row that cannot be read is left out, with a line in the journal. */
+#include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/settings/read.h"
@@ -304,7 +305,7 @@ static li_status recover_lane(li_engine *engine, const char *name, li_error *err
     if (status == LI_OK) {
         lane->is_recovered = 1;
         lii_lane_tombstone_locked(lane);
-        due_ms = engine->queue_ops.next_due(engine->queue, lane->number);
+        due_ms = lii_call_next_due(engine, lane->number);
         lii_lane_arm_locked(lane, due_ms == UINT64_MAX ? LI_NEVER : lii_engine_ns_of_ms(engine, due_ms));
     }
     pthread_mutex_unlock(&engine->lock);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/shared.h"
+#include "engine/base/calls.h"
 #include "engine/invocation/poll.h"
 #include "engine/settings/rows.h"
 #include "json/write.h"
@@ -464,18 +465,18 @@ int lii_store_is_given(const li_engine *engine)
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
                         void (*value)(void *user, const char *data, size_t len), void *user)
 {
-    return lii_store_note(engine, LII_METHOD_GET, engine->store_ops.get(engine->store, table, key, value, user));
+    return lii_call_get(engine, table, key, value, user);
 }
 
 li_status lii_store_write(li_engine *engine, const li_store_change *changes, size_t n, li_error *err)
 {
     if (lii_settings_is_applying(engine))
         return LI_OK;
-    return lii_store_note(engine, LII_METHOD_WRITE, engine->store_ops.write(engine->store, changes, n, err));
+    return lii_call_write(engine, changes, n, err);
 }
 
 li_status lii_store_each(li_engine *engine, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value),
                          void *user)
 {
-    return lii_store_note(engine, LII_METHOD_EACH, engine->store_ops.each(engine->store, table, each, user));
+    return lii_call_each(engine, table, each, user);
 }

@@ -345,8 +345,9 @@ static li_status save(lii_poller *p)
     }
     if (status == LI_OK)
         p->has_begun = 1;
-    else
-        lii_outage_prolong(lii_store_outage(p->engine), LII_METHOD_WRITE, lii_plan_backoff_ms(p->plan.n_unsaved + 1));
+    else if (lii_is_outage(status) && status != LI_E_NOMEM && !lii_lease_is_needed(p))
+        lii_outage_report(lii_store_outage(p->engine), LII_METHOD_WRITE,
+                          &(lii_failure){ .status = status, .again_ms = lii_plan_backoff_ms(p->plan.n_unsaved + 1) });
     lii_free(p->allocator, rows);
     return status;
 }
@@ -357,6 +358,7 @@ static void committed(void *mapping, li_status status, size_t n_done)
     li_mapping *m = mapping;
 
     (void)n_done;
+    lii_outage_end_call(&m->outage, LII_ASYNC_COMMIT);
     if (status != LI_OK && lii_is_outage(status))
         lii_incident_count(m, LII_INCIDENT_COMMIT, 1);
     lii_outage_note_response(&m->outage, LII_METHOD_COMMIT, status);
@@ -374,11 +376,15 @@ static li_status commit(li_mapping *m, const lii_partition *partition, li_slice 
 
     if (position.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
-    if (!m->ops.change)
-        return lii_source_note(m, LII_METHOD_COMMIT,
-                               m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len));
-    status = m->ops.change(m->source.self, &change);
-    return status == LI_OK ? LI_OK : lii_source_note(m, LII_METHOD_COMMIT, status);
+    lii_outage_begin_call(&m->outage, LII_ASYNC_COMMIT);
+    if (m->ops.change)
+        status = m->ops.change(m->source.self, &change);
+    else
+        status = m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
+    if (m->ops.change && status == LI_OK)
+        return LI_OK;
+    lii_outage_end_call(&m->outage, LII_ASYNC_COMMIT);
+    return lii_source_note(m, LII_METHOD_COMMIT, status);
 }
 
 /* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages

@@ -32,6 +32,7 @@ static int is_final(li_status status)
 static void settled(void *mapping, li_status status, size_t n_done)
 {
     (void)n_done;
+    lii_outage_end_call(&((li_mapping *)mapping)->outage, LII_ASYNC_SETTLE);
     lii_outage_note(&((li_mapping *)mapping)->outage, LII_METHOD_SETTLE, is_final(status) ? LI_OK : status);
 }
 
@@ -44,6 +45,7 @@ static void deleted(void *mapping, li_status status, size_t n_done)
 static void extended(void *mapping, li_status status, size_t n_done)
 {
     (void)n_done;
+    lii_outage_end_call(&((li_mapping *)mapping)->outage, LII_ASYNC_EXTEND);
     lii_outage_note_response(&((li_mapping *)mapping)->outage, LII_METHOD_EXTEND, status);
 }
 
@@ -87,6 +89,7 @@ static li_status call_source(const lii_partition *queue, const li_item *const *i
     li_mapping *m = queue->poller->mapping;
     li_status status;
 
+    lii_outage_begin_call(&m->outage, kind == LI_SETTLE_EXTEND ? LII_ASYNC_EXTEND : LII_ASYNC_SETTLE);
     if (m->ops.change)
         return request_change(queue, items, n, kind, delay_ms);
     if (kind == LI_SETTLE_EXTEND) {

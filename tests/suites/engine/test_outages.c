@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #define TIMEOUT_MS 30000
+#include "engine/base/state.h"
 #include "support/failing.h"
 #include "support/wait.h"
 
@@ -85,6 +86,7 @@ static void reset(void)
     n_failing_runs = 0;
     n_warnings = 0;
     n_records = 0;
+    memset(&hang, 0, sizeof hang);
     memset(&source, 0, sizeof source);
     memset(&w, 0, sizeof w);
 }
@@ -262,7 +264,7 @@ static li_status map_filtered_queue(void)
 }
 
 /* A batch that fails is discarded, and its failure record goes to the destination. */
-static li_status map_stream_with(uint32_t caps)
+static li_status map_stream_with(uint32_t caps, li_status (*change)(void *self, const li_source_change *change))
 {
     static const li_source_traits traits = { .size = sizeof traits,
                                              .batch_info = "TestBatchInfo",
@@ -274,6 +276,7 @@ static li_status map_stream_with(uint32_t caps)
 
     ops = failing_source;
     ops.caps = caps;
+    ops.change = change;
     ops.traits = &traits;
     spec.position = LI_POSITION_TRIM_HORIZON;
     spec.max_attempts = 1;
@@ -283,7 +286,7 @@ static li_status map_stream_with(uint32_t caps)
 
 static li_status map_stream(void)
 {
-    return map_stream_with(LI_SOURCE_OWN_POSITION);
+    return map_stream_with(LI_SOURCE_OWN_POSITION, NULL);
 }
 
 static li_status run_due_work(void)
@@ -295,7 +298,7 @@ static li_status run_due_work(void)
 
 static void map_stream_with_checkpoints(void)
 {
-    OK(map_stream_with(0));
+    OK(map_stream_with(0, NULL));
 }
 
 static void fail_first_run(void)
@@ -762,6 +765,186 @@ START_TEST(test_rel_110_a_source_reports_its_own_outage)
         OK(li_mapping_remove(w.engine, source.host->uuid, LI_Z, NULL));
     advance_s(&w, 0);
     OK(li_engine_check_backends(w.engine, NULL));
+    ck_assert_int_eq(strstr(warning, "the source works again") != NULL, _i == 0);
+}
+END_TEST
+
+START_TEST(test_the_check_names_a_source_s_cause_but_not_its_host)
+{
+    li_error err = LI_ERROR_INIT;
+
+    OK(map_queue());
+    source.host->state(source.host->host, LI_E_DENIED, _i ? "it is fenced" : "EVENT_SOURCE_AUTHN_ERROR", "db.test");
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &err), LI_E_IO);
+    check_contains(err.text, _i ? "it is fenced" : "authentication has failed");
+    ck_assert_ptr_null(strstr(err.text, "db.test"));
+    check_contains(warning, "db.test");
+}
+END_TEST
+
+START_TEST(test_a_full_queue_is_unhealthy_only_if_it_accepts_nothing)
+{
+    li_error err = LI_ERROR_INIT;
+
+    for (int second = 0; second < 100; second++) {
+        fail_calls("queue.put", 1, LI_E_FULL);
+        ck_assert_int_eq(send_job(), LI_E_FULL);
+        OK(li_engine_check(w.engine, NULL));
+        OK(send_job());
+        advance_s(&w, 1);
+    }
+    fail_calls("queue.put", ALWAYS, LI_E_FULL);
+    for (int second = 0; second < 100; second++) {
+        ck_assert_int_eq(send_job(), LI_E_FULL);
+        ck_assert_int_eq(li_engine_check(w.engine, &err), second < 45 ? LI_OK : LI_E_IO);
+        advance_s(&w, 1);
+    }
+    check_contains(err.text, "the queue is full");
+    ck_assert_int_eq(n_warnings, 1);
+    recover();
+    OK(send_job());
+    OK(li_engine_check(w.engine, NULL));
+}
+END_TEST
+
+/* ---- silence */
+
+/* Silence is measured on the real clock, so this ends the time of each call that the engine has seen in flight. */
+static void pass_limit(void)
+{
+    pthread_mutex_lock(&w.engine->outages.lock);
+    for (lii_outage *o = w.engine->outages.first; o; o = o->next)
+        for (int method = 0; method < LII_N_METHODS; method++)
+            if (o->methods[method].owed.deadline_ns != 0)
+                o->methods[method].owed.deadline_ns = 1;
+    pthread_mutex_unlock(&w.engine->outages.lock);
+}
+
+static void check_stays_healthy(void)
+{
+    OK(li_engine_check_backends(w.engine, NULL));
+    pass_limit();
+    OK(li_engine_check_backends(w.engine, NULL));
+    OK(li_engine_check(w.engine, NULL));
+}
+
+static void finish_change(void *user, li_status status)
+{
+    const li_source_change *change = user;
+
+    change->done(change->user, status, change->n);
+}
+
+static li_status keep_change(void *self, const li_source_change *change)
+{
+    static li_source_change kept;
+
+    (void)self;
+    kept = *change;
+    hang.done = finish_change;
+    hang.user = &kept;
+    return LI_OK;
+}
+
+static li_status map_silent_broker(void)
+{
+    return map_broker_with(keep_change);
+}
+
+static li_status map_silent_stream(void)
+{
+    return map_stream_with(LI_SOURCE_OWN_POSITION, keep_change);
+}
+
+static li_status submit_job(void)
+{
+    w.engine->queue_ops.caps &= ~(uint32_t)LI_QUEUE_AT_ONCE;
+    return li_event_submit(w.engine, "f", LI_Z, "{}", LI_Z, NULL, NULL, NULL, NULL);
+}
+
+static const struct silence {
+    const char *method;
+    const char *text;
+    void (*prepare)(void);
+    li_status (*request)(void);
+    int n_backends; /* that are silent: a local queue is a destination that waits for the store */
+} silences[] = {
+    { "queue.put", "queue: put has had no", NULL, send_job, 1 },
+    { "queue.put.async", "queue: put has had no", NULL, submit_job, 1 },
+    { "queue.take", "queue: take has had no", NULL, send_job, 1 },
+    { "queue.take_id", "queue: take_id has had no", queue_paused_job, cancel_job, 1 },
+    { "queue.ack", "queue: ack has had no", NULL, send_job, 1 },
+    { "queue.ack", "queue: ack has had no", warm_up, send_plain_job, 1 },
+    { "queue.delay", "queue: delay has had no", fail_first_run, send_job, 1 },
+    { "queue.extend", "queue: extend has had no", want_record, send_job, 1 },
+    { "queue.resolve", "queue: resolve has had no", want_record, send_job, 1 },
+    { "queue.resolve.async", "queue: resolve has had no", want_record, send_job, 1 },
+    { "store.get", "store: get has had no", store_failed_job, redrive_job, 1 },
+    { "store.each", "store: each has had no", store_failed_job, list_failed, 1 },
+    { "store.write", "store: write has had no", fail_for_good, send_job, 1 },
+    { "store.changes", "store: changes has had no", NULL, refresh, 1 },
+    { "store.submit.async", "has had no", want_local_record, send_job, 2 },
+    { "destination.put", "destination: put has had no", want_record, send_job, 1 },
+    { "destination.put.async", "destination: put has had no", want_record, send_job, 1 },
+    { NULL, "source: settle has had no", NULL, map_silent_broker, 1 },
+    { NULL, "source: commit has had no", NULL, map_silent_stream, 1 },
+};
+
+static const struct silence *silence;
+
+static void check_silence(void)
+{
+    li_error err = LI_ERROR_INIT;
+
+    OK(li_engine_check_backends(w.engine, NULL));
+    pass_limit();
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &err), LI_E_IO);
+    check_contains(err.text, silence->text);
+    ck_assert_int_eq(li_engine_check(w.engine, NULL), strstr(silence->text, "queue: put") ? LI_E_IO : LI_OK);
+    ck_assert_int_eq(n_warnings, silence->n_backends);
+    check_contains(warning, "has had no response");
+}
+
+START_TEST(test_rel_110_a_call_without_a_response_is_an_outage)
+{
+    silence = &silences[_i];
+    if (silence->prepare)
+        silence->prepare();
+    hang.method = silence->method;
+    hang.meanwhile = check_silence;
+    OK(silence->request());
+    advance_s(&w, 0);
+    if (hang.done) {
+        OK(li_engine_check_backends(w.engine, NULL));
+        advance_s(&w, 100); /* virtual time does not count */
+        check_silence();
+        hang.done(hang.user, LI_OK);
+    }
+    check_stays_healthy();
+    ck_assert_int_eq(n_warnings - silence->n_backends, silence->n_backends);
+    check_contains(warning, "responds again");
+    advance_s(&w, 60);
+}
+END_TEST
+
+START_TEST(test_a_failed_call_is_not_in_flight)
+{
+    if (begin(&rows[_i], 1) != LI_OK)
+        OK(rows[_i].request());
+    advance_s(&w, 20);
+    check_stays_healthy();
+}
+END_TEST
+
+START_TEST(test_a_put_that_waits_for_a_step_is_no_outage)
+{
+    w.engine->queue_ops.flush = do_nothing;
+    hang.method = "queue.put.async";
+    OK(submit_job());
+    check_stays_healthy();
+    hang.done(hang.user, LI_OK);
+    advance_s(&w, 0);
+    ck_assert_int_eq(n_warnings, 0);
 }
 END_TEST
 
@@ -850,6 +1033,25 @@ START_TEST(test_rel_110_workers_stop_during_an_outage_and_leave_the_job_in_the_q
 }
 END_TEST
 
+START_TEST(test_silence_is_logged_without_a_health_check)
+{
+    open_on_real_clock((uint32_t)_i);
+    OK(pause_function());
+    hang.method = "queue.put.async";
+    OK(submit_job());
+    WAIT_WHILE(n_warnings == 0) {
+        pass_limit();
+        wait_a_moment(1);
+        if (_i == 0)
+            OK(run_due_work());
+    }
+    check_contains(warning, "queue: put has had no response");
+    hang.done(hang.user, LI_OK);
+    OK(li_engine_stop(w.engine, 60000, NULL, NULL));
+    free_world();
+}
+END_TEST
+
 START_TEST(test_rel_110_an_error_of_open_goes_to_the_caller)
 {
     li_engine_options options = failing_options(NULL);
@@ -889,12 +1091,19 @@ Suite *suite_outages(void)
     tcase_add_loop_test(t, test_rel_110_a_source_reports_its_own_outage, 0, 3);
     tcase_add_loop_test(t, test_rel_110_an_engine_is_freed_during_any_outage, 0, N_ROWS);
     tcase_add_loop_test(t, test_rel_110_a_shutdown_tries_once_more, 0, 2);
+    tcase_add_loop_test(t, test_the_check_names_a_source_s_cause_but_not_its_host, 0, 2);
+    tcase_add_test(t, test_a_full_queue_is_unhealthy_only_if_it_accepts_nothing);
+    tcase_add_loop_test(t, test_rel_110_a_call_without_a_response_is_an_outage, 0,
+                        sizeof silences / sizeof silences[0]);
+    tcase_add_loop_test(t, test_a_failed_call_is_not_in_flight, 0, N_ROWS);
+    tcase_add_test(t, test_a_put_that_waits_for_a_step_is_no_outage);
     suite_add_tcase(suite, t);
     tcase_set_timeout(real, 60);
     tcase_add_checked_fixture(real, reset, NULL);
     tcase_add_loop_test(real, test_rel_110_workers_and_a_poll_loop_repeat_an_ack, 0, 2);
     tcase_add_test(real, test_rel_110_workers_stop_during_an_outage_and_leave_the_job_in_the_queue);
     tcase_add_test(real, test_rel_110_an_error_of_open_goes_to_the_caller);
+    tcase_add_loop_test(real, test_silence_is_logged_without_a_health_check, 0, 2);
     suite_add_tcase(suite, real);
     return suite;
 }

@@ -1,7 +1,7 @@
-/* owed.h - the rule by which a connector notices silence: a broker or a partition is unhealthy when it has owed a
- * success for too long. It uses the real clock, because a server does not follow the engine's virtual one. */
-#ifndef LII_CONNECTOR_ACCESS_OWED_H
-#define LII_CONNECTOR_ACCESS_OWED_H
+/* owed.h - the rule by which the engine (outage.h) and the connectors notice silence: a backend is unhealthy when it
+ * has owed a success for too long. It uses the real clock, because a server does not follow a virtual one. */
+#ifndef LII_BASE_OWED_H
+#define LII_BASE_OWED_H
 
 #include <stdint.h>
 
