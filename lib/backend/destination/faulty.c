@@ -2,6 +2,7 @@
 #include "base/alloc.h"
 #include "base/faulty.h"
 #include "base/options.h"
+#include "base/remote.h"
 
 typedef struct faulty_destination {
     li_faulty *faulty;
@@ -76,6 +77,9 @@ static void faulty_destination_free(void *self)
 static const li_destination_ops plain_ops = {
     sizeof plain_ops, 1, 0, "faulty", faulty_destination_put, faulty_destination_free
 };
+static const li_destination_ops remote_ops = {
+    sizeof remote_ops, 1, LI_DESTINATION_DURABLE | LII_DESTINATION_REMOTE, "faulty", faulty_destination_put, faulty_destination_free
+};
 static const li_destination_ops durable_ops = {
     sizeof durable_ops, 1, LI_DESTINATION_DURABLE, "faulty", faulty_destination_put, faulty_destination_free
 };
@@ -103,6 +107,8 @@ li_status li_faulty_destination(li_faulty *faulty, const li_destination *inner, 
     d->ops = ops;
     d->inner = inner->self;
     out->ops = ops.caps & LI_DESTINATION_DURABLE ? &durable_ops : &plain_ops;
+    if (ops.caps & LII_DESTINATION_REMOTE)
+        out->ops = &remote_ops;
     out->self = d;
     return LI_OK;
 }

@@ -2,6 +2,7 @@
  * ESM-200..203). */
 #include "base/format/trace_header.h"
 #include "base/percent.h"
+#include "base/remote.h"
 #include "connector/aws/aws.h"
 
 #include <stdio.h>
@@ -14,6 +15,8 @@
 #include "json/write.h"
 
 /* One record on its way. */
+enum { CAPS = LI_DESTINATION_DURABLE | LII_DESTINATION_REMOTE };
+
 typedef struct delivery {
     lii_aws_request request;
     li_destination_done done;
@@ -67,7 +70,7 @@ static void report(const delivery *d, li_status status)
 
 /* When S3 names another region, the request is signed for that region and sent once more, to the same configured
  * endpoint or to the one that is derived from that region. The host that a redirect names is never contacted (REL-82).
- * A server that is unreachable, has an internal error or rejects an expired key may accept the record later. */
+ * A server that rejects an expired key may accept the record later. */
 static void delivered(lii_aws_request *r)
 {
     delivery *d = r->user;
@@ -81,7 +84,7 @@ static void delivered(lii_aws_request *r)
         return;
     }
     report(d, status);
-    if (status == LI_E_IO || status == LI_E_TIMEOUT || r->needs_new_key)
+    if (r->needs_new_key)
         status = LI_E_BUSY;
     d->done(d->user, status);
     lii_aws_request_end(r);
@@ -353,8 +356,8 @@ enum { OPS_CONFIGURED, OPS_DERIVED };
         return put(record, self, write, done, user);                                                                                \
     }                                                                                                                               \
     static const li_destination_ops name[] = {                                                                                      \
-        { sizeof(li_destination_ops), 1, LI_DESTINATION_DURABLE, text, name##_put, NULL },                                          \
-        { sizeof(li_destination_ops), 1, LI_DESTINATION_DURABLE | LI_DESTINATION_REAL_ACCOUNTS, text, name##_put, NULL } };
+        { sizeof(li_destination_ops), 1, CAPS, text, name##_put, NULL },                                                            \
+        { sizeof(li_destination_ops), 1, CAPS | LI_DESTINATION_REAL_ACCOUNTS, text, name##_put, NULL } };
 
 SERVICE(queue, write_queue, "sqs")
 SERVICE(topic, write_topic, "sns")

@@ -318,6 +318,18 @@ START_TEST(test_rel_82_s3_is_signed_for_the_engine_s_region_and_then_for_the_one
 }
 END_TEST
 
+START_TEST(test_a_failing_destination_is_not_called_busy)
+{
+    li_error err = LI_ERROR_INIT;
+
+    always("PUT /failures", 500, "down");
+    fail_a_batch("arn:aws:s3:::failures");
+    UNTIL(li_engine_check_backends(engine, &err) != LI_OK);
+    check_contains(err.text, "destination: put failed: the service is unreachable or has an internal error");
+    ck_assert_int_eq(count_logged("busy"), 0);
+}
+END_TEST
+
 /* ---- positions */
 
 START_TEST(test_esm_109_no_error_of_get_shard_iterator_discards_the_position)
@@ -909,6 +921,7 @@ Suite *suite_aws_faults(void)
     tcase_add_loop_test(c, test_esm_272_shards_are_listed_every_minute, 0, 2);
     tcase_add_test(c, test_esm_272_a_paged_list_survives_throttling_and_restarts_when_its_token_has_expired);
     tcase_add_loop_test(c, test_kinesis_is_addressed_by_the_stream_s_arn, 0, 2);
+    tcase_add_test(c, test_a_failing_destination_is_not_called_busy);
     tcase_add_loop_test(c, test_rel_82_s3_is_signed_for_the_engine_s_region_and_then_for_the_one_that_s3_names, 0, 2);
     tcase_add_loop_test(c, test_esm_109_no_error_of_get_shard_iterator_discards_the_position, 0, 12);
     tcase_add_loop_test(c, test_a_stored_position_is_discarded_only_if_the_creation_time_has_changed, 0, 2);
