@@ -69,7 +69,10 @@ static void report(lii_pg *q, const lii_pg_credit *c, li_status status, const li
         return;
     }
     snprintf(text, sizeof text, "cannot get the reserved concurrency of %s: %.300s", c->name, err->text);
-    lii_pg_note(q, LI_QUEUE_NOTE_UNREADABLE, NULL, NULL, text);
+    if (q->lend.is_over_limit && q->sharing)
+        q->sharing->read_failed(q->host->engine, "PostgreSQL's connection limit is reached", text);
+    else
+        lii_pg_note(q, LI_QUEUE_NOTE_UNREADABLE, NULL, NULL, text);
 }
 
 static li_status ask_for_more(lii_pg *q, lii_pg_credit *c, uint64_t reserved, uint64_t timeout_ms, uint64_t *n)

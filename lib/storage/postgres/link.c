@@ -139,6 +139,8 @@ li_slice lii_pg_bytes(const PGresult *result, int row, int column)
 
 /* ---- the connection */
 
+enum { SILENCE_MS = 3000 }; /* a shorter wait for the database is no outage */
+
 uint64_t lii_pg_silent_ms(lii_pg *q)
 {
     uint64_t since_ms = atomic_load(&q->unanswered_ms);
@@ -152,9 +154,7 @@ uint64_t lii_pg_silent_ms(lii_pg *q)
  * request waits for them. */
 static int is_cut_off(lii_pg *q, const lii_pg_link *link)
 {
-    enum { LEAST_MS = 3000 };
-
-    return link != &q->keep && lii_pg_silent_ms(q) > (q->ttl_ms > LEAST_MS ? q->ttl_ms : LEAST_MS);
+    return link != &q->keep && lii_pg_silent_ms(q) > (q->ttl_ms > SILENCE_MS ? q->ttl_ms : SILENCE_MS);
 }
 
 /* "canceling wait for synchronous replication": the commit is here, and perhaps not on the standby. */
@@ -191,6 +191,12 @@ static li_slice reason_of(const char *text)
     return lii_slice(at, strcspn(at, "\n"));
 }
 
+/* libpq has no SQLSTATE for a failed connection, so this recognizes only a server that speaks English. */
+static int is_connection_limit(const char *text)
+{
+    return strstr(text, "too many connections") || strstr(text, "too many clients") || strstr(text, "connection slots");
+}
+
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
 {
     /* What stands before the URI is a default, what stands behind it always holds. */
@@ -207,18 +213,22 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
             lii_pg_disconnect(link);
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database cannot be reached", q->place);
     }
-    if (link->conn && PQstatus(link->conn) == CONNECTION_OK && link->n_demotions == atomic_load(&q->n_demotions))
+    if (link->conn && PQstatus(link->conn) == CONNECTION_OK && link->generation == atomic_load(&q->generation))
         return LI_OK;
     lii_pg_disconnect(link);
     /* Others have just waited for it. The keeper tries anyway, because its error goes into the log. */
     if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS && !lii_pg_is_keeper())
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: not connected to the database", q->place);
-    link->n_demotions = atomic_load(&q->n_demotions);
+    link->generation = atomic_load(&q->generation);
     link->conn = PQconnectdbParams(names, values, 1);
+    link->is_over_limit = is_connection_limit(PQerrorMessage(link->conn));
     if (PQstatus(link->conn) == CONNECTION_OK) {
         PQsetNoticeReceiver(link->conn, notice, link);
         if (link->n_opened > 0 && (link == &q->keep || link == &q->commit))
             atomic_store(&q->has_gap, 1);
+        /* The idle connections have probably died with the keeper's, and each would wait for its own timeout. */
+        if (link == &q->keep && lii_pg_silent_ms(q) > SILENCE_MS)
+            link->generation = atomic_fetch_add(&q->generation, 1) + 1;
         link->n_opened++;
         link->failed_ms = 0;
         return LI_OK;
@@ -243,10 +253,10 @@ int lii_pg_is_error(const PGresult *result, const char *sqlstate)
  * an error. */
 static void check_demotion(lii_pg *q, const lii_pg_link *link, const PGresult *result)
 {
-    unsigned long long seen = link->n_demotions;
+    unsigned long long seen = link->generation;
 
     if (lii_pg_is_error(result, "25006"))
-        atomic_compare_exchange_strong(&q->n_demotions, &seen, seen + 1); /* unless another link has found it first */
+        atomic_compare_exchange_strong(&q->generation, &seen, seen + 1); /* unless another link has found it first */
 }
 
 static li_status status_of(const PGresult *result)

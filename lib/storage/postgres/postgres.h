@@ -107,8 +107,9 @@ typedef struct lii_pg_link {
     pthread_mutex_t lock;              /* whoever asks holds it */
     PGconn *conn;                      /* NULL: not connected */
     uint64_t n_opened;                 /* connections so far: another number means that there was a gap */
-    uint64_t n_demotions;              /* of lii_pg, when this connection was opened */
+    uint64_t generation;               /* of lii_pg, when this connection was opened */
     int is_doubted;                    /* the server said that a commit may not have reached its standby */
+    int is_over_limit;                 /* the last attempt to connect met a connection limit */
     uint64_t failed_ms;                /* monotonic: when connecting failed last; 0: it did not */
     uint32_t n_unread;                 /* results of statements that were sent and not waited for */
     uint8_t is_prepared[LII_PG_N_SQL]; /* the statements that this connection has */
@@ -331,7 +332,7 @@ struct lii_pg {
         int is_known;
     } clock;
 
-    atomic_ullong n_demotions; /* how often the database was found to be read-only; older connections are replaced */
+    atomic_ullong generation; /* grows when the database was read-only or silent; older connections are replaced */
 
     lii_pg_link commit;   /* whoever has the turn */
     lii_pg_link take;     /* takes, questions */

@@ -1,6 +1,9 @@
 /* test_postgres_incidents.c - work goes on through slow queries, outages and failovers, or the process says why not. */
 #include "support/postgres_processes.h"
 
+#include "engine/base/state.h"
+#include "storage/postgres/postgres.h"
+
 #define SESSIONS "FROM pg_stat_activity WHERE usename = 'worker'"
 
 static void run_sql(const char *sql)
@@ -157,6 +160,41 @@ START_TEST(test_the_first_send_is_retried_after_an_outage_has_outlasted_the_ttl)
 }
 END_TEST
 
+static int session_of(lii_pg_link *link)
+{
+    int pid;
+
+    pthread_mutex_lock(&link->lock);
+    pid = PQbackendPID(link->conn);
+    pthread_mutex_unlock(&link->lock);
+    return pid;
+}
+
+/* The session that is spared stands for a connection that has died without notice. */
+START_TEST(test_an_idle_connection_is_replaced_after_a_long_outage)
+{
+    char sql[200];
+    lii_pg *q;
+    int pid;
+
+    open_worker(&one, WORKERS);
+    q = one.engine->queue;
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs == 1);
+    pid = session_of(&q->take);
+    ck_assert_int_ne(pid, 0);
+    run_sql("ALTER ROLE worker NOLOGIN");
+    snprintf(sql, sizeof sql, "SELECT pg_terminate_backend(pid) " SESSIONS " AND pid <> %d", pid);
+    run_sql(sql);
+    WAIT_UNTIL(lii_pg_silent_ms(q) > 3000);
+    run_sql("ALTER ROLE worker LOGIN");
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) == LI_OK);
+    send_after(&one, 0);
+    WAIT_UNTIL(one.runs >= 2);
+    ck_assert_int_ne(session_of(&q->take), pid);
+}
+END_TEST
+
 START_TEST(test_a_limit_without_a_connection_is_reported)
 {
     open_worker(&one, WORKERS);
@@ -164,7 +202,8 @@ START_TEST(test_a_limit_without_a_connection_is_reported)
     run_sql("ALTER ROLE worker CONNECTION LIMIT 0");
     send_after(&one, 0);
     WAIT_UNTIL(has_logged(&one, "too many connections"));
-    ck_assert_int_eq(li_engine_check_backends(one.engine, NULL), LI_E_IO);
+    ck_assert_int_eq(li_engine_check_backends(one.engine, &why), LI_E_IO);
+    ck_assert_str_eq(why.text, "queue: reading failed: PostgreSQL's connection limit is reached");
     run_sql("ALTER ROLE worker CONNECTION LIMIT -1");
     WAIT_UNTIL(one.runs == 1);
     WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
@@ -410,6 +449,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_test(tcase, test_a_locked_table_fails_the_check_until_it_is_unlocked);
     tcase_add_test(tcase, test_the_log_names_the_cause_of_an_outage);
     tcase_add_test(tcase, test_a_send_is_retried_in_each_outage);
+    tcase_add_test(tcase, test_an_idle_connection_is_replaced_after_a_long_outage);
     tcase_add_test(tcase, test_a_limit_without_a_connection_is_reported);
     tcase_add_test(tcase, test_tables_without_rows_are_refused_with_the_remedy);
     tcase_add_loop_test(tcase, test_a_row_whose_end_was_lost_runs_again, 0, 2);
