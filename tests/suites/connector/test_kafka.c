@@ -524,7 +524,8 @@ START_TEST(test_esm_20_a_cluster_that_does_not_answer_is_one_line_in_the_log)
     rd_kafka_mock_broker_set_up(there.mock, 1);
     wait_for_reason(engine, uuid, "USER_INITIATED"); /* nobody sends a record */
     engine_end(engine);
-    ck_assert_int_eq(f.n_warnings, 1);
+    ck_assert_int_eq(f.n_silences, 1);
+    ck_assert_int_eq(f.n_warnings, 2); /* with the recovery */
 }
 END_TEST
 

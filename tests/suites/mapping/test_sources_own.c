@@ -387,11 +387,12 @@ START_TEST(test_esm_20_esm_248_a_source_says_how_it_does)
     own.host->state(own.host->host, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed");
     ck_assert_int_eq(li_mapping_describe(w.engine, li_mapping_get_uuid(mapping), LI_Z, &info), LI_OK);
     ck_assert_str_eq(info.reason, "EVENT_SOURCE_AUTHN_ERROR");
-    own.host->state(own.host->host, LI_OK, NULL, NULL);
-    ck_assert_int_eq(n, 1);
     snprintf(wanted, sizeof wanted, "handle: mapping %s: EVENT_SOURCE_AUTHN_ERROR: SASL authentication failed",
              li_mapping_get_uuid(mapping));
     ck_assert_str_eq(warning, wanted);
+    own.host->state(own.host->host, LI_OK, NULL, NULL);
+    ck_assert_int_eq(n, 1);
+    check_contains(warning, "the source works again");
     world_free(&w);
 }
 END_TEST
