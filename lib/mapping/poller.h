@@ -60,14 +60,23 @@ typedef struct lii_blockage {
     char error[LII_ERROR_SHOWN];
 } lii_blockage;
 
+/* The failures of a mapping since its handler last succeeded. */
+typedef struct lii_failures {
+    uint64_t since_ms; /* 0: there are none */
+    uint64_t last_ms;
+    uint64_t n_given_up; /* discarded batches, or a consumer's dead letters */
+} lii_failures;
+
 /* The figures of li_partition_progress. */
 typedef struct lii_figures {
     int64_t lag;
     int64_t age_ms;
     uint32_t attempts;
     int16_t is_stalled;
-    int16_t is_stuck; /* as in lii_blockage */
-    int16_t is_shown; /* the partition is being read */
+    int16_t is_stuck;   /* as in lii_blockage */
+    int16_t fails_all;  /* the mapping keeps giving up on records, and none succeeds */
+    int16_t is_blocked; /* by a failure, or by a handler that has not returned */
+    int16_t is_shown;   /* the partition is being read */
     char position[LII_POSITION_SHOWN];
     char error[LII_ERROR_SHOWN];
 } lii_figures;
@@ -161,29 +170,30 @@ struct lii_poller {
     uint64_t timeout_ms;                        /* of the function, as of this turn */
     li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
     uint64_t progress_ms;                       /* when any partition last finished a record */
-    uint64_t figures_ms;                        /* when a turn next updates the figures; 0: none has yet */
-    int32_t has_revoked;                        /* the plan has heard of a revocation in this turn */
-    int32_t has_put_off;                        /* a partition is_put_off */
-    lii_fetched *spare;                         /* memory for the next fetch, or NULL */
-    lii_buf view;                               /* the metadata of the record that is being filtered */
-    lii_done *done;                             /* done.c */
-    lii_buf unsettled;                          /* settle.c: messages for which the source's settle must be repeated */
-    li_status settle_status;                    /* why, while there are any */
-    uint64_t settle_ms;                         /* when */
-    uint64_t settle_until_ms;                   /* no call is repeated after that; 0: the last one did not fail */
-    lii_fetched *retained;                      /* fetch.c: finished fetches that may hold such messages */
-    li_slice registry;                          /* SchemaRegistryConfig, or empty */
-    uint64_t lease;                             /* lease.c; 0: this server does not have it */
-    int32_t is_decoding[2];                     /* keys, values */
-    int32_t is_counting, is_counting_errors;    /* the metric groups EventCount and ErrorCount are on */
-    int32_t has_kafka_metrics;                  /* so is the group KafkaMetrics */
-    int32_t reads_records;                      /* the last handler did, so events are built on demand */
-    int32_t is_stopping;                        /* the engine is shutting down, so this turn starts no batch */
-    int32_t lacks_handler;                      /* and that has been logged */
-    int32_t has_left;                           /* its group, for the rest of that shutdown */
-    int32_t has_begun;                          /* the store has a checkpoint of this mapping */
-    int32_t is_listed;                          /* the partitions have been listed at least once */
-    int32_t has_partitions;                     /* they must be listed again */
+    lii_failures failures;
+    uint64_t figures_ms;                     /* when a turn next updates the figures; 0: none has yet */
+    int32_t has_revoked;                     /* the plan has heard of a revocation in this turn */
+    int32_t has_put_off;                     /* a partition is_put_off */
+    lii_fetched *spare;                      /* memory for the next fetch, or NULL */
+    lii_buf view;                            /* the metadata of the record that is being filtered */
+    lii_done *done;                          /* done.c */
+    lii_buf unsettled;                       /* settle.c: messages for which the source's settle must be repeated */
+    li_status settle_status;                 /* why, while there are any */
+    uint64_t settle_ms;                      /* when */
+    uint64_t settle_until_ms;                /* no call is repeated after that; 0: the last one did not fail */
+    lii_fetched *retained;                   /* fetch.c: finished fetches that may hold such messages */
+    li_slice registry;                       /* SchemaRegistryConfig, or empty */
+    uint64_t lease;                          /* lease.c; 0: this server does not have it */
+    int32_t is_decoding[2];                  /* keys, values */
+    int32_t is_counting, is_counting_errors; /* the metric groups EventCount and ErrorCount are on */
+    int32_t has_kafka_metrics;               /* so is the group KafkaMetrics */
+    int32_t reads_records;                   /* the last handler did, so events are built on demand */
+    int32_t is_stopping;                     /* the engine is shutting down, so this turn starts no batch */
+    int32_t lacks_handler;                   /* and that has been logged */
+    int32_t has_left;                        /* its group, for the rest of that shutdown */
+    int32_t has_begun;                       /* the store has a checkpoint of this mapping */
+    int32_t is_listed;                       /* the partitions have been listed at least once */
+    int32_t has_partitions;                  /* they must be listed again */
 };
 
 static inline lii_partition *lii_partition_of(lii_plan_partition *partition)
@@ -257,6 +267,7 @@ void lii_queued_withdraw(lii_poller *poller,
 void lii_figures_note_fetch(lii_partition *partition, uint64_t now_ms); /* before the plan gets the records */
 void lii_figures_note_position(lii_partition *partition, li_slice position);
 void lii_figures_note_result(lii_polled_batch *batch, uint64_t now_ms); /* of an invocation or a discard */
+void lii_figures_note_attempt(lii_poller *poller, int is_success, uint64_t now_ms);
 void lii_figures_note_overrun(lii_polled_batch *batch, uint64_t now_ms);
 void lii_figures_update(lii_poller *poller);
 void lii_figures_keep_fresh(lii_poller *poller, uint64_t now_ms); /* at the start of each turn */

@@ -206,7 +206,10 @@ static li_status check_locked(li_mapping *m, li_error *err)
         if (partition->figures.is_stuck)
             return unhealthy(m, m->info.source_arn,
                              "holds a failed record that no dead-letter destination takes; see the log", err);
-        if (partition->figures.is_stalled && m->consumer)
+        if (partition->figures.fails_all)
+            return unhealthy(m, m->info.source_arn,
+                             "gives up on every record, because its handler always fails; see the log", err);
+        if (partition->figures.is_stalled && partition->figures.is_blocked && m->consumer)
             return unhealthy(m, m->info.source_arn, "has a record that keeps failing or does not finish; see the log",
                              err);
         if (partition->figures.is_stalled)

@@ -63,6 +63,7 @@ static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
         report(c, LII_INCIDENT_DEAD_LETTER, task, "is a dead letter", task->error);
         lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", 1);
         lii_explore_note_dead_letters(p->engine, 1);
+        p->failures.n_given_up++;
         finish_task(p, task, t);
         return;
     }
@@ -138,12 +139,13 @@ static void update_average(lii_consumer *c, const tally *t)
 
 static void count_invocations(lii_consumer *c, const tally *t)
 {
-    const lii_poller *p = c->poller;
+    lii_poller *p = c->poller;
     li_mapping *m = p->mapping;
 
     if (t->n_done + t->n_failed == 0)
         return;
     c->refusal.since_ms = 0;
+    lii_figures_note_attempt(p, t->n_done > 0, t->now_ms);
     pthread_mutex_lock(&m->registry->lock);
     m->info.invoked += t->n_done + t->n_failed;
     m->info.failed += t->n_failed;

@@ -7,7 +7,7 @@
 
 #include "mapping/consumer/consumer.h"
 
-enum { FRESH_MS = 250 };
+enum { FRESH_MS = 250, FEW_BAD_RECORDS = 4 };
 
 static uint64_t later_of(uint64_t one_ms, uint64_t other_ms)
 {
@@ -51,10 +51,26 @@ static void note_failure(lii_blockage *blockage, const char *error, uint64_t now
     snprintf(blockage->error, sizeof blockage->error, "%s", error);
 }
 
+/* Failures that are more than mapping.stall_ms apart do not add up. */
+void lii_figures_note_attempt(lii_poller *p, int is_success, uint64_t now_ms)
+{
+    if (is_success) {
+        p->failures = (lii_failures){ 0 };
+        return;
+    }
+    if (now_ms > p->failures.last_ms + (uint64_t)atomic_load(p->mapping->registry->stall_ms))
+        p->failures = (lii_failures){ .since_ms = now_ms };
+    p->failures.last_ms = now_ms;
+}
+
 void lii_figures_note_result(lii_polled_batch *b, uint64_t now_ms)
 {
     lii_poller *p = b->poller;
 
+    if (b->reason)
+        p->failures.n_given_up++;
+    else
+        lii_figures_note_attempt(p, b->n_all_done > 0, now_ms);
     for (lii_plan_slot *slot = b->first; slot; slot = slot->joined) {
         lii_blockage *blockage = blockage_of(p, slot);
         size_t n_done = lii_batch_of(slot)->n_done;
@@ -160,21 +176,40 @@ static int keeps_failing(const lii_poller *p, const held *h, uint64_t stall_ms, 
     return !awaits_first_retry && now_ms >= h->blockage->since_ms + stall_ms;
 }
 
-/* Fetched records may only be waiting for a worker, as long as other partitions make progress. */
+/* A discard or a dead letter moves a partition on, but does not make up for the success that the mapping owes. */
+static int fails_all(const lii_failures *f, uint64_t stall_ms, uint64_t now_ms)
+{
+    int is_recent = now_ms <= f->last_ms + stall_ms;
+
+    return is_recent && f->n_given_up > FEW_BAD_RECORDS && f->last_ms >= f->since_ms + stall_ms;
+}
+
+/* Since when the partition has had work and finished none; 0: it has none. Fetched records may only be waiting for a
+ * worker, as long as other partitions make progress. */
+static uint64_t owed_since_ms(const lii_partition *partition, const held *h)
+{
+    if (h->n > 0)
+        return later_of(partition->work_ms, partition->poller->progress_ms);
+    return partition->lag_ms != 0 ? later_of(partition->work_ms, partition->lag_ms) : 0;
+}
+
+/* Whether the mapping could have run records for the whole period, so that no handler explains its wait. */
+static int is_starved(const lii_poller *p, uint64_t stall_ms, uint64_t now_ms)
+{
+    int is_idle = p->plan.n_running == 0 && p->plan.n_startable > 0 && !p->pulled && !p->plan.is_held;
+
+    return is_idle && now_ms >= later_of(p->progress_ms, p->failures.last_ms) + stall_ms;
+}
+
 static int is_stalled(const lii_partition *partition, const held *h, uint64_t stall_ms, uint64_t now_ms)
 {
     const lii_poller *p = partition->poller;
-    uint64_t since_ms;
+    uint64_t since_ms = owed_since_ms(partition, h);
+    uint64_t handler_ms = h->n == 0 && is_starved(p, stall_ms, now_ms) ? 0 : p->timeout_ms;
 
     if (h->blockage && (h->blockage->is_overrun || h->blockage->is_stuck || keeps_failing(p, h, stall_ms, now_ms)))
         return 1;
-    if (h->n == 0 && partition->lag_ms == 0)
-        return 0;
-    if (h->n > 0)
-        since_ms = later_of(partition->work_ms, p->progress_ms);
-    else
-        since_ms = later_of(partition->work_ms, partition->lag_ms);
-    return now_ms >= since_ms + p->options.window_ms + p->timeout_ms + stall_ms;
+    return since_ms != 0 && now_ms >= since_ms + p->options.window_ms + handler_ms + stall_ms;
 }
 
 /* stall_ms is 0 if the mapping is not meant to make progress. */
@@ -199,7 +234,9 @@ static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64
         f.is_stuck = h.blockage->is_stuck != 0;
         memcpy(f.error, h.blockage->error, sizeof f.error);
     }
-    f.is_stalled = stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms);
+    f.is_blocked = h.blockage || partition->plan.n_busy > 0;
+    f.fails_all = stall_ms > 0 && fails_all(&p->failures, stall_ms, now_ms);
+    f.is_stalled = f.fails_all || (stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms));
     pthread_mutex_lock(&p->mapping->registry->lock);
     partition->figures = f;
     pthread_mutex_unlock(&p->mapping->registry->lock);

@@ -642,6 +642,28 @@ START_TEST(test_a_failed_allocation_loses_no_record)
 END_TEST
 
 /* Kafka orders the records of a partition, so the same key in another partition does not wait for a failing record. */
+/* _i: whether all records are bad, or only a few. */
+START_TEST(test_dead_letters_are_no_success)
+{
+    begin(TOPIC);
+    options.attempts = 2;
+    options.on_dead_letter = take_dead_letter;
+    consume();
+    for (int second = 0; second < 100; second++) {
+        if (_i || second % 30 == 0)
+            send_record(second)->n_failures = ALWAYS;
+        pass(1000);
+        ck_assert_int_eq(li_engine_check_backends(w.engine, &why), _i && second >= 59 ? LI_E_IO : LI_OK);
+    }
+    if (_i)
+        check_contains(why.text, "gives up on every record");
+    send_record(0);
+    pass(1000);
+    check_once();
+    end();
+}
+END_TEST
+
 START_TEST(test_one_key_in_two_partitions_has_two_orders)
 {
     li_local_stream_options wide = LI_LOCAL_STREAM_OPTIONS_INIT;
@@ -689,6 +711,7 @@ Suite *suite_consume(void)
     tcase_add_test(tcase, test_wrong_arguments_are_refused);
     tcase_add_loop_test(tcase, test_a_failed_allocation_loses_no_record, 0, N_KINDS);
     tcase_add_test(tcase, test_one_key_in_two_partitions_has_two_orders);
+    tcase_add_loop_test(tcase, test_dead_letters_are_no_success, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
