@@ -78,6 +78,7 @@ typedef struct li_fetch {
     size_t wanted;         /* in: how many records the mapping could process now, including this fetch. A source should prefetch no more */
     uint64_t hold_ms;      /* in: how long a batch may hold these records: the batching window plus the function's timeout. If the queue's
                               visibility timeout is shorter, extend it to this time plus 30 seconds (ESM-82) */
+    size_t n_retried;      /* in: how many of the lane's records a consumer holds for another attempt. Since 0.8 */
 } li_fetch;
 
 enum { LI_SETTLE_DONE = 1, LI_SETTLE_RETRY = 2, LI_SETTLE_DROP = 3, /* delete, give back, gave up (reported already) */

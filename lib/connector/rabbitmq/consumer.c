@@ -1,8 +1,9 @@
 /* consumer.c - opens a RabbitMQ queue for li_consume, and has the rules in which source.c treats a consumer differently.
  *
- * A consumer holds its failed messages unacknowledged, so they use up the prefetch. basic.qos does not change the
- * prefetch of a running subscription, and quorum queues refuse its global form. A subscription whose prefetch runs low is
- * therefore replaced. Its messages stay ours, and do not count toward the prefetch of the new one. */
+ * basic.qos does not change the prefetch of a running subscription, and quorum queues refuse its global form. Replacing the
+ * subscription would change a queue's single active consumer. The first subscription therefore has a small prefetch and
+ * stays, and an extra one, which such a queue ignores, follows the demand. The messages of a canceled subscription stay
+ * ours, and count toward no prefetch. */
 #include <stdio.h>
 
 #include "base/error.h"
@@ -57,13 +58,20 @@ static void note_demand(lii_rabbit *r, size_t wanted)
     r->demand.period_end_ms = now_ms + PERIOD_MS;
 }
 
+static uint32_t affordable_prefetch(const lii_rabbit *r)
+{
+    return (uint32_t)smaller(CAPACITIES + PREFETCH_BYTES / (r->demand.average_size + 1), UINT16_MAX);
+}
+
+static uint32_t wanted_prefetch(lii_rabbit *r, const li_fetch *fetch)
+{
+    note_demand(r, fetch->wanted > fetch->max ? fetch->wanted : fetch->max);
+    return (uint32_t)smaller(r->demand.capacity * CAPACITIES + r->demand.rate, affordable_prefetch(r));
+}
+
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch)
 {
-    size_t limit;
-
-    note_demand(r, fetch->wanted > fetch->max ? fetch->wanted : fetch->max);
-    limit = smaller(CAPACITIES + PREFETCH_BYTES / (r->demand.average_size + 1), UINT16_MAX);
-    return (uint32_t)smaller(r->demand.capacity * CAPACITIES + r->demand.rate, limit);
+    return r->subscription.prefetch > 0 ? r->subscription.prefetch : wanted_prefetch(r, fetch);
 }
 
 static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
@@ -91,22 +99,55 @@ static void send_cancel(lii_rabbit *r, const char *tag)
     send_request(r, AMQP_BASIC_CANCEL_METHOD, &cancel);
 }
 
+static lii_rabbit_subscription subscribe(lii_rabbit *r, uint32_t prefetch)
+{
+    lii_rabbit_subscription s = { .number = ++r->n_subscriptions, .prefetch = prefetch };
+
+    snprintf(s.tag, sizeof s.tag, "%.40s-%u", r->broker.host->uuid, (unsigned)s.number);
+    send_consume(r, s.tag, prefetch);
+    return s;
+}
+
+void lii_rabbit_cancel_extra(lii_rabbit *r)
+{
+    if (r->extra.number != 0)
+        send_cancel(r, r->extra.tag);
+    r->extra = (lii_rabbit_subscription){ 0 };
+}
+
 /* The new subscription comes first, because an auto-delete queue is deleted with its last one. After the cancel of its
  * single active consumer, a classic queue delivers nothing until something else happens, so a brief one follows. */
-static void replace_subscription(lii_rabbit *r, uint32_t prefetch)
+static void replace_subscription(lii_rabbit *r)
 {
-    char tag[sizeof r->subscription.tag];
+    lii_rabbit_subscription old = r->subscription;
+    char tag[sizeof old.tag];
 
-    r->prefetch = prefetch;
-    r->subscription.number++;
-    r->subscription.n_fetched = 0;
-    snprintf(tag, sizeof tag, "%.40s-%u", r->broker.host->uuid, (unsigned)r->subscription.number);
-    send_consume(r, tag, prefetch);
-    send_cancel(r, r->subscription.tag);
-    memcpy(r->subscription.tag, tag, sizeof tag);
+    lii_rabbit_cancel_extra(r);
+    r->subscription = subscribe(r, (uint32_t)smaller(old.prefetch, affordable_prefetch(r)));
+    send_cancel(r, old.tag);
     snprintf(tag, sizeof tag, "wake-%u", (unsigned)r->subscription.number);
     send_consume(r, tag, 1);
     send_cancel(r, tag);
+}
+
+static uint32_t room_of(const lii_rabbit_subscription *s)
+{
+    return s->prefetch - (uint32_t)smaller(s->n_fetched, s->prefetch);
+}
+
+static void adapt_extra(lii_rabbit *r, uint32_t prefetch, size_t wanted)
+{
+    uint32_t own_room = room_of(&r->subscription);
+    size_t needed = smaller(wanted, prefetch / CAPACITIES) + prefetch / (2 * CAPACITIES);
+    int runs_low = own_room + room_of(&r->extra) < needed;
+    int is_too_small = prefetch > 2 * (r->subscription.prefetch + r->extra.prefetch);
+    int is_too_large = prefetch < r->extra.prefetch / 4;
+
+    if (!runs_low && !is_too_small && !is_too_large)
+        return;
+    lii_rabbit_cancel_extra(r);
+    if (prefetch > own_room)
+        r->extra = subscribe(r, prefetch - own_room);
 }
 
 /* ---- messages */
@@ -134,16 +175,17 @@ static void requeue_returned(lii_rabbit *r)
 
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
 {
-    uint32_t prefetch = lii_rabbit_consumer_prefetch(r, fetch);
-    size_t needed = r->subscription.n_fetched + smaller(fetch->wanted, prefetch / CAPACITIES);
-    int is_too_small = needed > r->prefetch - r->prefetch / (2 * CAPACITIES) || prefetch > r->prefetch * 2;
-    int is_too_large = prefetch < r->prefetch / 4;
+    uint32_t prefetch = wanted_prefetch(r, fetch);
+    int holds_only_failed = fetch->size > offsetof(li_fetch, n_retried) && fetch->n_retried >= r->n_out;
+    int is_blocked = holds_only_failed && room_of(&r->subscription) == 0;
+    int takes_too_much_memory = affordable_prefetch(r) < r->subscription.prefetch / 4;
 
     requeue_returned(r);
     if (r->may_be_stream) /* a new subscription would begin at its end */
         return;
-    if (is_too_small || is_too_large)
-        replace_subscription(r, prefetch);
+    if (is_blocked || takes_too_much_memory)
+        replace_subscription(r);
+    adapt_extra(r, prefetch, fetch->wanted);
 }
 
 /* ---- opening */

@@ -140,7 +140,7 @@ int lii_rabbit_log_in(lii_rabbit *r)
 
 static int subscribe(lii_rabbit *r)
 {
-    amqp_basic_qos(r->connection, LII_RABBIT_CHANNEL, 0, (uint16_t)r->prefetch, 0);
+    amqp_basic_qos(r->connection, LII_RABBIT_CHANNEL, 0, (uint16_t)r->subscription.prefetch, 0);
     if (!lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection)))
         return 0;
     amqp_basic_consume(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->broker.queue),
@@ -193,7 +193,8 @@ void lii_rabbit_connect(lii_rabbit *r, int is_probe)
     lii_owed_clear(&r->owed);
     r->connection = amqp_new_connection();
     r->broker.generation++;
-    r->subscription.number++;
+    r->extra = (lii_rabbit_subscription){ 0 };
+    r->subscription.number = ++r->n_subscriptions;
     r->subscription.n_fetched = 0;
     snprintf(r->subscription.tag, sizeof r->subscription.tag, "%s", r->broker.host->uuid);
     r->last_tag = r->settled_tag = r->untried_tag = r->broker.return_ms = 0;
@@ -274,6 +275,7 @@ static void unsubscribe(lii_rabbit *r)
 {
     struct timeval most = { CANCEL_S, 0 };
 
+    lii_rabbit_cancel_extra(r);
     amqp_set_rpc_timeout(r->connection, &most);
     if (amqp_basic_cancel(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->subscription.tag)))
         amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, 0, 1, 1);
@@ -424,6 +426,8 @@ static int begin_message(lii_rabbit *r, const amqp_basic_deliver_t *delivery)
     r->half->is_again = delivery->redelivered != 0;
     if (lii_slice_is(lii_piece(delivery->consumer_tag.bytes, delivery->consumer_tag.len), r->subscription.tag))
         r->half->subscription = r->subscription.number;
+    if (lii_slice_is(lii_piece(delivery->consumer_tag.bytes, delivery->consumer_tag.len), r->extra.tag))
+        r->half->subscription = r->extra.number;
     r->half->exchange_len = delivery->exchange.len;
     r->half->routing_key_len = delivery->routing_key.len;
     lii_buf_add(&r->half->envelope, delivery->exchange.bytes, delivery->exchange.len);

@@ -42,11 +42,19 @@ typedef struct lii_rabbit_message {
     size_t exchange_len, routing_key_len;
 } lii_rabbit_message;
 
+/* One basic.consume. */
+typedef struct lii_rabbit_subscription {
+    char tag[64];
+    uint32_t number; /* from 1; 0: there is none */
+    uint32_t prefetch;
+    size_t n_fetched; /* its messages that the mapping has fetched and has not settled */
+} lii_rabbit_subscription;
+
 typedef struct lii_rabbit {
     lii_broker broker; /* first */
     amqp_connection_state_t connection;
-    uint32_t prefetch;
-    int32_t may_be_stream; /* neither a message nor the consumer count has shown an ordinary queue */
+    uint32_t n_subscriptions; /* so far */
+    int32_t may_be_stream;    /* neither a message nor the consumer count has shown an ordinary queue */
     int32_t is_stream_reported;
     lii_owed owed;       /* any frame, while a request of depth.c is in flight */
     int32_t needs_probe; /* the broker has not been reached since a connection failed */
@@ -79,11 +87,8 @@ typedef struct lii_rabbit {
         uint64_t due_ms;  /* of the next request; UINT64_MAX: one is in flight */
         int32_t is_refused;
     } depth;
-    struct {
-        char tag[64];
-        uint32_t number;  /* from 1 */
-        size_t n_fetched; /* its messages that the mapping has fetched and has not settled */
-    } subscription;       /* the latest basic.consume */
+    lii_rabbit_subscription subscription;
+    lii_rabbit_subscription extra; /* of a consumer that needs more prefetch */
     struct {
         size_t capacity;     /* the most messages that the mapping has lately wanted at once */
         size_t peak;         /* in this period, the most that it has had and wanted together */
@@ -104,7 +109,8 @@ void lii_rabbit_free(void *self);
 
 /* ---- consumer.c */
 li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *consumer, li_error *err);
-uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch);
+uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch); /* for a new connection */
+void lii_rabbit_cancel_extra(lii_rabbit *r);
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch); /* before each fetch from an open connection */
 void lii_rabbit_consumer_return(lii_rabbit *r, uint64_t tag);
 

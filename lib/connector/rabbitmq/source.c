@@ -93,14 +93,22 @@ static void give_back(lii_rabbit *r)
         lii_rabbit_check(r, amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, tag, 1, 1));
 }
 
+/* Returns NULL if it has been canceled. */
+static lii_rabbit_subscription *subscription_of(lii_rabbit *r, const lii_rabbit_message *m)
+{
+    if (m->subscription == r->subscription.number)
+        return &r->subscription;
+    return m->subscription != 0 && m->subscription == r->extra.number ? &r->extra : NULL;
+}
+
 static void fill(lii_rabbit *r, li_fetch *fetch)
 {
-    if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->prefetch) /* or no more can come */
+    if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->subscription.prefetch) /* or no more can come */
         r->n_back = 0;
     while (r->n_back == 0 && r->first && fetch->n < fetch->max) {
         lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
-        if (r->first->subscription == r->subscription.number)
-            r->subscription.n_fetched++;
+        if (subscription_of(r, r->first))
+            subscription_of(r, r->first)->n_fetched++;
         r->first = r->first->next;
         if (!r->first)
             r->last = &r->first;
@@ -118,7 +126,8 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
         return LI_OK;
     if (lii_broker_may_connect(&r->broker)) {
         /* With an empty lane, max is a batch. */
-        r->prefetch = r->broker.is_consumer ? lii_rabbit_consumer_prefetch(r, fetch) : (uint32_t)fetch->max;
+        r->subscription.prefetch = r->broker.is_consumer ? lii_rabbit_consumer_prefetch(r, fetch)
+                                                         : (uint32_t)fetch->max;
         lii_rabbit_connect(r, 0);
     }
     lii_rabbit_connected(r);
@@ -197,8 +206,8 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
 
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
             continue; /* the broker has it back already */
-        if (m->subscription == r->subscription.number)
-            r->subscription.n_fetched--;
+        if (subscription_of(r, m))
+            subscription_of(r, m)->n_fetched--;
         if (how == LI_SETTLE_RETRY && r->broker.is_consumer) {
             lii_rabbit_consumer_return(r, m->tag);
             continue;

@@ -278,6 +278,8 @@ void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t 
         return;
     }
     count_attempt(p, t, is_final);
+    if (p->options.is_queue && t->partition->troubles == 0)
+        t->partition->ready_ms = 0; /* the message may have filled its source's prefetch */
     if (t->is_spent && p->options.has_dead_letters)
         make_ready(t);
     else if (t->is_spent)

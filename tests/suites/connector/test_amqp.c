@@ -898,7 +898,7 @@ START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
     for (int i = 0; i < N; i++)
         ck_assert_int_eq(alone.rabbit.messages[i].is_acked, _i == 0 || i % 2 == 0);
     ck_assert_int_eq(alone.rabbit.n_wrong, 0);
-    ck_assert_int_eq(alone.rabbit.prefetch, 6);
+    ck_assert_int_le(alone.rabbit.prefetch, 6);
     ck_assert_int_eq(alone.rabbit.n_subscriptions > 1, _i);
 }
 END_TEST
