@@ -166,7 +166,8 @@ static void poller_free(lii_poller *p)
     }
     pthread_mutex_unlock(&m->registry->lock);
     lii_done_free(p);
-    lii_consumer_close(p->consumer);
+    if (p->mode->close)
+        p->mode->close(p);
     lii_table_fini(&p->partitions);
     lii_buf_fini(&p->view);
     lii_buf_fini(&p->unsettled);
@@ -229,6 +230,7 @@ li_status lii_poller_open(li_mapping *m, li_error *err)
 
     if (!p)
         return lii_no_memory(err, "a mapping");
+    p->mode = m->consumer ? &lii_consumer_mode : &lii_batch_mode;
     p->mapping = m;
     p->engine = m->engine;
     p->allocator = m->registry->allocator;
@@ -243,7 +245,7 @@ li_status lii_poller_open(li_mapping *m, li_error *err)
     pthread_mutex_lock(&m->registry->lock);
     m->poller = p;
     pthread_mutex_unlock(&m->registry->lock);
-    status = m->consumer ? lii_consumer_open(p, err) : LI_OK;
+    status = p->mode->open ? p->mode->open(p, err) : LI_OK;
     if (status == LI_OK)
         status = m->ops.open(m->source.self, &m->host, err);
     if (status != LI_OK) {
@@ -267,8 +269,8 @@ void lii_poller_close(li_mapping *m)
     lii_plan_partition *each;
 
     lii_poller_take_posted(p, lii_engine_steady_ms(p->engine));
-    for (each = p->plan.first; each && p->consumer && p->options.is_queue; each = each->next)
-        lii_consumer_give_back(lii_partition_of(each), lii_plan_tasks_drop(&p->plan, each, 1));
+    if (p->mode->give_back)
+        p->mode->give_back(p);
     lii_finished_release(p);
     if (p->plan.n_passing > 0 && (!p->plan.options.needs_positions || p->plan.n_starting == 0))
         lii_checkpoints_save(p);

@@ -4,7 +4,6 @@
 #include "mapping/poller.h"
 
 #include "backend/queue/local_queue.h"
-#include "mapping/consumer/consumer.h"
 #include "base/log.h"
 
 enum { END_IS_NEW = 1, END_IS_IN_JOURNAL = 2 }; /* li_mapping.locked.is_ended */
@@ -75,11 +74,8 @@ static void take_revoked_locked(lii_poller *p)
 void lii_poller_take_posted(lii_poller *p, uint64_t now_ms)
 {
     li_mapping *m = p->mapping;
-    lii_polled_batch *batch, *next;
 
     pthread_mutex_lock(&m->registry->lock);
-    batch = p->answered;
-    p->answered = p->last_answered = NULL;
     if (m->locked.is_ready)
         lii_plan_ready(&p->plan);
     if (m->locked.list_ms != 0 && m->locked.list_ms <= now_ms) {
@@ -92,12 +88,7 @@ void lii_poller_take_posted(lii_poller *p, uint64_t now_ms)
         take_revoked_locked(p);
     m->locked.is_ready = m->locked.has_partitions = m->locked.has_revoked = 0;
     pthread_mutex_unlock(&m->registry->lock);
-    for (; batch; batch = next) {
-        next = batch->next_answered;
-        lii_batch_end(batch, now_ms);
-    }
-    if (p->consumer)
-        lii_consumer_take_results(p->consumer, now_ms);
+    p->mode->take_results(p, now_ms);
 }
 
 /* A mapping that is enabled again begins anew once all its partitions have been stopped. */
@@ -171,18 +162,11 @@ li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
         break;
     case LII_ACTION_STOP:
         report_loss(partition);
-        if (p->consumer && a->partition->n_busy > 0)
-            lii_consumer_withdraw(p->consumer);
+        p->mode->act(p, a, now_ms);
         lii_partition_stop(partition);
         break;
-    case LII_ACTION_RUN:
-        lii_consumer_run(p->consumer, a, now_ms);
-        break;
-    case LII_ACTION_RETURN:
-        lii_consumer_give_back(partition, a->tasks);
-        break;
     default:
-        lii_batch_begin(a, now_ms);
+        p->mode->act(p, a, now_ms);
         break;
     }
     if (status == LI_OK)
@@ -198,7 +182,7 @@ li_status lii_poller_act(lii_poller *p, const lii_action *a, uint64_t now_ms)
 }
 
 /* A busy mapping yields to other timers. A held one has few actions, and needs all of them done before it can end. */
-static uint64_t carry_out(lii_poller *p, uint64_t now_ms)
+uint64_t lii_poller_carry_out(lii_poller *p, uint64_t now_ms)
 {
     lii_action action;
     int n;
@@ -268,7 +252,7 @@ static void warn_of_missing_handler(lii_poller *p)
 }
 
 /* Whether this server can invoke the function. Updates p->timeout_ms and p->pulled. */
-static int can_invoke(lii_poller *p)
+int lii_poller_can_invoke(lii_poller *p)
 {
     const li_mapping *m = p->mapping;
     int is_poll;
@@ -279,50 +263,6 @@ static int can_invoke(lii_poller *p)
     }
     p->pulled = is_poll ? lii_function_pulled(m->engine, m->name) : NULL;
     return !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
-}
-
-static uint64_t run_batches(lii_poller *p, uint64_t now_ms)
-{
-    uint64_t due_ms;
-
-    lii_queued_withdraw(p, now_ms);
-    p->plan.n_startable = lii_queued_room(p);
-    due_ms = carry_out(p, now_ms);
-    if (p->plan.next_up && p->plan.n_startable == 0)
-        lii_queued_await(p);
-    return due_ms;
-}
-
-/* During a shutdown, a handler can outlast the revocation of its partition. The group must not assign others meanwhile. */
-static void leave_if_revoked(lii_poller *p)
-{
-    const li_mapping *m = p->mapping;
-    const lii_plan_partition *each = p->plan.first;
-    int has_group = m->consumer->has_part && (m->ops.caps & LI_SOURCE_REVOKES) && !p->options.is_queue && m->ops.stop;
-
-    if (!p->is_stopping)
-        p->has_left = 0;
-    if (!p->is_stopping || p->has_left || !has_group || p->plan.n_running == 0)
-        return;
-    while (each && each->state == LII_PARTITION_STOPPED)
-        each = each->next;
-    if (each)
-        return;
-    m->ops.stop(m->source.self, NULL);
-    p->has_left = p->has_partitions = 1;
-}
-
-/* A consumer that stops still fills its gaps. In poll mode, a shutdown has sent the callers away that it needs for this. */
-static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
-{
-    uint64_t due_ms, own_ms;
-
-    p->plan.may_finish = can_run || (can_invoke(p) && !(p->pulled && p->is_stopping));
-    lii_consumer_begin_turn(p->consumer, now_ms);
-    due_ms = carry_out(p, now_ms);
-    leave_if_revoked(p);
-    own_ms = lii_consumer_end_turn(p->consumer, now_ms);
-    return own_ms < due_ms ? own_ms : due_ms;
 }
 
 /* Listing the partitions needs both the source and the checkpoints in the store. */
@@ -361,7 +301,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         lii_outage_note(&m->outage, LII_METHOD_STATE, LI_OK);
     lii_settle_again(p, now_ms);
     lii_poller_take_posted(p, now_ms);
-    can_run = t->is_wanted && !p->is_stopping && can_invoke(p);
+    can_run = t->is_wanted && !p->is_stopping && lii_poller_can_invoke(p);
     lease = lii_lease_update(p, can_run);
     is_wanted = t->is_wanted && lease != LII_LEASE_ELSEWHERE && (can_run || p->lease == 0);
     set_wanted(p, is_wanted || !m->ops.traits);
@@ -378,7 +318,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         /* a Kafka consumer needs this call to commit the batches that still run */
         m->ops.lanes(m->source.self, NULL, 0, &n);
     }
-    due_ms = p->consumer ? run_tasks(p, can_run, now_ms) : run_batches(p, now_ms);
+    due_ms = p->mode->run(p, can_run, now_ms);
     sweep(p);
     settle_ms = lii_settle_again(p, now_ms);
     if (settle_ms < due_ms)

@@ -60,6 +60,13 @@ typedef struct lii_blockage {
     char error[LII_ERROR_SHOWN];
 } lii_blockage;
 
+/* The unfinished records that a partition has fetched. */
+typedef struct lii_held {
+    int64_t n;
+    uint64_t arrival_ms;   /* of the oldest */
+    lii_blockage blockage; /* the oldest */
+} lii_held;
+
 /* The failures of a mapping since its handler last succeeded. */
 typedef struct lii_failures {
     uint64_t since_ms; /* 0: there are none */
@@ -157,13 +164,32 @@ typedef struct lii_partition {
     lii_figures figures;               /* registry lock */
 } lii_partition;
 
+/* How a poller runs its records: in batches by Lambda's rules (batches.c), or singly for li_consume (consumer/mode.c). */
+typedef struct lii_poller_mode {
+    size_t task_size;                                     /* of the state for each item of a fetch, or 0 */
+    li_status (*open)(lii_poller *poller, li_error *err); /* sets its options of the plan; may be NULL */
+    void (*close)(lii_poller *poller);                    /* also after a failed open; may be NULL */
+    uint64_t (*hold_ms)(const lii_poller *poller);        /* for li_fetch */
+    /* These two are called only with a task_size. */
+    void (*init_task)(const lii_poller *poller, lii_fetched *fetched, size_t i);
+    void (*free_tasks)(const lii_poller *poller, lii_fetched *fetched);
+    void (*take_results)(lii_poller *poller, uint64_t now_ms);
+    uint64_t (*run)(lii_poller *poller, int can_run, uint64_t now_ms); /* returns when it needs the next turn */
+    void (*act)(lii_poller *poller, const lii_action *action, uint64_t now_ms); /* its own actions, and before a STOP */
+    void (*give_back)(lii_poller *poller); /* the held messages, before the source is closed; may be NULL */
+    void (*describe)(lii_partition *partition, lii_held *held);
+} lii_poller_mode;
+
+extern const lii_poller_mode lii_batch_mode;
+
 struct lii_poller {
+    const lii_poller_mode *mode;
     li_mapping *mapping;
     li_engine *engine;
     const li_allocator *allocator;
     lii_plan plan;
     lii_plan_options options;
-    lii_consumer *consumer;                     /* NULL: the mapping runs batches */
+    lii_consumer *consumer;                     /* the state of consumer/, or NULL */
     lii_table partitions;                       /* by ID; changed under the registry's lock */
     lii_polled_batch *answered, *last_answered; /* registry lock */
     li_source_position from;                    /* where the mapping begins */
@@ -224,6 +250,8 @@ li_status lii_source_note(li_mapping *mapping, lii_method method, li_status stat
 /* ---- poller.c */
 /* an error has been reported to the plan */
 li_status lii_poller_act(lii_poller *poller, const lii_action *action, uint64_t now_ms);
+uint64_t lii_poller_carry_out(lii_poller *poller, uint64_t now_ms); /* the plan's actions; returns when more are due */
+int lii_poller_can_invoke(lii_poller *poller);
 void lii_poller_take_posted(lii_poller *poller, uint64_t now_ms);
 
 /* ---- partition.c */

@@ -75,7 +75,6 @@ mapping engine/extend.h
 mapping mapping/plan/plan.h
 mapping mapping/records/records.h
 mapping mapping/consumer/consumer.h
-mapping/steps mapping/consumer/consumer.h
 mapping/records engine/extend.h
 mapping/plan mapping/batch.h
 mapping backend/queue/local_queue.h

@@ -83,18 +83,18 @@ static inline const li_item *lii_task_item(const lii_plan_task *task)
 void lii_consumer_removed(const li_mapping *mapping); /* its function and its destination go too */
 void lii_consumer_settings_release(void *settings);   /* NULL is fine */
 
+/* ---- mode.c */
+extern const lii_poller_mode lii_consumer_mode;
+
 /* ---- dispatch.c, in the mapping's turn */
-li_status lii_consumer_open(lii_poller *poller, li_error *err); /* also sets the options of the plan */
-void lii_consumer_close(lii_consumer *consumer);                /* NULL is fine */
-void lii_task_init(const lii_poller *poller, lii_task *task, lii_polled_record *record);
 void lii_consumer_begin_turn(lii_consumer *consumer, uint64_t now_ms);
 void lii_consumer_run(lii_consumer *consumer, const lii_action *action, uint64_t now_ms);
 void lii_consumer_withdraw(lii_consumer *consumer);                      /* the queued tasks go back to the plan */
 uint64_t lii_consumer_end_turn(lii_consumer *consumer, uint64_t now_ms); /* returns when it needs the next */
 
 /* ---- results.c, in the mapping's turn */
-void lii_consumer_take_results(lii_consumer *consumer, uint64_t now_ms);
-void lii_consumer_describe(lii_consumer *consumer, const lii_partition *partition, lii_blockage *blockage);
+void lii_consumer_take_results(lii_poller *poller, uint64_t now_ms);
+void lii_consumer_describe(lii_partition *partition, lii_held *held);
 
 /* ---- hold.c, in the mapping's turn: the messages of a queue */
 uint64_t lii_consumer_hold_ms(const lii_poller *poller); /* for li_fetch */

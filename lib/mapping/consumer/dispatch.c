@@ -1,77 +1,18 @@
-/* dispatch.c - keeps a consumer's queue of tasks filled, and starts runners for them. The turn in poller.c calls it. */
+/* dispatch.c - keeps a consumer's queue of tasks filled, and starts runners for them. mode.c calls it in each turn. */
 #include "base/list.h"
-#include "base/log.h"
-#include "base/table.h"
 #include "mapping/consumer/consumer.h"
 
 enum {
     TICK_MS = 5,       /* while tasks are queued, results are collected this often */
     QUEUED_MOST = 256, /* besides one task for each runner */
     RUNNER_NS = 8000,  /* the turn's work for a record limits how many runners a quick handler can use */
-    FIRST_GUESS_MS = 100,
-    LETTER_MS = 5000, /* how long a shutdown waits for a dead letter */
+    LETTER_MS = 5000,  /* how long a shutdown waits for a dead letter */
     NO_MEMORY_MS = 1000
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
-}
-
-/* ---- opening and closing */
-
-li_status lii_consumer_open(lii_poller *p, li_error *err)
-{
-    const li_mapping *m = p->mapping;
-    const li_consume_options *o = &m->consumer->options;
-    lii_consumer *c;
-
-    if (lii_lease_is_needed(p))
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn,
-                         "engines that share a database need a stored mapping for this stream; use li_mapping_create");
-    c = lii_zalloc(p->allocator, sizeof *c);
-    if (!c)
-        return lii_no_memory(err, "a consumer");
-    if (m->consumer->has_part && !m->registry->is_real_time)
-        lii_log(
-            lii_mapping_logger(m), LI_LOG_WARN,
-            "%s: the engine has a virtual clock, so it reads %s only while you advance that; in C++, give the engine a number of workers",
-            m->name, m->info.source_arn);
-    c->poller = p;
-    c->settings = m->consumer;
-    c->average_ns = FIRST_GUESS_MS * LI_MS_NS;
-    pthread_mutex_init(&c->lock, NULL);
-    p->consumer = c;
-    p->options.keys = c->keys;
-    p->options.is_scaled = p->options.is_queue;
-    p->options.least_running = LII_PARALLEL_MOST;
-    p->options.max_attempts = o->attempts;
-    p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure;
-    p->options.ahead_bytes = (size_t)smaller(o->memory_bytes, SIZE_MAX);
-    return LI_OK;
-}
-
-void lii_consumer_close(lii_consumer *c)
-{
-    if (!c)
-        return;
-    lii_runners_free(c);
-    pthread_mutex_destroy(&c->lock);
-    lii_free(c->poller->allocator, c);
-}
-
-void lii_task_init(const lii_poller *p, lii_task *task, lii_polled_record *record)
-{
-    li_slice key = lii_item_key(p->mapping, record->item);
-
-    task->plan.key = key.ptr;
-    task->plan.key_len = key.len;
-    if (key.ptr)
-        task->plan.hash = lii_hash(key.ptr, key.len);
-    record->plan.task = &task->plan;
-    record->plan.size += sizeof *task + sizeof *record + sizeof *record->item;
-    if (p->options.is_queue)
-        lii_task_hold(p, task, &record->plan);
 }
 
 /* ---- the queue */

@@ -167,8 +167,9 @@ static void slow_down(lii_consumer *c, const tally *t)
     c->refused_ms = t->now_ms + REFUSED_MS;
 }
 
-void lii_consumer_take_results(lii_consumer *c, uint64_t now_ms)
+void lii_consumer_take_results(lii_poller *p, uint64_t now_ms)
 {
+    lii_consumer *c = p->consumer;
     lii_plan_task *task, *next;
     tally t;
 
@@ -203,13 +204,17 @@ static lii_plan_task *find_worst(const lii_plan *plan, const lii_plan_tasks *all
     return all->failing;
 }
 
-void lii_consumer_describe(lii_consumer *c, const lii_partition *partition, lii_blockage *blockage)
+void lii_consumer_describe(lii_partition *partition, lii_held *held)
 {
+    lii_consumer *c = partition->poller->consumer;
+    lii_blockage *blockage = &held->blockage;
     const lii_plan *plan = &c->poller->plan;
     lii_plan_task *worst = find_worst(plan, &partition->plan.tasks);
     const char *prefix = "";
 
-    *blockage = (lii_blockage){ 0 };
+    held->n = (int64_t)partition->plan.tasks.n;
+    if (held->n > 0)
+        held->arrival_ms = lii_task_item(partition->plan.tasks.first)->arrival_ms;
     if (worst) {
         blockage->since_ms = lii_task_of(worst)->failed_ms;
         blockage->attempts = worst->attempts;

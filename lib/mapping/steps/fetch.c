@@ -5,7 +5,6 @@
 
 #include "base/crc.h"
 #include "base/invariant.h"
-#include "mapping/consumer/consumer.h"
 
 enum { POLL_MS = 1000, DELETED_AT_ONCE = 64 };
 
@@ -13,14 +12,14 @@ enum { POLL_MS = 1000, DELETED_AT_ONCE = 64 };
 
 static lii_fetched *fetched_new(const lii_poller *p, size_t capacity)
 {
-    size_t each = sizeof(li_item) + sizeof(lii_polled_record) + (p->consumer ? sizeof(lii_task) : 0);
+    size_t each = sizeof(li_item) + sizeof(lii_polled_record) + p->mode->task_size;
     lii_fetched *f = lii_alloc(p->allocator, sizeof *f + capacity * each + sizeof f->records[0]);
 
     if (!f)
         return NULL;
     f->capacity = capacity;
     f->records = (lii_polled_record *)(void *)(f->items + capacity);
-    f->tasks = p->consumer ? (lii_task *)(void *)(f->records + capacity + 1) : NULL;
+    f->tasks = p->mode->task_size > 0 ? (lii_task *)(void *)(f->records + capacity + 1) : NULL;
     return f;
 }
 
@@ -49,10 +48,8 @@ static void release(lii_poller *p, lii_fetched *f)
     }
     for (i = 0; p->registry.len > 0 && i < f->fetch.n; i++)
         lii_schema_end(p, &f->records[i]);
-    for (i = 0; f->tasks && i < f->fetch.n; i++) {
-        lii_free(p->allocator, f->tasks[i].error);
-        lii_free(p->allocator, f->tasks[i].result.error);
-    }
+    if (f->tasks)
+        p->mode->free_tasks(p, f);
     p->mapping->ops.release(p->mapping->source.self, &f->fetch);
     recycle(p, f);
 }
@@ -211,7 +208,7 @@ static li_status read_records(const lii_partition *partition, lii_fetched *f)
 
     memset(f->records, 0, (f->fetch.n + 1) * sizeof f->records[0]);
     if (f->tasks)
-        memset(f->tasks, 0, f->fetch.n * sizeof f->tasks[0]);
+        memset(f->tasks, 0, f->fetch.n * p->mode->task_size);
     for (n = 0; n < f->fetch.n; n++) {
         status = read_record(partition, &f->records[n], &f->items[n], &is_wanted);
         if (status != LI_OK)
@@ -219,7 +216,7 @@ static li_status read_records(const lii_partition *partition, lii_fetched *f)
         if (!is_wanted)
             n_filtered++;
         if (f->tasks)
-            lii_task_init(p, &f->tasks[n], &f->records[n]);
+            p->mode->init_task(p, f, n);
     }
     for (i = n; p->options.is_queue && i < f->fetch.n; i++) {
         const li_item *item = &f->items[i];
@@ -278,7 +275,7 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
     f->fetch = (li_fetch){ .size = sizeof f->fetch, .items = f->items, .max = max, .wanted = wanted };
     f->fetch.n_retried = partition->plan.tasks.n_failing;
     if (p->options.is_queue)
-        f->fetch.hold_ms = p->consumer ? lii_consumer_hold_ms(p) : p->options.window_ms + p->timeout_ms;
+        f->fetch.hold_ms = p->mode->hold_ms(p);
     status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);
     partition->is_astray = status == LI_E_NOMEM;
     lii_source_note(p->mapping, LII_METHOD_FETCH, status);

@@ -5,8 +5,6 @@
 
 #include <stdio.h>
 
-#include "mapping/consumer/consumer.h"
-
 enum { FRESH_MS = 250, FEW_BAD_RECORDS = 4 };
 
 static uint64_t later_of(uint64_t one_ms, uint64_t other_ms)
@@ -101,35 +99,8 @@ void lii_figures_note_overrun(lii_polled_batch *b, uint64_t now_ms)
 
 /* ---- the figures of a partition */
 
-/* The unfinished records that the mapping has fetched. */
-typedef struct held {
-    int64_t n;
-    uint64_t arrival_ms;          /* of the oldest */
-    const lii_blockage *blockage; /* the oldest, or NULL */
-} held;
-
-static held find_held(const lii_partition *partition)
-{
-    const lii_plan_tasks *tasks = &partition->plan.tasks;
-    held h = { .n = (int64_t)tasks->n,
-               .arrival_ms = tasks->first ? lii_task_item(tasks->first)->arrival_ms : UINT64_MAX };
-
-    if (partition->poller->consumer)
-        lii_consumer_describe(partition->poller->consumer, partition, &partition->batches->blockage);
-    for (const lii_polled_batch *b = partition->batches; b; b = b->next) {
-        const li_item *first = b->slot.first ? lii_record_of(b->slot.first)->item : NULL;
-
-        h.n += (int64_t)b->slot.n;
-        if (first && first->arrival_ms < h.arrival_ms)
-            h.arrival_ms = first->arrival_ms;
-        if (b->blockage.since_ms != 0 && (!h.blockage || b->blockage.since_ms < h.blockage->since_ms))
-            h.blockage = &b->blockage;
-    }
-    return h;
-}
-
 /* Only the queue itself knows its oldest message, because it takes failed ones back. */
-static void ask_source(const lii_partition *partition, const held *h, lii_figures *f)
+static void ask_source(const lii_partition *partition, const lii_held *h, lii_figures *f)
 {
     const lii_poller *p = partition->poller;
     const li_mapping *m = p->mapping;
@@ -151,11 +122,11 @@ static void ask_source(const lii_partition *partition, const held *h, lii_figure
 }
 
 /* The failed messages of a queue may have gone to its dead-letter queue or to another consumer. */
-static int have_failures_left(const held *h, const lii_figures *f, uint64_t now_ms)
+static int have_failures_left(const lii_held *h, const lii_figures *f, uint64_t now_ms)
 {
     if (h->n > 0 || f->lag > 0)
         return 0;
-    return f->lag == 0 || now_ms > h->blockage->last_ms + 2 * lii_plan_backoff_ms(UINT32_MAX);
+    return f->lag == 0 || now_ms > h->blockage.last_ms + 2 * lii_plan_backoff_ms(UINT32_MAX);
 }
 
 /* The messages of a queue that is being polled are with other consumers. */
@@ -169,11 +140,11 @@ static int has_unfetched_work(const lii_partition *partition, const lii_figures 
 }
 
 /* After one failure, a queue's message may only be waiting for the end of its visibility timeout. */
-static int keeps_failing(const lii_poller *p, const held *h, uint64_t stall_ms, uint64_t now_ms)
+static int keeps_failing(const lii_poller *p, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
 {
-    int awaits_first_retry = p->options.is_scaled && h->blockage->attempts == 1;
+    int awaits_first_retry = p->options.is_scaled && h->blockage.attempts == 1;
 
-    return !awaits_first_retry && now_ms >= h->blockage->since_ms + stall_ms;
+    return !awaits_first_retry && now_ms >= h->blockage.since_ms + stall_ms;
 }
 
 /* A discard or a dead letter moves a partition on, but does not make up for the success that the mapping owes. */
@@ -186,7 +157,7 @@ static int fails_all(const lii_failures *f, uint64_t stall_ms, uint64_t now_ms)
 
 /* Since when the partition has had work and finished none; 0: it has none. Fetched records may only be waiting for a
  * worker, as long as other partitions make progress. */
-static uint64_t owed_since_ms(const lii_partition *partition, const held *h)
+static uint64_t owed_since_ms(const lii_partition *partition, const lii_held *h)
 {
     if (h->n > 0)
         return later_of(partition->work_ms, partition->poller->progress_ms);
@@ -201,13 +172,14 @@ static int is_starved(const lii_poller *p, uint64_t stall_ms, uint64_t now_ms)
     return is_idle && now_ms >= later_of(p->progress_ms, p->failures.last_ms) + stall_ms;
 }
 
-static int is_stalled(const lii_partition *partition, const held *h, uint64_t stall_ms, uint64_t now_ms)
+static int is_stalled(const lii_partition *partition, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
 {
     const lii_poller *p = partition->poller;
     uint64_t since_ms = owed_since_ms(partition, h);
     uint64_t handler_ms = h->n == 0 && is_starved(p, stall_ms, now_ms) ? 0 : p->timeout_ms;
 
-    if (h->blockage && (h->blockage->is_overrun || h->blockage->is_stuck || keeps_failing(p, h, stall_ms, now_ms)))
+    if (h->blockage.since_ms != 0 &&
+        (h->blockage.is_overrun || h->blockage.is_stuck || keeps_failing(p, h, stall_ms, now_ms)))
         return 1;
     return since_ms != 0 && now_ms >= since_ms + p->options.window_ms + handler_ms + stall_ms;
 }
@@ -218,23 +190,24 @@ static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64
     const lii_poller *p = partition->poller;
     lii_figures f = { .is_shown = partition->plan.state != LII_PARTITION_STOPPED ||
                                   partition->is_listed == LII_LISTED_AGAIN };
-    held h = find_held(partition);
+    lii_held h = { .arrival_ms = UINT64_MAX };
 
+    p->mode->describe(partition, &h);
     ask_source(partition, &h, &f);
     if (stall_ms == 0 || !has_unfetched_work(partition, &f))
         partition->lag_ms = 0;
     else if (partition->lag_ms == 0)
         partition->lag_ms = now_ms;
-    if (h.blockage && p->options.is_queue && have_failures_left(&h, &f, now_ms)) {
+    if (h.blockage.since_ms != 0 && p->options.is_queue && have_failures_left(&h, &f, now_ms)) {
         blockage_of(p, partition->plan.slots[0])->since_ms = 0;
-        h.blockage = NULL;
+        h.blockage.since_ms = 0;
     }
-    if (h.blockage) {
-        f.attempts = h.blockage->attempts;
-        f.is_stuck = h.blockage->is_stuck != 0;
-        memcpy(f.error, h.blockage->error, sizeof f.error);
+    if (h.blockage.since_ms != 0) {
+        f.attempts = h.blockage.attempts;
+        f.is_stuck = h.blockage.is_stuck != 0;
+        memcpy(f.error, h.blockage.error, sizeof f.error);
     }
-    f.is_blocked = h.blockage || partition->plan.n_busy > 0;
+    f.is_blocked = h.blockage.since_ms != 0 || partition->plan.n_busy > 0;
     f.fails_all = stall_ms > 0 && fails_all(&p->failures, stall_ms, now_ms);
     f.is_stalled = f.fails_all || (stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms));
     pthread_mutex_lock(&p->mapping->registry->lock);

@@ -28,7 +28,7 @@ void lii_partitions_remove(lii_poller *p, int is_all)
     for (each = p->plan.first; each; each = each->next) {
         if (is_all)
             each->is_removed = 1;
-        if (each->is_removed && p->consumer)
+        if (each->is_removed)
             lii_plan_tasks_drop(&p->plan, each, 1);
     }
     lii_finished_release(p);

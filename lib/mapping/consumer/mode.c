@@ -1,0 +1,132 @@
+/* mode.c - the poller's mode for a consumer. The shared steps reach this folder only through its table. */
+#include "base/log.h"
+#include "base/table.h"
+#include "mapping/consumer/consumer.h"
+
+enum { FIRST_GUESS_MS = 100 };
+
+static li_status open_tasks(lii_poller *p, li_error *err)
+{
+    const li_mapping *m = p->mapping;
+    const li_consume_options *o = &m->consumer->options;
+    lii_consumer *c;
+
+    if (lii_lease_is_needed(p))
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn,
+                         "engines that share a database need a stored mapping for this stream; use li_mapping_create");
+    c = lii_zalloc(p->allocator, sizeof *c);
+    if (!c)
+        return lii_no_memory(err, "a consumer");
+    if (m->consumer->has_part && !m->registry->is_real_time)
+        lii_log(
+            lii_mapping_logger(m), LI_LOG_WARN,
+            "%s: the engine has a virtual clock, so it reads %s only while you advance that; in C++, give the engine a number of workers",
+            m->name, m->info.source_arn);
+    c->poller = p;
+    c->settings = m->consumer;
+    c->average_ns = FIRST_GUESS_MS * LI_MS_NS;
+    pthread_mutex_init(&c->lock, NULL);
+    p->consumer = c;
+    p->options.keys = c->keys;
+    p->options.is_scaled = p->options.is_queue;
+    p->options.least_running = LII_PARALLEL_MOST;
+    p->options.max_attempts = o->attempts;
+    p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure;
+    p->options.ahead_bytes = o->memory_bytes < SIZE_MAX ? (size_t)o->memory_bytes : SIZE_MAX;
+    return LI_OK;
+}
+
+static void close_tasks(lii_poller *p)
+{
+    lii_consumer *c = p->consumer;
+
+    if (!c)
+        return;
+    lii_runners_free(c);
+    pthread_mutex_destroy(&c->lock);
+    lii_free(c->poller->allocator, c);
+}
+
+static void init_task(const lii_poller *p, lii_fetched *f, size_t i)
+{
+    lii_task *task = &f->tasks[i];
+    lii_polled_record *record = &f->records[i];
+    li_slice key = lii_item_key(p->mapping, record->item);
+
+    task->plan.key = key.ptr;
+    task->plan.key_len = key.len;
+    if (key.ptr)
+        task->plan.hash = lii_hash(key.ptr, key.len);
+    record->plan.task = &task->plan;
+    record->plan.size += sizeof *task + sizeof *record + sizeof *record->item;
+    if (p->options.is_queue)
+        lii_task_hold(p, task, &record->plan);
+}
+
+static void free_tasks(const lii_poller *p, lii_fetched *f)
+{
+    for (size_t i = 0; i < f->fetch.n; i++) {
+        lii_free(p->allocator, f->tasks[i].error);
+        lii_free(p->allocator, f->tasks[i].result.error);
+    }
+}
+
+/* During a shutdown, a handler can outlast the revocation of its partition. The group must not assign others meanwhile. */
+static void leave_if_revoked(lii_poller *p)
+{
+    const li_mapping *m = p->mapping;
+    const lii_plan_partition *each = p->plan.first;
+    int has_group = m->consumer->has_part && (m->ops.caps & LI_SOURCE_REVOKES) && !p->options.is_queue && m->ops.stop;
+
+    if (!p->is_stopping)
+        p->has_left = 0;
+    if (!p->is_stopping || p->has_left || !has_group || p->plan.n_running == 0)
+        return;
+    while (each && each->state == LII_PARTITION_STOPPED)
+        each = each->next;
+    if (each)
+        return;
+    m->ops.stop(m->source.self, NULL);
+    p->has_left = p->has_partitions = 1;
+}
+
+/* A consumer that stops still fills its gaps. In poll mode, a shutdown has sent the callers away that it needs for this. */
+static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
+{
+    uint64_t due_ms, own_ms;
+
+    p->plan.may_finish = can_run || (lii_poller_can_invoke(p) && !(p->pulled && p->is_stopping));
+    lii_consumer_begin_turn(p->consumer, now_ms);
+    due_ms = lii_poller_carry_out(p, now_ms);
+    leave_if_revoked(p);
+    own_ms = lii_consumer_end_turn(p->consumer, now_ms);
+    return own_ms < due_ms ? own_ms : due_ms;
+}
+
+static void act_on_tasks(lii_poller *p, const lii_action *a, uint64_t now_ms)
+{
+    if (a->kind == LII_ACTION_RUN)
+        lii_consumer_run(p->consumer, a, now_ms);
+    else if (a->kind == LII_ACTION_RETURN)
+        lii_consumer_give_back(lii_partition_of(a->partition), a->tasks);
+    else if (a->partition->n_busy > 0) /* a STOP at its deadline */
+        lii_consumer_withdraw(p->consumer);
+}
+
+static void give_back_all(lii_poller *p)
+{
+    for (lii_plan_partition *each = p->plan.first; each && p->options.is_queue; each = each->next)
+        lii_consumer_give_back(lii_partition_of(each), lii_plan_tasks_drop(&p->plan, each, 1));
+}
+
+const lii_poller_mode lii_consumer_mode = { .task_size = sizeof(lii_task),
+                                            .open = open_tasks,
+                                            .close = close_tasks,
+                                            .hold_ms = lii_consumer_hold_ms,
+                                            .init_task = init_task,
+                                            .free_tasks = free_tasks,
+                                            .take_results = lii_consumer_take_results,
+                                            .run = run_tasks,
+                                            .act = act_on_tasks,
+                                            .give_back = give_back_all,
+                                            .describe = lii_consumer_describe };
