@@ -315,7 +315,7 @@ class engine
         internal::checked(li_jobs_set_rate_limit, get(), name.c_str(), starts, internal::milliseconds(period));
     }
 
-    /* A paused function accepts events, but no process starts them. The pause is stored. */
+    /* A paused function accepts events, but no process starts them. The pause is stored, except a consumer's. */
     void pause(std::string_view name)
     {
         internal::checked(li_function_pause, get(), name.data(), name.size());

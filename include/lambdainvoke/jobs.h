@@ -68,8 +68,9 @@ LI_API li_status li_jobs_register_poll(li_engine *engine, const char *name, uint
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a qualified name; LI_E_NOMEM. Threads: any. Since 0.6. */
 LI_API li_status li_jobs_set_priority(li_engine *engine, const char *name, int32_t priority, li_error *err);
 
-/* Start at most n of a function's jobs in any period_ms. Retries count too, but synchronous calls and the batches of
- * mappings do not. The other jobs wait without using an attempt. The limit belongs to this process, and is not stored.
+/* Start at most n of a function's jobs in any period_ms. Retries and a consumer's records count too, but synchronous
+ * calls and the batches of mappings do not.
+ * The other jobs wait without using an attempt. The limit belongs to this process, and is not stored.
  *   n          1 to 1,000,000, or LI_UNLIMITED to remove the limit. The engine keeps 8 bytes for each
  *   period_ms  from 1 millisecond to 366 days
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM. Threads: any. Since 0.6. */

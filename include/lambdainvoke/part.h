@@ -48,6 +48,7 @@ typedef struct li_part_consumer {
     li_destination destination; /* out: it is registered for on_failure. ops NULL: the engine or the source provides that target */
     char source_arn[520];       /* out: it is shown in logs, so it must have no secret */
     char on_failure[1024];      /* out, with dead_letters: the target of the LI_RECORD_CONSUMED records, also without a secret */
+    const void *internal;       /* out: only for this project's own parts. Since 0.8 */
 } li_part_consumer;
 
 typedef struct li_part {

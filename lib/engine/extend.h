@@ -41,6 +41,19 @@ void lii_engine_journal(li_engine *engine, int32_t step, const li_id *id, const 
                         const char *why);  /* function and why must be static or live until the engine is freed */
 int lii_engine_has_history(const li_engine *engine);                     /* li_history_add would store an entry */
 
+/* A consumer follows the pause and the rate limit of its function (settings/pacing.c). This must live as long as the engine. */
+typedef struct lii_pacer {
+    atomic_int is_paused;
+    void (*wake)(void *user); /* one of the two has changed; no lock is held */
+    void *user;
+    li_function *function;
+} lii_pacer;
+li_status lii_pacer_attach(li_engine *engine, const char *name, lii_pacer *pacer, li_error *err);
+void lii_pacer_detach(lii_pacer *pacer);
+/* How many of max starts the rate limit allows now. If it allows none, *wait_ms gets the time until it does. */
+size_t lii_pacer_allows(const lii_pacer *pacer, size_t max, uint64_t *wait_ms);
+int lii_pacer_start(const lii_pacer *pacer); /* counts a start, or returns 0 if it has to wait */
+
 /* Whether a mapping may start batches; during a shutdown it may not. is_volatile: its records would be lost when the process exits. */
 int lii_engine_starts_work(const li_engine *engine, int is_volatile);
 /* A caller begins (1) or ceases (-1) to wait for a durable execution. While any caller waits, a shutdown lets durable functions run. */
@@ -149,6 +162,7 @@ void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user,
 
 #define LII_RETRY_BY_POLICY UINT64_MAX /* of a retry_after_ms */
 #define LII_RETRY_NEVER (UINT64_MAX - 1)
+#define LII_RETRY_SNOOZE (UINT64_MAX - 2)
 
 /* A mapping lends its records to an invocation until done is called. A handler can outlast that, so it reaches the loan only under a lock. */
 typedef struct lii_loan {
@@ -158,6 +172,7 @@ typedef struct lii_loan {
     uint32_t attempt;
     int32_t is_of_consumer;  /* it may start during a shutdown, and its handler may set retry_after_ms */
     uint64_t retry_after_ms; /* or LII_RETRY_* */
+    uint64_t snooze_ms;      /* with LII_RETRY_SNOOZE */
     int32_t awaits_handler;  /* after a timeout, the lender waits for the end of the handler */
     struct {                 /* the engine's, under its lock */
         li_invocation *invocation;

@@ -186,6 +186,11 @@ li_status lii_mapping_intern(lii_mappings *r, li_slice text, const char **out)
     return *out || text.len == 0 ? LI_OK : LI_E_NOMEM;
 }
 
+static void wake_mapping(void *mapping)
+{
+    lii_mapping_wake(mapping);
+}
+
 /* Take a mapping that is nobody's: one that was used before, or a new one. Its host stays the same for ever. */
 li_mapping *lii_mapping_take(lii_mappings *r)
 {
@@ -204,6 +209,8 @@ li_mapping *lii_mapping_take(lii_mappings *r)
         m->urgency.timer = &m->timer;
         pthread_mutex_init(&m->turn_lock, NULL);
         lii_mapping_host(m);
+        m->pacer.wake = wake_mapping;
+        m->pacer.user = m;
         lii_outage_init(&m->outage, r->engine, "source", m->info.source_arn);
         m->next_made = r->made;
         r->made = m;

@@ -301,7 +301,8 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         lii_outage_note(&m->outage, LII_METHOD_STATE, LI_OK);
     lii_settle_again(p, now_ms);
     lii_poller_take_posted(p, now_ms);
-    can_run = t->is_wanted && !p->is_stopping && lii_poller_can_invoke(p);
+    p->plan.is_paused = atomic_load(&m->pacer.is_paused);
+    can_run = t->is_wanted && !p->is_stopping && !p->plan.is_paused && lii_poller_can_invoke(p);
     lease = lii_lease_update(p, can_run);
     is_wanted = t->is_wanted && lease != LII_LEASE_ELSEWHERE && (can_run || p->lease == 0);
     set_wanted(p, is_wanted || !m->ops.traits);

@@ -156,10 +156,11 @@ typedef struct lii_partition {
     int32_t is_astray;  /* fetched records were lost, so it must be started again after the last one that it has */
     int32_t is_revoked; /* registry lock: until revoked_ms; the next turn tells the plan */
     uint64_t revoked_ms;
-    uint32_t failures; /* of a queue: consecutive batches with failed messages */
-    lii_buf state;     /* of the open tumbling window: a JSON object, or empty for {} */
-    uint64_t work_ms;  /* when it last finished a record, or fetched some while it had none */
-    uint64_t lag_ms;   /* since when each update has found records that it should fetch; 0: the last one did not */
+    uint32_t failures;   /* of a queue: consecutive batches with failed messages */
+    lii_buf state;       /* of the open tumbling window: a JSON object, or empty for {} */
+    uint64_t work_ms;    /* when it last finished a record, or fetched some while it had none */
+    uint64_t snoozed_ms; /* when the longest snooze of its records ends */
+    uint64_t lag_ms;     /* since when each update has found records that it should fetch; 0: the last one did not */
     char position[LII_POSITION_SHOWN]; /* the start of its last checkpoint */
     lii_figures figures;               /* registry lock */
 } lii_partition;
@@ -197,6 +198,8 @@ struct lii_poller {
     li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
     uint64_t progress_ms;                       /* when any partition last finished a record */
     lii_failures failures;
+    uint64_t paused_ms;                      /* when a consumer was last paused */
+    uint64_t limited_ms;                     /* until when its rate limit has made it wait */
     uint64_t figures_ms;                     /* when a turn next updates the figures; 0: none has yet */
     int32_t has_revoked;                     /* the plan has heard of a revocation in this turn */
     int32_t has_put_off;                     /* a partition is_put_off */

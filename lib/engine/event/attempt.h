@@ -16,8 +16,6 @@ struct lii_batch {
 
 /* ---- retry.c: an event's failures and age, and whether it is retried */
 
-#define LII_RETRY_SNOOZE (UINT64_MAX - 2)
-
 typedef struct lii_retry_rules {
     li_retry_limits limits;
     uint32_t jitter_percent;

@@ -124,7 +124,7 @@ static li_status count_function(li_engine *engine, li_job_counts *counts)
     if (function) {
         pthread_mutex_lock(&engine->lock);
         exists = lii_function_exists_locked(function);
-        counts->is_paused = function->locked.is_paused;
+        counts->is_paused = lii_function_is_paused_locked(function);
         pthread_mutex_unlock(&engine->lock);
         for (lii_lane *lane = lii_lane_next(function, NULL); lane && status == LI_OK;
              lane = lii_lane_next(function, lane))

@@ -53,6 +53,7 @@ li_status lii_rate_limit_set(li_function *function, size_t n, uint64_t period_ms
 {
     li_engine *engine = function->engine;
     lii_rate_limit *limit = NULL;
+    const lii_pacer *pacer = atomic_load(&function->pacer);
     lii_rate_limit *old;
 
     if (n > 0) {
@@ -72,5 +73,7 @@ li_status lii_rate_limit_set(li_function *function, size_t n, uint64_t period_ms
         lii_lane_arm_locked(lane, lii_now_ns(engine));
     pthread_mutex_unlock(&engine->lock);
     lii_free(&engine->allocator, old);
+    if (pacer)
+        pacer->wake(pacer->user);
     return LI_OK;
 }

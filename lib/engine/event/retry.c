@@ -187,9 +187,9 @@ int32_t lii_retry_function_fault(lii_lane *lane, uint32_t failures, uint64_t age
 
 static li_status wish(li_invocation *inv, uint64_t after_ms)
 {
-    if (!inv->lane && after_ms != LII_RETRY_SNOOZE)
+    if (!inv->lane)
         return lii_loan_set_retry(inv, after_ms);
-    if (!inv->lane || inv->header.function_failures == LII_TURNS)
+    if (inv->header.function_failures == LII_TURNS)
         return LI_E_STATE;
     atomic_store(&inv->retry_after_ms, after_ms);
     return LI_OK;

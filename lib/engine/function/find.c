@@ -224,7 +224,7 @@ void lii_describe_locked(const lii_version *version, const lii_code *code, li_fu
     info->application_log_level = code->application_level;
     info->system_log_level = code->system_level;
     info->state = code->active_ns != 0 && lii_now_ns(function->engine) < code->active_ns ? LI_FUNCTION_PENDING : LI_FUNCTION_ACTIVE;
-    info->is_paused = function->locked.is_paused;
+    info->is_paused = lii_function_is_paused_locked(function);
     info->recursive_loop = atomic_load(&function->allows_loop) ? LI_RECURSION_ALLOW : LI_RECURSION_TERMINATE;
     info->is_bound = code->binding != LII_BIND_C || code->handler.handler != NULL;
 }
@@ -449,4 +449,11 @@ lii_event_config *lii_event_config_find_locked(const li_function *function, cons
     while (config && strcmp(config->qualifier, lii_qualifier_or_latest(qualifier)) != 0)
         config = config->next;
     return config;
+}
+
+int lii_function_is_paused_locked(const li_function *function)
+{
+    const lii_pacer *pacer = atomic_load(&function->pacer);
+
+    return pacer ? atomic_load(&pacer->is_paused) : function->locked.is_paused;
 }

@@ -183,6 +183,7 @@ struct li_function {
     int32_t is_undeployed;           /* engine.lock: see li_private_events_undeploy; until it is registered again */
     int32_t was_removed;             /* engine.lock: by a call; one that does not exist for another reason is not known yet */
     size_t name_len;
+    _Atomic(struct lii_pacer *) pacer; /* of its consumer, or NULL */
     atomic_int has_rate_limit;
     int32_t is_wanted;               /* engine.lock: this process has registered it, or has asked for it by name in poll mode */
     struct {                         /* engine.lock */
@@ -285,5 +286,7 @@ const char *lii_qualifier_or_latest(const char *qualifier);
 
 /* ---- runnable.c: whether its executor can run it in this process. May block, so no lock may be held. */
 int lii_function_is_runnable(li_function *function, const char *qualifier);
+
+int lii_function_is_paused_locked(const li_function *function); /* in the store, or as a consumer of this process */
 
 #endif

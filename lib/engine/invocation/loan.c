@@ -47,6 +47,8 @@ li_status lii_loan_set_retry(li_invocation *inv, uint64_t retry_after_ms)
 
     if (is_taken)
         loan->retry_after_ms = retry_after_ms;
+    if (is_taken && retry_after_ms == LII_RETRY_SNOOZE)
+        loan->snooze_ms = atomic_load(&inv->snooze_ms);
     lii_loan_unlock(inv);
     return is_taken ? LI_OK : LI_E_STATE;
 }

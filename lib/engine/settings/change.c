@@ -284,6 +284,19 @@ void lii_function_resume_locked(li_function *function)
         lii_lane_arm_locked(lane, lii_now_ns(function->engine));
 }
 
+/* A consumer's pause is for this process, and is not stored. Returns 0 if the function has no consumer. */
+static int pause_consumer(const li_function *function, int32_t is_paused)
+{
+    lii_pacer *pacer = atomic_load(&function->pacer);
+
+    if (!pacer)
+        return 0;
+    if (atomic_exchange(&pacer->is_paused, is_paused) != is_paused)
+        lii_journal(function->engine, LI_STEP_FUNCTION, NULL, function->name, 0, is_paused ? "paused" : "resumed");
+    pacer->wake(pacer->user);
+    return 1;
+}
+
 static li_status set_paused(li_engine *engine, const char *name, size_t name_len, int32_t is_paused, li_error *err)
 {
     li_function *function = NULL;
@@ -294,6 +307,8 @@ static li_status set_paused(li_engine *engine, const char *name, size_t name_len
     if (!engine)
         return lii_is_null(err, "engine");
     status = lii_find_unqualified(engine, name, name_len, &function, err);
+    if (status == LI_OK && pause_consumer(function, is_paused))
+        return LI_OK;
     if (status == LI_OK)
         status = lii_function_lock(function, &row, err);
     if (status != LI_OK)

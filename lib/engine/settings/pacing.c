@@ -1,5 +1,5 @@
 /* pacing.c - li_jobs_set_priority and li_jobs_set_rate_limit. Unlike a function's other settings, these are not stored:
- * they divide the workers of one process. */
+ * they divide the workers of one process. A consumer follows its function's limit through a lii_pacer. */
 #include "engine/settings/settings.h"
 
 enum { MAX_STARTS = 1000000 };
@@ -41,4 +41,47 @@ li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n,
                          "the period of a rate limit must be between 1 ms and 366 days, but is %llu ms",
                          (unsigned long long)period_ms);
     return lii_rate_limit_set(function, (size_t)n, period_ms) == LI_OK ? LI_OK : lii_no_memory(err, "a rate limit");
+}
+
+/* ---- consumers */
+
+li_status lii_pacer_attach(li_engine *engine, const char *name, lii_pacer *pacer, li_error *err)
+{
+    li_status status = find_function(engine, name, &pacer->function, err);
+
+    if (status == LI_OK)
+        atomic_store(&pacer->function->pacer, pacer);
+    return status;
+}
+
+void lii_pacer_detach(lii_pacer *pacer)
+{
+    if (pacer->function)
+        atomic_store(&pacer->function->pacer, NULL);
+    pacer->function = NULL;
+    atomic_store(&pacer->is_paused, 0);
+}
+
+size_t lii_pacer_allows(const lii_pacer *pacer, size_t max, uint64_t *wait_ms)
+{
+    const li_function *function = pacer->function;
+    uint64_t now_ns;
+    uint64_t at_ns = 0;
+    size_t n = max;
+
+    if (!atomic_load(&function->has_rate_limit))
+        return max;
+    pthread_mutex_lock(&function->engine->lock);
+    now_ns = lii_now_ns(function->engine);
+    if (function->locked.rate_limit)
+        n = lii_rate_allows_locked(function, now_ns, max, &at_ns);
+    pthread_mutex_unlock(&function->engine->lock);
+    if (n == 0)
+        *wait_ms = (at_ns - now_ns + LI_MS_NS - 1) / LI_MS_NS;
+    return n;
+}
+
+int lii_pacer_start(const lii_pacer *pacer)
+{
+    return !atomic_load(&pacer->is_paused) && lii_rate_count_start(pacer->function);
 }

@@ -213,6 +213,8 @@ static li_status create_mapping(consume_call *call, li_mapping **mapping, li_err
     if (status != LI_OK)
         return status;
     choose_id(call);
+    if (call->request.internal)
+        call->settings->ops = *(const lii_consumer_ops *)call->request.internal;
     spec.function = lii_slice(call->function, LI_Z);
     spec.source_arn = lii_slice(call->request.source_arn, LI_Z);
     spec.on_failure = lii_slice(call->request.on_failure, LI_Z);

@@ -6,6 +6,7 @@
 #ifndef LII_MAPPING_CONSUMER_H
 #define LII_MAPPING_CONSUMER_H
 
+#include "base/consumer_ops.h"
 #include "mapping/poller.h"
 
 enum { LII_PARALLEL_MOST = 1024, LII_TASK_ERROR_MOST = 1000 };
@@ -16,24 +17,31 @@ struct lii_consumer_settings {
     const li_allocator *allocator;
     li_record_handler handler;
     li_consume_options options; /* with the defaults filled in, and without its texts and its source */
+    lii_consumer_ops ops;       /* of its source */
     li_id id;                   /* of the mapping; the same in each run */
     int has_part;               /* which has opened its source */
     int has_destination;        /* of its own, which ends with it */
 };
 
-/* REFUSED: the function was not invoked, so no attempt is counted. */
-typedef enum lii_task_outcome { LII_TASK_DONE, LII_TASK_FAILED, LII_TASK_REFUSED } lii_task_outcome;
+typedef enum lii_task_outcome {
+    LII_TASK_DONE,
+    LII_TASK_FAILED,
+    LII_TASK_SNOOZED,
+    LII_TASK_REFUSED, /* the engine did not invoke the function, so no attempt is counted */
+    LII_TASK_PUT_OFF  /* by a pause or a rate limit */
+} lii_task_outcome;
 
 struct lii_task {
     lii_plan_task plan;
     char *error;              /* of its last attempt; NULL: none, or memory ran out */
     uint64_t failed_ms;       /* its first failure */
+    uint64_t received_ms;     /* of a message */
     uint64_t hidden_until_ms; /* the end of its message's visibility timeout */
     struct {                  /* of its attempt or its dead letter; the runner writes it */
         lii_task_outcome outcome;
         char *error;
         uint64_t duration_ns;
-        uint64_t retry_after_ms; /* or LII_RETRY_* */
+        uint64_t retry_after_ms; /* of a failure or a snooze; or LII_RETRY_* */
     } result;
 };
 
@@ -52,6 +60,7 @@ struct lii_consumer {
     uint64_t letter_ms;   /* when the newest dead letter was handed out */
     uint64_t result_ms;   /* when a turn last got a result, or filled the empty queue */
     uint64_t extend_ms;   /* when visibility timeouts are next extended */
+    int is_held;          /* as its source knows */
     int is_in_flight;     /* the mapping counts the tasks that are out as one batch */
     int is_delivering;    /* a shutdown waits for the dead letters */
     lii_blockage refusal; /* since the function was last invoked */
@@ -79,6 +88,18 @@ static inline const li_item *lii_task_item(const lii_plan_task *task)
     return lii_record_of(task->record)->item;
 }
 
+static inline li_slice lii_task_name(const lii_task *task)
+{
+    const li_item *item = lii_task_item(&task->plan);
+
+    return item->sequence.len > 0 ? item->sequence : item->identifier;
+}
+
+static inline void *lii_consumer_source(const lii_consumer *c)
+{
+    return c->poller->mapping->source.self;
+}
+
 /* ---- consume.c */
 void lii_consumer_removed(const li_mapping *mapping); /* its function and its destination go too */
 void lii_consumer_settings_release(void *settings);   /* NULL is fine */
@@ -99,7 +120,8 @@ void lii_consumer_describe(lii_partition *partition, lii_held *held);
 /* ---- hold.c, in the mapping's turn: the messages of a queue */
 uint64_t lii_consumer_hold_ms(const lii_poller *poller); /* for li_fetch */
 void lii_task_hold(const lii_poller *poller, lii_task *task, lii_plan_record *record);
-uint64_t lii_consumer_extend(lii_consumer *consumer, uint64_t now_ms); /* returns when it is next due */
+uint64_t lii_task_held_until_ms(const lii_consumer *consumer, const lii_task *task); /* UINT64_MAX: there is no limit */
+uint64_t lii_consumer_extend(lii_consumer *consumer, uint64_t now_ms);               /* returns when it is next due */
 void lii_consumer_give_back(const lii_partition *queue, const lii_plan_task *tasks);
 
 /* ---- runner.c */

@@ -6,6 +6,8 @@ enum {
     TICK_MS = 5,       /* while tasks are queued, results are collected this often */
     QUEUED_MOST = 256, /* besides one task for each runner */
     RUNNER_NS = 8000,  /* the turn's work for a record limits how many runners a quick handler can use */
+    CALLS_MOST = 8192, /* more than a turn can hand out */
+    LOOK_MS = 50,      /* while tasks wait for something that asks for no turn */
     LETTER_MS = 5000,  /* how long a shutdown waits for a dead letter */
     NO_MEMORY_MS = 1000
 };
@@ -38,6 +40,39 @@ static uint64_t queue_size(const lii_consumer *c)
 static uint32_t what_is_left(uint64_t most, uint32_t used)
 {
     return most > used ? (uint32_t)(most - used) : 0;
+}
+
+static uint32_t count_unstarted(lii_consumer *c)
+{
+    uint32_t n;
+
+    pthread_mutex_lock(&c->lock);
+    n = c->locked.n_queued;
+    pthread_mutex_unlock(&c->lock);
+    return n;
+}
+
+/* How many more calls the plan may hand out. The runners count them when they start. */
+static uint32_t allowed_calls(lii_consumer *c, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+    uint32_t n_unstarted = count_unstarted(c);
+    uint64_t wait_ms = 0;
+    size_t n = lii_pacer_allows(&p->mapping->pacer, CALLS_MOST, &wait_ms);
+
+    if (n == 0 || p->limited_ms > now_ms)
+        p->limited_ms = now_ms + wait_ms;
+    return what_is_left(n, n_unstarted);
+}
+
+/* When the plan may get more calls, if it has used them up. */
+static uint64_t next_call_ms(const lii_consumer *c, uint64_t now_ms)
+{
+    const lii_poller *p = c->poller;
+
+    if (p->plan.n_calls > 0 || p->plan.bytes == 0 || p->plan.is_held)
+        return UINT64_MAX;
+    return p->limited_ms > now_ms ? p->limited_ms : now_ms + LOOK_MS;
 }
 
 /* How many tasks the plan may hand out. In poll mode, each needs a caller of its own. */
@@ -87,6 +122,7 @@ void lii_consumer_begin_turn(lii_consumer *c, uint64_t now_ms)
     p->has_revoked = 0;
     lii_consumer_extend(c, now_ms);
     p->plan.average_ns = c->average_ns;
+    p->plan.n_calls = allowed_calls(c, now_ms);
     p->plan.n_startable = room_for_tasks(c, now_ms);
 }
 
@@ -191,6 +227,7 @@ uint64_t lii_consumer_end_turn(lii_consumer *c, uint64_t now_ms)
     uint64_t due_ms = start_runners(c, now_ms);
 
     set_in_flight(c, c->poller->plan.n_running > 0);
+    due_ms = smaller(due_ms, next_call_ms(c, now_ms));
     due_ms = smaller(due_ms, await_letters(c, now_ms));
     due_ms = smaller(due_ms, lii_consumer_extend(c, now_ms));
     return now_ms < c->refused_ms ? smaller(due_ms, c->refused_ms) : due_ms;

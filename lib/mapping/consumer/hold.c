@@ -34,9 +34,17 @@ uint64_t lii_consumer_hold_ms(const lii_poller *p)
 
 void lii_task_hold(const lii_poller *p, lii_task *task, lii_plan_record *record)
 {
+    task->received_ms = lii_engine_steady_ms(p->engine);
     task->hidden_until_ms = record->until_ms;
     if (can_extend(p))
-        record->until_ms = lii_engine_steady_ms(p->engine) + HELD_MOST_MS;
+        record->until_ms = task->received_ms + HELD_MOST_MS;
+}
+
+uint64_t lii_task_held_until_ms(const lii_consumer *c, const lii_task *task)
+{
+    uint64_t most_ms = c->settings->ops.hold_most_ms;
+
+    return most_ms > 0 ? task->received_ms + most_ms : task->plan.record->until_ms;
 }
 
 static int has_lapsed_message(const lii_plan_partition *queue, uint64_t now_ms)

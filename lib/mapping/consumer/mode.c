@@ -33,7 +33,7 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     p->options.max_attempts = o->attempts;
     p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure;
     p->options.ahead_bytes = o->memory_bytes < SIZE_MAX ? (size_t)o->memory_bytes : SIZE_MAX;
-    return LI_OK;
+    return lii_pacer_attach(m->engine, m->name, &p->mapping->pacer, err);
 }
 
 static void close_tasks(lii_poller *p)
@@ -43,6 +43,7 @@ static void close_tasks(lii_poller *p)
     if (!c)
         return;
     lii_runners_free(c);
+    lii_pacer_detach(&p->mapping->pacer);
     pthread_mutex_destroy(&c->lock);
     lii_free(c->poller->allocator, c);
 }
@@ -90,12 +91,24 @@ static void leave_if_revoked(lii_poller *p)
     p->has_left = p->has_partitions = 1;
 }
 
+static void follow_pause(lii_consumer *c, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+
+    if (p->plan.is_paused)
+        p->paused_ms = now_ms;
+    if (c->is_held != p->plan.is_held && c->settings->ops.set_held)
+        c->settings->ops.set_held(lii_consumer_source(c), p->plan.is_held);
+    c->is_held = p->plan.is_held;
+}
+
 /* A consumer that stops still fills its gaps. In poll mode, a shutdown has sent the callers away that it needs for this. */
 static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
 {
     uint64_t due_ms, own_ms;
 
     p->plan.may_finish = can_run || (lii_poller_can_invoke(p) && !(p->pulled && p->is_stopping));
+    follow_pause(p->consumer, now_ms);
     lii_consumer_begin_turn(p->consumer, now_ms);
     due_ms = lii_poller_carry_out(p, now_ms);
     leave_if_revoked(p);

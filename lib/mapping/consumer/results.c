@@ -11,7 +11,7 @@ enum { SAMPLES = 1024, REFUSED_MS = 1000, DELETED_AT_ONCE = 256 };
 typedef struct tally {
     uint64_t now_ms;
     uint64_t duration_ns;
-    size_t n_done, n_failed, n_refused;
+    size_t n_done, n_failed, n_snoozed, n_refused;
     const lii_partition *queue; /* of the messages that are to be deleted */
     size_t n_deleted;
     const li_item *deleted[DELETED_AT_ONCE];
@@ -25,8 +25,7 @@ static const char *text_of(const char *error)
 static void report(const lii_consumer *c, lii_incident incident, const lii_task *task, const char *what,
                    const char *error)
 {
-    const li_item *item = lii_task_item(&task->plan);
-    li_slice name = item->sequence.len > 0 ? item->sequence : item->identifier;
+    li_slice name = lii_task_name(task);
 
     lii_incident_report(c->poller->mapping, incident, 1, ": record %.*s of %s %s: %s", LII_TEXT(name),
                         lii_partition_of(task->plan.partition)->id, what, text_of(error));
@@ -76,20 +75,36 @@ static void take_failure(const lii_consumer *c, lii_task *task, tally *t)
 {
     lii_poller *p = c->poller;
     uint64_t wait_ms = task->result.retry_after_ms;
+    int is_first = !task->plan.has_failed;
 
     t->n_failed++;
     lii_free(p->allocator, task->error);
     task->error = task->result.error;
     task->result.error = NULL;
-    if (task->plan.attempts == 0)
+    if (is_first)
         task->failed_ms = t->now_ms;
     lii_explore_note_failure(p->engine, p->mapping->name);
     lii_plan_task_failed(&p->plan, &task->plan, wait_ms == LII_RETRY_NEVER, wait_ms, t->now_ms);
     if (lii_plan_task_is_stuck(&p->plan, &task->plan))
         report(c, LII_INCIDENT_WARNING, task,
                "has no attempts left, and waits for a restart, because the consumer has no dead_letters", task->error);
-    else if (task->plan.attempts == 1 && !task->plan.is_spent)
+    else if (is_first && !task->plan.is_spent)
         report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
+}
+
+static void take_snooze(lii_consumer *c, lii_task *task, tally *t)
+{
+    lii_partition *partition = lii_partition_of(task->plan.partition);
+    uint64_t end_ms = t->now_ms + task->result.retry_after_ms;
+
+    t->n_snoozed++;
+    if (end_ms > partition->snoozed_ms)
+        partition->snoozed_ms = end_ms;
+    if (end_ms >= lii_task_held_until_ms(c, task))
+        report(
+            c, LII_INCIDENT_WARNING, task, "snoozes for longer than its broker may let a consumer hold it",
+            "it would be delivered again early, which counts toward the queue's delivery limit; send a delayed job instead");
+    lii_plan_task_snoozed(&c->poller->plan, &task->plan, task->result.retry_after_ms, t->now_ms);
 }
 
 static void show_error(lii_blockage *blockage, const char *prefix, const char *error)
@@ -115,6 +130,10 @@ static void take_result(lii_consumer *c, lii_task *task, tally *t)
         take_dead_letter(c, task, t);
     } else if (task->result.outcome == LII_TASK_REFUSED) {
         take_refusal(c, task, t);
+    } else if (task->result.outcome == LII_TASK_PUT_OFF) {
+        lii_plan_task_withdrawn(&c->poller->plan, &task->plan);
+    } else if (task->result.outcome == LII_TASK_SNOOZED) {
+        take_snooze(c, task, t);
     } else if (task->result.outcome == LII_TASK_FAILED) {
         take_failure(c, task, t);
     } else {
@@ -141,19 +160,21 @@ static void count_invocations(lii_consumer *c, const tally *t)
 {
     lii_poller *p = c->poller;
     li_mapping *m = p->mapping;
+    size_t n = t->n_done + t->n_failed + t->n_snoozed;
+    int is_working = t->n_done > 0 || t->n_failed == 0;
 
-    if (t->n_done + t->n_failed == 0)
+    if (n == 0)
         return;
     c->refusal.since_ms = 0;
-    lii_figures_note_attempt(p, t->n_done > 0, t->now_ms);
+    lii_figures_note_attempt(p, is_working, t->now_ms);
     pthread_mutex_lock(&m->registry->lock);
-    m->info.invoked += t->n_done + t->n_failed;
+    m->info.invoked += n;
     m->info.failed += t->n_failed;
     if (!p->options.is_queue)
         m->info.deleted += t->n_done;
-    m->locked.result = t->n_done > 0 ? "OK" : "PROBLEM: Function call failed";
+    m->locked.result = is_working ? "OK" : "PROBLEM: Function call failed";
     pthread_mutex_unlock(&m->registry->lock);
-    lii_poller_count(p, "InvokedEventCount", t->n_done + t->n_failed);
+    lii_poller_count(p, "InvokedEventCount", n);
     lii_poller_count(p, "FailedInvokeEventCount", t->n_failed);
 }
 

@@ -93,7 +93,7 @@ static void set_overrun(lii_runner *r, const lii_partition *partition)
 static void note_overrun(lii_runner *r)
 {
     li_mapping *m = mapping_of(r);
-    li_slice name = r->item->sequence.len > 0 ? r->item->sequence : r->item->identifier;
+    li_slice name = lii_task_name(r->task);
 
     if (!lii_loan_is_overrun(m->engine, &r->loan.records.base))
         return;
@@ -101,6 +101,27 @@ static void note_overrun(lii_runner *r)
     lii_incident_report(m, LII_INCIDENT_WARNING, 1,
                         ": record %.*s of %s has timed out, and it and its key wait until the handler returns",
                         LII_TEXT(name), r->loan.partition->id);
+}
+
+static int has_timed_out(const lii_runner *r, const li_invoke_result *result)
+{
+    uint64_t timeout_ns = r->consumer->settings->options.timeout_ms * LI_MS_NS;
+
+    return result->function_error != LI_FUNCTION_ERROR_NONE && result->duration_ns >= timeout_ns;
+}
+
+/* Returns 1 if the record snoozes. A timeout undoes that. */
+static int note_wish(const lii_runner *r, li_status status, const li_invoke_result *result)
+{
+    const lii_loan *loan = &r->loan.records.base;
+    int is_snoozed;
+
+    r->task->result.retry_after_ms = loan->retry_after_ms;
+    if (loan->retry_after_ms != LII_RETRY_SNOOZE)
+        return 0;
+    is_snoozed = status == LI_OK && !has_timed_out(r, result);
+    r->task->result.retry_after_ms = is_snoozed ? loan->snooze_ms : LII_RETRY_BY_POLICY;
+    return is_snoozed;
 }
 
 /* A recursive loop would be refused again, so that counts as an attempt. */
@@ -116,8 +137,9 @@ static void note_result(lii_runner *r, li_status status, const li_invoke_result 
             note_overrun(r);
         status = r->loan.status;
     }
-    task->result.retry_after_ms = r->loan.records.base.retry_after_ms;
-    if (status != LI_OK)
+    if (note_wish(r, status, result))
+        task->result.outcome = LII_TASK_SNOOZED;
+    else if (status != LI_OK)
         lii_task_set_result(r->consumer, task, status == LI_E_RECURSION ? LII_TASK_FAILED : LII_TASK_REFUSED,
                             li_strerror(status));
     else if (result->function_error != LI_FUNCTION_ERROR_NONE)
@@ -161,6 +183,10 @@ static int invoke(lii_runner *r)
     const li_mapping *m = mapping_of(r);
     li_status status;
 
+    if (!r->is_repeated && !lii_pacer_start(&m->pacer)) {
+        r->task->result.outcome = LII_TASK_PUT_OFF;
+        return 1;
+    }
     r->item = lii_task_item(task);
     lii_lend(&r->loan, lii_partition_of(task->partition), task->attempts + 1, 0);
     r->loan.records.base.awaits_handler = m->registry->is_real_time && !r->is_repeated;

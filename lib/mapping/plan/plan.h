@@ -62,12 +62,14 @@ struct lii_plan_task {
     lii_plan_task *behind;          /* the next one of its key */
     lii_plan_task *child, *next;    /* in a heap. While it is out, next links the caller's lists */
     lii_plan_key of_key;
-    uint64_t number;   /* its place in the partition, from 1 */
-    uint64_t rank;     /* in its heap. While it is out, since when */
-    uint32_t attempts; /* that have failed */
-    uint32_t n_unsent; /* failures of its dead letter */
-    int32_t is_spent;  /* it has no attempts left, so running it means sending its dead letter */
-    int32_t is_out;    /* an action has handed it to the caller */
+    uint64_t number;    /* its place in the partition, from 1 */
+    uint64_t rank;      /* in its heap. While it is out, since when */
+    uint32_t attempts;  /* that have failed */
+    uint32_t n_unsent;  /* failures of its dead letter */
+    int32_t is_spent;   /* it has no attempts left, so running it means sending its dead letter */
+    int16_t has_failed; /* in this process, even if that did not count as an attempt */
+    int16_t is_retried; /* it has failed or snoozed */
+    int32_t is_out;     /* an action has handed it to the caller */
 };
 
 /* The tasks of a partition. */
@@ -77,7 +79,7 @@ typedef struct lii_plan_tasks {
     lii_plan_task *ready;   /* a heap, the oldest first */
     lii_plan_task *delayed; /* a heap by time */
     lii_plan_task *failing; /* the oldest that has failed */
-    size_t n, n_failing;
+    size_t n, n_failing, n_retried;
     uint64_t n_added;
     size_t newest_size;       /* of a record */
     uint64_t newest_finished; /* a number */
@@ -205,6 +207,8 @@ typedef struct lii_plan {
     int32_t is_full;      /* LII_FULL_*: whether the records of all partitions together fill a batch */
     uint64_t average_ns;  /* set by the caller: how long a task takes */
     int32_t may_finish;   /* set by the caller: a keyed partition that is leaving or held first fills its gaps */
+    int32_t is_paused;    /* set by the caller: it does not, but still sends its dead letters */
+    uint32_t n_calls;     /* set by the caller: how many more tasks may run, besides dead letters */
 } lii_plan;
 
 enum {
@@ -283,6 +287,7 @@ void lii_plan_early(lii_plan_slot *slot); /* the state of its tumbling window is
 void lii_plan_task_finished(lii_plan *plan, lii_plan_task *task,
                             uint64_t duration_ns);                 /* it has succeeded, or its dead letter has */
 void lii_plan_task_withdrawn(lii_plan *plan, lii_plan_task *task); /* it did not begin */
+void lii_plan_task_snoozed(lii_plan *plan, lii_plan_task *task, uint64_t wait_ms, uint64_t now_ms);
 /* Its attempt or its dead letter has failed. wait_ms is UINT64_MAX for the usual backoff. */
 void lii_plan_task_failed(lii_plan *plan, lii_plan_task *task, int is_final, uint64_t wait_ms, uint64_t now_ms);
 int lii_plan_task_is_stuck(const lii_plan *plan, const lii_plan_task *task); /* it is spent, and nothing takes it */

@@ -71,7 +71,7 @@ static void check_tasks(const lii_plan_partition *partition)
         n++;
         if (t->is_out)
             n_out++;
-        if (t->attempts > 0) {
+        if (t->has_failed) {
             n_failing++;
             LII_ASSERT((t == partition->tasks.failing) == (n_failing == partition->tasks.n_failing)); /* the oldest */
         }

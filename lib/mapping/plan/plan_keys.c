@@ -113,7 +113,7 @@ static int key_has_room(const lii_plan *p, const lii_plan_task *first, uint64_t 
 
     if (p->options.is_queue || key->n < LAG_LEAST + LAG_MS * NS_PER_MS / each_ns)
         return 1;
-    if (first->attempts > 0 || key->n_finished >= CATCH_UP_FACTOR)
+    if (first->is_retried || key->n_finished >= CATCH_UP_FACTOR)
         return 1;
     return first->is_out && lii_is_due(first->rank + larger(STUCK_MS, STUCK_FACTOR * each_ns / NS_PER_MS), now_ms, a);
 }
@@ -192,7 +192,7 @@ static void forget_failure(lii_plan_tasks *all, const lii_plan_task *t)
     if (all->failing != t)
         return;
     all->failing = all->n_failing > 0 ? t->later : NULL;
-    while (all->failing && all->failing->attempts == 0)
+    while (all->failing && !all->failing->has_failed)
         all->failing = all->failing->later;
 }
 
@@ -206,7 +206,9 @@ static void remove_task(lii_plan *p, const lii_plan_task *t)
     *from_earlier = t->later;
     *from_later = t->earlier;
     all->n--;
-    if (t->attempts > 0)
+    if (t->is_retried)
+        all->n_retried--;
+    if (t->has_failed)
         forget_failure(all, t);
     pass_key_on(p, t);
     if (!p->options.is_queue)
@@ -255,8 +257,9 @@ static void count_attempt(const lii_plan *p, lii_plan_task *t, int is_final)
 {
     lii_plan_tasks *all = &t->partition->tasks;
 
-    if (t->attempts == 0)
+    if (!t->has_failed)
         all->n_failing++;
+    t->has_failed = 1;
     if (!all->failing || t->number < all->failing->number)
         all->failing = t;
     if (t->attempts < INT32_MAX)
@@ -269,6 +272,26 @@ static void delay(lii_plan_task *t, uint64_t due_ms)
     heap_push(&t->partition->tasks.delayed, t, due_ms);
 }
 
+static void note_retry(const lii_plan *p, lii_plan_task *t)
+{
+    if (t->is_retried)
+        return;
+    t->is_retried = 1;
+    t->partition->tasks.n_retried++;
+    if (p->options.is_queue && t->partition->troubles == 0)
+        t->partition->ready_ms = 0; /* the message may have filled its source's prefetch */
+}
+
+void lii_plan_task_snoozed(lii_plan *p, lii_plan_task *t, uint64_t wait_ms, uint64_t now_ms)
+{
+    end_run(p, t);
+    if (t->has_failed)
+        forget_failure(&t->partition->tasks, t);
+    t->has_failed = 0;
+    note_retry(p, t);
+    delay(t, now_ms + larger(wait_ms, 1));
+}
+
 void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t wait_ms, uint64_t now_ms)
 {
     end_run(p, t);
@@ -278,8 +301,7 @@ void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t 
         return;
     }
     count_attempt(p, t, is_final);
-    if (p->options.is_queue && t->partition->troubles == 0)
-        t->partition->ready_ms = 0; /* the message may have filled its source's prefetch */
+    note_retry(p, t);
     if (t->is_spent && p->options.has_dead_letters)
         make_ready(t);
     else if (t->is_spent)
@@ -338,7 +360,7 @@ int lii_keyed_must_finish(const lii_plan *p, const lii_plan_partition *partition
         return 0;
     if (is_new_dead_letter(t))
         return 1;
-    if (p->options.is_queue || t->number > all->newest_finished)
+    if (p->options.is_queue || p->is_paused || t->number > all->newest_finished)
         return 0;
     return !all->failing || t->number < all->failing->number;
 }
@@ -355,8 +377,10 @@ static int hand_out(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms,
 {
     lii_plan_task *t = partition->tasks.ready;
 
-    if (p->n_startable == 0 || (!t->is_spent && lii_plan_awaits_caller(p)))
+    if (p->n_startable == 0 || (!t->is_spent && (p->n_calls == 0 || lii_plan_awaits_caller(p))))
         return 0;
+    if (!t->is_spent)
+        p->n_calls--;
     heap_pop(&partition->tasks.ready);
     LII_LIST_ADD(a->tasks, *last, t);
     t->is_out = 1;

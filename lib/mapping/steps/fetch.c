@@ -273,7 +273,7 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
     if (!m->ops.traits && !m->is_local)
         memset(f->items, 0, max * sizeof f->items[0]);
     f->fetch = (li_fetch){ .size = sizeof f->fetch, .items = f->items, .max = max, .wanted = wanted };
-    f->fetch.n_retried = partition->plan.tasks.n_failing;
+    f->fetch.n_retried = partition->plan.tasks.n_retried;
     if (p->options.is_queue)
         f->fetch.hold_ms = p->mode->hold_ms(p);
     status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);

@@ -144,7 +144,7 @@ static int keeps_failing(const lii_poller *p, const lii_held *h, uint64_t stall_
 {
     int awaits_first_retry = p->options.is_scaled && h->blockage.attempts == 1;
 
-    return !awaits_first_retry && now_ms >= h->blockage.since_ms + stall_ms;
+    return !awaits_first_retry && now_ms >= later_of(h->blockage.since_ms, p->paused_ms) + stall_ms;
 }
 
 /* A discard or a dead letter moves a partition on, but does not make up for the success that the mapping owes. */
@@ -156,12 +156,15 @@ static int fails_all(const lii_failures *f, uint64_t stall_ms, uint64_t now_ms)
 }
 
 /* Since when the partition has had work and finished none; 0: it has none. Fetched records may only be waiting for a
- * worker, as long as other partitions make progress. */
+ * worker, as long as other partitions make progress. A wait that the user has asked for does not count. */
 static uint64_t owed_since_ms(const lii_partition *partition, const lii_held *h)
 {
+    const lii_poller *p = partition->poller;
+    uint64_t since_ms = later_of(partition->work_ms, later_of(p->paused_ms, p->limited_ms));
+
     if (h->n > 0)
-        return later_of(partition->work_ms, partition->poller->progress_ms);
-    return partition->lag_ms != 0 ? later_of(partition->work_ms, partition->lag_ms) : 0;
+        return later_of(since_ms, later_of(p->progress_ms, partition->snoozed_ms));
+    return partition->lag_ms != 0 ? later_of(since_ms, partition->lag_ms) : 0;
 }
 
 /* Whether the mapping could have run records for the whole period, so that no handler explains its wait. */
