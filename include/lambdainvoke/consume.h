@@ -25,6 +25,10 @@ extern "C" {
  * make. The record is settled after LI_OK, and is offered again after any other status. */
 typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *record, const char *error);
 
+/* With LI_CONSUME_CIRCUIT_BREAKER, the consumer assumes an outage when 20 different records have failed without a success
+ * between them. It then makes at most ten calls a second and counts no attempts, until a record succeeds. Since 0.8. */
+enum { LI_CONSUME_CIRCUIT_BREAKER = 1 };
+
 typedef struct li_consume_options {
     size_t size;
     const char *group;                     /* the consumer group, which Kafka requires */
@@ -39,8 +43,9 @@ typedef struct li_consume_options {
     uint32_t attempts;           /* of a record (default: 10 with a dead-letter destination, or no limit) */
     uint32_t timeout_ms;         /* of one attempt (default: 5 minutes) */
     uint32_t reserved;           /* 0 */
+    uint64_t flags;              /* LI_CONSUME_*. Since 0.8 */
 } li_consume_options;
-#define LI_CONSUME_OPTIONS_INIT { sizeof(li_consume_options), NULL, NULL, NULL, NULL, NULL, NULL, { NULL, NULL }, 0u, 0u, 0u, 0u, 0u }
+#define LI_CONSUME_OPTIONS_INIT { sizeof(li_consume_options), NULL, NULL, NULL, NULL, NULL, NULL, { NULL, NULL }, 0u, 0u, 0u, 0u, 0u, 0u }
 LI_API li_status li_consume_options_init(li_consume_options *options, size_t size);
 
 /* Create a consumer, which runs while the engine is started or driven. This does not wait for a broker. A wrong address

@@ -173,6 +173,12 @@ class consume_options
         on_dead_letter_ = std::move(receiver);
         return *this;
     }
+    /* While every record fails, slow down and count no attempts (LI_CONSUME_CIRCUIT_BREAKER). */
+    consume_options &circuit_breaker() noexcept
+    {
+        options_.flags |= LI_CONSUME_CIRCUIT_BREAKER;
+        return *this;
+    }
     consume_options &timeout(std::chrono::milliseconds of_attempt) noexcept
     {
         options_.timeout_ms = static_cast<uint32_t>(std::clamp<int64_t>(of_attempt.count(), 0, UINT32_MAX));

@@ -65,6 +65,7 @@ typedef struct lii_held {
     int64_t n;
     uint64_t arrival_ms;   /* of the oldest */
     lii_blockage blockage; /* the oldest */
+    li_slice tried;        /* while a circuit breaker is open, the name of that record; otherwise ptr is NULL */
 } lii_held;
 
 /* The failures of a mapping since its handler last succeeded. */
@@ -86,6 +87,7 @@ typedef struct lii_figures {
     int16_t is_shown;   /* the partition is being read */
     char position[LII_POSITION_SHOWN];
     char error[LII_ERROR_SHOWN];
+    char tried[64]; /* as in lii_held, or empty */
 } lii_figures;
 
 /* The records of a running invocation (lend.c). */

@@ -187,6 +187,15 @@ static int is_unstarted_locked(const li_mapping *m)
     return m->consumer && !m->locked.has_run && li_engine_now_ms(m->engine) >= m->info.created_ms + START_MS;
 }
 
+/* A server has no consumers, so this text may have names. */
+static li_status breaker_is_open(const li_mapping *m, const lii_partition *partition, li_error *err)
+{
+    return lii_error(
+        err, LI_E_IO, LI_DETAIL_NONE, m->info.source_arn,
+        "the circuit breaker is open, because every record fails; unless this is an outage, use no_retry for record %s of %s and others like it",
+        partition->figures.tried, partition->id);
+}
+
 /* A replaced mapping counts until it has ended, because its successor waits for it. */
 static li_status check_locked(li_mapping *m, li_error *err)
 {
@@ -206,6 +215,8 @@ static li_status check_locked(li_mapping *m, li_error *err)
         if (partition->figures.is_stuck)
             return unhealthy(m, m->info.source_arn,
                              "holds a failed record that no dead-letter destination takes; see the log", err);
+        if (partition->figures.is_stalled && partition->figures.tried[0])
+            return breaker_is_open(m, partition, err);
         if (partition->figures.fails_all)
             return unhealthy(m, m->info.source_arn,
                              "gives up on every record, because its handler always fails; see the log", err);

@@ -48,6 +48,7 @@ static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler 
     s->options.on_dead_letter = o->on_dead_letter;
     s->options.user = o->user;
     s->options.release = o->release;
+    s->options.flags = o->flags;
     s->options.parallel = o->parallel;
     s->options.memory_bytes = o->memory_bytes ? o->memory_bytes : MEMORY_BYTES;
     s->options.timeout_ms = o->timeout_ms ? o->timeout_ms : TIMEOUT_MS;
@@ -82,6 +83,8 @@ static li_status check_arguments(const consume_call *call, li_error *err)
 
     if (!call->request.name)
         return refuse("name", "the name of the topic or queue is missing", err);
+    if (o->flags & ~(uint64_t)LI_CONSUME_CIRCUIT_BREAKER)
+        return refuse("flags", "flags has a bit that this version does not know; use only LI_CONSUME_*", err);
     if (o->parallel > LII_PARALLEL_MOST)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "parallel",
                          "parallel must be between 1 and %d, but is %u", LII_PARALLEL_MOST, (unsigned)o->parallel);

@@ -35,6 +35,7 @@ struct lii_task {
     lii_plan_task plan;
     char *error;              /* of its last attempt; NULL: none, or memory ran out */
     uint64_t failed_ms;       /* its first failure */
+    uint64_t streak;          /* the last one in which the breaker has counted it */
     uint64_t received_ms;     /* of a message */
     uint64_t hidden_until_ms; /* the end of its message's visibility timeout */
     struct {                  /* of its attempt or its dead letter; the runner writes it */
@@ -47,6 +48,14 @@ struct lii_task {
 
 typedef struct lii_runner lii_runner;
 
+typedef struct lii_breaker {
+    uint64_t streak;   /* the number of the latest series of failures, from 1 */
+    uint64_t trial_ms; /* while it is open, no call is made before this time */
+    uint32_t n_failed; /* different records since the last success */
+    uint32_t n_trials;
+    int is_open;
+} lii_breaker;
+
 struct lii_consumer {
     lii_poller *poller;
     const lii_consumer_settings *settings;
@@ -57,12 +66,13 @@ struct lii_consumer {
     uint32_t n_letters;  /* dead letters that are out */
     uint32_t n_accepted; /* how many tasks may be out until refused_ms */
     uint64_t refused_ms;
-    uint64_t letter_ms;   /* when the newest dead letter was handed out */
-    uint64_t result_ms;   /* when a turn last got a result, or filled the empty queue */
-    uint64_t extend_ms;   /* when visibility timeouts are next extended */
-    int is_held;          /* as its source knows */
-    int is_in_flight;     /* the mapping counts the tasks that are out as one batch */
-    int is_delivering;    /* a shutdown waits for the dead letters */
+    uint64_t letter_ms; /* when the newest dead letter was handed out */
+    uint64_t result_ms; /* when a turn last got a result, or filled the empty queue */
+    uint64_t extend_ms; /* when visibility timeouts are next extended */
+    int is_held;        /* as its source knows */
+    int is_in_flight;   /* the mapping counts the tasks that are out as one batch */
+    int is_delivering;  /* a shutdown waits for the dead letters */
+    lii_breaker breaker;
     lii_blockage refusal; /* since the function was last invoked */
     pthread_mutex_t lock; /* no other lock is taken under it */
     struct {
@@ -108,6 +118,7 @@ void lii_consumer_settings_release(void *settings);   /* NULL is fine */
 extern const lii_poller_mode lii_consumer_mode;
 
 /* ---- dispatch.c, in the mapping's turn */
+uint32_t lii_consumer_count_unstarted(lii_consumer *consumer); /* of the tasks that are out */
 void lii_consumer_begin_turn(lii_consumer *consumer, uint64_t now_ms);
 void lii_consumer_run(lii_consumer *consumer, const lii_action *action, uint64_t now_ms);
 void lii_consumer_withdraw(lii_consumer *consumer);                      /* the queued tasks go back to the plan */
@@ -116,6 +127,11 @@ uint64_t lii_consumer_end_turn(lii_consumer *consumer, uint64_t now_ms); /* retu
 /* ---- results.c, in the mapping's turn */
 void lii_consumer_take_results(lii_poller *poller, uint64_t now_ms);
 void lii_consumer_describe(lii_partition *partition, lii_held *held);
+
+/* ---- breaker.c, in the mapping's turn */
+void lii_breaker_note_failure(lii_consumer *consumer, lii_task *task, const char *error);
+void lii_breaker_note_success(lii_consumer *consumer);
+uint64_t lii_breaker_carry_out(lii_consumer *consumer, uint64_t now_ms); /* lii_poller_carry_out, within its limits */
 
 /* ---- hold.c, in the mapping's turn: the messages of a queue */
 uint64_t lii_consumer_hold_ms(const lii_poller *poller); /* for li_fetch */

@@ -42,7 +42,7 @@ static uint32_t what_is_left(uint64_t most, uint32_t used)
     return most > used ? (uint32_t)(most - used) : 0;
 }
 
-static uint32_t count_unstarted(lii_consumer *c)
+uint32_t lii_consumer_count_unstarted(lii_consumer *c)
 {
     uint32_t n;
 
@@ -56,7 +56,7 @@ static uint32_t count_unstarted(lii_consumer *c)
 static uint32_t allowed_calls(lii_consumer *c, uint64_t now_ms)
 {
     lii_poller *p = c->poller;
-    uint32_t n_unstarted = count_unstarted(c);
+    uint32_t n_unstarted = lii_consumer_count_unstarted(c);
     uint64_t wait_ms = 0;
     size_t n = lii_pacer_allows(&p->mapping->pacer, CALLS_MOST, &wait_ms);
 
@@ -72,7 +72,9 @@ static uint64_t next_call_ms(const lii_consumer *c, uint64_t now_ms)
 
     if (p->plan.n_calls > 0 || p->plan.bytes == 0 || p->plan.is_held)
         return UINT64_MAX;
-    return p->limited_ms > now_ms ? p->limited_ms : now_ms + LOOK_MS;
+    if (p->limited_ms > now_ms)
+        return p->limited_ms;
+    return c->breaker.trial_ms > now_ms ? c->breaker.trial_ms : now_ms + LOOK_MS;
 }
 
 /* How many tasks the plan may hand out. In poll mode, each needs a caller of its own. */

@@ -110,7 +110,7 @@ static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
     p->plan.may_finish = can_run || (lii_poller_can_invoke(p) && !(p->pulled && p->is_stopping));
     follow_pause(p->consumer, now_ms);
     lii_consumer_begin_turn(p->consumer, now_ms);
-    due_ms = lii_poller_carry_out(p, now_ms);
+    due_ms = lii_breaker_carry_out(p->consumer, now_ms);
     leave_if_revoked(p);
     own_ms = lii_consumer_end_turn(p->consumer, now_ms);
     return own_ms < due_ms ? own_ms : due_ms;

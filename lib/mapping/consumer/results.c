@@ -68,10 +68,17 @@ static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
     }
     report(c, LII_INCIDENT_WARNING, task, "waits, because its dead letter was not taken", task->result.error);
     lii_mapping_measure(p->mapping, "DestinationDeliveryFailures", 1);
-    lii_plan_task_failed(&p->plan, &task->plan, 0, UINT64_MAX, t->now_ms);
+    lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_COUNTED, UINT64_MAX, t->now_ms);
 }
 
-static void take_failure(const lii_consumer *c, lii_task *task, tally *t)
+static lii_plan_failure failure_of(const lii_consumer *c, uint64_t retry_after_ms)
+{
+    if (retry_after_ms == LII_RETRY_NEVER)
+        return LII_FAILURE_FINAL;
+    return c->breaker.is_open ? LII_FAILURE_EXCUSED : LII_FAILURE_COUNTED;
+}
+
+static void take_failure(lii_consumer *c, lii_task *task, tally *t)
 {
     lii_poller *p = c->poller;
     uint64_t wait_ms = task->result.retry_after_ms;
@@ -84,7 +91,9 @@ static void take_failure(const lii_consumer *c, lii_task *task, tally *t)
     if (is_first)
         task->failed_ms = t->now_ms;
     lii_explore_note_failure(p->engine, p->mapping->name);
-    lii_plan_task_failed(&p->plan, &task->plan, wait_ms == LII_RETRY_NEVER, wait_ms, t->now_ms);
+    lii_plan_task_failed(&p->plan, &task->plan, failure_of(c, wait_ms), wait_ms, t->now_ms);
+    if (wait_ms != LII_RETRY_NEVER)
+        lii_breaker_note_failure(c, task, text_of(task->error));
     if (lii_plan_task_is_stuck(&p->plan, &task->plan))
         report(c, LII_INCIDENT_WARNING, task,
                "has no attempts left, and waits for a restart, because the consumer has no dead_letters", task->error);
@@ -137,6 +146,7 @@ static void take_result(lii_consumer *c, lii_task *task, tally *t)
     } else if (task->result.outcome == LII_TASK_FAILED) {
         take_failure(c, task, t);
     } else {
+        lii_breaker_note_success(c);
         t->n_done++;
         t->duration_ns += task->result.duration_ns;
         finish_task(c->poller, task, t);
@@ -239,6 +249,8 @@ void lii_consumer_describe(lii_partition *partition, lii_held *held)
     if (worst) {
         blockage->since_ms = lii_task_of(worst)->failed_ms;
         blockage->attempts = worst->attempts;
+        if (c->breaker.is_open)
+            held->tried = lii_task_name(lii_task_of(worst));
         blockage->is_stuck = lii_plan_task_is_stuck(plan, worst);
         if (blockage->is_stuck)
             prefix = worst->n_unsent > 0 ? "its dead letter is not taken: " : "it has no attempts left: ";

@@ -177,6 +177,12 @@ typedef struct lii_plan_options {
     lii_plan_task **keys;     /* LII_KEY_BUCKETS of the caller's, NULL at first. NULL: the plan is not keyed */
 } lii_plan_options;
 
+/* While a circuit breaker is open, only new records run, or first the failed one that has waited longest. */
+enum { LII_TRIAL_NONE = 0, LII_TRIAL_NEW = 1, LII_TRIAL_RETRY = 2 };
+
+/* EXCUSED: it uses no attempt. FINAL: it uses all. */
+typedef enum lii_plan_failure { LII_FAILURE_COUNTED, LII_FAILURE_EXCUSED, LII_FAILURE_FINAL } lii_plan_failure;
+
 typedef struct lii_plan {
     lii_plan_options options;
     int64_t offset_ms; /* the date minus now_ms, for tumbling windows; the caller sets it */
@@ -209,6 +215,8 @@ typedef struct lii_plan {
     int32_t may_finish;   /* set by the caller: a keyed partition that is leaving or held first fills its gaps */
     int32_t is_paused;    /* set by the caller: it does not, but still sends its dead letters */
     uint32_t n_calls;     /* set by the caller: how many more tasks may run, besides dead letters */
+    int32_t trial;        /* set by the caller: LII_TRIAL_* */
+    size_t held_most;     /* set by the caller: the tasks that a partition may have */
 } lii_plan;
 
 enum {
@@ -289,7 +297,8 @@ void lii_plan_task_finished(lii_plan *plan, lii_plan_task *task,
 void lii_plan_task_withdrawn(lii_plan *plan, lii_plan_task *task); /* it did not begin */
 void lii_plan_task_snoozed(lii_plan *plan, lii_plan_task *task, uint64_t wait_ms, uint64_t now_ms);
 /* Its attempt or its dead letter has failed. wait_ms is UINT64_MAX for the usual backoff. */
-void lii_plan_task_failed(lii_plan *plan, lii_plan_task *task, int is_final, uint64_t wait_ms, uint64_t now_ms);
+void lii_plan_task_failed(lii_plan *plan, lii_plan_task *task, lii_plan_failure failure, uint64_t wait_ms,
+                          uint64_t now_ms);
 int lii_plan_task_is_stuck(const lii_plan *plan, const lii_plan_task *task); /* it is spent, and nothing takes it */
 /* Forgets the tasks of a partition that are not out, or all before its removal. Returns them as a list by next. */
 lii_plan_task *lii_plan_tasks_drop(lii_plan *plan, lii_plan_partition *partition, int is_all);

@@ -253,7 +253,7 @@ void lii_plan_task_withdrawn(lii_plan *p, lii_plan_task *t)
     make_ready(t);
 }
 
-static void count_attempt(const lii_plan *p, lii_plan_task *t, int is_final)
+static void count_attempt(const lii_plan *p, lii_plan_task *t, lii_plan_failure failure)
 {
     lii_plan_tasks *all = &t->partition->tasks;
 
@@ -262,9 +262,11 @@ static void count_attempt(const lii_plan *p, lii_plan_task *t, int is_final)
     t->has_failed = 1;
     if (!all->failing || t->number < all->failing->number)
         all->failing = t;
+    if (failure == LII_FAILURE_EXCUSED)
+        return;
     if (t->attempts < INT32_MAX)
         t->attempts++;
-    t->is_spent = is_final || t->attempts == p->options.max_attempts;
+    t->is_spent = failure == LII_FAILURE_FINAL || t->attempts == p->options.max_attempts;
 }
 
 static void delay(lii_plan_task *t, uint64_t due_ms)
@@ -292,7 +294,7 @@ void lii_plan_task_snoozed(lii_plan *p, lii_plan_task *t, uint64_t wait_ms, uint
     delay(t, now_ms + larger(wait_ms, 1));
 }
 
-void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t wait_ms, uint64_t now_ms)
+void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, lii_plan_failure failure, uint64_t wait_ms, uint64_t now_ms)
 {
     end_run(p, t);
     if (t->is_spent) {
@@ -300,14 +302,14 @@ void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, int is_final, uint64_t 
         delay(t, now_ms + lii_plan_backoff_ms(t->n_unsent));
         return;
     }
-    count_attempt(p, t, is_final);
+    count_attempt(p, t, failure);
     note_retry(p, t);
     if (t->is_spent && p->options.has_dead_letters)
         make_ready(t);
     else if (t->is_spent)
         delay(t, UINT64_MAX);
     else if (wait_ms == UINT64_MAX)
-        delay(t, now_ms + lii_plan_backoff_ms(t->attempts));
+        delay(t, now_ms + lii_plan_backoff_ms(failure == LII_FAILURE_EXCUSED ? 1 : t->attempts));
     else
         delay(t, now_ms + (wait_ms > 0 ? wait_ms : 1)); /* a virtual clock must move between attempts */
 }
@@ -407,14 +409,30 @@ static int fetch_tasks(lii_plan *p, lii_plan_partition *partition, uint64_t now_
         return 0;
     if (lii_plan_waits_for_parent(partition) || lii_plan_is_over_budget(p, partition))
         return 0;
-    if (!lii_is_due(partition->ready_ms, now_ms, a))
+    if (partition->tasks.n >= p->held_most || !lii_is_due(partition->ready_ms, now_ms, a))
         return 0;
+    if (n > p->held_most - partition->tasks.n)
+        n = p->held_most - partition->tasks.n;
     a->wanted = n;
     if (p->options.is_queue && n > QUEUE_FETCH_MOST)
         n = QUEUE_FETCH_MOST;
     if (n > count_affordable(p, &partition->tasks))
         n = count_affordable(p, &partition->tasks);
     return lii_action_set(a, LII_ACTION_FETCH, partition, n < p->options.fetch_max ? n : p->options.fetch_max);
+}
+
+/* Makes the delayed tasks ready whose time has come. During trials, failed ones wait for their turn. */
+static void take_due(const lii_plan *p, lii_plan_tasks *all, uint64_t now_ms, lii_action *a)
+{
+    if (p->trial == LII_TRIAL_NONE) {
+        while (all->delayed && lii_is_due(all->delayed->rank, now_ms, a))
+            make_ready(heap_pop(&all->delayed));
+        return;
+    }
+    while (all->ready && all->ready->has_failed && !all->ready->is_spent)
+        delay(heap_pop(&all->ready), now_ms);
+    if (p->trial == LII_TRIAL_RETRY && p->n_calls > 0 && all->delayed && lii_is_due(all->delayed->rank, now_ms, a))
+        heap_push(&all->ready, heap_pop(&all->delayed), 0);
 }
 
 int lii_keyed_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
@@ -424,8 +442,7 @@ int lii_keyed_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, 
 
     if (!has_room(p, partition))
         return 0;
-    while (all->delayed && lii_is_due(all->delayed->rank, now_ms, a))
-        make_ready(heap_pop(&all->delayed));
+    take_due(p, all, now_ms, a);
     while (find_ready(p, all, now_ms, a) && hand_out(p, partition, now_ms, a, &last))
         continue;
     return last || fetch_tasks(p, partition, now_ms, a);

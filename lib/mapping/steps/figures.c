@@ -142,7 +142,7 @@ static int has_unfetched_work(const lii_partition *partition, const lii_figures 
 /* After one failure, a queue's message may only be waiting for the end of its visibility timeout. */
 static int keeps_failing(const lii_poller *p, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
 {
-    int awaits_first_retry = p->options.is_scaled && h->blockage.attempts == 1;
+    int awaits_first_retry = p->options.is_scaled && h->blockage.attempts == 1 && !h->tried.ptr;
 
     return !awaits_first_retry && now_ms >= later_of(h->blockage.since_ms, p->paused_ms) + stall_ms;
 }
@@ -210,6 +210,8 @@ static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64
         f.is_stuck = h.blockage.is_stuck != 0;
         memcpy(f.error, h.blockage.error, sizeof f.error);
     }
+    if (h.tried.ptr)
+        snprintf(f.tried, sizeof f.tried, "%.*s", LII_TEXT(h.tried));
     f.is_blocked = h.blockage.since_ms != 0 || partition->plan.n_busy > 0;
     f.fails_all = stall_ms > 0 && fails_all(&p->failures, stall_ms, now_ms);
     f.is_stalled = f.fails_all || (stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms));

@@ -97,6 +97,97 @@ START_TEST(test_a_timeout_undoes_a_snooze)
 }
 END_TEST
 
+/* ---- the circuit breaker */
+
+static void consume_with_breaker(void)
+{
+    options.flags = LI_CONSUME_CIRCUIT_BREAKER;
+    options.attempts = 5;
+    options.on_dead_letter = take_dead_letter;
+    consume();
+}
+
+static sent add_up(void)
+{
+    sent all = { 0 };
+
+    for (int i = 0; i < n_records; i++) {
+        all.n_runs += records[i].n_runs;
+        all.n_dead += records[i].n_dead;
+        all.n_failures += records[i].n_runs > 0;
+    }
+    return all;
+}
+
+START_TEST(test_an_outage_makes_few_calls_and_no_dead_letters)
+{
+    begin(_i);
+    consume_with_breaker();
+    for (int second = 0; second < 90; second++) {
+        send_records(12, ALWAYS);
+        pass(1000);
+    }
+    ck_assert_int_gt(add_up().n_runs, 800);
+    ck_assert_int_le(add_up().n_runs, 900 + 40);
+    if (kind == FIFO || kind == STANDARD)
+        ck_assert_int_eq(add_up().n_failures, 500);
+    check_contains(log_text, "the circuit breaker is open");
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    check_contains(why.text, kind == TOPIC ? "no_retry for record 0 of orders-0" : "no_retry for record ");
+    for (int i = 0; i < n_records; i++)
+        records[i].n_failures = 0;
+    pass(2000);
+    check_once();
+    ck_assert_int_eq(add_up().n_dead, 0);
+    check_contains(log_text, "the circuit breaker is closed");
+    end();
+}
+END_TEST
+
+START_TEST(test_good_records_pass_300_bad_ones)
+{
+    begin(_i);
+    send_records(300, ALWAYS);
+    send_records(200, 0);
+    consume_with_breaker();
+    pass(45000);
+    for (int i = 300; i < 500; i++)
+        ck_assert_int_eq(records[i].n_done, 1);
+    for (int i = 0; i < 400; i++) { /* each success shows that some more are really bad */
+        send_records(1, 0);
+        pass(200);
+    }
+    check_once();
+    end();
+}
+END_TEST
+
+START_TEST(test_no_retry_takes_effect_while_the_breaker_is_open)
+{
+    begin(TOPIC);
+    send_records(30, ALWAYS);
+    consume_with_breaker();
+    pass(120000);
+    ck_assert_int_eq(add_up().n_dead, 0);
+    for (int i = 0; i < n_records; i++)
+        records[i].is_final = 1;
+    pass(4000);
+    check_once();
+    end();
+}
+END_TEST
+
+START_TEST(test_without_the_breaker_an_outage_gets_advice)
+{
+    begin(TOPIC);
+    send_records(30, ALWAYS);
+    consume();
+    ck_assert_int_eq(add_up().n_runs, 30);
+    check_contains(log_text, "the option circuit_breaker");
+    end();
+}
+END_TEST
+
 Suite *suite_consume_outages(void);
 Suite *suite_consume_outages(void)
 {
@@ -108,6 +199,10 @@ Suite *suite_consume_outages(void)
     tcase_add_loop_test(tcase, test_a_snooze_uses_no_attempt_and_keeps_the_order, 0, N_KINDS);
     tcase_add_test(tcase, test_a_snooze_beyond_the_hold_gets_a_warning);
     tcase_add_test(tcase, test_a_timeout_undoes_a_snooze);
+    tcase_add_loop_test(tcase, test_an_outage_makes_few_calls_and_no_dead_letters, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_good_records_pass_300_bad_ones, 0, N_KINDS);
+    tcase_add_test(tcase, test_no_retry_takes_effect_while_the_breaker_is_open);
+    tcase_add_test(tcase, test_without_the_breaker_an_outage_gets_advice);
     suite_add_tcase(suite, tcase);
     return suite;
 }

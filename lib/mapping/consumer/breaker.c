@@ -1,0 +1,99 @@
+/* breaker.c - a consumer's circuit breaker, which opens when many different records fail in a row. results.c tells it
+ * each result, and mode.c lets it limit the plan.
+ *
+ * A long series of bad records looks like an outage. Most trials therefore take a new record, so that a good one is reached. */
+#include "mapping/consumer/consumer.h"
+
+enum { FAILED_MOST = 20, TRIAL_MS = 100, TRIALS_FOR_A_RETRY = 5, MESSAGES_HELD_MOST = 500 };
+
+static int has_breaker(const lii_consumer *c)
+{
+    return (c->settings->options.flags & LI_CONSUME_CIRCUIT_BREAKER) != 0;
+}
+
+static void trip(lii_consumer *c, const char *error)
+{
+    const char *what =
+        "; if that is an outage, the option circuit_breaker (LI_CONSUME_CIRCUIT_BREAKER in C) would save their attempts";
+
+    if (has_breaker(c)) {
+        what =
+            ", so the circuit breaker is open: until one succeeds, at most ten run each second, and no attempts are counted";
+        c->breaker.is_open = 1;
+        c->breaker.trial_ms = 0;
+        c->breaker.n_trials = 0;
+        lii_consumer_withdraw(c);
+    }
+    lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1,
+                        ": %d records have failed in a row%s. The last error: %s", FAILED_MOST, what, error);
+}
+
+void lii_breaker_note_failure(lii_consumer *c, lii_task *task, const char *error)
+{
+    lii_breaker *b = &c->breaker;
+
+    if (b->n_failed == 0)
+        b->streak++;
+    if (task->streak == b->streak || b->n_failed == FAILED_MOST)
+        return;
+    task->streak = b->streak;
+    b->n_failed++;
+    if (b->n_failed == FAILED_MOST)
+        trip(c, error);
+}
+
+void lii_breaker_note_success(lii_consumer *c)
+{
+    if (c->breaker.is_open)
+        lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1,
+                            ": a record has succeeded, so the circuit breaker is closed");
+    c->breaker.is_open = 0;
+    c->breaker.n_failed = 0;
+}
+
+/* A process that fails leaves the rest of a queue to the others. Any message that it holds may be the next to fail. */
+static size_t limit_of_messages(const lii_consumer *c)
+{
+    const lii_plan *plan = &c->poller->plan;
+    size_t n_failing = 0;
+
+    if (!has_breaker(c) || !plan->options.is_queue)
+        return SIZE_MAX;
+    for (const lii_plan_partition *each = plan->first; each; each = each->next)
+        n_failing += each->tasks.n_failing;
+    return c->breaker.is_open || n_failing >= FAILED_MOST ? MESSAGES_HELD_MOST : SIZE_MAX;
+}
+
+static uint64_t make_trial(lii_consumer *c, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+    lii_breaker *b = &c->breaker;
+    uint64_t due_ms = UINT64_MAX;
+
+    p->plan.n_calls = 1;
+    if ((b->n_trials + 1) % TRIALS_FOR_A_RETRY != 0)
+        due_ms = lii_poller_carry_out(p, now_ms);
+    if (p->plan.n_calls > 0) {
+        p->plan.trial = LII_TRIAL_RETRY;
+        due_ms = lii_poller_carry_out(p, now_ms);
+    }
+    if (p->plan.n_calls == 0) {
+        b->n_trials++;
+        b->trial_ms = now_ms + TRIAL_MS;
+    }
+    return due_ms;
+}
+
+uint64_t lii_breaker_carry_out(lii_consumer *c, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+
+    p->plan.held_most = limit_of_messages(c);
+    p->plan.trial = c->breaker.is_open ? LII_TRIAL_NEW : LII_TRIAL_NONE;
+    if (!c->breaker.is_open)
+        return lii_poller_carry_out(p, now_ms);
+    if (p->plan.n_calls > 0 && now_ms >= c->breaker.trial_ms && lii_consumer_count_unstarted(c) == 0)
+        return make_trial(c, now_ms);
+    p->plan.n_calls = 0;
+    return lii_poller_carry_out(p, now_ms);
+}
