@@ -6,7 +6,7 @@ enum {
     TICK_MS = 5,       /* while tasks are queued, results are collected this often */
     QUEUED_MOST = 256, /* besides one task for each runner */
     RUNNER_NS = 8000,  /* the turn's work for a record limits how many runners a quick handler can use */
-    CALLS_MOST = 8192, /* more than a turn can hand out */
+    CALLS_MOST = 2048, /* more than a turn can hand out */
     LOOK_MS = 50,      /* while tasks wait for something that asks for no turn */
     LETTER_MS = 5000,  /* how long a shutdown waits for a dead letter */
     NO_MEMORY_MS = 1000

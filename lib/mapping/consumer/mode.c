@@ -29,6 +29,8 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     p->consumer = c;
     p->options.keys = c->keys;
     p->options.is_scaled = p->options.is_queue;
+    p->options.settles_each = p->options.is_queue;
+    p->options.frees_by_fetch = p->options.settles_each && !m->is_local;
     p->options.least_running = LII_PARALLEL_MOST;
     p->options.max_attempts = o->attempts;
     p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure;

@@ -86,7 +86,7 @@ void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_recor
     partition->ready_ms = is_all ? UINT64_MAX : 0;
     for (r = records; r; r = next) {
         next = r->next;
-        if (!p->options.is_scaled) {
+        if (!p->options.is_scaled && !p->options.settles_each) {
             LII_LIST_ADD(partition->first, partition->last, r);
             partition->n++;
             partition->bytes += r->size;

@@ -62,14 +62,15 @@ struct lii_plan_task {
     lii_plan_task *behind;          /* the next one of its key */
     lii_plan_task *child, *next;    /* in a heap. While it is out, next links the caller's lists */
     lii_plan_key of_key;
-    uint64_t number;    /* its place in the partition, from 1 */
-    uint64_t rank;      /* in its heap. While it is out, since when */
-    uint32_t attempts;  /* that have failed */
-    uint32_t n_unsent;  /* failures of its dead letter */
-    int32_t is_spent;   /* it has no attempts left, so running it means sending its dead letter */
-    int16_t has_failed; /* in this process, even if that did not count as an attempt */
-    int16_t is_retried; /* it has failed or snoozed */
-    int32_t is_out;     /* an action has handed it to the caller */
+    uint64_t number;       /* its place in the partition, from 1 */
+    uint64_t bytes_before; /* lii_plan_tasks.bytes_added when it was added */
+    uint64_t rank;         /* in its heap. While it is out, since when */
+    uint32_t attempts;     /* that have failed */
+    uint32_t n_unsent;     /* failures of its dead letter */
+    int32_t is_spent;      /* it has no attempts left, so running it means sending its dead letter */
+    int16_t has_failed;    /* in this process, even if that did not count as an attempt */
+    int16_t is_retried;    /* it has failed or snoozed */
+    int32_t is_out;        /* an action has handed it to the caller */
 };
 
 /* The tasks of a partition. */
@@ -80,7 +81,7 @@ typedef struct lii_plan_tasks {
     lii_plan_task *delayed; /* a heap by time */
     lii_plan_task *failing; /* the oldest that has failed */
     size_t n, n_failing, n_retried;
-    uint64_t n_added;
+    uint64_t n_added, bytes_added;
     size_t newest_size;       /* of a record */
     uint64_t newest_finished; /* a number */
 } lii_plan_tasks;
@@ -174,7 +175,9 @@ typedef struct lii_plan_options {
     int32_t is_mixing;        /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
     int32_t needs_positions;  /* the first checkpoint waits until all partitions have a position (ESM-105) */
     int32_t has_dead_letters; /* of a keyed plan: a task without attempts has somewhere to go */
-    lii_plan_task **keys;     /* LII_KEY_BUCKETS of the caller's, NULL at first. NULL: the plan is not keyed */
+    int32_t settles_each;   /* of a keyed plan: the source hears of each finished record, so there are no checkpoints */
+    int32_t frees_by_fetch; /* and it keeps the memory of a whole fetch while one record is unfinished */
+    lii_plan_task **keys;   /* LII_KEY_BUCKETS of the caller's, NULL at first. NULL: the plan is not keyed */
 } lii_plan_options;
 
 /* While a circuit breaker is open, only new records run, or first the failed one that has waited longest. */

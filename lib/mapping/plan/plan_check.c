@@ -89,7 +89,7 @@ static uint32_t check_partition(const lii_plan *p, const lii_plan_partition *par
     uint32_t n_running = 0;
     uint32_t i;
 
-    if (!p->options.is_scaled)
+    if (!p->options.is_scaled && !p->options.settles_each)
         check_partition_records(partition);
     if (partition->is_passing) {
         LII_ASSERT(partition->first && partition->first->is_finished);

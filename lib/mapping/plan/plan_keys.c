@@ -161,7 +161,7 @@ static void pass_key_on(const lii_plan *p, const lii_plan_task *t)
 
 /* ---- the tasks of a partition */
 
-/* plan.c counts the bytes of a stream, because they stay until the checkpoint. */
+/* plan.c counts the bytes of records that stay until a checkpoint. */
 void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *record)
 {
     lii_plan_tasks *all = &partition->tasks;
@@ -170,6 +170,8 @@ void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *
     t->record = record;
     t->partition = partition;
     t->number = ++all->n_added;
+    t->bytes_before = all->bytes_added;
+    all->bytes_added += record->size;
     t->earlier = all->last;
     if (all->last)
         all->last->later = t;
@@ -180,7 +182,7 @@ void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *
     all->newest_size = record->size;
     if (!all->unseen)
         all->unseen = t;
-    if (p->options.is_queue) {
+    if (p->options.settles_each) {
         partition->bytes += record->size;
         p->bytes += record->size;
     }
@@ -211,13 +213,13 @@ static void remove_task(lii_plan *p, const lii_plan_task *t)
     if (t->has_failed)
         forget_failure(all, t);
     pass_key_on(p, t);
-    if (!p->options.is_queue)
+    if (!p->options.settles_each)
         return;
     partition->bytes -= t->record->size;
     p->bytes -= t->record->size;
     t->record->next = p->finished;
     p->finished = t->record;
-    if (partition->troubles == 0)
+    if (p->options.is_queue && partition->troubles == 0)
         partition->ready_ms = 0; /* the message may have blocked its group */
 }
 
@@ -393,10 +395,19 @@ static int hand_out(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms,
     return lii_action_set(a, LII_ACTION_RUN, partition, a->n + 1);
 }
 
+/* The budget does not count the finished records that an unfinished one keeps in memory. They are limited instead by
+ * fetching singly, once a partition has read far beyond its oldest task. */
+static int must_fetch_singly(const lii_plan *p, const lii_plan_tasks *all)
+{
+    size_t half_share = p->options.ahead_bytes / p->n_partitions / 2;
+
+    return p->options.frees_by_fetch && all->first && all->bytes_added - all->first->bytes_before > half_share;
+}
+
 /* How many more records fit into the budget, if they are as large as the last one. */
 static size_t count_affordable(const lii_plan *p, const lii_plan_tasks *all)
 {
-    if (all->newest_size == 0 || p->bytes >= p->options.ahead_bytes)
+    if (all->newest_size == 0 || p->bytes >= p->options.ahead_bytes || must_fetch_singly(p, all))
         return 1;
     return 1 + (p->options.ahead_bytes - p->bytes) / all->newest_size;
 }
