@@ -5,10 +5,29 @@
 
 #include <lambdainvoke/source.h>
 
-/* Each member is optional. */
+/* What has happened to an unfinished record, as far as its source knows. */
+typedef struct lii_record_past {
+    uint32_t attempts;     /* that have failed */
+    uint8_t interruptions; /* how often a process may have died while it ran; in a queue, its earlier deliveries */
+    uint8_t crashes;       /* how often a process has died while it ran alone */
+} lii_record_past;
+
+/* A mark is stored before a record runs. If the process dies, it becomes an interruption, and ALONE also a crash. */
+typedef enum lii_record_mark { LII_MARK_NONE, LII_MARK_RUNS, LII_MARK_ALONE } lii_record_mark;
+
 typedef struct lii_consumer_ops {
+    /* Each of these is optional. */
     uint64_t hold_most_ms;                     /* after this, the broker may take an unsettled message back */
     void (*set_held)(void *self, int is_held); /* the consumer is paused or stopping, or goes on again */
+    lii_record_past (*recall)(const li_item *item);
+
+    /* A stream that stores the progress of single records has all of these, and its commit is not called. */
+    void (*finish)(void *self, const li_item *item);
+    void (*remember)(void *self, const li_item *item, lii_record_past past, lii_record_mark mark);
+    void (*store)(void *self);           /* begins to store those changes; each turn ends with it */
+    int (*has_stored_marks)(void *self); /* if not, it posts an event when it has */
+    int (*stores_gaps)(void *self, const li_source_lane *lane);     /* the next owner would repeat no finished record */
+    int (*was_interrupted)(void *self, const li_source_lane *lane); /* its last owner did not stop cleanly */
 } lii_consumer_ops;
 
 #endif

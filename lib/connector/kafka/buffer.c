@@ -118,27 +118,28 @@ static void report_deleted(const lii_kafka *k, const lii_kafka_lane *lane, int64
 }
 
 /* The records that are still held are from the old log, so their offsets must not be committed. */
-static void start_over(const lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
+static void start_over(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
 {
     lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0,
                      "the offset has gone back from %lld to %lld, because the topic was recreated or truncated",
                      (long long)lane->expected, (long long)offset);
-    for (lii_kafka_record *r = lane->first; r; r = r->next)
+    for (lii_kafka_record *r = lane->first; r; r = r->next) {
         r->resume_at = offset;
+        r->is_stale = 1;
+    }
+    lii_kafka_progress_cover(k, lane, NULL);
     lane->finished = offset;
     lane->committed = -1;
 }
 
 /* The partition goes on at this offset. A gap, such as a transaction's marker, is committed with the record before it. */
-static void move_to(const lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
+static void move_to(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
 {
     if (offset < lane->expected) {
         start_over(k, lane, offset);
     } else if (lane->expected >= 0 && offset > lane->expected) {
         report_deleted(k, lane, offset);
-        if (lane->last)
-            lane->last->resume_at = offset;
-        else
+        if (!lane->last)
             lane->finished = offset;
     }
     lane->expected = offset;
@@ -150,10 +151,22 @@ static int is_repeated(const lii_kafka_lane *lane, const rd_kafka_message_t *m)
     return m->offset == lane->expected - 1 && rd_kafka_message_timestamp(m, NULL) == lane->last_timestamp;
 }
 
+/* A consumer commits before its first record runs, so it needs an offset at once. */
+static void pass_message(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_message_t *m)
+{
+    move_to(k, lane, m->offset);
+    lane->expected++;
+    lii_owed_clear(&lane->owed);
+    lane->last_timestamp = rd_kafka_message_timestamp(m, NULL);
+    k->buffer.moved += sizeof(lii_kafka_record) + m->key_len + m->len;
+    if (k->metadata && !lane->first)
+        lane->finished = m->offset;
+}
+
 /* Returns 0 if the message has to wait. */
 static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m, uint64_t now_ms)
 {
-    int is_full = lane->bytes > limit_of(k);
+    int is_full = lane->bytes > limit_of(k) && !lane->progress.inherited;
     lii_kafka_record *r;
 
     if (is_full && may_wait(&k->buffer, now_ms))
@@ -163,16 +176,17 @@ static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m,
         lii_kafka_trouble(k, RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE, "out of memory for a record");
         return 0;
     }
-    move_to(k, lane, r->offset);
-    lane->expected++;
-    lii_owed_clear(&lane->owed);
-    lane->last_timestamp = r->timestamp;
+    pass_message(k, lane, m);
+    r->previous = lane->last;
+    r->is_listed = 1;
     LII_LIST_ADD(lane->first, lane->last, r);
     if (!lane->unfetched)
         lane->unfetched = r;
     lane->bytes += size_of(r);
     k->buffer.bytes += size_of(r);
-    k->buffer.moved += size_of(r);
+    k->buffer.moved += r->size;
+    if (lane->progress.inherited)
+        lii_kafka_resume_taken(k, lane, m);
     if (is_full && !lane->is_paused)
         set_paused(k, lane, 1);
     lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
@@ -200,6 +214,7 @@ static void note_denied(const lii_kafka *k, lii_kafka_lane *lane)
 static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m, uint64_t now_ms)
 {
     int is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+    lii_resume_fate fate;
 
     if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
         note_denied(k, lane);
@@ -211,9 +226,15 @@ static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *
         return 1;
     note_fed(k, lane, now_ms);
     lane->is_denied = 0;
-    if (!is_end)
-        return is_repeated(lane, m) || add_record(k, lane, m, now_ms);
-    move_to(k, lane, m->offset);
+    if (!is_end && is_repeated(lane, m))
+        return 1;
+    fate = lii_kafka_resume_judge(k, lane, m);
+    if (fate == LII_RESUME_TAKE && !is_end)
+        return add_record(k, lane, m, now_ms);
+    if (fate == LII_RESUME_TAKE)
+        move_to(k, lane, m->offset);
+    else if (fate == LII_RESUME_SKIP)
+        pass_message(k, lane, m);
     if (k->is_troubled == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
         lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
     return 1;
@@ -247,6 +268,30 @@ void lii_kafka_buffer_fill(lii_kafka *k, const lii_kafka_lane *fetching)
 
 /* ---- the engine's side */
 
+static void link_records(lii_kafka_lane *lane, lii_kafka_record *earlier, lii_kafka_record *later)
+{
+    lii_kafka_record **from_earlier = earlier ? &earlier->next : &lane->first;
+    lii_kafka_record **from_later = later ? &later->previous : &lane->last;
+
+    *from_earlier = later;
+    *from_later = earlier;
+}
+
+/* A consumer fetches singly while it holds old records, so that none of them keeps the memory of others. */
+static void separate_next(lii_kafka *k, lii_kafka_lane *lane)
+{
+    lii_kafka_record *shared = lane->unfetched;
+    lii_kafka_record *own = lii_kafka_record_separate(k, shared);
+
+    if (!own)
+        return;
+    link_records(lane, shared->previous, own);
+    link_records(lane, own, shared->next);
+    lane->unfetched = own;
+    shared->is_listed = 0;
+    lii_kafka_block_release(k, shared->block);
+}
+
 static size_t lend_records(lii_kafka *k, lii_kafka_lane *lane, li_item *items, size_t max)
 {
     size_t bytes = 0;
@@ -267,6 +312,14 @@ size_t lii_kafka_buffer_fetch(lii_kafka *k, lii_kafka_lane *lane, li_item *items
     size_t n;
 
     lii_kafka_buffer_fill(k, lane);
+    if (lane->progress.inherited)
+        return 0;
+    if (lii_kafka_progress_is_awaited(k, lane)) {
+        k->has_changes = 1;
+        return 0;
+    }
+    if (k->metadata && max == 1 && lane->unfetched)
+        separate_next(k, lane);
     n = lend_records(k, lane, items, max);
     if (lane->is_paused && lane->bytes <= limit_of(k) / 4)
         set_paused(k, lane, 0);
@@ -295,19 +348,33 @@ void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
     lane->unfetched = from;
 }
 
-static void release_before(lii_kafka *k, lii_kafka_lane *lane, const lii_kafka_record *kept)
+void lii_kafka_buffer_remove(lii_kafka *k, lii_kafka_lane *lane, lii_kafka_record *r)
 {
-    while (lane->first && lane->first != kept) {
-        lii_kafka_record *r = lane->first;
-
-        lane->first = r->next;
-        lii_kafka_block_release(k, r->block);
-    }
-    if (lane->first)
+    link_records(lane, r->previous, r->next);
+    r->is_listed = 0;
+    lii_kafka_block_release(k, r->block);
+    if (lane->first) {
+        lane->finished = lane->first->resume_at;
         return;
-    lane->last = NULL;
+    }
+    lane->finished = lane->expected;
     lii_kafka_block_release(k, lane->block);
     lane->block = NULL;
+}
+
+void lii_kafka_buffer_remove_last(lii_kafka *k, lii_kafka_lane *lane)
+{
+    if (lane->unfetched == lane->last)
+        lane->unfetched = NULL;
+    lane->bytes -= size_of(lane->last);
+    k->buffer.bytes -= size_of(lane->last);
+    lii_kafka_buffer_remove(k, lane, lane->last);
+}
+
+static void release_before(lii_kafka *k, lii_kafka_lane *lane, const lii_kafka_record *kept)
+{
+    while (lane->first && lane->first != kept)
+        lii_kafka_buffer_remove(k, lane, lane->first);
 }
 
 /* The record is gone if its partition has been lost. */
@@ -315,10 +382,8 @@ void lii_kafka_buffer_finish(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
 {
     const lii_kafka_record *r = find_fetched(lane, last);
 
-    if (!r)
-        return;
-    lane->finished = r->resume_at;
-    release_before(k, lane, r->next);
+    if (r)
+        release_before(k, lane, r->next);
 }
 
 /* librdkafka would keep the partition paused in its next assignment. */
@@ -333,6 +398,9 @@ void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane)
     if (lane->is_paused && !k->is_closing)
         set_paused(k, lane, 0);
     release_before(k, lane, NULL);
+    lii_kafka_resume_end(k, lane);
+    lii_kafka_progress_cover(k, lane, NULL);
+    lane->progress = (lii_kafka_progress){ 0 };
     note_fed(k, lane, lii_kafka_real_ms());
     b->bytes -= lane->bytes;
     lane->bytes = 0;

@@ -121,6 +121,8 @@ static void take_result(lii_kafka *k, rd_kafka_event_t *event)
         lii_kafka_lane *lane = lii_kafka_lane_at(k, one->partition);
         rd_kafka_resp_err_t own = one->err ? one->err : err;
 
+        if (lane)
+            lii_kafka_progress_committed(k, lane, own);
         if (lane && !own)
             lane->committed = one->offset;
         if (!own || is_reported)
@@ -144,15 +146,17 @@ void lii_kafka_take_commits(lii_kafka *k)
 
 /* ---- committing */
 
-static int is_uncommitted(const lii_kafka_lane *lane)
+static int is_uncommitted(const lii_kafka *k, const lii_kafka_lane *lane)
 {
-    return lane->finished >= 0 && lane->finished != lane->committed;
+    if (lane->finished < 0 || lane->progress.inherited)
+        return 0;
+    return lane->finished != lane->committed || lii_kafka_progress_is_unstored(k, lane);
 }
 
 int lii_kafka_has_uncommitted(const lii_kafka *k)
 {
     for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
-        if (is_uncommitted(lane))
+        if (is_uncommitted(k, lane))
             return 1;
     return 0;
 }
@@ -167,7 +171,7 @@ static int are_commits_stuck(const lii_kafka *k)
 /* A join or an outage can outlast the session, and all that was handled meanwhile would then run again. */
 int lii_kafka_commit_holds(lii_kafka *k, const lii_kafka_lane *lane)
 {
-    if (!is_uncommitted(lane) || !are_commits_stuck(k))
+    if (!is_uncommitted(k, lane) || !are_commits_stuck(k))
         return 0;
     k->has_held_lane = 1;
     return 1;
@@ -185,9 +189,15 @@ void lii_kafka_commit_now(lii_kafka *k)
 {
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
 
-    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
-        if (is_uncommitted(lane))
-            rd_kafka_topic_partition_list_add(list, k->topic, lane->partition)->offset = lane->finished;
+    for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next) {
+        rd_kafka_topic_partition_t *commit;
+
+        if (!is_uncommitted(k, lane))
+            continue;
+        commit = rd_kafka_topic_partition_list_add(list, k->topic, lane->partition);
+        commit->offset = lane->finished;
+        lii_kafka_progress_write(k, lane, commit);
+    }
     if (list->cnt > 0 && rd_kafka_commit_queue(k->client, list, k->commits, NULL, NULL) == RD_KAFKA_RESP_ERR_NO_ERROR)
         k->n_committing++;
     if (list->cnt > 0 && k->unconfirmed_ms == 0)
@@ -219,7 +229,7 @@ void lii_kafka_commit_soon(lii_kafka *k)
     wake_held_lanes(k);
     if (k->n_committing > 0)
         return;
-    atomic_store(&k->is_behind, 0);
+    atomic_store(&k->is_behind, !lii_kafka_has_stored_marks(k));
     if (!lii_kafka_has_uncommitted(k) || lii_kafka_is_joining(k->consumer))
         return;
     if (k->next_commit_ms <= now_ms || k->next_commit_ms > now_ms + COMMIT_EVERY_MS) { /* or the clock was set back */

@@ -75,14 +75,15 @@ static int add_lane(lii_kafka *k, int32_t partition)
     return 1;
 }
 
-static void open_lane(lii_kafka *k, lii_kafka_lane *lane, int64_t start, int64_t committed)
+static void open_lane(lii_kafka *k, lii_kafka_lane *lane, int64_t start, const rd_kafka_topic_partition_t *committed)
 {
     rd_kafka_queue_t *own = rd_kafka_queue_get_partition(k->client, k->topic, lane->partition);
 
     lii_kafka_buffer_clear(k, lane);
     lane->expected = start < 0 ? -1 : start;
     lane->finished = lane->expected;
-    lane->committed = committed < 0 ? -1 : committed;
+    lane->committed = committed->offset < 0 ? -1 : committed->offset;
+    lii_kafka_resume_begin(k, lane, committed);
     lane->end = -1;
     lii_owed_clear(&lane->owed);
     lane->last_timestamp = INT64_MIN;
@@ -151,7 +152,7 @@ static void assign_found(lii_kafka *k)
     lii_kafka_take_commits(k);
     for (int i = 0; i < found->cnt; i++)
         open_lane(k, k->by_partition[found->elems[i].partition], found->elems[i].offset,
-                  k->start_offset.committed->elems[i].offset);
+                  &k->start_offset.committed->elems[i]);
     assign(k, found);
     lii_kafka_start_offset_end(k);
     lii_kafka_lag_follow(k);

@@ -5,7 +5,9 @@
  *
  * When the group assigns a partition (group.c), start_offset.c finds where it begins, and its lane is listed. buffer.c
  * holds its records until they are finished, and commit.c commits them. When the group revokes it, the engine gets
- * LI_SOURCE_REVOKE, ends the running batch and calls stop. Only then does the group get its answer. */
+ * LI_SOURCE_REVOKE, ends the running batch and calls stop. Only then does the group get its answer.
+ *
+ * The records of li_consume finish in any order. progress.c commits that as metadata, from which resume.c goes on. */
 #ifndef LII_CONNECTOR_KAFKA_KAFKA_H
 #define LII_CONNECTOR_KAFKA_KAFKA_H
 
@@ -22,6 +24,7 @@
 #include "base/format/event_log.h"
 #include "base/owed.h"
 #include "base/slice.h"
+#include "connector/kafka/metadata.h"
 
 enum { LII_KAFKA_TOPIC_MOST = 249, LII_KAFKA_REGION = 32 };
 
@@ -47,6 +50,9 @@ typedef struct lii_kafka_ticker {
     int is_ended;
 } lii_kafka_ticker;
 
+/* What a client knows about its broker and the metadata of commits. WORKS: it has read its own back. */
+enum { LII_METADATA_UNTRIED, LII_METADATA_ACCEPTED, LII_METADATA_WORKS, LII_METADATA_FAILS };
+
 /* A consumer or a producer. It is the opaque pointer of librdkafka's callbacks, and can outlive its source. */
 typedef struct lii_kafka_client {
     rd_kafka_t *handle;
@@ -56,6 +62,9 @@ typedef struct lii_kafka_client {
     lii_buf partition_queues;    /* a pointer for each partition that the consumer has had */
     lii_buf secrets;             /* as the query of a URI, for li_uri_redact */
     int log_level, is_debugging; /* as the user has set them */
+
+    _Atomic int metadata; /* LII_METADATA_* */
+    int n_misses;         /* of the ticker, which looks for the stored metadata */
 
     pthread_mutex_t host_lock;
     const li_source_host *host; /* NULL: it has no open source */
@@ -75,19 +84,38 @@ typedef struct lii_kafka_topics {
 
 /* A copy of a message: li_item.internal. It holds its block until it is finished and its fetches are released. */
 typedef struct lii_kafka_record {
-    struct lii_kafka_record *next;
+    struct lii_kafka_record *next, *previous;
     lii_kafka_block *block;
     li_slice key, value; /* ptr NULL: it has none */
     int64_t offset;
-    int64_t resume_at; /* the offset to commit when it is finished */
+    int64_t resume_at; /* the offset to commit while it is the first unfinished one */
     int64_t timestamp;
     size_t size; /* of its headers in an event, at most */
     int32_t partition;
     int32_t is_append_time;
     uint32_t n_headers;
+    uint32_t key_hash; /* 0 until a commit needs it */
+    lii_record_past past;
+    uint8_t mark;                  /* lii_record_mark */
+    uint8_t is_listed;             /* in its lane */
+    uint8_t is_stale;              /* it is from before the log went back */
     char digits[20];               /* of the offset */
     li_record_attribute headers[]; /* all bytes follow them */
 } lii_kafka_record;
+
+/* What progress.c and resume.c keep for a partition. */
+typedef struct lii_kafka_progress {
+    lii_metadata *inherited;   /* until its last record has arrived. Nothing is fetched or committed meanwhile */
+    lii_kafka_record *newest;  /* the last record that the next metadata must cover; it holds its block. May be NULL */
+    uint64_t n_changes;        /* since the assignment */
+    uint64_t n_sent, n_stored; /* of these changes */
+    uint64_t n_awaited;        /* no record may start until so many are stored */
+    int64_t doubted;           /* after a seek back, the first offset that had not arrived */
+    int32_t n_seeks;           /* 0: no seek is under way */
+    int32_t is_open;           /* as in the last commit */
+    int32_t was_interrupted;
+    int32_t overflows; /* the last metadata could not cover newest */
+} lii_kafka_progress;
 
 /* A partition that is or was assigned. An offset of -1 is unknown. */
 typedef struct lii_kafka_lane {
@@ -104,6 +132,7 @@ typedef struct lii_kafka_lane {
     uint64_t fed_ms;        /* when it last had all the records that it needed, by lii_kafka_real_ms */
     uint64_t until_ms;      /* the deadline of its revocation; 0: it is ours */
     lii_owed owed;          /* its end or a record, since a lookup of the end has failed */
+    lii_kafka_progress progress;
     rd_kafka_resp_err_t lookup_err;
     int32_t partition;
     int32_t is_given;      /* the engine knows it */
@@ -177,6 +206,9 @@ typedef struct lii_kafka {
     char position[24];      /* for li_source_backlog */
     rd_kafka_topic_partition_list_t *leaving; /* the group wants them back; NULL: none */
     lii_kafka_start_offset start_offset;
+    lii_metadata *metadata;  /* of li_consume: the one that is being written; otherwise NULL */
+    int32_t is_held;         /* that consumer is paused or stopping */
+    int32_t has_changes;     /* for its next commit, in this turn */
     lii_buf text;            /* a record, while it is written */
     lii_buf head;            /* how each record of a partition begins */
     _Atomic int is_behind;   /* something was finished while a commit was under way: its answer is news */
@@ -202,6 +234,7 @@ static inline int lii_kafka_host_reports(const li_source_host *host)
 }
 
 /* ---- source.c */
+lii_kafka_lane *lii_kafka_lane_of(const lii_kafka *k, const li_source_lane *like); /* NULL: it was never assigned */
 li_status lii_kafka_check_topic(li_slice topic, li_error *err);
 
 /* ---- settings.c */
@@ -282,6 +315,27 @@ void lii_kafka_commit_soon(lii_kafka *k);
 int lii_kafka_commit_if_safe(lii_kafka *k); /* returns 0 if the commit has to wait */
 void lii_kafka_commit_now(lii_kafka *k);    /* only while librdkafka waits for the answer to a rebalance event */
 
+/* ---- progress.c */
+extern const lii_consumer_ops lii_kafka_consumer_ops;
+uint32_t lii_kafka_place(const lii_kafka *k, const lii_kafka_lane *lane); /* for lii_metadata_begin */
+uint32_t lii_kafka_fingerprint(const lii_kafka_record *record);
+void lii_kafka_progress_cover(lii_kafka *k, lii_kafka_lane *lane, lii_kafka_record *newest); /* NULL: no record */
+int lii_kafka_progress_is_unstored(const lii_kafka *k, const lii_kafka_lane *lane);
+int lii_kafka_progress_is_awaited(const lii_kafka *k, const lii_kafka_lane *lane);
+int lii_kafka_has_stored_marks(void *self); /* no lane is awaited */
+void lii_kafka_progress_write(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_topic_partition_t *commit);
+void lii_kafka_progress_committed(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_resp_err_t err);
+/* On the ticker's thread. */
+void lii_kafka_progress_read_back(lii_kafka_client *consumer, const rd_kafka_topic_partition_list_t *owned);
+
+/* ---- resume.c */
+void lii_kafka_resume_begin(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *committed);
+/* The fate of a record or of the partition's end. SKIP: it is finished. IGNORE: it will come again. */
+typedef enum lii_resume_fate { LII_RESUME_TAKE, LII_RESUME_SKIP, LII_RESUME_IGNORE } lii_resume_fate;
+lii_resume_fate lii_kafka_resume_judge(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_message_t *message);
+void lii_kafka_resume_taken(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_message_t *message); /* as lane->last */
+void lii_kafka_resume_end(lii_kafka *k, lii_kafka_lane *lane);
+
 /* ---- buffer.c */
 /* Moves records from librdkafka to their lanes. The engine is woken for all lanes but fetching, which may be NULL. */
 void lii_kafka_buffer_fill(lii_kafka *k, const lii_kafka_lane *fetching);
@@ -289,12 +343,17 @@ size_t lii_kafka_buffer_fetch(lii_kafka *k, lii_kafka_lane *lane, li_item *items
 void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane,
                              int64_t last); /* to the record after last, or to the first one */
 void lii_kafka_buffer_finish(lii_kafka *k, lii_kafka_lane *lane, int64_t last);
+void lii_kafka_buffer_remove(lii_kafka *k, lii_kafka_lane *lane, lii_kafka_record *fetched);
+void lii_kafka_buffer_remove_last(lii_kafka *k, lii_kafka_lane *lane); /* which is not fetched */
 void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane);
 void lii_kafka_buffer_review(lii_kafka *k); /* about once a second */
 
 /* ---- record.c */
 lii_kafka_record *lii_kafka_record_new(lii_kafka *k, lii_kafka_lane *lane,
                                        rd_kafka_message_t *message); /* NULL: out of memory */
+/* Returns a copy with a block of its own, or NULL if the record has one, or memory runs out. */
+lii_kafka_record *lii_kafka_record_separate(lii_kafka *k, const lii_kafka_record *record);
+void lii_kafka_block_retain(lii_kafka_block *block);
 void lii_kafka_record_lend(lii_kafka_record *record, li_item *item);
 li_status lii_kafka_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
 void lii_kafka_block_release(lii_kafka *k, lii_kafka_block *block); /* NULL is fine */

@@ -41,6 +41,7 @@ int lii_kafka_lag_tick(void *consumer)
     pthread_mutex_lock(&c->lock);
     list = c->owned ? rd_kafka_topic_partition_list_copy(c->owned) : rd_kafka_topic_partition_list_new(0);
     pthread_mutex_unlock(&c->lock);
+    lii_kafka_progress_read_back(c, list);
     if (list->cnt > 0)
         look_up_ends(c->handle, list, wait_ms);
     replace_list(c, &c->ends, list);

@@ -434,6 +434,7 @@ static li_status open_consumer_on(clusters *c, li_engine *engine, li_part_consum
     if (status != LI_OK)
         return status;
     ((lii_kafka *)consumer->source.self)->own = c;
+    consumer->internal = &lii_kafka_consumer_ops;
     lii_kafka_configure_consumer(consumer->source.self, &o);
     snprintf(consumer->source_arn, sizeof consumer->source_arn, "kafka://%s", consumer->name);
     if (consumer->dead_letters)

@@ -1,7 +1,7 @@
 /* record.c - copies librdkafka's messages, for buffer.c. A message would keep the whole response that it came in, so a few
  * records of a blocked partition could hold many megabytes.
  *
- * A partition's records are freed in their order, so they share blocks of memory. Blocks are reused, because any worker can
+ * A partition's records are mostly freed in their order, so they share blocks of memory. Blocks are reused, because any worker can
  * have the turn, and malloc would keep a whole buffer in the arena of each. */
 #include "connector/kafka/kafka.h"
 
@@ -28,6 +28,11 @@ static lii_kafka_block *block_new(lii_kafka *k, size_t capacity)
     if (block)
         *block = (lii_kafka_block){ .capacity = capacity };
     return block;
+}
+
+void lii_kafka_block_retain(lii_kafka_block *block)
+{
+    block->refs++;
 }
 
 void lii_kafka_block_release(lii_kafka *k, lii_kafka_block *block)
@@ -72,7 +77,7 @@ static lii_kafka_record *allocate(lii_kafka *k, lii_kafka_lane *lane, size_t n_b
     if (!block)
         return NULL;
     r = (lii_kafka_record *)(void *)((char *)block->data + block->used);
-    r->block = block;
+    *r = (lii_kafka_record){ .block = block };
     block->used += n_words * sizeof(int64_t);
     block->refs++;
     return r;
@@ -135,7 +140,6 @@ lii_kafka_record *lii_kafka_record_new(lii_kafka *k, lii_kafka_lane *lane, rd_ka
     if (!r)
         return NULL;
     at = (char *)(r->headers + n_headers);
-    r->next = NULL;
     r->key = copy_bytes(&at, m->key, m->key_len);
     for (size_t i = 0; i < n_headers; i++) {
         li_record_attribute *header = &r->headers[i];
@@ -148,10 +152,40 @@ lii_kafka_record *lii_kafka_record_new(lii_kafka *k, lii_kafka_lane *lane, rd_ka
     r->n_headers = (uint32_t)n_headers;
     r->size = lii_kafka_headers_size(r);
     r->offset = m->offset;
-    r->resume_at = m->offset + 1;
+    r->resume_at = m->offset;
     r->timestamp = rd_kafka_message_timestamp(m, &type);
     r->is_append_time = type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME;
     r->partition = m->partition;
+    return r;
+}
+
+static li_slice copy_slice(char **at, li_slice from)
+{
+    return copy_bytes(at, from.ptr, from.len);
+}
+
+lii_kafka_record *lii_kafka_record_separate(lii_kafka *k, const lii_kafka_record *from)
+{
+    size_t size = sizeof *from + from->key.len + from->value.len;
+    lii_kafka_block *block;
+    lii_kafka_record *r;
+    char *at;
+
+    for (uint32_t i = 0; i < from->n_headers; i++)
+        size += sizeof from->headers[i] + from->headers[i].name.len + from->headers[i].value.len;
+    block = size > SHARED_MOST ? NULL : block_new(k, size);
+    if (!block)
+        return NULL;
+    block->refs = 1;
+    r = memcpy(block->data, from, sizeof *r + from->n_headers * sizeof r->headers[0]);
+    r->block = block;
+    at = (char *)(r->headers + r->n_headers);
+    r->key = copy_slice(&at, r->key);
+    r->value = copy_slice(&at, r->value);
+    for (uint32_t i = 0; i < r->n_headers; i++) {
+        r->headers[i].name = copy_slice(&at, r->headers[i].name);
+        r->headers[i].value = copy_slice(&at, r->headers[i].value);
+    }
     return r;
 }
 

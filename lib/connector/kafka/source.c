@@ -35,6 +35,9 @@ static li_status kafka_open(void *self, const li_source_host *host, li_error *er
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
                         "the Kafka source needs a li_source_host of release 0.2 or later");
     k->host = host;
+    k->metadata = k->own ? lii_alloc(&k->allocator, sizeof *k->metadata) : NULL;
+    if (k->own && !k->metadata)
+        return lii_no_memory(err, "a source");
     if (host->from->kind == LI_POSITION_LATEST)
         k->is_from_latest = 1;
     status = lii_kafka_destination_open(k, err);
@@ -74,6 +77,7 @@ static void kafka_free(void *self)
     lii_kafka_spares_free(k);
     lii_buf_fini(&k->text);
     lii_buf_fini(&k->head);
+    lii_free(&allocator, k->metadata);
     lii_free(&allocator, k->topic);
     lii_free(&allocator, k->group);
     lii_free(&allocator, k->cluster_arn);
@@ -115,7 +119,7 @@ static int64_t number_of(const char *text, size_t len)
 }
 
 /* The ID of a lane is TOPIC-PARTITION. */
-static lii_kafka_lane *lane_of(const lii_kafka *k, const li_source_lane *like)
+lii_kafka_lane *lii_kafka_lane_of(const lii_kafka *k, const li_source_lane *like)
 {
     li_slice id = lii_measured(like->id);
     size_t at = strlen(k->topic) + 1;
@@ -129,7 +133,7 @@ static lii_kafka_lane *lane_of(const lii_kafka *k, const li_source_lane *like)
 /* The group knows where a partition begins. A lane that is started again still has its unfinished records. */
 static li_status kafka_start(void *self, const li_source_lane *like, const li_source_position *from)
 {
-    lii_kafka_lane *lane = lane_of(self, like);
+    lii_kafka_lane *lane = lii_kafka_lane_of(self, like);
     int64_t last = -1;
 
     if (!lane)
@@ -146,7 +150,7 @@ static void kafka_stop(void *self, const li_source_lane *like)
     lii_kafka_lane *lane = NULL;
 
     if (like)
-        lane = lane_of(k, like);
+        lane = lii_kafka_lane_of(k, like);
     if (!like)
         lii_kafka_leave(k);
     else if (lane && lane->until_ms)
@@ -162,7 +166,7 @@ static void kafka_stop(void *self, const li_source_lane *like)
 /* The engine may learn of a revocation only in its next turn, and should begin no more batches until then. */
 static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wait_ms, li_fetch *fetch)
 {
-    lii_kafka_lane *lane = lane_of(self, like);
+    lii_kafka_lane *lane = lii_kafka_lane_of(self, like);
 
     (void)wait_ms;
     fetch->n = 0;
@@ -183,7 +187,7 @@ static void kafka_release(void *self, li_fetch *fetch)
 
 static void kafka_backlog(void *self, const li_source_lane *like, li_source_backlog *backlog)
 {
-    const lii_kafka_lane *lane = lane_of(self, like);
+    const lii_kafka_lane *lane = lii_kafka_lane_of(self, like);
 
     if (!lane)
         return;
@@ -195,7 +199,7 @@ static void kafka_backlog(void *self, const li_source_lane *like, li_source_back
 
 static li_status kafka_commit(void *self, const li_source_lane *like, const char *position, size_t len)
 {
-    lii_kafka_lane *lane = lane_of(self, like);
+    lii_kafka_lane *lane = lii_kafka_lane_of(self, like);
     int64_t last = number_of(position, len);
 
     if (!lane)

@@ -33,6 +33,8 @@ typedef enum lii_task_outcome {
 
 struct lii_task {
     lii_plan_task plan;
+    lii_record_past past; /* as its source has it */
+    lii_record_mark mark;
     char *error;              /* of its last attempt; NULL: none, or memory ran out */
     uint64_t failed_ms;       /* its first failure */
     uint64_t streak;          /* the last one in which the breaker has counted it */
@@ -108,6 +110,15 @@ static inline li_slice lii_task_name(const lii_task *task)
 static inline void *lii_consumer_source(const lii_consumer *c)
 {
     return c->poller->mapping->source.self;
+}
+
+/* Tells a source that stores them about the task's past and mark. */
+static inline void lii_task_remember(const lii_consumer *c, lii_task *task, lii_record_mark mark)
+{
+    if (!c->settings->ops.remember)
+        return;
+    task->mark = mark;
+    c->settings->ops.remember(lii_consumer_source(c), lii_task_item(&task->plan), task->past, mark);
 }
 
 /* ---- consume.c */

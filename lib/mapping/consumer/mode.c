@@ -29,7 +29,7 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     p->consumer = c;
     p->options.keys = c->keys;
     p->options.is_scaled = p->options.is_queue;
-    p->options.settles_each = p->options.is_queue;
+    p->options.settles_each = p->options.is_queue || c->settings->ops.finish;
     p->options.frees_by_fetch = p->options.settles_each && !m->is_local;
     p->options.least_running = LII_PARALLEL_MOST;
     p->options.max_attempts = o->attempts;
@@ -60,6 +60,9 @@ static void init_task(const lii_poller *p, lii_fetched *f, size_t i)
     task->plan.key_len = key.len;
     if (key.ptr)
         task->plan.hash = lii_hash(key.ptr, key.len);
+    if (p->consumer->settings->ops.recall)
+        task->past = p->consumer->settings->ops.recall(record->item);
+    task->plan.attempts = task->past.attempts;
     record->plan.task = &task->plan;
     record->plan.size += sizeof *task + sizeof *record + sizeof *record->item;
     if (p->options.is_queue)
@@ -104,17 +107,29 @@ static void follow_pause(lii_consumer *c, uint64_t now_ms)
     c->is_held = p->plan.is_held;
 }
 
-/* A consumer that stops still fills its gaps. In poll mode, a shutdown has sent the callers away that it needs for this. */
+static void ask_about_gaps(const lii_consumer *c)
+{
+    const lii_consumer_ops *ops = &c->settings->ops;
+
+    for (lii_plan_partition *each = c->poller->plan.first; each && ops->stores_gaps; each = each->next)
+        if (each->tasks.n > 0)
+            each->tasks.may_keep_gaps = ops->stores_gaps(lii_consumer_source(c), &lii_partition_of(each)->lane);
+}
+
+/* A consumer that stops still fills the gaps that it cannot store. In poll mode, a shutdown has sent the callers away that it needs for this. */
 static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
 {
     uint64_t due_ms, own_ms;
 
     p->plan.may_finish = can_run || (lii_poller_can_invoke(p) && !(p->pulled && p->is_stopping));
     follow_pause(p->consumer, now_ms);
+    ask_about_gaps(p->consumer);
     lii_consumer_begin_turn(p->consumer, now_ms);
     due_ms = lii_breaker_carry_out(p->consumer, now_ms);
     leave_if_revoked(p);
     own_ms = lii_consumer_end_turn(p->consumer, now_ms);
+    if (p->consumer->settings->ops.store)
+        p->consumer->settings->ops.store(p->mapping->source.self);
     return own_ms < due_ms ? own_ms : due_ms;
 }
 

@@ -50,6 +50,8 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
         t->queue = partition;
         t->deleted[t->n_deleted++] = lii_task_item(&task->plan);
     }
+    if (p->consumer->settings->ops.finish)
+        p->consumer->settings->ops.finish(p->mapping->source.self, lii_task_item(&task->plan));
     lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 
@@ -78,6 +80,16 @@ static lii_plan_failure failure_of(const lii_consumer *c, uint64_t retry_after_m
     return c->breaker.is_open ? LII_FAILURE_EXCUSED : LII_FAILURE_COUNTED;
 }
 
+/* The error is not stored, so the next owner repeats a last attempt. Without a destination, it begins again. */
+static void remember_attempts(const lii_consumer *c, lii_task *task)
+{
+    if (!task->plan.is_spent)
+        task->past.attempts = task->plan.attempts;
+    else if (!c->poller->options.has_dead_letters)
+        task->past.attempts = 0;
+    lii_task_remember(c, task, LII_MARK_NONE);
+}
+
 static void take_failure(lii_consumer *c, lii_task *task, tally *t)
 {
     lii_poller *p = c->poller;
@@ -92,6 +104,7 @@ static void take_failure(lii_consumer *c, lii_task *task, tally *t)
         task->failed_ms = t->now_ms;
     lii_explore_note_failure(p->engine, p->mapping->name);
     lii_plan_task_failed(&p->plan, &task->plan, failure_of(c, wait_ms), wait_ms, t->now_ms);
+    remember_attempts(c, task);
     if (wait_ms != LII_RETRY_NEVER)
         lii_breaker_note_failure(c, task, text_of(task->error));
     if (lii_plan_task_is_stuck(&p->plan, &task->plan))

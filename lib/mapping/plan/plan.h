@@ -84,6 +84,7 @@ typedef struct lii_plan_tasks {
     uint64_t n_added, bytes_added;
     size_t newest_size;       /* of a record */
     uint64_t newest_finished; /* a number */
+    int32_t may_keep_gaps;    /* set by the caller: the source stores them */
 } lii_plan_tasks;
 
 /* The first records of a slot, once they have been cut off as a batch. Bisecting a batch makes two parts of one. */

@@ -2,7 +2,8 @@
  * asks for actions, and consumer/results.c reports the results.
  *
  * The oldest record that may run goes first. Even so, a stream gets gaps: unfinished records before finished ones. A
- * checkpoint cannot pass them, so a partition fills its gaps before it is given up. A key may lag only a little, which keeps that short. */
+ * checkpoint cannot pass them, so a partition fills its gaps before it is given up. A key may lag only a little, which keeps that short.
+ * Neither rule applies while the source stores the gaps. */
 #include <string.h>
 
 #include "base/list.h"
@@ -105,13 +106,18 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+static int minds_gaps(const lii_plan *p, const lii_plan_partition *partition)
+{
+    return !p->options.is_queue && !partition->tasks.may_keep_gaps;
+}
+
 /* A key whose first record fails or is stuck may lag without limit, because the other keys must go on. */
 static int key_has_room(const lii_plan *p, const lii_plan_task *first, uint64_t now_ms, lii_action *a)
 {
     const lii_plan_key *key = &first->of_key;
     uint64_t each_ns = key->duration_ns ? key->duration_ns : larger(p->average_ns, GUESS_MS * NS_PER_MS);
 
-    if (p->options.is_queue || key->n < LAG_LEAST + LAG_MS * NS_PER_MS / each_ns)
+    if (!minds_gaps(p, first->partition) || key->n < LAG_LEAST + LAG_MS * NS_PER_MS / each_ns)
         return 1;
     if (first->is_retried || key->n_finished >= CATCH_UP_FACTOR)
         return 1;
@@ -268,7 +274,8 @@ static void count_attempt(const lii_plan *p, lii_plan_task *t, lii_plan_failure 
         return;
     if (t->attempts < INT32_MAX)
         t->attempts++;
-    t->is_spent = failure == LII_FAILURE_FINAL || t->attempts == p->options.max_attempts;
+    t->is_spent = failure == LII_FAILURE_FINAL ||
+                  (p->options.max_attempts > 0 && t->attempts >= p->options.max_attempts);
 }
 
 static void delay(lii_plan_task *t, uint64_t due_ms)
@@ -364,7 +371,7 @@ int lii_keyed_must_finish(const lii_plan *p, const lii_plan_partition *partition
         return 0;
     if (is_new_dead_letter(t))
         return 1;
-    if (p->options.is_queue || p->is_paused || t->number > all->newest_finished)
+    if (!minds_gaps(p, partition) || p->is_paused || t->number > all->newest_finished)
         return 0;
     return !all->failing || t->number < all->failing->number;
 }
