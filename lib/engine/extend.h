@@ -39,6 +39,7 @@ int lii_function_is_for_others(li_engine *engine, const char *name);
 li_status lii_function_set_hidden(li_engine *engine, const char *name, uint64_t hidden_ms, li_error *err);
 void lii_engine_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt,
                         const char *why);  /* function and why must be static or live until the engine is freed */
+uint64_t lii_engine_random(li_engine *engine);                           /* from the seeded generator; any thread */
 int lii_engine_has_history(const li_engine *engine);                     /* li_history_add would store an entry */
 
 /* A consumer follows the pause and the rate limit of its function (settings/pacing.c). This must live as long as the engine. */

@@ -162,6 +162,7 @@ typedef struct lii_partition {
     lii_buf state;       /* of the open tumbling window: a JSON object, or empty for {} */
     uint64_t work_ms;    /* when it last finished a record, or fetched some while it had none */
     uint64_t snoozed_ms; /* when the longest snooze of its records ends */
+    uint64_t marking_ms; /* a consumer marks its records until then; 0: none has run yet */
     uint64_t lag_ms;     /* since when each update has found records that it should fetch; 0: the last one did not */
     char position[LII_POSITION_SHOWN]; /* the start of its last checkpoint */
     lii_figures figures;               /* registry lock */

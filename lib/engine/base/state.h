@@ -469,6 +469,5 @@ static inline uint64_t lii_now_ns(const li_engine *engine)
 
 uint64_t lii_ms_of_ns(const li_engine *engine, uint64_t ns); /* a monotonic reading as steady time */
 uint64_t lii_date_of_ns(const li_engine *engine, uint64_t ns); /* the same as a date; it compares the clocks */
-uint64_t lii_engine_random(li_engine *engine);               /* from the seeded generator; any thread */
 
 #endif

@@ -7,6 +7,7 @@
 #define LII_MAPPING_CONSUMER_H
 
 #include "base/consumer_ops.h"
+#include "base/list.h"
 #include "mapping/poller.h"
 
 enum { LII_PARALLEL_MOST = 1024, LII_TASK_ERROR_MOST = 1000 };
@@ -58,6 +59,24 @@ typedef struct lii_breaker {
     int is_open;
 } lii_breaker;
 
+typedef struct lii_task_list {
+    lii_plan_task *first, *last;
+    uint32_t n;
+} lii_task_list;
+
+/* The tasks that the plan has handed out, and that suspects.c holds back. */
+typedef struct lii_suspects {
+    lii_task_list gathered; /* the suspects */
+    lii_task_list others;   /* they wait for those */
+    lii_task_list cleared;  /* they start when the marks are stored */
+    lii_task *alone;        /* is cleared or runs; may be NULL */
+    uint64_t since_ms;      /* when the first suspect of this round came */
+    uint64_t until_ms;      /* when the round's time is used up */
+    int awaits_marks;
+    int is_counted;  /* in lii_mappings.n_consuming */
+    int is_yielding; /* to another consumer's suspect */
+} lii_suspects;
+
 struct lii_consumer {
     lii_poller *poller;
     const lii_consumer_settings *settings;
@@ -75,6 +94,7 @@ struct lii_consumer {
     int is_in_flight;   /* the mapping counts the tasks that are out as one batch */
     int is_delivering;  /* a shutdown waits for the dead letters */
     lii_breaker breaker;
+    lii_suspects suspects;
     lii_blockage refusal; /* since the function was last invoked */
     pthread_mutex_t lock; /* no other lock is taken under it */
     struct {
@@ -121,6 +141,17 @@ static inline void lii_task_remember(const lii_consumer *c, lii_task *task, lii_
     c->settings->ops.remember(lii_consumer_source(c), lii_task_item(&task->plan), task->past, mark);
 }
 
+static inline uint32_t lii_suspects_count(const lii_suspects *s)
+{
+    return s->gathered.n + s->others.n + s->cleared.n;
+}
+
+static inline void lii_task_list_add(lii_task_list *list, lii_plan_task *task)
+{
+    LII_LIST_ADD(list->first, list->last, task);
+    list->n++;
+}
+
 /* ---- consume.c */
 void lii_consumer_removed(const li_mapping *mapping); /* its function and its destination go too */
 void lii_consumer_settings_release(void *settings);   /* NULL is fine */
@@ -137,12 +168,22 @@ uint64_t lii_consumer_end_turn(lii_consumer *consumer, uint64_t now_ms); /* retu
 
 /* ---- results.c, in the mapping's turn */
 void lii_consumer_take_results(lii_poller *poller, uint64_t now_ms);
+void lii_task_condemn(lii_consumer *consumer, lii_task *task, uint64_t now_ms); /* it has crashed the process */
 void lii_consumer_describe(lii_partition *partition, lii_held *held);
 
 /* ---- breaker.c, in the mapping's turn */
 void lii_breaker_note_failure(lii_consumer *consumer, lii_task *task, const char *error);
 void lii_breaker_note_success(lii_consumer *consumer);
 uint64_t lii_breaker_carry_out(lii_consumer *consumer, uint64_t now_ms); /* lii_poller_carry_out, within its limits */
+
+/* ---- suspects.c, in the mapping's turn */
+void lii_suspects_begin_turn(lii_consumer *consumer);
+int lii_suspects_hold(lii_consumer *consumer, lii_task *task, uint64_t now_ms);     /* 0: it may start at once */
+lii_task_list lii_suspects_release(lii_consumer *consumer, uint64_t now_ms);        /* those that may start now */
+void lii_suspects_note_return(lii_consumer *consumer, lii_task *task, int has_run); /* for each result and withdrawal */
+void lii_suspects_withdraw(lii_consumer *consumer);
+void lii_suspects_end_turn(lii_consumer *consumer);
+void lii_suspects_close(lii_consumer *consumer);
 
 /* ---- hold.c, in the mapping's turn: the messages of a queue */
 uint64_t lii_consumer_hold_ms(const lii_poller *poller); /* for li_fetch */

@@ -3,12 +3,13 @@
 #include "mapping/consumer/consumer.h"
 
 enum {
-    TICK_MS = 5,       /* while tasks are queued, results are collected this often */
-    QUEUED_MOST = 256, /* besides one task for each runner */
-    RUNNER_NS = 8000,  /* the turn's work for a record limits how many runners a quick handler can use */
-    CALLS_MOST = 2048, /* more than a turn can hand out */
-    LOOK_MS = 50,      /* while tasks wait for something that asks for no turn */
-    LETTER_MS = 5000,  /* how long a shutdown waits for a dead letter */
+    TICK_MS = 5,         /* while tasks are queued, results are collected this often */
+    QUEUED_MOST = 256,   /* besides one task for each runner */
+    RUNNER_NS = 8000,    /* the turn's work for a record limits how many runners a quick handler can use */
+    CALLS_MOST = 2048,   /* more than a turn can hand out */
+    LOOK_MS = 50,        /* while tasks wait for something that asks for no turn */
+    GATHERED_QUEUES = 4, /* so many times the queue covers the suspects in a source's prefetch */
+    LETTER_MS = 5000,    /* how long a shutdown waits for a dead letter */
     NO_MEMORY_MS = 1000
 };
 
@@ -49,7 +50,7 @@ uint32_t lii_consumer_count_unstarted(lii_consumer *c)
     pthread_mutex_lock(&c->lock);
     n = c->locked.n_queued;
     pthread_mutex_unlock(&c->lock);
-    return n;
+    return n + lii_suspects_count(&c->suspects);
 }
 
 /* How many more calls the plan may hand out. The runners count them when they start. */
@@ -62,14 +63,16 @@ static uint32_t allowed_calls(lii_consumer *c, uint64_t now_ms)
 
     if (n == 0 || p->limited_ms > now_ms)
         p->limited_ms = now_ms + wait_ms;
-    return what_is_left(n, n_unstarted);
+    return c->suspects.is_yielding ? 0 : what_is_left(n, n_unstarted);
 }
 
-/* When the plan may get more calls, if it has used them up. */
+/* When tasks may go on that wait for a limit or for a suspect. */
 static uint64_t next_call_ms(const lii_consumer *c, uint64_t now_ms)
 {
     const lii_poller *p = c->poller;
 
+    if (c->suspects.alone || lii_suspects_count(&c->suspects) > 0)
+        return now_ms + LOOK_MS;
     if (p->plan.n_calls > 0 || p->plan.bytes == 0 || p->plan.is_held)
         return UINT64_MAX;
     if (p->limited_ms > now_ms)
@@ -82,13 +85,16 @@ static uint32_t room_for_tasks(lii_consumer *c, uint64_t now_ms)
 {
     const lii_poller *p = c->poller;
     uint32_t n_invoked = p->plan.n_running - c->n_letters;
+    uint32_t n_waiting = c->suspects.others.n + c->suspects.cleared.n;
     uint32_t room;
 
     pthread_mutex_lock(&c->lock);
-    room = what_is_left(queue_size(c), c->locked.n_queued);
+    room = what_is_left(queue_size(c), c->locked.n_queued + n_waiting);
     pthread_mutex_unlock(&c->lock);
     if (p->pulled)
-        room = n_invoked < parallel_of(c) ? 1 : 0;
+        room = n_invoked < parallel_of(c) && n_waiting == 0 ? 1 : 0;
+    if (c->suspects.gathered.n >= GATHERED_QUEUES * queue_size(c))
+        return 0;
     if (now_ms < c->refused_ms)
         return (uint32_t)smaller(room, what_is_left(c->n_accepted, n_invoked));
     return room;
@@ -109,8 +115,10 @@ void lii_consumer_withdraw(lii_consumer *c)
         next = task->next;
         if (task->is_spent)
             c->n_letters--;
+        lii_suspects_note_return(c, lii_task_of(task), 0);
         lii_plan_task_withdrawn(&p->plan, task);
     }
+    lii_suspects_withdraw(c);
     p->plan.n_startable = room_for_tasks(c, lii_engine_steady_ms(p->engine));
 }
 
@@ -122,18 +130,16 @@ void lii_consumer_begin_turn(lii_consumer *c, uint64_t now_ms)
     if (p->plan.is_held || !p->plan.is_wanted || p->has_revoked)
         lii_consumer_withdraw(c);
     p->has_revoked = 0;
+    lii_suspects_begin_turn(c);
     lii_consumer_extend(c, now_ms);
     p->plan.average_ns = c->average_ns;
     p->plan.n_calls = allowed_calls(c, now_ms);
     p->plan.n_startable = room_for_tasks(c, now_ms);
 }
 
-static void enqueue(lii_consumer *c, const lii_action *a, uint64_t now_ms)
+static void enqueue(lii_consumer *c, const lii_task_list *tasks, uint64_t now_ms)
 {
-    lii_plan_task *last = a->tasks;
-
-    for (lii_plan_task *task = a->tasks; task; task = task->next) {
-        last = task;
+    for (const lii_plan_task *task = tasks->first; task; task = task->next) {
         if (task->is_spent) {
             c->n_letters++;
             c->letter_ms = now_ms;
@@ -141,29 +147,45 @@ static void enqueue(lii_consumer *c, const lii_action *a, uint64_t now_ms)
     }
     pthread_mutex_lock(&c->lock);
     if (c->locked.last) {
-        c->locked.last->next = a->tasks;
+        c->locked.last->next = tasks->first;
     } else {
-        c->locked.first = a->tasks;
+        c->locked.first = tasks->first;
         c->result_ms = now_ms;
     }
-    c->locked.last = last;
-    c->locked.n_queued += (uint32_t)a->n;
+    c->locked.last = tasks->last;
+    c->locked.n_queued += tasks->n;
     c->locked.is_finishing = c->poller->is_stopping;
     pthread_mutex_unlock(&c->lock);
+}
+
+/* In poll mode, there is one task at most. */
+static void start_tasks(lii_consumer *c, const lii_task_list *tasks, uint64_t now_ms)
+{
+    lii_task *first = lii_task_of(tasks->first);
+
+    if (!first)
+        return;
+    if (!c->poller->pulled || first->plan.is_spent) {
+        enqueue(c, tasks, now_ms);
+    } else if (!lii_runner_invoke(c, first)) {
+        lii_task_set_result(c, first, LII_TASK_REFUSED, li_strerror(LI_E_NOMEM));
+        lii_task_post(c, first);
+    }
 }
 
 void lii_consumer_run(lii_consumer *c, const lii_action *a, uint64_t now_ms)
 {
     lii_poller *p = c->poller;
-    lii_task *first = lii_task_of(a->tasks);
+    lii_task_list passed = { 0 };
+    lii_plan_task *next;
 
-    if (!p->pulled || first->plan.is_spent) {
-        enqueue(c, a, now_ms);
-    } else if (!lii_runner_invoke(c, first)) {
-        lii_task_set_result(c, first, LII_TASK_REFUSED, li_strerror(LI_E_NOMEM));
-        lii_task_post(c, first);
+    for (lii_plan_task *task = a->tasks; task; task = next) {
+        next = task->next;
+        if (!lii_suspects_hold(c, lii_task_of(task), now_ms))
+            lii_task_list_add(&passed, task);
     }
-    if (p->pulled)
+    start_tasks(c, &passed, now_ms);
+    if (p->pulled || passed.n < a->n)
         p->plan.n_startable = room_for_tasks(c, now_ms);
 }
 
@@ -226,8 +248,14 @@ static uint64_t await_letters(lii_consumer *c, uint64_t now_ms)
 
 uint64_t lii_consumer_end_turn(lii_consumer *c, uint64_t now_ms)
 {
-    uint64_t due_ms = start_runners(c, now_ms);
+    lii_task_list released = lii_suspects_release(c, now_ms);
+    uint64_t due_ms;
 
+    start_tasks(c, &released, now_ms);
+    lii_suspects_end_turn(c);
+    due_ms = start_runners(c, now_ms);
+    if (released.n > 0 && c->poller->pulled) /* the plan has not yet looked for the next caller's task */
+        due_ms = now_ms;
     set_in_flight(c, c->poller->plan.n_running > 0);
     due_ms = smaller(due_ms, next_call_ms(c, now_ms));
     due_ms = smaller(due_ms, await_letters(c, now_ms));

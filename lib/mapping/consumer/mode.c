@@ -45,6 +45,7 @@ static void close_tasks(lii_poller *p)
     if (!c)
         return;
     lii_runners_free(c);
+    lii_suspects_close(c);
     lii_pacer_detach(&p->mapping->pacer);
     pthread_mutex_destroy(&c->lock);
     lii_free(c->poller->allocator, c);

@@ -114,6 +114,20 @@ static void take_failure(lii_consumer *c, lii_task *task, tally *t)
         report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
 }
 
+/* Its source keeps the evidence, so that it does not run at the next start either. */
+void lii_task_condemn(lii_consumer *c, lii_task *task, uint64_t now_ms)
+{
+    static const char error[] = "the process has died twice while this record ran alone";
+    lii_poller *p = c->poller;
+    const char *what =
+        "will not run again, and waits until the consumer has dead_letters, or the group's offset is reset";
+
+    task->error = lii_copy_text(p->allocator, error, sizeof error - 1);
+    task->failed_ms = now_ms;
+    lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_FINAL, UINT64_MAX, now_ms);
+    report(c, LII_INCIDENT_WARNING, task, p->options.has_dead_letters ? "will not run again" : what, error);
+}
+
 static void take_snooze(lii_consumer *c, lii_task *task, tally *t)
 {
     lii_partition *partition = lii_partition_of(task->plan.partition);
@@ -148,6 +162,9 @@ static void take_refusal(lii_consumer *c, lii_task *task, tally *t)
 
 static void take_result(lii_consumer *c, lii_task *task, tally *t)
 {
+    int has_run = task->result.outcome != LII_TASK_REFUSED && task->result.outcome != LII_TASK_PUT_OFF;
+
+    lii_suspects_note_return(c, task, has_run && !task->plan.is_spent);
     if (task->plan.is_spent) {
         take_dead_letter(c, task, t);
     } else if (task->result.outcome == LII_TASK_REFUSED) {

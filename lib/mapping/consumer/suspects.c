@@ -1,0 +1,325 @@
+/* suspects.c - finds a record that crashes the process. dispatch.c passes each task through it.
+ *
+ * After an unclean end, a Kafka partition's records are marked in a commit before they run, for a few seconds. A record
+ * whose mark has survived its process is a suspect, as is a queue's redelivered message. Suspects are logged and run alone.
+ * Two deaths with the mark ALONE condemn a record, which takes five starts in all.
+ *
+ * Most suspects are innocent, so a round of them gets little time, after which they run together. That time grows with
+ * their interruptions. A queue stores no marks, so its suspects run in random order: each start then saves half of the
+ * neighbors, before they reach the delivery limit together with the culprit. */
+#include "base/backoff.h"
+#include "base/log.h"
+#include "mapping/consumer/consumer.h"
+
+enum {
+    MARKING_MS = 5000,
+    GATHER_MS = 200,
+    ROUND_MS = 2000,             /* it is four times as long for each further death */
+    QUEUE_ROUND_MOST_MS = 32000, /* deployments raise a delivery count too */
+    ROUND_MOST_MS = 3600000,
+    REST_MS = 60000, /* between two rounds */
+    CRASHES_TO_CONDEMN = 2,
+    DELIVERIES_TO_WARN = 3
+};
+
+static int stores_marks(const lii_consumer *c)
+{
+    return c->settings->ops.remember != NULL;
+}
+
+static lii_plan_task *list_take(lii_task_list *list)
+{
+    lii_plan_task *task = list->first;
+
+    list->first = task->next;
+    if (!list->first)
+        list->last = NULL;
+    list->n--;
+    return task;
+}
+
+static uint32_t count_started(const lii_consumer *c)
+{
+    return c->poller->plan.n_running - c->n_letters - lii_suspects_count(&c->suspects);
+}
+
+/* ---- the engine's other consumers, whose crash would be blamed on our suspect */
+
+static void set_counted(lii_consumer *c, int is_counted)
+{
+    if (c->suspects.is_counted != is_counted)
+        atomic_fetch_add(&c->poller->mapping->registry->n_consuming, is_counted ? 1 : -1);
+    c->suspects.is_counted = is_counted;
+}
+
+/* It is counted before it looks, so that it and a consumer in stop_others cannot miss each other. */
+void lii_suspects_begin_turn(lii_consumer *c)
+{
+    const lii_consumer *isolating;
+
+    set_counted(c, 1);
+    isolating = atomic_load(&c->poller->mapping->registry->isolating);
+    c->suspects.is_yielding = isolating && isolating != c;
+}
+
+/* Returns 1 once they run nothing. */
+static int stop_others(lii_consumer *c)
+{
+    lii_mappings *r = c->poller->mapping->registry;
+    lii_consumer *isolating = NULL;
+    int is_ours = atomic_compare_exchange_strong(&r->isolating, &isolating, c) || isolating == c;
+
+    return is_ours && atomic_load(&r->n_consuming) == 1;
+}
+
+static void resume_others(lii_consumer *c)
+{
+    lii_mappings *r = c->poller->mapping->registry;
+
+    if (atomic_load(&r->isolating) == c)
+        atomic_store(&r->isolating, NULL);
+}
+
+void lii_suspects_end_turn(lii_consumer *c)
+{
+    set_counted(c, count_started(c) > 0);
+    if (!c->suspects.alone && c->suspects.gathered.n == 0)
+        resume_others(c);
+}
+
+void lii_suspects_close(lii_consumer *c)
+{
+    set_counted(c, 0);
+    resume_others(c);
+}
+
+/* ---- holding tasks back */
+
+static void set_mark(lii_consumer *c, lii_task *task, lii_record_mark mark)
+{
+    lii_task_remember(c, task, mark);
+    c->suspects.awaits_marks = stores_marks(c);
+}
+
+static int needs_mark(const lii_consumer *c, const lii_task *task, uint64_t now_ms)
+{
+    lii_partition *partition = lii_partition_of(task->plan.partition);
+
+    if (!stores_marks(c))
+        return 0;
+    if (partition->marking_ms == 0)
+        partition->marking_ms =
+            c->settings->ops.was_interrupted(lii_consumer_source(c), &partition->lane) ? now_ms + MARKING_MS : 1;
+    return now_ms < partition->marking_ms || task->past.interruptions > 0;
+}
+
+/* A record that has died alone once gets all the time that it needs. */
+static int has_time(const lii_suspects *s, const lii_task *task, uint64_t now_ms)
+{
+    return now_ms < s->until_ms || task->past.crashes > 0;
+}
+
+/* A partition's first death leaves no marks. */
+static void extend_round(lii_consumer *c, const lii_task *task, uint64_t now_ms)
+{
+    lii_suspects *s = &c->suspects;
+    uint32_t n_deaths = task->past.interruptions + (stores_marks(c) ? 1u : 0u);
+    uint64_t round_ms =
+        lii_backoff(ROUND_MS, stores_marks(c) ? ROUND_MOST_MS : QUEUE_ROUND_MOST_MS, 2 * (n_deaths - 1));
+
+    if (s->until_ms == 0 || now_ms >= s->until_ms + REST_MS)
+        s->since_ms = now_ms;
+    if (s->since_ms + round_ms > s->until_ms)
+        s->until_ms = s->since_ms + round_ms;
+}
+
+static void warn_of_limit(const lii_consumer *c, const lii_task *task)
+{
+    li_slice name = lii_task_name(task);
+
+    if (c->poller->options.is_queue && task->past.interruptions + 1 >= DELIVERIES_TO_WARN)
+        lii_incident_report(
+            c->poller->mapping, LII_INCIDENT_WARNING, 1,
+            ": record %.*s of %s has been delivered %d times. Restarts count toward the queue's delivery limit, at which the broker removes it; make sure that the queue has a dead-letter exchange or a redrive policy",
+            LII_TEXT(name), lii_partition_of(task->plan.partition)->id, task->past.interruptions + 1);
+}
+
+/* A consumer that winds down withdraws its tasks in each turn, so they could never get their marks. */
+int lii_suspects_hold(lii_consumer *c, lii_task *task, uint64_t now_ms)
+{
+    lii_suspects *s = &c->suspects;
+    int is_quiet = !s->alone && !s->awaits_marks && lii_suspects_count(s) == 0;
+
+    if (task->plan.is_spent)
+        return 0;
+    if (task->past.crashes >= CRASHES_TO_CONDEMN) {
+        lii_task_condemn(c, task, now_ms);
+        return 1;
+    }
+    if (c->poller->plan.is_held || !c->poller->plan.is_wanted)
+        return 0;
+    if (task->past.interruptions > 0) {
+        warn_of_limit(c, task);
+        extend_round(c, task, now_ms);
+        lii_task_list_add(&s->gathered, &task->plan);
+        return 1;
+    }
+    if (is_quiet && !needs_mark(c, task, now_ms))
+        return 0;
+    lii_task_list_add(&s->others, &task->plan);
+    return 1;
+}
+
+void lii_suspects_note_return(lii_consumer *c, lii_task *task, int has_run)
+{
+    if (has_run) {
+        task->past.interruptions = 0;
+        task->past.crashes = 0;
+    }
+    if (task->mark != LII_MARK_NONE)
+        set_mark(c, task, LII_MARK_NONE);
+    if (c->suspects.alone == task)
+        c->suspects.alone = NULL;
+}
+
+static void withdraw_list(lii_consumer *c, lii_task_list *list)
+{
+    while (list->first) {
+        lii_plan_task *task = list_take(list);
+
+        lii_suspects_note_return(c, lii_task_of(task), 0);
+        lii_plan_task_withdrawn(&c->poller->plan, task);
+    }
+}
+
+void lii_suspects_withdraw(lii_consumer *c)
+{
+    withdraw_list(c, &c->suspects.gathered);
+    withdraw_list(c, &c->suspects.others);
+    withdraw_list(c, &c->suspects.cleared);
+}
+
+/* ---- letting them go */
+
+static void end_round(lii_consumer *c, uint64_t now_ms)
+{
+    lii_suspects *s = &c->suspects;
+
+    if (s->alone && !has_time(s, s->alone, now_ms)) {
+        set_mark(c, s->alone, LII_MARK_RUNS);
+        s->alone = NULL;
+    }
+    for (uint32_t n = s->gathered.n; n > 0; n--) {
+        lii_plan_task *task = list_take(&s->gathered);
+
+        lii_task_list_add(has_time(s, lii_task_of(task), now_ms) ? &s->gathered : &s->others, task);
+    }
+}
+
+static int suspicion_of(lii_plan_task *task)
+{
+    return lii_task_of(task)->past.crashes * (UINT8_MAX + 1) + lii_task_of(task)->past.interruptions;
+}
+
+/* Returns the place in the list of the one to run next. */
+static uint32_t choose_suspect(const lii_consumer *c)
+{
+    const lii_task_list *all = &c->suspects.gathered;
+    int most = 0;
+    uint32_t chosen = 0;
+    uint32_t place = 0;
+
+    if (!stores_marks(c))
+        return (uint32_t)(lii_engine_random(c->poller->engine) % all->n);
+    for (lii_plan_task *task = all->first; task; task = task->next, place++) {
+        if (suspicion_of(task) <= most)
+            continue;
+        most = suspicion_of(task);
+        chosen = place;
+    }
+    return chosen;
+}
+
+static void clear_suspect(lii_consumer *c, uint64_t now_ms)
+{
+    lii_suspects *s = &c->suspects;
+
+    if (stores_marks(c) && !stop_others(c))
+        return;
+    if (now_ms < s->since_ms + GATHER_MS || count_started(c) > 0)
+        return;
+    for (uint32_t n = choose_suspect(c); n > 0; n--)
+        lii_task_list_add(&s->gathered, list_take(&s->gathered));
+    s->alone = lii_task_of(list_take(&s->gathered));
+    set_mark(c, s->alone, LII_MARK_ALONE);
+    lii_task_list_add(&s->cleared, &s->alone->plan);
+}
+
+static void clear_others(lii_consumer *c, uint64_t now_ms)
+{
+    while (c->suspects.others.first) {
+        lii_task *task = lii_task_of(list_take(&c->suspects.others));
+
+        if (needs_mark(c, task, now_ms))
+            set_mark(c, task, LII_MARK_RUNS);
+        lii_task_list_add(&c->suspects.cleared, &task->plan);
+    }
+}
+
+/* The line of a suspect that runs alone may be the process's last, so only the round's time limits these. */
+static void announce(const lii_consumer *c, const lii_task *task)
+{
+    li_mapping *m = c->poller->mapping;
+    const char *partition = lii_partition_of(task->plan.partition)->id;
+    li_slice name = lii_task_name(task);
+
+    if (task == c->suspects.alone)
+        lii_log(
+            lii_mapping_logger(m), LI_LOG_WARN,
+            "%s: mapping %s: record %.*s of %s runs alone, because an earlier process did not finish it. If this one crashes now, suspect that record",
+            m->name, m->info.uuid, LII_TEXT(name), partition);
+    else if (task->past.interruptions > 0)
+        lii_incident_report(m, LII_INCIDENT_RETRY, 1,
+                            ": record %.*s of %s runs again, because an earlier process did not finish it",
+                            LII_TEXT(name), partition);
+}
+
+/* In poll mode, each task needs the caller of a turn. */
+static void start_cleared(lii_consumer *c, lii_task_list *started)
+{
+    lii_suspects *s = &c->suspects;
+    lii_poller *p = c->poller;
+
+    if (s->awaits_marks && !c->settings->ops.has_stored_marks(lii_consumer_source(c)))
+        return;
+    s->awaits_marks = 0;
+    while (s->cleared.first) {
+        if (p->pulled && (started->n > 0 || !lii_poll_has_caller(p->pulled))) {
+            p->plan.wants_caller = 1;
+            return;
+        }
+        announce(c, lii_task_of(s->cleared.first));
+        lii_task_list_add(started, list_take(&s->cleared));
+    }
+}
+
+/* No more tasks are marked while some wait for their commit, or they would wait for that one too. */
+lii_task_list lii_suspects_release(lii_consumer *c, uint64_t now_ms)
+{
+    lii_suspects *s = &c->suspects;
+    lii_task_list started = { 0 };
+
+    if (s->is_yielding)
+        return started;
+    if (now_ms >= s->until_ms)
+        end_round(c, now_ms);
+    start_cleared(c, &started);
+    if (s->alone || s->cleared.n > 0)
+        return started;
+    if (s->gathered.n > 0)
+        clear_suspect(c, now_ms);
+    else
+        clear_others(c, now_ms);
+    start_cleared(c, &started);
+    return started;
+}
