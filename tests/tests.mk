@@ -54,6 +54,8 @@ $(FUZZ_TESTS): $(call objects,tests/fuzz/replay.c $(NAIVE_SRC))
 # Two fuzzers test parsers of the server, which are in no library.
 $(O)/tests/fuzz/fuzz_runtime_http $(O)/fuzz/fuzz_runtime_http: $(call objects,lib/server/runtime/parse.c)
 $(O)/tests/fuzz/fuzz_extension $(O)/fuzz/fuzz_extension: $(call objects,lib/server/runtime/telemetry.c lib/server/runtime/telemetry_send.c)
+# This format needs no librdkafka, so its fuzzer is built without that too.
+$(O)/tests/fuzz/fuzz_kafka_metadata $(O)/fuzz/fuzz_kafka_metadata: $(call objects,lib/connector/kafka/metadata.c)
 $(OTHER_TESTS) $(FUZZ_TESTS): $(O)/tests/%: $(O)/obj/tests/%.o $(PARTS_A) $(CORE_A)
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
