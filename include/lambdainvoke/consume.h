@@ -26,8 +26,11 @@ extern "C" {
 typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *record, const char *error);
 
 /* With LI_CONSUME_CIRCUIT_BREAKER, the consumer assumes an outage when 20 different records have failed without a success
- * between them. It then makes at most ten calls a second and counts no attempts, until a record succeeds. Since 0.8. */
-enum { LI_CONSUME_CIRCUIT_BREAKER = 1 };
+ * between them. It then makes at most ten calls a second and counts no attempts, until a record succeeds.
+ *
+ * With LI_CONSUME_QUEUE_DEAD_LETTERS, a message that has no attempts left goes to its queue's own dead-letter exchange or
+ * redrive policy. It replaces dead_letters. RabbitMQ drops the message if the queue has no such exchange. Since 0.8. */
+enum { LI_CONSUME_CIRCUIT_BREAKER = 1, LI_CONSUME_QUEUE_DEAD_LETTERS = 2 };
 
 typedef struct li_consume_options {
     size_t size;
