@@ -188,8 +188,10 @@ static void start_process(li_record_handler handler, li_dead_letter_handler on_d
 
     for (int i = 0; i < N; i++) {
         snprintf(stored[i].number, sizeof stored[i].number, "%d", i);
-        stored[i].past.interruptions += stored[i].mark != LII_MARK_NONE;
-        stored[i].past.crashes += stored[i].mark == LII_MARK_ALONE;
+        if (stored[i].mark != LII_MARK_NONE)
+            stored[i].past.interruptions++;
+        if (stored[i].mark == LII_MARK_ALONE)
+            stored[i].past.crashes++;
         stored[i].mark = LII_MARK_NONE;
         records[i].end_ms = 0;
     }

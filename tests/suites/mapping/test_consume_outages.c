@@ -93,6 +93,7 @@ START_TEST(test_a_timeout_undoes_a_snooze)
     consume();
     pass(2500);
     ck_assert_int_eq(records[0].n_runs, 2);
+    pass(1000);
     end();
 }
 END_TEST
@@ -172,6 +173,9 @@ START_TEST(test_no_retry_takes_effect_while_the_breaker_is_open)
     for (int i = 0; i < n_records; i++)
         records[i].is_final = 1;
     pass(4000);
+    ck_assert_int_eq(add_up().n_dead, 30);
+    send_records(1, 0);
+    pass(100);
     check_once();
     end();
 }
