@@ -22,7 +22,7 @@ static const char usage[] =
     "  --poison VALUE       fail each record that has this value\n";
 
 struct settings {
-    lambdainvoke::consume_options options;
+    lambdainvoke::consume_options options = lambdainvoke::consume_options().circuit_breaker();
     uint32_t workers = 16;
     std::optional<std::string> poison;
 };
