@@ -225,8 +225,8 @@ lii_plan_record *lii_plan_saved(lii_plan *p, lii_plan_partition *partition, lii_
 
 void lii_plan_unsaved(lii_plan *p, uint64_t now_ms)
 {
+    p->save_ms = now_ms + lii_backoff(BACKOFF_FIRST_MS, TROUBLE_MOST_MS, p->n_unsaved);
     p->n_unsaved++;
-    p->save_ms = now_ms + lii_plan_backoff_ms(p->n_unsaved);
 }
 
 /* ---- actions */

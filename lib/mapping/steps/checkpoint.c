@@ -345,9 +345,6 @@ static li_status save(lii_poller *p)
     }
     if (status == LI_OK)
         p->has_begun = 1;
-    else if (lii_is_outage(status) && status != LI_E_NOMEM && !lii_lease_is_needed(p))
-        lii_outage_report(lii_store_outage(p->engine), LII_METHOD_WRITE,
-                          &(lii_failure){ .status = status, .again_ms = lii_plan_backoff_ms(p->plan.n_unsaved + 1) });
     lii_free(p->allocator, rows);
     return status;
 }

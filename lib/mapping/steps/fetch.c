@@ -276,7 +276,9 @@ static li_status call_source(lii_partition *partition, size_t max, size_t wanted
     f->fetch.n_retried = partition->plan.tasks.n_retried;
     if (p->options.is_queue)
         f->fetch.hold_ms = p->mode->hold_ms(p);
+    lii_outage_begin_call(&p->mapping->outage, LII_METHOD_FETCH);
     status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);
+    lii_outage_end_call(&p->mapping->outage, LII_METHOD_FETCH);
     partition->is_astray = status == LI_E_NOMEM;
     lii_source_note(p->mapping, LII_METHOD_FETCH, status);
     if (status != LI_OK) {

@@ -169,7 +169,9 @@ static li_status list_all(lii_poller *p)
             p->plan.options.needs_positions = 0;
     }
     for (;;) {
+        lii_outage_begin_call(&p->mapping->outage, LII_METHOD_LANES);
         status = lii_source_note(p->mapping, LII_METHOD_LANES, m->ops.lanes(m->source.self, list, room, &n));
+        lii_outage_end_call(&p->mapping->outage, LII_METHOD_LANES);
         if (status != LI_OK || n <= room)
             break;
         lii_free(p->allocator, list);
@@ -220,7 +222,9 @@ li_status lii_partition_start(lii_partition *partition)
     } else if (partition->is_late && !(m->ops.caps & LI_SOURCE_OWN_POSITION)) {
         from.kind = LI_POSITION_TRIM_HORIZON;
     }
+    lii_outage_begin_call(&partition->poller->mapping->outage, LII_METHOD_START);
     status = m->ops.start(m->source.self, &partition->lane, &from);
+    lii_outage_end_call(&partition->poller->mapping->outage, LII_METHOD_START);
     return lii_source_note(partition->poller->mapping, LII_METHOD_START, status);
 }
 
