@@ -58,6 +58,8 @@ static inline int32_t wiring_handle(li_invocation *invocation, const li_batch_re
         li_invocation_retry_after(invocation, 1);
         return li_batch_fail(invocation, record, "nineteen");
     }
+    if (call % 23 == 0 && li_invocation_snooze(invocation, 1) == LI_OK)
+        return LI_DONE;
     li_invocation_retain(invocation);
     if (call % 2 == 0 && wiring.hold(invocation))
         return LI_PENDING;
@@ -79,6 +81,7 @@ static inline li_status wiring_replace_consumer(int feed, uint32_t timeout_ms)
     li_status status;
 
     options.timeout_ms = timeout_ms;
+    options.flags = LI_CONSUME_CIRCUIT_BREAKER;
     pthread_mutex_lock(&wiring.lock);
     li_mapping_remove(wiring.engine, wiring.consumers[feed], LI_Z, NULL);
     status = li_consume(wiring.engine, NULL, NULL, feed_names[feed], wiring_handle, &options, &mapping, NULL);
@@ -187,6 +190,11 @@ static inline void wiring_step(uint32_t random, const char *function)
         break;
     case 4:
         li_engine_check_backends(wiring.engine, NULL);
+        break;
+    case 5:
+        li_function_pause(wiring.engine, feed_names[feed], LI_Z, NULL);
+        li_jobs_set_rate_limit(wiring.engine, feed_names[feed], random % 7 ? LI_UNLIMITED : 5, 2, NULL);
+        li_function_resume(wiring.engine, feed_names[feed], LI_Z, NULL);
         break;
     default:
         wiring_send(feed);
