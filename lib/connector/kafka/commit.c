@@ -114,8 +114,11 @@ static void take_result(lii_kafka *k, rd_kafka_event_t *event)
     int is_reported = 0;
 
     k->n_committing--;
-    if (!err)
+    k->commit_err = err;
+    if (!err) {
         k->unconfirmed_ms = 0;
+        lii_owed_clear(&k->commit_owed);
+    }
     for (int i = 0; list && i < list->cnt; i++) {
         const rd_kafka_topic_partition_t *one = &list->elems[i];
         lii_kafka_lane *lane = lii_kafka_lane_at(k, one->partition);

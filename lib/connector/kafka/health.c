@@ -1,11 +1,11 @@
 /* health.c - tells the mapping what is wrong with its consumer, in AWS's words (ESM-20, 148). An error of librdkafka comes first.
- * Without one, the mapping shows a concern: a rebalance that does not end, a partition that cannot be read, or an
- * on-failure topic that cannot be used. */
+ * Without one, the mapping shows a concern: a rebalance that does not end, a partition that cannot be read, commits
+ * that do not succeed, or an on-failure topic that cannot be used. */
 #include <stdio.h>
 
 #include "connector/kafka/kafka.h"
 
-enum { CONCERN_NONE, CONCERN_REBALANCE, CONCERN_PARTITION, CONCERN_DEAD_TOPIC };
+enum { CONCERN_NONE, CONCERN_REBALANCE, CONCERN_PARTITION, CONCERN_COMMIT, CONCERN_DEAD_TOPIC };
 
 /* librdkafka has no code of its own for a client certificate that the broker refuses. */
 #define CERTIFICATE_REFUSED RD_KAFKA_RESP_ERR__BEGIN
@@ -71,6 +71,12 @@ static void show_concern(const lii_kafka *k)
                  "PROBLEM: The partition %s has been unavailable for %d seconds (%s). Check its leader.",
                  unreadable->id, LII_OWED_LIMIT_S, rd_kafka_err2str(unreadable->lookup_err));
         k->host->state(k->host->host, LI_E_TIMEOUT, "a Kafka partition cannot be read", text);
+    } else if (k->concern == CONCERN_COMMIT) {
+        snprintf(
+            text, sizeof text,
+            "PROBLEM: No commit has succeeded for %d seconds (%s), so reading is paused. Check the group's coordinator.",
+            LII_OWED_LIMIT_S, k->commit_err ? rd_kafka_err2str(k->commit_err) : "no response");
+        k->host->state(k->host->host, LI_E_IO, "the Kafka offsets cannot be committed", text);
     } else if (k->concern == CONCERN_DEAD_TOPIC) {
         snprintf(
             text, sizeof text,
@@ -138,14 +144,26 @@ static int is_stuck(lii_kafka *k)
     return now_ms - k->unsettled_ms > lii_kafka_number(k->conf, "session.timeout.ms") + k->leave_ms;
 }
 
+/* No commit is sent during a join, which has its own time limit. */
+static void track_commits(lii_kafka *k)
+{
+    if (k->unconfirmed_ms != 0 && lii_kafka_has_uncommitted(k) && !lii_kafka_is_joining(k->consumer))
+        lii_owed_begin(&k->commit_owed);
+    else
+        lii_owed_clear(&k->commit_owed);
+}
+
 void lii_kafka_check_health(lii_kafka *k)
 {
     int32_t concern = CONCERN_NONE;
 
+    track_commits(k);
     if (is_stuck(k))
         concern = CONCERN_REBALANCE;
     else if (find_unreadable(k))
         concern = CONCERN_PARTITION;
+    else if (lii_owed_is_overdue(&k->commit_owed))
+        concern = CONCERN_COMMIT;
     else if (atomic_load(&k->dead_topic_err))
         concern = CONCERN_DEAD_TOPIC;
     if (concern == k->concern)

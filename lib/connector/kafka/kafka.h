@@ -215,7 +215,9 @@ typedef struct lii_kafka {
     uint64_t next_commit_ms; /* not before */
     int32_t is_asked;        /* the engine has been asked to look again then */
     int32_t n_committing;
-    uint64_t unconfirmed_ms; /* when the first commit since the last successful one was sent; 0: none was */
+    uint64_t unconfirmed_ms;        /* when the first commit since the last successful one was sent; 0: none was */
+    lii_owed commit_owed;           /* a successful commit, outside a rebalance */
+    rd_kafka_resp_err_t commit_err; /* of the last commit that has a result */
     int32_t is_troubled;
     /* the mapping shows an older failure, so the next one is reported even if it has the same code */
     int32_t is_result_stale;

@@ -95,6 +95,7 @@ int lii_kafka_lag_update(lii_kafka *k)
 {
     rd_kafka_topic_partition_list_t *ends;
     int is_disconnected = k->is_troubled == RD_KAFKA_RESP_ERR__TRANSPORT ||
+                          k->is_troubled == RD_KAFKA_RESP_ERR__TIMED_OUT ||
                           k->is_troubled == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN;
     int n_known = 0;
     uint64_t sum = 0;

@@ -121,8 +121,14 @@ START_TEST(test_a_partition_pauses_while_its_commits_keep_failing)
     WAIT_UNTIL(member_progress(&one).lag >= 50 || watch.n_handled > 1);
     poll(NULL, 0, 200);
     ck_assert_int_eq(watch.n_handled, 1);
+    pthread_mutex_lock(&one.mapping->turn_lock);
+    ((lii_kafka *)one.spec.source.self)->commit_owed.deadline_ns = 1; /* skips the wait */
+    pthread_mutex_unlock(&one.mapping->turn_lock);
+    WAIT_UNTIL(watch_has(watch.log, "No commit has succeeded"));
+    ck_assert_int_ne(li_engine_check_backends(one.engine, NULL), LI_OK);
     rd_kafka_mock_clear_request_errors(there.mock, API_OFFSET_COMMIT);
     WAIT_UNTIL(member_progress(&one).position == 51);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
 }
 END_TEST
 
@@ -177,6 +183,19 @@ START_TEST(test_an_authorization_error_clears_without_a_new_record)
     produce_many(there.producer, "orders", 0, 1, 1);
     WAIT_UNTIL(member_progress(&one).position == 2);
     ck_assert_int_eq(watch.n_handled, 2);
+}
+END_TEST
+
+START_TEST(test_a_request_timeout_clears_without_a_new_record)
+{
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    pthread_mutex_lock(&one.mapping->turn_lock);
+    lii_kafka_trouble(one.spec.source.self, RD_KAFKA_RESP_ERR__TIMED_OUT, "1 request(s) timed out");
+    pthread_mutex_unlock(&one.mapping->turn_lock);
+    WAIT_UNTIL(watch_has(watch.log, "1 request(s) timed out"));
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
 }
 END_TEST
 
@@ -248,6 +267,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_a_partition_without_a_leader_is_unhealthy_while_another_works);
     tcase_add_test(t, test_the_producer_of_dead_letters_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_an_authorization_error_clears_without_a_new_record);
+    tcase_add_test(t, test_a_request_timeout_clears_without_a_new_record);
     suite_add_tcase(s, t);
 #endif
     return s;
