@@ -16,6 +16,7 @@ enum {
     MONGO_CHANGES = 1000,
     MONGO_CONNECTIONS = 16,
     MONGO_BEGAN = 1767139200,
+    MONGO_TOKEN = 32,
     MONGO_QUERY = 2004,
     MONGO_MESSAGE = 2013
 };
@@ -27,6 +28,7 @@ typedef struct mongo {
     int n, first;                   /* those before first are forgotten, */
     int forgets;                    /* and so many more, one just before each stream is opened */
     int cursors[1000], n_cursors;   /* where each stands */
+    int lost_token; /* atomic: the change with this token was rolled back, so no stream resumes after it */
     int hides_log;
     int truncations; /* this many reads of the oplog fail, because its oldest entry is deleted meanwhile */
     /* atomic, as cuts and n_watched: a code of the server's: every stream gets it; 0: none; -136: 136 in the sense of
@@ -48,11 +50,17 @@ static void mongo_add(mongo *m, bson_t *change)
     pthread_mutex_unlock(&m->lock);
 }
 
+/* It begins with the cluster time, as MongoDB's does, and ends with its number. */
+static void mongo_token(char token[MONGO_TOKEN], int number)
+{
+    snprintf(token, MONGO_TOKEN, "82%08X00000001%08x", MONGO_BEGAN + number - 1, number);
+}
+
 static void mongo_insert(mongo *m, int id)
 {
-    char token[16];
+    char token[MONGO_TOKEN];
 
-    snprintf(token, sizeof token, "%08x", m->n + 1);
+    mongo_token(token, m->n + 1);
     mongo_add(m, BCON_NEW("_id", "{", "_data", BCON_UTF8(token), "}", "operationType", "insert", "clusterTime",
                           BCON_TIMESTAMP(MONGO_BEGAN + m->n, 1), "fullDocument", "{", "_id", BCON_INT32(id), "}", "ns",
                           "{", "db", "shop", "coll", "orders", "}", "documentKey", "{", "_id", BCON_INT32(id), "}"));
@@ -67,7 +75,7 @@ static int mongo_place(const mongo *m, const bson_t *options)
 
     if ((bson_iter_init_find(&at, options, "resumeAfter") || bson_iter_init_find(&at, options, "startAfter")) &&
         bson_iter_recurse(&at, &token) && bson_iter_find(&token, "_data"))
-        return (int)strtol(bson_iter_utf8(&token, NULL), NULL, 16);
+        return (int)strtol(bson_iter_utf8(&token, NULL) + 18, NULL, 16);
     if (!bson_iter_init_find(&at, options, "startAtOperationTime"))
         return m->n;
     bson_iter_timestamp(&at, &seconds, &increment);
@@ -86,7 +94,7 @@ static bson_t *mongo_error(int code)
 static bson_t *mongo_batch(mongo *m, int cursor, const char *name)
 {
     bson_t *answer = bson_new(), inner, list;
-    char index[16], token[16];
+    char index[16], token[MONGO_TOKEN];
     int i;
 
     bson_append_document_begin(answer, "cursor", -1, &inner);
@@ -99,7 +107,7 @@ static bson_t *mongo_batch(mongo *m, int cursor, const char *name)
         bson_append_document(&list, index, -1, m->changes[m->cursors[cursor]++]);
     }
     bson_append_array_end(&inner, &list);
-    snprintf(token, sizeof token, "%08x", m->cursors[cursor]);
+    mongo_token(token, m->cursors[cursor]);
     BCON_APPEND(&inner, "id", BCON_INT64(cursor + 1), "ns", "shop.orders", "postBatchResumeToken", "{", "_data",
                 BCON_UTF8(token), "}");
     bson_append_document_end(answer, &inner);
@@ -113,6 +121,7 @@ static bson_t *mongo_watch(mongo *m, const bson_t *command)
     const uint8_t *data;
     uint32_t len;
     bson_t stage;
+    int lost_token = __atomic_load_n(&m->lost_token, __ATOMIC_ACQUIRE);
     int refuse = __atomic_load_n(&m->refuse, __ATOMIC_ACQUIRE);
 
     ck_assert(bson_iter_init(&at, command) && bson_iter_find_descendant(&at, "pipeline.0.$changeStream", &options));
@@ -126,6 +135,9 @@ static bson_t *mongo_watch(mongo *m, const bson_t *command)
     m->cursors[m->n_cursors] = mongo_place(m, &stage);
     if (refuse || m->cursors[m->n_cursors] < m->first)
         return mongo_error(refuse ? refuse : 286);
+    if (lost_token && m->cursors[m->n_cursors] == lost_token && bson_has_field(&stage, "resumeAfter"))
+        return BCON_NEW("ok", BCON_DOUBLE(0), "errmsg", "cannot resume stream; the resume token was not found.", "code",
+                        BCON_INT32(280));
     ck_assert_int_lt(m->n_cursors, 999);
     return mongo_batch(m, m->n_cursors++, "firstBatch");
 }

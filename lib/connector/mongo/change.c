@@ -1,4 +1,5 @@
 /* change.c - changes as functions see them, and checkpoints in a stream (ESM-160, 162). */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/buf.h"
@@ -191,6 +192,12 @@ char *lii_mongo_checkpoint_at(const li_allocator *allocator, uint32_t seconds, u
                        increment);
 
     return lii_copy_text(allocator, text, (size_t)len);
+}
+
+/* A token is a KeyString in hexadecimal, in which 0x82 announces a timestamp. */
+int lii_mongo_checkpoint_time(const char *checkpoint, uint32_t *seconds, uint32_t *increment)
+{
+    return sscanf(checkpoint, "{%*[^:]:{\"_data\":\"82%8" SCNx32 "%8" SCNx32, seconds, increment) == 2;
 }
 
 /* Behind an event that ends the stream, as when its collection is dropped, a new one goes on by another option

@@ -104,6 +104,8 @@ lii_mongo_change *lii_mongo_change_new(const lii_mongo *source, const bson_t *ch
 lii_mongo_change *lii_mongo_checkpoint_new(const li_allocator *allocator, const char *checkpoint);
 char *lii_mongo_checkpoint_of(const li_allocator *allocator, const char *option, const bson_t *token);
 char *lii_mongo_checkpoint_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment);
+/* Reads the cluster time in a resume token of MongoDB. Returns 0 for any other checkpoint. */
+int lii_mongo_checkpoint_time(const char *checkpoint, uint32_t *seconds, uint32_t *increment);
 
 /* ---- ask.c: the first and the last moment of which a server knows changes. NULL: an error, or no memory */
 char *lii_mongo_begin(lii_mongo *source, bson_error_t *error);

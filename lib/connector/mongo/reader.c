@@ -241,7 +241,7 @@ typedef struct round {
     bson_error_t error;
     int is_failed;
     int is_caught_up;
-    char warning[400]; /* the first one of libmongoc */
+    char warning[400]; /* for the mapping's log */
 } round_of;
 
 static _Thread_local round_of *current_round;
@@ -352,6 +352,27 @@ static void look_for_horizon(lii_mongo *s, round_of *r)
     }
 }
 
+/* A server that was restored from a backup lacks the change of the checkpoint, but has those that came later. If it
+ * has lost these too, it refuses the new checkpoint as well. */
+static void resume_after_restore(lii_mongo *s, round_of *r)
+{
+    uint32_t seconds;
+    uint32_t increment;
+    char *checkpoint;
+
+    if (!r->is_failed || !is_lost(&r->error) || !strstr(r->error.message, "resume token was not found"))
+        return;
+    if (!lii_mongo_checkpoint_time(s->checkpoint, &seconds, &increment))
+        return;
+    checkpoint = lii_mongo_checkpoint_at(s->server->allocator, seconds, increment);
+    if (checkpoint) /* otherwise the next round tries again */
+        put_checkpoint(s, checkpoint);
+    r->is_failed = 0;
+    snprintf(
+        r->warning, sizeof r->warning,
+        "the server does not have the last change that was read, as after a restore; the stream continues at the time of that change");
+}
+
 /* ---- its turn */
 
 static void take_round_locked(lii_mongo *s, round_of *r)
@@ -455,6 +476,7 @@ static void read_locked(lii_mongo *s)
     } else {
         if (!r.is_failed)
             read_changes(s, most, &r);
+        resume_after_restore(s, &r);
         look_for_horizon(s, &r);
     }
     current_round = NULL;

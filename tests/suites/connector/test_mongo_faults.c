@@ -88,6 +88,23 @@ START_TEST(test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_di
 }
 END_TEST
 
+START_TEST(test_a_server_that_was_restored_from_a_backup_is_read_from_the_time_of_the_checkpoint)
+{
+    insert(0, 3);
+    ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
+    check_ids(0, 3);
+    go_on();
+    world_free(&w);
+    pthread_mutex_lock(&there.lock);
+    bson_destroy(there.changes[--there.n]);
+    pthread_mutex_unlock(&there.lock);
+    __atomic_store_n(&there.lost_token, 3, __ATOMIC_RELEASE);
+    insert(3, 6);
+    live(there.uri, NULL);
+    check_ids(0, 6);
+}
+END_TEST
+
 static void copy_settings(void *user, const char *data, size_t len)
 {
     snprintf(user, 2000, "%.*s", (int)len, data);
@@ -178,6 +195,7 @@ Suite *suite_mongo_faults(void)
     tcase_add_test(t, test_esm_163_error_136_is_retried_if_change_streams_are_not_enabled_yet);
     tcase_add_test(t, test_esm_41_esm_164_what_cannot_be_right_is_refused_at_once_and_no_password_is_told);
     tcase_add_test(t, test_a_server_that_breaks_every_connection_is_reported_as_not_responding);
+    tcase_add_test(t, test_a_server_that_was_restored_from_a_backup_is_read_from_the_time_of_the_checkpoint);
     suite_add_tcase(s, t);
     return s;
 }
