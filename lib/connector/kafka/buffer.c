@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "connector/kafka/kafka.h"
 
+enum { TAKEN_MOST = 100000 };
 enum { BRISK_MS = 500, PATIENCE_MS = 2000, PATIENCE_EACH_MS = 200, PATIENCE_MOST_MS = 30000 };
 
 static size_t size_of(const lii_kafka_record *r)
@@ -117,18 +118,20 @@ static void report_deleted(const lii_kafka *k, const lii_kafka_lane *lane, int64
                          (long long)lane->expected, (long long)start - 1);
 }
 
-/* The records that are still held are from the old log, so their offsets must not be committed. */
+/* The held records from this offset on are of the old log, so their offsets must not be committed. */
 static void start_over(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
 {
     lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0,
                      "the offset has gone back from %lld to %lld, because the topic was recreated or truncated",
                      (long long)lane->expected, (long long)offset);
     for (lii_kafka_record *r = lane->first; r; r = r->next) {
+        if (r->resume_at < offset)
+            continue;
         r->resume_at = offset;
         r->is_stale = 1;
     }
     lii_kafka_progress_cover(k, lane, NULL);
-    lane->finished = offset;
+    lane->finished = lane->first ? lane->first->resume_at : offset;
     lane->committed = -1;
 }
 
@@ -246,6 +249,7 @@ void lii_kafka_buffer_fill(lii_kafka *k, const lii_kafka_lane *fetching)
     lii_kafka_buffer *b = &k->buffer;
     uint64_t now_ms = lii_kafka_real_ms();
     int has_news = 0;
+    int n_taken = 0;
 
     if (b->bytes == 0)
         b->brisk_until_ms = now_ms + BRISK_MS;
@@ -259,6 +263,10 @@ void lii_kafka_buffer_fill(lii_kafka *k, const lii_kafka_lane *fetching)
             has_news = 1;
         rd_kafka_message_destroy(b->head);
         b->head = NULL;
+        if (++n_taken == TAKEN_MOST) { /* skipped records fill no lane, so nothing else would end the turn */
+            k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
+            break;
+        }
     }
     if (b->moved >= b->queue_size / 2)
         wake_fetchers(k);

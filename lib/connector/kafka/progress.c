@@ -46,14 +46,16 @@ int lii_kafka_progress_is_unstored(const lii_kafka *k, const lii_kafka_lane *lan
 {
     const lii_kafka_progress *p = &lane->progress;
 
-    return sends_metadata(k) && (p->n_stored < p->n_changes || p->is_open != is_open(k, lane));
+    if (!sends_metadata(k))
+        return p->is_open; /* a plain commit must replace the last text */
+    return p->n_stored < p->n_changes || p->is_open != is_open(k, lane);
 }
 
 int lii_kafka_progress_is_awaited(const lii_kafka *k, const lii_kafka_lane *lane)
 {
     const lii_kafka_progress *p = &lane->progress;
 
-    return p->n_stored < p->n_awaited && lane->first && !p->inherited && sends_metadata(k);
+    return p->n_stored < p->n_awaited && lane->finished >= 0 && !p->inherited && sends_metadata(k);
 }
 
 static lii_gap gap_of_record(lii_kafka_record *r, int counts_mark)
@@ -72,13 +74,16 @@ static lii_gap gap_of_record(lii_kafka_record *r, int counts_mark)
 /* Returns the last record that the metadata covers. */
 static const lii_kafka_record *add_gaps(lii_metadata *m, const lii_kafka_lane *lane)
 {
+    const lii_kafka_record *added = NULL;
+
     for (lii_kafka_record *r = lane->first; r; r = r->next) {
         if (r->is_stale)
             continue;
         if (r->offset > lane->progress.newest->offset)
             break;
         if (!lii_metadata_add(m, gap_of_record(r, m->is_open)))
-            return r->previous;
+            return added;
+        added = r;
     }
     return lane->progress.newest;
 }
@@ -92,9 +97,9 @@ void lii_kafka_progress_write(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_topic
 
     if (p->newest && p->newest->offset < lane->finished)
         lii_kafka_progress_cover(k, lane, NULL);
+    p->is_open = sends_metadata(k) && is_open(k, lane);
     if (!sends_metadata(k))
         return;
-    p->is_open = is_open(k, lane);
     p->n_changes++; /* so that a change of is_open is repeated until it is stored */
     lii_metadata_begin(m, lii_kafka_place(k, lane), lane->finished);
     m->is_open = p->is_open;
@@ -250,10 +255,13 @@ static int was_interrupted(void *self, const li_source_lane *like)
     return lane && lane->progress.was_interrupted;
 }
 
+/* After a pause, is_open must be stored again before a record can crash the process. */
 static void hold_consumer(void *self, int is_held)
 {
     lii_kafka *k = self;
 
+    for (lii_kafka_lane *lane = k->lanes; lane && !is_held; lane = lane->next)
+        lane->progress.n_awaited = ++lane->progress.n_changes;
     k->is_held = is_held;
     k->has_changes = 1;
 }

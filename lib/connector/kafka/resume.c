@@ -5,7 +5,8 @@
  * last record of the metadata has arrived with the same fingerprint. After any doubt, the partition is read again in full. */
 #include "connector/kafka/kafka.h"
 
-enum { SEEKS_MOST = 3, WAITING_MOST = 256 << 20 }; /* the second is in bytes, beyond the buffer's budget */
+enum { LONG_RANGE = 1000000 };
+enum { SEEKS_MOST = 10, WAITING_MOST = 256 << 20 }; /* the second is in bytes, beyond the buffer's budget */
 
 void lii_kafka_resume_begin(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *committed)
 {
@@ -28,6 +29,11 @@ void lii_kafka_resume_begin(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_t
     }
     atomic_compare_exchange_strong(&k->consumer->metadata, &untried, LII_METADATA_WORKS);
     p->was_interrupted = k->metadata->is_open;
+    if (k->metadata->last - k->metadata->offset > LONG_RANGE)
+        lii_kafka_report(
+            k->host, LI_SOURCE_WARNING, lane, 0,
+            "nothing runs until the offsets %lld to %lld have been read again, because the first is unfinished; dead_letters would let the offset move on",
+            (long long)k->metadata->offset, (long long)k->metadata->last);
     if (k->metadata->last >= k->metadata->offset)
         p->inherited = lii_alloc(&k->allocator, sizeof *p->inherited);
     if (p->inherited)
@@ -78,6 +84,9 @@ static lii_resume_fate check_seek(lii_kafka *k, lii_kafka_lane *lane, const rd_k
         seek_back(k, lane, m);
         return LII_RESUME_IGNORE;
     }
+    if (!is_back)
+        lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0, "the broker no longer returns the offsets %lld to %lld",
+                         (long long)lane->expected, (long long)m->offset - 1);
     lane->progress.n_seeks = 0;
     return LII_RESUME_TAKE;
 }
