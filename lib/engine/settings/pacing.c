@@ -54,10 +54,13 @@ li_status lii_pacer_attach(li_engine *engine, const char *name, lii_pacer *pacer
     return status;
 }
 
+/* A new consumer may have the function already. */
 void lii_pacer_detach(lii_pacer *pacer)
 {
+    lii_pacer *own = pacer;
+
     if (pacer->function)
-        atomic_store(&pacer->function->pacer, NULL);
+        atomic_compare_exchange_strong(&pacer->function->pacer, &own, NULL);
     pacer->function = NULL;
     atomic_store(&pacer->is_paused, 0);
 }

@@ -11,6 +11,21 @@ static int has_breaker(const lii_consumer *c)
     return (c->settings->options.flags & LI_CONSUME_CIRCUIT_BREAKER) != 0;
 }
 
+/* Each restart during an outage would otherwise cost the same records one of their stored attempts. */
+static void refund_attempts(const lii_consumer *c)
+{
+    for (const lii_plan_partition *each = c->poller->plan.first; each; each = each->next) {
+        for (lii_plan_task *t = each->tasks.failing; t; t = t->later) {
+            lii_task *task = lii_task_of(t);
+
+            if (task->streak != c->breaker.streak)
+                continue;
+            task->past.attempts = 0;
+            lii_task_remember(c, task, task->mark);
+        }
+    }
+}
+
 static void trip(lii_consumer *c, const char *error)
 {
     const char *what =
@@ -24,6 +39,8 @@ static void trip(lii_consumer *c, const char *error)
         c->breaker.n_trials = 0;
         lii_consumer_withdraw(c);
     }
+    if (has_breaker(c) && c->n_samples == 0) /* no record has succeeded in this process */
+        refund_attempts(c);
     lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1,
                         ": %d records have failed in a row%s. The last error: %s", FAILED_MOST, what, error);
 }

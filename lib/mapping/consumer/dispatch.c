@@ -73,7 +73,7 @@ static uint64_t next_call_ms(const lii_consumer *c, uint64_t now_ms)
 
     if (c->suspects.alone || lii_suspects_count(&c->suspects) > 0)
         return now_ms + LOOK_MS;
-    if (p->plan.n_calls > 0 || p->plan.bytes == 0 || p->plan.is_held)
+    if (p->plan.n_calls > 0 || p->plan.bytes == 0 || p->plan.is_paused || p->is_stopping)
         return UINT64_MAX;
     if (p->limited_ms > now_ms)
         return p->limited_ms;

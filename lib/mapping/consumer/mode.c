@@ -105,6 +105,8 @@ static void follow_pause(lii_consumer *c, uint64_t now_ms)
         p->paused_ms = now_ms;
     if (c->is_held != p->plan.is_held && c->settings->ops.set_held)
         c->settings->ops.set_held(lii_consumer_source(c), p->plan.is_held);
+    if (c->is_held && !p->plan.is_held && c->settings->ops.remember)
+        c->suspects.awaits_marks = 1;
     c->is_held = p->plan.is_held;
 }
 

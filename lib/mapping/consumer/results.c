@@ -2,6 +2,7 @@
  * counters and the figures about them. The mapping's turn calls it. */
 #include <stdio.h>
 
+#include "base/log.h"
 #include "base/utf8.h"
 #include "mapping/consumer/consumer.h"
 
@@ -83,10 +84,10 @@ static lii_plan_failure failure_of(const lii_consumer *c, uint64_t retry_after_m
 /* The error is not stored, so the next owner repeats a last attempt. Without a destination, it begins again. */
 static void remember_attempts(const lii_consumer *c, lii_task *task)
 {
-    if (!task->plan.is_spent)
-        task->past.attempts = task->plan.attempts;
-    else if (!c->poller->options.has_dead_letters)
+    if (task->plan.is_spent && !c->poller->options.has_dead_letters)
         task->past.attempts = 0;
+    else if (!task->plan.is_spent && !c->breaker.is_open)
+        task->past.attempts = task->plan.attempts;
     lii_task_remember(c, task, LII_MARK_NONE);
 }
 
@@ -119,13 +120,16 @@ void lii_task_condemn(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
     static const char error[] = "the process has died twice while this record ran alone";
     lii_poller *p = c->poller;
-    const char *what =
-        "will not run again, and waits until the consumer has dead_letters, or the group's offset is reset";
+    li_slice name = lii_task_name(task);
+    const char *advice = ", and waits until the consumer has dead_letters, or the group's offset is reset";
 
     task->error = lii_copy_text(p->allocator, error, sizeof error - 1);
     task->failed_ms = now_ms;
     lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_FINAL, UINT64_MAX, now_ms);
-    report(c, LII_INCIDENT_WARNING, task, p->options.has_dead_letters ? "will not run again" : what, error);
+    lii_incident_count(p->mapping, LII_INCIDENT_WARNING, 1);
+    lii_log(lii_mapping_logger(p->mapping), LI_LOG_WARN, "%s: mapping %s: record %.*s of %s will not run again%s: %s",
+            p->mapping->name, p->mapping->info.uuid, LII_TEXT(name), lii_partition_of(task->plan.partition)->id,
+            p->options.has_dead_letters ? "" : advice, error);
 }
 
 static void take_snooze(lii_consumer *c, lii_task *task, tally *t)

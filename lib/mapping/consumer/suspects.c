@@ -83,7 +83,7 @@ static void resume_others(lii_consumer *c)
 void lii_suspects_end_turn(lii_consumer *c)
 {
     set_counted(c, count_started(c) > 0);
-    if (!c->suspects.alone && c->suspects.gathered.n == 0)
+    if (!c->suspects.alone && c->suspects.gathered.n == 0 && !c->suspects.awaits_marks)
         resume_others(c);
 }
 
@@ -240,13 +240,23 @@ static uint32_t choose_suspect(const lii_consumer *c)
     return chosen;
 }
 
+/* In poll mode, a task starts only in the turn of a caller. This asks for one. */
+static int lacks_caller(lii_poller *p)
+{
+    if (!p->pulled || lii_poll_has_caller(p->pulled))
+        return 0;
+    p->plan.wants_caller = 1;
+    return 1;
+}
+
 static void clear_suspect(lii_consumer *c, uint64_t now_ms)
 {
     lii_suspects *s = &c->suspects;
+    int runs_callback = c->n_letters > 0 && c->settings->options.on_dead_letter;
 
     if (stores_marks(c) && !stop_others(c))
         return;
-    if (now_ms < s->since_ms + GATHER_MS || count_started(c) > 0)
+    if (now_ms < s->since_ms + GATHER_MS || count_started(c) > 0 || runs_callback || lacks_caller(c->poller))
         return;
     for (uint32_t n = choose_suspect(c); n > 0; n--)
         lii_task_list_add(&s->gathered, list_take(&s->gathered));
@@ -284,7 +294,6 @@ static void announce(const lii_consumer *c, const lii_task *task)
                             LII_TEXT(name), partition);
 }
 
-/* In poll mode, each task needs the caller of a turn. */
 static void start_cleared(lii_consumer *c, lii_task_list *started)
 {
     lii_suspects *s = &c->suspects;
@@ -294,10 +303,8 @@ static void start_cleared(lii_consumer *c, lii_task_list *started)
         return;
     s->awaits_marks = 0;
     while (s->cleared.first) {
-        if (p->pulled && (started->n > 0 || !lii_poll_has_caller(p->pulled))) {
-            p->plan.wants_caller = 1;
+        if ((p->pulled && started->n > 0) || lacks_caller(p))
             return;
-        }
         announce(c, lii_task_of(s->cleared.first));
         lii_task_list_add(started, list_take(&s->cleared));
     }

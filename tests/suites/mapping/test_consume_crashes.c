@@ -199,6 +199,7 @@ static void start_process(li_record_handler handler, li_dead_letter_handler on_d
     is_dead = n_fetched = is_changed = 0;
     begin(TOPIC);
     n_records = N;
+    options.flags = LI_CONSUME_CIRCUIT_BREAKER;
     options.on_dead_letter = on_dead_letter;
     MUST(li_consume(w.engine, &part, NULL, "model", handler, &options, NULL, &why));
 }
@@ -295,7 +296,7 @@ static int32_t handle_other(li_invocation *invocation, const li_batch_record *re
 {
     (void)record, (void)user;
     for (int i = 0; i < N; i++)
-        if (stored[i].mark == LII_MARK_ALONE && !unstored[i].is_finished)
+        if (stored[i].mark == LII_MARK_ALONE)
             ck_abort_msg("another consumer runs beside the suspect %d", i);
     n_other_runs++;
     li_invocation_simulate(invocation, 100 * LI_MS_NS);
@@ -361,6 +362,19 @@ START_TEST(test_a_queue_names_the_culprit_and_saves_its_neighbors)
 }
 END_TEST
 
+START_TEST(test_restarts_during_an_outage_use_up_no_attempts)
+{
+    for (int i = 0; i < N; i++)
+        records[i] = (sent){ .key = NO_KEY, .n_failures = ALWAYS };
+    for (int i = 0; i < 12; i++) {
+        start_process(handle, take_dead_letter);
+        run_for(500);
+        end();
+    }
+    ck_assert_int_eq(count_left(), N);
+}
+END_TEST
+
 static void forget_all(void)
 {
     memset(stored, 0, sizeof stored);
@@ -382,6 +396,7 @@ Suite *suite_consume_crashes(void)
     tcase_add_test(tcase, test_other_consumers_wait_for_a_suspect);
     tcase_add_test(tcase, test_suspects_run_in_poll_mode);
     tcase_add_test(tcase, test_a_queue_names_the_culprit_and_saves_its_neighbors);
+    tcase_add_test(tcase, test_restarts_during_an_outage_use_up_no_attempts);
     suite_add_tcase(suite, tcase);
     return suite;
 }
