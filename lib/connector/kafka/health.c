@@ -97,6 +97,20 @@ static const char *hint_for(const char *text)
     return "";
 }
 
+/* librdkafka keeps trying to connect to a lost broker whose partitions have moved. That holds up nothing while all of
+ * our leaders respond. */
+static int is_about_unused_broker(const lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
+{
+    int is_attempt = text && (strstr(text, "in state CONNECT") || strstr(text, "in state APIVERSION_QUERY"));
+
+    if (err != RD_KAFKA_RESP_ERR__TRANSPORT || !is_attempt || strstr(text, "GroupCoordinator"))
+        return 0;
+    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        if (!lane->until_ms && lane->end < 0)
+            return 0;
+    return k->n_owned > 0 && !k->is_troubled;
+}
+
 /* A failed login also brings all brokers down, which must not hide the cause. In TLS 1.3, a broker refuses a client
  * certificate only after the handshake, with an alert. */
 void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
@@ -108,6 +122,10 @@ void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
 
     if (is_alert)
         err = CERTIFICATE_REFUSED;
+    if (is_about_unused_broker(k, err, text)) {
+        lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0, "cannot connect to a broker: %s", text);
+        return;
+    }
     if ((k->is_troubled == (int32_t)err && !k->is_result_stale) ||
         (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_login_failure(k->is_troubled)))
         return;

@@ -199,6 +199,27 @@ START_TEST(test_a_request_timeout_clears_without_a_new_record)
 }
 END_TEST
 
+START_TEST(test_a_lost_broker_is_only_logged_while_all_leaders_respond)
+{
+    lii_kafka *source;
+    int are_ends_known = 0;
+
+    member_join(&one);
+    source = one.spec.source.self;
+    WAIT_WHILE(!are_ends_known) {
+        poll(NULL, 0, 10);
+        pthread_mutex_lock(&one.mapping->turn_lock);
+        are_ends_known = source->n_owned == 2 && source->lanes->end >= 0 && source->lanes->next->end >= 0;
+        if (are_ends_known) {
+            lii_kafka_trouble(source, RD_KAFKA_RESP_ERR__TRANSPORT, "Connection refused (after 0ms in state CONNECT)");
+            ck_assert_int_eq(source->is_troubled, 0);
+        }
+        pthread_mutex_unlock(&one.mapping->turn_lock);
+    }
+    WAIT_UNTIL(watch_has(watch.log, "cannot connect to a broker: Connection refused"));
+}
+END_TEST
+
 /* Skips the wait. Returns 0 if the partition owes nothing. */
 static int make_overdue(int32_t partition)
 {
@@ -268,6 +289,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_the_producer_of_dead_letters_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_an_authorization_error_clears_without_a_new_record);
     tcase_add_test(t, test_a_request_timeout_clears_without_a_new_record);
+    tcase_add_test(t, test_a_lost_broker_is_only_logged_while_all_leaders_respond);
     suite_add_tcase(s, t);
 #endif
     return s;
