@@ -165,6 +165,12 @@ LII_COLD void lii_outage_fail(lii_outage *o, lii_method method, li_status status
     lii_outage_report(o, method, &failure);
 }
 
+/* A source's recovery has the level of its failure, as in mapping/host.c, so that the log shows how long it lasted. */
+static int32_t recovery_level(const lii_outage *o)
+{
+    return strcmp(o->kind, "source") == 0 ? LI_LOG_WARN : LI_LOG_INFO;
+}
+
 LII_COLD void lii_outage_recover(lii_outage *o, lii_method method)
 {
     li_engine *engine = o->engine;
@@ -182,7 +188,7 @@ LII_COLD void lii_outage_recover(lii_outage *o, lii_method method)
     }
     pthread_mutex_unlock(&engine->outages.lock);
     if (must_log)
-        lii_log(engine->logger, LI_LOG_INFO, "%s%s%s: recovered", o->kind, o->name[0] ? " " : "", o->name);
+        lii_log(engine->logger, recovery_level(o), "%s%s%s: recovered", o->kind, o->name[0] ? " " : "", o->name);
 }
 
 void lii_outage_clear(lii_outage *o)

@@ -17,7 +17,8 @@ static li_id job;
 static atomic_int n_runs;
 static int n_failing_runs; /* so many runs fail first */
 static atomic_int n_warnings;
-static char warning[1024]; /* the last one */
+static atomic_int n_recoveries; /* that were logged as warnings; n_warnings leaves them out */
+static char warning[1024];      /* the last one */
 
 /* These are logged whether or not a backend fails. */
 static int is_about_handler(const char *line)
@@ -40,6 +41,10 @@ static void log_line(void *self, int32_t level, const char *text, size_t len)
     snprintf(line, sizeof line, "%.*s", (int)len, text);
     if (level > LI_LOG_WARN || is_about_handler(line))
         return;
+    if (strstr(line, ": recovered")) {
+        n_recoveries++;
+        return;
+    }
     pthread_mutex_lock(&lock);
     memcpy(warning, line, sizeof line);
     pthread_mutex_unlock(&lock);
@@ -85,6 +90,7 @@ static void reset(void)
     n_runs = 0;
     n_failing_runs = 0;
     n_warnings = 0;
+    n_recoveries = 0;
     n_records = 0;
     memset(&hang, 0, sizeof hang);
     memset(&source, 0, sizeof source);
@@ -769,6 +775,16 @@ START_TEST(test_rel_110_a_source_reports_its_own_outage)
 }
 END_TEST
 
+START_TEST(test_a_source_logs_its_recovery_from_failed_calls)
+{
+    fail_calls("source.fetch", 3, LI_E_IO);
+    OK(map_queue());
+    advance_s(&w, 600);
+    ck_assert_int_eq(n_warnings, 1);
+    ck_assert_int_eq(n_recoveries, 1);
+}
+END_TEST
+
 START_TEST(test_the_check_names_a_source_s_cause_but_not_its_host)
 {
     li_error err = LI_ERROR_INIT;
@@ -1089,6 +1105,7 @@ Suite *suite_outages(void)
     tcase_add_test(t, test_rel_110_each_outage_is_logged_but_a_flapping_backend_only_now_and_then);
     tcase_add_test(t, test_rel_110_a_failure_that_nobody_repeats_expires);
     tcase_add_loop_test(t, test_rel_110_a_source_reports_its_own_outage, 0, 3);
+    tcase_add_test(t, test_a_source_logs_its_recovery_from_failed_calls);
     tcase_add_loop_test(t, test_rel_110_an_engine_is_freed_during_any_outage, 0, N_ROWS);
     tcase_add_loop_test(t, test_rel_110_a_shutdown_tries_once_more, 0, 2);
     tcase_add_loop_test(t, test_the_check_names_a_source_s_cause_but_not_its_host, 0, 2);
