@@ -6,7 +6,7 @@
 #include "base/invariant.h"
 #include "engine/base/timers.h"
 
-enum { WAIT_MAX_MS = 8000 };
+enum { WAIT_MAX_MS = 8000, FULL_GAP_MS = 2 * LII_OUTAGE_MS };
 
 #define SILENCE_FORMAT "%s has had no response for more than %d seconds"
 
@@ -224,16 +224,18 @@ LII_COLD uint64_t lii_outage_wait_ms(lii_outage *o, uint64_t least_ms)
     return wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS;
 }
 
+/* Refusals that are far apart do not show that the queue was full in between, so the time starts again. The gap is
+ * longer than LII_OUTAGE_MS, because a server gets no puts while it is out of its load balancer. */
 LII_COLD void lii_outages_note_full(li_engine *engine)
 {
     static const lii_failure full = { .status = LI_E_FULL,
                                       .cause = "the queue is full (limits.queued_events or limits.queued_bytes)" };
     uint64_t now_ms = lii_engine_steady_ms(engine);
-    uint64_t full_ms = atomic_load(&engine->outages.full_ms);
+    unsigned long long full_ms = atomic_load(&engine->outages.full_ms);
 
-    if (full_ms == 0)
+    if (full_ms == 0 || now_ms > full_ms + FULL_GAP_MS)
         atomic_store(&engine->outages.full_ms, now_ms + LII_OWED_LIMIT_S * UINT64_C(1000));
-    else if (now_ms >= full_ms)
+    else if (now_ms >= full_ms && atomic_compare_exchange_strong(&engine->outages.full_ms, &full_ms, now_ms))
         lii_outage_report(&engine->outages.queue, LII_METHOD_PUT, &full);
 }
 

@@ -823,6 +823,23 @@ START_TEST(test_a_full_queue_is_unhealthy_only_if_it_accepts_nothing)
 }
 END_TEST
 
+/* Other servers may have filled a shared queue for a moment each time. */
+START_TEST(test_refusals_that_are_far_apart_are_no_outage)
+{
+    fail_calls("queue.put", ALWAYS, LI_E_FULL);
+    for (int hour = 0; hour < 3; hour++) {
+        ck_assert_int_eq(send_job(), LI_E_FULL);
+        OK(li_engine_check(w.engine, NULL));
+        advance_s(&w, HOUR_S);
+    }
+    for (int i = 0; i < 10; i++) { /* a load balancer sends a request soon after each return of the server */
+        ck_assert_int_eq(send_job(), LI_E_FULL);
+        ck_assert_int_eq(li_engine_check(w.engine, NULL), i == 0 ? LI_OK : LI_E_IO);
+        advance_s(&w, 50);
+    }
+}
+END_TEST
+
 /* ---- silence */
 
 /* Silence is measured on the real clock, so this ends the time of each call that the engine has seen in flight. */
@@ -1109,6 +1126,7 @@ Suite *suite_outages(void)
     tcase_add_loop_test(t, test_rel_110_an_engine_is_freed_during_any_outage, 0, N_ROWS);
     tcase_add_loop_test(t, test_rel_110_a_shutdown_tries_once_more, 0, 2);
     tcase_add_loop_test(t, test_the_check_names_a_source_s_cause_but_not_its_host, 0, 2);
+    tcase_add_test(t, test_refusals_that_are_far_apart_are_no_outage);
     tcase_add_test(t, test_a_full_queue_is_unhealthy_only_if_it_accepts_nothing);
     tcase_add_loop_test(t, test_rel_110_a_call_without_a_response_is_an_outage, 0,
                         sizeof silences / sizeof silences[0]);
