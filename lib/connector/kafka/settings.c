@@ -44,13 +44,16 @@ static const char *given(const li_kafka_options *o, const char *name)
     return value;
 }
 
-/* Base64 makes a dead letter a third larger than its record, and gzip undoes that. A broker checks the compressed size. */
+/* Base64 makes a dead letter a third larger than its record, and gzip undoes that. A broker checks the compressed size.
+ * It accepts or refuses a batch as a whole, so each letter has its own. Their requests do not wait for each other. */
 rd_kafka_conf_t *lii_kafka_producer_conf_new(void)
 {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
 
     lii_kafka_set(conf, "message.max.bytes", "1000000000", NULL);
     lii_kafka_set(conf, "compression.codec", "gzip", NULL);
+    lii_kafka_set(conf, "batch.num.messages", "1", NULL);
+    lii_kafka_set(conf, "socket.nagle.disable", "true", NULL);
     return conf;
 }
 
