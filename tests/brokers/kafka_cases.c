@@ -471,7 +471,7 @@ static int32_t add_hash(li_invocation *invocation, const li_batch_record *record
     same_records_hash(&hash, error ? error->value : (li_slice){ "bad", 3 });
     same_records_hash(&hash, record->key);
     same_records_hash(&hash, record->value);
-    for (size_t i = 0; i < record->n_headers - (error ? 2 : 0); i++) {
+    for (size_t i = 0; i < record->n_headers - (error ? 4 : 0); i++) {
         same_records_hash(&hash, record->headers[i].name);
         same_records_hash(&hash, record->headers[i].value);
     }

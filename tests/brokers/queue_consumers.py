@@ -146,6 +146,7 @@ def a_dead_letter_waits_for_its_queue_and_is_unchanged(rabbit):
     assert letter == body and properties.delivery_mode == 2 and properties.expiration is None
     assert {name: getattr(properties, name) for name in kept} == kept
     assert "as told" in properties.headers.pop("lambdainvoke-error") and "typed" in properties.headers.pop("lambdainvoke-origin")
+    assert properties.headers.pop("lambdainvoke-time") == str(properties.timestamp * 1000)
     moved = {"lambdainvoke-cc": ["typed"], "lambdainvoke-expiration": "900000", "lambdainvoke-user-id": "test"}
     assert properties.headers == {**headers, **moved}, properties.headers
     assert len(consumer.runs()) == 2 and rabbit.depth("typed") == 0
@@ -277,7 +278,7 @@ def a_dead_letter_keeps_its_attributes(sqs, n):
         letter = sqs.take(dead)
     attributes = letter["MessageAttributes"]
     assert letter["Body"] == body and {name: attributes.pop(name) for name in own} == own
-    assert list(attributes) == ["lambdainvoke-origin", "lambdainvoke-error"][:10 - n]
+    assert list(attributes) == ["lambdainvoke-origin", "lambdainvoke-error", "lambdainvoke-time"][:10 - n]
 
 
 def sqs_consumers(env):

@@ -2,11 +2,12 @@
  * the source with another name. */
 #include <stdio.h>
 
+#include "base/letter.h"
 #include "connector/access/incident.h"
 #include "connector/aws/sqs.h"
 #include "json/write.h"
 
-enum { MAX_ATTRIBUTES = 10, N_OUR_ATTRIBUTES = 2, TIMEOUT_MS = 15000 };
+enum { MAX_ATTRIBUTES = 10, TIMEOUT_MS = 15000 };
 
 typedef struct letter {
     lii_aws_request request;
@@ -98,7 +99,7 @@ static li_status put_letter(void *self, const li_record *record, li_destination_
     l->request.done = letter_sent;
     l->request.user = l;
     l->message = message_of(record, lii_sqs_is_fifo(lii_slice(consumer->dead_letters, LI_Z)));
-    l->n_own = record->n_attributes - N_OUR_ATTRIBUTES;
+    l->n_own = lii_letter_count_own(record);
     l->done = done;
     l->user = user;
     write_url(consumer, l->url);

@@ -3,9 +3,10 @@
  *   expiration     would delete the dead letter
  *   user_id        is refused unless it names the publisher
  *   the header CC  would route copies to other queues, perhaps to the source */
+#include "base/letter.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { N_OUR_ATTRIBUTES = 2, MAX_ADDED = N_OUR_ATTRIBUTES + 2 };
+enum { MAX_ADDED = LII_LETTER_ADDED_MOST + 2 };
 
 static amqp_bytes_t bytes_of(li_slice text)
 {
@@ -69,7 +70,7 @@ amqp_basic_properties_t *lii_rabbit_letter_properties(const li_record *record, c
     if (!enlarge_headers(p, pool))
         return NULL;
     move_to_headers(p, user);
-    for (size_t i = record->n_attributes - N_OUR_ATTRIBUTES; i < record->n_attributes; i++)
+    for (size_t i = lii_letter_count_own(record); i < record->n_attributes; i++)
         set_header(&p->headers, lii_measured(record->attributes[i].name), bytes_of(record->attributes[i].value));
     p->_flags |= AMQP_BASIC_DELIVERY_MODE_FLAG;
     p->delivery_mode = AMQP_DELIVERY_PERSISTENT;

@@ -45,6 +45,7 @@ static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler 
     atomic_init(&s->refs, 1);
     s->allocator = lii_engine_allocator(engine);
     s->handler = handler;
+    snprintf(s->group, sizeof s->group, "%s", o->group ? o->group : "");
     s->options.on_dead_letter = o->on_dead_letter;
     s->options.user = o->user;
     s->options.release = o->release;

@@ -10,7 +10,7 @@
 #include "base/list.h"
 #include "mapping/poller.h"
 
-enum { LII_PARALLEL_MOST = 1024, LII_TASK_ERROR_MOST = 1000 };
+enum { LII_PARALLEL_MOST = 1024, LII_TASK_ERROR_MOST = 1000, LII_GROUP_SIZE = 256 };
 
 /* The arguments of li_consume. Its function and its mapping each have a reference. */
 struct lii_consumer_settings {
@@ -22,6 +22,7 @@ struct lii_consumer_settings {
     li_id id;                   /* of the mapping; the same in each run */
     int has_part;               /* which has opened its source */
     int has_destination;        /* of its own, which ends with it */
+    char group[LII_GROUP_SIZE]; /* for its dead letters; may be empty */
 };
 
 typedef enum lii_task_outcome {

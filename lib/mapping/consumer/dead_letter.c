@@ -2,10 +2,8 @@
  * for each attempt. A destination may respond while the engine is being freed, so a letter owns all that it points to. */
 #include <stdio.h>
 
+#include "base/letter.h"
 #include "mapping/consumer/consumer.h"
-
-static const char origin_name[] = "lambdainvoke-origin";
-static const char error_name[] = "lambdainvoke-error";
 
 typedef struct dead_letter {
     lii_sending sending; /* first, so that its callback can find the rest */
@@ -18,6 +16,8 @@ typedef struct dead_letter {
     char uuid[LI_ID_TEXT_SIZE];
     char origin[LII_PLACE_SIZE];
     char error[LII_TASK_ERROR_MOST + 1];
+    char time[24];
+    char group[LII_GROUP_SIZE];
     li_record_attribute headers[];
 } dead_letter;
 
@@ -58,7 +58,13 @@ static li_record_attribute text_header(const char *name, char *text)
     return (li_record_attribute){ lii_slice(name, LI_Z), LII_S("String"), lii_slice(text, LI_Z) };
 }
 
-/* A record that was a dead letter before loses its old origin and error. */
+static int is_added(li_slice name)
+{
+    return lii_slice_is(name, LII_LETTER_ORIGIN) || lii_slice_is(name, LII_LETTER_ERROR) ||
+           lii_letter_is_optional(name);
+}
+
+/* A record that was a dead letter before loses the headers that it got then. */
 static size_t write_headers(dead_letter *letter)
 {
     const li_batch_record *from = &letter->copy->record;
@@ -66,13 +72,19 @@ static size_t write_headers(dead_letter *letter)
     size_t n = 0;
 
     for (size_t i = 0; i < from->n_headers; i++)
-        if (!lii_slice_is(from->headers[i].name, origin_name) && !lii_slice_is(from->headers[i].name, error_name))
+        if (!is_added(from->headers[i].name))
             letter->headers[n++] = from->headers[i];
     snprintf(letter->origin, sizeof letter->origin, "%s%s%.*s", lii_partition_of(letter->task->plan.partition)->id,
              place.len > 0 ? "@" : "", LII_TEXT(place));
     snprintf(letter->error, sizeof letter->error, "%s", error_of(letter->task));
-    letter->headers[n++] = text_header(origin_name, letter->origin);
-    letter->headers[n++] = text_header(error_name, letter->error);
+    snprintf(letter->time, sizeof letter->time, "%llu", (unsigned long long)from->time_ms);
+    memcpy(letter->group, letter->consumer->settings->group, sizeof letter->group);
+    letter->headers[n++] = text_header(LII_LETTER_ORIGIN, letter->origin);
+    letter->headers[n++] = text_header(LII_LETTER_ERROR, letter->error);
+    if (from->time_ms > 0)
+        letter->headers[n++] = text_header(LII_LETTER_TIME, letter->time);
+    if (letter->group[0])
+        letter->headers[n++] = text_header(LII_LETTER_GROUP, letter->group);
     return n;
 }
 
@@ -106,8 +118,8 @@ static li_status send_letter(lii_consumer *c, lii_task *task, lii_record_copy *c
 {
     static const lii_sending_owner owner = { .done = sent, .is_mapping = 1, .is_endless = 1 };
     const li_allocator *allocator = c->poller->allocator;
-    dead_letter *letter =
-        lii_zalloc(allocator, sizeof *letter + (copy->record.n_headers + 2) * sizeof letter->headers[0]);
+    dead_letter *letter = lii_zalloc(allocator, sizeof *letter + (copy->record.n_headers + LII_LETTER_ADDED_MOST) *
+                                                                     sizeof letter->headers[0]);
 
     if (!letter) {
         lii_free(allocator, copy);

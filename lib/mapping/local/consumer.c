@@ -6,9 +6,10 @@
 
 #include "backend/queue/local_queue.h"
 #include "base/crc.h"
+#include "base/letter.h"
 #include "mapping/local/stream.h"
 
-enum { ADDED_ATTRIBUTES = 2, MESSAGE_GROUP_MAX = 128 };
+enum { MESSAGE_GROUP_MAX = 128 };
 
 /* One of queue and stream is set. Both live as long as the engine. */
 typedef struct local_resource {
@@ -42,7 +43,7 @@ static li_status letter_to_queue(const local_resource *to, const li_record *lett
     li_status status;
     li_id id;
 
-    if (letter->n_attributes > LII_RECORD_ATTRIBUTES_MAX + ADDED_ATTRIBUTES)
+    if (lii_letter_count_own(letter) > LII_RECORD_ATTRIBUTES_MAX)
         return refuse_letter(letter, LI_E_VALIDATION,
                              "the record has more than 10 headers, which only a topic can take");
     if (letter->group.len > MESSAGE_GROUP_MAX)

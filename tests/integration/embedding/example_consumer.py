@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import subprocess
 import tempfile
 from ctypes import CDLL, POINTER, Structure, c_char_p, c_int32, c_int64, c_size_t, c_void_p
@@ -83,7 +84,8 @@ def test_a_poison_record_is_a_dead_letter_and_a_stop_commits():
             assert "the record is poison" in log.read_text()
         assert committed(servers) == 3
         letter = "ann\tbad\tlambdainvoke-origin=orders-0@1\tlambdainvoke-error=the record is poison"
-        wait_until("the dead letter", lambda: read_lines(dead) == [letter])
+        letter += r"\tlambdainvoke-time=\d{13}\tlambdainvoke-group=shipping"
+        wait_until("the dead letter", lambda: re.fullmatch(letter, "\n".join(read_lines(dead))))
 
 
 def test_the_scheme_chooses_the_library_and_errors_are_explained():
