@@ -8,13 +8,14 @@
 #include "json/scan.h"
 #include "json/write.h"
 
-enum { WAIT_S = 20, VISIBILITY_MS = 30000, LONGER_MS = 30000, OPEN_MS = 3000 };
+enum { WAIT_S = 20, VISIBILITY_MS = 30000, LONGER_MS = 30000, OPEN_MS = 3000, IDLE_BUFFER_MOST = 65536 };
 
 static void release_reception(const lii_sqs_source *s, lii_sqs_reception *all)
 {
     if (--all->refs > 0)
         return;
-    lii_buf_fini(&all->text);
+    for (size_t i = 0; i < all->n; i++)
+        lii_free(s->allocator, all->messages[i].text);
     lii_free(s->allocator, all);
 }
 
@@ -230,9 +231,8 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
         return 0;
     }
     all->refs = 1;
-    lii_buf_init(&all->text, s->allocator);
     s->depth.polled_ms = lii_aws_now_ms();
-    s->trouble = lii_sqs_parse(answer, host, all);
+    s->trouble = lii_sqs_parse(answer, host, s->allocator, all);
     for (i = 0; i < all->n; i++) {
         if (all->messages[i].sent_ms == 0)
             all->messages[i].sent_ms = now_ms;
@@ -332,6 +332,8 @@ static void received(lii_aws_request *r)
         s->most_receives = s->max_requests;
     s->n_asked -= x->asked;
     x->asked = 0;
+    if (r->answer.cap > IDLE_BUFFER_MOST)
+        lii_free(r->answer.allocator, lii_buf_take(&r->answer, &n));
     tell_locked(s);
     lii_sqs_release_locked(s);
 }
@@ -560,6 +562,12 @@ static void sqs_release(void *self, li_fetch *fetch)
     lii_sqs_source *s = self;
 
     pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; fetch->internal && i < fetch->n; i++) {
+        lii_sqs_received *m = fetch->items[i].internal;
+
+        lii_free(s->allocator, m->text);
+        m->text = NULL;
+    }
     if (fetch->internal)
         release_reception(s, fetch->internal);
     fetch->internal = NULL;

@@ -18,7 +18,8 @@ enum { LII_SQS_MAPPING_REQUESTS = 10, LII_SQS_REQUESTS = 32 };
 
 typedef struct lii_sqs_received {
     lii_sqs_record sqs;                                 /* first: the methods of event_sqs.h look for it */
-    li_slice id, receipt, group, sequence, trace, body; /* unescaped, as long as the reception */
+    li_slice id, receipt, group, sequence, trace, body; /* unescaped, in text */
+    char *text;                                         /* begins with the JSON; NULL once its fetch is released */
     uint64_t sent_ms;
     uint64_t until_ms, valid_ms; /* it is ours, by the engine's clock and by the client's */
     int32_t was_extended;
@@ -29,7 +30,6 @@ typedef struct lii_sqs_reception {
     struct lii_sqs_reception *next;
     size_t n, n_given; /* messages, and those of them that were fetched */
     size_t refs;       /* fetches, and the list of those that wait */
-    lii_buf text;
     lii_sqs_received messages[LII_SQS_AT_ONCE];
 } lii_sqs_reception;
 
@@ -138,7 +138,8 @@ extern const li_destination_ops lii_sqs_letters;        /* self is the consumer 
 void lii_sqs_letters_check(lii_sqs_consumer *consumer); /* once, when the source is opened */
 
 /* ---- sqs_event.c: pure. LI_E_JSON: it is no answer of SQS */
-li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all);
+li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, const li_allocator *allocator,
+                        lii_sqs_reception *all);
 
 /* ---- sqs_change.c */
 void lii_sqs_changes_begin(lii_sqs_source *source, const char *region);

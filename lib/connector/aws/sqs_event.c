@@ -114,50 +114,61 @@ static uint64_t number_of(lii_json_value attributes, const char *name)
     return strtoull(digits, NULL, 10);
 }
 
-static void settle_text(const lii_buf *text, li_slice *s)
+/* A body without escapes is in the record already. */
+static li_slice add_body(lii_buf *out, lii_json_value body, const lii_sqs_record *r)
 {
-    s->ptr = text->data + (uintptr_t)s->ptr;
+    if (body.type != LII_JSON_STRING || memchr(body.ptr, '\\', body.len))
+        return add_text(out, body);
+    return (li_slice){ (const char *)(uintptr_t)(r->body_end - body.len + 1), body.len - 2 };
 }
 
-li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all)
+/* Each message has its own memory, because a consumer may hold it for much longer than its neighbors. */
+static li_status read_message(lii_json_value m, const li_source_host *host, lii_buf *scratch, lii_sqs_received *r)
 {
-    lii_json_value messages, m, attributes;
+    li_slice *const texts[] = { &r->id, &r->receipt, &r->body, &r->group, &r->trace, &r->sequence };
+    lii_json_value attributes = lii_json_get(m, "Attributes", LI_Z);
+
+    if (m.type != LII_JSON_OBJECT)
+        return LI_E_JSON;
+    lii_buf_clear(scratch);
+    write_record(scratch, m, host, &r->sqs);
+    r->id = add_text(scratch, lii_json_get(m, "MessageId", LI_Z));
+    r->receipt = add_text(scratch, lii_json_get(m, "ReceiptHandle", LI_Z));
+    r->body = add_body(scratch, lii_json_get(m, "Body", LI_Z), &r->sqs);
+    r->group = add_text(scratch, lii_json_get(attributes, "MessageGroupId", LI_Z));
+    r->trace = add_text(scratch, lii_json_get(attributes, "AWSTraceHeader", LI_Z));
+    r->sequence = add_text(scratch, lii_json_get(attributes, "SequenceNumber", LI_Z));
+    r->sent_ms = r->sqs.sent_ms = number_of(attributes, "SentTimestamp");
+    r->sqs.receive_count = number_of(attributes, "ApproximateReceiveCount");
+    if (scratch->status != LI_OK)
+        return scratch->status;
+    r->text = lii_copy_text(scratch->allocator, scratch->data, scratch->len);
+    if (!r->text)
+        return LI_E_NOMEM;
+    r->sqs.json = r->text;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+        texts[i]->ptr = r->text + (uintptr_t)texts[i]->ptr;
+    return LI_OK;
+}
+
+li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, const li_allocator *allocator,
+                        lii_sqs_reception *all)
+{
+    lii_json_value messages, m;
+    li_status status = LI_OK;
+    lii_buf scratch;
     size_t at = 0;
-    size_t i;
 
     if (lii_json_check(answer->data, answer->len, LII_JSON_DEPTH, NULL) != 0)
         return LI_E_JSON;
     if (lii_json_root(answer->data, answer->len).type != LII_JSON_OBJECT)
         return LI_E_JSON;
     messages = lii_json_get(lii_json_root(answer->data, answer->len), "Messages", LI_Z);
-    while (messages.type == LII_JSON_ARRAY && all->n < LII_SQS_AT_ONCE && lii_json_next(messages, &at, NULL, &m)) {
-        lii_sqs_received *r = &all->messages[all->n];
-
-        attributes = lii_json_get(m, "Attributes", LI_Z);
-        if (m.type != LII_JSON_OBJECT)
-            return LI_E_JSON;
-        r->sqs.json = (const char *)(uintptr_t)all->text.len;
-        write_record(&all->text, m, host, &r->sqs);
-        r->id = add_text(&all->text, lii_json_get(m, "MessageId", LI_Z));
-        r->receipt = add_text(&all->text, lii_json_get(m, "ReceiptHandle", LI_Z));
-        r->body = add_text(&all->text, lii_json_get(m, "Body", LI_Z));
-        r->group = add_text(&all->text, lii_json_get(attributes, "MessageGroupId", LI_Z));
-        r->trace = add_text(&all->text, lii_json_get(attributes, "AWSTraceHeader", LI_Z));
-        r->sequence = add_text(&all->text, lii_json_get(attributes, "SequenceNumber", LI_Z));
-        r->sent_ms = r->sqs.sent_ms = number_of(attributes, "SentTimestamp");
-        r->sqs.receive_count = number_of(attributes, "ApproximateReceiveCount");
-        all->n++;
-    }
-    for (i = 0; all->text.status == LI_OK && i < all->n; i++) {
-        lii_sqs_received *r = &all->messages[i];
-
-        r->sqs.json = all->text.data + (uintptr_t)r->sqs.json;
-        settle_text(&all->text, &r->id);
-        settle_text(&all->text, &r->receipt);
-        settle_text(&all->text, &r->body);
-        settle_text(&all->text, &r->group);
-        settle_text(&all->text, &r->trace);
-        settle_text(&all->text, &r->sequence);
-    }
-    return all->text.status;
+    if (messages.type != LII_JSON_ARRAY)
+        return LI_OK;
+    lii_buf_init(&scratch, allocator);
+    while (status == LI_OK && all->n < LII_SQS_AT_ONCE && lii_json_next(messages, &at, NULL, &m))
+        status = read_message(m, host, &scratch, &all->messages[all->n++]);
+    lii_buf_fini(&scratch);
+    return status;
 }
