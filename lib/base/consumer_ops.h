@@ -15,11 +15,17 @@ typedef struct lii_record_past {
 /* A mark is stored before a record runs. If the process dies, it becomes an interruption, and ALONE also a crash. */
 typedef enum lii_record_mark { LII_MARK_NONE, LII_MARK_RUNS, LII_MARK_ALONE } lii_record_mark;
 
+enum { LII_RECORD_NAME_SIZE = 64 };
+
 typedef struct lii_consumer_ops {
     /* Each of these is optional. */
     uint64_t hold_most_ms;                     /* after this, the broker may take an unsettled message back */
     void (*set_held)(void *self, int is_held); /* the consumer is paused or stopping, or goes on again */
     lii_record_past (*recall)(const li_item *item);
+    void (*name)(const li_item *item, char text[LII_RECORD_NAME_SIZE]); /* for the log; any thread may call it */
+    void (*set_paused)(void *self, int is_paused);                      /* before the consumer returns its messages */
+    void (*limit)(void *self, size_t n_messages, size_t n_bytes); /* in each turn: how much the process should hold */
+    int (*has_settled)(void *self); /* its acknowledgements would survive a crash; if not, it is asked again */
 
     /* A stream that stores the progress of single records has all of these, and its commit is not called. */
     void (*finish)(void *self, const li_item *item);

@@ -106,6 +106,8 @@ uint64_t lii_breaker_carry_out(lii_consumer *c, uint64_t now_ms)
     lii_poller *p = c->poller;
 
     p->plan.held_most = limit_of_messages(c);
+    if (c->settings->ops.limit)
+        c->settings->ops.limit(lii_consumer_source(c), p->plan.held_most, p->options.ahead_bytes);
     p->plan.trial = c->breaker.is_open ? LII_TRIAL_NEW : LII_TRIAL_NONE;
     if (!c->breaker.is_open)
         return lii_poller_carry_out(p, now_ms);

@@ -58,6 +58,7 @@ typedef struct lii_breaker {
     uint32_t n_failed; /* different records since the last success */
     uint32_t n_trials;
     int is_open;
+    char tried[LII_RECORD_NAME_SIZE]; /* for lii_held */
 } lii_breaker;
 
 typedef struct lii_task_list {
@@ -92,6 +93,7 @@ struct lii_consumer {
     uint64_t result_ms; /* when a turn last got a result, or filled the empty queue */
     uint64_t extend_ms; /* when visibility timeouts are next extended */
     int is_held;        /* as its source knows */
+    int is_paused;      /* likewise */
     int is_in_flight;   /* the mapping counts the tasks that are out as one batch */
     int is_delivering;  /* a shutdown waits for the dead letters */
     lii_breaker breaker;
@@ -121,11 +123,15 @@ static inline const li_item *lii_task_item(const lii_plan_task *task)
     return lii_record_of(task->record)->item;
 }
 
-static inline li_slice lii_task_name(const lii_task *task)
+/* The result may point into text. */
+static inline li_slice lii_task_name(const lii_consumer *c, const lii_task *task, char text[LII_RECORD_NAME_SIZE])
 {
     const li_item *item = lii_task_item(&task->plan);
 
-    return item->sequence.len > 0 ? item->sequence : item->identifier;
+    if (!c->settings->ops.name)
+        return item->sequence.len > 0 ? item->sequence : item->identifier;
+    c->settings->ops.name(item, text);
+    return lii_slice(text, LI_Z);
 }
 
 static inline void *lii_consumer_source(const lii_consumer *c)

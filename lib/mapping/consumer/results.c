@@ -26,7 +26,8 @@ static const char *text_of(const char *error)
 static void report(const lii_consumer *c, lii_incident incident, const lii_task *task, const char *what,
                    const char *error)
 {
-    li_slice name = lii_task_name(task);
+    char text[LII_RECORD_NAME_SIZE];
+    li_slice name = lii_task_name(c, task, text);
 
     lii_incident_report(c->poller->mapping, incident, 1, ": record %.*s of %s %s: %s", LII_TEXT(name),
                         lii_partition_of(task->plan.partition)->id, what, text_of(error));
@@ -120,7 +121,8 @@ void lii_task_condemn(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
     static const char error[] = "the process has died twice while this record ran alone";
     lii_poller *p = c->poller;
-    li_slice name = lii_task_name(task);
+    char text[LII_RECORD_NAME_SIZE];
+    li_slice name = lii_task_name(c, task, text);
     const char *advice = ", and waits until the consumer has dead_letters, or the group's offset is reset";
 
     task->error = lii_copy_text(p->allocator, error, sizeof error - 1);
@@ -284,7 +286,7 @@ void lii_consumer_describe(lii_partition *partition, lii_held *held)
         blockage->since_ms = lii_task_of(worst)->failed_ms;
         blockage->attempts = worst->attempts;
         if (c->breaker.is_open)
-            held->tried = lii_task_name(lii_task_of(worst));
+            held->tried = lii_task_name(c, lii_task_of(worst), c->breaker.tried);
         blockage->is_stuck = lii_plan_task_is_stuck(plan, worst);
         if (blockage->is_stuck)
             prefix = worst->n_unsent > 0 ? "its dead letter is not taken: " : "it has no attempts left: ";

@@ -93,10 +93,12 @@ static void set_overrun(lii_runner *r, const lii_partition *partition)
 static void note_overrun(lii_runner *r)
 {
     li_mapping *m = mapping_of(r);
-    li_slice name = lii_task_name(r->task);
+    char text[LII_RECORD_NAME_SIZE];
+    li_slice name;
 
     if (!lii_loan_is_overrun(m->engine, &r->loan.records.base))
         return;
+    name = lii_task_name(r->consumer, r->task, text);
     set_overrun(r, r->loan.partition);
     lii_incident_report(m, LII_INCIDENT_WARNING, 1,
                         ": record %.*s of %s has timed out, and it and its key wait until the handler returns",

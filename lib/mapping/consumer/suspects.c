@@ -135,7 +135,8 @@ static void extend_round(lii_consumer *c, const lii_task *task, uint64_t now_ms)
 
 static void warn_of_limit(const lii_consumer *c, const lii_task *task)
 {
-    li_slice name = lii_task_name(task);
+    char text[LII_RECORD_NAME_SIZE];
+    li_slice name = lii_task_name(c, task, text);
 
     if (c->poller->options.is_queue && task->past.interruptions + 1 >= DELIVERIES_TO_WARN)
         lii_incident_report(
@@ -258,6 +259,8 @@ static void clear_suspect(lii_consumer *c, uint64_t now_ms)
         return;
     if (now_ms < s->since_ms + GATHER_MS || count_started(c) > 0 || runs_callback || lacks_caller(c->poller))
         return;
+    if (c->settings->ops.has_settled && !c->settings->ops.has_settled(lii_consumer_source(c)))
+        return;
     for (uint32_t n = choose_suspect(c); n > 0; n--)
         lii_task_list_add(&s->gathered, list_take(&s->gathered));
     s->alone = lii_task_of(list_take(&s->gathered));
@@ -281,7 +284,8 @@ static void announce(const lii_consumer *c, const lii_task *task)
 {
     li_mapping *m = c->poller->mapping;
     const char *partition = lii_partition_of(task->plan.partition)->id;
-    li_slice name = lii_task_name(task);
+    char text[LII_RECORD_NAME_SIZE];
+    li_slice name = lii_task_name(c, task, text);
 
     if (task == c->suspects.alone)
         lii_log(
