@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20 };
+enum { PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20, CONSUMER_TIMEOUT_MS = 30 * 60000 };
 
 /* The mapping runs up to one capacity of messages and queues another. The third covers acknowledgements in flight. */
 enum { CAPACITIES = 3 };
@@ -80,14 +80,22 @@ static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
         lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHANNEL, id, method));
 }
 
-static void send_consume(lii_rabbit *r, const char *tag, uint32_t prefetch)
+static void send_qos(lii_rabbit *r, uint32_t prefetch)
 {
     amqp_basic_qos_t qos = { .prefetch_count = (uint16_t)prefetch };
+
+    send_request(r, AMQP_BASIC_QOS_METHOD, &qos);
+    r->n_qos++;
+    r->has_new_acks = 0;
+}
+
+static void send_consume(lii_rabbit *r, const char *tag, uint32_t prefetch)
+{
     amqp_basic_consume_t consume = { .queue = amqp_cstring_bytes(r->broker.queue),
                                      .consumer_tag = amqp_cstring_bytes(tag),
                                      .nowait = 1 };
 
-    send_request(r, AMQP_BASIC_QOS_METHOD, &qos);
+    send_qos(r, prefetch);
     send_request(r, AMQP_BASIC_CONSUME_METHOD, &consume);
 }
 
@@ -152,11 +160,40 @@ static void adapt_extra(lii_rabbit *r, uint32_t prefetch, size_t wanted)
 
 /* ---- messages */
 
-/* The mapping is stopping, and the broker would send a requeued message straight back. It is requeued when the
- * connection is closed, or when the mapping fetches again. */
-void lii_rabbit_consumer_return(lii_rabbit *r, uint64_t tag)
+static void requeue(lii_rabbit *r, uint64_t tag)
 {
-    if (lii_buf_add(&r->failed_tags, &tag, sizeof tag) != LI_OK)
+    amqp_basic_nack_t nack = { .delivery_tag = tag, .requeue = 1 };
+
+    send_request(r, AMQP_BASIC_NACK_METHOD, &nack);
+    r->n_out--;
+}
+
+/* A stream cannot take a message back, so it waits here again. The mapping frees the emptied original. */
+static void keep_message(lii_rabbit *r, lii_rabbit_message *m)
+{
+    lii_rabbit_message *copy = lii_alloc(&r->broker.allocator, sizeof *copy);
+
+    if (!copy) {
+        lii_rabbit_check(r, AMQP_STATUS_NO_MEMORY);
+        return;
+    }
+    *copy = *m;
+    lii_message_init(&m->event, &r->broker.allocator);
+    lii_buf_init(&m->envelope, &r->broker.allocator);
+    copy->next = NULL;
+    *r->last = copy;
+    r->last = &copy->next;
+}
+
+/* While there is a subscription, the broker would send a requeued message straight back. It is then requeued when the
+ * connection is closed, or when the mapping fetches again. */
+void lii_rabbit_consumer_return(lii_rabbit *r, lii_rabbit_message *m)
+{
+    if (r->is_canceled)
+        requeue(r, m->tag);
+    else if (r->may_be_stream && r->is_paused)
+        keep_message(r, m);
+    else if (lii_buf_add(&r->failed_tags, &m->tag, sizeof m->tag) != LI_OK)
         lii_rabbit_check(r, AMQP_STATUS_NO_MEMORY);
 }
 
@@ -164,12 +201,8 @@ static void requeue_returned(lii_rabbit *r)
 {
     const uint64_t *tags = (const uint64_t *)(const void *)r->failed_tags.data;
 
-    for (size_t i = 0; i < r->failed_tags.len / sizeof *tags; i++) {
-        amqp_basic_nack_t nack = { .delivery_tag = tags[i], .requeue = 1 };
-
-        send_request(r, AMQP_BASIC_NACK_METHOD, &nack);
-        r->n_out--;
-    }
+    for (size_t i = 0; i < r->failed_tags.len / sizeof *tags; i++)
+        requeue(r, tags[i]);
     lii_buf_clear(&r->failed_tags);
 }
 
@@ -181,12 +214,109 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     int takes_too_much_memory = affordable_prefetch(r) < r->subscription.prefetch / 4;
 
     requeue_returned(r);
+    if (r->is_canceled) {
+        r->is_canceled = 0;
+        r->subscription = subscribe(r, r->subscription.prefetch);
+        return;
+    }
     if (r->may_be_stream) /* a new subscription would begin at its end */
         return;
     if (is_blocked || takes_too_much_memory)
         replace_subscription(r);
+    if (r->held_most > 0) /* the other half is for the messages that are on their way */
+        prefetch = (uint32_t)smaller(prefetch, (r->held_most - smaller(r->n_out, r->held_most) + 1) / 2);
     adapt_extra(r, prefetch, fetch->wanted);
 }
+
+/* ---- the methods of lii_consumer_ops */
+
+static lii_record_past recall(const li_item *item)
+{
+    const lii_rabbit_message *m = item->internal;
+
+    return (lii_record_past){ .interruptions = m->n_deliveries };
+}
+
+/* The subscriptions end first, so that no message comes back. source.c repeats this for those that were on their way. */
+void lii_rabbit_follow_pause(lii_rabbit *r)
+{
+    if (!r->is_paused || r->may_be_stream || r->broker.state != LII_BROKER_OPEN)
+        return;
+    lii_rabbit_cancel_extra(r);
+    if (!r->is_canceled)
+        send_cancel(r, r->subscription.tag);
+    r->is_canceled = 1;
+    requeue_returned(r);
+    for (const lii_rabbit_message *m = r->first; m; m = m->next)
+        requeue(r, m->tag);
+    lii_rabbit_drop_all(r);
+}
+
+static void set_paused(void *self, int is_paused)
+{
+    lii_rabbit *r = self;
+
+    r->is_paused = is_paused;
+    lii_rabbit_follow_pause(r);
+    r->broker.host->post_event(r->broker.host->host, LI_SOURCE_LANES, NULL, 0);
+}
+
+/* A handler that was fast before it began to fail has a large prefetch. Only first deliveries are returned, which spares
+ * the delivery limit. The first subscription would get its own straight back. */
+static void return_excess(lii_rabbit *r)
+{
+    lii_rabbit_message **link = &r->first;
+
+    while (*link && r->n_out > r->held_most) {
+        lii_rabbit_message *m = *link;
+
+        if (m->is_again || m->subscription == r->subscription.number) {
+            link = &m->next;
+            continue;
+        }
+        *link = m->next;
+        requeue(r, m->tag);
+        lii_rabbit_drop(r, m);
+    }
+    if (!*link)
+        r->last = link;
+}
+
+static void limit(void *self, size_t n_messages, size_t n_bytes)
+{
+    lii_rabbit *r = self;
+
+    (void)n_bytes;
+    r->held_most = n_messages < SIZE_MAX ? n_messages : 0;
+    if (r->n_out < n_messages || r->broker.state != LII_BROKER_OPEN)
+        return;
+    lii_rabbit_cancel_extra(r);
+    return_excess(r);
+}
+
+/* A crash resets the connection, and the broker then discards what it has not read. */
+static int has_settled(void *self)
+{
+    lii_rabbit *r = self;
+    uint64_t last_tag = r->last_tag;
+
+    if (r->has_new_acks)
+        send_qos(r, r->subscription.prefetch);
+    lii_rabbit_read(r);
+    if (r->last_tag != last_tag)
+        r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
+    if (r->n_qos == 0 || r->broker.state != LII_BROKER_OPEN)
+        return 1;
+    lii_rabbit_watch(r);
+    return 0;
+}
+
+static const lii_consumer_ops consumer_ops = { .hold_most_ms = CONSUMER_TIMEOUT_MS,
+                                               .recall = recall,
+                                               .name = lii_rabbit_name,
+                                               .set_paused = set_paused,
+                                               .limit = limit,
+                                               .has_settled = has_settled };
 
 /* ---- opening */
 
@@ -225,5 +355,7 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_er
     }
     snprintf(c->source_arn, sizeof c->source_arn, "%s", ((const lii_broker *)source.self)->arn);
     c->source = source;
+    if (c->size > offsetof(li_part_consumer, internal))
+        c->internal = &consumer_ops;
     return LI_OK;
 }

@@ -30,16 +30,19 @@ static void set_header(amqp_table_t *headers, li_slice name, amqp_bytes_t value)
         headers->num_entries++;
 }
 
+/* A classic queue would pass the delivery count on as if it were its own. */
 static int enlarge_headers(amqp_basic_properties_t *p, amqp_pool_t *pool)
 {
     int n = p->_flags & AMQP_BASIC_HEADERS_FLAG ? p->headers.num_entries : 0;
     amqp_table_entry_t *entries = amqp_pool_alloc(pool, ((size_t)n + MAX_ADDED) * sizeof *entries);
+    int n_copied = 0;
 
     if (!entries)
         return 0;
     for (int i = 0; i < n; i++)
-        entries[i] = p->headers.entries[i];
-    p->headers = (amqp_table_t){ n, entries };
+        if (!lii_slice_is(slice_of(p->headers.entries[i].key), "x-delivery-count"))
+            entries[n_copied++] = p->headers.entries[i];
+    p->headers = (amqp_table_t){ n_copied, entries };
     p->_flags |= AMQP_BASIC_HEADERS_FLAG;
     return 1;
 }

@@ -199,6 +199,8 @@ void lii_rabbit_connect(lii_rabbit *r, int is_probe)
     snprintf(r->subscription.tag, sizeof r->subscription.tag, "%s", r->broker.host->uuid);
     r->last_tag = r->settled_tag = r->untried_tag = r->broker.return_ms = 0;
     r->n_out = r->n_back = 0;
+    r->is_canceled = r->has_new_acks = 0;
+    r->n_qos = 0;
     r->is_watched = 0;
     lii_buf_clear(&r->failed_tags);
     r->last = &r->first;
@@ -472,6 +474,8 @@ static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
         lii_rabbit_depth_take(r, method);
     else if (f->channel == LII_RABBIT_CHECK_CHANNEL)
         lii_rabbit_depth_take_check(r, method);
+    else if (method->id == AMQP_BASIC_QOS_OK_METHOD && r->n_qos > 0)
+        r->n_qos--;
     else if (method->id == AMQP_CHANNEL_CLOSE_METHOD)
         lose(r, "the broker has closed the channel", ((const amqp_channel_close_t *)method->decoded)->reply_text);
     else if (method->id == AMQP_CONNECTION_CLOSE_METHOD)

@@ -2,6 +2,8 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "base/error.h"
+#include "base/sha256.h"
 #include "base/time.h"
 #include "connector/rabbitmq/rabbit.h"
 #include "json/write.h"
@@ -150,12 +152,29 @@ static void table(lii_json_writer *w, const amqp_table_t *all, int depth)
     lii_json_close(w, '}');
 }
 
+/* A quorum queue sets the header at each redelivery. On a first delivery, it can only be a copy from another queue. */
+static uint8_t count_redeliveries(const amqp_basic_properties_t *p)
+{
+    int n_headers = p->_flags & AMQP_BASIC_HEADERS_FLAG ? p->headers.num_entries : 0;
+
+    for (int i = 0; i < n_headers; i++) {
+        const amqp_table_entry_t *h = &p->headers.entries[i];
+
+        if (!lii_slice_is(lii_piece(h->key.bytes, h->key.len), "x-delivery-count"))
+            continue;
+        if (h->value.kind == AMQP_FIELD_KIND_I64 && h->value.value.i64 > 0)
+            return h->value.value.i64 < UINT8_MAX ? (uint8_t)h->value.value.i64 : UINT8_MAX;
+    }
+    return 1;
+}
+
 void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, int is_again)
 {
     static const uint64_t last_ms = 253402300799000u; /* of the year 9999, where the dates of events end */
     static const amqp_table_t none = { 0, NULL };
     lii_json_writer w;
 
+    m->n_deliveries = is_again ? count_redeliveries(p) : 0;
     lii_json_begin(&w, &m->event.text);
     lii_json_open(&w, '{');
     lii_json_key(&w, "basicProperties");
@@ -187,4 +206,20 @@ void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, i
     lii_json_close(&w, '}');
     lii_json_key(&w, "redelivered");
     lii_json_bool(&w, is_again);
+}
+
+/* The name is the message ID in JSON, or else how sha256sum's output for the body begins. */
+void lii_rabbit_name(const li_item *item, char text[LII_RECORD_NAME_SIZE])
+{
+    const lii_message *m = item->internal;
+    li_slice id = lii_piece(m->text.data + m->id.at, m->id.end - m->id.at);
+    uint8_t sum[LII_SHA256_SIZE];
+
+    if (id.ptr[0] == '"' && id.len > 2 && id.len < LII_RECORD_NAME_SIZE) {
+        snprintf(text, LII_RECORD_NAME_SIZE, "%.*s", LII_TEXT(id));
+        return;
+    }
+    lii_sha256(m->body.len > 0 ? m->body.data : "", m->body.len, sum);
+    snprintf(text, LII_RECORD_NAME_SIZE, "sha256:%02x%02x%02x%02x%02x%02x (size %zu)", sum[0], sum[1], sum[2], sum[3],
+             sum[4], sum[5], m->body.len);
 }

@@ -22,6 +22,7 @@
 
 #include <lambdainvoke/amqp.h>
 
+#include "base/consumer_ops.h"
 #include "base/owed.h"
 #include "connector/mq/broker.h"
 
@@ -37,6 +38,7 @@ typedef struct lii_rabbit_message {
     size_t body_size;  /* as announced */
     size_t n_received; /* bytes of the body */
     int32_t is_again;
+    uint8_t n_deliveries;  /* before this one; it stops at 255 */
     uint32_t subscription; /* the number of the one that delivered it; 0: that was canceled already */
     lii_buf envelope;      /* the exchange, the routing key, and the properties in AMQP's encoding */
     size_t exchange_len, routing_key_len;
@@ -97,8 +99,13 @@ typedef struct lii_rabbit {
         size_t rate;      /* the most messages that it has lately fetched in one sample */
         size_t peak_rate; /* the same in this period */
         uint64_t sample_end_ms;
-        uint64_t n_given;      /* before this sample */
-    } demand;                  /* of a consumer */
+        uint64_t n_given; /* before this sample */
+    } demand;             /* of a consumer */
+    size_t held_most;     /* by a consumer, with its prefetch; 0: no limit */
+    int32_t is_paused;
+    int32_t is_canceled;       /* the pause has ended the subscriptions */
+    int32_t has_new_acks;      /* since the last basic.qos, whose response shows that the broker has read them */
+    uint32_t n_qos;            /* of those requests that await their response */
     char unchecked_queue[256]; /* a consumer's dead-letter queue, until the broker has said whether it exists */
 } lii_rabbit;
 
@@ -112,7 +119,8 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *consumer
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch); /* for a new connection */
 void lii_rabbit_cancel_extra(lii_rabbit *r);
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch); /* before each fetch from an open connection */
-void lii_rabbit_consumer_return(lii_rabbit *r, uint64_t tag);
+void lii_rabbit_consumer_return(lii_rabbit *r, lii_rabbit_message *message);
+void lii_rabbit_follow_pause(lii_rabbit *r);
 
 /* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
 li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination);
@@ -144,5 +152,6 @@ void lii_rabbit_backlog(void *self, const li_source_lane *lane, li_source_backlo
 
 /* ---- message.c */
 void lii_rabbit_write(lii_rabbit_message *message, const amqp_basic_properties_t *properties, int is_again);
+void lii_rabbit_name(const li_item *item, char text[LII_RECORD_NAME_SIZE]);
 
 #endif

@@ -5,7 +5,7 @@
 #include "connector/rabbitmq/rabbit.h"
 #include "json/write.h"
 
-enum { TEND_MS = 2500 };
+enum { TEND_MS = 2500, PAUSED_TEND_MS = 250 };
 
 static void rabbit_close(void *self)
 {
@@ -38,15 +38,17 @@ static void rabbit_stop(void *self, const li_source_lane *lane)
 static void tend_connection(lii_rabbit *r)
 {
     const li_source_host *host = r->broker.host;
+    uint64_t wait_ms = r->is_paused ? PAUSED_TEND_MS : TEND_MS;
 
     lii_rabbit_connected(r);
     if (r->needs_probe && lii_broker_may_connect(&r->broker))
         lii_rabbit_connect(r, 1);
     lii_rabbit_read(r);
     lii_rabbit_depth_request(r);
+    lii_rabbit_follow_pause(r);
     if (r->first)
         host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
-    host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + TEND_MS);
+    host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + wait_ms);
 }
 
 static li_status rabbit_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
@@ -202,14 +204,14 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
 
     (void)lane;
     for (i = 0; i < n; i++) {
-        const lii_rabbit_message *m = items[i]->internal;
+        lii_rabbit_message *m = items[i]->internal;
 
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
             continue; /* the broker has it back already */
         if (subscription_of(r, m))
             subscription_of(r, m)->n_fetched--;
         if (how == LI_SETTLE_RETRY && r->broker.is_consumer) {
-            lii_rabbit_consumer_return(r, m->tag);
+            lii_rabbit_consumer_return(r, m);
             continue;
         }
         if (how == LI_SETTLE_RETRY) {
@@ -217,6 +219,7 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
             continue;
         }
         r->n_out--;
+        r->has_new_acks = 1;
         if (r->depth.n > 0)
             r->depth.n--;
         if (how == LI_SETTLE_DROP)
