@@ -234,4 +234,16 @@ li_status lii_sqs_read(void *self, const li_item *item, li_batch_record *record,
     return status;
 }
 
+/* The count of a message that a redrive policy has moved includes its receives in the other queue, so it tells little. */
+lii_record_past lii_sqs_recall(const li_item *item)
+{
+    static const char moved[] = "\"DeadLetterQueueSourceArn\":";
+    const lii_sqs_record *r = item->internal;
+    uint64_t n = r->receive_count > 0 ? r->receive_count - 1 : 0;
+
+    if (n > 1 && memmem(r->json + r->body_end, r->attributes_at - r->body_end, moved, sizeof moved - 1))
+        n = 1;
+    return (lii_record_past){ .interruptions = n < UINT8_MAX ? (uint8_t)n : UINT8_MAX };
+}
+
 const li_source_data lii_sqs_data = { sizeof lii_sqs_data, { "body", NULL }, LI_FILTER_STRICT, 0u };

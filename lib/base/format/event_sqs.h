@@ -9,6 +9,7 @@
 #include <lambdainvoke/source.h>
 
 #include "base/buf.h"
+#include "base/consumer_ops.h"
 #include "base/format/unpacker.h"
 
 /* A message as it was received. All is borrowed. */
@@ -43,6 +44,7 @@ size_t lii_sqs_encoded_size(void *self, const li_item *item);
 li_status lii_sqs_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);
 li_status lii_sqs_view(void *self, const li_item *item, const li_writer *metadata, li_slice data[2]);
 li_status lii_sqs_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
+lii_record_past lii_sqs_recall(const li_item *item);
 extern const li_source_data lii_sqs_data;
 
 #endif

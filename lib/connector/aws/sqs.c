@@ -198,7 +198,10 @@ static void poll_locked(lii_sqs_source *s, size_t max, size_t wanted)
 {
     int is_one_batch = s->is_fifo && !s->consumer;
     size_t most = is_one_batch && max < LII_SQS_AT_ONCE ? max : LII_SQS_AT_ONCE;
+    size_t n_affordable = LII_SQS_AT_ONCE + s->budget / (s->message_size + 1);
 
+    if (s->budget > 0 && wanted > n_affordable)
+        wanted = n_affordable;
     while (s->n_receives < s->most_receives && s->n_asked + s->n_waiting < wanted) {
         size_t lack = wanted - s->n_asked - s->n_waiting;
 
@@ -246,6 +249,7 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
     *s->last = all;
     s->last = &all->next;
     s->n_waiting += all->n;
+    s->message_size = answer->len / all->n;
     s->depth.has_received = 1;
     return all->n;
 }
@@ -321,6 +325,8 @@ static void received(lii_aws_request *r)
     if (r->status == LI_OK && !is_passed)
         n = take_answer_locked(s, &r->answer, x->hidden_ms);
     s->n_receives--;
+    if (s->n_receives == 0)
+        lii_sqs_return_put_off_locked(s);
     if (!s->host || s->is_stopped)
         give_back_locked(s);
     lii_aws_tell(s->host, &s->health, &s->failure, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
@@ -413,6 +419,7 @@ static void sqs_close(void *self)
     pthread_mutex_unlock(&readers->lock);
     pthread_mutex_lock(&s->lock);
     s->host = NULL;
+    lii_sqs_return_put_off_locked(s);
     if (s->is_asking)
         lii_aws_cancel(&s->setup);
     if (s->depth.is_asking)

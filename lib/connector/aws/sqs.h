@@ -89,8 +89,13 @@ typedef struct lii_sqs_source {
     int32_t is_asking;          /* setup is under way */
     int32_t needs_url;          /* setup asks GetQueueUrl next */
     int32_t has_asked_url;
-    int32_t is_stopped; /* what receives bring goes back */
-    li_status trouble;  /* for the next fetch */
+    int32_t is_stopped;      /* what receives bring goes back */
+    int32_t is_paused;       /* its consumer */
+    int32_t awaits_deletes;  /* its consumer wants an event when one has ended */
+    lii_sqs_change *put_off; /* the returns of a pause, which an open long poll would receive again */
+    size_t budget;           /* its consumer's, in bytes; 0: none */
+    size_t message_size;     /* the average in the last response */
+    li_status trouble;       /* for the next fetch */
     lii_aws_health health;
     uint32_t failure;            /* of setup and receives, for lii_aws_tell */
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
@@ -144,6 +149,8 @@ li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, const
 /* ---- sqs_change.c */
 void lii_sqs_changes_begin(lii_sqs_source *source, const char *region);
 void lii_sqs_changes_end(lii_sqs_source *source);
+void lii_sqs_return_put_off_locked(lii_sqs_source *source);
+int lii_sqs_has_settled(void *self);
 li_status lii_sqs_change_held(void *self, const li_source_change *change); /* the method change of a consumer */
 li_status lii_sqs_change_locked(lii_sqs_source *source, const lii_sqs_received *message, int is_done,
                                 uint64_t delay_ms);

@@ -234,7 +234,43 @@ static void done(lii_aws_request *r)
     }
     if (!is_over)
         call_more_locked(all);
+    if (all->is_done && s->awaits_deletes && s->host) {
+        s->awaits_deletes = 0;
+        s->host->post_event(s->host->host, LI_SOURCE_READY, NULL, 0);
+    }
     lii_sqs_release_locked(s);
+}
+
+static void add_change_locked(lii_sqs_changes *all, lii_sqs_change *c)
+{
+    c->next = NULL;
+    *all->last = c;
+    all->last = &c->next;
+    all->n++;
+    call_more_locked(all);
+}
+
+void lii_sqs_return_put_off_locked(lii_sqs_source *s)
+{
+    while (s->put_off) {
+        lii_sqs_change *c = s->put_off;
+
+        s->put_off = c->next;
+        add_change_locked(&s->returns, c);
+    }
+}
+
+int lii_sqs_has_settled(void *self)
+{
+    lii_sqs_source *s = self;
+    int is_idle = 1;
+
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; is_idle && i < LII_SQS_REQUESTS; i++)
+        is_idle = s->deletes.sendings[i].state == LII_SQS_IDLE;
+    s->awaits_deletes = !is_idle;
+    pthread_mutex_unlock(&s->lock);
+    return is_idle;
 }
 
 li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, int is_done, uint64_t delay_ms)
@@ -248,16 +284,17 @@ li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, in
     c = lii_alloc(s->allocator, sizeof *c + m->receipt.len);
     if (!c)
         return LI_E_NOMEM;
-    c->next = NULL;
     c->until_ms = m->valid_ms;
     c->delay_s = (uint32_t)(delay_ms / 1000);
     c->is_optional = delay_ms > 0 && !m->was_extended && m->valid_ms > lii_aws_now_ms() + delay_ms;
     c->len = m->receipt.len;
     memcpy(c->receipt, m->receipt.ptr, c->len);
-    *all->last = c;
-    all->last = &c->next;
-    all->n++;
-    call_more_locked(all);
+    if (s->is_paused && s->n_receives > 0 && !is_done && delay_ms == 0) {
+        c->next = s->put_off;
+        s->put_off = c;
+    } else {
+        add_change_locked(all, c);
+    }
     return LI_OK;
 }
 

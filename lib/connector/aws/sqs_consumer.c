@@ -124,6 +124,33 @@ static li_status connect_consumer(li_engine *engine, const char *where, const ch
     return lii_aws_connection_new(engine, &endpoint, where ? 1 : 0, &options, &consumer->connection, err);
 }
 
+/* ---- the methods of lii_consumer_ops */
+
+static void set_paused(void *self, int is_paused)
+{
+    lii_sqs_source *s = self;
+
+    pthread_mutex_lock(&s->lock);
+    s->is_paused = is_paused;
+    lii_sqs_return_put_off_locked(s);
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* li_fetch.wanted already respects n_messages. */
+static void limit(void *self, size_t n_messages, size_t n_bytes)
+{
+    lii_sqs_source *s = self;
+
+    (void)n_messages;
+    pthread_mutex_lock(&s->lock);
+    s->budget = n_bytes;
+    pthread_mutex_unlock(&s->lock);
+}
+
+static const lii_consumer_ops consumer_ops = {
+    .recall = lii_sqs_recall, .set_paused = set_paused, .limit = limit, .has_settled = lii_sqs_has_settled
+};
+
 /* ---- the consumer */
 
 /* The connection finishes the last deletions first. */
@@ -209,6 +236,8 @@ li_status lii_sqs_consumer_open(li_engine *engine, li_part_consumer *c, li_error
         return status;
     }
     c->source = lii_sqs_source_adopt(consumer);
+    if (c->size > offsetof(li_part_consumer, internal))
+        c->internal = &consumer_ops;
     if (c->dead_letters)
         open_destination(c, consumer);
     return LI_OK;

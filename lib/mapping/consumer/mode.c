@@ -14,6 +14,8 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     if (lii_lease_is_needed(p))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn,
                          "engines that share a database need a stored mapping for this stream; use li_mapping_create");
+    if (m->consumer->ops.recall && !m->consumer->has_part && !m->is_local)
+        m->consumer->ops = (lii_consumer_ops){ 0 }; /* an endpoint serves the local queue's ARN */
     c = lii_zalloc(p->allocator, sizeof *c);
     if (!c)
         return lii_no_memory(err, "a consumer");

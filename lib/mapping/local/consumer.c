@@ -7,6 +7,7 @@
 #include "backend/queue/local_queue.h"
 #include "base/crc.h"
 #include "base/letter.h"
+#include "mapping/local/local_queue.h"
 #include "mapping/local/stream.h"
 
 enum { MESSAGE_GROUP_MAX = 128 };
@@ -197,5 +198,7 @@ li_status lii_local_open_consumer(li_engine *engine, li_part_consumer *c, li_err
     if (status != LI_OK)
         return status;
     snprintf(c->source_arn, sizeof c->source_arn, "%s", found.arn);
+    if (found.queue)
+        c->internal = &lii_source_local_consumer_ops;
     return lii_local_open_dead_letters(engine, c, err);
 }

@@ -366,3 +366,16 @@ li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *qu
     source->self = s;
     return LI_OK;
 }
+
+/* ---- for a consumer */
+
+static int has_settled(void *self)
+{
+    const local_source *s = self;
+
+    if (lii_local_queue_is_shared(s->queue))
+        lii_shared_flush(s->queue);
+    return 1;
+}
+
+const lii_consumer_ops lii_source_local_consumer_ops = { .recall = lii_sqs_recall, .has_settled = has_settled };

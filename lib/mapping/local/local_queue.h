@@ -6,11 +6,14 @@
 #include <lambdainvoke/source.h>
 
 #include "base/buf.h"
+#include "base/consumer_ops.h"
 
 /* queue and allocator are borrowed for the source's life. The host that open gets must outlive the source: a listener of
  * the queue may be called once more while the source is being closed. */
 li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *queue, const char *sender_id,
                                li_source *source);
+
+extern const lii_consumer_ops lii_source_local_consumer_ops;
 
 /* lii_local_queue_uncount in two steps, because it waits for the store: list the items under any lock, and pass the list on without one. */
 void lii_source_local_list(const li_source *source, const li_item *const *items, size_t n, lii_buf *list);
