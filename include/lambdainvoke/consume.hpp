@@ -173,6 +173,12 @@ class consume_options
         on_dead_letter_ = std::move(receiver);
         return *this;
     }
+    /* Use the queue's own redrive policy or dead-letter exchange instead (LI_CONSUME_QUEUE_DEAD_LETTERS). */
+    consume_options &queue_dead_letters() noexcept
+    {
+        options_.flags |= LI_CONSUME_QUEUE_DEAD_LETTERS;
+        return *this;
+    }
     /* While every record fails, slow down and count no attempts (LI_CONSUME_CIRCUIT_BREAKER). */
     consume_options &circuit_breaker() noexcept
     {

@@ -27,6 +27,11 @@ typedef struct lii_consumer_ops {
     void (*limit)(void *self, size_t n_messages, size_t n_bytes); /* in each turn: how much the process should hold */
     int (*has_settled)(void *self); /* its acknowledgements would survive a crash; if not, it is asked again */
 
+    /* LI_CONSUME_QUEUE_DEAD_LETTERS needs either the first of these, or the other two. */
+    int drops_to_dead_letters;            /* LI_SETTLE_DROP moves a message there */
+    uint64_t (*max_receives)(void *self); /* of its redrive policy; 0: it has none */
+    uint64_t (*count_receives)(const li_item *item);
+
     /* A stream that stores the progress of single records has all of these, and its commit is not called. */
     void (*finish)(void *self, const li_item *item);
     void (*remember)(void *self, const li_item *item, lii_record_past past, lii_record_mark mark);
@@ -35,5 +40,10 @@ typedef struct lii_consumer_ops {
     int (*stores_gaps)(void *self, const li_source_lane *lane);     /* the next owner would repeat no finished record */
     int (*was_interrupted)(void *self, const li_source_lane *lane); /* its last owner did not stop cleanly */
 } lii_consumer_ops;
+
+static inline int lii_has_own_dead_letters(const lii_consumer_ops *ops)
+{
+    return ops && (ops->drops_to_dead_letters || ops->max_receives);
+}
 
 #endif

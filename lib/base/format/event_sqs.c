@@ -246,4 +246,9 @@ lii_record_past lii_sqs_recall(const li_item *item)
     return (lii_record_past){ .interruptions = n < UINT8_MAX ? (uint8_t)n : UINT8_MAX };
 }
 
+uint64_t lii_sqs_count_receives(const li_item *item)
+{
+    return ((const lii_sqs_record *)item->internal)->receive_count;
+}
+
 const li_source_data lii_sqs_data = { sizeof lii_sqs_data, { "body", NULL }, LI_FILTER_STRICT, 0u };

@@ -45,6 +45,7 @@ li_status lii_sqs_encode(void *self, const li_item *const *items, size_t n, cons
 li_status lii_sqs_view(void *self, const li_item *item, const li_writer *metadata, li_slice data[2]);
 li_status lii_sqs_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
 lii_record_past lii_sqs_recall(const li_item *item);
+uint64_t lii_sqs_count_receives(const li_item *item);
 extern const li_source_data lii_sqs_data;
 
 #endif

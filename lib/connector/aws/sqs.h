@@ -101,6 +101,7 @@ typedef struct lii_sqs_source {
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
     uint64_t override_ms;        /* the one that receives ask for instead; 0: none (ESM-82) */
     int64_t may_extend;          /* SQS has accepted a ChangeMessageVisibility, and has not denied one since */
+    uint64_t max_receives;       /* of the redrive policy of a consumer's queue; 0: it has none */
     char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;
     lii_sqs_reception *first, **last; /* not all fetched */
@@ -156,7 +157,8 @@ li_status lii_sqs_change_locked(lii_sqs_source *source, const lii_sqs_received *
                                 uint64_t delay_ms);
 
 /* ---- sqs_depth.c */
-#define LII_SQS_DEPTH_NAMES "\"ApproximateNumberOfMessages\",\"ApproximateNumberOfMessagesNotVisible\""
+void lii_sqs_depth_add_names(const lii_sqs_source *source, lii_buf *body); /* ends the array AttributeNames */
+uint64_t lii_sqs_max_receives(void *self);
 void lii_sqs_depth_begin(lii_sqs_source *source, const char *region);
 void lii_sqs_depth_read_locked(lii_sqs_source *source, const lii_buf *response); /* of GetQueueAttributes */
 void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);

@@ -147,9 +147,12 @@ static void limit(void *self, size_t n_messages, size_t n_bytes)
     pthread_mutex_unlock(&s->lock);
 }
 
-static const lii_consumer_ops consumer_ops = {
-    .recall = lii_sqs_recall, .set_paused = set_paused, .limit = limit, .has_settled = lii_sqs_has_settled
-};
+static const lii_consumer_ops consumer_ops = { .recall = lii_sqs_recall,
+                                               .set_paused = set_paused,
+                                               .limit = limit,
+                                               .has_settled = lii_sqs_has_settled,
+                                               .max_receives = lii_sqs_max_receives,
+                                               .count_receives = lii_sqs_count_receives };
 
 /* ---- the consumer */
 

@@ -1,5 +1,6 @@
 /* sqs_depth.c - the number of messages in an SQS queue, for the mapping's lag. The first one comes with the visibility
- * timeout in sqs.c. Requests cost money, so later ones are rare, and an empty queue that is being polled needs none. */
+ * timeout in sqs.c. Requests cost money, so later ones are rare, and an empty queue that is being polled needs none.
+ * A consumer learns the queue's redrive policy from the same requests. */
 #include "connector/aws/sqs.h"
 
 #include <stdlib.h>
@@ -17,6 +18,28 @@ static int64_t count_of(lii_json_value attributes, const char *name)
     return digits[0] ? strtoll(digits, NULL, 10) : -1;
 }
 
+void lii_sqs_depth_add_names(const lii_sqs_source *s, lii_buf *body)
+{
+    if (s->consumer)
+        lii_buf_add_z(body, "\"RedrivePolicy\",");
+    lii_buf_add_z(body, "\"ApproximateNumberOfMessages\",\"ApproximateNumberOfMessagesNotVisible\"]");
+}
+
+/* The policy is JSON in a string, and its count is a number or a string. */
+static uint64_t max_receives_of(lii_json_value attributes)
+{
+    char policy[1024] = "";
+    lii_json_value count;
+
+    lii_json_text(lii_json_get(attributes, "RedrivePolicy", LI_Z), policy, sizeof policy - 1);
+    if (lii_json_check(policy, strlen(policy), LII_JSON_DEPTH, NULL) != 0)
+        return 0;
+    count = lii_json_get(lii_json_root(policy, strlen(policy)), "maxReceiveCount", LI_Z);
+    if (count.type == LII_JSON_NONE)
+        return 0;
+    return strtoull(count.type == LII_JSON_STRING ? count.ptr + 1 : count.ptr, NULL, 10);
+}
+
 void lii_sqs_depth_read_locked(lii_sqs_source *s, const lii_buf *response)
 {
     lii_json_value attributes;
@@ -25,6 +48,7 @@ void lii_sqs_depth_read_locked(lii_sqs_source *s, const lii_buf *response)
     if (lii_json_check(response->data, response->len, LII_JSON_DEPTH, NULL) != 0)
         return;
     attributes = lii_json_get(lii_json_root(response->data, response->len), "Attributes", LI_Z);
+    s->max_receives = max_receives_of(attributes);
     n_visible = count_of(attributes, "ApproximateNumberOfMessages");
     n_in_flight = count_of(attributes, "ApproximateNumberOfMessagesNotVisible");
     if (n_visible < 0 || n_in_flight < 0)
@@ -56,7 +80,9 @@ static void request_locked(lii_sqs_source *s, uint64_t now_ms)
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
-    lii_buf_add_z(body, ",\"AttributeNames\":[" LII_SQS_DEPTH_NAMES "]}");
+    lii_buf_add_z(body, ",\"AttributeNames\":[");
+    lii_sqs_depth_add_names(s, body);
+    lii_buf_add_byte(body, '}');
     s->depth.asked_ms = now_ms;
     s->depth.has_received = 0;
     s->depth.is_asking = 1;
@@ -89,6 +115,21 @@ void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *
     pthread_mutex_lock(&s->lock);
     backlog->n_records = depth_locked(s);
     pthread_mutex_unlock(&s->lock);
+}
+
+/* An operator may add or change the policy, so a later call gets a newer one. */
+uint64_t lii_sqs_max_receives(void *self)
+{
+    lii_sqs_source *s = self;
+    uint64_t now_ms = lii_aws_now_ms();
+    uint64_t max;
+
+    pthread_mutex_lock(&s->lock);
+    if (!s->depth.is_asking && now_ms >= s->depth.asked_ms + INTERVAL_MS)
+        request_locked(s, now_ms);
+    max = s->max_receives;
+    pthread_mutex_unlock(&s->lock);
+    return max;
 }
 
 void lii_sqs_depth_begin(lii_sqs_source *s, const char *region)

@@ -316,7 +316,8 @@ static const lii_consumer_ops consumer_ops = { .hold_most_ms = CONSUMER_TIMEOUT_
                                                .name = lii_rabbit_name,
                                                .set_paused = set_paused,
                                                .limit = limit,
-                                               .has_settled = has_settled };
+                                               .has_settled = has_settled,
+                                               .drops_to_dead_letters = 1 };
 
 /* ---- opening */
 

@@ -36,6 +36,11 @@ static const char *null_if_empty(const char *text)
     return text && text[0] ? text : NULL;
 }
 
+static int uses_queue(const li_consume_options *o)
+{
+    return (o->flags & LI_CONSUME_QUEUE_DEAD_LETTERS) != 0;
+}
+
 static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler handler, const li_consume_options *o)
 {
     lii_consumer_settings *s = lii_zalloc(lii_engine_allocator(engine), sizeof *s);
@@ -54,7 +59,7 @@ static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler 
     s->options.memory_bytes = o->memory_bytes ? o->memory_bytes : MEMORY_BYTES;
     s->options.timeout_ms = o->timeout_ms ? o->timeout_ms : TIMEOUT_MS;
     s->options.attempts = o->attempts;
-    if (o->attempts == 0 && (null_if_empty(o->dead_letters) || o->on_dead_letter))
+    if (o->attempts == 0 && (null_if_empty(o->dead_letters) || o->on_dead_letter || uses_queue(o)))
         s->options.attempts = ATTEMPTS;
     return s;
 }
@@ -84,13 +89,15 @@ static li_status check_arguments(const consume_call *call, li_error *err)
 
     if (!call->request.name)
         return refuse("name", "the name of the topic or queue is missing", err);
-    if (o->flags & ~(uint64_t)LI_CONSUME_CIRCUIT_BREAKER)
+    if (o->flags & ~(uint64_t)(LI_CONSUME_CIRCUIT_BREAKER | LI_CONSUME_QUEUE_DEAD_LETTERS))
         return refuse("flags", "flags has a bit that this version does not know; use only LI_CONSUME_*", err);
     if (o->parallel > LII_PARALLEL_MOST)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "parallel",
                          "parallel must be between 1 and %d, but is %u", LII_PARALLEL_MOST, (unsigned)o->parallel);
     if (call->request.dead_letters && o->on_dead_letter)
         return refuse("dead_letters", "set either dead_letters or on_dead_letter, but not both", err);
+    if (uses_queue(o) && (call->request.dead_letters || o->on_dead_letter))
+        return refuse("flags", "set either queue_dead_letters or a dead-letter destination, but not both", err);
     if (call->request.dead_letters && strcmp(call->request.dead_letters, call->request.name) == 0)
         return refuse("dead_letters", "dead_letters must differ from the source, where each would fail again", err);
     if (!part && call->request.where)
@@ -262,6 +269,9 @@ static li_status create_consumer(consume_call *call, li_mapping **mapping, li_er
     status = check_function(call, err);
     if (status == LI_OK)
         status = open_source(call, err);
+    if (status == LI_OK && uses_queue(&call->settings->options) && !lii_has_own_dead_letters(call->request.internal))
+        status = refuse(
+            "flags", "queue_dead_letters needs a RabbitMQ, SQS or local queue; use dead_letters for this source", err);
     if (status == LI_OK)
         status = add_destination(call, err);
     if (status == LI_OK)

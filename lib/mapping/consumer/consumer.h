@@ -37,6 +37,7 @@ struct lii_task {
     lii_plan_task plan;
     lii_record_past past; /* as its source has it */
     lii_record_mark mark;
+    int is_unmoved;           /* by its queue's redrive policy, although it has used up its receives */
     char *error;              /* of its last attempt; NULL: none, or memory ran out */
     uint64_t failed_ms;       /* its first failure */
     uint64_t streak;          /* the last one in which the breaker has counted it */
@@ -51,6 +52,7 @@ struct lii_task {
 };
 
 typedef struct lii_runner lii_runner;
+typedef struct lii_spent_messages lii_spent_messages;
 
 typedef struct lii_breaker {
     uint64_t streak;   /* the number of the latest series of failures, from 1 */
@@ -98,8 +100,9 @@ struct lii_consumer {
     int is_delivering;  /* a shutdown waits for the dead letters */
     lii_breaker breaker;
     lii_suspects suspects;
-    lii_blockage refusal; /* since the function was last invoked */
-    pthread_mutex_t lock; /* no other lock is taken under it */
+    lii_spent_messages *redrive; /* NULL until it is needed */
+    lii_blockage refusal;        /* since the function was last invoked */
+    pthread_mutex_t lock;        /* no other lock is taken under it */
     struct {
         lii_plan_task *first, *last; /* the queue */
         lii_plan_task *first_result, *last_result;
@@ -176,6 +179,8 @@ uint64_t lii_consumer_end_turn(lii_consumer *consumer, uint64_t now_ms); /* retu
 /* ---- results.c, in the mapping's turn */
 void lii_consumer_take_results(lii_poller *poller, uint64_t now_ms);
 void lii_task_condemn(lii_consumer *consumer, lii_task *task, uint64_t now_ms); /* it has crashed the process */
+void lii_task_count_letter(lii_consumer *consumer, const lii_task *task);
+void lii_task_keep_letter(lii_consumer *consumer, lii_task *task, const char *error, uint64_t now_ms);
 void lii_consumer_describe(lii_partition *partition, lii_held *held);
 
 /* ---- breaker.c, in the mapping's turn */
@@ -191,6 +196,9 @@ void lii_suspects_note_return(lii_consumer *consumer, lii_task *task, int has_ru
 void lii_suspects_withdraw(lii_consumer *consumer);
 void lii_suspects_end_turn(lii_consumer *consumer);
 void lii_suspects_close(lii_consumer *consumer);
+
+/* ---- redrive.c, in the mapping's turn. Returns 1 if it has reported the task to the plan. */
+int lii_redrive_take(lii_consumer *consumer, lii_task *task, uint64_t now_ms);
 
 /* ---- hold.c, in the mapping's turn: the messages of a queue */
 uint64_t lii_consumer_hold_ms(const lii_poller *poller); /* for li_fetch */

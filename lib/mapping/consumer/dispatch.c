@@ -181,6 +181,8 @@ void lii_consumer_run(lii_consumer *c, const lii_action *a, uint64_t now_ms)
 
     for (lii_plan_task *task = a->tasks; task; task = next) {
         next = task->next;
+        if (lii_redrive_take(c, lii_task_of(task), now_ms))
+            continue;
         if (!lii_suspects_hold(c, lii_task_of(task), now_ms))
             lii_task_list_add(&passed, task);
     }

@@ -35,7 +35,8 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     p->options.frees_by_fetch = p->options.settles_each && !m->is_local;
     p->options.least_running = LII_PARALLEL_MOST;
     p->options.max_attempts = o->attempts;
-    p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure;
+    p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure ||
+                                  (o->flags & LI_CONSUME_QUEUE_DEAD_LETTERS);
     p->options.ahead_bytes = o->memory_bytes < SIZE_MAX ? (size_t)o->memory_bytes : SIZE_MAX;
     return lii_pacer_attach(m->engine, m->name, &p->mapping->pacer, err);
 }
@@ -50,6 +51,7 @@ static void close_tasks(lii_poller *p)
     lii_suspects_close(c);
     lii_pacer_detach(&p->mapping->pacer);
     pthread_mutex_destroy(&c->lock);
+    lii_free(p->allocator, c->redrive);
     lii_free(c->poller->allocator, c);
 }
 

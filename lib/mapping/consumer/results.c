@@ -57,22 +57,34 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
     lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 
-static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
+void lii_task_count_letter(lii_consumer *c, const lii_task *task)
 {
     lii_poller *p = c->poller;
 
+    report(c, LII_INCIDENT_DEAD_LETTER, task, "is a dead letter", task->error);
+    lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", 1);
+    lii_explore_note_dead_letters(p->engine, 1);
+    p->failures.n_given_up++;
+}
+
+void lii_task_keep_letter(lii_consumer *c, lii_task *task, const char *error, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+
+    report(c, LII_INCIDENT_WARNING, task, "waits, because its dead letter was not taken", error);
+    lii_mapping_measure(p->mapping, "DestinationDeliveryFailures", 1);
+    lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_COUNTED, UINT64_MAX, now_ms);
+}
+
+static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
+{
     c->n_letters--;
-    if (task->result.outcome == LII_TASK_DONE) {
-        report(c, LII_INCIDENT_DEAD_LETTER, task, "is a dead letter", task->error);
-        lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", 1);
-        lii_explore_note_dead_letters(p->engine, 1);
-        p->failures.n_given_up++;
-        finish_task(p, task, t);
+    if (task->result.outcome != LII_TASK_DONE) {
+        lii_task_keep_letter(c, task, task->result.error, t->now_ms);
         return;
     }
-    report(c, LII_INCIDENT_WARNING, task, "waits, because its dead letter was not taken", task->result.error);
-    lii_mapping_measure(p->mapping, "DestinationDeliveryFailures", 1);
-    lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_COUNTED, UINT64_MAX, t->now_ms);
+    lii_task_count_letter(c, task);
+    finish_task(c->poller, task, t);
 }
 
 static lii_plan_failure failure_of(const lii_consumer *c, uint64_t retry_after_ms)
@@ -90,6 +102,13 @@ static void remember_attempts(const lii_consumer *c, lii_task *task)
     else if (!task->plan.is_spent && !c->breaker.is_open)
         task->past.attempts = task->plan.attempts;
     lii_task_remember(c, task, LII_MARK_NONE);
+}
+
+static const char *describe_wait(const lii_consumer *c)
+{
+    if (lii_has_own_dead_letters(&c->settings->ops))
+        return "has no attempts left, and waits for a restart, because the consumer has no dead_letters or queue_dead_letters (LI_CONSUME_QUEUE_DEAD_LETTERS in C)";
+    return "has no attempts left, and waits for a restart, because the consumer has no dead_letters";
 }
 
 static void take_failure(lii_consumer *c, lii_task *task, tally *t)
@@ -110,8 +129,7 @@ static void take_failure(lii_consumer *c, lii_task *task, tally *t)
     if (wait_ms != LII_RETRY_NEVER)
         lii_breaker_note_failure(c, task, text_of(task->error));
     if (lii_plan_task_is_stuck(&p->plan, &task->plan))
-        report(c, LII_INCIDENT_WARNING, task,
-               "has no attempts left, and waits for a restart, because the consumer has no dead_letters", task->error);
+        report(c, LII_INCIDENT_WARNING, task, describe_wait(c), task->error);
     else if (is_first && !task->plan.is_spent)
         report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
 }

@@ -378,4 +378,22 @@ static int has_settled(void *self)
     return 1;
 }
 
-const lii_consumer_ops lii_source_local_consumer_ops = { .recall = lii_sqs_recall, .has_settled = has_settled };
+/* A FIFO queue without a dead-letter queue would delete the message. */
+static void read_policy(void *max, const li_local_queue_options *options)
+{
+    *(uint64_t *)max = options->dead_letter_queue.len > 0 ? options->max_receive_count : 0;
+}
+
+static uint64_t max_receives(void *self)
+{
+    const local_source *s = self;
+    uint64_t max = 0;
+
+    li_local_queue_describe(s->queue, read_policy, &max);
+    return max;
+}
+
+const lii_consumer_ops lii_source_local_consumer_ops = { .recall = lii_sqs_recall,
+                                                         .has_settled = has_settled,
+                                                         .max_receives = max_receives,
+                                                         .count_receives = lii_sqs_count_receives };
