@@ -38,6 +38,7 @@ typedef struct fake_rabbit {
     uint64_t last_tag;
     char consumer_tag[64]; /* of the latest basic.consume */
     int n_subscriptions;
+    int n_active;            /* those that are not canceled */
     int next_prefetch;       /* basic.qos applies to later subscriptions */
     uint64_t subscribed_tag; /* the deliveries up to this one do not count toward its prefetch */
     size_t (*write_properties)(char *out, size_t size, int index); /* NULL: messages have none */
@@ -109,7 +110,7 @@ static inline void rabbit_send_locked(const fake_rabbit *r, int fd, int i)
 
 static inline void rabbit_deliver_locked(fake_rabbit *r, int fd)
 {
-    int credit = r->prefetch;
+    int credit = r->n_active > 0 ? r->prefetch : 0;
 
     for (int i = 0; i < r->n_messages; i++)
         if (r->messages[i].tag > r->subscribed_tag)
@@ -198,6 +199,7 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         r->heartbeat = (int)rabbit_number(f->data + 10, 2);
         break;
     case 10040:
+        r->n_active = 0;
         RABBIT_SAY(fd, 0, "\0\x0a\0\x29\0");
         break;
     case 10050:
@@ -215,10 +217,12 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         RABBIT_SAY(fd, f->channel, "\0\x3c\0\x0b");
         break;
     case 60030:
+        r->n_active--;
         if (!f->data[f->len - 1]) /* nowait */
             RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
         break;
     case 60020:
+        r->n_active++;
         if (memmem(f->data, f->len, "wake-", 5)) /* it is canceled at once */
             break;
         r->prefetch = r->next_prefetch;

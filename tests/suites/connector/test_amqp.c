@@ -1025,6 +1025,148 @@ START_TEST(test_a_dead_letter_without_a_broker_fails_with_the_reason)
 }
 END_TEST
 
+static const lii_consumer_ops *open_consumer(size_t (*write_properties)(char *, size_t, int), int is_stream)
+{
+    static li_part_consumer c;
+    static char where[40];
+
+    rabbit_start(&alone.rabbit, 20);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.write_properties = write_properties;
+    alone.rabbit.is_stream = is_stream;
+    alone.rabbit.messages[1].is_again = alone.rabbit.messages[2].is_again = 1;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    c = (li_part_consumer){ .size = sizeof c, .where = where, .name = "orders" };
+    ck_assert_int_eq(li_part_amqp()->open_consumer(NULL, &c, NULL), LI_OK);
+    heard_new(&alone.h);
+    alone.h.host.is_consumer = 1;
+    alone.source = &c.source;
+    ck_assert_int_eq(c.source.ops->open(c.source.self, &alone.h.host, NULL), LI_OK);
+    return c.internal;
+}
+
+static void finish_fetch(li_fetch *fetch, int32_t how)
+{
+    const li_item *item = fetch->items;
+
+    alone.source->ops->settle(alone.source->self, NULL, &item, 1, how, 0);
+    alone.source->ops->release(alone.source->self, fetch);
+}
+
+/* Lets the source tend its connection, and reads one of the broker's counters. */
+static int read_counter(const int *counter)
+{
+    size_t n_lanes;
+    int n;
+
+    alone.source->ops->lanes(alone.source->self, NULL, 0, &n_lanes);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    n = *counter;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    return n;
+}
+
+START_TEST(test_a_pause_returns_messages_once_but_keeps_those_of_a_stream)
+{
+    int is_stream = _i;
+    const lii_consumer_ops *ops = open_consumer(is_stream ? write_stream_offset : NULL, is_stream);
+    li_fetch running;
+    li_item item;
+
+    fetch_one(&running, &item);
+    fetch_one(&alone.fetch, alone.items);
+    ops->set_paused(alone.source->self, 1);
+    finish_fetch(&alone.fetch, LI_SETTLE_RETRY);
+    WAIT_UNTIL(read_counter(&alone.rabbit.n_out) == (is_stream ? 6 : 1));
+    finish_fetch(&running, LI_SETTLE_DONE);
+    WAIT_UNTIL(ops->has_settled(alone.source->self));
+    ck_assert_int_eq(read_counter(&alone.rabbit.n_acks), 1);
+    ops->set_paused(alone.source->self, 0);
+    for (int i = 1; i < 20; i++) {
+        fetch_one(&alone.fetch, alone.items);
+        finish_fetch(&alone.fetch, LI_SETTLE_DONE);
+    }
+    close_alone();
+    ck_assert_int_eq(alone.rabbit.n_returned, is_stream ? 0 : 5);
+    ck_assert_int_eq(alone.rabbit.n_wrong, 0);
+}
+END_TEST
+
+START_TEST(test_a_limit_returns_the_extra_prefetch)
+{
+    const lii_consumer_ops *ops = open_consumer(NULL, 0);
+    const lii_rabbit *r = alone.source->self;
+
+    fetch_one(&alone.fetch, alone.items);
+    alone.source->ops->release(alone.source->self, &alone.fetch);
+    alone.fetch.wanted = 100;
+    ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
+    WAIT_UNTIL(read_counter(&alone.rabbit.n_out) == 20 && r->n_out == 20);
+    ops->limit(alone.source->self, 8, SIZE_MAX);
+    WAIT_UNTIL(read_counter(&alone.rabbit.n_returned) == 12);
+    ck_assert_int_eq(read_counter(&alone.rabbit.n_active), 1);
+    close_alone();
+}
+END_TEST
+
+/* The third message has an ID instead. */
+static size_t write_delivery_count(char *out, size_t size, int index)
+{
+    amqp_table_entry_t count = { amqp_cstring_bytes("x-delivery-count"), { AMQP_FIELD_KIND_I64, { .i64 = 300 } } };
+    amqp_basic_properties_t p = { .headers = { 1, &count }, .message_id = amqp_cstring_bytes("a\n") };
+
+    p._flags = index == 2 ? AMQP_BASIC_MESSAGE_ID_FLAG : AMQP_BASIC_HEADERS_FLAG;
+    return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
+}
+
+START_TEST(test_a_message_has_a_lasting_name_and_only_its_own_deliveries)
+{
+    static const char *const names[] = { "sha256:5feceb66ffc8 (size 1)", "sha256:6b86b273ff34 (size 1)", "\"a\\n\"" };
+    static const int n_deliveries[] = { 0, 255, 1 };
+    const lii_consumer_ops *ops = open_consumer(write_delivery_count, 0);
+    char name[LII_RECORD_NAME_SIZE];
+
+    for (int i = 0; i < 3; i++) {
+        ops->name(fetch_one(&alone.fetch, alone.items), name);
+        ck_assert_str_eq(name, names[i]);
+        ck_assert_int_eq(ops->recall(alone.items).interruptions, n_deliveries[i]);
+        finish_fetch(&alone.fetch, LI_SETTLE_DONE);
+    }
+    close_alone();
+}
+END_TEST
+
+static int32_t refuse_first(li_invocation *invocation, const li_batch_record *record, void *n_calls)
+{
+    atomic_fetch_add((atomic_int *)n_calls, 1);
+    return record->value.ptr[0] == '0' ? li_batch_fail(invocation, record, "as told") : LI_DONE;
+}
+
+START_TEST(test_a_spent_message_is_rejected_for_its_dead_letter_exchange)
+{
+    atomic_int n_calls = 0;
+    li_consume_options o = {
+        .size = sizeof o, .user = &n_calls, .attempts = 1, .flags = LI_CONSUME_QUEUE_DEAD_LETTERS
+    };
+    li_engine *engine;
+    char where[40];
+
+    rabbit_start(&alone.rabbit, 10);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", refuse_first, &o, NULL, NULL), LI_OK);
+    WAIT_UNTIL(atomic_load(&n_calls) == 10);
+    ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    rabbit_stop(&alone.rabbit);
+    for (int i = 0; i < 10; i++)
+        ck_assert_int_eq(alone.rabbit.messages[i].n_rejected, i == 0);
+    ck_assert_int_eq(alone.rabbit.n_returned + alone.rabbit.n_wrong, 0);
+}
+END_TEST
+
 Suite *suite_amqp(void);
 Suite *suite_amqp(void)
 {
@@ -1067,6 +1209,10 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_a_silent_broker_and_its_return_are_noticed_without_a_fetch, 0, 2);
     tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
     tcase_add_loop_test(t, test_only_a_stream_keeps_its_subscription_and_gets_a_warning, 0, 3);
+    tcase_add_loop_test(t, test_a_pause_returns_messages_once_but_keeps_those_of_a_stream, 0, 2);
+    tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
+    tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
+    tcase_add_test(t, test_a_spent_message_is_rejected_for_its_dead_letter_exchange);
     suite_add_tcase(s, t);
     return s;
 }

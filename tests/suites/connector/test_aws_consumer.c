@@ -3,6 +3,8 @@
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
 
+#include <malloc.h>
+
 #include <lambdainvoke/aws.h>
 #include <lambdainvoke/consume.h>
 
@@ -219,6 +221,116 @@ START_TEST(test_a_long_visibility_timeout_is_shortened_only_with_the_permission)
 }
 END_TEST
 
+#define RECEIVED(id, n) "{\"MessageId\":\"" id "\",\"ReceiptHandle\":\"" id n "\",\"Attributes\":{\"ApproximateReceiveCount\":\"" n "\"}}"
+#define POLICY(n) "{\"Attributes\":{\"RedrivePolicy\":\"{\\\"maxReceiveCount\\\":" n "}\"}}"
+#define RETURNED "\"VisibilityTimeout\":0"
+
+static int n_calls;
+
+static int32_t count_record(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    n_calls++;
+    return record->id.ptr[0] == 'a' ? fail_record(invocation, record, user) : LI_DONE;
+}
+
+static void consume_and_count(void)
+{
+    n_calls = 0;
+    ck_assert_int_eq(li_consume(w.engine, li_part_aws(), uri, "orders", count_record, &options, NULL, &err), LI_OK);
+}
+
+START_TEST(test_a_spent_message_is_returned_until_its_policy_moves_it)
+{
+    fake_always(&fake, "GetQueueAttributes", _i ? POLICY("2") : POLICY("\\\"2\\\""));
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" RECEIVED("a", "1") "]}");
+    options.flags = LI_CONSUME_QUEUE_DEAD_LETTERS;
+    options.attempts = 1;
+    consume_and_count();
+    wait_for("ChangeMessageVisibilityBatch", "a1\"," RETURNED, 1);
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" RECEIVED("a", "2") "]}");
+    wait_for("ChangeMessageVisibilityBatch", "a2\"," RETURNED, 1);
+    ck_assert_int_eq(n_calls, 1);
+    ck_assert_int_eq(fake_count(&fake, "Delete", "", NULL), 0);
+}
+END_TEST
+
+START_TEST(test_a_spent_message_waits_in_a_queue_without_redrive)
+{
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE "]}");
+    options.flags = LI_CONSUME_QUEUE_DEAD_LETTERS;
+    options.attempts = 1;
+    consume_and_count();
+    wait_for_warning("has no redrive policy");
+    WAIT_WHILE(li_engine_check_backends(w.engine, NULL) == LI_OK)
+        let_time_pass();
+    ck_assert_int_eq(fake_count(&fake, "Delete", "", NULL) + fake_count(&fake, "Change", RETURNED, NULL), 0);
+}
+END_TEST
+
+START_TEST(test_a_pause_returns_messages_after_its_long_poll)
+{
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE "]}");
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_LATE, "{}");
+    consume_and_count();
+    wait_for("ReceiveMessage", "", 2);
+    ck_assert_int_eq(li_function_pause(w.engine, "orders", LI_Z, NULL), LI_OK);
+    for (int i = 0; i < 100; i++)
+        let_time_pass();
+    ck_assert_int_eq(fake_count(&fake, "Change", RETURNED, NULL), 0);
+    atomic_store(&fake.is_let, 1);
+    wait_for("Change", RETURNED, 1);
+    ck_assert_int_eq(fake_count(&fake, "ReceiveMessage", "", NULL), 2);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_OK);
+    ck_assert_int_eq(li_function_resume(w.engine, "orders", LI_Z, NULL), LI_OK);
+    wait_for("ReceiveMessage", "", 3);
+}
+END_TEST
+
+START_TEST(test_a_suspect_waits_for_the_deletion_of_the_one_before)
+{
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE,
+             "{\"Messages\":[" RECEIVED("b", "3") "," RECEIVED("c", "3") "]}");
+    fake_say(&fake, "DeleteMessageBatch", 200, FAKE_LATE, ACCEPTED);
+    consume_and_count();
+    wait_for_warning("runs alone");
+    for (int i = 0; i < 20; i++)
+        let_time_pass();
+    ck_assert_int_eq(n_calls, 1);
+    atomic_store(&fake.is_let, 1);
+    wait_for("DeleteMessageBatch", "", 2);
+}
+END_TEST
+
+static size_t heap_size(void)
+{
+#if defined __GLIBC__ && __GLIBC_MINOR__ >= 33
+    return mallinfo2().uordblks + mallinfo2().hblkhd;
+#else
+    return 0;
+#endif
+}
+
+/* 60 MB pass through. The mock has a buffer of 1 MiB for each connection. */
+START_TEST(test_a_held_message_does_not_keep_its_receive_in_memory)
+{
+    static char response[2000200];
+    size_t before = heap_size();
+
+    snprintf(response, sizeof response, "{\"Messages\":[{\"MessageId\":\"a\"},{\"MessageId\":\"b\",\"Body\":\"%*s\"}]}",
+             2000000, "");
+    for (int i = 0; i < 30; i++)
+        fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, response);
+    options.attempts = 1;
+    options.memory_bytes = 4 << 20;
+    consume_and_count();
+    WAIT_WHILE(n_calls < 60) {
+        ck_assert_int_eq(li_clock_advance(w.clock, LI_MS_NS, NULL), LI_OK);
+        poll(NULL, 0, 1);
+    }
+    ck_assert_uint_lt(heap_size(), before + (20 << 20));
+}
+END_TEST
+
 static void note_done(lii_aws_request *request)
 {
     atomic_store((atomic_int *)request->user, 1);
@@ -276,6 +388,11 @@ Suite *suite_aws_consumer(void)
     tcase_add_loop_test(t, test_full_responses_open_more_receives, 0, 2);
     tcase_add_test(t, test_connections_from_before_a_timeout_are_not_used_again);
     tcase_add_loop_test(t, test_a_long_visibility_timeout_is_shortened_only_with_the_permission, 0, 2);
+    tcase_add_loop_test(t, test_a_spent_message_is_returned_until_its_policy_moves_it, 0, 2);
+    tcase_add_test(t, test_a_spent_message_waits_in_a_queue_without_redrive);
+    tcase_add_test(t, test_a_pause_returns_messages_after_its_long_poll);
+    tcase_add_test(t, test_a_suspect_waits_for_the_deletion_of_the_one_before);
+    tcase_add_test(t, test_a_held_message_does_not_keep_its_receive_in_memory);
     suite_add_tcase(suite, t);
     return suite;
 }
