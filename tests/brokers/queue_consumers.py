@@ -110,7 +110,9 @@ def clean_stops_repeat_nothing(rabbit, kind):
         with Consumer(rabbit.uri, 64, queue, "") as consumer:
             consumer.wait_for_runs("work", min(500, len(bodies) - len(runs)))
         runs += consumer.runs()
-        assert "lambdainvoke" not in consumer.read_log(), re.findall("lambdainvoke.*", consumer.read_log())
+        # The broker marks the prefetch of the last run as redelivered, which makes it suspect.
+        warnings = re.findall("lambdainvoke: (?!.*(?:did not finish it|has been delivered)).*", consumer.read_log())
+        assert not warnings, warnings
     assert sorted(runs) == bodies, f"{len(runs) - len(set(runs))} were repeated"
 
 
