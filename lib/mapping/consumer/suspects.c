@@ -66,8 +66,8 @@ void lii_suspects_begin_turn(lii_consumer *c)
 static int stop_others(lii_consumer *c)
 {
     lii_mappings *r = c->poller->mapping->registry;
-    lii_consumer *isolating = NULL;
-    int is_ours = atomic_compare_exchange_strong(&r->isolating, &isolating, c) || isolating == c;
+    lii_consumer *holder = NULL;
+    int is_ours = atomic_compare_exchange_strong(&r->isolating, &holder, c) || holder == c;
 
     return is_ours && atomic_load(&r->n_consuming) == 1;
 }
