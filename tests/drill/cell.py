@@ -36,7 +36,7 @@ class Worker(subprocess.Popen):
                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
                          start_new_session=True)      # an orphaned process group gets SIGHUP if a member is stopped
         self.name = name
-        self.is_killed = False
+        self.may_exit = Path("crash").exists()
         spawn(self._read, ledger)
 
     def _read(self, ledger: Timeline) -> None:
@@ -49,8 +49,13 @@ class Worker(subprocess.Popen):
     def tell(self, command: str) -> None:
         print(command, file=self.stdin, flush=True)
 
+    def stop(self) -> None:
+        self.may_exit = True
+        self.tell("stop")
+        assert self.wait(judge.LATENCY_S) == 0
+
     def kill(self) -> None:
-        self.is_killed = True
+        self.may_exit = True
         super().kill()
         self.wait()
 
@@ -101,7 +106,7 @@ class Cell:
                 self.ledger.write("dead", item)
             for worker in self._workers:
                 is_alive = worker.poll() is None
-                assert is_alive or worker.is_killed, f"{worker.name} exited with status {worker.returncode}: {self.ledger.texts('stderr')[-5:]}"
+                assert is_alive or worker.may_exit, f"{worker.name} exited with status {worker.returncode}: {self.ledger.texts('stderr')[-5:]}"
         return True
 
     def wait(self, seconds: float = INCIDENT_S) -> None:

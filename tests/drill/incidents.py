@@ -30,7 +30,7 @@ LACKS = {
     "ordered":     "a mapping of an SQS queue does not wait for a single message",
     "retries":     "an ActiveMQ mapping rejects a message at its sixth failure, and work goes on",
     "consumer":    "only a consumer runs single records on all workers",
-    "kafka":       "only Kafka has instance IDs",
+    "kafka":       "only Kafka has instance IDs, and metadata in its commits",
     "rabbitmq":    "only RabbitMQ has this type of queue",
 }
 
@@ -264,6 +264,55 @@ def fail_one(cell: Cell) -> None:
         cell.wait()
 
 
+@row("breaker", "consumer", stream=("short",), settings={"HAS_BREAKER": "1"}, cause="circuit breaker")
+def fail_all_with_breaker(cell: Cell) -> None:
+    fail_all(cell)
+    n_dead = len(cell.ledger.texts("dead"))
+    cell.check(1, n_dead <= 20, f"the outage made {n_dead} dead letters")
+
+
+@row("bad-series", "consumer", stream=("short",), settings={"HAS_BREAKER": "1"}, backoff_s=45)
+def send_bad_series(cell: Cell) -> None:
+    with cell.incident():
+        for _ in range(300):
+            cell.send("bad")
+        good = cell.send("short")
+        cell.check(3, cell.until(lambda: good in cell.ledger.texts("end"), ALARM_S), f"{good} has not passed the bad records")
+
+
+@row("deployment", "kafka consumer", stream=PLAIN_STREAM, settings={"DEAD_LETTERS": "", "ATTEMPTS": ""}, backoff_s=30)
+def deploy(cell: Cell) -> None:
+    """Two rolling restarts while one record keeps failing. Nothing may repeat."""
+    with cell.flag("stuck"), cell.incident():
+        cell.send("stuck")
+        for _ in range(2):
+            cell.wait(15)
+            old = cell.worker
+            cell.worker = cell.start_worker()
+            cell.wait(15)
+            old.stop()
+
+
+@row("crashing-record", "consumer", stream=("short",), may_repeat=True)
+def crash(cell: Cell) -> None:
+    """Kafka's record is condemned. A queue's is only named, and then succeeds."""
+    is_kafka = "kafka" in cell.subject.traits
+    with cell.flag("crash"), cell.incident():
+        cell.worker.may_exit = True
+        item = cell.send("crashing")
+        for _ in range(4 if is_kafka else 2):
+            cell.require("a crash", lambda: cell.worker.poll() is not None)
+            cell.wait(1)
+            last_words = cell.ledger.texts("warning", who=cell.worker.name)[-3:]
+            cell.worker = cell.start_worker()
+        cell.check(2, any("runs alone" in line for line in last_words), f"the log names no suspect: {last_words}")
+        if is_kafka:
+            cell.until(lambda: cell.ledger.texts("dead"), RECOVERY_S)
+            cell.check(3, cell.ledger.texts("dead") == [item], f"{item} is not the only dead letter after five starts")
+    if not is_kafka:
+        restart(cell)
+
+
 @row("hung-handler", "source ordered", stream=("short",), settings={"TIMEOUT_S": "5"}, cause="timed out|timeout", may_repeat=True)
 def hang(cell: Cell) -> None:
     with cell.holding(1), cell.incident():
@@ -297,15 +346,34 @@ def work_off_backlog(cell: Cell) -> None:
     go_on(cell)
 
 
+def check_few_starts(cell: Cell) -> None:
+    events = [entry.event for entry in cell.ledger.read()]
+    n_starts = events[events.index("incident"):events.index("over")].count("begin")
+    cell.check(4, n_starts < 10, f"{n_starts} items started, so the cell shows no wait")
+
+
+@row("paused-function", "consumer", stream=("short",), settings={"PAUSES_FUNCTION": "1"}, is_quiet=True)
 @row("paused", "work", stream=("short",), is_quiet=True)
 def pause(cell: Cell) -> None:
     """A function is paused, or a mapping is disabled."""
     switch(cell, lambda is_on: cell.worker.tell(f"pause {int(is_on)}"))
+    check_few_starts(cell)
 
 
+@row("limited-consumer", "consumer", stream=("short",), is_quiet=True)
 @row("rate-limit", "jobs", is_quiet=True)
 def limit_rate(cell: Cell) -> None:
     switch(cell, lambda is_on: cell.worker.tell(f"hourly-limit {1 if is_on else 10000}"))
+    if "consumer" in cell.subject.traits:
+        check_few_starts(cell)
+
+
+@row("snooze", "consumer", stream=("short",), is_quiet=True)
+def snooze(cell: Cell) -> None:
+    with cell.flag("snooze"), cell.incident():
+        cell.send("snoozing")
+        cell.wait()
+    cell.check(1, not cell.ledger.texts("dead"), "the snoozes have used up the attempts")
 
 
 @row("stream-queue", "rabbitmq consumer", settings={"QUEUE_ARGUMENTS": '{"x-queue-type": "stream"}'}, is_quiet=True)

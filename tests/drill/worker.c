@@ -10,6 +10,8 @@
  *   bad            it fails
  *   flaky          its first attempt fails
  *   stuck          it fails while the file "stuck" exists
+ *   snoozing       it snoozes while the file "snooze" exists
+ *   crashing       it kills the process while the file "crash" exists
  *
  * Other kinds succeed at once. All kinds fail while the file "failing" exists. */
 #include <pthread.h>
@@ -31,10 +33,19 @@
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
 
-enum { NAME_SIZE = 64, TEXT_SIZE = 1500, POLL_US = 200000, LONG_S = 3, STEP_WAIT_S = 5, SLOW_SYNC_S = 3 };
+enum {
+    NAME_SIZE = 64,
+    TEXT_SIZE = 1500,
+    POLL_US = 200000,
+    LONG_S = 3,
+    STEP_WAIT_S = 5,
+    SLOW_SYNC_S = 3,
+    SNOOZE_MS = 5000
+};
 
 static li_engine *engine;
 static li_mapping *mapping;
+static pthread_mutex_t sampling = PTHREAD_MUTEX_INITIALIZER; /* held during a health check */
 static li_error main_error = LI_ERROR_INIT;
 
 static void note(const char *event, const char *text)
@@ -109,6 +120,8 @@ static int32_t work(const li_invocation *job, li_slice data, uint32_t attempt)
 
     find_item(data, item);
     note("begin", item);
+    if (strstr(item, "crashing") && exists("crash"))
+        raise(SIGKILL);
     if (must_fail(item, attempt)) {
         note("failed", item);
         return LI_FAILED;
@@ -168,6 +181,9 @@ static int32_t handle_execution(li_invocation *job, void *environment, void *use
 static int32_t handle_record(li_invocation *invocation, const li_batch_record *record, void *user)
 {
     (void)user;
+    if (strstr(record->value.ptr, "snoozing") && exists("snooze") &&
+        li_invocation_snooze(invocation, SNOOZE_MS) == LI_OK)
+        return LI_DONE;
     if (work(NULL, record->value, record->attempt) == LI_DONE)
         return LI_DONE;
     return li_batch_fail(invocation, record, "planned by the drill");
@@ -240,8 +256,10 @@ static int passes(li_status (*check)(li_engine *, li_error *), const char *name)
 static void *sample_health(void *unused)
 {
     for (;;) {
+        pthread_mutex_lock(&sampling);
         if (passes(li_engine_check, "li_engine_check") && passes(li_engine_check_backends, "li_engine_check_backends"))
             note("healthy", "-");
+        pthread_mutex_unlock(&sampling);
         sleep(1);
     }
     return unused;
@@ -354,6 +372,7 @@ static void add_consumer(const char *uri)
     li_consume_options options = LI_CONSUME_OPTIONS_INIT;
 
     options.function = "work";
+    options.flags = setting("HAS_BREAKER") ? LI_CONSUME_CIRCUIT_BREAKER : 0;
     options.group = setting("GROUP");
     options.dead_letters = setting("DEAD_LETTERS");
     options.attempts = number("ATTEMPTS");
@@ -419,11 +438,19 @@ static void *send_item(void *command)
 
 static li_status set_paused(int is_paused)
 {
-    if (mapping)
+    if (mapping && !setting("PAUSES_FUNCTION"))
         return li_mapping_set_enabled(engine, li_mapping_get_uuid(mapping), LI_Z, !is_paused, &main_error);
     if (is_paused)
         return li_function_pause(engine, "work", LI_Z, &main_error);
     return li_function_resume(engine, "work", LI_Z, &main_error);
+}
+
+static void stop_cleanly(void)
+{
+    pthread_mutex_lock(&sampling);
+    must(li_engine_stop(engine, 30000, NULL, &main_error));
+    must(li_engine_free(engine));
+    _exit(0);
 }
 
 static void run_command(const char *line)
@@ -439,6 +466,8 @@ static void run_command(const char *line)
         must(set_paused(value != 0));
     else if (sscanf(line, "hourly-limit %lld", &value) == 1)
         must(li_jobs_set_rate_limit(engine, "work", value, LI_HOUR_NS / LI_MS_NS, &main_error));
+    else if (strcmp(line, "stop\n") == 0)
+        stop_cleanly();
     else
         must(LI_E_NOTSUP);
 }
