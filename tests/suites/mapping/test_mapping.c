@@ -1580,6 +1580,8 @@ START_TEST(test_esm_350_a_source_that_has_ended_is_not_polled_and_says_why)
     ck_assert_int_eq(o.n_fetches, 1);
     ck_assert_str_eq(info_of(mapping).state, "Disabled");
     ck_assert_str_eq(info_of(mapping).reason, li_strerror(LI_E_DENIED));
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &err), LI_E_IO);
+    check_contains(err.text, "disabled by a permanent failure");
     ck_assert_int_eq(li_mapping_set_enabled(w.engine, li_mapping_get_uuid(mapping), LI_Z, 1, &err), LI_OK);
     advance_s(&w, 3600);
     ck_assert_int_eq(o.n_fetches, 2);
