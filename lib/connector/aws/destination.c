@@ -14,9 +14,9 @@
 #include "connector/aws/judge.h"
 #include "json/write.h"
 
-/* One record on its way. */
 enum { CAPS = LI_DESTINATION_DURABLE | LII_DESTINATION_REMOTE };
 
+/* One record on its way. */
 typedef struct delivery {
     lii_aws_request request;
     li_destination_done done;

@@ -2,6 +2,8 @@
  * timeout (ESM-52, 77, 78, 82, 92). invoke.c and fetch.c call it. Streams have checkpoints instead. */
 #include "mapping/poller.h"
 
+#include <lambdainvoke/jobs.h>
+
 #include "base/invariant.h"
 #include "base/log.h"
 #include "mapping/local/local_queue.h"
@@ -322,6 +324,21 @@ static int32_t fate(const lii_polled_batch *b, size_t i)
     return is_leased ? 0 : LI_SETTLE_RETRY;
 }
 
+/* The fetch has hidden these messages for the function's timeout. A job queue's default of an hour must not delay their retry. */
+static void restore_visibility(const lii_partition *queue, const li_item *const *items, size_t n)
+{
+    const li_mapping *m = queue->poller->mapping;
+    uint64_t hidden_ms;
+
+    if (queue->poller->timeout_ms != LI_JOBS_TIMEOUT_MS)
+        return;
+    pthread_mutex_lock(&m->registry->lock);
+    hidden_ms = m->locked.hidden_ms;
+    pthread_mutex_unlock(&m->registry->lock);
+    if (hidden_ms < LI_JOBS_TIMEOUT_MS)
+        lii_settle(queue, items, n, LI_SETTLE_RETRY, hidden_ms);
+}
+
 /* After a failure, the messages that wait behind the batch are given back at once, so that they do not overtake it
  * (ESM-92, 93). */
 void lii_settle_batch(const lii_polled_batch *b)
@@ -348,6 +365,8 @@ void lii_settle_batch(const lii_polled_batch *b)
             lii_settle(queue, b->items + i, to - i, kind, lii_plan_backoff_ms(queue->failures));
         else if (kind != 0)
             lii_settle(queue, b->items + i, to - i, kind, 0);
+        else
+            restore_visibility(queue, b->items + i, to - i);
     }
     if (b->n_done == b->n)
         return;

@@ -82,9 +82,9 @@ START_TEST(test_the_default_timeout_of_jobs_fits_a_default_queue)
     w.script.takes_ms = 600000;
     w.script.fail_times = 1;
     ck_assert_int_eq(li_message_send(w.engine, "orders", "text", &why), LI_OK);
-    advance_s(&w, HOUR_S);
+    advance_s(&w, 629);
     ck_assert_int_eq(w.script.runs, 1);
-    advance_s(&w, 3 * HOUR_S);
+    advance_s(&w, 700);
     ck_assert_int_eq(w.script.runs, 2);
 }
 END_TEST
