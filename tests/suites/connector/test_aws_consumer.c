@@ -310,24 +310,24 @@ static size_t heap_size(void)
 #endif
 }
 
-/* 60 MB pass through. The mock has a buffer of 1 MiB for each connection. */
+/* 20 MB pass through. The mock has a buffer of 1 MiB for each connection. */
 START_TEST(test_a_held_message_does_not_keep_its_receive_in_memory)
 {
-    static char response[2000200];
+    static char response[1000200];
     size_t before = heap_size();
 
     snprintf(response, sizeof response, "{\"Messages\":[{\"MessageId\":\"a\"},{\"MessageId\":\"b\",\"Body\":\"%*s\"}]}",
-             2000000, "");
-    for (int i = 0; i < 30; i++)
+             1000000, "");
+    for (int i = 0; i < 20; i++)
         fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, response);
     options.attempts = 1;
-    options.memory_bytes = 4 << 20;
+    options.memory_bytes = 1 << 20;
     consume_and_count();
-    WAIT_WHILE(n_calls < 60) {
+    WAIT_WHILE(n_calls < 40) {
         ck_assert_int_eq(li_clock_advance(w.clock, LI_MS_NS, NULL), LI_OK);
         poll(NULL, 0, 1);
     }
-    ck_assert_uint_lt(heap_size(), before + (20 << 20));
+    ck_assert_uint_lt(heap_size(), before + (12 << 20));
 }
 END_TEST
 

@@ -89,21 +89,24 @@ START_TEST(test_a_dead_letter_for_the_source_or_for_a_topic_that_refuses_it_is_d
 }
 END_TEST
 
-START_TEST(test_a_refused_dead_letter_fails_no_other)
+/* The broker accepts only three requests. */
+START_TEST(test_each_dead_letter_is_accepted_or_refused_alone)
 {
     static const char *const lingering[] = { "linger.ms", "500", NULL };
 
     rd_kafka_mock_topic_create(there.mock, "dead", 1, 1);
-    for (int i = 0; i < 10; i++)
+    for (int i = 0; i < 20; i++)
         produce_text(&there, "orders", 0, "k", "poison");
     for (int i = 0; i < 3; i++)
+        rd_kafka_mock_push_request_errors(there.mock, API_PRODUCE, 1, RD_KAFKA_RESP_ERR_NO_ERROR);
+    for (int i = 0; i < 100; i++)
         rd_kafka_mock_push_request_errors(there.mock, API_PRODUCE, 1, RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE);
     one.options.settings = lingering;
     one.spec.on_failure = li_z("kafka://dead");
     one.spec.max_attempts = 1;
     member_join(&one);
-    WAIT_UNTIL(member_progress(&one).position == 10);
-    ck_assert_int_ge(end_of(there.producer, "dead"), 7);
+    WAIT_UNTIL(end_of(there.producer, "dead") >= 3);
+    ck_assert_int_eq(end_of(there.producer, "dead"), 3);
 }
 END_TEST
 
@@ -308,7 +311,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_an_authorization_error_clears_without_a_new_record);
     tcase_add_test(t, test_a_request_timeout_clears_without_a_new_record);
     tcase_add_test(t, test_a_lost_broker_is_only_logged_while_all_leaders_respond);
-    tcase_add_test(t, test_a_refused_dead_letter_fails_no_other);
+    tcase_add_test(t, test_each_dead_letter_is_accepted_or_refused_alone);
     suite_add_tcase(s, t);
 #endif
     return s;
