@@ -94,13 +94,16 @@ static lii_plan_failure failure_of(const lii_consumer *c, uint64_t retry_after_m
     return c->breaker.is_open ? LII_FAILURE_EXCUSED : LII_FAILURE_COUNTED;
 }
 
-/* The error is not stored, so the next owner repeats a last attempt. Without a destination, it begins again. */
+/* The error is not stored, so the next owner repeats a last attempt. Without a destination, it begins again.
+ * Nor is a wait stored, so the next owner also repeats an attempt after which the handler has asked for one. */
 static void remember_attempts(const lii_consumer *c, lii_task *task)
 {
+    int has_own_wait = task->result.retry_after_ms != LII_RETRY_BY_POLICY;
+
     if (task->plan.is_spent && !c->poller->options.has_dead_letters)
         task->past.attempts = 0;
     else if (!task->plan.is_spent && !c->breaker.is_open)
-        task->past.attempts = task->plan.attempts;
+        task->past.attempts = task->plan.attempts - (has_own_wait ? 1 : 0);
     lii_task_remember(c, task, LII_MARK_NONE);
 }
 

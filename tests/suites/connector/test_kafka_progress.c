@@ -116,7 +116,7 @@ START_TEST(test_a_restart_repeats_nothing_unless_there_is_a_doubt)
         poll(NULL, 0, 200);
     stop();
     ck_assert_int_eq(n_done, _i == SAME ? BLOCKED : n - from);
-    ck_assert_int_eq(last_attempt, _i == SAME ? 4 : 1);
+    ck_assert_int_eq(last_attempt, _i == SAME ? 3 : 1);
     cluster_free(&there);
 }
 END_TEST
