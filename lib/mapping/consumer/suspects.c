@@ -14,9 +14,9 @@
 enum {
     MARKING_MS = 5000,
     GATHER_MS = 200,
-    ROUND_MS = 2000,             /* it is four times as long for each further death */
-    QUEUE_ROUND_MOST_MS = 32000, /* deployments raise a delivery count too */
-    ROUND_MOST_MS = 3600000,
+    ROUND_MS = 2000, /* it is four times as long for each further death */
+    ROUND_MOST_MS = 32000,
+    ALONE_MOST_MS = 3600000,
     REST_MS = 60000, /* between two rounds */
     CRASHES_TO_CONDEMN = 2,
     DELIVERIES_TO_WARN = 3
@@ -113,19 +113,28 @@ static int needs_mark(const lii_consumer *c, const lii_task *task, uint64_t now_
     return now_ms < partition->marking_ms || task->past.interruptions > 0;
 }
 
-/* A record that has died alone once gets all the time that it needs. */
-static int has_time(const lii_suspects *s, const lii_task *task, uint64_t now_ms)
+/* A partition's first death leaves no marks. */
+static uint64_t time_for(const lii_consumer *c, const lii_task *task, uint64_t most_ms)
 {
-    return now_ms < s->until_ms || task->past.crashes > 0;
+    uint32_t n_deaths = task->past.interruptions + (stores_marks(c) ? 1u : 0u);
+
+    return lii_backoff(ROUND_MS, most_ms, 2 * ((uint64_t)n_deaths - 1));
 }
 
-/* A partition's first death leaves no marks. */
+/* A marked suspect that has started may outlast its round, because it may crash late. After one such death it has no limit. */
+static int has_time(const lii_consumer *c, const lii_task *task, uint64_t now_ms)
+{
+    const lii_suspects *s = &c->suspects;
+
+    if (now_ms < s->until_ms || task->past.crashes > 0)
+        return 1;
+    return task->mark == LII_MARK_ALONE && now_ms < s->since_ms + time_for(c, task, ALONE_MOST_MS);
+}
+
 static void extend_round(lii_consumer *c, const lii_task *task, uint64_t now_ms)
 {
     lii_suspects *s = &c->suspects;
-    uint32_t n_deaths = task->past.interruptions + (stores_marks(c) ? 1u : 0u);
-    uint64_t round_ms =
-        lii_backoff(ROUND_MS, stores_marks(c) ? ROUND_MOST_MS : QUEUE_ROUND_MOST_MS, 2 * (n_deaths - 1));
+    uint64_t round_ms = time_for(c, task, ROUND_MOST_MS);
 
     if (s->until_ms == 0 || now_ms >= s->until_ms + REST_MS)
         s->since_ms = now_ms;
@@ -206,14 +215,14 @@ static void end_round(lii_consumer *c, uint64_t now_ms)
 {
     lii_suspects *s = &c->suspects;
 
-    if (s->alone && !has_time(s, s->alone, now_ms)) {
+    if (s->alone && !has_time(c, s->alone, now_ms)) {
         set_mark(c, s->alone, LII_MARK_RUNS);
         s->alone = NULL;
     }
     for (uint32_t n = s->gathered.n; n > 0; n--) {
         lii_plan_task *task = list_take(&s->gathered);
 
-        lii_task_list_add(has_time(s, lii_task_of(task), now_ms) ? &s->gathered : &s->others, task);
+        lii_task_list_add(has_time(c, lii_task_of(task), now_ms) ? &s->gathered : &s->others, task);
     }
 }
 

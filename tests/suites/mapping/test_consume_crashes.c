@@ -290,6 +290,19 @@ START_TEST(test_other_kills_slow_long_handlers_only_briefly)
 }
 END_TEST
 
+START_TEST(test_many_kills_cost_half_a_minute_at_most)
+{
+    culprit = NOBODY;
+    handler_ms = 2000;
+    for (int i = 0; i < N; i++)
+        stored[i].past.interruptions = 9;
+    start_process(handle_or_crash, take_dead_letter);
+    run_for(36000);
+    ck_assert_int_eq(count_running(), 8);
+    kill_process();
+}
+END_TEST
+
 static int n_other_runs;
 
 static int32_t handle_other(li_invocation *invocation, const li_batch_record *record, void *user)
@@ -397,6 +410,7 @@ Suite *suite_consume_crashes(void)
     tcase_add_test(tcase, test_suspects_run_in_poll_mode);
     tcase_add_test(tcase, test_a_queue_names_the_culprit_and_saves_its_neighbors);
     tcase_add_test(tcase, test_restarts_during_an_outage_use_up_no_attempts);
+    tcase_add_test(tcase, test_many_kills_cost_half_a_minute_at_most);
     suite_add_tcase(suite, tcase);
     return suite;
 }
