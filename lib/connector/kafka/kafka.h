@@ -114,7 +114,9 @@ typedef struct lii_kafka_progress {
     int32_t n_seeks;           /* 0: no seek is under way */
     int32_t is_open;           /* as in the last commit */
     int32_t was_interrupted;
-    int32_t overflows; /* the last metadata could not cover newest */
+    int32_t overflows;  /* the last metadata could not cover newest */
+    int32_t is_blocked; /* that has happened because of failing records */
+    int32_t has_warned; /* of that */
 } lii_kafka_progress;
 
 /* A partition that is or was assigned. An offset of -1 is unknown. */

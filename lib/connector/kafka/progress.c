@@ -105,6 +105,8 @@ void lii_kafka_progress_write(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_topic
     m->is_open = p->is_open;
     last = p->newest ? add_gaps(m, lane) : NULL;
     p->overflows = last != p->newest;
+    if (p->overflows && last && (last->past.attempts > 0 || k->is_closing)) /* a stop waits for running records */
+        p->is_blocked = 1;
     if (last) {
         m->last = last->offset;
         m->fingerprint = lii_kafka_fingerprint(last);
@@ -134,6 +136,16 @@ static void give_up_metadata(lii_kafka_client *c, const char *why)
     pthread_mutex_unlock(&c->host_lock);
 }
 
+static void warn_of_overflow(const lii_kafka *k, lii_kafka_lane *lane)
+{
+    if (!lane->progress.is_blocked || lane->progress.has_warned)
+        return;
+    lane->progress.has_warned = 1;
+    lii_kafka_report(
+        k->host, LI_SOURCE_WARNING, lane, 0,
+        "the commit's metadata has no room for so many blocked keys, so a restart repeats later records, and cannot find one that crashes");
+}
+
 /* Only the result of the latest commit says that n_sent changes are stored. */
 void lii_kafka_progress_committed(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_resp_err_t err)
 {
@@ -143,6 +155,7 @@ void lii_kafka_progress_committed(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_r
 
     if (!sends_metadata(k))
         return;
+    warn_of_overflow(k, lane);
     if (is_refused)
         give_up_metadata(k->consumer, rd_kafka_err2str(err));
     if (err || k->n_committing > 0)

@@ -96,6 +96,7 @@ struct lii_consumer {
     uint64_t extend_ms; /* when visibility timeouts are next extended */
     int is_held;        /* as its source knows */
     int is_paused;      /* likewise */
+    int is_full;        /* its memory budget is, and the log has that */
     int is_in_flight;   /* the mapping counts the tasks that are out as one batch */
     int is_delivering;  /* a shutdown waits for the dead letters */
     lii_breaker breaker;

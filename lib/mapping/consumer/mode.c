@@ -126,6 +126,25 @@ static void ask_about_gaps(const lii_consumer *c)
             each->tasks.may_keep_gaps = ops->stores_gaps(lii_consumer_source(c), &lii_partition_of(each)->lane);
 }
 
+/* It warns again only after half of the budget has become free. */
+static void watch_budget(lii_consumer *c)
+{
+    const lii_plan *plan = &c->poller->plan;
+
+    if (plan->bytes < plan->options.ahead_bytes / 2)
+        c->is_full = 0;
+    if (plan->bytes < plan->options.ahead_bytes)
+        return;
+    for (lii_plan_partition *each = plan->first; each && !c->is_full; each = each->next) {
+        c->is_full = each->tasks.n_retried > 0 && lii_plan_is_over_budget(plan, each);
+        if (c->is_full)
+            lii_incident_report(
+                c->poller->mapping, LII_INCIDENT_WARNING, 1,
+                " reads no more of %s, because the memory budget is full while records wait for a retry",
+                lii_partition_of(each)->id);
+    }
+}
+
 /* A consumer that stops still fills the gaps that it cannot store. In poll mode, a shutdown has sent the callers away that it needs for this. */
 static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
 {
@@ -136,6 +155,7 @@ static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
     ask_about_gaps(p->consumer);
     lii_consumer_begin_turn(p->consumer, now_ms);
     due_ms = lii_breaker_carry_out(p->consumer, now_ms);
+    watch_budget(p->consumer);
     leave_if_revoked(p);
     own_ms = lii_consumer_end_turn(p->consumer, now_ms);
     if (p->consumer->settings->ops.store)

@@ -101,6 +101,7 @@ START_TEST(test_the_others_go_on_until_the_budget_is_full)
     ck_assert_int_lt(count_finished(), 1000);
     pass(1000);
     check_once();
+    check_contains(log_text, "the memory budget is full");
     end();
 }
 END_TEST
