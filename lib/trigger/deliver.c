@@ -99,6 +99,9 @@ static int wait_for_next(lii_trigger_delivery *d, uint64_t wait_ms)
     lii_triggers *r = lii_triggers_bare(engine);
     li_status status;
 
+    if (d->attempts == 1 && atomic_load(&d->trigger->n_waiting) == 0 && lii_engine_is_durable(engine))
+        lii_log(lii_engine_logger(engine), LI_LOG_WARN, "%s: refused events of trigger %s now wait for a retry in memory, which does not survive a kill",
+                lii_trigger_label(d->trigger), d->trigger->id);
     told(d);
     d->timer.run = try_again;
     d->timer.user = d;
@@ -552,16 +555,36 @@ static int write_schedule_key(const lii_trigger_delivery *d, char *key, size_t s
     return last_ms != 0 && lii_engine_is_durable(t->engine) && lii_last_run_is_kept(t);
 }
 
+/* A database that denies us access has an outage. LI_E_DENIED would mean that the trigger lacks a permission, which is final. */
+static li_status status_of_queue(li_status status)
+{
+    return status == LI_E_DENIED ? LI_E_IO : status;
+}
+
+static void submitted(void *delivery, li_status status, const li_id *id)
+{
+    accepted(delivery, status_of_queue(status), id);
+}
+
+static li_status submit_once(lii_trigger_delivery *d, const li_invoke_options *options)
+{
+    const li_trigger *t = d->trigger;
+    li_error err = LI_ERROR_INIT;
+    li_status status = li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, options, submitted, d, &err);
+
+    return err.detail == LI_DETAIL_OTHER_ACCOUNT ? status : status_of_queue(status);
+}
+
 /* An engine that has its queue to itself goes without the key if limits.idempotency_keys is reached. */
 static li_status submit_event(lii_trigger_delivery *d, li_invoke_options *options)
 {
     li_trigger *t = d->trigger;
-    li_status status = li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, options, accepted, d, NULL);
+    li_status status = submit_once(d, options);
 
     if (status != LI_E_FULL || !options->idempotency_key.ptr || lii_engine_is_shared(t->engine))
         return status;
     options->idempotency_key = lii_piece(NULL, 0);
-    return li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, options, accepted, d, NULL);
+    return submit_once(d, options);
 }
 
 /* The observer must know the cause before the invocation can end. The history needs the ID even if the service times out first. */

@@ -183,6 +183,7 @@ START_TEST(test_uploads_that_wait_at_an_exit_are_logged_and_counted)
         MUST(li_s3_upload(rig.w.engine, "uploads", "cat.jpg", 1, &rig.err));
     rig_close();
     ck_assert_int_eq(count_warnings("is lost when the process exits"), 3);
+    ck_assert_int_eq(count_warnings("does not survive a kill"), 1);
     ck_assert_int_eq(count_warnings("have not been queued: 3\n"), 1);
 }
 END_TEST
