@@ -233,6 +233,7 @@ struct li_engine {
             lii_timer timer;
             lii_offer offer;     /* the first one is of a poll function, and its turn has come */
             uint64_t offered_ns; /* since when */
+            uint64_t overdue_ns; /* when they will have held up other events for too long; 0: there are none */
         } suspects;
         struct {                 /* invocation/poll.c, offer.c */
             lii_offer *first_offer, *last_offer;

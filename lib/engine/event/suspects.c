@@ -4,6 +4,7 @@
  * The suspects that wait stay leased, so that they hold up nothing in their lanes. attempt.c calls this file. */
 #include "base/list.h"
 #include "base/log.h"
+#include "base/owed.h"
 #include "engine/base/calls.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -46,6 +47,8 @@ static void end_turn(li_engine *engine)
         lii_lanes_wake_locked(engine);
     if (engine->locked.suspects.first)
         lii_timer_set_locked(engine, &engine->locked.suspects.timer, lii_now_ns(engine));
+    else
+        engine->locked.suspects.overdue_ns = 0;
     pthread_mutex_unlock(&engine->lock);
 }
 
@@ -63,6 +66,8 @@ static int isolate_locked(li_engine *engine)
 {
     li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
 
+    if (engine->locked.suspects.overdue_ns == 0)
+        engine->locked.suspects.overdue_ns = lii_now_ns(engine) + LII_OWED_LIMIT_S * LI_SECOND_NS;
     atomic_store(&engine->is_isolating, 1);
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
     return stats.leased <= engine->locked.suspects.n_waiting + engine->locked.unsettled.n;
@@ -194,6 +199,34 @@ void lii_suspect_add(lii_lane *lane, const li_lease *lease)
         return;
     }
     run_next(&engine->locked.suspects.timer);
+}
+
+/* A lane that is woken while a suspect runs alone is stopped. */
+static int holds_up_others_locked(li_engine *engine)
+{
+    const li_function *function;
+    size_t at = 0;
+
+    while ((function = lii_function_next_locked(engine, &at)) != NULL)
+        for (lii_lane *lane = function->locked.lanes; lane; lane = lane->next)
+            if (lane->is_stopped && lii_lane_may_start_locked(lane))
+                return 1;
+    return engine->locked.suspects.n_waiting > 0;
+}
+
+li_status lii_suspects_check(li_engine *engine, li_error *err)
+{
+    int is_overdue;
+
+    pthread_mutex_lock(&engine->lock);
+    is_overdue = engine->locked.suspects.overdue_ns != 0 && lii_now_ns(engine) >= engine->locked.suspects.overdue_ns &&
+                 holds_up_others_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+    if (!is_overdue)
+        return LI_OK;
+    return lii_error(
+        err, LI_E_IO, LI_DETAIL_NONE, "queue",
+        "no other event starts, because those that were interrupted twice run alone; a kill now would fail the running one");
 }
 
 void lii_suspects_free(li_engine *engine)

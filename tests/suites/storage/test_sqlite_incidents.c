@@ -87,7 +87,8 @@ static int32_t keep_running(li_invocation *invocation, void *environment, void *
 static void start_long_jobs(void)
 {
     rig_open();
-    add_function(rig.w.engine, "long", keep_running, NULL);
+    MUST(li_config_set(rig.w.engine, "limits.timeout_max_ms", LI_JOBS_TIMEOUT_MS, &rig.err));
+    MUST(li_jobs_register(rig.w.engine, "long", keep_running, NULL, &rig.err));
     pass_seconds(2);
 }
 
@@ -107,12 +108,15 @@ START_TEST(test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two
     if (is_killed_twice)
         in_killed_process(start_long_jobs);
     start_long_jobs();
+    pass_seconds(50);
+    ck_assert_int_eq(li_engine_check_backends(rig.w.engine, &rig.err), is_killed_twice ? LI_E_IO : LI_OK);
     for (int n_left = N_LONG_JOBS; n_left > 0; n_left--) {
         ck_assert_int_eq(n_running, is_killed_twice ? 1 : n_left);
         MUST(li_invocation_respond(running[--n_running], NULL, 0));
         pass_seconds(2);
     }
     ck_assert_int_eq(count_warnings("so it runs alone"), is_killed_twice ? N_LONG_JOBS : 0);
+    MUST(li_engine_check_backends(rig.w.engine, &rig.err));
 }
 END_TEST
 
