@@ -328,7 +328,9 @@ static void take(book *b, const note *n)
         f->last_attempt = n->attempt;
         f->n_starts++;
     } else if (n->kind == NOTE_TERMINAL) {
-        f->is_in_two |= f->terminal && f->terminal != n->state;
+        int is_given_up = n->state == LI_STEP_DELIVERED && f->n_starts >= 3; /* three kills came before its end was stored */
+
+        f->is_in_two |= f->terminal && f->terminal != n->state && !is_given_up;
         f->terminal = n->state;
         f->n_terminal++;
     } else if (n->kind == NOTE_LETTER) {
