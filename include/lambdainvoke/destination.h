@@ -32,7 +32,8 @@ extern "C" {
 
 /* li_record.kind. LI_RECORD_MESSAGE (since 0.3) is what a topic, rule, schedule or bucket sends to a target that is not a function.
  * LI_RECORD_CONSUMED (since 0.7) is the dead letter of a consumer (consume.h). Its body is the record's value, and its group is the key; the
- * ptr of either may be NULL. Its attributes are the record's own, and then "lambdainvoke-origin" and "lambdainvoke-error". */
+ * ptr of either may be NULL. Its attributes are the record's own, and then "lambdainvoke-origin" and "lambdainvoke-error".
+ * Since 0.8, "lambdainvoke-time" and "lambdainvoke-group" follow if they are known. */
 enum { LI_RECORD_DESTINATION = 1, LI_RECORD_DEAD_LETTER = 2, LI_RECORD_MESSAGE = 3, LI_RECORD_CONSUMED = 4 };
 
 #define LI_ATTRIBUTE_SYSTEM "System" /* type of attributes that a queue's own ("AWSTraceHeader"), not its users', are */
