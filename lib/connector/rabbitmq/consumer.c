@@ -48,7 +48,7 @@ static void note_demand(lii_rabbit *r, size_t wanted)
     if (r->first)
         r->demand.average_size = (r->demand.average_size * 7 + r->first->body_size) / 8;
     raise_to(&r->demand.capacity, wanted);
-    raise_to(&r->demand.peak, r->subscription.n_fetched + wanted);
+    raise_to(&r->demand.peak, r->subscription.n_fetched + r->extra.n_fetched + wanted);
     note_rate(r, now_ms);
     if (now_ms < r->demand.period_end_ms)
         return;
@@ -69,9 +69,15 @@ static uint32_t wanted_prefetch(lii_rabbit *r, const li_fetch *fetch)
     return (uint32_t)smaller(r->demand.capacity * CAPACITIES + r->demand.rate, affordable_prefetch(r));
 }
 
+/* In poll mode, or with pending handlers, a fetch wants far fewer messages than can run at once. */
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch)
 {
-    return r->subscription.prefetch > 0 ? r->subscription.prefetch : wanted_prefetch(r, fetch);
+    uint32_t prefetch;
+
+    if (r->subscription.prefetch > 0)
+        return r->subscription.prefetch;
+    prefetch = wanted_prefetch(r, fetch);
+    return prefetch > r->parallel ? prefetch : r->parallel + 1;
 }
 
 static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
@@ -237,6 +243,13 @@ static lii_record_past recall(const li_item *item)
     return (lii_record_past){ .interruptions = m->n_deliveries };
 }
 
+static void set_parallel(void *self, uint32_t n)
+{
+    lii_rabbit *r = self;
+
+    r->parallel = n;
+}
+
 /* The subscriptions end first, so that no message comes back. source.c repeats this for those that were on their way. */
 void lii_rabbit_follow_pause(lii_rabbit *r)
 {
@@ -315,6 +328,7 @@ static const lii_consumer_ops consumer_ops = { .hold_most_ms = CONSUMER_TIMEOUT_
                                                .recall = recall,
                                                .name = lii_rabbit_name,
                                                .set_paused = set_paused,
+                                               .set_parallel = set_parallel,
                                                .limit = limit,
                                                .has_settled = has_settled,
                                                .drops_to_dead_letters = 1 };

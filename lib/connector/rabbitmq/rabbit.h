@@ -102,6 +102,7 @@ typedef struct lii_rabbit {
         uint64_t n_given; /* before this sample */
     } demand;             /* of a consumer */
     size_t held_most;     /* by a consumer, with its prefetch; 0: no limit */
+    uint32_t parallel;    /* a consumer's option; 0: it is not set */
     int32_t is_paused;
     int32_t is_canceled;       /* the pause has ended the subscriptions */
     int32_t has_new_acks;      /* since the last basic.qos, whose response shows that the broker has read them */

@@ -28,6 +28,8 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     c->settings = m->consumer;
     c->average_ns = FIRST_GUESS_MS * LI_MS_NS;
     pthread_mutex_init(&c->lock, NULL);
+    if (c->settings->ops.set_parallel)
+        c->settings->ops.set_parallel(lii_consumer_source(c), o->parallel);
     p->consumer = c;
     p->options.keys = c->keys;
     p->options.is_scaled = p->options.is_queue;

@@ -959,6 +959,12 @@ START_TEST(test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages)
     r.broker.n_given = 50;
     alone.h.now_ms += 100;
     ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 350);
+    fetch.wanted = 1;
+    r.extra.n_fetched = 99;
+    for (int i = 0; i < 2; i++) {
+        alone.h.now_ms += 10000;
+        ck_assert_uint_ge(lii_rabbit_consumer_prefetch(&r, &fetch), 300);
+    }
     r.first = &large;
     ck_assert_uint_lt(lii_rabbit_consumer_prefetch(&r, &fetch), 70);
 }
@@ -1167,6 +1173,29 @@ START_TEST(test_a_spent_message_is_rejected_for_its_dead_letter_exchange)
 }
 END_TEST
 
+/* The broker would serve no other subscription of a single active consumer. */
+START_TEST(test_the_first_subscription_covers_an_explicit_parallel)
+{
+    li_consume_options o = { .size = sizeof o, .parallel = 16 };
+    li_invocation *invocation = NULL;
+    li_engine *engine;
+    char where[40];
+
+    rabbit_start(&alone.rabbit, 1);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", NULL, &o, NULL, NULL), LI_OK);
+    WAIT_UNTIL(li_next(engine, "orders", LI_Z, 100, &invocation) == LI_OK && invocation);
+    li_batch_respond(invocation);
+    li_invocation_release(invocation);
+    ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    rabbit_stop(&alone.rabbit);
+    ck_assert_int_eq(alone.rabbit.prefetch, 17);
+}
+END_TEST
+
 Suite *suite_amqp(void);
 Suite *suite_amqp(void)
 {
@@ -1210,6 +1239,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
     tcase_add_loop_test(t, test_only_a_stream_keeps_its_subscription_and_gets_a_warning, 0, 3);
     tcase_add_loop_test(t, test_a_pause_returns_messages_once_but_keeps_those_of_a_stream, 0, 2);
+    tcase_add_test(t, test_the_first_subscription_covers_an_explicit_parallel);
     tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
     tcase_add_test(t, test_a_spent_message_is_rejected_for_its_dead_letter_exchange);
