@@ -113,6 +113,7 @@ def clean_stops_repeat_nothing(rabbit, kind):
         # The broker marks the prefetch of the last run as redelivered, which makes it suspect.
         warnings = re.findall("lambdainvoke: (?!.*(?:did not finish it|has been delivered)).*", consumer.read_log())
         assert not warnings, warnings
+        assert kind == "quorum" or consumer.read_log().count("runs alone") <= 3
     assert sorted(runs) == bodies, f"{len(runs) - len(set(runs))} were repeated"
 
 

@@ -115,8 +115,8 @@ static inline void count_release(void *user)
 static inline void keep_line(void *self, int32_t level, const char *text, size_t len)
 {
     (void)self;
-    (void)level;
-    snprintf(log_text + strlen(log_text), sizeof log_text - strlen(log_text), "%.*s\n", (int)len, text);
+    snprintf(log_text + strlen(log_text), sizeof log_text - strlen(log_text), "%.*s%s\n", (int)len, text,
+             level <= LI_LOG_WARN ? " (warning)" : "");
 }
 
 static inline const char *source_name(void)

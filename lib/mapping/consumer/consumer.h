@@ -76,6 +76,7 @@ typedef struct lii_suspects {
     lii_task *alone;        /* is cleared or runs; may be NULL */
     uint64_t since_ms;      /* when the first suspect of this round came */
     uint64_t until_ms;      /* when the round's time is used up */
+    uint32_t n_succeeded;   /* alone, in this round */
     int awaits_marks;
     int is_counted;  /* in lii_mappings.n_consuming */
     int is_yielding; /* to another consumer's suspect */

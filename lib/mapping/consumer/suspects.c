@@ -6,7 +6,10 @@
  *
  * Most suspects are innocent, so a round of them gets little time, after which they run together. That time grows with
  * their interruptions. A queue stores no marks, so its suspects run in random order: each start then saves half of the
- * neighbors, before they reach the delivery limit together with the culprit. */
+ * neighbors, before they reach the delivery limit together with the culprit.
+ *
+ * Each deployment causes second deliveries, so only the first few of those get a warning. A classic queue of RabbitMQ counts
+ * no further. They therefore run in the queue's order, which puts the culprit first at the next start. */
 #include "base/backoff.h"
 #include "base/log.h"
 #include "mapping/consumer/consumer.h"
@@ -19,12 +22,18 @@ enum {
     ALONE_MOST_MS = 3600000,
     REST_MS = 60000, /* between two rounds */
     CRASHES_TO_CONDEMN = 2,
+    SUCCESSES_TO_QUIET = 3,
     DELIVERIES_TO_WARN = 3
 };
 
 static int stores_marks(const lii_consumer *c)
 {
     return c->settings->ops.remember != NULL;
+}
+
+static int is_second_delivery(const lii_consumer *c, const lii_task *task)
+{
+    return !stores_marks(c) && task->past.interruptions == 1;
 }
 
 static lii_plan_task *list_take(lii_task_list *list)
@@ -136,8 +145,10 @@ static void extend_round(lii_consumer *c, const lii_task *task, uint64_t now_ms)
     lii_suspects *s = &c->suspects;
     uint64_t round_ms = time_for(c, task, ROUND_MOST_MS);
 
-    if (s->until_ms == 0 || now_ms >= s->until_ms + REST_MS)
+    if (s->until_ms == 0 || now_ms >= s->until_ms + REST_MS) {
         s->since_ms = now_ms;
+        s->n_succeeded = 0;
+    }
     if (s->since_ms + round_ms > s->until_ms)
         s->until_ms = s->since_ms + round_ms;
 }
@@ -188,8 +199,11 @@ void lii_suspects_note_return(lii_consumer *c, lii_task *task, int has_run)
     }
     if (task->mark != LII_MARK_NONE)
         set_mark(c, task, LII_MARK_NONE);
-    if (c->suspects.alone == task)
-        c->suspects.alone = NULL;
+    if (c->suspects.alone != task)
+        return;
+    c->suspects.alone = NULL;
+    if (has_run && task->result.outcome == LII_TASK_DONE)
+        c->suspects.n_succeeded++;
 }
 
 static void withdraw_list(lii_consumer *c, lii_task_list *list)
@@ -239,14 +253,14 @@ static uint32_t choose_suspect(const lii_consumer *c)
     uint32_t chosen = 0;
     uint32_t place = 0;
 
-    if (!stores_marks(c))
-        return (uint32_t)(lii_engine_random(c->poller->engine) % all->n);
     for (lii_plan_task *task = all->first; task; task = task->next, place++) {
         if (suspicion_of(task) <= most)
             continue;
         most = suspicion_of(task);
         chosen = place;
     }
+    if (!stores_marks(c) && most > 1)
+        return (uint32_t)(lii_engine_random(c->poller->engine) % all->n);
     return chosen;
 }
 
@@ -295,13 +309,14 @@ static void announce(const lii_consumer *c, const lii_task *task)
     const char *partition = lii_partition_of(task->plan.partition)->id;
     char text[LII_RECORD_NAME_SIZE];
     li_slice name = lii_task_name(c, task, text);
+    int is_routine = is_second_delivery(c, task) && c->suspects.n_succeeded >= SUCCESSES_TO_QUIET;
 
     if (task == c->suspects.alone)
         lii_log(
-            lii_mapping_logger(m), LI_LOG_WARN,
-            "%s: mapping %s: record %.*s of %s runs alone, because an earlier process did not finish it. If this one crashes now, suspect that record",
+            lii_mapping_logger(m), is_routine ? LI_LOG_INFO : LI_LOG_WARN,
+            "%s: mapping %s: record %.*s of %s runs alone, because an earlier process did not finish it. Suspect the record if it is the last one named before repeated crashes",
             m->name, m->info.uuid, LII_TEXT(name), partition);
-    else if (task->past.interruptions > 0)
+    else if (task->past.interruptions > 0 && !is_routine)
         lii_incident_report(m, LII_INCIDENT_RETRY, 1,
                             ": record %.*s of %s runs again, because an earlier process did not finish it",
                             LII_TEXT(name), partition);

@@ -375,6 +375,52 @@ START_TEST(test_a_queue_names_the_culprit_and_saves_its_neighbors)
 }
 END_TEST
 
+/* A classic queue has only a flag, so each redelivery looks like the first. */
+static void start_with_redeliveries(void)
+{
+    is_queue = 1;
+    for (int i = 0; i < N; i++) {
+        stored[i].past.interruptions = 0;
+        stored[i].mark = LII_MARK_RUNS;
+    }
+    start_process(handle_or_crash, NULL);
+    log_text[0] = '\0'; /* it has a warning about the virtual clock */
+    run_for(20000);
+}
+
+static int count_warnings(const char *text)
+{
+    int n = 0;
+
+    for (const char *at = text; (at = strstr(at, "(warning)")) != NULL; at++)
+        n++;
+    return n;
+}
+
+START_TEST(test_a_deployment_warns_of_only_three_messages)
+{
+    culprit = NOBODY;
+    handler_ms = 100;
+    start_with_redeliveries();
+    ck_assert_int_eq(count_left(), 0);
+    ck_assert_int_eq(count_warnings(log_text), 3);
+    end();
+}
+END_TEST
+
+START_TEST(test_a_queue_without_counts_names_the_culprit_at_the_third_start)
+{
+    culprit = CULPRIT;
+    handler_ms = 10;
+    for (int start = 2; start <= 3; start++) {
+        start_with_redeliveries();
+        kill_process();
+    }
+    check_contains(last_log, "record 21 of model runs alone");
+    ck_assert_int_eq(count_warnings(last_log), 1);
+}
+END_TEST
+
 START_TEST(test_restarts_during_an_outage_use_up_no_attempts)
 {
     for (int i = 0; i < N; i++)
@@ -409,6 +455,8 @@ Suite *suite_consume_crashes(void)
     tcase_add_test(tcase, test_other_consumers_wait_for_a_suspect);
     tcase_add_test(tcase, test_suspects_run_in_poll_mode);
     tcase_add_test(tcase, test_a_queue_names_the_culprit_and_saves_its_neighbors);
+    tcase_add_test(tcase, test_a_deployment_warns_of_only_three_messages);
+    tcase_add_test(tcase, test_a_queue_without_counts_names_the_culprit_at_the_third_start);
     tcase_add_test(tcase, test_restarts_during_an_outage_use_up_no_attempts);
     tcase_add_test(tcase, test_many_kills_cost_half_a_minute_at_most);
     suite_add_tcase(suite, tcase);
