@@ -76,6 +76,7 @@ typedef struct lii_suspects {
     lii_task *alone;        /* is cleared or runs; may be NULL */
     uint64_t since_ms;      /* when the first suspect of this round came */
     uint64_t until_ms;      /* when the round's time is used up */
+    uint64_t trusted_ms;    /* until then, redeliveries are put down to our own pause */
     uint32_t n_succeeded;   /* alone, in this round */
     int awaits_marks;
     int is_counted;  /* in lii_mappings.n_consuming */
@@ -195,6 +196,7 @@ void lii_suspects_begin_turn(lii_consumer *consumer);
 int lii_suspects_hold(lii_consumer *consumer, lii_task *task, uint64_t now_ms);     /* 0: it may start at once */
 lii_task_list lii_suspects_release(lii_consumer *consumer, uint64_t now_ms);        /* those that may start now */
 void lii_suspects_note_return(lii_consumer *consumer, lii_task *task, int has_run); /* for each result and withdrawal */
+void lii_suspects_note_pause(lii_consumer *consumer, uint64_t now_ms);              /* one begins or ends */
 void lii_suspects_withdraw(lii_consumer *consumer);
 void lii_suspects_end_turn(lii_consumer *consumer);
 void lii_suspects_close(lii_consumer *consumer);

@@ -114,7 +114,10 @@ static void follow_pause(lii_consumer *c, uint64_t now_ms)
     if (c->is_held && !p->plan.is_held && c->settings->ops.remember)
         c->suspects.awaits_marks = 1;
     c->is_held = p->plan.is_held;
-    if (c->is_paused != p->plan.is_paused && c->settings->ops.set_paused)
+    if (c->is_paused == p->plan.is_paused)
+        return;
+    lii_suspects_note_pause(c, now_ms);
+    if (c->settings->ops.set_paused)
         c->settings->ops.set_paused(lii_consumer_source(c), p->plan.is_paused);
     c->is_paused = p->plan.is_paused;
 }

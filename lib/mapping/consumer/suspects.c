@@ -20,7 +20,8 @@ enum {
     ROUND_MS = 2000, /* it is four times as long for each further death */
     ROUND_MOST_MS = 32000,
     ALONE_MOST_MS = 3600000,
-    REST_MS = 60000, /* between two rounds */
+    REST_MS = 60000,  /* between two rounds */
+    TRUST_MS = 60000, /* after a pause */
     CRASHES_TO_CONDEMN = 2,
     SUCCESSES_TO_QUIET = 3,
     DELIVERIES_TO_WARN = 3
@@ -165,6 +166,20 @@ static void warn_of_limit(const lii_consumer *c, const lii_task *task)
             LII_TEXT(name), lii_partition_of(task->plan.partition)->id, task->past.interruptions + 1);
 }
 
+/* The messages that a pause returns come back as redeliveries. A pause before the first message, or during a round,
+ * must not hide those of a crash. */
+void lii_suspects_note_pause(lii_consumer *c, uint64_t now_ms)
+{
+    const lii_plan *plan = &c->poller->plan;
+    lii_suspects *s = &c->suspects;
+    int returns_messages = plan->is_paused && plan->options.is_queue && plan->bytes > 0;
+
+    if (returns_messages && now_ms >= s->until_ms)
+        s->trusted_ms = UINT64_MAX;
+    else if (s->trusted_ms == UINT64_MAX)
+        s->trusted_ms = now_ms + TRUST_MS;
+}
+
 /* A consumer that winds down withdraws its tasks in each turn, so they could never get their marks. */
 int lii_suspects_hold(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
@@ -179,8 +194,11 @@ int lii_suspects_hold(lii_consumer *c, lii_task *task, uint64_t now_ms)
     }
     if (c->poller->plan.is_held || !c->poller->plan.is_wanted)
         return 0;
-    if (task->past.interruptions > 0) {
+    if (task->past.interruptions > 0)
         warn_of_limit(c, task);
+    if (now_ms < s->trusted_ms)
+        task->past.interruptions = 0;
+    if (task->past.interruptions > 0) {
         extend_round(c, task, now_ms);
         lii_task_list_add(&s->gathered, &task->plan);
         return 1;

@@ -421,6 +421,31 @@ START_TEST(test_a_queue_without_counts_names_the_culprit_at_the_third_start)
 }
 END_TEST
 
+/* 1: the pause interrupts a round of suspects, which stay suspects. */
+START_TEST(test_a_pause_makes_no_suspects)
+{
+    is_queue = 1;
+    culprit = NOBODY;
+    handler_ms = 100;
+    stored[0].mark = _i ? LII_MARK_RUNS : LII_MARK_NONE;
+    start_process(handle_or_crash, NULL);
+    run_for(50);
+    MUST(li_function_pause(w.engine, "model", LI_Z, &why));
+    run_for(500);
+    ck_assert_int_gt(count_left(), 0);
+    for (int i = 0; i < N; i++) {
+        unstored[i].is_finished = stored[i].is_finished;
+        unstored[i].past.interruptions = 1;
+    }
+    n_fetched = 0;
+    MUST(li_function_resume(w.engine, "model", LI_Z, &why));
+    run_for(20000);
+    ck_assert_int_eq(count_left(), 0);
+    ck_assert_int_eq(strstr(log_text, "runs alone") != NULL, _i);
+    end();
+}
+END_TEST
+
 START_TEST(test_restarts_during_an_outage_use_up_no_attempts)
 {
     for (int i = 0; i < N; i++)
@@ -457,6 +482,7 @@ Suite *suite_consume_crashes(void)
     tcase_add_test(tcase, test_a_queue_names_the_culprit_and_saves_its_neighbors);
     tcase_add_test(tcase, test_a_deployment_warns_of_only_three_messages);
     tcase_add_test(tcase, test_a_queue_without_counts_names_the_culprit_at_the_third_start);
+    tcase_add_loop_test(tcase, test_a_pause_makes_no_suspects, 0, 2);
     tcase_add_test(tcase, test_restarts_during_an_outage_use_up_no_attempts);
     tcase_add_test(tcase, test_many_kills_cost_half_a_minute_at_most);
     suite_add_tcase(suite, tcase);
