@@ -39,6 +39,7 @@ typedef struct fake_rabbit {
     char consumer_tag[64]; /* of the latest basic.consume */
     int n_subscriptions;
     int n_active;            /* those that are not canceled */
+    int n_wakes;             /* brief ones, which n_subscriptions omits */
     int next_prefetch;       /* basic.qos applies to later subscriptions */
     uint64_t subscribed_tag; /* the deliveries up to this one do not count toward its prefetch */
     size_t (*write_properties)(char *out, size_t size, int index); /* NULL: messages have none */
@@ -223,8 +224,10 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
         break;
     case 60020:
         r->n_active++;
-        if (memmem(f->data, f->len, "wake-", 5)) /* it is canceled at once */
+        if (memmem(f->data, f->len, "wake-", 5)) { /* it is canceled at once */
+            r->n_wakes++;
             break;
+        }
         r->prefetch = r->next_prefetch;
         snprintf(r->consumer_tag, sizeof r->consumer_tag, "%.*s", f->data[7 + f->data[6]],
                  (const char *)f->data + 8 + f->data[6]);

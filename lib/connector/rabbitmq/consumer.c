@@ -129,19 +129,26 @@ void lii_rabbit_cancel_extra(lii_rabbit *r)
     r->extra = (lii_rabbit_subscription){ 0 };
 }
 
-/* The new subscription comes first, because an auto-delete queue is deleted with its last one. After the cancel of its
- * single active consumer, a classic queue delivers nothing until something else happens, so a brief one follows. */
+/* After the cancel of its single active consumer, a classic queue delivers nothing until something else happens, such
+ * as this brief subscription. */
+static void wake_queue(lii_rabbit *r)
+{
+    char tag[sizeof r->subscription.tag];
+
+    snprintf(tag, sizeof tag, "wake-%u", (unsigned)++r->n_subscriptions);
+    send_consume(r, tag, 1);
+    send_cancel(r, tag);
+}
+
+/* The new subscription comes first, because an auto-delete queue is deleted with its last one. */
 static void replace_subscription(lii_rabbit *r)
 {
     lii_rabbit_subscription old = r->subscription;
-    char tag[sizeof old.tag];
 
     lii_rabbit_cancel_extra(r);
     r->subscription = subscribe(r, (uint32_t)smaller(old.prefetch, affordable_prefetch(r)));
     send_cancel(r, old.tag);
-    snprintf(tag, sizeof tag, "wake-%u", (unsigned)r->subscription.number);
-    send_consume(r, tag, 1);
-    send_cancel(r, tag);
+    wake_queue(r);
 }
 
 static uint32_t room_of(const lii_rabbit_subscription *s)
@@ -256,8 +263,11 @@ void lii_rabbit_follow_pause(lii_rabbit *r)
     if (!r->is_paused || r->may_be_stream || r->broker.state != LII_BROKER_OPEN)
         return;
     lii_rabbit_cancel_extra(r);
-    if (!r->is_canceled)
+    if (!r->is_canceled) {
         send_cancel(r, r->subscription.tag);
+        if (!r->first) /* a requeue wakes it too */
+            wake_queue(r);
+    }
     r->is_canceled = 1;
     requeue_returned(r);
     for (const lii_rabbit_message *m = r->first; m; m = m->next)

@@ -1099,6 +1099,24 @@ START_TEST(test_a_pause_returns_messages_once_but_keeps_those_of_a_stream)
 }
 END_TEST
 
+START_TEST(test_a_pause_with_nothing_to_return_wakes_the_queue_for_a_standby)
+{
+    const lii_consumer_ops *ops = open_consumer(NULL, 0);
+    int n_before;
+
+    for (int i = 0; i < 20; i++) {
+        fetch_one(&alone.fetch, alone.items);
+        finish_fetch(&alone.fetch, LI_SETTLE_DONE);
+    }
+    WAIT_UNTIL(ops->has_settled(alone.source->self));
+    n_before = read_counter(&alone.rabbit.n_wakes);
+    ops->set_paused(alone.source->self, 1);
+    WAIT_UNTIL(read_counter(&alone.rabbit.n_wakes) == n_before + 1);
+    WAIT_UNTIL(read_counter(&alone.rabbit.n_active) == 0);
+    close_alone();
+}
+END_TEST
+
 START_TEST(test_a_limit_returns_the_extra_prefetch)
 {
     const lii_consumer_ops *ops = open_consumer(NULL, 0);
@@ -1240,6 +1258,7 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_only_a_stream_keeps_its_subscription_and_gets_a_warning, 0, 3);
     tcase_add_loop_test(t, test_a_pause_returns_messages_once_but_keeps_those_of_a_stream, 0, 2);
     tcase_add_test(t, test_the_first_subscription_covers_an_explicit_parallel);
+    tcase_add_test(t, test_a_pause_with_nothing_to_return_wakes_the_queue_for_a_standby);
     tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
     tcase_add_test(t, test_a_spent_message_is_rejected_for_its_dead_letter_exchange);
