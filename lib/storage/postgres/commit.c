@@ -270,6 +270,10 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
         status = name_lanes(q, b);
     if (status != LI_OK)
         return status;
+    lii_pg_postpone_locked_rows(q, b);
+    b->is_blocked = lii_pg_reuses_postponed_key(q, b);
+    if (b->is_blocked)
+        return LI_E_TIMEOUT;
     status = lii_pg_batch_build(q, b);
     if (status != LI_OK)
         return status;
@@ -337,12 +341,13 @@ int lii_pg_pause(lii_pg *q, unsigned ms)
     return !is_stopping;
 }
 
-/* Retries during the first seconds of an outage, which may be a failover. Later batches of that outage fail at once. */
+/* Retries during the first seconds of an outage, which may be a failover or a short lock. Later batches of that outage
+ * get one try. */
 static li_status write_batch(lii_pg *q, lii_pg_batch *b)
 {
     uint64_t failing_ms = atomic_load(&q->batch.failing_ms);
     li_status status;
-    int is_there;
+    int is_there, is_refused;
 
     for (;;) {
         status = LI_OK;
@@ -359,8 +364,11 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
         if (status == LI_OK) {
             status = send_batch(q, b);
             q->batch.is_doubted = status == LI_E_UNKNOWN;
-            if (status == LI_OK || (q->commit.conn && !q->batch.is_doubted))
-                break; /* done, or the server has refused it */
+            is_refused = q->commit.conn && !q->batch.is_doubted && !q->commit.is_locked_out;
+            if (status == LI_OK || is_refused || b->is_blocked)
+                break;
+            if (q->commit.is_locked_out)
+                q->batch.suspects_row_locks = 1;
         }
         if (failing_ms == 0) {
             failing_ms = lii_pg_clock_ms();
@@ -417,6 +425,16 @@ static int may_release_successor(const lii_pg *q, const lii_pg_event *e)
     return !atomic_load(&q->has_keeper) && lii_tail_seek(tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
 }
 
+/* The changes go behind those that row_locks.c has postponed. */
+static void retry_changes_locked(lii_pg *q, lii_pg_event *changes)
+{
+    lii_pg_event **end = &q->locked.again;
+
+    while (*end)
+        end = &(*end)->next;
+    *end = changes;
+}
+
 /* Changes are over when they are written; others are tried again. */
 static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
 {
@@ -428,7 +446,9 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
     pthread_mutex_lock(&q->lock);
     q->locked.writing = NULL;
     if (status != LI_OK)
-        q->locked.again = b->changes;
+        retry_changes_locked(q, b->changes);
+    if (!b->has_postponed)
+        lii_pg_note_work_locked(q, LII_PG_A_CHANGE, status, &b->error);
     pthread_mutex_unlock(&q->lock);
     if (status != LI_OK)
         return;
@@ -509,14 +529,17 @@ static void notify_others(lii_pg *q, const lii_pg_batch *b)
  * only a put shows that a full disk has room again. That state also expires, because an unhealthy server may get no puts. */
 static void note_trouble_locked(lii_pg *q, const lii_pg_batch *b, li_status status)
 {
-    enum { FULL_MS = 30000 };
+    int is_outage = !q->commit.conn || q->commit.is_locked_out || status == LI_E_DENIED;
 
+    for (const lii_pg_request *r = b->requests; r; r = r->next)
+        lii_pg_note_work_locked(q, r->kind, status, &b->error);
+    q->locked.limit_until_ms = q->commit.is_over_limit ? lii_pg_clock_ms() + LII_PG_FAILURE_MS : 0;
     if (status == LI_E_NOSPC)
-        q->locked.full_until_ms = lii_pg_clock_ms() + FULL_MS;
+        q->locked.full_until_ms = lii_pg_clock_ms() + LII_PG_FAILURE_MS;
     else if (status == LI_OK && lii_pg_next_of(b->requests, LII_PG_A_PUT))
         q->locked.full_until_ms = 0;
     q->locked.commit_trouble[0] = '\0';
-    if (status != LI_OK && !q->commit.conn)
+    if (status != LI_OK && is_outage)
         snprintf(q->locked.commit_trouble, sizeof q->locked.commit_trouble, "%.199s", b->error.text);
 }
 
@@ -548,6 +571,14 @@ static void end_turn_locked(lii_pg *q, uint64_t began_ns)
         pthread_cond_broadcast(&q->idle);
 }
 
+/* A revoked privilege is an outage. The engine would take LI_E_DENIED as final, and discard the event of a trigger. */
+static li_status status_for(const lii_pg *q, const lii_pg_request *r, li_status status)
+{
+    if (status == LI_E_DENIED && r->kind == LII_PG_A_PUT && !q->is_visit)
+        return LI_E_IO;
+    return status;
+}
+
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
 static void commit(lii_pg *q)
 {
@@ -567,7 +598,7 @@ static void commit(lii_pg *q)
     status = write_or_hold(q, &b);
     for (r = b.requests; r; r = r->next)
         if (status != LI_OK || (r->kind != LII_PG_A_RESOLVE && (r->kind != LII_PG_A_WRITE || r->first == r->n)))
-            r->status = status;
+            r->status = status_for(q, r, status);
     if (b.changes)
         settle_changes(q, &b, status);
     if (status == LI_OK)

@@ -79,7 +79,9 @@ li_status lii_pg_blocked(lii_pg *q, lii_pg_batch *b, uint64_t took_ms)
     li_status status = LI_OK;
 
     pthread_mutex_lock(&q->lock);
-    if (b->n_requests > 1) {
+    if (q->locked.obstacle[0]) { /* a put waits for a key without a time limit, but not for a table */
+        status = LI_E_IO;
+    } else if (b->n_requests > 1) {
         bisect_locked(q, b);
     } else if (q->locked.held.closed_ms == 0) {
         hold_locked(q, b->requests, took_ms);
@@ -88,7 +90,7 @@ li_status lii_pg_blocked(lii_pg *q, lii_pg_batch *b, uint64_t took_ms)
         status = LI_E_CLOSED;
     }
     pthread_mutex_unlock(&q->lock);
-    if (status != LI_OK)
+    if (status == LI_E_CLOSED)
         lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
                     "a send was not stored, because it was still waiting for another session's transaction when the "
                     "engine was freed");
@@ -136,6 +138,8 @@ void lii_pg_held_retry(lii_pg *q)
     }
     q->locked.held.retried = ask_again_locked(q);
     must_warn = !q->locked.held.has_warned && now_ms > q->locked.held.retried->held_ms + WARNING_MS;
+    if (q->keeping.obstacle_ms != 0) /* stall.c names the real cause */
+        must_warn = 0;
     if (must_warn)
         q->locked.held.has_warned = 1;
     pthread_mutex_unlock(&q->lock);
@@ -143,7 +147,8 @@ void lii_pg_held_retry(lii_pg *q)
     if (must_warn)
         lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
                     "a send has waited for 10 seconds for another session's transaction, which has submitted the same "
-                    "key or the first event of the function; commit or roll back that transaction");
+                    "key or the first event of the function, or has locked the key's row; "
+                    "commit or roll back that transaction");
 }
 
 void lii_pg_holding_begin(lii_pg *q)

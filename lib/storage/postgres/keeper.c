@@ -319,7 +319,7 @@ typedef struct heartbeat {
 
 /* Returns a lasting copy of a text, because the journal points to it. The journal also puts it into JSON without
  * escapes. Returns NULL if there are too many different texts. */
-static const char *keep_text(lii_pg *q, li_slice why)
+const char *lii_pg_keep_text(lii_pg *q, li_slice why)
 {
     char *text = lii_copy_text(&q->allocator, why.ptr, why.len);
     size_t i = 0;
@@ -342,7 +342,7 @@ static const char *keep_text(lii_pg *q, li_slice why)
 
 void lii_pg_warn(lii_pg *q, li_slice why)
 {
-    const char *text = keep_text(q, why);
+    const char *text = lii_pg_keep_text(q, why);
 
     if (text)
         lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
@@ -406,7 +406,7 @@ static li_status try_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
 }
 
 /* If a question fails or times out, the heartbeat is repeated without any. The other questions then go with the next
- * heartbeat. */
+ * heartbeat. A locked table fails the heartbeat, as it does the pulses. */
 static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
 {
     uint64_t asked_ms = lii_pg_clock_ms();
@@ -417,7 +417,9 @@ static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
         status = try_heartbeat(q, h, err);
     if (status == LI_E_UNKNOWN && lii_pg_has_pulse(q))
         skip_slow_questions(q, err);
-    if (status != LI_OK && (skip_failed_question(q, h, err) || lii_pg_has_pulse(q))) {
+    if (q->keep.is_locked_out && !lii_pg_has_pulse(q)) {
+        q->keeping.n_hosts = 0; /* the heartbeats of the others fail too */
+    } else if (status != LI_OK && (skip_failed_question(q, h, err) || lii_pg_has_pulse(q))) {
         h->n = 0;
         status = try_heartbeat(q, h, err);
     }
@@ -434,7 +436,7 @@ static void note_outage(lii_pg *q, const li_error *err)
     char text[400];
 
     snprintf(text, sizeof text, "%s (%.300s)", outage, err->text);
-    kept = keep_text(q, lii_slice(text, LI_Z));
+    kept = lii_pg_keep_text(q, lii_slice(text, LI_Z));
     lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, kept ? kept : outage);
 }
 
@@ -468,8 +470,12 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
     pthread_mutex_lock(&q->lock);
     was_down = q->locked.trouble[0] != '\0';
     snprintf(q->locked.trouble, sizeof q->locked.trouble, "%.199s", status == LI_OK ? "" : err.text);
-    if (status == LI_OK)
+    if (status == LI_OK && asked_ms >= q->locked.limit_until_ms)
         q->locked.commit_trouble[0] = '\0';
+    if (status == LI_OK && was_down)
+        lii_pg_forget_stalls_locked(q);
+    if (status != LI_OK && !q->keep.conn) /* it can no longer be confirmed */
+        q->locked.obstacle[0] = '\0';
     if (is_gone)
         q->locked.id = 0;
     else if (status == LI_OK && asked_ms > q->locked.alive_ms)
@@ -487,12 +493,13 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
 }
 
 /* The heartbeat is a write, so it also finds a database that only reads. One that hangs is reported before the TTL is
- * over. */
+ * over. stall.c covers the statements that fail while heartbeats succeed. */
 li_status lii_pg_check(void *self, li_error *err)
 {
     lii_pg *q = self;
     uint64_t silent_ms = lii_pg_silent_ms(q);
     li_status status = LI_OK;
+    const char *stall;
 
     if (q->is_reader)
         return lii_fail(
@@ -500,8 +507,11 @@ li_status lii_pg_check(void *self, li_error *err)
             "the database role may only read the tables in the schema %s; to change jobs, use the workers' role",
             q->schema);
     pthread_mutex_lock(&q->lock);
-    if (q->locked.trouble[0])
+    stall = lii_pg_stall_cause_locked(q);
+    if (q->locked.trouble[0] && !q->locked.obstacle[0])
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s", q->locked.trouble);
+    else if (stall)
+        status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s", stall);
     else if (q->locked.commit_trouble[0])
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s",
                           q->locked.commit_trouble);
@@ -708,6 +718,8 @@ void lii_pg_beat(lii_pg *q)
         return;
     }
     if (has_keeper)
+        lii_pg_watch_stalls(q);
+    if (has_keeper && q->keeping.obstacle_ms == 0)
         lii_pg_reconcile(q);
     raise_oldest(q);
     read_version(q);

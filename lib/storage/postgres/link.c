@@ -211,14 +211,16 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     if (is_cut_off(q, link)) {
         if (link == &q->commit) /* an error on an open connection counts as a refusal, which is not retried */
             lii_pg_disconnect(link);
-        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database cannot be reached", q->place);
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                        "%s: the database cannot be reached, or a table is locked", q->place);
     }
     if (link->conn && PQstatus(link->conn) == CONNECTION_OK && link->generation == atomic_load(&q->generation))
         return LI_OK;
     lii_pg_disconnect(link);
     /* Others have just waited for it. The keeper tries anyway, because its error goes into the log. */
     if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS && !lii_pg_is_keeper())
-        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: not connected to the database", q->place);
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
+                        link->is_over_limit ? "too many connections" : "not connected to the database");
     link->generation = atomic_load(&q->generation);
     link->conn = PQconnectdbParams(names, values, 1);
     link->is_over_limit = is_connection_limit(PQerrorMessage(link->conn));
@@ -307,9 +309,9 @@ static int wait_for(lii_pg *q, lii_pg_link *link, int wants_write, uint64_t unti
     return 0;
 }
 
-/* Results up to the end of the transaction, without the first, which is that of send_transaction's own statement.
+/* Results up to the end of the transaction, without those of send_transaction's n_own statements.
  * n_unread transactions come before it, which nobody waited for. -1: the connection is over. */
-static int collect(lii_pg *q, lii_pg_link *link, size_t n, PGresult **results, uint64_t until_ms)
+static int collect(lii_pg *q, lii_pg_link *link, size_t n_own, size_t n, PGresult **results, uint64_t until_ms)
 {
     size_t at = 0;
 
@@ -337,8 +339,8 @@ static int collect(lii_pg *q, lii_pg_link *link, size_t n, PGresult **results, u
             if (link->n_unread == 0)
                 return 0;
             link->n_unread--;
-        } else if (link->n_unread == 0 && at > 0 && at <= n && !results[at - 1]) {
-            results[at - 1] = result;
+        } else if (link->n_unread == 0 && at >= n_own && at < n_own + n && !results[at - n_own]) {
+            results[at - n_own] = result;
         } else { /* an error behind the last statement is the commit's */
             int is_bad = link->n_unread == 0 && PQresultStatus(result) == PGRES_FATAL_ERROR;
 
@@ -387,15 +389,32 @@ static int begin(lii_pg_link *link)
            (PQsetnonblocking(link->conn, 1) == 0 && PQenterPipelineMode(link->conn));
 }
 
-/* The statements rely on read committed. A setting of the session would not hold behind a pooler, so each transaction
- * sets it. */
+static int sets_lock_timeout(const lii_pg_call *call)
+{
+    return call->sql == LII_PG_FENCE || call->sql == LII_PG_QUICKLY || call->sql == LII_PG_OPTIONS ||
+           call->sql == LII_PG_LOCK_TIMEOUT;
+}
+
+/* The server must give up before we do, because a session goes on waiting for a lock after its client has left. */
+static int send_lock_timeout(lii_pg *q, lii_pg_link *link)
+{
+    lii_pg_call call;
+
+    lii_pg_call_init(&call, LII_PG_LOCK_TIMEOUT);
+    lii_pg_add_number(&call, link->answer_ms * 4 / 5);
+    return send_call(q, link, &call);
+}
+
+/* The statements rely on read committed, and on a lock timeout. Settings of the session would not hold behind a pooler,
+ * so each transaction sets them. */
 static int send_transaction(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
-    int ok =
-        begin(link) && prepare(q, link, calls, n) &&
-        PQsendQueryParams(link->conn, "SET transaction_isolation = 'read committed'", 0, NULL, NULL, NULL, NULL, 0);
+    int ok = begin(link) && PQsendQueryParams(link->conn, "SET transaction_isolation = 'read committed'", 0, NULL, NULL,
+                                              NULL, NULL, 0);
     size_t i;
 
+    if (ok && !sets_lock_timeout(&calls[0]))
+        ok = send_lock_timeout(q, link);
     for (i = 0; i < n && ok; i++)
         ok = send_call(q, link, &calls[i]);
     return ok && PQpipelineSync(link->conn);
@@ -411,12 +430,32 @@ static int has_lost_statements(lii_pg *q, lii_pg_link *link, const PGresult *res
     return 1;
 }
 
+/* A keeper that is locked out has written no heartbeat, so its silence goes on. */
+static void note_response(lii_pg *q, lii_pg_link *link, PGresult *const *results, size_t n)
+{
+    int is_denied = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (lii_pg_is_error(results[i], "55P03"))
+            link->is_locked_out = 1;
+        if (lii_pg_is_error(results[i], "42501"))
+            is_denied = 1;
+    }
+    if (is_denied || link->is_locked_out)
+        atomic_store(&q->suspects_obstacle, 1);
+    if (link == &q->keep && !link->is_locked_out)
+        atomic_store(&q->unanswered_ms, 0);
+}
+
+/* Statements are prepared after their first success, because preparing waits for a locked table without a timeout. */
 li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results,
                      li_error *err)
 {
+    size_t n_own = sets_lock_timeout(&calls[0]) ? 1 : 2;
     li_status status;
     size_t i;
 
+    link->is_locked_out = 0;
     if (link == &q->keep && atomic_load(&q->unanswered_ms) == 0)
         atomic_store(&q->unanswered_ms, lii_pg_clock_ms());
     memset(results, 0, n * sizeof(PGresult *));
@@ -425,14 +464,13 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
         return status;
     link->is_doubted = 0;
     if (!send_transaction(q, link, calls, n) ||
-        collect(q, link, n, results, lii_pg_clock_ms() + link->answer_ms) != 0 || link->is_doubted) {
+        collect(q, link, n_own, n, results, lii_pg_clock_ms() + link->answer_ms) != 0 || link->is_doubted) {
         lii_pg_clear(results, n);
         lii_pg_disconnect(link);
         return lii_fail(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, 0, "%s: the database connection was lost or timed out",
                         q->place);
     }
-    if (link == &q->keep)
-        atomic_store(&q->unanswered_ms, 0);
+    note_response(q, link, results, n);
     for (i = 0; i < n; i++) {
         ExecStatusType is = PQresultStatus(results[i]);
         const char *message;
@@ -446,9 +484,11 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
         status = results[i] ? status_of(results[i]) : LI_E_IO;
         message = PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY);
         lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place, message ? message : "the statement failed");
-        break;
+        return status;
     }
-    return status;
+    if (!prepare(q, link, calls, n))
+        lii_pg_disconnect(link);
+    return LI_OK;
 }
 
 /* All that is to be sent: half a transaction would keep its locks for as long as nothing follows. */
@@ -466,9 +506,12 @@ static int send_all(lii_pg *q, lii_pg_link *link)
 /* What was answered meanwhile is read, so that it does not gather. */
 void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
+    int is_queued;
+
     if (lii_pg_connect(q, link, NULL) != LI_OK)
         return;
-    if (!send_transaction(q, link, calls, n) || !send_all(q, link) || !PQconsumeInput(link->conn)) {
+    is_queued = begin(link) && prepare(q, link, calls, n) && send_transaction(q, link, calls, n);
+    if (!is_queued || !send_all(q, link) || !PQconsumeInput(link->conn)) {
         lii_pg_disconnect(link);
         return;
     }

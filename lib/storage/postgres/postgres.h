@@ -8,6 +8,8 @@
  *   schema.c   all statements
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
  *   held.c     puts that wait for a lock of another session, outside those transactions
+ *   row_locks.c   ends and delays whose rows another session has locked
+ *   stall.c    work that keeps failing while heartbeats succeed
  *   take_round.c   all takes that wait become one transaction
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   jobs.c     events by state, and the index of failed ones
@@ -46,6 +48,7 @@
 #include "base/error.h"
 #include "base/options.h"
 #include "base/os.h"
+#include "base/owed.h"
 #include "base/sharing.h"
 #include "base/slice.h"
 #include "base/table.h"
@@ -66,6 +69,8 @@ enum {
     LII_PG_AGAIN_MS = 100,      /* between two tries */
     LII_PG_CHANGES_MS = 1000,   /* and, when only changes are left that nobody waits for */
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
+    LII_PG_FAILURE_MS =
+        30000, /* the health check forgets a failure after this, because it may have stopped the traffic */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
     LII_PG_ARRAYS = 64,                      /* arguments of a commit */
@@ -90,7 +95,8 @@ enum {
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST) \
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
-    X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES)
+    X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES) \
+    X(OBSTACLE) X(LOCKED_ROWS)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -110,6 +116,7 @@ typedef struct lii_pg_link {
     uint64_t generation;               /* of lii_pg, when this connection was opened */
     int is_doubted;                    /* the server said that a commit may not have reached its standby */
     int is_over_limit;                 /* the last attempt to connect met a connection limit */
+    int is_locked_out;                 /* the last transaction ended with a lock timeout */
     uint64_t failed_ms;                /* monotonic: when connecting failed last; 0: it did not */
     uint32_t n_unread;                 /* results of statements that were sent and not waited for */
     uint8_t is_prepared[LII_PG_N_SQL]; /* the statements that this connection has */
@@ -219,7 +226,16 @@ typedef struct lii_pg_lane {
 
 /* ---- requests: what a commit answers */
 
-enum { LII_PG_A_PUT = 1, LII_PG_A_RESOLVE = 2, LII_PG_A_WRITE = 3 };
+/* Kinds of work. A request is a put, a resolve or a write. */
+enum { LII_PG_A_CHANGE, LII_PG_A_PUT, LII_PG_A_RESOLVE, LII_PG_A_WRITE, LII_PG_A_TAKE, LII_PG_KINDS_OF_WORK };
+
+/* The failures of one kind of work since its last success. */
+typedef struct lii_pg_stall {
+    lii_owed owed;
+    uint64_t until_ms; /* monotonic: when they are forgotten */
+    int is_overdue;    /* at the last failure */
+    char cause[200];
+} lii_pg_stall;
 
 /* A row of the table `change`. The stamp tells it from one with the same number that was written after a failover or a
  * restore. */
@@ -332,7 +348,8 @@ struct lii_pg {
         int is_known;
     } clock;
 
-    atomic_ullong generation; /* grows when the database was read-only or silent; older connections are replaced */
+    atomic_int suspects_obstacle; /* a statement was denied, or had a lock timeout (stall.c) */
+    atomic_ullong generation;     /* grows when the database was read-only or silent; older connections are replaced */
 
     lii_pg_link commit;   /* whoever has the turn */
     lii_pg_link take;     /* takes, questions */
@@ -354,6 +371,7 @@ struct lii_pg {
         int is_doubted;           /* the next one may be there, too */
         atomic_ullong failing_ms; /* monotonic: the first failed commit of this outage, or 0; the keeper resets it */
         uint64_t notified_ms;     /* monotonic: when other hosts were last told of new events */
+        int suspects_row_locks;   /* row_locks.c */
         lii_buf arrays[LII_PG_ARRAYS];
     } batch;
 
@@ -400,8 +418,11 @@ struct lii_pg {
         size_t n_gone;
         uint64_t lost_takes[LII_PG_LOST_TAKES]; /* leases whose answer did not come */
         size_t n_lost_takes;
+        lii_pg_stall stalls[LII_PG_KINDS_OF_WORK];
+        char obstacle[200];       /* a locked table or a missing privilege; "": none is known */
         char trouble[200];        /* why the last heartbeat failed; "": it did not */
         char commit_trouble[200]; /* the same for the last commit, until a heartbeat succeeds */
+        uint64_t limit_until_ms;  /* monotonic: that was a connection limit, which no heartbeat clears before */
         uint64_t full_until_ms;   /* monotonic: until then, the disk counts as full */
         uint64_t n_counted;       /* events that the last count found */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
@@ -447,6 +468,8 @@ struct lii_pg {
         uint8_t has_warned[LII_PG_N_SQL]; /* of its failure */
         lii_pg_comparison superseded;
         lii_pg_comparison stranded;
+        uint64_t obstacle_ms; /* monotonic: since when the catalog shows an obstacle; 0: it does not */
+        int is_stalled;       /* as last logged */
     } keeping;
     struct { /* watch.c: of the keeper's thread */
         lii_os_wakeup wakeup;
@@ -567,6 +590,7 @@ typedef struct lii_pg_batch {
     li_error error;           /* of the last try that failed */
     uint64_t lock_timeout_ms; /* for the locks of keys and lanes; 0: none */
     int is_blocked;           /* that timeout has expired, and nothing was written */
+    int has_postponed;        /* changes of locked rows have moved to locked.again */
 } lii_pg_batch;
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
@@ -588,12 +612,22 @@ void *lii_pg_committer(void *user);
 void lii_pg_holding_begin(lii_pg *q);
 void lii_pg_holding_end(lii_pg *q); /* the keeper has stopped; the next flush tries all held puts for the last time */
 uint64_t lii_pg_lock_timeout_locked(const lii_pg *q, const lii_pg_batch *b);
-/* Takes the requests out of a blocked batch, whose try took took_ms. LI_E_CLOSED: its only request stays, and fails. */
+/* Takes the requests out of a blocked batch, whose try took took_ms. After an error they stay, and fail. */
 li_status lii_pg_blocked(lii_pg *q, lii_pg_batch *b, uint64_t took_ms);
 void lii_pg_held_settled_locked(lii_pg *q, const lii_pg_request *r); /* for each put that gets its result */
 uint64_t lii_pg_held_due_locked(const lii_pg *q); /* monotonic: when to call lii_pg_held_retry; UINT64_MAX: never */
 void lii_pg_held_retry(lii_pg *q);
 int lii_pg_is_held(lii_pg *q, const li_id *id);
+
+/* ---- row_locks.c; with the turn */
+void lii_pg_postpone_locked_rows(lii_pg *q, lii_pg_batch *b);
+int lii_pg_reuses_postponed_key(const lii_pg *q, const lii_pg_batch *b); /* a put has the unique key of such an end */
+
+/* ---- stall.c */
+void lii_pg_note_work_locked(lii_pg *q, int kind, li_status status, const li_error *err);
+void lii_pg_forget_stalls_locked(lii_pg *q);            /* their cause has ended */
+const char *lii_pg_stall_cause_locked(const lii_pg *q); /* NULL: nothing is stalled */
+void lii_pg_watch_stalls(lii_pg *q);                    /* after each heartbeat; with keep.lock */
 
 /* ---- take_round.c */
 li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
@@ -660,6 +694,7 @@ void lii_pg_beat(lii_pg *q); /* what is due now; by the keeper, or by whom drive
 li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* names, and what is in them; asks with keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
 li_status lii_pg_check(void *self, li_error *err);
+const char *lii_pg_keep_text(lii_pg *q, li_slice why);                 /* with keep.lock */
 void lii_pg_warn(lii_pg *q, li_slice why);                             /* logs a copy of the text; with keep.lock */
 void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running); /* the caller frees running after the call */
 

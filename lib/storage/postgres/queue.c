@@ -590,6 +590,18 @@ static void give_back(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
 }
 
+/* A flush does not retry the changes that row_locks.c has postponed. */
+static void write_postponed(lii_pg *q)
+{
+    pthread_mutex_lock(&q->lock);
+    if (!q->locked.is_committing && q->locked.again && q->batch.suspects_row_locks) {
+        q->locked.is_stopping = 1; /* one try */
+        lii_pg_turn_locked(q);
+        q->locked.is_stopping = 0;
+    }
+    pthread_mutex_unlock(&q->lock);
+}
+
 static void queue_close(void *self)
 {
     lii_pg *q = self;
@@ -598,6 +610,7 @@ static void queue_close(void *self)
     q->is_closing = 1;
     give_back(q);
     lii_pg_flush(q);
+    write_postponed(q);
     lii_pg_lending_end(q);
     lii_pg_host_end(q);
     q->locked.held.is_enabled = 0;

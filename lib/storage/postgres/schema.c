@@ -16,6 +16,11 @@
               "set_config('enable_mergejoin', 'off', true), set_config('jit', 'off', true), " \
               "set_config('plan_cache_mode', 'force_generic_plan', true)"
 
+/* The lock timeouts of the frequent transactions, which need no statement of their own for it (link.c). A commit's is
+ * short because all writes wait for it, and commit.c retries. */
+#define LOCK_WAIT "set_config('lock_timeout', '10s', true)"
+#define COMMIT_LOCK_WAIT "set_config('lock_timeout', '2s', true)"
+
 /* Whose transaction keeps ended events from being cleaned away; a role without pg_monitor does not see since when. */
 #define OLDEST_SNAPSHOT "FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND pid <> pg_backend_pid() " \
                         "AND coalesce(datname = current_database(), true) ORDER BY age(backend_xmin) DESC, xact_start LIMIT 1"
@@ -58,20 +63,20 @@
 
 static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_SESSION] = "SELECT pg_backend_pid()::bigint",
-    [LII_PG_OPTIONS] = "SELECT " PLANS,
+    [LII_PG_OPTIONS] = "SELECT " PLANS ", " LOCK_WAIT,
     /* a lease that is lost repeats an event, no more: it need not wait for the disk */
-    [LII_PG_QUICKLY] = "SELECT " PLANS ", set_config('synchronous_commit', 'off', true)",
+    [LII_PG_QUICKLY] = "SELECT " PLANS ", " LOCK_WAIT ", set_config('synchronous_commit', 'off', true)",
     /* Of two copies of a batch one finds its number taken, divides by zero and changes nothing. So does a
      * batch that arrives outside the times $3 and $4, because its host is wrong about our clock. */
     [LII_PG_FENCE] =
         "WITH b AS (UPDATE @.batch SET number = $2::bigint, at = now() WHERE id = $1::bigint AND number = $2::bigint - 1 "
         "AND " NOW_MS " BETWEEN $3::bigint AND $4::bigint RETURNING 1) "
-        "SELECT 1 / count(*), " PLANS " FROM b",
+        "SELECT 1 / count(*), " PLANS ", " COMMIT_LOCK_WAIT " FROM b",
     /* It waits for a commit that is under way; and when it is safe itself, so is what was there before. */
     [LII_PG_LOOK_UP] = "UPDATE @.batch SET looked_up = looked_up + 1 WHERE id = $1::bigint RETURNING number",
-    /* For the following statements of the transaction (held.c). NULL restores the session's default. */
+    /* For the following statements of the transaction. The second restores the timeout of a commit. */
     [LII_PG_LOCK_TIMEOUT] = "SELECT set_config('lock_timeout', $1::bigint::text, true)",
-    [LII_PG_USUAL_TIMEOUT] = "SELECT set_config('lock_timeout', NULL, true)",
+    [LII_PG_USUAL_TIMEOUT] = "SELECT " COMMIT_LOCK_WAIT,
     [LII_PG_NEW_BATCH] = "INSERT INTO @.batch DEFAULT VALUES RETURNING id::bigint",
     /* Unnested in FROM, the arrays would be copied row by row first. Those of an event that was never tried, and of
      * tails, may be NULL. */
@@ -238,10 +243,30 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_BEAT] =
         "UPDATE @.host SET beat = beat + 1, running = convert_from($2::bytea, 'UTF8')::json, is_leaving = $3::bigint <> 0 "
         "WHERE id = $1::bigint AND NOT is_gone RETURNING beat",
-    /* Waits while VACUUM FULL or ALTER TABLE keeps a table from being read. A SELECT would already wait when it is
-     * prepared, where no lock timeout applies. */
+    /* Waits while VACUUM FULL or ALTER TABLE keeps a table from being read. */
     [LII_PG_AWAIT_TABLES] =
         "DO 'BEGIN LOCK @.meta, @.setting, @.lane, @.idempotency, @.event, @.change IN ACCESS SHARE MODE; END'",
+    /* Whether the obstacle is a lock, and its description. $1 is 0 for a host that only sends. A session that waits
+     * for a lock already blocks those behind it. */
+    [LII_PG_OBSTACLE] =
+        "SELECT 0::bigint, format('permission denied for table event: grant %s to the role', p), true "
+        "FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS p WHERE ($1::bigint <> 0 OR p = 'INSERT') "
+        "AND NOT has_table_privilege('@.event', p) "
+        "UNION ALL SELECT 1, format('table %s is locked: %s %s %s', c.relname, "
+        "coalesce('session ' || l.pid, 'a prepared transaction'), CASE WHEN l.granted THEN 'holds' ELSE 'waits for' END, "
+        "l.mode), l.granted FROM pg_locks l JOIN pg_class c ON c.oid = l.relation WHERE l.locktype = 'relation' "
+        "AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
+        "AND c.relnamespace = '@'::regnamespace "
+        "AND c.relname IN ('event', 'batch', 'host', 'lane', 'setting', 'meta', 'change', 'idempotency', 'failure', 'credit') "
+        "AND l.mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') "
+        "ORDER BY 1, 3 DESC, 2 LIMIT 1",
+    /* The positions in $1 of the keys whose rows are locked, and a description. */
+    [LII_PG_LOCKED_ROWS] =
+        "SELECT k.n, format('%s has locked the row of event %s, so its result cannot be stored', "
+        "coalesce((SELECT 'session ' || pid FROM pg_stat_get_activity(NULL) WHERE backend_xid = e.locker LIMIT 1), "
+        "'another session'), e.id) FROM unnest($1::bigint[]) WITH ORDINALITY AS k (key, n), "
+        "LATERAL (SELECT id, xmax AS locker FROM @.event WHERE key = k.key OFFSET 0) AS e "
+        "WHERE NOT EXISTS (SELECT FROM @.event WHERE key = k.key FOR UPDATE SKIP LOCKED) ORDER BY 1",
     [LII_PG_HOSTS] = "SELECT id::bigint, beat, is_gone::int::bigint FROM @.host ORDER BY id",
     [LII_PG_GONE] =
         "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",

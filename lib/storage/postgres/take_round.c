@@ -186,7 +186,7 @@ static li_status read_results(lii_pg *q, take_round *r, lane_query *query, PGres
 }
 
 /* All events of a round have the same lease, so after an error none of them is handed out. */
-static li_status ask_for_events(lii_pg *q, take_round *r)
+static li_status ask_for_events(lii_pg *q, take_round *r, li_error *err)
 {
     size_t n_calls = 1 + 2 * r->n_queries;
     lii_pg_call calls[1 + 2 * MAX_LANES];
@@ -198,7 +198,7 @@ static li_status ask_for_events(lii_pg *q, take_round *r)
     lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
     for (size_t i = 0; i < r->n_queries; i++)
         write_calls(q, &r->queries[i], r->lease, free_rows, &calls[1 + 2 * i]);
-    status = lii_pg_ask(q, &q->take, calls, n_calls, results, NULL);
+    status = lii_pg_ask(q, &q->take, calls, n_calls, results, err);
     for (size_t i = 0; i < r->n_queries && status == LI_OK; i++)
         status = read_results(q, r, &r->queries[i], &results[1 + 2 * i]);
     lii_pg_clear(results, n_calls);
@@ -290,9 +290,12 @@ static void lead_round_locked(lii_pg *q)
     pthread_mutex_lock(&q->lock);
     plan_locked(q, &r);
     if (r.lease != 0) {
+        li_error err = LI_ERROR_INIT;
+
         pthread_mutex_unlock(&q->lock);
-        status = ask_for_events(q, &r);
+        status = ask_for_events(q, &r, &err);
         pthread_mutex_lock(&q->lock);
+        lii_pg_note_work_locked(q, LII_PG_A_TAKE, status, &err);
     }
     q->locked.n_ended_takes = q->locked.next_lease;
     pthread_mutex_unlock(&q->take.lock);

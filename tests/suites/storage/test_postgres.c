@@ -294,7 +294,8 @@ START_TEST(test_rel_4_statements_that_a_pooler_lost_are_sent_again)
     ck_assert_int_eq(open_schema(&w, "5000", NULL, &store), LI_OK);
     is_direct = &((lii_pg *)store.self)->is_direct;
     ck_assert_int_eq(atomic_load(is_direct), 0);
-    atomic_store(is_direct, 1); /* as if it had the server's process id */
+    atomic_store(is_direct, 1);                          /* as if it had the server's process id */
+    ck_assert_int_eq(write_setting(&store, "0"), LI_OK); /* its statements are prepared afterwards */
     ck_assert_int_eq(write_setting(&store, "1"), LI_OK);
     ck_assert_int_eq(atomic_load(is_direct), 1);
     PQclear(PQexec(other, "BEGIN")); /* takes the session that was used last */

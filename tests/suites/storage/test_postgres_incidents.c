@@ -39,7 +39,7 @@ static PGconn *block_polls(int way)
     open_worker(&one, way);
     send_after(&one, HOUR_MS);
     PQclear(PQexec(blocker, "SELECT pg_advisory_lock(7)"));
-    run_sql("CREATE FUNCTION lambdainvoke.delay() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN "
+    run_sql("CREATE FUNCTION lambdainvoke.delay() RETURNS boolean LANGUAGE plpgsql SET lock_timeout = 0 AS $$ BEGIN "
             "IF current_query() LIKE '%WITH RECURSIVE few%' THEN PERFORM pg_advisory_xact_lock(7); END IF; "
             "RETURN true; END $$; CREATE POLICY delay ON lambdainvoke.event USING (lambdainvoke.delay()); "
             "ALTER TABLE lambdainvoke.event ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
@@ -419,6 +419,143 @@ START_TEST(test_a_full_disk_is_reported_and_costs_no_lease)
 }
 END_TEST
 
+static int check_says(const char *part)
+{
+    return li_engine_check(one.engine, &why) == LI_E_IO && strstr(why.text, part);
+}
+
+static li_status try_send(const char *key)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    li_id id;
+
+    if (key)
+        options.unique_key = li_z(key);
+    return li_invoke_event(one.engine, "task", LI_Z, "{}", LI_Z, &options, &id, &why);
+}
+
+/* Saves the 45 seconds of base/owed.h. */
+static void make_overdue(int kind)
+{
+    lii_pg *q = one.engine->queue;
+
+    pthread_mutex_lock(&q->lock);
+    q->locked.stalls[kind].owed.deadline_ns = 1;
+    pthread_mutex_unlock(&q->lock);
+}
+
+enum { WITHOUT_KEY, WITH_KEY, BEHIND_POOLER };
+
+START_TEST(test_a_share_lock_fails_sends_and_its_holder_is_named)
+{
+    PGconn *blocker = PQconnectdb(pg_uri(&server, ""));
+    char holder[100];
+
+    snprintf(holder, sizeof holder, "table event is locked: session %d holds ShareLock", PQbackendPID(blocker));
+    if (_i == BEHIND_POOLER)
+        ck_assert_int_eq(pg_add_pooler(&server), 0);
+    open_worker(&one, WORKERS);
+    PQclear(PQexec(blocker, "BEGIN; LOCK lambdainvoke.event IN SHARE MODE"));
+    ck_assert_int_eq(try_send(_i == WITH_KEY ? "key" : NULL), LI_E_IO);
+    WAIT_UNTIL(has_logged(&one, holder));
+    await_beats(2);
+    ck_assert_msg(check_says(holder), "%s", why.text);
+    ck_assert(!has_logged(&one, "the same key"));
+    WAIT_UNTIL(ask_number("SELECT count(*) FROM pg_locks WHERE NOT granted") == 0);
+    PQfinish(blocker);
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) == LI_OK);
+    OK(try_send(NULL));
+    WAIT_UNTIL(one.runs == 1);
+}
+END_TEST
+
+static void *unblock_soon(void *blocker)
+{
+    usleep(1500000);
+    PQfinish(blocker);
+    return NULL;
+}
+
+START_TEST(test_a_locked_row_stops_no_other_job_and_swallows_no_send)
+{
+    PGconn *blocker = PQconnectdb(pg_uri(&server, ""));
+    pthread_t thread;
+    char holder[100];
+
+    snprintf(holder, sizeof holder, "session %d has locked the row", PQbackendPID(blocker));
+    start_only_worker();
+    one.is_held = 1;
+    OK(try_send("key"));
+    WAIT_UNTIL(one.runs == 1);
+    PQclear(PQexec(blocker, "BEGIN; SELECT FROM lambdainvoke.event FOR UPDATE"));
+    one.is_held = 0;
+    WAIT_UNTIL(ask_number("SELECT count(*) " SESSIONS " AND wait_event_type = 'Lock'") > 0);
+    OK(try_send("other"));
+    WAIT_UNTIL(one.runs == 2 && ask_number("SELECT count(*) FROM lambdainvoke.event") == 1);
+    ck_assert(!check_says(holder));
+    make_overdue(LII_PG_A_CHANGE);
+    WAIT_UNTIL(check_says(holder) && has_logged(&one, holder));
+    ck_assert_int_eq(pthread_create(&thread, NULL, unblock_soon, blocker), 0);
+    OK(try_send("key"));
+    pthread_join(thread, NULL);
+    WAIT_UNTIL(one.runs == 3 && li_engine_check(one.engine, NULL) == LI_OK);
+}
+END_TEST
+
+START_TEST(test_a_revoked_privilege_fails_the_check_until_it_is_granted)
+{
+    static const char *const privileges[] = { "INSERT", "UPDATE", "DELETE" };
+    char text[100];
+
+    open_worker(&one, WORKERS);
+    snprintf(text, sizeof text, "REVOKE %s ON lambdainvoke.event FROM worker", privileges[_i]);
+    run_sql(text);
+    ck_assert_int_eq(try_send(NULL), _i == 0 ? LI_E_IO : LI_OK);
+    snprintf(text, sizeof text, "permission denied for table event: grant %s", privileges[_i]);
+    WAIT_UNTIL(has_logged(&one, text));
+    await_beats(2);
+    ck_assert_msg(check_says(text), "%s", why.text);
+    run_sql("GRANT ALL ON lambdainvoke.event TO worker");
+    WAIT_UNTIL(li_engine_check(one.engine, NULL) == LI_OK && has_logged(&one, "no longer fail"));
+    WAIT_UNTIL(ask_number("SELECT count(*) FROM lambdainvoke.event") == 0);
+}
+END_TEST
+
+START_TEST(test_any_error_that_lasts_fails_the_check)
+{
+    open_worker(&one, LOOP);
+    run_sql("ALTER TABLE lambdainvoke.event ADD CONSTRAINT planned CHECK (false)");
+    ck_assert_int_eq(try_send(NULL), LI_E_IO);
+    ck_assert(!check_says("planned"));
+    make_overdue(LII_PG_A_PUT);
+    ck_assert_int_eq(try_send(NULL), LI_E_IO);
+    WAIT_UNTIL(check_says("planned") && has_logged(&one, "planned"));
+    run_sql("ALTER TABLE lambdainvoke.event DROP CONSTRAINT planned");
+    OK(try_send(NULL));
+    ck_assert(!check_says("planned"));
+}
+END_TEST
+
+START_TEST(test_heartbeats_do_not_hide_the_connection_limit)
+{
+    char sql[100];
+    lii_pg *q;
+
+    open_worker(&one, LOOP);
+    q = one.engine->queue;
+    run_sql("ALTER ROLE worker CONNECTION LIMIT 1");
+    snprintf(sql, sizeof sql, "SELECT pg_terminate_backend(%d, 5000)", session_of(&q->commit));
+    run_sql(sql);
+    ck_assert_int_ne(try_send(NULL), LI_OK);
+    await_beats(2);
+    ck_assert_msg(check_says("too many connections"), "%s", why.text);
+    WAIT_UNTIL(has_logged(&one, "too many connections"));
+    run_sql("ALTER ROLE worker CONNECTION LIMIT -1");
+    OK(try_send(NULL));
+    ck_assert(!check_says("too many connections"));
+}
+END_TEST
+
 START_TEST(test_a_start_names_the_connection_limit)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
@@ -461,6 +598,18 @@ Suite *suite_postgres_incidents(void)
     tcase_add_loop_test(tcase, test_triggers_outlive_the_login_that_has_created_them, 0, N_REPAIRS);
     tcase_add_test(tcase, test_a_role_that_cannot_repair_the_triggers_warns);
     tcase_add_test(tcase, test_the_first_send_is_retried_after_an_outage_has_outlasted_the_ttl);
+    suite_add_tcase(suite, tcase);
+
+    tcase = tcase_create("stalls");
+    tcase_add_unchecked_fixture(tcase, start_server, stop_server);
+    tcase_add_checked_fixture(tcase, set_up_role, free_processes);
+    tcase_set_timeout(tcase, 90);
+    tcase_add_loop_test(tcase, test_a_revoked_privilege_fails_the_check_until_it_is_granted, 0, 3);
+    tcase_add_test(tcase, test_any_error_that_lasts_fails_the_check);
+    tcase_add_test(tcase, test_a_locked_row_stops_no_other_job_and_swallows_no_send);
+    tcase_add_loop_test(tcase, test_a_share_lock_fails_sends_and_its_holder_is_named, 0,
+                        access(PG_POOLER, X_OK) == 0 ? BEHIND_POOLER + 1 : BEHIND_POOLER);
+    tcase_add_test(tcase, test_heartbeats_do_not_hide_the_connection_limit);
     suite_add_tcase(suite, tcase);
     return suite;
 }
