@@ -24,6 +24,7 @@ LACKS = {
     "read-only":   "a service of AWS has no read-only mode, and login-refused covers its refusals",
     "jobs":        "it is no storage of jobs",
     "leases":      "only PostgreSQL has heartbeats and leases between processes",
+    "sessions":    "only PostgreSQL has table locks and privileges",
     "work":        "a destination runs no handler",
     "destination": "it is no destination",
     "source":      "it has no mapping",
@@ -191,6 +192,24 @@ def slow_down_poll(cell: Cell) -> None:
         cell.wait()
     database.ask("CREATE OR REPLACE FUNCTION delay_poll() RETURNS boolean STABLE LANGUAGE plpgsql AS 'BEGIN RETURN true; END'")
     assert "the poll is delayed" in database.process.read_log(), "no query was delayed; has the text of LII_PG_DUE_LANES changed?"
+
+
+@row("locked", "sessions", cause=r"table event is locked: session \d+ holds")
+def lock_table(cell: Cell) -> None:
+    """Another session holds the lock that CREATE INDEX takes."""
+    with cell.incident():
+        n_sessions = int(cell.subject.database.ask(f"""
+            DO 'BEGIN LOCK lambdainvoke.event IN SHARE MODE; PERFORM pg_sleep({INCIDENT_S}); END';
+            SELECT count(*) FROM pg_stat_activity WHERE usename = 'worker'"""))
+    cell.check(3, n_sessions <= 9, f"{n_sessions} sessions have piled up behind the lock")
+
+
+@row("rights-revoked", "sessions", cause="permission denied for table event")
+def revoke_rights(cell: Cell) -> None:
+    with cell.incident():
+        cell.subject.database.ask("REVOKE INSERT ON lambdainvoke.event FROM worker")
+        cell.wait()
+    cell.subject.database.ask("GRANT INSERT ON lambdainvoke.event TO worker")
 
 
 # ---- our process fails

@@ -131,7 +131,7 @@ class Sqlite(JobQueue):
 class Postgres(JobQueue):
     """Each cell has a server of its own."""
 
-    traits = {"jobs", "work", "writes", "read-only", "network", "hosts", "replica", "leases"}
+    traits = {"jobs", "work", "writes", "read-only", "network", "hosts", "replica", "leases", "sessions"}
     OPTIONS = ("-c", "fsync=off", "-c", "shared_buffers=16MB")
 
     @classmethod
