@@ -101,6 +101,14 @@ def held_messages_stop_no_others(rabbit, kind, is_single):
     rabbit.wait_for_depth(queue, 300)
 
 
+def a_growing_prefetch_redelivers_nothing(rabbit):
+    """RabbitMQ 4 counts a delivery that was on its way to a canceled subscription."""
+    rabbit.fill("growing", numbered("poison", 500) + numbered("good", 2000), queue_type="quorum")
+    with Consumer(rabbit.uri, 8, "growing", "") as consumer:
+        consumer.wait_for_runs("good", 2000)
+    assert "did not finish it" not in consumer.read_log()
+
+
 def clean_stops_repeat_nothing(rabbit, kind):
     queue = f"stops-{kind}"
     bodies = numbered("work", 6000)
@@ -206,6 +214,7 @@ def rabbitmq_consumers(env):
     kinds = ("classic", "quorum")
     side_by_side([*((held_messages_stop_no_others, rabbit, kind, is_single) for kind in kinds for is_single in (False, True)),
                   *((clean_stops_repeat_nothing, rabbit, kind) for kind in kinds),
+                  (a_growing_prefetch_redelivers_nothing, rabbit),
                   (a_busy_consumer_keeps_its_connection_and_leaves_the_rest, rabbit),
                   (a_dead_letter_waits_for_its_queue_and_is_unchanged, rabbit),
                   (a_refused_dead_letter_stays_in_its_source, rabbit),

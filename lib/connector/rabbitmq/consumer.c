@@ -2,14 +2,15 @@
  *
  * basic.qos does not change the prefetch of a running subscription, and quorum queues refuse its global form. Replacing the
  * subscription would change a queue's single active consumer. The first subscription therefore has a small prefetch and
- * stays, and an extra one, which such a queue ignores, follows the demand. The messages of a canceled subscription stay
- * ours, and count toward no prefetch. */
+ * stays, and extra ones, which such a queue ignores, follow the demand. The messages of a canceled subscription stay
+ * ours, and count toward no prefetch. But a quorum queue takes back those that are still on their way, and counts that toward
+ * their delivery limit. So a subscription is canceled when its prefetch is full, unless the consumer must take no more. */
 #include <stdio.h>
 
 #include "base/error.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { PERIOD_MS = 10000, PREFETCH_BYTES = 64 << 20, CONSUMER_TIMEOUT_MS = 30 * 60000 };
+enum { PERIOD_MS = 10000, UNSERVED_MS = 2000, PREFETCH_BYTES = 64 << 20, CONSUMER_TIMEOUT_MS = 30 * 60000 };
 
 /* The mapping runs up to one capacity of messages and queues another. The third covers acknowledgements in flight. */
 enum { CAPACITIES = 3 };
@@ -30,6 +31,29 @@ static void raise_to(size_t *value, size_t least)
         *value = least;
 }
 
+static size_t room_of(const lii_rabbit_subscription *s)
+{
+    return s->prefetch - smaller(s->n_fetched, s->prefetch);
+}
+
+static size_t count_room(const lii_rabbit *r)
+{
+    size_t n = room_of(&r->subscription);
+
+    for (int i = 0; i < r->extras.n; i++)
+        n += room_of(&r->extras.all[i]);
+    return n;
+}
+
+static size_t count_fetched(const lii_rabbit *r)
+{
+    size_t n = r->subscription.n_fetched;
+
+    for (int i = 0; i < r->extras.n; i++)
+        n += r->extras.all[i].n_fetched;
+    return n;
+}
+
 static void note_rate(lii_rabbit *r, uint64_t now_ms)
 {
     if (now_ms < r->demand.sample_end_ms)
@@ -48,7 +72,7 @@ static void note_demand(lii_rabbit *r, size_t wanted)
     if (r->first)
         r->demand.average_size = (r->demand.average_size * 7 + r->first->body_size) / 8;
     raise_to(&r->demand.capacity, wanted);
-    raise_to(&r->demand.peak, r->subscription.n_fetched + r->extra.n_fetched + wanted);
+    raise_to(&r->demand.peak, count_fetched(r) + wanted);
     note_rate(r, now_ms);
     if (now_ms < r->demand.period_end_ms)
         return;
@@ -122,11 +146,17 @@ static lii_rabbit_subscription subscribe(lii_rabbit *r, uint32_t prefetch)
     return s;
 }
 
-void lii_rabbit_cancel_extra(lii_rabbit *r)
+static void cancel_extra(lii_rabbit *r, int i)
 {
-    if (r->extra.number != 0)
-        send_cancel(r, r->extra.tag);
-    r->extra = (lii_rabbit_subscription){ 0 };
+    send_cancel(r, r->extras.all[i].tag);
+    r->extras.n--;
+    r->extras.all[i] = r->extras.all[r->extras.n];
+}
+
+void lii_rabbit_cancel_extras(lii_rabbit *r)
+{
+    while (r->extras.n > 0)
+        cancel_extra(r, r->extras.n - 1);
 }
 
 /* After the cancel of its single active consumer, a classic queue delivers nothing until something else happens, such
@@ -145,30 +175,57 @@ static void replace_subscription(lii_rabbit *r)
 {
     lii_rabbit_subscription old = r->subscription;
 
-    lii_rabbit_cancel_extra(r);
+    lii_rabbit_cancel_extras(r);
     r->subscription = subscribe(r, (uint32_t)smaller(old.prefetch, affordable_prefetch(r)));
     send_cancel(r, old.tag);
     wake_queue(r);
 }
 
-static uint32_t room_of(const lii_rabbit_subscription *s)
+static int is_full(const lii_rabbit_subscription *s)
 {
-    return s->prefetch - (uint32_t)smaller(s->n_fetched, s->prefetch);
+    return s->n_unsettled >= s->prefetch;
 }
 
-static void adapt_extra(lii_rabbit *r, uint32_t prefetch, size_t wanted)
+/* Cancels the extra subscriptions whose prefetch is mostly taken by held messages. */
+static void cancel_clogged(lii_rabbit *r)
 {
-    uint32_t own_room = room_of(&r->subscription);
-    size_t needed = smaller(wanted, prefetch / CAPACITIES) + prefetch / (2 * CAPACITIES);
-    int runs_low = own_room + room_of(&r->extra) < needed;
-    int is_too_small = prefetch > 2 * (r->subscription.prefetch + r->extra.prefetch);
-    int is_too_large = prefetch < r->extra.prefetch / 4;
+    for (int i = r->extras.n - 1; i >= 0; i--)
+        if (is_full(&r->extras.all[i]) && 2 * r->extras.all[i].n_fetched > r->extras.all[i].prefetch)
+            cancel_extra(r, i);
+}
 
-    if (!runs_low && !is_too_small && !is_too_large)
+static void cancel_surplus(lii_rabbit *r, uint32_t prefetch)
+{
+    int is_idle = r->demand.rate == 0 && r->n_out == 0;
+
+    for (int i = r->extras.n - 1; i >= 0; i--)
+        if ((is_idle || is_full(&r->extras.all[i])) && count_room(r) > 2 * (size_t)prefetch)
+            cancel_extra(r, i);
+}
+
+static void adapt_extras(lii_rabbit *r, uint32_t prefetch, size_t wanted)
+{
+    size_t needed = smaller(wanted, prefetch / CAPACITIES) + prefetch / (2 * CAPACITIES);
+    size_t room;
+
+    cancel_surplus(r, prefetch);
+    room = count_room(r);
+    if (room > 0 && room >= needed && prefetch <= 2 * (room + count_fetched(r)))
         return;
-    lii_rabbit_cancel_extra(r);
-    if (prefetch > own_room)
-        r->extra = subscribe(r, prefetch - own_room);
+    cancel_clogged(r);
+    room = count_room(r);
+    if (room >= prefetch || r->extras.n == LII_RABBIT_EXTRAS)
+        return;
+    if (r->extras.since_ms == 0)
+        r->extras.since_ms = lii_broker_now_ms(&r->broker);
+    r->extras.all[r->extras.n++] = subscribe(r, prefetch - (uint32_t)room);
+}
+
+/* Whether the queue seems to have a single active consumer. */
+static int ignores_extras(const lii_rabbit *r)
+{
+    return !r->extras.are_served && r->extras.since_ms != 0 &&
+           lii_broker_now_ms(&r->broker) >= r->extras.since_ms + UNSERVED_MS;
 }
 
 /* ---- messages */
@@ -223,7 +280,7 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
 {
     uint32_t prefetch = wanted_prefetch(r, fetch);
     int holds_only_failed = fetch->size > offsetof(li_fetch, n_retried) && fetch->n_retried >= r->n_out;
-    int is_blocked = holds_only_failed && room_of(&r->subscription) == 0;
+    int is_blocked = holds_only_failed && room_of(&r->subscription) == 0 && ignores_extras(r);
     int takes_too_much_memory = affordable_prefetch(r) < r->subscription.prefetch / 4;
 
     requeue_returned(r);
@@ -238,7 +295,7 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
         replace_subscription(r);
     if (r->held_most > 0) /* the other half is for the messages that are on their way */
         prefetch = (uint32_t)smaller(prefetch, (r->held_most - smaller(r->n_out, r->held_most) + 1) / 2);
-    adapt_extra(r, prefetch, fetch->wanted);
+    adapt_extras(r, prefetch, fetch->wanted);
 }
 
 /* ---- the methods of lii_consumer_ops */
@@ -262,7 +319,7 @@ void lii_rabbit_follow_pause(lii_rabbit *r)
 {
     if (!r->is_paused || r->may_be_stream || r->broker.state != LII_BROKER_OPEN)
         return;
-    lii_rabbit_cancel_extra(r);
+    lii_rabbit_cancel_extras(r);
     if (!r->is_canceled) {
         send_cancel(r, r->subscription.tag);
         if (!r->first) /* a requeue wakes it too */
@@ -313,7 +370,7 @@ static void limit(void *self, size_t n_messages, size_t n_bytes)
     r->held_most = n_messages < SIZE_MAX ? n_messages : 0;
     if (r->n_out < n_messages || r->broker.state != LII_BROKER_OPEN)
         return;
-    lii_rabbit_cancel_extra(r);
+    lii_rabbit_cancel_extras(r);
     return_excess(r);
 }
 

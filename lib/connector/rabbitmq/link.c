@@ -193,9 +193,10 @@ void lii_rabbit_connect(lii_rabbit *r, int is_probe)
     lii_owed_clear(&r->owed);
     r->connection = amqp_new_connection();
     r->broker.generation++;
-    r->extra = (lii_rabbit_subscription){ 0 };
+    memset(&r->extras, 0, sizeof r->extras);
     r->subscription.number = ++r->n_subscriptions;
     r->subscription.n_fetched = 0;
+    r->subscription.n_unsettled = 0;
     snprintf(r->subscription.tag, sizeof r->subscription.tag, "%s", r->broker.host->uuid);
     r->last_tag = r->settled_tag = r->untried_tag = r->broker.return_ms = 0;
     r->n_out = r->n_back = 0;
@@ -277,7 +278,7 @@ static void unsubscribe(lii_rabbit *r)
 {
     struct timeval most = { CANCEL_S, 0 };
 
-    lii_rabbit_cancel_extra(r);
+    lii_rabbit_cancel_extras(r);
     amqp_set_rpc_timeout(r->connection, &most);
     if (amqp_basic_cancel(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->subscription.tag)))
         amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, 0, 1, 1);
@@ -415,6 +416,22 @@ static void report_stream(lii_rabbit *r)
         "the queue is a stream, whose position is not stored, so a restart or a reconnection skips messages; use a quorum queue");
 }
 
+/* Returns the number of the subscription, or 0 if it has been canceled. */
+static uint32_t count_delivery(lii_rabbit *r, li_slice tag)
+{
+    lii_rabbit_subscription *s = lii_slice_is(tag, r->subscription.tag) ? &r->subscription : NULL;
+
+    for (int i = 0; i < r->extras.n && !s; i++)
+        if (lii_slice_is(tag, r->extras.all[i].tag))
+            s = &r->extras.all[i];
+    if (!s)
+        return 0;
+    if (s != &r->subscription)
+        r->extras.are_served = 1;
+    s->n_unsettled++;
+    return s->number;
+}
+
 /* This function and the next two return a status of librabbitmq. */
 static int begin_message(lii_rabbit *r, const amqp_basic_deliver_t *delivery)
 {
@@ -426,10 +443,7 @@ static int begin_message(lii_rabbit *r, const amqp_basic_deliver_t *delivery)
     r->half->tag = delivery->delivery_tag;
     r->half->body_size = SIZE_MAX; /* until the header is there */
     r->half->is_again = delivery->redelivered != 0;
-    if (lii_slice_is(lii_piece(delivery->consumer_tag.bytes, delivery->consumer_tag.len), r->subscription.tag))
-        r->half->subscription = r->subscription.number;
-    if (lii_slice_is(lii_piece(delivery->consumer_tag.bytes, delivery->consumer_tag.len), r->extra.tag))
-        r->half->subscription = r->extra.number;
+    r->half->subscription = count_delivery(r, lii_piece(delivery->consumer_tag.bytes, delivery->consumer_tag.len));
     r->half->exchange_len = delivery->exchange.len;
     r->half->routing_key_len = delivery->routing_key.len;
     lii_buf_add(&r->half->envelope, delivery->exchange.bytes, delivery->exchange.len);

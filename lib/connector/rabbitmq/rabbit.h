@@ -49,8 +49,11 @@ typedef struct lii_rabbit_subscription {
     char tag[64];
     uint32_t number; /* from 1; 0: there is none */
     uint32_t prefetch;
-    size_t n_fetched; /* its messages that the mapping has fetched and has not settled */
+    size_t n_fetched;   /* its messages that the mapping has fetched and has not settled */
+    size_t n_unsettled; /* those, and the ones that wait for a fetch */
 } lii_rabbit_subscription;
+
+enum { LII_RABBIT_EXTRAS = 12 };
 
 typedef struct lii_rabbit {
     lii_broker broker; /* first */
@@ -90,7 +93,12 @@ typedef struct lii_rabbit {
         int32_t is_refused;
     } depth;
     lii_rabbit_subscription subscription;
-    lii_rabbit_subscription extra; /* of a consumer that needs more prefetch */
+    struct {
+        lii_rabbit_subscription all[LII_RABBIT_EXTRAS];
+        uint64_t since_ms; /* when this connection got its first; 0: it has not */
+        int32_t n;
+        int32_t are_served; /* one has had a message, so the queue has no single active consumer */
+    } extras;               /* of a consumer that needs more prefetch */
     struct {
         size_t capacity;     /* the most messages that the mapping has lately wanted at once */
         size_t peak;         /* in this period, the most that it has had and wanted together */
@@ -118,7 +126,7 @@ void lii_rabbit_free(void *self);
 /* ---- consumer.c */
 li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *consumer, li_error *err);
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch); /* for a new connection */
-void lii_rabbit_cancel_extra(lii_rabbit *r);
+void lii_rabbit_cancel_extras(lii_rabbit *r);
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch); /* before each fetch from an open connection */
 void lii_rabbit_consumer_return(lii_rabbit *r, lii_rabbit_message *message);
 void lii_rabbit_follow_pause(lii_rabbit *r);

@@ -100,7 +100,10 @@ static lii_rabbit_subscription *subscription_of(lii_rabbit *r, const lii_rabbit_
 {
     if (m->subscription == r->subscription.number)
         return &r->subscription;
-    return m->subscription != 0 && m->subscription == r->extra.number ? &r->extra : NULL;
+    for (int i = 0; i < r->extras.n; i++)
+        if (m->subscription == r->extras.all[i].number)
+            return &r->extras.all[i];
+    return NULL;
 }
 
 static void fill(lii_rabbit *r, li_fetch *fetch)
@@ -205,11 +208,15 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
     (void)lane;
     for (i = 0; i < n; i++) {
         lii_rabbit_message *m = items[i]->internal;
+        lii_rabbit_subscription *subscription;
 
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
             continue; /* the broker has it back already */
-        if (subscription_of(r, m))
-            subscription_of(r, m)->n_fetched--;
+        subscription = subscription_of(r, m);
+        if (subscription) {
+            subscription->n_fetched--;
+            subscription->n_unsettled--;
+        }
         if (how == LI_SETTLE_RETRY && r->broker.is_consumer) {
             lii_rabbit_consumer_return(r, m);
             continue;

@@ -960,7 +960,8 @@ START_TEST(test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages)
     alone.h.now_ms += 100;
     ck_assert_uint_eq(lii_rabbit_consumer_prefetch(&r, &fetch), 350);
     fetch.wanted = 1;
-    r.extra.n_fetched = 99;
+    r.extras.n = 1;
+    r.extras.all[0].n_fetched = 99;
     for (int i = 0; i < 2; i++) {
         alone.h.now_ms += 10000;
         ck_assert_uint_ge(lii_rabbit_consumer_prefetch(&r, &fetch), 300);
