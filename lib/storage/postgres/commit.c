@@ -571,14 +571,6 @@ static void end_turn_locked(lii_pg *q, uint64_t began_ns)
         pthread_cond_broadcast(&q->idle);
 }
 
-/* A revoked privilege is an outage. The engine would take LI_E_DENIED as final, and discard the event of a trigger. */
-static li_status status_for(const lii_pg *q, const lii_pg_request *r, li_status status)
-{
-    if (status == LI_E_DENIED && r->kind == LII_PG_A_PUT && !q->is_visit)
-        return LI_E_IO;
-    return status;
-}
-
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
 static void commit(lii_pg *q)
 {
@@ -598,7 +590,7 @@ static void commit(lii_pg *q)
     status = write_or_hold(q, &b);
     for (r = b.requests; r; r = r->next)
         if (status != LI_OK || (r->kind != LII_PG_A_RESOLVE && (r->kind != LII_PG_A_WRITE || r->first == r->n)))
-            r->status = status_for(q, r, status);
+            r->status = status;
     if (b.changes)
         settle_changes(q, &b, status);
     if (status == LI_OK)

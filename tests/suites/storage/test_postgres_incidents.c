@@ -510,7 +510,7 @@ START_TEST(test_a_revoked_privilege_fails_the_check_until_it_is_granted)
     open_worker(&one, WORKERS);
     snprintf(text, sizeof text, "REVOKE %s ON lambdainvoke.event FROM worker", privileges[_i]);
     run_sql(text);
-    ck_assert_int_eq(try_send(NULL), _i == 0 ? LI_E_IO : LI_OK);
+    ck_assert_int_eq(try_send(NULL), _i == 0 ? LI_E_DENIED : LI_OK);
     snprintf(text, sizeof text, "permission denied for table event: grant %s", privileges[_i]);
     WAIT_UNTIL(has_logged(&one, text));
     await_beats(2);
