@@ -96,8 +96,11 @@ static int64_t offset_before(const lii_metadata *m, uint32_t i)
 static char *put_gap(char *at, const lii_gap *gap, int64_t previous)
 {
     uint64_t past = pack_past(gap->past);
+    uint64_t head = (uint64_t)(gap->offset - previous) * 4;
 
-    at = put_number(at, (uint64_t)(gap->offset - previous) * 4 + (gap->key ? HAS_KEY : 0) + (past ? HAS_PAST : 0));
+    head += gap->key ? HAS_KEY : 0;
+    head += past ? HAS_PAST : 0;
+    at = put_number(at, head);
     if (gap->key)
         at = put_word(at, gap->key);
     return past ? put_number(at, past) : at;
