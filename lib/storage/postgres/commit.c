@@ -341,11 +341,25 @@ int lii_pg_pause(lii_pg *q, unsigned ms)
     return !is_stopping;
 }
 
+/* Notes a failed try. *failing_ms is 0 if it begins an outage. */
+static int may_retry(lii_pg *q, uint64_t *failing_ms)
+{
+    uint64_t patience_ms = q->commit.is_locked_out ? LII_PG_LOCKED_MS : LII_PG_PATIENCE_MS;
+
+    q->batch.failed_ms = lii_pg_clock_ms();
+    if (*failing_ms == 0) {
+        *failing_ms = q->batch.failed_ms;
+        atomic_store(&q->batch.failing_ms, *failing_ms);
+    }
+    return q->batch.failed_ms - *failing_ms <= patience_ms;
+}
+
 /* Retries during the first seconds of an outage, which may be a failover or a short lock. Later batches of that outage
  * get one try. */
 static li_status write_batch(lii_pg *q, lii_pg_batch *b)
 {
-    uint64_t failing_ms = atomic_load(&q->batch.failing_ms);
+    uint64_t failing_ms = lii_pg_clock_ms() - q->batch.failed_ms < LII_PG_FAILURE_MS ? atomic_load(&q->batch.failing_ms)
+                                                                                     : 0;
     li_status status;
     int is_there, is_refused;
 
@@ -370,11 +384,7 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
             if (q->commit.is_locked_out)
                 q->batch.suspects_row_locks = 1;
         }
-        if (failing_ms == 0) {
-            failing_ms = lii_pg_clock_ms();
-            atomic_store(&q->batch.failing_ms, failing_ms);
-        }
-        if (lii_pg_clock_ms() - failing_ms > LII_PG_PATIENCE_MS || !lii_pg_pause(q, LII_PG_AGAIN_MS))
+        if (!may_retry(q, &failing_ms) || !lii_pg_pause(q, LII_PG_AGAIN_MS))
             return q->batch.is_doubted && b->n_calls > 0 ? LI_E_UNKNOWN : LI_E_IO;
     }
     if (status == LI_OK)

@@ -79,7 +79,8 @@ li_status lii_pg_blocked(lii_pg *q, lii_pg_batch *b, uint64_t took_ms)
     li_status status = LI_OK;
 
     pthread_mutex_lock(&q->lock);
-    if (q->locked.obstacle[0]) { /* a put waits for a key without a time limit, but not for a table */
+    /* A put waits for a key without a time limit, but not for a table. */
+    if (q->locked.obstacle[0] && lii_pg_clock_ms() - q->keeping.obstacle_ms > LII_PG_LOCKED_MS) {
         status = LI_E_IO;
     } else if (b->n_requests > 1) {
         bisect_locked(q, b);

@@ -344,8 +344,8 @@ void lii_pg_warn(lii_pg *q, li_slice why)
 {
     const char *text = lii_pg_keep_text(q, why);
 
-    if (text)
-        lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, text);
+    lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                text ? text : "a warning is omitted, because there have been too many different ones");
 }
 
 /* Leaves a question out of the next heartbeats, so that the others succeed. Warns once for each question. */

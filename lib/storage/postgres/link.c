@@ -433,16 +433,14 @@ static int has_lost_statements(lii_pg *q, lii_pg_link *link, const PGresult *res
 /* A keeper that is locked out has written no heartbeat, so its silence goes on. */
 static void note_response(lii_pg *q, lii_pg_link *link, PGresult *const *results, size_t n)
 {
-    int is_denied = 0;
-
     for (size_t i = 0; i < n; i++) {
         if (lii_pg_is_error(results[i], "55P03"))
             link->is_locked_out = 1;
         if (lii_pg_is_error(results[i], "42501"))
-            is_denied = 1;
+            atomic_store(&q->was_denied, 1);
     }
-    if (is_denied || link->is_locked_out)
-        atomic_store(&q->suspects_obstacle, 1);
+    if (link->is_locked_out)
+        atomic_store(&q->suspects_lock, 1);
     if (link == &q->keep && !link->is_locked_out)
         atomic_store(&q->unanswered_ms, 0);
 }

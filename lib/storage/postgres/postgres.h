@@ -69,8 +69,8 @@ enum {
     LII_PG_AGAIN_MS = 100,      /* between two tries */
     LII_PG_CHANGES_MS = 1000,   /* and, when only changes are left that nobody waits for */
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
-    LII_PG_FAILURE_MS =
-        30000, /* the health check forgets a failure after this, because it may have stopped the traffic */
+    LII_PG_FAILURE_MS = 30000,  /* the check then forgets a failure, which may have stopped the traffic */
+    LII_PG_LOCKED_MS = 30000,   /* a write waits so long for a locked table */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
     LII_PG_ARRAYS = 64,                      /* arguments of a commit */
@@ -348,8 +348,9 @@ struct lii_pg {
         int is_known;
     } clock;
 
-    atomic_int suspects_obstacle; /* a statement was denied, or had a lock timeout (stall.c) */
-    atomic_ullong generation;     /* grows when the database was read-only or silent; older connections are replaced */
+    atomic_int suspects_lock; /* a statement had a lock timeout (stall.c) */
+    atomic_int was_denied;    /* a statement was, and stall.c has not yet seen all privileges */
+    atomic_ullong generation; /* grows when the database was read-only or silent; older connections are replaced */
 
     lii_pg_link commit;   /* whoever has the turn */
     lii_pg_link take;     /* takes, questions */
@@ -370,6 +371,7 @@ struct lii_pg {
         uint64_t number;          /* of the last commit that is known to be there */
         int is_doubted;           /* the next one may be there, too */
         atomic_ullong failing_ms; /* monotonic: the first failed commit of this outage, or 0; the keeper resets it */
+        uint64_t failed_ms;       /* monotonic: the latest */
         uint64_t notified_ms;     /* monotonic: when other hosts were last told of new events */
         int suspects_row_locks;   /* row_locks.c */
         lii_buf arrays[LII_PG_ARRAYS];

@@ -51,9 +51,10 @@ void lii_pg_postpone_locked_rows(lii_pg *q, lii_pg_batch *b)
     enum { AT_OPTIONS, AT_TIMEOUT, AT_ROWS, N_CALLS };
     PGresult *results[N_CALLS] = { NULL };
     lii_pg_call calls[N_CALLS];
+    int will_retry = atomic_load(&q->is_threaded) || q->is_closing;
     lii_buf keys;
 
-    if (!q->batch.suspects_row_locks || !b->changes || b->lock_timeout_ms == 0 || !atomic_load(&q->is_threaded))
+    if (!q->batch.suspects_row_locks || !b->changes || b->lock_timeout_ms == 0 || !will_retry)
         return;
     lii_buf_init(&keys, &q->allocator);
     lii_pg_array_begin(&keys, LII_PG_INT8);

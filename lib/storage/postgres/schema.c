@@ -246,12 +246,13 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* Waits while VACUUM FULL or ALTER TABLE keeps a table from being read. */
     [LII_PG_AWAIT_TABLES] =
         "DO 'BEGIN LOCK @.meta, @.setting, @.lane, @.idempotency, @.event, @.change IN ACCESS SHARE MODE; END'",
-    /* Whether the obstacle is a lock, and its description. $1 is 0 for a host that only sends. A session that waits
-     * for a lock already blocks those behind it. */
+    /* Whether the obstacle is a lock, and its description. $1 is 0 for a host that only sends, and $2 if nothing was
+     * denied. A session that waits for a lock already blocks those behind it. */
     [LII_PG_OBSTACLE] =
         "SELECT 0::bigint, format('permission denied for table event: grant %s to the role', p), true "
         "FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS p WHERE ($1::bigint <> 0 OR p = 'INSERT') "
-        "AND NOT has_table_privilege('@.event', p) "
+        "AND $2::bigint <> 0 AND NOT CASE p WHEN 'DELETE' THEN has_table_privilege('@.event', p) "
+        "ELSE has_any_column_privilege('@.event', p) END "
         "UNION ALL SELECT 1, format('table %s is locked: %s %s %s', c.relname, "
         "coalesce('session ' || l.pid, 'a prepared transaction'), CASE WHEN l.granted THEN 'holds' ELSE 'waits for' END, "
         "l.mode), l.granted FROM pg_locks l JOIN pg_class c ON c.oid = l.relation WHERE l.locktype = 'relation' "

@@ -75,7 +75,8 @@ static void read_obstacle_locked(lii_pg *q, const PGresult *result)
 /* If the role may not read the catalog, the rule of base/owed.h still applies. */
 static void look_for_obstacle(lii_pg *q)
 {
-    int is_suspected = atomic_exchange(&q->suspects_obstacle, 0);
+    int was_denied = atomic_load(&q->was_denied);
+    int is_suspected = atomic_exchange(&q->suspects_lock, 0) || was_denied;
     PGresult *result;
     lii_pg_call call;
 
@@ -83,11 +84,14 @@ static void look_for_obstacle(lii_pg *q)
         return;
     lii_pg_call_init(&call, LII_PG_OBSTACLE);
     lii_pg_add_number(&call, (uint64_t)lii_pg_runs_events(q));
+    lii_pg_add_number(&call, (uint64_t)was_denied);
     if (lii_pg_ask_keep(q, &call, &result, NULL) != LI_E_UNKNOWN) {
         pthread_mutex_lock(&q->lock);
         read_obstacle_locked(q, result);
         pthread_mutex_unlock(&q->lock);
     }
+    if (was_denied && q->keeping.obstacle_ms == 0)
+        atomic_store(&q->was_denied, 0);
     PQclear(result);
 }
 

@@ -521,6 +521,25 @@ START_TEST(test_a_revoked_privilege_fails_the_check_until_it_is_granted)
 }
 END_TEST
 
+START_TEST(test_a_wait_for_a_key_blames_no_privilege)
+{
+    PGconn *blocker = PQconnectdb(pg_uri(&server, ""));
+    pthread_t thread;
+
+    open_worker(&one, WORKERS);
+    OK(li_function_pause(one.engine, "task", LI_Z, &why));
+    OK(try_send(NULL));
+    run_sql("REVOKE DELETE ON lambdainvoke.event FROM worker");
+    PQclear(PQexec(blocker, "BEGIN; SELECT lambdainvoke.submit('task', '{}', '0', 'key')"));
+    ck_assert_int_eq(PQtransactionStatus(blocker), PQTRANS_INTRANS);
+    ck_assert_int_eq(pthread_create(&thread, NULL, unblock_soon, blocker), 0);
+    OK(try_send("key"));
+    pthread_join(thread, NULL);
+    await_beats(2);
+    ck_assert_msg(!check_says("permission"), "%s", why.text);
+}
+END_TEST
+
 START_TEST(test_any_error_that_lasts_fails_the_check)
 {
     open_worker(&one, LOOP);
@@ -605,6 +624,7 @@ Suite *suite_postgres_incidents(void)
     tcase_add_checked_fixture(tcase, set_up_role, free_processes);
     tcase_set_timeout(tcase, 90);
     tcase_add_loop_test(tcase, test_a_revoked_privilege_fails_the_check_until_it_is_granted, 0, 3);
+    tcase_add_test(tcase, test_a_wait_for_a_key_blames_no_privilege);
     tcase_add_test(tcase, test_any_error_that_lasts_fails_the_check);
     tcase_add_test(tcase, test_a_locked_row_stops_no_other_job_and_swallows_no_send);
     tcase_add_loop_test(tcase, test_a_share_lock_fails_sends_and_its_holder_is_named, 0,
