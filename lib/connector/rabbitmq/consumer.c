@@ -181,6 +181,11 @@ static void replace_subscription(lii_rabbit *r)
     wake_queue(r);
 }
 
+static int takes_too_much_memory(const lii_rabbit *r, const lii_rabbit_subscription *s)
+{
+    return affordable_prefetch(r) < s->prefetch / 4;
+}
+
 static int is_full(const lii_rabbit_subscription *s)
 {
     return s->n_unsettled >= s->prefetch;
@@ -194,13 +199,18 @@ static void cancel_clogged(lii_rabbit *r)
             cancel_extra(r, i);
 }
 
-static void cancel_surplus(lii_rabbit *r, uint32_t prefetch)
+/* A subscription is rarely full just after an acknowledgement, so source.c also calls this between fetches. */
+void lii_rabbit_cancel_surplus(lii_rabbit *r)
 {
     int is_idle = r->demand.rate == 0 && r->n_out == 0;
 
-    for (int i = r->extras.n - 1; i >= 0; i--)
-        if ((is_idle || is_full(&r->extras.all[i])) && count_room(r) > 2 * (size_t)prefetch)
+    for (int i = r->extras.n - 1; i >= 0; i--) {
+        const lii_rabbit_subscription *s = &r->extras.all[i];
+        int is_surplus = count_room(r) > 2 * (size_t)r->extras.wanted;
+
+        if (takes_too_much_memory(r, s) || (is_surplus && (is_idle || is_full(s))))
             cancel_extra(r, i);
+    }
 }
 
 static void adapt_extras(lii_rabbit *r, uint32_t prefetch, size_t wanted)
@@ -208,7 +218,8 @@ static void adapt_extras(lii_rabbit *r, uint32_t prefetch, size_t wanted)
     size_t needed = smaller(wanted, prefetch / CAPACITIES) + prefetch / (2 * CAPACITIES);
     size_t room;
 
-    cancel_surplus(r, prefetch);
+    r->extras.wanted = prefetch;
+    lii_rabbit_cancel_surplus(r);
     room = count_room(r);
     if (room > 0 && room >= needed && prefetch <= 2 * (room + count_fetched(r)))
         return;
@@ -281,7 +292,6 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     uint32_t prefetch = wanted_prefetch(r, fetch);
     int holds_only_failed = fetch->size > offsetof(li_fetch, n_retried) && fetch->n_retried >= r->n_out;
     int is_blocked = holds_only_failed && room_of(&r->subscription) == 0 && ignores_extras(r);
-    int takes_too_much_memory = affordable_prefetch(r) < r->subscription.prefetch / 4;
 
     requeue_returned(r);
     if (r->is_canceled) {
@@ -291,7 +301,7 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     }
     if (r->may_be_stream) /* a new subscription would begin at its end */
         return;
-    if (is_blocked || takes_too_much_memory)
+    if (is_blocked || takes_too_much_memory(r, &r->subscription))
         replace_subscription(r);
     if (r->held_most > 0) /* the other half is for the messages that are on their way */
         prefetch = (uint32_t)smaller(prefetch, (r->held_most - smaller(r->n_out, r->held_most) + 1) / 2);
@@ -322,7 +332,7 @@ void lii_rabbit_follow_pause(lii_rabbit *r)
     lii_rabbit_cancel_extras(r);
     if (!r->is_canceled) {
         send_cancel(r, r->subscription.tag);
-        if (!r->first) /* a requeue wakes it too */
+        if (!r->first && !r->extras.are_served) /* a requeue wakes it too */
             wake_queue(r);
     }
     r->is_canceled = 1;

@@ -96,6 +96,7 @@ typedef struct lii_rabbit {
     struct {
         lii_rabbit_subscription all[LII_RABBIT_EXTRAS];
         uint64_t since_ms; /* when this connection got its first; 0: it has not */
+        uint32_t wanted;   /* the prefetch of all subscriptions together, as of the last fetch */
         int32_t n;
         int32_t are_served; /* one has had a message, so the queue has no single active consumer */
     } extras;               /* of a consumer that needs more prefetch */
@@ -126,6 +127,7 @@ void lii_rabbit_free(void *self);
 /* ---- consumer.c */
 li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *consumer, li_error *err);
 uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch); /* for a new connection */
+void lii_rabbit_cancel_surplus(lii_rabbit *r);
 void lii_rabbit_cancel_extras(lii_rabbit *r);
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch); /* before each fetch from an open connection */
 void lii_rabbit_consumer_return(lii_rabbit *r, lii_rabbit_message *message);

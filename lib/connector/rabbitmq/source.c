@@ -46,6 +46,7 @@ static void tend_connection(lii_rabbit *r)
     lii_rabbit_read(r);
     lii_rabbit_depth_request(r);
     lii_rabbit_follow_pause(r);
+    lii_rabbit_cancel_surplus(r);
     if (r->first)
         host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
     host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + wait_ms);
