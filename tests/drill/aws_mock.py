@@ -1,6 +1,8 @@
 """One cell's mock of AWS. It serves the services of mock_aws.py without checking signatures, and can fail each request."""
 from __future__ import annotations
 
+import collections
+import functools
 import json
 import sys
 import time
@@ -21,6 +23,10 @@ def arn(service: str, resource: str) -> str:
 class DrillServices(Services):
     lost_shard = ""
 
+    @functools.cached_property
+    def receives(self) -> collections.Counter[str]:
+        return collections.Counter()
+
     def sqs_GetQueueUrl(self, _region: str, request: dict) -> dict:
         return {"QueueUrl": f"http://{HOST}/{ACCOUNT}/{request['QueueName']}"}
 
@@ -39,6 +45,9 @@ class DrillServices(Services):
         end = time.monotonic() + request.get("WaitTimeSeconds", 0)
         while True:
             response = super().sqs_ReceiveMessage(region, request)
+            for message in response["Messages"]:
+                self.receives[message["Body"]] += 1
+                message["Attributes"] = {"ApproximateReceiveCount": str(self.receives[message["Body"]])}
             if response["Messages"] or time.monotonic() >= end:
                 return response
 
