@@ -19,7 +19,6 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    LII_PG_A_MESSAGE = 16, /* the kind of a lii_pg_request */
     LII_PG_SKEW_MS = 2000, /* keeper.c tolerates clocks that are this far apart */
     LII_PG_DEDUP_MS = 300000,
     LII_PG_MESSAGE_ARRAYS = 17,

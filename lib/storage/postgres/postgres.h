@@ -226,8 +226,16 @@ typedef struct lii_pg_lane {
 
 /* ---- requests: what a commit answers */
 
-/* Kinds of work. A request is a put, a resolve or a write. */
-enum { LII_PG_A_CHANGE, LII_PG_A_PUT, LII_PG_A_RESOLVE, LII_PG_A_WRITE, LII_PG_A_TAKE, LII_PG_KINDS_OF_WORK };
+/* Kinds of work. A request is a put, a resolve, a write, or a change of a local queue's messages. */
+enum {
+    LII_PG_A_CHANGE,
+    LII_PG_A_PUT,
+    LII_PG_A_RESOLVE,
+    LII_PG_A_WRITE,
+    LII_PG_A_MESSAGE,
+    LII_PG_A_TAKE,
+    LII_PG_KINDS_OF_WORK
+};
 
 /* The failures of one kind of work since its last success. */
 typedef struct lii_pg_stall {

@@ -540,6 +540,22 @@ START_TEST(test_a_wait_for_a_key_blames_no_privilege)
 }
 END_TEST
 
+START_TEST(test_messages_that_keep_failing_fail_the_check)
+{
+    open_worker(&one, LOOP);
+    OK(li_local_queue_add(one.engine, "orders", NULL, 0, &why));
+    OK(li_message_send(one.engine, "orders", "first", &why));
+    run_sql("ALTER TABLE lambdainvoke.message ADD CONSTRAINT planned CHECK (false) NOT VALID");
+    ck_assert_int_eq(li_message_send(one.engine, "orders", "refused", NULL), LI_E_IO);
+    make_overdue(LII_PG_A_MESSAGE);
+    ck_assert_int_eq(li_message_send(one.engine, "orders", "refused", NULL), LI_E_IO);
+    WAIT_UNTIL(check_says("planned"));
+    run_sql("ALTER TABLE lambdainvoke.message DROP CONSTRAINT planned");
+    OK(li_message_send(one.engine, "orders", "last", &why));
+    ck_assert(!check_says("planned"));
+}
+END_TEST
+
 START_TEST(test_any_error_that_lasts_fails_the_check)
 {
     open_worker(&one, LOOP);
@@ -625,6 +641,7 @@ Suite *suite_postgres_incidents(void)
     tcase_set_timeout(tcase, 90);
     tcase_add_loop_test(tcase, test_a_revoked_privilege_fails_the_check_until_it_is_granted, 0, 3);
     tcase_add_test(tcase, test_a_wait_for_a_key_blames_no_privilege);
+    tcase_add_test(tcase, test_messages_that_keep_failing_fail_the_check);
     tcase_add_test(tcase, test_any_error_that_lasts_fails_the_check);
     tcase_add_test(tcase, test_a_locked_row_stops_no_other_job_and_swallows_no_send);
     tcase_add_loop_test(tcase, test_a_share_lock_fails_sends_and_its_holder_is_named, 0,
