@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
+#include "base/os.h"
 #include "base/random.h"
 #include "base/slice.h"
 #include "json/write.h"
@@ -241,7 +242,7 @@ lii_record_past lii_sqs_recall(const li_item *item)
     const lii_sqs_record *r = item->internal;
     uint64_t n = r->receive_count > 0 ? r->receive_count - 1 : 0;
 
-    if (n > 1 && memmem(r->json + r->body_end, r->attributes_at - r->body_end, moved, sizeof moved - 1))
+    if (n > 1 && lii_memmem(r->json + r->body_end, r->attributes_at - r->body_end, moved, sizeof moved - 1))
         n = 1;
     return (lii_record_past){ .interruptions = n < UINT8_MAX ? (uint8_t)n : UINT8_MAX };
 }
