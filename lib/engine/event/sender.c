@@ -178,7 +178,7 @@ static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attem
     if (status == LI_E_IO && (entry->ops.caps & LII_DESTINATION_REMOTE))
         failure.cause = "the service is unreachable or has an internal error";
     if (status == LI_E_BUSY)
-        failure.cause = "it is busy, or low on memory or disk space";
+        failure.cause = "busy, or low on memory or disk space";
     if (n_attempts > 0 && has_attempts_left(engine, n_attempts) && is_transient(status))
         failure.again_ms = wait_after(engine, status, n_attempts);
     lii_outage_report(&entry->outage, LII_METHOD_PUT, &failure);
