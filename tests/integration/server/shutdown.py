@@ -197,7 +197,7 @@ def lost_events_of_triggers_are_logged(folder):
         wait_until("the losses", lambda: "trigger once is lost" in host.read_log() and "trigger dead is lost" in host.read_log())
         begin_shutdown(host)
         log = end_shutdown(host)
-    assert log.count("trigger retried is lost") == log.count("trigger flexible is lost") == 1, log
+    assert log.count("trigger retried counts as a missed run") == log.count("trigger flexible is left to the next start") == 1, log
 
 
 def a_virtual_clock_waits_for_runtime_processes(folder):

@@ -1207,7 +1207,6 @@ START_TEST(test_the_first_subscription_covers_an_explicit_parallel)
     ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", NULL, &o, NULL, NULL), LI_OK);
     WAIT_UNTIL(li_next(engine, "orders", LI_Z, 100, &invocation) == LI_OK && invocation);
     li_batch_respond(invocation);
-    li_invocation_release(invocation);
     ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     rabbit_stop(&alone.rabbit);

@@ -344,7 +344,6 @@ START_TEST(test_suspects_run_in_poll_mode)
     for (int i = 0; i < 500 && count_left() > 0; i++) {
         if (li_next(w.engine, "model", LI_Z, 0, &invocation) == LI_OK && invocation) {
             li_batch_respond(invocation);
-            li_invocation_release(invocation);
         }
         run_for(10);
     }
