@@ -33,7 +33,7 @@ def build_release(release):
             skip(f"release {release} is built from the Git history, which is missing")
         os.makedirs(source)
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-    subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "BUILD=build", "CFLAGS=-O1 -w"], check=True, stdout=subprocess.DEVNULL,
+    subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "BUILD=build", "CFLAGS=-O0 -w"], check=True, stdout=subprocess.DEVNULL,
                    env={name: value for name, value in os.environ.items() if not name.startswith("MAKE")})
     return os.path.join(source, "build")
 
