@@ -25,6 +25,8 @@ VENV = Path(os.environ["VENV"]).resolve()
 PREFIX = BUILD / "guides/prefix"
 PAGE = sys.argv[1]
 RELEASE = sys.argv[2] if len(sys.argv) > 2 else None
+# This only ends a command that hangs. Beside other tests, OpenTofu needs minutes to verify and start its provider.
+COMMAND_TIMEOUT_S = 600
 # A `needs:` must not match this. It would skip its page when the product is broken.
 PRODUCT = re.compile(r"lambdainvoke|\$\{?(BUILD|CHECKOUT|PAGE)\b")
 
@@ -102,7 +104,7 @@ class Terminal:
         self.shell.stdin.write(f"eval {shlex.quote(command)} {target} 2>&1 </dev/null; echo $? >{status}.new; mv {status}.new {status}\n")
         self.shell.stdin.flush()
         with contextlib.suppress(WaitError):
-            wait_until(command, lambda: status.exists() or self.shell.poll() is not None, interval_s=0.01)
+            wait_until(command, lambda: status.exists() or self.shell.poll() is not None, timeout_s=COMMAND_TIMEOUT_S, interval_s=0.01)
         if not status.exists():
             self.fail(command, "it did not end", out.read_text(errors="replace"))
         return ends_line(out.read_text(errors="replace")), int(status.read_text())
