@@ -217,13 +217,20 @@ class Scenario:
             self.restart(self.any_process(), self.random.choice([mode for mode in self.modes if "sender" not in mode]))
         self.router.catch_up()
 
+    def check_distant(self, name: str, job: Job) -> None:
+        """A job has no ID if the response to its send was lost. Only a queue that lists its jobs can then show it."""
+        if job.id:
+            require(self.cluster.ask(name, "find", job.id) == "queued", f"{job} is lost")
+        elif HAS_OPERATIONS and self.operations.has_new_methods:
+            require(self.operations.is_scheduled(name, job), f"{job}, which has no ID, is lost")
+
     def check_results(self) -> None:
         name = self.any_process()
         for job in self.model.jobs.values():
             if job.is_hastened:
                 continue
             if job.is_distant:
-                require(self.cluster.ask(name, "find", job.id) == "queued", f"{job} is lost")
+                self.check_distant(name, job)
             elif job.is_cancelled and not job.deaths:
                 require(not self.cluster.ask(name, "failure", job.id), f"{job} was cancelled, but is kept as failed")
             elif job.id:

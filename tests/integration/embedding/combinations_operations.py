@@ -217,6 +217,10 @@ class Operations:
 
     # ---- counts, pages and single jobs
 
+    def is_scheduled(self, name: str, job: Job) -> bool:
+        page = self.cluster.ask(name, "list", job.function.name, STATES.index("scheduled") + 1)
+        return str(job.number) in page.split()
+
     def allowed_states(self, job: Job) -> set[str]:
         """The states in which a job may be shown once the queue is quiet. "" means that it is gone."""
         if job.running_in:
