@@ -36,8 +36,8 @@ PYTHON=$(command -v python3)
 export BUILD VENV GODIR PYTHON
 # A script that calls make is not a part of the make that runs it.
 unset MAKEFLAGS MFLAGS MAKELEVEL T EXCEPT
-# The tests use no network, and reading these certificates would double the start time of Node.js 20.
-unset NODE_EXTRA_CA_CERTS
+# Reading these certificates would double the start time of Node.js 20. Only the long jobs need them, to install their tools.
+case $name in long/*) ;; *) unset NODE_EXTRA_CA_CERTS ;; esac
 
 # Each test of a suite is a fork, which copies AddressSanitizer's quarantine. With 16 MB the suites take a seventh of the time.
 # The other options print a stack trace when UBSan traps.
