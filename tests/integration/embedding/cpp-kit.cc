@@ -215,7 +215,9 @@ static void the_identity_is_hidden_until_the_last_test_ends()
     last->settle();
     assert(key == "testing" && !std::getenv("AWS_BEARER_TOKEN_BEDROCK"));
     last.reset();
-    assert(std::getenv("AWS_ACCESS_KEY_ID") == string_view("test") && std::getenv("AWS_BEARER_TOKEN_BEDROCK"));
+    const char *restored_key = std::getenv("AWS_ACCESS_KEY_ID");
+    assert(restored_key && restored_key == string_view("test"));
+    assert(std::getenv("AWS_BEARER_TOKEN_BEDROCK"));
     unsetenv("AWS_BEARER_TOKEN_BEDROCK");
 }
 
