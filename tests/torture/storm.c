@@ -29,6 +29,7 @@ static const char *const qualified[] = { "north", "east", "south", "west", "nort
 
 static li_engine *engine;
 static atomic_int is_over;
+static uint64_t n_left_in_file;  /* events that were pending when the previous engine was freed */
 static struct {
     pthread_mutex_t lock;
     char uuid[40];               /* of a mapping that was made */
@@ -602,7 +603,8 @@ static void calm(void)
     }
 }
 
-static li_event_counts settle(void)
+/* Waits until no event is queued and every call has its response. Returns 0 if that does not happen. */
+static int settle(void)
 {
     li_event_counts c = LI_EVENT_COUNTS_INIT;
     int i;
@@ -612,25 +614,26 @@ static li_event_counts settle(void)
             continue;
         li_event_count(engine, &c);
         if (c.pending + c.leased == 0 && atomic_load(&answers) == atomic_load(&answers_due))
-            break;
+            return 1;
         wait_ms(10);
     }
-    return c;
+    printf("events or calls are stuck\n");
+    return 0;
 }
 
-static int check(const li_event_counts *c)
+/* Compares the last counts and metrics of an engine, and returns the number of differences. The n_inherited events that the
+ * previous engine left in the file count as accepted, but not as received. */
+static int check(const li_event_counts *c, const li_metrics *m, uint64_t n_inherited)
 {
-    li_metrics m = LI_METRICS_INIT;
     uint64_t sent = atomic_load(&accepted);
     int bad = 0;
 
-    li_metrics_get(engine, NULL, 0, &m);
-    bad += c->pending + c->leased > 0;
-    bad += c->accepted != c->succeeded + c->delivered + c->dropped;
+    bad += c->leased > 0;
+    bad += c->accepted != c->succeeded + c->delivered + c->dropped + c->pending;
     bad += c->accepted < sent;                   /* destinations and triggers send some of their own */
-    bad += m.async_events_received != c->accepted || m.succeeded != c->succeeded;
-    bad += m.async_events_dropped != c->delivered + c->dropped;
-    bad += m.errors > m.invocations;
+    bad += m->async_events_received + n_inherited != c->accepted || m->succeeded != c->succeeded;
+    bad += m->async_events_dropped != c->delivered + c->dropped;
+    bad += m->errors > m->invocations;
     bad += atomic_load(&answers) != atomic_load(&answers_due);
     printf("%llu operations, %llu calls, %llu events sent; accepted %llu = succeeded %llu + delivered %llu + dropped %llu, "
            "pending %llu, leased %llu%s\n",
@@ -640,14 +643,15 @@ static int check(const li_event_counts *c)
            bad ? ": the sums DIFFER" : "");
     if (bad)
         printf("metrics: received %llu, succeeded %llu, dropped %llu, invocations %llu, errors %llu; answers %llu of %llu\n",
-               (unsigned long long)m.async_events_received, (unsigned long long)m.succeeded,
-               (unsigned long long)m.async_events_dropped, (unsigned long long)m.invocations, (unsigned long long)m.errors,
+               (unsigned long long)m->async_events_received, (unsigned long long)m->succeeded,
+               (unsigned long long)m->async_events_dropped, (unsigned long long)m->invocations, (unsigned long long)m->errors,
                (unsigned long long)atomic_load(&answers), (unsigned long long)atomic_load(&answers_due));
     return bad;
 }
 
-/* A mapping may have given a batch to one who waits, after all else was over. */
-static int end(void)
+/* Stops and frees the engine, and gives its last counts and metrics. Those can change until the stop, because a mapping's handler
+ * or a trigger's retry may send another event. A mapping may also have given another batch to a pending handler. */
+static int end(li_event_counts *counts, li_metrics *metrics)
 {
     int i;
 
@@ -656,6 +660,8 @@ static int end(void)
     for (i = 0; i < 1000; i++) {
         while (complete_one()) /* one that has timed out would not keep the engine from being freed */
             continue;
+        li_event_count(engine, counts);
+        li_metrics_get(engine, NULL, 0, metrics);
         if (li_engine_free(engine) == LI_OK)
             return 1;
         li_engine_run_until_idle(engine, NULL);
@@ -685,7 +691,8 @@ static int storm(double seconds, uint32_t n, uint64_t seed, const char *path, in
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     static weather each[THREADS_MAX];
     pthread_t threads[THREADS_MAX];
-    li_event_counts counts;
+    li_event_counts counts = LI_EVENT_COUNTS_INIT;
+    li_metrics metrics = LI_METRICS_INIT;
     uint32_t i;
     int bad;
 
@@ -720,12 +727,13 @@ static int storm(double seconds, uint32_t n, uint64_t seed, const char *path, in
     calm();
     wiring.is_calm = 1;
     bad = !leaves_records && !wiring_settle(complete_one, 2 * PATIENCE_S);
-    counts = settle();
-    bad += check(&counts);
-    if (!end()) {
+    bad += !settle();
+    if (!end(&counts, &metrics)) {
         printf("the engine does not stop\n");
-        bad++;
+        return 1;
     }
+    bad += check(&counts, &metrics, n_left_in_file);
+    n_left_in_file = path ? counts.pending : 0;
     return bad > 0;
 }
 
