@@ -182,7 +182,8 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     int is_pulled;
 
     *max = LII_BATCH;
-    if (lii_lane_is_parked_locked(lane, code))
+    lane->is_parked = lii_lane_is_parked_locked(lane, code);
+    if (lane->is_parked)
         return LII_LANE_WAITS;
     lane->is_stopped = !may_start_locked(lane, code) || atomic_load_explicit(&lane->engine->is_isolating, memory_order_relaxed);
     if (lii_unsettled_blocks_locked(lane->engine))

@@ -185,6 +185,7 @@ li_status li_alias_create(li_engine *engine, const char *name, size_t name_len, 
         status = lii_settings_alias_locked(function, alias, 0, err);
     if (status == LI_OK) {
         lii_alias_link_locked(function, alias);
+        lii_wake_lanes_locked(function);
         fill_locked(function, alias, &found);
         alias = NULL;
     }
@@ -224,6 +225,7 @@ li_status li_alias_update(li_engine *engine, const char *name, size_t name_len, 
             uint64_t before = alias->version;
 
             *alias = next;
+            lii_wake_lanes_locked(function);
             if (before != next.version)
                 lii_provisioned_follow_locked(function, alias->name, before, next.version, &retired);
             fill_locked(function, alias, &found);
@@ -276,6 +278,7 @@ li_status li_alias_remove(li_engine *engine, const char *name, size_t name_len, 
         lii_event_config_entomb_locked(function, alias->name);
         *link = alias->next;
         engine->locked.known.n_aliases--;
+        lii_wake_lanes_locked(function);
         lii_provisioned_follow_locked(function, alias->name, alias->version, 0, &retired);
     }
     lii_settings_unlock(engine);

@@ -81,7 +81,7 @@ static void replace_code_locked(row_change *c, lii_code *code)
     function->latest.locked.code = code;
     function->was_removed = 0;
     atomic_store(&function->exists, 1);
-    lii_wake_lanes_locked(function, old && old->is_parked);
+    lii_wake_lanes_locked(function);
     lii_code_release(c->engine, old);
 }
 
@@ -154,7 +154,7 @@ static li_status change_function_locked(row_change *c)
         return set_function_locked(c);
     if (!lii_function_exists_locked(c->function)) { /* its events have waited for it so far */
         c->function->was_removed = 1;
-        lii_wake_lanes_locked(c->function, 0);
+        lii_wake_lanes_locked(c->function);
     }
     return LI_OK;
 }
@@ -195,10 +195,9 @@ static li_status change_version_locked(row_change *c)
         lii_event_config_entomb_locked(c->function, c->row.qualifier);
     if (old)
         lii_code_release(c->engine, lii_version_end_locked(old, &c->retired));
-    if (fresh) {
+    if (fresh)
         lii_row_to_version_locked(&c->row, c->function, fresh, code, &c->retired);
-        lii_wake_lanes_locked(c->function, 0);
-    }
+    lii_wake_lanes_locked(c->function);
     return LI_OK;
 }
 
@@ -228,7 +227,7 @@ static li_status change_alias_locked(row_change *c)
         lii_row_alias(&c->row, alias);
         lii_alias_link_locked(c->function, alias);
     }
-    lii_wake_lanes_locked(c->function, 0);
+    lii_wake_lanes_locked(c->function);
     if (!alias)
         return LI_E_NOMEM;
     return LI_OK;

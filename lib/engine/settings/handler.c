@@ -80,13 +80,14 @@ void lii_handler_leave_locked(li_engine *engine, const lii_handler *given)
     lii_free(&engine->allocator, handler);
 }
 
-/* What waited for the function, or for its handler, to be known. */
-void lii_wake_lanes_locked(li_function *function, int was_parked)
+/* Makes the lanes look again that may be waiting for a handler. A parked lane has no timer, so call this whenever the function,
+ * one of its versions or one of its aliases is created, deleted or gets other code. */
+void lii_wake_lanes_locked(li_function *function)
 {
     lii_lane *lane;
 
     for (lane = function->locked.lanes; lane; lane = lane->next)
-        if (lane->is_recovered || was_parked)
+        if (lane->is_recovered || lane->is_parked)
             lii_lane_arm_locked(lane, lii_now_ns(function->engine));
 }
 
@@ -108,7 +109,7 @@ static void rebind_version_locked(li_engine *engine, lii_version *version, lii_c
     lii_handler_bind(code, find_locked(engine, symbol));
     code->is_parked = 0;
     version->locked.code = code;
-    lii_wake_lanes_locked(version->function, old->is_parked);
+    lii_wake_lanes_locked(version->function);
     lii_provisioned_go_on_locked(version);
     version->function->locked.generation += version->number == 0 && !old->is_parked;
     lii_version_changed_locked(version, retired);

@@ -382,7 +382,7 @@ static lii_code *commit_locked(registration *g)
     function->is_undeployed = 0;
     if (!g->code->is_parked)
         lii_note_running(engine, LII_HAS_HANDLERS);
-    lii_wake_lanes_locked(function, old && old->is_parked);
+    lii_wake_lanes_locked(function);
     lii_function_changed_locked(function, &g->retired);
     return old;
 }

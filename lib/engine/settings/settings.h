@@ -84,7 +84,7 @@ void lii_handler_drop_locked(li_engine *engine, lii_handler *handler);
 void lii_handler_leave_locked(li_engine *engine, const lii_handler *given); /* its function goes; one with a closure goes with it */
 /* Give published versions that were read from the store the handler that their function is registered with. */
 void lii_rebind_parked_locked(li_function *function, const lii_code *code, lii_env **retired);
-void lii_wake_lanes_locked(li_function *function, int was_parked);
+void lii_wake_lanes_locked(li_function *function);
 
 /* ---- event_config.c */
 

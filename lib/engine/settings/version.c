@@ -171,8 +171,10 @@ li_status li_version_publish(li_engine *engine, const char *name, size_t name_le
     is_new = !p.version || p.version->locked.generation != p.function->locked.generation;
     if (status == LI_OK && is_new)
         status = publish_locked(&p, err);
-    if (status == LI_OK)
+    if (status == LI_OK) {
+        lii_wake_lanes_locked(p.function);
         lii_describe_locked(p.version, p.version->locked.code, &found);
+    }
     lii_settings_unlock(engine);
     version_free(engine, p.fresh);
     lii_code_release(engine, p.code);
@@ -236,6 +238,7 @@ li_status li_version_remove(li_engine *engine, const char *name, size_t name_len
     if (status == LI_OK && found) {
         lii_event_config_entomb_locked(function, digits);
         code = lii_version_end_locked(found, &retired);
+        lii_wake_lanes_locked(function);
     }
     lii_settings_unlock(engine);
     lii_code_release(engine, code);
