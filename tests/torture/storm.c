@@ -617,7 +617,7 @@ static int settle(void)
             return 1;
         wait_ms(10);
     }
-    printf("events or calls are stuck\n");
+    printf("events or calls are stuck: pending %llu, leased %llu\n", (unsigned long long)c.pending, (unsigned long long)c.leased);
     return 0;
 }
 
@@ -630,7 +630,7 @@ static int check(const li_event_counts *c, const li_metrics *m, uint64_t n_inher
 
     bad += c->leased > 0;
     bad += c->accepted != c->succeeded + c->delivered + c->dropped + c->pending;
-    bad += c->accepted < sent;                   /* destinations and triggers send some of their own */
+    bad += m->async_events_received < sent;      /* destinations and triggers send some of their own */
     bad += m->async_events_received + n_inherited != c->accepted || m->succeeded != c->succeeded;
     bad += m->async_events_dropped != c->delivered + c->dropped;
     bad += m->errors > m->invocations;
@@ -642,8 +642,8 @@ static int check(const li_event_counts *c, const li_metrics *m, uint64_t n_inher
            (unsigned long long)c->dropped, (unsigned long long)c->pending, (unsigned long long)c->leased,
            bad ? ": the sums DIFFER" : "");
     if (bad)
-        printf("metrics: received %llu, succeeded %llu, dropped %llu, invocations %llu, errors %llu; answers %llu of %llu\n",
-               (unsigned long long)m->async_events_received, (unsigned long long)m->succeeded,
+        printf("inherited %llu; metrics: received %llu, succeeded %llu, dropped %llu, invocations %llu, errors %llu; answers %llu of %llu\n",
+               (unsigned long long)n_inherited, (unsigned long long)m->async_events_received, (unsigned long long)m->succeeded,
                (unsigned long long)m->async_events_dropped, (unsigned long long)m->invocations, (unsigned long long)m->errors,
                (unsigned long long)atomic_load(&answers), (unsigned long long)atomic_load(&answers_due));
     return bad;
