@@ -180,6 +180,18 @@ static void announce(lii_lane *lane, int is_counted)
                 (unsigned long long)n, n == 1 ? "" : "s", fate);
 }
 
+/* Events that have waited for a handler since a restart now fail like the others. */
+static void stop_waiting(lii_lane *lane)
+{
+    li_engine *engine = lane->engine;
+
+    pthread_mutex_lock(&engine->lock);
+    lane->is_recovered = 0;
+    if (lane->is_parked)
+        lii_lane_arm_locked(lane, lii_now_ns(engine));
+    pthread_mutex_unlock(&engine->lock);
+}
+
 /* Lanes are only ever added, at the front, so the list can be walked without the lock. */
 LII_COLD void lii_deleted_begin(li_function *function, const char *qualifier)
 {
@@ -192,6 +204,7 @@ LII_COLD void lii_deleted_begin(li_function *function, const char *qualifier)
         if (qualifier && strcmp(lane->qualifier, qualifier) != 0)
             continue;
         announce(lane, qualifier == NULL);
+        stop_waiting(lane);
         lii_deleted_found(lane);
     }
 }

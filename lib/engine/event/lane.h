@@ -43,7 +43,7 @@ struct lii_lane {                    /* engine.lock */
     int32_t is_blocked;
     int32_t is_stopped;              /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
     int32_t is_recovered;        /* its events were there at open; until its function is known they are parked */
-    int32_t is_parked;               /* its last look found no handler, so it waits for lii_wake_lanes_locked */
+    int32_t is_parked;               /* its last look found no handler, so it waits without a timer */
     int32_t has_warned_parked;       /* the log has said that its events wait for another process */
     char qualifier[136];             /* as requested; "" for none */
     char name[216];                  /* NAME or NAME:QUALIFIER */

@@ -278,7 +278,6 @@ li_status li_alias_remove(li_engine *engine, const char *name, size_t name_len, 
         lii_event_config_entomb_locked(function, alias->name);
         *link = alias->next;
         engine->locked.known.n_aliases--;
-        lii_wake_lanes_locked(function);
         lii_provisioned_follow_locked(function, alias->name, alias->version, 0, &retired);
     }
     lii_settings_unlock(engine);

@@ -81,7 +81,7 @@ void lii_handler_leave_locked(li_engine *engine, const lii_handler *given)
 }
 
 /* Makes the lanes look again that may be waiting for a handler. A parked lane has no timer, so call this whenever the function,
- * one of its versions or one of its aliases is created, deleted or gets other code. */
+ * one of its versions or one of its aliases is created or gets other code. lii_deleted_begin does the same after a deletion. */
 void lii_wake_lanes_locked(li_function *function)
 {
     lii_lane *lane;

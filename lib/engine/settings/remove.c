@@ -71,7 +71,6 @@ li_status li_function_remove(li_engine *engine, const char *name, size_t name_le
         function->locked.annotations = NULL;
         lii_versions_remove_locked(function, &retired);
         engine->locked.known.n_existing--;
-        lii_wake_lanes_locked(function);
     }
     lii_settings_unlock(engine);
     if (status != LI_OK)

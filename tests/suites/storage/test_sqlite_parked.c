@@ -188,6 +188,22 @@ START_TEST(test_inv_212_without_a_store_a_waiting_event_runs_when_its_alias_is_c
 }
 END_TEST
 
+START_TEST(test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted_after_a_restart)
+{
+    run.lacks_store = 1;
+    deploy_first_version();
+    create_alias("1");
+    restart_without_handler("f:live", BEFORE_RESTART);
+    register_function("c:old");
+    publish();
+    create_alias("1");
+    ck_assert_uint_eq(counts_after(0).succeeded, 1);
+    send_to("f:live");
+    ck_assert_int_eq(li_alias_remove(run.engine, "f", LI_Z, "live", LI_Z, NULL), LI_OK);
+    ck_assert_uint_eq(counts_after(ALL_RETRIES_MS).dropped, 1);
+}
+END_TEST
+
 Suite *suite_sqlite_parked(void)
 {
     Suite *suite = suite_create("sqlite_parked");
@@ -204,6 +220,7 @@ Suite *suite_sqlite_parked(void)
                         N_MOMENTS);
     tcase_add_test(tcase, test_inv_212_without_a_store_a_waiting_event_runs_when_its_version_is_published_again);
     tcase_add_test(tcase, test_inv_212_without_a_store_a_waiting_event_runs_when_its_alias_is_created_again);
+    tcase_add_test(tcase, test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted_after_a_restart);
     suite_add_tcase(suite, tcase);
     return suite;
 }
