@@ -130,12 +130,34 @@ static size_t batch_size(const lii_lane *lane, uint64_t capacity)
     return (size_t)(size < capacity ? size : capacity);
 }
 
-/* Events that were there at open wait for their function to be registered, and for its handler: only a removal is one. */
+static int awaits_handler(const lii_code *code)
+{
+    return code && code->is_parked && !code->handler.handler;
+}
+
+/* A weighted alias may draw its additional version for any attempt. */
+static int additional_awaits_handler_locked(const lii_lane *lane)
+{
+    const lii_alias *alias = lane->qualifier[0] ? lane->function->locked.aliases : NULL;
+    const lii_version *additional;
+
+    while (alias && strcmp(alias->name, lane->qualifier) != 0)
+        alias = alias->next;
+    if (!alias || alias->additional == 0 || alias->weight <= 0)
+        return 0;
+    additional = lii_version_number_locked(lane->function, alias->additional);
+    return additional && awaits_handler(additional->locked.code);
+}
+
+/* Returns whether the lane's events wait for a handler. Without a store, events that were in the queue at its opening also wait
+ * until their function, version or alias is created again. */
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code)
 {
-    if (code)
-        return (code->is_parked && !code->handler.handler) || lii_is_polled_elsewhere_locked(lane->function, code);
-    return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
+    if (!code)
+        return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
+    if (awaits_handler(code) || additional_awaits_handler_locked(lane))
+        return 1;
+    return lii_is_polled_elsewhere_locked(lane->function, code);
 }
 
 /* During a shutdown, a durable function still runs while a caller waits for the end of an execution. */

@@ -204,6 +204,24 @@ START_TEST(test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted
 }
 END_TEST
 
+START_TEST(test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_have_a_handler)
+{
+    li_alias_spec weighted = alias_to("2");
+
+    weighted.additional_version = li_z("1");
+    weighted.weight = 0.5;
+    deploy_first_version();
+    create_alias("1");
+    restart_without_handler("f:live", _i);
+    register_function("c:new");
+    publish();
+    ck_assert_int_eq(li_alias_update(run.engine, "f", LI_Z, &weighted, NULL, NULL), LI_OK);
+    expect_waiting();
+    register_function("c:old");
+    ck_assert_uint_eq(counts_after(0).succeeded, 1);
+}
+END_TEST
+
 Suite *suite_sqlite_parked(void)
 {
     Suite *suite = suite_create("sqlite_parked");
@@ -221,6 +239,8 @@ Suite *suite_sqlite_parked(void)
     tcase_add_test(tcase, test_inv_212_without_a_store_a_waiting_event_runs_when_its_version_is_published_again);
     tcase_add_test(tcase, test_inv_212_without_a_store_a_waiting_event_runs_when_its_alias_is_created_again);
     tcase_add_test(tcase, test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted_after_a_restart);
+    tcase_add_loop_test(tcase, test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_have_a_handler, 0,
+                        N_MOMENTS);
     suite_add_tcase(suite, tcase);
     return suite;
 }
