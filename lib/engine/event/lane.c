@@ -138,11 +138,12 @@ static int awaits_handler(const lii_code *code)
 /* A weighted alias may draw its additional version for any attempt. */
 static int additional_awaits_handler_locked(const lii_lane *lane)
 {
-    const lii_alias *alias = lane->qualifier[0] ? lane->function->locked.aliases : NULL;
+    const lii_alias *alias;
     const lii_version *additional;
 
-    while (alias && strcmp(alias->name, lane->qualifier) != 0)
-        alias = alias->next;
+    if (lane->qualifier[0] == '\0')
+        return 0;
+    alias = lii_alias_find_locked(lane->function, lii_slice(lane->qualifier, LI_Z));
     if (!alias || alias->additional == 0 || alias->weight <= 0)
         return 0;
     additional = lii_version_number_locked(lane->function, alias->additional);

@@ -39,6 +39,15 @@ void lii_version_format(uint64_t number, char out[24])
         snprintf(out, 24, "%llu", (unsigned long long)number);
 }
 
+lii_alias *lii_alias_find_locked(const li_function *function, li_slice name)
+{
+    lii_alias *alias = function->locked.aliases;
+
+    while (alias && !lii_slice_is(name, alias->name))
+        alias = alias->next;
+    return alias;
+}
+
 lii_version *lii_version_locked(li_function *function, const char *qualifier, int draw)
 {
     lii_version *version = NULL;
@@ -49,9 +58,7 @@ lii_version *lii_version_locked(li_function *function, const char *qualifier, in
         return lii_function_exists_locked(function) ? &function->latest : NULL;
     if (lii_version_parse(lii_slice(qualifier, LI_Z), &number))
         return lii_version_number_locked(function, number);
-    for (alias = function->locked.aliases; alias; alias = alias->next)
-        if (strcmp(alias->name, qualifier) == 0)
-            break;
+    alias = lii_alias_find_locked(function, lii_slice(qualifier, LI_Z));
     if (!alias)
         return NULL;
     if (alias->additional > 0 && draw) {

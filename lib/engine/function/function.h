@@ -261,6 +261,7 @@ li_function *lii_function_next_locked(li_engine *engine, size_t *i);
 int lii_function_exists_locked(const li_function *function);
 void lii_function_arn(const li_function *function, const char *qualifier, char *out, size_t out_size);
 
+lii_alias *lii_alias_find_locked(const li_function *function, li_slice name); /* NULL if there is none */
 /* The version that a qualifier names now, or NULL. An alias with weights gives its main version or, with draw, one of its two
  * by their weights (INV-130). */
 lii_version *lii_version_locked(li_function *function, const char *qualifier, int draw);

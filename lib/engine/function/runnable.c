@@ -61,13 +61,12 @@ int lii_function_is_runnable(li_function *function, const char *qualifier)
 {
     const lii_version *version;
     const lii_alias *alias;
-    uint64_t additional = 0;
+    uint64_t additional;
     int is_runnable;
 
     pthread_mutex_lock(&function->engine->lock);
-    for (alias = function->locked.aliases; alias; alias = alias->next)
-        if (strcmp(alias->name, qualifier) == 0)
-            additional = alias->additional;
+    alias = lii_alias_find_locked(function, lii_slice(qualifier, LI_Z));
+    additional = alias ? alias->additional : 0;
     version = lii_version_locked(function, qualifier, 0);
     is_runnable = (!version || is_version_runnable_locked(function, version->number)) &&
                   (!additional || is_version_runnable_locked(function, additional));

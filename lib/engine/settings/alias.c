@@ -20,15 +20,6 @@ void lii_aliases_free_locked(li_function *function)
     }
 }
 
-lii_alias *lii_alias_find_locked(const li_function *function, li_slice name)
-{
-    lii_alias *alias = function->locked.aliases;
-
-    while (alias && !lii_slice_is(name, alias->name))
-        alias = alias->next;
-    return alias;
-}
-
 static void fill_locked(const li_function *function, const lii_alias *alias, li_alias_info *info)
 {
     memset(info, 0, sizeof *info);

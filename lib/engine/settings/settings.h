@@ -56,7 +56,6 @@ lii_code *lii_version_end_locked(lii_version *version, lii_env **retired);  /* r
 void lii_versions_remove_locked(li_function *function, lii_env **retired); /* the function itself goes, or is gone */
 void lii_versions_free(li_function *function);
 void lii_revision(li_engine *engine, char out[40]);            /* a new revision id */
-lii_alias *lii_alias_find_locked(const li_function *function, li_slice name);
 void lii_alias_link_locked(li_function *function, lii_alias *alias);
 void lii_aliases_free_locked(li_function *function);
 
