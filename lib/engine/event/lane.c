@@ -311,16 +311,22 @@ static li_status take_soon(lii_lane *lane, uint64_t now_ms, size_t max, li_lease
     return status;
 }
 
-/* Returns why the lane's events are left to another process, or NULL. */
+/* Returns why the lane's events wait for a handler, or NULL if they do not, or if the program may still be registering its functions. */
 static const char *parked_warning_locked(const lii_lane *lane)
 {
     const lii_code *code = lii_code_locked(lane->function, lane->qualifier);
+    const lii_code *latest = lane->function->latest.locked.code;
     int is_shared = (lane->engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 
     if (lii_is_polled_elsewhere_locked(lane->function, code))
         return "this process has no handler for the function; its events stay queued until a process registers it for poll mode, "
                "or asks for them with li_next";
-    if (is_shared && lane->is_recovered && lii_lane_is_parked_locked(lane, code))
+    if (!lii_lane_is_parked_locked(lane, code))
+        return NULL;
+    if (latest && !awaits_handler(latest))
+        return "this process has no handler for a version that these events need; they stay queued until its handler is registered, "
+               "or their alias points only to versions that have one";
+    if (is_shared && lane->is_recovered)
         return "this process has no handler for the function; its events stay queued for a process that has one";
     return NULL;
 }

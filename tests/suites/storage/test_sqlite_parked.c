@@ -13,14 +13,27 @@ static struct {
     li_engine *engine;
     script handler;
     int lacks_store;
+    int n_warnings;
 } run;
+
+static void count_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    static const char wanted[] = "this process has no handler for a version";
+
+    (void)self;
+    if (level == LI_LOG_WARN && memmem(text, len, wanted, sizeof wanted - 1))
+        run.n_warnings++;
+}
 
 static void open_engine(void)
 {
+    static const li_logger_ops ops = { sizeof ops, 1, 0, "count", count_warning };
+    static const li_logger logger = { &ops, NULL };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_error err = LI_ERROR_INIT;
 
     options.clock = run.clock;
+    options.logger = &logger;
     ck_assert_int_eq(open_file(here.n, &options.queue, run.lacks_store ? NULL : &options.store, &err), LI_OK);
     ck_assert_msg(li_engine_new(&run.engine, &options, &err) == LI_OK, "%s", err.text);
 }
@@ -217,8 +230,33 @@ START_TEST(test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_h
     publish();
     ck_assert_int_eq(li_alias_update(run.engine, "f", LI_Z, &weighted, NULL, NULL), LI_OK);
     expect_waiting();
+    ck_assert_int_eq(run.n_warnings, 1);
     register_function("c:old");
     ck_assert_uint_eq(counts_after(0).succeeded, 1);
+}
+END_TEST
+
+START_TEST(test_an_event_whose_version_lacks_a_handler_gets_one_warning_once_its_function_is_registered)
+{
+    deploy_first_version();
+    restart_without_handler("f:1", _i);
+    ck_assert_int_eq(run.n_warnings, 0);
+    register_function("c:new");
+    expect_waiting();
+    ck_assert_int_eq(run.n_warnings, 1);
+    publish();
+    expect_waiting();
+    ck_assert_int_eq(run.n_warnings, 1);
+}
+END_TEST
+
+START_TEST(test_an_event_whose_handler_is_registered_after_a_restart_gets_no_warning)
+{
+    deploy_first_version();
+    restart_without_handler("f:1", _i);
+    register_function("c:old");
+    ck_assert_uint_eq(counts_after(0).succeeded, 1);
+    ck_assert_int_eq(run.n_warnings, 0);
 }
 END_TEST
 
@@ -241,6 +279,10 @@ Suite *suite_sqlite_parked(void)
     tcase_add_test(tcase, test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted_after_a_restart);
     tcase_add_loop_test(tcase, test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_have_a_handler, 0,
                         N_MOMENTS);
+    tcase_add_loop_test(tcase,
+                        test_an_event_whose_version_lacks_a_handler_gets_one_warning_once_its_function_is_registered, 0,
+                        N_MOMENTS);
+    tcase_add_loop_test(tcase, test_an_event_whose_handler_is_registered_after_a_restart_gets_no_warning, 0, N_MOMENTS);
     suite_add_tcase(suite, tcase);
     return suite;
 }
