@@ -210,14 +210,12 @@ static void compare(const char *id, const char *what, double ours, const char *w
     bench_row(id, what, left, right, theirs / ours, limit);
 }
 
-/* What others leave in the table must not slow a take down. */
-static void bench_company(void)
+/* An old snapshot holds up VACUUM in the whole database, so the baseline is measured before it is taken. */
+static void bench_old_snapshot(void)
 {
-    const char *given = getenv("BENCH_WAITING");
-    size_t waiting = given ? strtoull(given, NULL, 10) : 1000000, n = 10000;
+    size_t n = 10000;
     PGconn *reader = PQconnectdb(pg_uri(&server, ""));
-    double alone, crowded;
-    char sql[400];
+    double alone;
 
     tell("TRUNCATE lambdainvoke.event");
     time_takes(n);
@@ -227,19 +225,51 @@ static void bench_company(void)
     time_takes(10 * n); /* they have ended, and cannot go */
     compare("PG4", "take and ack, while an old snapshot is held", median_of_takes(n), "without", alone, -0.2);
     PQfinish(reader);
-    tell("TRUNCATE lambdainvoke.event");
-    tell(
-        "INSERT INTO lambdainvoke.lane (name) SELECT convert_to('waits' || i, 'UTF8') FROM generate_series(1, 10000) AS i");
+}
+
+/* Opens a second queue, in whose table that many events of other functions wait. */
+static void open_crowded(size_t waiting, li_queue *queue, uint32_t *number)
+{
+    const li_part *part = li_part_postgres();
+    li_error err = LI_ERROR_INIT;
+    char sql[400];
+
+    if (li_part_open(&part, 1, pg_uri(&server, "&schema=crowded"), LI_Z, NULL, queue, NULL, &err) != LI_OK ||
+        queue->ops->open(queue->self, &host, &err) != LI_OK ||
+        queue->ops->lane(queue->self, "f", 1, number, &err) != LI_OK || queue->ops->drive(queue->self, 1) != LI_OK)
+        die(err.text);
+    tell("INSERT INTO crowded.lane (name) SELECT convert_to('waits' || i, 'UTF8') FROM generate_series(1, 10000) AS i");
     snprintf(
         sql, sizeof sql,
-        "INSERT INTO lambdainvoke.event (lane, id, accepted, due, payload) SELECT l.id, gen_random_uuid(), 1, 1866000000000 + i, "
-        "convert_to(repeat('x', %d), 'UTF8') FROM generate_series(1, %zu) AS i, lambdainvoke.lane l WHERE l.name LIKE 'waits%%'",
+        "INSERT INTO crowded.event (lane, id, accepted, due, payload) SELECT l.id, gen_random_uuid(), 1, 1866000000000 + i, "
+        "convert_to(repeat('x', %d), 'UTF8') FROM generate_series(1, %zu) AS i, crowded.lane l WHERE l.name LIKE 'waits%%'",
         BYTES, waiting / 10000);
     tell(sql);
-    time_takes(n); /* as above; the server is still writing the new rows */
-    crowded = median_of_takes(n);
-    snprintf(sql, sizeof sql, "take and ack, %zu events of 10000 other functions wait", waiting);
-    compare("PG3", sql, crowded, "empty table", alone, -0.8);
+}
+
+/* Both tables are measured in each round. The first round does not count, because the server is still writing the new rows. */
+static void bench_crowd(void)
+{
+    const char *given = getenv("BENCH_WAITING");
+    size_t waiting = given ? strtoull(given, NULL, 10) : 1000000, n = 10000;
+    bench_case cases[] = { { .name = "the queue" }, { .name = "empty table" } };
+    li_queue queues[2] = { [1] = q };
+    uint32_t lanes[2] = { [1] = lane };
+    int rounds = bench_rounds_or(7);
+    char what[80];
+
+    tell("TRUNCATE lambdainvoke.event");
+    open_crowded(waiting, &queues[0], &lanes[0]);
+    for (int round = -1; round < rounds; round++)
+        for (int i = 0; i < 2; i++) {
+            q = queues[i];
+            lane = lanes[i];
+            cases[i].ns[round < 0 ? 0 : round] = time_takes(n);
+        }
+    queues[0].ops->close(queues[0].self);
+    queues[0].ops->free(queues[0].self);
+    snprintf(what, sizeof what, "take and ack, %zu events of 10000 other functions wait", waiting);
+    bench_compare_row("PG3", what, &cases[0], &cases[1], rounds, -0.8);
 }
 
 /* ---- a host dies */
@@ -538,7 +568,8 @@ int main(void)
         bench_compare_row("PG2", what, &cases[0], &cases[1], rounds, take_limits[i]);
     }
     bench_death(); /* before the table is large, because a slow open would use up a part of the TTL */
-    bench_company();
+    bench_old_snapshot();
+    bench_crowd();
     if (through)
         bench_through(strtoull(through, NULL, 10));
     q.ops->close(q.self);
