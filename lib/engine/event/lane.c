@@ -135,19 +135,22 @@ static int awaits_handler(const lii_code *code)
     return code && code->is_parked && !code->handler.handler;
 }
 
-/* A weighted alias may draw its additional version for any attempt. */
-static int additional_awaits_handler_locked(const lii_lane *lane)
+/* Returns the code of a version that can get the lane's events and has no handler yet, or NULL. The argument is the code of the primary
+ * version. A weighted alias may draw either version for any attempt, unless that version's share is zero. */
+static const lii_code *code_without_handler_locked(const lii_lane *lane, const lii_code *code)
 {
-    const lii_alias *alias;
-    const lii_version *additional;
+    const lii_alias *alias = NULL;
+    const lii_version *additional = NULL;
 
-    if (lane->qualifier[0] == '\0')
-        return 0;
-    alias = lii_alias_find_locked(lane->function, lii_slice(lane->qualifier, LI_Z));
-    if (!alias || alias->additional == 0 || alias->weight <= 0)
-        return 0;
-    additional = lii_version_number_locked(lane->function, alias->additional);
-    return additional && awaits_handler(additional->locked.code);
+    if (lane->qualifier[0] != '\0')
+        alias = lii_alias_find_locked(lane->function, lii_slice(lane->qualifier, LI_Z));
+    if (alias && alias->additional > 0 && alias->weight > 0)
+        additional = lii_version_number_locked(lane->function, alias->additional);
+    if (additional && awaits_handler(additional->locked.code))
+        return additional->locked.code;
+    if (additional && alias->weight >= 1)
+        return NULL;
+    return awaits_handler(code) ? code : NULL;
 }
 
 /* Returns whether the lane's events wait for a handler. Without a store, events that were in the queue at its opening also wait
@@ -156,7 +159,7 @@ int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code)
 {
     if (!code)
         return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
-    if (awaits_handler(code) || additional_awaits_handler_locked(lane))
+    if (code_without_handler_locked(lane, code))
         return 1;
     return lii_is_polled_elsewhere_locked(lane->function, code);
 }

@@ -236,6 +236,22 @@ START_TEST(test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_h
 }
 END_TEST
 
+START_TEST(test_inv_212_a_version_with_a_share_of_zero_needs_no_handler)
+{
+    li_alias_spec weighted = alias_to(_i == 0 ? "2" : "1");
+
+    weighted.additional_version = li_z(_i == 0 ? "1" : "2");
+    weighted.weight = _i;
+    deploy_first_version();
+    create_alias("1");
+    restart_without_handler("f:live", BEFORE_RESTART);
+    register_function("c:new");
+    publish();
+    ck_assert_int_eq(li_alias_update(run.engine, "f", LI_Z, &weighted, NULL, NULL), LI_OK);
+    ck_assert_uint_eq(counts_after(0).succeeded, 1);
+}
+END_TEST
+
 START_TEST(test_an_event_whose_version_lacks_a_handler_gets_one_warning_once_its_function_is_registered)
 {
     deploy_first_version();
@@ -283,6 +299,7 @@ Suite *suite_sqlite_parked(void)
                         test_an_event_whose_version_lacks_a_handler_gets_one_warning_once_its_function_is_registered, 0,
                         N_MOMENTS);
     tcase_add_loop_test(tcase, test_an_event_whose_handler_is_registered_after_a_restart_gets_no_warning, 0, N_MOMENTS);
+    tcase_add_loop_test(tcase, test_inv_212_a_version_with_a_share_of_zero_needs_no_handler, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
