@@ -319,6 +319,7 @@ static const char *parked_warning_locked(const lii_lane *lane)
 {
     const lii_code *code = lii_code_locked(lane->function, lane->qualifier);
     const lii_code *latest = lane->function->latest.locked.code;
+    int has_function = latest && !awaits_handler(latest);
     int is_shared = (lane->engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 
     if (lii_is_polled_elsewhere_locked(lane->function, code))
@@ -326,31 +327,46 @@ static const char *parked_warning_locked(const lii_lane *lane)
                "or asks for them with li_next";
     if (!lii_lane_is_parked_locked(lane, code))
         return NULL;
-    if (latest && !awaits_handler(latest))
-        return "this process has no handler for a version that these events need; they stay queued until its handler is registered, "
-               "or their alias points only to versions that have one";
+    if (has_function && !code)
+        return "this version or alias has not been created since the restart; its events stay queued until it is";
+    if (has_function)
+        return "this process has no handler for a version; the events stay queued until it is registered, or their alias points "
+               "only to other versions";
     if (is_shared && lane->is_recovered)
         return "this process has no handler for the function; its events stay queued for a process that has one";
     return NULL;
+}
+
+/* Writes an addition to the warning, or an empty string. It is separate because the journal takes only static texts. */
+static void name_missing_handler_locked(const lii_lane *lane, char *text, size_t size)
+{
+    const lii_code *missing = code_without_handler_locked(lane, lii_code_locked(lane->function, lane->qualifier));
+
+    text[0] = '\0';
+    if (missing && strncmp(missing->binding_text, "c:", 2) == 0)
+        snprintf(text, size, " (version %s needs the handler \"%s\")", missing->version, missing->binding_text + 2);
 }
 
 /* Warns once for each lane. A lane also has turns while it is empty, and those need no warning. */
 static LII_COLD void tell_parked(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
+    char handler[200];
     const char *why;
 
     pthread_mutex_lock(&engine->lock);
     why = lane->has_warned_parked ? NULL : parked_warning_locked(lane);
     if (why && lii_call_next_due(engine, lane->number) == UINT64_MAX)
         why = NULL;
-    if (why)
+    if (why) {
         lane->has_warned_parked = 1;
+        name_missing_handler_locked(lane, handler, sizeof handler);
+    }
     pthread_mutex_unlock(&engine->lock);
     if (!why)
         return;
     lii_journal(engine, LI_STEP_ENGINE, NULL, lane->name, 0, why);
-    lii_log(engine->logger, LI_LOG_WARN, "%s: %s", lane->name, why);
+    lii_log(engine->logger, LI_LOG_WARN, "%s: %s%s", lane->name, why, handler);
 }
 
 /* Events may have been accepted by an engine with newer settings, for example for an alias that was just created. Before they fail because of

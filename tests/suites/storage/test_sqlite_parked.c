@@ -18,7 +18,7 @@ static struct {
 
 static void count_warning(void *self, int32_t level, const char *text, size_t len)
 {
-    static const char wanted[] = "this process has no handler for a version";
+    static const char wanted[] = "(version 1 needs the handler \"old\")";
 
     (void)self;
     if (level == LI_LOG_WARN && memmem(text, len, wanted, sizeof wanted - 1))
