@@ -31,7 +31,7 @@ typedef struct li_metrics {
     uint64_t inits;                        /* environments initialised (cold starts) */
     uint64_t environments;                 /* gauge: warm or busy */
     uint64_t recursive_invocations_dropped;
-    uint64_t parked;                       /* gauge: events of functions without a handler */
+    uint64_t parked;                       /* gauge: events of functions or versions without a handler */
     uint64_t provisioned_invocations;      /* ProvisionedConcurrencyInvocations */
     uint64_t provisioned_spillovers;       /* ProvisionedConcurrencySpilloverInvocations */
     uint64_t provisioned_environments;     /* gauge: provisioned and initialised */

@@ -4,6 +4,10 @@
  * of a version never change. An alias is a name for a version, or for two with a weight. Reserved concurrency, event
  * invoke configs and tags belong to the function or to its qualifiers, not to the frozen version.
  *
+ * A store holds the name of a version's C handler (li_function_spec.binding), not its code. After a restart, the version
+ * runs the handler that has this name then. To keep the old code, give each release its own binding, such as "c:pay_v2",
+ * and register the older handlers at each start with li_handler_register.
+ *
  * $LATEST.PUBLISHED is the one version that can be published again, which replaces it. While it exists, invocations without a
  * qualifier run it instead of $LATEST. */
 #ifndef LAMBDAINVOKE_VERSION_H

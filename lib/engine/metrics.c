@@ -167,7 +167,7 @@ static const struct {
     COLUMN("provisioned_concurrent_executions", "gauge", "ProvisionedConcurrentExecutions",
            provisioned_concurrent_executions),
     COLUMN("recursive_invocations_dropped_total", "counter", "RecursiveInvocationsDropped", recursive_invocations_dropped),
-    COLUMN("events_parked", "gauge", "Queued events of functions that have no handler", parked),
+    COLUMN("events_parked", "gauge", "Queued events of functions or versions that have no handler", parked),
     COLUMN("records_queued", "gauge", "Records that wait in the queue because their destination has failed", queued_records),
 #undef COLUMN
 };
