@@ -219,6 +219,26 @@ void lii_stop_begin_locked(li_engine *engine)
     pthread_cond_broadcast(&engine->changed); /* for li_next */
 }
 
+/* Several threads may stop an engine at once, but only one at a time may join the threads of its queue. The queue keeps
+ * them if the engine has been started again meanwhile. */
+static void end_queue_threads(li_engine *engine)
+{
+    if (!engine->queue_ops.drive)
+        return;
+    pthread_mutex_lock(&engine->lock);
+    while (engine->locked.is_queue_stopping)
+        pthread_cond_wait(&engine->changed, &engine->lock);
+    if (!atomic_load(&engine->is_threaded)) {
+        engine->locked.is_queue_stopping = 1;
+        pthread_mutex_unlock(&engine->lock);
+        engine->queue_ops.drive(engine->queue, 0);
+        pthread_mutex_lock(&engine->lock);
+        engine->locked.is_queue_stopping = 0;
+        pthread_cond_broadcast(&engine->changed);
+    }
+    pthread_mutex_unlock(&engine->lock);
+}
+
 li_status lii_stop(li_engine *engine, uint64_t deadline_ms, void (*review_locked)(void *user), void *user)
 {
     uint64_t deadline = lii_os_after_ms(deadline_ms);
@@ -254,8 +274,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, void (*review_locked
         return LI_E_TIMEOUT;
     }
     lii_unsettled_flush(engine, deadline);
-    if (engine->queue_ops.drive)
-        engine->queue_ops.drive(engine->queue, 0);
+    end_queue_threads(engine);
     tell_registries(engine);
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "stop");
     return LI_OK;

@@ -323,6 +323,7 @@ struct li_engine {
         } sendings;
         lii_table record_lanes;  /* event/undelivered.c: by their numbers in the queue */
         int64_t n_awaited;       /* stop.c: callers that wait for the end of a durable execution */
+        int is_queue_stopping;   /* stop.c: a thread is ending the threads of the queue */
         li_metrics sums;         /* all rooms add to it */
     } locked;
     pthread_cond_t work;             /* lock: something to do */

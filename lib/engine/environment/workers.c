@@ -343,7 +343,7 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     if (!LII_OS_HAS_THREADS)
         return lii_os_lacks(err, "starting worker threads", "drive the engine with li_engine_step instead");
     if (atomic_load(&engine->is_closed))
-        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is closed; use li_engine_stop if it is to run again");
+        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is closed and cannot be started again; create a new one");
     if (n_workers < 1 || n_workers > 1024)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers must be between 1 and 1024, but is %u",
                          n_workers);
@@ -351,6 +351,10 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "clock",
                          "an engine with a virtual clock cannot start worker threads; advance its clock instead");
     pthread_mutex_lock(&engine->lock);
+    if (engine->locked.is_queue_stopping) {
+        pthread_mutex_unlock(&engine->lock);
+        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is still stopping; wait until li_engine_stop returns");
+    }
     if (atomic_load(&engine->is_threaded) || (size_t)threads_locked(engine, LII_THREAD_FREE) != engine->locked.workers.n_threads) {
         pthread_mutex_unlock(&engine->lock);
         return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is already started");

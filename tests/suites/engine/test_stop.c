@@ -199,6 +199,59 @@ START_TEST(test_rel_65_stop_does_not_wait_for_a_pending_handler_that_has_timed_o
 }
 END_TEST
 
+static atomic_int n_joining, n_overlaps;
+static atomic_int start_status;
+
+/* A queue cannot join its threads twice at once, nor start them while it joins them. */
+static li_status drive_slowly(void *self, int32_t is_threaded)
+{
+    (void)self;
+    if (is_threaded)
+        return LI_OK;
+    if (atomic_fetch_add(&n_joining, 1) > 0)
+        atomic_fetch_add(&n_overlaps, 1);
+    poll(NULL, 0, 100);
+    atomic_store(&start_status, li_engine_start(engine, 1, NULL));
+    atomic_fetch_sub(&n_joining, 1);
+    return LI_OK;
+}
+
+static void *stop_on_thread(void *status)
+{
+    *(li_status *)status = li_engine_stop(engine, 20000, NULL, NULL);
+    return NULL;
+}
+
+START_TEST(test_two_stops_at_once_end_the_threads_of_the_queue_one_after_the_other)
+{
+    static li_queue_ops ops;
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_status stopped[2];
+    pthread_t threads[2];
+
+    tear_down();
+    ck_assert_int_eq(li_queue_memory_new(NULL, &options.queue), LI_OK);
+    ops = *options.queue.ops;
+    ops.drive = drive_slowly;
+    options.queue.ops = &ops;
+    ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
+    ck_assert_int_eq(li_function_add(engine, "pending", go_pending, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 2, NULL), LI_OK);
+    submit("pending");
+    wait_for_start(1);
+    for (int i = 0; i < 2; i++)
+        ck_assert_int_eq(pthread_create(&threads[i], NULL, stop_on_thread, &stopped[i]), 0);
+    poll(NULL, 0, 200); /* both now wait for the pending handler */
+    complete();
+    for (int i = 0; i < 2; i++) {
+        pthread_join(threads[i], NULL);
+        ck_assert_int_eq(stopped[i], LI_OK);
+    }
+    ck_assert_int_eq(atomic_load(&n_overlaps), 0);
+    ck_assert_int_eq(atomic_load(&start_status), LI_E_STATE);
+}
+END_TEST
+
 Suite *suite_stop(void);
 
 Suite *suite_stop(void)
@@ -208,7 +261,8 @@ Suite *suite_stop(void)
                                    test_rel_65_stop_waits_for_a_batch_and_deletes_its_message,
                                    test_rel_65_a_running_handler_may_invoke_while_the_engine_stops,
                                    test_rel_65_a_draining_engine_accepts_calls_and_runs_its_memory_queue,
-                                   test_rel_65_stop_does_not_wait_for_a_pending_handler_that_has_timed_out };
+                                   test_rel_65_stop_does_not_wait_for_a_pending_handler_that_has_timed_out,
+                                   test_two_stops_at_once_end_the_threads_of_the_queue_one_after_the_other };
 
     return suite_of("stop", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
 }
